@@ -2,6 +2,7 @@
 #include "ops/indexes.h"
 #include "adapters/maintain/index_files.h"
 #include "store/bucket/bucket.h"
+#include <stdio.h>
 
 /* ---- building ---- */
 
@@ -95,6 +96,8 @@ typedef struct verifying {
     st_index_listing listing;
     bool *seen; /* per file of the listing */
     uint64_t checked;
+    const char *branch; /* being checked; NULL once `repairs` names it */
+    op_index_repairs *repairs;
 } verifying;
 
 static sluice_status unless_unreadable(sluice_status status, sluice_error *err)
@@ -118,6 +121,18 @@ static sluice_status verify_file(void *context, const st_index *index, const st_
     state->checked++;
     PF_TRY(op_check_cancelled(state->call, err));
     PF_TRY(unless_unreadable(st_index_check(index, fragment, state->depth, &problem, err), err));
+    if (problem && state->branch) {
+        char word[PF_WORD_BYTES];
+        op_index_repairs *repairs = state->repairs;
+        const size_t used = strlen(repairs->commands), room = sizeof repairs->commands - used;
+        const int length = snprintf(repairs->commands + used, room, "%s`sluice index GRAPH --branch %s`",
+                                    used ? " and " : "", pf_word(word, state->branch));
+        if (used > 0 && (size_t)length >= room) {
+            repairs->commands[used] = '\0';
+            repairs->incomplete = true;
+        }
+        state->branch = NULL;
+    }
     return problem ? state->each(state->context, path, index->type->name, problem, err) : SLUICE_OK;
 }
 
@@ -126,6 +141,7 @@ static sluice_status verify_branch(void *context, const char *name, uint64_t inc
     verifying *state = context;
     st_snapshot *head = NULL;
     (void)incarnation;
+    state->branch = name;
     sluice_status status = name ? st_snapshot_open(state->graph, name, NULL, &head, err) : SLUICE_OK;
     if (head)
         status = st_index_each_wanted(state->graph, st_snapshot_view(head), verify_file, state, err);
@@ -134,9 +150,9 @@ static sluice_status verify_branch(void *context, const char *name, uint64_t inc
 }
 
 sluice_status op_verify_indexes(op_call *call, st_graph *graph, bool quick, st_problem_fn *each, void *context,
-                                uint64_t *checked, sluice_error *err)
+                                uint64_t *checked, op_index_repairs *repairs, sluice_error *err)
 {
-    verifying state = {call, graph, quick ? ST_INDEX_FOOTER : ST_INDEX_CONTENT, each, context, {0}, NULL, 0};
+    verifying state = {call, graph, quick ? ST_INDEX_FOOTER : ST_INDEX_CONTENT, each, context, .repairs = repairs};
     sluice_status status;
 
     PF_GOTO(status, done, st_index_list(graph, &state.listing, err));

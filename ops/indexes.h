@@ -22,9 +22,14 @@ void op_follow_commit(op_call *call);
 /* Writes a list of the type's indexes, each with the number of files that it wants and has. */
 void op_put_coverage(st_json *json, st_graph *graph, const st_type_def *type, const st_table_list *list,
                      const st_index_listing *listing);
+typedef struct op_index_repairs { /* zero it first */
+    char commands[400];           /* that replace the damaged files, for a hint; "": there are none */
+    bool incomplete;              /* more branches need one */
+} op_index_repairs;
+
 /* Checks the files that the heads of all branches use. Branches and fragments that cannot be read are left to the other
  * checks. */
 sluice_status op_verify_indexes(op_call *call, st_graph *graph, bool quick, st_problem_fn *each, void *context,
-                                uint64_t *checked, sluice_error *err);
+                                uint64_t *checked, op_index_repairs *repairs, sluice_error *err);
 
 #endif

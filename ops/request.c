@@ -2,6 +2,7 @@
  * Requests: access to fields by name, and their JSON form.
  */
 #include "ops/document.h"
+#include "ops/names.h"
 #include "ops/op.h"
 #include "platform/check.h"
 #include "store/schema/nearest.h"
@@ -79,17 +80,37 @@ static bool is_scalar(const st_node *node)
     return node->kind == ST_NODE_STRING || node->kind == ST_NODE_NUMBER;
 }
 
+sluice_status op_own_text(op_value *value, const void *bytes, size_t length, sluice_error *err)
+{
+    char *text = strndup(length ? bytes : "", length);
+    if (!text)
+        return pf_fail_memory(err);
+    free(value->items);
+    *value = (op_value){.given = true, .text = text, .items = (void *)text};
+    return SLUICE_OK;
+}
+
 static sluice_status decode_object(const st_node *node, op_value *value, sluice_error *err)
 {
     pf_buffer text = {0};
     sluice_status status = st_node_write(node, ST_JSON_DEPTH, &text, err);
     if (status == SLUICE_OK)
-        status = pf_buffer_append(&text, "", 1, err);
-    if (status == SLUICE_OK && !(value->items = (void *)strdup((const char *)text.data)))
-        status = pf_fail_memory(err);
+        status = op_own_text(value, text.data, text.length, err);
     pf_buffer_free(&text);
-    value->text = (const char *)value->items;
-    value->given = status == SLUICE_OK;
+    return status;
+}
+
+static sluice_status decode_names(const st_node *node, op_value *value, sluice_error *err)
+{
+    pf_buffer text = {0};
+    sluice_status status = SLUICE_OK;
+    for (const st_node *item = node->first; item && status == SLUICE_OK; item = item->next)
+        status = item->kind == ST_NODE_STRING
+                     ? pf_buffer_append_format(&text, err, "%s%s", item == node->first ? "" : ",", item->text)
+                     : pf_fail(err, SLUICE_USAGE, "\"%s\" must be a string or an array of strings", node->name);
+    if (status == SLUICE_OK)
+        status = op_own_text(value, text.data, text.length, err);
+    pf_buffer_free(&text);
     return status;
 }
 
@@ -97,6 +118,8 @@ static sluice_status decode_value(const op_field *field, const st_node *node, op
 {
     if (field->traits & OP_OBJECT && (node->kind == ST_NODE_OBJECT || node->kind == ST_NODE_ARRAY))
         return decode_object(node, value, err);
+    if (node->kind == ST_NODE_ARRAY && op_takes_names(field))
+        return decode_names(node, value, err);
     if (field->kind == OP_FLAG) {
         value->given = node->boolean;
         return node->kind == ST_NODE_BOOL ? SLUICE_OK

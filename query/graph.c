@@ -176,6 +176,11 @@ void qy_graph_watch(qy_graph *graph, st_watch watch)
     graph->watch = watch;
 }
 
+void qy_graph_set_caller(qy_graph *graph, qy_caller caller)
+{
+    graph->caller = caller;
+}
+
 void qy_graph_limit_caches(qy_graph *graph, uint64_t bytes)
 {
     graph->cache_limit = bytes > 0 && bytes < CACHE_BYTES ? (size_t)bytes : CACHE_BYTES;

@@ -23,6 +23,7 @@
 #include "query/convert.h"
 #include "query/effect.h"
 #include "query/graph_index.h"
+#include "query/procedures.h"
 #include "store/fragment/key.h"
 #include "store/read/nearby.h"
 #include "store/schema/labels.h"
@@ -109,6 +110,7 @@ struct qy_graph {
     PF_ARRAY(qy_table *) tables;
     bool writable;
     st_watch watch;
+    qy_caller caller; /* valid while a procedure runs */
     uint32_t steps;
     pf_arena arena;                 /* tables and pending writes */
     pf_arena cache;                 /* what only saves time; optional entries stop at cache_limit */

@@ -189,12 +189,15 @@ static sluice_status add_to_table(qy_graph *graph, qy_table *table, const qy_ind
 {
     uint32_t columns[ST_INDEX_PROPERTIES_MAX];
     st_type_def *type = NULL;
-    st_index_def def;
+    st_index_def def, labeled = {0};
 
+    for (size_t i = 0; i < command->labels.count; i++)
+        PF_TRY(st_index_add_label(&labeled, command->labels.items[i].text, command->labels.items[i].length, err));
     for (size_t i = 0; i < command->properties.count; i++)
         PF_TRY(find_column(graph, table, command->kind, &command->properties.items[i], given, &columns[i], err));
     PF_TRY(st_index_define(table->type, command->kind, columns, (uint32_t)command->properties.count, given->option,
                            &def, err));
+    st_index_take_labels(table->type, &def, table->type, &labeled);
     for (uint32_t i = 0; i < table->type->index_count; i++) {
         if (st_index_same(table->type, &def, table->type, &table->type->indexes[i])) {
             *equal = &table->type->indexes[i];

@@ -3,7 +3,8 @@
  * (store/schema/indexes.h); the files are built after the commit.
  *
  * A definition belongs to a type, and a label may have several types. So CREATE INDEX gives each of those that exist a
- * definition, all with one name, and DROP INDEX removes them together.
+ * definition, all with one name, and DROP INDEX removes them together. A type that gains the label later gets one too,
+ * if its columns allow; searches do not depend on that.
  */
 #ifndef QUERY_GRAPH_INDEX_H
 #define QUERY_GRAPH_INDEX_H

@@ -37,12 +37,6 @@ sluice_status qy_change_type(qy_graph *graph, const qy_table *table, st_type_def
     return SLUICE_OK;
 }
 
-static sluice_status add_table(qy_graph *graph, uint64_t id, qy_table **ret_table, sluice_error *err)
-{
-    rebind(graph);
-    return qy_table_add(graph, st_schema_find_table(graph->schema, id), ret_table, err);
-}
-
 static sluice_status add_column(qy_graph *graph, qy_table *table, const char *name, st_type type, sluice_error *err)
 {
     uint32_t index = 0;
@@ -50,6 +44,54 @@ static sluice_status add_column(qy_graph *graph, qy_table *table, const char *na
     PF_TRY(st_schema_add_property(graph->grown, table->id, name, type, &index, err));
     rebind(graph);
     return SLUICE_OK;
+}
+
+/* Gives the table an index of another one, with the columns that it lacks, unless it has no room or a column of an
+ * unsuitable type. */
+static sluice_status inherit_index(qy_graph *graph, qy_table *table, const qy_table *owner, st_index_def source,
+                                   sluice_error *err)
+{
+    st_index_def def = source;
+    st_type_def *type = NULL;
+    if (table->type->index_count == ST_SCHEMA_INDEXES_MAX || table->type->property_count + def.count > COLUMNS_MAX)
+        return SLUICE_OK;
+    for (uint32_t i = 0; i < def.count; i++) {
+        const int column = st_type_find_property(table->type, owner->type->properties[source.properties[i]].name);
+        if (column >= 0 && !st_index_accepts(def.kind, table->type->properties[column].type))
+            return SLUICE_OK;
+    }
+    PF_TRY(qy_change_type(graph, table, &type, err));
+    for (uint32_t i = 0; i < def.count; i++) {
+        const st_property property = owner->type->properties[source.properties[i]];
+        if (st_type_find_property(table->type, property.name) < 0)
+            PF_TRY(
+                add_column(graph, table, property.name, def.kind == ST_INDEX_VECTOR ? property.type : ST_STRING, err));
+        def.properties[i] = (uint32_t)st_type_find_property(table->type, property.name);
+    }
+    st_index_take_labels(table->type, &def, owner->type, &source);
+    PF_TRY(qy_change_type(graph, table, &type, err));
+    return st_type_add_index(type, source.name, &def, err);
+}
+
+/* For a table that is new, or has gained a label. */
+static sluice_status inherit_indexes(qy_graph *graph, qy_table *table, sluice_error *err)
+{
+    for (size_t t = 0; t < graph->tables.count; t++) {
+        const qy_table *owner = graph->tables.items[t];
+        for (uint32_t i = 0; i < owner->type->index_count; i++) {
+            const st_index_def *def = &owner->type->indexes[i];
+            if (st_index_reaches(owner->type, def, table->type) && !st_type_find_index(table->type, def->name))
+                PF_TRY(inherit_index(graph, table, owner, *def, err));
+        }
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status add_table(qy_graph *graph, uint64_t id, qy_table **ret_table, sluice_error *err)
+{
+    rebind(graph);
+    PF_TRY(qy_table_add(graph, st_schema_find_table(graph->schema, id), ret_table, err));
+    return inherit_indexes(graph, *ret_table, err);
 }
 
 /* With a zero byte, in the scratch arena. */
@@ -134,7 +176,7 @@ sluice_status qy_allow_labels(qy_graph *graph, qy_table *table, qy_value labels,
         PF_TRY(st_schema_allow_label(graph->grown, table->id, label, err));
     }
     rebind(graph);
-    return SLUICE_OK;
+    return inherit_indexes(graph, table, err);
 }
 
 sluice_status qy_node_table(qy_graph *graph, qy_value labels, qy_table **ret_table, sluice_error *err)

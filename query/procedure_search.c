@@ -3,10 +3,14 @@
  *
  * A search ranks stored rows only. It records a read of the whole table, and is refused if pending writes could change
  * its answer, so the graph's invariants hold.
+ *
+ * sluice.search reads one type. Neo4j's procedures read the rows that have a label of the index, in all types, whether
+ * or not those declare it.
  */
 #include "query/procedure_search.h"
 #include "query/error.h"
 #include "query/graph_impl.h"
+#include "store/read/filter.h"
 #include "store/search/search.h"
 
 #define BAD_ARGUMENT(err, ...) qy_fail(err, QY_ARGUMENT_ERROR, "InvalidArgumentValue", __VA_ARGS__)
@@ -16,11 +20,19 @@ typedef struct found_row {
     const qy_table *table;
 } found_row;
 
+typedef struct target { /* a table that an index reaches */
+    qy_table *table;
+    st_index_def def;
+    bool searched;
+} target;
+
 typedef struct call_state {
     qy_context cx;
     st_search_request request;
     st_row_set *places;
     pf_buffer json;
+    qy_value parameters; /* the option `params` */
+    PF_ARRAY(target) targets;
     PF_ARRAY(found_row) found;
 } call_state;
 
@@ -39,11 +51,10 @@ static bool changes_answer(const qy_table *table, const qy_pending *row, bool fi
     return false;
 }
 
-static sluice_status search_table(call_state *call, qy_table *table)
+static sluice_status begin_table(call_state *call, qy_table *table)
 {
     sluice_error *err = call->cx.err;
-    bool pending = !table->stored;
-    st_hits hits = {0};
+    bool pending = false;
     for (size_t i = 0; i < table->pending.count && !pending; i++)
         pending = changes_answer(table, table->pending.items[i], call->request.where != NULL);
     if (pending) {
@@ -52,9 +63,29 @@ static sluice_status search_table(call_state *call, qy_table *table)
         pf_hint(err, "search before writing, or commit first");
         return status;
     }
-    PF_TRY(qy_note_scan(call->cx.graph, table, err));
-    call->request.watch = call->cx.graph->watch;
-    sluice_status status = st_search(call->cx.graph->snapshot, table->stored, &call->request, &hits, err);
+    return table->stored ? qy_note_scan(call->cx.graph, table, err) : SLUICE_OK;
+}
+
+static sluice_status warn_of_skipped(call_state *call, const qy_table *table, const char *property)
+{
+    const qy_caller *caller = &call->cx.graph->caller;
+    if (!*caller->warning)
+        *caller->warning = pf_arena_format(
+            caller->arena, "the search skipped values of %s.%s that have another type or number of dimensions",
+            table->type->name, property);
+    return *caller->warning ? SLUICE_OK : pf_fail_memory(call->cx.err);
+}
+
+static sluice_status search_table(call_state *call, qy_table *table)
+{
+    sluice_error *err = call->cx.err;
+    st_search_request request = call->request;
+    const char *skipped = NULL;
+    st_hits hits = {0};
+    request.skipped = *call->cx.graph->caller.warning ? NULL : &skipped;
+    sluice_status status = st_search(call->cx.graph->snapshot, table->stored, &request, &hits, err);
+    if (status == SLUICE_OK && skipped)
+        status = warn_of_skipped(call, table, skipped);
     if (status == SLUICE_OK && hits.count > 0)
         status = qy_table_open(call->cx.graph, table, err);
     for (size_t i = 0; i < hits.count && status == SLUICE_OK; i++)
@@ -107,6 +138,40 @@ static sluice_status take_json(call_state *call, const char *name, qy_value valu
     return *ret_text ? SLUICE_OK : pf_fail_memory(call->cx.err);
 }
 
+/* A name, or a list of names. */
+static sluice_status take_names(call_state *call, const char *name, qy_value value, const char **ret_text)
+{
+    if (value.kind != QY_LIST)
+        return take_string(call, name, value, ret_text);
+    call->json.length = 0;
+    for (uint32_t i = 0; i < value.length; i++) {
+        PF_TRY(take_string(call, name, value.items[i], ret_text));
+        PF_TRY(pf_buffer_append_format(&call->json, call->cx.err, "%s%s", i ? "," : "", *ret_text));
+    }
+    return take_string(call, name,
+                       value.length ? qy_string((char *)call->json.data, call->json.length) : qy_cstring(""), ret_text);
+}
+
+/* The filter's parameters: the option `params`, and those of the statement that the filter mentions. */
+static sluice_status take_parameters(call_state *call)
+{
+    const qy_value own = call->parameters, all = call->cx.graph->caller.parameters;
+    const uint32_t own_count = own.kind == QY_MAP ? own.length : 0, all_count = all.kind == QY_MAP ? all.length : 0;
+    qy_entry *entries;
+    qy_value map;
+    size_t count = 0;
+    PF_TRY(PF_ARENA_NEW(call->cx.arena, entries, (size_t)own_count + all_count, call->cx.err));
+    for (uint32_t i = 0; i < own_count; i++)
+        entries[count++] = own.entries[i];
+    for (uint32_t i = 0; i < all_count; i++) {
+        const qy_value name = all.entries[i].key;
+        if (st_filter_mentions(call->request.where, name.text, name.length) && !(own_count && qy_map_find(own, name)))
+            entries[count++] = all.entries[i];
+    }
+    PF_TRY(qy_map(&call->cx, entries, count, &map));
+    return take_json(call, "params", map, QY_MAP, &call->request.parameters);
+}
+
 static sluice_status take_limit(call_state *call, qy_value value)
 {
     if (value.kind != QY_INTEGER || value.integer < 0)
@@ -140,15 +205,23 @@ static sluice_status take_option(call_state *call, const qy_table *table, const 
         qy_kind kind;
         const char **text;
         bool *flag;
-    } options[] = {{"text", QY_STRING, .text = &request->text},     {"vector", QY_LIST, .text = &request->vector},
-                   {"where", QY_STRING, .text = &request->where},   {"params", QY_MAP, .text = &request->parameters},
-                   {"using", QY_STRING, .text = &request->using},   {"on", QY_STRING, .text = &request->on},
-                   {"metric", QY_STRING, .text = &request->metric}, {"language", QY_STRING, .text = &request->language},
-                   {"exact", QY_BOOLEAN, .flag = &request->exact},  {"literal", QY_BOOLEAN, .flag = &request->literal}};
+    } options[] = {{"text", QY_STRING, .text = &request->text},         {"vector", QY_LIST, .text = &request->vector},
+                   {"where", QY_STRING, .text = &request->where},       {"metric", QY_STRING, .text = &request->metric},
+                   {"language", QY_STRING, .text = &request->language}, {"exact", QY_BOOLEAN, .flag = &request->exact},
+                   {"literal", QY_BOOLEAN, .flag = &request->literal}};
     if (strcmp(name, "keys") == 0)
         return take_keys(call, table, value);
     if (strcmp(name, "limit") == 0)
         return value.kind == QY_NULL ? SLUICE_OK : take_limit(call, value);
+    if (strcmp(name, "using") == 0 || strcmp(name, "on") == 0)
+        return value.kind == QY_NULL ? SLUICE_OK
+                                     : take_names(call, name, value, name[0] == 'o' ? &request->on : &request->using);
+    if (strcmp(name, "params") == 0) {
+        call->parameters = value;
+        return value.kind == QY_NULL || value.kind == QY_MAP
+                   ? SLUICE_OK
+                   : BAD_ARGUMENT(call->cx.err, "params must be a Map, not %s", qy_kind_name(value.kind));
+    }
     for (size_t i = 0; i < sizeof options / sizeof *options; i++) {
         if (strcmp(options[i].name, name) != 0)
             continue;
@@ -182,31 +255,112 @@ static sluice_status search_type(call_state *call, const qy_value *arguments)
         PF_TRY(take_string(call, "an option's name", arguments[1].entries[i].key, &name));
         PF_TRY(take_option(call, table, name, arguments[1].entries[i].value));
     }
+    if (call->request.where)
+        PF_TRY(take_parameters(call));
+    PF_TRY(begin_table(call, table));
     return search_table(call, table);
 }
 
-/* Searches each type that has an index of this name. Vectors get Neo4j's scores, which lie between 0 and 1. */
+static const st_index_def *index_of(const qy_table *table, const char *name, st_index_kind kind)
+{
+    const st_index_def *def = st_type_find_index(table->stored, name);
+    return def && def->kind == kind ? def : NULL;
+}
+
+/* Adds a table that does not declare the index, with those of the index's properties that it can be searched by. */
+static sluice_status add_undeclared(call_state *call, qy_table *table, const st_type_def *owner,
+                                    const st_index_def *source)
+{
+    uint32_t columns[ST_INDEX_PROPERTIES_MAX], count = 0;
+    target added = {.table = table};
+    for (uint32_t i = 0; i < source->count; i++) {
+        const st_property *wanted = &owner->properties[source->properties[i]];
+        const int column = st_type_find_property(table->stored, wanted->name);
+        if (column < 0)
+            continue;
+        const st_type type = table->stored->properties[column].type;
+        if (st_search_accepts(source->kind, type) && (st_vector_length(type) == 0 || type == wanted->type))
+            columns[count++] = (uint32_t)column;
+        else
+            PF_TRY(warn_of_skipped(call, table, wanted->name));
+    }
+    if (count == 0)
+        return SLUICE_OK;
+    PF_TRY(
+        st_index_define_search(table->stored, source->kind, columns, count, source->option, &added.def, call->cx.err));
+    st_index_take_labels(table->stored, &added.def, owner, source);
+    return PF_ARRAY_PUSH(&call->targets, call->cx.err, added);
+}
+
+static sluice_status add_target(call_state *call, qy_table *table, const char *name, st_index_kind kind)
+{
+    const qy_table *owner = table;
+    const st_index_def *def = index_of(table, name, kind);
+    for (size_t i = 0; !def && i < call->cx.graph->tables.count; i++) {
+        owner = call->cx.graph->tables.items[i];
+        def = index_of(owner, name, kind);
+        def = def && st_index_reaches(owner->stored, def, table->type) ? def : NULL;
+    }
+    if (!def)
+        return SLUICE_OK;
+    PF_TRY(begin_table(call, table));
+    if (!table->stored || !st_index_reaches(owner->stored, def, table->stored))
+        return SLUICE_OK;
+    return owner == table ? PF_ARRAY_PUSH(&call->targets, call->cx.err, (target){table, *def, false})
+                          : add_undeclared(call, table, owner->stored, def);
+}
+
+/* Searches `first`, and the later targets with its language or metric. Texts share their statistics. Vectors get Neo4j's
+ * scores, which lie between 0 and 1. */
+static sluice_status search_targets(call_state *call, target *first)
+{
+    const target *end = call->targets.items + call->targets.count;
+    const char *option = first->def.option;
+    const bool shares = first->def.kind == ST_INDEX_TEXT && first + 1 < end;
+    size_t row = call->found.count;
+    st_text_totals totals = {0};
+    sluice_status status = SLUICE_OK;
+    for (const target *each = first; shares && each < end; each++) {
+        call->request.def = &each->def;
+        if (each->def.option == option)
+            PF_TRY(
+                st_search_count(call->cx.graph->snapshot, each->table->stored, &call->request, &totals, call->cx.err));
+    }
+    call->request.totals = shares ? &totals : NULL;
+    for (target *each = first; each < end && status == SLUICE_OK; each++) {
+        if (each->def.option != option)
+            continue;
+        each->searched = true;
+        call->request.def = &each->def;
+        status = search_table(call, each->table);
+    }
+    call->request.totals = NULL;
+    for (; first->def.kind == ST_INDEX_VECTOR && row < call->found.count; row++) {
+        double *score = &call->found.items[row].hit.score;
+        *score = strcmp(option, "l2") == 0 ? 1 / (1 + *score * *score) : (1 + *score) / 2;
+    }
+    return status;
+}
+
 static sluice_status search_index(call_state *call, qy_value index, st_index_kind kind, bool edges)
 {
     const char *name = NULL;
+    bool exists = false;
     PF_TRY(take_string(call, "the index name", index, &name));
     for (size_t i = 0; i < call->cx.graph->tables.count; i++) {
         qy_table *table = call->cx.graph->tables.items[i];
-        const st_index_def *def = table->stored ? st_type_find_index(table->stored, name) : NULL;
-        size_t first = call->found.count;
-        if (!def || def->kind != kind || table->type->edge != edges)
+        if (table->type->edge != edges)
             continue;
-        call->request.def = def;
-        PF_TRY(search_table(call, table));
-        for (; kind == ST_INDEX_VECTOR && first < call->found.count; first++) {
-            double *score = &call->found.items[first].hit.score;
-            *score = strcmp(def->option, "l2") == 0 ? 1 / (1 + *score * *score) : (1 + *score) / 2;
-        }
+        exists |= index_of(table, name, kind) != NULL;
+        PF_TRY(add_target(call, table, name, kind));
     }
+    for (size_t i = 0; i < call->targets.count; i++)
+        if (!call->targets.items[i].searched)
+            PF_TRY(search_targets(call, &call->targets.items[i]));
     PF_ARRAY_SORT(&call->found, st_compare_hits);
-    return call->request.def ? SLUICE_OK
-                             : BAD_ARGUMENT(call->cx.err, "no %s type has a %s index \"%s\"", edges ? "edge" : "node",
-                                            st_index_kind_name(kind), name);
+    return exists ? SLUICE_OK
+                  : BAD_ARGUMENT(call->cx.err, "no %s type has a %s index \"%s\"", edges ? "edge" : "node",
+                                 st_index_kind_name(kind), name);
 }
 
 static const qy_procedure_field type_inputs[] = {{"type", "STRING"}, {"options", "MAP"}};
@@ -234,13 +388,14 @@ static sluice_status search(const qy_procedure *self, call_state *call, const qy
 static sluice_status call_search(const qy_procedure *self, qy_graph *graph, const qy_value *arguments, pf_arena *arena,
                                  qy_value *rows, sluice_error *err)
 {
-    call_state call = {.cx = {.arena = arena, .graph = graph, .err = err}};
+    call_state call = {.cx = {.arena = arena, .graph = graph, .err = err}, .request.watch = graph->watch};
     sluice_status status = search(self, &call, arguments);
     if (status == SLUICE_OK)
         status = make_rows(&call, self->output_count, rows);
     qy_context_free(&call.cx);
     st_row_set_free(call.places);
     pf_buffer_free(&call.json);
+    free(call.targets.items);
     free(call.found.items);
     return status;
 }

@@ -278,6 +278,12 @@ const char *const *qy_warnings(qy_run *run, size_t *count)
         reported[*count] = mention;
         warnings[(*count)++] = text;
     }
+    if (run->warning && !warnings) {
+        *count = 1;
+        return &run->warning;
+    }
+    if (run->warning && *count < MAX_WARNINGS)
+        warnings[(*count)++] = run->warning;
     return warnings;
 }
 

@@ -45,6 +45,7 @@ struct qy_run {
     const qy_ast *ast;
     qy_plan *plan;
     qy_options options;
+    const char *warning; /* the first of a procedure */
     pf_arena arena;
     qy_value *row;
     qy_value explanation; /* the lines not yet returned */

@@ -2,6 +2,7 @@
  * The path, query and headers of a request. Texts are borrowed from libmicrohttpd, which keeps them until it has ended.
  */
 #include "host/api/api.h"
+#include "ops/names.h"
 #include "ops/query/statement.h"
 #include "ops/table.h"
 #include "store/format/utf8.h"
@@ -115,6 +116,27 @@ static sluice_status find_field(api_request *request, const char *name, uint32_t
     return SLUICE_USAGE;
 }
 
+/* For a text field that is a list: names between commas, or else a JSON array of strings. */
+static sluice_status add_item(op_value *value, bool is_name, const char *item, sluice_error *err)
+{
+    pf_buffer text = {0};
+    st_json json;
+    sluice_status status;
+    if (value->given)
+        PF_GOTO(status, done, pf_buffer_append(&text, value->text, strlen(value->text) - !is_name, err));
+    PF_GOTO(status, done, pf_buffer_append_text(&text, value->given ? "," : is_name ? "" : "[", err));
+    if (!is_name) {
+        st_json_begin(&json, &text);
+        st_json_text(&json, item);
+        PF_GOTO(status, done, st_json_end(&json, false, err));
+    }
+    PF_GOTO(status, done, pf_buffer_append_text(&text, is_name ? item : "]", err));
+    status = op_own_text(value, text.data, text.length, err);
+done:
+    pf_buffer_free(&text);
+    return status;
+}
+
 static sluice_status read_parameter(api_request *request, const char *name, const char *text)
 {
     uint32_t index = 0;
@@ -129,6 +151,10 @@ static sluice_status read_parameter(api_request *request, const char *name, cons
     op_value *value = &request->call.values[index];
     if (field->kind == OP_LIST)
         return op_append(value, text, &request->error);
+    /* `keys` of a search is either one JSON array, or a key each time. */
+    const bool is_key = strcmp(field->name, "keys") == 0 && text[0] != '[' && (!value->given || value->items);
+    if (is_key || op_takes_names(field))
+        return add_item(value, !is_key, text, &request->error);
     if (value->given)
         return pf_fail(&request->error, SLUICE_USAGE, "\"%s\" is given twice", name);
     if (field->kind != OP_FLAG)

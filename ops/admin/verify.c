@@ -22,6 +22,7 @@ typedef struct verifying {
     char salvage[256]; /* a type whose rows are damaged; "": none */
     bool derived;      /* is anything that `index` makes anew? */
     bool incomplete;   /* a run that `index` replaces without its removal */
+    op_index_repairs repairs;
     op_work count;
     bool ref; /* a branch ref is damaged or lost */
 } verifying;
@@ -29,7 +30,9 @@ typedef struct verifying {
 /* What leads on from a damaged file: keys and indexes are made anew from the rows, rows are salvaged. */
 static void note_damaged(verifying *state, const char *object, const char *type)
 {
-    bool derived = strstr(object, "/keys/") || strstr(object, "/indexes/") || strstr(object, ST_INDEX_FOLDER "/");
+    if (strstr(object, ST_INDEX_FOLDER "/")) /* `repairs` covers it */
+        return;
+    bool derived = strstr(object, "/keys/") || strstr(object, "/indexes/");
     state->derived |= derived;
     if (!derived && !state->salvage[0])
         (void)snprintf(state->salvage, sizeof state->salvage, "%s", type);
@@ -51,6 +54,9 @@ static void hint_at_repair(const verifying *state, sluice_error *err)
     else if (state->ref)
         pf_hint(err, "restore the file in refs/ from a backup, or write this line to it, for the branch in branches/N: "
                      "{\"format\":\"sluice-ref/1\",\"name\":\"NAME\",\"incarnation\":\"N\"}");
+    else if (state->repairs.commands[0])
+        pf_hint(err, "run %s%s, or delete the damaged index files: that loses no data", state->repairs.commands,
+                state->repairs.incomplete ? " and verify again" : "");
     else
         pf_hint(err, "the damage is listed on standard output: restore a backup, or salvage the intact rows");
 }
@@ -113,7 +119,8 @@ static sluice_status run_verify(op_call *call, sluice_error *err)
             st_graph_verify_watched(graph, op_given(call, "quick"), note_problem, show_objects, &state, &checked, err);
     pf_spill_allow(false);
     if (status == SLUICE_OK)
-        status = op_verify_indexes(call, graph, op_given(call, "quick"), note_problem, &state, &checked, err);
+        status = op_verify_indexes(call, graph, op_given(call, "quick"), note_problem, &state, &checked, &state.repairs,
+                                   err);
     st_graph_close(graph);
     PF_TRY(op_hint_at_memory(status, PF_SPILL_HINT, err));
     st_json *json = op_list_end(call);

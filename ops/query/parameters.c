@@ -2,6 +2,7 @@
 #include "ops/query/sql_text.h"
 #include "ops/query/vectors.h"
 #include "store/arrow/list.h"
+#include "store/read/filter.h"
 #include "store/schema/scalar.h"
 #include "store/schema/value.h"
 #include <stdio.h>
@@ -172,7 +173,26 @@ typedef struct binding {
     uint64_t count;
     bool *compared; /* by DuckDB's index of a parameter, from 1 to count */
     bool narrow;
+    const char *text;
+    const op_value *parameters;
 } binding;
+
+/* Does a table function's "where" := FILTER mention the name? The filter is a literal, or a parameter itself. */
+static bool is_in_filter(const binding *to, const char *name)
+{
+    bool follows = false, found = false;
+    for (sql_token token = sql_first_token(to->text); token.length > 0 && !found; token = sql_next_token(token)) {
+        if (follows && token.text[0] == '\'') {
+            char *filter = strndup(token.text, token.length);
+            found = filter && st_filter_mentions(filter, name, strlen(name));
+            free(filter);
+        }
+        for (uint64_t i = 0; follows && sql_is_parameter(token) && i < to->parameters->number; i++)
+            found |= st_filter_mentions(to->parameters->items[i], name, strlen(name));
+        follows = sql_token_in(token, "\"where\"") || (follows && strchr(":=>", token.text[0]));
+    }
+    return found;
+}
 
 static void mark_compared(void *context, const char *name)
 {
@@ -193,7 +213,9 @@ static sluice_status bind_one(const binding *to, const char *parameter, sluice_e
         return pf_fail(err, SLUICE_USAGE, "--param needs NAME=VALUE");
     (void)snprintf(name, sizeof name, "%.*s", (int)strcspn(parameter, ":="), parameter);
     if (duck.bind_parameter_index(to->statement, &index, name))
-        return pf_fail_private(err, SLUICE_USAGE, "unknown parameter", "the query has no parameter $%s", name);
+        return is_in_filter(to, name)
+                   ? SLUICE_OK
+                   : pf_fail_private(err, SLUICE_USAGE, "unknown parameter", "the query has no parameter $%s", name);
     parameter_use use = {.compared = index <= to->count && to->compared[index], .narrow = to->narrow};
     sluice_status status = parse_value(parameter, use, &parsed, &cause);
     if (status == SLUICE_OK) {
@@ -215,7 +237,8 @@ sluice_status sql_bind(void *statement, const char *text, const op_value *parame
 {
     if (parameters->number == 0)
         return SLUICE_OK;
-    binding to = {statement, duck.nparams(statement), .narrow = fallbacks & SQL_INTEGERS};
+    binding to = {statement, duck.nparams(statement), .narrow = fallbacks & SQL_INTEGERS, .text = text,
+                  .parameters = parameters};
     to.compared = calloc(to.count + 1, sizeof *to.compared);
     sluice_status status = to.compared && (fallbacks & SQL_FLOATS || sql_each_compared(text, mark_compared, &to))
                                ? SLUICE_OK

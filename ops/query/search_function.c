@@ -3,6 +3,7 @@
  * session's lock and keeps the rows until the query ends.
  */
 #include "ops/query/search_function.h"
+#include "ops/names.h"
 #include "ops/read/search.h"
 #include "ops/table.h"
 
@@ -51,9 +52,25 @@ static void put_keys(st_json *json, void *value)
     duck.free(text);
 }
 
+/* Destroys `list`. */
+static sluice_status join_names(void *list, pf_buffer *text, sluice_error *err)
+{
+    sluice_status status = SLUICE_OK;
+    for (uint64_t i = 0; i < duck.get_list_size(list) && status == SLUICE_OK; i++) {
+        char *name = sql_take_text(duck.get_list_child(list, i));
+        status = name ? pf_buffer_append_format(text, err, "%s%s", i ? "," : "", name)
+                      : pf_fail(err, SLUICE_USAGE, "a list of names for search contains NULL");
+        duck.free(name);
+    }
+    duck.destroy_value(&list);
+    return status == SLUICE_OK ? pf_buffer_append(text, "", 1, err) : status;
+}
+
 /* Destroys `value`. */
 static sluice_status take_argument(const op_field *field, void *value, pf_buffer *text, sluice_error *err)
 {
+    if (op_takes_names(field) && is_list(value))
+        return join_names(value, text, err);
     if (strcmp(field->name, "keys") == 0 && is_list(value)) {
         st_json json;
         st_json_begin(&json, text);
@@ -115,6 +132,7 @@ static sluice_status declare(void *info, sql_session *session, op_found *found, 
                                                  : duck.bind_get_named_parameter(info, field->name);
         PF_TRY(take_argument(field, value, &bound->arguments[field - op_search_def.fields], err));
     }
+    PF_TRY(sql_default_parameters(session, &op_search_def, bound->arguments, err));
     PF_TRY(make_call(bound, &call, err));
     PF_TRY(op_search_plan(&call, found, err));
     if (found->row_id)

@@ -1,4 +1,7 @@
 #include "ops/query/session.h"
+#include "ops/query/statement.h"
+#include "ops/table.h"
+#include "store/read/filter.h"
 
 void sql_lock(sql_session *session)
 {
@@ -24,6 +27,31 @@ char *sql_take_text(void *value)
     char *text = value && !duck.is_null_value(value) ? duck.get_varchar(value) : NULL;
     duck.destroy_value(&value);
     return text;
+}
+
+sluice_status sql_filter_parameters(const sql_session *session, const char *where, pf_buffer *storage,
+                                    sluice_error *err)
+{
+    const op_value *all = op_field_index(session->call->op, "param") >= 0 ? op_arg(session->call, "param") : NULL;
+    op_call mentioned = {.op = &op_search_def};
+    const char *json = NULL;
+    sluice_status status = SLUICE_OK;
+    for (uint64_t i = 0; all && i < all->number && status == SLUICE_OK; i++)
+        if (st_filter_mentions(where, all->items[i], strcspn(all->items[i], ":=")))
+            status = op_append(op_set(&mentioned, "param"), all->items[i], err);
+    if (status == SLUICE_OK)
+        status = op_query_parameters(&mentioned, storage, &json, err);
+    op_request_free(&mentioned);
+    return status;
+}
+
+sluice_status sql_default_parameters(const sql_session *session, const op_def *op, pf_buffer *arguments,
+                                     sluice_error *err)
+{
+    const int where = op_field_index(op, "where"), params = op_field_index(op, "params");
+    return where >= 0 && params >= 0 && arguments[where].data && !arguments[params].data
+               ? sql_filter_parameters(session, (const char *)arguments[where].data, &arguments[params], err)
+               : SLUICE_OK;
 }
 
 void sql_add_parameter(void *function, const char *name)

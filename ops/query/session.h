@@ -46,6 +46,13 @@ void sql_unlock(sql_session *session);
 const char *sql_note_failure(sql_session *session, const sluice_error *error);
 /* Destroys a table function's argument and returns its text, for duck.free; NULL if it is absent or NULL. */
 char *sql_take_text(void *value);
+/* The query's parameters that a filter mentions, as a JSON object in `storage`, which stays empty if there are none. */
+sluice_status sql_filter_parameters(const sql_session *session, const char *where, pf_buffer *storage,
+                                    sluice_error *err);
+/* Gives a table function of an operation those as its `params`, if it has a filter and no `params`. `arguments`: by field,
+ * zero-terminated, and empty if absent. */
+sluice_status sql_default_parameters(const sql_session *session, const op_def *op, pf_buffer *arguments,
+                                     sluice_error *err);
 /* Adds a parameter of any type; `name` NULL: a positional one. */
 void sql_add_parameter(void *function, const char *name);
 sluice_status sql_register(sql_session *session, const char *name, void *function, sluice_error *err); /* destroys it */

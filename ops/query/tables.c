@@ -94,6 +94,18 @@ static uint64_t estimate_rows(const table *bound)
     return access.by == ST_BY_RUN ? LOOKUP_ROWS : LOOKUP_ROWS + bound->rows / 64;
 }
 
+static sluice_status open_filter(table *bound, const char *where, const char *parameters, sluice_error *err)
+{
+    pf_buffer storage = {0};
+    sluice_status status = parameters ? SLUICE_OK : sql_filter_parameters(bound->session, where, &storage, err);
+    if (!parameters) /* an unbound $name is an error */
+        parameters = storage.data ? (const char *)storage.data : "{}";
+    if (status == SLUICE_OK)
+        status = st_filter_open(bound->session->call->snapshot, bound->type, where, parameters, &bound->own, err);
+    pf_buffer_free(&storage);
+    return status;
+}
+
 static sluice_status bind_type(void *info, sql_session *session, const char *name, const char *where,
                                const char *parameters, sluice_error *err)
 {
@@ -107,7 +119,7 @@ static sluice_status bind_type(void *info, sql_session *session, const char *nam
     PF_TRY(st_snapshot_count(snapshot, bound->type, &bound->rows, err));
     bound->use = &session->tables[bound->type - st_snapshot_view(snapshot)->schema->types];
     if (where)
-        PF_TRY(st_filter_open(snapshot, bound->type, where, parameters, &bound->own, err));
+        PF_TRY(open_filter(bound, where, parameters, err));
     else if (++bound->use->binds > bound->use->references) /* one of them has no filter */
         bound->use->references = 0;
     duck.bind_set_cardinality(info, estimate_rows(bound), !filter_of(bound));

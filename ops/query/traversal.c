@@ -88,6 +88,7 @@ static void bind_traversal(void *info, const op_def *op, uint32_t count)
 {
     traversal *bound = malloc(sizeof *bound);
     char name[OP_NAME_BYTES];
+    sluice_error error = {0};
     if (!bound) {
         duck.bind_set_error(info, "Out of Memory Error");
         return;
@@ -97,10 +98,11 @@ static void bind_traversal(void *info, const op_def *op, uint32_t count)
         void *value = op->fields[i].traits & OP_OPERAND
                           ? duck.bind_get_parameter(info, position++)
                           : duck.bind_get_named_parameter(info, op_member_name(&op->fields[i], name));
-        sluice_error error;
         if (take_argument(value, op->fields[i].kind == OP_LIST, &bound->arguments[i], &error) != SLUICE_OK)
             duck.bind_set_error(info, sql_note_failure(bound->session, &error));
     }
+    if (sql_default_parameters(bound->session, op, bound->arguments, &error) != SLUICE_OK)
+        duck.bind_set_error(info, sql_note_failure(bound->session, &error));
     for (uint32_t i = 0; i < count; i++)
         sql_add_column(info, columns[i].name, &(st_column_spec){.type = columns[i].type});
     duck.bind_set_bind_data(info, bound, free_traversal);

@@ -73,7 +73,7 @@ sluice_status op_search_plan(op_call *call, op_found *found, sluice_error *err)
     for (uint32_t i = 0; !names && i < found->layout_count; i++)
         if (format_of(call) != OP_FORMAT_TABLE || st_vector_length(found->layout[i].type) == 0)
             PF_TRY(PF_ARRAY_PUSH(&found->specs, err, &found->layout[i]));
-    for (const char *at = names; at; at = at[0] ? at + 1 : NULL) {
+    for (const char *at = names && names[0] ? names : NULL; at; at = at[0] ? at + 1 : NULL) {
         const size_t length = strcspn(at, ",");
         char name[300]; /* longer than any */
         (void)snprintf(name, sizeof name, "%.*s", (int)(length < sizeof name ? length : sizeof name), at);

@@ -89,6 +89,15 @@ def as_list(value: Any) -> Any:
     return value.to_list() if hasattr(value, "to_list") else value  # of pandas or polars
 
 
+def filter_parameters(parameters: Mapping[str, Any] | None) -> str | None:
+    """The values of a filter's $names, as a JSON object."""
+    if parameters is None:
+        return None
+    if not isinstance(parameters, Mapping):
+        raise TypeError(f"the parameters of a filter are a dict by name, not a {type(parameters).__name__}")
+    return to_json({name: as_list(value) for name, value in parameters.items()})
+
+
 def sql_parameter(name: str | int, value: Any) -> str:
     """A value as `sluice sql --param` takes it."""
     if isinstance(value, str):

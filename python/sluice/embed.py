@@ -10,6 +10,7 @@ from __future__ import annotations
 import hashlib
 import itertools
 import json
+import math
 from typing import TYPE_CHECKING, Any, Callable, Iterator, Mapping, Sequence
 
 from ._values import Document
@@ -47,6 +48,15 @@ def _identity(type: str, is_edge: bool, key: list[str] | None, row: Document) ->
         return {**kind, "_row_id": row["_row_id"]}
     ends = {end: row[end] for end in ("from", "to") if is_edge}
     return {**kind, **ends, **({"key": {name: row[name] for name in key}} if key else {})}
+
+
+def _check_finite(vector: Any, identity: Document) -> None:
+    for number, item in enumerate(vector if isinstance(vector, (list, tuple)) else (), 1):
+        if hasattr(item, "__float__") and not math.isfinite(item):
+            raise ValueError(
+                f"`using` returned {item} as item {number} of the vector for {json.dumps(identity, default=str)}: "
+                "all items must be finite; correct the function, or exclude the row with `where`"
+            )
 
 
 def _commit(graph: Graph, changes: list[Document], branch: str | None) -> int:
@@ -109,6 +119,8 @@ def embed(
             if len(made) != len(texts) or any(each is None for each in made):
                 raise ValueError(f"`using` must return one vector for each of the {len(texts)} texts")
             vectors = dict(zip(texts, made))
+            for row, text, _ in batch:
+                _check_finite(vectors.get(text), _identity(type, is_edge, key, row))
             updated += _commit(
                 graph,
                 [

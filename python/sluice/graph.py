@@ -15,14 +15,15 @@ from ._local import Local, call_library, rows_in_files
 from ._operation import Operation, Progress
 from ._sources import Input, Sources, resolve
 from ._statements import Sessions, Transaction
-from ._values import Document, Path, Place, Schema, choice, from_timestamp, place, schema_text, to_json
+from ._values import (Document, Path, Place, Schema, choice, filter_parameters, from_timestamp, place, schema_text,
+                      to_json)
 from .embed import Embedder, embed
 from .errors import MergeConflict, SluiceError, refusal
 from .feed import Feed, change_from_json
 from .result import Result
 from .results import (Branch, Change, Checkpoint, Collected, Commit, Conflict, Copied, Difference, Hop, MergeReceipt,
                       Neighbor, Receipt, Reject)
-from .snapshot import Snapshot, filter_parameters, joined, read_through_file, sql_request, sql_table
+from .snapshot import Snapshot, joined, read_through_file, sql_request, sql_table
 from .table import Table
 
 if TYPE_CHECKING:

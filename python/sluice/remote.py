@@ -17,13 +17,13 @@ from ._local import rows_in_files
 from ._operation import Operation, Progress, new_operation_id
 from ._sources import Sources, resolve
 from ._statements import Transaction
-from ._values import Document, Path, Place, choice, from_microseconds, from_timestamp, place
+from ._values import Document, Path, Place, choice, filter_parameters, from_microseconds, from_timestamp, place
 from .errors import SluiceError, refusal
 from .feed import Feed, change_from_json
 from .graph import Graph, schema_at
 from .result import Result, from_pieces
 from .results import Change, Copied, Neighbor, Receipt, Reject
-from .snapshot import Snapshot, _key_text, filter_parameters, joined, query_request, read_through_file
+from .snapshot import Snapshot, _key_text, joined, query_request, read_through_file
 from .table import Table
 
 if TYPE_CHECKING:

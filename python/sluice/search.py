@@ -7,7 +7,7 @@ import base64
 from typing import TYPE_CHECKING, Any, Iterable, Mapping, Sequence
 
 from ._operation import Operation
-from ._values import Document, to_json
+from ._values import Document, filter_parameters, to_json
 from .display import shown_as_table
 
 if TYPE_CHECKING:
@@ -53,7 +53,7 @@ def request(type: str, text: str | None = None, *, vector: Any = None, where: st
         raise TypeError("keys is a list of keys; put a single key in a list")
     fields = {"type": type, "text": text and text.replace("\0", " "), "where": where, "limit": limit, "format": "arrow",
               "vector": None if vector is None else _vector(vector),
-              "params": None if parameters is None else to_json(parameters),
+              "params": filter_parameters(parameters),
               "keys": None if keys is None else to_json(list(_as_list(keys))),
               "columns": None if columns is None else _names("columns", columns) or "_score",
               "using": _names("using", using), "on": _names("on", on), "language": language, "metric": metric,

@@ -17,7 +17,8 @@ from ._command import scratch_directory
 from ._library import ffi, lib, string
 from ._local import call_library
 from ._operation import Operation
-from ._values import Document, Place, as_list, choice, from_json, from_microseconds, place, sql_parameter, to_json
+from ._values import (Document, Place, choice, filter_parameters, from_json, from_microseconds, place, sql_parameter,
+                      to_json)
 from .display import Preview, shown_as_table
 from .elements import parameters_text
 from .errors import SluiceError, batches
@@ -52,15 +53,6 @@ def _names(columns: Sequence[str] | None) -> list[str]:
 
 def joined(columns: Sequence[str] | None) -> str | None:
     return ",".join(_names(columns)) or None
-
-
-def filter_parameters(parameters: Mapping[str, Any] | None) -> str | None:
-    """The values of a filter's $names, as a JSON object."""
-    if parameters is None:
-        return None
-    if not isinstance(parameters, Mapping):
-        raise TypeError(f"the parameters of a filter are a dict by name, not a {type(parameters).__name__}")
-    return to_json({name: as_list(value) for name, value in parameters.items()})
 
 
 def _edges(edge: str | Sequence[str] | None) -> str | list[str] | None:

@@ -41,9 +41,8 @@ static void space_free(space *in)
 }
 
 /* The caller frees it, also on failure. */
-static sluice_status space_init(space *in, const st_type_def *type, const st_index_def *def, sluice_error *err)
+static sluice_status space_init(space *in, uint32_t dimensions, const st_index_def *def, sluice_error *err)
 {
-    const uint32_t dimensions = st_vector_length(type->properties[def->properties[0]].type);
     const uint32_t padded = (dimensions + 63) / 64 * 64, span = UINT32_C(1) << (31 - __builtin_clz(padded));
     const float size = 1 / sqrtf((float)span), signs[] = {size, -size};
     uint64_t random = 1;
@@ -230,7 +229,8 @@ static sluice_status begin_builder(const st_type_def *type, const st_index_def *
 {
     vector_builder *builder = NULL;
     PF_TRY(PF_NEW(builder, 1, err));
-    sluice_status status = space_init(&builder->in, type, def, err);
+    sluice_status status =
+        space_init(&builder->in, st_vector_length(type->properties[def->properties[0]].type), def, err);
     if (status == SLUICE_OK)
         *ret_builder = builder;
     else
@@ -289,7 +289,8 @@ sluice_status st_vector_query_open(const st_type_def *type, const st_index_def *
 {
     st_vector_query *query = NULL;
     PF_TRY(PF_NEW(query, 1, err));
-    sluice_status status = space_init(&query->in, type, def, err);
+    const uint32_t fixed = st_vector_length(type->properties[def->properties[0]].type);
+    sluice_status status = space_init(&query->in, fixed ? fixed : (uint32_t)(vector.length / sizeof(float)), def, err);
     if (status == SLUICE_OK)
         status = take_vector(query, type, def, vector, err);
     if (status == SLUICE_OK)
@@ -310,18 +311,23 @@ void st_vector_query_close(st_vector_query *query)
     free(query);
 }
 
-sluice_status st_vector_distance(const st_vector_query *query, const st_column *column, uint64_t row,
-                                 double *ret_distance, sluice_error *err)
+double st_vector_distance_to(const st_vector_query *query, const void *vector)
 {
     const space *in = &query->in;
-    const void *vector = NULL;
-    PF_TRY(read_vector(in, column, row, &vector, err));
-    double sum = vector ? in->kernels->product(vector, query->vector, in->rotation.dimensions, in->metric == L2) : NAN;
-    if (vector && in->metric == COSINE) {
+    double sum = in->kernels->product(vector, query->vector, in->rotation.dimensions, in->metric == L2);
+    if (in->metric == COSINE) {
         const double scale = scale_of(in, product(in, vector, vector));
         sum = scale > 0 ? 2 - 2 * fmax(fmin(sum * scale * query->scale, 1), -1) : NAN;
     }
-    *ret_distance = !isfinite(sum) ? NAN : in->metric == DOT ? -sum : sum;
+    return !isfinite(sum) ? NAN : in->metric == DOT ? -sum : sum;
+}
+
+sluice_status st_vector_distance(const st_vector_query *query, const st_column *column, uint64_t row,
+                                 double *ret_distance, sluice_error *err)
+{
+    const void *vector = NULL;
+    PF_TRY(read_vector(&query->in, column, row, &vector, err));
+    *ret_distance = vector ? st_vector_distance_to(query, vector) : NAN;
     return SLUICE_OK;
 }
 

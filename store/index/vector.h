@@ -22,13 +22,15 @@
 /* A query vector with a metric. Distances are smaller for nearer rows: 2 - 2 * cosine, the square of l2, or -dot. */
 typedef struct st_vector_query st_vector_query;
 
-/* `vector` holds floats, and is copied. USAGE unless it has the property's length and could be a hit itself. */
+/* `vector` holds floats, and is copied. USAGE unless it has the property's length, if that is fixed, and could be a hit itself. */
 sluice_status st_vector_query_open(const st_type_def *type, const st_index_def *def, st_datum vector,
                                    st_vector_query **ret_query, sluice_error *err);
 void st_vector_query_close(st_vector_query *query); /* NULL allowed */
 /* The exact distance of a row; NaN if it is never a hit. CORRUPT if its length is wrong. */
 sluice_status st_vector_distance(const st_vector_query *query, const st_column *column, uint64_t row,
                                  double *ret_distance, sluice_error *err);
+/* The same for as many floats as the query has. */
+double st_vector_distance_to(const st_vector_query *query, const void *vector);
 /* What users see, and larger for nearer rows: the cosine, the negated distance, or the dot product. */
 double st_vector_score(const st_vector_query *query, double distance);
 

@@ -49,6 +49,15 @@ static bool is_word(const char *at, const char *word)
     return st_ascii_is(at, length, word) && (at[length] == '\0' || is_blank(at[length]) || at[length] == '(');
 }
 
+bool st_filter_mentions(const char *text, const char *name, size_t length)
+{
+    for (const char *at = strchr(text, '$'); at; at = strchr(at + 1, '$'))
+        if (strnlen(at + 1, length) == length && memcmp(at + 1, name, length) == 0 &&
+            strchr(" \t\n,)'", at[1 + length]))
+            return true;
+    return false;
+}
+
 /* Skips a keyword. No blank is needed before a quote or a parameter. */
 static bool take_keyword(parser *p, const char *word)
 {

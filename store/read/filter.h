@@ -31,6 +31,8 @@ sluice_status st_filter_parse(const char *text, const st_column_spec *specs, uin
 /* The same with the values of $name, as the text of a JSON object (NULL: none). The filter keeps no pointer into it. */
 sluice_status st_filter_parse_with(const char *text, const char *parameters, const st_column_spec *specs,
                                    uint32_t count, st_filter **ret_filter, sluice_error *err);
+/* Does $name occur in the text, even within quotes? For callers that have more parameters than they want to pass. */
+bool st_filter_mentions(const char *text, const char *name, size_t length);
 void st_filter_free(st_filter *filter); /* NULL allowed */
 /* Sets needed[i] for every column that it looks at. */
 void st_filter_mark(const st_filter *filter, bool *needed);

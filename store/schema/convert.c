@@ -93,12 +93,14 @@ static st_datum keep(st_converter *c, const void *bytes, size_t length)
     return (st_datum){c->room.fixed, length};
 }
 
-static st_datum convert_float(st_converter *c, double wide, st_type to)
+static st_datum convert_float(st_converter *c, double wide, st_type to, bool rounds)
 {
     if (to == ST_FLOAT64)
         return keep(c, &wide, sizeof wide);
-    const float narrow = isfinite(wide) && fabs(wide) > 0x1.fffffep127 ? 0 : (float)wide;
-    return (double)narrow == wide || isnan(wide) ? keep(c, &narrow, sizeof narrow) : (st_datum){0};
+    if (isfinite(wide) && fabs(wide) > 0x1.fffffep127)
+        return (st_datum){0};
+    const float narrow = (float)wide;
+    return rounds || (double)narrow == wide || isnan(wide) ? keep(c, &narrow, sizeof narrow) : (st_datum){0};
 }
 
 static st_datum convert_timestamp(st_converter *c, st_datum value)
@@ -109,15 +111,15 @@ static st_datum convert_timestamp(st_converter *c, st_datum value)
     return us % DAY_US == 0 ? keep(c, &days, sizeof days) : (st_datum){0};
 }
 
-static sluice_status convert_one(st_converter *c, st_type from, st_datum value, st_type to, st_datum *ret_value,
-                                 sluice_error *err)
+static sluice_status convert_one(st_converter *c, st_type from, st_datum value, st_type to, bool rounds,
+                                 st_datum *ret_value, sluice_error *err)
 {
     char digits[ST_SCALAR_TEXT_MAX];
     __int128 integer;
     PF_ERROR(cause);
     *ret_value = (st_datum){0};
     if ((is_float(from) && is_float(to)) || (from == ST_TIMESTAMP && to == ST_DATE)) {
-        *ret_value = is_float(to) ? convert_float(c, float_of(from, value), to) : convert_timestamp(c, value);
+        *ret_value = is_float(to) ? convert_float(c, float_of(from, value), to, rounds) : convert_timestamp(c, value);
         return SLUICE_OK;
     }
     c->text.length = 0;
@@ -138,8 +140,8 @@ static sluice_status convert_one(st_converter *c, st_type from, st_datum value, 
         *ret_value = (st_datum){0};
         return strcmp(cause.message, PF_NO_MEMORY) == 0 ? pf_fail_memory(err) : SLUICE_OK;
     }
-    const bool rounds = is_float(st_type_has_items(to) ? st_type_item(to) : to);
-    return rounds && ret_value->bytes ? check_digits(c, from, to, ret_value, err) : SLUICE_OK;
+    const bool floats = is_float(st_type_has_items(to) ? st_type_item(to) : to);
+    return floats && !rounds && ret_value->bytes ? check_digits(c, from, to, ret_value, err) : SLUICE_OK;
 }
 
 static sluice_status convert_items(st_converter *c, st_type from, st_datum rest, st_type to, st_datum *ret_value,
@@ -151,7 +153,7 @@ static sluice_status convert_items(st_converter *c, st_type from, st_datum rest,
     for (st_datum item; st_items_next(from, &rest, &item); count++) {
         const bool is_null = !item.bytes;
         if (!is_null)
-            PF_TRY(convert_one(c, st_type_item(from), item, st_type_item(to), &item, err));
+            PF_TRY(convert_one(c, st_type_item(from), item, st_type_item(to), st_vector_length(to) > 0, &item, err));
         if (!item.bytes && (!is_null || st_vector_length(to)))
             return SLUICE_OK;
         PF_TRY(st_items_put(to, item, &c->items, err));
@@ -165,8 +167,9 @@ sluice_status st_datum_convert(st_converter *converter, st_type from, st_datum v
                                sluice_error *err)
 {
     PF_ASSERT(value.bytes);
-    return st_type_has_items(from) && st_type_has_items(to) ? convert_items(converter, from, value, to, ret_value, err)
-                                                            : convert_one(converter, from, value, to, ret_value, err);
+    return st_type_has_items(from) && st_type_has_items(to)
+               ? convert_items(converter, from, value, to, ret_value, err)
+               : convert_one(converter, from, value, to, st_vector_length(to) > 0, ret_value, err);
 }
 
 /* ---- tables ---- */

@@ -2,7 +2,8 @@
  * Exact conversion of values between property types, and whether stored rows need it.
  *
  * A value converts as it would through an export and a load, by its text, but only if nothing is lost: no digit is
- * rounded away, a timestamp keeps its time of day, and a string that becomes a number has no leading zero.
+ * rounded away, a timestamp keeps its time of day, and a string that becomes a number has no leading zero. The one
+ * exception is a vector, which has no wider type: its items are rounded to float32, as in a load.
  */
 #ifndef STORE_SCHEMA_CONVERT_H
 #define STORE_SCHEMA_CONVERT_H

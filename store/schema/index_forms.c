@@ -27,6 +27,21 @@ static sluice_status parse_on(const st_schema_parser *parser, const st_node *ind
     return SLUICE_OK;
 }
 
+static sluice_status parse_labels(const st_schema_parser *parser, const st_node *labels, st_index_def *def)
+{
+    sluice_error cause = {0};
+    if (!labels)
+        return SLUICE_OK;
+    PF_TRY(st_schema_expect(parser, labels, ST_NODE_ARRAY));
+    for (const st_node *label = labels->first; label; label = label->next) {
+        PF_TRY(st_schema_expect(parser, label, ST_NODE_STRING));
+        const sluice_status status = st_index_add_label(def, label->text, label->length, &cause);
+        if (status != SLUICE_OK)
+            return st_schema_fault(parser, label, status, "%s", cause.text);
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status parse_index(const st_schema_parser *parser, const st_node *index, st_type_def *type)
 {
     uint32_t properties[ST_INDEX_PROPERTIES_MAX], count = 0;
@@ -41,14 +56,16 @@ static sluice_status parse_index(const st_schema_parser *parser, const st_node *
     if (!word || word->kind != ST_NODE_STRING || !find_kind(word->text, &kind))
         return st_schema_fault(parser, word ? word : index, SLUICE_INPUT_SYNTAX,
                                "an index needs the \"kind\" sorted, text or vector");
-    const char *const members[] = {"kind", "on", st_index_option_name(kind), NULL};
+    const char *const members[] = {"kind", "on", "labels", st_index_option_name(kind), NULL};
     PF_TRY(st_schema_expect_members(parser, index, members));
     PF_TRY(parse_on(parser, index, type, properties, &count));
-    const st_node *option = members[2] ? st_node_member(index, members[2]) : NULL;
+    const st_node *option = members[3] ? st_node_member(index, members[3]) : NULL;
     if (option)
         PF_TRY(st_schema_expect(parser, option, ST_NODE_STRING));
-    if (st_index_define(type, kind, properties, count, option ? option->text : NULL, &def, &cause) == SLUICE_OK)
+    if (st_index_define(type, kind, properties, count, option ? option->text : NULL, &def, &cause) == SLUICE_OK) {
+        PF_TRY(parse_labels(parser, st_node_member(index, "labels"), &def));
         return st_type_add_index(type, index->name, &def, parser->err);
+    }
     (void)st_schema_fault(parser, index, SLUICE_INPUT_SYNTAX, "%s", cause.text);
     pf_hint(parser->err, "%s", cause.hint);
     return SLUICE_INPUT_SYNTAX;
@@ -87,9 +104,17 @@ static bool decode_index(const cJSON *index, const st_type_def *type, st_index_d
         properties[count++] = (uint32_t)st_type_find_property_id(type, id);
     }
     const char *option = st_index_option_name(kind);
-    return st_index_define(type, kind, properties, count,
-                           option ? cJSON_GetStringValue(st_json_field(index, option)) : NULL, ret_def,
-                           NULL) == SLUICE_OK;
+    if (st_index_define(type, kind, properties, count,
+                        option ? cJSON_GetStringValue(st_json_field(index, option)) : NULL, ret_def, NULL) != SLUICE_OK)
+        return false;
+    const cJSON *labels = st_json_field(index, "labels");
+    cJSON_ArrayForEach(item, labels)
+    {
+        if (!cJSON_IsString(item) ||
+            st_index_add_label(ret_def, item->valuestring, strlen(item->valuestring), NULL) != SLUICE_OK)
+            return false;
+    }
+    return true;
 }
 
 sluice_status st_indexes_decode(const cJSON *object, st_type_def *type, sluice_error *err)
@@ -137,6 +162,13 @@ void st_indexes_write(st_json *json, const st_type_def *type, bool ids)
         write_on(json, type, def, ids);
         if (st_index_option_name(def->kind))
             st_json_named_text(json, st_index_option_name(def->kind), def->option);
+        if (def->labels[0]) {
+            st_json_name(json, "labels");
+            st_json_array(json);
+            for (uint32_t i = 0; st_index_label(type, def, i); i++)
+                st_json_text(json, st_index_label(type, def, i));
+            st_json_array_end(json);
+        }
         st_json_object_end(json);
     }
     st_json_object_end(json);

@@ -58,6 +58,17 @@ bool st_index_accepts(st_index_kind kind, st_type type)
     return rules[kind].accepts(type);
 }
 
+static bool is_number_list(st_type type)
+{
+    const st_type item = st_type_kind(type) == ST_LIST ? st_type_item(type) : ST_STRING;
+    return item == ST_FLOAT64 || item == ST_FLOAT32 || item == ST_INT64 || item == ST_INT32;
+}
+
+bool st_search_accepts(st_index_kind kind, st_type type)
+{
+    return st_index_accepts(kind, type) || (kind == ST_INDEX_VECTOR && is_number_list(type));
+}
+
 static sluice_status find_option(const struct kind_rules *kind, const char *option, const char **ret_option,
                                  sluice_error *err)
 {
@@ -85,7 +96,11 @@ static sluice_status check_property(const struct kind_rules *kind, const st_prop
     pf_fail_private(err, SLUICE_USAGE, "a property does not suit the kind of index",
                     "a %s index cannot be on \"%s\", which has type %s", kind->name, property->name,
                     st_type_name(property->type));
-    pf_hint(err, "a %s index needs a property of %s%s", kind->name, kind->option ? "type " : "", kind->types);
+    if (kind->accepts == is_vector && is_number_list(property->type))
+        pf_hint(err, "change its type to vector<N> in the output of `sluice schema show GRAPH`, and run `sluice schema "
+                     "apply GRAPH FILE`; a search with --on needs no index");
+    else
+        pf_hint(err, "a %s index needs a property of %s%s", kind->name, kind->option ? "type " : "", kind->types);
     return SLUICE_USAGE;
 }
 
@@ -114,11 +129,67 @@ sluice_status st_index_define(const st_type_def *type, st_index_kind kind, const
     return find_option(own, option, &ret_def->option, err);
 }
 
+sluice_status st_index_define_search(const st_type_def *type, st_index_kind kind, const uint32_t *properties,
+                                     uint32_t count, const char *option, st_index_def *ret_def, sluice_error *err)
+{
+    if (kind != ST_INDEX_VECTOR || count != 1 || !is_number_list(type->properties[properties[0]].type))
+        return st_index_define(type, kind, properties, count, option, ret_def, err);
+    *ret_def = (st_index_def){.kind = kind, .properties = {properties[0]}, .count = 1};
+    return find_option(&rules[kind], option, &ret_def->option, err);
+}
+
+const char *st_index_label(const st_type_def *type, const st_index_def *def, uint32_t index)
+{
+    const char *label = def->labels;
+    if (!*label)
+        return index == 0 && st_type_label_count(type) == 1 ? st_type_label(type, 0) : NULL;
+    for (; *label && index > 0; index--)
+        label += strlen(label) + 1;
+    return *label ? label : NULL;
+}
+
+sluice_status st_index_add_label(st_index_def *def, const char *label, size_t length, sluice_error *err)
+{
+    char *end = def->labels;
+    if (!st_label_is_valid(label, length))
+        return pf_fail(err, SLUICE_INVALID_NAME, "a label has 1 to 255 bytes and no control characters");
+    for (; *end; end += strlen(end) + 1)
+        if (strlen(end) == length && memcmp(end, label, length) == 0)
+            return SLUICE_OK;
+    if ((size_t)(end - def->labels) + length + 2 > sizeof def->labels)
+        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "the labels of an index have more than %zu bytes",
+                       sizeof def->labels - 2);
+    memcpy(end, label, length);
+    return SLUICE_OK;
+}
+
+void st_index_take_labels(const st_type_def *type, st_index_def *def, const st_type_def *owner,
+                          const st_index_def *source)
+{
+    const char *first = st_index_label(owner, source, 0);
+    memset(def->labels, 0, sizeof def->labels);
+    if (st_index_label(owner, source, 1))
+        memcpy(def->labels, source->labels, sizeof def->labels);
+    else if (first && (st_type_label_count(type) != 1 || !st_type_has_label(type, first)))
+        memcpy(def->labels, first, strlen(first) + 1);
+}
+
+bool st_index_reaches(const st_type_def *type, const st_index_def *def, const st_type_def *other)
+{
+    const char *label = st_index_label(type, def, 0);
+    if (!label || type->edge != other->edge)
+        return type->table == other->table;
+    for (uint32_t i = 1; label && !st_type_may_have_label(other, label); i++)
+        label = st_index_label(type, def, i);
+    return label != NULL;
+}
+
 bool st_index_same(const st_type_def *a, const st_index_def *one, const st_type_def *b, const st_index_def *two)
 {
     if (!one || !two)
         return one == two;
-    bool same = one->kind == two->kind && one->count == two->count && one->option == two->option;
+    bool same = one->kind == two->kind && one->count == two->count && one->option == two->option &&
+                memcmp(one->labels, two->labels, sizeof one->labels) == 0;
     for (uint32_t i = 0; same && i < one->count; i++)
         same = a->properties[one->properties[i]].id == b->properties[two->properties[i]].id;
     return same;

@@ -3,6 +3,9 @@
  *
  * A definition says what is indexed, and store/index keeps the files. It owns no memory, so it may be copied by
  * assignment. A type's definitions are in ascending order of their names.
+ *
+ * Files always cover all rows of a type. A definition's labels matter only to statements, for which an index covers the
+ * nodes or relationships that have any of them, whatever their types.
  */
 #ifndef STORE_SCHEMA_INDEXES_H
 #define STORE_SCHEMA_INDEXES_H
@@ -26,6 +29,7 @@ typedef struct st_index_def {
     uint32_t properties[ST_INDEX_PROPERTIES_MAX]; /* indexes into the type's properties */
     uint32_t count;
     const char *option; /* static; "" for a kind without one */
+    char labels[1024];  /* each ends with a zero byte, and an empty one ends them all; read with st_index_label */
 } st_index_def;
 
 const char *st_index_kind_name(st_index_kind kind);
@@ -34,6 +38,22 @@ const char *st_index_option_name(st_index_kind kind); /* NULL for a kind without
  * not suit the kind. */
 sluice_status st_index_define(const st_type_def *type, st_index_kind kind, const uint32_t *properties, uint32_t count,
                               const char *option, st_index_def *ret_def, sluice_error *err);
+/* The same for one search, which can also scan a list of numbers as a vector. */
+sluice_status st_index_define_search(const st_type_def *type, st_index_kind kind, const uint32_t *properties,
+                                     uint32_t count, const char *option, st_index_def *ret_def, sluice_error *err);
+bool st_search_accepts(st_index_kind kind, st_type type);
+
+/* Label number `index`, or NULL. A definition that names none has its type's only label; if the type has several or none,
+ * the definition has none and covers exactly the type. */
+const char *st_index_label(const st_type_def *type, const st_index_def *def, uint32_t index);
+/* Ignores a repeated label. RESOURCE_LIMIT if there is no room; INVALID_NAME. */
+sluice_status st_index_add_label(st_index_def *def, const char *label, size_t length, sluice_error *err);
+/* Gives `def` the labels that `source` has in `owner`, but leaves them out if they only repeat the label of `type`. */
+void st_index_take_labels(const st_type_def *type, st_index_def *def, const st_type_def *owner,
+                          const st_index_def *source);
+/* Can a row of `other` have a label of this index of `type`? */
+bool st_index_reaches(const st_type_def *type, const st_index_def *def, const st_type_def *other);
+
 const st_index_def *st_type_find_index(const st_type_def *type, const char *name);    /* NULL when absent */
 const st_index_def *st_type_sorted_index(const st_type_def *type, uint32_t property); /* NULL when absent */
 bool st_index_accepts(st_index_kind kind, st_type type);

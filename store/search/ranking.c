@@ -2,8 +2,10 @@
  * What text and vector search share (see store/search/ranking.h).
  */
 #include "store/search/ranking.h"
+#include "store/arrow/list.h"
 #include "store/read/reader.h"
 #include "store/read/selection.h"
+#include "store/schema/labels.h"
 
 int st_compare_hits(const void *left, const void *right)
 {
@@ -60,6 +62,58 @@ static bool keep_places(const st_searcher *searcher, uint32_t fragment, uint64_t
     return any != 0;
 }
 
+static void clear_outside(const st_searcher *searcher, uint32_t fragment, uint64_t *bits)
+{
+    uint64_t places[256], next = (uint64_t)fragment << 32;
+    for (uint32_t count; (count = st_row_set_read(searcher->outside, next, places, sizeof places / sizeof *places));
+         next = places[count - 1] + 1) {
+        for (uint32_t i = 0; i < count; i++) {
+            if (places[i] >> 32 != fragment)
+                return;
+            bits[(uint32_t)places[i] / 64] &= ~(UINT64_C(1) << places[i] % 64);
+        }
+    }
+}
+
+static bool has_label(const st_searcher *searcher, const st_index_def *def, st_datum rest)
+{
+    for (st_datum item; st_items_next(ST_LIST_OF(ST_STRING), &rest, &item);) {
+        const char *label = NULL;
+        for (uint32_t i = 0; (label = st_index_label(searcher->type, def, i)); i++)
+            if (item.length == strlen(label) && memcmp(item.bytes, label, item.length) == 0)
+                return true;
+    }
+    return false;
+}
+
+sluice_status st_searcher_match_labels(st_searcher *searcher, const st_index_def *def, sluice_error *err)
+{
+    const int column = st_type_find_property(searcher->type, ST_PROPERTY_LABELS);
+    const char *label = NULL;
+    bool by_default = false;
+    if (column < 0 || !st_index_label(searcher->type, def, 0))
+        return SLUICE_OK;
+    for (uint32_t i = 0; (label = st_index_label(searcher->type, def, i)); i++)
+        by_default |= st_type_has_label(searcher->type, label);
+    for (uint32_t fragment = 0; fragment < searcher->list->count; fragment++) {
+        st_stored stored = {0};
+        for (uint64_t at = 0; at < searcher->list->fragments[fragment].fragment.rows; at++) {
+            if (at >= stored.end) {
+                PF_TRY(st_searcher_read(searcher, fragment, at, (uint32_t)column, &stored, err));
+                PF_TRY(st_watch_step(searcher->request->watch, stored.end - stored.first, err));
+            }
+            if (st_column_is_null(&stored.column, at - stored.first)
+                    ? by_default
+                    : has_label(searcher, def, st_column_datum(&stored.column, at - stored.first)))
+                continue;
+            if (!searcher->outside)
+                PF_TRY(st_row_set_new(&searcher->outside, err));
+            PF_TRY(st_row_set_add(searcher->outside, (uint64_t)fragment << 32 | at, err));
+        }
+    }
+    return SLUICE_OK;
+}
+
 sluice_status st_searcher_select(st_searcher *searcher, uint32_t fragment, const uint64_t **ret_bits, bool *ret_any,
                                  sluice_error *err)
 {
@@ -70,10 +124,12 @@ sluice_status st_searcher_select(st_searcher *searcher, uint32_t fragment, const
     *ret_bits = NULL;
     *ret_any = dead < rows &&
                (!searcher->places || st_row_set_count_range(searcher->places, (uint64_t)fragment << 32, rows) > 0);
-    if (!*ret_any || (dead == 0 && !searcher->filter && !searcher->places))
+    if (!*ret_any || (dead == 0 && !searcher->filter && !searcher->places && !searcher->outside))
         return SLUICE_OK;
     PF_TRY(PF_ARRAY_RESERVE(&searcher->bits, words, err));
     PF_TRY(st_select_bitmap(searcher->reader, searcher->filter, fragment, searcher->bits.items, &count, err));
+    if (searcher->outside)
+        clear_outside(searcher, fragment, searcher->bits.items);
     *ret_bits = searcher->bits.items;
     *ret_any = count > 0 && (!searcher->places || keep_places(searcher, fragment, searcher->bits.items, words));
     return SLUICE_OK;
@@ -131,6 +187,7 @@ void st_searcher_free(st_searcher *searcher)
 {
     st_filter_free(searcher->filter);
     st_row_set_free(searcher->places);
+    st_row_set_free(searcher->outside);
     st_fragment_close(searcher->unpacked);
     free(searcher->bits.items);
 }

@@ -37,6 +37,8 @@ typedef struct st_searcher {
     const st_table_list *list;
     st_filter *filter;
     st_row_set *places;      /* NULL: no restriction */
+    st_row_set *outside;     /* the places of rows that lack the labels of the request's index; NULL: none */
+    st_text_totals *counts;  /* if set, a text search only adds to these */
     PF_ARRAY(uint64_t) bits; /* of the fragment that was selected last */
     bool damaged;            /* the last failure came from an index file */
     /* A compressed fragment is opened a second time, so that its batches can be released one by one. */
@@ -45,6 +47,8 @@ typedef struct st_searcher {
 } st_searcher;
 
 void st_searcher_free(st_searcher *searcher);
+/* Sets `outside`. */
+sluice_status st_searcher_match_labels(st_searcher *searcher, const st_index_def *def, sluice_error *err);
 /* Finds the rows of a fragment that may be hits, and checks for cancellation. *ret_bits, valid until the next call, is
  * NULL if all may. */
 sluice_status st_searcher_select(st_searcher *searcher, uint32_t fragment, const uint64_t **ret_bits, bool *ret_any,

@@ -1,6 +1,7 @@
 /*
  * A search's request, and the fusion of its two rankings (see store/search/search.h).
  */
+#include "store/read/extra_scan.h"
 #include "store/read/key_text.h"
 #include "store/read/reader.h"
 #include "store/read/selection.h"
@@ -58,7 +59,7 @@ static sluice_status add_property(const st_type_def *type, const char *name, hal
     const int property = st_type_find_property(type, name);
     if (property < 0)
         return fail_unknown(type, name, false, err);
-    const bool is_vector = st_vector_length(type->properties[property].type) > 0;
+    const bool is_vector = st_search_accepts(ST_INDEX_VECTOR, type->properties[property].type);
     half *to = &halves[halves[VECTOR].query && (is_vector || !halves[TEXT].query) ? VECTOR : TEXT];
     if (to->count == ST_INDEX_PROPERTIES_MAX)
         return pf_fail(err, SLUICE_USAGE, "--on names more than %d properties", ST_INDEX_PROPERTIES_MAX);
@@ -91,6 +92,13 @@ static bool covers(const st_index_def *def, const half *wanted)
     return def->kind == wanted->kind && (wanted->count == 0 || (found == def->count && found == wanted->count));
 }
 
+/* Indexes for different labels may differ in nothing else. */
+static bool ranks_alike(const st_index_def *a, const st_index_def *b)
+{
+    return a->option == b->option && a->count == b->count &&
+           memcmp(a->properties, b->properties, a->count * sizeof *a->properties) == 0;
+}
+
 /* Prefers a declared index, which has files. */
 static sluice_status choose_definition(const st_type_def *type, half *own, sluice_error *err)
 {
@@ -104,7 +112,7 @@ static sluice_status choose_definition(const st_type_def *type, half *own, sluic
             continue;
         if (own->option && strcmp(own->option, def->option) != 0) {
             other = def;
-        } else if (found) {
+        } else if (found && !ranks_alike(found, def)) {
             pf_fail_private(err, SLUICE_USAGE, "several indexes could serve the search",
                             "%s has several %s indexes, such as %s and %s", type->name, kind, found->name, def->name);
             pf_hint(err, "choose one with --using");
@@ -118,7 +126,7 @@ static sluice_status choose_definition(const st_type_def *type, half *own, sluic
         return SLUICE_OK;
     }
     if (own->count > 0)
-        return st_index_define(type, own->kind, own->properties, own->count, own->option, &own->def, err);
+        return st_index_define_search(type, own->kind, own->properties, own->count, own->option, &own->def, err);
     if (found || other) {
         found = found ? found : other;
         PF_TRY(st_index_define(type, own->kind, found->properties, found->count, own->option, &own->def, err));
@@ -196,8 +204,10 @@ static sluice_status restrict_rows(st_searcher *searcher, sluice_error *err)
 {
     const st_search_request *request = searcher->request;
     if (request->where)
-        PF_TRY(st_filter_open(searcher->snapshot, searcher->type, request->where, request->parameters,
-                              &searcher->filter, err));
+        PF_TRY(st_filter_open(searcher->snapshot, searcher->type, request->where,
+                              request->parameters ? request->parameters : "{}", &searcher->filter, err));
+    if (request->def)
+        PF_TRY(st_searcher_match_labels(searcher, request->def, err));
     if (request->keys || request->places)
         PF_TRY(st_row_set_new(&searcher->places, err));
     if (request->places)
@@ -221,6 +231,10 @@ static sluice_status rank_half(st_searcher *searcher, half *own, sluice_error *e
         pf_error_clear(err);
     }
     PF_ARRAY_SORT(&own->ranking.hits, st_compare_hits);
+    const char **skipped = searcher->request->skipped;
+    for (uint32_t i = 0; skipped && !*skipped && i < own->def.count; i++)
+        PF_TRY(st_extra_search(searcher->snapshot, searcher->type,
+                               searcher->type->properties[own->def.properties[i]].name, skipped, err));
     return SLUICE_OK;
 }
 
@@ -248,6 +262,21 @@ static sluice_status fuse(const half *halves, st_hits *hits, sluice_error *err)
     hits->count = count;
     PF_ARRAY_SORT(hits, st_compare_hits);
     return SLUICE_OK;
+}
+
+sluice_status st_search_count(st_snapshot *snapshot, const st_type_def *type, const st_search_request *request,
+                              st_text_totals *totals, sluice_error *err)
+{
+    half text = {ST_INDEX_TEXT, st_rank_text, request->text, .def = *request->def};
+    st_searcher searcher = {.snapshot = snapshot, .type = type, .request = request, .counts = totals};
+    PF_ASSERT(request->text && request->def->kind == ST_INDEX_TEXT && !request->totals);
+    PF_TRY(st_table_reader_get(snapshot, type->table, &searcher.reader, err));
+    searcher.list = st_table_reader_list(searcher.reader);
+    sluice_status status = st_searcher_match_labels(&searcher, request->def, err);
+    if (status == SLUICE_OK)
+        status = rank_half(&searcher, &text, err);
+    st_searcher_free(&searcher);
+    return status;
 }
 
 sluice_status st_search(st_snapshot *snapshot, const st_type_def *type, const st_search_request *request, st_hits *hits,

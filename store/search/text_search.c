@@ -5,6 +5,8 @@
  * up the scores, one term at a time within a window of rows. Terms are always added in the query's order, so a score does
  * not depend on where fragments and parts end. A row that has all terms of the phrases, and would enter the ranking, is
  * checked against its stored text.
+ *
+ * A search of several types runs the first pass on all of them, and then the second with the sums (st_text_totals).
  */
 #include "store/format/utf8.h"
 #include "store/index/analyzer.h"
@@ -96,14 +98,18 @@ static bool is_space(char byte)
     return byte == ' ' || (byte >= '\t' && byte <= '\r');
 }
 
-/* The closing mark, if `at` opens a phrase. Marks must enclose words and stand between spaces, unlike those in 5" or
- * a="b". */
+/* The closing mark, if `at` opens a phrase. Marks must enclose words and stand between spaces, unlike those in 5", a="b"
+ * or f("b"). A sentence's punctuation may come between a mark and its space. */
 static const char *phrase_end(const char *text, const char *at)
 {
-    if (*at != '"' || (at > text && !is_space(at[-1])) || is_space(at[1]))
+    if (*at != '"' || is_space(at[1]))
         return NULL;
-    const char *end = strchr(at + 1, '"');
-    return end && !is_space(end[-1]) && (end[1] == '\0' || is_space(end[1])) ? end : NULL;
+    const char *before = at > text && at[-1] == '(' ? at - 1 : at;
+    const char *end = before == text || is_space(before[-1]) ? strchr(at + 1, '"') : NULL;
+    if (!end || is_space(end[-1]))
+        return NULL;
+    const char *after = end + 1 + strspn(end + 1, ".,;:!?)");
+    return *after == '\0' || is_space(*after) ? end : NULL;
 }
 
 static sluice_status add_text(text_search *search, const char *from, const char *to, bool phrase, sluice_error *err)
@@ -166,22 +172,23 @@ static sluice_status seek_term(const text_search *search, const st_text_part *te
     return SLUICE_OK;
 }
 
-/* Makes a bitmap of the part's deleted rows, NULL if there are none, and takes them out of the totals. The caller frees
- * it. */
-static sluice_status subtract_dead(text_search *search, const st_index_part *part, const st_text_part *text,
-                                   uint64_t **ret_dead, sluice_error *err)
+/* Marks the part's rows that are in a set, and takes them out of the totals. `first` stands for its row 0 in the set. The
+ * bitmap stays NULL if there are none; the caller frees it. */
+static sluice_status subtract_rows(text_search *search, const st_index_part *part, const st_text_part *text,
+                                   const st_row_set *set, uint64_t first, uint64_t **dead, sluice_error *err)
 {
-    const st_row_set *dead = search->searcher->list->dead[search->fragment];
     uint64_t positions[256];
-    for (uint64_t next = part->first; dead;) {
-        const uint32_t count = st_row_set_read(dead, next, positions, sizeof positions / sizeof *positions);
+    for (uint64_t next = first; set;) {
+        const uint32_t count = st_row_set_read(set, next, positions, sizeof positions / sizeof *positions);
         for (uint32_t i = 0; i < count; i++) {
-            const uint64_t row = positions[i] - part->first;
+            const uint64_t row = positions[i] - first;
             if (row >= part->rows)
                 return SLUICE_OK;
-            if (!*ret_dead)
-                PF_TRY(PF_NEW(*ret_dead, part->rows / 64 + 1, err));
-            (*ret_dead)[row / 64] |= UINT64_C(1) << row % 64;
+            if (!*dead)
+                PF_TRY(PF_NEW(*dead, part->rows / 64 + 1, err));
+            if ((*dead)[row / 64] >> row % 64 & 1)
+                continue;
+            (*dead)[row / 64] |= UINT64_C(1) << row % 64;
             search->words -= st_text_length(text, (uint32_t)row);
             search->documents -= st_text_length(text, (uint32_t)row) > 0;
         }
@@ -213,7 +220,11 @@ static sluice_status count_part(text_search *search, const st_index_part *part, 
     uint64_t *dead = NULL;
     search->words += text->words;
     search->documents += text->documents;
-    sluice_status status = subtract_dead(search, part, text, &dead, err);
+    sluice_status status =
+        subtract_rows(search, part, text, search->searcher->list->dead[search->fragment], part->first, &dead, err);
+    if (status == SLUICE_OK)
+        status = subtract_rows(search, part, text, search->searcher->outside,
+                               (uint64_t)search->fragment << 32 | part->first, &dead, err);
     for (size_t i = 0; i < search->terms.count && status == SLUICE_OK; i++)
         if (search->terms.items[i].uses > 0)
             status = count_term(search, text, dead, &search->terms.items[i], err);
@@ -355,16 +366,30 @@ static sluice_status each_part(text_search *search, part_fn *each, sluice_error 
 static sluice_status rank(text_search *search, sluice_error *err)
 {
     const st_table_list *list = search->searcher->list;
+    const st_text_totals *totals = search->searcher->request->totals;
+    st_text_totals *counts = search->searcher->counts;
     PF_TRY(st_analyzer_open(search->index->def->option, &search->analyzer, err));
     PF_TRY(parse_query(search, search->searcher->request->text, err));
-    for (search->fragment = 0; search->fragment < list->count; search->fragment++) {
+    for (search->fragment = 0; !totals && search->fragment < list->count; search->fragment++) {
         PF_TRY(st_watch_step(search->searcher->request->watch, 0, err));
         if (list->dead_count[search->fragment] < list->fragments[search->fragment].fragment.rows)
             PF_TRY(each_part(search, count_part, err));
     }
+    if (counts) {
+        counts->documents += search->documents;
+        counts->words += search->words;
+        for (size_t i = 0; i < search->terms.count; i++)
+            counts->with_term[i] += search->terms.items[i].documents;
+        return SLUICE_OK;
+    }
+    if (totals) {
+        search->documents = totals->documents;
+        search->words = totals->words;
+    }
     for (size_t i = 0; i < search->terms.count; i++) {
         query_term *term = &search->terms.items[i];
-        const double with = (double)term->documents, without = (double)search->documents - with;
+        const double with = (double)(totals ? totals->with_term[i] : term->documents);
+        const double without = (double)search->documents - with;
         term->weight = term->uses * log(1 + (without + 0.5) / (with + 0.5));
     }
     for (search->fragment = 0; search->words > 0 && search->fragment < list->count; search->fragment++) {

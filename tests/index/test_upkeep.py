@@ -65,6 +65,21 @@ class Upkeep(IndexTest):
         shutil.rmtree(self.path("G/derived"))
         self.assertEqual(graph.verify()["problems"], [])
 
+    def test_verify_names_each_branch_with_a_damaged_file(self) -> None:
+        graph = self.create(schema_with(BY_YEAR))
+        graph.create_branch("side")
+        self.fill(graph, 0)
+        graph.load({"Doc": [{"id": -i, "year": i} for i in range(1, 200)]}, branch="side")
+        for path in self.files():
+            path.unlink()
+            path.write_bytes(b"")
+        hint = self.run_program("verify", "G").err
+        self.assertNotIn("gc", hint.replace(self.path("G"), ""))
+        for branch in ("main", "side"):
+            self.assertIn(f"--branch {branch}`", hint)
+            graph.index(branch=branch)
+        self.assertEqual(graph.verify()["problems"], [])
+
     def test_gc_leaves_no_value_of_a_removed_fragment_or_definition(self) -> None:
         by_title = {"by_title": {"kind": "sorted", "on": "title"}}
         graph = self.create(schema_with(BY_YEAR | by_title))

@@ -30,6 +30,12 @@ class HostedSearch(ApiTest):
         self.assertEqual(self.ok("GET", "search", token="G-read", **flags).lines, want)
         self.assertEqual(self.ask("GET", "search", type="P", vector="[1]").outcome, (400, "USAGE"))
         self.assertEqual(self.ok("GET", "search", **{**flags, "keys": "[]"}).lines, [])
+        lists = {"type": "P", "text": "wing", "on": ["t"], "columns": ["id", "t"], "keys": [1, 2]}
+        hits = self.ok("POST", "search", **{**body, "body": json.dumps(lists)}).lines
+        self.assertEqual([(hit["id"], len(hit)) for hit in hits], [(1, 3), (2, 3)])
+        for keys, count in (("keys=1&keys=2", 2), ("keys=1", 1)):
+            path = f"search?type=P&text=wing&on=t&columns=id&columns=t&{keys}"
+            self.assertEqual(self.ok("GET", path).lines, hits[:count])
         for remote in (sluice.connect(self.url(), token="G-read"), sluice.connect("G", socket=self.socket_path)):
             with remote, remote.snapshot() as snapshot:
                 self.assertEqual(remote.search(**request).to_pylist(), want)
