@@ -9,7 +9,8 @@
  *   5 commit   All edits are folded. Until then, a state needs their records and the fragments that they replace.
  *   6          On an object store, summaries are renewed without the keys of replaced fragments.
  *
- * The adapter of steps 1 and 5 writes no intent: recovery would publish the commit without its folds.
+ * The adapter of steps 1 and 5 writes no intent: recovery would publish the commit without its folds. So its truth table
+ * has the one row "none", and no intent of it is ever armed or confirmed, or finds its branch incarnation gone.
  */
 #include "adapters/maintain/purge.h"
 #include "adapters/common/commit.h"
