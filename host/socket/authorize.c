@@ -7,6 +7,9 @@
  *   - Any other place is the name of a checkpoint or a branch. Both kinds of name are matched against the patterns.
  *   - A commit id in place of a branch finds the commit on any branch, so it needs the right to read them all.
  *
+ * A place hides a branch of the same name from `diff` and `show`, but not from `merge`. So a limited token creates no
+ * checkpoint, and writes no branch whose name has the form of a place.
+ *
  * A field is recognized by OP_BRANCH or the placeholder PLACE, unless `rules` lists it. An operation that names no
  * branch concerns all of them, as does a write that adds no commit to its branch.
  */
@@ -28,7 +31,8 @@ typedef enum field_use {
     PLACE,       /* optional, as are the following */
     CURSOR,      /* of a feed, or a place */
     TRANSACTION, /* its member "at" is a place */
-    READS_ALL    /* a flag */
+    READS_ALL,   /* a flag */
+    SHADOWS      /* a name that would hide a branch */
 } field_use;
 
 static const struct {
@@ -38,7 +42,7 @@ static const struct {
     {"branch_create", "name", WRITES},
     {"branch_create", "from", READS},
     {"branch_delete", "name", WRITES},
-    {"checkpoint_create", "name", WRITES},
+    {"checkpoint_create", "name", SHADOWS},
     {"checkpoint_create", "branch", READS},
     {"checkpoint_delete", "name", WRITES},
     {"load", "from", STARTS},
@@ -122,26 +126,36 @@ static sluice_status check_name(const host_token *token, const char *name, bool 
     return refuse("name a branch that the token's patterns match; the default is main", err);
 }
 
+/* Accepts exactly what st_place_find does not look up by name. st_place_is_plain accepts more, such as an invalid date,
+ * which `diff` would then take as a branch. */
+static bool is_literal_place(const char *place)
+{
+    pf_id commit;
+    uint64_t generation;
+    int64_t time_us;
+    if (strcmp(place, "head") == 0 || pf_id_parse(place, &commit) || st_json_text_is_u64(place, &generation))
+        return true;
+    st_parse parsed = st_parse_timestamp(place, strlen(place), &time_us);
+    return parsed == ST_PARSE_OK || parsed == ST_PARSE_INEXACT;
+}
+
 static sluice_status check_branch(const host_token *token, const char *name, bool writes, sluice_error *err)
 {
     pf_id commit;
+    if (writes && name && is_literal_place(name)) {
+        pf_fail(err, SLUICE_PERMISSION,
+                "a token that is limited to branches may not write one whose name reads as a place");
+        return refuse("choose a name that is not head, a number, a time or a commit id", err);
+    }
     if (!name || !token->branches || !pf_id_parse(name, &commit))
         return check_name(token, name ? name : ST_MAIN_BRANCH, writes, err);
     pf_fail(err, SLUICE_PERMISSION, "a commit id in place of a branch needs a token that reads all branches");
     return refuse("name the branch, and give the commit as --at", err);
 }
 
-/* Accepts exactly what st_place_find does not look up by name. st_place_is_plain accepts more, such as an invalid date,
- * which `diff` would then take as a branch. */
 static sluice_status check_place(const host_token *token, const char *place, sluice_error *err)
 {
-    pf_id commit;
-    uint64_t generation;
-    int64_t time_us;
-    if (!place || strcmp(place, "head") == 0 || pf_id_parse(place, &commit) || st_json_text_is_u64(place, &generation))
-        return SLUICE_OK;
-    st_parse parsed = st_parse_timestamp(place, strlen(place), &time_us);
-    return parsed == ST_PARSE_OK || parsed == ST_PARSE_INEXACT ? SLUICE_OK : check_name(token, place, false, err);
+    return !place || is_literal_place(place) ? SLUICE_OK : check_name(token, place, false, err);
 }
 
 static sluice_status check_transaction(const host_token *token, const char *text, sluice_error *err)
@@ -183,6 +197,9 @@ static sluice_status check_field(const host_token *token, const op_call *call, f
         return check_transaction(token, value->text, err);
     case READS_ALL:
         return value->given ? check_all(token, false, err) : SLUICE_OK;
+    case SHADOWS:
+        pf_fail(err, SLUICE_PERMISSION, "a token that is limited to branches may not create a checkpoint");
+        return refuse("create a branch at that commit instead", err);
     case NO_BRANCH:
         break;
     }

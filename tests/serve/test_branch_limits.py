@@ -101,7 +101,7 @@ class Limits(ManagedTest):
                 self.assertEqual(self.refuses(name, {}, token="writer"), WHOLE[name] == "write", name)
             valid, body = VALID.get(name, ({}, None))
             if name in VALID:
-                self.assertFalse(self.refuses(name, valid, body), name)
+                self.assertEqual(self.refuses(name, valid, body), name == "checkpoint_create", name)
             for parameter in route["parameters"]:
                 field, text = parameter["name"], parameter["name"] + " " + parameter.get("description", "")
                 use = USES.get(name + "." + field, USES.get(field))
@@ -118,7 +118,7 @@ class Limits(ManagedTest):
                     refused += [(name, {**valid, field: "secret"}, body, "writer")] * writes
                     if field in valid and not parameter["required"]:
                         refused.append((name, {key: valid[key] for key in valid if key != field}, body))
-                if not writes:
+                if not writes and name != "checkpoint_create":
                     self.assertFalse(self.refuses(name, {**valid, field: "shared"}, body), (name, field))
         before = self.jobs()[-1]["job"]
         self.assertEqual([case for case in refused if not self.refuses(*case)], [])
