@@ -1,5 +1,5 @@
 /*
- * host backup, host restore: all graphs of a host, with their names, settings and tokens (host/backup/backup.h).
+ * host backup, restore, list and verify: all graphs of a host, with their names, settings and tokens (host/backup/backup.h).
  */
 #include "cli/error.h"
 #include "cli/render.h"
@@ -10,7 +10,7 @@ enum { HOST_CONFIG, HOST_GRAPH, HOST_AS, HOST_OPTIONS };
 static const op_field host_options[HOST_OPTIONS] = {
     [HOST_CONFIG] = {"config", 'c', OP_TEXT, "FILE", "the host's configuration; restore creates it if it is missing",
                      0},
-    [HOST_GRAPH] = {"graph", 0, OP_TEXT, "NAME", "restore: only this graph", 0},
+    [HOST_GRAPH] = {"graph", 0, OP_TEXT, "NAME", "restore: only the graph with this name or entry", 0},
     [HOST_AS] = {"as", 0, OP_TEXT, "NAME", "restore: the new name of that graph", 0},
 };
 
@@ -25,22 +25,47 @@ static void warn(const char *key, const char *name, const sluice_error *error)
              sluice_status_name(error->code));
 }
 
+static sluice_status render_copies(cli_run *run, const st_node *report, sluice_error *err)
+{
+    static const cli_column columns[] = {{"graph", "{graph}", 0, 0},
+                                         {"state", "{state}", 0, 0},
+                                         {"time", "{time}", 0, 0},
+                                         {"entry", "{entry}", 0, 0},
+                                         {0}};
+    if (strcmp(run->arguments.operands[0], "verify") == 0)
+        return cli_render(run, "verified {graphs} {graphs=1?graph|graphs}\n", report, err);
+    return cli_render_table(run, columns, op_member_first(report, "copies"), err);
+}
+
 static sluice_status render(void *context, const st_node *report, sluice_error *err)
 {
     cli_run *run = context;
+    if (op_member(report, "copies"))
+        return render_copies(run, report, err);
     return cli_render(run, strcmp(run->arguments.operands[0], "backup") == 0 ? backed_up : restored, report, err);
 }
 
-static sluice_status print_report(cli_run *run, const host_backup_report *report, sluice_error *err)
+static sluice_status run_verb(cli_run *run, const char *verb, host_backup_call *call, sluice_error *err)
 {
+    bool verifies = strcmp(verb, "verify") == 0, inspects = verifies || strcmp(verb, "list") == 0;
     cli_json document;
     cli_json_begin(&document);
     st_json_object(&document.json);
-    host_backup_put(&document.json, report);
+    sluice_status status = inspects                       ? host_backup_inspect(call, verifies, &document.json, err)
+                           : strcmp(verb, "restore") == 0 ? host_restore(call, err)
+                                                          : host_backup(call, err);
+    if (status != SLUICE_OK) {
+        pf_buffer_free(&document.buffer);
+        return status;
+    }
+    if (inspects)
+        op_put_number(&document.json, "graphs", call->report.graphs);
+    else
+        host_backup_put(&document.json, &call->report);
     st_json_object_end(&document.json);
     if (run->arguments.json)
         return cli_json_end(run, &document, err);
-    sluice_status status = st_json_end(&document.json, false, err);
+    status = st_json_end(&document.json, false, err);
     if (status == SLUICE_OK)
         status = op_with_document(document.buffer.data, document.buffer.length, render, run, err);
     pf_buffer_free(&document.buffer);
@@ -56,22 +81,23 @@ static sluice_status run_host(cli_run *run, sluice_error *err)
                              .graph = cli_text_or(run, HOST_GRAPH, NULL),
                              .name = cli_text_or(run, HOST_AS, NULL)};
     bool restores = strcmp(verb, "restore") == 0;
-    const char *problem = !restores && strcmp(verb, "backup") != 0 ? "the subcommands are backup and restore"
-                          : !call.config_file                      ? "--config is missing"
-                          : call.name && !call.graph               ? "--as requires --graph"
-                          : call.graph && !restores                ? "--graph requires host restore"
-                                                                   : NULL;
+    bool inspects = strcmp(verb, "list") == 0 || strcmp(verb, "verify") == 0;
+    const char *problem = !restores && !inspects && strcmp(verb, "backup") != 0
+                              ? "the subcommands are backup, restore, list and verify"
+                          : !call.config_file && !(inspects && call.archive) ? "--config is missing"
+                          : call.name && !call.graph                         ? "--as requires --graph"
+                          : call.graph && !restores                          ? "--graph requires host restore"
+                                                                             : NULL;
     if (problem) {
         pf_fail(err, SLUICE_USAGE, "host: %s", problem);
         pf_hint(err, "usage: sluice host %s", run->command->operands);
         return SLUICE_USAGE;
     }
-    PF_TRY(restores ? host_restore(&call, err) : host_backup(&call, err));
-    return print_report(run, &call.report, err);
+    return run_verb(run, verb, &call, err);
 }
 
 const cli_command cli_host = {.name = "host",
-                              .operands = "backup|restore [PLACE] --config FILE",
+                              .operands = "backup|restore|list|verify [PLACE] --config FILE",
                               .summary = "Back up or restore a host's graphs with their settings and tokens.",
                               .options = host_options,
                               .option_count = HOST_OPTIONS,

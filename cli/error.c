@@ -87,11 +87,12 @@ static const char *hint_of_code(sluice_status code)
     return NULL;
 }
 
-/* An object store fails with the codes of a local disk, so only the message tells that those hints do not apply. */
-static const char *hint_of_object_store(const sluice_error *error)
+/* An object store or a host fails with the codes of a local disk, so only the message tells that those hints do not apply. */
+static const char *hint_of_server(const sluice_error *error)
 {
     static const char keys[] =
         "check AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN, or AWS_PROFILE, and their rights";
+    static const char host[] = "check the URL, and that the host and any proxy in front of it are running";
     static const struct {
         sluice_status code;
         const char *phrase, *hint;
@@ -102,6 +103,10 @@ static const char *hint_of_object_store(const sluice_error *error)
         {SLUICE_IO, "object store", "check AWS_ENDPOINT_URL, the network and the server"},
         {SLUICE_TIMEOUT, "object store", "try again, or check AWS_ENDPOINT_URL, the network and the server"},
         {SLUICE_NO_SPACE, "object store", "raise the bucket's quota or free space on the server, and try again"},
+        {SLUICE_IO, "the request to the host", host},
+        {SLUICE_IO, "the host's response", host},
+        {SLUICE_IO, "not from a Sluice host", host},
+        {SLUICE_IO, "the host is degraded", "the host's log has the cause"},
     };
     for (size_t i = 0; i < sizeof hints / sizeof *hints; i++)
         if (hints[i].code == error->code && strstr(error->message, hints[i].phrase))
@@ -112,8 +117,8 @@ static const char *hint_of_object_store(const sluice_error *error)
 /* What to do about a code, without a word of the user's. */
 static const char *safe_hint(const sluice_error *error)
 {
-    if (hint_of_object_store(error))
-        return hint_of_object_store(error);
+    if (hint_of_server(error))
+        return hint_of_server(error);
     if (error->code == SLUICE_MERGE_CONFLICT && error->hint[0]) /* fixed text, chosen by the kind of conflict */
         return error->hint;
     if (hint_of_code(error->code))
@@ -202,8 +207,8 @@ void cli_print_error(const cli_run *run, const sluice_error *error)
     print_failure(error, text, suffix);
     if (error->hint[0])
         print_hint(run, error->hint);
-    else if (hint_of_object_store(error))
-        print_hint(run, hint_of_object_store(error));
+    else if (hint_of_server(error))
+        print_hint(run, hint_of_server(error));
     else if (reads && (error->code == SLUICE_CANCELLED ||
                        (!hint_of_code(error->code) && sluice_status_action(error->code) == SLUICE_ACTION_RETRY)))
         print_hint(run, "run the command again if needed");

@@ -181,6 +181,10 @@ static void tick(host_server *host)
     host->next_tick_ns = now + HOST_TICK_MS * INT64_C(1000000);
     host_jobs_tick(host, now);
     host_access_tick(host);
+    if (now >= host->next_check_ns) { /* a stat per graph, so less often with many */
+        host->next_check_ns = now + (HOST_TICK_MS + host->graph_count) * INT64_C(1000000);
+        host_graphs_check(host);
+    }
     host_catalog_tick(host);
     host_backups_tick(host, now);
     host_maintenance_tick(host, now);
@@ -369,6 +373,8 @@ sluice_status co_serve_check(const char *config_file, co_missing_fn *missing, ui
         status = check_socket(config.http, missing, err);
     if (status == SLUICE_OK && config.api.key)
         status = api_check_tls(&config.api, err);
+    if (status == SLUICE_OK)
+        status = host_backup_check(config.directory, config.backup.destination, err);
     if (status == SLUICE_OK)
         status = host_catalog_check(&config, missing, ret_graphs, err);
     for (uint32_t i = 0; i < config.graph_count && status == SLUICE_OK; i++)

@@ -221,6 +221,7 @@ struct host_graph {
     bool listed;     /* in the configuration that is being read */
     bool leaving;    /* not in the configuration any more: gone when its jobs have ended */
     bool ready;
+    bool lost;            /* not ready, because its directory went away or was replaced while it was hosted */
     bool store_failed;    /* its object store failed or denied the last job that tried it */
     int64_t probe_due_ns; /* when that store is checked next */
     sluice_error problem; /* not ready: why */
@@ -354,6 +355,7 @@ typedef struct host_backups { /* host/backup/schedule.c */
     bool requested;
     unsigned failures; /* in a row */
     int64_t due_ns;
+    int64_t ended_us; /* when the last one ended */
     host_backup_report last;
     sluice_error error; /* of the last one */
 } host_backups;
@@ -378,6 +380,9 @@ struct host_server {
     uint64_t descriptor_limit;
     pf_volume *catalog; /* NULL: none */
     pf_file *catalog_lock;
+    bool catalog_lost;     /* its path names no directory, or another one */
+    uint32_t orphans;      /* directories of created graphs that have no entry */
+    int64_t next_check_ns; /* of all these directories */
     uint64_t next_purge; /* when the first removed graph is due for deletion, in seconds since 1970; 0: there is none */
     host_backups backups;
     uint32_t stale_entries; /* graphs that kept their settings because their entry is invalid */

@@ -2,6 +2,7 @@
 #include "host/backup/archive.h"
 #include "host/catalog/entry.h"
 #include "platform/failpoint.h"
+#include "platform/files/user_tree.h"
 #include "platform/s3/s3.h"
 #include "store/format/document.h"
 #include "store/graph/internal.h"
@@ -116,6 +117,12 @@ sluice_status host_archive_open(const char *path, pf_access access, host_archive
     *ret_archive = (host_archive){.path = strndup(path, length)};
     if (!ret_archive->path)
         return pf_fail_memory(err);
+    if (pf_folder_is_missing(path) && pf_path_exists(path)) {
+        pf_fail(err, access == PF_WRITE ? SLUICE_ALREADY_EXISTS : SLUICE_NOT_FOUND,
+                "the place of the backup is a file");
+        pf_hint(err, "move the file away, or choose a directory or an s3:// address");
+        return err->code;
+    }
     if (pf_is_s3_url(path))
         PF_TRY(pf_s3_open(ret_archive->path, &ret_archive->objects, err));
     else if (access == PF_WRITE && pf_folder_is_missing(path))
@@ -224,6 +231,16 @@ sluice_status host_record_read(host_archive *archive, const char *key, host_reco
 done:
     st_json_free(document);
     return blame(id, status, err);
+}
+
+sluice_status host_record_load(host_archive *archive, const char *key, host_record *ret_record,
+                               host_document *ret_document, sluice_error *err)
+{
+    *ret_document = (host_document){0};
+    PF_TRY(host_record_read(archive, key, ret_record, err));
+    if (ret_record->state != HOST_COPIED && ret_record->state != HOST_REMOVED)
+        return SLUICE_OK;
+    return host_document_parse(key, &ret_record->entry, ret_document, err);
 }
 
 sluice_status host_record_write(host_archive *archive, const host_record *record, sluice_error *err)

@@ -10,13 +10,14 @@
  *
  *   new        the first copy is incomplete
  *   copied     the copy and the entry can be restored
- *   removed    likewise, but only by name: the host has not had the graph since "time"
+ *   removed    likewise, but only by name: the backup of "time" found its removal recorded
  *   deleting   the copy is incomplete
  */
 #ifndef HOST_BACKUP_ARCHIVE_H
 #define HOST_BACKUP_ARCHIVE_H
 
 #include "host/backup/backup.h"
+#include "host/catalog/document.h"
 #include "platform/s3/objects.h"
 
 typedef struct host_archive {
@@ -48,6 +49,9 @@ typedef struct host_record {
 /* Appends the key of each record, as PF_ID_TEXT bytes. */
 sluice_status host_record_keys(host_archive *archive, pf_buffer *keys, sluice_error *err);
 sluice_status host_record_read(host_archive *archive, const char *key, host_record *ret_record, sluice_error *err);
+/* Also parses the entry, unless the copy is incomplete. The caller frees both, also on failure. */
+sluice_status host_record_load(host_archive *archive, const char *key, host_record *ret_record,
+                               host_document *ret_document, sluice_error *err);
 sluice_status host_record_write(host_archive *archive, const host_record *record, sluice_error *err);
 sluice_status host_record_delete(host_archive *archive, host_record *record, sluice_error *err); /* with its copy */
 
@@ -60,16 +64,21 @@ typedef struct host_transfer { /* a backup or a restore */
     host_archive archive;
     pf_volume *catalog; /* NULL: the host has no "directory" */
     pf_file *lock;
+    bool lock_held;
     pf_id directory;    /* nil: it has no id yet */
     sluice_error first; /* of a graph */
 } host_transfer;
 
+/* `given`, or else the configured destination. */
+sluice_status host_archive_place(const host_config *config, const char *given, const char **ret_path,
+                                 sluice_error *err);
 /* Reads the configuration, locks its directory, and opens the archive unless that is open. */
 sluice_status host_transfer_begin(host_transfer *transfer, sluice_error *err);
 sluice_status host_transfer_set_id(host_transfer *transfer, const pf_id *id, sluice_error *err); /* of the directory */
 /* Copies between the archive and the graph at `path`, in the transfer's direction. `listed`: NULL for a created graph. */
 sluice_status host_transfer_copy(host_transfer *transfer, const char *key, const char *path,
                                  const host_graph_config *listed, sluice_error *err);
+void host_hint_at_damaged_copy(const char *key, sluice_error *err);
 /* Counts and reports a graph's failure, and clears it. */
 void host_transfer_fail(host_transfer *transfer, const char *key, const char *name, sluice_error *error);
 sluice_status host_transfer_check(const host_transfer *transfer, const char *verb, sluice_error *err); /* none failed */

@@ -1,5 +1,6 @@
 /*
- * The backup of a host (host/backup/backup.h): copies each graph, then expires the copies of graphs that are gone.
+ * The backup of a host (host/backup/backup.h): copies each graph, then expires the copies of removed graphs.
+ * A graph that is gone without a recorded removal is lost: its copy stays, and the backup fails.
  */
 #include "host/backup/archive.h"
 #include "host/catalog/document.h"
@@ -102,12 +103,27 @@ static void back_up_listed(host_transfer *transfer, const host_graph_config *gra
         host_transfer_fail(transfer, key, graph->name, &error);
 }
 
+static sluice_status report_lost(sluice_error *err)
+{
+    pf_fail(err, SLUICE_NOT_FOUND, "the host has lost a graph that was not removed; its copy is kept");
+    pf_hint(err, "`sluice host restore` brings it back; if it is not needed, remove it afterwards");
+    return SLUICE_NOT_FOUND;
+}
+
 /* Copies of listed graphs stay, as their files do. */
 static sluice_status expire(host_transfer *transfer, host_record *record, sluice_error *err)
 {
     int64_t now = pf_wall_us();
+    bool removed = false, has_files = false;
     if (record->listed)
         return SLUICE_OK;
+    PF_TRY(pf_is_there(transfer->catalog, record->key, &has_files, err));
+    /* The record outlives the tombstone if the host is restored. But files show that the graph has come back since. */
+    removed = record->state == HOST_DELETING || (record->state == HOST_REMOVED && !has_files);
+    if (!removed)
+        PF_TRY(host_entry_was_removed(transfer->catalog, record->key, &removed, err));
+    if (!removed) /* a new record has no copy to restore, and the graph may have come back meanwhile */
+        return record->state == HOST_NEW || !is_gone(transfer->catalog, record->key) ? SLUICE_OK : report_lost(err);
     if (record->state == HOST_COPIED) {
         record->state = HOST_REMOVED;
         record->time_us = now;
@@ -131,8 +147,13 @@ static sluice_status expire_all(host_transfer *transfer, sluice_error *err)
         sluice_error error = {0};
         if (is_gone(transfer->catalog, key) &&
             (host_record_read(&transfer->archive, key, &record, &error) != SLUICE_OK ||
-             expire(transfer, &record, &error) != SLUICE_OK))
-            host_transfer_fail(transfer, key, key, &error);
+             expire(transfer, &record, &error) != SLUICE_OK)) {
+            host_document document = {0};
+            if (record.entry.length > 0)
+                (void)host_document_parse(key, &record.entry, &document, NULL); /* only for its name */
+            host_transfer_fail(transfer, key, document.config.name ? document.config.name : key, &error);
+            host_document_free(&document);
+        }
         pf_buffer_free(&record.entry);
     }
     pf_buffer_free(&keys);
@@ -193,6 +214,9 @@ sluice_status host_backup(host_backup_call *call, sluice_error *err)
 {
     host_transfer transfer = {.call = call};
     sluice_status status = run(&transfer, err);
+    call->report.time_us = transfer.archive.time_us;
+    if (!call->supervised && (transfer.lock_held || !transfer.config.directory))
+        host_outcome_publish(&transfer.config, call, status == SLUICE_OK ? &(sluice_error){0} : err);
     host_transfer_end(&transfer);
     return status;
 }

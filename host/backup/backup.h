@@ -18,6 +18,7 @@ typedef struct host_backup_call {
     const char *archive; /* a directory or s3:// address; NULL: the configuration's */
     /* Called for each graph that fails; the others are still copied. `key` names it in the archive. */
     void (*failed)(const char *key, const char *name, const sluice_error *error);
+    bool supervised;           /* backup: the supervisor runs it, and records the outcome itself */
     uint64_t fresh_seconds;    /* backup: do nothing if a complete one began less than this long ago */
     const char *graph, *name;  /* restore: only this graph, and its new name; each may be NULL */
     host_backup_report report; /* set also on failure */
@@ -27,11 +28,28 @@ typedef struct host_backup_call {
 sluice_status host_backup(host_backup_call *call, sluice_error *err);
 /* Never replaces a graph, and can be repeated. Restores the configuration file too, if that is missing. */
 sluice_status host_restore(host_backup_call *call, sluice_error *err);
+/* USAGE if `path` is inside the host's `directory`. Either may be NULL. */
+sluice_status host_backup_check(const char *directory, const char *path, sluice_error *err);
 void host_backup_put(st_json *json, const host_backup_report *report); /* as members of the open object */
+
+/* ---- inspect.c ---- */
+
+/* Puts the member "copies". With `verifies` it reads every byte of each, and fails if one is damaged. The configuration is
+ * read only if the call names no archive. */
+sluice_status host_backup_inspect(host_backup_call *call, bool verifies, st_json *json, sluice_error *err);
+
+/* ---- outcome.c ---- */
+
+/* Both concern the configured destination. Reading leaves *backups as it is unless a later outcome is stored. */
+void host_outcome_read(const host_config *config, host_backups *backups);
+void host_outcome_write(const host_config *config, host_backups *backups); /* sets its ended_us */
+/* Stores the outcome of a command's backup, if that went to the configured destination, and tells a running host. */
+void host_outcome_publish(const host_config *config, const host_backup_call *call, const sluice_error *error);
 
 /* ---- schedule.c, in the supervisor ---- */
 
 void host_backups_apply(host_server *host, host_backup_config *config); /* exchanges it for the host's */
+void host_backups_refresh(host_server *host); /* takes over the outcome of a command's backup */
 void host_backups_tick(host_server *host, int64_t now);
 sluice_status host_backups_request(host_server *host, sluice_error *err); /* USAGE without a destination */
 void host_backups_put(st_json *json, const host_server *host);

@@ -2,7 +2,8 @@
  * The restore of a host, or of one of its graphs (host/backup/backup.h).
  *
  * A graph is copied first, and exists once its entry is written. An interrupted copy is an unlisted directory, which the
- * same command completes. A running host is then asked to serve the graph.
+ * same command completes. Of a graph that has lost only its entry or only its files, only that part is restored.
+ * A running host is then asked to serve the graph.
  */
 #include "host/backup/archive.h"
 #include "host/catalog/document.h"
@@ -11,6 +12,7 @@
 #include "platform/failpoint.h"
 #include "platform/files/user_tree.h"
 #include "platform/s3/s3.h"
+#include "store/graph/format.h"
 #include "store/graph/internal.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -104,8 +106,44 @@ done:
 static sluice_status copy_back(host_transfer *transfer, const host_record *record, const char *path,
                                const host_graph_config *listed, sluice_error *err)
 {
-    PF_TRY(path ? host_transfer_copy(transfer, record->key, path, listed, err) : pf_fail_memory(err));
+    PF_TRY(host_transfer_copy(transfer, record->key, path, listed, err));
     return PF_FAILPOINT(HOST_RESTORE_AFTER_COPY, err);
+}
+
+/* Leaves a graph that is at `path` alone, since its rows may be newer. */
+static sluice_status restore_files(host_transfer *transfer, const host_record *record, const char *id, bool *ret_copied,
+                                   sluice_error *err)
+{
+    st_graph *graph = NULL;
+    char *path = NULL;
+    if (asprintf(&path, "%s/%s", transfer->config.directory, id) < 0)
+        return pf_fail_memory(err);
+    bool published = false;
+    host_entry_name format;
+    sluice_status status =
+        pf_is_there(transfer->catalog, host_entry_file(id, "/" ST_FORMAT_FILE, format), &published, err);
+    *ret_copied = !published;
+    if (status == SLUICE_OK)
+        status = published ? op_graph_open(path, PF_READ, &graph, err) : copy_back(transfer, record, path, NULL, err);
+    st_graph_close(graph);
+    free(path);
+    return status;
+}
+
+/* For a graph whose entry exists. That stays, because it has the later revocations. */
+static sluice_status complete_graph(host_transfer *transfer, const host_record *record, const char *name,
+                                    sluice_error *err)
+{
+    bool copied = false;
+    if (*name) /* else it is removed, or its entry is invalid */
+        PF_TRY(restore_files(transfer, record, record->key, &copied, err));
+    if (!copied) {
+        transfer->call->report.skipped++;
+        return transfer->call->graph ? refuse_name(err) : SLUICE_OK;
+    }
+    PF_TRY(notify_host(&transfer->config, name, record->key, err));
+    transfer->call->report.graphs++;
+    return SLUICE_OK;
 }
 
 static sluice_status restore_listed(host_transfer *transfer, const host_record *record, const char *name,
@@ -153,22 +191,20 @@ static sluice_status restore_created(restoration *job, const host_record *record
     host_document checked = {0};
     pf_buffer entry = {0};
     taken_entry taken = {0};
-    char *path = NULL;
+    bool copied = false;
     sluice_status status;
     if (!transfer->catalog)
         return pf_fail(err, SLUICE_USAGE, "the configuration has no \"directory\" for this graph");
-    if (!transfer->call->graph && find_taken(job, record->key, NULL)) {
-        transfer->call->report.skipped++;
-        return SLUICE_OK;
-    }
+    const taken_entry *own = find_taken(job, record->key, NULL);
+    if (own && (!transfer->call->graph || (!transfer->call->name && strcmp(own->name, name) == 0)))
+        return complete_graph(transfer, record, own->name, err);
     PF_GOTO(status, done, host_document_encode(name, document->settings, NULL, &entry, err));
     PF_GOTO(status, done, host_document_parse("--as", &entry, &checked, err));
     PF_GOTO(status, done,
             find_taken(job, NULL, name) || find_listed(&transfer->config, name) ? refuse_name(err) : SLUICE_OK);
     choose_id(job, record, name, taken.id);
-    if (asprintf(&path, "%s/%s", transfer->config.directory, taken.id) < 0)
-        path = NULL;
-    PF_GOTO(status, done, copy_back(transfer, record, path, NULL, err));
+    PF_GOTO(status, done, restore_files(transfer, record, taken.id, &copied, err));
+    PF_GOTO(status, done, host_tombstone_remove(transfer->catalog, taken.id, err));
     (void)st_reserve_make(transfer->catalog, NULL); /* advisory */
     PF_GOTO(status, done, host_entry_write(transfer->catalog, taken.id, &entry, err));
     PF_GOTO(status, done, PF_FAILPOINT(HOST_RESTORE_AFTER_ENTRY, err));
@@ -179,7 +215,6 @@ static sluice_status restore_created(restoration *job, const host_record *record
 done:
     host_document_free(&checked);
     pf_buffer_free(&entry);
-    free(path);
     return status;
 }
 
@@ -191,17 +226,6 @@ static sluice_status restore_record(restoration *job, const host_record *record,
                                    : restore_created(job, record, document, name ? name : document->config.name, err);
 }
 
-/* The caller frees both, also on failure. A record without a complete copy gets no document. */
-static sluice_status read_record(host_archive *archive, const char *key, host_record *ret_record,
-                                 host_document *ret_document, sluice_error *err)
-{
-    *ret_document = (host_document){0};
-    PF_TRY(host_record_read(archive, key, ret_record, err));
-    if (ret_record->state != HOST_COPIED && ret_record->state != HOST_REMOVED)
-        return SLUICE_OK;
-    return host_document_parse(key, &ret_record->entry, ret_document, err);
-}
-
 static sluice_status restore_all(restoration *job, const pf_buffer *keys, sluice_error *err)
 {
     host_transfer *transfer = &job->transfer;
@@ -210,7 +234,7 @@ static sluice_status restore_all(restoration *job, const pf_buffer *keys, sluice
         host_record record;
         host_document document;
         sluice_error error = {0};
-        sluice_status status = read_record(&transfer->archive, key, &record, &document, &error);
+        sluice_status status = host_record_load(&transfer->archive, key, &record, &document, &error);
         if (status == SLUICE_OK && record.state == HOST_COPIED)
             status = restore_record(job, &record, &document, &error);
         if (status != SLUICE_OK)
@@ -237,7 +261,7 @@ static sluice_status find_record(host_transfer *transfer, const pf_buffer *keys,
         host_record record;
         host_document document;
         sluice_error error = {0};
-        if (read_record(&transfer->archive, key, &record, &document, &error) != SLUICE_OK) {
+        if (host_record_load(&transfer->archive, key, &record, &document, &error) != SLUICE_OK) {
             unread = error;
         } else if (document.tree && (strcmp(document.config.name, wanted) == 0 || strcmp(key, wanted) == 0) &&
                    (!*ret_key ||
@@ -261,7 +285,7 @@ static sluice_status restore_one(restoration *job, const pf_buffer *keys, sluice
     host_record record;
     host_document document;
     PF_TRY(find_record(&job->transfer, keys, &key, err));
-    sluice_status status = read_record(&job->transfer.archive, key, &record, &document, err);
+    sluice_status status = host_record_load(&job->transfer.archive, key, &record, &document, err);
     if (status == SLUICE_OK)
         status = document.tree ? restore_record(job, &record, &document, err)
                                : pf_fail(err, SLUICE_NOT_FOUND, "the graph's copy has just expired");

@@ -30,7 +30,9 @@ static _Noreturn void become_backup(host_server *host, int channel)
     host_backup_call call = {.config_file = host->config_file,
                              .archive = config->destination,
                              .failed = log_failure,
-                             .fresh_seconds = host->backups.requested ? 0 : config->every_seconds};
+                             .supervised = true,
+                             .fresh_seconds =
+                                 host->backups.requested || host->backup_failed ? 0 : config->every_seconds};
     backup_result result = {0};
     size_t done = 0;
     host_regions_leave(host, NULL, false);
@@ -52,6 +54,7 @@ static void finish(host_server *host, const backup_result *result, int64_t now)
     own->last = *report;
     own->last.time_us = report->time_us ? report->time_us : known_us;
     own->error = result->error;
+    host_outcome_write(&host->config, own);
     host->backup_failed = own->error.code != SLUICE_OK;
     if (host->backup_failed) {
         pause_ns = (int64_t)(RETRY_SECONDS << (own->failures < 16 ? own->failures : 16)) * SECOND_NS;
@@ -105,6 +108,12 @@ static bool reap(host_backups *own, pf_deadline deadline, backup_result *ret_res
     return true;
 }
 
+void host_backups_refresh(host_server *host)
+{
+    host_outcome_read(&host->config, &host->backups);
+    host->backup_failed = host->backups.error.code != SLUICE_OK;
+}
+
 void host_backups_tick(host_server *host, int64_t now)
 {
     host_backups *own = &host->backups;
@@ -134,10 +143,10 @@ void host_backups_apply(host_server *host, host_backup_config *config)
     if (!destination || !old.destination || strcmp(destination, old.destination) != 0) {
         host_backups_stop(host);
         host->backups = (host_backups){0};
-        host->backup_failed = false;
     } else if (host->backup_failed || host->config.backup.every_seconds != old.every_seconds) {
         host->backups.due_ns = 0;
     }
+    host_backups_refresh(host);
 }
 
 sluice_status host_backups_request(host_server *host, sluice_error *err)

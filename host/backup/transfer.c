@@ -10,21 +10,20 @@
 #include <string.h>
 
 #define LOCK_FILE "backup.lock"
-#define ID_FILE   "backup"
 #define ID_MAX    256u
 
 static sluice_status read_id(host_transfer *transfer, sluice_error *err)
 {
     pf_buffer text = {0};
     cJSON *document = NULL;
-    sluice_status status = host_entry_read(transfer->catalog, ID_FILE, ID_MAX, &text, err);
+    sluice_status status = host_entry_read(transfer->catalog, HOST_BACKUP_ID, ID_MAX, &text, err);
     if (status == SLUICE_NOT_FOUND) {
         pf_error_clear(err);
         status = SLUICE_OK;
     } else if (status == SLUICE_OK &&
                (st_json_parse(text.data, text.length, &document, NULL) != SLUICE_OK ||
                 st_json_get_id(document, "directory", &transfer->directory, NULL) != SLUICE_OK)) {
-        status = pf_fail(err, SLUICE_CORRUPT, ID_FILE ".json of the host's directory is damaged");
+        status = pf_fail(err, SLUICE_CORRUPT, HOST_BACKUP_ID ".json of the host's directory is damaged");
         pf_hint(err, "delete it; `sluice host restore` then writes it again, and replaces no graph");
     }
     st_json_free(document);
@@ -40,7 +39,7 @@ sluice_status host_transfer_set_id(host_transfer *transfer, const pf_id *id, slu
     pf_id_text(id, digits);
     sluice_status status = pf_buffer_append_format(&text, err, "{\"directory\":\"%s\"}\n", digits);
     if (status == SLUICE_OK)
-        status = host_entry_write(transfer->catalog, ID_FILE, &text, err);
+        status = host_entry_write(transfer->catalog, HOST_BACKUP_ID, &text, err);
     pf_buffer_free(&text);
     return status;
 }
@@ -62,29 +61,55 @@ static sluice_status lock_directory(host_transfer *transfer, sluice_error *err)
         return SLUICE_WRITER_BUSY;
     }
     PF_TRY(status);
+    transfer->lock_held = true;
     return read_id(transfer, err);
+}
+
+sluice_status host_archive_place(const host_config *config, const char *given, const char **ret_path, sluice_error *err)
+{
+    *ret_path = given ? given : config->backup.destination;
+    if (*ret_path)
+        return SLUICE_OK;
+    pf_fail(err, SLUICE_USAGE, "the place of the backup is missing");
+    pf_hint(err, "give a directory or an s3:// address, or set \"backup\" in the configuration");
+    return SLUICE_USAGE;
+}
+
+/* The texts are compared too, because the directory may not exist yet. */
+sluice_status host_backup_check(const char *directory, const char *path, sluice_error *err)
+{
+    if (!directory || !path || pf_is_s3_url(path))
+        return SLUICE_OK;
+    size_t length = strlen(directory);
+    bool below = strncmp(path, directory, length) == 0 && (!path[length] || path[length] == '/') &&
+                 !strstr(path + length, "/..");
+    if (!below && !pf_path_is_inside(path, directory))
+        return SLUICE_OK;
+    pf_fail(err, SLUICE_USAGE, "the backup is inside the host's directory");
+    pf_hint(err, "choose a directory elsewhere, preferably on another disk");
+    return SLUICE_USAGE;
 }
 
 sluice_status host_transfer_begin(host_transfer *transfer, sluice_error *err)
 {
     const host_config *config = &transfer->config;
+    const char *path = NULL;
     PF_TRY(host_config_read(transfer->call->config_file, &transfer->config, err));
-    const char *path = transfer->call->archive ? transfer->call->archive : config->backup.destination;
-    if (!path) {
-        pf_fail(err, SLUICE_USAGE, "the place of the backup is missing");
-        pf_hint(err, "give a directory or an s3:// address, or set \"backup\" in the configuration");
-        return SLUICE_USAGE;
-    }
+    PF_TRY(host_archive_place(config, transfer->call->archive, &path, err));
     if (config->directory)
         PF_TRY(lock_directory(transfer, err));
-    if (config->directory && !pf_is_s3_url(path) && pf_path_is_inside(path, config->directory)) {
-        pf_fail(err, SLUICE_USAGE, "the backup is inside the host's directory");
-        pf_hint(err, "choose a directory elsewhere, preferably on another disk");
-        return SLUICE_USAGE;
-    }
+    PF_TRY(host_backup_check(config->directory, path, err));
     if (transfer->archive.path)
         return SLUICE_OK;
     return host_archive_open(path, transfer->restores ? PF_READ : PF_WRITE, &transfer->archive, err);
+}
+
+void host_hint_at_damaged_copy(const char *key, sluice_error *err)
+{
+    pf_hint(err,
+            "the copy graphs/%s is damaged: if the host has the graph, delete the copy and back up again; else try "
+            "`sluice salvage` on it",
+            key);
 }
 
 /* A graph's own AWS profile applies to its side of the copy only. */
@@ -108,6 +133,8 @@ sluice_status host_transfer_copy(host_transfer *transfer, const char *key, const
     pf_s3_use_profile(NULL);
     st_graph_close(call.graph);
     free(copy);
+    if (status == SLUICE_CORRUPT && restores)
+        host_hint_at_damaged_copy(key, err);
     total->files += watch.report.files;
     total->bytes += watch.report.bytes;
     total->reused_files += watch.report.reused_files;

@@ -246,7 +246,7 @@ void host_catalog_tick(host_server *host)
 {
     enum { RETRY_SECONDS = 60 };
     uint64_t now = (uint64_t)(pf_wall_us() / 1000000);
-    if (host->next_purge == 0 || host->next_purge > now || host->draining)
+    if (host->next_purge == 0 || host->next_purge > now || host->draining || host->catalog_lost)
         return;
     host->next_purge = 0;
     sluice_status status = host_entries_each(host->catalog, purge_if_due, host, NULL);
@@ -299,15 +299,44 @@ sluice_status host_catalog_check(const host_config *config, co_missing_fn *missi
     return status;
 }
 
+static sluice_status count_orphan(void *context, const host_entry *entry, sluice_error *err)
+{
+    host_server *host = context;
+    pf_id id;
+    if (!host_entry_is_missing(entry) || !pf_id_parse(entry->id, &id))
+        return SLUICE_OK;
+    char *path = path_of(host->config.directory, entry->id, "");
+    if (!path)
+        return pf_fail_memory(err);
+    const host_graph *graph = host_graph_at(host, path);
+    host->orphans += !graph || !graph->listed;
+    free(path);
+    return SLUICE_OK;
+}
+
+static sluice_status count_orphans(host_server *host, sluice_error *err)
+{
+    host->orphans = 0;
+    return host_entries_each(host->catalog, count_orphan, host, err);
+}
+
 void host_catalog_read(host_server *host)
 {
-    host->stale_entries = 0;
-    sluice_status status = host->catalog ? host_entries_each(host->catalog, take_entry, host, NULL) : SLUICE_OK;
-    if (status == SLUICE_OK)
+    sluice_error error = {0};
+    if (!host->catalog)
         return;
-    host_log("error", "directory-not-read", "code=%s", sluice_status_name(status));
+    host->stale_entries = 0;
+    sluice_status status = host_catalog_reopen(host, &error);
+    if (status == SLUICE_OK)
+        status = host_entries_each(host->catalog, take_entry, host, &error);
+    if (status == SLUICE_OK)
+        status = count_orphans(host, &error);
+    if (status != SLUICE_OK)
+        host_log("error", "directory-not-read", "code=%s", sluice_status_name(status));
+    /* A lost graph remains a fault until it is restored or removed. */
     for (host_graph *graph = host->graphs; graph; graph = graph->next)
-        graph->listed |= graph->created;
+        graph->listed |=
+            graph->created && (status != SLUICE_OK || (graph->lost && !name_is_taken(host, graph->config.name)));
 }
 
 sluice_status host_catalog_open(host_server *host, sluice_error *err)
@@ -328,6 +357,38 @@ sluice_status host_catalog_open(host_server *host, sluice_error *err)
     PF_TRY(status);
     PF_TRY(pf_volume_sync_name(host->catalog, err));
     return pf_sync_dir(host->catalog, "", err); /* a killed supervisor may have left an entry that is not durable */
+}
+
+sluice_status host_catalog_reopen(host_server *host, sluice_error *err)
+{
+    pf_volume *unused = host->catalog;
+    pf_file *unused_lock = host->catalog_lock;
+    if (!host->catalog_lost)
+        return SLUICE_OK;
+    host->catalog = NULL;
+    host->catalog_lock = NULL;
+    sluice_status status = host_catalog_open(host, err);
+    host->catalog_lost = status != SLUICE_OK;
+    if (host->catalog_lost) { /* keeps the old one, since the host relies on having a catalog */
+        pf_volume *opened = host->catalog;
+        pf_file *opened_lock = host->catalog_lock;
+        host->catalog = unused;
+        host->catalog_lock = unused_lock;
+        unused = opened;
+        unused_lock = opened_lock;
+    }
+    (void)pf_close(unused_lock, NULL); /* only locked */
+    pf_volume_close(unused);
+    return status;
+}
+
+sluice_status host_catalog_require(const host_server *host, sluice_error *err)
+{
+    if (pf_volume_check_identity(host->catalog, NULL) == SLUICE_OK)
+        return SLUICE_OK;
+    pf_fail(err, SLUICE_NOT_FOUND, "the host's directory is gone or was replaced");
+    pf_hint(err, "run `sluice host restore`, or `sluice reload` to open what is there now");
+    return SLUICE_NOT_FOUND;
 }
 
 void host_catalog_close(host_server *host)
@@ -364,6 +425,7 @@ sluice_status host_catalog_admit(const host_server *host, const char *name, slui
         pf_hint(err, "set \"directory\" in the supervisor's configuration, and restart it");
         return SLUICE_USAGE;
     }
+    PF_TRY(host_catalog_require(host, err));
     if (host->draining)
         return pf_fail(err, SLUICE_WRITER_BUSY, "the supervisor is shutting down and accepts no more jobs");
     for (const host_graph *graph = host->active; graph; graph = graph->active_next) {
@@ -396,6 +458,8 @@ sluice_status host_catalog_adopt(host_server *host, const char *id, host_graph *
     *ret_graph = graph = host_graph_at(host, path);
     free(path);
     PF_TRY(status);
+    if (host->orphans > 0)
+        PF_TRY(count_orphans(host, err));
     if (!graph)
         return pf_fail_memory(err);
     if (!graph->ready)
@@ -494,7 +558,7 @@ sluice_status host_catalog_remove(host_server *host, host_graph *graph, uint64_t
 {
     PF_TRY(host_entry_settle(host->catalog, host_catalog_id(graph), err));
     host_change *change = calloc(1, sizeof *change);
-    if (change && keep > 0)
+    if (change && keep > 0 && !(graph->lost && pf_folder_is_missing(graph->config.path)))
         change->keep_until = (uint64_t)(pf_wall_us() / 1000000) + 1 + keep;
     host_graph_set_leaving(host, graph, true);
     host_jobs_abort(host, graph);

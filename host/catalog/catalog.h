@@ -13,6 +13,7 @@
 void host_graphs_apply(host_server *host, host_config *config);
 /* Those that have left, with nothing of theirs at work any more. */
 void host_graphs_sweep(host_server *host);
+void host_graphs_check(host_server *host); /* notices directories that are gone or replaced */
 void host_graphs_close(host_server *host);
 /* Both take the strings of `config` over; NULL: no memory. The first adds a graph that is not ready. The second adds or
  * changes the graph at that path, and tries to host it. */
@@ -32,7 +33,9 @@ bool host_graph_is_detailed(const host_server *host, const host_graph *graph);
 
 /* ---- catalog.c ---- */
 
-sluice_status host_catalog_open(host_server *host, sluice_error *err); /* where the configuration wants it */
+sluice_status host_catalog_open(host_server *host, sluice_error *err);          /* where the configuration wants it */
+sluice_status host_catalog_reopen(host_server *host, sluice_error *err);        /* if it was lost */
+sluice_status host_catalog_require(const host_server *host, sluice_error *err); /* NOT_FOUND if it is lost */
 /* Lists its graphs, after those of the configuration, and starts jobs that delete what a crash left. */
 void host_catalog_read(host_server *host);
 /* Checks the entries of the configuration's directory, if it has one, and adds their number to *graphs. */

@@ -6,8 +6,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#define NEXT    ".next"
-#define REMOVED ".removed-"
+#define NEXT       ".next"
+#define REMOVED    ".removed-"
+#define TOMBSTONES ".removed"
 
 const char *host_entry_file(const char *id, const char *suffix, host_entry_name name)
 {
@@ -23,6 +24,36 @@ const char *host_removed_suffix(uint64_t until, host_entry_name suffix)
 
 /* ---- creating and removing ---- */
 
+/* Called after the removal has committed, so a backup that has copied the graph has written its id by now. */
+static sluice_status leave_tombstone(pf_volume *catalog, const char *id, sluice_error *err)
+{
+    host_entry_name name;
+    pf_file *file = NULL;
+    bool there = false;
+    PF_TRY(pf_is_there(catalog, HOST_BACKUP_ID HOST_LIVE, &there, err));
+    if (!there)
+        return SLUICE_OK;
+    PF_TRY(pf_is_there(catalog, TOMBSTONES, &there, err));
+    if (!there && pf_make_folder(catalog, TOMBSTONES, NULL) != SLUICE_OK) /* another removal may have made it */
+        PF_TRY(pf_stat_path(catalog, TOMBSTONES, &(pf_stat){0}, err));
+    PF_TRY(pf_is_there(catalog, host_entry_file(TOMBSTONES "/", id, name), &there, err));
+    if (!there)
+        PF_TRY(pf_create(catalog, name, &file, err));
+    PF_TRY(pf_close(file, err));
+    return pf_sync_dir(catalog, TOMBSTONES, err);
+}
+
+sluice_status host_tombstone_remove(pf_volume *catalog, const char *id, sluice_error *err)
+{
+    host_entry_name name;
+    bool there = false;
+    PF_TRY(pf_is_there(catalog, host_entry_file(TOMBSTONES "/", id, name), &there, err));
+    if (!there)
+        return SLUICE_OK;
+    PF_TRY(pf_remove(catalog, name, err));
+    return pf_sync_dir(catalog, TOMBSTONES, err);
+}
+
 static sluice_status delete_garbage(pf_volume *catalog, const char *id, const char *suffix, sluice_error *err)
 {
     host_entry_name entry;
@@ -32,6 +63,8 @@ static sluice_status delete_garbage(pf_volume *catalog, const char *id, const ch
         return SLUICE_OK;
     PF_TRY(pf_sync_dir(catalog, "", err)); /* the entry must not come back as ID.json */
     PF_TRY(st_remove_tree(catalog, id, err));
+    if (strcmp(suffix, HOST_GONE) == 0) /* only now, when even a full disk has room */
+        PF_TRY(leave_tombstone(catalog, id, err));
     PF_TRY(pf_sync_dir(catalog, "", err));
     PF_TRY(PF_FAILPOINT(CATALOG_AFTER_DELETE, err));
     return pf_remove(catalog, entry, err);
@@ -186,4 +219,24 @@ sluice_status host_entries_each(pf_volume *catalog, host_entry_fn *each, void *c
     entry_walk walk = {.each = each, .context = context};
     PF_TRY(pf_list(catalog, "", take_name, &walk, err));
     return end_entry(&walk, err);
+}
+
+static sluice_status match_removal(void *context, const char *name, pf_kind kind, sluice_error *err)
+{
+    const char *prefix = context;
+    (void)kind, (void)err;
+    return strncmp(name, prefix, strlen(prefix)) == 0 ? SLUICE_ALREADY_EXISTS : SLUICE_OK;
+}
+
+/* Checks the records in the order in which they replace each other. */
+sluice_status host_entry_was_removed(pf_volume *catalog, const char *id, bool *ret_removed, sluice_error *err)
+{
+    host_entry_name name;
+    (void)host_entry_file(id, REMOVED, name);
+    sluice_status status = pf_list(catalog, "", match_removal, name, err);
+    *ret_removed = status == SLUICE_ALREADY_EXISTS;
+    if (status != SLUICE_OK)
+        return *ret_removed ? SLUICE_OK : status;
+    PF_TRY(pf_is_there(catalog, host_entry_file(id, HOST_GONE, name), ret_removed, err));
+    return *ret_removed ? SLUICE_OK : pf_is_there(catalog, host_entry_file(TOMBSTONES "/", id, name), ret_removed, err);
 }

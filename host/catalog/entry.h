@@ -9,6 +9,7 @@
  *   ID.next        its next entry                     garbage beside ID.json, and the entry without it
  *   ID.removed-N   its entry after a removal          it can be restored until N, in seconds since 1970
  *   ID.gone        its entry while it is deleted      garbage after a crash
+ *   .removed/ID    its tombstone, an empty file       tells every backup that the graph was removed, not lost
  *
  * Creating syncs ID.new, makes the graph, and commits by renaming the entry to ID.json. Removing commits by renaming it
  * to ID.gone, then deletes the graph, and the entry last. So only a directory with a garbage entry is ever deleted.
@@ -26,6 +27,7 @@
 #define HOST_ENTRY_MAX (UINT32_C(2) << 20) /* bytes */
 #define HOST_LIVE      ".json"
 #define HOST_GONE      ".gone"
+#define HOST_BACKUP_ID "backup" /* the document that a directory has from its first backup on */
 
 typedef char host_entry_name[96];
 const char *host_entry_file(const char *id, const char *suffix, host_entry_name name); /* returns `name` */
@@ -40,6 +42,10 @@ sluice_status host_entry_create(pf_volume *catalog, const char *id, const pf_buf
 sluice_status host_entry_remove(pf_volume *catalog, const char *id, sluice_error *err);
 /* Gives the entry another suffix, durably. It can be repeated. */
 sluice_status host_entry_move(pf_volume *catalog, const char *id, const char *from, const char *to, sluice_error *err);
+/* Is a removal of the graph recorded, by its entry or a tombstone? */
+sluice_status host_entry_was_removed(pf_volume *catalog, const char *id, bool *ret_removed, sluice_error *err);
+/* Before a graph returns under its old id. The write of its entry does not make this durable, so it syncs. */
+sluice_status host_tombstone_remove(pf_volume *catalog, const char *id, sluice_error *err);
 
 /* These three serve any document that is replaced: `id` is its path without ".json". */
 

@@ -187,12 +187,15 @@ static bool has_lost_home(const host_graph *graph)
 static sluice_status renew_home(host_server *host, host_graph *graph, sluice_error *err)
 {
     host_graph renewed = {.config = graph->config};
+    if (pf_volume_check_identity(graph->volume, NULL) == SLUICE_OK) /* it has come back */
+        return SLUICE_OK;
     PF_TRY(open_files(host, &renewed, err));
     close_files(graph);
     graph->volume = renewed.volume;
     graph->locks = renewed.locks;
     graph->device = renewed.device;
     graph->inode = renewed.inode;
+    read_info(graph);
     host_ledger_open(host, graph);
     return SLUICE_OK;
 }
@@ -220,7 +223,7 @@ sluice_status host_graph_activate(host_server *host, host_graph *graph, host_nee
     if (!graph->ready || graph->leaving)
         return SLUICE_OK;
     if (graph->volume)
-        return has_lost_home(graph) ? renew_home(host, graph, err) : SLUICE_OK;
+        return graph->lost || has_lost_home(graph) ? renew_home(host, graph, err) : SLUICE_OK;
     PF_TRY(open_files(host, graph, err));
     host_ledger_open(host, graph);
     return SLUICE_OK;
@@ -245,6 +248,7 @@ void host_graph_open(host_server *host, host_graph *graph)
         return;
     }
     char id[PF_ID_TEXT];
+    graph->lost = false;
     pf_id_text(&graph->id, id);
     leave_hint(host, graph);
     host_log("info", "graph-hosted", "graph=%u weight=%u max_jobs=%u graph_id=%s", graph->number, graph->config.weight,
@@ -313,6 +317,33 @@ static void retire_runners(host_server *host, const host_graph *graph)
     host_runners_dismiss(host, graph);
 }
 
+/* An inactive graph holds nothing of its directory, so another one in its place does no harm. */
+static bool has_lost_directory(const host_graph *graph)
+{
+    if (!graph->ready || graph->leaving || graph->change || pf_is_s3_url(graph->config.path))
+        return false;
+    return graph->volume ? pf_volume_check_identity(graph->volume, NULL) != SLUICE_OK
+                         : pf_folder_is_missing(graph->config.path);
+}
+
+void host_graphs_check(host_server *host)
+{
+    bool lost = host->catalog && pf_volume_check_identity(host->catalog, NULL) != SLUICE_OK;
+    if (lost && !host->catalog_lost)
+        host_log("error", "directory-lost", "graphs=%u", host->graph_count);
+    host->catalog_lost = lost;
+    for (host_graph *graph = host->graphs; graph; graph = graph->next) {
+        if (!has_lost_directory(graph))
+            continue;
+        graph->ready = false;
+        graph->lost = true;
+        pf_fail(&graph->problem, SLUICE_NOT_FOUND, "the graph's directory is gone or was replaced");
+        pf_hint(&graph->problem, "the host's operator must restore the graph, or reload the host");
+        retire_runners(host, graph);
+        host_log("error", "graph-lost", "graph=%u", graph->number);
+    }
+}
+
 host_graph *host_graph_list(host_server *host, host_graph_config *config)
 {
     host_graph *graph = host_graph_at(host, config->path);
@@ -341,6 +372,7 @@ void host_graphs_apply(host_server *host, host_config *config)
 {
     host->config.keep_removed = config->keep_removed;
     host_backups_apply(host, &config->backup);
+    host_graphs_check(host);
     for (host_graph *graph = host->graphs; graph; graph = graph->next)
         graph->listed = graph->change != NULL;
     for (uint32_t i = 0; i < config->graph_count; i++) {

@@ -231,8 +231,10 @@ static sluice_status purge_graph(host_managing *request, sluice_error *err)
 static sluice_status adopt_graph(host_managing *request, sluice_error *err)
 {
     char id[PF_ID_TEXT];
+    host_graphs_check(request->host);
     if (op_given(&request->call, "entry") && request->host->catalog) {
         pf_id_text(&op_arg(&request->call, "entry")->id, id);
+        PF_TRY(host_catalog_reopen(request->host, err));
         return host_catalog_adopt(request->host, id, &request->graph, err);
     }
     PF_TRY(host_managed_graph(request, false, err));
@@ -244,6 +246,7 @@ static sluice_status adopt_graph(host_managing *request, sluice_error *err)
 static sluice_status show_backup(host_managing *request, sluice_error *err)
 {
     (void)err;
+    host_backups_refresh(request->host);
     host_backups_put(&request->json, request->host);
     return SLUICE_OK;
 }

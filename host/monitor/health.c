@@ -3,7 +3,8 @@
  * page and the reply to `reload` all read this one table.
  *
  * An object store counts as failed from a job that it failed until one that succeeds. So that this stays true without
- * tenants' jobs, the supervisor counts the rows of each graph on a store now and then, one graph at a time.
+ * tenants' jobs, the supervisor counts the rows of each graph on a store now and then, one graph at a time. That probe
+ * is a valid request, so any failure of it counts, unless the host was busy.
  */
 #include "host/catalog/bucket.h"
 #include "host/catalog/catalog.h"
@@ -17,7 +18,8 @@
 #define PROBE_MS        60000
 #define PROBE_FAILED_MS 2000
 
-const char *const host_fault_names[HOST_FAULTS] = {"graph", "settings", "store", "reload", "backup"};
+const char *const host_fault_names[HOST_FAULTS] = {"graph",  "settings",  "store", "reload",
+                                                   "backup", "directory", "entry"};
 
 uint32_t host_faults(const host_server *host, uint32_t counts[HOST_FAULTS])
 {
@@ -25,6 +27,8 @@ uint32_t host_faults(const host_server *host, uint32_t counts[HOST_FAULTS])
     counts[HOST_FAULT_SETTINGS] = host->stale_entries;
     counts[HOST_FAULT_RELOAD] = host->reload_failed;
     counts[HOST_FAULT_BACKUP] = host->backup_failed;
+    counts[HOST_FAULT_DIRECTORY] = host->catalog_lost;
+    counts[HOST_FAULT_ENTRY] = host->orphans;
     uint32_t graphs = 0;
     for (const host_graph *graph = host->graphs; graph; graph = graph->next) {
         graphs += !graph->leaving;
@@ -36,11 +40,14 @@ uint32_t host_faults(const host_server *host, uint32_t counts[HOST_FAULTS])
 
 bool host_is_degraded(const host_server *host, char text[HOST_FAULTS_TEXT])
 {
-    static const char *const phrases[HOST_FAULTS][2] = {{"", "are not hosted"},
-                                                        {"the settings of ", "could not be reloaded"},
-                                                        {"the object store of ", "fails or denies access"},
-                                                        {"the last reload failed, and earlier settings apply"},
-                                                        {"the last backup failed"}};
+    static const char *const phrases[HOST_FAULTS][2] = {
+        {"", "are not hosted"},
+        {"the settings of ", "could not be reloaded"},
+        {"the object store of ", "fails or denies access, or lacks the graph"},
+        {"the last reload failed, and earlier settings apply"},
+        {"the last backup failed"},
+        {"the host's directory is gone or was replaced"},
+        {"a graph's directory has no entry"}};
     uint32_t counts[HOST_FAULTS], graphs = host_faults(host, counts);
     size_t length = 0;
     *text = '\0';
@@ -57,14 +64,21 @@ bool host_is_degraded(const host_server *host, char text[HOST_FAULTS_TEXT])
 
 void host_store_note(host_server *host, const host_job *job)
 {
-    bool failed = pf_is_store_failure(job->code, job->reason);
+    bool busy = job->code == SLUICE_WRITER_BUSY || job->code == SLUICE_QUEUE_FULL || job->code == SLUICE_CANCELLED;
+    bool failed =
+        pf_is_store_failure(job->code, job->reason) || (job == host->probe && job->code != SLUICE_OK && !busy);
+    int64_t soon_ns = pf_deadline_in_ms(PROBE_FAILED_MS).monotonic_ns;
     host_graph *graph = job->graph;
     if (job == host->probe && graph->volume)
         host_home_read_id(graph->volume, &graph->id);
     if (job == host->probe)
         host->probe = NULL;
-    if (!pf_is_s3_url(graph->config.path) || (!failed && job->code != SLUICE_OK))
+    if (!pf_is_s3_url(graph->config.path))
         return;
+    if (!failed && job->code != SLUICE_OK) { /* only a probe tells a wrong request from a missing graph */
+        graph->probe_due_ns = graph->probe_due_ns < soon_ns ? graph->probe_due_ns : soon_ns;
+        return;
+    }
     if (graph->store_failed != failed)
         host_log(failed ? "error" : "info", failed ? "store-failed" : "store-recovered", "graph=%u message=\"%s\"",
                  graph->number, job->reason);

@@ -39,11 +39,13 @@ typedef enum host_fault {
     HOST_FAULT_STORE,
     HOST_FAULT_RELOAD,
     HOST_FAULT_BACKUP,
+    HOST_FAULT_DIRECTORY,
+    HOST_FAULT_ENTRY,
     HOST_FAULTS
 } host_fault;
 extern const char *const host_fault_names[HOST_FAULTS];
 
-#define HOST_FAULTS_TEXT 384u
+#define HOST_FAULTS_TEXT 512u
 
 uint32_t host_faults(const host_server *host, uint32_t counts[HOST_FAULTS]); /* returns the number of graphs */
 bool host_is_degraded(const host_server *host, char text[HOST_FAULTS_TEXT]); /* the text names no graph */

@@ -79,3 +79,11 @@ void host_files_end(host_files *files)
     free(files->names);
     free(files->parts);
 }
+
+void host_hide_path(const char *graph_path, sluice_error *err)
+{
+    if (strstr(err->text, graph_path))
+        err->text[0] = '\0';
+    if (strstr(err->hint, graph_path))
+        err->hint[0] = '\0';
+}

@@ -35,4 +35,7 @@ typedef struct host_files {
 bool host_files_begin(host_files *files, const st_node *params, const int *descriptors);
 void host_files_end(host_files *files); /* also after a failure */
 
+/* For a tenant: drops the text and the hint of an error if they show where the host keeps the graph. */
+void host_hide_path(const char *graph_path, sluice_error *err);
+
 #endif

@@ -151,6 +151,8 @@ sluice_status host_task_run(co_host_task *task, op_call *call, sluice_error *err
         err->committed = err->acknowledged = SLUICE_UNKNOWN;
         pf_id_text(&task->operation, err->operation_id);
     }
+    if (status != SLUICE_OK && task->foreign)
+        host_hide_path(task->graph_path, err);
     return status != SLUICE_OK && task->foreign && pf_is_s3_url(task->graph_path) ? hide_store(task, err) : status;
 }
 

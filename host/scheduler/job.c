@@ -16,6 +16,7 @@
 #include "host/catalog/catalog.h"
 #include "host/monitor/audit.h"
 #include "host/monitor/monitor.h"
+#include "host/runner/files.h"
 #include "host/scheduler/scheduler.h"
 #include "host/socket/access.h"
 #include "host/socket/socket.h"
@@ -377,6 +378,8 @@ static sluice_status admit(host_server *host, host_job *job, sluice_error *err)
 sluice_status host_job_admit(host_server *host, host_job *job, sluice_error *err)
 {
     sluice_status status = admit(host, job, err);
+    if (status != SLUICE_OK && job->user == HOST_TOKEN_USER)
+        host_hide_path(job->graph->config.path, err);
     if (status != SLUICE_OK) {
         job->graph->refused++;
         job->graph->refusals[status]++;

@@ -116,9 +116,12 @@ sluice_status op_response_end(op_response *response, sluice_error *err)
         (void)op_with_document(response->head.data, response->head.length, take_failure, response, NULL);
     if (!response->ended && is_framed(response))
         return pf_fail(err, SLUICE_IO, "the host's response is truncated");
-    if (!response->ended)
-        return pf_fail(err, SLUICE_IO, "the response, with HTTP status %ld, is not from a Sluice host",
-                       response->post->status);
+    if (!response->ended) {
+        pf_fail(err, SLUICE_IO, "the response, with HTTP status %ld, is not from a Sluice host",
+                response->post->status);
+        pf_hint(err, "check the URL, and that the host behind the proxy is running");
+        return SLUICE_IO;
+    }
     if (err && response->failure.code != SLUICE_OK)
         *err = response->failure;
     if (response->failure.code != SLUICE_OK || !response->in_file)

@@ -1,0 +1,69 @@
+/*
+ * Lists and verifies the copies in the backup of a host (host/backup/backup.h). It changes nothing and takes no lock.
+ */
+#include "host/backup/archive.h"
+#include "host/catalog/manage.h"
+#include "ops/table.h"
+#include <stdlib.h>
+
+static sluice_status ignore_document(void *context, const st_node *document, sluice_error *err)
+{
+    (void)context, (void)document, (void)err;
+    return SLUICE_OK;
+}
+
+static sluice_status verify_copy(const host_archive *archive, const char *key, sluice_error *err)
+{
+    char *copy = host_archive_copy(archive, key);
+    op_call call = {.op = &op_verify_def, .path = copy, .each = ignore_document};
+    sluice_status status = copy ? op_run(&call, err) : pf_fail_memory(err);
+    if (status == SLUICE_CORRUPT || status == SLUICE_NOT_FOUND)
+        host_hint_at_damaged_copy(key, err);
+    free(copy);
+    return status;
+}
+
+static void inspect_record(host_transfer *transfer, const char *key, bool verifies, st_json *json)
+{
+    host_record record;
+    host_document document;
+    sluice_error error = {0};
+    sluice_status status = host_record_load(&transfer->archive, key, &record, &document, &error);
+    if (status == SLUICE_OK && document.tree && verifies)
+        status = verify_copy(&transfer->archive, key, &error);
+    if (status != SLUICE_OK) {
+        host_transfer_fail(transfer, key, document.config.name ? document.config.name : key, &error);
+    } else if (document.tree) {
+        transfer->call->report.graphs++;
+        st_json_object(json);
+        op_put_text(json, "graph", document.config.name);
+        op_put_text(json, "entry", key);
+        op_put_text(json, "state", record.state == HOST_COPIED ? "copied" : "removed");
+        host_put_time(json, "time", record.time_us);
+        st_json_object_end(json);
+    }
+    host_document_free(&document);
+    pf_buffer_free(&record.entry);
+}
+
+sluice_status host_backup_inspect(host_backup_call *call, bool verifies, st_json *json, sluice_error *err)
+{
+    host_transfer transfer = {.call = call};
+    const char *path = NULL;
+    pf_buffer keys = {0};
+    sluice_status status;
+    if (!call->archive)
+        PF_GOTO(status, done, host_config_read(call->config_file, &transfer.config, err));
+    PF_GOTO(status, done, host_archive_place(&transfer.config, call->archive, &path, err));
+    PF_GOTO(status, done, host_archive_open(path, PF_READ, &transfer.archive, err));
+    PF_GOTO(status, done, host_record_keys(&transfer.archive, &keys, err));
+    op_put_array(json, "copies");
+    for (size_t at = 0; at < keys.length; at += PF_ID_TEXT)
+        inspect_record(&transfer, (const char *)keys.data + at, verifies, json);
+    st_json_array_end(json);
+    status = host_transfer_check(&transfer, verifies ? "verified" : "listed", err);
+done:
+    host_transfer_end(&transfer);
+    pf_buffer_free(&keys);
+    return status;
+}
