@@ -47,6 +47,7 @@ WHOLE = {**dict.fromkeys(("status", "verify", "copy"), "read"), **dict.fromkeys(
 USES = {
     "branch": "route",
     "at": "place",
+    "if_schema": "place",
     "to_branch": "read",
     **dict.fromkeys(("diff.from", "diff.to", "show.commit", "revert.to", "snapshot_diff.to", "changes.since"), "place"),
     **dict.fromkeys(
