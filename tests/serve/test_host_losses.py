@@ -135,7 +135,8 @@ class Losses(ManagedTest):
 
     def test_a_graph_that_its_object_store_lacks(self):
         store = shared_server()
-        self.environment = {**without_aws(self.environment), **store.environment, "SLUICE_CACHE_DIR": self.path("cache")}
+        self.environment = {**without_aws(self.environment), **store.environment}
+        self.environment["SLUICE_CACHE_DIR"] = self.path("cache")
         address = f"s3://{store.make_bucket()}/G"
         self.configure({"path": address}, http=self.http_path)
         self.serve()
