@@ -15,7 +15,9 @@
 #include <string.h>
 
 #define LEASE_NS         INT64_C(4000000) /* outlasts the leader's preemption by the members that it wakes */
-#define STAGGER_NS       INT64_C(250000)  /* per slot, so that few members wake to check on the leader */
+#define LEASE_MEMBER_NS  INT64_C(400000)  /* more for each of them beyond a few */
+#define LEASE_MAX_NS     (LEASE_NS + CO_QUEUE_SLOTS * LEASE_MEMBER_NS)
+#define STAGGER_NS       INT64_C(250000) /* per slot, so that few members wake to check on the leader */
 #define QUICK_RETURN_NS  INT64_C(500000)
 #define LEASE_MISSES_MAX 4u   /* doubts, or rounds without a member, after which a leader takes no lease */
 #define CROWD            2u   /* members in a round that make a lease worthwhile for a host's runner */
@@ -73,7 +75,7 @@ static bool is_leased(const co_queue *queue)
 {
     int64_t now = pf_monotonic_ns();
     return queue->board.lease_holder != queue->id && queue->board.lease_ns > now &&
-           queue->board.lease_ns <= now + LEASE_NS;
+           queue->board.lease_ns <= now + LEASE_MAX_NS;
 }
 
 static sluice_status try_lead(co_queue *queue, bool *ret_leads, sluice_error *err)
@@ -199,8 +201,10 @@ static void resign(co_run *run)
     combiner->lone_rounds = combiner->queue.reply_count > 0 ? 0 : combiner->lone_rounds + 1;
     if (run->write.executor->gates)
         note_prospect(combiner, combiner->group.guest_count >= CROWD);
+    const uint32_t woken = combiner->group.guest_count;
+    const int64_t lease_ns = LEASE_NS + (woken > 4 ? woken - 4 : 0) * LEASE_MEMBER_NS;
     bool returns = run->yields || (combiner->lone_rounds < LEASE_MISSES_MAX && combiner->doubts < LEASE_MISSES_MAX);
-    if (co_queue_resign(&combiner->queue, returns ? pf_monotonic_ns() + LEASE_NS : 0, NULL) != SLUICE_OK ||
+    if (co_queue_resign(&combiner->queue, returns ? pf_monotonic_ns() + lease_ns : 0, NULL) != SLUICE_OK ||
         combiner->lone_rounds > LONE_ROUNDS_MAX)
         detach(combiner);
     co_guests_drop(combiner);

@@ -127,15 +127,18 @@ static bool is_due(st_graph *graph, const st_view *view, const st_delta *delta, 
     const st_edit *edit = &delta->edits[i].edit;
     const st_table_entry *entry = st_view_table(view, edit->table);
     fold_bounds bounds = {ST_FOLD_AT, ST_FOLD_EDITS, ST_FOLD_MUST};
-    for (uint32_t k = 0; k < delta->fold_count; k++)
-        if (delta->folds[k].table == edit->table)
+    uint64_t writers = 0; /* of the table, in a group */
+    for (uint32_t k = 0; k < delta->edit_count; k++) {
+        if (k < i && delta->edits[k].edit.table == edit->table)
             return false;
+        writers += delta->edits[k].edit.table == edit->table;
+    }
     fold_tail tail = entry && !edit->replace ? measure_tail(entry) : (fold_tail){0};
     if (tail.edits < ST_FOLD_AT)
         return false;
     uint32_t factor =
         delta->in_rows && tail.only_rows && tail.row_bytes < ST_ROW_RECORD_BYTES ? ST_ROW_RECORD_FACTOR : 1;
-    if (st_records_published(graph) >= ST_STREAM && !is_bulky(edit) &&
+    if ((st_records_published(graph) + 1) * writers > ST_STREAM && !is_bulky(edit) &&
         view->generation - entry->edits[0].generation <= (uint64_t)factor * ST_STREAM_AGE)
         bounds = (fold_bounds){factor * ST_STREAM_FOLD_AT, factor * ST_STREAM_FOLD_EDITS, factor * ST_STREAM_FOLD_MUST};
     if (tail.edits < bounds.edits && tail.generations < bounds.generations)
