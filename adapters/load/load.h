@@ -52,9 +52,9 @@ typedef struct co_load_options {
     bool detach;               /* delete, sync: also the edges of deleted nodes */
     const char *where;         /* sync: the filter of the rows that it covers; NULL: all */
     co_load_limit max_deleted; /* sync */
-    unsigned workers;         /* 0: SLUICE_WORKERS, else the machine's processors */
-    uint64_t memory;          /* anonymous memory of all processes of the job; 0: half of what there is */
-    unsigned stopped_seconds; /* coord/pool/pool.h */
+    unsigned workers;          /* 0: SLUICE_WORKERS, else the machine's processors */
+    uint64_t memory;           /* anonymous memory of all processes of the job; 0: half of what there is */
+    unsigned stopped_seconds;  /* coord/pool/pool.h */
     bool compress, index, ignore_unknown, skip_bad_rows, dry_run;
     uint64_t max_errors;      /* UINT64_MAX: no ceiling */
     const char *rejects_path; /* JSON Lines of the rows left out; NULL: each is named through `reject` */

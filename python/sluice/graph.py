@@ -515,7 +515,7 @@ class Graph:
     def index(self, *types: str, branch: str | None = None, workers: int | None = None,
               memory: int | str | None = None, progress: Progress | None = None, operation: str | None = None,
               **flags: Any) -> Document:
-        """Builds the adjacency and index files of types (default: all). Other arguments are the flags of `sluice index`."""
+        """Builds the adjacency and index files of types (default: all). Takes the flags of `sluice index`."""
         return self._run("index", types=types, branch=branch, workers=workers, memory=memory, progress=progress,
                          op_id=operation, **flags).document
 

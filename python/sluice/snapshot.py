@@ -269,7 +269,7 @@ class Snapshot:
 
     def scan(self, type: str, *, columns: Sequence[str] | None = None, where: str | None = None,
              parameters: Mapping[str, Any] | None = None, limit: int | None = None) -> pyarrow.RecordBatchReader:
-        """The rows of a type, readable once. `where` is a filter, as in "age >= 18 or id in $ids", with `parameters`."""
+        """The rows of a type, readable once. `where` is a filter, like "age >= 18 or id in $ids", with `parameters`."""
         import pyarrow
 
         if limit is not None and limit < 0:

@@ -89,8 +89,7 @@ static void write_value(st_type type, uint64_t n, pf_buffer *text)
 static void write_row(st_type type, unsigned id, uint64_t *random, pf_buffer *text)
 {
     sluice_error err = {0};
-    ASSERT_OK(
-        pf_buffer_append_format(text, &err, "{\"op\":\"insert\",\"node\":\"T\",\"set\":{\"id\":%u,\"v\":", id));
+    ASSERT_OK(pf_buffer_append_format(text, &err, "{\"op\":\"insert\",\"node\":\"T\",\"set\":{\"id\":%u,\"v\":", id));
     if (fixture_below(random, 10) == 0) {
         ASSERT_OK(pf_buffer_append_text(text, "null", &err));
     } else if (st_type_has_items(type)) {

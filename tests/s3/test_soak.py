@@ -22,7 +22,8 @@ SECONDS = int(os.environ.get("SLUICE_SOAK_SECONDS") or (600 if os.environ.get("S
 WRITERS, ROWS = 4, 20
 # T has no key, so only the protocol keeps a write from being applied twice.
 TALLIED = {**SCHEMA, "nodes": {**SCHEMA["nodes"], "T": {"properties": {"write": "int64"}}}}
-TRANSIENT = {"IO", "TIMEOUT", "FENCED", "READ_SET_CHANGED", "LIVE_WRITER_CONTENTION", "WRITE_CONFLICT", "REBASE_EXHAUSTED"}
+TRANSIENT = {"IO", "TIMEOUT", "FENCED", "READ_SET_CHANGED", "LIVE_WRITER_CONTENTION", "WRITE_CONFLICT",
+             "REBASE_EXHAUSTED"}
 
 
 class Soak(GraphTest):

@@ -89,7 +89,8 @@ class Access(ApiTest):
         download = self.send("GET", "sql", token="G-read", query="select * from range(1000000000000)").getresponse()
         made = self.say(self.start("token", "new one", "--role", "write", "--json")).document
         self.assertEqual(made["entry"]["sha256"], hashlib.sha256(made["token"].encode()).hexdigest())
-        self.configure({"path": "G", "tokens": [made["entry"]]}, api={"listen": "127.0.0.1:%d" % self.port, "idle_seconds": 600})
+        self.configure({"path": "G", "tokens": [made["entry"]]},
+                       api={"listen": "127.0.0.1:%d" % self.port, "idle_seconds": 600})
         self.reload()
         self.assertEqual(self.ask("GET", "count", token="G-read", connection=kept).outcome, (401, "PERMISSION"))
         self.assertRaises(http.client.IncompleteRead, download.read)

@@ -54,7 +54,8 @@ class Health(Operated):
         self.write("c.json", self.read("c.json").replace('"workers"', '"wokers"'))
         failed = self.run_reload()
         self.assertEqual((failed.code, "wokers" in failed.err), (4, True), failed.err)
-        self.assertEqual(self.fetch("/healthz"), (200, "degraded: the last reload failed, and earlier settings apply\n"))
+        self.assertEqual(self.fetch("/healthz"),
+                         (200, "degraded: the last reload failed, and earlier settings apply\n"))
         self.assertEqual(self.metric('sluice_degraded{reason="reload"}'), 1)
         self.write("key.pem", "no key")
         self.configure_api("G", host={"http": self.http_path}, tls={"certificate": "key.pem", "key": "key.pem"})

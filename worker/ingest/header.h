@@ -73,7 +73,7 @@ bool wk_heading_type(const wk_heading *heading, st_type *ret_type);
 #define WK_MAP_NAMED_FROM 4u /* nothing: the end is a load-local name */
 #define WK_MAP_NAMED_TO   8u
 #define WK_MAP_KEY        16u /* the key must be given, even if it could be generated */
-#define WK_MAP_PARTIAL    2u /* columns that are no part of the key may be missing, whatever the type says */
+#define WK_MAP_PARTIAL    2u  /* columns that are no part of the key may be missing, whatever the type says */
 /* A fault of the header is no error of the call: SLUICE_OK with `fault` set (column, code, text), and no mapping. */
 sluice_status wk_mapping_make(const st_schema *schema, const st_type_def *type, const wk_name *names, uint32_t count,
                               unsigned allow, wk_mapping *ret_mapping, wk_fault *ret_fault, sluice_error *err);

@@ -26,9 +26,9 @@ typedef struct wk_complete {
     const wk_staged *staged; /* of this chunk */
     st_row_set *dead;        /* positions of the chunk that are passed over; NULL: none */
     const char *absent;      /* the file of what its records did not give; NULL: they are complete */
-    uint64_t *places; /* per row of the slice, as wk_match_rows sets them; may be changed. NULL: keys are looked up */
-    const char *stem;        /* of the names of the files that it leaves in the attempt's folder */
-    const char *prefix;      /* of the names of fragments and runs; the first 2 * WK_SINK_NAMES numbers from `number` */
+    uint64_t *places;   /* per row of the slice, as wk_match_rows sets them; may be changed. NULL: keys are looked up */
+    const char *stem;   /* of the names of the files that it leaves in the attempt's folder */
+    const char *prefix; /* of the names of fragments and runs; the first 2 * WK_SINK_NAMES numbers from `number` */
     uint64_t number;
     pf_id commit;       /* that will have written the rows */
     uint64_t low, high; /* the positions of the slice */

@@ -46,7 +46,7 @@ class Delta(Table):
             sys.exit("nothing was compacted")
 
     def sync(self, database, old, new):
-        """One MERGE for the nodes and one for the edges, which match on all columns. Reading the new files is timed, too."""
+        """One MERGE for the nodes and one for the edges, which match on all columns. Reading is timed, too."""
         tables = [os.path.join(database, name) for name in ("nodes", "edges")]
         for table, path in zip(tables, old):
             self.engine.write_deltalake(table, pyarrow.csv.read_csv(path))
@@ -54,7 +54,8 @@ class Delta(Table):
         for table, path in zip(tables, new):
             rows = pyarrow.csv.read_csv(path)
             key = ["id"] if "id" in rows.column_names else rows.column_names
-            merge = self.engine.DeltaTable(table).merge(rows, " AND ".join(f"t.{name} = s.{name}" for name in key), "s", "t")
+            condition = " AND ".join(f"t.{name} = s.{name}" for name in key)
+            merge = self.engine.DeltaTable(table).merge(rows, condition, "s", "t")
             differs = " OR ".join(f"t.{name} <> s.{name}" for name in rows.column_names if name not in key)
             if differs:
                 merge = merge.when_matched_update_all(differs)
