@@ -55,7 +55,7 @@ static sluice_status read_elements(qy_run *run, qy_op *op, qy_state *s)
     PF_TRY(qy_tick(run, 1));
     if (!op->range.index)
         return qy_graph_scan(run->graph, &op->labels, &s->scan, SCAN_ROWS, &s->nodes, run->cx.err);
-    for (size_t i = 0; i < seek.count; i++)
+    for (size_t i = 0; i < op->range.count; i++)
         seek.bounds[i] = (qy_bound){op->range.limits[i].op, s->values.items[i]};
     return qy_graph_seek(run->graph, &seek, &s->scan, SCAN_ROWS, &s->nodes, run->cx.err);
 }

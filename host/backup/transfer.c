@@ -108,7 +108,7 @@ void host_hint_at_damaged_copy(const char *key, sluice_error *err)
 {
     pf_hint(err,
             "the copy graphs/%s is damaged: if the host has the graph, delete the copy and back up again; else try "
-            "`sluice salvage` on it",
+            "the command salvage on it",
             key);
 }
 
