@@ -288,6 +288,7 @@ static void verify_share(st_graph *graph, uint32_t index, uint32_t count, proble
     sluice_error err = {0};
     st_verify check = {.graph = graph, .each = note_problem, .context = all, .share = {index, count}};
     ASSERT_OK(st_verify_rows(&check, "main", ST_MAIN_INCARNATION, &err));
+    st_seen_entries_free(&check.rows_seen);
 }
 
 static void shares_find_each_broken_row_once(void **state)
