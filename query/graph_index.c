@@ -278,6 +278,35 @@ static sluice_status describe_options(qy_context *cx, const st_type_def *type, c
     return qy_map(cx, entries, 1, ret);
 }
 
+static sluice_status list_labels(qy_context *cx, const st_type_def *type, const st_index_def *def, qy_value *ret)
+{
+    qy_value *labels;
+    uint32_t count = 0;
+    while (st_index_label(type, def, count))
+        count++;
+    PF_TRY(PF_ARENA_NEW(cx->arena, labels, count, cx->err));
+    for (uint32_t i = 0; i < count; i++) {
+        const char *label = st_index_label(type, def, i);
+        PF_TRY(qy_string_copy(cx, label, strlen(label), &labels[i]));
+    }
+    return qy_list(cx, labels, count, ret);
+}
+
+/* An index on a label is defined in each type that can have the label, and is shown once. */
+static bool is_shown_earlier(const qy_graph *graph, size_t table, const st_index_def *def)
+{
+    const st_type_def *type = graph->tables.items[table]->type;
+    const char *label = st_index_label(type, def, 0);
+    for (size_t t = 0; t < table && label; t++) {
+        const st_type_def *other = graph->tables.items[t]->type;
+        const st_index_def *twin = other->edge == type->edge ? st_type_find_index(other, def->name) : NULL;
+        const char *first = twin ? st_index_label(other, twin, 0) : NULL;
+        if (first && strcmp(first, label) == 0)
+            return true;
+    }
+    return false;
+}
+
 static sluice_status describe(qy_context *cx, const qy_table *table, const st_index_def *def, qy_value *ret_row)
 {
     qy_value *row, *properties;
@@ -289,6 +318,8 @@ static sluice_status describe(qy_context *cx, const qy_table *table, const st_in
     row[1] = qy_cstring(spellings[def->kind].type);
     row[2] = qy_cstring(table->type->edge ? "RELATIONSHIP" : "NODE");
     row[3] = table->labels;
+    if (st_index_label(table->type, def, 0))
+        PF_TRY(list_labels(cx, table->type, def, &row[3]));
     PF_TRY(qy_list(cx, properties, def->count, &row[4]));
     PF_TRY(describe_options(cx, table->type, def, &row[5]));
     return qy_list(cx, row, SHOWN_FIELDS, ret_row);
@@ -306,7 +337,8 @@ sluice_status qy_graph_indexes(qy_graph *graph, pf_arena *arena, qy_value *ret_r
     for (size_t t = 0; t < graph->tables.count; t++) {
         const qy_table *table = graph->tables.items[t];
         for (uint32_t i = 0; i < table->type->index_count; i++)
-            PF_TRY(describe(&cx, table, &table->type->indexes[i], &rows[count++]));
+            if (!is_shown_earlier(graph, t, &table->type->indexes[i]))
+                PF_TRY(describe(&cx, table, &table->type->indexes[i], &rows[count++]));
     }
     return qy_list(&cx, rows, count, ret_rows);
 }

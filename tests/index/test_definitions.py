@@ -203,7 +203,7 @@ class Statements(IndexTest):
         self.assertEqual(graph.query("MATCH (d:Doc {year: 1962}) RETURN d.title").all(), [(7,)])
         self.assertEqual(graph.to_arrow("Doc")["v"].null_count, 0)
         labels = sorted(row[3] for row in self.shown(graph) if row[0] == "by_year")
-        self.assertEqual(labels, [["Doc"], ["Doc", "Draft"]])
+        self.assertEqual(labels, [["Doc"]])
         graph.query("DROP INDEX by_year")
         self.assertEqual({row[0] for row in self.shown(graph)}, {"words", "v"})
 

@@ -42,6 +42,13 @@ class Searches(unittest.TestCase):
             count = words.count("wing")
             self.assertAlmostEqual(score, weight * count / (count + 1.2 * (0.25 + 0.75 * len(words) / mean)), 12)
 
+    def test_an_index_on_a_label_is_shown_once_with_that_label(self) -> None:
+        graph = self.create()
+        graph.query("CREATE (:Doc {id: 1, t: 'wing'}), (:A:Doc {id: 2, t: 'wing'})")
+        graph.query("CREATE FULLTEXT INDEX words FOR (d:Doc) ON EACH [d.t]")
+        graph.query("CREATE (:Doc:Draft {id: 3, t: 'wing'})")
+        self.assertEqual(self.column("SHOW INDEXES YIELD labelsOrTypes"), [["Doc"]])
+
     def test_an_index_covers_the_nodes_that_have_its_label_now(self) -> None:
         graph = self.create()
         graph.query("CREATE (:Old {id: 5, t: 'wing tip', v: [5.0, 4.0]}), (:Old {id: 6, t: 'wing', v: [1.0, 0.0]})")
