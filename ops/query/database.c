@@ -41,7 +41,8 @@ sluice_status sql_session_begin(op_call *call, uint64_t memory, bool shared, sql
                              .lock = PTHREAD_MUTEX_INITIALIZER,
                              .schema = view->schema_identity,
                              .memory = memory,
-                             .shared = shared};
+                             .shared = shared,
+                             .ready_ns = pf_monotonic_ns()};
     PF_TRY(PF_NEW(session->tables, view->schema->type_count, err));
     return db.database ? pf_duck_connect(&session->db, err) : SLUICE_OK;
 }
@@ -62,7 +63,9 @@ sluice_status sql_session_open(sql_session *session, const char *allowed_path, s
                    "SET GLOBAL TimeZone = 'UTC'; SET allowed_paths = [%s]; SET enable_external_access = false; SET "
                    "lock_configuration = true",
                    allowed_path);
-    return pf_duck_execute(session->db.connection, settings, err);
+    PF_TRY(pf_duck_execute(session->db.connection, settings, err));
+    session->ready_ns = pf_monotonic_ns();
+    return SLUICE_OK;
 }
 
 /* Some of DuckDB's functions switch logging or profiling, register resources, or run SQL that they are given as a value.
@@ -106,7 +109,8 @@ void sql_session_end(sql_session *session, const char *text)
     free(session->tables);
     session->tables = NULL;
     session->call = NULL;
-    if (session->shared && !kept->data && text && only_reads(text) && pf_monotonic_ns() - call->began_ns < LONG_CALL_NS)
+    if (session->shared && !kept->data && text && only_reads(text) &&
+        pf_monotonic_ns() - session->ready_ns < LONG_CALL_NS)
         *kept = (st_kept){session, close_session};
     else
         close_session(session);

@@ -38,6 +38,7 @@ typedef struct sql_session {
     pf_sha256 schema;     /* the database is for this schema, */
     uint64_t memory;      /* and this limit */
     bool shared;          /* it may be kept */
+    int64_t ready_ns;     /* when the query could begin: a slow start is a reason to keep the database */
 } sql_session;
 
 void sql_lock(sql_session *session);
