@@ -259,16 +259,13 @@ AVX2 static int64_t weigh_avx2(const uint8_t *codes, const int16_t *weights, uin
 AVX512 static int64_t weigh_avx512(const uint8_t *codes, const int16_t *weights, uint32_t padded)
 {
     __m512i sums = _mm512_setzero_si512();
-    int32_t lanes[16];
-    int64_t sum = 0;
     for (uint32_t i = 0; i < padded; i += 32) {
         const __m512i wide = _mm512_cvtepu8_epi16(_mm256_loadu_si256((const void *)(codes + i)));
         sums = _mm512_add_epi32(sums, _mm512_madd_epi16(wide, _mm512_loadu_si512(weights + i)));
     }
-    _mm512_storeu_si512(lanes, sums);
-    for (int lane = 0; lane < 16; lane++)
-        sum += lanes[lane];
-    return sum;
+    /* In registers: GCC 12's AddressSanitizer misaligns a local array in a function that uses 64-byte vectors. */
+    return _mm512_reduce_add_epi64(_mm512_add_epi64(_mm512_cvtepi32_epi64(_mm512_castsi512_si256(sums)),
+                                                    _mm512_cvtepi32_epi64(_mm512_extracti64x4_epi64(sums, 1))));
 }
 
 #elif defined(__aarch64__)
