@@ -208,7 +208,7 @@ static void hostile_accepted_schemas_are_refused(void **state)
     }
     sluice_error err = {0};
     st_schema *schema = NULL;
-    static const char newer[] = "{\"format\":\"sluice-schema/4\",\"types\":[]}\n";
+    static const char newer[] = "{\"format\":\"sluice-schema/99\",\"types\":[]}\n";
     ASSERT_FAILS(SLUICE_UNSUPPORTED_FORMAT, st_schema_decode(newer, strlen(newer), &schema, &err));
 }
 
