@@ -50,7 +50,8 @@ class Whole(unittest.TestCase):
         self.assertIn("| sluice get as a process, 1k + 5k |", table)
         self.assertIn("| load --index of 1k + 5k, 2 workers | kuzu | ≤ 0.25 | not measured |", table)
         if "sqlite" not in said["left out"]:
-            answers = {row["value"] for row in said["rows"] if row["measure"] == "answer of 2-hop"}
+            answers = {row["value"] for row in said["rows"]
+                       if row["measure"] == "answer of 2-hop" and row["part"] == "reads"}
             self.assertEqual(len(answers), 1)  # sluice and SQLite found the same
 
     def others(self, before, after, part):
