@@ -99,9 +99,10 @@ typedef struct host_answer { /* what a runner says when its job has ended */
     pf_id commit;      /* with its fate */
     uint32_t code;     /* of a job that failed, */
     char message[256]; /* and its error's message */
+    uint32_t of_store; /* the graph's object store caused that error */
     uint32_t replies;  /* bytes that follow, for its companions */
 } host_answer;
-_Static_assert(sizeof(host_answer) == 288, "no padding is sent");
+_Static_assert(sizeof(host_answer) == 292, "no padding is sent");
 
 struct host_waiter { /* a request that is answered when its job ends */
     host_waiter *next;
@@ -158,6 +159,7 @@ struct host_job {
     sluice_error failed; /* code OK: it ended by itself, with `exit` */
     sluice_status code;  /* of either kind of failure, */
     char reason[256];    /* and its message */
+    bool of_store;       /* the graph's object store caused it */
     host_waiter *waiters;
     pf_buffer record;     /* what is kept of it until it has ended; empty: nothing */
     uint32_t ledger_slot; /* + 1 */

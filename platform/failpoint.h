@@ -119,6 +119,8 @@
     X(CATALOG_BEFORE_REPLACE, "catalog.before_replace")                                                                \
     X(CATALOG_DURING_REPLACE, "catalog.during_replace")                                                                \
     X(CATALOG_AFTER_MOVE, "catalog.after_move")                                                                        \
+    X(CATALOG_BEFORE_TOMBSTONE, "catalog.before_tombstone")                                                            \
+    X(CATALOG_AFTER_FORGET, "catalog.after_forget")                                                                    \
     X(HOST_BACKUP_AFTER_COPY, "host_backup.after_copy")                                                                \
     X(HOST_BACKUP_AFTER_RECORD, "host_backup.after_record")                                                            \
     X(HOST_BACKUP_BEFORE_DELETE, "host_backup.before_delete")                                                          \

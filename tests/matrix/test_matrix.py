@@ -29,6 +29,8 @@ DARK = {"gc.after_lineage": "a segment goes only behind many commits: tests/cli/
                         "needs an object store or the library: tests/s3/test_kills.py strikes here"),
         **dict.fromkeys(("catalog.before_replace", "catalog.during_replace", "catalog.after_move"),
                         "only a host passes it: tests/serve/test_management.py strikes here"),
+        **dict.fromkeys(("catalog.before_tombstone", "catalog.after_forget"),
+                        "needs a host's directory: tests/serve/test_tombstones.py strikes here"),
         **dict.fromkeys(("host_backup.after_copy", "host_backup.after_record", "host_backup.before_delete",
                          "host_backup.after_delete", "host_restore.after_copy", "host_restore.after_entry"),
                         "needs a host's directory: tests/serve/test_host_backup.py strikes here"),
