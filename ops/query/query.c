@@ -3,6 +3,7 @@
  */
 #include "ops/output/rows.h"
 #include "ops/query/statement.h"
+#include "ops/summary.h"
 #include "platform/process/watch.h"
 #include <inttypes.h>
 
@@ -61,6 +62,9 @@ static sluice_status report_write(op_call *call, const op_statement *statement, 
     const bool alone = co_query_summary_of(statement->result)->column_count == 0;
     pf_buffer line = {0};
     sluice_status status;
+    if (format == OP_FORMAT_JSONL)
+        PF_TRY(op_send_summary(call, "summary", (const char *)statement->summary.data, statement->summary.length - 1,
+                               alone, err));
     if (alone && format == OP_FORMAT_JSONL)
         return pf_output_write(call->out, statement->summary.data, statement->summary.length, err);
     PF_GOTO(status, done,

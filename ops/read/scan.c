@@ -6,6 +6,7 @@
 #include "ops/pool.h"
 #include "ops/query/statement.h"
 #include "ops/read/extra_warning.h"
+#include "ops/summary.h"
 #include "store/read/row_sort.h"
 #include "store/read/selection.h"
 #include "store/schema/nearest.h"
@@ -22,6 +23,7 @@ static const op_field fields[] = {
     OP_PARAMETER_FIELDS,
     {"order-by", 0, OP_CHOICE, "key", "sort by key (edges by both endpoints)", 0},
     {"limit", 0, OP_NUMBER, "N", "print no more than N rows", 0},
+    {"offset", 0, OP_NUMBER, "N", "skip the first N rows; with --at, every page is of one commit", 0},
     {"format", 0, OP_CHOICE, "table|csv|jsonl|arrow",
      "output format (default: table; with --json: jsonl; arrow: an IPC stream)", 0},
     OP_SPREADSHEET_FIELD,
@@ -47,7 +49,8 @@ typedef struct scan_plan {
     const st_column **printed_columns; /* the same, as printed */
     st_filter *filter;
     op_rows rows;
-    uint64_t left;  /* of the limit */
+    uint64_t skip;  /* rows of the offset that are still to come */
+    uint64_t left;  /* rows to skip or print */
     st_watch watch; /* of a sort, which reads for long without output */
 } scan_plan;
 
@@ -173,7 +176,8 @@ static sluice_status prepare(op_call *call, scan_plan *scan, sluice_error *err)
             scan->scanned[scan->scanned_count++] = i;
     }
     scan->watch = op_watch_rows(call);
-    scan->left = limit->given ? limit->number : UINT64_MAX;
+    scan->skip = op_number(call, "offset");
+    scan->left = limit->given ? scan->skip + limit->number : UINT64_MAX; /* both are below 2^63 */
     return op_warn_of_extra(call, scan->type, err);
 }
 
@@ -189,14 +193,22 @@ static sluice_status print_batch(scan_plan *scan, const st_batch *batch, sluice_
 {
     st_batch part = *batch;
     part.rows = batch->rows < scan->left ? batch->rows : scan->left;
+    const uint64_t skipped = part.rows < scan->skip ? part.rows : scan->skip;
     scan->left -= part.rows;
-    return op_rows_add_batch(&scan->rows, scan->printed_columns, &part, err);
+    scan->skip -= skipped;
+    if (skipped == 0)
+        return op_rows_add_batch(&scan->rows, scan->printed_columns, &part, err);
+    for (uint64_t row = skipped; row < part.rows; row++)
+        PF_TRY(op_rows_add(&scan->rows, scan->printed_columns, row, scan->row_id ? batch->row_ids[row] : 0, err));
+    return SLUICE_OK;
 }
 
 static sluice_status print_row(scan_plan *scan, uint64_t row, uint64_t row_id, sluice_error *err)
 {
-    PF_TRY(op_rows_add(&scan->rows, scan->printed_columns, row, row_id, err));
     scan->left--;
+    if (scan->skip == 0)
+        return op_rows_add(&scan->rows, scan->printed_columns, row, row_id, err);
+    scan->skip--;
     return SLUICE_OK;
 }
 
@@ -359,6 +371,17 @@ done:
     return status;
 }
 
+/* Only a full page can have a successor. Whether that has rows would take reading on, perhaps to the end. */
+static sluice_status report_next_page(op_call *call, const scan_plan *scan, sluice_error *err)
+{
+    const uint64_t limit = op_number(call, "limit"), offset = op_number(call, "offset") + limit;
+    char commit[PF_ID_TEXT], next[PF_ID_TEXT + 48] = "null";
+    pf_id_text(&st_snapshot_view(call->snapshot)->head, commit);
+    if (scan->left == 0 && limit > 0)
+        (void)snprintf(next, sizeof next, "{\"at\":\"%s\",\"offset\":%llu}", commit, (unsigned long long)offset);
+    return op_send_summary(call, "next", next, strlen(next), false, err);
+}
+
 static sluice_status run_scan(op_call *call, sluice_error *err)
 {
     op_format format =
@@ -375,7 +398,9 @@ static sluice_status run_scan(op_call *call, sluice_error *err)
     PF_GOTO(status, done,
             op_given(call, "order-by") ? scan_sorted(call, &scan, err)
                                        : walk(call, &scan, ALL_FRAGMENTS, NULL, NULL, err));
-    status = op_rows_end(&scan.rows, err);
+    PF_GOTO(status, done, op_rows_end(&scan.rows, err));
+    if (format == OP_FORMAT_JSONL && op_given(call, "limit"))
+        status = report_next_page(call, &scan, err);
     if (csv.has_formula)
         op_note(call, OP_FORMULA_WARNING);
     for (uint32_t i = 0; i < scan.printed_count; i++)
