@@ -362,11 +362,48 @@ static sluice_status read_tls(const config_parser *parser, const st_node *object
     return read_path(parser, key, &api->key);
 }
 
+/* As a browser sends it: SCHEME://HOST[:PORT], without the scheme's default port. */
+static bool is_origin(const char *text, size_t length)
+{
+    const size_t scheme = strspn(text, "abcdefghijklmnopqrstuvwxyz0123456789+-.");
+    if (scheme == 0 || strncmp(text + scheme, "://", 3) != 0)
+        return false;
+    const char *host = text + scheme + 3, *port = strrchr(host, ':');
+    const char *usual = strncmp(text, "https:", 6) == 0 ? ":443" : strncmp(text, "http:", 5) == 0 ? ":80" : "";
+    const size_t rest = strspn(host, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._:[]");
+    return rest > 0 && host + rest == text + length && (!port || strcmp(port, usual) != 0);
+}
+
+static sluice_status read_origins(const config_parser *parser, const st_node *list, char **ret_origins)
+{
+    size_t length = 0;
+    if (!list)
+        return SLUICE_OK;
+    PF_TRY(expect(parser, list, ST_NODE_ARRAY));
+    for (const st_node *item = list->first; item; item = item->next) {
+        PF_TRY(expect(parser, item, ST_NODE_STRING));
+        if (!is_origin(item->text, item->length) && (item->length != 1 || item->text[0] != '*'))
+            return fault(parser, item,
+                         "\"%s\" is not \"*\" or an origin such as https://app.example.com or http://localhost:5173, "
+                         "without a path, a wildcard or the default port",
+                         item->text);
+        length += item->length + 1;
+    }
+    if (length > 0 && !(*ret_origins = calloc(length + 1, 1)))
+        return pf_fail_memory(parser->err);
+    char *end = *ret_origins;
+    for (const st_node *item = list->first; item && end; item = item->next) {
+        end = mempcpy(end, item->text, item->length);
+        *end++ = '\n';
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status read_api(const config_parser *parser, const st_node *object, host_api_config *api)
 {
     static const char *const names[] = {
-        "listen",      "tls",          "proxy",      "tokens", "max_body", "requests_per_second",
-        "connections", "idle_seconds", "access_log", NULL};
+        "listen",      "tls",          "proxy",      "tokens",  "max_body", "requests_per_second",
+        "connections", "idle_seconds", "access_log", "origins", NULL};
     const st_node *address;
     bool loopback = false;
     if (!object)
@@ -381,6 +418,7 @@ static sluice_status read_api(const config_parser *parser, const st_node *object
     PF_TRY(read_tls(parser, st_node_member(object, "tls"), api));
     PF_TRY(read_flag(parser, object, "proxy", &api->proxy));
     PF_TRY(read_flag(parser, object, "access_log", &api->access_log));
+    PF_TRY(read_origins(parser, st_node_member(object, "origins"), &api->origins));
     if (!loopback && !api->key && !api->proxy)
         return fault(parser, address,
                      "tokens would cross the network in clear text: set \"tls\", or \"proxy\": true behind a proxy "
@@ -718,6 +756,7 @@ void host_graph_config_free(host_graph_config *config)
 void host_api_config_free(host_api_config *config)
 {
     free(config->listen);
+    free(config->origins);
     free(config->certificate);
     free(config->key);
     free_tokens(&config->operators);

@@ -92,6 +92,7 @@ typedef struct host_tokens {
 typedef struct host_api_config {
     char *listen;            /* ADDRESS:PORT; NULL: no API */
     char *certificate, *key; /* PEM files; NULL: no TLS */
+    char *origins;           /* of pages that may call it, each ending with a newline; "*": any; NULL: none */
     bool proxy, access_log;
     uint64_t max_body;
     uint32_t connections, requests_per_second, idle_seconds;

@@ -2,18 +2,20 @@
  * The inside of the gateway (host/api/server.h).
  *
  *   server.c   connections, their limits, and the stages of a request
- *   routes.c   the route table; openapi.c describes it
+ *   routes.c   the route table; openapi.c describes it, with the results of shapes.c
  *   manage.c   the requests and results of an operator's routes
  *   request.c  the query and headers
- *   body.c     the body, in memory or in temporary files; multipart.c splits one
+ *   body.c     the body, in memory or in temporary files; multipart.c splits one, and array.c a JSON array
  *   relay.c    the call to the supervisor, and its output
- *   reply.c    responses
+ *   document.c a list as one JSON document
+ *   reply.c    responses; cors.c has their headers for browsers
  *
  * A request belongs to its connection's thread. What threads share is private to server.c.
  */
 #ifndef HOST_API_API_H
 #define HOST_API_API_H
 
+#include "host/api/array.h"
 #include "host/api/multipart.h"
 #include "host/catalog/manage.h"
 #include "host/mhd.h"
@@ -55,6 +57,7 @@ bool api_route_at(uint32_t position, api_route *ret_route); /* false beyond the 
 const char *api_route_path(const api_route *route, char name[OP_NAME_BYTES]);
 bool api_is_parameter(const op_field *field);         /* may a request set it? */
 const char *api_default_type(const api_route *route); /* of its result */
+bool api_returns_list(const api_route *route);        /* as JSON Lines, or as a document with "rows" */
 const op_field *api_format_field(const op_def *op);   /* that chooses the format of its output; or NULL */
 
 typedef struct api_format {
@@ -73,6 +76,15 @@ sluice_status api_put_openapi(pf_buffer *out, sluice_error *err);
 
 /* ---- a request ---- */
 
+typedef struct api_document { /* the state of document.c */
+    bool wanted;              /* else the rest is unused */
+    bool typed;               /* the lines are of the format "typed" of a statement */
+    bool in_line, has_no_rows;
+    uint64_t lines;
+    pf_buffer members;  /* that follow the rows, each after a comma */
+    pf_buffer warnings; /* the items of that array */
+} api_document;
+
 typedef struct api_request {
     struct api_connection *connection;
     struct MHD_Connection *http;
@@ -80,10 +92,12 @@ typedef struct api_request {
     int socket;
     api_route route;
     char graph[API_NAME_BYTES], token[PF_SHA256_TEXT];
-    op_call call;      /* only its fields, `detail` and `progress` */
-    const char *type;  /* of a single input */
-    const char *media; /* of the response */
-    const char *allow; /* for a 405 */
+    op_call call;        /* only its fields, `detail` and `progress` */
+    const char *type;    /* of a single input */
+    const char *media;   /* of the response */
+    const char *allow;   /* for a 405 */
+    const char *origins; /* that are configured, as in host_api_config */
+    bool preflight;
     bool posted;
     bool framed, chunks;   /* the client accepts OP_EVENTS_TYPE; and chunked encoding */
     bool closes;           /* the connection ends with this request */
@@ -99,6 +113,7 @@ typedef struct api_request {
     pf_buffer text;
     st_tree *tree; /* of `text` */
     api_multipart *multipart;
+    api_array array;      /* of the input in progress */
     pf_scratch *bundle;   /* all inputs, in a row */
     pf_buffer block;      /* the end of `bundle`, not written yet */
     pf_input_part *parts; /* of `bundle`; their names are labels, which are never opened */
@@ -115,10 +130,11 @@ typedef struct api_request {
     pf_scratch *file; /* that the job writes as its output file; or NULL */
     bool sends_file;  /* the job is done, and `running` means that `file` is being sent */
     uint64_t file_sent;
-    int stream;        /* with the output of a read; -1: none */
-    uint64_t attempt;  /* that `held` came from */
-    pf_buffer held;    /* output that is sent only when the job has ended */
-    pf_buffer line;    /* an unfinished event */
+    int stream;       /* with the output of a read; -1: none */
+    uint64_t attempt; /* that `held` came from */
+    pf_buffer held;   /* output that is sent only when the job has ended */
+    pf_buffer line;   /* an unfinished event */
+    api_document document;
     pf_buffer pending; /* for the client */
     size_t sent;       /* of `pending` */
 } api_request;
@@ -161,7 +177,24 @@ size_t api_read_output(api_request *request, char *bytes, size_t room);
 void api_put_end(api_request *request); /* the last event of a framed response */
 void api_relay_free(api_request *request);
 
+/* ---- document.c ---- */
+
+/* Each adds to `pending` what is complete. The output may come in pieces of any size. */
+sluice_status api_document_add(api_request *request, const char *bytes, size_t length, sluice_error *err);
+sluice_status api_document_end(api_request *request, sluice_error *err);                  /* only after a success */
+sluice_status api_document_event(void *request, const st_node *event, sluice_error *err); /* an op_document_fn */
+
+/* ---- cors.c ---- */
+
+bool api_is_preflight(const api_request *request, const char *verb);
+const char *api_allowed_origin(const api_request *request); /* the value of Access-Control-Allow-Origin, or NULL */
+enum MHD_Result api_add_cors(const api_request *request, struct MHD_Response *response);
+
 /* ---- reply.c ---- */
+
+void api_spell_error(api_request *request); /* its flags, as the client writes them */
+/* Adds those of the name and value pairs that have a value. */
+enum MHD_Result api_add_headers(struct MHD_Response *response, const char *const headers[][2], size_t count);
 
 /* Responds with the error or the result of a request, streaming it if the job is still running. */
 enum MHD_Result api_reply(api_request *request);

@@ -3,6 +3,7 @@
  * An input's name is never opened. It labels the input in errors and plans, and gives its format and inferred type.
  */
 #include "host/api/api.h"
+#include "ops/table.h"
 #include "store/format/utf8.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -117,12 +118,30 @@ static sluice_status write_block(api_request *request)
     return pf_scratch_append(request->bundle, request->block.data, length, &request->error);
 }
 
+static sluice_status convert_tail(api_request *request, const pf_buffer *buffer, size_t length)
+{
+    if (length == 0)
+        return SLUICE_OK;
+    return api_array_convert(&request->array, (char *)buffer->data + buffer->length - length, length, &request->error);
+}
+
+/* Ends the previous input. Only `load` needs lines: `import` and `infer` read JSON documents themselves. */
+static sluice_status expect_array(api_request *request, const char *type, const char *content_type)
+{
+    const bool is_json = request->call.op == &op_load_def && api_type_is(content_type, API_JSON) &&
+                         strcmp(type, OP_PART_PLAN) != 0 && strcmp(type, OP_PART_UNTYPED) != 0;
+    PF_TRY(api_array_end(&request->array, &request->error));
+    request->array = (api_array){.state = is_json ? API_ARRAY_POSSIBLE : API_ARRAY_NONE};
+    return SLUICE_OK;
+}
+
 static sluice_status append_to_part(api_request *request, const void *bytes, size_t length)
 {
     request->parts[request->part_count - 1].size += length;
     for (size_t at = 0, piece; at < length; at += piece) {
         piece = BLOCK_BYTES - request->block.length < length - at ? BLOCK_BYTES - request->block.length : length - at;
         PF_TRY(pf_buffer_append(&request->block, (const char *)bytes + at, piece, &request->error));
+        PF_TRY(convert_tail(request, &request->block, piece));
         if (request->block.length == BLOCK_BYTES)
             PF_TRY(write_block(request));
     }
@@ -159,6 +178,7 @@ static sluice_status begin_part(void *context, const api_part *part, sluice_erro
     (void)snprintf(type_name, sizeof type_name, "%s", type);
     if (strcmp(type, OP_PART_PLAN) != 0)
         PF_TRY(take_charset(request, content_type, name));
+    PF_TRY(expect_array(request, type, content_type));
     return add_part(request, restore_quotes(type_name), restore_quotes(name));
 }
 
@@ -188,6 +208,7 @@ static sluice_status begin_input(api_request *request, const char *content_type,
     }
     (void)snprintf(name, sizeof name, "body%s%s%s", extension ? "." : "", extension ? extension : "", packing);
     PF_TRY(take_charset(request, content_type, name));
+    PF_TRY(expect_array(request, request->type, content_type));
     return add_part(request, request->type, name);
 }
 
@@ -200,6 +221,8 @@ sluice_status api_body_begin(api_request *request)
     if (encoding && !api_type_is(encoding, "identity") && (!inputs || multipart || !*packing))
         return api_refuse(request, MHD_HTTP_UNSUPPORTED_MEDIA_TYPE, SLUICE_USAGE,
                           "only a single input may have a Content-Encoding, gzip or zstd");
+    if (request->call.op == &op_mutate_def)
+        request->array.state = API_ARRAY_POSSIBLE;
     if (!multipart)
         return inputs ? begin_input(request, content_type, packing) : SLUICE_OK;
     if (!inputs)
@@ -213,8 +236,11 @@ sluice_status api_body_begin(api_request *request)
 
 static sluice_status spill_content(api_request *request)
 {
+    const api_array array = request->array;
+    request->array.state = API_ARRAY_NONE; /* the text is converted already */
     PF_TRY(add_part(request, "content", "body"));
     PF_TRY(append_to_part(request, request->text.data, request->text.length));
+    request->array = array;
     pf_buffer_free(&request->text);
     return SLUICE_OK;
 }
@@ -229,6 +255,7 @@ sluice_status api_body_add(api_request *request, const char *bytes, size_t lengt
         return pf_fail(&request->error, SLUICE_RESOURCE_LIMIT, "this route takes a body of at most %u bytes",
                        API_JSON_MAX);
     PF_TRY(pf_buffer_append(&request->text, bytes, length, &request->error));
+    PF_TRY(convert_tail(request, &request->text, length));
     bool spills = request->route.body == API_BODY_CONTENT && request->text.length > API_INLINE_MAX;
     return spills ? spill_content(request) : SLUICE_OK;
 }
@@ -287,6 +314,7 @@ sluice_status api_body_end(api_request *request)
 {
     if (request->route.body == API_BODY_REQUEST)
         return end_request(request);
+    PF_TRY(api_array_end(&request->array, &request->error));
     PF_TRY(request->route.body == API_BODY_INPUTS ? end_inputs(request) : end_content(request));
     return request->bundle ? write_block(request) : SLUICE_OK;
 }

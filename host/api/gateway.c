@@ -105,7 +105,8 @@ static sluice_status replace(host_server *host, const host_api_config *api, slui
     if (old->listen && strcmp(old->listen, api->listen) == 0) {
         bool same = !api->key && !old->key && /* a certificate may have been renewed in place */
                     api->max_body == old->max_body && api->connections == old->connections &&
-                    api->idle_seconds == old->idle_seconds;
+                    api->idle_seconds == old->idle_seconds &&
+                    strcmp(api->origins ? api->origins : "", old->origins ? old->origins : "") == 0;
         return same ? SLUICE_OK : start(host, api, host->gateway.listener, err);
     }
     PF_TRY(host_listen(host, api->listen, true, 0, &listener, err));

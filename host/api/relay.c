@@ -3,6 +3,7 @@
  * control socket. The job's reply follows its last output, and only that reply makes a response complete.
  */
 #include "host/api/api.h"
+#include "ops/summary.h"
 #include "platform/check.h"
 #include "platform/net/local_socket.h"
 #include <stdio.h>
@@ -121,6 +122,8 @@ done:
 
 static sluice_status put_output(api_request *request, const void *bytes, size_t length, sluice_error *err)
 {
+    if (request->document.wanted)
+        return api_document_add(request, bytes, length, err);
     if (request->framed && length > 0)
         PF_TRY(pf_buffer_append_format(&request->pending, err, "%zu\n", length));
     return pf_buffer_append(&request->pending, bytes, length, err);
@@ -147,6 +150,12 @@ size_t api_read_output(api_request *request, char *bytes, size_t room)
 static sluice_status read_stream(api_request *request, bool *ret_empty, sluice_error *err)
 {
     pf_buffer *pending = &request->pending;
+    if (request->document.wanted) {
+        char piece[4 * FIRST_STEP];
+        size_t length = api_read_output(request, piece, sizeof piece);
+        *ret_empty = length == 0;
+        return api_document_add(request, piece, length, err);
+    }
     PF_TRY(pf_buffer_reserve(pending, FIRST_STEP, err));
     size_t got = api_read_output(request, (char *)pending->data + pending->length, pending->capacity - pending->length);
     pending->length += got;
@@ -163,14 +172,21 @@ static sluice_status take_failure(void *context, const st_node *event, sluice_er
     return SLUICE_OK;
 }
 
+static bool starts_with(const pf_buffer *line, const char *prefix)
+{
+    return line->length > strlen(prefix) && memcmp(line->data, prefix, strlen(prefix)) == 0;
+}
+
 /* Standard error has events, and at times a library's own complaints, which are not the client's business. */
 static sluice_status take_event(api_request *request, sluice_error *err)
 {
-    static const char event[] = "{\"event\":", failure[] = OP_EVENT_ERROR;
     const pf_buffer *line = &request->line;
-    if (line->length > sizeof failure && memcmp(line->data, failure, sizeof failure - 1) == 0)
+    if (starts_with(line, OP_EVENT_ERROR))
         return op_with_document(line->data, line->length, take_failure, request, err);
-    bool passes = request->framed && line->length > sizeof event && memcmp(line->data, event, sizeof event - 1) == 0;
+    bool is_summary = starts_with(line, OP_EVENT_SUMMARY);
+    if (request->document.wanted && (is_summary || starts_with(line, "{\"event\":\"note\"")))
+        return op_with_document(line->data, line->length, api_document_event, request, err);
+    bool passes = request->framed && !is_summary && starts_with(line, "{\"event\":");
     return passes ? pf_buffer_append(&request->pending, line->data, line->length, err) : SLUICE_OK;
 }
 
@@ -192,12 +208,19 @@ static sluice_status take_text(api_request *request, uint64_t stream, const st_n
     return SLUICE_OK;
 }
 
+/* A runner died, and the next one says everything again. */
+static void forget_attempt(api_request *request)
+{
+    request->held.length = request->line.length = 0;
+    request->document.members.length = request->document.warnings.length = 0;
+}
+
 static sluice_status take_notification(api_request *request, const st_node *params, sluice_error *err)
 {
     uint64_t attempt = op_member_number(params, "attempt");
-    if (attempt != request->attempt) { /* a runner died, and the next one says everything again */
+    if (attempt != request->attempt) {
         request->attempt = attempt;
-        request->held.length = request->line.length = 0;
+        forget_attempt(request);
         pf_error_clear(&request->error);
     }
     return take_text(request, op_member_number(params, "stream"), op_member(params, "text"), err);
@@ -212,7 +235,7 @@ static sluice_status take_result(api_request *request, const st_node *result, sl
         PF_TRY(pf_buffer_append(&request->held, "\n", 1, err));
     } else {
         if (op_member_number(result, "attempts") != request->attempt)
-            request->held.length = request->line.length = 0;
+            forget_attempt(request);
         PF_TRY(take_text(request, 1, op_member(result, "stdout"), err));
         PF_TRY(take_text(request, 2, op_member(result, "stderr"), err));
     }
@@ -224,7 +247,7 @@ static sluice_status take_result(api_request *request, const st_node *result, sl
     else if (request->error.code == SLUICE_OK)
         return pf_fail(err, SLUICE_INTERNAL, "the job failed, and its error was lost");
     request->running = request->sends_file = request->file && request->error.code == SLUICE_OK;
-    return SLUICE_OK;
+    return request->document.wanted && request->error.code == SLUICE_OK ? api_document_end(request, err) : SLUICE_OK;
 }
 
 static sluice_status send_file(api_request *request, sluice_error *err)
@@ -311,6 +334,7 @@ void api_put_end(api_request *request)
     st_json_object(&json);
     op_put_text(&json, "event", request->error.code == SLUICE_OK ? "end" : "error");
     if (request->error.code != SLUICE_OK) {
+        api_spell_error(request);
         op_put_error(&json, &request->error);
         op_put_bool(&json, "explained", request->explained);
     }
@@ -328,5 +352,7 @@ void api_relay_free(api_request *request)
     pf_scratch_close(request->file);
     pf_buffer_free(&request->held);
     pf_buffer_free(&request->line);
+    pf_buffer_free(&request->document.members);
+    pf_buffer_free(&request->document.warnings);
     pf_buffer_free(&request->pending);
 }

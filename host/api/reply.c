@@ -8,9 +8,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#define HELD_BYTES  (UINT32_C(64) << 10)
-#define BLOCK_BYTES (UINT32_C(16) << 10) /* unused for chunks, which go straight into the connection's buffer */
-#define HELD_MS     250                  /* for a client that waits for events or changes */
+#define HELD_BYTES     (UINT32_C(64) << 10)
+#define DOCUMENT_BYTES (UINT32_C(4) << 20)  /* a client cannot use the start of a document, so more of it is held */
+#define BLOCK_BYTES    (UINT32_C(16) << 10) /* unused for chunks, which go straight into the connection's buffer */
+#define HELD_MS        250                  /* for a client that waits for events or changes */
 
 sluice_status api_refuse(api_request *request, unsigned status, sluice_status code, const char *fmt, ...)
 {
@@ -35,6 +36,8 @@ static unsigned status_of(const api_request *request)
     static const unsigned by_exit[] = {200, 500, 400, 409, 422, 500, 500, 500, 409, 409, 507};
     if (request->status)
         return request->status;
+    if (request->preflight)
+        return MHD_HTTP_NO_CONTENT;
     if (request->error.code == SLUICE_OK && request->route.verb && strcmp(request->route.verb, "PUT") == 0)
         return MHD_HTTP_CREATED;
     if (host_is_unauthenticated(&request->error))
@@ -55,6 +58,15 @@ static bool is_live(const api_request *request)
     return follows || (request->framed && request->chunks);
 }
 
+enum MHD_Result api_add_headers(struct MHD_Response *response, const char *const headers[][2], size_t count)
+{
+    enum MHD_Result result = MHD_YES;
+    for (size_t i = 0; i < count && result == MHD_YES; i++)
+        if (headers[i][1])
+            result = mhd.add_response_header(response, headers[i][0], headers[i][1]);
+    return result;
+}
+
 static enum MHD_Result queue(api_request *request, struct MHD_Response *response)
 {
     unsigned status = status_of(request);
@@ -65,7 +77,7 @@ static enum MHD_Result queue(api_request *request, struct MHD_Response *response
     (void)snprintf(media, sizeof media, "%s%s", request->media,
                    strncmp(request->media, "text/", 5) == 0 ? "; charset=utf-8" : "");
     const char *const headers[][2] = {
-        {"Content-Type", media},
+        {"Content-Type", request->preflight ? NULL : media},
         {"Cache-Control", "no-store"},
         {"X-Content-Type-Options", "nosniff"},
         {"X-Accel-Buffering", request->running && is_live(request) ? "no" : NULL},
@@ -73,14 +85,22 @@ static enum MHD_Result queue(api_request *request, struct MHD_Response *response
         {"Allow", status == MHD_HTTP_METHOD_NOT_ALLOWED ? request->allow : NULL},
         {"Retry-After", status == MHD_HTTP_TOO_MANY_REQUESTS || status == MHD_HTTP_SERVICE_UNAVAILABLE ? "1" : NULL},
         {"Connection", request->closes || status == MHD_HTTP_UNAUTHORIZED ? "close" : NULL}};
-    enum MHD_Result result = MHD_YES;
-    for (size_t i = 0; i < sizeof headers / sizeof *headers && result == MHD_YES; i++)
-        if (headers[i][1])
-            result = mhd.add_response_header(response, headers[i][0], headers[i][1]);
+    enum MHD_Result result = api_add_headers(response, headers, sizeof headers / sizeof *headers);
+    if (result == MHD_YES)
+        result = api_add_cors(request, response);
     if (result == MHD_YES)
         result = mhd.queue_response(request->http, status, response);
     mhd.destroy_response(response);
     return result;
+}
+
+void api_spell_error(api_request *request)
+{
+    const char *accept = api_header(request, "Accept");
+    if (!api_type_is(accept, OP_EVENTS_TYPE))
+        op_spell_error(&request->error, SLUICE_SPELL_JSON);
+    else if (strstr(accept, "spelling=python"))
+        op_spell_error(&request->error, SLUICE_SPELL_PYTHON);
 }
 
 /* Replaces the output with the error, and keeps a document that explains it as "result". */
@@ -90,8 +110,7 @@ static sluice_status put_envelope(api_request *request)
     st_json json;
     request->pending = (pf_buffer){0};
     request->media = API_JSON;
-    if (!api_type_is(api_header(request, "Accept"), OP_EVENTS_TYPE))
-        op_spell_error(&request->error, SLUICE_SPELL_JSON);
+    api_spell_error(request);
     st_json_begin(&json, &request->pending);
     st_json_object(&json);
     op_put_object(&json, "error");
@@ -124,7 +143,7 @@ static ssize_t produce(void *context, uint64_t position, char *bytes, size_t roo
     api_request *request = context;
     (void)position;
     if (request->sent == request->pending.length && request->running) {
-        size_t direct = api_read_output(request, bytes, room); /* saves a copy */
+        size_t direct = request->document.wanted ? 0 : api_read_output(request, bytes, room); /* saves a copy */
         if (direct > 0)
             return (ssize_t)direct;
         request->sent = request->pending.length = 0;
@@ -146,9 +165,10 @@ static void hold_back(api_request *request)
 {
     bool live = is_live(request);
     bool whole = request->route.one_document && !request->framed;
+    size_t most = request->document.wanted ? DOCUMENT_BYTES : HELD_BYTES;
     int64_t until_ns = pf_deadline_in_ms(HELD_MS).monotonic_ns;
     api_count_idle(request, false);
-    while (request->running && (whole || request->pending.length < HELD_BYTES || request->error.code != SLUICE_OK)) {
+    while (request->running && (whole || request->pending.length < most || request->error.code != SLUICE_OK)) {
         int64_t left_ms = (until_ns - pf_monotonic_ns()) / 1000000;
         bool failing = request->error.code != SLUICE_OK; /* its end is near */
         if (live && left_ms <= 0 && !failing)

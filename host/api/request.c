@@ -137,6 +137,14 @@ done:
     return status;
 }
 
+static sluice_status read_flag(api_request *request, const char *name, const char *text, bool *ret_flag)
+{
+    *ret_flag = !*text || strcasecmp(text, "true") == 0 || strcmp(text, "1") == 0;
+    if (*ret_flag || strcasecmp(text, "false") == 0 || strcmp(text, "0") == 0)
+        return SLUICE_OK;
+    return pf_fail(&request->error, SLUICE_USAGE, "\"%s\" must be true or false", name);
+}
+
 static sluice_status read_parameter(api_request *request, const char *name, const char *text)
 {
     uint32_t index = 0;
@@ -146,6 +154,8 @@ static sluice_status read_parameter(api_request *request, const char *name, cons
         request->type = text;
         return SLUICE_OK;
     }
+    if (strcmp(name, "document") == 0)
+        return read_flag(request, name, text, &request->document.wanted);
     PF_TRY(find_field(request, name, &index));
     const op_field *field = &request->route.op->fields[index];
     op_value *value = &request->call.values[index];
@@ -159,10 +169,7 @@ static sluice_status read_parameter(api_request *request, const char *name, cons
         return pf_fail(&request->error, SLUICE_USAGE, "\"%s\" is given twice", name);
     if (field->kind != OP_FLAG)
         return op_parse_value(field, text, value, &request->error);
-    value->given = !*text || strcasecmp(text, "true") == 0 || strcmp(text, "1") == 0;
-    if (value->given || strcasecmp(text, "false") == 0 || strcmp(text, "0") == 0)
-        return SLUICE_OK;
-    return pf_fail(&request->error, SLUICE_USAGE, "\"%s\" must be true or false", name);
+    return read_flag(request, name, text, &value->given);
 }
 
 static bool is_text(const char *text, size_t length)
@@ -193,6 +200,8 @@ sluice_status api_read_fields(api_request *request, const st_node *object)
 {
     for (const st_node *member = object->first; member; member = member->next) {
         uint32_t index = 0;
+        if (strcmp(member->name, "document") == 0)
+            return pf_fail(&request->error, SLUICE_USAGE, "\"document\" belongs in the URL: ?document=true");
         PF_TRY(find_field(request, member->name, &index));
         if (request->call.values[index].given)
             return pf_fail(&request->error, SLUICE_USAGE, "\"%s\" is in both the query and the body", member->name);
@@ -265,6 +274,37 @@ static sluice_status choose_format(api_request *request, const op_field *field, 
     return op_parse_value(field, chosen->name, value, &request->error);
 }
 
+/*
+ * Release 0.2.0 sent JSON Lines to every client that accepted any JSON. Programs rely on that where it was documented:
+ * for wildcards, and for all lists that are not rows. So Accept chooses a document only if it rules out JSON Lines.
+ */
+static bool accepts_only_json(const op_field *format, const char *accept)
+{
+    bool has_rows = format && api_offers(format, &(api_format){.name = "arrow"});
+    return has_rows && weight_of(accept, API_JSON) > 0 && weight_of(accept, API_JSON_LINES) <= 0 &&
+           weight_of(accept, "application/jsonl") <= 0;
+}
+
+/* Once the format is chosen. Any format but JSON Lines overrides the wish for a document. */
+static sluice_status choose_document(api_request *request, const op_field *format, const char *accept, bool follows)
+{
+    api_document *document = &request->document;
+    const char *name = format ? op_text(&request->call, "format") : "jsonl";
+    if (document->wanted && follows) {
+        pf_fail(&request->error, SLUICE_USAGE, "a feed that is followed never ends, so it cannot be one document");
+        pf_hint(&request->error, "read it as JSON Lines, or poll with the document's \"cursor\" as \"since\"");
+        return SLUICE_USAGE;
+    }
+    document->typed = strcmp(name, "typed") == 0;
+    document->wanted |= !follows && accepts_only_json(format, accept);
+    document->wanted &= api_returns_list(&request->route) && (document->typed || strcmp(name, "jsonl") == 0);
+    if (document->wanted) {
+        request->media = API_JSON;
+        request->call.progress = true; /* for ops/summary.h */
+    }
+    return SLUICE_OK;
+}
+
 sluice_status api_negotiate(api_request *request)
 {
     const char *accept = api_header(request, "Accept");
@@ -285,13 +325,17 @@ sluice_status api_negotiate(api_request *request)
     request->framed = api_type_is(accept, OP_EVENTS_TYPE);
     if (request->framed) {
         request->media = OP_EVENTS_TYPE;
+        request->document.wanted = false;
         request->call.detail = strstr(accept, "detail=true") != NULL;
         request->call.progress = strstr(accept, "progress=true") != NULL;
         return SLUICE_OK;
     }
-    if (request->call.op == &op_changes_def && op_given(&request->call, "follow") &&
-        !op_given(&request->call, "heartbeat"))
+    bool follows = request->call.op == &op_changes_def && op_given(&request->call, "follow");
+    if (follows && !op_given(&request->call, "heartbeat"))
         op_set_number(&request->call, "heartbeat", api_heartbeat_seconds());
     request->media = api_default_type(&request->route);
-    return format ? choose_format(request, format, accept && *accept ? accept : "*/*") : SLUICE_OK;
+    accept = request->document.wanted ? API_JSON : accept && *accept ? accept : "*/*";
+    if (format)
+        PF_TRY(choose_format(request, format, accept));
+    return choose_document(request, format, accept, follows);
 }

@@ -82,6 +82,11 @@ const char *api_default_type(const api_route *route)
     return route->op == &host_copy_def ? API_BYTES : route->one_document ? API_JSON : API_JSON_LINES;
 }
 
+bool api_returns_list(const api_route *route)
+{
+    return strcmp(api_default_type(route), API_JSON_LINES) == 0;
+}
+
 /* ---- formats ---- */
 
 const api_format api_formats[] = {

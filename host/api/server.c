@@ -233,8 +233,21 @@ static sluice_status count_body(api_request *request, size_t length)
                    (unsigned long long)server.config->max_body);
 }
 
+static sluice_status answer_preflight(api_request *request)
+{
+    request->preflight = api_allowed_origin(request) != NULL;
+    if (request->preflight)
+        return SLUICE_OK;
+    request->allow = "GET, POST";
+    api_refuse(request, MHD_HTTP_METHOD_NOT_ALLOWED, SLUICE_USAGE, "pages of this origin may not call the host");
+    pf_hint(&request->error, "ask the host's operator to add the origin to \"origins\" in \"api\"");
+    return SLUICE_USAGE;
+}
+
 static sluice_status begin_request(api_request *request, const char *verb, const char *path, uint64_t announced)
 {
+    if (api_is_preflight(request, verb))
+        return answer_preflight(request);
     if (strcmp(path, API_OPENAPI) == 0 && strcmp(verb, "GET") == 0)
         return pf_buffer_append(&request->pending, server.openapi.data, server.openapi.length, &request->error);
     PF_TRY(api_find_route(request, verb, path));
@@ -267,6 +280,7 @@ static enum MHD_Result on_head(struct MHD_Connection *http, const char *path, co
     request->socket = connection->socket;
     request->stream = -1;
     request->media = API_JSON;
+    request->origins = server.config->origins;
     request->chunks = strcmp(version, MHD_HTTP_VERSION_1_0) != 0;
     lock();
     server.request_count++;
