@@ -108,6 +108,11 @@ foreach(area_dir ${areas})
   endforeach()
 endforeach()
 
+# The same crashes, in a load that builds its adjacency before its checks.
+add_test(NAME load.test_load_crash_early COMMAND ${CMAKE_CURRENT_BINARY_DIR}/test_load_crash)
+set_tests_properties(load.test_load_crash_early PROPERTIES LABELS load TIMEOUT ${timeout}
+  ENVIRONMENT "SLUICE_TEST_ADJACENCY_RUNS=1;SLUICE_TEST=a_load_that_dies_at_any_call_is_old_or_new")
+
 # The recovery matrix writes by loads, too.
 target_link_libraries(sluice_test_matrix PUBLIC sluice_test_load)
 

@@ -57,6 +57,7 @@ static sluice_status plan_rows(load_job *job, co_write *write, sluice_error *err
     const load_mode *mode = job->spec->mode;
     const co_load_options *options = job->spec->options;
 
+    PF_TRY(load_index_for_probes(job, true, err));
     PF_TRY(options->skip_bad_rows ? load_skip_run(job, err) : load_strict_run(job, err));
     if (mode->after)
         PF_TRY(mode->after(job, write, err));
@@ -65,7 +66,7 @@ static sluice_status plan_rows(load_job *job, co_write *write, sluice_error *err
     write->delta.commit.rejected = job->plan.rejected;
     if (options->dry_run)
         return SLUICE_OK;
-    if (options->index)
+    if (options->index && !job->plan.covered)
         PF_TRY(load_index_run(job, err));
     if (options->evolved)
         PF_TRY(stage_schema(job, write, err));

@@ -6,6 +6,9 @@
  * memory. Adjacency depends on nothing but its fragments and has the rows that were left out, too; so a later plan
  * takes the files of an earlier one, unless the fragments are the plan's own.
  *
+ * Large fragments that are certain to be covered are staged without endpoint runs, which would sort the same keys a
+ * second time. Their adjacency is built before the probes, which read it in place of the runs.
+ *
  * Crash rule: files and folder are synced before an edit names them, and are litter of the attempt until then.
  */
 #include "adapters/load/load_mode.h"
@@ -116,6 +119,15 @@ static sluice_status name_in_fragments(load_job *job, const cover *at, uint32_t 
     return SLUICE_OK;
 }
 
+static sluice_status name_covers(load_job *job, sluice_error *err)
+{
+    uint32_t task = 0;
+
+    for (cover at = {0}; next_cover(job, &at); task += 2)
+        PF_TRY(name_in_fragments(job, &at, task, err));
+    return SLUICE_OK;
+}
+
 sluice_status load_index_run(load_job *job, sluice_error *err)
 {
     uint32_t tasks = 0;
@@ -127,13 +139,30 @@ sluice_status load_index_run(load_job *job, sluice_error *err)
     job->runner.attempt.litter =
         true; /* replaced runs, a task that was tried twice, a cover whose rows are all left out */
     PF_TRY(co_phase_run(&job->runner, &load_index_phase, tasks, err));
-    uint32_t task = 0;
-    for (cover at = {0}; next_cover(job, &at); task += 2) {
+    for (cover at = {0}; next_cover(job, &at);) {
         char folder[64];
         (void)snprintf(folder, sizeof folder, "tables/%" PRIu64 "/indexes", at.table);
         if (at.first == 0)
             PF_TRY(pf_sync_dir(job->runner.spool.volume, folder, err));
-        PF_TRY(name_in_fragments(job, &at, task, err));
     }
+    job->plan.covered = true;
+    return name_covers(job, err);
+}
+
+bool load_index_is_certain(const load_job *job)
+{
+    const load_spec *spec = job->spec;
+    return spec->options->index && spec->mode->as_staged && !spec->options->skip_bad_rows && !spec->options->dry_run &&
+           !spec->parts && st_graph_format(job->runner.graph) > 1;
+}
+
+sluice_status load_index_for_probes(load_job *job, bool leads, sluice_error *err)
+{
+    if (!load_index_is_certain(job))
+        return SLUICE_OK;
+    for (cover at = {0}; next_cover(job, &at);)
+        for (uint32_t item = at.first; item < at.end; item++)
+            if (edges_of(job, &at, item) > 0 && wk_lacks_end_runs(&job->plan.added->items[item].add))
+                return leads ? load_index_run(job, err) : name_covers(job, err);
     return SLUICE_OK;
 }

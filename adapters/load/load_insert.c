@@ -8,4 +8,4 @@ static sluice_status make_probes(load_job *job, sluice_error *err)
     return load_probes_of(job, &job->catalogue, err);
 }
 
-const load_mode load_insert = {.probes = make_probes, .declare = load_declare_insert};
+const load_mode load_insert = {.as_staged = true, .probes = make_probes, .declare = load_declare_insert};

@@ -69,6 +69,7 @@ typedef struct load_plan {
     st_snapshot *base;   /* NULL: none is open. `stored`, recast if the load evolves the schema */
     st_snapshot *stored; /* a worker's own, or borrowed by the leader */
     bool own_base;
+    bool covered; /* the leader has built the adjacency */
     pf_id commit; /* that it may become */
     /* The rows that the probes check, and those that the commit adds: the staged ones, unless the mode makes others. */
     const wk_catalogue *checked, *added;
@@ -181,6 +182,11 @@ sluice_status load_plan_begin(load_job *job, st_snapshot *base, const pf_id *com
 
 /* load_index.c: adjacency of the added edges, which their fragments then name */
 extern const co_task_phase load_index_phase;
+/* Will this job cover every staged edge, with files that can serve as runs? */
+bool load_index_is_certain(const load_job *job);
 sluice_status load_index_run(load_job *job, sluice_error *err);
+/* Any process, before the probes: gives the staged fragments that lack endpoint runs their adjacency. The leader builds
+ * it first. */
+sluice_status load_index_for_probes(load_job *job, bool leads, sluice_error *err);
 
 #endif

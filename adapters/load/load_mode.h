@@ -23,6 +23,7 @@ typedef struct load_mode {
     bool takes_row_ids;  /* a column _row_id identifies rows without a key (load_row_ids.c) */
     bool strict;         /* no row may be skipped */
     bool lists_absent;   /* staging lists the values that each record lacks, in the side file "absent" */
+    bool as_staged;      /* the staged fragments are committed as they are */
     bool once;           /* a conflict ends the load (co_request.once) */
     bool counts_deleted; /* the result's rows per type include those that the commit deletes */
 

@@ -49,4 +49,4 @@ static sluice_status declare(load_job *job, const st_type_def *type, co_write *w
     return load_is_named(job, type) ? load_declare_replace(job, type, write, err) : SLUICE_OK;
 }
 
-const load_mode load_overwrite = {.once = true, .probes = make_probes, .declare = declare};
+const load_mode load_overwrite = {.as_staged = true, .once = true, .probes = make_probes, .declare = declare};

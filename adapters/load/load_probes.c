@@ -18,6 +18,7 @@ sluice_status load_probes_get(load_job *job, sluice_error *err)
 {
     if (job->plan.refusals)
         return SLUICE_OK;
+    PF_TRY(load_index_for_probes(job, false, err));
     PF_TRY(job->spec->mode->probes(job, err));
     PF_TRY(load_names_probes(job, err));
     return PF_NEW(job->plan.refusals, job->plan.probe_count, err);

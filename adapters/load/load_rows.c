@@ -166,6 +166,7 @@ static sluice_status stage(load_job *job, uint32_t task, wk_staged *staged, wk_s
                         .has_header = job->spec->inputs[input].has_header,
                         .compress = job->spec->options->compress,
                         .scratch = job->spec->inputs[input].scratch,
+                        .covered = load_index_is_certain(job),
                         .narrow = st_graph_format(job->runner.graph) > 1,
                         .lines = job->spec->options->skip_bad_rows ? lines : NULL,
                         .absent = job->spec->mode->lists_absent ? absent : NULL,

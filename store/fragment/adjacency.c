@@ -468,9 +468,10 @@ static uint64_t select_entries(const st_adjacency *adjacency, uint32_t ordinal, 
     uint64_t mask = (UINT64_C(1) << packing.ordinal_bits) - 1;
 
     for (uint64_t bit = entry * step + packing.far_bits; entry < end && count < ST_RUN_AHEAD; entry++, bit += step) {
-        node += st_bit(marks, entry);
+        const bool begins = st_bit(marks, entry);
+        node += begins;
         cursor->entries[count] = (st_run_entry){node - 1, bit + packing.ordinal_bits};
-        count += (pf_get_u64(entries + bit / 8) >> bit % 8 & mask) == ordinal;
+        count += ordinal == ST_ADJACENCY_NODES ? begins : (pf_get_u64(entries + bit / 8) >> bit % 8 & mask) == ordinal;
     }
     for (uint64_t i = 0; i < count; i++)
         cursor->entries[i].position = st_bits_at(entries, cursor->entries[i].position, packing.position_bits);

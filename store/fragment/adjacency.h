@@ -74,6 +74,13 @@ bool st_run_is_adjacency(const st_run_info *run, char ret_file[sizeof run->name]
 bool st_adjacency_as_run(const st_adjacency *adjacency, const st_run_info *file, uint32_t ordinal,
                          st_run_info *ret_run);
 
+/* The digest of the footer of the run's file, which the shares of one file have in common. The run owns it. */
+const pf_sha256 *st_run_file(const st_run *run);
+/* st_run_next_many, except that a share gives the first entry of each node of its whole file. */
+sluice_status st_run_next_nodes(st_run_cursor *cursor, const st_run_entry **ret_entries, uint64_t *ret_count,
+                                sluice_error *err);
+
+#define ST_ADJACENCY_NODES UINT32_MAX /* as an ordinal below: what st_run_next_nodes gives */
 /* For run.c. Opens the file of such a run. */
 sluice_status st_adjacency_open_run(pf_volume *volume, uint64_t table, const st_run_info *run,
                                     st_adjacency **ret_adjacency, uint32_t *ret_ordinal, sluice_error *err);

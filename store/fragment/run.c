@@ -397,14 +397,14 @@ static sluice_status look_ahead(st_run_cursor *cursor, const st_run_entry **ret_
 }
 
 /* Takes up to `most` entries of a run that is adjacency. */
-static sluice_status take_shared(st_run_cursor *cursor, uint64_t most, const st_run_entry **ret_entries,
-                                 uint64_t *ret_count, sluice_error *err)
+static sluice_status take_shared(st_run_cursor *cursor, uint32_t ordinal, uint64_t most,
+                                 const st_run_entry **ret_entries, uint64_t *ret_count, sluice_error *err)
 {
     st_run *run = cursor->run;
 
     if (cursor->from == cursor->to && cursor->next < cursor->end) {
         PF_TRY(map_run(run, err));
-        PF_TRY(release_run(run, st_adjacency_select(run->adjacency, run->ordinal, cursor, err)));
+        PF_TRY(release_run(run, st_adjacency_select(run->adjacency, ordinal, cursor, err)));
     }
     *ret_count = cursor->to - cursor->from < most ? cursor->to - cursor->from : most;
     *ret_entries = *ret_count > 0 ? cursor->entries + cursor->from : NULL;
@@ -418,7 +418,7 @@ sluice_status st_run_next(st_run_cursor *cursor, const st_run_entry **ret_entry,
 
     *ret_entry = NULL;
     if (cursor->run->shared)
-        return take_shared(cursor, 1, ret_entry, &count, err);
+        return take_shared(cursor, cursor->run->ordinal, 1, ret_entry, &count, err);
     if (cursor->next >= cursor->end)
         return SLUICE_OK;
     PF_TRY(look_ahead(cursor, ret_entry, &count, err));
@@ -432,12 +432,24 @@ sluice_status st_run_next_many(st_run_cursor *cursor, const st_run_entry **ret_e
     *ret_entries = NULL;
     *ret_count = 0;
     if (cursor->run->shared)
-        return take_shared(cursor, ST_RUN_AHEAD, ret_entries, ret_count, err);
+        return take_shared(cursor, cursor->run->ordinal, ST_RUN_AHEAD, ret_entries, ret_count, err);
     if (cursor->next >= cursor->end)
         return SLUICE_OK;
     PF_TRY(look_ahead(cursor, ret_entries, ret_count, err));
     cursor->next += *ret_count;
     return SLUICE_OK;
+}
+
+sluice_status st_run_next_nodes(st_run_cursor *cursor, const st_run_entry **ret_entries, uint64_t *ret_count,
+                                sluice_error *err)
+{
+    return cursor->run->shared ? take_shared(cursor, ST_ADJACENCY_NODES, ST_RUN_AHEAD, ret_entries, ret_count, err)
+                               : st_run_next_many(cursor, ret_entries, ret_count, err);
+}
+
+const pf_sha256 *st_run_file(const st_run *run)
+{
+    return &run->info.footer;
 }
 
 static const uint32_t *filter_at(const st_run *run, uint64_t hash, uint64_t *ret_block)

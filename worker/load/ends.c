@@ -174,7 +174,7 @@ static sluice_status walk(table *t, wk_side *side, const wk_run_plan *plan, wk_r
     if (!side || t->undecided)
         return SLUICE_OK;
     t->walked = (wk_texts){.side = side, .plan = plan};
-    sluice_status status = wk_stream_blocks(side, plan->use, range, each, t, err);
+    sluice_status status = wk_stream_blocks(side, plan->use, range, each == seek_hashes, each, t, err);
     wk_texts_free(&t->walked);
     return status;
 }

@@ -23,6 +23,7 @@ typedef struct wk_stage {
     uint32_t argument, chunk;
     const wk_shape *shape;          /* of the whole file */
     bool has_header;                /* record 0 is no data */
+    bool covered;                   /* its edges are certain to get adjacency that can serve as runs */
     bool compress, narrow, scratch; /* as in wk_sink_setup */
     const char *lines;  /* the file of the attempt that gets the records' lines, if they are listed; NULL: none */
     const char *absent; /* of partial columns: the file of the attempt that gets what wk_rows_absent says; NULL: none */

@@ -2,6 +2,7 @@
 
 #include "platform/array.h"
 #include "platform/check.h"
+#include "store/fragment/adjacency.h"
 #include "store/fragment/heap.h"
 #include <stdlib.h>
 #include <string.h>
@@ -9,6 +10,7 @@
 typedef struct source {
     wk_entries in;
     uint32_t fragment;
+    bool only_hashes;
     st_run_cursor cursor;
     const st_run_entry *at, *end; /* of the block being read */
 } source;
@@ -90,7 +92,7 @@ static sluice_status refill(source *s, sluice_error *err)
 
     if (s->in.run == NULL)
         return SLUICE_OK;
-    PF_TRY(st_run_next_many(&s->cursor, &s->at, &count, err));
+    PF_TRY((s->only_hashes ? st_run_next_nodes : st_run_next_many)(&s->cursor, &s->at, &count, err));
     s->end = s->at + count;
     return SLUICE_OK;
 }
@@ -243,9 +245,10 @@ sluice_status wk_stream_entries(wk_side *side, st_run_use use, wk_range range, u
     return status;
 }
 
-sluice_status wk_stream_blocks(wk_side *side, st_run_use use, wk_range range, wk_block_fn *each, void *context,
-                               sluice_error *err)
+sluice_status wk_stream_blocks(wk_side *side, st_run_use use, wk_range range, bool only_hashes, wk_block_fn *each,
+                               void *context, sluice_error *err)
 {
+    const pf_sha256 *read = NULL; /* the adjacency whose nodes were given last */
     source *sources = NULL;
     uint32_t count = 0;
     sluice_status status = SLUICE_OK;
@@ -253,6 +256,10 @@ sluice_status wk_stream_blocks(wk_side *side, st_run_use use, wk_range range, wk
     PF_TRY(open_sources(side, use, 0, &sources, &count, err));
     for (uint32_t i = 0; i < count && status == SLUICE_OK; i++) {
         source *s = &sources[i];
+        s->only_hashes = only_hashes && s->in.run && st_run_is_shared(s->in.run);
+        if (s->only_hashes && read && pf_sha256_equal(read, st_run_file(s->in.run)))
+            continue;
+        read = s->only_hashes ? st_run_file(s->in.run) : read;
         status = seek(s, range, err);
         for (;;) {
             if (status == SLUICE_OK && s->at == s->end)

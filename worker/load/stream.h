@@ -36,11 +36,12 @@ sluice_status wk_stream_skip_hash(wk_stream *stream, uint64_t hash, sluice_error
 
 /* How many entries a side has in a range, dead ones too. */
 sluice_status wk_stream_entries(wk_side *side, st_run_use use, wk_range range, uint64_t *ret_count, sluice_error *err);
-/* All entries of a side in a range, in no order, dead ones too, many at once. */
+/* All entries of a side in a range, in no order, dead ones too, many at once. With `only_hashes`, only the hashes
+ * are right: each comes at least once, and those of edges that share adjacency with the side may come too. */
 typedef sluice_status wk_block_fn(void *context, uint32_t fragment, const st_run_entry *entries, uint64_t count,
                                   sluice_error *err);
-sluice_status wk_stream_blocks(wk_side *side, st_run_use use, wk_range range, wk_block_fn *each, void *context,
-                               sluice_error *err);
+sluice_status wk_stream_blocks(wk_side *side, st_run_use use, wk_range range, bool only_hashes, wk_block_fn *each,
+                               void *context, sluice_error *err);
 
 /* What a look-up found; grows as needed. */
 typedef struct wk_places {

@@ -1,5 +1,6 @@
 #include "worker/maintain/neighbourhood.h"
 
+#include "platform/array.h"
 #include "platform/check.h"
 #include "platform/process/memory.h"
 #include "store/fragment/fragment.h"
@@ -139,18 +140,43 @@ done:
     return status;
 }
 
-static uint64_t least_rows_without_runs(void)
+bool wk_neighbourhood_is_runs(uint64_t rows)
 {
 #if SLUICE_FAILPOINTS
     const char *text = getenv("SLUICE_TEST_ADJACENCY_RUNS");
     if (text && strcmp(text, "1") == 0)
-        return 1;
+        return true;
 #endif
-    return WK_COVER_EDGES / 16;
+    return rows >= WK_COVER_EDGES / 16;
+}
+
+bool wk_lacks_end_runs(const st_edit_add *add)
+{
+    for (uint32_t i = 0; i < add->run_count; i++)
+        if (add->runs[i].use == ST_RUN_FROM)
+            return false;
+    return true;
+}
+
+/* Empty ones, in the order of wk_run_plans. */
+static sluice_status insert_end_runs(st_edit_add *add, sluice_error *err)
+{
+    const uint32_t at = add->run_count > 0 && add->runs[0].use == ST_RUN_KEY;
+
+    PF_TRY(PF_RESIZE(add->runs, (size_t)add->run_count + 2, err));
+    memmove(add->runs + at + 2, add->runs + at, (add->run_count - at) * sizeof *add->runs);
+    add->runs[at] = (st_run_ref){.use = ST_RUN_FROM};
+    add->runs[at + 1] = (st_run_ref){.use = ST_RUN_TO};
+    add->run_count += 2;
+    return SLUICE_OK;
 }
 
 sluice_status wk_neighbourhood_replace_runs(pf_volume *volume, uint64_t table, st_edit_add *add, sluice_error *err)
 {
+    const bool lacks = wk_lacks_end_runs(add);
+
+    if (lacks)
+        PF_TRY(insert_end_runs(add, err));
     for (uint32_t i = 0; i < add->run_count; i++) {
         st_run_ref *run = &add->runs[i];
         bool in = run->use == ST_RUN_TO;
@@ -158,12 +184,13 @@ sluice_status wk_neighbourhood_replace_runs(pf_volume *volume, uint64_t table, s
         st_adjacency *adjacency = NULL;
         st_run_info shared;
         if ((!in && run->use != ST_RUN_FROM) ||
-            (add->fragment.rows < least_rows_without_runs() && !st_run_is_adjacency(&run->info, NULL)))
+            !(lacks || wk_neighbourhood_is_runs(add->fragment.rows) || st_run_is_adjacency(&run->info, NULL)))
             continue;
         PF_TRY(st_adjacency_open(volume, table, file, in ? ST_ADJACENCY_IN : ST_ADJACENCY_OUT, &adjacency, err));
         if (st_adjacency_as_run(adjacency, file, add->index.ordinal, &shared))
             run->info = shared;
         st_adjacency_close(adjacency);
+        PF_ALWAYS(run->info.name[0] != '\0');
     }
     return SLUICE_OK;
 }

@@ -31,8 +31,12 @@ typedef struct wk_neighbourhood {
 uint64_t wk_neighbourhood_edges(uint64_t most);
 /* Writes and syncs the file, not the folder. */
 sluice_status wk_neighbourhood_write(const wk_neighbourhood *work, st_run_info *ret_info, sluice_error *err);
+/* Is a fragment of so many rows large, in the sense of the next function? */
+bool wk_neighbourhood_is_runs(uint64_t rows);
+/* Of a fragment of edges: it was staged with wk_sink_setup.no_ends, and is not covered yet. */
+bool wk_lacks_end_runs(const st_edit_add *add);
 /* After add->index was set: the adjacency becomes the fragment's end runs too, if its files can serve as runs and the
- * fragment is large. Reading such a run passes over the entries of the other fragments, which are then at most fifteen
+ * fragment is large or has none. Reading such a run passes over the entries of the other fragments, which are then at most fifteen
  * times as many. The rule is about the fragment alone, so it holds again when the fragment is covered anew. */
 sluice_status wk_neighbourhood_replace_runs(pf_volume *volume, uint64_t table, st_edit_add *add, sluice_error *err);
 

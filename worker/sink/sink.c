@@ -403,6 +403,16 @@ static sluice_status make_buffers(wk_sink *s, sluice_error *err)
     return SLUICE_OK;
 }
 
+static void drop_end_plans(wk_sink *s)
+{
+    uint32_t kept = 0;
+
+    for (uint32_t p = 0; p < s->plan_count; p++)
+        if (s->plans[p].use != ST_RUN_FROM && s->plans[p].use != ST_RUN_TO)
+            s->plans[kept++] = s->plans[p];
+    s->plan_count = kept;
+}
+
 sluice_status wk_sink_open(const wk_sink_setup *setup, wk_sink **ret_sink, sluice_error *err)
 {
     sluice_status status;
@@ -413,6 +423,8 @@ sluice_status wk_sink_open(const wk_sink_setup *setup, wk_sink **ret_sink, sluic
     s->setup = *setup;
     if (!setup->scratch)
         PF_GOTO(status, failed, wk_run_plans(setup->type, &s->plans, &s->plan_count, err));
+    if (setup->no_ends)
+        drop_end_plans(s);
     PF_GOTO(status, failed,
             st_sorter_open(setup->volume, setup->spool ? setup->spool->folder : NULL, s->plan_count, setup->expected,
                            &s->sorter, err));

@@ -41,6 +41,7 @@ typedef struct wk_sink_setup {
     uint64_t expected;     /* about how many rows; 0: not known */
     bool compress;
     bool narrow;  /* int64 endpoints are stored as int32 where all of the fragment's fit: for graphs of format 2 */
+    bool no_ends; /* it gets no endpoint runs: its adjacency will serve as them (worker/maintain/neighbourhood.h) */
     bool scratch; /* it is only read, by wk_fragment_open: a plain file of the spool, without runs, and not synced */
 } wk_sink_setup;
 
