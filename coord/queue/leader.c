@@ -325,19 +325,24 @@ static void defer(co_combiner *combiner, const co_guest *guest)
     co_queue_set_reply(&combiner->queue, guest->slot, (co_queue_reply){0});
 }
 
-static void answer_guests(co_combiner *combiner, const co_member *members, uint32_t elders)
+/* `retries`: a later round can succeed where this one had to ask again. */
+static void answer_guests(co_combiner *combiner, const co_member *members, uint32_t elders, bool retries)
 {
     uint32_t winners = 0;
     for (uint32_t i = 0; i < combiner->group.guest_count; i++) {
         const co_guest *guest = guest_at(combiner, i);
-        const co_answer *answer = &members[i + (i >= elders)].answer;
+        const co_member *member = &members[i + (i >= elders)];
+        const co_answer *answer = &member->answer;
+        const bool is_sound = !answer->tried && answer->status == SLUICE_OK;
         winners += i < combiner->retried && answer->tried;
         if (guest->companion)
             answer_companion(guest, answer);
         else if (answer->tried && answer->outcome == ST_APPEND_ACKNOWLEDGED)
             acknowledge(&combiner->queue, guest, answer);
-        else if (!answer->tried && answer->status == SLUICE_OK && answer->finding == CO_MET)
+        else if (is_sound && answer->finding == CO_MET)
             defer(combiner, guest); /* queue invariant 6 */
+        else if (is_sound && (answer->finding == CO_FAR || (member->again && retries)))
+            co_queue_set_reply(&combiner->queue, guest->slot, (co_queue_reply){0}); /* queue invariant 7 */
     }
     combiner->window = winners == combiner->retried ? 2 * winners : winners - (winners > 0);
 }
@@ -360,7 +365,7 @@ static sluice_status publish_offered(co_run *run, co_member *own, co_member *mem
     }
     PF_TRY(PF_FAILPOINT(PUBLISH_AFTER_TAKE, err));
     PF_TRY(co_publish_members(run, members, combiner->group.guest_count + 1, ret_block, err));
-    answer_guests(combiner, members, elders);
+    answer_guests(combiner, members, elders, *ret_block && members[elders].again);
     *own = members[elders];
     run->yields = elders > 0 && !own->answer.tried && own->answer.status == SLUICE_OK &&
                   own->answer.finding != CO_FAR && !(*ret_block && own->again);

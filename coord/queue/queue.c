@@ -6,6 +6,7 @@
 
 #define VERSION    2u /* a leader declines offers of any other version */
 #define BLOCK      UINT64_C(16384)
+#define PATH_ROOM  96u
 #define FIRST_READ 2048u /* holds most offers */
 
 enum { BYTE_LEADER, BYTE_SLOTS };
@@ -54,11 +55,29 @@ static sluice_status take_slot(co_queue *queue, bool *ret_taken, sluice_error *e
     return SLUICE_OK;
 }
 
+static void find_path(uint64_t incarnation, char ret_path[PATH_ROOM])
+{
+    char directory[64];
+    st_branch_folder(incarnation, directory);
+    (void)snprintf(ret_path, PATH_ROOM, "%s/queue", directory);
+}
+
+bool co_queue_is_occupied(pf_volume *volume, uint64_t incarnation)
+{
+    char path[PATH_ROOM];
+    pf_file *file = NULL;
+    bool vacant = true;
+    find_path(incarnation, path);
+    bool tested = pf_open(volume, path, PF_WRITE, &file, NULL) == SLUICE_OK &&
+                  pf_lock_is_free(file, BYTE_LEADER, BYTE_SLOTS + CO_QUEUE_SLOTS, &vacant, NULL) == SLUICE_OK;
+    (void)pf_close(file, NULL); /* nothing was written */
+    return tested && !vacant;
+}
+
 sluice_status co_queue_open(pf_volume *volume, uint64_t incarnation, co_queue *queue, sluice_error *err)
 {
-    char directory[64], path[96];
-    st_branch_folder(incarnation, directory);
-    (void)snprintf(path, sizeof path, "%s/queue", directory);
+    char path[PATH_ROOM];
+    find_path(incarnation, path);
     if (pf_create(volume, path, &queue->file, NULL) != SLUICE_OK)
         PF_TRY(pf_open(volume, path, PF_WRITE, &queue->file, err));
     queue->next_token = pf_random_u64();

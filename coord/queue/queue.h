@@ -67,6 +67,8 @@ typedef struct co_queue {
     co_queue_board board; /* as last read */
 } co_queue;
 
+/* Does anybody lead or wait in it? Between two rounds, nothing else shows its members. False on any failure. */
+bool co_queue_is_occupied(pf_volume *volume, uint64_t incarnation);
 /* Creates the file if necessary. */
 sluice_status co_queue_open(pf_volume *volume, uint64_t incarnation, co_queue *queue, sluice_error *err);
 void co_queue_close(co_queue *queue); /* releases all its locks; safe on a closed one */
