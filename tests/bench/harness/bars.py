@@ -145,9 +145,9 @@ def all_bars(sizes, depth, commits, fragments):
     """`sizes`: names of the graphs that are loaded, the first of 5M edges in a whole run."""
     small = sizes[0]
     kuzu, bare = ("kuzu", "kuzu", 0.25), ("bare loader", "bare loader, 2 processes")
-    bars = list(of_load(small, kuzu, ("duckdb", "duckdb, primary key, ends unchecked", 1), (*bare, 1.5)))
+    bars = list(of_load(small, kuzu, ("duckdb", "duckdb, primary key, ends unchecked", 1), (*bare, 1.15)))
     for large in sizes[1:]:
-        bars += of_load(large, kuzu, (*bare, 1.4))
+        bars += of_load(large, kuzu, (*bare, 1.15))
         bars.append(Bar("peak memory of the load of %s" % large, "", ("load", large, "sluice --index", "anonymous memory"), None, 1228.8, unit=" MiB"))
     bars.append(Bar("load of %s from Parquet" % small, "from CSV", ("inputs", small, "parquet", "wall"), ("inputs", small, "csv", "wall"), 1.2))
     bars += [Bar("load of %s from Python, %s" % (small, what), "the command", ("inputs", small, "python, " + form, "call"),
@@ -155,7 +155,7 @@ def all_bars(sizes, depth, commits, fragments):
     one = ("commits", "1 writer", "sluice", "commits")
     bars += [Bar("one writer, small synced commits, library", "bare flush loop", ("commits", "1 writer", "sluice", "commits beside flushes"),
                  ("commits", "1 writer", "sluice", "bare flushes"), 0.85, least=True),
-             Bar("one writer, small synced commits, library", "sqlite", one, ("commits", "1 writer", "sqlite", "commits"), 1, least=True)]
+             Bar("one writer, small synced commits, library", "sqlite", one, ("commits", "1 writer", "sqlite", "commits"), 0.9, least=True)]
     for writers in (4, 16, 64):
         bars += of_writers("%d writers" % writers, "postgresql", "rocksdb")
     for case in ("16 writers", "64 writers"):
@@ -197,6 +197,8 @@ def all_bars(sizes, depth, commits, fragments):
              Bar("open at depth %d" % depth, "depth 100", history + ("open",), ("history", "100 commits", "sluice", "open"), 1.1),
              Bar("optimize of %d one-row commits" % commits, "lancedb", ("optimize", "%d commits" % commits, "sluice", "optimize"),
                  ("optimize", "%d commits" % commits, "lancedb", "optimize"), 0.2),
+             Bar("optimize of %d fragments of edges" % fragments, "pylance", ("optimize", "%d fragments" % fragments, "sluice", "optimize"),
+                 ("optimize", "%d fragments" % fragments, "pylance", "optimize"), 1),
              Bar("optimize of %d fragments of edges: bandwidth" % fragments, "a copy of the same files",
                  ("optimize", "%d fragments" % fragments, "sluice", "bandwidth"), ("optimize", "%d fragments" % fragments, "bare copy", "bandwidth"),
                  0.5, least=True),

@@ -67,7 +67,8 @@ def hosted(bench, case, writers, name, number):
 
 def library(bench, case, writers, number):
     bench.remove("commits", "flushes")
-    ran = bench.run(bench.built("peer_sluice"), "commits", bench.path("commits"), writers, bench.sizes.seconds)
+    seconds = bench.sizes.seconds * (5 if writers > 64 else 1)  # so many take half a second to make their first commits
+    ran = bench.run(bench.built("peer_sluice"), "commits", bench.path("commits"), writers, seconds)
     bench.results.add_printed("commits", case, "sluice", number, ran)
     if writers > 1:
         return
