@@ -30,12 +30,14 @@ static void release_combiner(void *data)
 {
     co_combiner *combiner = data;
     co_queue_close(&combiner->queue);
+    co_ripening_drop(&combiner->group.ripening);
     free(combiner);
 }
 
 static void detach(co_combiner *combiner)
 {
     co_queue_close(&combiner->queue);
+    co_ripening_drop(&combiner->group.ripening);
     combiner->incarnation = 0;
     combiner->lone_rounds = 0;
     combiner->doubts = LEASE_MISSES_MAX; /* a command that writes once must not leave a lease behind */
@@ -166,7 +168,8 @@ static bool starts_among_writers(co_run *run)
 {
     bool alone = true;
     return st_records_published(run->write.graph) == 0 &&
-           lk_is_free(run->locks, LK_BYTE_ADMISSION, 1, &alone, NULL) == SLUICE_OK && !alone;
+           ((lk_is_free(run->locks, LK_BYTE_ADMISSION, 1, &alone, NULL) == SLUICE_OK && !alone) ||
+            co_queue_is_occupied(run->volume, run->incarnation));
 }
 
 /* Will the handle write again soon? A program that has just returned quickly probably will. A runner's next job comes

@@ -3,9 +3,19 @@
  *
  * A fold is no part of the delta, and stage G drops one that no longer fits or whose files are gone. So a write without
  * an attempt stages its folds under a bare id, which nothing protects from gc.
+ *
+ * A fold takes some six syncs, and a whole group would wait for them. So the leader of a crowd only writes the files, and
+ * lets them *ripen*: each of its next rounds makes one sync, and the round after the last one carries the fold.
+ *
+ * Crash rule: a fold reaches a delta only when all its files and their names are synced. Until then they are litter.
  */
 #include "coord/stages/run.h"
+#include "platform/check.h"
+#include "platform/sabotage.h"
 #include <stdio.h>
+#include <stdlib.h>
+
+#define CROWD 3u /* guests */
 
 /* Has somebody folded the table since the base was pinned? Then another fold upon that base would be dropped. */
 static bool was_folded(const co_run *run, uint64_t table)
@@ -69,11 +79,87 @@ static sluice_status add_folds(co_run *run, st_delta *delta, sluice_error *err)
     return status;
 }
 
+/* ---- ripening ---- */
+
+void co_ripening_drop(co_ripening *ripening)
+{
+    for (uint32_t i = 0; i < ripening->count; i++)
+        st_fold_free(&ripening->folds[i]);
+    free(ripening->folds);
+    pf_postponed_end(&ripening->syncs, true);
+    *ripening = (co_ripening){0};
+}
+
+/* Only folds under a bare id can pass from one run to the next. */
+static bool has_no_attempt(const co_run *run)
+{
+    return !run->write.attempt && !run->target.lease && pf_id_is_nil(&run->compaction.attempt.id);
+}
+
+static sluice_status add_unripe_folds(co_run *run, st_delta *all, sluice_error *err)
+{
+    co_ripening *ripening = &run->group->ripening;
+    pf_postpone_syncs(run->volume, &ripening->syncs);
+    sluice_status status = add_folds(run, all, err);
+    pf_postpone_syncs(run->volume, NULL);
+    ripening->folds = all->folds;
+    ripening->count = all->fold_count;
+    ripening->schema = st_snapshot_view(run->write.base)->schema_identity;
+    ripening->attempt = run->compaction.attempt;
+    all->folds = NULL;
+    all->fold_count = run->compaction.staged = 0;
+    if (run->compaction.only_this_plan)
+        run->compaction.attempt = (co_attempt){0};
+    else /* none was due, or one failed: then this run removes the files */
+        co_ripening_drop(ripening);
+    run->compaction.only_this_plan = false;
+    return status;
+}
+
+static bool can_be_carried(co_run *run, const co_ripening *ripening)
+{
+    if (!has_no_attempt(run) ||
+        !pf_sha256_equal(&ripening->schema, &st_snapshot_view(run->write.base)->schema_identity))
+        return false;
+    for (uint32_t i = 0; i < ripening->count; i++)
+        if (ripening->folds[i].merged && !take_table(run, ripening->folds[i].table))
+            return false;
+    return true;
+}
+
+/* Makes one sync, or adds the folds to the run's delta. */
+static sluice_status ripen(co_run *run, co_ripening *ripening, sluice_error *err)
+{
+    st_delta *own = &run->write.delta;
+    if (ripening->syncs.synced < ripening->syncs.count && !PF_SABOTAGE(fold_not_ripened))
+        return pf_postponed_sync(&ripening->syncs, err);
+    PF_ASSERT(own->fold_count == 0 && !own->folds);
+    if (!can_be_carried(run, ripening)) {
+        co_ripening_drop(ripening);
+        return SLUICE_OK;
+    }
+    own->folds = ripening->folds;
+    own->fold_count = run->compaction.staged = ripening->count;
+    run->compaction.attempt = ripening->attempt;
+    run->compaction.only_this_plan = true;
+    pf_postponed_end(&ripening->syncs, false);
+    *ripening = (co_ripening){0};
+    return SLUICE_OK;
+}
+
+/* ---- the stage ---- */
+
 sluice_status co_run_compact(co_run *run, sluice_error *err)
 {
     st_delta *own = &run->write.delta;
     if (!run->group)
         return add_folds(run, own, err);
+    if (run->group->ripening.count > 0) {
+        sluice_status status = ripen(run, &run->group->ripening, err);
+        if (status != SLUICE_OK) /* a failed sync is never repeated */
+            co_ripening_drop(&run->group->ripening);
+        return status;
+    }
     st_delta all = {.edit_count = own->edit_count, .in_rows = own->in_rows}; /* with shallow copies of the edits */
     for (uint32_t i = 0; i < run->group->guest_count; i++)
         all.edit_count += run->group->guests[i]->write.delta.edit_count;
@@ -83,7 +169,8 @@ sluice_status co_run_compact(co_run *run, sluice_error *err)
         for (uint32_t k = 0; k < delta->edit_count; k++)
             all.edits[at++] = delta->edits[k];
     }
-    sluice_status status = add_folds(run, &all, err);
+    const bool ripens = run->group->guest_count >= CROWD && has_no_attempt(run);
+    sluice_status status = ripens ? add_unripe_folds(run, &all, err) : add_folds(run, &all, err);
     own->folds = all.folds;
     own->fold_count = all.fold_count;
     return status;

@@ -12,6 +12,7 @@
 #include "coord/commit/arbitrate.h"
 #include "coord/intent/intent.h"
 #include "coord/stages/step.h"
+#include "platform/volume/postponed.h"
 
 #define CO_SMALL_TEXT_MAX  14336u
 #define CO_COMPACTIONS_MAX 32u
@@ -43,11 +44,23 @@ typedef struct co_target {
     const struct co_target *inner; /* that it wraps, or NULL */
 } co_target;
 
+/* Folds that a leader has written, and syncs one file a round (coord/stages/compact.c). */
+typedef struct co_ripening {
+    st_fold *folds;
+    uint32_t count;
+    pf_sha256 schema; /* the identity that they were written under */
+    co_attempt attempt;
+    pf_postponed syncs;
+} co_ripening;
+/* Frees them and removes their files. Safe on a zeroed one. */
+void co_ripening_drop(co_ripening *ripening);
+
 /* Other writes that the run publishes along with its own while it leads a commit queue (coord/queue/combine.h). */
 struct co_member;
 typedef struct co_group {
     co_run *guests[CO_GROUP_MAX];
     uint32_t guest_count;
+    co_ripening ripening; /* outlasts the run */
     /* G, before the publish lock: tries the gates of the guests. */
     void (*hold)(co_run *run);
     /* G, under it: co_publish_members for `own` and the guests. */
