@@ -31,23 +31,52 @@ typedef double f64x4 __attribute__((vector_size(32), aligned(1)));
 
 /* ---- floating point ---- */
 
-/* Multiplies by the signs, and applies the Walsh-Hadamard transform to `count` groups of 8. */
-GENERIC void hadamard(f32x8 *values, const f32x8 *signs, uint32_t count)
+GENERIC void butterfly(f32x8 *low, f32x8 *high)
 {
-    for (uint32_t i = 0; i < count; i++) {
-        f32x8 x = values[i] * signs[i];
-        x = x * (f32x8){1, -1, 1, -1, 1, -1, 1, -1} + PERMUTE(x, 1, 0, 3, 2, 5, 4, 7, 6);
-        x = x * (f32x8){1, 1, -1, -1, 1, 1, -1, -1} + PERMUTE(x, 2, 3, 0, 1, 6, 7, 4, 5);
-        values[i] = x * (f32x8){1, 1, 1, 1, -1, -1, -1, -1} + PERMUTE(x, 4, 5, 6, 7, 0, 1, 2, 3);
+    const f32x8 a = *low, b = *high;
+    *low = a + b;
+    *high = a - b;
+}
+
+/* Two stages of the transform, on four groups that lie `step` apart. They stay in registers between the stages. */
+GENERIC void two_stages(f32x8 *values, size_t step, const f32x8 *first, const f32x8 *second, const f32x8 *third,
+                        const f32x8 *fourth)
+{
+    f32x8 a = *first, b = *second, c = *third, d = *fourth;
+    butterfly(&a, &b);
+    butterfly(&c, &d);
+    values[0] = a + c;
+    values[step] = b + d;
+    values[2 * step] = a - c;
+    values[3 * step] = b - d;
+}
+
+GENERIC void transform_group(f32x8 *group, const f32x8 *values, const f32x8 *signs)
+{
+    f32x8 x = *values * *signs;
+    x = x * (f32x8){1, -1, 1, -1, 1, -1, 1, -1} + PERMUTE(x, 1, 0, 3, 2, 5, 4, 7, 6);
+    x = x * (f32x8){1, 1, -1, -1, 1, 1, -1, -1} + PERMUTE(x, 2, 3, 0, 1, 6, 7, 4, 5);
+    *group = x * (f32x8){1, 1, 1, 1, -1, -1, -1, -1} + PERMUTE(x, 4, 5, 6, 7, 0, 1, 2, 3);
+}
+
+/* Multiplies by the signs, and applies the Walsh-Hadamard transform to `count` groups of 8: a power of two, from 8 on. */
+GENERIC void hadamard(f32x8 *values, const f32x8 *signs, size_t count)
+{
+    size_t step = 4;
+    for (size_t i = 0; i < count; i += 4) {
+        f32x8 a, b, c, d;
+        transform_group(&a, values + i, signs + i);
+        transform_group(&b, values + i + 1, signs + i + 1);
+        transform_group(&c, values + i + 2, signs + i + 2);
+        transform_group(&d, values + i + 3, signs + i + 3);
+        two_stages(values + i, 1, &a, &b, &c, &d);
     }
-    for (uint32_t half = 1; half < count; half *= 2) {
-        for (uint32_t pair = 0; pair < count / 2; pair++) {
-            f32x8 *low = values + pair + (pair & ~(half - 1));
-            const f32x8 a = low[0], b = low[half];
-            low[0] = a + b;
-            low[half] = a - b;
-        }
-    }
+    for (; 4 * step <= count; step *= 4)
+        for (f32x8 *block = values; block < values + count; block += 4 * step)
+            for (f32x8 *at = block; at < block + step; at++)
+                two_stages(at, step, at, at + step, at + 2 * step, at + 3 * step);
+    for (size_t i = 0; step < count && i < step; i++)
+        butterfly(values + i, values + i + step);
 }
 
 GENERIC st_vector_norms rotate(const st_rotation *rotation, const void *vector, float scale, const void *mean,
