@@ -204,7 +204,7 @@ static sluice_status restore_created(restoration *job, const host_record *record
             find_taken(job, NULL, name) || find_listed(&transfer->config, name) ? refuse_name(err) : SLUICE_OK);
     choose_id(job, record, name, taken.id);
     PF_GOTO(status, done, restore_files(transfer, record, taken.id, &copied, err));
-    PF_GOTO(status, done, host_tombstone_remove(transfer->catalog, taken.id, err));
+    PF_GOTO(status, done, host_tombstones_remove(transfer->catalog, taken.id, UINT64_MAX, err));
     (void)st_reserve_make(transfer->catalog, NULL); /* advisory */
     PF_GOTO(status, done, host_entry_write(transfer->catalog, taken.id, &entry, err));
     PF_GOTO(status, done, PF_FAILPOINT(HOST_RESTORE_AFTER_ENTRY, err));

@@ -22,37 +22,61 @@ const char *host_removed_suffix(uint64_t until, host_entry_name suffix)
     return suffix;
 }
 
-/* ---- creating and removing ---- */
+/* ---- tombstones ---- */
 
-/* Called after the removal has committed, so a backup that has copied the graph has written its id by now. */
+/* Called after the removal has committed, so a backup that has copied the graph has written its id by now. A repeated
+ * removal may leave a second tombstone. */
 static sluice_status leave_tombstone(pf_volume *catalog, const char *id, sluice_error *err)
 {
     host_entry_name name;
     pf_file *file = NULL;
     bool there = false;
+    PF_TRY(PF_FAILPOINT(CATALOG_BEFORE_TOMBSTONE, err));
     PF_TRY(pf_is_there(catalog, HOST_BACKUP_ID HOST_LIVE, &there, err));
     if (!there)
         return SLUICE_OK;
     PF_TRY(pf_is_there(catalog, TOMBSTONES, &there, err));
     if (!there && pf_make_folder(catalog, TOMBSTONES, NULL) != SLUICE_OK) /* another removal may have made it */
         PF_TRY(pf_stat_path(catalog, TOMBSTONES, &(pf_stat){0}, err));
-    PF_TRY(pf_is_there(catalog, host_entry_file(TOMBSTONES "/", id, name), &there, err));
+    (void)snprintf(name, sizeof name, TOMBSTONES "/%.36s-%lld", id, (long long)(pf_wall_us() / 1000000));
+    PF_TRY(pf_is_there(catalog, name, &there, err));
     if (!there)
         PF_TRY(pf_create(catalog, name, &file, err));
     PF_TRY(pf_close(file, err));
     return pf_sync_dir(catalog, TOMBSTONES, err);
 }
 
-sluice_status host_tombstone_remove(pf_volume *catalog, const char *id, sluice_error *err)
+typedef struct forgetting {
+    pf_volume *catalog;
+    const char *id;  /* NULL: any */
+    uint64_t before; /* seconds since 1970 */
+} forgetting;
+
+static sluice_status forget_if_chosen(void *context, const char *name, pf_kind kind, sluice_error *err)
 {
-    host_entry_name name;
+    const forgetting *chosen = context;
+    host_entry_name path;
+    uint64_t time = 0;
+    if (kind != PF_KIND_FILE || strlen(name) <= PF_ID_TEXT || !st_json_text_is_u64(name + PF_ID_TEXT, &time) ||
+        time >= chosen->before || (chosen->id && strncmp(name, chosen->id, PF_ID_TEXT - 1) != 0))
+        return SLUICE_OK;
+    (void)snprintf(path, sizeof path, TOMBSTONES "/%.80s", name);
+    PF_TRY(pf_remove(chosen->catalog, path, err));
+    return PF_FAILPOINT(CATALOG_AFTER_FORGET, err);
+}
+
+/* Syncs even if it finds none, because an earlier call may have died before its sync. */
+sluice_status host_tombstones_remove(pf_volume *catalog, const char *id, uint64_t before, sluice_error *err)
+{
     bool there = false;
-    PF_TRY(pf_is_there(catalog, host_entry_file(TOMBSTONES "/", id, name), &there, err));
+    PF_TRY(pf_is_there(catalog, TOMBSTONES, &there, err));
     if (!there)
         return SLUICE_OK;
-    PF_TRY(pf_remove(catalog, name, err));
+    PF_TRY(pf_list(catalog, TOMBSTONES, forget_if_chosen, &(forgetting){catalog, id, before}, err));
     return pf_sync_dir(catalog, TOMBSTONES, err);
 }
+
+/* ---- creating and removing ---- */
 
 static sluice_status delete_garbage(pf_volume *catalog, const char *id, const char *suffix, sluice_error *err)
 {
@@ -221,22 +245,29 @@ sluice_status host_entries_each(pf_volume *catalog, host_entry_fn *each, void *c
     return end_entry(&walk, err);
 }
 
-static sluice_status match_removal(void *context, const char *name, pf_kind kind, sluice_error *err)
+static sluice_status match_prefix(void *context, const char *name, pf_kind kind, sluice_error *err)
 {
     const char *prefix = context;
     (void)kind, (void)err;
     return strncmp(name, prefix, strlen(prefix)) == 0 ? SLUICE_ALREADY_EXISTS : SLUICE_OK;
 }
 
+static sluice_status has_prefix(pf_volume *catalog, const char *folder, const char *id, const char *suffix,
+                                bool *ret_found, sluice_error *err)
+{
+    host_entry_name prefix;
+    (void)host_entry_file(id, suffix, prefix);
+    sluice_status status = pf_list_if_there(catalog, folder, match_prefix, prefix, err);
+    *ret_found = status == SLUICE_ALREADY_EXISTS;
+    return *ret_found ? SLUICE_OK : status;
+}
+
 /* Checks the records in the order in which they replace each other. */
 sluice_status host_entry_was_removed(pf_volume *catalog, const char *id, bool *ret_removed, sluice_error *err)
 {
     host_entry_name name;
-    (void)host_entry_file(id, REMOVED, name);
-    sluice_status status = pf_list(catalog, "", match_removal, name, err);
-    *ret_removed = status == SLUICE_ALREADY_EXISTS;
-    if (status != SLUICE_OK)
-        return *ret_removed ? SLUICE_OK : status;
-    PF_TRY(pf_is_there(catalog, host_entry_file(id, HOST_GONE, name), ret_removed, err));
-    return *ret_removed ? SLUICE_OK : pf_is_there(catalog, host_entry_file(TOMBSTONES "/", id, name), ret_removed, err);
+    PF_TRY(has_prefix(catalog, "", id, REMOVED, ret_removed, err));
+    if (!*ret_removed)
+        PF_TRY(pf_is_there(catalog, host_entry_file(id, HOST_GONE, name), ret_removed, err));
+    return *ret_removed ? SLUICE_OK : has_prefix(catalog, TOMBSTONES, id, "-", ret_removed, err);
 }

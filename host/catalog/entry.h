@@ -9,7 +9,7 @@
  *   ID.next        its next entry                     garbage beside ID.json, and the entry without it
  *   ID.removed-N   its entry after a removal          it can be restored until N, in seconds since 1970
  *   ID.gone        its entry while it is deleted      garbage after a crash
- *   .removed/ID    its tombstone, an empty file       tells every backup that the graph was removed, not lost
+ *   .removed/ID-N  its tombstone, an empty file       tells every backup that the graph was deleted at N, not lost
  *
  * Creating syncs ID.new, makes the graph, and commits by renaming the entry to ID.json. Removing commits by renaming it
  * to ID.gone, then deletes the graph, and the entry last. So only a directory with a garbage entry is ever deleted.
@@ -44,8 +44,9 @@ sluice_status host_entry_remove(pf_volume *catalog, const char *id, sluice_error
 sluice_status host_entry_move(pf_volume *catalog, const char *id, const char *from, const char *to, sluice_error *err);
 /* Is a removal of the graph recorded, by its entry or a tombstone? */
 sluice_status host_entry_was_removed(pf_volume *catalog, const char *id, bool *ret_removed, sluice_error *err);
-/* Before a graph returns under its old id. The write of its entry does not make this durable, so it syncs. */
-sluice_status host_tombstone_remove(pf_volume *catalog, const char *id, sluice_error *err);
+/* Durably deletes the tombstones of `id` (NULL: of any graph) that are older than `before`. A graph that returns under
+ * its old id loses them first. The caller holds the lock for backups. */
+sluice_status host_tombstones_remove(pf_volume *catalog, const char *id, uint64_t before, sluice_error *err);
 
 /* These three serve any document that is replaced: `id` is its path without ".json". */
 

@@ -93,6 +93,16 @@ static bool has(pf_sim_disk *disk, const char *name)
     return there;
 }
 
+static bool was_removed(pf_sim_disk *disk)
+{
+    sluice_error err = {0};
+    pf_volume *catalog = open_actor(disk, "graphs");
+    bool removed = false;
+    ASSERT_OK(host_entry_was_removed(catalog, ID, &removed, &err));
+    pf_volume_close(catalog);
+    return removed;
+}
+
 static void expect_graph(pf_sim_disk *disk)
 {
     sluice_error err = {0};
@@ -136,6 +146,7 @@ static bool run_trial(const pf_sim_disk *base, bool creates, uint64_t seed, tria
     pf_sim_power_loss(t.disk, t.loss);
     bool exists = restart(t.disk);
     assert_true(!answered || exists == creates);
+    assert_true(creates || was_removed(t.disk) != exists); /* else a backup would take the graph for lost */
     outcomes[exists] += !answered;
     pf_sim_disk_free(t.disk);
     return t.struck;
@@ -147,8 +158,12 @@ static void strike_every_call(bool creates)
     pf_sim_disk *base = NULL;
     unsigned outcomes[2] = {0};
     ASSERT_OK(pf_sim_disk_new(1, &base, &err));
-    if (!creates)
+    if (!creates) {
         assert_true(change(&(trial){.disk = base}, true));
+        pf_volume *catalog = open_actor(base, "graphs");
+        ASSERT_OK(host_entry_write(catalog, HOST_BACKUP_ID, &entry, &err));
+        pf_volume_close(catalog);
+    }
     bool struck = true;
     for (uint64_t call = 1; struck; call++)
         for (unsigned loss = PF_SIM_LOSE_ALL; loss <= PF_SIM_TEAR_LAST; loss++)
