@@ -16,8 +16,6 @@
 /* What became of a job whose process died, found by the next one. */
 typedef enum co_host_fate { CO_FATE_UNKNOWN, CO_FATE_NOTHING, CO_FATE_COMMITTED } co_host_fate;
 
-#define HOST_STORE_FAILED "{\"storage\":false}" /* the details of an error that the graph's object store caused */
-
 /* What a runner is asked to do. */
 typedef struct co_host_task {
     const char *graph_path; /* as configured: what the words say about the place is not looked at */

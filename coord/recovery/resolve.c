@@ -237,7 +237,7 @@ static sluice_status follow_up(const co_resolution *how, const co_adapter *adapt
         sluice_status status = adapter->effects->follow(how->graph, how->graph_locks, &intent->effects[i],
                                                         &intent->scope.operation, how->deadline, &cause);
         if (status != SLUICE_IO && status != SLUICE_NO_SPACE && status != SLUICE_QUOTA && status != SLUICE_FENCED &&
-            !pf_is_store_failure(status, cause.message))
+            !pf_is_store_failure(&cause))
             continue;
         if (err)
             *err = cause;

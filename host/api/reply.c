@@ -4,6 +4,7 @@
  */
 #include "host/api/api.h"
 #include "host/serve.h"
+#include "platform/s3/store_failure.h"
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -42,7 +43,7 @@ static unsigned status_of(const api_request *request)
         return MHD_HTTP_CREATED;
     if (host_is_unauthenticated(&request->error))
         return MHD_HTTP_UNAUTHORIZED;
-    if (strcmp(request->error.details, HOST_STORE_FAILED) == 0)
+    if (pf_is_store_failure(&request->error))
         return MHD_HTTP_SERVICE_UNAVAILABLE;
     for (size_t i = 0; i < sizeof by_code / sizeof *by_code; i++)
         if (by_code[i].code == request->error.code)

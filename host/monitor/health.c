@@ -12,7 +12,6 @@
 #include "host/scheduler/scheduler.h"
 #include "ops/table.h"
 #include "platform/s3/s3.h"
-#include "platform/s3/store_failure.h"
 #include <stdio.h>
 
 #define PROBE_MS        60000
@@ -65,8 +64,7 @@ bool host_is_degraded(const host_server *host, char text[HOST_FAULTS_TEXT])
 void host_store_note(host_server *host, const host_job *job)
 {
     bool busy = job->code == SLUICE_WRITER_BUSY || job->code == SLUICE_QUEUE_FULL || job->code == SLUICE_CANCELLED;
-    bool failed =
-        pf_is_store_failure(job->code, job->reason) || (job == host->probe && job->code != SLUICE_OK && !busy);
+    bool failed = job->of_store || (job == host->probe && job->code != SLUICE_OK && !busy);
     int64_t soon_ns = pf_deadline_in_ms(PROBE_FAILED_MS).monotonic_ns;
     host_graph *graph = job->graph;
     if (job == host->probe && graph->volume)

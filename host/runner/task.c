@@ -108,7 +108,7 @@ static sluice_status check_quota(co_host_task *task, op_call *call, pf_buffer *s
 static sluice_status hide_store(co_host_task *task, sluice_error *err)
 {
     const sluice_error cause = *err;
-    bool failed = pf_is_store_failure(cause.code, cause.message);
+    bool failed = pf_is_store_failure(&cause);
     if (failed || strstr(cause.text, "s3://") || strstr(cause.hint, "s3://"))
         err->text[0] = err->hint[0] = '\0';
     if (!failed)
@@ -118,7 +118,6 @@ static sluice_status hide_store(co_host_task *task, sluice_error *err)
     (void)snprintf(err->message, sizeof err->message, "the host cannot use the graph's storage");
     pf_hint(err, cause.committed == SLUICE_FALSE ? "try again later; the host's health check tells its operator"
                                                  : "retry later with the same operation id to learn the outcome");
-    pf_details(err, HOST_STORE_FAILED);
     return err->code;
 }
 

@@ -21,6 +21,7 @@
 #include "platform/s3/cache_directory.h"
 #include "platform/s3/credential_agent.h"
 #include "platform/s3/s3.h"
+#include "platform/s3/store_failure.h"
 #include "shm/gate_table.h"
 #include "store/index/analyzer.h"
 #include <stdio.h>
@@ -150,6 +151,7 @@ static bool is_true(const st_node *params, const char *name)
 static void note_failure(work_state *worker, const sluice_error *error)
 {
     worker->answer.code = (uint32_t)error->code;
+    worker->answer.of_store = pf_is_store_failure(error);
     (void)snprintf(worker->answer.message, sizeof worker->answer.message, "%s", error->message);
 }
 

@@ -23,6 +23,7 @@
 #include "ops/remote/protocol.h"
 #include "ops/table.h"
 #include "platform/check.h"
+#include "platform/s3/store_failure.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -522,6 +523,7 @@ void host_job_end(host_server *host, host_job *job, int exit, const sluice_error
     }
     if (failed) {
         job->code = failed->code;
+        job->of_store = pf_is_store_failure(failed);
         (void)snprintf(job->reason, sizeof job->reason, "%s", failed->message);
     }
     if (exit != 0 || failed)

@@ -394,6 +394,7 @@ static void take_answer(host_server *host, host_runner *runner)
     if (job->fates == 0 && answer.exit != 0) {
         job->code = answer.code > 0 && answer.code < PF_TALLY_CODES ? (sluice_status)answer.code : SLUICE_INTERNAL;
         (void)snprintf(job->reason, sizeof job->reason, "%.255s", answer.message);
+        job->of_store = answer.of_store != 0;
     }
     if (job->fates > 0)
         host_job_fate(host, job, &answer);

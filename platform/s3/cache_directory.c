@@ -3,6 +3,7 @@
  * directory may be shared with other programs and other versions.
  */
 #include "platform/s3/cache_directory.h"
+#include "platform/s3/store_failure.h"
 #include "platform/volume/volume_posix.h"
 #include <errno.h>
 #include <limits.h>
@@ -26,7 +27,7 @@ static sluice_status unusable(const char *path, int error_number, sluice_error *
     pf_fail_private(err, SLUICE_USAGE, "the cache directory cannot be created", "the cache directory %s: %s", path,
                     strerror_r(error_number, reason, sizeof reason));
     pf_hint(err, "set SLUICE_CACHE_DIR to a writable directory on a local disk");
-    return SLUICE_USAGE;
+    return pf_blame_store(SLUICE_USAGE, err);
 }
 
 /* `path` ends with a slash. */

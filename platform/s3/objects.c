@@ -110,7 +110,7 @@ sluice_status pf_objects_run(pf_objects *objects, pf_object_request *requests, s
     sluice_status status = SLUICE_OK;
     while (count > 0 && status == SLUICE_OK) {
         sluice_error failure;
-        pf_fail(&failure, SLUICE_TIMEOUT, "the object store did not answer");
+        pf_fail_store(&failure, SLUICE_TIMEOUT, "the object store did not answer");
         for (size_t i = 0; i < count; i++) {
             pf_object_request *request = tries[i].request;
             tries[i].reply = PF_REPLY_NONE;
@@ -150,7 +150,7 @@ sluice_status pf_objects_list(pf_objects *objects, const char *prefix, pf_object
     unsigned failures = 0;
     do {
         sluice_error failure;
-        pf_fail(&failure, SLUICE_TIMEOUT, "the object store did not answer");
+        pf_fail_store(&failure, SLUICE_TIMEOUT, "the object store did not answer");
         objects->counts.tries++;
         objects->counts.retries += failures > 0;
         status = objects->methods->list(objects, prefix, &page, &failure);

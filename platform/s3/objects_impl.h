@@ -6,6 +6,7 @@
 #define PLATFORM_S3_OBJECTS_IMPL_H
 
 #include "platform/s3/objects.h"
+#include "platform/s3/store_failure.h"
 
 typedef enum pf_object_reply {
     PF_REPLY_NONE, /* not tried */

@@ -26,7 +26,7 @@ static sluice_status begin_upload(upload *own, sluice_error *err)
     char id[2048];
     sluice_status status = pf_s3_perform_all(own->s3, &call, 1, err);
     if (status == SLUICE_OK && !pf_s3_xml_find(&call.response, "InitiateMultipartUploadResult/UploadId", id, sizeof id))
-        status = pf_fail(err, SLUICE_IO, "the object store did not begin a multipart upload");
+        status = pf_fail_store(err, SLUICE_IO, "the object store did not begin a multipart upload");
     pf_buffer_free(&call.response);
     PF_TRY(status);
     PF_TRY(pf_buffer_append_text(&own->query, "uploadId=", err));
@@ -77,7 +77,7 @@ static sluice_status complete_upload(upload *own, pf_object_reply *ret_reply, sl
         (void)snprintf(own->request->etag, PF_ETAG_BYTES, "%.*s", (int)strcspn(bare, "\""), bare);
         *ret_reply = PF_REPLY_DONE;
     } else {
-        pf_fail(err, SLUICE_TIMEOUT, "the object store did not complete a multipart upload");
+        pf_fail_store(err, SLUICE_TIMEOUT, "the object store did not complete a multipart upload");
     }
 done:
     pf_buffer_free(&list);
@@ -201,7 +201,7 @@ static sluice_status take_element(void *context, const char *path, const char *t
             PF_TRY(own->page->each(own->page->context, &own->entry, err));
         own->key[0] = '\0';
     }
-    return valid ? SLUICE_OK : pf_fail(err, SLUICE_IO, "the object store's listing has an invalid entry");
+    return valid ? SLUICE_OK : pf_fail_store(err, SLUICE_IO, "the object store's listing has an invalid entry");
 }
 
 static sluice_status read_page(const pf_s3 *s3, const pf_buffer *response, pf_object_page *page, sluice_error *err)
@@ -209,11 +209,11 @@ static sluice_status read_page(const pf_s3 *s3, const pf_buffer *response, pf_ob
     listing own = {.s3 = s3, .page = page};
     char truncated[8], encoding[8], token[4096];
     if (!pf_s3_xml_find(response, "ListBucketResult/IsTruncated", truncated, sizeof truncated))
-        return pf_fail(err, SLUICE_IO, "the object store's reply is not a listing");
+        return pf_fail_store(err, SLUICE_IO, "the object store's reply is not a listing");
     bool more = strcmp(truncated, "true") == 0;
     if (more && (!pf_s3_xml_find(response, "ListBucketResult/NextContinuationToken", token, sizeof token) ||
                  !token[0] || (page->token.length > 0 && strcmp(token, (const char *)page->token.data) == 0)))
-        return pf_fail(err, SLUICE_IO, "the object store cannot continue a listing");
+        return pf_fail_store(err, SLUICE_IO, "the object store cannot continue a listing");
     own.encoded = pf_s3_xml_find(response, "ListBucketResult/EncodingType", encoding, sizeof encoding) && encoding[0];
     page->token.length = 0;
     if (more)
@@ -309,7 +309,7 @@ static sluice_status make_handle(const char *url, const char *profile, pf_s3 **r
     PF_TRY(parse_url(s3, url, err));
     if (profile && !(s3->profile = strdup(profile)))
         return pf_fail_memory(err);
-    PF_TRY(pf_s3_configure(s3, err));
+    PF_TRY(pf_blame_store(pf_s3_configure(s3, err), err));
     return asprintf(&s3->location, "%s/%s", s3->bucket_url, s3->prefix) < 0 ? pf_fail_memory(err) : SLUICE_OK;
 }
 

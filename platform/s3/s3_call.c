@@ -86,7 +86,7 @@ static sluice_status connect_once(pf_s3 *s3, sluice_error *err)
     if (s3->multi && s3->owner == getpid())
         return SLUICE_OK;
     pf_s3_disconnect(s3);
-    PF_TRY(pf_curl_load(&s3->curl, err));
+    PF_TRY(pf_blame_store(pf_curl_load(&s3->curl, err), err));
     s3->owner = getpid();
     s3->multi = s3->curl.multi_init();
     if (!s3->multi || s3->curl.multi_setopt(s3->multi, CURLMOPT_MAXCONNECTS, (long)PARALLEL) != CURLM_OK)
@@ -205,10 +205,10 @@ static size_t receive_body(char *bytes, size_t size, size_t count, void *context
     long status = http_status(own);
     if (!reads_object(own->call) || status / 100 != 2)
         own->status = own->call->response.length + length > MAX_RESPONSE_BYTES
-                          ? pf_fail(own->err, SLUICE_IO, "the object store's reply is too long")
+                          ? pf_fail_store(own->err, SLUICE_IO, "the object store's reply is too long")
                           : pf_buffer_append(&own->call->response, bytes, length, own->err);
     else if (request->length > 0 && (own->received + length > request->length || (status != 206 && request->offset)))
-        own->status = pf_fail(own->err, SLUICE_IO, "the object store ignores the Range header");
+        own->status = pf_fail_store(own->err, SLUICE_IO, "the object store ignores the Range header");
     else
         own->status = receive_content(own, bytes, length);
     return own->status == SLUICE_OK ? length : 0;
@@ -282,7 +282,7 @@ static sluice_status add_headers(transfer *own, pf_s3_headers *headers, sluice_e
     const pf_object_request *request = own->call->request;
     char value[PF_ETAG_BYTES + 64];
     if (request->if_match && !request->if_match[0]) /* libcurl would drop the header, and with it the condition */
-        return pf_fail(err, SLUICE_IO, "the object store sent no ETag");
+        return pf_fail_store(err, SLUICE_IO, "the object store sent no ETag");
     if (request->if_match) {
         (void)snprintf(value, sizeof value, "\"%s\"", request->if_match);
         PF_TRY(pf_s3_header_add(headers, "if-match", own->bare_etag ? request->if_match : value, err));
@@ -356,7 +356,7 @@ static sluice_status start(transfer *own, sluice_error *err)
     PF_GOTO(status, done, make_headers(own, (const char *)url.data, err));
     own->easy = s3->curl.easy_init();
     if (!own->easy || !set_options(own, (const char *)url.data) || s3->curl.multi_add_handle(s3->multi, own->easy))
-        status = pf_fail(err, SLUICE_IO, "libcurl refused the request's options; S3 needs version 7.88 or later");
+        status = pf_fail_store(err, SLUICE_IO, "libcurl refused the request's options; S3 needs version 7.88 or later");
     else
         own->call->reply = PF_REPLY_LOST; /* until the server says otherwise */
 done:
@@ -390,6 +390,7 @@ static sluice_status judge_broken(const transfer *own, CURLcode result, sluice_e
     bool lasting = untrusted || result == CURLE_URL_MALFORMAT;
     pf_fail_private(err, lasting ? SLUICE_IO : SLUICE_TIMEOUT, problem, "%s at %s: %s", problem, s3->bucket_url,
                     s3->curl.easy_strerror(result == CURLE_ABORTED_BY_CALLBACK ? CURLE_OPERATION_TIMEDOUT : result));
+    (void)pf_blame_store(SLUICE_IO, err);
     pf_hint(err, untrusted ? "its certificate could not be verified; name a private authority's file in AWS_CA_BUNDLE"
                            : "check AWS_ENDPOINT_URL, the network and the server");
     return lasting ? SLUICE_IO : SLUICE_OK;
@@ -406,8 +407,9 @@ static sluice_status fail_reply(const transfer *own, sluice_status status, const
                                 sluice_error *err)
 {
     const char *key = own->call->request->key;
-    return pf_fail_private(err, status, problem, "%s: %s s3://%s/%s%s: HTTP %ld%s%s", problem, own->call->method,
-                           own->s3->bucket, own->s3->prefix, key ? key : "", http_status(own), *code ? " " : "", code);
+    pf_fail_private(err, status, problem, "%s: %s s3://%s/%s%s: HTTP %ld%s%s", problem, own->call->method,
+                    own->s3->bucket, own->s3->prefix, key ? key : "", http_status(own), *code ? " " : "", code);
+    return pf_blame_store(status, err);
 }
 
 /* The reply to a HEAD has no body, and so no code for an expired token. */
@@ -544,7 +546,7 @@ static sluice_status advance(batch *own, sluice_error *err)
     unsigned before = own->running;
     int unused;
     if (s3->curl.multi_perform(s3->multi, &unused) != CURLM_OK)
-        return pf_fail(err, SLUICE_IO, "libcurl could not run the transfers");
+        return pf_fail_store(err, SLUICE_IO, "libcurl could not run the transfers");
     for (const CURLMsg *message; (message = s3->curl.multi_info_read(s3->multi, &unused));) {
         transfer *slot = own->slots;
         while (slot->easy != message->easy_handle)
@@ -569,7 +571,7 @@ static sluice_status advance(batch *own, sluice_error *err)
         own->running--;
     }
     if (own->running == before && s3->curl.multi_wait(s3->multi, NULL, 0, POLL_MS, NULL) != CURLM_OK)
-        return pf_fail(err, SLUICE_IO, "libcurl could not wait for the network");
+        return pf_fail_store(err, SLUICE_IO, "libcurl could not wait for the network");
     return SLUICE_OK;
 }
 

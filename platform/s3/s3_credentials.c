@@ -8,6 +8,7 @@
 #include "platform/s3/s3_credentials.h"
 #include "platform/clock.h"
 #include "platform/digest.h"
+#include "platform/s3/store_failure.h"
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -245,5 +246,5 @@ sluice_status pf_s3_credentials_renew(pf_s3_credentials *credentials, const char
         return SLUICE_OK;
     if (err)
         *err = failure;
-    return status;
+    return pf_blame_store(status, err);
 }

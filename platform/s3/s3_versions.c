@@ -121,7 +121,7 @@ static sluice_status take_entry(sweep *own, bool is_marker, sluice_error *err)
         pf_s3_decode_key(own->key);
     /* A DELETE with an empty id would be one of the current object. */
     if (!own->key[0] || !own->id[0] || !own->latest[0] || strncmp(own->key, own->s3->prefix, prefix) != 0)
-        return pf_fail(err, SLUICE_IO, "the object store's listing of versions has an invalid entry");
+        return pf_fail_store(err, SLUICE_IO, "the object store's listing of versions has an invalid entry");
     pf_key_kind kind = own->kind_of(own->key + prefix);
     if (kind == PF_KEY_FOREIGN || (is_current && (!is_marker || kind == PF_KEY_MUTABLE)))
         return SLUICE_OK;
@@ -175,7 +175,7 @@ static sluice_status read_page(sweep *own, const pf_buffer *page, bool *ret_more
     char truncated[8], encoding[8], before[sizeof own->key + sizeof own->id], after[sizeof before];
 
     if (!pf_s3_xml_find(page, RESULT "IsTruncated", truncated, sizeof truncated))
-        return pf_fail(err, SLUICE_IO, "the object store's reply is not a listing of versions");
+        return pf_fail_store(err, SLUICE_IO, "the object store's reply is not a listing of versions");
     own->encoded = pf_s3_xml_find(page, RESULT "EncodingType", encoding, sizeof encoding) && encoding[0];
     (void)snprintf(before, sizeof before, "%s %s", own->key, own->id);
     own->key[0] = own->id[0] = '\0';
@@ -190,7 +190,7 @@ static sluice_status read_page(sweep *own, const pf_buffer *page, bool *ret_more
     (void)snprintf(after, sizeof after, "%s %s", own->key, own->id);
     return own->key[0] && strcmp(before, after) != 0
                ? SLUICE_OK
-               : pf_fail(err, SLUICE_IO, "the object store cannot continue a listing of versions");
+               : pf_fail_store(err, SLUICE_IO, "the object store cannot continue a listing of versions");
 }
 
 static sluice_status sweep_pages(sweep *own, pf_buffer *query, pf_buffer *page, sluice_error *err)

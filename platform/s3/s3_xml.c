@@ -65,7 +65,7 @@ sluice_status pf_s3_xml_walk(const pf_buffer *document, pf_s3_element_fn *each, 
     for (; length > 0 && (unsigned char)*text <= ' '; length--)
         text++;
     if (XML_Parse(own.parser, text, (int)length, XML_TRUE) != XML_STATUS_OK && own.status == SLUICE_OK)
-        own.status = pf_fail(err, SLUICE_IO, "the object store's reply is not valid XML");
+        own.status = pf_fail_store(err, SLUICE_IO, "the object store's reply is not valid XML");
     XML_ParserFree(own.parser);
     pf_buffer_free(&own.path);
     pf_buffer_free(&own.text);

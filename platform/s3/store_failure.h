@@ -1,17 +1,31 @@
 /*
- * Recognizing the errors that an object store or its credentials cause.
+ * Errors that an object store, its settings or its credentials cause, through no fault of the request.
  *
- * They have the codes of a local disk, and only an error's code and message reach a host's supervisor. So every such
- * message names "the object store" or "the bucket", or has the word "credential". A store that stays unreachable or
- * failing through all tries is TIMEOUT, which is retryable.
+ * They have the codes of a local disk, so they are marked in their details where they arise. Their text and hint can
+ * hold the store's address; their message does not. A store that stays unreachable or failing through all tries is
+ * TIMEOUT, which is retryable.
  */
 #ifndef PLATFORM_S3_STORE_FAILURE_H
 #define PLATFORM_S3_STORE_FAILURE_H
 
 #include "platform/fail.h"
+#include <string.h>
 
-/* True if the store failed or denied this process, through no fault of the request. The error's text and hint can then
- * hold the store's address; its message does not. */
-bool pf_is_store_failure(sluice_status code, const char *message);
+#define PF_STORE_FAILED "{\"storage\":false}"
+
+/* Marks the error that has `status`, unless that is this process's own doing. Returns `status`. */
+static inline sluice_status pf_blame_store(sluice_status status, sluice_error *err)
+{
+    if (status != SLUICE_OK && status != SLUICE_CANCELLED && status != SLUICE_RESOURCE_LIMIT)
+        pf_details(err, PF_STORE_FAILED);
+    return status;
+}
+
+#define pf_fail_store(err, code, ...) pf_blame_store(pf_fail((err), (code), __VA_ARGS__), (err))
+
+static inline bool pf_is_store_failure(const sluice_error *error)
+{
+    return strcmp(error->details, PF_STORE_FAILED) == 0;
+}
 
 #endif

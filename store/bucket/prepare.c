@@ -6,6 +6,7 @@
  */
 #include "platform/failpoint.h"
 #include "platform/s3/s3.h"
+#include "platform/s3/store_failure.h"
 #include "store/bucket/internal.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -42,7 +43,7 @@ static sluice_status put_claim(pf_objects *objects, pf_object_request *put, slui
         /* Some servers close the connection after a refusal, which would put the next PUT in doubt as well. */
         PF_TRY(pf_objects_list(objects, CLAIM, refuse_object, &(bool){true}, err));
     }
-    return pf_fail(err, SLUICE_TIMEOUT, "the object store does not answer conditional writes");
+    return pf_fail_store(err, SLUICE_TIMEOUT, "the object store does not answer conditional writes");
 }
 
 static sluice_status expect_refusal(pf_objects *objects, const char *header, pf_object_request *put, sluice_error *err)

@@ -10,6 +10,7 @@
  */
 #include "platform/check.h"
 #include "platform/failpoint.h"
+#include "platform/s3/store_failure.h"
 #include "store/bucket/internal.h"
 #include <string.h>
 
@@ -169,7 +170,7 @@ static sluice_status send_root(bk_volume *bucket, bk_root *next, const pf_buffer
         *ret_result = won ? SWAP_WON : SWAP_LOST;
         return SLUICE_OK;
     }
-    pf_fail(err, SLUICE_TIMEOUT, "the object store did not confirm the commit");
+    pf_fail_store(err, SLUICE_TIMEOUT, "the object store did not confirm the commit");
     pf_hint(err, "check the network and the server, then retry with the same operation id");
     return SLUICE_TIMEOUT;
 }
