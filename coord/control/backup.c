@@ -364,6 +364,7 @@ sluice_status co_backup_run(st_graph *graph, pf_volume *to, const char *destinat
     co_objects_free(&job.objects);
     co_objects_free(&job.old);
     free(job.missing);
+    pf_buffer_free(&job.lost);
     return status;
 }
 

@@ -15,6 +15,8 @@ typedef struct co_backup_report {
     uint64_t all_files;                  /* that the copy has in the end, a few small ones aside; known from the first
                                           * call of progress on */
     uint32_t branches;
+    uint64_t lost_files; /* that the graph needs and has lost since an earlier backup; the copy still has them */
+    char lost[160];      /* the path of the first */
 } co_backup_report;
 /* Called after each file, and before each that is verified; false ends the backup (CANCELLED). */
 typedef bool co_backup_progress_fn(void *context, const co_backup_report *so_far);

@@ -66,7 +66,7 @@ done:
     return status;
 }
 
-/* Counts a file that the copy has already; removes one of another size. */
+/* Counts a file that the copy has already; removes one of another size, unless the source's is the damaged one. */
 static sluice_status compare_file(co_backup_job *job, const char *path, uint64_t *ret_size, bool *ret_missing,
                                   sluice_error *err)
 {
@@ -75,7 +75,10 @@ static sluice_status compare_file(co_backup_job *job, const char *path, uint64_t
     PF_TRY(pf_stat_path(st_graph_volume(job->source), path, &here, err));
     sluice_status status = pf_stat_path(job->to, path, &there, &local);
     *ret_size = here.size;
-    *ret_missing = status != SLUICE_OK || there.kind != PF_KIND_FILE || there.size != here.size;
+    bool lost = false;
+    if (status == SLUICE_OK && there.size != here.size)
+        PF_TRY(co_backup_is_lost(job, path, &lost, err));
+    *ret_missing = !lost && (status != SLUICE_OK || there.kind != PF_KIND_FILE || there.size != here.size);
     if (*ret_missing)
         return status == SLUICE_OK          ? pf_remove(job->to, path, err)
                : status == SLUICE_NOT_FOUND ? SLUICE_OK
@@ -278,6 +281,8 @@ sluice_status co_backup_copy_files(co_backup_job *job, sluice_error *err)
     if (job->there)
         PF_TRY(st_graph_restore_directories(job->there, err));
     PF_TRY(list_objects(job, err));
+    if (job->there)
+        PF_TRY(co_backup_find_losses(job, err));
     for (size_t i = 0; i < job->objects.count; i++)
         job->report->all_files += job->objects.items[i].named;
     PF_TRY(copy_documents(job, "schema", err));

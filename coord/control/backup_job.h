@@ -27,6 +27,8 @@ struct co_backup_job {
     co_objects old;     /* of the folder; `named` by the state before: looked at when they were copied */
     uint64_t *missing;  /* per object: 1 + its size if it is to be copied, else 0 */
     uint64_t unverified_bytes;
+    pf_buffer lost; /* paths, once `losses_known` */
+    bool losses_known;
     bool verifying;          /* the current step */
     uint32_t share, shares;  /* of the objects, that this process works on */
     const char *destination; /* the path of `to`, for workers */
@@ -42,6 +44,10 @@ sluice_status co_backup_copy_files(co_backup_job *job, sluice_error *err);
 /* Everything of the copy that the state before did not have, byte by byte. CORRUPT with the first damage; damaged
  * objects are removed, so that the next backup copies them anew. */
 sluice_status co_backup_check(co_backup_job *job, sluice_error *err);
+/* Both add to the report what the source has lost. The first follows the listings; the second decides whether the
+ * copy's file stays although the source's has another size. */
+sluice_status co_backup_find_losses(co_backup_job *job, sluice_error *err);
+sluice_status co_backup_is_lost(co_backup_job *job, const char *path, bool *ret_lost, sluice_error *err);
 /* co_backup_on for a volume on an object store, which is closed in any case. */
 sluice_status co_backup_into_bucket(st_graph *graph, pf_volume *destination, co_backup_progress_fn *progress,
                                     void *context, co_backup_report *ret_report, sluice_error *err);

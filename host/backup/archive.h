@@ -67,6 +67,7 @@ typedef struct host_transfer { /* a backup or a restore */
     bool lock_held;
     pf_id directory;    /* nil: it has no id yet */
     sluice_error first; /* of a graph */
+    bool complete;      /* the last copy is, even if it failed because its graph has lost files */
 } host_transfer;
 
 /* `given`, or else the configured destination. */

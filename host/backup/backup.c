@@ -47,10 +47,12 @@ static sluice_status back_up(host_transfer *transfer, const char *key, const cha
                              const host_graph_config *listed, sluice_error *err)
 {
     host_record record = {0};
+    sluice_error failure = {0};
     sluice_status status;
     PF_GOTO(status, done, begin_record(&transfer->archive, key, listed != NULL, &record, err));
     record.time_us = pf_wall_us();
-    PF_GOTO(status, done, host_transfer_copy(transfer, key, path, listed, err));
+    if (host_transfer_copy(transfer, key, path, listed, &failure) != SLUICE_OK && !transfer->complete)
+        goto copied;
     PF_GOTO(status, done, PF_FAILPOINT(HOST_BACKUP_AFTER_COPY, err));
     record.state = HOST_COPIED;
     record.listed = listed != NULL;
@@ -59,7 +61,10 @@ static sluice_status back_up(host_transfer *transfer, const char *key, const cha
             listed ? host_document_encode(listed->name, NULL, NULL, &record.entry, err)
                    : read_entry(transfer->catalog, key, &record.entry, err));
     PF_GOTO(status, done, host_record_write(&transfer->archive, &record, err));
-    transfer->call->report.graphs++;
+copied:
+    status = failure.code;
+    *err = failure;
+    transfer->call->report.graphs += status == SLUICE_OK;
 done:
     pf_buffer_free(&record.entry);
     return status;

@@ -4,6 +4,7 @@
 #include "host/backup/archive.h"
 #include "host/catalog/entry.h"
 #include "host/catalog/manage.h"
+#include "host/runner/files.h"
 #include "ops/admin/backup.h"
 #include "platform/s3/s3.h"
 #include <stdlib.h>
@@ -122,12 +123,17 @@ sluice_status host_transfer_copy(host_transfer *transfer, const char *key, const
     host_backup_report *total = &transfer->call->report;
     op_backup_watch watch = {.hooks.compact = !listed};
     op_call call = {.op = &op_backup_watched_def, .path = restores ? copy : path, .context = &watch};
+    transfer->complete = false;
     if (!copy)
         return pf_fail_memory(err);
     op_set_text(&call, "destination", restores ? path : copy);
     pf_s3_use_profile(restores ? NULL : profile);
     sluice_status status = op_graph_open(call.path, restores ? PF_READ : PF_WRITE, &call.graph, err);
     pf_s3_use_profile(restores ? profile : NULL);
+    if (status != SLUICE_OK && !restores)
+        host_hint_at_restore(err);
+    else if (status == SLUICE_NOT_FOUND)
+        pf_hint(err, "the backup lacks this copy: if the host has the graph, back up again");
     if (status == SLUICE_OK)
         status = op_run(&call, err);
     pf_s3_use_profile(NULL);
@@ -135,6 +141,10 @@ sluice_status host_transfer_copy(host_transfer *transfer, const char *key, const
     free(copy);
     if (status == SLUICE_CORRUPT && restores)
         host_hint_at_damaged_copy(key, err);
+    else if (status == SLUICE_CORRUPT && watch.complete)
+        pf_hint(err, "copy them back from graphs/%s of the backup, or remove the graph and restore it with --graph",
+                key);
+    transfer->complete = watch.complete;
     total->files += watch.report.files;
     total->bytes += watch.report.bytes;
     total->reused_files += watch.report.reused_files;
@@ -155,7 +165,7 @@ sluice_status host_transfer_check(const host_transfer *transfer, const char *ver
     const host_backup_report *report = &transfer->call->report;
     if (report->failed == 0)
         return SLUICE_OK;
-    pf_fail(err, transfer->first.code, "%llu of %llu graphs were not %s; the first: %.150s",
+    pf_fail(err, transfer->first.code, "%llu of %llu graphs were not %s; the first: %.190s",
             (unsigned long long)report->failed, (unsigned long long)(report->failed + report->graphs + report->skipped),
             verb, transfer->first.message);
     pf_hint(err, "%s", transfer->first.hint[0] ? transfer->first.hint : "remove the cause and run it again");

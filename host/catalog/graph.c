@@ -19,6 +19,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define LOST_HINT "the host's operator must run `sluice host restore`, or put the graph there and reload the host"
+
 #define HINT_FILE "cache/host"
 
 static host_shared unused; /* of graphs that never had a runner; never written */
@@ -243,6 +245,10 @@ void host_graph_open(host_server *host, host_graph *graph)
     graph->ready = true;
     if (host_graph_activate(host, graph, HOST_ALWAYS, &graph->problem) != SLUICE_OK) {
         graph->ready = false;
+        if (graph->problem.code == SLUICE_NOT_FOUND) {
+            pf_fail(&graph->problem, SLUICE_NOT_FOUND, "the graph's directory is missing or holds no graph");
+            pf_hint(&graph->problem, LOST_HINT);
+        }
         host_log("error", "graph-not-hosted", "graph=%u code=%s", graph->number,
                  sluice_status_name(graph->problem.code));
         return;
@@ -338,7 +344,7 @@ void host_graphs_check(host_server *host)
         graph->ready = false;
         graph->lost = true;
         pf_fail(&graph->problem, SLUICE_NOT_FOUND, "the graph's directory is gone or was replaced");
-        pf_hint(&graph->problem, "the host's operator must restore the graph, or reload the host");
+        pf_hint(&graph->problem, LOST_HINT);
         retire_runners(host, graph);
         host_log("error", "graph-lost", "graph=%u", graph->number);
     }

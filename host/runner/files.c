@@ -87,3 +87,10 @@ void host_hide_path(const char *graph_path, sluice_error *err)
     if (strstr(err->hint, graph_path))
         err->hint[0] = '\0';
 }
+
+void host_hint_at_restore(sluice_error *err)
+{
+    if ((err->code == SLUICE_NOT_FOUND && strstr(err->hint, "sluice init")) ||
+        (err->code == SLUICE_UNSUPPORTED_FORMAT && strstr(err->hint, "`init`")))
+        pf_hint(err, "if the host has lost this graph, its operator brings it back with `sluice host restore`");
+}

@@ -37,5 +37,7 @@ void host_files_end(host_files *files); /* also after a failure */
 
 /* For a tenant: drops the text and the hint of an error if they show where the host keeps the graph. */
 void host_hide_path(const char *graph_path, sluice_error *err);
+/* Replaces the advice to create a graph that is missing: a host has had it. */
+void host_hint_at_restore(sluice_error *err);
 
 #endif

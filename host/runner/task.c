@@ -145,6 +145,8 @@ sluice_status host_task_run(co_host_task *task, op_call *call, sluice_error *err
         op_number(call, "memory") >= task->memory)
         pf_hint(err, "this host gives a job at most %llu MiB: ask its operator to raise the graph's \"memory\"",
                 (unsigned long long)(task->memory >> 20));
+    if (status != SLUICE_OK)
+        host_hint_at_restore(err);
     if (status != SLUICE_OK && task->attempt > 1 && call->op->traits & OP_WRITES && !err->operation_id[0]) {
         /* An earlier runner died, and this one failed before it could check the log for that runner's commit. */
         err->committed = err->acknowledged = SLUICE_UNKNOWN;

@@ -123,7 +123,7 @@ static sluice_status check_name(const host_token *token, const char *name, bool 
                     writes ? "the token may not write this branch or checkpoint"
                            : "the token may not read this branch or checkpoint",
                     "the token may not %s \"%.255s\"", writes ? "write" : "read", name);
-    return refuse("name a branch that the token's patterns match; the default is main", err);
+    return refuse("name a branch that the token's patterns match", err);
 }
 
 /* Accepts exactly what st_place_find does not look up by name. st_place_is_plain accepts more, such as an invalid date,
@@ -216,7 +216,11 @@ sluice_status host_authorize(const host_token *token, const op_call *call, sluic
         return SLUICE_OK;
     for (uint32_t i = 0; op->fields[i].name; i++) {
         field_use use = use_of(op, &op->fields[i]);
-        PF_TRY(check_field(token, call, use, &call->values[i], err));
+        sluice_status status = check_field(token, call, use, &call->values[i], err);
+        if (status == SLUICE_PERMISSION && !call->values[i].given && use != SHADOWS)
+            pf_hint(err, "--%s is main by default: give it a branch that the token's patterns match",
+                    op->fields[i].name);
+        PF_TRY(status);
         bounded |= use == (writes ? WRITES : READS);
     }
     return bounded ? SLUICE_OK : check_all(token, writes, err);

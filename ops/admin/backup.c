@@ -32,6 +32,16 @@ static sluice_status back_up(const op_call *call, co_backup_hooks hooks, co_back
     return SLUICE_OK;
 }
 
+static sluice_status report_losses(const co_backup_report *report, sluice_error *err)
+{
+    if (report->lost_files == 0)
+        return SLUICE_OK;
+    pf_fail(err, SLUICE_CORRUPT, "the copy is complete, but the graph has lost %llu of its files, such as %s",
+            (unsigned long long)report->lost_files, report->lost);
+    pf_hint(err, "the copy still has them: copy them back, or restore the graph; `sluice verify GRAPH` lists them");
+    return SLUICE_CORRUPT;
+}
+
 static op_work work_of(const co_backup_report *so_far)
 {
     return (op_work){"files", so_far->files + so_far->reused_files, so_far->all_files, so_far->bytes};
@@ -100,6 +110,7 @@ static sluice_status run_backup(op_call *call, sluice_error *err)
     sluice_status status =
         back_up(call, (co_backup_hooks){.progress = show, .pool = run_pool, .context = call}, &report, err);
     PF_TRY(op_hint_at_memory(status, "increase --memory", err));
+    PF_TRY(report_losses(&report, err));
     st_json *json = op_begin(call);
     op_put_id(json, "graph", st_graph_id(call->graph));
     op_put_bool(json, "first", report.first);
@@ -118,7 +129,9 @@ const op_def op_backup_def = {.name = "backup", .traits = OP_LOCAL, .fields = fi
 static sluice_status run_watched(op_call *call, sluice_error *err)
 {
     op_backup_watch *watch = call->context;
-    return back_up(call, watch->hooks, &watch->report, err);
+    PF_TRY(back_up(call, watch->hooks, &watch->report, err));
+    watch->complete = true;
+    return report_losses(&watch->report, err);
 }
 
 /* OP_WRITES keeps its callback from using the handle. */

@@ -10,6 +10,7 @@
 typedef struct op_backup_watch { /* the call's context */
     co_backup_hooks hooks;
     co_backup_report report;
+    bool complete; /* the copy is, even if the call reports that the graph has lost files */
 } op_backup_watch;
 
 extern const op_def op_backup_watched_def;

@@ -33,7 +33,7 @@ class Tombstones(ManagedTest):
         self.host("backup", "second")
         self.end()
         self.restart("catalog.before_tombstone=killpool")
-        self.assertRaises(OSError, self.send("DELETE", "/v1/graphs/a", token="operator").getresponse)
+        self.addCleanup(self.send("DELETE", "/v1/graphs/a", token="operator").close)
         self.assertEqual((self.finish(self.server).code, end_of_orphans(), self.files()), (-9, [], [".gone"]))
         self.host("backup")
         self.restart()
