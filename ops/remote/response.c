@@ -40,7 +40,9 @@ static sluice_status put_output(op_response *response, const char *at, const cha
     pf_buffer *line = &response->document;
     if (response->in_file)
         return pf_output_write(response->file, at, (size_t)(end - at), err);
-    if ((!call->each && !response->follower) || op_result_is_text(call)) {
+    if (response->follower)
+        return op_follow_add(call, response->follower, at, (size_t)(end - at), err);
+    if (!call->each || op_result_is_text(call)) {
         bool live = op_field_index(call->op, "follow") >= 0;
         PF_TRY(write_blocks(call->out, at, end, err));
         return live && response->left == 0 ? pf_output_flush(call->out, err) : SLUICE_OK;
@@ -48,13 +50,11 @@ static sluice_status put_output(op_response *response, const char *at, const cha
     for (bool whole = false; at < end;) {
         PF_TRY(take_line(line, &at, end, &whole, err));
         if (whole) {
-            PF_TRY(response->follower
-                       ? op_follow_line(call, response->follower, line, err)
-                       : op_with_document(line->data, line->length, call->each, call->each_context, err));
+            PF_TRY(op_with_document(line->data, line->length, call->each, call->each_context, err));
             line->length = 0;
         }
     }
-    return response->follower ? pf_output_flush(call->out, err) : SLUICE_OK;
+    return SLUICE_OK;
 }
 
 /* An error event, or the envelope of a request that was refused. */
