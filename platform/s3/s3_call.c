@@ -187,6 +187,9 @@ static sluice_status write_block(transfer *own, sluice_error *err)
 /* Large aligned writes give a file large pages in the kernel's cache, which halves the cost of mapping it later. */
 static sluice_status receive_content(transfer *own, const char *bytes, size_t length)
 {
+    const uint64_t expected = own->call->request->length;
+    if (own->received == 0) /* growing would copy it again */
+        PF_TRY(pf_buffer_reserve(&own->block, expected < BLOCK_BYTES ? (size_t)expected : BLOCK_BYTES, own->err));
     for (size_t at = 0, piece; at < length; at += piece) {
         piece = BLOCK_BYTES - own->block.length < length - at ? BLOCK_BYTES - own->block.length : length - at;
         PF_TRY(pf_buffer_append(&own->block, bytes + at, piece, own->err));

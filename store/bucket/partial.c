@@ -94,6 +94,12 @@ void st_partial_want(st_partial *partial, uint64_t offset, uint64_t length)
             partial->marks[page] = WANTED;
 }
 
+sluice_status st_partial_put(st_partial *partial, uint64_t offset, const void *bytes, size_t length, sluice_error *err)
+{
+    PF_ASSERT(offset <= partial->bytes && length <= partial->bytes - offset);
+    return bk_cache_failure(pf_write(partial->file, offset, bytes, length, err), err);
+}
+
 /* ---- fetching ---- */
 
 typedef struct extent {
@@ -167,7 +173,7 @@ sluice_status st_partials_fetch(st_partial *const *partials, size_t count, sluic
             continue;
         uint64_t before = pages;
         PF_GOTO(status, done, plan(partials[i], &planned, &pages, err));
-        pages += pages > before ? partials[i]->pages / BK_PAGE + 2 : 0; /* the marks */
+        pages += pages > before ? partials[i]->pages / BK_PAGE + 4 : 0; /* the marks, and what was put */
     }
     extent *extents = (void *)planned.data;
     size_t extent_count = planned.length / sizeof *extents;

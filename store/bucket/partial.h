@@ -18,6 +18,8 @@ sluice_status st_partial_open(pf_volume *volume, const char *path, uint64_t byte
                               sluice_error *err);
 /* Adds a range within the file to the next fetch. */
 void st_partial_want(st_partial *partial, uint64_t offset, uint64_t length);
+/* Stores bytes that the caller has verified to be the object's, which saves fetching them. */
+sluice_status st_partial_put(st_partial *partial, uint64_t offset, const void *bytes, size_t length, sluice_error *err);
 /* Downloads, in parallel, what is wanted of these copies and missing. They are of one volume; NULL is skipped. A
  * missing or short object leaves its ranges missing. */
 sluice_status st_partials_fetch(st_partial *const *partials, size_t count, sluice_error *err);

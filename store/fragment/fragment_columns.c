@@ -1,6 +1,9 @@
 /*
  * Fetching columns (fragment_columns.h) in rounds, each for all fragments at once: the footer locates the batches'
  * messages, and these locate the columns' buffers.
+ *
+ * A request costs a server more than its bytes do. The message of an uncompressed batch without nulls and without values
+ * of varying length follows from its row count, so it is computed, and fetched only if that fails the footer's checksum.
  */
 #include "store/fragment/fragment_columns.h"
 #include "platform/bytes.h"
@@ -42,6 +45,62 @@ static sluice_status want_footer(fetch *one, sluice_error *err)
     return SLUICE_OK;
 }
 
+/* Appends the nodes and buffers of a column without nulls. Strings get no data buffer, and so fail the checksum. */
+static sluice_status lay_out(const st_column_spec *spec, uint64_t rows, pf_buffer *nodes, pf_buffer *buffers,
+                             uint64_t *body_length, sluice_error *err)
+{
+    const uint64_t length = spec->type == ST_BOOL ? (rows + 7) / 8 : rows * st_type_width(spec->type);
+    const st_arrow_buffer both[2] = {{*body_length, 0}, {*body_length, length}}; /* validity and values */
+
+    PF_TRY(pf_buffer_append(nodes, &(st_arrow_node){rows, 0}, sizeof(st_arrow_node), err));
+    PF_TRY(pf_buffer_append(buffers, both, spec->type == ST_STRUCT ? sizeof *both : sizeof both, err));
+    *body_length += (length + ST_IPC_ALIGNMENT - 1) & ~(uint64_t)(ST_IPC_ALIGNMENT - 1);
+    for (uint32_t i = 0; i < spec->child_count; i++)
+        PF_TRY(lay_out(&spec->children[i], rows, nodes, buffers, body_length, err));
+    return SLUICE_OK;
+}
+
+/* With its prefix, and padded to `length` if it fits. */
+static sluice_status guess_message(const st_fragment *fragment, uint32_t batch, uint64_t length, pf_buffer *message,
+                                   sluice_error *err)
+{
+    const uint32_t prefix[2] = {UINT32_MAX, (uint32_t)(length - ST_IPC_PREFIX)};
+    st_arrow_batch layout = {.length = st_fragment_batch_rows(fragment, batch)};
+    pf_buffer nodes = {0}, buffers = {0};
+    uint64_t body_length = 0;
+    sluice_status status;
+
+    for (uint32_t column = 0; column < st_fragment_columns(fragment); column++)
+        PF_GOTO(status, done,
+                lay_out(st_fragment_spec(fragment, column), layout.length, &nodes, &buffers, &body_length, err));
+    layout.nodes = (void *)nodes.data;
+    layout.node_count = (uint32_t)(nodes.length / sizeof *layout.nodes);
+    layout.buffers = (void *)buffers.data;
+    layout.buffer_count = (uint32_t)(buffers.length / sizeof *layout.buffers);
+    PF_GOTO(status, done, pf_buffer_append(message, prefix, sizeof prefix, err));
+    PF_GOTO(status, done, st_arrow_encode_batch(&layout, body_length, message, err));
+    while (status == SLUICE_OK && message->length < length && length - message->length < ST_IPC_ALIGNMENT)
+        status = pf_buffer_append(message, "", 1, err);
+done:
+    pf_buffer_free(&nodes);
+    pf_buffer_free(&buffers);
+    return status;
+}
+
+static sluice_status want_message(fetch *one, uint32_t batch, sluice_error *err)
+{
+    const st_byte_range range = st_fragment_message_range(one->fragment, batch);
+    pf_buffer guess = {0};
+
+    sluice_status status = guess_message(one->fragment, batch, range.length, &guess, err);
+    if (status == SLUICE_OK && guess.length == range.length && st_fragment_is_message(one->fragment, batch, guess.data))
+        status = st_partial_put(one->partial, range.offset, guess.data, guess.length, err);
+    else
+        st_partial_want(one->partial, range.offset, range.length);
+    pf_buffer_free(&guess);
+    return status;
+}
+
 static sluice_status want_messages(fetch *one, sluice_error *err)
 {
     bool wants_any = false;
@@ -49,10 +108,10 @@ static sluice_status want_messages(fetch *one, sluice_error *err)
     PF_TRY(st_fragment_open_partial(&one->map, one->path, one->table, one->info, &one->fragment, err));
     for (uint32_t column = 0; column < st_fragment_columns(one->fragment); column++)
         wants_any |= one->choice->wants(one->choice->context, one->fragment, column);
-    for (uint32_t batch = 0; wants_any && batch < st_fragment_batches(one->fragment); batch++) {
-        st_byte_range message = st_fragment_message_range(one->fragment, batch);
-        st_partial_want(one->partial, message.offset, message.length);
-    }
+    for (uint32_t batch = 0; wants_any && batch < st_fragment_batches(one->fragment); batch++)
+        if (batch == 0 || st_fragment_message_range(one->fragment, batch).offset !=
+                              st_fragment_message_range(one->fragment, 0).offset)
+            PF_TRY(want_message(one, batch, err));
     return SLUICE_OK;
 }
 

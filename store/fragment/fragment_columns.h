@@ -35,6 +35,8 @@ typedef struct st_byte_range {
 sluice_status st_fragment_open_partial(pf_map *map, const char *path, uint64_t table, const st_fragment_info *info,
                                        st_fragment **ret_fragment, sluice_error *err);
 st_byte_range st_fragment_message_range(const st_fragment *fragment, uint32_t batch);
+/* Do these bytes, as many as that range has, have the message's checksum? */
+bool st_fragment_is_message(const st_fragment *fragment, uint32_t batch, const void *bytes);
 /* Reads the batch's message. */
 sluice_status st_fragment_column_range(st_fragment *fragment, uint32_t batch, uint32_t column, st_byte_range *ret_range,
                                        sluice_error *err);

@@ -576,6 +576,13 @@ st_byte_range st_fragment_message_range(const st_fragment *fragment, uint32_t ba
     return (st_byte_range){repeats ? first->offset : own->offset, own->metadata_length};
 }
 
+bool st_fragment_is_message(const st_fragment *fragment, uint32_t batch, const void *bytes)
+{
+    PF_ASSERT(batch < fragment->batch_count);
+    return pf_xxh128_equal(pf_xxh128_of(bytes, fragment->batches[batch].block.metadata_length),
+                           fragment->messages[batch + 1]);
+}
+
 static sluice_status check_message(const st_fragment *fragment, uint32_t number, uint64_t at, uint64_t length,
                                    sluice_error *err)
 {

@@ -97,17 +97,17 @@ class Columns(S3Test):
                 self.done(words[0], self.graph, *words[1:])
                 self.assertEqual([request for request in self.traffic()[1] if "range" in request.headers], [], words)
 
-    def test_equal_messages_are_fetched_once(self):
+    def test_messages_of_fixed_width_rows_are_computed(self):
         rows = 4 * 65536 + 5000
         self.graph = self.url("narrow")
-        self.init({"nodes": {"P": {"key": "id", "properties": {"id": "int64", "a": "int64"}}}}, self.graph)
-        self.table = pyarrow.table({"id": range(rows), "a": range(rows, 0, -1)})
+        self.init({"nodes": {"P": {"key": "id", "properties": {"id": "int64", "a": "int64", "b": "bool?"}}}}, self.graph)
+        self.table = pyarrow.table({"id": range(rows), "a": range(rows, 0, -1), "b": [True] * rows})
         with sluice.Graph.open(self.graph) as graph:
             graph.load({"P": self.table})
             graph.optimize()
         self.go_cold()
         self.check_scan("a")
-        self.assertEqual(len(self.traffic()[1]), 1 + 2 + 5)  # the footer, two messages, and the column of each batch
+        self.assertEqual(len(self.traffic()[1]), 1 + 5)  # the footer, and the column of each batch
 
     def test_ranges_are_fetched_in_parallel_and_survive_faults(self):
         """After the first fragment, the store answers no request for a footer until three are waiting."""
