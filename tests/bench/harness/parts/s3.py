@@ -44,16 +44,15 @@ class Part:
         for key in self.server.sizes(self.bucket, prefix + "/"):
             self.server.delete(self.bucket, key)
 
-    def timed(self, work, subjects):
-        """`subjects`: functions that return seconds."""
+    def timed(self, work, subjects, slow=False):
+        """`subjects`: functions that return seconds. Slow ones have three runs at most."""
         case = "%s of %s" % (work, self.graph[0])
 
         def keep(name):
             return lambda run: self.bench.results.add("s3", case, name, "wall", "s", run, subjects[name]())
 
-        self.bench.in_turns(
-            "s3", case, {name: keep(name) for name in subjects if self.with_lance or "lance" not in name}
-        )
+        kept = {name: keep(name) for name in subjects if self.with_lance or "lance" not in name}
+        self.bench.in_turns("s3", case, kept, runs=min(self.bench.runs, 3) if slow else None)
         return case
 
     def local_files(self):
@@ -88,7 +87,8 @@ class Part:
             os.sync()
             return self.lance("load", nodes, edges)
 
-        case = self.timed("load", {"sluice, local": local, "bare upload": upload, "sluice": remote, "lance": lance})
+        subjects = {"sluice, local": local, "bare upload": upload, "sluice": remote, "lance": lance}
+        case = self.timed("load", subjects, slow=True)
         terms = (bench.results.values("s3", case, name, "wall") for name in ("sluice, local", "bare upload"))
         for run, walls in enumerate(zip(*terms)):
             bench.results.add("s3", case, "local load + bare upload", "wall", "s", run, sum(walls))
@@ -102,7 +102,7 @@ class Part:
             self.bench.remove("s3 cache")
             return self.scan(self.url)
 
-        self.timed("cold scan", {"sluice": cold, "lance": lambda: self.lance("scan")})
+        self.timed("cold scan", {"sluice": cold, "lance": lambda: self.lance("scan")}, slow=True)
         local = self.bench.path("s3 local")
         self.timed("warm scan", {"sluice": lambda: self.scan(self.url), "sluice, local": lambda: self.scan(local)})
 
@@ -136,7 +136,7 @@ class Part:
             return self.sluice("get", self.url, "N", key, **variables).wall
 
         subjects = {"sluice": sluice, "lance": lambda **variables: self.lance("get", key, **variables)}
-        case = self.timed("cold get", subjects)
+        case = self.timed("cold get", subjects, slow=True)
         try:
             for name in subjects if self.with_lance else ["sluice"]:
                 proxy.requests.clear()
@@ -172,6 +172,7 @@ class Part:
             "get, warm": ("get", url, "N", "7"),
             "neighbors": ("neighbors", url, "N", "7"),
             "scan of the edges": ("scan", url, "E", "--where", "weight < -1"),
+            "scan of one column": ("scan", url, "E", "--columns", COLUMN, "--where", COLUMN + " < -1"),
             "mutate": ("mutate", url, bench.path("s3 change")),
             "mutate, warm": ("mutate", url, bench.path("s3 change")),
             "branch create": ("branch", "create", url, "b"),
