@@ -1,7 +1,7 @@
 /*
  * The inside of the gateway (host/api/server.h).
  *
- *   server.c   connections, their limits, and the stages of a request
+ *   server.c   connections and the stages of a request; peers.c limits them
  *   routes.c   the route table; openapi.c describes it, with the results of shapes.c
  *   manage.c   the requests and results of an operator's routes
  *   request.c  the query and headers
@@ -17,6 +17,7 @@
 
 #include "host/api/array.h"
 #include "host/api/multipart.h"
+#include "host/api/peers.h"
 #include "host/catalog/manage.h"
 #include "host/mhd.h"
 #include "host/runner/files.h"
@@ -30,7 +31,6 @@
 #define API_JSON       "application/json"
 #define API_JSON_LINES "application/x-ndjson"
 #define API_BYTES      "application/octet-stream"
-#define API_NAME_BYTES 256u
 #define API_INLINE_MAX (UINT32_C(128) << 10) /* of content that travels in the request to the supervisor */
 #define API_JSON_MAX   (UINT32_C(512) << 10) /* of a body that is a request */
 

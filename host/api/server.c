@@ -1,11 +1,5 @@
 /*
- * Connections and their limits, and the stages of a request.
- *
- * A connection is anonymous until it has shown a valid token, and only then counts against `connections`. Anonymous ones
- * have a limit of the same size, at which a new one evicts an old one. So clients without a token cannot keep tenants out.
- *
- * `server.lock` guards the list of connections, the count of requests, and each connection's `anonymous_until_ns`,
- * `graph` and `received`; only its own thread writes the last two. It is never held across a wait.
+ * Connections, and the stages of a request. `server.lock` guards the count of requests and `stopping`.
  */
 #include "host/api/server.h"
 #include "host/api/api.h"
@@ -19,25 +13,17 @@
 #include <string.h>
 
 #define CONNECTION_BYTES  ((size_t)160 << 10) /* for the head of a request, and each piece of a body */
-#define SPARE             32u                 /* evicted connections whose threads have yet to exit */
-#define ANONYMOUS_MS      10000               /* until a connection has shown a valid token */
 #define DISCARD_BYTES     (UINT64_C(1) << 20) /* a refused body up to this size is read, so the client sees the reply */
 #define DISCARD_NS        INT64_C(2000000000) /* or one of unknown size, for so long */
-#define CONNECT_MS        2000                /* the control socket opens just after the gateway has started */
 #define HEARTBEAT_SECONDS 15u
 #define TICK_MS           200
 #define PEM_MAX           (UINT32_C(1) << 20)
 
 typedef struct api_connection {
-    struct api_connection *next, **place;
-    int socket;
-    uint64_t address;                                  /* pf_socket_origin */
-    int64_t anonymous_until_ns;                        /* INT64_MAX: it has shown a token; 0: it is being closed */
-    char graph[API_NAME_BYTES], token[PF_SHA256_TEXT]; /* of its last authorized request */
+    api_peer peer;
+    char token[PF_SHA256_TEXT]; /* of its last authorized request */
     host_role role;
     uint32_t graph_number;
-    uint64_t received; /* of the body in progress */
-    co_call *link;
 } api_connection;
 
 static struct {
@@ -48,7 +34,6 @@ static struct {
     pf_watch *watch;
     pf_buffer certificate, key, openapi;
     pthread_mutex_t lock;
-    api_connection *connections;
     uint32_t request_count;
     bool stopping;
 } server = {.lock = PTHREAD_MUTEX_INITIALIZER};
@@ -65,60 +50,19 @@ static void unlock(void)
 
 /* ---- connections ---- */
 
-static bool is_anonymous(const api_connection *connection)
-{
-    return connection->anonymous_until_ns != INT64_MAX && connection->anonymous_until_ns != 0;
-}
-
-static void evict(api_connection *connection)
-{
-    pf_socket_break(connection->socket);
-    connection->anonymous_until_ns = 0;
-}
-
-/* The oldest one from the newcomer's address goes first, so that a flood does not interrupt others' handshakes. */
-static void make_room(uint64_t address)
-{
-    api_connection *oldest = NULL, *oldest_alike = NULL;
-    uint32_t count = 0;
-    for (api_connection *each = server.connections; each; each = each->next) { /* newest first */
-        if (!is_anonymous(each))
-            continue;
-        count++;
-        oldest = each;
-        oldest_alike = each->address == address ? each : oldest_alike;
-    }
-    if (oldest && count >= server.config->connections)
-        evict(oldest_alike ? oldest_alike : oldest);
-}
-
 static api_connection *add_connection(struct MHD_Connection *http)
 {
     api_connection *connection = calloc(1, sizeof *connection);
     if (!connection)
         return NULL;
-    connection->socket = mhd.get_connection_info(http, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
-    connection->address = pf_socket_origin(connection->socket);
-    connection->anonymous_until_ns = pf_deadline_in_ms(ANONYMOUS_MS).monotonic_ns;
-    lock();
-    make_room(connection->address);
-    connection->next = server.connections;
-    connection->place = &server.connections;
-    if (connection->next)
-        connection->next->place = &connection->next;
-    server.connections = connection;
-    unlock();
+    api_peer_add(&connection->peer, mhd.get_connection_info(http, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd,
+                 server.config->connections);
     return connection;
 }
 
 static void remove_connection(api_connection *connection)
 {
-    lock();
-    *connection->place = connection->next;
-    if (connection->next)
-        connection->next->place = connection->place;
-    unlock();
-    co_call_close(connection->link);
+    api_peer_remove(&connection->peer);
     free(connection);
 }
 
@@ -145,43 +89,20 @@ uint32_t api_heartbeat_seconds(void)
     return half < HEARTBEAT_SECONDS ? half : HEARTBEAT_SECONDS;
 }
 
-static sluice_status open_link(api_request *request)
-{
-    pf_deadline deadline = pf_deadline_in_ms(CONNECT_MS);
-    for (unsigned attempt = 0; !*request->link; attempt++) {
-        if (co_call_open(server.socket, false, request->link, NULL) == SLUICE_OK)
-            break;
-        if (pf_deadline_passed(deadline))
-            return pf_fail(&request->error, SLUICE_WRITER_BUSY, "the supervisor accepts no connection");
-        pf_backoff(attempt, deadline);
-    }
-    return SLUICE_OK;
-}
-
-/* A graph gets at most half of the connections that other graphs leave, so the next one always finds some. */
 static sluice_status take_share(api_request *request, host_role role)
 {
     api_connection *connection = request->connection;
-    uint32_t own = 0, others = 0, limit = server.config->connections;
-    lock();
-    for (const api_connection *each = server.connections; each; each = each->next)
-        if (each != connection && each->graph[0])
-            ++*(strcmp(each->graph, request->graph) == 0 ? &own : &others);
-    bool full = own + others >= limit;
-    bool fits = !full && (own == 0 || own < (limit - others) / 2 || strcmp(connection->graph, request->graph) == 0);
-    if (fits) {
-        memcpy(connection->graph, request->graph, sizeof connection->graph);
-        memcpy(connection->token, request->token, sizeof connection->token);
-        connection->role = role;
-        connection->graph_number = request->graph_number;
-        connection->anonymous_until_ns = INT64_MAX;
+    bool full = false;
+    if (api_peer_admit(&connection->peer, request->graph, server.config->connections, &full, &request->error) !=
+        SLUICE_OK) {
+        request->closes = true;
+        request->status = full ? MHD_HTTP_SERVICE_UNAVAILABLE : 0;
+        return request->error.code;
     }
-    unlock();
-    request->closes |= !fits;
-    if (full)
-        return api_refuse(request, MHD_HTTP_SERVICE_UNAVAILABLE, SLUICE_QUEUE_FULL, "the host has %u connections",
-                          limit);
-    return fits ? SLUICE_OK : pf_fail(&request->error, SLUICE_QUEUE_FULL, "the graph has %u connections already", own);
+    memcpy(connection->token, request->token, sizeof connection->token);
+    connection->role = role;
+    connection->graph_number = request->graph_number;
+    return SLUICE_OK;
 }
 
 /* The supervisor checks the token again with the job, so a small request may rely on its connection's last one. */
@@ -190,8 +111,9 @@ static sluice_status authorize(api_request *request, bool small)
     const api_connection *connection = request->connection;
     host_role role = HOST_READER;
     PF_TRY(api_read_token(request));
-    PF_TRY(open_link(request));
-    if (small && strcmp(connection->token, request->token) == 0 && strcmp(connection->graph, request->graph) == 0 &&
+    PF_TRY(api_peer_link(&request->connection->peer, server.socket, &request->error));
+    if (small && strcmp(connection->token, request->token) == 0 &&
+        strcmp(connection->peer.graph, request->graph) == 0 &&
         host_check_role(connection->role, request->route.role, NULL) == SLUICE_OK) {
         request->accepted = true;
         request->graph_number = connection->graph_number;
@@ -216,18 +138,11 @@ static sluice_status refuse_size(api_request *request)
 /* The bodies of one graph share `max_body`, which bounds its temporary files. */
 static sluice_status count_body(api_request *request, size_t length)
 {
-    uint64_t total = 0;
     request->received += length;
     if (request->received > server.config->max_body)
         return refuse_size(request);
-    if (request->part_count == 0)
-        return SLUICE_OK;
-    lock();
-    request->connection->received = request->received;
-    for (const api_connection *each = server.connections; each; each = each->next)
-        total += each->received > 0 && strcmp(each->graph, request->graph) == 0 ? each->received : 0;
-    unlock();
-    if (total <= server.config->max_body)
+    if (request->part_count == 0 ||
+        api_peer_hold(&request->connection->peer, request->received) <= server.config->max_body)
         return SLUICE_OK;
     return pf_fail(&request->error, SLUICE_QUEUE_FULL, "the uploads to this graph together exceed %llu bytes",
                    (unsigned long long)server.config->max_body);
@@ -260,7 +175,7 @@ static sluice_status begin_request(api_request *request, const char *verb, const
 
 static enum MHD_Result reply(api_request *request)
 {
-    request->closes |= !request->connection->graph[0];
+    request->closes |= !request->connection->peer.graph[0];
     return api_reply(request);
 }
 
@@ -276,8 +191,8 @@ static enum MHD_Result on_head(struct MHD_Connection *http, const char *path, co
     request->connection = connection;
     request->http = http;
     request->began_ns = pf_monotonic_ns();
-    request->link = &connection->link;
-    request->socket = connection->socket;
+    request->link = &connection->peer.link;
+    request->socket = connection->peer.socket;
     request->stream = -1;
     request->media = API_JSON;
     request->origins = server.config->origins;
@@ -359,8 +274,8 @@ static void on_completed(void *context, struct MHD_Connection *http, void **own,
     api_relay_free(request);
     api_body_free(request);
     op_request_free(&request->call);
+    (void)api_peer_hold(&request->connection->peer, 0);
     lock();
-    request->connection->received = 0;
     server.request_count--;
     unlock();
     free(request);
@@ -389,12 +304,12 @@ static sluice_status start_daemon(const host_api_config *config, unsigned flags,
                                    {MHD_OPTION_END, 0, NULL}};
     struct MHD_OptionItem place[] = {{listener >= 0 ? MHD_OPTION_LISTEN_SOCKET : MHD_OPTION_END, listener, NULL},
                                      {MHD_OPTION_END, 0, NULL}};
-    server.daemon =
-        mhd.start_daemon(config->key ? flags | MHD_USE_TLS : flags, 0, NULL, NULL, on_request, NULL,
-                         MHD_OPTION_CONNECTION_LIMIT, 2 * config->connections + SPARE, MHD_OPTION_CONNECTION_TIMEOUT,
-                         config->idle_seconds, MHD_OPTION_CONNECTION_MEMORY_LIMIT, CONNECTION_BYTES,
-                         MHD_OPTION_NOTIFY_CONNECTION, on_connection, NULL, MHD_OPTION_NOTIFY_COMPLETED, on_completed,
-                         NULL, MHD_OPTION_ARRAY, place, MHD_OPTION_ARRAY, config->key ? tls : tls + 3, MHD_OPTION_END);
+    server.daemon = mhd.start_daemon(
+        config->key ? flags | MHD_USE_TLS : flags, 0, NULL, NULL, on_request, NULL, MHD_OPTION_CONNECTION_LIMIT,
+        2 * config->connections + API_SPARE, MHD_OPTION_CONNECTION_TIMEOUT, config->idle_seconds,
+        MHD_OPTION_CONNECTION_MEMORY_LIMIT, CONNECTION_BYTES, MHD_OPTION_NOTIFY_CONNECTION, on_connection, NULL,
+        MHD_OPTION_NOTIFY_COMPLETED, on_completed, NULL, MHD_OPTION_ARRAY, place, MHD_OPTION_ARRAY,
+        config->key ? tls : tls + 3, MHD_OPTION_END);
     if (server.daemon)
         return SLUICE_OK;
     if (!config->key)
@@ -426,18 +341,12 @@ sluice_status api_check_tls(const host_api_config *config, sluice_error *err)
     return status;
 }
 
-/* Drops connections that have shown no token in time, however slowly they send. Returns false when the work is done. */
+/* Returns false when the work is done. */
 static bool tick(bool interrupted)
 {
-    int64_t now = pf_monotonic_ns();
-    bool fresh = false;
+    bool fresh = api_peers_tick();
     host_audit_tick();
     lock();
-    for (api_connection *each = server.connections; each; each = each->next) {
-        if (is_anonymous(each) && now > each->anonymous_until_ns)
-            evict(each);
-        fresh |= is_anonymous(each);
-    }
     bool goes_on = !server.stopping || server.request_count > 0 || fresh;
     server.stopping |= interrupted;
     unlock();

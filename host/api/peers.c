@@ -1,0 +1,133 @@
+#include "host/api/peers.h"
+#include "platform/check.h"
+#include "platform/clock.h"
+#include "platform/net/local_socket.h"
+#include <pthread.h>
+#include <stdio.h>
+#include <string.h>
+
+#define ANONYMOUS_MS 10000 /* until a connection has shown a valid token */
+#define CONNECT_MS   2000  /* the control socket opens just after the gateway has started */
+
+static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
+static api_peer *peers; /* newest first */
+
+static void lock(void)
+{
+    PF_ALWAYS(pthread_mutex_lock(&mutex) == 0);
+}
+
+static void unlock(void)
+{
+    PF_ALWAYS(pthread_mutex_unlock(&mutex) == 0);
+}
+
+static bool is_anonymous(const api_peer *peer)
+{
+    return peer->anonymous_until_ns != INT64_MAX && peer->anonymous_until_ns != 0;
+}
+
+static void evict(api_peer *peer)
+{
+    pf_socket_break(peer->socket);
+    peer->anonymous_until_ns = 0;
+}
+
+/* The oldest one from the newcomer's address goes first, so that a flood does not interrupt others' handshakes. */
+static void make_room(uint64_t address, uint32_t limit)
+{
+    api_peer *oldest = NULL, *oldest_alike = NULL;
+    uint32_t count = 0;
+    for (api_peer *each = peers; each; each = each->next) {
+        if (!is_anonymous(each))
+            continue;
+        count++;
+        oldest = each;
+        oldest_alike = each->address == address ? each : oldest_alike;
+    }
+    if (oldest && count >= limit)
+        evict(oldest_alike ? oldest_alike : oldest);
+}
+
+void api_peer_add(api_peer *peer, int socket, uint32_t limit)
+{
+    peer->socket = socket;
+    peer->address = pf_socket_origin(socket);
+    peer->anonymous_until_ns = pf_deadline_in_ms(ANONYMOUS_MS).monotonic_ns;
+    lock();
+    make_room(peer->address, limit);
+    peer->next = peers;
+    peer->place = &peers;
+    if (peer->next)
+        peer->next->place = &peer->next;
+    peers = peer;
+    unlock();
+}
+
+void api_peer_remove(api_peer *peer)
+{
+    lock();
+    *peer->place = peer->next;
+    if (peer->next)
+        peer->next->place = peer->place;
+    unlock();
+    co_call_close(peer->link);
+}
+
+sluice_status api_peer_link(api_peer *peer, const char *control_socket, sluice_error *err)
+{
+    pf_deadline deadline = pf_deadline_in_ms(CONNECT_MS);
+    for (unsigned attempt = 0; !peer->link; attempt++) {
+        if (co_call_open(control_socket, false, &peer->link, NULL) == SLUICE_OK)
+            break;
+        if (pf_deadline_passed(deadline))
+            return pf_fail(err, SLUICE_WRITER_BUSY, "the supervisor accepts no connection");
+        pf_backoff(attempt, deadline);
+    }
+    return SLUICE_OK;
+}
+
+/* A graph gets at most half of the connections that other graphs leave, so the next one always finds some. */
+sluice_status api_peer_admit(api_peer *peer, const char *graph, uint32_t limit, bool *ret_full, sluice_error *err)
+{
+    uint32_t own = 0, others = 0;
+    lock();
+    for (const api_peer *each = peers; each; each = each->next)
+        if (each != peer && each->graph[0])
+            ++*(strcmp(each->graph, graph) == 0 ? &own : &others);
+    *ret_full = own + others >= limit;
+    bool fits = !*ret_full && (own == 0 || own < (limit - others) / 2 || strcmp(peer->graph, graph) == 0);
+    if (fits) {
+        (void)snprintf(peer->graph, sizeof peer->graph, "%s", graph);
+        peer->anonymous_until_ns = INT64_MAX;
+    }
+    unlock();
+    if (*ret_full)
+        return pf_fail(err, SLUICE_QUEUE_FULL, "the host has %u connections", limit);
+    return fits ? SLUICE_OK : pf_fail(err, SLUICE_QUEUE_FULL, "the graph has %u connections already", own);
+}
+
+uint64_t api_peer_hold(api_peer *peer, uint64_t bytes)
+{
+    uint64_t total = 0;
+    lock();
+    peer->held = bytes;
+    for (const api_peer *each = peers; each && bytes > 0; each = each->next)
+        total += each->held > 0 && strcmp(each->graph, peer->graph) == 0 ? each->held : 0;
+    unlock();
+    return total;
+}
+
+bool api_peers_tick(void)
+{
+    int64_t now = pf_monotonic_ns();
+    bool fresh = false;
+    lock();
+    for (api_peer *each = peers; each; each = each->next) {
+        if (is_anonymous(each) && now > each->anonymous_until_ns)
+            evict(each);
+        fresh |= is_anonymous(each);
+    }
+    unlock();
+    return fresh;
+}

@@ -1,0 +1,40 @@
+/*
+ * The connections of a gateway process, HTTP or Bolt, and their limits. Thread-safe.
+ *
+ * A connection is anonymous until it has shown a valid token, and only then counts against the limit. Anonymous ones
+ * have a limit of the same size, at which a new one evicts an old one. So clients without a token cannot keep tenants out.
+ *
+ * One lock guards the list, and each peer's `anonymous_until_ns`, `graph` and `held`; only the peer's own thread writes
+ * the last two. It is never held across a wait.
+ */
+#ifndef HOST_API_PEERS_H
+#define HOST_API_PEERS_H
+
+#include "host/socket/call.h"
+
+#define API_NAME_BYTES 256u
+#define API_SPARE      32u /* evicted connections whose threads have yet to exit */
+
+typedef struct api_peer {
+    struct api_peer *next, **place;
+    int socket;
+    uint64_t address;           /* pf_socket_origin */
+    int64_t anonymous_until_ns; /* INT64_MAX: it has shown a token; 0: it is being closed */
+    char graph[API_NAME_BYTES]; /* that it counts for; "": none yet */
+    uint64_t held;              /* bytes of temporary files */
+    co_call *link;              /* to the supervisor; NULL: none */
+} api_peer;
+
+/* `peer` is zeroed, and must not move. The caller closes `socket`, after api_peer_remove. */
+void api_peer_add(api_peer *peer, int socket, uint32_t limit);
+void api_peer_remove(api_peer *peer);
+/* Opens peer->link unless it is open. */
+sluice_status api_peer_link(api_peer *peer, const char *control_socket, sluice_error *err);
+/* Counts the peer for a graph. QUEUE_FULL beyond the graph's share, or with *ret_full beyond the limit. */
+sluice_status api_peer_admit(api_peer *peer, const char *graph, uint32_t limit, bool *ret_full, sluice_error *err);
+/* Sets peer->held, and returns the sum for its graph; 0 if `bytes` is. */
+uint64_t api_peer_hold(api_peer *peer, uint64_t bytes);
+/* Evicts those that have shown no token in time, however slowly they send. Are anonymous ones left? */
+bool api_peers_tick(void);
+
+#endif
