@@ -285,8 +285,8 @@ struct host_runner {
     bool sends;       /* the channel is watched for room */
     pf_buffer answer; /* as far as it has come */
     bool stays, demoted;
-    bool keeps_sql;         /* it does not stay, but waits with its DuckDB for the graph's next SQL query */
-    int64_t earlier_cpu_ns; /* of its earlier SQL queries */
+    const op_def *kept_for; /* it does not stay, but waits with its caches for the next such query; or NULL */
+    int64_t earlier_cpu_ns; /* of its earlier queries */
     uint64_t jobs;
     int64_t idle_since_ns, stopped_since_ns, killed_ns;
     uint64_t memory_kills;

@@ -107,18 +107,17 @@ static bool is_allowed(void *context)
     return shm_token_allowed(worker->place->region, &worker->place->token);
 }
 
-/* After SQL, whose DuckDB the graph handle keeps, it waits for more of it until its channel ends. */
-static bool serves_sql(const work_state *worker)
+bool host_order_keeps_runner(const host_order *order)
 {
-    return worker->order.command == &op_sql_def && !worker->order.looks;
+    return (order->command == &op_sql_def || order->command == &op_query_def) && !order->looks;
 }
 
-/* The graph of a runner that stays or serves SQL. What is wrong with it the command says, when it opens it itself. */
+/* The graph of a runner that stays or is kept. What is wrong with it the command says, when it opens it itself. */
 static void open_graph(work_state *worker)
 {
     if (worker->graph)
         st_graph_close_idle_logs(worker->graph);
-    else if (serves_sql(worker))
+    else if (host_order_keeps_runner(&worker->order))
         (void)op_graph_open(worker->place->graph_path, PF_READ, &worker->graph, NULL);
     if (!worker->place->stays || worker->graph ||
         co_graph_open(worker->place->graph_path, PF_WRITE, &ad_registry, &worker->graph, NULL) != SLUICE_OK)
@@ -228,8 +227,8 @@ static bool confine(work_state *worker, const st_node *params)
 {
     pf_confinement confinement;
     st_graph *graph = NULL;
-    if (!worker->place->stays && !worker->order.foreign && !worker->order.looks && !serves_sql(worker) &&
-        is_true(params, "folder"))
+    if (!worker->place->stays && !worker->order.foreign && !worker->order.looks &&
+        !host_order_keeps_runner(&worker->order) && is_true(params, "folder"))
         return true;
     if (!worker->place->stays &&
         co_graph_open(worker->place->graph_path, PF_WRITE, &ad_registry, &graph, NULL) == SLUICE_OK) {
@@ -354,6 +353,10 @@ int host_work(const host_place *place)
         if (place->stays && !bounded && worker.order.memory > 0)
             pf_memory_bound(worker.order.memory);
         bounded = true;
+        if (worker.order.command == &op_query_def && pf_memory_share() != worker.order.memory) {
+            pf_memory_bound_again(PF_MEMORY_UNBOUND); /* not for each statement: that takes longer than a lookup */
+            pf_memory_bound(worker.order.memory);
+        }
         open_graph(&worker);
         uint64_t share = pf_memory_share();
         int exit = run_order(&worker);
@@ -364,7 +367,7 @@ int host_work(const host_place *place)
         tell_heap(&worker);
         bool told = answer(&worker, exit);
         doubt_graph(&worker, exit);
-        if (!told || (place->stays ? !is_allowed(&worker) : !serves_sql(&worker)))
+        if (!told || (place->stays ? !is_allowed(&worker) : !host_order_keeps_runner(&worker.order)))
             break;
     }
     drop_order(&worker);

@@ -38,4 +38,7 @@ typedef struct host_place {
 /* The whole life of a runner; returns its exit status. */
 int host_work(const host_place *place);
 
+/* After a query that only reads, a runner keeps its graph, with its DuckDB or its plans, for more of the same kind. */
+bool host_order_keeps_runner(const host_order *order);
+
 #endif

@@ -135,10 +135,10 @@ static host_runner *find_idle(host_server *host, const host_graph *graph)
     return NULL;
 }
 
-static host_runner *find_idle_for_sql(host_server *host, const host_graph *graph)
+static host_runner *find_kept(host_server *host, const host_job *job)
 {
     for (host_runner *runner = host->runners; runner < host->runners + HOST_RUNNERS_MAX; runner++)
-        if (runner->state == HOST_RUNNER_IDLE && runner->graph == graph && runner->keeps_sql)
+        if (runner->state == HOST_RUNNER_IDLE && runner->graph == job->graph && runner->kept_for == job->command)
             return runner;
     return NULL;
 }
@@ -243,8 +243,8 @@ sluice_status host_runner_start(host_server *host, host_job *job, sluice_error *
                         .stopped_seconds = host->config.stopped_seconds,
                         .looks = job->fates > 0};
     memcpy(order.actor, job->actor, sizeof order.actor);
-    const bool is_sql = job->command == &op_sql_def && job->fates == 0;
-    host_runner *runner = stays ? find_idle(host, job->graph) : is_sql ? find_idle_for_sql(host, job->graph) : NULL;
+    const bool keeps = host_order_keeps_runner(&order);
+    host_runner *runner = stays ? find_idle(host, job->graph) : keeps ? find_kept(host, job) : NULL;
     if (!runner) {
         runner = find_free(host);
         if (!runner)
@@ -261,8 +261,8 @@ sluice_status host_runner_start(host_server *host, host_job *job, sluice_error *
     order.companions = runner->orders.length - sizeof order - job->length;
     memcpy(runner->orders.data, &order, sizeof order);
     runner->state = HOST_RUNNER_BUSY;
-    runner->earlier_cpu_ns = runner->keeps_sql ? pf_child_cpu_ns(&runner->child) : 0;
-    runner->keeps_sql = is_sql;
+    runner->earlier_cpu_ns = runner->kept_for ? pf_child_cpu_ns(&runner->child) : 0;
+    runner->kept_for = keeps ? job->command : NULL;
     runner->job = job;
     job->runner = runner;
     runner->jobs++;
@@ -386,8 +386,8 @@ static void take_answer(host_server *host, host_runner *runner)
         host_job_declined(host, job);
         return;
     }
-    runner->keeps_sql &= answer.exit == 0 && !runner->demoted;
-    if ((!runner->stays && !runner->keeps_sql) || runner->killed_ns != 0 || runner->jobs >= HOST_RUNNER_JOBS ||
+    runner->kept_for = answer.exit == 0 && !runner->demoted ? runner->kept_for : NULL;
+    if ((!runner->stays && !runner->kept_for) || runner->killed_ns != 0 || runner->jobs >= HOST_RUNNER_JOBS ||
         runner->graph->leaving || host->draining)
         dismiss(host, runner);
     trim_idle(host);
