@@ -81,6 +81,7 @@ void co_query_mark(const co_query_result *result, char ret_mark[CO_MARK_BYTES]);
 /* As co_transaction_begin, at a commit of the branch; NULL: at its head. Its replays and its commit end at `deadline`. */
 sluice_status co_transaction_begin_at(st_graph *graph, const char *branch, const char *at, const pf_id *operation,
                                       pf_deadline deadline, co_transaction **ret_transaction, sluice_error *err);
+pf_id co_transaction_base(const co_transaction *transaction); /* the commit that it reads; it must not have ended */
 /* Runs an earlier statement again. WRITE_CONFLICT unless its outcome is the marked one. Its writes stay in memory, so
  * the handle may be read-only. */
 sluice_status co_transaction_replay(co_transaction *transaction, const char *text, const char *mark,

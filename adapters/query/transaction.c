@@ -74,6 +74,11 @@ sluice_status co_transaction_begin_at(st_graph *graph, const char *branch, const
     return status;
 }
 
+pf_id co_transaction_base(const co_transaction *transaction)
+{
+    return st_snapshot_view(transaction->snapshot)->head;
+}
+
 static sluice_status check_active(const co_transaction *transaction, sluice_error *err)
 {
     if (transaction->graph)

@@ -106,6 +106,8 @@ static void put_mark(st_json *json, const op_statement *statement)
         return;
     co_query_mark(statement->result, mark);
     op_put_text(json, "mark", mark);
+    const pf_id base = co_transaction_base(statement->transaction);
+    op_put_id(json, "at", &base);
 }
 
 static void put_receipt(op_call *call)

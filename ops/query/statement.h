@@ -34,7 +34,7 @@ typedef struct op_statement {
     pf_buffer text;    /* what op_statement_read last returned */
     pf_buffer summary; /* of a write: a JSON object and a newline */
     bool began, done;
-    bool resumed; /* it owns its transaction, and its summary has a mark */
+    bool resumed; /* it owns its transaction, and its summary has a mark and the commit that it read */
 } op_statement;
 
 /* Starts the statement of a call with the fields of `query`; a write is committed when this returns. The statement
