@@ -49,7 +49,28 @@ static sluice_status call_indexes(const qy_procedure *self, qy_graph *graph, con
     return qy_graph_indexes(graph, arena, rows, err);
 }
 
+/* What Bolt clients ask a server. They choose their syntax by the version, which is that of Neo4j's dialect. */
+static const qy_procedure_field ping_field = {"success", "BOOLEAN"};
+static const qy_procedure_field component_fields[] = {{"name", "STRING"}, {"versions", "LIST"}, {"edition", "STRING"}};
+
+static sluice_status call_about(const qy_procedure *self, qy_graph *graph, const qy_value *arguments, pf_arena *arena,
+                                qy_value *rows, sluice_error *err)
+{
+    qy_context cx = {.arena = arena, .err = err};
+    qy_value *values; /* the row's, the row, and the version */
+    (void)graph, (void)arguments;
+    PF_TRY(PF_ARENA_NEW(arena, values, 5, err));
+    values[0] = self->outputs == &ping_field ? qy_boolean(true) : qy_cstring("Sluice");
+    values[2] = qy_cstring("community");
+    values[4] = qy_cstring("5.26.0");
+    PF_TRY(qy_list(&cx, &values[4], 1, &values[1]));
+    PF_TRY(qy_list(&cx, values, self->output_count, &values[3]));
+    return qy_list(&cx, &values[3], 1, rows);
+}
+
 static const qy_procedure procedures[] = {
+    {"db.ping", .outputs = &ping_field, .output_count = 1, .call = call_about},
+    {"dbms.components", .outputs = component_fields, .output_count = 3, .call = call_about},
     {"db.labels", .outputs = &name_fields[QY_NAME_LABEL], .output_count = 1, .call = call_names},
     {"db.relationshipTypes", .outputs = &name_fields[QY_NAME_TYPE], .output_count = 1, .call = call_names},
     {"db.propertyKeys", .outputs = &name_fields[QY_NAME_PROPERTY], .output_count = 1, .call = call_names},
