@@ -399,36 +399,72 @@ static sluice_status read_origins(const config_parser *parser, const st_node *li
     return SLUICE_OK;
 }
 
+/* What "api" and "bolt" have in common. A key and a certificate that are absent are those of `inherited`. */
+static sluice_status read_gateway(const config_parser *parser, const st_node *object, const host_api_config *inherited,
+                                  host_api_config *api)
+{
+    const st_node *address, *tls = st_node_member(object, "tls");
+    bool loopback = false;
+    PF_TRY(require_text(parser, object, "listen", &address));
+    if (!pf_address_is_valid(address->text, &loopback))
+        return fault(parser, address, "\"%s\" is not a numeric ADDRESS:PORT such as 127.0.0.1:8080 or [::]:8443",
+                     address->text);
+    if (!tls && inherited && inherited->key) {
+        PF_TRY(copy(parser, inherited->certificate, &api->certificate));
+        PF_TRY(copy(parser, inherited->key, &api->key));
+    }
+    PF_TRY(read_tls(parser, tls, api));
+    PF_TRY(read_flag(parser, object, "proxy", &api->proxy));
+    if (st_node_member(object, "access_log"))
+        PF_TRY(read_flag(parser, object, "access_log", &api->access_log));
+    if (!loopback && !api->key && !api->proxy)
+        return fault(parser, address,
+                     "tokens would cross the network in clear text: set \"tls\", or \"proxy\": true behind a proxy "
+                     "that provides TLS");
+    PF_TRY(read_u32(parser, object, "connections", 2, HOST_CONNECTIONS_MAX, &api->connections));
+    PF_TRY(read_u32(parser, object, "idle_seconds", 1, 86400, &api->idle_seconds));
+    return copy(parser, address->text, &api->listen);
+}
+
 static sluice_status read_api(const config_parser *parser, const st_node *object, host_api_config *api)
 {
     static const char *const names[] = {
         "listen",      "tls",          "proxy",      "tokens",  "max_body", "requests_per_second",
         "connections", "idle_seconds", "access_log", "origins", NULL};
-    const st_node *address;
-    bool loopback = false;
-    if (!object)
-        return SLUICE_OK;
     *api = (host_api_config){
         .max_body = UINT64_C(4) << 30, .connections = 256, .requests_per_second = 20000, .idle_seconds = 30};
+    if (!object)
+        return SLUICE_OK;
     PF_TRY(expect_members(parser, object, names));
-    PF_TRY(require_text(parser, object, "listen", &address));
-    if (!pf_address_is_valid(address->text, &loopback))
-        return fault(parser, address, "\"%s\" is not a numeric ADDRESS:PORT such as 127.0.0.1:8080 or [::]:8443",
-                     address->text);
-    PF_TRY(read_tls(parser, st_node_member(object, "tls"), api));
-    PF_TRY(read_flag(parser, object, "proxy", &api->proxy));
-    PF_TRY(read_flag(parser, object, "access_log", &api->access_log));
+    PF_TRY(read_gateway(parser, object, NULL, api));
     PF_TRY(read_origins(parser, st_node_member(object, "origins"), &api->origins));
-    if (!loopback && !api->key && !api->proxy)
-        return fault(parser, address,
-                     "tokens would cross the network in clear text: set \"tls\", or \"proxy\": true behind a proxy "
-                     "that provides TLS");
     PF_TRY(read_size(parser, object, "max_body", 1, &api->max_body));
-    PF_TRY(read_u32(parser, object, "connections", 2, HOST_CONNECTIONS_MAX, &api->connections));
     PF_TRY(read_u32(parser, object, "requests_per_second", 1, 1000000, &api->requests_per_second));
-    PF_TRY(read_u32(parser, object, "idle_seconds", 1, 86400, &api->idle_seconds));
-    PF_TRY(read_tokens(parser, object, true, &api->operators));
-    return copy(parser, address->text, &api->listen);
+    return read_tokens(parser, object, true, &api->operators);
+}
+
+static sluice_status read_bolt(const config_parser *parser, const st_node *object, const host_api_config *api,
+                               host_api_config *bolt)
+{
+    static const char *const names[] = {
+        "listen", "tls", "proxy", "server_agent", "max_results", "connections", "idle_seconds", "access_log", NULL};
+    const st_node *agent;
+    if (!object)
+        return SLUICE_OK;
+    *bolt = (host_api_config){.access_log = api->access_log,
+                              .server_agent = "Sluice/" SLUICE_VERSION,
+                              .max_body = api->max_body,
+                              .connections = api->connections,
+                              .idle_seconds = api->idle_seconds};
+    PF_TRY(expect_members(parser, object, names));
+    PF_TRY(read_gateway(parser, object, api, bolt));
+    if (st_node_member(object, "server_agent")) {
+        PF_TRY(require_text(parser, object, "server_agent", &agent));
+        if (agent->length >= sizeof bolt->server_agent)
+            return fault(parser, agent, "it has more than %zu bytes", sizeof bolt->server_agent - 1);
+        memcpy(bolt->server_agent, agent->text, agent->length + 1);
+    }
+    return read_size(parser, object, "max_results", 1, &bolt->max_body);
 }
 
 /* ---- maintenance ---- */
@@ -655,7 +691,7 @@ static sluice_status read_root(const config_parser *parser, const st_node *root)
         "socket",          "socket_mode",  "directory", "open_graphs", "stuck_seconds",
         "http_graph_ids",  "http",         "workers",   "connections", "requests_per_second",
         "stopped_seconds", "http_names",   "graphs",    "log",         "api",
-        "http_public",     "keep_removed", "backup",    NULL};
+        "http_public",     "keep_removed", "backup",    "bolt",        NULL};
     host_config *config = parser->config;
     PF_TRY(expect_members(parser, root, names));
     const st_node *socket = st_node_member(root, "socket");
@@ -668,6 +704,7 @@ static sluice_status read_root(const config_parser *parser, const st_node *root)
     PF_TRY(read_flag(parser, root, "http_public", &config->http_public));
     PF_TRY(read_http(parser, root));
     PF_TRY(read_api(parser, st_node_member(root, "api"), &config->api));
+    PF_TRY(read_bolt(parser, st_node_member(root, "bolt"), &config->api, &config->bolt));
     PF_TRY(read_flag(parser, root, "http_names", &config->http_names));
     PF_TRY(read_flag(parser, root, "http_graph_ids", &config->http_graph_ids));
     const st_node *directory = st_node_member(root, "directory");
@@ -773,5 +810,6 @@ void host_config_free(host_config *config)
     free(config->directory);
     free(config->backup.destination);
     host_api_config_free(&config->api);
+    host_api_config_free(&config->bolt);
     *config = (host_config){0};
 }

@@ -28,7 +28,7 @@
  *     ]
  *   }
  *
- * "api" and the "tokens" of a graph are described in docs/http.md. An error names the file, the line, and the path of the member in it.
+ * "api" and the "tokens" of a graph are described in docs/http.md, and "bolt" in docs/bolt.md. An error names the file, the line, and the path of the member in it.
  */
 #ifndef HOST_CONFIG_H
 #define HOST_CONFIG_H
@@ -89,12 +89,14 @@ typedef struct host_tokens {
     uint32_t count;
 } host_tokens;
 
+/* Of HTTP, or of Bolt. */
 typedef struct host_api_config {
     char *listen;            /* ADDRESS:PORT; NULL: no API */
     char *certificate, *key; /* PEM files; NULL: no TLS */
     char *origins;           /* of pages that may call it, each ending with a newline; "*": any; NULL: none */
     bool proxy, access_log;
-    uint64_t max_body;
+    char server_agent[64]; /* of Bolt */
+    uint64_t max_body;     /* of Bolt: "max_results" */
     uint32_t connections, requests_per_second, idle_seconds;
     host_tokens operators;
 } host_api_config;
@@ -138,7 +140,7 @@ typedef struct host_config {
     uint32_t stopped_seconds;
     uint64_t keep_removed; /* seconds for which a removed graph can be restored */
     host_backup_config backup;
-    host_api_config api;
+    host_api_config api, bolt; /* the operators and the rate of `api` hold for both */
     host_graph_config *graphs;
     uint32_t graph_count;
 } host_config;

@@ -7,6 +7,7 @@
 #include "host/api/gateway.h"
 #include "host/api/server.h"
 #include "host/backup/backup.h"
+#include "host/bolt/tls.h"
 #include "host/catalog/bucket.h"
 #include "host/catalog/catalog.h"
 #include "host/monitor/audit.h"
@@ -94,8 +95,11 @@ static sluice_status reload(host_server *host, sluice_error *err)
     host_status_forget(host);
     host_graphs_apply(host, &config);
     host_access_revoke(host);
-    if (host_gateway_apply(host, &config.api, err) != SLUICE_OK)
+    if (host_gateway_apply(host, HOST_HTTP, &config.api, err) != SLUICE_OK)
         report_not_reloaded(host, "api-not-reloaded", err);
+    sluice_error second = {0}, *bolt_error = err->code == SLUICE_OK ? err : &second;
+    if (host_gateway_apply(host, HOST_BOLT, &config.bolt, bolt_error) != SLUICE_OK)
+        report_not_reloaded(host, "bolt-not-reloaded", bolt_error);
     host_config_free(&config);
     host_log("info", "reloaded", "workers=%u", host->config.workers);
     return err->code;
@@ -245,11 +249,11 @@ sluice_status host_listen(const host_server *host, const char *place, bool tcp, 
     }
 }
 
-static sluice_status open_api(host_server *host, sluice_error *err)
+static sluice_status open_gateway(host_server *host, host_protocol protocol, host_api_config *config, sluice_error *err)
 {
-    host_api_config api = host->config.api;
-    host->config.api = (host_api_config){0};
-    sluice_status status = host_gateway_apply(host, &api, err);
+    host_api_config api = *config;
+    *config = (host_api_config){0};
+    sluice_status status = host_gateway_apply(host, protocol, &api, err);
     host_api_config_free(&api);
     return status;
 }
@@ -267,7 +271,8 @@ static sluice_status open_host(host_server *host, sluice_error *err)
     PF_TRY(host_http_open(host, err));
     PF_TRY(host_catalog_open(host, err));
     host_graphs_apply(host, &host->config);
-    PF_TRY(open_api(host, err));
+    PF_TRY(open_gateway(host, HOST_HTTP, &host->config.api, err));
+    PF_TRY(open_gateway(host, HOST_BOLT, &host->config.bolt, err));
     /* Last: who is let in finds every graph hosted, and said so in its folder. */
     PF_TRY(host_listen(host, host->config.socket, false, host->config.socket_mode, &host->listener, err));
     PF_TRY(pf_watch_descriptor(host->watch, host->listener, HOST_TAG(HOST_TAG_LISTENER, 0), true, false, err));
@@ -338,7 +343,7 @@ sluice_status co_serve(const char *config_file, co_host_words_fn *run_words, slu
         return pf_fail_memory(err);
     host->config_file = config_file;
     host->run_words = run_words;
-    host->listener = host->gateway.listener = -1;
+    host->listener = host->gateways[HOST_HTTP].listener = host->gateways[HOST_BOLT].listener = -1;
     host->began_ns = pf_monotonic_ns();
     host->began_us = pf_wall_us();
     sluice_status status = open_host(host, err);
@@ -373,6 +378,8 @@ sluice_status co_serve_check(const char *config_file, co_missing_fn *missing, ui
         status = check_socket(config.http, missing, err);
     if (status == SLUICE_OK && config.api.key)
         status = api_check_tls(&config.api, err);
+    if (status == SLUICE_OK && config.bolt.key)
+        status = bolt_tls_load(&config.bolt, err);
     if (status == SLUICE_OK)
         status = host_backup_check(config.directory, config.backup.destination, err);
     if (status == SLUICE_OK)

@@ -23,6 +23,7 @@
 #include "locks/oslock.h"
 #include "ops/document.h"
 #include "platform/buffer.h"
+#include "platform/files/user_file.h"
 #include "platform/net/local_socket.h"
 #include "platform/process/tally.h"
 #include "platform/process/watch.h"
@@ -336,8 +337,11 @@ typedef struct host_http_held { /* a request that waits for commits to be read *
     int64_t until_ns;
 } host_http_held;
 
-typedef struct host_gateway {
-    int listener;                     /* -1: no API */
+typedef enum host_protocol { HOST_HTTP, HOST_BOLT, HOST_PROTOCOLS } host_protocol;
+
+typedef struct host_gateway {         /* of one protocol */
+    int listener;                     /* -1: it is not served */
+    pf_input_identity tls[2];         /* of the certificate and the key that the current one has read */
     pf_child children[HOST_GATEWAYS]; /* pid 0: none */
     pf_shared_memory shared;          /* an api_shared (host/api/server.h), with every gateway */
     uint32_t current;
@@ -375,7 +379,7 @@ struct host_server {
     int http_epoll;
     int64_t http_due_ns; /* when the HTTP server must run even without an event */
     host_http_held http_held[HOST_HTTP_MAX];
-    host_gateway gateway;
+    host_gateway gateways[HOST_PROTOCOLS];
     host_graph *graphs, *active;
     uint32_t graph_count, active_count, leaving;
     uint64_t weights; /* of the graphs that are not leaving */

@@ -1,5 +1,5 @@
 /*
- * The gateway process, as the supervisor sees it (host/api/server.h).
+ * The gateway processes, as the supervisor sees them (host/api/server.h, host/bolt/server.h).
  *
  * The supervisor keeps the listening socket, so connections wait while a dead gateway is replaced. Only the gateway
  * reads the TLS key: runners are copies of the supervisor. A reload starts the new gateway before it stops the old one,
@@ -7,6 +7,7 @@
  */
 #include "host/api/gateway.h"
 #include "host/api/server.h"
+#include "host/bolt/server.h"
 #include "host/scheduler/scheduler.h"
 #include <string.h>
 
@@ -14,7 +15,20 @@
 #define RESTART_NS INT64_C(1000000000) /* between two starts */
 #define LEAVE_MS   2000                /* for the last responses */
 
-static _Noreturn void become_gateway(host_server *host, const host_api_config *api, int listener, int channel)
+static const struct {
+    const char *title, *serving, *died, *not_started; /* the last three are events of the log */
+    sluice_status (*start)(const host_api_config *, const char *, int, api_shared *, sluice_error *);
+    void (*serve)(void);
+} protocols[] = {[HOST_HTTP] = {"the HTTP API", "api-serving", "api-died", "api-not-started", api_start, api_serve},
+                 [HOST_BOLT] = {"Bolt", "bolt-serving", "bolt-died", "bolt-not-started", bolt_start, bolt_serve}};
+
+static host_api_config *config_of(host_server *host, host_protocol protocol)
+{
+    return protocol == HOST_BOLT ? &host->config.bolt : &host->config.api;
+}
+
+static _Noreturn void become_gateway(host_server *host, host_protocol protocol, const host_api_config *api,
+                                     int listener, int channel)
 {
     const int keep[] = {listener, channel};
     sluice_error error = {0};
@@ -22,16 +36,17 @@ static _Noreturn void become_gateway(host_server *host, const host_api_config *a
     host_regions_leave(host, NULL, false);
     pf_close_other_descriptors(keep, 2);
     pf_forbid_core();
-    sluice_status status = api_start(api, host->config.socket, listener, host->gateway.shared.address, &error);
+    sluice_status status =
+        protocols[protocol].start(api, host->config.socket, listener, host->gateways[protocol].shared.address, &error);
     if (pf_socket_send(channel, &error, sizeof error, NULL, 0, &done, NULL) != SLUICE_OK || status != SLUICE_OK)
         pf_leave(1);
     pf_descriptor_close(&channel);
-    api_serve();
+    protocols[protocol].serve();
     pf_leave(0);
 }
 
 /* The child sends one sluice_error, with the code OK once it serves. */
-static sluice_status await_start(int channel, sluice_error *err)
+static sluice_status await_start(host_protocol protocol, int channel, sluice_error *err)
 {
     sluice_error error;
     size_t got = 0;
@@ -40,7 +55,7 @@ static sluice_status await_start(int channel, sluice_error *err)
     for (size_t have = 0; have < sizeof error; have += got) {
         PF_TRY(pf_pipe_read(channel, (char *)&error + have, sizeof error - have, &got, &again, err));
         if (got == 0)
-            return pf_fail(err, SLUICE_IO, "the process of the HTTP API did not start");
+            return pf_fail(err, SLUICE_IO, "the process of %s did not start", protocols[protocol].title);
     }
     if (error.code != SLUICE_OK)
         *err = error;
@@ -67,9 +82,23 @@ static void retire(const host_gateway *gateway)
         pf_child_interrupt(&gateway->children[gateway->current]);
 }
 
-static sluice_status start(host_server *host, const host_api_config *api, int listener, sluice_error *err)
+/* All zero for a file that is absent or no regular one. */
+static void identify_tls(const host_api_config *api, pf_input_identity ret_tls[2])
 {
-    host_gateway *gateway = &host->gateway;
+    for (unsigned i = 0; i < 2; i++) {
+        pf_input *input = NULL;
+        if (!api->key || pf_input_open(i ? api->key : api->certificate, &input, NULL) != SLUICE_OK ||
+            pf_input_identify(input, &ret_tls[i], NULL) != SLUICE_OK)
+            ret_tls[i] = (pf_input_identity){0};
+        pf_input_close(input);
+    }
+}
+
+static sluice_status start(host_server *host, host_protocol protocol, const host_api_config *api, int listener,
+                           sluice_error *err)
+{
+    host_gateway *gateway = &host->gateways[protocol];
+    pf_input_identity tls[2];
     uint32_t number = (gateway->current + 1) % HOST_GATEWAYS;
     for (uint32_t i = 0; i < HOST_GATEWAYS; i++)
         number = gateway->children[i].pid == 0 ? i : number;
@@ -79,17 +108,20 @@ static sluice_status start(host_server *host, const host_api_config *api, int li
     sluice_status status;
     reap(host, child, 0);
     gateway->started_ns = pf_monotonic_ns();
+    identify_tls(api, tls);
     PF_TRY(pf_socket_pair(channel, err));
     PF_GOTO(status, done, pf_fork(child, &in_child, err));
     if (in_child)
-        become_gateway(host, api, listener, channel[0]);
+        become_gateway(host, protocol, api, listener, channel[0]);
     pf_descriptor_close(&channel[0]);
-    PF_GOTO(status, done, await_start(channel[1], err));
-    PF_GOTO(status, done, pf_watch_child(host->watch, child, HOST_TAG(HOST_TAG_GATEWAY, number), err));
+    PF_GOTO(status, done, await_start(protocol, channel[1], err));
+    PF_GOTO(status, done,
+            pf_watch_child(host->watch, child, HOST_TAG(HOST_TAG_GATEWAY, protocol * HOST_GATEWAYS + number), err));
     if (number != gateway->current)
         retire(gateway);
     gateway->current = number;
-    host_log("info", "api-serving", "pid=%d tls=%d", (int)child->pid, api->key != NULL);
+    memcpy(gateway->tls, tls, sizeof tls);
+    host_log("info", protocols[protocol].serving, "pid=%d tls=%d", (int)child->pid, api->key != NULL);
 done:
     if (status != SLUICE_OK)
         reap(host, child, 0);
@@ -98,46 +130,66 @@ done:
     return status;
 }
 
-static sluice_status replace(host_server *host, const host_api_config *api, sluice_error *err)
+/* A replacement closes the connections that clients keep in their pools, so it needs a reason. */
+static bool is_same(const host_gateway *gateway, const host_api_config *old, const host_api_config *api)
 {
-    const host_api_config *old = &host->config.api;
+    pf_input_identity tls[2];
+    identify_tls(api, tls);
+    const bool same_tls =
+        api->key ? tls[0].size && tls[1].size && memcmp(tls, gateway->tls, sizeof tls) == 0 : !old->key;
+    return same_tls && api->max_body == old->max_body && api->connections == old->connections &&
+           api->idle_seconds == old->idle_seconds && strcmp(api->server_agent, old->server_agent) == 0 &&
+           strcmp(api->origins ? api->origins : "", old->origins ? old->origins : "") == 0;
+}
+
+static sluice_status replace(host_server *host, host_protocol protocol, const host_api_config *api, sluice_error *err)
+{
+    host_gateway *gateway = &host->gateways[protocol];
+    const host_api_config *old = config_of(host, protocol);
     int listener = -1;
-    if (old->listen && strcmp(old->listen, api->listen) == 0) {
-        bool same = !api->key && !old->key && /* a certificate may have been renewed in place */
-                    api->max_body == old->max_body && api->connections == old->connections &&
-                    api->idle_seconds == old->idle_seconds &&
-                    strcmp(api->origins ? api->origins : "", old->origins ? old->origins : "") == 0;
-        return same ? SLUICE_OK : start(host, api, host->gateway.listener, err);
+    if (old->listen && strcmp(old->listen, api->listen) == 0)
+        return is_same(gateway, old, api) ? SLUICE_OK : start(host, protocol, api, gateway->listener, err);
+    sluice_status status = host_listen(host, api->listen, true, 0, &listener, err);
+    if (status != SLUICE_OK) {
+        pf_hint(err, "check \"listen\", the address of %s", protocols[protocol].title);
+        return status;
     }
-    PF_TRY(host_listen(host, api->listen, true, 0, &listener, err));
-    sluice_status status = start(host, api, listener, err);
-    pf_descriptor_close(status == SLUICE_OK ? &host->gateway.listener : &listener);
+    status = start(host, protocol, api, listener, err);
+    pf_descriptor_close(status == SLUICE_OK ? &gateway->listener : &listener);
     if (status == SLUICE_OK)
-        host->gateway.listener = listener;
+        gateway->listener = listener;
     return status;
 }
 
-sluice_status host_gateway_apply(host_server *host, host_api_config *api, sluice_error *err)
+static void stop(host_gateway *gateway)
 {
-    host_api_config old = host->config.api;
+    if (gateway->listener >= 0)
+        retire(gateway);
+    pf_descriptor_close(&gateway->listener);
+}
+
+sluice_status host_gateway_apply(host_server *host, host_protocol protocol, host_api_config *api, sluice_error *err)
+{
+    host_gateway *gateway = &host->gateways[protocol];
+    host_api_config *own = config_of(host, protocol), old = *own;
     sluice_status status = SLUICE_OK;
-    if (!host->gateway.shared.address) {
-        PF_TRY(pf_shared_memory_make(sizeof(api_shared), &host->gateway.shared, err));
-        pf_descriptor_close(&host->gateway.shared.fd); /* gateways inherit the mapping */
+    if (!gateway->shared.address) {
+        PF_TRY(pf_shared_memory_make(sizeof(api_shared), &gateway->shared, err));
+        pf_descriptor_close(&gateway->shared.fd); /* gateways inherit the mapping */
     }
-    api_shared *shared = host->gateway.shared.address;
+    api_shared *shared = gateway->shared.address;
     shared->log_json = host->config.log_json;
     shared->access_log = api->access_log;
     if (api->listen)
-        status = replace(host, api, err);
+        status = replace(host, protocol, api, err);
     else
-        host_gateway_stop(host);
+        stop(gateway);
     if (status == SLUICE_OK) {
-        host->config.api = *api;
+        *own = *api;
         *api = old;
     } else {
-        host->config.api.operators = api->operators;
-        host->config.api.requests_per_second = api->requests_per_second;
+        own->operators = api->operators;
+        own->requests_per_second = api->requests_per_second;
         api->operators = old.operators;
     }
     return status;
@@ -145,33 +197,37 @@ sluice_status host_gateway_apply(host_server *host, host_api_config *api, sluice
 
 void host_gateway_ended(host_server *host, uint32_t number)
 {
-    reap(host, &host->gateway.children[number], LEAVE_MS);
-    if (number == host->gateway.current && host->gateway.listener >= 0)
-        host_log("warn", "api-died", "restarts=true");
+    host_gateway *gateway = &host->gateways[number / HOST_GATEWAYS];
+    reap(host, &gateway->children[number % HOST_GATEWAYS], LEAVE_MS);
+    if (number % HOST_GATEWAYS == gateway->current && gateway->listener >= 0)
+        host_log("warn", protocols[number / HOST_GATEWAYS].died, "restarts=true");
 }
 
 void host_gateway_tick(host_server *host, int64_t now)
 {
-    const host_gateway *gateway = &host->gateway;
-    sluice_error error = {0};
-    if (gateway->listener >= 0 && gateway->children[gateway->current].pid == 0 &&
-        now - gateway->started_ns >= RESTART_NS &&
-        start(host, &host->config.api, gateway->listener, &error) != SLUICE_OK)
-        host_log("error", "api-not-started", "code=%s", sluice_status_name(error.code));
+    for (host_protocol protocol = HOST_HTTP; protocol < HOST_PROTOCOLS; protocol++) {
+        const host_gateway *gateway = &host->gateways[protocol];
+        sluice_error error = {0};
+        if (gateway->listener >= 0 && gateway->children[gateway->current].pid == 0 &&
+            now - gateway->started_ns >= RESTART_NS &&
+            start(host, protocol, config_of(host, protocol), gateway->listener, &error) != SLUICE_OK)
+            host_log("error", protocols[protocol].not_started, "code=%s", sluice_status_name(error.code));
+    }
 }
 
 void host_gateway_stop(host_server *host)
 {
-    if (host->gateway.listener >= 0)
-        retire(&host->gateway);
-    pf_descriptor_close(&host->gateway.listener);
+    for (unsigned protocol = 0; protocol < HOST_PROTOCOLS; protocol++)
+        stop(&host->gateways[protocol]);
 }
 
 void host_gateway_close(host_server *host)
 {
     host_gateway_stop(host);
-    for (uint32_t i = 0; i < HOST_GATEWAYS; i++)
-        reap(host, &host->gateway.children[i], host->over ? 0 : LEAVE_MS);
-    if (host->gateway.shared.address)
-        pf_shared_memory_free(&host->gateway.shared);
+    for (host_gateway *gateway = host->gateways; gateway < host->gateways + HOST_PROTOCOLS; gateway++) {
+        for (uint32_t i = 0; i < HOST_GATEWAYS; i++)
+            reap(host, &gateway->children[i], host->over ? 0 : LEAVE_MS);
+        if (gateway->shared.address)
+            pf_shared_memory_free(&gateway->shared);
+    }
 }

@@ -405,12 +405,21 @@ static void put_health(pf_buffer *page, const host_server *host)
 /* Refusals are there from the start, so that the first one is seen as an increase. */
 static void put_responses(pf_buffer *page, const host_server *host)
 {
-    api_shared *shared = host->gateway.shared.address;
+    api_shared *shared = host->gateways[HOST_HTTP].shared.address;
     put_head(page, "sluice_http_requests_total", "counter", "Finished requests to the HTTP API, by status.");
     for (unsigned status = 0; shared && status < API_STATUSES; status++) {
         uint64_t count = shared->responses[status];
         if (count > 0 || status == 401 || status == 403)
             PUT("sluice_http_requests_total{status=\"%u\"} %llu\n", status, (unsigned long long)count);
+    }
+    shared = host->gateways[HOST_BOLT].shared.address;
+    put_head(page, "sluice_bolt_requests_total", "counter",
+             "Log-ons, statements, commits and failed messages of Bolt, by code.");
+    for (unsigned code = 0; shared && code < PF_TALLY_CODES; code++) {
+        uint64_t count = shared->responses[code];
+        if (count > 0 || code == SLUICE_PERMISSION)
+            PUT("sluice_bolt_requests_total{code=\"%s\"} %llu\n", sluice_status_name((sluice_status)code),
+                (unsigned long long)count);
     }
 }
 

@@ -110,10 +110,15 @@ sluice_status host_access_grant(host_server *host, const char *method, const st_
 {
     const char *name = op_member_text(params, "graph"), *text = op_member_text(params, "token");
     pf_sha256 digest;
-    if (!name || !text || !pf_sha256_parse(text, &digest) || !host->config.api.listen)
+    if (!name || !text || !pf_sha256_parse(text, &digest) || !(host->config.api.listen || host->config.bolt.listen))
         return host_fail_unauthenticated("the token is not valid for this graph", err);
     const host_graph *graph = host_graph_named(host, name);
     host_token *token = graph ? find_token(&graph->config.tokens, &digest) : NULL;
+    const bool searches = strcmp(method, "authorize") == 0 && op_member_bool(params, "any_graph");
+    for (const host_graph *other = host->graphs; searches && other && !token; other = other->next) {
+        graph = other;
+        token = other->leaving ? NULL : find_token(&other->config.tokens, &digest);
+    }
     if (!token) {
         graph = NULL;
         token = find_token(&host->config.api.operators, &digest);

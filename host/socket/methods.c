@@ -426,7 +426,7 @@ static void status_of(const rpc_request *request)
     client->told = told;
 }
 
-/* Lets the gateway refuse a request before it reads the body. */
+/* Lets the gateway refuse a request before it reads the body. With "any_graph" it finds the token's graph. */
 static void authorize(const rpc_request *request)
 {
     const host_token *token = request->client->grant.token;
@@ -439,6 +439,7 @@ static void authorize(const rpc_request *request)
     op_put_object(&json, "result");
     op_put_number(&json, "role", token->role);
     op_put_number(&json, "number", request->client->grant.graph ? request->client->grant.graph->number : 0);
+    op_put_text(&json, "graph", request->client->grant.graph ? request->client->grant.graph->config.name : NULL);
     st_json_object_end(&json);
     host_rpc_end(request->host, request->client, &json);
 }

@@ -159,8 +159,8 @@ sluice_status pf_socket_listen_local(const char *place, int *ret_listener, sluic
     (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
     int bound = bind(fd, &address.any, address.any.sa_family == AF_INET6 ? sizeof address.six : sizeof address.four);
     if (bound != 0)
-        status = pf_fail(err, errno == EADDRINUSE ? SLUICE_ALREADY_EXISTS : SLUICE_USAGE,
-                         "the HTTP server cannot listen: %s", pf_errno_text(errno));
+        status = pf_fail(err, errno == EADDRINUSE ? SLUICE_ALREADY_EXISTS : SLUICE_USAGE, "the host cannot listen: %s",
+                         pf_errno_text(errno));
     else if (listen(fd, BACKLOG) != 0)
         status = pf_fail_errno(err, errno, "listening at a socket");
     if (status != SLUICE_OK)

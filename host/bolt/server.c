@@ -1,0 +1,358 @@
+/*
+ * Connections, and the port of their sessions (session.h): the client's socket and the calls to the supervisor.
+ *
+ * Drivers keep connections in a pool and fail on one that was closed, so a connection at rest has no time limit.
+ * Instead its token is checked again every `idle_seconds`, and TCP's keepalive finds a client that has vanished.
+ */
+#include "host/bolt/server.h"
+#include "host/bolt/session.h"
+#include "host/bolt/tls.h"
+#include "host/monitor/audit.h"
+#include "host/socket/access.h"
+#include "ops/remote/protocol.h"
+#include "platform/check.h"
+#include "platform/net/connection.h"
+#include <stdio.h>
+
+#define READ_STEP 16384u
+#define AHEAD_MAX (UINT32_C(64) << 10) /* of input that is read while a job runs, and of the job's standard error */
+#define TICK_MS   200
+#define BUSY_MS   500 /* how often a connection with a transaction checks the time */
+
+typedef struct connection {
+    bolt_session session; /* first, so that the port finds the rest */
+    api_peer peer;
+    bolt_tls *tls;
+    pf_buffer cipher;
+    uint32_t graph_number; /* of its home, for the log; 0: the token is not accepted */
+    int64_t checked_ns;    /* when its token last was */
+} connection;
+
+typedef struct job {
+    bolt_result *result;
+    uint64_t attempt;
+    pf_buffer events;
+    bool ended;
+} job;
+
+static struct {
+    const host_api_config *config;
+    const char *socket;
+    api_shared *shared;
+    pf_watch *watch;
+    int listener;
+    int stop[2]; /* [0] ends when the gateway stops */
+    uint64_t accepted;
+    _Atomic uint32_t threads;
+} server;
+
+/* ---- the client's socket ---- */
+
+static bool receive(connection *c)
+{
+    char bytes[READ_STEP];
+    size_t got = 0;
+    bool again = false;
+    if (pf_pipe_read(c->peer.socket, bytes, sizeof bytes, &got, &again, NULL) != SLUICE_OK || got == 0)
+        return again;
+    return c->tls ? bolt_tls_decrypt(c->tls, bytes, got, &c->session.in)
+                  : pf_buffer_append(&c->session.in, bytes, got, NULL) == SLUICE_OK;
+}
+
+static sluice_status flush(bolt_session *session)
+{
+    connection *c = (connection *)session;
+    pf_buffer *bytes = c->tls ? &c->cipher : &session->out;
+    bool good = !c->tls || bolt_tls_encrypt(c->tls, &session->out, &c->cipher);
+    good =
+        good && pf_connection_send(c->peer.socket, bytes->data, bytes->length, (int)server.config->idle_seconds * 1000);
+    pf_buffer_reuse(&session->out);
+    pf_buffer_reuse(&c->cipher);
+    return good ? SLUICE_OK : pf_fail(&session->error, SLUICE_CANCELLED, "the client stopped reading");
+}
+
+/* ---- the supervisor ---- */
+
+/* The supervisor then cancels a read, and lets a write finish. */
+static void drop_link(connection *c)
+{
+    co_call_close(c->peer.link);
+    c->peer.link = NULL;
+}
+
+static sluice_status authorize(connection *c, sluice_error *err)
+{
+    bolt_session *session = &c->session;
+    pf_buffer params = {0};
+    st_tree *tree = NULL;
+    const st_node *result = NULL;
+    st_json json;
+    sluice_status status;
+    c->checked_ns = pf_monotonic_ns();
+    st_json_begin(&json, &params);
+    st_json_object(&json);
+    op_put_text(&json, "graph", session->home.graph);
+    op_put_text(&json, "token", session->token);
+    op_put_bool(&json, "any_graph", strcmp(session->home.graph, BOLT_ANY_GRAPH) == 0);
+    st_json_object_end(&json);
+    PF_GOTO(status, done, st_json_end(&json, false, err));
+    PF_GOTO(status, done, pf_buffer_append(&params, "", 1, err));
+    PF_GOTO(status, done, api_peer_link(&c->peer, server.socket, err));
+    PF_GOTO(status, done, co_call_ask(c->peer.link, "authorize", (const char *)params.data, &tree, &result, err));
+    PF_GOTO(status, done, host_check_role((host_role)op_member_number(result, "role"), HOST_READER, err));
+    c->graph_number = (uint32_t)op_member_number(result, "number");
+    (void)snprintf(session->home.graph, sizeof session->home.graph, "%s", op_member_text(result, "graph"));
+done:
+    if (status != SLUICE_OK)
+        drop_link(c);
+    st_tree_free(tree);
+    pf_buffer_free(&params);
+    return status;
+}
+
+static sluice_status log_on(bolt_session *session)
+{
+    connection *c = (connection *)session;
+    bool full = false;
+    c->graph_number = 0;
+    PF_TRY(authorize(c, &session->error));
+    return api_peer_admit(&c->peer, session->home.graph, server.config->connections, &full, &session->error);
+}
+
+/* The unfetched results of one graph share `max_results`, which bounds its temporary files. */
+static sluice_status take_rows(connection *c, const job *j, const st_node *text, sluice_error *err)
+{
+    PF_TRY(bolt_result_add(j->result, text->text, text->length, err));
+    if (!j->result->file || api_peer_hold(&c->peer, bolt_session_held(&c->session)) <= server.config->max_body)
+        return SLUICE_OK;
+    const sluice_status status = c->peer.held > server.config->max_body ? SLUICE_RESOURCE_LIMIT : SLUICE_QUEUE_FULL;
+    pf_fail(err, status, "the unfetched results of this graph exceed %llu bytes",
+            (unsigned long long)server.config->max_body);
+    pf_hint(err, "return fewer rows at a time, or ask the host's operator to raise \"max_results\"");
+    return status;
+}
+
+static sluice_status take_failure(void *context, const st_node *event, sluice_error *err)
+{
+    (void)context;
+    return op_read_error(event, err);
+}
+
+static sluice_status take_end(const job *j, const st_node *message, sluice_error *err)
+{
+    static const char failure[] = OP_EVENT_ERROR;
+    if (!op_member(message, "result"))
+        return co_call_error(op_member(message, "error"), err);
+    if (op_member_number(op_member(message, "result"), "exit") == 0)
+        return SLUICE_OK;
+    const uint8_t *line =
+        j->events.length ? memmem(j->events.data, j->events.length, failure, sizeof failure - 1) : NULL;
+    const uint8_t *end = line ? memchr(line, '\n', j->events.length - (size_t)(line - j->events.data)) : NULL;
+    if (end)
+        return op_with_document(line, (size_t)(end - line), take_failure, NULL, err);
+    pf_fail(err, SLUICE_INTERNAL, "the job failed, and its error was lost");
+    err->committed = err->acknowledged = SLUICE_UNKNOWN;
+    return SLUICE_INTERNAL;
+}
+
+static sluice_status take_message(connection *c, job *j, const st_node *message, sluice_error *err)
+{
+    const st_node *params = op_member(message, "params"), *text = op_member(params, "text");
+    j->ended = !params;
+    if (j->ended)
+        return take_end(j, message, err);
+    if (op_member_number(params, "attempt") != j->attempt) { /* a runner died, and the next one says everything again */
+        j->attempt = op_member_number(params, "attempt");
+        j->events.length = 0;
+        bolt_result_free(j->result);
+    }
+    if (!text)
+        return SLUICE_OK;
+    if (op_member_number(params, "stream") == 1)
+        return take_rows(c, j, text, err);
+    return j->events.length < AHEAD_MAX ? pf_buffer_append(&j->events, text->text, text->length, err) : SLUICE_OK;
+}
+
+static sluice_status take_messages(connection *c, job *j, sluice_error *err)
+{
+    if (co_call_receive(c->peer.link, NULL) != SLUICE_OK)
+        return pf_fail(err, SLUICE_WRITER_BUSY, "the host stopped during the request");
+    while (!j->ended) {
+        st_tree *tree = NULL;
+        PF_TRY(co_call_next(c->peer.link, &tree, err));
+        if (!tree)
+            break;
+        sluice_status status = take_message(c, j, st_tree_root(tree), err);
+        st_tree_free(tree);
+        PF_TRY(status);
+    }
+    return SLUICE_OK;
+}
+
+/* A cancelled job is still awaited, because only its reply shows whether it has committed. */
+static sluice_status await_job(connection *c, job *j, sluice_error *err)
+{
+    const bolt_session *session = &c->session;
+    const pf_deadline deadline = session->transaction.deadline;
+    for (bool cancelled = false; !j->ended;) {
+        const int descriptors[] = {co_call_descriptor(c->peer.link),
+                                   session->in.length - session->taken < AHEAD_MAX ? c->peer.socket : -1};
+        const int64_t left_ms = (deadline.monotonic_ns - pf_monotonic_ns()) / 1000000 + 1;
+        const int timeout_ms = cancelled || left_ms > INT32_MAX ? -1 : left_ms > 0 ? (int)left_ms : 0;
+        bool ready[2];
+        if (!pf_await_input(descriptors, c->peer.socket, timeout_ms, ready) || (ready[1] && !receive(c))) {
+            c->session.state = BOLT_CLOSED;
+            return pf_fail(err, SLUICE_CANCELLED, "the client closed the connection");
+        }
+        PF_TRY(ready[0] ? take_messages(c, j, err) : SLUICE_OK);
+        if (!j->ended && !cancelled && (pf_deadline_passed(deadline) || bolt_session_sees_reset(session))) {
+            cancelled = true;
+            PF_TRY(co_call_send(c->peer.link, "cancel", "{}", NULL, 0, err));
+        }
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status submit(bolt_session *session, const char *params, bolt_result *result)
+{
+    connection *c = (connection *)session;
+    sluice_error *err = &session->error;
+    job j = {.result = result};
+    PF_TRY(api_peer_link(&c->peer, server.socket, err));
+    sluice_status status = co_call_send(c->peer.link, "submit", params, NULL, 0, err);
+    if (status == SLUICE_RESOURCE_LIMIT)
+        pf_hint(err, "it has all statements of the transaction, and their parameters; use several transactions");
+    if (status == SLUICE_OK && (status = await_job(c, &j, err)) != SLUICE_OK && !j.ended)
+        err->committed = err->acknowledged = SLUICE_UNKNOWN;
+    if (!j.ended)
+        drop_link(c);
+    pf_buffer_free(&j.events);
+    return status;
+}
+
+/* A token is named only once the supervisor has accepted it: anything else may be a mistyped secret. */
+static void record(bolt_session *session, const char *operation)
+{
+    const connection *c = (const connection *)session;
+    const sluice_status code = session->error.code;
+    pf_sha256 digest;
+    server.shared->responses[code]++;
+    const bool refused = code == SLUICE_PERMISSION || code == SLUICE_QUEUE_FULL;
+    if (!refused && !server.shared->access_log)
+        return;
+    const bool known = c->graph_number && pf_sha256_parse(session->token, &digest);
+    const host_caller caller = known ? host_token_caller(&digest) : (host_caller){"-"};
+    host_log_as(server.shared->log_json);
+    if (refused)
+        host_audit_refusal(caller, operation, c->graph_number, 0, code);
+    if (server.shared->access_log)
+        host_log("info", "bolt-request", "operation=%s by=%s graph=%u code=%s ms=%lld", operation, caller.text,
+                 c->graph_number, sluice_status_name(code),
+                 (long long)((pf_monotonic_ns() - session->began_ns) / 1000000));
+}
+
+/* ---- connections ---- */
+
+static bool is_over(int64_t since_ns)
+{
+    return pf_monotonic_ns() - since_ns > server.config->idle_seconds * INT64_C(1000000000);
+}
+
+static bool is_revoked(connection *c)
+{
+    PF_ERROR(error);
+    return c->peer.graph[0] && is_over(c->checked_ns) && authorize(c, &error) == SLUICE_PERMISSION;
+}
+
+/* Returns false when the connection is to be closed. */
+static bool take_turn(connection *c)
+{
+    bolt_session *session = &c->session;
+    const bool busy = bolt_session_is_busy(session);
+    const int descriptors[] = {c->peer.socket, busy ? -1 : server.stop[0]};
+    bool ready[2];
+    if (!pf_await_input(descriptors, -1, busy ? BUSY_MS : (int)server.config->idle_seconds * 1000, ready))
+        return false;
+    if (!busy)
+        session->active_ns = pf_monotonic_ns();
+    else if (is_over(session->active_ns))
+        bolt_session_expire(session);
+    if (ready[0] ? !receive(c) : ready[1])
+        return false;
+    bolt_session_serve(session);
+    if (c->peer.held > 0)
+        (void)api_peer_hold(&c->peer, bolt_session_held(session));
+    return session->state != BOLT_CLOSED && !is_revoked(c);
+}
+
+static void close_connection(connection *c)
+{
+    api_peer_remove(&c->peer);
+    pf_descriptor_close(&c->peer.socket);
+    bolt_session_free(&c->session);
+    bolt_tls_close(c->tls);
+    pf_buffer_free(&c->cipher);
+    free(c);
+    server.threads--;
+}
+
+static void *serve_connection(void *context)
+{
+    connection *c = context;
+    for (bool goes_on = !server.config->key || (c->tls = bolt_tls_open()); goes_on;)
+        goes_on = take_turn(c);
+    close_connection(c);
+    return NULL;
+}
+
+static void accept_connection(void)
+{
+    static const bolt_port port = {log_on, submit, flush, record};
+    int socket = -1;
+    if (pf_connection_accept(server.listener, &socket, NULL) != SLUICE_OK) /* no descriptor is left */
+        pf_sleep_until(pf_deadline_in_ms(TICK_MS).monotonic_ns);
+    const bool fits = socket >= 0 && server.threads < 2 * server.config->connections + API_SPARE;
+    connection *c = fits ? calloc(1, sizeof *c) : NULL;
+    if (!c) {
+        pf_descriptor_close(&socket);
+        return;
+    }
+    c->session.port = &port;
+    c->session.config = server.config;
+    c->session.number = ++server.accepted;
+    api_peer_add(&c->peer, socket, server.config->connections);
+    server.threads++;
+    if (!pf_connection_thread(serve_connection, c))
+        close_connection(c);
+}
+
+sluice_status bolt_start(const host_api_config *config, const char *socket, int listener, api_shared *shared,
+                         sluice_error *err)
+{
+    server.config = config;
+    server.socket = socket;
+    server.shared = shared;
+    server.listener = listener;
+    PF_TRY(config->key ? bolt_tls_load(config, err) : SLUICE_OK);
+    PF_TRY(pf_socket_pair(server.stop, err));
+    PF_TRY(pf_watch_open(&server.watch, err)); /* before there are threads, which inherit the signal mask */
+    return pf_watch_descriptor(server.watch, listener, 0, true, false, err);
+}
+
+void bolt_serve(void)
+{
+    while (server.listener >= 0 || server.threads > 0) {
+        pf_event event = {0};
+        PF_ALWAYS(pf_watch_next(server.watch, pf_deadline_in_ms(server.listener >= 0 ? TICK_MS : 10), &event, NULL) ==
+                  SLUICE_OK);
+        if (event.kind == PF_EVENT_DESCRIPTOR && server.listener >= 0)
+            accept_connection();
+        if (event.kind == PF_EVENT_INTERRUPT && server.listener >= 0) {
+            pf_watch_descriptor_forget(server.watch, server.listener);
+            pf_descriptor_close(&server.listener);
+            pf_descriptor_close(&server.stop[1]);
+        }
+        (void)api_peers_tick();
+        host_audit_tick();
+    }
+}

@@ -1,0 +1,390 @@
+#include "host/bolt/session.h"
+#include "host/socket/access.h"
+#include <inttypes.h>
+#include <stdio.h>
+
+#define HANDSHAKE_BYTES 20u /* a magic number and four offers */
+#define MINOR_MAX       4u
+#define CHUNK_MAX       UINT16_MAX
+#define FLUSH_BYTES     ((size_t)64 << 10)
+#define ROUTE_SECONDS   300u
+
+enum { GOODBYE = 0x02, RESET = 0x0F, ROLLBACK = 0x13, SUCCESS = 0x70, RECORD = 0x71, IGNORED = 0x7E, FAILURE = 0x7F };
+
+/* ---- responses ---- */
+
+/* `json`: the only field; NULL: none. After a failure `out` has nothing of the message. */
+static sluice_status send_message(bolt_session *session, uint8_t tag, const char *json, size_t length)
+{
+    pf_buffer *packed = &session->packed, *out = &session->out;
+    packed->length = 0;
+    PF_TRY(pf_buffer_append(packed, (const uint8_t[]){json ? BOLT_STRUCTURE + 1 : BOLT_STRUCTURE, tag}, 2,
+                            &session->error));
+    PF_TRY(json ? bolt_pack(&session->cx, json, length, packed) : SLUICE_OK);
+    PF_TRY(pf_buffer_reserve(out, packed->length + 2 * (packed->length / CHUNK_MAX + 2), &session->error));
+    for (size_t at = 0, size = 1; size > 0; at += size) { /* an empty chunk ends it */
+        size = packed->length - at < CHUNK_MAX ? packed->length - at : CHUNK_MAX;
+        out->data[out->length++] = (uint8_t)(size >> 8);
+        out->data[out->length++] = (uint8_t)size;
+        memcpy(out->data + out->length, packed->data + at, size);
+        out->length += size;
+    }
+    if (out->length < FLUSH_BYTES || session->port->flush(session) == SLUICE_OK)
+        return SLUICE_OK;
+    session->state = BOLT_CLOSED;
+    return session->error.code;
+}
+
+sluice_status bolt_send_record(bolt_session *session, const char *json, size_t length)
+{
+    return send_message(session, RECORD, json, length);
+}
+
+static void begin_reply(bolt_session *session)
+{
+    session->reply_text.length = 0;
+    st_json_begin(&session->reply, &session->reply_text);
+    st_json_object(&session->reply);
+}
+
+static sluice_status send_reply(bolt_session *session, uint8_t tag)
+{
+    st_json_object_end(&session->reply);
+    PF_TRY(st_json_end(&session->reply, false, &session->error));
+    return send_message(session, tag, (const char *)session->reply_text.data, session->reply_text.length);
+}
+
+sluice_status bolt_refuse(bolt_session *session, sluice_status status, const char *code, const char *message)
+{
+    session->code = code;
+    return pf_fail(&session->error, status, "%s", message);
+}
+
+static void send_failure(bolt_session *session)
+{
+    const char *code = session->code ? session->code : bolt_code_of(&session->error);
+    const bool goes_on = (session->state == BOLT_READY || session->state == BOLT_FAILED) &&
+                         strcmp(code, BOLT_INVALID) != 0 && strcmp(code, BOLT_UNAUTHORIZED) != 0;
+    bolt_transaction_end(&session->transaction);
+    if (session->state == BOLT_CLOSED)
+        return;
+    begin_reply(session);
+    bolt_put_failure(&session->reply, &session->error, code);
+    session->state = send_reply(session, FAILURE) == SLUICE_OK && goes_on ? BOLT_FAILED : BOLT_CLOSED;
+}
+
+/* ---- databases ---- */
+
+qy_value bolt_member(qy_value map, const char *name, qy_kind kind)
+{
+    const qy_value *found = map.kind == QY_MAP ? qy_map_find(map, qy_cstring(name)) : NULL;
+    return found && found->kind == kind ? *found : qy_null();
+}
+
+/* Leaves the parts that the name lacks as they are. */
+static bool parse_database(qy_value name, bolt_database *database)
+{
+    if (name.length == 0)
+        return true;
+    const char *slash = memchr(name.text, '/', name.length);
+    const size_t graph = slash ? (size_t)(slash - name.text) : name.length, branch = name.length - graph - !!slash;
+    if (graph == 0 || graph >= API_NAME_BYTES || (slash && branch == 0) || branch >= API_NAME_BYTES ||
+        memchr(name.text, 0, name.length))
+        return false;
+    if (qy_compare_text(qy_string(name.text, graph), qy_cstring(BOLT_ANY_GRAPH)) != 0)
+        memcpy((*database = (bolt_database){0}, database->graph), name.text, graph);
+    if (slash)
+        (void)snprintf(database->branch, sizeof database->branch, "%.*s", (int)branch, slash + 1);
+    return true;
+}
+
+sluice_status bolt_choose_database(bolt_session *session, qy_value extra, bolt_database *ret_database)
+{
+    *ret_database = session->home;
+    if (bolt_member(extra, "imp_user", QY_STRING).length > 0)
+        return bolt_refuse(session, SLUICE_PERMISSION, NULL, "a token cannot impersonate a user");
+    if (parse_database(bolt_member(extra, "db", QY_STRING), ret_database))
+        return SLUICE_OK;
+    return bolt_refuse(session, SLUICE_INVALID_NAME, "Neo.ClientError.Database.DatabaseNotFound",
+                       "the name of a database is GRAPH or GRAPH/BRANCH");
+}
+
+void bolt_put_database(bolt_session *session, const bolt_database *database)
+{
+    char name[sizeof *database];
+    (void)snprintf(name, sizeof name, "%s%s%s", database->graph, database->branch[0] ? "/" : "", database->branch);
+    op_put_text(&session->reply, "db", name);
+}
+
+/* ---- messages of the connection ---- */
+
+static sluice_status log_on(bolt_session *session)
+{
+    const qy_value secret = bolt_member(session->fields[0], "credentials", QY_STRING);
+    session->home = (bolt_database){.graph = BOLT_ANY_GRAPH};
+    if (secret.length == 0)
+        return host_fail_unauthenticated("the client sent no token", &session->error);
+    if (!parse_database(bolt_member(session->fields[0], "principal", QY_STRING), &session->home))
+        return host_fail_unauthenticated("the user is not GRAPH or GRAPH/BRANCH", &session->error);
+    const pf_sha256 digest = pf_sha256_of(secret.text, secret.length);
+    pf_sha256_text(&digest, session->token);
+    PF_TRY(session->port->log_on(session));
+    session->state = BOLT_READY;
+    return SLUICE_OK;
+}
+
+static sluice_status hello(bolt_session *session)
+{
+    char id[32];
+    (void)snprintf(id, sizeof id, "bolt-%" PRIu64, session->number);
+    op_put_text(&session->reply, "server", session->config->server_agent);
+    op_put_text(&session->reply, "connection_id", id);
+    session->state = BOLT_LOGON;
+    return session->minor == 0 ? log_on(session) : SLUICE_OK;
+}
+
+static sluice_status log_off(bolt_session *session)
+{
+    session->token[0] = '\0';
+    session->state = BOLT_LOGON;
+    return SLUICE_OK;
+}
+
+static sluice_status reset(bolt_session *session)
+{
+    bolt_transaction_end(&session->transaction);
+    session->expired = false;
+    session->state = BOLT_READY;
+    return SLUICE_OK;
+}
+
+/* This server has every role, at the address by which the client knows it. */
+static sluice_status route(bolt_session *session)
+{
+    static const char *const roles[] = {"ROUTE", "READ", "WRITE"};
+    const qy_value name = bolt_member(session->fields[2], "db", QY_STRING);
+    qy_value address = bolt_member(session->fields[0], "address", QY_STRING);
+    st_json *json = &session->reply;
+    bolt_database database;
+    address = address.length > 0 ? address : qy_cstring(session->config->listen);
+    PF_TRY(bolt_choose_database(session, session->fields[2], &database));
+    op_put_object(json, "rt");
+    op_put_number(json, "ttl", ROUTE_SECONDS);
+    if (name.length > 0) { /* a driver looks the table up by the name that it gave */
+        st_json_name(json, "db");
+        st_json_bytes_text(json, name.text, name.length);
+    } else {
+        bolt_put_database(session, &database);
+    }
+    op_put_array(json, "servers");
+    for (size_t i = 0; i < sizeof roles / sizeof *roles; i++) {
+        st_json_object(json);
+        op_put_text(json, "role", roles[i]);
+        op_put_array(json, "addresses");
+        st_json_bytes_text(json, address.text, address.length);
+        st_json_array_end(json);
+        st_json_object_end(json);
+    }
+    st_json_array_end(json);
+    st_json_object_end(json);
+    return SLUICE_OK;
+}
+
+static sluice_status ignore(bolt_session *session)
+{
+    (void)session;
+    return SLUICE_OK;
+}
+
+/* ---- requests ---- */
+
+enum { AT_HELLO = 1, AT_LOGON = 2, AT_REST = 4, BEGUN = 8, FETCHING = 16, AT_FAILURE = 32 };
+
+static const struct request {
+    uint8_t tag;
+    unsigned phases;    /* in which it may come */
+    const char *fields; /* m: a map; s: a string; ?: anything */
+    bolt_handler *handle;
+    const char *operation; /* for the log and the metrics; NULL: only if it fails */
+} requests[] = {
+    {0x10, AT_REST | BEGUN, "smm", bolt_run, "query"},
+    {0x3F, BEGUN | FETCHING, "m", bolt_pull, NULL},
+    {0x2F, BEGUN | FETCHING, "m", bolt_discard, NULL},
+    {0x11, AT_REST, "m", bolt_begin, NULL},
+    {0x12, BEGUN, "", bolt_commit, "commit"},
+    {ROLLBACK, BEGUN, "", reset, NULL},
+    {RESET, AT_REST | BEGUN | FETCHING | AT_FAILURE, "", reset, NULL},
+    {0x01, AT_HELLO, "m", hello, NULL},
+    {0x6A, AT_LOGON, "m", log_on, "logon"},
+    {0x6B, AT_REST, "", log_off, NULL},
+    {0x66, AT_REST, "m??", route, NULL},
+    {0x54, AT_REST, "?", ignore, NULL}, /* TELEMETRY */
+};
+
+static unsigned phase_of(const bolt_session *session)
+{
+    if (session->state != BOLT_READY)
+        return session->state == BOLT_HELLO ? AT_HELLO : session->state == BOLT_LOGON ? AT_LOGON : AT_FAILURE;
+    return session->transaction.begun ? BEGUN : session->transaction.cursor_count > 0 ? FETCHING : AT_REST;
+}
+
+static sluice_status handle(bolt_session *session, const struct request *request)
+{
+    qy_value fields;
+    if (session->expired && request && request->tag != RESET && request->tag != ROLLBACK) {
+        pf_fail(&session->error, SLUICE_TIMEOUT,
+                "the transaction or result was unused for %u s, and has been discarded", session->config->idle_seconds);
+        pf_hint(&session->error, "pause less, or ask the host's operator to raise \"idle_seconds\"");
+        return SLUICE_TIMEOUT;
+    }
+    if (!request || !(session->expired || request->phases & phase_of(session)))
+        return bolt_refuse(session, SLUICE_USAGE, BOLT_INVALID, "this message is unknown, or not allowed now");
+    if (session->oversized) {
+        pf_fail(&session->error, SLUICE_RESOURCE_LIMIT, "a message has at most %zu bytes",
+                session->state < BOLT_READY ? BOLT_ANONYMOUS_MAX : BOLT_MESSAGE_MAX);
+        pf_hint(&session->error, "send large parameters in several statements");
+        return SLUICE_RESOURCE_LIMIT;
+    }
+    sluice_status status = bolt_unpack(&session->cx, session->message.data, session->message.length,
+                                       session->state == BOLT_READY, &fields);
+    session->code = status == SLUICE_INPUT_SYNTAX && !session->error.details[0] ? BOLT_INVALID : NULL;
+    PF_TRY(status);
+    bool fits = fields.length == strlen(request->fields);
+    for (size_t i = 0; fits && i < fields.length; i++)
+        fits = request->fields[i] == '?' || fields.items[i].kind == (request->fields[i] == 'm' ? QY_MAP : QY_STRING);
+    if (!fits)
+        return bolt_refuse(session, SLUICE_USAGE, BOLT_INVALID, "the message has the wrong fields");
+    session->fields = fields.items;
+    begin_reply(session);
+    PF_TRY(request->handle(session));
+    return send_reply(session, SUCCESS);
+}
+
+static void answer(bolt_session *session)
+{
+    const uint8_t tag = session->message.length >= 2 ? session->message.data[1] : 0;
+    const struct request *request = NULL;
+    for (size_t i = 0; i < sizeof requests / sizeof *requests && !request; i++)
+        request = requests[i].tag == tag ? &requests[i] : NULL;
+    session->cx = (qy_context){.arena = &session->arena, .err = &session->error};
+    session->code = NULL;
+    session->began_ns = pf_monotonic_ns();
+    pf_error_clear(&session->error);
+    if (tag == GOODBYE) {
+        session->state = BOLT_CLOSED;
+    } else if (session->state == BOLT_FAILED && tag != RESET) {
+        session->state = send_message(session, IGNORED, NULL, 0) == SLUICE_OK ? BOLT_FAILED : BOLT_CLOSED;
+    } else {
+        const bool failed = handle(session, request) != SLUICE_OK;
+        if (failed)
+            send_failure(session);
+        if (failed || request->operation)
+            session->port->record(session, request && request->operation ? request->operation : "-");
+    }
+    qy_context_free(&session->cx);
+    pf_arena_reset(&session->arena);
+    pf_buffer_reuse(&session->message);
+    pf_buffer_reuse(&session->packed);
+    pf_buffer_reuse(&session->reply_text);
+    session->oversized = false;
+    session->active_ns = pf_monotonic_ns();
+}
+
+/* ---- framing ---- */
+
+/* An offer is a reserved byte, a count of earlier minor versions, a minor and a major version. */
+static void shake_hands(bolt_session *session)
+{
+    const uint8_t *bytes = session->in.data;
+    uint8_t chosen[4] = {0};
+    session->taken = HANDSHAKE_BYTES;
+    session->state = BOLT_CLOSED;
+    if (memcmp(bytes, "\x60\x60\xB0\x17", 4) != 0)
+        return;
+    for (const uint8_t *offer = bytes + 4; offer < bytes + HANDSHAKE_BYTES && !chosen[3]; offer += 4) {
+        if (offer[3] == 5 && offer[2] <= MINOR_MAX + offer[1]) {
+            session->minor = chosen[2] = offer[2] < MINOR_MAX ? offer[2] : MINOR_MAX;
+            chosen[3] = 5;
+        }
+    }
+    if (pf_buffer_append(&session->out, chosen, sizeof chosen, NULL) == SLUICE_OK && chosen[3])
+        session->state = BOLT_HELLO;
+}
+
+/* Takes the size of a chunk, or its bytes. False if more input is needed. */
+static bool take_input(bolt_session *session)
+{
+    const size_t left = session->in.length - session->taken;
+    if (left < (session->chunk ? 1u : 2u))
+        return false;
+    const uint8_t *bytes = session->in.data + session->taken;
+    if (session->chunk == 0) {
+        session->taken += 2;
+        session->chunk = (size_t)bytes[0] << 8 | bytes[1];
+        if (session->chunk == 0 && session->message.length > 0) /* alone, an empty chunk is a heartbeat */
+            answer(session);
+        return true;
+    }
+    const size_t size = left < session->chunk ? left : session->chunk;
+    const size_t room = (session->state < BOLT_READY ? BOLT_ANONYMOUS_MAX : BOLT_MESSAGE_MAX) - session->message.length;
+    session->oversized |= size > room;
+    session->taken += size;
+    session->chunk -= size;
+    if (pf_buffer_append(&session->message, bytes, size < room ? size : room, NULL) != SLUICE_OK)
+        session->state = BOLT_CLOSED;
+    return true;
+}
+
+void bolt_session_serve(bolt_session *session)
+{
+    if (session->state == BOLT_HANDSHAKE && session->in.length >= HANDSHAKE_BYTES)
+        shake_hands(session);
+    while (session->state != BOLT_HANDSHAKE && session->state != BOLT_CLOSED && take_input(session))
+        continue;
+    session->in.length -= session->taken;
+    if (session->taken > 0)
+        memmove(session->in.data, session->in.data + session->taken, session->in.length);
+    session->taken = 0;
+    if (session->port->flush(session) != SLUICE_OK)
+        session->state = BOLT_CLOSED;
+}
+
+bool bolt_session_sees_reset(const bolt_session *session)
+{
+    static const uint8_t message[] = {0, 2, BOLT_STRUCTURE, RESET, 0, 0};
+    size_t size = 0;
+    for (size_t at = session->taken; at + sizeof message <= session->in.length; at += 2 + size) {
+        const uint8_t *bytes = session->in.data + at;
+        if (size == 0 && memcmp(bytes, message, sizeof message) == 0)
+            return true;
+        size = (size_t)bytes[0] << 8 | bytes[1];
+    }
+    return false;
+}
+
+static bool is_receiving(const bolt_session *session)
+{
+    return session->in.length + session->chunk + session->message.length > 0;
+}
+
+bool bolt_session_is_busy(const bolt_session *session)
+{
+    return is_receiving(session) || session->transaction.begun || session->transaction.cursor_count > 0;
+}
+
+void bolt_session_expire(bolt_session *session)
+{
+    session->state = is_receiving(session) ? BOLT_CLOSED : session->state;
+    session->expired = true;
+    bolt_transaction_end(&session->transaction);
+}
+
+void bolt_session_free(bolt_session *session)
+{
+    pf_buffer *const buffers[] = {&session->in, &session->out, &session->message, &session->reply_text,
+                                  &session->packed};
+    for (size_t i = 0; i < sizeof buffers / sizeof(pf_buffer *); i++)
+        pf_buffer_free(buffers[i]);
+    bolt_transaction_end(&session->transaction);
+    pf_arena_free(&session->arena);
+}

@@ -1,0 +1,124 @@
+/*
+ * One connection's state in the protocol Bolt 5.0 to 5.4 (docs/bolt.md). It does no I/O but through its port.
+ *
+ *   session.c      framing, the states, and the messages that concern the connection
+ *   transaction.c  the messages that run statements and fetch their rows
+ *   errors.c       Neo4j's codes for our errors
+ *
+ *   HANDSHAKE -> HELLO -> LOGON <-> READY <-> FAILED, until RESET
+ *
+ * A failure before READY, and one of the protocol or the token, closes the connection. Any other ends the transaction.
+ * The host keeps nothing for a transaction: the session sends the earlier statements with each (docs/http.md).
+ */
+#ifndef HOST_BOLT_SESSION_H
+#define HOST_BOLT_SESSION_H
+
+#include "host/api/peers.h"
+#include "host/bolt/packstream.h"
+#include "host/bolt/result.h"
+#include "host/config.h"
+#include "ops/document.h"
+#include "platform/clock.h"
+
+#define BOLT_ANONYMOUS_MAX ((size_t)8 << 10) /* bytes of a message before READY */
+#define BOLT_MESSAGE_MAX   ((size_t)1 << 20)
+#define BOLT_RESULTS_MAX   32u     /* with unfetched rows */
+#define BOLT_ANY_GRAPH     "neo4j" /* what clients name by default */
+
+#define BOLT_UNAUTHORIZED "Neo.ClientError.Security.Unauthorized"
+#define BOLT_INVALID      "Neo.ClientError.Request.Invalid"
+
+typedef enum bolt_state { BOLT_HANDSHAKE, BOLT_HELLO, BOLT_LOGON, BOLT_READY, BOLT_FAILED, BOLT_CLOSED } bolt_state;
+
+typedef struct bolt_database { /* named GRAPH or GRAPH/BRANCH */
+    char graph[API_NAME_BYTES], branch[API_NAME_BYTES];
+} bolt_database;
+
+typedef struct bolt_cursor {
+    bolt_result result;
+    int64_t number; /* among the statements of its transaction */
+    const char *type;
+} bolt_cursor;
+
+typedef struct bolt_transaction { /* also of a single statement; zeroed when there is none */
+    bool begun;                   /* by BEGIN */
+    bool reads_only, writes, quiet;
+    bolt_database database;
+    pf_deadline deadline;
+    pf_id operation;
+    char at[PF_ID_TEXT];  /* the commit that its first statement read; "": none yet */
+    char *message;        /* for the commit; or NULL */
+    pf_buffer statements; /* as JSON, between commas */
+    char *definition[2];  /* the text and parameters of its statement, if that changes the schema */
+    int64_t count;
+    bolt_cursor cursors[BOLT_RESULTS_MAX];
+    uint32_t cursor_count;
+} bolt_transaction;
+
+typedef struct bolt_session bolt_session;
+
+typedef struct bolt_port { /* errors go to session->error */
+    /* Checks `token` for home.graph, and replaces BOLT_ANY_GRAPH there with the token's graph. */
+    sluice_status (*log_on)(bolt_session *session);
+    /* Calls `submit` and waits. It may append to `in`, and cancels at a RESET or at the transaction's deadline. */
+    sluice_status (*submit)(bolt_session *session, const char *params, bolt_result *result);
+    sluice_status (*flush)(bolt_session *session);                /* sends and empties `out` */
+    void (*record)(bolt_session *session, const char *operation); /* a message has been answered */
+} bolt_port;
+
+struct bolt_session { /* zero it, then set the first three fields */
+    const bolt_port *port;
+    const host_api_config *config;
+    uint64_t number;
+
+    bolt_state state;
+    unsigned minor;
+    pf_buffer in, out; /* plain bytes of the connection */
+    size_t taken;      /* of `in` */
+    size_t chunk;      /* bytes that the current chunk still has */
+    pf_buffer message; /* as far as it has come; then its response */
+    bool oversized;    /* `message` has only its start */
+    bool expired;      /* the transaction was ended for being idle, which the client has yet to learn */
+    int64_t active_ns; /* when the last message was answered, or the first after a rest began */
+    int64_t began_ns;  /* of the current one */
+    char token[PF_SHA256_TEXT];
+    bolt_database home;
+    bolt_transaction transaction;
+
+    /* Of the current message */
+    qy_context cx;
+    pf_arena arena;
+    const qy_value *fields;
+    st_json reply; /* an open object, for SUCCESS */
+    pf_buffer reply_text, packed;
+    sluice_error error;
+    const char *code; /* of the error; NULL: by bolt_code_of */
+};
+
+/* Answers the complete messages in `in`, and flushes. */
+void bolt_session_serve(bolt_session *session);
+/* Has it a transaction, unfetched rows or a part of a message? */
+bool bolt_session_is_busy(const bolt_session *session);
+void bolt_session_expire(bolt_session *session);           /* ends those */
+bool bolt_session_sees_reset(const bolt_session *session); /* among the messages that follow the current one */
+uint64_t bolt_session_held(const bolt_session *session);   /* bytes of temporary files */
+void bolt_session_free(bolt_session *session);
+
+/* ---- between its files ---- */
+
+sluice_status bolt_refuse(bolt_session *session, sluice_status status, const char *code, const char *message);
+sluice_status bolt_send_record(bolt_session *session, const char *json, size_t length);
+/* A member of a map. Null if it is absent or has another kind. */
+qy_value bolt_member(qy_value map, const char *name, qy_kind kind);
+/* By the members "db" and "imp_user"; the default is `home`. */
+sluice_status bolt_choose_database(bolt_session *session, qy_value extra, bolt_database *ret_database);
+void bolt_put_database(bolt_session *session, const bolt_database *database);
+
+typedef sluice_status bolt_handler(bolt_session *session);
+bolt_handler bolt_begin, bolt_run, bolt_pull, bolt_discard, bolt_commit;
+void bolt_transaction_end(bolt_transaction *transaction);
+
+const char *bolt_code_of(const sluice_error *error);
+void bolt_put_failure(st_json *json, const sluice_error *error, const char *code);
+
+#endif

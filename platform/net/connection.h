@@ -1,0 +1,16 @@
+/*
+ * TCP connections of a server that gives each one a thread. Their descriptors never wait (local_socket.h).
+ */
+#ifndef PLATFORM_NET_CONNECTION_H
+#define PLATFORM_NET_CONNECTION_H
+
+#include "platform/net/local_socket.h"
+
+/* As pf_socket_accept. The connection sends small messages at once, and breaks some minutes after its peer has vanished. */
+sluice_status pf_connection_accept(int listener, int *ret_fd, sluice_error *err);
+/* Sends all bytes. False if the peer is gone, or has taken nothing for `stall_ms`. */
+bool pf_connection_send(int fd, const void *bytes, size_t length, int stall_ms);
+/* Starts a detached thread with a small stack. Only for a process that never forks. */
+bool pf_connection_thread(void *(*serve)(void *context), void *context);
+
+#endif

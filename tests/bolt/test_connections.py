@@ -1,0 +1,134 @@
+"""What no driver does: other versions, broken messages, abandoned transactions, floods; and the gateway's life."""
+
+import os
+import re
+import signal
+
+from bolting import (BEGIN, COMMIT, DISCARD, ENDLESS, FAILURE, HELLO, IGNORED, LOGOFF, LOGON, PULL, RECORD, RESET, RUN,
+                     SUCCESS, Bare, BoltTest, message)
+from support.program import main
+
+CLOSED = (None, b"")
+
+
+class Connections(BoltTest):
+    def refused(self, response: tuple[int | None, bytes], text: bytes) -> None:
+        self.assertEqual(response[0], FAILURE)
+        self.assertIn(text, response[1])
+
+    def test_versions_and_broken_messages(self) -> None:
+        self.host("G")
+        for offer, version in (("000001ff00080805", "0405"), ("00000205", "0205"), ("00020805", "0000"), ("00000404", "0000")):
+            client = Bare(self.port, bytes.fromhex(offer))
+            self.assertEqual(client.version.hex(), "0000" + version)
+            client.close()
+        client = Bare(self.port, b"\0\0\0\5")
+        self.assertEqual(client.ask(HELLO, {"credentials": "G-read"})[0], SUCCESS)
+        self.assertEqual(client.ask(RUN, "RETURN 1", {}, {})[0], SUCCESS)
+        client.close()
+
+        for token, request, text in (
+            (None, (RUN, "RETURN 1", {}, {}), b"Request.Invalid"),
+            (None, (HELLO, {"user_agent": "x" * 9000}), b"at most 8192 bytes"),
+            ("G-read", (RUN, "RETURN 1", {"a": b"\xd6\xff\xff\xff\xff"}, {}), b"truncated"),
+            ("G-read", (RUN, b"\x81\xff", {}, {}), b"not UTF-8"),
+            ("G-read", (RUN, "RETURN 1"), b"wrong fields"),
+            ("G-read", (PULL, {"n": 1}), b"not allowed now"),
+            ("G-read", (0x42,), b"unknown"),
+        ):
+            client = self.bare(token)
+            self.refused(client.ask(*request), text)
+            self.assertEqual(client.receive(), CLOSED)
+
+        client = self.bare()
+        for value, text in ((b"\x91" * 200 + b"\1", b"nest more than"), (b"\xb1t\xff", b"out of range"),
+                            (b"\xb3i\0\0\x83Mu/", b"unknown time zone")):
+            self.refused(client.ask(RUN, "RETURN $a", {"a": value}, {}), text)
+            self.assertEqual([client.ask(PULL, {"n": -1})[0], client.ask(RESET)[0]], [IGNORED, SUCCESS])
+        for byte in b"\0\0" + message(RUN, "UNWIND range(1, 3) AS i RETURN i", {}, {}):
+            client.socket.sendall(bytes([byte]))
+        self.assertEqual(client.receive()[0], SUCCESS)
+        self.assertEqual(client.ask(DISCARD, {"n": 2}), (SUCCESS, b"\xa1\x88has_more\xc3"))
+        self.assertEqual([client.ask(PULL, {"n": 5}), client.receive()[0]], [(RECORD, b"\x91\3"), SUCCESS])
+        self.assertEqual(client.ask(LOGOFF)[0], SUCCESS)
+        self.refused(client.ask(RUN, "RETURN 1", {}, {}), b"Request.Invalid")
+        self.end()
+
+    def test_a_reset_or_a_hang_up_cancels_a_statement(self) -> None:
+        self.host("G")
+        client = self.bare()
+        for ending in ("RETURN c", "CREATE (:N)"):
+            client.socket.sendall(message(RUN, ENDLESS + ending, {}, {}) + message(PULL, {"n": -1}))
+            self.until("it runs", self.running)
+            self.refused(client.ask(RESET), b"Transaction.Terminated")
+            self.assertEqual([client.receive()[0], client.receive()[0]], [IGNORED, SUCCESS])
+        client.socket.sendall(message(RUN, ENDLESS + "RETURN c", {}, {}))
+        self.until("it runs", self.running)
+        client.close()
+        self.until("it is cancelled", lambda: self.jobs()[-1]["state"] == "cancelled")
+        self.end()
+
+    def test_what_is_abandoned_ends_by_itself_and_holds_up_nobody(self) -> None:
+        self.host("G", "F", host={"workers": 1}, idle_seconds=1)
+        resting, abandoned, unread, revoked, partial = (self.bare(token) for token in ["G-admin"] * 3 + ["F-read", "G-read"])
+        self.assertEqual([abandoned.ask(BEGIN, {})[0], abandoned.ask(RUN, "CREATE (:N)", {}, {})[0]], [SUCCESS] * 2)
+        self.assertEqual(unread.ask(RUN, "UNWIND range(1, 16) AS i RETURN $pad", {"pad": "x" * 900000}, {})[0], SUCCESS)
+        unread.socket.sendall(message(PULL, {"n": -1}))
+        self.assertEqual(self.running(), 0)
+        self.assertEqual(revoked.ask(RUN, "RETURN 1", {}, {})[0], SUCCESS)
+        self.configure_bolt("G", host={"workers": 1}, idle_seconds=1)
+        self.reload()
+        partial.socket.sendall(b"\0\7\xb3")
+        self.assertEqual([partial.receive(), revoked.receive()], [CLOSED, CLOSED])
+        self.refused(abandoned.ask(COMMIT), b"TransactionTimedOut")
+        self.assertEqual(abandoned.ask(RESET)[0], SUCCESS)
+        self.until("two connections are left", lambda: len(os.listdir(f"/proc/{self.gateway()}/task")) == 3)
+        self.assertEqual(resting.ask(RUN, "MATCH (n) RETURN count(n)", {}, {})[0], SUCCESS)
+        self.assertEqual(resting.ask(PULL, {"n": 1}), (RECORD, b"\x91\0"))
+        self.end()
+
+    def test_connections_are_shared_and_anonymous_ones_evicted(self) -> None:
+        self.host("G", "F", connections=4)
+        tenants = [self.bare(), self.bare()]
+        third = self.bare(None)
+        third.ask(HELLO, {})
+        self.refused(third.ask(LOGON, {"credentials": "G-read"}), b"Neo.TransientError")
+        flood = [self.bare(None) for _ in range(5)]
+        self.assertEqual(flood[0].receive(), CLOSED)
+        for client in (*tenants, self.bare("F-read")):
+            self.assertEqual(client.ask(RUN, "RETURN 1", {}, {})[0], SUCCESS)
+        self.end()
+
+    def gateway(self) -> int:
+        return int(re.findall(r"event=bolt-serving pid=(\d+)", self.read("log"))[-1])
+
+    def test_the_gateway_is_replaced_and_finishes_its_transactions(self) -> None:
+        self.host("G")
+        first, resting, working = self.gateway(), self.bare(), self.bare()
+        self.assertEqual([working.ask(BEGIN, {})[0], working.ask(RUN, "CREATE (:N)", {}, {})[0]], [SUCCESS] * 2)
+        self.configure_bolt("G", server_agent="Other/1")
+        self.reload()
+        self.assertEqual(resting.receive(), CLOSED)
+        self.assertEqual([working.ask(COMMIT)[0], working.receive()], [SUCCESS, CLOSED])
+        self.await_exit(first)
+        os.kill(self.gateway(), signal.SIGKILL)
+        self.until("it is missed", lambda: "event=bolt-died" in self.read("log"))
+        self.assertIn(b"Other/1", self.bare(None).ask(HELLO, {})[1])
+        self.assertEqual(self.command("query", "G", "MATCH (n) RETURN count(n) AS n"), [{"n": 1}])
+        self.end()
+
+    def test_clear_text_stays_on_loopback(self) -> None:
+        self.write("key.pem", "no key")
+        for bolt, text in (
+            ({"listen": "0.0.0.0:7687"}, "bolt.listen: tokens would cross the network in clear text"),
+            ({"listen": "127.0.0.1:7687", "tls": {"certificate": "key.pem", "key": "key.pem"}}, "Bolt could not be started"),
+            ({"listen": "127.0.0.1:7687", "server_agent": "x" * 64}, "more than 63 bytes"),
+        ):
+            self.configure("G", bolt=bolt, api={"listen": "0.0.0.0:8080", "proxy": True})
+            result = self.say(self.start("serve", "--config", "c.json", "--check"))
+            self.assertNotEqual(result.code, 0)
+            self.assertIn(text, result.err)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,96 @@
+/*
+ * Any bytes from a Bolt client, and any output from a runner: the host here returns a statement's own text as its rows,
+ * or else its parameters. A session's memory is bounded, it sends only whole messages, and its responses do not depend
+ * on how the bytes arrive. PackStream that was read is written and read again as the same values.
+ */
+#include "host/bolt/session.h"
+#include "support.h"
+
+static sluice_status log_on(bolt_session *session)
+{
+    return session->home.graph[0] == 'x' ? pf_fail(&session->error, SLUICE_PERMISSION, "refused") : SLUICE_OK;
+}
+
+static sluice_status submit(bolt_session *session, const char *params, bolt_result *result)
+{
+    static const char summary[] = "\n{\"mark\":\"0\",\"changes\":{\"nodes_created\":1},\"warnings\":[\"w\"]}\n";
+    st_tree *tree = NULL;
+    const char *problem = NULL;
+    uint64_t line = 0;
+    fuzz_demand(st_tree_parse(params, strlen(params), UINT32_MAX, &tree, &problem, &line, NULL) == SLUICE_OK);
+    const st_node *request = op_member(st_tree_root(tree), "request");
+    const char *text = op_member_text(request, "query"),
+               *rows = *text == '[' ? text : op_member_text(request, "params");
+    const char *const parts[] = {"[\"a\"]\n", rows, summary};
+    sluice_status status = *text == '!' ? pf_fail(&session->error, SLUICE_WRITE_CONFLICT, "conflict") : SLUICE_OK;
+    for (size_t i = 0; i < 3 && status == SLUICE_OK; i++)
+        status = bolt_result_add(result, parts[i], strlen(parts[i]), &session->error);
+    (void)bolt_session_sees_reset(session);
+    st_tree_free(tree);
+    return status;
+}
+
+static uint64_t responses; /* a digest of their tags */
+
+static sluice_status flush(bolt_session *session)
+{
+    const pf_buffer *out = &session->out;
+    size_t at = responses == 0 && out->length > 0 ? 4 : 0; /* the version */
+    responses += at;
+    for (size_t size = 0; at < out->length; at += 2 + size) {
+        fuzz_demand(at + 2 <= out->length);
+        responses = size == 0 ? (responses * 31 + out->data[at + 3]) | 1 : responses;
+        size = (size_t)out->data[at] << 8 | out->data[at + 1];
+    }
+    fuzz_demand(at == out->length);
+    session->out.length = 0;
+    return SLUICE_OK;
+}
+
+static void record(bolt_session *session, const char *operation)
+{
+    fuzz_demand(*operation && session->arena.bytes <= 128 * session->message.length + (BOLT_MESSAGE_MAX >> 2));
+}
+
+static uint64_t converse(const uint8_t *data, size_t size, size_t step)
+{
+    static const bolt_port port = {log_on, submit, flush, record};
+    static char address[] = "127.0.0.1:1";
+    bolt_session session = {.port = &port, .config = &(host_api_config){.listen = address, .server_agent = "S"}};
+    responses = 0;
+    for (size_t at = 0; at < size && session.state != BOLT_CLOSED; at += step) {
+        fuzz_demand(pf_buffer_append(&session.in, data + at, step, NULL) == SLUICE_OK);
+        bolt_session_serve(&session);
+        fuzz_demand(session.state >= BOLT_READY || session.message.length <= BOLT_ANONYMOUS_MAX);
+    }
+    bolt_session_free(&session);
+    return responses;
+}
+
+static void round_trip(const uint8_t *data, size_t size)
+{
+    pf_arena arena = {0};
+    qy_context cx = {.arena = &arena, .err = &(sluice_error){0}};
+    pf_buffer json = {0}, packed = {0};
+    qy_value first, second;
+    /* The second message adds a level. */
+    if (bolt_unpack(&cx, data, size, true, &first) == SLUICE_OK && first.depth < QY_DEPTH_MAX - 2) {
+        fuzz_demand(qy_to_json(&cx, first, QY_JSON_TAGGED, &json) == SLUICE_OK);
+        fuzz_demand(pf_buffer_append_text(&packed, "\xB1\x71", NULL) == SLUICE_OK);
+        fuzz_demand(bolt_pack(&cx, (const char *)json.data, json.length, &packed) == SLUICE_OK);
+        fuzz_demand(bolt_unpack(&cx, packed.data, packed.length, true, &second) == SLUICE_OK);
+        fuzz_demand(qy_order(first, second.items[0]) == 0);
+    }
+    qy_context_free(&cx);
+    pf_arena_free(&arena);
+    pf_buffer_free(&json);
+    pf_buffer_free(&packed);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    round_trip(data, size);
+    const uint64_t at_once = converse(data, size, size);
+    fuzz_demand(converse(data, size, 1) == at_once);
+    return 0;
+}
