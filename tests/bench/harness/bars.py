@@ -81,6 +81,11 @@ def of_cypher():
                   limit, least=measure == "commits")
 
 
+def of_bolt():
+    for style in ("session.run", "execute_query"):
+        yield Bar("Bolt lookup by key, Python driver's " + style, "neo4j", ("bolt", "by key", "sluice", style), ("bolt", "by key", "neo4j", style), 1)
+
+
 EMBEDDINGS, GLOSSES, FASHION, DUPLICATES = "40,000 vectors", "WordNet glosses", "Fashion-MNIST", "near duplicates"
 MILLION = "a million vectors"
 
@@ -204,7 +209,7 @@ def all_bars(sizes, depth, commits, fragments):
                  0.5, least=True),
              Bar("gate enter + leave, uncontended", "", ("gates", "1 process", "sluice", "enter + leave"), None, 100, unit=" ns"),
              Bar("kill -9 of a gate's holder to the next commit", "", ("gates", "2 processes", "sluice", "death to next commit"), None, 10, unit=" ms")]
-    bars += [*of_queries("integer keys"), *of_queries("text keys"), *of_cypher(), *of_sorted()]
+    bars += [*of_queries("integer keys"), *of_queries("text keys"), *of_cypher(), *of_bolt(), *of_sorted()]
     largest = sizes[-1]
     bars.append(Bar("sluice get as a process, %s" % largest, "", ("command", largest, "sluice get", "wall"), None, 20, unit=" ms"))
     return bars

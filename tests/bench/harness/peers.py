@@ -9,9 +9,10 @@ HERE = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 PROGRAMS = os.path.join(HERE, "peers")
 
 # What scripts/bench --install asks for.
-DEBIAN = ("libsqlite3-dev", "liblmdb-dev", "librocksdb-dev", "postgresql", "postgresql-contrib", "dataset-fashion-mnist")
+DEBIAN = ("libsqlite3-dev", "liblmdb-dev", "librocksdb-dev", "postgresql", "postgresql-contrib", "default-jdk-headless", "dataset-fashion-mnist")
 PYTHON = ("duckdb==2.0.1", "kuzu==0.11.3", "ladybug==0.22.0", "lancedb==0.40.0", "pyarrow==22.0.0", "matplotlib==3.11.2",
           "pylance==15.0.0", "deltalake==1.6.6", "graphforge==0.5.2", "tantivy==0.27.0")
+NEO4J, NEO4J_JARS = "org.neo4j:neo4j:5.26.30", os.path.join(HERE, "../../build/peers/neo4j")
 
 
 class Missing(Exception):
@@ -61,6 +62,15 @@ class PostgresPeer:
         return Peer(self.name, [sys.executable, os.path.join(PROGRAMS, "postgresql_peer.py"), folders[-1]], ("commits",))
 
 
+class Neo4jPeer:
+    name = "neo4j"
+
+    def make(self, _folder, _python):
+        if not os.path.exists(os.path.join(NEO4J_JARS, ".artifacts")):
+            raise Missing("it is not installed")
+        return Peer(self.name, ["java", "-Xmx1g", "-cp", NEO4J_JARS + "/*", os.path.join(PROGRAMS, "Neo4jServer.java")], ("bolt",))
+
+
 ALL = (CPeer("sqlite", "sqlite3", ("load", "commits", "history", "read")),
        CPeer("lmdb", "lmdb", ("load", "commits", "history", "read")),
        CPeer("rocksdb", "rocksdb", ("load", "commits", "history")),
@@ -72,6 +82,7 @@ ALL = (CPeer("sqlite", "sqlite3", ("load", "commits", "history", "read")),
        PythonPeer("deltalake", "deltalake", ("sync", "pieces",), "table_peer.py"),
        PythonPeer("graphforge", "graphforge", ("social",), "../bench_social.py"),
        PythonPeer("tantivy", "tantivy", ("search",), "../bench_search.py"),
+       Neo4jPeer(),
        PostgresPeer())
 
 
@@ -96,5 +107,6 @@ def install(venv):
         subprocess.run([*as_root, "apt-get", "install", "-y", "-qq", package], stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL)
     if not os.path.exists(os.path.join(venv, "bin/python")):
         subprocess.run([sys.executable, "-m", "venv", venv], check=True)
+    subprocess.run([os.path.join(HERE, "../../scripts/fetch-jars"), NEO4J_JARS, NEO4J])
     for package in PYTHON:
         subprocess.run([os.path.join(venv, "bin/pip"), "install", "-q", "--disable-pip-version-check", "--only-binary", ":all:", package])

@@ -16,7 +16,7 @@ ENVIRONMENT = {"SLUICE_TOKEN": TOKEN, "no_proxy": "*"}
 
 
 @contextlib.contextmanager
-def hosting(program, graph, workers, **settings):
+def hosting(program, graph, workers, host=None, **settings):
     """Serves a graph as G. Yields the control socket and the API's port."""
     with socket.create_server(("127.0.0.1", 0)) as probe:
         port = probe.getsockname()[1]
@@ -27,6 +27,7 @@ def hosting(program, graph, workers, **settings):
             "workers": workers,
             "api": {"listen": "127.0.0.1:%d" % port, "requests_per_second": 1000000},
             "graphs": [{"path": graph, "name": "G", "tokens": [token], **settings}],
+            **(host or {}),
         }
         with open(short + "/config.json", "w") as file:
             json.dump(config, file)
