@@ -38,7 +38,8 @@ def _renew_locks() -> None:
         lock.mutex = threading.RLock()
 
 
-os.register_at_fork(after_in_child=_renew_locks)
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=_renew_locks)
 
 
 class Handle:

@@ -21,13 +21,17 @@ from .errors import SluiceError, from_document, refusal
 
 def find() -> str | None:
     """The command that was built or installed with the library."""
+    if _library.missing:
+        return None
     directory = _library.directory
     beside = directory and os.pathsep.join(os.path.join(directory, each) for each in ("", "../bin", "../../bin"))
     return shutil.which("sluice", path=beside)
 
 
 def scratch_directory() -> str:
-    return os.environ.get("TMPDIR") or "/var/tmp"  # as in the library: /tmp is often in memory
+    """As in the library, since /tmp is often in memory."""
+    usual = "/var/tmp" if os.name == "posix" and os.access("/var/tmp", os.W_OK) else None
+    return os.environ.get("TMPDIR") or usual or tempfile.gettempdir()
 
 
 def _spool(given: Input, file: IO[bytes]) -> None:
@@ -72,8 +76,7 @@ def _follow(process: subprocess.Popen[bytes], operation: Operation) -> None:
             failure = from_document(event)
         else:
             operation.on_event(event)
-    commits = operation.writes or operation.name == "import"
-    if process.wait() != 0 or failure or (commits and not hasattr(operation, "receipt")):
+    if process.wait() != 0 or failure or (operation.writes and not hasattr(operation, "receipt")):
         message = f"the sluice command exited with status {process.returncode} and no result"
         raise failure or SluiceError({"code": "INTERNAL", "message": message,
                                       "text": f"{message} {other.decode(errors='replace')}".strip(),
@@ -83,9 +86,8 @@ def _follow(process: subprocess.Popen[bytes], operation: Operation) -> None:
 def run(operation: Operation, path: str, environment: Mapping[str, str] | None = None) -> None:
     """`environment` has the credentials for a URL."""
     command = find()
-    if command is None and environment:
-        raise refusal("NOT_FOUND", f"this {operation.name} to a URL needs the sluice command",
-                      "install the package with pip")
+    if _library.missing:
+        raise ImportError(_library.missing)
     if command is None:
         raise refusal("NOT_FOUND", "worker processes need the sluice command, which is not installed with the library",
                       "install the package with pip, or pass workers=0")

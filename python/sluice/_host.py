@@ -42,6 +42,14 @@ def open_input(given: Input, files: contextlib.ExitStack) -> tuple[str, IO[bytes
     return upload_name(given.rows), file
 
 
+def inputs_of_plan(path: str) -> list[Input]:
+    try:
+        with open(path, "rb") as file:
+            return [Input("", str(entry["file"])) for entry in json.load(file)["inputs"]]
+    except (OSError, ValueError, KeyError, TypeError) as error:
+        raise refusal("INPUT_SYNTAX", "the plan is invalid", text=f"{path}: {error!r}") from None
+
+
 class Host(abc.ABC):
     def __init__(self, environment: dict[str, str]) -> None:
         self.environment = environment  # with which the command reaches the same host

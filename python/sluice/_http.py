@@ -6,14 +6,16 @@ import contextlib
 import http.client
 import json
 import os
-import select
+import selectors
+import shutil
 import ssl
 import urllib.parse
 import uuid
 from typing import IO, Generator, Union
 
-from ._host import Host, lost, open_input
+from ._host import Host, inputs_of_plan, lost, open_input, scratch_file
 from ._operation import Operation
+from ._sources import OPEN_INPUTS, Input
 from ._values import Document, Path, to_json
 from .errors import refusal
 
@@ -21,6 +23,7 @@ _EVENTS = "application/vnd.sluice.events"
 _GRAPHS = "/v1/graphs/"
 _CONNECT_SECONDS = 30
 _BLOCK = 1 << 20
+_Selector = getattr(selectors, "PollSelector", selectors.SelectSelector)  # select() has a limit, except on Windows
 _Body = list[Union[bytes, IO[bytes]]]
 
 
@@ -29,17 +32,32 @@ def _encode(operation: Operation, files: contextlib.ExitStack) -> tuple[Document
     fields = operation.fields
     if "text" in fields and operation.name != "search":
         return fields, "application/octet-stream", [fields.pop("text").encode()]
-    if operation.name != "load":
+    if operation.name not in ("load", "import"):
         return {}, "application/json", [to_json(fields).encode()]
-    if not operation.inputs:
+    plan = fields.pop("plan", None)
+    inputs = operation.inputs or (inputs_of_plan(plan) if plan else ())
+    if not inputs:
         raise refusal("USAGE", "there is no input to load")
     boundary = uuid.uuid4().hex
     body: _Body = []
-    for given in operation.inputs:
-        name, file = open_input(given, files)
-        type, name = (text.translate({10: "%0A", 13: "%0D", 34: "%22"}) for text in (given.type, name))
-        head = f'--{boundary}\r\nContent-Disposition: form-data; name="{type}"; filename="{name}"\r\n\r\n'
-        body += [head.encode(errors="replace"), file, b"\r\n"]
+    rest = None  # a copy of the parts that cannot all stay open
+    for number, given in enumerate([*([Input("_plan", os.fspath(plan))] if plan else ()), *inputs]):
+        with contextlib.ExitStack() as own:
+            name, file = open_input(given, files if number < OPEN_INPUTS else own)
+            if not given.type:  # a plan names it by its path
+                name = given.rows.replace(os.sep, "/")
+            type, name = (text.translate({10: "%0A", 13: "%0D", 34: "%22"}) for text in (given.type or "_file", name))
+            head = f'--{boundary}\r\nContent-Disposition: form-data; name="{type}"; filename="{name}"\r\n\r\n'
+            if number < OPEN_INPUTS:
+                body += [head.encode(errors="replace"), file, b"\r\n"]
+                continue
+            if rest is None:
+                body.append(rest := scratch_file(files))
+            rest.write(head.encode(errors="replace"))
+            file.seek(0)
+            shutil.copyfileobj(file, rest)
+            rest.write(b"\r\n")
+            rest.flush()
     return fields, f"multipart/form-data; boundary={boundary}", [*body, f"--{boundary}--\r\n".encode()]
 
 
@@ -52,7 +70,7 @@ def _send(connection: http.client.HTTPConnection, target: str, headers: dict[str
     versions = [(len(piece), 0) if isinstance(piece, bytes) else _version(piece) for piece in body]
     headers = {**headers, "Content-Length": str(sum(size for size, _ in versions))}
     # A host that refuses a large body does not read it, and its response says why.
-    with contextlib.suppress(BrokenPipeError, ConnectionResetError, ssl.SSLEOFError):
+    with contextlib.suppress(ConnectionError, ssl.SSLEOFError):
         assert isinstance(body[0], bytes)
         connection.request("POST", target, body[0], headers)
         for piece, version in zip(body[1:], versions[1:]):
@@ -73,13 +91,21 @@ def _frames(response: http.client.HTTPResponse, operation: Operation) -> Generat
             return {**error, "event": "error", "code": error["code"]}
         except (ValueError, KeyError, TypeError):
             raise http.client.HTTPException(f"status {response.status} is not from a Sluice host") from None
+    returned = None  # the content of an output file, which follows the output
     while (line := response.readline(_BLOCK)).endswith(b"\n"):
-        if line.strip().isdigit():
+        if line.strip().isdigit() and returned is None:
             yield response.read(int(line))
+        elif line.strip().isdigit() and returned is not None:
+            returned += response.read(int(line))
         elif (event := dict(json.loads(line)))["event"] in ("end", "error"):
             if event["event"] == "end":  # after an error the host may close the connection before the last chunk
                 response.read()
+                if returned is not None:
+                    with open(operation.request.get("plan_out") or operation.request["schema_out"], "wb") as file:
+                        file.write(returned)
             return event
+        elif event["event"] == "file":
+            returned = bytearray()
         else:
             operation.on_event(event)
     raise http.client.HTTPException("the response is truncated")
@@ -96,7 +122,7 @@ class HttpHost(Host):
         self._address = parts.hostname, parts.port or (443 if parts.scheme == "https" else 80)
         self._path = urllib.parse.quote(prefix + ("/" if _GRAPHS in parts.path else _GRAPHS) + name, "/%")
         self._tls = ssl.create_default_context(cafile=ca_file) if parts.scheme == "https" else None
-        self._headers = {"Authorization": "Bearer " + token, "Accept": _EVENTS + "; progress=true"}
+        self._headers = {"Authorization": "Bearer " + token, "Accept": _EVENTS + "; progress=true; spelling=python"}
         self._idle: list[tuple[int, http.client.HTTPConnection]] = []  # with the process that opened each
         super().__init__({"SLUICE_TOKEN": token, **({"SSL_CERT_FILE": os.fspath(ca_file)} if ca_file else {})})
 
@@ -110,10 +136,10 @@ class HttpHost(Host):
         with contextlib.suppress(IndexError):
             while True:
                 pid, connection = self._idle.pop()
-                hung_up = select.poll()
-                hung_up.register(connection.sock, select.POLLIN)
-                if pid == os.getpid() and not hung_up.poll(0):
-                    return connection
+                with _Selector() as hung_up:
+                    hung_up.register(connection.sock, selectors.EVENT_READ)
+                    if pid == os.getpid() and not hung_up.select(0):
+                        return connection
                 connection.close()
         connection = (http.client.HTTPSConnection(*self._address, timeout=_CONNECT_SECONDS, context=self._tls)
                       if self._tls else http.client.HTTPConnection(*self._address, timeout=_CONNECT_SECONDS))

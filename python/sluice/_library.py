@@ -1,16 +1,17 @@
-"""Finds the C library, checks that it matches this package, and loads it."""
+"""Finds the C library, checks that it matches this package, and loads it.
+
+A client of a host needs neither the library nor cffi. Without them `ffi` and `lib` are stand-ins, whose functions
+raise ImportError when they are called. So no module calls one while it is imported.
+"""
 
 from __future__ import annotations
 
 import os
-from typing import Any
-
-from .interface import ffi as _declarations
+from typing import Any, NoReturn
 
 VERSION = "0.3.0"
 SONAME = "libsluice.so.0"
 
-ffi: Any = _declarations
 _bundled = os.path.join(os.path.dirname(os.path.abspath(__file__)), SONAME)
 _name = os.environ.get("SLUICE_LIBRARY") or (_bundled if os.path.exists(_bundled) else SONAME)
 directory = os.path.dirname(os.path.abspath(_name)) if os.sep in _name else None
@@ -21,25 +22,51 @@ def string(pointer: Any) -> str:
     return str(ffi.string(pointer), "utf-8", "replace") if pointer else ""
 
 
-def _load() -> Any:
-    remedy = "`pip install .` in its sources builds it, or SLUICE_LIBRARY names it"
+class _Unusable(ImportError):
+    """A library was found, but it does not fit this package."""
+
+
+class _StandIn:
+    def __getattr__(self, name: str) -> Any:
+        def fail(*arguments: Any, **options: Any) -> NoReturn:
+            raise ImportError(missing)
+
+        if name.startswith("_"):
+            raise AttributeError(name)
+        return fail
+
+
+def _load() -> tuple[Any, Any]:
+    remedy = "`pip install .` in its sources builds it on Linux with a C compiler, or SLUICE_LIBRARY names it"
     try:
+        from .interface import ffi
+
         library = ffi.dlopen(_name)
-        found = string(library.sluice_version())
-    except (OSError, ffi.error) as error:
-        raise ImportError(f"sluice needs its C library: {remedy} ({error})") from None
+    except (ImportError, OSError) as error:
+        raise ImportError(f"without its C library, sluice can only use a host, with sluice.connect: {remedy} "
+                          f"({error})") from None
+    try:
+        found = ffi.string(library.sluice_version()).decode()
+    except ffi.error:
+        raise _Unusable(f"{_name} is not the C library of sluice: {remedy}") from None
     has, needs = ([int(part) for part in text.split(".")[:2]] for text in (found, VERSION))
     if has[0] != needs[0] or has < needs:
-        raise ImportError(f"sluice {VERSION} needs a matching C library, but {_name} is version {found}: {remedy}")
+        raise _Unusable(f"sluice {VERSION} needs a matching C library, but {_name} is version {found}: {remedy}")
     for symbol in dir(library):
         try:
             getattr(library, symbol)
         except ffi.error:
-            raise ImportError(f"sluice {VERSION} needs a newer C library: {_name} lacks {symbol}; {remedy}") from None
-    return library
+            raise _Unusable(f"sluice {VERSION} needs a newer C library: {_name} lacks {symbol}; {remedy}") from None
+    return ffi, library
 
 
-lib = _load()
+missing = ""  # why there is no library
+try:
+    ffi, lib = _load()
+except ImportError as _error:
+    if isinstance(_error, _Unusable) and _name != SONAME:  # an old one on the system does not stop a client
+        raise ImportError(str(_error)) from None
+    ffi, lib, missing = _StandIn(), _StandIn(), str(_error)
 
 
 def version() -> str:

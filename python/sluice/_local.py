@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, Iterator
 from . import _command
 from ._call import Call, Handle, c_text
 from ._dicts import Encoder
-from ._library import ffi, lib, string
+from ._library import ffi, lib, missing, string
 from ._operation import Operation
 from ._sources import Input, frame, json_lines
 from ._values import Path, to_json
@@ -29,7 +29,7 @@ POOL_BYTES = 16 << 20  # of inputs, from which starting the command pays off
 _SHORT_READS = ("branch_list", "checkpoint_list", "log", "search")
 _LONG_READS = ("describe", "diff", "export", "scan", "snapshot_diff", "status", "verify")
 _TRAVERSALS = ("neighbors", "path")
-_WARN_OF_REREAD = ffi.callback("void(void)", lambda: warnings.warn(
+_WARN_OF_REREAD = None if missing else ffi.callback("void(void)", lambda: warnings.warn(
     "this scan was already read to its end and has no more rows; to query rows repeatedly, use to_arrow()",
     RuntimeWarning, stacklevel=2))
 
@@ -148,12 +148,13 @@ def rows_in_files(operation: Operation) -> Iterator[None]:
         rows = encoder.as_columns(given.type, given.rows)
         if isinstance(rows, dict):
             return Input(given.type, *frame(rows))
-        file = files.enter_context(tempfile.NamedTemporaryFile(prefix="dicts-", suffix=".jsonl",
-                                                               dir=_command.scratch_directory()))
-        names[os.path.basename(file.name)] = f"dicts of {given.type}"
-        file.writelines(json_lines(given._replace(rows=rows), encoder))
-        file.flush()
-        return Input(given.type, file.name, file.tell())
+        # Closed before it is read, since Windows does not open a temporary file twice.
+        descriptor, path = tempfile.mkstemp(prefix="dicts-", suffix=".jsonl", dir=_command.scratch_directory())
+        files.callback(os.remove, path)
+        names[os.path.basename(path)] = f"dicts of {given.type}"
+        with open(descriptor, "wb") as file:
+            file.writelines(json_lines(given._replace(rows=rows), encoder))
+            return Input(given.type, path, file.tell())
 
     def renamed(text: str) -> str:
         for name, label in names.items():

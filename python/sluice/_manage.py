@@ -5,12 +5,12 @@ from __future__ import annotations
 import contextlib
 import http.client
 import json
-import os
 import socket
 import urllib.parse
 from typing import Callable
 
 from ._http import HttpHost
+from ._socket import socket_address
 from ._values import Document, Path, to_json
 from .errors import SluiceError, from_document
 
@@ -24,7 +24,7 @@ def _lost(verb: str, error: Exception) -> SluiceError:
 
 
 def over_socket(path: Path) -> Send:
-    address = os.path.abspath(path)
+    address = socket_address(path)
 
     def send(method: str, verb: str, _: str, params: Document) -> Document:
         line = to_json({"jsonrpc": "2.0", "id": 1, "method": method, "params": params}) + "\n"

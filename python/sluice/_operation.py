@@ -15,8 +15,8 @@ from ._values import Document, from_microseconds
 from .results import Receipt, Reject
 
 Progress = Callable[[int, int], Any]
-WITH_ID = ("load", "mutate", "merge", "revert", "schema_apply", "optimize", "index", "branch_create", "branch_delete",
-           "checkpoint_create", "checkpoint_delete")
+WITH_ID = ("load", "import", "mutate", "merge", "revert", "schema_apply", "optimize", "index", "branch_create",
+           "branch_delete", "checkpoint_create", "checkpoint_delete")
 _MAY_WRITE = re.compile(r"\b(create|merge|set|delete|remove|drop)\b|^commit$", re.IGNORECASE)
 
 

@@ -10,7 +10,7 @@ import shutil
 import socket
 from typing import IO, Generator
 
-from ._host import Host, lost, open_input, scratch_file
+from ._host import Host, inputs_of_plan, lost, open_input, scratch_file
 from ._operation import Operation
 from ._sources import Input
 from ._values import Document, Path, to_json
@@ -22,14 +22,6 @@ _SEPARATE_INPUTS = 56  # a request carries at most 64 descriptors
 _BUNDLE = "<bundle>"
 
 
-def _inputs_of_plan(path: str) -> list[Input]:
-    try:
-        with open(path, "rb") as file:
-            return [Input("", str(entry["file"])) for entry in json.load(file)["inputs"]]
-    except (OSError, ValueError, KeyError, TypeError) as error:
-        raise refusal("INPUT_SYNTAX", "the plan is invalid", text=f"{path}: {error!r}") from None
-
-
 def _attach(operation: Operation, params: Document, files: contextlib.ExitStack) -> dict[str, IO[bytes]]:
     """Completes `params`, and returns the files to send by their labels."""
     request, sent = params["request"], {}
@@ -39,7 +31,7 @@ def _attach(operation: Operation, params: Document, files: contextlib.ExitStack)
         sent["batch"].write(request.pop("text").encode())
     inputs = operation.inputs
     if "plan" in request:
-        inputs = inputs or _inputs_of_plan(request["plan"])
+        inputs = inputs or inputs_of_plan(request["plan"])
         sent["plan"] = open_input(Input("", os.fspath(request["plan"])), files)[1]
         request["plan"] = "plan"
     labels = {_BUNDLE, *sent}
@@ -98,9 +90,15 @@ def _follow(messages: IO[bytes], operation: Operation) -> Generator[bytes, None,
     raise ConnectionError("the supervisor closed the connection")
 
 
+def socket_address(path: Path) -> str:
+    if not hasattr(socket, "AF_UNIX"):
+        raise refusal("USAGE", "this system has no Unix sockets", "use the host's URL and a token")
+    return os.path.abspath(path)
+
+
 class SocketHost(Host):
     def __init__(self, path: Path, graph: str) -> None:
-        super().__init__({"SLUICE_SOCKET": os.path.abspath(path)})
+        super().__init__({"SLUICE_SOCKET": socket_address(path)})
         self._graph = graph
 
     def _exchange(self, operation: Operation, files: contextlib.ExitStack) -> Generator[bytes, None, Document]:

@@ -21,6 +21,7 @@ Source = Union[Path, Any]
 Sources = Union[Mapping[str, Source], Iterable[tuple[str, Source]]]
 
 _BATCH_ROWS = 65536
+OPEN_INPUTS = 128  # files that an upload keeps open
 
 
 class Input(NamedTuple):
@@ -132,6 +133,6 @@ def _files(pattern: str, keeps_partitions: Callable[[str], bool]) -> Iterator[tu
 
 def upload_name(path: str) -> str:
     """A file's name for a host, below the directories named COLUMN=VALUE that supply its other columns."""
-    *directories, name = path.split(os.sep)
+    *directories, name = path.replace(os.sep, "/").split("/")
     partition = list(itertools.takewhile(lambda directory: "=" in directory[1:], reversed(directories)))
     return "/".join([*reversed(partition), name])

@@ -6,7 +6,7 @@ import json
 import re
 from typing import TYPE_CHECKING, Any, Iterator
 
-from ._library import ffi, lib, string
+from ._library import ffi, lib, missing, string
 from ._values import Document
 from .results import Conflict
 
@@ -14,6 +14,30 @@ if TYPE_CHECKING:
     import pyarrow
 
 _TRUTHS = {lib.SLUICE_FALSE: False, lib.SLUICE_TRUE: True, lib.SLUICE_UNKNOWN: None}
+
+# Whether each code is retryable, and its action, as in sluice/error.h. A test compares the two.
+_CODES = {code: advice for advice, codes in {
+    (True, "retry"): "WRITE_CONFLICT WRITER_BUSY REBASE_EXHAUSTED LIVE_WRITER_CONTENTION QUEUE_FULL INPUT_CHANGED "
+                     "TIMEOUT",
+    (True, "refresh"): "READ_SET_CHANGED",
+    (True, "fix"): "NO_SPACE QUOTA",
+    (True, "none"): "CANCELLED",
+    (False, "fix"): "MERGE_CONFLICT KEY_CONFLICT CONSTRAINT_TYPE CONSTRAINT_NULL CONSTRAINT_UNIQUE CONSTRAINT_ENDPOINT "
+                    "CONSTRAINT_CARDINALITY CONSTRAINT_CHECK INPUT_SYNTAX UNSUPPORTED_FILESYSTEM UNSUPPORTED_FORMAT "
+                    "NOT_FOUND ALREADY_EXISTS IDEMPOTENCY_CONFLICT RESOURCE_LIMIT USAGE INVALID_NAME PERMISSION",
+    (False, "recover"): "RECOVERY_REQUIRED SUSPECT FENCED CORRUPT",
+    (False, "none"): "IO INTERNAL",
+}.items() for code in codes.split()}
+
+
+def _spelled(code: str, text: str, hint: str) -> tuple[str, str]:
+    """With arguments in place of the command's flags. Over HTTP the host has done that already."""
+    if missing or code not in _CODES:
+        return text, hint
+    err = ffi.new("sluice_error *", {"code": getattr(lib, "SLUICE_" + code)})
+    err.text, err.hint = text.encode()[:len(err.text) - 1], hint.encode()[:len(err.hint) - 1]
+    lib.sluice_error_spell(err, lib.SLUICE_SPELL_PYTHON)
+    return string(err.text), string(err.hint)
 
 
 class SluiceError(Exception):
@@ -26,20 +50,17 @@ class SluiceError(Exception):
     def __init__(self, err: Document) -> None:
         self.code: str = err["code"]
         self.message: str = err["message"]
-        status = getattr(lib, "SLUICE_" + self.code)
-        spelled = ffi.new("sluice_error *", {"code": status})
-        spelled.text = (err.get("text") or self.message).encode()[:len(spelled.text) - 1]
-        spelled.hint = (err.get("hint") or "").encode()[:len(spelled.hint) - 1]
-        lib.sluice_error_spell(spelled, lib.SLUICE_SPELL_PYTHON)
-        self.text: str = string(spelled.text)
-        self.hint: str = string(spelled.hint)
+        text, hint = _spelled(self.code, err.get("text") or self.message, err.get("hint") or "")
+        retryable, action = _CODES.get(self.code) or (bool(err.get("retryable")), err.get("action", "none"))
+        self.text: str = text
+        self.hint: str = hint
         self.committed: bool | None = err.get("committed")
         self.acknowledged: bool | None = err.get("acknowledged")
         self.operation_id: str | None = err.get("operation_id") or None
         self.commit_id: str | None = err.get("commit_id") or None
         self.phase: str = err.get("phase") or "none"
-        self.retryable: bool = lib.sluice_status_retryable(status)
-        self.action: str = string(lib.sluice_action_name(lib.sluice_status_action(status)))
+        self.retryable: bool = retryable
+        self.action: str = action
         self.details: Document = err.get("details") or {}
         self.report: Document = {}
         head, *excerpt = self.text.rsplit("\n", 2 if "class" in self.details and "line" in self.details else 0)
@@ -83,7 +104,7 @@ def batches(reader: pyarrow.RecordBatchReader) -> Iterator[pyarrow.RecordBatch]:
         yield from reader
     except (OSError, MemoryError) as error:
         found = re.fullmatch(r"(.*) \(([A-Z_]+)\)(?:; (.*))?", str(error), re.DOTALL)
-        if not found or not hasattr(lib, "SLUICE_" + found[2]):
+        if not found or found[2] not in _CODES:
             raise
         raise refusal(found[2], "a scan failed", found[3] or "", found[1]) from None
 

@@ -104,17 +104,23 @@ def import_graph(path: Path | Graph, *data: Path | Sources, progress: Progress |
                     if request.get(name) is not None})
     operation = Operation("import", request, inputs, None, progress, rejects,
                           read_schema=lambda: schema_at(path, request))
-    place, environment = (path.path, path._environment()) if isinstance(path, Graph) else (os.fspath(path), None)
     with rows_in_files(operation):
         try:
-            if not environment and (workers == 0 or (workers is None and _command.find() is None)):
-                call_library(operation, path=place)
+            if isinstance(path, Graph):
+                path._import(operation, workers)
             else:
-                _command.run(operation, place, environment)
+                _import_here(operation, os.fspath(path), workers)
         except SluiceError as error:
             error.report = {"decisions": operation.info}
             raise
     return {**operation.document, "decisions": operation.info}
+
+
+def _import_here(operation: Operation, path: str, workers: int | None) -> None:
+    if workers == 0 or (workers is None and _command.find() is None):
+        call_library(operation, path=path)
+    else:
+        _command.run(operation, path)
 
 
 class Graph:
@@ -181,9 +187,8 @@ class Graph:
         return self._local.run(Operation(name, fields, resolve(data, fields), actor, progress, rejects, sink=sink,
                                          read_schema=lambda: schema_at(self, fields)))
 
-    def _environment(self) -> dict[str, str] | None:
-        """What the command needs, besides `path`, to reach the graph."""
-        return None
+    def _import(self, operation: Operation, workers: int | None) -> None:
+        _import_here(operation, self.path, workers)
 
     # ---- statements ----
 

@@ -15,7 +15,7 @@ from . import _command
 from ._call import Lock
 from ._local import rows_in_files
 from ._operation import Operation, Progress, new_operation_id
-from ._sources import Sources, resolve
+from ._sources import OPEN_INPUTS, Sources, resolve
 from ._statements import Transaction
 from ._values import Document, Path, Place, choice, filter_parameters, from_microseconds, from_timestamp, place
 from .errors import SluiceError, refusal
@@ -33,7 +33,6 @@ if TYPE_CHECKING:
 
 _POLL_SECONDS = 0.25
 _READ_AHEAD = 1000
-_OPEN_INPUTS = 128
 
 
 def connect(url: str, *, token: str | None = None, ca_file: Path | None = None, socket: Path | None = None) -> Graph:
@@ -98,21 +97,32 @@ class RemoteGraph(Graph):
         if not self._needs_command(operation):
             return self._open_host().run(operation)
         with rows_in_files(operation):
-            _command.run(operation, self.path, self._environment())
+            _command.run(operation, self.path, self._open_host().environment)
         return operation
 
     def _needs_command(self, operation: Operation) -> bool:
-        """The command finds the files of a plan, and does not hold all inputs open."""
-        return "plan" in operation.request or len(operation.inputs) > _OPEN_INPUTS
+        """If it is installed. It fetches a plan's s3:// inputs, and sends many files without copying them."""
+        return ("plan" in operation.request or len(operation.inputs) > OPEN_INPUTS) and _command.find() is not None
 
-    def _environment(self) -> dict[str, str]:
-        return self._open_host().environment
+    def _import(self, operation: Operation, workers: int | None) -> None:
+        if _command.find() is not None:
+            _command.run(operation, self.path, self._open_host().environment)
+            return
+        for given in operation.inputs:  # only the command knows which files are data, and which belong to an export
+            path = given.rows if isinstance(given.rows, str) and not given.type else None
+            if path and (os.path.isdir(path) or (not os.path.lexists(path) and set(path) & set("*?["))):
+                raise refusal("USAGE", "without the sluice command, import_graph takes no directory or pattern",
+                              "name each file, or give the type: {'Person': 'people/'}",
+                              f"{path}: without the sluice command, import_graph takes no directory or pattern")
+        self._open_host().run(operation)
 
     def _run_on_copy(self, operation: Operation, destination: str, cwd: str | None = None) -> Operation:
         """The command fetches a copy of the graph and works from that."""
         command, name, said = _command.find(), operation.name, []
         if command is None:
-            raise refusal("NOT_FOUND", f"{name} from a host needs the sluice command", "install the package with pip")
+            raise refusal("NOT_FOUND", f"{name} from a host needs the sluice command, which is not installed",
+                          "to_arrow and sluice.to_parquet read a type without it; the package has the command when "
+                          "pip builds it on Linux with a C compiler")
         flags = ["--" + field.replace("_", "-") + ("" if value is True else f"={value}")
                  for field, value in operation.fields.items()]
         words = [command, name, "--json", *flags, "--", self.path, destination]
@@ -169,7 +179,7 @@ class SocketGraph(RemoteGraph):
     def _needs_command(self, operation: Operation) -> bool:
         return False
 
-    def _environment(self) -> dict[str, str]:
+    def _import(self, operation: Operation, workers: int | None) -> None:
         raise refusal("USAGE", "import_graph does not use a host's socket",
                       "run `sluice import` with SLUICE_SOCKET, or connect to the host's URL")
 

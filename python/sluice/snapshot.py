@@ -70,7 +70,7 @@ def read_through_file(write: Callable[[IO[bytes]], Any]) -> pyarrow.RecordBatchR
     with tempfile.TemporaryFile(dir=scratch_directory()) as file:
         write(file)
         file.flush()
-        return pyarrow.ipc.open_stream(pyarrow.py_buffer(mmap.mmap(file.fileno(), 0, prot=mmap.PROT_READ)))
+        return pyarrow.ipc.open_stream(pyarrow.py_buffer(mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ)))
 
 
 def query_request(text: str, parameters: Mapping[str, Any] | None, *, timeout: float | None = None,

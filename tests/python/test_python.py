@@ -455,8 +455,8 @@ class Package(unittest.TestCase):
         with self.assertRaisesRegex(TypeError, "a str is wanted"):
             self.graph.count(7)
 
-    def test_an_import_without_the_library_says_what_is_missing(self):
-        said = subprocess.run([sys.executable, "-c", "import sluice"], check=False, stderr=subprocess.PIPE, text=True,
+    def test_a_graph_without_the_library_says_what_is_missing(self):
+        said = subprocess.run([sys.executable, "-c", "import sluice; sluice.Graph.open('g')"], check=False, stderr=subprocess.PIPE, text=True,
                               env=dict(os.environ, PYTHONPATH=os.path.join(SOURCE, "python"), SLUICE_LIBRARY="nowhere.so")).stderr
         self.assertRegex(said, "ImportError: .*SLUICE_LIBRARY.*nowhere.so")
 
