@@ -46,7 +46,8 @@ def write_rows(graph):
         transaction.query("CREATE (:P {id: 6})")
         check.assertEqual(transaction.query("MATCH (p:P) RETURN count(p)").all()[0][0], 6)
     error = failure(graph.load, {"P": [{"id": 1}]})
-    check.assertEqual((error.code, error.retryable, error.action, error.committed), ("KEY_CONFLICT", False, "fix", False))
+    check.assertEqual((error.code, error.retryable, error.action, error.committed),
+                      ("KEY_CONFLICT", False, "fix", False))
     check.assertIn("mode='upsert'", error.hint)
 
 

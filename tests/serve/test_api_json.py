@@ -60,7 +60,8 @@ class PlainJson(ApiTest):
         cursor = self.document("changes")["cursor"]
         self.assertEqual(self.document("changes", since=cursor), {"rows": [], "cursor": cursor, "warnings": []})
         self.ok("POST", "mutate", insert(3))
-        self.assertEqual([row["change"] for row in self.document("changes", since=cursor)["rows"]], ["insert", "commit"])
+        later = self.document("changes", since=cursor)["rows"]
+        self.assertEqual([row["change"] for row in later], ["insert", "commit"])
 
     def test_values_return_as_they_were_sent(self):
         row = {"id": -2**63, "big": 2**64 - 1, "real": "NaN", "raw": "AP8=", "day": "2026-01-31",
@@ -89,7 +90,8 @@ class PlainJson(ApiTest):
         self.assertIn("Nobody", self.document("query", "MATCH (n:Nobody) RETURN n")["warnings"][0])
 
         record = {"at": self.document("snapshot")["commit"], "operation": "one", "statements": []}
-        step = self.document("query", json.dumps({"query": "CREATE (:P {id: 3})", "transaction": record}), format="typed")
+        step = self.document("query", json.dumps({"query": "CREATE (:P {id: 3})", "transaction": record}),
+                             format="typed")
         record["statements"].append({"query": "CREATE (:P {id: 3})", "mark": step["summary"]["mark"]})
         done = self.document("query", json.dumps({"query": "COMMIT", "transaction": record, "op_id": "one"}),
                              format="typed")
@@ -106,7 +108,7 @@ class PlainJson(ApiTest):
 
     def test_arrays_in_pieces_of_any_size(self):
         chance = random.Random(1)
-        rows = [{"id": key, "v": "".join(chance.choices('[]{},"\\\n é', k=chance.randrange(40)))} for key in range(9000)]
+        rows = [{"id": key, "v": "".join(chance.choices('[]{},"\\\n é', k=key % 40))} for key in range(9000)]
 
         def pieces(value):
             text = ("\n " + json.dumps(value, indent=1) + "\r\n").encode()

@@ -114,7 +114,8 @@ def closed(schema):
 class Described(ApiTest):
     def validate(self, schema, value, where):
         validator = jsonschema_rs.Draft202012Validator({**schema, "components": self.components}, validate_formats=True)
-        self.assertEqual([f"{error.instance_path}: {error.message}" for error in validator.iter_errors(value)], [], where)
+        errors = [f"{error.instance_path}: {error.message}" for error in validator.iter_errors(value)]
+        self.assertEqual(errors, [], where)
 
     def check(self, name, query, body=None, status=None):
         verb, path, route = self.routes[name]
@@ -151,7 +152,8 @@ class Described(ApiTest):
         self.validate({"$ref": "#/components/schemas/Node"}, row["a"], "a node")
         self.validate({"$ref": "#/components/schemas/Relationship"}, row["e"], "a relationship")
         feed = self.send("GET", "changes", follow="true").getresponse()
-        (job,) = [job for job in self.check("jobs", "")["jobs"] if job["command"] == "changes" and job["state"] == "running"]
+        (job,) = [job for job in self.check("jobs", "")["jobs"]
+                  if job["command"] == "changes" and job["state"] == "running"]
         self.check("cancel", "job=" + job["job"])
         feed.close()
         for request in LAST:

@@ -21,7 +21,8 @@ class PureClient(ApiTest):
     def call(self, *words, **environment):
         """With nothing in the environment, and so no program on the PATH."""
         environment = {"PATH": self.path("site/bin"), "PYTHONDONTWRITEBYTECODE": "1", **environment}
-        return subprocess.run(words, cwd=self.folder, env=environment, capture_output=True, text=True, timeout=4 * TIMEOUT)
+        return subprocess.run(words, cwd=self.folder, env=environment, capture_output=True, text=True,
+                              timeout=4 * TIMEOUT)
 
     def test_it_installs_and_uses_a_host(self):
         shutil.copytree(SOURCE / "python", self.path("source/python"))
