@@ -23,7 +23,7 @@ static const op_field fields[] = {
     OP_PARAMETER_FIELDS,
     {"order-by", 0, OP_CHOICE, "key", "sort by key (edges by both endpoints)", 0},
     {"limit", 0, OP_NUMBER, "N", "print no more than N rows", 0},
-    {"offset", 0, OP_NUMBER, "N", "skip the first N rows; with --at, every page is of one commit", 0},
+    {"offset", 0, OP_NUMBER, "N", "skip the first N rows", 0},
     {"format", 0, OP_CHOICE, "table|csv|jsonl|arrow",
      "output format (default: table; with --json: jsonl; arrow: an IPC stream)", 0},
     OP_SPREADSHEET_FIELD,

@@ -8,7 +8,7 @@ sys.modules.update(dict.fromkeys(("fcntl", "grp", "pwd", "resource", "termios"))
 for module, names in {"os": "fork register_at_fork sendfile getuid pread", "select": "poll epoll", "mmap": "PROT_READ",
                       "socket": "AF_UNIX send_fds", "signal": "SIGPIPE SIGKILL SIGHUP"}.items():
     for name in names.split():
-        delattr(__import__(module), name)
+        vars(__import__(module)).pop(name, None)
 
 import unittest  # noqa: E402
 

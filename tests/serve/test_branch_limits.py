@@ -93,6 +93,7 @@ class Limits(ManagedTest):
     def test_every_route_and_parameter(self):
         paths = self.ok("GET", "/v1/openapi.json").document["paths"]
         routes = [route for verbs in paths.values() for route in verbs.values() if route["x-role"] != "operator"]
+        routes = [route for route in routes if not route["operationId"].endswith("_post")]  # a GET's fields as a body
         refused = []
         for route in routes:
             name = route["operationId"]
@@ -107,7 +108,8 @@ class Limits(ManagedTest):
                 field, text = parameter["name"], parameter["name"] + " " + parameter.get("description", "")
                 use = USES.get(name + "." + field, USES.get(field))
                 if not use:
-                    suspect = SUSPECT.search(text) if parameter["schema"]["type"] != "boolean" else "branch" in text
+                    is_flag = parameter.get("schema", {}).get("type") == "boolean"
+                    suspect = "branch" in text if is_flag else SUSPECT.search(text)
                     harmless = HARMLESS & {field, name + "." + field} or not suspect
                     self.assertTrue(harmless, "say how %s.%s uses branches" % (name, field))
                     continue
