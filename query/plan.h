@@ -76,6 +76,7 @@ typedef struct qy_plan {
     uint32_t owners;
     pf_sha256 schema; /* it was made for this schema, */
     double nodes;     /* and about so many nodes */
+    uint64_t epoch;   /* qy_options.plan_epoch */
 } qy_plan;
 
 typedef struct qy_planner {

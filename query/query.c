@@ -146,16 +146,16 @@ const qy_description *qy_describe(const qy_statement *statement)
 /* ---- runs ---- */
 
 /* A plan is made again for another schema, or when the graph has doubled or halved. */
-static sluice_status refresh_plan(qy_statement *statement, qy_graph *graph, sluice_error *err)
+static sluice_status refresh_plan(qy_statement *statement, qy_graph *graph, uint64_t epoch, sluice_error *err)
 {
     const pf_sha256 *schema = &qy_graph_view(graph)->schema_identity;
     double nodes = qy_graph_estimate_nodes(graph, NULL) + 16;
     qy_plan *plan = statement->plan;
     if (plan && memcmp(&plan->schema, schema, sizeof *schema) == 0 && nodes < 2 * plan->nodes &&
-        plan->nodes < 2 * nodes)
+        plan->nodes < 2 * nodes && (epoch == 0 || plan->epoch == epoch))
         return SLUICE_OK;
     PF_TRY(PF_NEW(plan, 1, err));
-    *plan = (qy_plan){.arena.limit = COMPILE_BYTES, .owners = 1, .schema = *schema, .nodes = nodes};
+    *plan = (qy_plan){.arena.limit = COMPILE_BYTES, .owners = 1, .schema = *schema, .nodes = nodes, .epoch = epoch};
     sluice_status status = qy_make_plan(&statement->ast, graph, plan, err);
     release_plan(status == SLUICE_OK ? statement->plan : plan);
     if (status == SLUICE_OK)
@@ -197,7 +197,7 @@ sluice_status qy_start(qy_statement *statement, qy_graph *graph, const qy_option
 {
     *ret_run = NULL;
     qy_graph_begin(graph, (st_watch){0});
-    PF_TRY(refresh_plan(statement, graph, err));
+    PF_TRY(refresh_plan(statement, graph, options->plan_epoch, err));
     qy_plan *plan = statement->plan;
     size_t values = plan->slot_count + statement->description.column_count;
     qy_run *run = calloc(1, sizeof *run + plan->op_count * sizeof *run->states + values * sizeof *run->frame);

@@ -68,6 +68,9 @@ typedef struct qy_options {
     uint64_t max_steps;    /* RESOURCE_LIMIT after so many rows were examined; 0: no limit */
     int64_t now_ns;        /* the statement's clock, since 1970 */
     uint64_t seed;         /* of rand() and randomUUID() */
+    /* Not 0: only a plan from a run with the same number is reused. The order of rows follows the plan, so runs that
+     * another process must repeat cannot use one from older statistics. */
+    uint64_t plan_epoch;
     /* Called every few thousand steps. Its error (TIMEOUT, CANCELLED) ends the run. May be NULL. */
     sluice_status (*check)(void *context, sluice_error *err);
     void *context;

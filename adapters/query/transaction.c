@@ -14,6 +14,7 @@ struct co_transaction {
     char *branch;
     pf_id operation;
     bool operation_given, writes;
+    uint64_t plan_epoch; /* of one that is rebuilt for each request; else 0 */
     st_snapshot *snapshot;
     qy_graph *graph; /* NULL after a failure or the commit */
     PF_ARRAY(co_query_result *) results;
@@ -66,6 +67,7 @@ sluice_status co_transaction_begin_at(st_graph *graph, const char *branch, const
     transaction->operation_given = operation && !pf_id_is_nil(operation);
     transaction->operation = transaction->operation_given ? *operation : st_graph_new_id(graph);
     transaction->limits.deadline = deadline;
+    transaction->plan_epoch = at ? (uint64_t)pf_monotonic_ns() | 1 : 0;
     sluice_status status = begin(transaction, branch, at, err);
     if (status == SLUICE_OK)
         *ret_transaction = transaction;
@@ -94,6 +96,7 @@ sluice_status ad_transaction_run(co_transaction *transaction, co_query_result *r
     sluice_status status;
     PF_TRY(check_active(transaction, err));
     result->statement.options.seed = ad_seed_of(&transaction->operation, transaction->results.count);
+    result->statement.options.plan_epoch = transaction->plan_epoch;
     PF_GOTO(status, failed, ad_execute(&result->statement, transaction->graph, &result->limits, &result->outcome, err));
     PF_GOTO(status, failed, ad_request_add(&transaction->request, text, length, options, err));
     PF_GOTO(status, failed, PF_ARRAY_PUSH(&transaction->results, err, result));

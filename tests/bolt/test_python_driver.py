@@ -151,6 +151,18 @@ class Driver(BoltTest):
         self.assertEqual(driver.execute_query("MATCH (c:C) DELETE c").summary.counters.nodes_deleted, 1)
         self.end()
 
+    def test_a_kept_runner_plans_a_transaction_as_the_one_that_commits_it(self) -> None:
+        self.host("G")
+        driver = self.driver()
+        pairs = "MATCH (a:A), (b:B) RETURN collect([a.i, b.i])"
+        self.value(driver, "UNWIND range(1, 4) AS i CREATE (:A {i: i}), (:B {i: i}) WITH count(*) AS n CREATE (:B {i: 5}) RETURN n")
+        self.value(driver, pairs)
+        self.value(driver, "CREATE (:A {i: 5}), (:A {i: 6}) RETURN 1")
+        with driver.session() as session, session.begin_transaction() as tx:
+            tx.run("CREATE (:C {n: $n})", n=len(tx.run(pairs).single()[0]))
+        self.assertEqual(self.value(driver, "MATCH (c:C) RETURN c.n"), 30)
+        self.end()
+
     def test_tokens_roles_and_branches(self) -> None:
         limited = {**entry("limited", "write"), "branches": ["dev/*"]}
         old = {**entry("old", "read"), "expires": "2020-01-01T00:00:00Z"}
