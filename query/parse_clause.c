@@ -384,8 +384,15 @@ static sluice_status parse_call(qy_parser *p, qy_clause *clause)
     PF_TRY(qy_parse_query(p, &clause->query));
     clause->writes = clause->query->writes;
     PF_TRY(qy_expect(p, '}'));
-    if (qy_is_words(p, p->token, "IN"))
-        return QY_HINT(p, QY_REFUSE(p, p->token->at, "CALL ... IN TRANSACTIONS"),
+    /* Batches bound the memory of other systems' transactions. Here the statement stays one commit. */
+    const uint32_t at = p->token->at;
+    const bool batched = qy_accept_words(p, "IN TRANSACTIONS");
+    if (batched && qy_accept_words(p, "OF")) {
+        PF_TRY(qy_parse_atom(p, &(qy_expr *){NULL}));
+        PF_TRY(qy_accept_words(p, "ROW") ? SLUICE_OK : qy_expect_words(p, "ROWS"));
+    }
+    if (batched ? qy_is_words(p, p->token, "ON") || qy_is_words(p, p->token, "REPORT") : qy_is_words(p, p->token, "IN"))
+        return QY_HINT(p, QY_REFUSE(p, at, "CALL ... IN TRANSACTIONS with options"),
                        "a statement is one commit; send large inputs in several statements");
     return SLUICE_OK;
 }

@@ -35,8 +35,8 @@ def main(url: str, token: str) -> None:
     check.assertEqual((found.age, found.seen, found.knows.relationship(bo).since), (31, now, 2021))
     check.assertEqual([one.name for one in found.knows.filter(age__lt=25)], ["Bo"])
     check.assertEqual([one.name for one in Person.nodes.order_by("-age")], ["Ann", "Bo"])
-    check.assertEqual(Person.get_or_create({"name": "Bo"})[0].element_id, bo.element_id)
-    check.assertEqual(Person.create_or_update({"name": "Bo", "age": 21})[0].age, 21)
+    check.assertEqual(Person.nodes.bulk_get_or_create({"name": "Bo"})[0].element_id, bo.element_id)
+    check.assertEqual(Person.nodes.bulk_create_or_update({"name": "Bo", "age": 21})[0].age, 21)
     check.assertEqual(len(Person.nodes.traverse("knows").all()), 1)
     with check.assertRaises(ZeroDivisionError), nm.db.transaction:
         Person(name="Cy").save().knows.connect(ann)

@@ -55,7 +55,7 @@ class Clients(BoltTest):
             MATCH (q:Q) DETACH DELETE q;
             MATCH (n) RETURN count(n) AS left;
         """
-        shell = (*JAVA, "-Duser.home=" + self.folder, "org.neo4j.shell.startup.CypherShellBoot", "--format", "plain")
+        shell = (*JAVA, "-Duser.home=" + self.folder, "org.neo4j.shell.Main", "--format", "plain")
         output = self.output_of(*shell, "-a", f"neo4j://127.0.0.1:{self.port}", "-u", "G", "-p", "G-admin", script=script)
         self.assertEqual(output, 'p\n(:P {name: "Bo"})-[:R]->(:Q {day: 2026-01-31})\non_branch\n0\nleft\n1\n')
 

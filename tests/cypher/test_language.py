@@ -36,6 +36,7 @@ UNWIND range(1, 9223372036854775807, 2) AS x RETURN x SKIP 1 LIMIT 2 => [[3], [5
 CALL db.labels() => [['Admin'], ['City'], ['Person']]
 CALL db.relationshipTypes() YIELD relationshipType AS t WHERE t < 'L' => [['KNOWS']]
 MATCH (n:City) FOREACH (x IN [1, 2] | SET n.id = n.id + 1 SET n.name = n.name + n.id) RETURN n.name => [['Oslo23']]
+UNWIND [1, 2, 3] AS x CALL { WITH x RETURN 2 * x AS y } IN TRANSACTIONS OF 2 ROWS RETURN sum(y) => [[12]]
 MATCH (n:Person) CALL (n) { MATCH (m:Person) CREATE (:Person) } WITH count(*) AS c MATCH (n:Person) RETURN c, count(n) => [[3, 24]]
 MATCH (n:City) SET n['a' + 'b'] = 1 REMOVE n['name'] RETURN properties(n) => [[{id: 1, ab: 1}]]
 MATCH (n:Admin) CREATE (:X) RETURN COUNT { (:X) } AS x UNION ALL CREATE (:X) RETURN COUNT { (:X) } AS x => [[1], [2]]
@@ -64,7 +65,7 @@ MERGE (a)-[:T]->(b {x: ^a.x}) => is not supported
 CREATE INDEX ^ON :Person(name) => write CREATE INDEX FOR
 ^LOAD CSV FROM 'x' AS row RETURN row => the command load
 MATCH (a)-[:KNOWS]->^{1,3}(b) RETURN b => a quantified relationship is not supported
-CALL { CREATE () } ^IN TRANSACTIONS => IN TRANSACTIONS is not supported
+CALL { CREATE () } ^IN TRANSACTIONS ON ERROR CONTINUE => IN TRANSACTIONS with options is not supported
 CALL ^apoc.meta.data() => unsupported procedure apoc.meta.data
 CREATE CONSTRAINT FOR (n:Person) REQUIRE n.id ^IS NOT NULL => other than IS UNIQUE is not supported
 """
