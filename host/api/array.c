@@ -43,9 +43,9 @@ static sluice_status convert_inside(api_array *array, char *byte, sluice_error *
     return SLUICE_OK;
 }
 
-sluice_status api_array_convert(api_array *array, char *bytes, size_t length, sluice_error *err)
+sluice_status api_array_convert(api_array *array, char *bytes, size_t start, size_t length, sluice_error *err)
 {
-    for (size_t i = 0; i < length && array->state != API_ARRAY_NONE; i++) {
+    for (size_t i = start; i < length && array->state != API_ARRAY_NONE; i++) {
         if (array->state == API_ARRAY_OPEN) {
             PF_TRY(convert_inside(array, &bytes[i], err));
         } else if (array->state == API_ARRAY_CLOSED) {
@@ -53,9 +53,11 @@ sluice_status api_array_convert(api_array *array, char *bytes, size_t length, sl
                 return pf_fail(err, SLUICE_INPUT_SYNTAX, "invalid JSON array: there is text after its end");
         } else if (bytes[i] == '[') {
             array->state = API_ARRAY_OPEN;
-            for (size_t k = i + 1; k-- > 0 && (k == i || is_space(bytes[k]));) /* blank lines would count as elements */
-                bytes[k] = ' ';
-        } else if (!is_space(bytes[i]) && !BYTE_ORDER_MARK(bytes[i])) {
+            for (size_t k = array->leading < i ? i - (size_t)array->leading : 0; k <= i; k++)
+                bytes[k] = ' '; /* blank lines would count as elements */
+        } else if (is_space(bytes[i]) || BYTE_ORDER_MARK(bytes[i])) {
+            array->leading++;
+        } else {
             array->state = API_ARRAY_NONE;
         }
     }

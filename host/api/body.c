@@ -120,9 +120,8 @@ static sluice_status write_block(api_request *request)
 
 static sluice_status convert_tail(api_request *request, const pf_buffer *buffer, size_t length)
 {
-    if (length == 0)
-        return SLUICE_OK;
-    return api_array_convert(&request->array, (char *)buffer->data + buffer->length - length, length, &request->error);
+    return api_array_convert(&request->array, (char *)buffer->data, buffer->length - length, buffer->length,
+                             &request->error);
 }
 
 /* Ends the previous input. Only `load` needs lines: `import` and `infer` read JSON documents themselves. */

@@ -116,7 +116,9 @@ class PlainJson(ApiTest):
             return (text[start:end] for start, end in zip(cuts, [*cuts[1:], len(text)]))
 
         records = [{"op": "insert", "node": "P", "set": row} for row in rows[:3000]]
-        self.ok("POST", "mutate", pieces(records[:10]))
+        key = {"Idempotency-Key": "first"}
+        self.ok("POST", "mutate", pieces(records[:10]), key)
+        self.assertTrue(self.ok("POST", "mutate", b"".join(pieces(records[:10])), key).document["repeated"])
         self.ok("POST", "mutate", pieces(records[10:]), JSON)  # beyond what stays in memory
         self.ok("POST", "load", pieces(rows[3000:8000]), JSON, type="P")
         part = '--b\r\nContent-Disposition: form-data; name="P"\r\nContent-Type: application/json\r\n\r\n%s\r\n'
