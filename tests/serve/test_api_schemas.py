@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import subprocess
 import sys
 import unittest
@@ -168,6 +169,13 @@ class Described(ApiTest):
         self.host("G")
         self.ok("POST", "mutate", insert(1))
         document = self.ok("GET", "/v1/openapi.json").document
+        if not os.environ.get("SLUICE_LONG"):  # only what the program calls
+            document["paths"] = {path: verbs for path, verbs in document["paths"].items()
+                                 if path.rpartition("/")[2] in ("count", "get", "load", "mutate", "query", "scan")}
+            schemas, used = document["components"]["schemas"], {}
+            document["components"]["schemas"] = used
+            while wanted := set(re.findall(r"schemas/(\w+)", json.dumps(document))) - set(used):
+                used.update({name: schemas[name] for name in sorted(wanted)})
         self.write("openapi.json", document)
         self.write("generator.json", {"post_hooks": []})
 
