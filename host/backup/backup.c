@@ -223,11 +223,12 @@ static sluice_status run(host_transfer *transfer, sluice_error *err)
 
 sluice_status host_backup(host_backup_call *call, sluice_error *err)
 {
+    static const sluice_error none;
     host_transfer transfer = {.call = call};
     sluice_status status = run(&transfer, err);
     call->report.time_us = transfer.archive.time_us;
     if (!call->supervised && (transfer.lock_held || !transfer.config.directory))
-        host_outcome_publish(&transfer.config, call, status == SLUICE_OK ? &(sluice_error){0} : err);
+        host_outcome_publish(&transfer.config, call, status == SLUICE_OK ? &none : err);
     host_transfer_end(&transfer);
     return status;
 }
