@@ -94,5 +94,3 @@ class BoltTest(ApiTest):  # type: ignore[misc]
 
     def running(self) -> int:
         return sum(job["state"] in ("running", "cancelling") for job in self.jobs())
-
-

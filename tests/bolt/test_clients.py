@@ -16,7 +16,9 @@ long = unittest.skipUnless(os.environ.get("SLUICE_LONG"), "needs SLUICE_LONG, an
 class Clients(BoltTest):
     def output_of(self, *words: str, script: str = "") -> str:
         paths = {"NODE_PATH": CLIENTS + "/node_modules", "PYTHONPATH": CLIENTS + "/python", "HOME": self.folder}
-        ran = subprocess.run(words, input=script, env={**os.environ, **paths}, capture_output=True, text=True, timeout=TIMEOUT)
+        ran = subprocess.run(
+            words, input=script, env={**os.environ, **paths}, capture_output=True, text=True, timeout=TIMEOUT
+        )
         self.assertEqual(ran.returncode, 0, ran.stdout + ran.stderr)
         self.end()
         return ran.stdout
@@ -56,7 +58,9 @@ class Clients(BoltTest):
             MATCH (n) RETURN count(n) AS left;
         """
         shell = (*JAVA, "-Duser.home=" + self.folder, "org.neo4j.shell.Main", "--format", "plain")
-        output = self.output_of(*shell, "-a", f"neo4j://127.0.0.1:{self.port}", "-u", "G", "-p", "G-admin", script=script)
+        output = self.output_of(
+            *shell, "-a", f"neo4j://127.0.0.1:{self.port}", "-u", "G", "-p", "G-admin", script=script
+        )
         self.assertEqual(output, 'p\n(:P {name: "Bo"})-[:R]->(:Q {day: 2026-01-31})\non_branch\n0\nleft\n1\n')
 
 

@@ -4,8 +4,25 @@ import os
 import re
 import signal
 
-from bolting import (BEGIN, COMMIT, DISCARD, ENDLESS, FAILURE, HELLO, IGNORED, LOGOFF, LOGON, PULL, RECORD, RESET, RUN,
-                     SUCCESS, Bare, BoltTest, message)
+from bolting import (
+    BEGIN,
+    COMMIT,
+    DISCARD,
+    ENDLESS,
+    FAILURE,
+    HELLO,
+    IGNORED,
+    LOGOFF,
+    LOGON,
+    PULL,
+    RECORD,
+    RESET,
+    RUN,
+    SUCCESS,
+    Bare,
+    BoltTest,
+    message,
+)
 from support.program import main
 
 CLOSED = (None, b"")
@@ -18,7 +35,12 @@ class Connections(BoltTest):
 
     def test_versions_and_broken_messages(self) -> None:
         self.host("G")
-        for offer, version in (("000001ff00080805", "0405"), ("00000205", "0205"), ("00020805", "0000"), ("00000404", "0000")):
+        for offer, version in (
+            ("000001ff00080805", "0405"),
+            ("00000205", "0205"),
+            ("00020805", "0000"),
+            ("00000404", "0000"),
+        ):
             client = Bare(self.port, bytes.fromhex(offer))
             self.assertEqual(client.version.hex(), "0000" + version)
             client.close()
@@ -41,8 +63,11 @@ class Connections(BoltTest):
             self.assertEqual(client.receive(), CLOSED)
 
         client = self.bare()
-        for value, text in ((b"\x91" * 200 + b"\1", b"nest more than"), (b"\xb1t\xff", b"out of range"),
-                            (b"\xb3i\0\0\x83Mu/", b"unknown time zone")):
+        for value, text in (
+            (b"\x91" * 200 + b"\1", b"nest more than"),
+            (b"\xb1t\xff", b"out of range"),
+            (b"\xb3i\0\0\x83Mu/", b"unknown time zone"),
+        ):
             self.refused(client.ask(RUN, "RETURN $a", {"a": value}, {}), text)
             self.assertEqual([client.ask(PULL, {"n": -1})[0], client.ask(RESET)[0]], [IGNORED, SUCCESS])
         for byte in b"\0\0" + message(RUN, "UNWIND range(1, 3) AS i RETURN i", {}, {}):
@@ -70,7 +95,9 @@ class Connections(BoltTest):
 
     def test_what_is_abandoned_ends_by_itself_and_holds_up_nobody(self) -> None:
         self.host("G", "F", host={"workers": 1}, idle_seconds=1)
-        resting, abandoned, unread, revoked, partial = (self.bare(token) for token in ["G-admin"] * 3 + ["F-read", "G-read"])
+        resting, abandoned, unread, revoked, partial = (
+            self.bare(token) for token in ["G-admin"] * 3 + ["F-read", "G-read"]
+        )
         self.assertEqual([abandoned.ask(BEGIN, {})[0], abandoned.ask(RUN, "CREATE (:N)", {}, {})[0]], [SUCCESS] * 2)
         self.assertEqual(unread.ask(RUN, "UNWIND range(1, 16) AS i RETURN $pad", {"pad": "x" * 900000}, {})[0], SUCCESS)
         unread.socket.sendall(message(PULL, {"n": -1}))
@@ -121,7 +148,10 @@ class Connections(BoltTest):
         self.write("key.pem", "no key")
         for bolt, text in (
             ({"listen": "0.0.0.0:7687"}, "bolt.listen: tokens would cross the network in clear text"),
-            ({"listen": "127.0.0.1:7687", "tls": {"certificate": "key.pem", "key": "key.pem"}}, "Bolt could not be started"),
+            (
+                {"listen": "127.0.0.1:7687", "tls": {"certificate": "key.pem", "key": "key.pem"}},
+                "Bolt could not be started",
+            ),
             ({"listen": "127.0.0.1:7687", "server_agent": "x" * 64}, "more than 63 bytes"),
         ):
             self.configure("G", bolt=bolt, api={"listen": "0.0.0.0:8080", "proxy": True})

@@ -52,18 +52,44 @@ class Driver(BoltTest):
         driver = self.driver(scheme="neo4j")
         self.assertRegex(driver.get_server_info().agent, r"^Sluice/\d")
         integers = [sign * 2**bits + step for bits in (4, 7, 15, 31, 62) for sign in (1, -1) for step in (-1, 0)]
-        sized = [make(size) for size in (0, 15, 16, 255, 256, 65536) for make in ("é".__mul__, b"\xfe".__mul__, [1].__mul__)]
-        maps = [{"$date": "x"}, {"$node": 1, "b": 2}, {"$map": {"$bytes": b""}}, {"$x": 1}, {str(i): {} for i in range(300)}]
-        plain = [None, True, False, -(2**63), 2**63 - 1, 1.0, 1e300, -0.0, -math.inf, 'a"\\,:[{\n\x01😀', [[{"a": [None]}]]]
+        sized = [
+            make(size) for size in (0, 15, 16, 255, 256, 65536) for make in ("é".__mul__, b"\xfe".__mul__, [1].__mul__)
+        ]
+        maps = [
+            {"$date": "x"},
+            {"$node": 1, "b": 2},
+            {"$map": {"$bytes": b""}},
+            {"$x": 1},
+            {str(i): {} for i in range(300)},
+        ]
+        plain = [
+            None,
+            True,
+            False,
+            -(2**63),
+            2**63 - 1,
+            1.0,
+            1e300,
+            -0.0,
+            -math.inf,
+            'a"\\,:[{\n\x01😀',
+            [[{"a": [None]}]],
+        ]
         for values in (integers, *sized, maps, plain):
-            self.assertEqual(repr(self.value(driver, "RETURN $v", v=values)), repr(values) if values is not maps else
-                             repr([dict(sorted(one.items())) for one in maps]))
+            self.assertEqual(
+                repr(self.value(driver, "RETURN $v", v=values)),
+                repr(values) if values is not maps else repr([dict(sorted(one.items())) for one in maps]),
+            )
         self.assertTrue(math.isnan(self.value(driver, "RETURN $v", v=math.nan)))
         self.assertEqual(self.value(driver, r"RETURN 'a\u0000b'"), "a\0b")
-        self.assertEqual(str(self.value(driver, "RETURN reduce(l = 1, i IN range(1, 90) | [l])")), "[" * 90 + "1" + "]" * 90)
+        self.assertEqual(
+            str(self.value(driver, "RETURN reduce(l = 1, i IN range(1, 90) | [l])")), "[" * 90 + "1" + "]" * 90
+        )
         for literal, value in TEMPORALS.items():
             back, equal = self.value(driver, f"RETURN [{literal}, {literal} = $v]", v=value)
-            self.assertEqual((back, str(getattr(back, "tzinfo", 0)), equal), (value, str(getattr(value, "tzinfo", 0)), True))
+            self.assertEqual(
+                (back, str(getattr(back, "tzinfo", 0)), equal), (value, str(getattr(value, "tzinfo", 0)), True)
+            )
 
         made = driver.execute_query(
             "CREATE p = (a:A:B $a)-[r:R {n: 1}]->(:C)<-[:S]-(:C) RETURN p, r, id(a), elementId(a)",
@@ -75,7 +101,9 @@ class Driver(BoltTest):
         path, r, number, element = made.records[0]
         first, second, third = path.nodes
         self.assertEqual((first.id, first.element_id, first.labels), (number, element, {"A", "B"}))
-        self.assertEqual([(one.type, one.start_node, one.end_node) for one in path], [("R", first, second), ("S", third, second)])
+        self.assertEqual(
+            [(one.type, one.start_node, one.end_node) for one in path], [("R", first, second), ("S", third, second)]
+        )
         self.assertEqual((r, dict(r)), (path.relationships[0], {"n": 1}))
         by_id = "MATCH (n) WHERE elementId(n) = $id RETURN n"
         self.assertEqual(list(self.value(driver, by_id, id=element).values()), list(TEMPORALS.values()))
@@ -86,7 +114,9 @@ class Driver(BoltTest):
             self.assertEqual([row[0] for row in results[0]], list(range(1, 401)))  # through a temporary file
             self.assertEqual(results[2].consume().query_type, "r")
             self.assertEqual(len(list(results[1])), 14)
-        self.assertIn("no label `Z`", driver.execute_query("MATCH (n:Z) RETURN n").summary.notifications[0]["description"])
+        self.assertIn(
+            "no label `Z`", driver.execute_query("MATCH (n:Z) RETURN n").summary.notifications[0]["description"]
+        )
         self.assertIs(self.value(driver, "CALL db.ping()"), True)
         self.assertEqual(self.value(driver, "CALL dbms.components() YIELD versions RETURN versions"), ["5.26.0"])
 
@@ -109,7 +139,10 @@ class Driver(BoltTest):
         driver = self.driver(initial_retry_delay=0.001)
         constraint = "CREATE CONSTRAINT FOR (c:C) REQUIRE c.k IS UNIQUE"
         with driver.session() as session:
-            with self.assertRaisesRegex(ClientError, "ForbiddenDueToTransactionType"), session.begin_transaction() as tx:
+            with (
+                self.assertRaisesRegex(ClientError, "ForbiddenDueToTransactionType"),
+                session.begin_transaction() as tx,
+            ):
                 tx.run(constraint)
                 tx.run("CREATE (:C)")
             self.assertEqual(list(session.run("SHOW CONSTRAINTS")), [])
@@ -155,7 +188,10 @@ class Driver(BoltTest):
         self.host("G")
         driver = self.driver()
         pairs = "MATCH (a:A), (b:B) RETURN collect([a.i, b.i])"
-        self.value(driver, "UNWIND range(1, 4) AS i CREATE (:A {i: i}), (:B {i: i}) WITH count(*) AS n CREATE (:B {i: 5}) RETURN n")
+        self.value(
+            driver,
+            "UNWIND range(1, 4) AS i CREATE (:A {i: i}), (:B {i: i}) WITH count(*) AS n CREATE (:B {i: 5}) RETURN n",
+        )
         self.value(driver, pairs)
         self.value(driver, "CREATE (:A {i: 5}), (:A {i: 6}) RETURN 1")
         with driver.session() as session, session.begin_transaction() as tx:
@@ -181,7 +217,9 @@ class Driver(BoltTest):
         on_branch.execute_query("CREATE (:N)")
         self.assertEqual(self.code(on_branch, count, "G"), "Security.Forbidden")
         self.assertEqual(self.value(on_branch, count, "neo4j/dev/a"), 1)
-        self.assertEqual([self.value(writer, count, name) for name in (None, "neo4j", "G/main", "G/dev/a")], [0, 0, 0, 1])
+        self.assertEqual(
+            [self.value(writer, count, name) for name in (None, "neo4j", "G/main", "G/dev/a")], [0, 0, 0, 1]
+        )
         self.assertEqual(self.driver("F-read").execute_query(count).summary.database, "F")
         with writer.session(auth=("F", "F-read")) as session:  # on a connection of the pool
             self.assertEqual(session.run(count).consume().database, "F")

@@ -1,4 +1,4 @@
-"""Bolt: a lookup by key through the Python driver, beside Neo4j. Both servers stay up, and are warmed for Neo4j's compiler."""
+"""Bolt: a lookup by key through the Python driver, beside Neo4j. Both servers stay up, and are warmed first."""
 
 from __future__ import annotations
 
