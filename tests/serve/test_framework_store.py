@@ -1,0 +1,73 @@
+"""The store under the adapters for frameworks: it creates its graph, and loses no update. Needs no framework."""
+
+from __future__ import annotations
+
+import concurrent.futures
+from typing import Any
+
+import support.package  # noqa: F401
+import sluice
+from gateway import ApiTest
+from sluice._store import Store
+from support.program import main
+
+SCHEMA = {"nodes": {"N": {"key": "id", "properties": {"id": "string", "count": "int64?", "text": "string?"}}},
+          "edges": {"L": {"from": "N", "to": "N", "key": ["name"],
+                          "properties": {"name": "string", "count": "int64?"}}}}
+ODD = "'}) DETACH DELETE n //" + "é" * 480
+
+
+class Stores(ApiTest):
+    def store(self, address: str, token: str | None = None) -> Store:
+        store = Store(address, SCHEMA, "test", token)
+        self.addCleanup(store.close)
+        return store
+
+    def count_up(self, store: Store, type: str, key: tuple[str, ...]) -> None:
+        def plan() -> list[Any]:
+            old = store.read(type, [key]).get(key)
+            return store.records(type, key, old, {"count": (old or {}).get("count", 0) + 1})
+
+        store.commit(plan)
+
+    def exercise(self, address: str, token: str | None, rounds: int) -> None:
+        def writer(store: Store) -> None:
+            for _ in range(rounds):
+                self.count_up(store, "N", (ODD,))
+                self.count_up(store, "L", (ODD, ODD, "loop"))
+
+        stores = [self.store(address, token) for _ in range(4)]
+        with concurrent.futures.ThreadPoolExecutor(4) as pool:
+            list(pool.map(writer, stores))
+        store, many = stores[0], [(f"{i}{ODD}",) for i in range(600)]  # more than a host takes in one statement
+        self.assertEqual(store.read("N", [*many, (ODD,)]), {(ODD,): {"id": ODD, "count": 4 * rounds}})
+        self.assertEqual(store.find("L"), {(ODD, ODD, "loop"): {"name": "loop", "count": 4 * rounds}})
+        self.assertEqual(store.update("N", [(ODD,), ("absent",)], lambda _key, row: {"text": ODD}), {(ODD,)})
+        self.assertEqual(store.find("N", "row.text = $text", text=ODD), {(ODD,): {"id": ODD, "text": ODD}})
+        store.delete("N", [(ODD,), ("absent",)])
+        self.assertEqual((store.find("N"), store.find("L")), ({}, {}))
+        writer(store)
+        store.clear()
+        self.assertEqual((store.find("N"), store.find("L")), ({}, {}))
+
+    def test_writers_create_the_graph_at_once_and_lose_no_update(self) -> None:
+        self.exercise(self.path("new/G"), None, 10)
+        self.clean("new/G")
+
+    def test_a_hosted_graph_gets_the_types_that_it_lacks(self) -> None:
+        self.host("G")
+        with self.assertRaisesRegex(sluice.SluiceError, "PERMISSION"):
+            self.store(self.url(), "G-write").find("N")
+        self.exercise(self.url(), "G-admin", 2)
+        self.count_up(self.store(self.url(), "G-write"), "N", ("a",))
+        self.assertEqual(self.store(self.url(), "G-read").find("N"), {("a",): {"id": "a", "count": 1}})
+        self.end()
+
+    def test_another_type_of_the_same_name_or_another_directory_is_refused(self) -> None:
+        sluice.Graph.create(self.path("G"), {"nodes": {"N": {"key": "id", "properties": {"id": "int64"}}}}).close()
+        self.assertRaisesRegex(sluice.SluiceError, "the type N lacks properties", self.store(self.path("G")).clear)
+        self.assertRaisesRegex(sluice.SluiceError, "UNSUPPORTED_FORMAT", self.store(self.folder).clear)
+
+
+if __name__ == "__main__":
+    main()
