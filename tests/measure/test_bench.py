@@ -42,11 +42,11 @@ class Whole(unittest.TestCase):
             self.assertEqual(os.listdir(folder), ["results"])  # graphs and files are gone
         self.assertEqual(said["failures"], [])
         self.assertEqual(set(said["left out"]) - {"sqlite"}, {"lmdb", "rocksdb", "duckdb", "kuzu", "ladybug", "lancedb", "postgresql",
-                                                              "pylance", "deltalake", "graphforge", "neo4j", "tantivy"})
+                                                              "lightrag", "pylance", "deltalake", "graphforge", "neo4j", "tantivy"})
         parts = {row["part"] for row in said["rows"]}
         self.assertEqual(parts, {"limits", "load", "inputs", "commits", "history", "reads", "queries", "optimize", "gates", "command",
                                  "tenants", "api", "social", "s3", "sync", "cypher", "bolt", "sorted", "search"})
-        self.assertEqual(set(said["seconds of each part"]), parts)
+        self.assertEqual(set(said["seconds of each part"]), parts | {"lightrag"})  # which needs its peer
         self.assertIn("| sluice get as a process, 1k + 5k |", table)
         self.assertIn("| load --index of 1k + 5k, 2 workers | kuzu | ≤ 0.25 | not measured |", table)
         if "sqlite" not in said["left out"]:

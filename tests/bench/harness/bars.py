@@ -132,6 +132,11 @@ def of_sync(case, nights, reads):
         yield Bar("%s after %s" % (read, nights), "a fresh load", ("sync", nights, "sluice, synced", read), ("sync", nights, "sluice, fresh", read), 1.5)
 
 
+def of_lightrag(case):
+    return [Bar("LightRAG's storage calls on %s, persisted after every document" % case, "its default storage",
+                ("lightrag", case, "sluice", "document"), ("lightrag", case, "networkx", "document"), 0.2)]
+
+
 def of_s3(graph):
     def key(work, subject, measure="wall"):
         return ("s3", "%s of %s" % (work, graph), subject, measure)

@@ -71,6 +71,17 @@ class Neo4jPeer:
         return Peer(self.name, ["java", "-Xmx1g", "-cp", NEO4J_JARS + "/*", os.path.join(PROGRAMS, "Neo4jServer.java")], ("bolt",))
 
 
+class LightragPeer:
+    name = "lightrag"
+
+    def make(self, folder, _python):
+        root = os.path.dirname(os.path.dirname(HERE))
+        if not os.path.exists(os.path.join(root, "build/lightrag/lightrag")):
+            raise Missing("it is installed by scripts/setup --long")
+        return Peer(self.name, [os.path.join(root, "build/venv/bin/python"), os.path.join(HERE, "bench_lightrag.py")], (),
+                    {"PYTHONPATH": os.pathsep.join(os.path.join(root, each) for each in ("python", "build/lightrag"))})
+
+
 ALL = (CPeer("sqlite", "sqlite3", ("load", "commits", "history", "read")),
        CPeer("lmdb", "lmdb", ("load", "commits", "history", "read")),
        CPeer("rocksdb", "rocksdb", ("load", "commits", "history")),
@@ -83,6 +94,7 @@ ALL = (CPeer("sqlite", "sqlite3", ("load", "commits", "history", "read")),
        PythonPeer("graphforge", "graphforge", ("social",), "../bench_social.py"),
        PythonPeer("tantivy", "tantivy", ("search",), "../bench_search.py"),
        Neo4jPeer(),
+       LightragPeer(),
        PostgresPeer())
 
 
