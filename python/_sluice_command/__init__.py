@@ -9,11 +9,22 @@ def main() -> None:
     command = os.path.join(os.path.dirname(os.path.dirname(__file__)), "sluice", "sluice")
     os.environ.setdefault("SLUICE_PYTHON", sys.executable)  # with which the command runs `sluice mcp`
     if not os.path.exists(command):
+        if sys.argv[1:2] == ["mcp"]:
+            return _serve_mcp()
         command = _hidden_command()
     for ignored_by_python in ("SIGPIPE", "SIGXFSZ"):
         if hasattr(signal, ignored_by_python):
             signal.signal(getattr(signal, ignored_by_python), signal.SIG_DFL)
     os.execv(command, ["sluice", *sys.argv[1:]])
+
+
+def _serve_mcp() -> None:
+    """The client has no command, but can serve a hosted graph."""
+    try:
+        from sluice import mcp
+    except ImportError as error:
+        sys.exit(f"sluice: the MCP server needs the package's extra: pip install '.[mcp]' ({error})")
+    mcp.main(sys.argv[2:])
 
 
 def _hidden_command() -> str:
