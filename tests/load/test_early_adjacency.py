@@ -60,7 +60,8 @@ class EarlyAdjacency(ProgramTest):
         self.load("P=p.csv", graph="int64")
         self.write("gone.jsonl", '{"op":"delete","node":"P","key":129}\n')
         stop = {**EARLY, "SLUICE_FAILPOINT": "load.after_edits=stop@1"}
-        process = self.start("load", "int64", self.edges([*self.pairs, (129, 1)]), "--index", "--workers", "1", env=stop)
+        edges = self.edges([*self.pairs, (129, 1)])
+        process = self.start("load", "int64", edges, "--index", "--workers", "1", env=stop)
         worker = self.stopped_worker(process)
         self.assertEqual(self.end_runs("int64"), [])
         self.assertEqual(self.finish(self.start("mutate", "int64", "gone.jsonl")).code, 0)
