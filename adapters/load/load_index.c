@@ -149,16 +149,9 @@ sluice_status load_index_run(load_job *job, sluice_error *err)
     return name_covers(job, err);
 }
 
-bool load_index_is_certain(const load_job *job)
-{
-    const load_spec *spec = job->spec;
-    return spec->options->index && spec->mode->as_staged && !spec->options->skip_bad_rows && !spec->options->dry_run &&
-           !spec->parts && st_graph_format(job->runner.graph) > 1;
-}
-
 sluice_status load_index_for_probes(load_job *job, bool leads, sluice_error *err)
 {
-    if (!load_index_is_certain(job))
+    if (!load_is_certain_to_index(job))
         return SLUICE_OK;
     for (cover at = {0}; next_cover(job, &at);)
         for (uint32_t item = at.first; item < at.end; item++)

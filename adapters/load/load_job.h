@@ -114,6 +114,8 @@ typedef struct load_answer {
 extern const co_job_type load_job_type;
 
 /* load_state.c */
+/* Will every staged edge get adjacency, in files that can serve as runs? */
+bool load_is_certain_to_index(const load_job *job);
 void load_payload_drop(load_job *job); /* with its plan */
 void load_plan_drop(load_job *job);
 void load_dead_drop(load_job *job);
@@ -182,8 +184,6 @@ sluice_status load_plan_begin(load_job *job, st_snapshot *base, const pf_id *com
 
 /* load_index.c: adjacency of the added edges, which their fragments then name */
 extern const co_task_phase load_index_phase;
-/* Will this job cover every staged edge, with files that can serve as runs? */
-bool load_index_is_certain(const load_job *job);
 sluice_status load_index_run(load_job *job, sluice_error *err);
 /* Any process, before the probes: gives the staged fragments that lack endpoint runs their adjacency. The leader builds
  * it first. */

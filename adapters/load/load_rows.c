@@ -6,6 +6,7 @@
  */
 #include "adapters/load/load_mode.h"
 #include "platform/sabotage.h"
+#include "worker/maintain/neighbourhood.h"
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -166,13 +167,13 @@ static sluice_status stage(load_job *job, uint32_t task, wk_staged *staged, wk_s
                         .has_header = job->spec->inputs[input].has_header,
                         .compress = job->spec->options->compress,
                         .scratch = job->spec->inputs[input].scratch,
-                        .covered = load_index_is_certain(job),
                         .narrow = st_graph_format(job->runner.graph) > 1,
                         .lines = job->spec->options->skip_bad_rows ? lines : NULL,
                         .absent = job->spec->mode->lists_absent ? absent : NULL,
                         .ret_names = names,
                         .advance = job->runner.executor->advance,
                         .advance_context = job->runner.executor->context};
+    request.no_ends = load_is_certain_to_index(job) && wk_neighbourhood_is_runs(request.view.place->records);
     PF_TRY(use_names(job, file, &request, err));
     return wk_stage_chunk(&request, staged, err);
 }

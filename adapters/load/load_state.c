@@ -14,6 +14,13 @@ void load_side_file(const load_job *job, const char *kind, uint32_t task, char r
     (void)snprintf(ret_name, WK_SPOOL_NAME, "%s-%u-%u", kind, job->payload.number, task);
 }
 
+bool load_is_certain_to_index(const load_job *job)
+{
+    const load_spec *spec = job->spec;
+    return spec->options->index && spec->mode->as_staged && !spec->options->skip_bad_rows && !spec->options->dry_run &&
+           !spec->parts && st_graph_format(job->runner.graph) > 1;
+}
+
 /* ---- row sets ---- */
 
 sluice_status load_row_sets_add(st_row_set **sets, uint32_t item, const uint64_t *rows, uint64_t count,

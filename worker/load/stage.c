@@ -4,7 +4,6 @@
 #include "platform/check.h"
 #include "worker/ingest/hints.h"
 #include "worker/ingest/text.h"
-#include "worker/maintain/neighbourhood.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -222,7 +221,7 @@ static sluice_status make_staging(staging *s, sluice_error *err)
                            .number = stage->number,
                            .compress = stage->compress,
                            .narrow = stage->narrow,
-                           .no_ends = stage->covered && wk_neighbourhood_is_runs(s->out->records),
+                           .no_ends = stage->no_ends,
                            .scratch = stage->scratch,
                            .spool = stage->spool,
                            .expected = s->out->records};

@@ -21,10 +21,9 @@ typedef struct wk_stage {
     uint64_t number;       /* of the names of its files: the first of WK_SINK_NAMES that are this task's alone */
     wk_chunk_view view;
     uint32_t argument, chunk;
-    const wk_shape *shape;          /* of the whole file */
-    bool has_header;                /* record 0 is no data */
-    bool covered;                   /* its edges are certain to get adjacency that can serve as runs */
-    bool compress, narrow, scratch; /* as in wk_sink_setup */
+    const wk_shape *shape;                   /* of the whole file */
+    bool has_header;                         /* record 0 is no data */
+    bool compress, narrow, no_ends, scratch; /* as in wk_sink_setup */
     const char *lines;  /* the file of the attempt that gets the records' lines, if they are listed; NULL: none */
     const char *absent; /* of partial columns: the file of the attempt that gets what wk_rows_absent says; NULL: none */
     /* Load-local names: where those of its rows go (NULL: they have none), and what those of its ends mean. */
