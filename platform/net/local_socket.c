@@ -34,6 +34,8 @@ static sluice_status fill_address(const char *path, struct sockaddr_un *ret_addr
         return pf_fail_private(err, SLUICE_USAGE, "the path of a socket is too long",
                                "%s: a socket path must have 1 to %u bytes", path, PF_SOCKET_PATH_MAX);
     memcpy(ret_address->sun_path, path, length + 1);
+    if (strncmp(path, PF_SOCKET_ABSTRACT, strlen(PF_SOCKET_ABSTRACT)) == 0)
+        ret_address->sun_path[0] = '\0';
     return SLUICE_OK;
 }
 
@@ -87,7 +89,7 @@ sluice_status pf_socket_listen(const char *path, uint32_t mode, int *ret_listene
     if (bound != 0)
         status = pf_fail_private(err, bind_error == EACCES ? SLUICE_PERMISSION : SLUICE_USAGE,
                                  "cannot create the socket", "%s: %s", path, pf_errno_text(bind_error));
-    else if (listen(fd, BACKLOG) != 0 || chmod(path, mode) != 0)
+    else if (listen(fd, BACKLOG) != 0 || (address.sun_path[0] && chmod(path, mode) != 0))
         status = pf_fail_errno(err, errno, "listening at a socket");
     if (status != SLUICE_OK)
         (void)close(fd);
@@ -168,6 +170,15 @@ sluice_status pf_socket_listen_local(const char *place, int *ret_listener, sluic
     else
         *ret_listener = fd;
     return status;
+}
+
+uint16_t pf_socket_port(int listener)
+{
+    inet_address address = {0};
+    socklen_t size = sizeof address;
+    if (getsockname(listener, &address.any, &size) != 0)
+        return 0;
+    return ntohs(address.any.sa_family == AF_INET6 ? address.six.sin6_port : address.four.sin_port);
 }
 
 uint64_t pf_socket_origin(int fd)

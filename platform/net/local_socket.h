@@ -17,6 +17,9 @@
 
 #define PF_SOCKET_PATH_MAX        107u /* bytes of a socket's path */
 #define PF_SOCKET_DESCRIPTORS_MAX 64u  /* that one message carries */
+/* A path that begins with this is a name in the abstract namespace. It has no file and no permission bits, and vanishes
+ * with its listener. */
+#define PF_SOCKET_ABSTRACT "@sluice/"
 
 typedef struct pf_peer {
     uint32_t user, group;
@@ -30,6 +33,7 @@ sluice_status pf_socket_listen(const char *path, uint32_t mode, int *ret_listene
 bool pf_address_is_valid(const char *place, bool *ret_loopback);
 /* Listens at such an address of this machine (port 0: any). ALREADY_EXISTS when somebody listens there. */
 sluice_status pf_socket_listen_local(const char *place, int *ret_listener, sluice_error *err);
+uint16_t pf_socket_port(int listener); /* of a TCP socket; 0: unknown */
 /* Identifies the peer of a TCP connection: its IPv4 address or IPv6 network. 0: unknown. */
 uint64_t pf_socket_origin(int fd);
 bool pf_socket_peer_is_loopback(int fd); /* of a TCP connection */
