@@ -99,6 +99,7 @@ typedef struct host_api_config {
     uint64_t max_body;     /* of Bolt: "max_results" */
     uint32_t connections, requests_per_second, idle_seconds;
     host_tokens operators;
+    struct ui_session *session; /* of `sluice ui`, borrowed (host/explorer/explorer.h); else NULL */
 } host_api_config;
 void host_api_config_free(host_api_config *config); /* safe on a zeroed one */
 bool host_token_name_is_valid(const char *name, size_t length);
@@ -111,6 +112,7 @@ typedef struct host_graph_config {
     uint64_t memory, quota; /* 0: none given */
     uint64_t deadline_seconds;
     host_mode mode;
+    bool read_only;     /* no job writes, so runners need not open it for writing; only a guest sets this */
     host_users users;   /* may do everything with it */
     host_users readers; /* may read it, and see its jobs */
     host_tokens tokens;

@@ -109,6 +109,8 @@ sluice_status host_reload(host_server *host, sluice_error *err)
 {
     if (host->draining)
         return pf_fail(err, SLUICE_WRITER_BUSY, "the supervisor is shutting down");
+    if (host_is_guest(host))
+        return pf_fail(err, SLUICE_USAGE, "this supervisor has no configuration file");
     host->reload_failed = reload(host, err) != SLUICE_OK;
     pf_notify_manager("READY=1"); /* with the old configuration, if the new one is none */
     return err->code;
@@ -116,7 +118,7 @@ sluice_status host_reload(host_server *host, sluice_error *err)
 
 static void take_signal(host_server *host, uint32_t number)
 {
-    if (number == SIGHUP) {
+    if (number == SIGHUP && !host_is_guest(host)) {
         host_audit((host_caller){"signal"}, "reload", NULL, NULL, host_reload(host, &(sluice_error){0}));
         return;
     }
@@ -260,7 +262,6 @@ static sluice_status open_gateway(host_server *host, host_protocol protocol, hos
 
 static sluice_status open_host(host_server *host, sluice_error *err)
 {
-    PF_TRY(host_config_read(host->config_file, &host->config, err));
     host_log_as(host->config.log_json);
     PF_TRY(pf_shared_memory_make(sizeof(uint32_t) * PF_FAILPOINT_COUNT, &host->failpoints, err));
     pf_failpoints_share(host->failpoints.address);
@@ -336,23 +337,42 @@ static void close_host(host_server *host)
     pf_shared_memory_free(&host->failpoints);
 }
 
-sluice_status co_serve(const char *config_file, co_host_words_fn *run_words, sluice_error *err)
+/* Without a file, it takes `config` over. */
+static sluice_status serve(const char *config_file, host_config *config, co_host_words_fn *run_words,
+                           co_ready_fn *ready, void *context, sluice_error *err)
 {
     host_server *host = calloc(1, sizeof *host);
     if (!host)
         return pf_fail_memory(err);
     host->config_file = config_file;
+    host->config = *config;
+    *config = (host_config){0};
     host->run_words = run_words;
     host->listener = host->gateways[HOST_HTTP].listener = host->gateways[HOST_BOLT].listener = -1;
     host->began_ns = pf_monotonic_ns();
     host->began_us = pf_wall_us();
-    sluice_status status = open_host(host, err);
+    sluice_status status = config_file ? host_config_read(config_file, &host->config, err) : SLUICE_OK;
+    if (status == SLUICE_OK)
+        status = open_host(host, err);
+    if (status == SLUICE_OK && ready)
+        status = ready(context, pf_socket_port(host->gateways[HOST_HTTP].listener), err);
     while (status == SLUICE_OK && !is_done(host))
         status = turn(host, err);
     close_host(host);
     host_log("info", "ended", "code=%s", sluice_status_name(status));
     free(host);
     return status;
+}
+
+sluice_status co_serve(const char *config_file, co_host_words_fn *run_words, sluice_error *err)
+{
+    return serve(config_file, &(host_config){0}, run_words, NULL, NULL, err);
+}
+
+sluice_status co_serve_guest(host_config *config, co_host_words_fn *run_words, co_ready_fn *ready, void *context,
+                             sluice_error *err)
+{
+    return serve(NULL, config, run_words, ready, context, err);
 }
 
 static sluice_status check_socket(const char *path, co_missing_fn *missing, sluice_error *err)

@@ -427,6 +427,12 @@ struct host_server {
     uint32_t turn;       /* the slot of the one that had a turn last */
 };
 
+/* A guest serves one user and has no configuration file (co_serve_guest). */
+static inline bool host_is_guest(const host_server *host)
+{
+    return !host->config_file;
+}
+
 /* What descriptors in the watch are; the number in the low 16 bits. */
 typedef enum host_tag {
     HOST_TAG_LISTENER,

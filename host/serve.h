@@ -13,6 +13,8 @@
 #include "host/runner/quota.h"
 #include "ops/op.h"
 
+struct host_config;
+
 /* What became of a job whose process died, found by the next one. */
 typedef enum co_host_fate { CO_FATE_UNKNOWN, CO_FATE_NOTHING, CO_FATE_COMMITTED } co_host_fate;
 
@@ -51,6 +53,11 @@ typedef int co_host_words_fn(const char *command, char *const *words, uint32_t c
 
 /* Serves until SIGTERM or SIGINT: the first drains, the second ends at once. `check`: reads the configuration only. */
 sluice_status co_serve(const char *config_file, co_host_words_fn *run_words, sluice_error *err);
+/* The same as a guest, which keeps no lock, hint or ledger in its graphs, and so can run beside their host. It takes
+ * `config` over, admits only its own user to the socket, and ends on SIGHUP too. `ready` gets the port of the API. */
+typedef sluice_status co_ready_fn(void *context, uint16_t port, sluice_error *err);
+sluice_status co_serve_guest(struct host_config *config, co_host_words_fn *run_words, co_ready_fn *ready, void *context,
+                             sluice_error *err);
 /* Is the configuration in order? *ret_graphs: how many it names. Folders that are not there yet are no fault of it, and
  * are told to `missing`. */
 typedef void co_missing_fn(const char *what, const char *path);

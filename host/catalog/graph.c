@@ -6,7 +6,8 @@
  * used makes room.
  *
  * An active graph holds the host byte of its locks/graph, so that no two supervisors run jobs on it. cache/host tells
- * clients where to ask; it is a hint, and stays while the graph is inactive.
+ * clients where to ask; it is a hint, and stays while the graph is inactive. A guest has neither, and opens no file of
+ * its graphs.
  */
 #include "store/graph/graph.h"
 #include "host/backup/backup.h"
@@ -222,7 +223,7 @@ sluice_status host_graph_activate(host_server *host, host_graph *graph, host_nee
         *at = graph;
         host->active_count++;
     }
-    if (!graph->ready || graph->leaving)
+    if (!graph->ready || graph->leaving || host_is_guest(host))
         return SLUICE_OK;
     if (graph->volume)
         return graph->lost || has_lost_home(graph) ? renew_home(host, graph, err) : SLUICE_OK;
@@ -256,7 +257,8 @@ void host_graph_open(host_server *host, host_graph *graph)
     char id[PF_ID_TEXT];
     graph->lost = false;
     pf_id_text(&graph->id, id);
-    leave_hint(host, graph);
+    if (!host_is_guest(host))
+        leave_hint(host, graph);
     host_log("info", "graph-hosted", "graph=%u weight=%u max_jobs=%u graph_id=%s", graph->number, graph->config.weight,
              graph->config.max_jobs, id);
 }
@@ -403,7 +405,7 @@ static void free_graph(host_server *host, host_graph *graph)
         if (job->graph == graph)
             job->graph = NULL; /* it has ended */
     }
-    if (graph->ready && (graph->volume || open_home(graph, NULL) == SLUICE_OK))
+    if (graph->ready && !host_is_guest(host) && (graph->volume || open_home(graph, NULL) == SLUICE_OK))
         (void)pf_remove(graph->volume, HINT_FILE, NULL);
     deactivate(host, graph);
     replace_shared(graph, NULL);

@@ -50,6 +50,11 @@ typedef struct work_state {
     uint32_t descriptor_count;
 } work_state;
 
+static pf_access access_of(const work_state *worker)
+{
+    return worker->place->graph->config.read_only ? PF_READ : PF_WRITE;
+}
+
 /* Reads exactly so many bytes; false at the end of the channel. */
 static bool receive(work_state *worker, void *bytes, size_t length)
 {
@@ -120,7 +125,7 @@ static void open_graph(work_state *worker)
     else if (host_order_keeps_runner(&worker->order))
         (void)op_graph_open(worker->place->graph_path, PF_READ, &worker->graph, NULL);
     if (!worker->place->stays || worker->graph ||
-        co_graph_open(worker->place->graph_path, PF_WRITE, &ad_registry, &worker->graph, NULL) != SLUICE_OK)
+        co_graph_open(worker->place->graph_path, access_of(worker), &ad_registry, &worker->graph, NULL) != SLUICE_OK)
         return;
     worker->executor = (wk_executor){.context = worker,
                                      .workers = 1,
@@ -231,7 +236,7 @@ static bool confine(work_state *worker, const st_node *params)
         !host_order_keeps_runner(&worker->order) && is_true(params, "folder"))
         return true;
     if (!worker->place->stays &&
-        co_graph_open(worker->place->graph_path, PF_WRITE, &ad_registry, &graph, NULL) == SLUICE_OK) {
+        co_graph_open(worker->place->graph_path, access_of(worker), &ad_registry, &graph, NULL) == SLUICE_OK) {
         if (worker->home)
             host_home_keep_id(worker->home, st_graph_id(graph));
         st_graph_close(graph);

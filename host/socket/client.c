@@ -72,7 +72,8 @@ sluice_status host_clients_accept(host_server *host, sluice_error *err)
     uint32_t slot = 0;
     while (slot < host->config.connections && host->clients[slot])
         slot++;
-    bool welcome = slot < host->config.connections && has_place(host, peer.user);
+    bool welcome = slot < host->config.connections && has_place(host, peer.user) &&
+                   (!host_is_guest(host) || peer.user == pf_user());
     host_client *client = welcome ? calloc(1, sizeof *client) : NULL;
     if (!client) {
         host->refused_connections++;
