@@ -51,11 +51,17 @@ class Preview:
         return "\n".join([*filter(None, lines), f"({self._footer})"])
 
     def _repr_html_(self) -> str:
+        return self.to_html()
+
+    def to_html(self, drawing: str | None = None) -> str:
+        """With the HTML of a drawing, the table is folded away below it."""
         head, *rows = self._lines
         body = "".join(f"<tr>{_tag('td', row)}</tr>" for row in rows)
+        table = f"<table><thead><tr>{_tag('th', head)}</tr></thead><tbody>{body}</tbody></table>"
+        content = (f"{drawing}<details>{_tag('summary', [self._footer])}{table}</details>" if drawing else
+                   table + _tag("p", [self._footer]))
         # The classes keep MathJax from typesetting what stands between two dollar signs.
-        return (f'<div class="tex2jax_ignore mathjax_ignore"><table><thead><tr>{_tag("th", head)}</tr></thead>'
-                f'<tbody>{body}</tbody></table>{_tag("p", [self._footer])}</div>')
+        return f'<div class="tex2jax_ignore mathjax_ignore">{content}</div>'
 
 
 def _values(column: pyarrow.ChunkedArray) -> list[Any]:

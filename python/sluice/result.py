@@ -207,15 +207,24 @@ class Result:
         rows = f"{len(self._rows)} rows" if self._summary is not None and not self._streamed else "streaming"
         return f"<Result {self.columns}, {rows}>"
 
-    def _preview(self, limit: int) -> Preview:
+    def _read_ahead(self, limit: int) -> None:
         """Consumes no row."""
         while len(self._rows) <= limit and self._summary is None and not self._streamed:
             self._rows += self._read()
+
+    def _preview(self, limit: int) -> Preview:
+        self._read_ahead(limit)
         whole = self._summary is not None and not self._streamed
         return Preview(self.columns, self._rows[:limit], len(self._rows) if whole else None)
 
     def _repr_html_(self) -> str | None:
-        return self._preview(ROWS)._repr_html_() if self.columns and not self._streamed else None
+        if not self.columns or self._streamed:
+            return None
+        from . import _drawing
+
+        self._read_ahead(_drawing.ROWS_MAX)
+        drawing = _drawing.draw(self._rows) if len(self._rows) <= _drawing.ROWS_MAX else None
+        return self._preview(ROWS).to_html(drawing)
 
     def _summarized(self) -> Document:
         if self._summary is None:
