@@ -3,6 +3,7 @@
  */
 #include "host/api/server.h"
 #include "host/api/api.h"
+#include "host/explorer/explorer.h"
 #include "host/monitor/audit.h"
 #include "platform/check.h"
 #include "platform/net/local_socket.h"
@@ -233,6 +234,8 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *http, co
     size_t taken = *length;
     (void)context;
     *length = 0;
+    if (!request && ui_intercepts(server.config->session, http, path))
+        return ui_respond(server.config->session, http, verb, path);
     if (!request)
         return on_head(http, path, verb, version, own);
     if (taken > 0)

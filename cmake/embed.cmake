@@ -1,0 +1,10 @@
+# cmake -Dfiles=A;B -Doutput=FILE.c -P embed.cmake: defines `ui_files` (host/explorer/files.h) with the content of the files.
+set(rows "")
+foreach(path ${files})
+  cmake_path(GET path FILENAME name)
+  file(SIZE ${path} size)
+  file(READ ${path} bytes HEX)
+  string(REGEX REPLACE ".." "\\\\x\\0" bytes "${bytes}")
+  string(APPEND rows "    {\"${name}\", ${size}, \"${bytes}\"},\n")
+endforeach()
+file(WRITE ${output} "#include \"host/explorer/files.h\"\nconst ui_file ui_files[] = {\n${rows}    {0}};\n")

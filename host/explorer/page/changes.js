@@ -1,0 +1,151 @@
+// The changes view: how the commit that is shown differs from an earlier one, or from the head of another branch.
+
+import { cell } from "./details.js";
+import { button, counted, fill, find, make, number, table } from "./dom.js";
+import { titleOf } from "./places.js";
+import { Task } from "./tasks.js";
+import { asMap, literal, parse, shorten, show } from "./values.js";
+
+/**
+ * @import {Api} from "./api.js"
+ * @import {Places} from "./places.js"
+ * @typedef {{branch: string, at: string}} Pinned
+ */
+
+const PAGE = 200;
+const ROWS_MAX = 5000;
+
+/** @param {Map<string, unknown>} change */
+function valuesOf(change) {
+  const [before, after] = [asMap(change.get("before")), asMap(change.get("after"))];
+  const updated = change.get("change") === "update";
+  const endpoints = change.has("from") ? ["from", "to"] : []; // the key's column shows them
+  const names = [...new Set([...before.keys(), ...after.keys()])].filter(
+    (name) => updated || (!endpoints.includes(name) && (before.get(name) ?? after.get(name) ?? null) !== null),
+  );
+  const text = (/** @type {unknown} */ value) => shorten(show(literal(value)), 120);
+  const lines = names.map((name) =>
+    make(
+      "div",
+      "",
+      make("span", "dim", `${show(name)}: `),
+      ...(updated
+        ? [make("del", "", text(before.get(name))), " → ", make("ins", "", text(after.get(name)))]
+        : [text(before.get(name) ?? after.get(name))]),
+    ),
+  );
+  return make("td", "", ...lines);
+}
+
+export class ChangesView {
+  #api;
+  #open;
+  #task = new Task();
+  #menu = find("base", HTMLSelectElement);
+  #body = find("difference", HTMLElement);
+  /** @type {Pinned[]} as in the menu */
+  #bases = [];
+  #place = { branch: "", at: "" };
+
+  /**
+   * @param {Api} api
+   * @param {(id: string) => void} open draws a node
+   */
+  constructor(api, open) {
+    this.#api = api;
+    this.#open = open;
+    this.#menu.onchange = () => this.#compare(PAGE);
+  }
+
+  /**
+   * @param {Places} places
+   * @param {Pinned} place
+   */
+  show({ commits, branches }, place) {
+    const position = commits.findIndex(({ commit }) => commit === place.at);
+    const earlier = position < 0 ? [] : commits.slice(position + 1);
+    const others = branches.flatMap(({ branch, head }) =>
+      head && branch !== place.branch ? [{ branch, at: head }] : [],
+    );
+    const kept = place === this.#place ? this.#menu.value : null;
+    this.#place = place;
+    this.#bases = [...earlier.map(({ commit }) => ({ branch: place.branch, at: commit })), ...others];
+    const options = [
+      ...earlier.map((commit) => new Option(`commit ${titleOf(commit)}`, commit.commit)),
+      ...others.map(({ branch }) => new Option(`branch ${show(branch)}`, `branch ${branch}`)),
+    ];
+    const shown = commits[position];
+    fill(find("shown", HTMLElement), shown ? `up to commit ${titleOf(shown)}, by ${show(shown.actor)}` : "");
+    fill(this.#menu, ...options);
+    this.#menu.selectedIndex = Math.max(
+      0,
+      options.findIndex(({ value }) => value === kept),
+    );
+    this.#compare(PAGE);
+  }
+
+  /** @param {number} limit */
+  #compare(limit) {
+    const base = this.#bases[this.#menu.selectedIndex];
+    const { branch, at } = this.#place;
+    this.#task.start(async (signal) => {
+      if (limit === PAGE)
+        fill(this.#body, base ? null : make("p", "dim", "There is no earlier commit or other branch to compare with."));
+      if (!base) return;
+      const [counts, lines] = await Promise.all([
+        this.#counts(base, signal),
+        this.#api.lines("snapshot_diff", { ...base, to_branch: branch, to: at }, { limit: limit + 1, signal }),
+      ]);
+      const rows = lines.slice(0, limit).map((line) => this.#row(asMap(parse(line))));
+      const more =
+        limit < ROWS_MAX
+          ? button("", () => this.#compare(limit * 5), "More rows")
+          : "sluice diff --keys lists them all.";
+      fill(
+        this.#body,
+        counts,
+        rows.length > 0 ? make("h3", "", "Rows") : make("p", "dim", "No row differs."),
+        rows.length > 0 ? table(["change", "type", "key", "values"], rows) : null,
+        lines.length > limit ? make("p", "dim", `The first ${counted(limit, "row")}. `, more) : null,
+      );
+    });
+  }
+
+  /**
+   * `diff` takes another branch only by name, which a checkpoint or a number can hide. `show` finds the same commit.
+   * @param {Pinned} base
+   * @param {AbortSignal} signal
+   */
+  async #counts(base, signal) {
+    const { branch, at } = this.#place;
+    const from = base.branch === branch ? base.at : base.branch;
+    const [found] =
+      from === base.at
+        ? [{ commit: from }]
+        : await this.#api.documents("show", { branch, commit: from }, { signal }).catch(() => []);
+    if (found?.commit !== base.at)
+      return make("p", "dim", "There are no totals: that branch has changed, or its name also names a commit.");
+    const types = await this.#api.documents("diff", { branch, from, to: at }, { signal });
+    const rows = types.map(({ type, inserted, updated, deleted, schema }) => [
+      cell(type),
+      ...[inserted, updated, deleted].map((count) => make("td", "number", number(count))),
+      make("td", "", schema ?? ""),
+    ]);
+    return rows.length > 0 ? table(["type", "inserted", "updated", "deleted", "schema"], rows) : null;
+  }
+
+  /** @param {Map<string, unknown>} change */
+  #row(change) {
+    const kind = String(change.get("change"));
+    const key = change.get("key") ?? change.get("_row_id");
+    const ends = change.has("from") ? `${show(change.get("from"))} → ${show(change.get("to"))}` : "";
+    const id = `${change.get("type")}:${literal(key)}`;
+    const named = ends || kind === "delete" ? ends || show(key) : button("link", () => this.#open(id), show(key));
+    return [
+      make("td", kind, kind),
+      cell(change.get("type")),
+      make("td", "", named, ends && change.has("key") ? make("div", "dim", show(key)) : null),
+      valuesOf(change),
+    ];
+  }
+}

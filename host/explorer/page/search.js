@@ -1,0 +1,69 @@
+// Finding nodes: by key, then by each text index, then by a part of any string. Hits appear as they are found.
+
+import { button, dot, fill, find, make, name } from "./dom.js";
+import * as statements from "./statements.js";
+import { asMap, entitiesOf, show } from "./values.js";
+
+/**
+ * @import {Api, Place} from "./api.js"
+ * @import {Schema} from "./schema.js"
+ */
+
+const PAGE = 15;
+
+/**
+ * @param {Schema} schema
+ * @param {string} text
+ * @param {number} limit
+ */
+function plan(schema, text, limit) {
+  const types = schema.types.filter((type) => !type.edge);
+  const keys = [JSON.stringify(text), ...(/^(-?\d+|\[.*\])$/.test(text) ? [text] : [])];
+  const indexes = types.flatMap((type) =>
+    [...asMap(type.definition.get("indexes"))]
+      .filter(([, index]) => asMap(index).get("kind") === "text" && /[\p{L}\p{N}]/u.test(text))
+      .map(([index]) => statements.ranked(type.name, index, text, limit)),
+  );
+  const strings = types.flatMap((type) =>
+    [...type.properties].filter(([, kind]) => /^string\??$/.test(kind)).map(([name]) => name),
+  );
+  const byKey = statements.nodes(types.flatMap((type) => keys.map((key) => `${type.name}:${key}`)));
+  return [byKey, ...indexes, statements.containing([...new Set(strings)], text, limit)];
+}
+
+/**
+ * @param {{api: Api, schema: Schema, place: Place, open: (id: string) => void, again: (limit: number) => void}} page
+ * @param {string} text
+ * @param {AbortSignal} signal
+ */
+export async function search({ api, schema, place, open, again }, text, signal, limit = PAGE) {
+  const list = make("div", "");
+  const end = make("p", "dim", "Searching…");
+  /** @type {Set<string>} */
+  const found = new Set();
+  fill(find("hits", HTMLElement), ...(text ? [make("h3", "", "Found"), list, end] : []));
+  if (!text) return;
+  try {
+    for (const statement of plan(schema, text, limit + 1)) {
+      for (const node of entitiesOf((await api.cypher(statement, place, { signal })).rows)) {
+        if (found.has(node.id) || found.add(node.id).size > limit) continue;
+        list.append(
+          button(
+            "item",
+            () => open(node.id),
+            dot(schema.styleOf(node)),
+            name(node.caption),
+            make("span", "dim", show(node.type)),
+          ),
+        );
+      }
+      if (found.size > limit) break;
+    }
+  } finally {
+    fill(end);
+  }
+  fill(
+    end,
+    found.size > limit ? button("", () => again(limit * 4), "More") : found.size === 0 ? "No node matches." : null,
+  );
+}

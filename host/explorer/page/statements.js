@@ -1,0 +1,70 @@
+// Every statement that the page builds. Values are parameters, and names are quoted.
+
+/** @typedef {{text: string, params?: object}} Statement */
+
+/** @param {string} name */
+function quote(name) {
+  return /^[A-Za-z]\w*$/.test(name) ? name : `\`${name.replaceAll("`", "``")}\``;
+}
+
+/** By the rule of `sluice shell`. The SQL text, or null for openCypher. @param {string} text */
+export function sqlOf(text) {
+  if (/^\s*sql\s/i.test(text)) return text.trimStart().slice("sql".length);
+  return /^\s*(select|from|describe|summarize)\b/i.test(text) ? text : null;
+}
+
+/** @param {{edge: boolean, labels: string[]}} type */
+export function sample({ edge, labels }) {
+  const quoted = labels.map((label) => `:${quote(label)}`).join("");
+  if (edge) return `MATCH (a)-[r${quoted}]->(b) RETURN a, r, b LIMIT 25`;
+  return `MATCH (n${quoted})${quoted ? "" : " WHERE isEmpty(labels(n))"} RETURN n LIMIT 25`;
+}
+
+/** @param {string[]} ids */
+export function nodes(ids) {
+  return { text: "MATCH (n) WHERE elementId(n) IN $ids RETURN n", params: { ids } };
+}
+
+/** The number of a node's edges, by label and direction. @param {string} id */
+export function degrees(id) {
+  const text = `MATCH (n)-[r]->() WHERE elementId(n) = $id RETURN type(r) AS label, true AS outgoing, count(*) AS edges
+    UNION ALL MATCH (n)<-[r]-() WHERE elementId(n) = $id RETURN type(r) AS label, false AS outgoing, count(*) AS edges`;
+  return { text, params: { id } };
+}
+
+/**
+ * A page of those edges. They are ordered, because an unordered result may differ from call to call.
+ * @param {string} id
+ * @param {{label: string, outgoing: boolean, after: string}} group
+ * @param {number} limit
+ */
+export function edges(id, { label, outgoing, after }, limit) {
+  const text = `MATCH (n)${outgoing ? "" : "<"}-[r:${quote(label)}]-${outgoing ? ">" : ""}(m)
+    WHERE elementId(n) = $id AND elementId(r) > $after RETURN r, m ORDER BY elementId(r) LIMIT $limit`;
+  return { text, params: { id, after, limit } };
+}
+
+/**
+ * @param {string} type
+ * @param {string} index a text index of it
+ * @param {string} words
+ * @param {number} limit
+ */
+export function ranked(type, index, words, limit) {
+  const text =
+    "CALL sluice.search($type, {text: $words, using: [$index], literal: true, limit: $limit}) YIELD node RETURN node";
+  return { text, params: { type, index, words, limit } };
+}
+
+/**
+ * STARTS WITH is null for a value that is no string, which toLower would refuse.
+ * @param {string[]} names of properties
+ * @param {string} part
+ * @param {number} limit
+ */
+export function containing(names, part, limit) {
+  const text = `WITH toLower($part) AS part MATCH (n)
+    WHERE any(name IN $names WHERE CASE WHEN n[name] STARTS WITH '' THEN toLower(n[name]) CONTAINS part END)
+    RETURN n LIMIT $limit`;
+  return { text, params: { names, part, limit } };
+}
