@@ -203,9 +203,11 @@ static sluice_status switch_segment(st_log *log, unsigned version, const st_open
         .attachments = &attachments,
         .room = size};
     /* The opening record costs as much as the zeros of a full segment, so a handle that fills segments gets larger ones. */
-    if (version >= 2 && log->made == log->active.number && st_segment_room(log->made) == ST_SEGMENT_MAX &&
-        size < ST_SEGMENT_STREAM)
+    if (version >= 2 && log->made == log->active.number &&
+        st_segment_room(log->incarnation, log->made) == ST_SEGMENT_MAX && size < ST_SEGMENT_STREAM)
         plan.room = ST_SEGMENT_STREAM;
+    if (log->incarnation == 0 && size < ST_SEGMENT_MAX) /* the opening record of control/ is as large as any other */
+        plan.room = 4 * size;
     PF_GOTO(status, done, st_log_switch_to(log, &plan, log->current.sequence + 1, err));
     log->made = plan.number;
 done:

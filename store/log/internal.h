@@ -72,6 +72,7 @@ bool st_bytes_are_zero(const uint8_t *bytes, size_t length);
 typedef struct st_entry { /* a generation record of a segment */
     uint64_t number, offset, size;
     pf_sha256 own;
+    uint64_t check; /* XXH3-64 of its bytes when its digest was verified, which saves doing that again; 0: it was not */
 } st_entry;
 
 typedef struct st_earlier { /* an earlier segment, as an opening record names it */
@@ -156,7 +157,7 @@ void st_segment_path(const char *folder, uint64_t number, char ret_path[128]);
 /* Makes the segment's file, whole and synced, its name too. An orphan of that number is removed first. */
 sluice_status st_segment_make(pf_volume *volume, const char *folder, const st_segment_plan *plan,
                               st_segment *ret_segment, sluice_error *err);
-/* Opens a segment, reads it in one go, checks the opening record against `opening` and follows it to its end. */
+/* Opens a segment, reads all of it, checks the opening record against `opening` and follows it to its end. */
 sluice_status st_segment_open(pf_volume *volume, const char *folder, uint64_t number, uint64_t incarnation,
                               const pf_sha256 *opening, pf_access access, st_source source, st_segment *ret_segment,
                               sluice_error *err);
@@ -206,7 +207,7 @@ void st_segment_close(st_segment *segment); /* safe on a zeroed one */
 /* What a record in this segment behind its last one has to be. */
 st_expected st_segment_next(const st_segment *segment);
 /* The room behind the opening record of segment `number`. */
-uint64_t st_segment_room(uint64_t number);
+uint64_t st_segment_room(uint64_t incarnation, uint64_t number);
 
 /* ---- sector.c ---- */
 

@@ -17,7 +17,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* A writer checks the whole active segment when it opens a log, and records of control/ have up to 100 KiB of receipts. */
+#define CONTROL_ROOM (1024u * 1024u)
 #define FOLLOWED_MAX 65536u
+#define WINDOW       (1152u * 1024u)        /* holds a segment with 1 MiB of room */
 #define READ_MAX     (3ull * ST_RECORD_MAX) /* no segment of ours is larger: two records and the room of one */
 
 void st_segment_path(const char *folder, uint64_t number, char ret_path[128])
@@ -26,10 +29,11 @@ void st_segment_path(const char *folder, uint64_t number, char ret_path[128])
     PF_ALWAYS(length > 0 && length < 128);
 }
 
-uint64_t st_segment_room(uint64_t number)
+uint64_t st_segment_room(uint64_t incarnation, uint64_t number)
 {
+    const uint64_t most = incarnation == 0 ? CONTROL_ROOM : ST_SEGMENT_MAX;
     uint64_t room = ST_SEGMENT_FIRST;
-    for (uint64_t i = 1; i < number && room < ST_SEGMENT_MAX; i++)
+    for (uint64_t i = 1; i < number && room < most; i++)
         room *= 2;
     return room;
 }
@@ -170,6 +174,8 @@ static sluice_status take_record(st_segment *segment, uint8_t *bytes, uint64_t l
         !st_record_body_is_whole(&head, bytes))
         return SLUICE_OK;
     PF_TRY(st_segment_note(segment, &head, err));
+    st_entry *entry = &segment->entries[segment->entry_count - 1];
+    entry->check = pf_xxh64_of(bytes, entry->size);
     *ret_taken = true;
     return SLUICE_OK;
 }
@@ -248,15 +254,19 @@ static sluice_status advance(st_segment *segment, bool *ret_zero, sluice_error *
     return SLUICE_OK;
 }
 
+static bool is_successor(const st_segment *segment, const uint8_t *block)
+{
+    st_head head;
+    return st_head_decode(block, &head) == ST_HEAD_VALID && head.number > st_segment_end_number(segment) &&
+           head.incarnation == segment->incarnation && memcmp(head.salt, segment->salt, sizeof(head.salt)) == 0;
+}
+
 /* Does a record of this segment stand behind what is not one? `bytes` hold all from the end on. */
 static bool successor_stands(const st_segment *segment, const uint8_t *bytes)
 {
-    st_expected next = st_segment_next(segment);
-    st_head head;
     uint64_t left = segment->size - segment->end;
     for (uint64_t at = ST_RECORD_ALIGN; at + ST_RECORD_HEAD <= left; at += ST_RECORD_ALIGN)
-        if (st_head_decode(bytes + at, &head) == ST_HEAD_VALID && head.number >= next.number &&
-            head.incarnation == next.incarnation && memcmp(head.salt, next.salt, sizeof(next.salt)) == 0)
+        if (is_successor(segment, bytes + at))
             return true;
     return false;
 }
@@ -281,24 +291,28 @@ static sluice_status judge_rest(st_segment *segment, uint8_t *bytes, st_source s
     }
 }
 
+static sluice_status read_and_judge_rest(st_segment *segment, st_source source, sluice_error *err)
+{
+    uint8_t *bytes = NULL;
+    uint64_t left = segment->size - segment->end;
+    sluice_status status;
+
+    PF_TRY(st_segment_allocate(left > 0 ? left : ST_RECORD_ALIGN, &bytes, err));
+    PF_GOTO(status, done, read_at(segment, source, segment->end, bytes, left, err));
+    status = judge_rest(segment, bytes, source, err);
+done:
+    free(bytes);
+    return status;
+}
+
 sluice_status st_segment_follow(st_segment *segment, sluice_error *err)
 {
     bool zero;
-    uint8_t *bytes = NULL;
-    sluice_status status;
 
     PF_TRY(advance(segment, &zero, err));
     if (!zero) /* mostly a publisher at work, which is done by now: far cheaper than all the rest */
         PF_TRY(advance(segment, &zero, err));
-    if (zero)
-        return SLUICE_OK;
-    uint64_t left = segment->size - segment->end;
-    PF_TRY(st_segment_allocate(left, &bytes, err));
-    PF_GOTO(status, done, read_at(segment, ST_FROM_CACHE, segment->end, bytes, left, err));
-    PF_GOTO(status, done, judge_rest(segment, bytes, ST_FROM_CACHE, err));
-done:
-    free(bytes);
-    return status;
+    return zero ? SLUICE_OK : read_and_judge_rest(segment, ST_FROM_CACHE, err);
 }
 
 /* ---- opening ---- */
@@ -357,15 +371,66 @@ sluice_status st_segment_open_file(pf_volume *volume, const char *folder, pf_acc
     return SLUICE_OK;
 }
 
-/* `segment` says which one, and how far. */
-/* The last record of those in `bytes`, which were read all at once. */
-static sluice_status drop_unless_it_stays(st_segment *segment, const uint8_t *bytes, sluice_error *err)
+/* A segment is read through a small buffer, because fresh pages for all of it would cost more than checking it. */
+typedef struct window {
+    st_source source;
+    uint8_t *buffer;
+    uint64_t capacity;
+    uint8_t *bytes; /* in the buffer: [offset, offset + length) of the segment */
+    uint64_t offset, length;
+} window;
+
+/* Moves it to `offset`, with at least `wanted` bytes or all that are left. */
+static sluice_status slide(const st_segment *segment, window *at, uint64_t offset, uint64_t wanted, sluice_error *err)
 {
-    bool stays = true, zero;
-    if (segment->entry_count == 0 || segment->entries[segment->entry_count - 1].size == ST_RECORD_ALIGN)
+    const uint64_t left = segment->size - offset, skipped = offset - at->offset;
+    const bool within = offset >= at->offset && skipped < at->length;
+    at->bytes = within ? at->bytes + skipped : at->buffer;
+    at->length = within ? at->length - skipped : 0;
+    at->offset = offset;
+    if (at->length >= wanted || at->length == left)
+        return SLUICE_OK;
+    const uint64_t kept = at->length, most = wanted > WINDOW ? wanted : WINDOW, length = most < left ? most : left;
+    uint8_t *buffer = at->buffer;
+    if (length > at->capacity)
+        PF_TRY(st_segment_allocate(length, &buffer, err));
+    if (kept > 0)
+        memmove(buffer, at->bytes, kept);
+    if (buffer != at->buffer) {
+        free(at->buffer);
+        at->capacity = length;
+    }
+    at->bytes = at->buffer = buffer;
+    at->length = length;
+    return read_at(segment, at->source, offset + kept, buffer + kept, length - kept, err);
+}
+
+/* Moves it to the segment's end, with all of the record that may begin there. */
+static sluice_status slide_to_record(const st_segment *segment, window *at, sluice_error *err)
+{
+    st_head head;
+    PF_TRY(slide(segment, at, segment->end, ST_RECORD_ALIGN, err));
+    if (at->length == 0 || st_head_decode(at->bytes, &head) != ST_HEAD_VALID)
+        return SLUICE_OK;
+    return slide(segment, at, segment->end, st_head_record_size(&head), err);
+}
+
+/* The last record is dropped unless it stays (see block_stays); the others have a successor. */
+static sluice_status take_records(st_segment *segment, window *at, sluice_error *err)
+{
+    uint8_t block[ST_RECORD_ALIGN];
+    bool taken = true, large = false, stays = true, zero;
+    while (taken) {
+        PF_TRY(slide_to_record(segment, at, err));
+        PF_TRY(take_record(segment, at->bytes, at->length, &taken, err));
+        large = taken ? segment->end - at->offset > sizeof block : large;
+        if (taken && large)
+            memcpy(block, at->bytes, sizeof block);
+    }
+    if (!large || at->source != ST_FROM_CACHE)
         return SLUICE_OK;
     uint64_t offset = segment->entries[segment->entry_count - 1].offset;
-    PF_TRY(block_stays(segment, offset, bytes + offset, &stays, err));
+    PF_TRY(block_stays(segment, offset, block, &stays, err));
     if (stays)
         return SLUICE_OK;
     segment->entry_count--;
@@ -373,27 +438,35 @@ static sluice_status drop_unless_it_stays(st_segment *segment, const uint8_t *by
     return advance(segment, &zero, err);
 }
 
+static sluice_status scan_rest(st_segment *segment, window *at, sluice_error *err)
+{
+    bool suspicious = segment->repeats && segment->entry_count == 0;
+    if (is_at_cap(segment))
+        return SLUICE_OK;
+    for (uint64_t offset = segment->end + ST_RECORD_ALIGN; !suspicious && offset < segment->size;
+         offset += ST_RECORD_ALIGN) {
+        PF_TRY(slide(segment, at, offset, ST_RECORD_ALIGN, err));
+        suspicious = is_successor(segment, at->bytes);
+    }
+    return suspicious ? read_and_judge_rest(segment, at->source, err) : SLUICE_OK;
+}
+
+/* `segment` says which one, and how far. */
 static sluice_status open_whole(pf_volume *volume, const char *folder, st_segment segment, const pf_sha256 *opening,
                                 pf_access access, st_source source, st_segment *ret_segment, sluice_error *err)
 {
-    uint8_t *bytes = NULL;
-    bool taken;
+    window at = {.source = source};
     sluice_status status;
 
     PF_GOTO(status, done, st_segment_open_file(volume, folder, access, &segment, err));
-    PF_GOTO(status, done, st_segment_allocate(segment.size, &bytes, err));
-    PF_GOTO(status, done, read_at(&segment, source, 0, bytes, segment.size, err));
-    PF_GOTO(status, done, take_opening(&segment, bytes, segment.size, opening, err));
-    do
-        PF_GOTO(status, done, take_record(&segment, bytes + segment.end, segment.size - segment.end, &taken, err));
-    while (taken);
-    if (source == ST_FROM_CACHE)
-        PF_GOTO(status, done, drop_unless_it_stays(&segment, bytes, err));
-    PF_GOTO(status, done, judge_rest(&segment, bytes + segment.end, source, err));
+    PF_GOTO(status, done, slide_to_record(&segment, &at, err));
+    PF_GOTO(status, done, take_opening(&segment, at.bytes, at.length, opening, err));
+    PF_GOTO(status, done, take_records(&segment, &at, err));
+    PF_GOTO(status, done, scan_rest(&segment, &at, err));
     *ret_segment = segment;
     segment = (st_segment){0};
 done:
-    free(bytes);
+    free(at.buffer);
     st_segment_close(&segment);
     return status;
 }
@@ -622,7 +695,8 @@ static bool is_whole_entry(const st_entry *entry, uint8_t *bytes)
     st_head head;
     return st_head_decode(bytes, &head) == ST_HEAD_VALID && head.number == entry->number &&
            pf_sha256_equal(&head.own, &entry->own) && st_head_record_size(&head) == entry->size &&
-           st_record_body_is_whole(&head, bytes);
+           ((entry->check != 0 && entry->check == pf_xxh64_of(bytes, entry->size)) ||
+            st_record_body_is_whole(&head, bytes));
 }
 
 sluice_status st_segment_check_bytes(const st_segment *segment, uint64_t from, uint8_t *bytes, uint64_t length,
@@ -741,7 +815,7 @@ sluice_status st_segment_make(pf_volume *volume, const char *folder, const st_se
     st_segment_path(folder, plan->number, path);
     (void)snprintf(log_folder, sizeof(log_folder), "%s/log", folder);
     PF_GOTO(status, done, encode_start(plan, &segment, &bytes, err));
-    uint64_t room = st_segment_room(plan->number);
+    uint64_t room = st_segment_room(plan->incarnation, plan->number);
     if (room < plan->room)
         room = plan->room;
     segment.size = segment.opening_size + room;
