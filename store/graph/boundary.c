@@ -88,6 +88,7 @@ sluice_status st_control_refresh(st_graph *graph, sluice_error *err)
     st_control_free(&graph->now);
     graph->now = control;
     graph->now_at = st_log_end(log).number;
+    graph->now_digest = st_log_end(log).digest;
     return SLUICE_OK;
 }
 

@@ -48,25 +48,24 @@ sluice_status st_control_log(st_graph *graph, st_log **ret_log, sluice_error *er
     return SLUICE_OK;
 }
 
-/* The state at the log's end, as this handle knows it. */
-static sluice_status read_state(st_log *log, pf_buffer *ret_bytes, st_control *ret_control, sluice_error *err)
+/* The record that holds the state at the log's end, as this handle knows it. */
+static sluice_status read_newest(st_log *log, st_record *ret_record, sluice_error *err)
 {
-    st_record record = {0};
-    sluice_status status;
     uint64_t number = st_log_end(log).number;
 
     /* Right behind a segment switch the newest state stands in the opening record. */
-    PF_TRY(st_log_read_opening(log, &record, err));
-    if (record.number != number) {
-        st_record_free(&record);
-        PF_TRY(st_log_read(log, number, &record, err));
-    }
-    PF_GOTO(status, done, st_control_decode(record.manifest, record.manifest_length, ret_control, err));
-    ret_bytes->length = 0;
-    status = pf_buffer_append(ret_bytes, record.manifest, record.manifest_length, err);
-    if (status != SLUICE_OK)
-        st_control_free(ret_control);
-done:
+    PF_TRY(st_log_read_opening_manifest(log, ret_record, err));
+    if (ret_record->number == number)
+        return SLUICE_OK;
+    st_record_free(ret_record);
+    return st_log_read(log, number, ret_record, err);
+}
+
+static sluice_status read_state(st_log *log, st_control *ret_control, sluice_error *err)
+{
+    st_record record = {0};
+    PF_TRY(read_newest(log, &record, err));
+    sluice_status status = st_control_decode(record.manifest, record.manifest_length, ret_control, err);
     st_record_free(&record);
     return status;
 }
@@ -74,12 +73,9 @@ done:
 sluice_status st_control_read(st_graph *graph, st_control *ret_control, sluice_error *err)
 {
     st_log *log;
-    pf_buffer bytes = {0};
     PF_TRY(st_control_log(graph, &log, err));
     PF_TRY(st_log_refresh(log, err));
-    sluice_status status = read_state(log, &bytes, ret_control, err);
-    pf_buffer_free(&bytes);
-    return status;
+    return read_state(log, ret_control, err);
 }
 
 static sluice_status check_record(void *context, const st_record *record, sluice_error *err)
@@ -106,9 +102,11 @@ static sluice_status encode_opening(void *context, pf_buffer *manifest, pf_buffe
 {
     st_control control = {0};
     (void)attachments;
-    PF_TRY(read_state(context, manifest, &control, err));
+    PF_TRY(read_state(context, &control, err));
+    manifest->length = 0;
+    sluice_status status = st_control_encode(&control, manifest, err);
     st_control_free(&control);
-    return SLUICE_OK;
+    return status;
 }
 
 static void check_never_lowered(const st_control *before, const st_control *after)
@@ -117,28 +115,23 @@ static void check_never_lowered(const st_control *before, const st_control *afte
               after->next_incarnation >= before->next_incarnation && after->next_row_block >= before->next_row_block);
 }
 
-/* Decodes `before` once more, so that `change` works on a copy of its own. */
-static sluice_status apply_change(const pf_buffer *before, st_control_change_fn *change, void *context,
-                                  pf_buffer *ret_after, sluice_error *err)
+/* The state in `record`. The handle gives up its own copy if that is the same, which saves decoding it. */
+static sluice_status take_state(st_graph *graph, const st_record *record, st_control *ret_control, sluice_error *err)
 {
-    st_control old = {0}, control = {0};
-    sluice_status status;
-
-    PF_GOTO(status, done, st_control_decode(before->data, before->length, &old, err));
-    PF_GOTO(status, done, st_control_decode(before->data, before->length, &control, err));
-    PF_GOTO(status, done, change(context, &control, err));
-    check_never_lowered(&old, &control);
-    PF_GOTO(status, done, st_control_encode(&control, ret_after, err));
-done:
-    st_control_free(&old);
-    st_control_free(&control);
-    return status;
+    if (graph->now_at != record->number || !pf_sha256_equal(&graph->now_digest, &record->own))
+        return st_control_decode(record->manifest, record->manifest_length, ret_control, err);
+    *ret_control = graph->now;
+    graph->now = (st_control){0};
+    graph->now_at = 0;
+    return SLUICE_OK;
 }
 
-/* Under control's publish lock. */
-static sluice_status update_locked(st_log *log, st_control_change_fn *change, void *context, sluice_error *err)
+/* Under control's publish lock. After success the handle has the new state. */
+static sluice_status update_locked(st_graph *graph, st_log *log, st_control_change_fn *change, void *context,
+                                   sluice_error *err)
 {
-    pf_buffer before = {0}, after = {0};
+    st_record before = {0};
+    pf_buffer after = {0};
     st_control control = {0};
     st_opening_source opening = {.context = log, .encode = encode_opening};
     st_append_outcome outcome;
@@ -147,14 +140,27 @@ static sluice_status update_locked(st_log *log, st_control_change_fn *change, vo
 
     PF_GOTO(status, done, st_log_heal(log, &opening, err));
     PF_GOTO(status, done, st_log_settle(log, err));
-    PF_GOTO(status, done, read_state(log, &before, &control, err));
-    PF_GOTO(status, done, apply_change(&before, change, context, &after, err));
-    if (after.length == before.length && memcmp(after.data, before.data, after.length) == 0)
-        goto done;
-    PF_GOTO(status, done, st_log_append(log, &after, NULL, &opening, &outcome, &digest, err));
+    PF_GOTO(status, done, read_newest(log, &before, err));
+    PF_GOTO(status, done, take_state(graph, &before, &control, err));
+    const st_control counters = control; /* its lists are not used */
+    PF_GOTO(status, done, change(context, &control, err));
+    check_never_lowered(&counters, &control);
+    PF_GOTO(status, done, pf_buffer_reserve(&after, before.manifest_length + ST_RECORD_ALIGN, err));
+    PF_GOTO(status, done, st_control_encode(&control, &after, err));
+    const bool changed =
+        after.length != before.manifest_length || memcmp(after.data, before.manifest, after.length) != 0;
+    if (changed)
+        PF_GOTO(status, done, st_log_append(log, &after, NULL, &opening, &outcome, &digest, err));
+    st_control_free(&graph->now);
+    graph->now = control;
+    graph->now_at = st_log_end(log).number;
+    graph->now_digest = st_log_end(log).digest;
+    control = (st_control){0};
+    if (changed)
+        (void)st_receipt_index_extend(graph, NULL); /* without it, refs are checked against the log */
 done:
     st_control_free(&control);
-    pf_buffer_free(&before);
+    st_record_free(&before);
     pf_buffer_free(&after);
     return status;
 }
@@ -197,7 +203,7 @@ static sluice_status lock_and_update(void *context, sluice_error *err)
     const control_update *update = context;
     st_log *log = NULL;
     PF_TRY(lock_log(update->graph, update->deadline, &log, err));
-    sluice_status status = update_locked(log, update->change, update->context, err);
+    sluice_status status = update_locked(update->graph, log, update->change, update->context, err);
     lk_release(update->graph->control_locks, LK_BYTE_PUBLISH);
     return status;
 }
@@ -212,7 +218,6 @@ sluice_status st_control_update(st_graph *graph, st_control_change_fn *change, v
 sluice_status st_control_read_durable(st_graph *graph, pf_deadline deadline, st_control *ret_control, sluice_error *err)
 {
     st_log *log = NULL;
-    pf_buffer bytes = {0};
     sluice_status status = SLUICE_OK;
     PF_TRY(st_control_log(graph, &log, err));
     PF_TRY(st_log_refresh(log, err));
@@ -224,10 +229,8 @@ sluice_status st_control_read_durable(st_graph *graph, pf_deadline deadline, st_
             status = st_log_settle(log, err);
         lk_release(graph->control_locks, LK_BYTE_PUBLISH);
     }
-    if (status == SLUICE_OK)
-        status = read_state(log, &bytes, ret_control, err);
-    pf_buffer_free(&bytes);
-    return status;
+    PF_TRY(status);
+    return read_state(log, ret_control, err);
 }
 
 static sluice_status take_row_block(void *context, st_control *control, sluice_error *err)

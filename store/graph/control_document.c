@@ -135,8 +135,9 @@ sluice_status st_control_add_voided(st_control *control, const pf_id *epoch, slu
 const st_control_receipt *st_control_find_receipt(const st_control *control, const pf_id *operation,
                                                   const pf_sha256 *ref)
 {
-    for (uint32_t i = control->receipt_count; i-- > 0;)
-        if (pf_id_equal(&control->receipts[i].operation, operation) && pf_sha256_equal(&control->receipts[i].ref, ref))
+    for (uint32_t i = control->receipt_count; i-- > 0;) /* memcmp is inlined, and decoding compares all pairs */
+        if (memcmp(&control->receipts[i].operation, operation, sizeof *operation) == 0 &&
+            pf_sha256_equal(&control->receipts[i].ref, ref))
             return &control->receipts[i];
     return NULL;
 }

@@ -179,7 +179,7 @@ static sluice_status refs_agree(st_graph *graph, const st_cut *cut, bool *ret_ag
 {
     *ret_agree = true;
     for (uint32_t i = 0; i < cut->ref_count && *ret_agree; i++)
-        PF_TRY(st_ref_agrees(graph, cut->refs[i].name, cut->refs[i].incarnation, ret_agree, err));
+        PF_TRY(st_ref_agrees(graph, cut->refs[i].name, cut->refs[i].incarnation, ST_REF_BY_LOG, ret_agree, err));
     return SLUICE_OK;
 }
 

@@ -4,7 +4,8 @@
  * layout.c   which folders and files a graph has; making them; graph.json
  * open.c     opening one
  * branch.c   a branch's folder and log; branch_name.c what it may be called
- * refs.c     branch names; ref_check.c their check against the receipts in control/
+ * refs.c     branch names; ref_check.c their check against the receipts in control/; receipt_index.c a
+ *            shortcut for that check
  * control.c  the control state and its log; control_document.c its encoding; boundary.c what collection let go of
  * reserve.c  the reserve file
  * cut.c      a graph as it stood; cut_files.c the files that a backup keeps of it
@@ -44,6 +45,7 @@ struct st_graph {
     lk_lockfile *control_locks;
     st_control now; /* control/ as of its generation `now_at`; 0: not read yet */
     uint64_t now_at;
+    pf_sha256 now_digest;    /* of that generation */
     struct st_old_receipts { /* of earlier generations of control/, newest first (ref_check.c) */
         st_control_receipt *items;
         size_t count, capacity;
@@ -52,6 +54,10 @@ struct st_graph {
         uint64_t searches;
         bool has_gaps; /* generations were skipped, so the items serve no other search */
     } old_receipts;
+    struct st_receipt_index { /* receipt_index.c */
+        uint64_t wanted;      /* the generation for which it was read; 0: it was not */
+        pf_buffer entries;    /* oldest first */
+    } receipt_index;
     st_open_log *logs;
     uint32_t log_count;
     pf_number_map log_positions; /* by incarnation */
@@ -83,6 +89,15 @@ void st_ref_forget(st_graph *graph); /* closes what is kept of a ref */
 /* Is this file of refs/ readable, with this incarnation? */
 sluice_status st_ref_file_holds(st_graph *graph, const char *file_name, uint64_t incarnation, bool *ret_holds,
                                 sluice_error *err);
+
+/* ---- ref_check.c, receipt_index.c ---- */
+
+bool st_receipt_is_of_branch(const st_control_receipt *receipt); /* it creates or deletes one */
+/* True if the newest receipt up to this generation of control/ that mentions the name or the incarnation has both.
+ * False also if the index is missing or is for another generation. */
+bool st_receipt_index_confirms(st_graph *graph, uint64_t generation, const pf_sha256 *name, uint64_t incarnation);
+/* Brings the index up to graph->now if that is due. Under control's publish lock, with its log acknowledged. */
+sluice_status st_receipt_index_extend(st_graph *graph, sluice_error *err);
 
 /* ---- layout.c ---- */
 

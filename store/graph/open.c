@@ -227,6 +227,7 @@ void st_graph_close(st_graph *graph)
     pf_number_map_free(&graph->old_receipts.by_incarnation);
     pf_number_map_free(&graph->old_receipts.by_name);
     free(graph->old_receipts.items);
+    pf_buffer_free(&graph->receipt_index.entries);
     pf_buffer_free(&graph->offered);
     st_control_free(&graph->now);
     free(graph);

@@ -2,7 +2,8 @@
  * See store/graph/ref_check.h. A generation of control/ adds at most one receipt and holds the newest
  * ST_CONTROL_RECEIPTS_MAX, so the current state and every generation at a multiple of that number hold all of them.
  * Those generations are read newest first, only as far as a search needs, and their receipts stay with the handle.
- * A command for one branch searches once or twice; those searches decode only generations whose text can match.
+ * A command for one branch asks the receipt index first. Without it, it searches once or twice; those searches decode
+ * only generations whose text can match.
  */
 #include "store/graph/ref_check.h"
 #include "store/graph/internal.h"
@@ -23,11 +24,16 @@ static bool is_damage(sluice_status status)
     return status == SLUICE_CORRUPT || status == SLUICE_NOT_FOUND || status == SLUICE_UNSUPPORTED_FORMAT;
 }
 
+bool st_receipt_is_of_branch(const st_control_receipt *receipt)
+{
+    return strncmp(receipt->kind, KIND_OTHER, strlen(KIND_OTHER)) != 0;
+}
+
 /* `name` may be NULL. */
 static bool mentions(const st_control_receipt *receipt, const pf_sha256 *name, uint64_t incarnation)
 {
     return (receipt->incarnation == incarnation || (name && pf_sha256_equal(&receipt->ref, name))) &&
-           strncmp(receipt->kind, KIND_OTHER, strlen(KIND_OTHER)) != 0;
+           st_receipt_is_of_branch(receipt);
 }
 
 static uint64_t key_of(const pf_sha256 *name)
@@ -39,7 +45,7 @@ static sluice_status keep_older(struct st_old_receipts *old, const st_control *c
 {
     for (uint32_t i = control->receipt_count; i-- > 0;) {
         const st_control_receipt *receipt = &control->receipts[i];
-        if (!mentions(receipt, NULL, receipt->incarnation))
+        if (!st_receipt_is_of_branch(receipt))
             continue;
         PF_TRY(PF_ARRAY_PUSH(old, err, *receipt));
         PF_TRY(pf_number_map_add(&old->by_incarnation, receipt->incarnation, old->count - 1, err));
@@ -92,7 +98,7 @@ static const st_control_receipt *find_older(const struct st_old_receipts *old, c
     return NULL;
 }
 
-static sluice_status search(st_graph *graph, const pf_sha256 *name, uint64_t incarnation,
+static sluice_status search(st_graph *graph, const pf_sha256 *name, uint64_t incarnation, st_ref_evidence evidence,
                             const st_control_receipt **ret_receipt, sluice_error *err)
 {
     struct st_old_receipts *old = &graph->old_receipts;
@@ -103,6 +109,8 @@ static sluice_status search(st_graph *graph, const pf_sha256 *name, uint64_t inc
     if (*ret_receipt || graph->now.receipt_count < STRIDE)
         return SLUICE_OK;
     uint64_t newest = graph->now_at / STRIDE * STRIDE;
+    if (evidence == ST_REF_BY_INDEX && st_receipt_index_confirms(graph, newest, name, incarnation))
+        return SLUICE_OK;
     if (old->newest != newest || old->has_gaps) {
         old->newest = old->next = newest;
         old->count = 0;
@@ -116,13 +124,14 @@ static sluice_status search(st_graph *graph, const pf_sha256 *name, uint64_t inc
     return SLUICE_OK;
 }
 
-/* The newest receipt that mentions either, valid until the next search; NULL if none can be read. */
+/* The newest receipt that mentions either, valid until the next search; NULL if none can be read, or if the index
+ * confirms that it has both. */
 static sluice_status find_receipt(st_graph *graph, const pf_sha256 *name, uint64_t incarnation,
-                                  const st_control_receipt **ret_receipt, sluice_error *err)
+                                  st_ref_evidence evidence, const st_control_receipt **ret_receipt, sluice_error *err)
 {
     PF_ERROR(cause);
     *ret_receipt = NULL;
-    sluice_status status = search(graph, name, incarnation, ret_receipt, &cause);
+    sluice_status status = search(graph, name, incarnation, evidence, ret_receipt, &cause);
     if (status == SLUICE_OK || is_damage(status) || graph->damaged)
         return SLUICE_OK;
     if (err)
@@ -130,8 +139,8 @@ static sluice_status find_receipt(st_graph *graph, const pf_sha256 *name, uint64
     return status;
 }
 
-sluice_status st_ref_agrees(st_graph *graph, const char *name, uint64_t incarnation, bool *ret_agrees,
-                            sluice_error *err)
+sluice_status st_ref_agrees(st_graph *graph, const char *name, uint64_t incarnation, st_ref_evidence evidence,
+                            bool *ret_agrees, sluice_error *err)
 {
     const st_control_receipt *receipt = NULL;
     bool is_main = strcmp(name, ST_MAIN_BRANCH) == 0;
@@ -139,7 +148,7 @@ sluice_status st_ref_agrees(st_graph *graph, const char *name, uint64_t incarnat
     if (is_main || !*ret_agrees)
         return SLUICE_OK;
     const pf_sha256 digest = pf_sha256_of(name, strlen(name));
-    PF_TRY(find_receipt(graph, &digest, incarnation, &receipt, err));
+    PF_TRY(find_receipt(graph, &digest, incarnation, evidence, &receipt, err));
     bool too_old = graph->damaged && incarnation >= graph->now.next_incarnation; /* salvage may read an older state */
     *ret_agrees =
         !receipt || too_old || (receipt->incarnation == incarnation && pf_sha256_equal(&receipt->ref, &digest));
@@ -155,7 +164,7 @@ void st_ref_hint_at_repair(st_graph *graph, const char *file_name, sluice_error 
     memcpy(text, file_name, PF_SHA256_TEXT - 1);
     PF_ALWAYS(pf_sha256_parse(text, &digest));
     bool is_main = pf_sha256_equal(&digest, &of_main);
-    if (is_main || (find_receipt(graph, &digest, UINT64_MAX, &receipt, NULL) == SLUICE_OK && receipt))
+    if (is_main || (find_receipt(graph, &digest, UINT64_MAX, ST_REF_BY_LOG, &receipt, NULL) == SLUICE_OK && receipt))
         pf_hint(err,
                 "restore it from a backup, or write this line to it%s: "
                 "{\"format\":\"sluice-ref/1\",\"name\":\"%s\",\"incarnation\":\"%" PRIu64 "\"}",
@@ -187,7 +196,7 @@ static sluice_status find_creation(st_graph *graph, uint64_t incarnation, st_con
                                    bool *ret_found, sluice_error *err)
 {
     const st_control_receipt *receipt = NULL;
-    PF_TRY(find_receipt(graph, NULL, incarnation, &receipt, err));
+    PF_TRY(find_receipt(graph, NULL, incarnation, ST_REF_BY_LOG, &receipt, err));
     *ret_found = receipt && strcmp(receipt->kind, KIND_DELETE) != 0;
     if (*ret_found)
         *ret_creation = *receipt;

@@ -11,9 +11,11 @@
 
 #include "store/graph/graph.h"
 
+typedef enum st_ref_evidence { ST_REF_BY_LOG, ST_REF_BY_INDEX /* or, failing that, by the log */ } st_ref_evidence;
+
 /* Sets *ret_agrees. A ref that was read without the refs lock may disagree because it has been replaced since. */
-sluice_status st_ref_agrees(st_graph *graph, const char *name, uint64_t incarnation, bool *ret_agrees,
-                            sluice_error *err);
+sluice_status st_ref_agrees(st_graph *graph, const char *name, uint64_t incarnation, st_ref_evidence evidence,
+                            bool *ret_agrees, sluice_error *err);
 /* CORRUPT if this branch has been written to and was never deleted, yet has no ref. Needs no lock. */
 sluice_status st_branch_check_ref(st_graph *graph, uint64_t incarnation, sluice_error *err);
 

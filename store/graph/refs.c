@@ -19,7 +19,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define REF_MAX 4096u
+#define REF_MAX  4096u
+#define FEW_REFS 64u /* are listed in any order */
 
 void st_ref_file_name(const char *name, char ret_name[80])
 {
@@ -83,7 +84,8 @@ sluice_status st_ref_file_holds(st_graph *graph, const char *file_name, uint64_t
 
 /* read_ref, checked against control/. An incarnation never returns to a name, so a ref that reads the same before and
  * after the check was not replaced in between. */
-static sluice_status read_checked_ref(st_graph *graph, const char *file_name, ref_document *ret_ref, sluice_error *err)
+static sluice_status read_checked_ref(st_graph *graph, const char *file_name, st_ref_evidence evidence,
+                                      ref_document *ret_ref, sluice_error *err)
 {
     bool agrees = false;
     for (uint64_t before = 0; !agrees; before = ret_ref->incarnation) {
@@ -96,7 +98,7 @@ static sluice_status read_checked_ref(st_graph *graph, const char *file_name, re
             pf_hint(err, ST_REF_REPAIR_HINT);
             return SLUICE_CORRUPT;
         }
-        PF_TRY(st_ref_agrees(graph, ret_ref->name, ret_ref->incarnation, &agrees, err));
+        PF_TRY(st_ref_agrees(graph, ret_ref->name, ret_ref->incarnation, evidence, &agrees, err));
     }
     return SLUICE_OK;
 }
@@ -184,7 +186,7 @@ sluice_status st_ref_read(st_graph *graph, const char *name, uint64_t *ret_incar
     }
     st_ref_file_name(name, file_name);
     keep_ref(graph, name, file_name);
-    sluice_status status = read_checked_ref(graph, file_name, &ref, &local);
+    sluice_status status = read_checked_ref(graph, file_name, ST_REF_BY_INDEX, &ref, &local);
     if (status == SLUICE_OK)
         graph->ref.incarnation = *ret_incarnation = ref.incarnation;
     else
@@ -301,15 +303,12 @@ static bool is_ref_file(const char *name)
     return pf_sha256_parse(digest, &parsed) && strcmp(name + PF_SHA256_TEXT - 1, ".json") == 0;
 }
 
-static sluice_status list_one(void *context, const char *file_name, pf_kind kind, sluice_error *err)
+static sluice_status list_one(const listing *list, const char *file_name, pf_kind kind, sluice_error *err)
 {
-    listing *list = context;
     ref_document ref = {0};
     sluice_error local = {0};
 
-    if (!is_ref_file(file_name))
-        return SLUICE_OK;
-    sluice_status status = kind == PF_KIND_FILE ? read_checked_ref(list->graph, file_name, &ref, &local)
+    sluice_status status = kind == PF_KIND_FILE ? read_checked_ref(list->graph, file_name, ST_REF_BY_LOG, &ref, &local)
                                                 : pf_fail(&local, SLUICE_CORRUPT, "it is not a file");
     if (status == SLUICE_NOT_FOUND) /* deleted meanwhile */
         return SLUICE_OK;
@@ -322,6 +321,35 @@ static sluice_status list_one(void *context, const char *file_name, pf_kind kind
         return status;
     }
     return list->each(list->context, ref.name, ref.incarnation, err);
+}
+
+typedef struct ref_file {
+    uint64_t incarnation; /* only for the order; 0: not known */
+    pf_kind kind;
+    char name[80];
+} ref_file;
+typedef PF_ARRAY(ref_file) ref_files;
+
+static sluice_status note_file(void *context, const char *file_name, pf_kind kind, sluice_error *err)
+{
+    ref_files *files = context;
+    ref_file file = {.kind = kind};
+    if (!is_ref_file(file_name))
+        return SLUICE_OK;
+    PF_ALWAYS(PF_JOIN(file.name, sizeof file.name, file_name));
+    return PF_ARRAY_PUSH(files, err, file);
+}
+
+/* Branches that were made one after the other need the same records of their parent, and a handle keeps only so many.
+ * Each ref is read again when its turn comes. */
+static void sort_oldest_first(st_graph *graph, ref_files *files)
+{
+    for (ref_file *file = files->items; file < files->items + files->count; file++) {
+        ref_document ref;
+        if (file->kind == PF_KIND_FILE && read_ref(graph->volume, file->name, &ref, NULL) == SLUICE_OK)
+            file->incarnation = ref.incarnation;
+    }
+    pf_items_sort(files->items, files->count, sizeof *files->items, pf_compare_u64);
 }
 
 sluice_status st_ref_list(st_graph *graph, st_ref_fn *each, void *context, sluice_error *err)
@@ -337,5 +365,12 @@ sluice_status st_ref_list_checked(st_graph *graph, st_ref_fn *each, st_ref_damag
         PF_TRY(each(context, graph->cut->refs[i].name, graph->cut->refs[i].incarnation, err));
     if (graph->cut)
         return SLUICE_OK;
-    return pf_list(graph->volume, ST_REFS_FOLDER, list_one, &list, err);
+    ref_files files = {0};
+    sluice_status status = pf_list(graph->volume, ST_REFS_FOLDER, note_file, &files, err);
+    if (status == SLUICE_OK && files.count > FEW_REFS)
+        sort_oldest_first(graph, &files);
+    for (size_t i = 0; status == SLUICE_OK && i < files.count; i++)
+        status = list_one(&list, files.items[i].name, files.items[i].kind, err);
+    PF_ARRAY_FREE(&files);
+    return status;
 }

@@ -471,6 +471,11 @@ static sluice_status verify_control(st_verify *verify, sluice_error *err)
     return st_verify_judge(verify, "control", status, &found, err);
 }
 
+static int oldest_first(const void *a, const void *b)
+{
+    return pf_compare_u64(&((const st_cut_ref *)a)->incarnation, &((const st_cut_ref *)b)->incarnation);
+}
+
 static sluice_status verify_all(st_verify *given, bool rows, uint64_t *ret_checked, sluice_error *err)
 {
     st_verify verify = *given;
@@ -483,6 +488,8 @@ static sluice_status verify_all(st_verify *given, bool rows, uint64_t *ret_check
     PF_GOTO(status, done, st_verify_judge(&verify, "refs", listed, &found, err));
     listed = st_branch_list(graph, check_unnamed, &refs, &found);
     PF_GOTO(status, done, st_verify_judge(&verify, "branches", listed, &found, err));
+    /* For the records that the handle keeps; the refs of a backup's cut come in another order. */
+    pf_items_sort(refs.listed.refs, refs.listed.ref_count, sizeof *refs.listed.refs, oldest_first);
     for (uint32_t i = 0; i < refs.listed.ref_count; i++)
         PF_GOTO(status, done,
                 verify_branch(&verify, refs.listed.refs[i].name, refs.listed.refs[i].incarnation, rows, err));
