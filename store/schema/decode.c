@@ -3,7 +3,7 @@
  * checked, references are resolved by id, and the decoded schema must encode to the same bytes again.
  */
 #include "platform/check.h"
-#include "store/format/json.h"
+#include "store/format/canonical.h"
 #include "store/schema/constant.h"
 #include "store/schema/grow.h"
 #include "store/schema/index_forms.h"
@@ -361,8 +361,9 @@ static sluice_status read_growth(const cJSON *document, st_schema *schema, sluic
     return SLUICE_OK;
 }
 
-static sluice_status read_schema(const cJSON *document, st_schema *schema, sluice_error *err)
+static sluice_status read_schema(const cJSON *document, void *value, sluice_error *err)
 {
+    st_schema *schema = value;
     const cJSON *items, *item;
     void *array = NULL;
     if (st_json_check_format(document, ST_SCHEMA_FORMAT_1, NULL) != SLUICE_OK &&
@@ -380,24 +381,21 @@ static sluice_status read_schema(const cJSON *document, st_schema *schema, sluic
     return check_twins(schema, err);
 }
 
+static sluice_status write_schema(const void *schema, pf_buffer *buffer, sluice_error *err)
+{
+    return st_schema_encode(schema, buffer, err);
+}
+
 sluice_status st_schema_decode(const void *bytes, size_t length, st_schema **ret_schema, sluice_error *err)
 {
-    cJSON *document = NULL;
-    pf_buffer again = {0};
-    sluice_status status = SLUICE_OK;
     st_schema *schema = calloc(1, sizeof(*schema));
     if (!schema)
         return pf_fail_memory(err);
-    PF_GOTO(status, done, st_json_parse(bytes, length, &document, err));
-    PF_GOTO(status, done, read_schema(document, schema, err));
-    PF_GOTO(status, done, st_schema_encode(schema, &again, err));
-    PF_GOTO(status, done, st_json_check_canonical(bytes, length, &again, err));
-    *ret_schema = schema;
-    schema = NULL;
-done:
-    st_schema_free(schema);
-    st_json_free(document);
-    pf_buffer_free(&again);
+    sluice_status status = st_document_decode(bytes, length, read_schema, write_schema, schema, err);
+    if (status == SLUICE_OK)
+        *ret_schema = schema;
+    else
+        st_schema_free(schema);
     return status;
 }
 

@@ -257,15 +257,21 @@ static sluice_status put_page(generation_build *build, const st_state_page *page
     return SLUICE_OK;
 }
 
+/* A row record refers to a page in a quarter of the bytes, so the best size is half. */
+static size_t page_size(const generation_build *build)
+{
+    const size_t size = st_state_page_size(build->entries.items, build->entries.count);
+    return build->in_rows && size > ST_STATE_PAGE_MIN ? size / 2 : size;
+}
+
 /* Encodes and attaches entries [first, end) as fresh pages. */
 static sluice_status make_pages(generation_build *build, uint32_t first, uint32_t end, sluice_error *err)
 {
     while (first < end) {
         st_state_page page = {.incarnation = build->generation.incarnation, .generation = build->generation.number};
         build->space->scratch.length = 0;
-        PF_TRY(st_state_page_encode(build->entries.items + first, end - first,
-                                    st_state_page_size(build->entries.items, build->entries.count),
-                                    &build->space->scratch, &page.entries, err));
+        PF_TRY(st_state_page_encode(build->entries.items + first, end - first, page_size(build), &build->space->scratch,
+                                    &page.entries, err));
         page.digest = pf_sha256_of(build->space->scratch.data, build->space->scratch.length);
         PF_TRY(attach_scratch(build, &page.attachment, err));
         PF_TRY(put_page(build, &page, err));

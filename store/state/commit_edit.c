@@ -4,6 +4,7 @@
 #include "store/state/commit_edit.h"
 #include "platform/check.h"
 #include "store/state/change.h"
+#include "store/state/fold.h"
 #include "store/state/row_record.h"
 #include <stdlib.h>
 #include <string.h>
@@ -96,8 +97,9 @@ sluice_status st_commit_edit_read(st_graph *graph, const st_record *record, cons
 #define KEPT_BYTES   ((size_t)1 << 20)  /* of one record at most, */
 #define KEPT_TOTAL   ((size_t)10 << 20) /* and of all */
 /* A *wide* record has a commit that edits many tables. Each table needs it again, so it has a budget of its own. */
-#define WIDE_EDITS 16u
-#define WIDE_TOTAL ((size_t)64 << 20)
+#define WIDE_EDITS  16u
+#define WIDE_TOTAL  ((size_t)64 << 20)
+#define WIDE_COSTLY ((size_t)256 << 10) /* about a millisecond to check */
 
 struct st_decoded_changes {
     st_changes changes;
@@ -218,6 +220,16 @@ static st_edit_record *keep(st_graph *graph, st_edit_record *read)
     if (st_graph_access(graph) == PF_WRITE)
         st_receipts_note(graph, &place->generation, &place->record.own);
     return kept->ring[at % KEPT_RECORDS] = place;
+}
+
+bool st_entry_needs_wide_record(st_graph *graph, const st_table_entry *entry)
+{
+    for (uint32_t i = 0; i < entry->edit_count; i++) {
+        const st_edit_record *read = find_kept(graph, entry->edits[i].incarnation, entry->edits[i].generation);
+        if (read && is_wide(read) && bytes_of(read) > WIDE_COSTLY)
+            return true;
+    }
+    return false;
 }
 
 uint64_t st_records_published(st_graph *graph)

@@ -11,6 +11,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define FEW_EDITS 4u
+
 void st_fold_free(st_fold *fold)
 {
     free(fold->base);
@@ -134,6 +136,12 @@ static bool is_due(st_graph *graph, const st_view *view, const st_delta *delta, 
         writers += delta->edits[k].edit.table == edit->table;
     }
     fold_tail tail = entry && !edit->replace ? measure_tail(entry) : (fold_tail){0};
+    /* Every process that opens the table would check all of such a record again. One that stays has it at hand. */
+    if (tail.edits > 0 && delta->edit_count <= FEW_EDITS && st_records_published(graph) == 0 &&
+        st_entry_needs_wide_record(graph, entry)) {
+        *ret_mine = may_merge && may_merge(context, edit->table);
+        return !may_merge || *ret_mine;
+    }
     if (tail.edits < ST_FOLD_AT)
         return false;
     uint32_t factor =

@@ -16,5 +16,7 @@ sluice_status st_fold_rows(st_list *list, const st_schema *schema, bool merge, c
  * since these may be the merged ones: whoever applies it sees to that. */
 bool st_fold_applies(const st_fold *fold, const st_table_entry *entry);
 sluice_status st_fold_apply(const st_fold *fold, st_table_entry *entry, sluice_error *err);
+/* Has the handle read a large record of many tables for an edit of this entry (commit_edit.c)? */
+bool st_entry_needs_wide_record(st_graph *graph, const st_table_entry *entry);
 
 #endif
