@@ -1,10 +1,12 @@
-"""Makes the graphs of the part "growth": grow_graph.py branches|types GRAPH COUNT.
+"""Makes the graphs of the part "growth": grow_graph.py GRAPH..., each named branches-COUNT or types-COUNT.
 
-Both have node types N0, N1, ... and edge types E0, E1, ..., each from its node type to N0, with an index on N0.name,
+All have node types N0, N1, ... and edge types E0, E1, ..., each from its node type to N0, with an index on N0.name,
 and a branch "side" that has a commit of its own.
 """
 
+import os
 import sys
+from concurrent.futures import ProcessPoolExecutor
 
 import sluice
 
@@ -39,10 +41,13 @@ def add_branches(graph: sluice.Graph, count: int) -> None:
             graph.merge(name)
 
 
-def main(dimension: str, path: str, count: int) -> None:
+def grow(path: str) -> None:
+    dimension, digits = os.path.basename(path).split("-")
+    count = int(digits)
     with create(path, count // 2 if dimension == "types" else 1) as graph:
         add_branches(graph, count if dimension == "branches" else 1)
 
 
 if __name__ == "__main__":
-    main(sys.argv[1], sys.argv[2], int(sys.argv[3]))
+    with ProcessPoolExecutor(len(sys.argv) - 1) as pool:  # they mostly wait for the disk
+        list(pool.map(grow, sys.argv[1:]))

@@ -23,17 +23,17 @@ def counts_of(sizes):
 
 def run(bench):
     env = {"PYTHONPATH": os.path.join(ROOT, "python"), "SLUICE_LIBRARY": os.path.join(bench.builds, "libsluice.so")}
-    for dimension, counts in counts_of(bench.sizes).items():
-        for count in counts:
-            bench.remove("grown", "copy", "exported")
-            bench.run(PYTHON, os.path.join(SOURCES, "grow_graph.py"), dimension, "grown", count, env=env)
-            run_commands(bench, "%d %s" % (count, dimension))
-    bench.remove("grown", "copy", "exported")
+    cases = [(dimension, count) for dimension, counts in counts_of(bench.sizes).items() for count in counts]
+    graphs = ["%s-%d" % case for case in cases]
+    bench.run(PYTHON, os.path.join(SOURCES, "grow_graph.py"), *graphs, env=env)
+    for graph, (dimension, count) in zip(graphs, cases):
+        run_commands(bench, graph, "%d %s" % (count, dimension))
+        bench.remove(graph, "copy", "exported")
 
 
-def run_commands(bench, case):
+def run_commands(bench, graph, case):
     def step(name, number, verb, *words):
-        ran = bench.run(*LIMITED, bench.program, *verb.split(), "grown", *words)
+        ran = bench.run(*LIMITED, bench.program, *verb.split(), graph, *words)
         bench.keep("growth", case, name, number, ran)
         measure.say("bench: %s, %s: %.3f CPU s" % (case, name, ran.cpu))
 
