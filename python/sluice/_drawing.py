@@ -34,7 +34,7 @@ def _elements(values: Iterable[Any]) -> Iterator[Node | Relationship]:
         if isinstance(value, (Node, Relationship)):
             yield value
         elif isinstance(value, Path):
-            yield from (*value.nodes, *value.relationships)
+            yield from _elements([value.nodes, value.relationships])
         elif isinstance(value, (list, tuple, dict)):
             yield from _elements(value.values() if isinstance(value, dict) else value)
 

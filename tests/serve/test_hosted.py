@@ -91,7 +91,7 @@ class Hosted(ServeTest):
                     self.assertEqual((answer["exit"], answer["stdout"]), (result.code, result.out), answer["stderr"])
         read.close()
         listed = self.say(self.start("help")).out.partition("commands:\n")[2].partition("\n\n")[0].splitlines()
-        about_itself = {"init", "serve", "jobs", "cancel", "top", "reload", "tenant", "host", "token", "mcp", "shell", "version", "completion", "help"}
+        about_itself = {"init", "serve", "jobs", "cancel", "top", "reload", "tenant", "host", "token", "mcp", "shell", "ui", "version", "completion", "help"}
         self.assertEqual({line.split()[0] for line in listed} - about_itself, {words[0] for _, *words in rows})
         self.end()
         self.clean()
