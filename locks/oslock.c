@@ -55,7 +55,7 @@ static bool rank_of(const lk_lockfile *lockfile, uint64_t byte, lk_rank *ret_ran
             return false;
         if (byte >= LK_FOLDER) {
             *ret_rank = LK_RANK_FOLDER;
-            *ret_detail = byte - LK_FOLDER;
+            *ret_detail = byte == LK_FOLDER ? UINT64_MAX : byte - LK_FOLDER; /* the turn comes after all tables */
             return true;
         }
         if (byte >= 64) {

@@ -14,7 +14,7 @@
 #include "locks/line.h"
 #include "platform/join.h"
 
-#define BYTE_TURN LK_FOLDER /* the compaction lock of no table: first in the lock order */
+#define BYTE_TURN LK_FOLDER /* the compaction lock of no table: after those of tables in the lock order */
 #define TURN_MS   2000
 /* Everybody waits meanwhile, and in vain if a long load holds admission. So the wait follows what a lost pass costs. */
 #define ADMISSION_LEAST_MS 20
