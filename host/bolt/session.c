@@ -5,40 +5,11 @@
 
 #define HANDSHAKE_BYTES 20u /* a magic number and four offers */
 #define MINOR_MAX       4u
-#define CHUNK_MAX       UINT16_MAX
-#define FLUSH_BYTES     ((size_t)64 << 10)
 #define ROUTE_SECONDS   300u
 
-enum { GOODBYE = 0x02, RESET = 0x0F, ROLLBACK = 0x13, SUCCESS = 0x70, RECORD = 0x71, IGNORED = 0x7E, FAILURE = 0x7F };
+enum { GOODBYE = 0x02, RESET = 0x0F, ROLLBACK = 0x13, SUCCESS = 0x70, IGNORED = 0x7E, FAILURE = 0x7F };
 
 /* ---- responses ---- */
-
-/* `json`: the only field; NULL: none. After a failure `out` has nothing of the message. */
-static sluice_status send_message(bolt_session *session, uint8_t tag, const char *json, size_t length)
-{
-    pf_buffer *packed = &session->packed, *out = &session->out;
-    packed->length = 0;
-    PF_TRY(pf_buffer_append(packed, (const uint8_t[]){json ? BOLT_STRUCTURE + 1 : BOLT_STRUCTURE, tag}, 2,
-                            &session->error));
-    PF_TRY(json ? bolt_pack(&session->cx, json, length, packed) : SLUICE_OK);
-    PF_TRY(pf_buffer_reserve(out, packed->length + 2 * (packed->length / CHUNK_MAX + 2), &session->error));
-    for (size_t at = 0, size = 1; size > 0; at += size) { /* an empty chunk ends it */
-        size = packed->length - at < CHUNK_MAX ? packed->length - at : CHUNK_MAX;
-        out->data[out->length++] = (uint8_t)(size >> 8);
-        out->data[out->length++] = (uint8_t)size;
-        memcpy(out->data + out->length, packed->data + at, size);
-        out->length += size;
-    }
-    if (out->length < FLUSH_BYTES || session->port->flush(session) == SLUICE_OK)
-        return SLUICE_OK;
-    session->state = BOLT_CLOSED;
-    return session->error.code;
-}
-
-sluice_status bolt_send_record(bolt_session *session, const char *json, size_t length)
-{
-    return send_message(session, RECORD, json, length);
-}
 
 static void begin_reply(bolt_session *session)
 {
@@ -51,13 +22,7 @@ static sluice_status send_reply(bolt_session *session, uint8_t tag)
 {
     st_json_object_end(&session->reply);
     PF_TRY(st_json_end(&session->reply, false, &session->error));
-    return send_message(session, tag, (const char *)session->reply_text.data, session->reply_text.length);
-}
-
-sluice_status bolt_refuse(bolt_session *session, sluice_status status, const char *code, const char *message)
-{
-    session->code = code;
-    return pf_fail(&session->error, status, "%s", message);
+    return bolt_send(session, tag, (const char *)session->reply_text.data, session->reply_text.length);
 }
 
 static void send_failure(bolt_session *session)
@@ -73,49 +38,6 @@ static void send_failure(bolt_session *session)
     session->state = send_reply(session, FAILURE) == SLUICE_OK && goes_on ? BOLT_FAILED : BOLT_CLOSED;
 }
 
-/* ---- databases ---- */
-
-qy_value bolt_member(qy_value map, const char *name, qy_kind kind)
-{
-    const qy_value *found = map.kind == QY_MAP ? qy_map_find(map, qy_cstring(name)) : NULL;
-    return found && found->kind == kind ? *found : qy_null();
-}
-
-/* Leaves the parts that the name lacks as they are. */
-static bool parse_database(qy_value name, bolt_database *database)
-{
-    if (name.length == 0)
-        return true;
-    const char *slash = memchr(name.text, '/', name.length);
-    const size_t graph = slash ? (size_t)(slash - name.text) : name.length, branch = name.length - graph - !!slash;
-    if (graph == 0 || graph >= API_NAME_BYTES || (slash && branch == 0) || branch >= API_NAME_BYTES ||
-        memchr(name.text, 0, name.length))
-        return false;
-    if (qy_compare_text(qy_string(name.text, graph), qy_cstring(BOLT_ANY_GRAPH)) != 0)
-        memcpy((*database = (bolt_database){0}, database->graph), name.text, graph);
-    if (slash)
-        (void)snprintf(database->branch, sizeof database->branch, "%.*s", (int)branch, slash + 1);
-    return true;
-}
-
-sluice_status bolt_choose_database(bolt_session *session, qy_value extra, bolt_database *ret_database)
-{
-    *ret_database = session->home;
-    if (bolt_member(extra, "imp_user", QY_STRING).length > 0)
-        return bolt_refuse(session, SLUICE_PERMISSION, NULL, "a token cannot impersonate a user");
-    if (parse_database(bolt_member(extra, "db", QY_STRING), ret_database))
-        return SLUICE_OK;
-    return bolt_refuse(session, SLUICE_INVALID_NAME, "Neo.ClientError.Database.DatabaseNotFound",
-                       "the name of a database is GRAPH or GRAPH/BRANCH");
-}
-
-void bolt_put_database(bolt_session *session, const bolt_database *database)
-{
-    char name[sizeof *database];
-    (void)snprintf(name, sizeof name, "%s%s%s", database->graph, database->branch[0] ? "/" : "", database->branch);
-    op_put_text(&session->reply, "db", name);
-}
-
 /* ---- messages of the connection ---- */
 
 static sluice_status log_on(bolt_session *session)
@@ -124,7 +46,7 @@ static sluice_status log_on(bolt_session *session)
     session->home = (bolt_database){.graph = BOLT_ANY_GRAPH};
     if (secret.length == 0)
         return host_fail_unauthenticated("the client sent no token", &session->error);
-    if (!parse_database(bolt_member(session->fields[0], "principal", QY_STRING), &session->home))
+    if (!bolt_parse_database(bolt_member(session->fields[0], "principal", QY_STRING), &session->home))
         return host_fail_unauthenticated("the user is not GRAPH or GRAPH/BRANCH", &session->error);
     const pf_sha256 digest = pf_sha256_of(secret.text, secret.length);
     pf_sha256_text(&digest, session->token);
@@ -273,7 +195,7 @@ static void answer(bolt_session *session)
     if (tag == GOODBYE) {
         session->state = BOLT_CLOSED;
     } else if (session->state == BOLT_FAILED && tag != RESET) {
-        session->state = send_message(session, IGNORED, NULL, 0) == SLUICE_OK ? BOLT_FAILED : BOLT_CLOSED;
+        session->state = bolt_send(session, IGNORED, NULL, 0) == SLUICE_OK ? BOLT_FAILED : BOLT_CLOSED;
     } else {
         const bool failed = handle(session, request) != SLUICE_OK;
         if (failed)

@@ -3,6 +3,7 @@
  *
  *   session.c      framing, the states, and the messages that concern the connection
  *   transaction.c  the messages that run statements and fetch their rows
+ *   message.c      what both use
  *   errors.c       Neo4j's codes for our errors
  *
  *   HANDSHAKE -> HELLO -> LOGON <-> READY <-> FAILED, until RESET
@@ -107,9 +108,11 @@ void bolt_session_free(bolt_session *session);
 /* ---- between its files ---- */
 
 sluice_status bolt_refuse(bolt_session *session, sluice_status status, const char *code, const char *message);
-sluice_status bolt_send_record(bolt_session *session, const char *json, size_t length);
+/* `json`: the only field; NULL: none. After a failure `out` has nothing of the message. */
+sluice_status bolt_send(bolt_session *session, uint8_t tag, const char *json, size_t length);
 /* A member of a map. Null if it is absent or has another kind. */
 qy_value bolt_member(qy_value map, const char *name, qy_kind kind);
+bool bolt_parse_database(qy_value name, bolt_database *database); /* parts that the name lacks stay as they are */
 /* By the members "db" and "imp_user"; the default is `home`. */
 sluice_status bolt_choose_database(bolt_session *session, qy_value extra, bolt_database *ret_database);
 void bolt_put_database(bolt_session *session, const bolt_database *database);

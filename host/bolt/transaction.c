@@ -10,6 +10,7 @@
 #include "ops/query/statement.h"
 #include <stdio.h>
 
+#define RECORD         0x71
 #define TIMEOUT_MS_MAX (INT64_C(1) << 40)
 
 typedef enum job_kind { ALONE, DRY_RUN, STEP, COMMIT } job_kind;
@@ -314,7 +315,7 @@ static sluice_status fetch(bolt_session *session, bool sends)
         const char *row = NULL;
         size_t length = 0;
         if (bolt_result_next(&cursor->result, &row, &length, &session->error) != SLUICE_OK ||
-            (sends && bolt_send_record(session, row, length) != SLUICE_OK)) {
+            (sends && bolt_send(session, RECORD, row, length) != SLUICE_OK)) {
             if (op_member_text(op_member(st_tree_root(cursor->result.summary), "commit"), "id"))
                 session->error.committed = session->error.acknowledged = SLUICE_TRUE;
             return explain(session, transaction->begun ? STEP : ALONE);
