@@ -98,6 +98,8 @@ class Connections(BoltTest):
         resting, abandoned, unread, revoked, partial = (
             self.bare(token) for token in ["G-admin"] * 3 + ["F-read", "G-read"]
         )
+        tasks = f"/proc/{self.gateway()}/task"
+        threads = len(os.listdir(tasks))
         self.assertEqual([abandoned.ask(BEGIN, {})[0], abandoned.ask(RUN, "CREATE (:N)", {}, {})[0]], [SUCCESS] * 2)
         self.assertEqual(unread.ask(RUN, "UNWIND range(1, 16) AS i RETURN $pad", {"pad": "x" * 900000}, {})[0], SUCCESS)
         unread.socket.sendall(message(PULL, {"n": -1}))
@@ -109,7 +111,7 @@ class Connections(BoltTest):
         self.assertEqual([partial.receive(), revoked.receive()], [CLOSED, CLOSED])
         self.refused(abandoned.ask(COMMIT), b"TransactionTimedOut")
         self.assertEqual(abandoned.ask(RESET)[0], SUCCESS)
-        self.until("two connections are left", lambda: len(os.listdir(f"/proc/{self.gateway()}/task")) == 3)
+        self.until("three connections have ended", lambda: len(os.listdir(tasks)) == threads - 3)
         self.assertEqual(resting.ask(RUN, "MATCH (n) RETURN count(n)", {}, {})[0], SUCCESS)
         self.assertEqual(resting.ask(PULL, {"n": 1}), (RECORD, b"\x91\0"))
         self.end()
