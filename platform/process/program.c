@@ -3,13 +3,13 @@
  */
 #include "platform/process/program.h"
 #include <errno.h>
-#include <string.h>
 #include <unistd.h>
 
 sluice_status pf_become_program(char *const *arguments, sluice_error *err)
 {
     execvp(arguments[0], arguments);
-    int problem = errno;
-    return pf_fail_private(err, problem == ENOENT ? SLUICE_NOT_FOUND : SLUICE_IO, "a program cannot be started",
-                           "cannot start %s: %s", arguments[0], strerror(problem));
+    if (errno != ENOENT)
+        return pf_fail_errno(err, errno, "start of a program");
+    return pf_fail_private(err, SLUICE_NOT_FOUND, "a program is not installed", "there is no program \"%s\"",
+                           arguments[0]);
 }
