@@ -68,7 +68,7 @@ def document_of(writer: str, number: int) -> str:
 
 def numbers_of(writer: str) -> range:
     """Waits until all writers are ready."""
-    print("ready", flush=True)
+    print("ready", file=sys.__stdout__, flush=True)
     sys.stdin.readline()
     return range(10**6 if writer == WRITERS[-1] else EACH)
 

@@ -27,7 +27,7 @@ OFFLINE = {"TELEMETRY_DISABLED": "1", "LITELLM_LOCAL_MODEL_COST_MAP": "True", "H
            "RUNTIME__DLTHUB_TELEMETRY": "false", "COGNEE_SKIP_CONNECTION_TEST": "true", "LLM_API_KEY": "none",
            "GRAPH_DATABASE_SUBPROCESS_ENABLED": "false", "VECTOR_DB_SUBPROCESS_ENABLED": "false", "CACHING": "false",
            "EMBEDDING_PROVIDER": "openai", "EMBEDDING_MODEL": "stand-in", "LOG_LEVEL": "ERROR",
-           "EMBEDDING_DIMENSIONS": str(stand_ins.DIMENSIONS)}
+           "ALLOW_CYPHER_QUERY": "true", "EMBEDDING_DIMENSIONS": str(stand_ins.DIMENSIONS)}
 SLUICE = {"GRAPH_DATABASE_PROVIDER": "sluice", "GRAPH_DATASET_DATABASE_HANDLER": "sluice"}
 
 
@@ -45,6 +45,7 @@ async def model(text_input: str, system_prompt: str, response_model: Any, **_opt
 
 def imported(directory: str) -> Any:
     """Cognee, with stand-ins for all that it would download or ask."""
+    sys.stdout = sys.stderr  # Cognee prints, and the parent reads standard output
     os.makedirs(directory)
     os.environ.update(OFFLINE, HOME=os.path.abspath(directory), COGNEE_ENV_FILE=os.path.abspath(directory + "/env"), **{
         name: os.path.abspath(os.path.join(directory, name)) for name in
@@ -103,7 +104,7 @@ async def use(directory: str) -> dict[str, Any]:
         found = await cognee.search("MATCH (n:Node)-[r:EDGE]->(m:Node) WHERE r.relationship_name = 'visits' "
                                     "RETURN n.name, m.name ORDER BY n.name", cognee.SearchType.CYPHER,
                                     datasets=["facts"])
-        seen[step]["cypher"] = found[0]["search_result"]
+        seen[step]["cypher"] = str(found[0]["search_result"])
 
     await cognee.add("Eve knows Zed.")  # to the default dataset, as the example does
     assert "Ada knows Bob" in str(await stand_ins.example("cognee")())
@@ -128,7 +129,7 @@ async def ingest(writer: str) -> None:
     for number in stand_ins.numbers_of(writer):
         await cognee.add(stand_ins.document_of(writer, number))
         await cognee.cognify()
-        print(f"{writer}{number}", flush=True)
+        print(f"{writer}{number}", file=sys.__stdout__, flush=True)
 
 
 def canonical(value: Any) -> Any:
@@ -240,6 +241,6 @@ if __name__ == "__main__":
     if sys.argv[1:3] == ["--child", "ingest"]:
         asyncio.run(ingest(sys.argv[3]))
     elif sys.argv[1:2] == ["--child"]:
-        print(json.dumps(asyncio.run({"use": use, "calls": calls}[sys.argv[2]](sys.argv[3]))))
+        print(json.dumps(asyncio.run({"use": use, "calls": calls}[sys.argv[2]](sys.argv[3]))), file=sys.__stdout__)
     else:
         main()
