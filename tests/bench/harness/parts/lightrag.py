@@ -9,7 +9,7 @@ from typing import Any
 from harness import measure
 
 STORAGES = {"sluice": "SluiceGraphStorage", "networkx": "NetworkXStorage"}
-DOCUMENTS = 3  # the default storage rewrites its whole file for each
+DOCUMENTS = 2  # the default storage rewrites its whole file for each, which takes many seconds
 
 
 def case_of(sizes: Any) -> str:
