@@ -88,6 +88,16 @@ static sluice_status keep_terminal_reads(co_run *run, sluice_error *err)
     return SLUICE_OK;
 }
 
+/* A new schema restarts a whole commit queue, whose writers would then compete alone. They begin anew, through the queue. */
+static void rejoin_queue(co_run *run)
+{
+    if (run->finding != CO_MOVED || !run->queued_since || run->request.once)
+        return;
+    co_read_set_free(&run->left);
+    run->left = (co_read_set){0};
+    run->pinned = run->looked_up = run->has_payload = run->starves = false;
+}
+
 static sluice_status restart(co_run *run, int64_t pass_ms, sluice_error *err)
 {
     bool conflict = run->restart == CO_RESTART_CONFLICT;
@@ -100,8 +110,10 @@ static sluice_status restart(co_run *run, int64_t pass_ms, sluice_error *err)
     co_run_drop_plan(run);
     co_run_note_litter(run);
     run->restart = CO_NO_RESTART;
-    if (conflict)
+    if (conflict) {
+        rejoin_queue(run);
         return allow_restart(run, err);
+    }
     if (++run->free_restarts > FREE_RESTARTS_MAX)
         return pf_fail(err, SLUICE_RECOVERY_REQUIRED, "new intents of dead writers keep appearing");
     return SLUICE_OK;

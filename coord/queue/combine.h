@@ -17,7 +17,7 @@
  *   5. Stage G checks each offer's epoch as it does the leader's. An owner token is checked when its member posts.
  *   6. An offer that loses a conflict stays in the queue, *deferred*, and is planned again on a later base. Deferred offers
  *      are taken oldest first, and before a younger write of the leader, so writers of one row take turns.
- *   7. So does, without that rank, an offer whose base fell too far behind or whose group needed a block of row ids.
+ *   7. So does, without that rank, an offer whose base is too old or has an old schema, or whose group needed row ids.
  *      Were a whole group declined, its members would write alone, and overtake the next leader in turn.
  *
  * The state machine has three hooks for this: co_combine_enter before stage A, co_combine_plan after the leader's own

@@ -341,7 +341,7 @@ static void answer_guests(co_combiner *combiner, const co_member *members, uint3
             acknowledge(&combiner->queue, guest, answer);
         else if (is_sound && answer->finding == CO_MET)
             defer(combiner, guest); /* queue invariant 6 */
-        else if (is_sound && (answer->finding == CO_FAR || (member->again && retries)))
+        else if (is_sound && (answer->finding == CO_FAR || answer->finding == CO_MOVED || (member->again && retries)))
             co_queue_set_reply(&combiner->queue, guest->slot, (co_queue_reply){0}); /* queue invariant 7 */
     }
     combiner->window = winners == combiner->retried ? 2 * winners : winners - (winners > 0);
