@@ -76,8 +76,11 @@ sluice_status co_transaction_begin(st_graph *graph, const char *branch, const pf
                                    co_transaction **ret_transaction, sluice_error *err);
 /* A client without a handle rebuilds its transaction for each request, from the commit at which it began and its
  * statements. A mark is what repeats a statement beside its text and parameters, and what shows that it was repeated. */
-#define CO_MARK_BYTES 33
-void co_query_mark(const co_query_result *result, char ret_mark[CO_MARK_BYTES]);
+#define CO_MARK_BYTES 49
+void co_query_mark(const co_transaction *transaction, const co_query_result *result, char ret_mark[CO_MARK_BYTES]);
+/* After co_transaction_begin_at failed with NOT_FOUND in `err` for a transaction that has a statement with this mark:
+ * WRITE_CONFLICT if its branch was created again or its state was collected. Otherwise the error stays. */
+sluice_status co_transaction_explain_loss(st_graph *graph, const char *branch, const char *mark, sluice_error *err);
 /* As co_transaction_begin, at a commit of the branch; NULL: at its head. Its replays and its commit end at `deadline`. */
 sluice_status co_transaction_begin_at(st_graph *graph, const char *branch, const char *at, const pf_id *operation,
                                       pf_deadline deadline, co_transaction **ret_transaction, sluice_error *err);

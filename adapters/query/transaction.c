@@ -12,6 +12,7 @@
 struct co_transaction {
     st_graph *handle;
     char *branch;
+    uint64_t incarnation; /* of the branch; another one of its name is not the transaction's */
     pf_id operation;
     bool operation_given, writes;
     uint64_t plan_epoch; /* of one that is rebuilt for each request; else 0 */
@@ -49,6 +50,9 @@ static sluice_status begin(co_transaction *transaction, const char *branch, cons
         return pf_fail_memory(err);
     ad_session_release(transaction->handle);
     PF_TRY(st_snapshot_open(transaction->handle, branch, at, &transaction->snapshot, err));
+    transaction->incarnation = st_snapshot_view(transaction->snapshot)->incarnation;
+    if (at) /* the view may be of the branch that this one was created from */
+        PF_TRY(st_ref_read(transaction->handle, branch ? branch : ST_MAIN_BRANCH, &transaction->incarnation, err));
     return qy_graph_open(transaction->snapshot, &transaction->operation, &transaction->graph, err);
 }
 
@@ -116,25 +120,56 @@ static sluice_status fail_changed(const char *cause, size_t statement, sluice_er
     return SLUICE_WRITE_CONFLICT;
 }
 
-/* The clock and the digest of the outcome, each as 16 hexadecimal digits. */
-void co_query_mark(const co_query_result *result, char ret_mark[CO_MARK_BYTES])
+static sluice_status fail_lost(const char *message, sluice_error *err)
+{
+    pf_error_clear(err);
+    pf_fail(err, SLUICE_WRITE_CONFLICT, "%s", message);
+    pf_hint(err, "nothing was written; run the transaction again");
+    return SLUICE_WRITE_CONFLICT;
+}
+
+static sluice_status check_branch(uint64_t then, uint64_t now, sluice_error *err)
+{
+    return then == now ? SLUICE_OK : fail_lost("the branch was deleted and created again during the transaction", err);
+}
+
+static sluice_status check_mark(const char *mark, uint64_t incarnation, sluice_error *err)
+{
+    if (strlen(mark) != CO_MARK_BYTES - 1 || strspn(mark, "0123456789abcdef") != CO_MARK_BYTES - 1)
+        return pf_fail(err, SLUICE_USAGE, "a statement of the transaction has an invalid mark");
+    return check_branch(strtoull(mark + 32, NULL, 16), incarnation, err);
+}
+
+sluice_status co_transaction_explain_loss(st_graph *graph, const char *branch, const char *mark, sluice_error *err)
+{
+    uint64_t incarnation = 0;
+    if (st_ref_read(graph, branch ? branch : ST_MAIN_BRANCH, &incarnation, NULL) != SLUICE_OK)
+        return SLUICE_NOT_FOUND;
+    PF_TRY(check_mark(mark, incarnation, err));
+    return strstr(err->details, "\"collected\":true")
+               ? fail_lost("gc expired the state that the transaction reads", err)
+               : SLUICE_NOT_FOUND;
+}
+
+/* The clock, the digest of the outcome and the branch's incarnation, each as 16 hexadecimal digits. */
+void co_query_mark(const co_transaction *transaction, const co_query_result *result, char ret_mark[CO_MARK_BYTES])
 {
     const ad_outcome *outcome = &result->outcome;
-    (void)snprintf(ret_mark, CO_MARK_BYTES, "%016" PRIx64 "%016" PRIx64, (uint64_t)result->statement.options.now_ns,
-                   outcome->digest + pf_xxh64_of(&outcome->summary.changes, sizeof(qy_changes)));
+    (void)snprintf(
+        ret_mark, CO_MARK_BYTES, "%016" PRIx64 "%016" PRIx64 "%016" PRIx64, (uint64_t)result->statement.options.now_ns,
+        outcome->digest + pf_xxh64_of(&outcome->summary.changes, sizeof(qy_changes)), transaction->incarnation);
 }
 
 static sluice_status replay(co_transaction *transaction, co_query_result *result, const char *text, const char *mark,
                             const co_query_options *options, sluice_error *err)
 {
     char clock[17] = "", again[CO_MARK_BYTES];
-    if (strlen(mark) != CO_MARK_BYTES - 1 || strspn(mark, "0123456789abcdef") != CO_MARK_BYTES - 1)
-        return pf_fail(err, SLUICE_USAGE, "a statement of the transaction has an invalid mark");
+    PF_TRY(check_mark(mark, transaction->incarnation, err));
     PF_TRY(ad_statement_make(result->handle, text, strlen(text), options, &result->statement, err));
     result->statement.options.now_ns = (int64_t)strtoull(memcpy(clock, mark, 16), NULL, 16);
     PF_TRY(ad_transaction_run(transaction, result, text, strlen(text), options, err));
     pf_buffer_free(&result->outcome.rows);
-    co_query_mark(result, again);
+    co_query_mark(transaction, result, again);
     return strcmp(again, mark) == 0 ? SLUICE_OK : fail_changed("running it again", transaction->results.count, err);
 }
 
@@ -163,6 +198,7 @@ static bool depends_on_rows(sluice_status status)
 static sluice_status run_again(void *context, qy_graph *graph, sluice_error *err)
 {
     co_transaction *transaction = context;
+    PF_TRY(check_branch(transaction->incarnation, qy_graph_view(graph)->incarnation, err));
     for (size_t i = 0; i < transaction->results.count; i++) {
         const co_query_result *first = transaction->results.items[i];
         ad_outcome again = {0};

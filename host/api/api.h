@@ -79,6 +79,7 @@ sluice_status api_put_openapi(pf_buffer *out, sluice_error *err);
 typedef struct api_document { /* the state of document.c */
     bool wanted;              /* else the rest is unused */
     bool typed;               /* the lines are of the format "typed" of a statement */
+    bool reports; /* of a load, which is not `wanted`: its document gets "rejects", from `members`, and "warnings" */
     bool in_line, has_no_rows;
     uint64_t lines;
     pf_buffer members;  /* that follow the rows, each after a comma */
@@ -181,7 +182,9 @@ void api_relay_free(api_request *request);
 
 /* Each adds to `pending` what is complete. The output may come in pieces of any size. */
 sluice_status api_document_add(api_request *request, const char *bytes, size_t length, sluice_error *err);
-sluice_status api_document_end(api_request *request, sluice_error *err);                  /* only after a success */
+sluice_status api_document_reject(void *request, const st_node *event, sluice_error *err);
+sluice_status api_document_report(api_request *request, sluice_error *err); /* extends the result in `held` */
+sluice_status api_document_end(api_request *request, sluice_error *err);    /* only after a success */
 sluice_status api_document_event(void *request, const st_node *event, sluice_error *err); /* an op_document_fn */
 
 /* ---- cors.c ---- */

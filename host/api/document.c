@@ -10,6 +10,8 @@
 #include "ops/table.h"
 #include <string.h>
 
+#define REJECTS_MAX 1000u
+
 /* In the format "typed" only the summary is an object. It is the only line of COMMIT. */
 static const char *before_line(const api_document *document, char first)
 {
@@ -45,6 +47,37 @@ sluice_status api_document_end(api_request *request, sluice_error *err)
         PF_TRY(pf_buffer_append_text(out, document->lines > 0 ? "]" : "{\"rows\":[]", err));
     PF_TRY(pf_buffer_append(out, document->members.data, document->members.length, err));
     PF_TRY(pf_buffer_append_text(out, ",\"warnings\":[", err));
+    PF_TRY(pf_buffer_append(out, document->warnings.data, document->warnings.length, err));
+    return pf_buffer_append_text(out, "]}\n", err);
+}
+
+sluice_status api_document_reject(void *request, const st_node *event, sluice_error *err)
+{
+    api_document *document = &((api_request *)request)->document;
+    st_json json;
+    if (document->lines++ >= REJECTS_MAX)
+        return SLUICE_OK;
+    st_json_begin(&json, &document->members);
+    json.comma = document->members.length > 0;
+    st_json_object(&json);
+    op_put_text(&json, "input", op_member_text(event, "input"));
+    op_put_number(&json, "line", op_member_number(event, "line"));
+    op_put_text(&json, "code", op_member_text(event, "code"));
+    op_put_text(&json, "text", op_member_text(event, "text"));
+    st_json_object_end(&json);
+    return st_json_end(&json, false, err);
+}
+
+sluice_status api_document_report(api_request *request, sluice_error *err)
+{
+    const api_document *document = &request->document;
+    pf_buffer *out = &request->held;
+    if (out->length < 2 || memcmp(out->data + out->length - 2, "}\n", 2) != 0) /* a load that failed has no result */
+        return SLUICE_OK;
+    out->length -= 2;
+    PF_TRY(pf_buffer_append_text(out, ",\"rejects\":[", err));
+    PF_TRY(pf_buffer_append(out, document->members.data, document->members.length, err));
+    PF_TRY(pf_buffer_append_text(out, "],\"warnings\":[", err));
     PF_TRY(pf_buffer_append(out, document->warnings.data, document->warnings.length, err));
     return pf_buffer_append_text(out, "]}\n", err);
 }

@@ -87,6 +87,16 @@ sluice_status api_peer_link(api_peer *peer, const char *control_socket, sluice_e
     return SLUICE_OK;
 }
 
+sluice_status api_explain_unsent(sluice_status status, sluice_error *err)
+{
+    if (status != SLUICE_IO)
+        return status;
+    pf_error_clear(err);
+    pf_fail(err, SLUICE_WRITER_BUSY, "the host stopped before the request began");
+    pf_hint(err, "try again");
+    return SLUICE_WRITER_BUSY;
+}
+
 /* A graph gets at most half of the connections that other graphs leave, so the next one always finds some. */
 sluice_status api_peer_admit(api_peer *peer, const char *graph, uint32_t limit, bool *ret_full, sluice_error *err)
 {

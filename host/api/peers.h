@@ -30,6 +30,8 @@ void api_peer_add(api_peer *peer, int socket, uint32_t limit);
 void api_peer_remove(api_peer *peer);
 /* Opens peer->link unless it is open. */
 sluice_status api_peer_link(api_peer *peer, const char *control_socket, sluice_error *err);
+/* For the status of a call that has started nothing, such as a failed send: a lost link becomes WRITER_BUSY. */
+sluice_status api_explain_unsent(sluice_status status, sluice_error *err);
 /* Counts the peer for a graph. QUEUE_FULL beyond the graph's share, or with *ret_full beyond the limit. */
 sluice_status api_peer_admit(api_peer *peer, const char *graph, uint32_t limit, bool *ret_full, sluice_error *err);
 /* Sets peer->held, and returns the sum for its graph; 0 if `bytes` is. */

@@ -4,6 +4,7 @@
  */
 #include "host/api/api.h"
 #include "ops/summary.h"
+#include "ops/table.h"
 #include "platform/check.h"
 #include "platform/net/local_socket.h"
 #include <stdio.h>
@@ -45,7 +46,9 @@ sluice_status api_authorize(api_request *request, host_role *ret_role)
     begin_params(request, &json, &params);
     sluice_status status = end_params(&json, &request->error);
     if (status == SLUICE_OK)
-        status = co_call_ask(*request->link, "authorize", (const char *)params.data, &tree, &result, &request->error);
+        status = api_explain_unsent(
+            co_call_ask(*request->link, "authorize", (const char *)params.data, &tree, &result, &request->error),
+            &request->error);
     request->graph_number = status == SLUICE_OK ? (uint32_t)op_member_number(result, "number") : 0;
     if (status == SLUICE_OK)
         *ret_role = (host_role)op_member_number(result, "role");
@@ -109,6 +112,7 @@ sluice_status api_submit(api_request *request)
     }
     status = co_call_send(*request->link, request->route.method, (const char *)params.data, descriptors, count,
                           &request->error);
+    status = api_explain_unsent(status, &request->error);
     request->running = status == SLUICE_OK;
     if (!request->running)
         drop_link(request);
@@ -184,7 +188,10 @@ static sluice_status take_event(api_request *request, sluice_error *err)
     if (starts_with(line, OP_EVENT_ERROR))
         return op_with_document(line->data, line->length, take_failure, request, err);
     bool is_summary = starts_with(line, OP_EVENT_SUMMARY);
-    if (request->document.wanted && (is_summary || starts_with(line, "{\"event\":\"note\"")))
+    bool is_note = starts_with(line, "{\"event\":\"note\"");
+    if (request->document.reports && starts_with(line, "{\"event\":\"reject\""))
+        return op_with_document(line->data, line->length, api_document_reject, request, err);
+    if (request->document.wanted ? is_summary || is_note : request->document.reports && is_note)
         return op_with_document(line->data, line->length, api_document_event, request, err);
     bool passes = request->framed && !is_summary && starts_with(line, "{\"event\":");
     return passes ? pf_buffer_append(&request->pending, line->data, line->length, err) : SLUICE_OK;
@@ -213,6 +220,8 @@ static void forget_attempt(api_request *request)
 {
     request->held.length = request->line.length = 0;
     request->document.members.length = request->document.warnings.length = 0;
+    if (request->document.reports)
+        request->document.lines = 0;
 }
 
 static sluice_status take_notification(api_request *request, const st_node *params, sluice_error *err)
@@ -224,6 +233,13 @@ static sluice_status take_notification(api_request *request, const st_node *para
         pf_error_clear(&request->error);
     }
     return take_text(request, op_member_number(params, "stream"), op_member(params, "text"), err);
+}
+
+/* `get` finds its type and its branch before it warns of a key. */
+static bool has_only_missing_keys(const api_request *request)
+{
+    return request->call.op == &op_get_def && request->error.code == SLUICE_NOT_FOUND &&
+           request->document.warnings.length > 0;
 }
 
 static sluice_status take_result(api_request *request, const st_node *result, sluice_error *err)
@@ -241,8 +257,9 @@ static sluice_status take_result(api_request *request, const st_node *result, sl
     }
     for (bool empty = request->stream < 0; !empty;)
         PF_TRY(read_stream(request, &empty, err));
+    PF_TRY(request->document.reports ? api_document_report(request, err) : SLUICE_OK);
     PF_TRY(put_output(request, request->held.data, request->held.length, err));
-    if (op_member_number(result, "exit") == 0)
+    if (op_member_number(result, "exit") == 0 || has_only_missing_keys(request))
         pf_error_clear(&request->error);
     else if (request->error.code == SLUICE_OK)
         return pf_fail(err, SLUICE_INTERNAL, "the job failed, and its error was lost");

@@ -98,6 +98,8 @@ static enum MHD_Result queue(api_request *request, struct MHD_Response *response
 void api_spell_error(api_request *request)
 {
     const char *accept = api_header(request, "Accept");
+    if (request->array.state == API_ARRAY_CLOSED && strstr(request->error.hint, "JSON Lines"))
+        pf_hint(&request->error, "each element of the array must be one object");
     if (!api_type_is(accept, OP_EVENTS_TYPE))
         op_spell_error(&request->error, SLUICE_SPELL_JSON);
     else if (strstr(accept, "spelling=python"))

@@ -15,7 +15,8 @@
 #define COMMIT    "commit:id," POSITION ",parents:[id],kind:text,actor:?text,time:time,message:?text,operation_id:?id," CHANGES
 #define ROW_NAME  "key?:any,from?:any,to?:any,_row_id?:int"
 #define LOAD      "commit:?CommitRef,rows:{*:int}," CHANGES ",synced?:bool,rejected:int," OPERATION \
-                  ",seconds:real,memory_peak:int,schema_changes?:[{" STEP "}]"
+                  ",seconds:real,memory_peak:int,schema_changes?:[{" STEP "}]" \
+                  ",rejects?:[{input:text,line:int,code:text,text:text}],warnings?:[text]"
 #define STEP      "step:text,type:?text,property:?text,text:text"
 #define TYPE      "key?:<text|[text]>,properties?:{*:<text|Property>},unique?:[[text]],checks?:{*:Object}," \
                   "indexes?:{*:any},renamed_from?:text"

@@ -61,13 +61,26 @@ const char *bolt_code_of(const sluice_error *error)
     return "Neo.DatabaseError.General.UnknownError";
 }
 
+/* A Bolt client has no flags to set. */
+static const char *hint_of(const sluice_error *error)
+{
+    static const char *const hints[][2] = {
+        {"--branch is", "use the database GRAPH/BRANCH, with a branch that the token's patterns match"},
+        {"--timeout", "narrow the pattern; EXPLAIN shows the plan"},
+        {"--memory", "narrow the statement, or ask the host's operator for more memory"}};
+    if (host_is_unauthenticated(error))
+        return "log on with the graph's name as the user, and one of its tokens as the password";
+    for (size_t i = 0; i < sizeof hints / sizeof *hints; i++)
+        if (strstr(error->hint, hints[i][0]))
+            return hints[i][1];
+    return error->hint;
+}
+
 void bolt_put_failure(st_json *json, const sluice_error *error, const char *code)
 {
     /* Object mappers recognize a duplicate by these words. */
     const bool duplicate = error->code == SLUICE_KEY_CONFLICT || error->code == SLUICE_CONSTRAINT_UNIQUE;
-    const char *hint = host_is_unauthenticated(error)
-                           ? "log on with the graph's name as the user, and one of its tokens as the password"
-                           : error->hint;
+    const char *hint = hint_of(error);
     const char *outcome = error->committed == SLUICE_FALSE ? ""
                           : error->committed == SLUICE_TRUE
                               ? "\nthe write was committed; its operation id is "

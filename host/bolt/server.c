@@ -80,28 +80,32 @@ static void drop_link(connection *c)
     c->peer.link = NULL;
 }
 
-static sluice_status authorize(connection *c, sluice_error *err)
+/* Replaces BOLT_ANY_GRAPH with the token's graph. */
+static sluice_status authorize(connection *c, bolt_database *database, sluice_error *err)
 {
-    bolt_session *session = &c->session;
+    const bolt_session *session = &c->session;
+    const bool is_home = database == &session->home;
     pf_buffer params = {0};
     st_tree *tree = NULL;
     const st_node *result = NULL;
     st_json json;
     sluice_status status;
-    c->checked_ns = pf_monotonic_ns();
+    c->checked_ns = is_home ? pf_monotonic_ns() : c->checked_ns;
     st_json_begin(&json, &params);
     st_json_object(&json);
-    op_put_text(&json, "graph", session->home.graph);
+    op_put_text(&json, "graph", database->graph);
     op_put_text(&json, "token", session->token);
-    op_put_bool(&json, "any_graph", strcmp(session->home.graph, BOLT_ANY_GRAPH) == 0);
+    op_put_bool(&json, "any_graph", strcmp(database->graph, BOLT_ANY_GRAPH) == 0);
     st_json_object_end(&json);
     PF_GOTO(status, done, st_json_end(&json, false, err));
     PF_GOTO(status, done, pf_buffer_append(&params, "", 1, err));
     PF_GOTO(status, done, api_peer_link(&c->peer, server.socket, err));
-    PF_GOTO(status, done, co_call_ask(c->peer.link, "authorize", (const char *)params.data, &tree, &result, err));
+    PF_GOTO(status, done,
+            api_explain_unsent(co_call_ask(c->peer.link, "authorize", (const char *)params.data, &tree, &result, err),
+                               err));
     PF_GOTO(status, done, host_check_role((host_role)op_member_number(result, "role"), HOST_READER, err));
-    c->graph_number = (uint32_t)op_member_number(result, "number");
-    (void)snprintf(session->home.graph, sizeof session->home.graph, "%s", op_member_text(result, "graph"));
+    c->graph_number = is_home ? (uint32_t)op_member_number(result, "number") : c->graph_number;
+    (void)snprintf(database->graph, sizeof database->graph, "%s", op_member_text(result, "graph"));
 done:
     if (status != SLUICE_OK)
         drop_link(c);
@@ -115,8 +119,17 @@ static sluice_status log_on(bolt_session *session)
     connection *c = (connection *)session;
     bool full = false;
     c->graph_number = 0;
-    PF_TRY(authorize(c, &session->error));
+    PF_TRY(authorize(c, &session->home, &session->error));
     return api_peer_admit(&c->peer, session->home.graph, server.config->connections, &full, &session->error);
+}
+
+/* A host that is stopping, or a token's rate, does not withhold the rows of a statement that has run. */
+static sluice_status check_token(bolt_session *session)
+{
+    if (authorize((connection *)session, &session->transaction.database, &session->error) == SLUICE_PERMISSION)
+        return SLUICE_PERMISSION;
+    pf_error_clear(&session->error);
+    return SLUICE_OK;
 }
 
 /* The unfetched results of one graph share `max_results`, which bounds its temporary files. */
@@ -213,15 +226,17 @@ static sluice_status await_job(connection *c, job *j, sluice_error *err)
     return SLUICE_OK;
 }
 
-static sluice_status submit(bolt_session *session, const char *params, bolt_result *result)
+static sluice_status submit(bolt_session *session, const char *params, const pf_scratch *bundle, bolt_result *result)
 {
     connection *c = (connection *)session;
     sluice_error *err = &session->error;
     job j = {.result = result};
+    const int descriptor = bundle ? pf_scratch_descriptor(bundle) : -1;
     PF_TRY(api_peer_link(&c->peer, server.socket, err));
-    sluice_status status = co_call_send(c->peer.link, "submit", params, NULL, 0, err);
+    sluice_status status =
+        api_explain_unsent(co_call_send(c->peer.link, "submit", params, &descriptor, bundle != NULL, err), err);
     if (status == SLUICE_RESOURCE_LIMIT)
-        pf_hint(err, "it has all statements of the transaction, and their parameters; use several transactions");
+        pf_hint(err, "pass large values as parameters, not in the statement's text");
     if (status == SLUICE_OK && (status = await_job(c, &j, err)) != SLUICE_OK && !j.ended)
         err->committed = err->acknowledged = SLUICE_UNKNOWN;
     if (!j.ended)
@@ -261,7 +276,7 @@ static bool is_over(int64_t since_ns)
 static bool is_revoked(connection *c)
 {
     PF_ERROR(error);
-    return c->peer.graph[0] && is_over(c->checked_ns) && authorize(c, &error) == SLUICE_PERMISSION;
+    return c->peer.graph[0] && is_over(c->checked_ns) && authorize(c, &c->session.home, &error) == SLUICE_PERMISSION;
 }
 
 /* Returns false when the connection is to be closed. */
@@ -307,7 +322,7 @@ static void *serve_connection(void *context)
 
 static void accept_connection(void)
 {
-    static const bolt_port port = {log_on, submit, flush, record};
+    static const bolt_port port = {log_on, check_token, submit, flush, record};
     int socket = -1;
     if (pf_connection_accept(server.listener, &socket, NULL) != SLUICE_OK) /* no descriptor is left */
         pf_sleep_until(pf_deadline_in_ms(TICK_MS).monotonic_ns);

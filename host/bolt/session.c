@@ -267,6 +267,7 @@ void bolt_session_serve(bolt_session *session)
     if (session->taken > 0)
         memmove(session->in.data, session->in.data + session->taken, session->in.length);
     session->taken = 0;
+    session->vouched = false;
     if (session->port->flush(session) != SLUICE_OK)
         session->state = BOLT_CLOSED;
 }

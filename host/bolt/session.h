@@ -21,10 +21,12 @@
 #include "ops/document.h"
 #include "platform/clock.h"
 
-#define BOLT_ANONYMOUS_MAX ((size_t)8 << 10) /* bytes of a message before READY */
-#define BOLT_MESSAGE_MAX   ((size_t)1 << 20)
-#define BOLT_RESULTS_MAX   32u     /* with unfetched rows */
-#define BOLT_ANY_GRAPH     "neo4j" /* what clients name by default */
+#define BOLT_ANONYMOUS_MAX   ((size_t)8 << 10) /* bytes of a message before READY */
+#define BOLT_MESSAGE_MAX     ((size_t)8 << 20)
+#define BOLT_TRANSACTION_MAX ((size_t)16 << 20) /* bytes of its statements and their parameters as JSON */
+#define BOLT_STATEMENTS_MAX  10000              /* of a transaction */
+#define BOLT_RESULTS_MAX     32u                /* with unfetched rows */
+#define BOLT_ANY_GRAPH       "neo4j"            /* what clients name by default */
 
 #define BOLT_UNAUTHORIZED "Neo.ClientError.Security.Unauthorized"
 #define BOLT_INVALID      "Neo.ClientError.Request.Invalid"
@@ -52,6 +54,7 @@ typedef struct bolt_transaction { /* also of a single statement; zeroed when the
     pf_buffer statements; /* as JSON, between commas */
     char *definition[2];  /* the text and parameters of its statement, if that changes the schema */
     int64_t count;
+    size_t bytes; /* towards BOLT_TRANSACTION_MAX */
     bolt_cursor cursors[BOLT_RESULTS_MAX];
     uint32_t cursor_count;
 } bolt_transaction;
@@ -61,8 +64,11 @@ typedef struct bolt_session bolt_session;
 typedef struct bolt_port { /* errors go to session->error */
     /* Checks `token` for home.graph, and replaces BOLT_ANY_GRAPH there with the token's graph. */
     sluice_status (*log_on)(bolt_session *session);
-    /* Calls `submit` and waits. It may append to `in`, and cancels at a RESET or at the transaction's deadline. */
-    sluice_status (*submit)(bolt_session *session, const char *params, bolt_result *result);
+    /* Fails if the host now refuses `token` for the transaction's graph. */
+    sluice_status (*check_token)(bolt_session *session);
+    /* Calls `submit` and waits. It may append to `in`, and cancels at a RESET or at the transaction's deadline.
+     * `bundle` is the job's input, or NULL. */
+    sluice_status (*submit)(bolt_session *session, const char *params, const pf_scratch *bundle, bolt_result *result);
     sluice_status (*flush)(bolt_session *session);                /* sends and empties `out` */
     void (*record)(bolt_session *session, const char *operation); /* a message has been answered */
 } bolt_port;
@@ -80,6 +86,7 @@ struct bolt_session { /* zero it, then set the first three fields */
     pf_buffer message; /* as far as it has come; then its response */
     bool oversized;    /* `message` has only its start */
     bool expired;      /* the transaction was ended for being idle, which the client has yet to learn */
+    bool vouched;      /* a job has just accepted the token, and nothing was fetched or awaited since */
     int64_t active_ns; /* when the last message was answered, or the first after a rest began */
     int64_t began_ns;  /* of the current one */
     char token[PF_SHA256_TEXT];

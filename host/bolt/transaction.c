@@ -6,10 +6,12 @@
  * alone in a transaction: RUN is a dry run of it, and COMMIT runs it.
  */
 #include "host/bolt/session.h"
+#include "host/runner/files.h"
 #include "host/socket/access.h"
 #include "ops/query/statement.h"
 #include <stdio.h>
 
+#define INLINE_BYTES   ((size_t)128 << 10) /* more parameters and earlier statements go to the runner in a file */
 #define RECORD         0x71
 #define TIMEOUT_MS_MAX (INT64_C(1) << 40)
 
@@ -77,7 +79,7 @@ sluice_status bolt_begin(bolt_session *session)
 
 /* ---- jobs ---- */
 
-static void put_request(st_json *json, const bolt_transaction *transaction, job_kind kind)
+static void put_request(st_json *json, const bolt_transaction *transaction, job_kind kind, bool bundled)
 {
     op_put_text(json, "format", "typed");
     if (transaction->database.branch[0])
@@ -93,11 +95,30 @@ static void put_request(st_json *json, const bolt_transaction *transaction, job_
     op_put_object(json, "transaction");
     op_put_text(json, "at", transaction->at[0] ? transaction->at : "head");
     op_put_id(json, "operation", &transaction->operation);
-    op_put_array(json, "statements");
-    if (transaction->statements.length > 0)
-        st_json_raw(json, (const char *)transaction->statements.data, transaction->statements.length);
-    st_json_array_end(json);
+    if (!bundled) {
+        op_put_array(json, "statements");
+        if (transaction->statements.length > 0)
+            st_json_raw(json, (const char *)transaction->statements.data, transaction->statements.length);
+        st_json_array_end(json);
+    }
     st_json_object_end(json);
+}
+
+/* The caller closes the file, also after a failure. */
+static sluice_status put_bundle(st_json *json, const pf_buffer *statements, const char *parameters,
+                                pf_scratch **ret_bundle, sluice_error *err)
+{
+    const size_t length = strlen(parameters);
+    const pf_input_part parts[] = {{OP_PARAMETERS_INPUT, 0, length},
+                                   {OP_STATEMENTS_INPUT, length, statements->length + 2}};
+    op_put_json(json, "inputs", "[\"" HOST_BUNDLE "\"]");
+    host_bundle_put(json, parts, 2);
+    PF_TRY(pf_scratch_open(ret_bundle, err));
+    PF_TRY(pf_scratch_append(*ret_bundle, parameters, length, err));
+    PF_TRY(pf_scratch_append(*ret_bundle, "[", 1, err));
+    if (statements->length > 0)
+        PF_TRY(pf_scratch_append(*ret_bundle, statements->data, statements->length, err));
+    return pf_scratch_append(*ret_bundle, "]", 1, err);
 }
 
 static sluice_status check_deadline(bolt_session *session)
@@ -118,7 +139,8 @@ static sluice_status explain(bolt_session *session, job_kind kind)
         pf_id_text(&transaction->operation, error->operation_id);
     if (error->code == SLUICE_CANCELLED && error->committed == SLUICE_FALSE)
         PF_TRY(check_deadline(session));
-    if (!host_is_unauthenticated(error) || strcmp(transaction->database.graph, session->home.graph) == 0)
+    if (!host_is_unauthenticated(error) || error->committed != SLUICE_FALSE ||
+        strcmp(transaction->database.graph, session->home.graph) == 0)
         return error->code;
     pf_error_clear(error);
     return bolt_refuse(session, SLUICE_PERMISSION, "Neo.ClientError.Database.DatabaseNotFound",
@@ -129,7 +151,9 @@ static sluice_status explain(bolt_session *session, job_kind kind)
 static sluice_status run_job(bolt_session *session, job_kind kind, const char *text, const char *parameters,
                              bolt_result *result)
 {
+    const pf_buffer *statements = &session->transaction.statements;
     pf_buffer params = {0};
+    pf_scratch *bundle = NULL;
     st_json json;
     sluice_status status;
     PF_TRY(check_deadline(session));
@@ -140,18 +164,23 @@ static sluice_status run_job(bolt_session *session, job_kind kind, const char *t
     op_put_text(&json, "operation", "query");
     op_put_number(&json, "workers", 1); /* by default a job takes all places of its graph */
     op_put_bool(&json, "stream", true);
+    if (statements->length + strlen(parameters) > INLINE_BYTES)
+        PF_GOTO(status, done, put_bundle(&json, statements, parameters, &bundle, &session->error));
     op_put_object(&json, "request");
     op_put_text(&json, "query", text);
-    op_put_text(&json, "params", parameters);
-    put_request(&json, &session->transaction, kind);
+    if (!bundle)
+        op_put_text(&json, "params", parameters);
+    put_request(&json, &session->transaction, kind, bundle != NULL);
     st_json_object_end(&json);
     st_json_object_end(&json);
     PF_GOTO(status, done, st_json_end(&json, false, &session->error));
     PF_GOTO(status, done, pf_buffer_append(&params, "", 1, &session->error));
-    status = session->port->submit(session, (const char *)params.data, result) == SLUICE_OK
+    status = session->port->submit(session, (const char *)params.data, bundle, result) == SLUICE_OK
                  ? bolt_result_end(result, &session->error)
                  : explain(session, kind);
+    session->vouched = status == SLUICE_OK;
 done:
+    pf_scratch_close(bundle);
     pf_buffer_free(&params);
     return status;
 }
@@ -191,7 +220,13 @@ static sluice_status check_statement(bolt_session *session, const op_def *op)
                            "a statement that changes a constraint or an index needs a transaction of its own");
     if (transaction->cursor_count == BOLT_RESULTS_MAX)
         return bolt_refuse(session, SLUICE_RESOURCE_LIMIT, NULL, "too many results have unfetched rows");
-    return SLUICE_OK;
+    if (transaction->count < BOLT_STATEMENTS_MAX && transaction->bytes <= BOLT_TRANSACTION_MAX)
+        return SLUICE_OK;
+    pf_fail(&session->error, SLUICE_RESOURCE_LIMIT,
+            "a transaction has at most %d statements, and with their parameters as JSON at most %zu bytes",
+            BOLT_STATEMENTS_MAX, BOLT_TRANSACTION_MAX);
+    pf_hint(&session->error, "use several transactions");
+    return SLUICE_RESOURCE_LIMIT;
 }
 
 static sluice_status run(bolt_session *session, const char *text, const char *parameters)
@@ -201,6 +236,7 @@ static sluice_status run(bolt_session *session, const char *text, const char *pa
     const job_kind kind = !transaction->begun ? ALONE : op == &op_query_schema_def ? DRY_RUN : STEP;
     const char *columns = NULL;
     size_t length = 0;
+    transaction->bytes += strlen(text) + strlen(parameters);
     PF_TRY(check_statement(session, op));
     if (kind == ALONE && op != &op_query_def)
         transaction->operation = pf_id_new();
@@ -300,6 +336,13 @@ static void put_summary(bolt_session *session, const bolt_cursor *cursor)
     st_json_array_end(json);
 }
 
+static sluice_status fail_fetch(bolt_session *session, const bolt_cursor *cursor)
+{
+    if (op_member_text(op_member(st_tree_root(cursor->result.summary), "commit"), "id"))
+        session->error.committed = session->error.acknowledged = SLUICE_TRUE;
+    return explain(session, session->transaction.begun ? STEP : ALONE);
+}
+
 static sluice_status fetch(bolt_session *session, bool sends)
 {
     bolt_transaction *transaction = &session->transaction;
@@ -311,15 +354,16 @@ static sluice_status fetch(bolt_session *session, bool sends)
         cursor++;
     if (cursor == end || wanted == 0 || wanted < -1)
         return bolt_refuse(session, SLUICE_USAGE, BOLT_INVALID, "there is no such result, or \"n\" is invalid");
+    if (sends && !session->vouched && bolt_result_has_line(&cursor->result) &&
+        session->port->check_token(session) != SLUICE_OK)
+        return fail_fetch(session, cursor);
+    session->vouched = false;
     for (int64_t i = 0; i != wanted && (sends || wanted > 0) && bolt_result_has_line(&cursor->result); i++) {
         const char *row = NULL;
         size_t length = 0;
         if (bolt_result_next(&cursor->result, &row, &length, &session->error) != SLUICE_OK ||
-            (sends && bolt_send(session, RECORD, row, length) != SLUICE_OK)) {
-            if (op_member_text(op_member(st_tree_root(cursor->result.summary), "commit"), "id"))
-                session->error.committed = session->error.acknowledged = SLUICE_TRUE;
-            return explain(session, transaction->begun ? STEP : ALONE);
-        }
+            (sends && bolt_send(session, RECORD, row, length) != SLUICE_OK))
+            return fail_fetch(session, cursor);
         pf_arena_reset(&session->arena); /* the request's fields are no longer needed */
     }
     if (wanted > 0 && bolt_result_has_line(&cursor->result)) {

@@ -65,11 +65,16 @@ void host_token_make(char ret_secret[HOST_SECRET_BYTES], char ret_digest[PF_SHA2
     pf_sha256_text(&digest, ret_digest);
 }
 
+static bool has_expired(const host_token *token)
+{
+    return token->expires_us != INT64_MAX && token->expires_us <= pf_wall_us();
+}
+
 static sluice_status check_valid(const host_token *token, sluice_error *err)
 {
     if (!token)
         return host_fail_unauthenticated("the token is not valid for this graph", err);
-    if (token->expires_us != INT64_MAX && token->expires_us <= pf_wall_us())
+    if (has_expired(token))
         return host_fail_unauthenticated("the token has expired", err);
     return SLUICE_OK;
 }
@@ -80,6 +85,25 @@ static host_token *find_token(const host_tokens *tokens, const pf_sha256 *digest
         if (pf_sha256_equal(&tokens->items[i].digest, digest))
             return &tokens->items[i];
     return NULL;
+}
+
+/* Sets nothing if no graph has the token. An expired entry counts only if there is no valid one. */
+static sluice_status find_only_graph(const host_server *host, const pf_sha256 *digest, const host_graph **ret_graph,
+                                     host_token **ret_token, sluice_error *err)
+{
+    bool found = false;
+    for (const host_graph *graph = host->graphs; graph; graph = graph->next) {
+        host_token *token = graph->leaving ? NULL : find_token(&graph->config.tokens, digest);
+        const bool valid = token && !has_expired(token);
+        if (found && valid)
+            return host_fail_unauthenticated("the token is valid for several graphs, and the user names none", err);
+        if (token && !found) {
+            *ret_graph = graph;
+            *ret_token = token;
+            found = valid;
+        }
+    }
+    return SLUICE_OK;
 }
 
 /* A token bucket that holds one second's requests. */
@@ -114,11 +138,8 @@ sluice_status host_access_grant(host_server *host, const char *method, const st_
         return host_fail_unauthenticated("the token is not valid for this graph", err);
     const host_graph *graph = host_graph_named(host, name);
     host_token *token = graph ? find_token(&graph->config.tokens, &digest) : NULL;
-    const bool searches = strcmp(method, "authorize") == 0 && op_member_bool(params, "any_graph");
-    for (const host_graph *other = host->graphs; searches && other && !token; other = other->next) {
-        graph = other;
-        token = other->leaving ? NULL : find_token(&other->config.tokens, &digest);
-    }
+    if (!token && strcmp(method, "authorize") == 0 && op_member_bool(params, "any_graph"))
+        PF_TRY(find_only_graph(host, &digest, &graph, &token, err));
     if (!token) {
         graph = NULL;
         token = find_token(&host->config.api.operators, &digest);

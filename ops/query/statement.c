@@ -104,7 +104,7 @@ static void put_mark(st_json *json, const op_statement *statement)
     char mark[CO_MARK_BYTES];
     if (!statement->resumed)
         return;
-    co_query_mark(statement->result, mark);
+    co_query_mark(statement->transaction, statement->result, mark);
     op_put_text(json, "mark", mark);
     const pf_id base = co_transaction_base(statement->transaction);
     op_put_id(json, "at", &base);
@@ -290,10 +290,29 @@ static bool is_commit(const op_call *call)
     return strcasecmp(op_text(call, "query"), COMMIT_TEXT) == 0;
 }
 
-static sluice_status replay(op_call *call, const st_node *record, op_statement *statement, sluice_error *err)
+static sluice_status parse_record(const char *text, size_t length, st_tree **ret_tree, sluice_error *err)
+{
+    const char *problem = NULL;
+    uint64_t line = 0;
+    const sluice_status status = st_tree_parse(text, length, RECORD_NODES_MAX, ret_tree, &problem, &line, err);
+    return status == SLUICE_INPUT_SYNTAX ? pf_fail(err, SLUICE_USAGE, "the transaction is not JSON: %s", problem)
+                                         : status;
+}
+
+static sluice_status read_statements(st_tree **ret_tree, sluice_error *err)
+{
+    pf_buffer text = {0};
+    sluice_status status = pf_input_read_all(OP_STATEMENTS_INPUT, OP_QUERY_INPUT_MAX, &text, err);
+    if (status == SLUICE_OK)
+        status = parse_record(text.data ? (const char *)text.data : "", text.length, ret_tree, err);
+    pf_buffer_free(&text);
+    return status;
+}
+
+static sluice_status replay(op_call *call, const st_node *record, const st_node *earlier, op_statement *statement,
+                            sluice_error *err)
 {
     const char *at = op_member_text(record, "at"), *id = op_member_text(record, "operation");
-    const st_node *earlier = op_member(record, "statements");
     co_query_options options = {
         .memory = op_query_memory(call), .watch = {check_cancelled, statement}, .no_constraints = true};
     if (!at || !id || !*id || !earlier || earlier->kind != ST_NODE_ARRAY)
@@ -303,8 +322,13 @@ static sluice_status replay(op_call *call, const st_node *record, op_statement *
     if (is_commit(call) && !pf_id_equal(&operation, &op_arg(call, "op-id")->id))
         return pf_fail(err, SLUICE_USAGE, "COMMIT needs the transaction's operation id as its own");
     PF_TRY(op_open(call, call->op->traits & OP_WRITES ? PF_WRITE : PF_READ, err));
-    PF_TRY(co_transaction_begin_at(call->graph, op_text(call, "branch"), at, &operation,
-                                   pf_deadline_in_ms(statement->timeout_ms), &statement->transaction, err));
+    const sluice_status status =
+        co_transaction_begin_at(call->graph, op_text(call, "branch"), at, &operation,
+                                pf_deadline_in_ms(statement->timeout_ms), &statement->transaction, err);
+    const char *first_mark = op_member_text(earlier->first, "mark");
+    PF_TRY(status == SLUICE_NOT_FOUND && first_mark
+               ? co_transaction_explain_loss(call->graph, op_text(call, "branch"), first_mark, err)
+               : status);
     statement->resumed = true;
     statement->cancelled = call->cancelled;
     statement->context = call->context;
@@ -320,9 +344,8 @@ static sluice_status replay(op_call *call, const st_node *record, op_statement *
 
 sluice_status op_transaction_resume(op_call *call, op_statement *statement, sluice_error *err)
 {
-    const char *text = op_text(call, "transaction"), *problem = NULL;
-    st_tree *tree = NULL;
-    uint64_t line = 0;
+    const char *text = op_text(call, "transaction");
+    st_tree *tree = NULL, *given = NULL;
     if (statement->encode || call->snapshot || op_given(call, "at"))
         return pf_fail(err, SLUICE_USAGE, "a transaction needs the format typed, and has its own \"at\"");
     if (call->op == &op_query_schema_def || (is_commit(call) && call->op != &op_query_write_def)) {
@@ -330,11 +353,13 @@ sluice_status op_transaction_resume(op_call *call, op_statement *statement, slui
         pf_hint(err, "send CREATE or DROP of a constraint or an index as a statement of its own");
         return SLUICE_USAGE;
     }
-    sluice_status status = st_tree_parse(text, strlen(text), RECORD_NODES_MAX, &tree, &problem, &line, err);
-    if (status == SLUICE_INPUT_SYNTAX)
-        return pf_fail(err, SLUICE_USAGE, "the transaction is not JSON: %s", problem);
-    PF_TRY(status);
-    status = replay(call, st_tree_root(tree), statement, err);
+    PF_TRY(parse_record(text, strlen(text), &tree, err));
+    const st_node *record = st_tree_root(tree);
+    sluice_status status =
+        call->hosted && pf_input_is_given(OP_STATEMENTS_INPUT) ? read_statements(&given, err) : SLUICE_OK;
+    if (status == SLUICE_OK)
+        status = replay(call, record, given ? st_tree_root(given) : op_member(record, "statements"), statement, err);
+    st_tree_free(given);
     st_tree_free(tree);
     if (status != SLUICE_OK || !is_commit(call))
         return status;

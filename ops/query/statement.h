@@ -13,6 +13,12 @@
 #include "ops/operation.h"
 #include "ops/table.h"
 
+/* Inputs of a hosted job, for what is too large for its request: the field "params", and the member "statements" of the
+ * field "transaction". */
+#define OP_PARAMETERS_INPUT "<params>"
+#define OP_STATEMENTS_INPUT "<statements>"
+#define OP_QUERY_INPUT_MAX  ((size_t)128 << 20)
+
 extern const op_def op_query_write_def, op_query_schema_def;
 
 /* The definition that the text's keywords call for. It only scans, so a host's supervisor may call it. */

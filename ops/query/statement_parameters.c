@@ -82,6 +82,11 @@ sluice_status op_query_parameters(const op_call *call, pf_buffer *storage, const
 {
     const op_value *list = op_arg(call, "param");
     *ret_json = op_text(call, "params");
+    if (call->hosted && pf_input_is_given(OP_PARAMETERS_INPUT)) {
+        PF_TRY(pf_input_read_all(OP_PARAMETERS_INPUT, OP_QUERY_INPUT_MAX, storage, err));
+        PF_TRY(pf_buffer_append(storage, "", 1, err));
+        *ret_json = (const char *)storage->data;
+    }
     if (!list->given)
         return SLUICE_OK;
     if (*ret_json)

@@ -146,6 +146,19 @@ class Connections(BoltTest):
         self.assertEqual(self.command("query", "G", "MATCH (n) RETURN count(n) AS n"), [{"n": 1}])
         self.end()
 
+    def test_a_statement_that_a_stopped_host_never_got_can_be_retried(self) -> None:
+        self.host("G")
+        client = self.bare()
+        self.assertEqual([client.ask(BEGIN, {})[0], client.ask(RUN, "CREATE (:N)", {}, {})[0]], [SUCCESS] * 2)
+        later = self.connect()  # the supervisor closes it after the gateway's link, and then awaits the gateway
+        self.addCleanup(later.close)
+        later.ask("list")
+        self.server.send_signal(signal.SIGTERM)
+        self.assertIsNone(later.receive())
+        self.refused(client.ask(COMMIT), b"TransientError.General.DatabaseUnavailable")
+        client.close()
+        self.finish(self.server)
+
     def test_clear_text_stays_on_loopback(self) -> None:
         self.write("key.pem", "no key")
         for bolt, text in (

@@ -128,8 +128,7 @@ class Driver(BoltTest):
             ("RETURN 1\0", {}, "Statement.ArgumentError"),
             ("CALL apoc.help()", {}, "Procedure.ProcedureNotFound"),
             ("MATCH (a:A) DELETE a", {}, "Schema.ConstraintValidationFailed"),
-            ("RETURN $x", {"x": "x" * 2**20}, "Transaction.TransactionValidationFailed"),
-            ("RETURN $x", {"x": '"' * 2**19}, "Transaction.TransactionValidationFailed"),
+            ("RETURN 1" + " " * 2**20, {}, "Transaction.TransactionValidationFailed"),
         ):
             self.assertEqual(self.code(driver, text, **parameters), code, text)
         self.end()
@@ -235,6 +234,64 @@ class Driver(BoltTest):
         self.assertRegex(self.read("log"), r"event=refused operation=logon by=- graph=0 status=0 code=PERMISSION")
         self.assertRegex(self.read("log"), r"event=bolt-request operation=commit by=token:\w+ graph=\d code=OK")
         self.assertRegex(self.fetch("/metrics")[1], r'sluice_bolt_requests_total\{code="PERMISSION"\} 1\d\n')
+        self.end()
+
+    def test_a_shared_token_needs_a_user_and_a_revoked_one_gets_no_more_rows(self) -> None:
+        self.host("G", "F", more=[entry("shared", "write"), {**entry("limited", "read"), "branches": ["dev/*"]}])
+        self.assertRaisesRegex(AuthError, "several graphs", self.driver("shared").verify_connectivity)
+        self.assertRaisesRegex(ClientError, "GRAPH/BRANCH", self.value, self.driver("limited", "G"), "RETURN 1")
+        driver, rows = self.driver("shared", "G"), "UNWIND range(1, 9) AS i "
+        with driver.session(fetch_size=2) as reader, driver.session(fetch_size=2, database="F") as writer:
+            read, written = reader.run(rows + "RETURN i"), writer.run(rows + "CREATE (:N) RETURN i")
+            self.assertEqual([next(read)[0] for _ in range(3)], [1, 2, 3])
+            self.configure_bolt("G", "F")
+            self.reload()
+            self.assertRaises(AuthError, list, read)
+            self.assertRaisesRegex(Neo4jError, "the write was committed", list, written)
+        self.end()
+
+    def test_large_parameters(self) -> None:
+        self.host("G")
+        driver, quotes = self.driver(), '"' * (3 << 20)  # twice as large as JSON
+        rows = [{"id": i, "name": f"person {i}"} for i in range(50000)]
+        self.assertEqual(self.value(driver, "UNWIND $rows AS row RETURN sum(row.id)", rows=rows), 49999 * 25000)
+        self.assertRaisesRegex(ClientError, "at most 8388608", self.value, driver, "RETURN 1", a=quotes * 3)
+        with driver.session() as session:
+            with session.begin_transaction() as tx:
+                tx.run("CREATE (:N {n: size($a)})", a=quotes[:600000])
+                self.assertEqual(tx.run("MATCH (n:N) SET n.n = n.n + $a RETURN n.n", a=1).single()[0], 600001)
+            tx = session.begin_transaction()
+            self.assertEqual(tx.run("RETURN size($a)", a=quotes * 2).single()[0], 6 << 20)
+            self.assertRaisesRegex(ClientError, "at most 16777216", tx.run, "RETURN 1", a=quotes)
+        self.assertEqual(self.value(driver, "MATCH (n:N) RETURN n.n"), 600001)
+        self.end()
+
+    def test_a_transaction_ends_with_its_branch_or_its_state(self) -> None:
+        self.host("G")
+        driver, create = self.driver(), "CREATE (:N) RETURN 1"
+        self.value(driver, create)
+        self.command("branch", "create", "G", "b")
+        with driver.session(database="G/b") as session:
+            for own_commits in (0, 1):
+                for _ in range(own_commits):
+                    self.value(driver, create, "G/b")
+                tx = session.begin_transaction()
+                tx.run("CREATE (:Old)").consume()
+                for verb in ("delete", "create"):
+                    self.command("branch", verb, "G", "b")
+                self.assertRaisesRegex(TransientError, "deleted and created again", tx.commit)
+            with session.begin_transaction() as tx:  # at a commit that the branch has from main
+                tx.run(create).consume()
+                tx.run(create).consume()
+        self.assertEqual(self.value(driver, "MATCH (n) RETURN count(n)", "G/b"), 3)
+        self.command("branch", "delete", "G", "b")
+        with driver.session() as session:
+            tx = session.begin_transaction()
+            tx.run("MATCH (n) RETURN count(n)").consume()
+            for _ in range(2):
+                self.value(driver, create)
+            self.command("gc", "G", "--keep", "1")
+            self.assertRaisesRegex(TransientError, "gc expired", tx.run, "RETURN 1")
         self.end()
 
     def test_limits_of_results_and_of_the_disk(self) -> None:

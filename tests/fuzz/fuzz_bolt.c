@@ -11,7 +11,7 @@ static sluice_status log_on(bolt_session *session)
     return session->home.graph[0] == 'x' ? pf_fail(&session->error, SLUICE_PERMISSION, "refused") : SLUICE_OK;
 }
 
-static sluice_status submit(bolt_session *session, const char *params, bolt_result *result)
+static sluice_status submit(bolt_session *session, const char *params, const pf_scratch *bundle, bolt_result *result)
 {
     static const char summary[] = "\n{\"mark\":\"0\",\"changes\":{\"nodes_created\":1},\"warnings\":[\"w\"]}\n";
     st_tree *tree = NULL;
@@ -20,7 +20,7 @@ static sluice_status submit(bolt_session *session, const char *params, bolt_resu
     fuzz_demand(st_tree_parse(params, strlen(params), UINT32_MAX, &tree, &problem, &line, NULL) == SLUICE_OK);
     const st_node *request = op_member(st_tree_root(tree), "request");
     const char *text = op_member_text(request, "query"),
-               *rows = *text == '[' ? text : op_member_text(request, "params");
+               *rows = *text == '[' || bundle ? text : op_member_text(request, "params");
     const char *const parts[] = {"[\"a\"]\n", rows, summary};
     sluice_status status = *text == '!' ? pf_fail(&session->error, SLUICE_WRITE_CONFLICT, "conflict") : SLUICE_OK;
     for (size_t i = 0; i < 3 && status == SLUICE_OK; i++)
@@ -49,12 +49,12 @@ static sluice_status flush(bolt_session *session)
 
 static void record(bolt_session *session, const char *operation)
 {
-    fuzz_demand(*operation && session->arena.bytes <= 128 * session->message.length + (BOLT_MESSAGE_MAX >> 2));
+    fuzz_demand(*operation && session->arena.bytes <= 128 * session->message.length + ((size_t)256 << 10));
 }
 
 static uint64_t converse(const uint8_t *data, size_t size, size_t step)
 {
-    static const bolt_port port = {log_on, submit, flush, record};
+    static const bolt_port port = {log_on, log_on, submit, flush, record};
     static char address[] = "127.0.0.1:1";
     bolt_session session = {.port = &port, .config = &(host_api_config){.listen = address, .server_agent = "S"}};
     responses = 0;

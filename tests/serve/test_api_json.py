@@ -63,6 +63,20 @@ class PlainJson(ApiTest):
         later = self.document("changes", since=cursor)["rows"]
         self.assertEqual([row["change"] for row in later], ["insert", "commit"])
 
+    def test_a_document_reports_missing_keys_and_skipped_rows(self):
+        self.assertEqual(self.document("get", type="P", keys=9), {"rows": [], "warnings": ["P 9: not found"]})
+        self.assertEqual(self.ask("GET", "get", type="P", keys=9).outcome, (404, "NOT_FOUND"))
+        self.assertEqual(self.ask("GET", "get", type="P", keys=9, branch="no", document="true").outcome[0], 404)
+        body, skip = json.dumps([{"id": 1}] + [{"id": "x"}] * 1001), {"type": "P", "on_error": "skip"}
+        result = self.ok("POST", "load", body, JSON, document="true", **skip).document
+        self.assertEqual((result["rejected"], result["warnings"]), (1001, []))
+        self.assertEqual([(row["line"], row["code"]) for row in result["rejects"]],
+                         [(line, "CONSTRAINT_TYPE") for line in range(2, 1002)])
+        self.assertNotIn("rejects", self.ok("POST", "load", '[{"id": 2}, 7]', JSON, **skip).document)
+        refused = self.ask("POST", "load", '[{"id": 4}, null]', JSON, type="P")
+        self.assertIn("each element of the array", refused.document["error"]["hint"])
+        self.assertNotIn(b"JSON Lines", self.ask("POST", "mutate", "[null]", JSON).body)
+
     def test_values_return_as_they_were_sent(self):
         row = {"id": -2**63, "big": 2**64 - 1, "real": "NaN", "raw": "AP8=", "day": "2026-01-31",
                "at": "2026-01-31T10:00:00.000001Z", "price": "9.50"}
