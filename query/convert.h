@@ -24,6 +24,8 @@
 #include "store/schema/value.h"
 
 sluice_status qy_from_datum(qy_context *cx, st_type type, st_datum datum, qy_value *ret);
+/* For output: a number that would be refused is the string of its digits. */
+sluice_status qy_show_datum(qy_context *cx, st_type type, st_datum datum, qy_value *ret);
 
 static inline sluice_status qy_from_column(qy_context *cx, const st_column *column, uint64_t row, qy_value *ret)
 {
@@ -49,6 +51,7 @@ sluice_status qy_check_property(qy_context *cx, qy_value value);
 
 typedef enum qy_json_style {
     QY_JSON_PLAIN, /* no tags: what a tag would hold stands alone, so a date is a string */
+    QY_JSON_SHOWN, /* plain, for reading only; a number beyond 64 bits is its text */
     QY_JSON_TAGGED,
     /* Tagged, for reading `_extra`, into which a load can put any object. The object itself and a tag with invalid
      * content are maps, and a number beyond 64 bits is its text. */
@@ -60,7 +63,8 @@ sluice_status qy_from_json(qy_context *cx, const char *text, size_t length, qy_j
 /* Writes null, a boolean, a number or a temporal value, unterminated, and returns the length. */
 #define QY_SCALAR_TEXT 160
 size_t qy_format_scalar(qy_value value, char text[QY_SCALAR_TEXT]);
-/* A node's list of labels or a relationship's type, and the properties. A deleted one has no labels or properties. */
+/* A node's list of labels or a relationship's type, and the properties as qy_show_datum reads them.
+ * A deleted one has no labels or properties. */
 sluice_status qy_entity_contents(qy_context *cx, qy_value entity, qy_value *ret_names, qy_value *ret_properties);
 /* As toString() does, for numbers, booleans, strings and temporal values. */
 sluice_status qy_to_string(qy_context *cx, qy_value value, qy_value *ret);

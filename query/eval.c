@@ -123,7 +123,8 @@ static sluice_status eval_projection(qy_run *run, const qy_expr *e, qy_value *re
     if (!e->variant)
         return SLUICE_OK;
     if (subject.kind != QY_MAP)
-        PF_TRY(qy_graph_properties(run->graph, qy_ref_of(subject), run->cx.arena, &subject, run->cx.err));
+        PF_TRY(
+            qy_graph_properties(run->graph, qy_ref_of(subject), QY_READ_VALUES, run->cx.arena, &subject, run->cx.err));
     size_t count = (size_t)subject.length + listed.length;
     PF_TRY(PF_ARENA_NEW(run->cx.arena, entries, count, run->cx.err));
     for (size_t i = 0; i < count; i++)

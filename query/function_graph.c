@@ -39,7 +39,8 @@ static sluice_status properties(const qy_call *call, qy_value *ret)
     *ret = call->arguments[0];
     if (ret->kind == QY_MAP)
         return SLUICE_OK;
-    return qy_graph_properties(call->cx->graph, qy_ref_of(*ret), call->cx->arena, ret, call->cx->err);
+    return qy_graph_properties(call->cx->graph, qy_ref_of(*ret), (qy_reading)call->function->variant, call->cx->arena,
+                               ret, call->cx->err);
 }
 
 static sluice_status every_second(qy_context *cx, qy_value container, size_t first, qy_value *ret)
@@ -56,6 +57,12 @@ static sluice_status keys(const qy_call *call, qy_value *ret)
 {
     PF_TRY(properties(call, ret));
     return every_second(call->cx, *ret, 0, ret);
+}
+
+static sluice_status strings(const qy_call *call, qy_value *ret)
+{
+    PF_TRY(properties(call, ret));
+    return every_second(call->cx, *ret, 1, ret);
 }
 
 static sluice_status path_elements(const qy_call *call, qy_value *ret)
@@ -76,8 +83,9 @@ const qy_function qy_graph_functions[] = {
     {"elementId", 1, 1, {QY_ENTITIES}, T(STRING), element_id, 0, 0},
     {"startNode", 1, 1, {T(RELATIONSHIP)}, T(NODE), endpoint, 0, 0},
     {"endNode", 1, 1, {T(RELATIONSHIP)}, T(NODE), endpoint, 0, 1},
-    {"properties", 1, 1, {QY_ENTITIES | T(MAP)}, T(MAP), properties, 0, 0},
-    {"keys", 1, 1, {QY_ENTITIES | T(MAP)}, T(LIST), keys, 0, 0},
+    {"properties", 1, 1, {QY_ENTITIES | T(MAP)}, T(MAP), properties, 0, QY_READ_VALUES},
+    {"keys", 1, 1, {QY_ENTITIES | T(MAP)}, T(LIST), keys, 0, QY_READ_SHOWN},
+    {"sluice.strings", 1, 1, {QY_ENTITIES}, T(LIST), strings, 0, QY_READ_STRINGS},
     {"nodes", 1, 1, {T(PATH)}, T(LIST), path_elements, 0, 0},
     {"relationships", 1, 1, {T(PATH)}, T(LIST), path_elements, 0, 1},
     {"length", 1, 1, {T(PATH)}, T(INTEGER), length, 0, 0},

@@ -142,9 +142,14 @@ sluice_status qy_graph_count_nodes(qy_graph *graph, const qy_names *labels, uint
 /* Null if the node or relationship has no such property. */
 sluice_status qy_graph_property(qy_graph *graph, qy_ref element, qy_name *name, pf_arena *arena, qy_value *ret_value,
                                 sluice_error *err);
+typedef enum qy_reading {
+    QY_READ_VALUES, /* for computing: a stored number that no value holds is an error */
+    QY_READ_SHOWN,  /* for output: such a number is the string of its digits */
+    QY_READ_STRINGS /* only strings; columns of other types are not read */
+} qy_reading;
 /* A map of those that are not null. */
-sluice_status qy_graph_properties(qy_graph *graph, qy_ref element, pf_arena *arena, qy_value *ret_map,
-                                  sluice_error *err);
+sluice_status qy_graph_properties(qy_graph *graph, qy_ref element, qy_reading reading, pf_arena *arena,
+                                  qy_value *ret_map, sluice_error *err);
 /* A list of strings. */
 sluice_status qy_graph_labels(qy_graph *graph, qy_ref node, pf_arena *arena, qy_value *ret_list, sluice_error *err);
 sluice_status qy_graph_has_labels(qy_graph *graph, qy_ref node, const qy_names *labels, bool *ret_has,

@@ -41,10 +41,11 @@ sluice_status qy_graph_property(qy_graph *graph, qy_ref element, qy_name *name, 
     return qy_row_property(graph, element, name, arena, ret_value, err);
 }
 
-sluice_status qy_graph_properties(qy_graph *graph, qy_ref element, pf_arena *arena, qy_value *ret_map,
-                                  sluice_error *err)
+sluice_status qy_graph_properties(qy_graph *graph, qy_ref element, qy_reading reading, pf_arena *arena,
+                                  qy_value *ret_map, sluice_error *err)
 {
     const qy_table *table = qy_table_of(graph, element);
+    const bool strings = reading == QY_READ_STRINGS;
     qy_value extra;
     qy_entry *entries;
     size_t count = 0;
@@ -53,14 +54,14 @@ sluice_status qy_graph_properties(qy_graph *graph, qy_ref element, pf_arena *are
     const uint32_t extra_count = extra.kind == QY_MAP ? extra.length : 0;
     PF_TRY(PF_ARENA_NEW(arena, entries, (size_t)table->type->property_count + extra_count, err));
     for (uint32_t i = 0; i < extra_count; i++) /* first, so that a column with a value wins */
-        if (extra.entries[i].value.kind != QY_NULL)
+        if (strings ? extra.entries[i].value.kind == QY_STRING : extra.entries[i].value.kind != QY_NULL)
             entries[count++] = extra.entries[i];
     for (uint32_t i = 0; i < table->type->property_count; i++) {
         const st_property *property = &table->type->properties[i];
-        if (st_property_is_hidden(property))
+        if (st_property_is_hidden(property) || (strings && property->type != ST_STRING))
             continue;
         entries[count].key = qy_cstring(property->name);
-        PF_TRY(qy_cell(graph, element, (int)i, arena, &entries[count].value, err));
+        PF_TRY(qy_read_cell(graph, element, (int)i, reading == QY_READ_SHOWN, arena, &entries[count].value, err));
         count += entries[count].value.kind != QY_NULL;
     }
     return qy_map(&(qy_context){.arena = arena, .err = err}, entries, count, ret_map);

@@ -326,20 +326,28 @@ static sluice_status find_key(qy_graph *graph, qy_table *table, const st_key_val
                               sluice_error *err)
 {
     qy_context cx = {.arena = &graph->scratch, .err = err};
+    bool by_values = table->type->key_count > 0;
     qy_name names[ST_KEY_MEMBERS_MAX];
     qy_value values[ST_KEY_MEMBERS_MAX];
     search sought = {graph, table, NULL, &(qy_names){names, table->type->key_count}, values, nodes};
     uint64_t place = QY_NO_ROW;
     qy_key key;
-    for (uint32_t i = 0; i < table->type->key_count; i++) { /* no key type needs the arena */
+    for (uint32_t i = 0; i < table->type->key_count; i++) {
+        const st_column *column = parsed->columns[i];
         const char *name = table->type->properties[table->type->key[i]].name;
         names[i] = (qy_name){name, (uint32_t)strlen(name), (int32_t)table->type->key[i], QY_NAME_FIXED};
-        PF_TRY(qy_from_column(&cx, parsed->columns[i], 0, &values[i]));
+        PF_TRY(qy_show_datum(&cx, column->type, st_column_datum(column, 0), &values[i]));
+        by_values &= values[i].kind != QY_STRING || column->type == ST_STRING;
     }
-    if (table->type->key_count > 0)
+    if (by_values)
         return search_table(&sought, err);
+    /* Only a stored row has a row id, or a key that no value holds. */
+    sought.properties = &(qy_names){0};
     key.count = 0;
-    qy_key_add(&key, ST_ROW_ID, st_column_datum(parsed->columns[0], 0));
+    if (table->type->key_count == 0)
+        qy_key_add(&key, ST_ROW_ID, st_column_datum(parsed->columns[0], 0));
+    for (uint32_t i = 0; i < table->type->key_count; i++)
+        qy_key_add(&key, parsed->columns[i]->type, st_column_datum(parsed->columns[i], 0));
     PF_TRY(qy_locate_key(graph, table, &key, &place, err));
     return place == QY_NO_ROW ? SLUICE_OK : consider(graph, qy_row(table, place), &sought, NULL, err);
 }

@@ -219,8 +219,15 @@ static inline bool qy_row_is_deleted(const qy_table *table, uint64_t id)
 
 /* Only for a table with stored rows. */
 sluice_status qy_table_open(qy_graph *graph, qy_table *table, sluice_error *err);
-/* `column` may be -1, whose cells are null. `_extra` reads as a map. */
-sluice_status qy_cell(qy_graph *graph, qy_ref row, int column, pf_arena *arena, qy_value *ret_value, sluice_error *err);
+/* `column` may be -1, whose cells are null. `_extra` reads as a map. `shown`: by qy_show_datum. */
+sluice_status qy_read_cell(qy_graph *graph, qy_ref row, int column, bool shown, pf_arena *arena, qy_value *ret_value,
+                           sluice_error *err);
+
+static inline sluice_status qy_cell(qy_graph *graph, qy_ref row, int column, pf_arena *arena, qy_value *ret_value,
+                                    sluice_error *err)
+{
+    return qy_read_cell(graph, row, column, false, arena, ret_value, err);
+}
 
 /* Appends a member, which is not null. A string stays borrowed. */
 void qy_key_add(qy_key *key, st_type type, st_datum datum);

@@ -117,8 +117,8 @@ static inline sluice_status stored_column(qy_graph *graph, qy_table *table, uint
 
 /* ---- cells ---- */
 
-static sluice_status stored_cell(qy_graph *graph, qy_table *table, qy_ref row, uint32_t property, pf_arena *arena,
-                                 qy_value *ret_value, sluice_error *err)
+static sluice_status stored_cell(qy_graph *graph, qy_table *table, qy_ref row, uint32_t property, bool shown,
+                                 pf_arena *arena, qy_value *ret_value, sluice_error *err)
 {
     const st_column *column = NULL;
     uint64_t at = 0;
@@ -140,13 +140,14 @@ static sluice_status stored_cell(qy_graph *graph, qy_table *table, qy_ref row, u
     }
     qy_context cx = {.arena = arena, .err = err};
     if ((int)property != table->extra_column)
-        return qy_from_datum(&cx, column->type, datum, ret_value);
+        return (shown ? qy_show_datum : qy_from_datum)(&cx, column->type, datum, ret_value);
     const sluice_status status = qy_from_json(&cx, datum.bytes, datum.length, QY_JSON_EXTRA, ret_value);
     qy_context_free(&cx); /* a datetime without an offset has loaded its zone */
     return status;
 }
 
-sluice_status qy_cell(qy_graph *graph, qy_ref row, int column, pf_arena *arena, qy_value *ret_value, sluice_error *err)
+sluice_status qy_read_cell(qy_graph *graph, qy_ref row, int column, bool shown, pf_arena *arena, qy_value *ret_value,
+                           sluice_error *err)
 {
     qy_table *table = qy_table_of(graph, row);
     const qy_pending *pending = qy_pending_of(table, row.id);
@@ -155,7 +156,7 @@ sluice_status qy_cell(qy_graph *graph, qy_ref row, int column, pf_arena *arena, 
     if (pending && property < pending->width && pending->cells[property].kind != QY_KINDS)
         *ret_value = pending->cells[property];
     else if (!(row.id & QY_NEW_ROW) && property < table->stored->property_count)
-        return stored_cell(graph, table, row, property, arena, ret_value, err);
+        return stored_cell(graph, table, row, property, shown, arena, ret_value, err);
     return SLUICE_OK;
 }
 

@@ -251,7 +251,7 @@ sluice_status qy_graph_set_all(qy_graph *graph, qy_ref element, qy_value map, bo
 {
     pf_arena arena = {0};
     qy_value old = {0};
-    sluice_status status = replace ? qy_graph_properties(graph, element, &arena, &old, err) : SLUICE_OK;
+    sluice_status status = replace ? qy_graph_properties(graph, element, QY_READ_VALUES, &arena, &old, err) : SLUICE_OK;
     for (uint32_t i = 0; i < old.length && status == SLUICE_OK; i++)
         if (!qy_map_find(map, old.entries[i].key))
             status = set_entry(graph, element, old.entries[i].key, qy_null(), err);

@@ -112,7 +112,7 @@ static sluice_status set_properties(qy_run *run, const qy_update *update)
         return SLUICE_OK;
     PF_TRY(qy_eval(run, update->value, &map));
     if (qy_has_kind(map, QY_ENTITIES))
-        PF_TRY(qy_graph_properties(run->graph, qy_ref_of(map), run->cx.arena, &map, run->cx.err));
+        PF_TRY(qy_graph_properties(run->graph, qy_ref_of(map), QY_READ_VALUES, run->cx.arena, &map, run->cx.err));
     if (map.kind != QY_MAP)
         return qy_fail_kind(run, "a map of properties", map);
     return qy_graph_set_all(run->graph, qy_ref_of(element), map, update->kind == QY_U_REPLACE, run->cx.err);

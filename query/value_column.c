@@ -32,15 +32,17 @@ static bool to_decimal(st_type type, qy_value value, __int128 *ret_digits)
            ST_PARSE_OK;
 }
 
-static sluice_status inexact(qy_context *cx, const char *text, size_t length)
+static sluice_status inexact(qy_context *cx, const char *text, size_t length, bool shown, qy_value *ret)
 {
+    if (shown)
+        return qy_string_copy(cx, text, length, ret);
     (void)qy_fail(cx->err, QY_ARITHMETIC_ERROR, "NumberOutOfRange",
                   "the stored number %.*s fits neither Integer nor Float", (int)length, text);
     pf_hint(cx->err, "Read this property with SQL.");
     return SLUICE_CONSTRAINT_TYPE;
 }
 
-static sluice_status from_decimal(qy_context *cx, st_type type, __int128 digits, qy_value *ret)
+static sluice_status from_decimal(qy_context *cx, st_type type, __int128 digits, bool shown, qy_value *ret)
 {
     char text[ST_SCALAR_TEXT_MAX];
     size_t length = st_format_decimal(digits, st_decimal_scale(type), text);
@@ -51,10 +53,12 @@ static sluice_status from_decimal(qy_context *cx, st_type type, __int128 digits,
     *ret = qy_float(0);
     if (st_parse_f64(text, length, &ret->real) == ST_PARSE_OK && to_decimal(type, *ret, &again) && again == digits)
         return SLUICE_OK;
-    return inexact(cx, text, length);
+    return inexact(cx, text, length, shown, ret);
 }
 
-static sluice_status from_items(qy_context *cx, st_type type, st_datum packed, qy_value *ret)
+static sluice_status from_datum(qy_context *cx, st_type type, st_datum datum, bool shown, qy_value *ret);
+
+static sluice_status from_items(qy_context *cx, st_type type, st_datum packed, bool shown, qy_value *ret)
 {
     st_datum rest = packed, item;
     size_t count = 0;
@@ -64,11 +68,11 @@ static sluice_status from_items(qy_context *cx, st_type type, st_datum packed, q
     qy_value *items;
     PF_TRY(PF_ARENA_NEW(cx->arena, items, count, cx->err));
     for (size_t i = 0; st_items_next(type, &packed, &item); i++)
-        PF_TRY(qy_from_datum(cx, st_type_item(type), item, &items[i]));
+        PF_TRY(from_datum(cx, st_type_item(type), item, shown, &items[i]));
     return qy_list(cx, items, count, ret);
 }
 
-sluice_status qy_from_datum(qy_context *cx, st_type type, st_datum datum, qy_value *ret)
+static sluice_status from_datum(qy_context *cx, st_type type, st_datum datum, bool shown, qy_value *ret)
 {
     number n = {.i128 = 0};
     char text[ST_SCALAR_TEXT_MAX];
@@ -90,7 +94,7 @@ sluice_status qy_from_datum(qy_context *cx, st_type type, st_datum datum, qy_val
     case ST_ROW_ID:
     case ST_INT64:
         if (n.i64 < 0 && type != ST_INT64)
-            return inexact(cx, text, st_format_u64((uint64_t)n.i64, text));
+            return inexact(cx, text, st_format_u64((uint64_t)n.i64, text), shown, ret);
         *ret = qy_integer(n.i64);
         break;
     case ST_FLOAT32:
@@ -102,17 +106,27 @@ sluice_status qy_from_datum(qy_context *cx, st_type type, st_datum datum, qy_val
     case ST_TIMESTAMP:
         return qy_instant(cx, qy_moment_at(QY_DATETIME, (qy_nanos)n.i64 * 1000), ret);
     case ST_DECIMAL:
-        return from_decimal(cx, type, n.i128, ret);
+        return from_decimal(cx, type, n.i128, shown, ret);
     case ST_JSON:
-        return qy_from_json(cx, datum.bytes, datum.length, QY_JSON_PLAIN, ret);
+        return qy_from_json(cx, datum.bytes, datum.length, shown ? QY_JSON_SHOWN : QY_JSON_PLAIN, ret);
     case ST_LIST:
     case ST_VECTOR:
-        return from_items(cx, type, datum, ret);
+        return from_items(cx, type, datum, shown, ret);
     default:
         *ret = qy_string(datum.bytes, datum.length);
         ret->kind = type == ST_STRING ? QY_STRING : QY_BYTES;
     }
     return SLUICE_OK;
+}
+
+sluice_status qy_from_datum(qy_context *cx, st_type type, st_datum datum, qy_value *ret)
+{
+    return from_datum(cx, type, datum, false, ret);
+}
+
+sluice_status qy_show_datum(qy_context *cx, st_type type, st_datum datum, qy_value *ret)
+{
+    return from_datum(cx, type, datum, true, ret);
 }
 
 static qy_fit fit_number(st_type type, qy_value value, number *n)

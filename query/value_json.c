@@ -138,7 +138,7 @@ static sluice_status read_number(const reader *r, const st_token *token, qy_valu
     }
     if (parsed == ST_PARSE_OK)
         return SLUICE_OK;
-    if (r->style == QY_JSON_EXTRA)
+    if (r->style == QY_JSON_EXTRA || r->style == QY_JSON_SHOWN)
         return qy_string_copy(cx, token->text, token->length, ret);
     return qy_fail(cx->err, QY_ARGUMENT_ERROR, "NumberOutOfRange", "%.*s does not fit a 64-bit %s",
                    token->length < 80 ? (int)token->length : 80, token->text, qy_kind_name(ret->kind));
@@ -245,7 +245,7 @@ sluice_status qy_from_json(qy_context *cx, const char *text, size_t length, qy_j
     PF_GOTO(status, done, next_token(&r, &token));
     PF_GOTO(status, done, read_value(&r, &token, ret));
     PF_GOTO(status, done, next_token(&r, &token));
-    if (style != QY_JSON_PLAIN)
+    if (style == QY_JSON_TAGGED || style == QY_JSON_EXTRA)
         status = resolve_tags(cx, style, true, ret);
 done:
     PF_ARRAY_FREE(&r.stack);

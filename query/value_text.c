@@ -116,7 +116,7 @@ sluice_status qy_entity_contents(qy_context *cx, qy_value entity, qy_value *ret_
         return SLUICE_OK;
     if (entity.kind == QY_NODE)
         PF_TRY(qy_graph_labels(cx->graph, ref, cx->arena, ret_names, cx->err));
-    return qy_graph_properties(cx->graph, ref, cx->arena, ret_properties, cx->err);
+    return qy_graph_properties(cx->graph, ref, QY_READ_SHOWN, cx->arena, ret_properties, cx->err);
 }
 
 static sluice_status put_entity(qy_context *cx, qy_value entity, pf_buffer *buffer)

@@ -202,6 +202,23 @@ class Values(unittest.TestCase):
             with self.assertRaisesRegex(sluice.SluiceError, "fits neither Integer nor Float"):
                 graph.query(f"MATCH (n:N) RETURN n.{name}").all()
 
+    def test_a_returned_element_has_the_digits_of_such_numbers(self) -> None:
+        wide, decimal = 2**64 - 1, "12345678901234567890.12"
+        properties = {"id": "uint64", "d": "decimal(30,2)", "l": "list<uint64>", "j": "json", "s": "string"}
+        edge = {"from": "N", "to": "N", "properties": {"u": "uint64"}}
+        graph = self.create({"nodes": {"N": {"key": "id", "properties": properties}}, "edges": {"E": edge}})
+        row = {"id": wide, "d": decimal, "l": [1, wide], "j": {"$date": wide}, "s": "text"}
+        graph.mutate([{"op": "insert", "node": "N", "set": row}])
+        graph.mutate([{"op": "insert", "edge": "E", "from": wide, "to": wide, "set": {"u": wide}}])
+        node, edge, keys, strings = graph.query(
+            "MATCH (n)-[r]->() WHERE elementId(n) = $id RETURN n, r, keys(n), sluice.strings(n)", {"id": f"N:{wide}"}
+        ).single()
+        self.assertEqual(node.properties, {**row, "id": str(wide), "l": [1, str(wide)], "j": {"$date": str(wide)}})
+        self.assertEqual((edge["u"], sorted(keys), strings), (str(wide), sorted(row), ["text"]))
+        self.assertEqual(graph.query("MATCH (n) WHERE elementId(n) = $id RETURN n", {"id": f"N:{wide - 1}"}).all(), [])
+        with self.assertRaisesRegex(sluice.SluiceError, "fits neither"):  # a copy would turn numbers into strings
+            graph.query("MATCH (n:N) RETURN properties(n)").all()
+
 
 if __name__ == "__main__":
     unittest.main()
