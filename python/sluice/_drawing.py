@@ -53,10 +53,11 @@ def _caption(node: Node) -> Any:
     key = node.id.partition(":")[2]
     with contextlib.suppress(ValueError):  # a node without a key has no JSON there before its commit
         key = json.loads(key)
-    texts = {name: value for name, value in node.properties.items() if isinstance(value, str) and value}
-    keyed = isinstance(key, list) or key in node.properties.values()
-    named = [value for name, value in texts.items() if name.lower() in _CAPTIONS]
-    return [*named, *([] if keyed else texts.values()), key][0]
+    filled = {name: value for name, value in node.properties.items() if value != ""}
+    texts = [value for value in filled.values() if isinstance(value, str)]
+    keyed = isinstance(key, list) or key in node.properties.values() or str(key) in texts
+    named = [value for caption in _CAPTIONS for name, value in filled.items() if name.lower() == caption]
+    return [*named, *([] if keyed else texts), key][0]
 
 
 def _tooltip(element: Node | Relationship) -> str:

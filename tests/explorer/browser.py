@@ -94,6 +94,14 @@ class Browser:
             assert time.monotonic() < deadline and not self.faults, (condition, self.texts("body"), self.faults)
             time.sleep(pause := min(1.4 * pause, 1))
 
+    def until_requested(self, ending: str, count: int) -> None:
+        """Runs no script, so the page may reload meanwhile."""
+        deadline = time.monotonic() + TIMEOUT
+        while sum(url.endswith(ending) for url in self.requests) < count:
+            assert time.monotonic() < deadline, (ending, self.requests)
+            time.sleep(0.1)
+            self.call("Browser.getVersion")  # which reads the events
+
     def settle(self) -> None:
         self.until("document.body?.getAttribute('aria-busy') === 'false' || all('#login').length")
 

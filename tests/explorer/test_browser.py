@@ -18,6 +18,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 HOSTILE = "<img src=x onerror=alert(1)>'\"`$x\\"
 ODD_NODE, ODD_EDGE = "a`) <b>", "`]-() DETACH DELETE n"
 BIG = 2**63 - 1
+WIDE, DECIMAL = 2**64 - 1, "1234567890123456789012345678.0123456789"
 LONG = bool(os.environ.get("SLUICE_LONG"))
 HUB_EDGES = 100_000 if LONG else 300
 EDGE = {"from": "Package", "to": "Package"}
@@ -311,6 +312,38 @@ class Page(ExplorerTest):
         page.open(link)
         self.assertIn("has been used", page.text("#login"))
         self.assertEqual(page.texts("#explorer, #login-fields"), [])
+        self.stop(process)
+
+    def test_a_failed_load_and_unusual_rows(self):
+        page = self.browser
+        wide = {"key": "id", "properties": {"id": "uint64", "code": "decimal(38,10)", "note": "string"}}
+        self.command("init", "G", "--schema", self.write("schema.json", {"open": True, "nodes": {"U": wide}}))
+        self.command("load", "G", "U=" + self.write("u.csv", f"id,code,note\n{WIDE},{DECIMAL},widest\n"))
+        self.command(
+            "query",
+            "G",
+            "MATCH (u:U) CREATE (u)<-[:S]-(:P {name: 42, code: 404})-[:S]->(x:P:X {name: 'x'}), "
+            "(:T {name: 'a', code: 404}), (t:T {name: 'b', code: 'Needle'}) REMOVE t:T",
+        )
+        process, link = self.ui("G")
+        page.call("Network.setBlockedURLs", urls=["*/graph.js"])
+        page.call("Page.navigate", url=link)
+        page.until_requested("/graph.js", 3)
+        page.until("all('#load-error').length")
+        self.assertIn("could not load", page.text("body"))
+        page.call("Network.setBlockedURLs", urls=[])
+        page.call("Page.reload")  # the ticket is unused
+        page.until_requested("/session", 1)
+        page.settle()
+        self.assertEqual(page.texts("#title, #loading, #load-error"), ["G"])
+        self.assertEqual([self.search(text) for text in ("needle", "wides", "404")], [["b"], [str(WIDE)], []])
+        for name, drawn in (("T", [["a", "b"], []]), ("P_S_U", [[str(WIDE), "42"], ["S"]]), ("P\n", [["42"], []])):
+            page.click("#types button", name)
+            self.assertEqual(self.drawn(), drawn)
+        page.click("#types button", "U\n")
+        page.click_drawn(f"U:{WIDE}")
+        self.assertEqual(self.drawn(), [[str(WIDE), "42"], ["S"]])
+        self.assertIn(f"code\n{DECIMAL}\nid\n{WIDE}", page.text("#details"))
         self.stop(process)
 
     def test_the_page_of_a_host(self):

@@ -34,6 +34,10 @@ class Notebook(ProgramTest):
         self.assertFalse({"id", "href", "src"} & {name for element in page.iter() for name in element.attrib})
         self.assertEqual(len(self.shown("MATCH ()-[r:`<R>`]->() RETURN r").findall(".//circle")), 2)
 
+    def test_a_caption_need_not_be_a_string(self):
+        page = self.shown("CREATE (a:P {name: 42, city: 'Oslo'}), (b:Q {label: 7, title: 'Up'}) RETURN a, b")
+        self.assertEqual([text.text for text in page.iter("text")], ["42", "Up"])
+
     def test_other_and_large_results_stay_tables(self):
         self.graph.query("CREATE (hub:N {i: 0}) WITH hub UNWIND range(1, 100) AS i CREATE (:N {i: i})-[:R]->(hub)")
         circles = self.shown("MATCH p = (n)-->() WHERE n.i < 100 RETURN p").findall(".//circle")

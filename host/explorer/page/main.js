@@ -16,6 +16,7 @@ async function start() {
   find("title", HTMLElement).textContent = show(session.title);
   find("read-only", HTMLElement).hidden = session.writes !== false;
   find("writes-label", HTMLElement).hidden = session.writes === false;
+  find("loading", HTMLElement).hidden = true;
   find("explorer", HTMLElement).hidden = false;
   signOut.hidden = session.writes !== undefined;
   signOut.onclick = () => {

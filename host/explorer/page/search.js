@@ -24,11 +24,8 @@ function plan(schema, text, limit) {
       .filter(([, index]) => asMap(index).get("kind") === "text" && /[\p{L}\p{N}]/u.test(text))
       .map(([index]) => statements.ranked(type.name, index, text, limit)),
   );
-  const strings = types.flatMap((type) =>
-    [...type.properties].filter(([, kind]) => /^string\??$/.test(kind)).map(([name]) => name),
-  );
   const byKey = statements.nodes(types.flatMap((type) => keys.map((key) => `${type.name}:${key}`)));
-  return [byKey, ...indexes, statements.containing([...new Set(strings)], text, limit)];
+  return [byKey, ...indexes, statements.containing(text, limit)];
 }
 
 /**

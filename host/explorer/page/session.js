@@ -12,7 +12,11 @@ const KEY = "sluice-session";
 
 /** @param {string} ticket */
 async function trade(ticket) {
-  const response = await fetch("session", { method: "POST", headers: { Authorization: `Bearer ${ticket}` } });
+  const headers = { Authorization: `Bearer ${ticket}` };
+  const response = await fetch("session", { method: "POST", headers }).catch((cause) => {
+    throw new Error("The server does not answer. If it is still running, reload the page.", { cause });
+  });
+  history.replaceState(null, "", location.pathname); // not earlier, so that a reload can try the ticket again
   if (response.ok) localStorage.setItem(KEY, await response.text());
   else if (response.status !== 410 || !localStorage.getItem(KEY)) throw new Error(await response.text());
 }
@@ -45,6 +49,7 @@ export function refuse(error, withFields = false) {
   line.textContent = error instanceof Error ? error.message : String(error);
   line.hidden = !error;
   find("login-fields", HTMLElement).hidden = !withFields;
+  find("loading", HTMLElement).hidden = true;
   find("login", HTMLElement).hidden = false;
 }
 
@@ -78,7 +83,6 @@ export async function openSession() {
   const ticket = fragment.get("ticket");
   const graph = fragment.get("graph") ?? "";
   addEventListener("hashchange", () => location.reload()); // a new link in the same tab
-  if (ticket) history.replaceState(null, "", location.pathname);
   /** @type {unknown} */
   let failure = "";
   try {

@@ -13,11 +13,15 @@ export function sqlOf(text) {
   return /^\s*(select|from|describe|summarize)\b/i.test(text) ? text : null;
 }
 
-/** @param {{edge: boolean, labels: string[]}} type */
-export function sample({ edge, labels }) {
-  const quoted = labels.map((label) => `:${quote(label)}`).join("");
-  if (edge) return `MATCH (a)-[r${quoted}]->(b) RETURN a, r, b LIMIT 25`;
-  return `MATCH (n${quoted})${quoted ? "" : " WHERE isEmpty(labels(n))"} RETURN n LIMIT 25`;
+/**
+ * Only the id names a row's type. Labels narrow the scan, unless single nodes have their own.
+ * @param {{name: string, edge: boolean, labels: string[], properties: Map<string, string>}} type
+ */
+export function sample({ name, edge, labels, properties }) {
+  const quoted = properties.has("_labels") ? "" : labels.map((label) => `:${quote(label)}`).join("");
+  const typed = `STARTS WITH ${JSON.stringify(`${name}:`)}`;
+  if (edge) return `MATCH (a)-[r${quoted}]->(b) WHERE elementId(r) ${typed} RETURN a, r, b LIMIT 25`;
+  return `MATCH (n${quoted}) WHERE elementId(n) ${typed} RETURN n LIMIT 25`;
 }
 
 /** @param {string[]} ids */
@@ -57,14 +61,11 @@ export function ranked(type, index, words, limit) {
 }
 
 /**
- * STARTS WITH is null for a value that is no string, which toLower would refuse.
- * @param {string[]} names of properties
  * @param {string} part
  * @param {number} limit
  */
-export function containing(names, part, limit) {
+export function containing(part, limit) {
   const text = `WITH toLower($part) AS part MATCH (n)
-    WHERE any(name IN $names WHERE CASE WHEN n[name] STARTS WITH '' THEN toLower(n[name]) CONTAINS part END)
-    RETURN n LIMIT $limit`;
-  return { text, params: { names, part, limit } };
+    WHERE any(text IN sluice.strings(n) WHERE toLower(text) CONTAINS part) RETURN n LIMIT $limit`;
+  return { text, params: { part, limit } };
 }

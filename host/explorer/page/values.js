@@ -29,10 +29,11 @@ export class Entity {
   /** A short name: a property that looks like one, else the key, else any text. */
   get caption() {
     if (this.ends) return shorten(this.labels.join(), 40);
-    const texts = [...this.properties].filter(([, value]) => typeof value === "string" && value !== "");
+    const filled = [...this.properties].filter(([, value]) => value !== "");
     const key = parse(this.id.slice(this.type.length + 1));
-    const keyed = [...this.properties.values()].some((value) => literal(value) === literal(key)) || Array.isArray(key);
-    const named = texts.find(([name]) => CAPTIONS.includes(name.toLowerCase())) ?? (keyed ? null : texts[0]);
+    const keyed = filled.some(([, value]) => show(value) === show(key)) || Array.isArray(key);
+    const names = CAPTIONS.flatMap((caption) => filled.filter(([name]) => name.toLowerCase() === caption));
+    const named = names[0] ?? (keyed ? null : filled.find(([, value]) => typeof value === "string"));
     return shorten(show(named ? named[1] : key), 80).replace(/\s+/g, " ");
   }
 }
