@@ -6,7 +6,9 @@
 #include "store/graph/internal.h"
 
 #include "platform/check.h"
+#include "store/bucket/bucket.h"
 #include "store/format/json.h"
+#include "store/graph/parent_log.h"
 #include "store/log/parked.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -98,27 +100,61 @@ sluice_status st_graph_open_log(st_graph *graph, const char *folder, uint64_t in
     return status;
 }
 
-sluice_status st_graph_log(st_graph *graph, uint64_t incarnation, st_log **ret_log, sluice_error *err)
+static sluice_status add_log(st_graph *graph, uint64_t incarnation, bool read_only, sluice_error *err)
 {
     char folder[64];
     st_log *log;
+    PF_TRY(PF_RESIZE(graph->logs, (size_t)graph->log_count + 1, err));
+    st_branch_folder(incarnation, folder);
+    PF_TRY(read_only ? st_log_open(graph->volume, folder, incarnation, PF_READ, &log, err)
+                     : st_graph_open_log(graph, folder, incarnation, &log, err));
+    if (pf_number_map_add(&graph->log_positions, incarnation, graph->log_count, err) != SLUICE_OK) {
+        st_log_close(log);
+        return SLUICE_RESOURCE_LIMIT;
+    }
+    graph->logs[graph->log_count++] = (st_open_log){.incarnation = incarnation, .log = log, .read_only = read_only};
+    return SLUICE_OK;
+}
 
+static sluice_status reopen_for_writing(st_graph *graph, st_open_log *open, sluice_error *err)
+{
+    char folder[64];
+    st_log *log;
+    PF_TRY(st_log_refresh(open->log, err)); /* only the old one can detect a restore in place */
+    st_branch_folder(open->incarnation, folder);
+    PF_TRY(st_graph_open_log(graph, folder, open->incarnation, &log, err));
+    st_log_close(open->log);
+    open->log = log;
+    open->read_only = false;
+    return SLUICE_OK;
+}
+
+static sluice_status get_log(st_graph *graph, uint64_t incarnation, bool read_only, st_log **ret_log, sluice_error *err)
+{
     size_t at = pf_number_map_find(&graph->log_positions, incarnation);
     if (at == PF_NO_POSITION) {
         at = graph->log_count;
-        PF_TRY(PF_RESIZE(graph->logs, at + 1, err));
-        st_branch_folder(incarnation, folder);
-        PF_TRY(st_graph_open_log(graph, folder, incarnation, &log, err));
-        if (pf_number_map_add(&graph->log_positions, incarnation, at, err) != SLUICE_OK) {
-            st_log_close(log);
-            return SLUICE_RESOURCE_LIMIT;
-        }
-        graph->logs[graph->log_count++] = (st_open_log){.incarnation = incarnation, .log = log};
+        PF_TRY(add_log(graph, incarnation, read_only, err));
     }
-    graph->logs[at].used = ++graph->log_uses;
-    PF_TRY(st_log_unpark(graph->logs[at].log, err));
-    *ret_log = graph->logs[at].log;
+    st_open_log *open = &graph->logs[at];
+    if (open->read_only && !read_only)
+        PF_TRY(reopen_for_writing(graph, open, err));
+    open->used = ++graph->log_uses;
+    PF_TRY(st_log_unpark(open->log, err));
+    *ret_log = open->log;
     return SLUICE_OK;
+}
+
+sluice_status st_graph_log(st_graph *graph, uint64_t incarnation, st_log **ret_log, sluice_error *err)
+{
+    return get_log(graph, incarnation, false, ret_log, err);
+}
+
+sluice_status st_graph_log_for_reading(st_graph *graph, uint64_t incarnation, st_log **ret_log, sluice_error *err)
+{
+    /* A transaction on an object store rewinds all logs of its handle. */
+    const bool read_only = graph->access == PF_WRITE && !graph->damaged && !st_is_bucket(graph->volume);
+    return get_log(graph, incarnation, read_only, ret_log, err);
 }
 
 void st_graph_keep_logs(st_graph *graph, uint32_t count)

@@ -31,7 +31,8 @@
 typedef struct st_open_log {
     uint64_t incarnation;
     st_log *log;
-    uint64_t used; /* the graph's `log_uses` when it was last asked for */
+    uint64_t used;  /* the graph's `log_uses` when it was last asked for */
+    bool read_only; /* although the handle writes (parent_log.h) */
 } st_open_log;
 
 struct st_graph {

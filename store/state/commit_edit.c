@@ -3,6 +3,7 @@
  */
 #include "store/state/commit_edit.h"
 #include "platform/check.h"
+#include "store/graph/parent_log.h"
 #include "store/state/change.h"
 #include "store/state/fold.h"
 #include "store/state/row_record.h"
@@ -354,7 +355,7 @@ static sluice_status open_place(st_edit_reader *reader, const st_edit_place *pla
     if (is_it(*ret_read, place->incarnation, place->generation))
         return SLUICE_OK;
     st_record_forget(&reader->own);
-    PF_TRY(st_graph_log(reader->graph, place->incarnation, &log, err));
+    PF_TRY(st_graph_log_for_reading(reader->graph, place->incarnation, &log, err));
     if (!st_log_take_followed(log, place->generation, &reader->own.record))
         PF_TRY(st_log_read(log, place->generation, &reader->own.record, err));
     PF_TRY(st_manifest_decode(&reader->own.record, &reader->own.generation, &reader->own.attachments, err));

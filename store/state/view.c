@@ -8,6 +8,7 @@
  */
 #include "platform/array.h"
 #include "platform/check.h"
+#include "store/graph/parent_log.h"
 #include "store/state/apply.h"
 #include "store/state/commit_edit.h"
 #include "store/state/head.h"
@@ -110,7 +111,7 @@ static sluice_status source_open(page_source *source, uint64_t incarnation, uint
         return SLUICE_OK;
     source_forget(source);
     if (incarnation != st_log_incarnation(log))
-        PF_TRY(st_graph_log(source->graph, incarnation, &log, err));
+        PF_TRY(st_graph_log_for_reading(source->graph, incarnation, &log, err));
     return st_record_fetch(source->graph, log, generation, &source->own, &source->read, err);
 }
 
