@@ -82,8 +82,10 @@ sluice_status op_parse_value(const op_field *field, const char *text, op_value *
     }
     if (good)
         return SLUICE_OK;
+    const bool seconds = field->kind == OP_NUMBER && field->value && strcmp(field->value, "SECONDS") == 0;
     pf_fail_private(err, SLUICE_USAGE, "invalid option value", "--%s: \"%s\" is not %s%s", field->name, text,
-                    field->kind == OP_NUMBER   ? "a number"
+                    seconds                    ? "a whole number of seconds"
+                    : field->kind == OP_NUMBER ? "a whole number"
                     : field->kind == OP_SIZE   ? "a size such as 512M"
                     : field->kind == OP_ID     ? "a UUID"
                     : field->kind == OP_BYTE   ? "one ASCII character"

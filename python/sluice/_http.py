@@ -3,16 +3,19 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import http.client
 import json
 import os
 import selectors
 import shutil
+import socket
 import ssl
 import urllib.parse
 import uuid
 from typing import IO, Generator, Union
 
+from ._cancel import aborted_by
 from ._host import Host, inputs_of_plan, lost, open_input, scratch_file
 from ._operation import Operation
 from ._sources import OPEN_INPUTS, Input
@@ -153,14 +156,24 @@ class HttpHost(Host):
         connection.sock.settimeout(None)  # a job may take long
         return connection
 
+    def _abort(self, operation: Operation, connected: socket.socket) -> None:
+        """A read ends with its connection. A write does not, so its job is cancelled."""
+        if "op_id" not in operation.request or "at" in operation.fields:
+            socket.socket.shutdown(connected, socket.SHUT_RDWR)  # below TLS, whose state belongs to the reading thread
+            return
+        for job in self.run(Operation("jobs", {})).document["jobs"]:
+            if job["operation_id"] == operation.request["op_id"]:
+                self.run(Operation("cancel", {"job": job["job"]}))
+
     def _exchange(self, operation: Operation, files: contextlib.ExitStack) -> Generator[bytes, None, Document]:
         query, content_type, body = _encode(operation, files)
         target = f"{self._path}/{operation.name}?{urllib.parse.urlencode(query, doseq=True)}"
         connection, last = self._connection(), None
         try:
-            _send(connection, target, {**self._headers, "Content-Type": content_type}, body)
-            with connection.getresponse() as response:
-                last = yield from _frames(response, operation)
+            with aborted_by(functools.partial(self._abort, operation, connection.sock)):
+                _send(connection, target, {**self._headers, "Content-Type": content_type}, body)
+                with connection.getresponse() as response:
+                    last = yield from _frames(response, operation)
         except (ConnectionError, TimeoutError, ssl.SSLError, http.client.HTTPException) as error:
             raise lost(operation, error) from error
         finally:

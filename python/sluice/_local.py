@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any, Iterator
 from . import _command
 from ._call import Call, Handle, c_text
 from ._dicts import Encoder
+from ._cancel import requested
 from ._library import ffi, lib, missing, string
 from ._operation import Operation
 from ._sources import Input, frame, json_lines
@@ -211,7 +212,7 @@ def call_library(operation: Operation, graph: Handle | None = None, path: str | 
     if operation.name in _TRAVERSALS or (operation.name not in _SHORT_READS and not snapshot):
         options.event = call.callback("void(void *, char *)",
                                       lambda text: operation.on_event(json.loads(string(text))), None)
-        options.cancelled = call.callback("bool(void *)", bool, True)  # false, until a callback has raised
+        options.cancelled = call.callback("bool(void *)", requested, True)  # also true once a callback has raised
     if sink := operation.sink:
         options.output = call.callback("bool(void *, void *, size_t)",
                                        lambda data, size: sink.write(ffi.buffer(data, size)) == size, False)

@@ -10,6 +10,7 @@ import shutil
 import socket
 from typing import IO, Generator
 
+from ._cancel import aborted_by
 from ._host import Host, inputs_of_plan, lost, open_input, scratch_file
 from ._operation import Operation
 from ._sources import Input
@@ -20,6 +21,7 @@ _INLINE_CHARACTERS = 64 << 10  # escaped, they still fit a request's line
 _LINE_BYTES = 1 << 20
 _SEPARATE_INPUTS = 56  # a request carries at most 64 descriptors
 _BUNDLE = "<bundle>"
+_CANCEL = b'{"jsonrpc":"2.0","method":"cancel","params":{}}\n'  # the job that the connection waits for
 
 
 def _attach(operation: Operation, params: Document, files: contextlib.ExitStack) -> dict[str, IO[bytes]]:
@@ -116,9 +118,12 @@ class SocketHost(Host):
                           "check the socket's path and mode, and that the host is running",
                           f"the host cannot be reached: {error}") from error
         try:
-            rest = line[socket.send_fds(connection, [line], descriptors) if descriptors else 0:]
-            if rest:
-                connection.sendall(rest)
-            return (yield from _follow(files.enter_context(connection.makefile("rb")), operation))
+            sent = False
+            with aborted_by(lambda: sent and connection.sendall(_CANCEL)):
+                rest = line[socket.send_fds(connection, [line], descriptors) if descriptors else 0:]
+                if rest:
+                    connection.sendall(rest)
+                sent = True
+                return (yield from _follow(files.enter_context(connection.makefile("rb")), operation))
         except ConnectionError as error:
             raise lost(operation, error) from error

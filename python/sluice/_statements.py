@@ -12,6 +12,7 @@ import re
 from typing import Any, Callable, Generator, Mapping
 
 from ._call import Call, Handle, c_text
+from ._cancel import requested
 from ._library import ffi, lib, string
 from ._values import from_microseconds
 from .elements import parameters_text
@@ -41,7 +42,7 @@ class Session:
         self._length = ffi.new("size_t *")
         self._actor = c_text("python")
         self._interrupt = Exception()  # receives what the callback raises, as in Call
-        self._poll = ffi.callback("bool(void *)", lambda _context: False, error=True,
+        self._poll = ffi.callback("bool(void *)", lambda _context: requested(), error=True,
                                   onerror=functools.partial(Exception.__init__, self._interrupt))
         self._defaults = self.options([])
 

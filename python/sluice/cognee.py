@@ -25,7 +25,7 @@ from cognee.infrastructure.databases.provenance.markers import mark_graph_proven
 from cognee.modules.graph.utils.prepare_edges_for_storage import get_edge_retrieval_text
 from cognee.modules.storage.utils import JSONEncoder
 
-from ._store import Key, Store, threaded
+from ._store import Key, Store, restored, stored_key, stored_text, threaded
 from ._values import Document
 from .elements import Node, Path, Relationship
 from .snapshot import Snapshot
@@ -34,7 +34,7 @@ Edge = tuple[str, str, str, Document]
 Subgraph = tuple[list[tuple[str, Document]], list[Edge]]
 
 _NODE, _EDGE, _METADATA = "Node", "EDGE", "GraphMetadata"
-_JSON = {"properties": "string?", "source_ref_keys": "string?", "source_run_refs": "string?"}
+_JSON = dict.fromkeys(("properties", "source_ref_keys", "source_run_refs", "originals"), "string?")
 SCHEMA: Document = {
     "nodes": {_NODE: {"key": "id", "properties": {"id": "string", "name": "string?", "type": "string?", **_JSON}},
               _METADATA: {"key": "id", "properties": {"id": "string", "value": "string?"}}},
@@ -251,8 +251,9 @@ class SluiceAdapter(GraphDBInterface):  # type: ignore[misc]
 
     def _edges_at(self, nodes: Iterable[Key], at: Snapshot, arrow: str = "") -> dict[Key, Document]:
         found = self._store.each(f"MATCH (:Node {{id: key[0]}})-[r:EDGE]-{arrow}() "
-                                 "RETURN startNode(r).id, endNode(r).id, r.relationship_name, r.properties", nodes, at)
-        return {(a, b, name): {"properties": properties or "{}"} for a, b, name, properties in found}
+                                 "RETURN [startNode(r).id, endNode(r).id], properties(r)", nodes, at)
+        rows = [(endpoints, restored(row)) for endpoints, row in found]
+        return {self._store.key(_EDGE, endpoints, row, at): row for endpoints, row in rows}
 
     def _star(self, node_ids: Iterable[Any]) -> tuple[dict[Key, Document], dict[Key, Document]]:
         """The edges of these nodes, with their endpoints."""
@@ -277,7 +278,7 @@ class SluiceAdapter(GraphDBInterface):  # type: ignore[misc]
     def get_neighbors(self, node_id: str) -> list[Document]:
         found = self._store.each("MATCH (:Node {id: key})-[:EDGE]-(m) WITH DISTINCT m RETURN properties(m)",
                                  [str(node_id)])
-        return [_node(row) for row, in found]
+        return [_node(restored(row)) for row, in found]
 
     @threaded
     def get_id_filtered_graph_data(self, target_ids: list[str]) -> Subgraph:
@@ -296,8 +297,8 @@ class SluiceAdapter(GraphDBInterface):  # type: ignore[misc]
             for _ in range(depth):
                 reached = self._store.each("MATCH (:Node {id: key[0]})-[r:EDGE]-(m) WHERE $names IS NULL OR "
                                            "r.relationship_name IN $names RETURN DISTINCT m.id", level, at,
-                                           names=edge_types or None)
-                level = [(each,) for each, in reached if (each,) not in found]
+                                           names=[*map(stored_key, edge_types)] if edge_types else None)
+                level = [key for each, in reached if (key := (self._store.name(_NODE, each, at),)) not in found]
                 found.update(dict.fromkeys(level))
             return self._induced(self._store.read(_NODE, found, at), at)
 
@@ -306,8 +307,9 @@ class SluiceAdapter(GraphDBInterface):  # type: ignore[misc]
                              node_name_filter_operator: str = "OR") -> Subgraph:
         with self._store.graph.snapshot() as at:
             sets = self._store.find(_NODE, "row.type = $kind AND row.name IN $names", at, kind=node_type.__name__,
-                                    names=node_name)
-            members = [ids for ids, in self._store.each(
+                                    names=[*map(stored_text, node_name)])
+            sets = {key: row for key, row in sets.items() if row["name"] in node_name}
+            members = [[self._store.name(_NODE, each, at) for each in ids] for ids, in self._store.each(
                 "MATCH (n:Node {id: key[0]}) RETURN [(n)-[:EDGE]-(m) | m.id]", sets, at)]
             combined = (set.union if node_name_filter_operator == "OR" else set.intersection)
             chosen = sorted(combined(*map(set, members))) if members else []
@@ -324,7 +326,7 @@ class SluiceAdapter(GraphDBInterface):  # type: ignore[misc]
         with self._store.graph.snapshot() as at:
             rows = (self._store.read(_NODE, _keys(given["id"]), at) if "id" in given else
                     self._store.find(_NODE, "row.type IN $kinds" if "type" in given else "true", at,
-                                     kinds=given.get("type")))
+                                     kinds=[stored_text(str(each)) for each in given.get("type", ())]))
             rows = {key: row for key, row in rows.items()
                     if all((row if name in _COLUMNS else _node(row)).get(name) in values for name, values in filters)}
             return self._induced(rows, at) if include_edges else _subgraph(rows, {})
@@ -344,7 +346,8 @@ class SluiceAdapter(GraphDBInterface):  # type: ignore[misc]
                       key=lambda node: (int(node["time_at"]), node["id"]))
 
     async def get_top_degree_node_ids(self, top_k: int) -> list[str]:
-        return list(await cypher_degree_seeds(self, top_k, typed=True))
+        seeds = await cypher_degree_seeds(self, top_k, typed=True)
+        return await asyncio.to_thread(lambda: [self._store.name(_NODE, each) for each in seeds])
 
     @threaded
     def get_graph_counts(self) -> tuple[int, int]:

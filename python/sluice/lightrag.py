@@ -4,6 +4,7 @@ Each write is a commit. An edge is undirected, and stored from the smaller name 
 
 LightRAG reads an entity, asks the model, and writes the entity back, under locks that do not reach other processes.
 So the storage remembers what each asyncio task has read, and merges the task's write with what others wrote meanwhile.
+If another has deleted an entity that the task saw, the task's relations to it are dropped, as if written just before.
 """
 
 from __future__ import annotations
@@ -42,7 +43,8 @@ _DEGREE = "COUNT { (n)-[:RELATED]->() } + COUNT { (n)<-[:RELATED]-() }"  # count
 def _properties(type: str) -> dict[str, str]:
     """`other` has the attributes that fit no column, and `writers` the writer of each source id, both as JSON."""
     names = {str: "string?", int: "int64?", float: "float64?"}
-    return {**{name: names[kind] for name, kind in _COLUMNS[type].items()}, "other": "string?", "writers": "string?"}
+    return {**{name: names[kind] for name, kind in _COLUMNS[type].items()},
+            **dict.fromkeys(("other", "writers", "originals"), "string?")}
 
 
 SCHEMA: Document = {"nodes": {_NODE: {"key": "id", "properties": {"id": "string", **_properties(_NODE)}}},
@@ -52,7 +54,7 @@ SCHEMA: Document = {"nodes": {_NODE: {"key": "id", "properties": {"id": "string"
 def _fits(value: Any, kind: type | None) -> bool:
     if type(value) is not kind:
         return False
-    return "\0" not in value if kind is str else -2**63 <= value < 2**63 if kind is int else math.isfinite(value)
+    return kind is str or (-2**63 <= value < 2**63 if kind is int else math.isfinite(value))
 
 
 def _row(type: str, attributes: Document) -> Document:
@@ -94,6 +96,13 @@ def _merged(base: Document, mine: Document, stored: Document) -> Document:
     return merged
 
 
+def _remember(recent: dict[Any, Any], key: Any, value: Any) -> None:
+    recent.pop(key, None)
+    recent[key] = value
+    if len(recent) > _REMEMBERED_READS:
+        del recent[next(iter(recent))]
+
+
 def _writer_of(directory: str) -> str:
     """A name for a working directory, which stays when that is moved. The first name that is appended counts."""
     os.makedirs(directory, exist_ok=True)
@@ -121,6 +130,7 @@ class SluiceGraphStorage(BaseGraphStorage):  # type: ignore[misc]
         private = address and self.global_config.get("kv_storage") == "JsonKVStorage"
         self._writer = _writer_of(directory) if private else None
         self._reads: weakref.WeakKeyDictionary[Any, dict[Key, Document]] = weakref.WeakKeyDictionary()
+        self._seen: weakref.WeakKeyDictionary[Any, dict[str, bool]] = weakref.WeakKeyDictionary()  # whether it existed
 
     @threaded
     def initialize(self) -> None:
@@ -133,24 +143,28 @@ class SluiceGraphStorage(BaseGraphStorage):  # type: ignore[misc]
     async def index_done_callback(self) -> bool:
         return True
 
-    @threaded
-    def drop(self) -> dict[str, str]:
+    async def drop(self) -> dict[str, str]:
+        self._seen.clear()
         try:
-            self._store.clear()
+            await asyncio.to_thread(self._store.clear)
         except SluiceError as error:
             return {"status": "error", "message": str(error)}
         return {"status": "success", "message": "data dropped"}
 
     # ---- rows ----
 
+    def _note(self, names: Iterable[str], exist: bool) -> None:
+        seen = self._seen.setdefault(asyncio.current_task(), {})
+        for name in names:
+            _remember(seen, name, exist)
+
     async def _read(self, type: str, keys: list[Key]) -> dict[Key, Document]:
         rows = await asyncio.to_thread(self._store.read, type, keys)
         reads = self._reads.setdefault(asyncio.current_task(), {})
         for key in keys[-_REMEMBERED_READS:]:
-            reads.pop(key, None)
-            reads[key] = rows.get(key, {})
-            if len(reads) > _REMEMBERED_READS:
-                del reads[next(iter(reads))]
+            _remember(reads, key, rows.get(key, {}))
+            if type == _NODE or key in rows:
+                self._note(key, key in rows)
         return {key: _attributes(type, row) for key, row in rows.items()}
 
     def _upserted(self, type: str, read: Document | None, mine: Document, row: Document) -> Document:
@@ -171,18 +185,24 @@ class SluiceGraphStorage(BaseGraphStorage):  # type: ignore[misc]
             wanted.setdefault(key, {}).update(attributes)
         store, reads = self._store, self._reads.get(asyncio.current_task(), {})
         bases = {key: reads.pop(key, None) for key in wanted}
+        seen = self._seen.get(asyncio.current_task(), {})
 
         def plan() -> list[Document]:
             rows = store.read(type, wanted)
-            endpoints = dict.fromkeys((name,) for key in wanted if type == _EDGE and key not in rows for name in key)
-            present = store.read(_NODE, endpoints)
-            records = [each for key in endpoints if key not in present for each in store.records(_NODE, key, None, {})]
-            for key, mine in wanted.items():
+            endpoints = {(name,) for key in wanted if type == _EDGE and key not in rows for name in key}
+            missing = {name for name, in endpoints - store.read(_NODE, endpoints).keys()}
+            kept = {key: mine for key, mine in wanted.items()
+                    if not any(name in missing and seen.get(name) for name in key)}
+            created = dict.fromkeys(name for key in kept for name in key if name in missing)
+            records = [each for name in created for each in store.records(_NODE, (name,), None, {})]
+            for key, mine in kept.items():
                 new = self._upserted(type, bases[key], mine, rows.get(key, {}))
                 records += store.records(type, key, rows.get(key), new)
             return records
 
         await asyncio.to_thread(store.commit, plan)
+        if type == _NODE:
+            self._note((name for name, in wanted), True)
 
     async def get_nodes_batch(self, node_ids: list[str]) -> dict[str, Document]:
         return {key[0]: node for key, node in (await self._read(_NODE, [(name,) for name in node_ids])).items()}
@@ -220,9 +240,11 @@ class SluiceGraphStorage(BaseGraphStorage):  # type: ignore[misc]
     async def upsert_edge(self, source_node_id: str, target_node_id: str, edge_data: Document) -> None:
         await self.upsert_edges_batch([(source_node_id, target_node_id, edge_data)])
 
-    @threaded
-    def remove_nodes(self, nodes: list[str]) -> None:
-        self._store.delete(_NODE, ((name,) for name in nodes))
+    async def remove_nodes(self, nodes: list[str]) -> None:
+        await asyncio.to_thread(self._store.delete, _NODE, [(name,) for name in nodes])
+        for seen in self._seen.values():  # within one storage, calls act as on the default storage
+            for name in nodes:
+                seen.pop(name, None)
 
     async def delete_node(self, node_id: str) -> None:
         await self.remove_nodes([node_id])
@@ -242,13 +264,16 @@ class SluiceGraphStorage(BaseGraphStorage):  # type: ignore[misc]
 
     # ---- structure ----
 
+    def _name(self, key: str, at: Snapshot | None) -> str:
+        return self._store.name(_NODE, key, at)
+
     def _neighbors(self, names: Iterable[str], at: Snapshot | None = None) -> dict[str, list[str]]:
         found = self._store.each("MATCH (n:Entity {id: key}) RETURN key, [(n)-[:RELATED]-(m) | m.id]", names, at)
-        return {name: sorted(others) for name, others in found}
+        return {self._name(key, at): sorted(self._name(other, at) for other in others) for key, others in found}
 
     def _degrees(self, names: list[str], at: Snapshot | None = None) -> dict[str, int]:
         found = self._store.each(f"MATCH (n:Entity {{id: key}}) RETURN key, {_DEGREE}", names, at)
-        return {**dict.fromkeys(names, 0), **{name: degree for name, degree in found}}
+        return {**dict.fromkeys(names, 0), **{self._name(key, at): degree for key, degree in found}}
 
     @threaded
     def get_nodes_edges_batch(self, node_ids: list[str]) -> dict[str, list[tuple[str, str]]]:
@@ -276,7 +301,8 @@ class SluiceGraphStorage(BaseGraphStorage):  # type: ignore[misc]
         return (await self.edge_degrees_batch([(src_id, tgt_id)]))[src_id, tgt_id]
 
     def _names(self) -> list[str]:
-        return [name for name, in self._store.graph.query("MATCH (n:Entity) RETURN n.id")]
+        with self._store.graph.snapshot() as at:
+            return [self._name(key, at) for key, in at.query("MATCH (n:Entity) RETURN n.id")]
 
     @threaded
     def get_all_labels(self) -> list[str]:
@@ -297,7 +323,7 @@ class SluiceGraphStorage(BaseGraphStorage):  # type: ignore[misc]
 
     def _popular(self, limit: int, at: Snapshot | None = None) -> list[str]:
         statement = f"MATCH (n:Entity) RETURN n.id AS name, {_DEGREE} AS degree ORDER BY degree DESC, name LIMIT $limit"
-        return [name for name, _ in (at or self._store.graph).query(statement, {"limit": limit})]
+        return [self._name(key, at) for key, _ in (at or self._store.graph).query(statement, {"limit": limit})]
 
     @threaded
     def get_popular_labels(self, limit: int = 300) -> list[str]:

@@ -7,6 +7,7 @@ the tool `write` can commit. It exists only if the server has a branch to write,
 from __future__ import annotations
 
 import argparse
+import asyncio
 import functools
 import inspect
 import json
@@ -18,15 +19,21 @@ from mcp.server.mcpserver import MCPServer
 from mcp.server.mcpserver.exceptions import ToolError
 from mcp.types import CallToolResult, TextContent, ToolAnnotations
 
-from . import __version__
+from . import __version__, search
+from ._cancel import Cancellation
 from ._store import is_hosted
 from ._values import Document
 from .elements import plain
 from .errors import SluiceError
 from .graph import Graph
 from .remote import connect
+from .snapshot import Snapshot, query_request
 
 _DIFF_ROWS = 10_000  # a listed diff is held in memory
+_FEWER_HITS = "lower `limit`, or choose `columns`"
+_SQL_HINT = "Read this property with SQL."  # the engine's, for a number that openCypher cannot hold
+_WIDE_NUMBER_HINT = ("openCypher cannot read this value: return the other properties by name, not the whole node or "
+                     "relationship. The tools `search` and `diff` return it exactly.")
 _EXITS = {"USAGE": 2, "INVALID_NAME": 2, "PERMISSION": 2, "CORRUPT": 6, "UNSUPPORTED_FILESYSTEM": 7,
           "UNSUPPORTED_FORMAT": 7, "NOT_FOUND": 8}  # as in the command, for what can fail at the start
 
@@ -36,13 +43,18 @@ def _text(value: Any) -> str:
 
 
 def _as_tool(method: Callable[..., Document]) -> Callable[..., Any]:
-    """Returns compact JSON, and passes on the texts of errors, which the SDK would hide."""
+    """Returns compact JSON, and passes on the texts of errors, which the SDK would hide. Cancels with the client."""
     @functools.wraps(method)
-    def call(**arguments: Any) -> Any:
+    async def call(**arguments: Any) -> Any:
+        cancellation = Cancellation()
         try:
-            document = json.loads(_text(method(**arguments)), parse_constant=str)  # JSON has no NaN
+            text = await asyncio.to_thread(cancellation.run, lambda: _text(method(**arguments)))
+        except asyncio.CancelledError:
+            cancellation.request()
+            raise
         except (SluiceError, ValueError) as error:
-            raise ToolError(str(error)) from error
+            raise ToolError(str(error).replace(_SQL_HINT, _WIDE_NUMBER_HINT)) from error
+        document = json.loads(text, parse_constant=str)  # JSON has no NaN
         return CallToolResult(content=[TextContent(type="text", text=_text(document))], structured_content=document)
 
     return call
@@ -100,9 +112,23 @@ class _Tools:
         `on` names the properties to search, and is needed if the type has no text or vector index. `where` is a
         filter such as "year > $year", with `parameters`. `columns` chooses properties; the default is all but vectors.
         """
-        options = {"text": text, "vector": vector, "on": on, "where": where, "params": parameters,
-                   "limit": min(limit, self._max_rows + 1)}
-        with self._graph.snapshot(branch or self._branch, at) as snapshot, snapshot.query(
+        options: Document = {"text": text, "vector": vector, "on": on, "where": where,
+                             "limit": min(limit, self._max_rows + 1)}
+        with self._graph.snapshot(branch or self._branch, at) as snapshot:
+            try:
+                return self._search(snapshot, type, {**options, "params": parameters}, columns)
+            except SluiceError as error:
+                if error.hint != _SQL_HINT:
+                    raise
+            request = search.request(type, parameters=parameters, columns=columns, **options)
+            done = snapshot._run("search", **{**request, "format": "jsonl"})
+            hits = ({"score": row.pop("_score"), "properties": {name: value for name, value in row.items()
+                                                                if value is not None}} for row in done.lines)
+            return {"commit": snapshot.commit, **self._bounded("hits", hits, _FEWER_HITS), "warnings": done.info}
+
+    def _search(self, snapshot: Snapshot, type: str, options: Document, columns: list[str] | None) -> Document:
+        """In openCypher, which applies the limits on time and memory, and knows ids and labels."""
+        with snapshot.query(
                 "CALL sluice.search($type, $options) YIELD node, relationship, score "
                 "RETURN coalesce(node, relationship), score",
                 {"type": type, "options": {name: value for name, value in options.items() if value is not None}},
@@ -114,17 +140,31 @@ class _Tools:
             hits = ({"score": score, **vars(element), "properties": {
                 name: value for name, value in element.properties.items()
                 if (name not in vectors if columns is None else name in columns)}} for element, score in result)
-            rows = self._bounded("hits", hits, "lower `limit`, or choose `columns`")
+            rows = self._bounded("hits", hits, _FEWER_HITS)
             return {"commit": snapshot.commit, **rows, "warnings": [] if rows["truncated"] else result.warnings}
 
-    def diff(self, old: str = "main", new: Optional[str] = None, branch: Optional[str] = None) -> Document:
-        """Counts and lists the rows that differ between two states.
+    def _fork(self, branch: str) -> str:
+        """The place on `branch` at which it was created."""
+        for each in self._graph._run("branch_list").lines:
+            if each["branch"] == branch and each.get("from"):
+                return str(each["from"]["generation"])
+        raise ValueError(f"{branch} was not forked from another branch: give `old`, such as an earlier commit")
 
-        Each is a branch's name, or a commit, generation number, time or checkpoint of `branch`. `new` defaults to the
-        head of `branch`.
+    def diff(self, old: Optional[str] = None, new: Optional[str] = None, branch: Optional[str] = None) -> Document:
+        """Counts and lists the rows that differ between two states; by default, the changes of `branch` since its fork.
+
+        Each is a commit, generation number, time or checkpoint of `branch`, or else a branch's name, for its head.
+        `new` defaults to the head of `branch`, and `old` to the commit at which the branch of `new` was created.
         """
         branch = branch or self._branch
-        counts = self._graph.diff_summary(old, new or branch, branch=branch)
+        if new and not old:
+            branch, new = self._graph._place_or_branch(branch, new)
+            assert branch
+        if not new:  # not by the branch's name, which could be read as a place
+            with self._graph.snapshot(branch) as head:
+                new = head.commit
+        old = old or self._fork(branch)
+        counts = self._graph.diff_summary(old, new, branch=branch)
         types = self._bounded("types", ({"type": name, **each._asdict()} for name, each in counts.items()),
                               "more types differ")
         total = sum(each.inserted + each.updated + each.deleted for each in counts.values())
@@ -132,7 +172,7 @@ class _Tools:
             return {"note": f"{total} rows differ, and at most {_DIFF_ROWS} can be listed: query both states",
                     **types, "changes": [], "truncated": True}
         changes = ({"change": each.change, "type": each.type, **each.name, "before": each.before, "after": each.after}
-                   for each in self._graph.diff(old, new or branch, branch=branch))
+                   for each in self._graph.diff(old, new, branch=branch))
         return {**types, **self._bounded("changes", changes, "the counts are complete; query both states for the rest",
                                          len(_text(types).encode()))}
 
@@ -150,17 +190,14 @@ class _Tools:
                 "columns": result.columns, **rows, "warnings": result.warnings}
 
 
-def _ensure_branch(graph: Graph, name: str, start: str | None) -> None:
+def _has_branch(graph: Graph, name: str) -> bool:
     try:
         graph.snapshot(name).close()
     except SluiceError as error:
         if error.code != "NOT_FOUND":
             raise
-        try:
-            graph.create_branch(name, start)
-        except SluiceError as race:
-            if race.code != "ALREADY_EXISTS":
-                raise
+        return False
+    return True
 
 
 def server(graph: Graph, *, branch: str | None = None, write: str | None = None, max_rows: int = 100,
@@ -168,8 +205,16 @@ def server(graph: Graph, *, branch: str | None = None, write: str | None = None,
     """An MCPServer for an open or connected graph, which the caller closes. Arguments are the command's flags."""
     if min(max_rows, max_bytes, timeout) <= 0:
         raise ValueError("the limits on rows, bytes and time must be positive")
-    if write is not None:
-        _ensure_branch(graph, write, branch)
+    exists = write is not None and _has_branch(graph, write)
+    # So that a limit on memory that `sluice query` or the host refuses fails now, before a branch is created.
+    if memory is not None:
+        graph._run("query", **query_request("RETURN 1", None, memory=memory, branch=write if exists else branch))
+    if write is not None and not exists:
+        try:
+            graph.create_branch(write, branch)
+        except SluiceError as race:
+            if race.code != "ALREADY_EXISTS":
+                raise
     branch = write or branch or "main"
     graph.snapshot(branch).close()  # so that a wrong name fails now
     tools = _Tools(graph, branch, max_rows, max_bytes, {"memory": memory, "timeout": timeout})
@@ -184,12 +229,18 @@ def server(graph: Graph, *, branch: str | None = None, write: str | None = None,
     return made
 
 
+def _seconds(text: str) -> int:
+    if not text.isdecimal():
+        raise argparse.ArgumentTypeError(f'"{text}" is not a whole number of seconds')
+    return int(text)
+
+
 def main(arguments: Sequence[str] | None = None) -> None:
     """Serves on standard input and output, until the client closes them."""
     parser = argparse.ArgumentParser("sluice mcp", argument_default=argparse.SUPPRESS, allow_abbrev=False)
     parser.add_argument("graph")
     for flag, kind in (("branch", str), ("write", str), ("max-rows", int), ("max-bytes", int), ("memory", str),
-                       ("timeout", int)):
+                       ("timeout", _seconds)):
         parser.add_argument("--" + flag, type=kind)
     options = vars(parser.parse_args(arguments))
     address = options.pop("graph")

@@ -163,10 +163,10 @@ async def calls(directory: str) -> dict[str, Any]:
         pass
 
     things = [(Group if i < 2 else Thing)(id=uuid.UUID(int=i), name=name, belongs_to_set=["x", "y"]) for i, name in
-              enumerate(["x", "y", "'}) DETACH DELETE n //", "é\U0001f600", "d", "e", "alone"])]
+              enumerate(["x", "y", "'}) DETACH DELETE n //", "é\U0001f600\0", "d", "e", "alone"])]
     x, y, a, b, c, d, alone, absent = (str(uuid.UUID(int=i)) for i in range(8))
     edges = [(*edge, {"edge_object_id": f"edge {i}"}) for i, edge in enumerate(
-        [(a, x, "in"), (a, y, "in"), (b, x, "in"), (a, b, "to"), (a, b, "`too`"), (c, b, "to"), (c, d, "to"),
+        [(a, x, "in"), (a, y, "in"), (b, x, "in"), (a, b, "to"), (a, b, "`too`" + "長" * 345), (c, b, "to"), (c, d, "to"),
          (a, absent, "to")])]
     found = []
     for name, *arguments in (

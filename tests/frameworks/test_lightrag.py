@@ -143,8 +143,9 @@ class LightRag(stand_ins.FrameworkTest):
 
     def test_random_calls_give_what_the_default_storage_gives(self) -> None:
         draw = random.Random(seed_of_run())
-        names = ["a", "A b", "b_a", "ba", "é", "\U0001f600", "\uffee", "'}) DETACH DELETE n //", "$keys", "x" * 512]
-        values = ["", "text", "a<SEP>b", 7, 2**70, 1.5, float("inf"), True]
+        names = ["a", "A b", "b_a", "ba", "é", "\U0001f600", "\uffee", "'}) DETACH DELETE n //", "$keys", "x" * 512,
+                 "長" * 345, "長" * 345 + "a", "n\0"]
+        values = ["", "text", "a<SEP>b", "a\0", 7, 2**70, 1.5, float("inf"), True]
 
         def name() -> str:
             return draw.choice(names)
@@ -209,6 +210,20 @@ class LightRag(stand_ins.FrameworkTest):
                 (edge("ab", 2), edge("a", 1), edge("abc", 3), edge("ac", 2)),
                 (None, {"entity_type": "person"}, {"entity_type": "UNKNOWN"}, {"entity_type": "person"})):
             self.assertEqual(asyncio.run(race(base, theirs, mine)), merged, (base, theirs, mine))
+
+    def test_a_relation_does_not_bring_back_an_entity_that_another_has_deleted(self) -> None:
+        async def race(look: Any) -> Any:
+            await one.drop()
+            await other.upsert_edge("X", "Y", {"weight": 1.0})
+            await look()
+            await other.delete_node("Y")
+            await one.upsert_edges_batch([("X", "Y", {"weight": 2.0}), ("X", "Z", {})])
+            return await other.get_all_labels(), await other.has_edge("X", "Y")
+
+        one, other = self.storage(), self.storage()
+        for look in (lambda: one.get_edge("X", "Y"), lambda: one.has_node("Y"), lambda: one.upsert_node("Y", {})):
+            self.assertEqual(asyncio.run(race(look)), (["X", "Z"], False))
+        self.assertEqual(asyncio.run(race(lambda: one.has_node("X"))), (["X", "Y", "Z"], True))
 
     def test_a_working_directory_removes_only_its_own_source_ids(self) -> None:
         async def steps() -> list[str]:

@@ -8,12 +8,13 @@ from typing import Any
 import support.package  # noqa: F401
 import sluice
 from gateway import ApiTest
-from sluice._store import Store
+from sluice._store import Store, stored_key
 from support.program import main
 
-SCHEMA = {"nodes": {"N": {"key": "id", "properties": {"id": "string", "count": "int64?", "text": "string?"}}},
+SCHEMA = {"nodes": {"N": {"key": "id", "properties": {"id": "string", "count": "int64?", "text": "string?",
+                                                      "originals": "string?"}}},
           "edges": {"L": {"from": "N", "to": "N", "key": ["name"],
-                          "properties": {"name": "string", "count": "int64?"}}}}
+                          "properties": {"name": "string", "count": "int64?", "originals": "string?"}}}}
 ODD = "'}) DETACH DELETE n //" + "é" * 480
 
 
@@ -62,6 +63,23 @@ class Stores(ApiTest):
         self.count_up(self.store(self.url(), "G-write"), "N", ("a",))
         self.assertEqual(self.store(self.url(), "G-read").find("N"), {("a",): {"id": "a", "count": 1}})
         self.end()
+
+    def test_text_that_the_graph_cannot_hold_is_kept(self) -> None:
+        long = "長" * 345
+        texts = ["x" * 1020, "x" * 1021, long, long + "!", stored_key(long), "a\0", "a\ud83d", "a\ufffd"]
+        store = self.store(self.path("G"))
+        for text in 2 * texts:
+            self.count_up(store, "N", (text,))
+            self.count_up(store, "L", (text, text, text))
+        self.assertEqual(store.find("L"), {(text, text, text): {"name": text, "count": 2} for text in texts})
+        keys = [(text,) for text in texts]
+        for value in ("b\0", "b\udc00", "b\ufffd"):
+            store.update("N", keys, lambda _key, _row, value=value: {"text": value})  # type: ignore[misc]
+            expected = {(text,): {"id": text, "text": value} for text in texts}
+            self.assertEqual((store.read("N", keys), store.find("N")), (expected, expected))
+        self.assertEqual(store.graph.get("N", texts[0])["id"], texts[0])
+        store.delete("N", keys)
+        self.assertEqual((store.find("N"), store.find("L")), ({}, {}))
 
     def test_another_type_of_the_same_name_or_another_directory_is_refused(self) -> None:
         sluice.Graph.create(self.path("G"), {"nodes": {"N": {"key": "id", "properties": {"id": "int64"}}}}).close()
