@@ -343,6 +343,7 @@ static sluice_status find_key(qy_graph *graph, qy_table *table, const st_key_val
         return search_table(&sought, err);
     /* Only a stored row has a row id, or a key that no value holds. */
     sought.properties = &(qy_names){0};
+    graph->visit++;
     key.count = 0;
     if (table->type->key_count == 0)
         qy_key_add(&key, ST_ROW_ID, st_column_datum(parsed->columns[0], 0));
