@@ -166,7 +166,8 @@ async def calls(directory: str) -> dict[str, Any]:
               enumerate(["x", "y", "'}) DETACH DELETE n //", "é\U0001f600\0", "d", "e", "alone"])]
     x, y, a, b, c, d, alone, absent = (str(uuid.UUID(int=i)) for i in range(8))
     edges = [(*edge, {"edge_object_id": f"edge {i}"}) for i, edge in enumerate(
-        [(a, x, "in"), (a, y, "in"), (b, x, "in"), (a, b, "to"), (a, b, "`too`" + "長" * 345), (c, b, "to"), (c, d, "to"),
+        [(a, x, "in"), (a, y, "in"), (b, x, "in"), (a, b, "to"), (a, b, "`too`" + "長" * 345),
+         (c, b, "to"), (c, d, "to"),
          (a, absent, "to")])]
     found = []
     for name, *arguments in (

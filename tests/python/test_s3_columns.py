@@ -100,7 +100,8 @@ class Columns(S3Test):
     def test_messages_of_fixed_width_rows_are_computed(self):
         rows = 4 * 65536 + 5000
         self.graph = self.url("narrow")
-        self.init({"nodes": {"P": {"key": "id", "properties": {"id": "int64", "a": "int64", "b": "bool?"}}}}, self.graph)
+        properties = {"id": "int64", "a": "int64", "b": "bool?"}
+        self.init({"nodes": {"P": {"key": "id", "properties": properties}}}, self.graph)
         self.table = pyarrow.table({"id": range(rows), "a": range(rows, 0, -1), "b": [True] * rows})
         with sluice.Graph.open(self.graph) as graph:
             graph.load({"P": self.table})
