@@ -119,7 +119,7 @@ class SocketHost(Host):
                           f"the host cannot be reached: {error}") from error
         try:
             sent = False
-            with aborted_by(lambda: sent and connection.sendall(_CANCEL)):
+            with aborted_by(lambda: connection.sendall(_CANCEL) if sent else None):
                 rest = line[socket.send_fds(connection, [line], descriptors) if descriptors else 0:]
                 if rest:
                     connection.sendall(rest)
