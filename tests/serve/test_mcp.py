@@ -180,8 +180,9 @@ class Mcp(ApiTest):
         self.assertIn("pip install '.[mcp]'", self.refused(8, "mcp", "G", env={"SLUICE_PYTHON": "absent"}).err)
         os.mkdir(self.path("empty"))
         self.write("empty/sluice.py", "")
-        self.assertIn("pip install '.[mcp]'", self.refused(8, "mcp", "G", env={"PYTHONPATH": self.path("empty")}).err)
-        self.refused(2, "mcp", "G", "--max-rows", "0")
+        without_package = {**self.no_leaks, "PYTHONPATH": self.path("empty")}
+        self.assertIn("pip install '.[mcp]'", self.refused(8, "mcp", "G", env=without_package).err)
+        self.refused(2, "mcp", "G", "--max-rows", "0", env=self.no_leaks)  # Python frees little as it exits
         for arguments in ([self.path("absent")], [self.path("G"), "--branch=absent"]):
             with self.assertRaises(SystemExit) as exit:
                 sluice.mcp.main(arguments)
