@@ -19,7 +19,7 @@ from mcp.server.mcpserver import MCPServer
 from mcp.server.mcpserver.exceptions import ToolError
 from mcp.types import CallToolResult, TextContent, ToolAnnotations
 
-from . import __version__, search
+from . import __version__
 from ._cancel import Cancellation
 from ._store import is_hosted
 from ._values import Document
@@ -32,8 +32,7 @@ from .snapshot import Snapshot, query_request
 _DIFF_ROWS = 10_000  # a listed diff is held in memory
 _FEWER_HITS = "lower `limit`, or choose `columns`"
 _SQL_HINT = "Read this property with SQL."  # the engine's, for a number that openCypher cannot hold
-_WIDE_NUMBER_HINT = ("openCypher cannot read this value: return the other properties by name, not the whole node or "
-                     "relationship. The tools `search` and `diff` return it exactly.")
+_WIDE_NUMBER_HINT = "openCypher cannot compute with this value: return the whole node or relationship to see it."
 _EXITS = {"USAGE": 2, "INVALID_NAME": 2, "PERMISSION": 2, "CORRUPT": 6, "UNSUPPORTED_FILESYSTEM": 7,
           "UNSUPPORTED_FORMAT": 7, "NOT_FOUND": 8}  # as in the command, for what can fail at the start
 
@@ -115,16 +114,7 @@ class _Tools:
         options: Document = {"text": text, "vector": vector, "on": on, "where": where,
                              "limit": min(limit, self._max_rows + 1)}
         with self._graph.snapshot(branch or self._branch, at) as snapshot:
-            try:
-                return self._search(snapshot, type, {**options, "params": parameters}, columns)
-            except SluiceError as error:
-                if error.hint != _SQL_HINT:
-                    raise
-            request = search.request(type, parameters=parameters, columns=columns, **options)
-            done = snapshot._run("search", **{**request, "format": "jsonl"})
-            hits = ({"score": row.pop("_score"), "properties": {name: value for name, value in row.items()
-                                                                if value is not None}} for row in done.lines)
-            return {"commit": snapshot.commit, **self._bounded("hits", hits, _FEWER_HITS), "warnings": done.info}
+            return self._search(snapshot, type, {**options, "params": parameters}, columns)
 
     def _search(self, snapshot: Snapshot, type: str, options: Document, columns: list[str] | None) -> Document:
         """In openCypher, which applies the limits on time and memory, and knows ids and labels."""

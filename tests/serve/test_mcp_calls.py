@@ -55,11 +55,12 @@ class McpCalls(ApiTest):
 
     def reads_wide_numbers(self, graph: sluice.Graph) -> None:
         server = sluice.mcp.server(graph)
-        for row in ({"id": 2**64 - 1, "text": "big"}, {"id": 0, "text": "wide", "sum": WIDE}):
+        for row in ({"id": str(2**64 - 1), "text": "big"}, {"id": 0, "text": "wide", "sum": WIDE}):
             hit, = call(server, "search", type="N", text=row["text"], on=["text"])["hits"]
             self.assertEqual(hit["properties"], row)
-        error = call(server, "query", statement="MATCH (n) RETURN n")
-        self.assertIn("return the other properties by name", error)
+        self.assertEqual(len(call(server, "query", statement="MATCH (n) RETURN n")["rows"]), 2)
+        error = call(server, "query", statement="MATCH (n) RETURN n.id")
+        self.assertIn("return the whole node", error)
         self.assertNotIn("SQL", error)
         self.assertEqual(len(call(server, "query", statement="MATCH (n) RETURN n.text")["rows"]), 2)
 
