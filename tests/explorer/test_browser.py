@@ -12,7 +12,7 @@ import urllib.parse
 
 from browser import CHROMIUM, CONTROL, Browser
 from exploring import ExplorerTest, entry
-from support.program import main
+from support.program import SANITIZED, main
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 HOSTILE = "<img src=x onerror=alert(1)>'\"`$x\\"
@@ -69,6 +69,7 @@ def package(name):
     return "Package:" + json.dumps(name)
 
 
+@unittest.skipIf(SANITIZED, "runs in the ordinary build")
 @unittest.skipUnless(CHROMIUM, "chromium is not installed")
 class Page(ExplorerTest):
     """All tests share the browser, so none may wait for the end of all child processes."""
