@@ -4,18 +4,23 @@
  * A fold is no part of the delta, and stage G drops one that no longer fits or whose files are gone. So a write without
  * an attempt stages its folds under a bare id, which nothing protects from gc.
  *
- * A fold takes some six syncs, and a whole group would wait for them. So the leader of a crowd only writes the files, and
- * lets them *ripen*: each of its next rounds makes one sync, and the round after the last one carries the fold.
+ * A fold takes milliseconds of encoding and some six syncs, and a whole group would wait for them. So the leader of a
+ * crowd lets it *ripen*: each round stages one slice, then each round makes one sync, and the round after the last one
+ * carries the fold. One table ripens at a time, and a table that is overdue is folded at once.
  *
  * Crash rule: a fold reaches a delta only when all its files and their names are synced. Until then they are litter.
  */
 #include "coord/stages/run.h"
+#include "platform/array.h"
 #include "platform/check.h"
 #include "platform/sabotage.h"
+#include "store/state/folding.h"
 #include <stdio.h>
 #include <stdlib.h>
 
-#define CROWD 3u /* guests */
+#define CROWD        3u  /* guests */
+#define SLICE_EFFORT 32u /* for each writer of the round, which makes it a third longer */
+#define STEM_BYTES   56
 
 /* Has somebody folded the table since the base was pinned? Then another fold upon that base would be dropped. */
 static bool was_folded(const co_run *run, uint64_t table)
@@ -51,23 +56,31 @@ static bool take_table(void *context, uint64_t table)
     return true;
 }
 
+static void name_stem(const co_run *run, const co_attempt *attempt, char stem[STEM_BYTES])
+{
+    char id[PF_ID_TEXT];
+    pf_id_text(&attempt->id, id);
+    (void)snprintf(stem, STEM_BYTES, "%s-%uf", id, run->write.plan_number);
+}
+
+static co_attempt bare_attempt(const co_run *run)
+{
+    return (co_attempt){.id = pf_id_new(), .incarnation = run->incarnation, .since = run->first_base};
+}
+
 static sluice_status add_folds(co_run *run, st_delta *delta, sluice_error *err)
 {
     const st_view *base = st_snapshot_view(run->write.base);
     co_compaction *own = &run->compaction;
-    char stem[56], id[PF_ID_TEXT];
+    char stem[STEM_BYTES];
     PF_ERROR(cause);
-    own->only_this_plan = false;
-    if (!st_delta_wants_folds(run->write.graph, base, delta, take_table, run))
-        return SLUICE_OK;
     if (run->target.lease) /* which only an attempt can have */
         PF_TRY(co_write_need_attempt(&run->write, err));
     bool unprotected = !run->write.attempt;
     if (unprotected && pf_id_is_nil(&own->attempt.id))
-        own->attempt = (co_attempt){.id = pf_id_new(), .incarnation = run->incarnation, .since = run->first_base};
+        own->attempt = bare_attempt(run);
     co_attempt *attempt = unprotected ? &own->attempt : run->write.attempt;
-    pf_id_text(&attempt->id, id);
-    (void)snprintf(stem, sizeof stem, "%s-%uf", id, run->write.plan_number);
+    name_stem(run, attempt, stem);
     sluice_status status = st_delta_add_folds(run->write.graph, base, delta, stem, take_table, run, &cause);
     own->staged = delta->fold_count;
     own->only_this_plan = unprotected && !attempt->litter && status == SLUICE_OK;
@@ -83,9 +96,7 @@ static sluice_status add_folds(co_run *run, st_delta *delta, sluice_error *err)
 
 void co_ripening_drop(co_ripening *ripening)
 {
-    for (uint32_t i = 0; i < ripening->count; i++)
-        st_fold_free(&ripening->folds[i]);
-    free(ripening->folds);
+    st_folding_free(ripening->folding);
     pf_postponed_end(&ripening->syncs, true);
     *ripening = (co_ripening){0};
 }
@@ -96,68 +107,90 @@ static bool has_no_attempt(const co_run *run)
     return !run->write.attempt && !run->target.lease && pf_id_is_nil(&run->compaction.attempt.id);
 }
 
-static sluice_status add_unripe_folds(co_run *run, st_delta *all, sluice_error *err)
+static sluice_status start_ripening(co_run *run, uint64_t table, bool merge, sluice_error *err)
 {
     co_ripening *ripening = &run->group->ripening;
+    char stem[STEM_BYTES];
+    PF_ASSERT(!ripening->folding && ripening->syncs.count == 0);
+    ripening->attempt = bare_attempt(run);
+    name_stem(run, &ripening->attempt, stem);
+    return st_folding_new(run->write.graph, st_snapshot_view(run->write.base), table, merge, stem, &ripening->folding,
+                          err);
+}
+
+static sluice_status stage_slice(co_run *run, co_ripening *ripening, sluice_error *err)
+{
+    PF_ERROR(cause);
     pf_postpone_syncs(run->volume, &ripening->syncs);
-    sluice_status status = add_folds(run, all, err);
+    sluice_status status =
+        st_folding_advance(ripening->folding, (uint64_t)SLICE_EFFORT * (run->group->guest_count + 1), &cause);
     pf_postpone_syncs(run->volume, NULL);
-    ripening->folds = all->folds;
-    ripening->count = all->fold_count;
-    ripening->schema = st_snapshot_view(run->write.base)->schema_identity;
-    ripening->attempt = run->compaction.attempt;
-    all->folds = NULL;
-    all->fold_count = run->compaction.staged = 0;
-    if (run->compaction.only_this_plan)
-        run->compaction.attempt = (co_attempt){0};
-    else /* none was due, or one failed: then this run removes the files */
-        co_ripening_drop(ripening);
-    run->compaction.only_this_plan = false;
+    if (status == SLUICE_NOT_FOUND || status == SLUICE_CORRUPT) {
+        co_ripening_drop(ripening); /* gc was faster; real damage is reported once the table is overdue */
+        return SLUICE_OK;
+    }
+    if (status != SLUICE_OK && err)
+        *err = cause;
     return status;
 }
 
-static bool can_be_carried(co_run *run, const co_ripening *ripening)
-{
-    if (!has_no_attempt(run) ||
-        !pf_sha256_equal(&ripening->schema, &st_snapshot_view(run->write.base)->schema_identity))
-        return false;
-    for (uint32_t i = 0; i < ripening->count; i++)
-        if (ripening->folds[i].merged && !take_table(run, ripening->folds[i].table))
-            return false;
-    return true;
-}
-
-/* Makes one sync, or adds the folds to the run's delta. */
-static sluice_status ripen(co_run *run, co_ripening *ripening, sluice_error *err)
+/* Adds the fold to the run's delta, or drops it if this run cannot have it. */
+static sluice_status carry(co_run *run, co_ripening *ripening, sluice_error *err)
 {
     st_delta *own = &run->write.delta;
+    PF_ASSERT(own->fold_count == 0 && !own->folds);
+    PF_TRY(PF_RESIZE(own->folds, 1, err));
+    own->folds[0] = st_folding_take(ripening->folding);
+    if (has_no_attempt(run) && (!own->folds[0].merged || take_table(run, own->folds[0].table))) {
+        own->fold_count = run->compaction.staged = 1;
+        run->compaction.attempt = ripening->attempt;
+        run->compaction.attempt.litter = run->compaction.only_this_plan = true;
+        pf_postponed_end(&ripening->syncs, false);
+    } else {
+        st_fold_free(&own->folds[0]);
+    }
+    co_ripening_drop(ripening);
+    return SLUICE_OK;
+}
+
+static sluice_status ripen(co_run *run, co_ripening *ripening, sluice_error *err)
+{
+    if (!st_folding_is_done(ripening->folding))
+        return stage_slice(run, ripening, err);
     if (ripening->syncs.synced < ripening->syncs.count && !PF_SABOTAGE(fold_not_ripened))
         return pf_postponed_sync(&ripening->syncs, err);
-    PF_ASSERT(own->fold_count == 0 && !own->folds);
-    if (!can_be_carried(run, ripening)) {
-        co_ripening_drop(ripening);
-        return SLUICE_OK;
-    }
-    own->folds = ripening->folds;
-    own->fold_count = run->compaction.staged = ripening->count;
-    run->compaction.attempt = ripening->attempt;
-    run->compaction.only_this_plan = true;
-    pf_postponed_end(&ripening->syncs, false);
-    *ripening = (co_ripening){0};
-    return SLUICE_OK;
+    return carry(run, ripening, err);
 }
 
 /* ---- the stage ---- */
 
+/* `all` has the edits of the run and its guests, and receives the folds that are not left to ripen. */
+static sluice_status compact(co_run *run, st_delta *all, sluice_error *err)
+{
+    uint64_t table = 0;
+    bool merge = false;
+    const st_fold_need need =
+        st_delta_fold_need(run->write.graph, st_snapshot_view(run->write.base), all, take_table, run, &table, &merge);
+    if (need == ST_FOLD_NOT_DUE)
+        return SLUICE_OK;
+    if (need == ST_FOLD_CAN_WAIT && run->group && run->group->guest_count >= CROWD && has_no_attempt(run))
+        return start_ripening(run, table, merge, err);
+    return add_folds(run, all, err);
+}
+
 sluice_status co_run_compact(co_run *run, sluice_error *err)
 {
     st_delta *own = &run->write.delta;
+    run->compaction.only_this_plan = false;
     if (!run->group)
-        return add_folds(run, own, err);
-    if (run->group->ripening.count > 0) {
-        sluice_status status = ripen(run, &run->group->ripening, err);
+        return compact(run, own, err);
+    co_ripening *ripening = &run->group->ripening;
+    if (ripening->folding && !st_folding_applies(ripening->folding, st_snapshot_view(run->write.base)))
+        co_ripening_drop(ripening);
+    if (ripening->folding) {
+        sluice_status status = ripen(run, ripening, err);
         if (status != SLUICE_OK) /* a failed sync is never repeated */
-            co_ripening_drop(&run->group->ripening);
+            co_ripening_drop(ripening);
         return status;
     }
     st_delta all = {.edit_count = own->edit_count, .in_rows = own->in_rows}; /* with shallow copies of the edits */
@@ -169,8 +202,7 @@ sluice_status co_run_compact(co_run *run, sluice_error *err)
         for (uint32_t k = 0; k < delta->edit_count; k++)
             all.edits[at++] = delta->edits[k];
     }
-    const bool ripens = run->group->guest_count >= CROWD && has_no_attempt(run);
-    sluice_status status = ripens ? add_unripe_folds(run, &all, err) : add_folds(run, &all, err);
+    sluice_status status = compact(run, &all, err);
     own->folds = all.folds;
     own->fold_count = all.fold_count;
     return status;

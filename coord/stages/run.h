@@ -44,15 +44,13 @@ typedef struct co_target {
     const struct co_target *inner; /* that it wraps, or NULL */
 } co_target;
 
-/* Folds that a leader has written, and syncs one file a round (coord/stages/compact.c). */
+/* A fold that a leader stages and syncs, a little in each round (coord/stages/compact.c). */
 typedef struct co_ripening {
-    st_fold *folds;
-    uint32_t count;
-    pf_sha256 schema; /* the identity that they were written under */
+    struct st_folding *folding; /* NULL: none */
     co_attempt attempt;
     pf_postponed syncs;
 } co_ripening;
-/* Frees them and removes their files. Safe on a zeroed one. */
+/* Frees it and removes its files. Safe on a zeroed one. */
 void co_ripening_drop(co_ripening *ripening);
 
 /* Other writes that the run publishes along with its own while it leads a commit queue (coord/queue/combine.h). */

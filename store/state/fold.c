@@ -6,8 +6,10 @@
 #include "platform/array.h"
 #include "platform/check.h"
 #include "store/state/commit_edit.h"
+#include "store/state/folding.h"
 #include "store/state/page.h"
 #include "store/state/places.h"
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -30,34 +32,142 @@ static void *copy_items(const void *items, size_t count, size_t size)
     return copy;
 }
 
+/* ---- staging ---- */
+
+struct st_folding {
+    enum { APPLYING, MOVING, WRITING, DONE } phase;
+    st_fold fold;
+    st_list list;
+    st_schema *schema;
+    pf_sha256 schema_identity;
+    bool merge;
+    char stem[64];
+    uint32_t place, generation; /* the next to apply; the second counts within a range */
+    st_row_mover *mover;
+};
+
+void st_folding_free(st_folding *folding)
+{
+    if (!folding)
+        return;
+    st_row_mover_free(folding->mover);
+    st_list_free(&folding->list);
+    st_fold_free(&folding->fold);
+    st_schema_free(folding->schema);
+    free(folding);
+}
+
+sluice_status st_folding_new(st_graph *graph, const st_view *view, uint64_t table, bool merge, const char *stem,
+                             st_folding **ret_folding, sluice_error *err)
+{
+    const st_table_entry *entry = st_view_table(view, table);
+    if (!entry)
+        return pf_fail(err, SLUICE_NOT_FOUND, "there is no table %llu", (unsigned long long)table);
+    st_folding *folding = malloc(sizeof *folding);
+    if (!folding)
+        return pf_fail_memory(err);
+    *folding = (st_folding){.fold = {.table = table,
+                                     .base = copy_items(entry->pages, entry->page_count, sizeof(*entry->pages)),
+                                     .base_count = entry->page_count,
+                                     .edits = copy_items(entry->edits, entry->edit_count, sizeof(*entry->edits)),
+                                     .edit_count = entry->edit_count},
+                            .schema = st_schema_share(view->schema),
+                            .schema_identity = view->schema_identity,
+                            .merge = merge};
+    PF_ASSERT(strlen(stem) < sizeof folding->stem);
+    (void)snprintf(folding->stem, sizeof folding->stem, "%s", stem);
+    sluice_status status = folding->fold.base && folding->fold.edits
+                               ? st_list_open(graph, table, entry->pages, entry->page_count, &folding->list, err)
+                               : pf_fail_memory(err);
+    if (status == SLUICE_OK)
+        *ret_folding = folding;
+    else
+        st_folding_free(folding);
+    return status;
+}
+
+/* Applies as many whole places as the effort allows, or else a part of a range. */
+static sluice_status apply_edits(st_folding *folding, uint64_t effort, sluice_error *err)
+{
+    const st_edit_place *first = &folding->fold.edits[folding->place];
+    uint32_t count = 0;
+    for (uint64_t edits = 0; folding->generation == 0 && folding->place + count < folding->fold.edit_count; count++) {
+        edits += st_places_edits(&first[count], 1);
+        if (edits > effort)
+            break;
+    }
+    folding->place += count;
+    if (count > 0)
+        return st_list_apply_places(&folding->list, first, count, err);
+    PF_ASSERT(first->generations > folding->generation);
+    const uint64_t affordable = 1 + effort / (1 + first->edits / first->generations);
+    const uint32_t left = first->generations - folding->generation;
+    const st_edit_place part = {.incarnation = first->incarnation,
+                                .generation = first->generation + folding->generation,
+                                .generations = affordable < left ? (uint32_t)affordable : left};
+    folding->place += part.generations == left;
+    folding->generation = part.generations == left ? 0 : folding->generation + part.generations;
+    return st_list_apply_places(&folding->list, &part, 1, err);
+}
+
+sluice_status st_folding_advance(st_folding *folding, uint64_t effort, sluice_error *err)
+{
+    st_fold *fold = &folding->fold;
+    bool moved = false;
+    PF_ASSERT(effort > 0 && folding->phase != DONE);
+    if (folding->phase == APPLYING && folding->place < fold->edit_count)
+        return apply_edits(folding, effort, err);
+    if (folding->phase == APPLYING) {
+        PF_TRY(st_row_mover_new(&folding->list, folding->schema, folding->merge, folding->stem, fold, &folding->mover,
+                                err));
+        folding->phase = folding->mover ? MOVING : WRITING;
+    }
+    if (folding->phase == MOVING) {
+        PF_TRY(st_row_mover_advance(folding->mover, effort, &moved, err));
+        folding->phase = moved ? WRITING : MOVING;
+        return SLUICE_OK;
+    }
+    st_row_mover_free(folding->mover);
+    folding->mover = NULL;
+    PF_TRY(st_list_write(&folding->list, folding->stem, &fold->pages, &fold->page_count, err));
+    folding->phase = DONE;
+    return SLUICE_OK;
+}
+
+bool st_folding_is_done(const st_folding *folding)
+{
+    return folding->phase == DONE;
+}
+
+bool st_folding_applies(const st_folding *folding, const st_view *view)
+{
+    const st_table_entry *entry = st_view_table(view, folding->fold.table);
+    return entry && pf_sha256_equal(&folding->schema_identity, &view->schema_identity) &&
+           st_fold_applies(&folding->fold, entry);
+}
+
+st_fold st_folding_take(st_folding *folding)
+{
+    PF_ASSERT(folding->phase == DONE);
+    const st_fold fold = folding->fold;
+    folding->fold = (st_fold){0};
+    return fold;
+}
+
 sluice_status st_fold_stage(st_graph *graph, const st_view *view, uint64_t table, bool merge, const char *stem,
                             st_fold *ret_fold, sluice_error *err)
 {
-    const st_table_entry *entry = st_view_table(view, table);
-    st_list list = {0};
-    st_fold fold = {.table = table};
-    sluice_status status;
-    if (!entry)
-        return pf_fail(err, SLUICE_NOT_FOUND, "there is no table %llu", (unsigned long long)table);
-    fold.base = copy_items(entry->pages, entry->page_count, sizeof(*fold.base));
-    fold.edits = copy_items(entry->edits, entry->edit_count, sizeof(*fold.edits));
-    if (!fold.base || !fold.edits) {
-        status = pf_fail_memory(err);
-        goto done;
-    }
-    fold.base_count = entry->page_count;
-    fold.edit_count = entry->edit_count;
-    PF_GOTO(status, done, st_list_open(graph, table, entry->pages, entry->page_count, &list, err));
-    PF_GOTO(status, done, st_list_apply_places(&list, entry->edits, entry->edit_count, err));
-    PF_GOTO(status, done, st_fold_rows(&list, view->schema, merge, stem, &fold, err));
-    PF_GOTO(status, done, st_list_write(&list, stem, &fold.pages, &fold.page_count, err));
-    *ret_fold = fold;
-    fold = (st_fold){0};
-done:
-    st_list_free(&list);
-    st_fold_free(&fold);
+    st_folding *folding = NULL;
+    sluice_status status = st_folding_new(graph, view, table, merge, stem, &folding, err);
+    while (status == SLUICE_OK && !st_folding_is_done(folding))
+        status = st_folding_advance(folding, UINT64_MAX, err);
+    if (status == SLUICE_OK)
+        *ret_fold = st_folding_take(folding);
+    st_folding_free(folding);
     return status;
 }
+
+/* ---- applying ---- */
 
 bool st_fold_applies(const st_fold *fold, const st_table_entry *entry)
 {
@@ -86,6 +196,8 @@ sluice_status st_fold_apply(const st_fold *fold, st_table_entry *entry, sluice_e
     entry->edit_count = st_places_drop(entry->edits, entry->edit_count, fold->edits, fold->edit_count);
     return SLUICE_OK;
 }
+
+/* ---- when ---- */
 
 typedef struct fold_bounds {
     uint32_t generations, edits, must;
@@ -123,8 +235,8 @@ static bool is_bulky(const st_edit *edit)
 
 /* Does this write fold the table of its edit i? Whoever has the table's folder does (*ret_mine), and beyond a bound
  * everybody. */
-static bool is_due(st_graph *graph, const st_view *view, const st_delta *delta, uint32_t i, st_may_merge_fn *may_merge,
-                   void *context, bool *ret_mine)
+static st_fold_need need_of(st_graph *graph, const st_view *view, const st_delta *delta, uint32_t i,
+                            st_may_merge_fn *may_merge, void *context, bool *ret_mine)
 {
     const st_edit *edit = &delta->edits[i].edit;
     const st_table_entry *entry = st_view_table(view, edit->table);
@@ -132,7 +244,7 @@ static bool is_due(st_graph *graph, const st_view *view, const st_delta *delta, 
     uint64_t writers = 0; /* of the table, in a group */
     for (uint32_t k = 0; k < delta->edit_count; k++) {
         if (k < i && delta->edits[k].edit.table == edit->table)
-            return false;
+            return ST_FOLD_NOT_DUE;
         writers += delta->edits[k].edit.table == edit->table;
     }
     fold_tail tail = entry && !edit->replace ? measure_tail(entry) : (fold_tail){0};
@@ -140,42 +252,56 @@ static bool is_due(st_graph *graph, const st_view *view, const st_delta *delta, 
     if (tail.edits > 0 && delta->edit_count <= FEW_EDITS && st_records_published(graph) == 0 &&
         st_entry_needs_wide_record(graph, entry)) {
         *ret_mine = may_merge && may_merge(context, edit->table);
-        return !may_merge || *ret_mine;
+        return !may_merge || *ret_mine ? ST_FOLD_NOW : ST_FOLD_NOT_DUE;
     }
     if (tail.edits < ST_FOLD_AT)
-        return false;
+        return ST_FOLD_NOT_DUE;
     uint32_t factor =
         delta->in_rows && tail.only_rows && tail.row_bytes < ST_ROW_RECORD_BYTES ? ST_ROW_RECORD_FACTOR : 1;
     if ((st_records_published(graph) + 1) * writers > ST_STREAM && !is_bulky(edit) &&
         view->generation - entry->edits[0].generation <= (uint64_t)factor * ST_STREAM_AGE)
         bounds = (fold_bounds){factor * ST_STREAM_FOLD_AT, factor * ST_STREAM_FOLD_EDITS, factor * ST_STREAM_FOLD_MUST};
     if (tail.edits < bounds.edits && tail.generations < bounds.generations)
-        return false;
+        return ST_FOLD_NOT_DUE;
     *ret_mine = may_merge && may_merge(context, edit->table);
-    return !may_merge || *ret_mine || tail.edits >= bounds.must;
+    if (tail.edits >= bounds.must)
+        return ST_FOLD_NOW;
+    return !may_merge || *ret_mine ? ST_FOLD_CAN_WAIT : ST_FOLD_NOT_DUE;
 }
 
-bool st_delta_wants_folds(st_graph *graph, const st_view *view, const st_delta *delta, st_may_merge_fn *may_merge,
-                          void *context)
+/* Not under the hands of what takes fragments out. */
+static bool merges(const st_edit *edit, bool mine)
 {
-    bool mine;
-    for (uint32_t i = 0; i < delta->edit_count; i++)
-        if (is_due(graph, view, delta, i, may_merge, context, &mine))
-            return true;
-    return false;
+    return mine && edit->out_count == 0;
+}
+
+st_fold_need st_delta_fold_need(st_graph *graph, const st_view *view, const st_delta *delta, st_may_merge_fn *may_merge,
+                                void *context, uint64_t *ret_table, bool *ret_merge)
+{
+    st_fold_need most = ST_FOLD_NOT_DUE;
+    for (uint32_t i = 0; i < delta->edit_count && most != ST_FOLD_NOW; i++) {
+        bool mine = false;
+        const st_fold_need need = need_of(graph, view, delta, i, may_merge, context, &mine);
+        if (need <= most)
+            continue;
+        most = need;
+        *ret_table = delta->edits[i].edit.table;
+        *ret_merge = merges(&delta->edits[i].edit, mine);
+    }
+    return most;
 }
 
 sluice_status st_delta_add_folds(st_graph *graph, const st_view *view, st_delta *delta, const char *stem,
                                  st_may_merge_fn *may_merge, void *context, sluice_error *err)
 {
     for (uint32_t i = 0; i < delta->edit_count; i++) {
-        uint64_t table = delta->edits[i].edit.table;
-        bool mine;
-        if (!is_due(graph, view, delta, i, may_merge, context, &mine))
+        const st_edit *edit = &delta->edits[i].edit;
+        bool mine = false;
+        if (need_of(graph, view, delta, i, may_merge, context, &mine) == ST_FOLD_NOT_DUE)
             continue;
         PF_TRY(PF_RESIZE(delta->folds, (size_t)delta->fold_count + 1, err));
-        bool merge = mine && delta->edits[i].edit.out_count == 0; /* not under the hands of what takes fragments out */
-        PF_TRY(st_fold_stage(graph, view, table, merge, stem, &delta->folds[delta->fold_count], err));
+        PF_TRY(
+            st_fold_stage(graph, view, edit->table, merges(edit, mine), stem, &delta->folds[delta->fold_count], err));
         delta->fold_count++;
     }
     return SLUICE_OK;

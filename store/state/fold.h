@@ -9,9 +9,14 @@
 /* Applies the published edits at these places to a list (materialise.c). */
 sluice_status st_list_apply_places(st_list *list, const st_edit_place *places, uint32_t count, sluice_error *err);
 /* Moves rows of attached fragments, and with `merge` those of small ones at the end, into a fragment of their own that
- * takes their place at the end of the list (fold_rows.c). Fills made, bytes and merged of the fold. */
-sluice_status st_fold_rows(st_list *list, const st_schema *schema, bool merge, const char *stem, st_fold *fold,
-                           sluice_error *err);
+ * takes their place at the end of the list (fold_rows.c). The mover borrows its arguments until it is freed, and fills
+ * made, bytes and merged of the fold. *ret_mover is NULL if nothing has to move. */
+typedef struct st_row_mover st_row_mover;
+sluice_status st_row_mover_new(st_list *list, const st_schema *schema, bool merge, const char *stem, st_fold *fold,
+                               st_row_mover **ret_mover, sluice_error *err);
+/* Works for about `effort` (store/state/folding.h). After an error the mover can only be freed. */
+sluice_status st_row_mover_advance(st_row_mover *mover, uint64_t effort, bool *ret_done, sluice_error *err);
+void st_row_mover_free(st_row_mover *mover); /* NULL allowed */
 /* The pages and edits that it folded still lead the entry. When it merged, no edit behind them may take fragments out,
  * since these may be the merged ones: whoever applies it sees to that. */
 bool st_fold_applies(const st_fold *fold, const st_table_entry *entry);

@@ -20,6 +20,7 @@
 
 #define MERGE_ROWS  65536u     /* rows of a merged fragment; one record batch */
 #define MERGE_BYTES (8u << 20) /* bytes of what is merged */
+#define EDIT_ROWS   32u        /* values that are copied in the time that one edit takes */
 
 typedef struct moving { /* an item whose rows move */
     st_item *item;
@@ -34,11 +35,14 @@ typedef struct moved_row {
     uint32_t from;
 } moved_row;
 
-typedef struct fold_rows {
+typedef struct st_row_mover {
+    st_fold *result;
+    uint32_t step, turn; /* what comes next */
     st_list *list;
     const st_schema *schema;
     const st_type_def *type;
     const char *stem;
+    pf_id commit; /* of the new fragment; each row has its own in the column */
     moving *items;
     uint32_t count;
     size_t capacity;
@@ -46,8 +50,9 @@ typedef struct fold_rows {
     uint64_t live, bytes; /* living rows of them, and bytes of their fragments */
     moved_row *rows;
     uint64_t row_count;
-    st_column_spec *specs; /* the layout */
-    uint32_t layout;       /* how many */
+    st_column_spec *specs;   /* the layout */
+    uint32_t layout;         /* how many */
+    st_column_spec *written; /* shallow copies of them, then _row_id and _commit */
     st_column_builder **builders;
     st_column *views; /* the layout, then _row_id and _commit */
 } fold_rows;
@@ -169,27 +174,62 @@ static bool rows_ascend(const fold_rows *fold)
     return true;
 }
 
-static sluice_status gather(fold_rows *fold, sluice_error *err)
+static sluice_status prepare(fold_rows *fold, sluice_error *err)
 {
-    qsort(fold->items, fold->count, sizeof(*fold->items), by_first_id); /* then inserted rows need no sorting */
+    fold->result->made = (st_edit){.table = fold->list->table, .adds = calloc(1, sizeof(st_edit_add))};
     fold->rows = malloc(((size_t)fold->live + 1) * sizeof(*fold->rows));
-    if (!fold->rows)
+    if (!fold->result->made.adds || !fold->rows)
         return pf_fail_memory(err);
-    for (uint32_t i = 0; i < fold->count; i++) {
-        if (fold->items[i].item->dead_count == fold->items[i].item->add.fragment.rows)
-            continue;
-        PF_TRY(open_one(fold, &fold->items[i], err));
-        PF_TRY(note_rows(fold, i, err));
-    }
-    if (!rows_ascend(fold))
-        qsort(fold->rows, fold->row_count, sizeof(*fold->rows), by_id);
+    for (uint32_t i = 0; i < fold->count; i++)
+        fold->result->merged |= !fold->items[i].item->add.fragment.attached;
+    fold->result->bytes_out = fold->bytes;
+    fold->commit = fold->items[0].item->add.commit;
+    qsort(fold->items, fold->count, sizeof(*fold->items), by_first_id); /* then inserted rows need no sorting */
+    return st_type_columns(fold->schema, fold->type, &fold->specs, &fold->layout, err);
+}
+
+static sluice_status read_item(fold_rows *fold, sluice_error *err)
+{
+    moving *from = &fold->items[fold->turn];
+    if (from->item->dead_count == from->item->add.fragment.rows)
+        return SLUICE_OK;
+    PF_TRY(open_one(fold, from, err));
+    return note_rows(fold, fold->turn, err);
+}
+
+static sluice_status close_item(fold_rows *fold, sluice_error *err)
+{
+    moving *from = &fold->items[fold->turn];
+    (void)err;
+    st_fragment_close(from->fragment);
+    free(from->columns);
+    *from = (moving){.item = from->item};
     return SLUICE_OK;
 }
 
 /* ---- building ---- */
 
-static sluice_status build_column(fold_rows *fold, uint32_t column, sluice_error *err)
+static sluice_status start_columns(fold_rows *fold, sluice_error *err)
 {
+    static char id_name[] = ST_FRAGMENT_ROW_ID, commit_name[] = ST_FRAGMENT_COMMIT;
+    if (!rows_ascend(fold))
+        qsort(fold->rows, fold->row_count, sizeof(*fold->rows), by_id);
+    fold->written = calloc((size_t)fold->layout + 2, sizeof(*fold->written));
+    fold->builders = calloc((size_t)fold->layout + 3, sizeof(st_column_builder *));
+    fold->views = calloc((size_t)fold->layout + 3, sizeof(*fold->views));
+    if (!fold->written || !fold->builders || !fold->views)
+        return pf_fail_memory(err);
+    memcpy(fold->written, fold->specs, fold->layout * sizeof(*fold->written));
+    fold->written[fold->layout] = (st_column_spec){.name = id_name, .type = ST_ROW_ID};
+    fold->written[fold->layout + 1] = (st_column_spec){.name = commit_name, .type = ST_COMMIT_ID};
+    for (uint32_t i = 0; i < fold->layout + 2; i++)
+        PF_TRY(st_column_builder_new(&fold->written[i], &fold->builders[i], err));
+    return SLUICE_OK;
+}
+
+static sluice_status build_column(fold_rows *fold, sluice_error *err)
+{
+    const uint32_t column = fold->turn;
     st_column_builder *builder = fold->builders[column];
     PF_ASSERT(builder);
     for (uint64_t i = 0; i < fold->row_count; i++) {
@@ -215,22 +255,6 @@ static sluice_status build_ids(fold_rows *fold, sluice_error *err)
         PF_TRY(value_at(from, from->commits, fold->rows[i].position, &values, &row, err));
         PF_TRY(st_append_from(commits, &values, row, err));
     }
-    return SLUICE_OK;
-}
-
-static sluice_status build(fold_rows *fold, st_column_spec *specs, sluice_error *err)
-{
-    fold->builders = calloc((size_t)fold->layout + 3, sizeof(st_column_builder *));
-    fold->views = calloc((size_t)fold->layout + 3, sizeof(*fold->views));
-    if (!fold->builders || !fold->views)
-        return pf_fail_memory(err);
-    for (uint32_t i = 0; i < fold->layout + 2; i++)
-        PF_TRY(st_column_builder_new(&specs[i], &fold->builders[i], err));
-    for (uint32_t i = 0; i < fold->layout; i++)
-        PF_TRY(build_column(fold, i, err));
-    PF_TRY(build_ids(fold, err));
-    for (uint32_t i = 0; i < fold->layout + 2; i++)
-        st_builder_view(fold->builders[i], &fold->views[i]);
     return SLUICE_OK;
 }
 
@@ -267,18 +291,6 @@ static sluice_status write_run(fold_rows *fold, st_run_use use, uint32_t unique,
     return status;
 }
 
-static sluice_status write_runs(fold_rows *fold, st_edit_add *add, sluice_error *err)
-{
-    add->runs = calloc((size_t)fold->type->unique_count + 3, sizeof(*add->runs));
-    if (!add->runs)
-        return pf_fail_memory(err);
-    for (st_run_use use = ST_RUN_KEY; use <= ST_RUN_TO; use++)
-        PF_TRY(write_run(fold, use, 0, add, err));
-    for (uint32_t i = 0; i < fold->type->unique_count; i++)
-        PF_TRY(write_run(fold, ST_RUN_UNIQUE, fold->type->uniques[i].id, add, err));
-    return SLUICE_OK;
-}
-
 static sluice_status sync_folder(const fold_rows *fold, const char *folder, sluice_error *err)
 {
     char path[64];
@@ -286,13 +298,19 @@ static sluice_status sync_folder(const fold_rows *fold, const char *folder, slui
     return pf_sync_dir(st_graph_volume(fold->list->graph), path, err);
 }
 
-static sluice_status write_fragment(fold_rows *fold, const st_column_spec *specs, st_edit_add *add, sluice_error *err)
+static sluice_status write_fragment(fold_rows *fold, sluice_error *err)
 {
+    st_edit_add *add = &fold->result->made.adds[0];
     st_fragment_writer *writer = NULL;
     char name[sizeof(add->fragment.name)];
+    if (fold->row_count == 0)
+        return SLUICE_OK;
+    for (uint32_t i = 0; i < fold->layout + 2; i++)
+        st_builder_view(fold->builders[i], &fold->views[i]);
+    fold->result->made.add_count = 1; /* from here on what it holds is freed with it */
     (void)snprintf(name, sizeof(name), "%s.arrow", fold->stem);
-    PF_TRY(st_fragment_create(st_graph_volume(fold->list->graph), fold->list->table, name, specs, fold->layout + 2,
-                              false, &writer, err));
+    PF_TRY(st_fragment_create(st_graph_volume(fold->list->graph), fold->list->table, name, fold->written,
+                              fold->layout + 2, false, &writer, err));
     sluice_status status = st_fragment_write(writer, fold->views, fold->row_count, err);
     if (status == SLUICE_OK)
         status = st_layout_describe(fold->schema, fold->type, writer, err);
@@ -301,25 +319,23 @@ static sluice_status write_fragment(fold_rows *fold, const st_column_spec *specs
         return status;
     }
     PF_TRY(st_fragment_finish(writer, &add->fragment, err));
-    PF_TRY(sync_folder(fold, "fragments", err));
-    PF_TRY(write_runs(fold, add, err));
-    return add->run_count > 0 ? sync_folder(fold, "keys", err) : SLUICE_OK;
+    fold->result->bytes_in = add->fragment.bytes;
+    return sync_folder(fold, "fragments", err);
 }
 
-static sluice_status write_rows(fold_rows *fold, st_edit_add *add, sluice_error *err)
+static sluice_status write_runs(fold_rows *fold, sluice_error *err)
 {
-    static char id_name[] = ST_FRAGMENT_ROW_ID, commit_name[] = ST_FRAGMENT_COMMIT;
-    st_column_spec *specs = calloc((size_t)fold->layout + 2, sizeof(*specs));
-    if (!specs)
+    st_edit_add *add = &fold->result->made.adds[0];
+    if (fold->row_count == 0)
+        return SLUICE_OK;
+    add->runs = calloc((size_t)fold->type->unique_count + 3, sizeof(*add->runs));
+    if (!add->runs)
         return pf_fail_memory(err);
-    memcpy(specs, fold->specs, fold->layout * sizeof(*specs)); /* borrowed */
-    specs[fold->layout] = (st_column_spec){.name = id_name, .type = ST_ROW_ID};
-    specs[fold->layout + 1] = (st_column_spec){.name = commit_name, .type = ST_COMMIT_ID};
-    sluice_status status = build(fold, specs, err);
-    if (status == SLUICE_OK)
-        status = write_fragment(fold, specs, add, err);
-    free(specs);
-    return status;
+    for (st_run_use use = ST_RUN_KEY; use <= ST_RUN_TO; use++)
+        PF_TRY(write_run(fold, use, 0, add, err));
+    for (uint32_t i = 0; i < fold->type->unique_count; i++)
+        PF_TRY(write_run(fold, ST_RUN_UNIQUE, fold->type->uniques[i].id, add, err));
+    return add->run_count > 0 ? sync_folder(fold, "keys", err) : SLUICE_OK;
 }
 
 /* ---- the list ---- */
@@ -370,63 +386,88 @@ static bool is_collected(const fold_rows *fold, const st_edit_add *add)
     return pf_stat_path(st_graph_volume(fold->list->graph), path, &stat, NULL) == SLUICE_NOT_FOUND;
 }
 
-static void free_all(fold_rows *fold)
+static sluice_status replace_items(fold_rows *fold, sluice_error *err)
 {
-    for (uint32_t i = 0; i < fold->count; i++) {
-        st_fragment_close(fold->items[i].fragment);
-        free(fold->items[i].columns);
-    }
-    for (uint32_t i = 0; fold->builders && i < fold->layout + 2; i++)
-        st_column_builder_free(fold->builders[i]);
-    free(fold->builders);
-    free(fold->views);
-    st_type_columns_free(fold->specs, fold->layout);
-    free(fold->rows);
-    free(fold->items);
-}
-
-static sluice_status move(fold_rows *rows, st_fold *fold, sluice_error *err)
-{
-    fold->made = (st_edit){.table = rows->list->table, .adds = calloc(1, sizeof(st_edit_add))};
-    if (!fold->made.adds)
-        return pf_fail_memory(err);
-    for (uint32_t i = 0; i < rows->count; i++)
-        fold->merged = fold->merged || !rows->items[i].item->add.fragment.attached;
-    fold->bytes_out = rows->bytes;
-    PF_TRY(st_type_columns(rows->schema, rows->type, &rows->specs, &rows->layout, err));
-    pf_id commit = rows->items[0].item->add.commit; /* each row has its own in the column */
-    PF_TRY(gather(rows, err));
-    if (rows->row_count > 0) {
-        fold->made.add_count = 1; /* from here on what it holds is freed with it */
-        PF_TRY(write_rows(rows, &fold->made.adds[0], err));
-        fold->bytes_in = fold->made.adds[0].fragment.bytes;
-    }
-    take_out(rows);
-    if (fold->made.add_count == 0)
+    const st_edit *made = &fold->result->made;
+    take_out(fold);
+    if (made->add_count == 0)
         return SLUICE_OK;
     sluice_error cause = {0};
-    sluice_status status = put_in(rows, &fold->made.adds[0], &commit, &cause);
-    if (status == SLUICE_CORRUPT && is_collected(rows, &fold->made.adds[0]))
+    sluice_status status = put_in(fold, &made->adds[0], &fold->commit, &cause);
+    if (status == SLUICE_CORRUPT && is_collected(fold, &made->adds[0]))
         return pf_fail(err, SLUICE_NOT_FOUND, "files staged by incremental compaction were collected");
     if (status != SLUICE_OK && err)
         *err = cause;
     return status;
 }
 
-sluice_status st_fold_rows(st_list *list, const st_schema *schema, bool merge, const char *stem, st_fold *fold,
-                           sluice_error *err)
+/* ---- the steps ---- */
+
+typedef enum step_turns { ONCE, EACH_ITEM, EACH_COLUMN } step_turns;
+
+static const struct {
+    sluice_status (*run)(fold_rows *fold, sluice_error *err);
+    step_turns turns;
+    uint32_t passes; /* over all rows, as an estimate of a turn's time */
+} steps[] = {
+    {prepare, ONCE, 0},       {read_item, EACH_ITEM, 0},  {start_columns, ONCE, 0},  {build_column, EACH_COLUMN, 2},
+    {build_ids, ONCE, 2},     {close_item, EACH_ITEM, 0}, {write_fragment, ONCE, 8}, {write_runs, ONCE, 8},
+    {replace_items, ONCE, 8},
+};
+#define STEPS (sizeof steps / sizeof *steps)
+
+sluice_status st_row_mover_advance(st_row_mover *mover, uint64_t effort, bool *ret_done, sluice_error *err)
 {
-    fold_rows rows = {.list = list, .schema = schema, .stem = stem, .type = st_schema_find_table(schema, list->table)};
-    sluice_status status;
-    if (!rows.type) /* its rows are nobody's any more */
+    for (uint64_t spent = 0; mover->step < STEPS && spent < effort;) {
+        const uint32_t turns[] = {[ONCE] = 1, [EACH_ITEM] = mover->count, [EACH_COLUMN] = mover->layout};
+        if (mover->turn == turns[steps[mover->step].turns]) {
+            mover->step++;
+            mover->turn = 0;
+            continue;
+        }
+        PF_TRY(steps[mover->step].run(mover, err));
+        mover->turn++;
+        spent += 1 + steps[mover->step].passes * mover->row_count / EDIT_ROWS;
+    }
+    *ret_done = mover->step == STEPS;
+    return SLUICE_OK;
+}
+
+void st_row_mover_free(st_row_mover *mover)
+{
+    if (!mover)
+        return;
+    for (mover->turn = 0; mover->turn < mover->count; mover->turn++)
+        (void)close_item(mover, NULL); /* cannot fail */
+    for (uint32_t i = 0; mover->builders && i < mover->layout + 2; i++)
+        st_column_builder_free(mover->builders[i]);
+    free(mover->builders);
+    free(mover->views);
+    free(mover->written);
+    st_type_columns_free(mover->specs, mover->layout);
+    free(mover->rows);
+    free(mover->items);
+    free(mover);
+}
+
+sluice_status st_row_mover_new(st_list *list, const st_schema *schema, bool merge, const char *stem, st_fold *fold,
+                               st_row_mover **ret_mover, sluice_error *err)
+{
+    const st_type_def *type = st_schema_find_table(schema, list->table);
+    *ret_mover = NULL;
+    if (!type) /* its rows are nobody's any more */
         return SLUICE_OK;
-    PF_GOTO(status, done, choose_attached(&rows, err));
-    bool attached = rows.count > 0;
-    if (merge)
-        PF_GOTO(status, done, choose_small(&rows, err));
-    if (attached || rows.count > 1)
-        status = move(&rows, fold, err);
-done:
-    free_all(&rows);
+    st_row_mover *mover = malloc(sizeof *mover);
+    if (!mover)
+        return pf_fail_memory(err);
+    *mover = (st_row_mover){.result = fold, .list = list, .schema = schema, .stem = stem, .type = type};
+    sluice_status status = choose_attached(mover, err);
+    const bool attached = mover->count > 0;
+    if (status == SLUICE_OK && merge)
+        status = choose_small(mover, err);
+    if (status == SLUICE_OK && (attached || mover->count > 1))
+        *ret_mover = mover;
+    else
+        st_row_mover_free(mover);
     return status;
 }
