@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 import concurrent.futures
+import os
 from typing import Any
+from unittest import mock
 
 import support.package  # noqa: F401
 import sluice
 from gateway import ApiTest
 from sluice._store import Store, stored_key
 from support.program import main
+from support.s3 import shared_server, without_aws
 
 SCHEMA = {"nodes": {"N": {"key": "id", "properties": {"id": "string", "count": "int64?", "text": "string?",
                                                       "originals": "string?"}}},
@@ -63,6 +66,12 @@ class Stores(ApiTest):
         self.count_up(self.store(self.url(), "G-write"), "N", ("a",))
         self.assertEqual(self.store(self.url(), "G-read").find("N"), {("a",): {"id": "a", "count": 1}})
         self.end()
+
+    def test_writers_share_a_graph_on_an_object_store(self) -> None:
+        server = shared_server()
+        environment = {**without_aws(os.environ), **server.environment, "SLUICE_CACHE_DIR": self.path("cache")}
+        with mock.patch.dict(os.environ, environment, clear=True):
+            self.exercise(f"s3://{server.make_bucket()}/G", None, 1)
 
     def test_text_that_the_graph_cannot_hold_is_kept(self) -> None:
         long = "長" * 345
