@@ -25,7 +25,7 @@ from lightrag.constants import GRAPH_FIELD_SEP
 from lightrag.types import KnowledgeGraph, KnowledgeGraphEdge, KnowledgeGraphNode
 from lightrag.utils import validate_workspace
 
-from ._store import Key, Store, threaded
+from ._store import Key, Store, restored, threaded
 from ._values import Document
 from .errors import SluiceError
 from .snapshot import Snapshot
@@ -322,8 +322,14 @@ class SluiceGraphStorage(BaseGraphStorage):  # type: ignore[misc]
         return heapq.nsmallest(limit, (name for name in self._names() if text and text in name.lower()), rank)
 
     def _popular(self, limit: int, at: Snapshot | None = None) -> list[str]:
-        statement = f"MATCH (n:Entity) RETURN n.id AS name, {_DEGREE} AS degree ORDER BY degree DESC, name LIMIT $limit"
-        return [self._name(key, at) for key, _ in (at or self._store.graph).query(statement, {"limit": limit})]
+        """By degree, then by name. A substitute does not sort as its name does, so all of those are ranked here."""
+        columns = f"n.id AS id, n.originals AS originals, {_DEGREE} AS degree"
+        found = (at or self._store.graph).query(
+            f"MATCH (n:Entity) WHERE n.originals IS NULL RETURN {columns} ORDER BY degree DESC, id LIMIT $limit "
+            f"UNION ALL MATCH (n:Entity) WHERE n.originals IS NOT NULL RETURN {columns}", {"limit": limit})
+        ranked = sorted((-degree, restored({"id": id, "originals": originals or "{}"})["id"])
+                        for id, originals, degree in found)
+        return [name for _, name in ranked[:limit]]
 
     @threaded
     def get_popular_labels(self, limit: int = 300) -> list[str]:

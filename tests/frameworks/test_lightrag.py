@@ -145,7 +145,7 @@ class LightRag(stand_ins.FrameworkTest):
         draw = random.Random(seed_of_run())
         names = ["a", "A b", "b_a", "ba", "é", "\U0001f600", "\uffee", "'}) DETACH DELETE n //", "$keys", "x" * 512,
                  "長" * 345, "長" * 345 + "a", "n\0"]
-        values = ["", "text", "a<SEP>b", "a\0", 7, 2**70, 1.5, float("inf"), True]
+        values = ["", "text", "a<SEP>b", 7, 2**70, 1.5, float("inf"), True]
 
         def name() -> str:
             return draw.choice(names)
@@ -186,6 +186,20 @@ class LightRag(stand_ins.FrameworkTest):
             await storages[1].finalize()
 
         asyncio.run(compare())
+
+    def test_text_that_the_graph_cannot_hold_comes_back_and_sorts_as_given(self) -> None:
+        names = ["n\0", "n!", "n\ud800", *("長" * 345 + last for last in "abcd")]
+
+        async def steps() -> None:
+            storage = self.storage()
+            nodes = {name: {"description": name, "further": name} for name in names}
+            await storage.upsert_nodes_batch(list(nodes.items()))
+            self.assertEqual(await storage.get_nodes_batch(names), nodes)
+            for limit in range(len(names) + 1):
+                self.assertEqual(await storage.get_popular_labels(limit), names[:limit])
+            await storage.finalize()
+
+        asyncio.run(steps())
 
     def test_a_write_is_merged_with_what_another_wrote_since_its_read(self) -> None:
         async def race(base: Any, theirs: Any, mine: Any) -> Any:
