@@ -6,7 +6,14 @@
 #define RECORD_BYTES 16384
 #define LIBRARY      (OPENSSL_VERSION_NUMBER >= 0x30000000 ? "libssl.so.3" : "libssl.so.1.1")
 
+/* Those of libcrypto come through libssl too: the program may be linked with another copy, as in the wheel. */
 #define FUNCTIONS(X)                                                                                                   \
+    X(BIO_ctrl_pending);                                                                                               \
+    X(BIO_new);                                                                                                        \
+    X(BIO_read_ex);                                                                                                    \
+    X(BIO_s_mem);                                                                                                      \
+    X(BIO_write);                                                                                                      \
+    X(ERR_clear_error);                                                                                                \
     X(TLS_server_method);                                                                                              \
     X(SSL_CTX_new);                                                                                                    \
     X(SSL_CTX_ctrl);                                                                                                   \
@@ -56,7 +63,7 @@ bolt_tls *bolt_tls_open(void)
     SSL *tls = ssl.SSL_new(ssl.context);
     if (!tls)
         return NULL;
-    ssl.SSL_set_bio(tls, BIO_new(BIO_s_mem()), BIO_new(BIO_s_mem()));
+    ssl.SSL_set_bio(tls, ssl.BIO_new(ssl.BIO_s_mem()), ssl.BIO_new(ssl.BIO_s_mem()));
     ssl.SSL_set_accept_state(tls);
     if (ssl.SSL_get_rbio(tls) && ssl.SSL_get_wbio(tls))
         return tls;
@@ -72,10 +79,10 @@ void bolt_tls_close(bolt_tls *tls)
 
 bool bolt_tls_decrypt(bolt_tls *tls, const void *bytes, size_t length, pf_buffer *plain)
 {
-    if (BIO_write(ssl.SSL_get_rbio(tls), bytes, (int)length) != (int)length)
+    if (ssl.BIO_write(ssl.SSL_get_rbio(tls), bytes, (int)length) != (int)length)
         return false;
     while (pf_buffer_reserve(plain, RECORD_BYTES, NULL) == SLUICE_OK) {
-        ERR_clear_error();
+        ssl.ERR_clear_error();
         const int got = ssl.SSL_read(tls, plain->data + plain->length, RECORD_BYTES);
         if (got <= 0)
             return ssl.SSL_get_error(tls, got) == SSL_ERROR_WANT_READ;
@@ -90,9 +97,9 @@ bool bolt_tls_encrypt(bolt_tls *tls, const pf_buffer *plain, pf_buffer *cipher)
     size_t done = 0;
     if (plain->length > 0 && ssl.SSL_write_ex(tls, plain->data, plain->length, &done) != 1)
         return false;
-    const size_t length = BIO_ctrl_pending(written);
+    const size_t length = ssl.BIO_ctrl_pending(written);
     if (length > 0 && (pf_buffer_reserve(cipher, length, NULL) != SLUICE_OK ||
-                       BIO_read_ex(written, cipher->data + cipher->length, length, &done) != 1))
+                       ssl.BIO_read_ex(written, cipher->data + cipher->length, length, &done) != 1))
         return false;
     cipher->length += length;
     return true;

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Installs into a fresh virtual environment: the wheel built from the sdist, and a git URL. Each is a full build."""
 
+import json
 import os
 import pathlib
 import re
@@ -8,6 +9,7 @@ import subprocess
 import sys
 import tempfile
 import unittest
+import urllib.request
 
 SOURCE = pathlib.Path(os.environ["SLUICE_SOURCE_DIR"])
 MANYLINUX = re.compile(r"lib(c|m|dl|rt|pthread|z|gcc_s|stdc\+\+)\.so")  # what every such system has
@@ -54,6 +56,35 @@ class Installed(unittest.TestCase):
         self.assertEqual([name for name in outside if not MANYLINUX.match(name)], [])
         self.assertGreaterEqual(len(list(site.glob("sluice-*.dist-info/licenses/bundled/lib*"))),
                                 len(os.listdir(site / "sluice.libs")))
+        self.explore(site)
+        self.start_tls(site)
+
+    def explore(self, site):
+        """The explorer answers, with no library of the system but those that every one has."""
+        with open(self.folder / "loader", "w") as log, subprocess.Popen(
+                [site / "sluice/sluice", "ui", "g", "--json"], cwd=self.folder, env={"LD_DEBUG": "libs"},
+                stdout=subprocess.PIPE, stderr=log) as ui:
+            try:
+                link = json.loads(ui.stdout.readline())["url"]
+                with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(link) as page:
+                    self.assertIn(b"cytoscape", page.read())
+            finally:
+                ui.terminate()
+        loaded = set(re.findall(r"calling init: (\S+)", (self.folder / "loader").read_text()))
+        self.assertTrue(any("libmicrohttpd" in path for path in loaded), loaded)
+        outside = [os.path.basename(path) for path in loaded if not path.startswith(str(site))]
+        self.assertEqual([name for name in outside if not MANYLINUX.match(name) and not name.startswith("ld-")], [])
+
+    def start_tls(self, site):
+        """The system's libssl may be newer than the bundled libcrypto, so it must use nothing of that."""
+        self.call(*"openssl req -x509 -newkey ed25519 -nodes -subj /CN=test -keyout key.pem -out cert.pem".split())
+        bolt = {"listen": "127.0.0.1:7687", "tls": {"certificate": "cert.pem", "key": "key.pem"}}
+        configuration = {"socket": str(self.folder / "s"), "bolt": bolt, "graphs": [{"path": "g"}]}
+        (self.folder / "c.json").write_text(json.dumps(configuration))
+        log = subprocess.run([site / "sluice/sluice", "serve", "--config", "c.json", "--check"], cwd=self.folder,
+                             env={"LD_DEBUG": "bindings"}, check=True, capture_output=True, text=True).stderr
+        used = set(re.findall(r"binding file \S+/libssl\S+ \S+ to (\S+/libcrypto\S+)", log))
+        self.assertEqual([path.startswith(str(site)) for path in used], [False], used)
 
     def test_a_git_url(self):
         self.install_and_use("git+" + SOURCE.as_uri())
