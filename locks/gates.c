@@ -6,6 +6,9 @@
  * entry comes first, then the kernel's byte: the pool's queue decides who is next inside it, the kernel orders pools.
  * When a process dies, the kernel's locks fall with it and its pool's entries become orphaned; nothing here needs
  * repair.
+ *
+ * A pool's table is bounded, and a set is not. From the first gate that finds no room there, only the kernel's bytes
+ * are taken. They exclude just as well, in the same order; only the pool's order of arrival is lost.
  */
 #include "locks/gates.h"
 #include "platform/check.h"
@@ -17,9 +20,10 @@ struct lk_gates {
     lk_lockfile *lockfile;      /* NULL: its bytes were let go of */
     const lk_gate_hooks *hooks; /* NULL: no region */
     uint32_t count;
-    uint32_t held; /* keys[0 .. held-1] are ours */
-    bool orphaned; /* one of them was */
-    int64_t taken; /* all of them, by pf_tally_clock; 0: not yet */
+    uint32_t held;    /* keys[0 .. held-1] are ours */
+    uint32_t entered; /* the first so many have an entry in the pool's table */
+    bool orphaned;    /* one of them was */
+    int64_t taken;    /* all of them, by pf_tally_clock; 0: not yet */
     lk_gate_key keys[];
 };
 
@@ -72,29 +76,34 @@ static bool gates_are_off(void)
 #endif
 }
 
-static sluice_status take_one(lk_gates *gates, const lk_gate_key *key, const pf_id *operation, pf_deadline deadline,
-                              bool *ret_orphaned, sluice_error *err)
+static sluice_status enter_next(lk_gates *gates, const pf_id *operation, pf_deadline deadline, sluice_error *err)
 {
     bool orphaned = false;
     pf_id orphan_operation;
-    if (gates->hooks)
-        PF_TRY(gates->hooks->enter(gates->hooks->context, key, operation, deadline, &orphaned, &orphan_operation, err));
-    sluice_status status =
-        lk_take(gates->lockfile, byte_of(key), key->exclusive ? PF_LOCK_EXCLUSIVE : PF_LOCK_SHARED, deadline, err);
-    if (status != SLUICE_OK) {
-        if (gates->hooks)
-            gates->hooks->leave(gates->hooks->context, key);
-        return status;
+    sluice_status status = gates->hooks->enter(gates->hooks->context, &gates->keys[gates->entered], operation, deadline,
+                                               &orphaned, &orphan_operation, err);
+    if (status == SLUICE_RESOURCE_LIMIT) {
+        pf_error_clear(err);
+        return SLUICE_OK;
     }
-    *ret_orphaned = *ret_orphaned || orphaned;
+    PF_TRY(status);
+    gates->entered++;
+    gates->orphaned |= orphaned;
     return SLUICE_OK;
+}
+
+static sluice_status take_next(lk_gates *gates, const pf_id *operation, pf_deadline deadline, sluice_error *err)
+{
+    const lk_gate_key *key = &gates->keys[gates->held];
+    if (gates->hooks && gates->entered == gates->held)
+        PF_TRY(enter_next(gates, operation, deadline, err));
+    return lk_take(gates->lockfile, byte_of(key), key->exclusive ? PF_LOCK_EXCLUSIVE : PF_LOCK_SHARED, deadline, err);
 }
 
 sluice_status lk_gates_take(lk_lockfile *lockfile, const lk_gate_hooks *hooks, const lk_gate_key *keys, uint32_t count,
                             const pf_id *operation, pf_deadline deadline, lk_gates **ret_gates, bool *ret_orphaned,
                             sluice_error *err)
 {
-    bool orphaned = false;
     lk_gates *gates = calloc(1, sizeof *gates + count * sizeof gates->keys[0]);
     if (!gates)
         return pf_fail_memory(err);
@@ -109,7 +118,7 @@ sluice_status lk_gates_take(lk_lockfile *lockfile, const lk_gate_hooks *hooks, c
     int64_t clock = pf_tally_clock();
     for (; gates->held < gates->count; gates->held++) {
         PF_ASSERT(gates->keys[gates->held].incarnation == gates->keys[0].incarnation);
-        sluice_status status = take_one(gates, &gates->keys[gates->held], operation, deadline, &orphaned, err);
+        sluice_status status = take_next(gates, operation, deadline, err);
         if (status != SLUICE_OK) {
             pf_tally_since(PF_SERIES_GATE_WAIT, clock);
             lk_gates_release(gates);
@@ -118,14 +127,14 @@ sluice_status lk_gates_take(lk_lockfile *lockfile, const lk_gate_hooks *hooks, c
     }
     pf_tally_since(PF_SERIES_GATE_WAIT, clock);
     gates->taken = pf_tally_clock();
-    *ret_orphaned = gates->orphaned = orphaned;
+    *ret_orphaned = gates->orphaned;
     *ret_gates = gates;
     return SLUICE_OK;
 }
 
 void lk_gates_settle(lk_gates *gates)
 {
-    for (uint32_t i = 0; gates->hooks && gates->orphaned && i < gates->held; i++)
+    for (uint32_t i = 0; gates->orphaned && i < gates->entered; i++)
         gates->hooks->settle(gates->hooks->context, &gates->keys[i]);
 }
 
@@ -133,11 +142,11 @@ void lk_gates_release(lk_gates *gates)
 {
     if (!gates)
         return;
-    while (gates->held > 0) {
-        const lk_gate_key *key = &gates->keys[--gates->held];
-        if (gates->lockfile)
+    for (uint32_t i = gates->count; i-- > 0;) {
+        const lk_gate_key *key = &gates->keys[i];
+        if (gates->lockfile && i < gates->held)
             lk_release(gates->lockfile, byte_of(key));
-        if (gates->hooks)
+        if (i < gates->entered)
             gates->hooks->leave(gates->hooks->context, key);
     }
     pf_tally_since(PF_SERIES_GATE_HOLD, gates->taken);
