@@ -3,6 +3,7 @@
  * gate and publishes nothing. The payload step runs once for each schema, the plan step in every pass.
  */
 #include "coord/base/events.h"
+#include "coord/commit/plan.h"
 #include "coord/stages/outcome.h"
 #include "coord/stages/run.h"
 #include "coord/stages/speculate.h"
@@ -267,10 +268,26 @@ sluice_status co_run_plan_guest(co_run *run, const pf_id *epoch, sluice_error *e
     return SLUICE_OK;
 }
 
+/* A plan that does not fit its intent's frame goes into the attempt's directory, which must be made before the gates are
+ * taken. The intent's document does not exist yet, and never needs half a frame. */
+static sluice_status make_room_for_plan(co_run *run, sluice_error *err)
+{
+    co_write *write = &run->write;
+    pf_buffer plan = {0};
+    if (write->attempt || !(write->arms || write->effect_count > 0))
+        return SLUICE_OK;
+    sluice_status status = co_plan_encode(&write->reads, &write->delta, &plan, err);
+    if (status == SLUICE_OK && plan.length > CO_FRAME_BYTES / 2)
+        status = co_write_need_attempt(write, err);
+    pf_buffer_free(&plan);
+    return status;
+}
+
 sluice_status co_stage_seal(co_run *run, sluice_error *err)
 {
     PF_ASSERT(run->write.base && run->looked_up && !run->request.dry_run);
     PF_TRY(co_run_compact(run, err));
+    PF_TRY(make_room_for_plan(run, err));
     PF_TRY(collect_tables(run, err));
     run->digest = st_delta_digest(&run->write.delta);
     make_claim(run);
