@@ -14,6 +14,15 @@ void st_format_text(unsigned version, char ret_text[ST_FORMAT_BYTES])
     ret_text[PREFIX_LENGTH] = (char)('0' + version);
 }
 
+/* The newest version fits any graph: raising FORMAT is the first step of an upgrade. */
+void st_format_hint_at_repair(sluice_error *err)
+{
+    pf_hint(err,
+            "if this was a graph, its owner can make FORMAT again with the one line " ST_FORMAT_PREFIX
+            "%u, which upgrades an older graph; `sluice verify GRAPH` then reports any other damage",
+            (unsigned)ST_FORMAT);
+}
+
 static sluice_status parse(const pf_buffer *bytes, unsigned *ret_version, sluice_error *err)
 {
     char text[ST_FORMAT_BYTES];
@@ -25,7 +34,9 @@ static sluice_status parse(const pf_buffer *bytes, unsigned *ret_version, sluice
     if (bytes->length >= PREFIX_LENGTH && memcmp(bytes->data, ST_FORMAT_PREFIX, PREFIX_LENGTH) == 0)
         return pf_fail(err, SLUICE_UNSUPPORTED_FORMAT,
                        "the graph has a format version that this program does not know");
-    return pf_fail(err, SLUICE_UNSUPPORTED_FORMAT, "the file FORMAT is invalid");
+    pf_fail(err, SLUICE_UNSUPPORTED_FORMAT, "the file FORMAT is invalid");
+    st_format_hint_at_repair(err);
+    return SLUICE_UNSUPPORTED_FORMAT;
 }
 
 sluice_status st_format_read(pf_volume *volume, unsigned *ret_version, sluice_error *err)

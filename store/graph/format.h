@@ -16,6 +16,8 @@
 void st_format_text(unsigned version, char ret_text[ST_FORMAT_BYTES]);
 /* NOT_FOUND: there is no FORMAT. UNSUPPORTED_FORMAT: it is invalid or of a later version. */
 sluice_status st_format_read(pf_volume *volume, unsigned *ret_version, sluice_error *err);
+/* Sets the hint for a FORMAT that is lost or damaged. */
+void st_format_hint_at_repair(sluice_error *err);
 /* Makes FORMAT durably hold at least this version. */
 sluice_status st_format_raise(pf_volume *volume, unsigned version, sluice_error *err);
 

@@ -25,6 +25,9 @@ static sluice_status no_graph(pf_volume *volume, sluice_status status, const slu
     pf_fail(err, SLUICE_UNSUPPORTED_FORMAT, "the directory is not a graph: it has no file FORMAT");
     if (pf_stat_path(volume, ST_BACKUP_NEW, &stat, NULL) == SLUICE_OK)
         pf_hint(err, "it holds an interrupted `backup`: run the same `backup` again");
+    else if (pf_stat_path(volume, ST_INFO_FILE, &stat, NULL) == SLUICE_OK &&
+             pf_stat_path(volume, ST_FORMAT_NEW, &stat, NULL) == SLUICE_NOT_FOUND)
+        st_format_hint_at_repair(err);
     else
         pf_hint(err, "use the directory that `init` created; if `init` was interrupted, run the same `init` again");
     return SLUICE_UNSUPPORTED_FORMAT;
