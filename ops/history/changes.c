@@ -6,7 +6,7 @@
  */
 #include "ops/operation.h"
 #include "ops/output/changes_arrow.h"
-#include "platform/process/watch.h"
+#include "ops/output/outlet.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -22,80 +22,17 @@ static const op_field fields[] = {
 };
 
 #define PENDING_BYTES ((size_t)64 * 1024)
-#define PIECE         4096u /* a pipe that takes something takes that much without waiting */
-enum { TAG_OUTPUT = 1, TAG_NOTIFY };
 
 typedef struct outflow {
     op_call *call;
     bool follow;
     st_feed *feed;
-    pf_watch *watch;
-    pf_notify *notify;
-    bool waits;       /* standard output can be waited for: no regular file */
-    bool interrupted; /* what is pending is written if that needs no waiting; then it ends */
-    bool cut;         /* standard output takes no more */
-    uint64_t notices; /* of something that was written to the branch */
+    op_outlet outlet;
     pf_deadline next_beat;
     pf_buffer pending;
     op_changes_arrow *arrow;
     char added[ST_CURSOR_TEXT], told[ST_CURSOR_TEXT]; /* behind what is pending; behind what was written */
 } outflow;
-
-/* Takes one event, in time. *ret_kind NONE: there was none. *ret_room: standard output takes something. */
-static sluice_status take_event(outflow *flow, pf_deadline deadline, pf_event_kind *ret_kind, bool *ret_room,
-                                sluice_error *err)
-{
-    pf_event event = {.kind = op_on_cancelled(flow->call) ? PF_EVENT_INTERRUPT : PF_EVENT_NONE};
-    if (flow->watch)
-        PF_TRY(pf_watch_next(flow->watch, deadline, &event, err));
-    bool output = event.kind == PF_EVENT_DESCRIPTOR && event.tag == TAG_OUTPUT;
-    *ret_kind = event.kind;
-    *ret_room = output && event.writable;
-    if (event.kind == PF_EVENT_INTERRUPT) {
-        flow->interrupted = true;
-    } else if (output && event.readable) {
-        flow->cut = flow->call->reader_gone = true;
-    } else if (event.kind == PF_EVENT_DESCRIPTOR && event.tag == TAG_NOTIFY) {
-        pf_notify_take(flow->notify);
-        flow->notices++;
-    }
-    return SLUICE_OK;
-}
-
-static sluice_status write_piece(outflow *flow, const uint8_t *bytes, size_t length, sluice_error *err)
-{
-    sluice_error local = {0};
-    sluice_status status = pf_output_write(flow->call->out, bytes, length, &local);
-    if (status == SLUICE_OK)
-        status = pf_output_flush(flow->call->out, &local);
-    if (status != SLUICE_OK && pf_output_is_unread(flow->call->out)) {
-        flow->cut = flow->call->reader_gone = true;
-        return SLUICE_OK;
-    }
-    if (status != SLUICE_OK && err)
-        *err = local;
-    return status;
-}
-
-static sluice_status write_pending(outflow *flow, sluice_error *err)
-{
-    size_t done = 0;
-    while (done < flow->pending.length && !flow->cut) {
-        size_t piece = flow->pending.length - done;
-        pf_event_kind kind;
-        bool room;
-        PF_TRY(take_event(flow, flow->waits && !flow->interrupted ? PF_FOREVER : PF_AT_ONCE, &kind, &room, err));
-        if (flow->waits && !room) {
-            flow->cut |= flow->interrupted && kind == PF_EVENT_NONE; /* nobody reads what is there */
-            continue;
-        }
-        if (flow->waits && piece > PIECE)
-            piece = PIECE;
-        PF_TRY(write_piece(flow, flow->pending.data + done, piece, err));
-        done += piece;
-    }
-    return SLUICE_OK;
-}
 
 static void plan_beat(outflow *flow)
 {
@@ -106,24 +43,14 @@ static void plan_beat(outflow *flow)
 /* Hands on what is pending. */
 static sluice_status push(outflow *flow, sluice_error *err)
 {
-    int fd = pf_output_descriptor(flow->call->out);
-    if (flow->waits)
-        pf_watch_descriptor_change(flow->watch, fd, TAG_OUTPUT, false, true);
-    sluice_status status = write_pending(flow, err);
-    if (flow->waits)
-        pf_watch_descriptor_change(flow->watch, fd, TAG_OUTPUT, false, false);
-    if (status == SLUICE_OK && !flow->cut) {
+    sluice_status status = op_outlet_write(&flow->outlet, flow->pending.data, flow->pending.length, err);
+    if (status == SLUICE_OK && !flow->outlet.cut) {
         if (flow->pending.length > 0)
             plan_beat(flow);
         flow->pending.length = 0;
         memcpy(flow->told, flow->added, sizeof flow->told);
     }
     return status;
-}
-
-static bool ends(const outflow *flow)
-{
-    return flow->interrupted || flow->cut;
 }
 
 static sluice_status take_change(void *context, const st_feed_event *event, sluice_error *err)
@@ -144,7 +71,7 @@ static sluice_status take_change(void *context, const st_feed_event *event, slui
     (void)snprintf(flow->added, sizeof flow->added, "%s", event->cursor);
     if (full)
         PF_TRY(push(flow, err));
-    return ends(flow) ? pf_fail(err, SLUICE_CANCELLED, "interrupted") : SLUICE_OK;
+    return op_outlet_ends(&flow->outlet) ? pf_fail(err, SLUICE_CANCELLED, "interrupted") : SLUICE_OK;
 }
 
 /* Everything that is there now. What came before a failure is handed on, too; the failure is what is answered. */
@@ -152,7 +79,7 @@ static sluice_status look(outflow *flow, sluice_error *err)
 {
     sluice_error failure = {0};
     sluice_status status = st_feed_read(flow->feed, take_change, flow, &failure);
-    if (status == SLUICE_CANCELLED && ends(flow))
+    if (status == SLUICE_CANCELLED && op_outlet_ends(&flow->outlet))
         status = SLUICE_OK;
     else if (status != SLUICE_OK && err)
         *err = failure;
@@ -174,16 +101,14 @@ static sluice_status beat(outflow *flow, sluice_error *err)
 /* A look, and a further one whenever something was written since it began: nothing is missed in between. */
 static sluice_status follow(outflow *flow, sluice_error *err)
 {
-    while (!ends(flow)) {
-        uint64_t before = flow->notices;
-        pf_event_kind kind;
-        bool room;
+    while (!op_outlet_ends(&flow->outlet)) {
+        uint64_t before = flow->outlet.notices;
         PF_TRY(look(flow, err));
-        while (!ends(flow) && flow->notices == before) {
+        while (!op_outlet_ends(&flow->outlet) && flow->outlet.notices == before) {
             if (pf_deadline_passed(flow->next_beat))
                 PF_TRY(beat(flow, err));
             else
-                PF_TRY(take_event(flow, flow->next_beat, &kind, &room, err));
+                PF_TRY(op_outlet_wait(&flow->outlet, flow->next_beat, err));
         }
     }
     return SLUICE_OK;
@@ -191,32 +116,19 @@ static sluice_status follow(outflow *flow, sluice_error *err)
 
 static sluice_status watch_branch(outflow *flow, sluice_error *err)
 {
-    PF_TRY(st_feed_watch(flow->feed, &flow->notify, err));
-    return pf_watch_descriptor(flow->watch, pf_notify_descriptor(flow->notify), TAG_NOTIFY, true, false, err);
-}
-
-static sluice_status watch_output(outflow *flow, sluice_error *err)
-{
-    sluice_error local = {0};
-    int fd = pf_output_descriptor(flow->call->out);
-    sluice_status status = pf_watch_descriptor(flow->watch, fd, TAG_OUTPUT, false, false, &local);
-    flow->waits = status == SLUICE_OK;
-    if (status == SLUICE_OK || status == SLUICE_PERMISSION) /* a regular file always takes everything */
-        return SLUICE_OK;
-    if (err)
-        *err = local;
-    return status;
+    PF_TRY(st_feed_watch(flow->feed, &flow->outlet.notify, err));
+    return op_outlet_watch_notices(&flow->outlet, err);
 }
 
 static sluice_status tell(outflow *flow, sluice_error *err)
 {
     PF_TRY(push(flow, err)); /* the schema of Arrow */
     PF_TRY(flow->follow ? follow(flow, err) : look(flow, err));
-    if (flow->arrow && !flow->cut) {
+    if (flow->arrow && !flow->outlet.cut) {
         PF_TRY(op_changes_arrow_end(flow->arrow, err));
         PF_TRY(push(flow, err));
     }
-    return flow->interrupted && !flow->follow ? pf_fail(err, SLUICE_CANCELLED, "interrupted") : SLUICE_OK;
+    return flow->outlet.interrupted && !flow->follow ? pf_fail(err, SLUICE_CANCELLED, "interrupted") : SLUICE_OK;
 }
 
 static sluice_status run_changes(op_call *call, sluice_error *err)
@@ -229,10 +141,7 @@ static sluice_status run_changes(op_call *call, sluice_error *err)
     PF_TRY(st_feed_open(call->graph, op_text(call, "branch"), op_text(call, "since"), &flow.feed, err));
     st_feed_cursor(flow.feed, flow.told);
     memcpy(flow.added, flow.told, sizeof flow.added);
-    if (call->owns_process) {
-        PF_GOTO(status, done, pf_watch_open(&flow.watch, err));
-        PF_GOTO(status, done, watch_output(&flow, err));
-    }
+    PF_GOTO(status, done, op_outlet_open(call, &flow.outlet, err));
     if (flow.follow)
         PF_GOTO(status, done, watch_branch(&flow, err));
     if (op_number(call, "format") == 1)
@@ -243,8 +152,7 @@ done:
     op_note(call, "cursor %s", flow.told);
     op_changes_arrow_free(flow.arrow);
     pf_buffer_free(&flow.pending);
-    pf_watch_close(flow.watch);
-    pf_notify_close(flow.notify);
+    op_outlet_close(&flow.outlet);
     st_feed_close(flow.feed);
     return status;
 }
