@@ -676,7 +676,7 @@ void host_job_lost(host_server *host, host_job *job, bool crashed, const char *h
         (void)pf_fail(&error, SLUICE_INTERNAL, "the job's process died %u time%s, the last time by %s", job->attempts,
                       job->attempts == 1 ? "" : "s", how);
     if (partial && !removed)
-        pf_hint(&error, "the output is incomplete; run the command again");
+        pf_hint(&error, "%s", job->lane == HOST_FOLLOW ? OP_HINT_RESUME : OP_HINT_RERUN);
     job->failed = error;
     look_for_fate(host, job);
 }

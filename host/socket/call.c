@@ -5,6 +5,7 @@
 #include "host/host.h"
 #include "host/runner/files.h"
 #include "ops/operation.h"
+#include "ops/remote/follow.h"
 #include "ops/remote/protocol.h"
 #include "platform/check.h"
 #include "store/schema/scalar.h"
@@ -13,6 +14,7 @@
 
 #define ANSWER_MAX  (UINT32_C(64) << 20) /* bytes of one line of the supervisor */
 #define STEP        65536u
+#define LOOK_MS     1000 /* between looks at whether the reader of a quiet feed has left */
 #define TAG_SOCKET  1u
 #define TAG_CONFIRM 2u
 
@@ -275,9 +277,10 @@ done:
 
 typedef struct call_listener {
     op_call *call;
-    pf_buffer lines[2];   /* the unfinished line of each stream */
-    sluice_error failure; /* from the job's error event */
-    int confirm[2];       /* our end and the job's of the socket of pf_inputs_confirm_with */
+    op_follower *follower; /* or NULL */
+    pf_buffer lines[2];    /* the unfinished line of each stream */
+    sluice_error failure;  /* from the job's error event */
+    int confirm[2];        /* our end and the job's of the socket of pf_inputs_confirm_with */
     bool done, hosted;
     bool refused; /* the error is the host's, and so is its `committed` */
 } call_listener;
@@ -310,6 +313,8 @@ static sluice_status put(call_listener *to, unsigned stream, const st_node *text
 {
     if (!text || text->kind != ST_NODE_STRING || text->length == 0)
         return SLUICE_OK;
+    if (stream == 1 && to->follower)
+        return op_follow_add(to->call, to->follower, text->text, text->length, err);
     if (stream == 1 && (!to->call->each || op_result_is_text(to->call)))
         return pf_output_write(to->call->out, text->text, text->length, err);
     for (const char *at = text->text, *end = at + text->length; at < end;) {
@@ -411,7 +416,13 @@ static sluice_status await_end(co_call *call, pf_watch *watch, call_listener *to
     bool again = false;
     while (!to->done) {
         pf_event event = {0};
-        PF_TRY(pf_watch_next(watch, unconfirmed > 0 ? PF_AT_ONCE : PF_FOREVER, &event, err));
+        pf_deadline deadline = to->follower ? pf_deadline_in_ms(LOOK_MS) : PF_FOREVER;
+        PF_TRY(pf_watch_next(watch, unconfirmed > 0 ? PF_AT_ONCE : deadline, &event, err));
+        if (to->follower) {
+            to->follower->outlet.interrupted |= event.kind == PF_EVENT_INTERRUPT;
+            if (op_follow_is_over(to->follower)) /* the host cancels a read whose client has left */
+                return pf_fail(err, SLUICE_CANCELLED, "interrupted");
+        }
         if (event.kind == PF_EVENT_INTERRUPT) {
             if (to->confirm[0] >= 0)
                 pf_socket_finish(to->confirm[0]);
@@ -439,16 +450,17 @@ static void explain_loss(const op_call *call, sluice_error *err)
     if (err->hint[0] && (writes || err->code != SLUICE_CANCELLED))
         return;
     if (!writes)
-        pf_hint(err, "the output is incomplete; run the command again");
+        pf_hint(err, OP_HINT_RERUN);
     else if (op_field_index(call->op, "op-id") < 0)
         pf_hint(err, "it is safe to run the command again");
     else
         pf_hint(err, "retry with the same --op-id to learn the outcome; without one, see `sluice log GRAPH`");
 }
 
-sluice_status co_call_run(co_call *call, const co_call_job *job, bool *ret_hosted, sluice_error *err)
+static sluice_status run_job(co_call *call, const co_call_job *job, op_follower *follower, bool *ret_hosted,
+                             sluice_error *err)
 {
-    call_listener to = {.call = job->call, .confirm = {-1, -1}, .hosted = true};
+    call_listener to = {.call = job->call, .follower = follower, .confirm = {-1, -1}, .hosted = true};
     int descriptors[PF_SOCKET_DESCRIPTORS_MAX];
     uint32_t count = job->input_count + (job->folder >= 0) + job->once;
     pf_buffer line = {0};
@@ -482,5 +494,28 @@ done:
     pf_descriptor_close(&to.confirm[0]);
     pf_descriptor_close(&to.confirm[1]);
     pf_buffer_free(&line);
+    return status;
+}
+
+typedef struct feed_connection {
+    co_call *call;
+    co_call_job job;
+    bool hosted;
+} feed_connection;
+
+static sluice_status request_feed(op_call *call, op_follower *follower, sluice_error *err)
+{
+    feed_connection *connection = follower->connection;
+    connection->job.call = call;
+    return run_job(connection->call, &connection->job, follower, &connection->hosted, err);
+}
+
+sluice_status co_call_run(co_call *call, const co_call_job *job, bool *ret_hosted, sluice_error *err)
+{
+    if (!op_can_resume(job->call))
+        return run_job(call, job, NULL, ret_hosted, err);
+    feed_connection connection = {call, *job, true};
+    sluice_status status = op_follow(job->call, request_feed, &connection, err);
+    *ret_hosted = connection.hosted;
     return status;
 }

@@ -7,7 +7,6 @@
 #include "ops/operation.h"
 #include "ops/remote/protocol.h"
 #include "ops/table.h"
-#include "platform/process/interruption.h"
 #include "store/arrow/ipc.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -111,26 +110,48 @@ static sluice_status take_message(op_follower *follower, unit *next, sluice_erro
     return status;
 }
 
-sluice_status op_follow_add(op_call *call, op_follower *follower, const void *bytes, size_t length, sluice_error *err)
+bool op_follow_is_over(op_follower *follower)
+{
+    (void)op_outlet_wait(&follower->outlet, PF_AT_ONCE, NULL); /* the next write reports a failure */
+    return op_outlet_ends(&follower->outlet);
+}
+
+static sluice_status write_units(op_call *call, op_follower *follower, size_t searched, sluice_error *err)
 {
     pf_buffer *rest = &follower->unwritten;
-    size_t done = 0, searched = rest->length;
-    PF_TRY(pf_buffer_append(rest, bytes, length, err));
+    size_t done = 0, kept = 0;
     for (; done < rest->length; searched = 0) {
         unit next = {.bytes = rest->data + done, .available = rest->length - done};
         PF_TRY(op_number(call, "format") == 0 ? take_line(follower, searched, &next, err)
                                               : take_message(follower, &next, err));
         if (next.length == 0)
             break;
-        if (!next.skipped)
-            PF_TRY(pf_output_write(call->out, next.bytes, next.length, err));
+        if (!next.skipped) {
+            memmove(rest->data + kept, next.bytes, next.length);
+            kept += next.length;
+        }
         done += next.length;
     }
     if (done == 0)
         return SLUICE_OK;
+    PF_TRY(op_outlet_write(&follower->outlet, rest->data, kept, err));
+    if (follower->outlet.cut)
+        return pf_fail(err, SLUICE_CANCELLED, "interrupted");
     rest->length -= done;
     memmove(rest->data, rest->data + done, rest->length);
-    return pf_output_flush(call->out, err);
+    return SLUICE_OK;
+}
+
+sluice_status op_follow_add(op_call *call, op_follower *follower, const void *bytes, size_t length, sluice_error *err)
+{
+    char before[ST_CURSOR_TEXT];
+    size_t searched = follower->unwritten.length;
+    memcpy(before, follower->cursor, sizeof before);
+    PF_TRY(pf_buffer_append(&follower->unwritten, bytes, length, err));
+    sluice_status status = write_units(call, follower, searched, err);
+    if (status != SLUICE_OK) /* the cursor never passes a change that was not written */
+        memcpy(follower->cursor, before, sizeof before);
+    return status;
 }
 
 bool op_follow_is_silent(const op_follower *follower)
@@ -148,8 +169,10 @@ static void take_event(void *context, const char *json)
         first->call->event(first->call->context, json);
 }
 
-static bool may_pass(const op_follower *follower, const sluice_error *error)
+static bool may_pass(op_follower *follower, const sluice_error *error)
 {
+    if (op_follow_is_over(follower) || follower->connection)
+        return false;
     return follower->lost || sluice_status_retryable(error->code) || strcmp(error->details, OP_HOST_STOPS) == 0;
 }
 
@@ -168,7 +191,7 @@ static sluice_status resume(op_call *call, op_follow_fn *request, op_follower *f
     op_set(&own, "follow")->given = false;
     if (request(&own, follower, &error) == SLUICE_OK) {
         memcpy(follower->cursor, first.cursor, sizeof first.cursor);
-    } else if (!follower->cursor[0] || !may_pass(follower, &error) || pf_is_interrupted()) {
+    } else if (!follower->cursor[0] || !may_pass(follower, &error)) {
         if (err)
             *err = error;
         return error.code;
@@ -187,27 +210,42 @@ static sluice_status resume(op_call *call, op_follow_fn *request, op_follower *f
             patience = pf_deadline_in_ms(PATIENCE_MS);
             warned = false;
         }
-        if (status == SLUICE_OK || !may_pass(follower, &error) || pf_deadline_passed(patience) || pf_is_interrupted())
+        if (status == SLUICE_OK || !may_pass(follower, &error) || pf_deadline_passed(patience))
             break;
         if (!warned)
             op_note(call, "the feed was cut off (%s); resuming", error.message);
         pf_sleep_until(pf_deadline_in_ms(PAUSE_MS).monotonic_ns);
     }
-    op_note(call, "cursor %s", follower->cursor);
     if (err)
         *err = error;
     return error.code;
 }
 
-sluice_status op_follow(op_call *call, op_follow_fn *request, sluice_error *err)
+/* The same command again would repeat changes, or with "--since head" skip them. */
+static bool invites_retry(const sluice_error *error)
+{
+    if (!error->hint[0])
+        return error->code == SLUICE_CANCELLED || sluice_status_retryable(error->code);
+    return strcmp(error->hint, OP_HINT_RERUN) == 0 || strcmp(error->hint, OP_HINT_RESUME) == 0;
+}
+
+sluice_status op_follow(op_call *call, op_follow_fn *request, void *connection, sluice_error *err)
 {
     static const uint8_t end[ST_IPC_PREFIX] = {0xFF, 0xFF, 0xFF, 0xFF};
-    op_follower follower = {0};
-    sluice_status status = resume(call, request, &follower, err);
-    if (follower.specs && (status == SLUICE_OK || pf_is_interrupted())) {
-        sluice_status ended = pf_output_write(call->out, end, sizeof end, status == SLUICE_OK ? err : NULL);
-        status = status == SLUICE_OK ? ended : status;
+    op_follower follower = {.connection = connection};
+    sluice_status status = op_outlet_open(call, &follower.outlet, err);
+    if (status == SLUICE_OK)
+        status = resume(call, request, &follower, err);
+    if (status == SLUICE_OK || op_outlet_ends(&follower.outlet)) {
+        pf_error_clear(err);
+        status = op_outlet_write(&follower.outlet, end, follower.specs ? sizeof end : 0, err);
     }
+    if (follower.cursor[0]) {
+        op_note(call, "cursor %s", follower.cursor);
+        if (status != SLUICE_OK && err && invites_retry(err))
+            pf_hint(err, "resume the feed with --since %s", follower.cursor);
+    }
+    op_outlet_close(&follower.outlet);
     for (uint32_t i = 0; i < follower.spec_count; i++)
         st_column_spec_free(&follower.specs[i]);
     free(follower.specs);

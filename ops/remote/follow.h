@@ -1,14 +1,17 @@
 /*
- * `changes --follow` at a URL, across broken connections and restarts of the host.
+ * `changes --follow` through a host. It ends as a direct follower does. At a URL it outlasts broken connections and
+ * restarts of the host.
  */
 #ifndef OPS_REMOTE_FOLLOW_H
 #define OPS_REMOTE_FOLLOW_H
 
-#include "ops/op.h"
+#include "ops/output/outlet.h"
 #include "store/arrow/column.h"
 #include "store/read/cursor.h"
 
 typedef struct op_follower {
+    void *connection; /* to the control socket, which is not made again; NULL: a URL */
+    op_outlet outlet;
     char cursor[ST_CURSOR_TEXT]; /* after the last change that was written; "": unknown */
     int64_t heard_ns;            /* when the host last sent anything */
     bool lost;                   /* the last request ended without the host's own error */
@@ -21,10 +24,11 @@ typedef struct op_follower {
 typedef sluice_status op_follow_fn(op_call *call, op_follower *follower, sluice_error *err);
 
 bool op_can_resume(const op_call *call);
-/* Makes requests until one fails for good. No change is written twice, and none is left out. */
-sluice_status op_follow(op_call *call, op_follow_fn *request, sluice_error *err);
+/* Makes requests until one fails for good or the feed is over. No change is written twice, and none is left out. */
+sluice_status op_follow(op_call *call, op_follow_fn *request, void *connection, sluice_error *err);
 /* Takes the next bytes of a request's output. Writes the lines or Arrow messages that they complete. */
 sluice_status op_follow_add(op_call *call, op_follower *follower, const void *bytes, size_t length, sluice_error *err);
+bool op_follow_is_over(op_follower *follower);         /* a signal came, or the reader has left */
 bool op_follow_is_silent(const op_follower *follower); /* for so long that the connection must be dead */
 
 #endif

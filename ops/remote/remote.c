@@ -179,7 +179,8 @@ static bool is_cancelled(void *context)
 {
     remote_call *remote = context;
     pf_event event = {0};
-    if (remote->response.follower && remote->post.status != 0 && op_follow_is_silent(remote->response.follower))
+    op_follower *follower = remote->response.follower;
+    if (follower && (op_follow_is_over(follower) || (remote->post.status != 0 && op_follow_is_silent(follower))))
         return true;
     return op_on_cancelled(remote->call) || (remote->call->owns_process && pf_is_interrupted()) ||
            (remote->watch && pf_watch_next(remote->watch, PF_AT_ONCE, &event, NULL) == SLUICE_OK &&
@@ -198,7 +199,7 @@ static void explain_loss(const remote_call *remote, sluice_error *err)
                     "check the URL and that the host is running; SSL_CERT_FILE names a private certificate authority");
     } else if (!(call->op->traits & OP_WRITES)) {
         if (!err->hint[0])
-            pf_hint(err, "the output is incomplete; run the command again");
+            pf_hint(err, OP_HINT_RERUN);
     } else if (err->code != SLUICE_INPUT_CHANGED) { /* which breaks the upload off */
         err->committed = err->acknowledged = SLUICE_UNKNOWN;
         pf_hint(err, "the host finishes a write that it has received; %s",
@@ -260,5 +261,5 @@ sluice_status op_run_remote(op_call *call, sluice_error *err)
                      "with PUT");
         return SLUICE_USAGE;
     }
-    return op_can_resume(call) ? op_follow(call, request, err) : request(call, NULL, err);
+    return op_can_resume(call) ? op_follow(call, request, NULL, err) : request(call, NULL, err);
 }
