@@ -123,8 +123,9 @@ sluice_status pf_lock(pf_file *file, uint64_t start, uint64_t length, pf_lock_mo
 sluice_status pf_unlock(pf_file *file, uint64_t start, uint64_t length, sluice_error *err)
 {
     PF_TRY(check_lock_range(start, length, err));
+    sluice_status status = file->volume->ops->unlock(file, start, length, err); /* which may read the book */
     forget_held(file, start, length);
-    return file->volume->ops->unlock(file, start, length, err);
+    return status;
 }
 
 sluice_status pf_lock_is_free(pf_file *file, uint64_t start, uint64_t length, bool *ret_free, sluice_error *err)
