@@ -24,6 +24,7 @@
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/sabotage.h"
+#include "platform/volume/discarded.h"
 #include "store/bucket/bucket.h"
 #include "store/format/document.h"
 #include <stdio.h>
@@ -46,7 +47,7 @@ static sluice_status on_trash(void *context, const char *name, pf_kind kind, slu
     gc_job *gc = context;
     char path[320];
     int length = snprintf(path, sizeof path, GC_TRASH "/%s", name);
-    if (kind != PF_KIND_FILE || length < 0 || (size_t)length >= sizeof path)
+    if (kind != PF_KIND_FILE || length < 0 || (size_t)length >= sizeof path || pf_is_discarded(path))
         return SLUICE_OK;
     return gc_delete(gc, path, err);
 }
@@ -511,6 +512,7 @@ static sluice_status collect(st_graph *graph, const co_gc_options *options, co_g
         end_pass(&gc);
         goto done;
     }
+    PF_GOTO(status, done, gc_discarded(&gc, err)); /* the next steps may need their space */
     PF_GOTO(status, done, settle_intents(&gc, err));
     PF_GOTO(status, done, pf_list(gc.volume, GC_TRASH, on_trash, &gc, err));
     PF_GOTO(status, done, remove_temporaries(&gc, err));
@@ -522,6 +524,8 @@ static sluice_status collect(st_graph *graph, const co_gc_options *options, co_g
         gc.deadline = pf_deadline_in_ms(CO_WAIT_MS);
         status = pass(&gc, err);
     } while (status == SLUICE_OK && gc.more && gc.report.attempts > before && !options->dry_run);
+    if (status == SLUICE_OK)
+        status = gc_discarded(&gc, err);
     if (status == SLUICE_OK && !options->dry_run)
         (void)st_reserve_rebuild(graph, NULL); /* when the disk has room again; a graph without one works */
 done:

@@ -13,6 +13,7 @@ typedef struct co_gc_report {
     uint64_t generations; /* let go of by this run */
     uint64_t segments;    /* of logs */
     uint64_t damaged;     /* segments that stay, since they cannot be read */
+    uint64_t in_use;      /* removed files that keep their space and content, since another process has them mapped */
     /* In a versioned bucket: old versions that were deleted, those that stay, and whether any may stay uncounted. */
     uint64_t versions, versions_kept;
     bool versions_unlisted;

@@ -90,9 +90,11 @@ static sluice_status move_folder(sweeping *gc, const char *folder, const char *t
     bool left = false;
     PF_TRY(lk_claim_check(gc->job->claim, err));
     sluice_status status = pf_publish(gc->job->volume, folder, target, err);
-    if (status != SLUICE_UNSUPPORTED_FILESYSTEM || !st_graph_filesystem(gc->job->graph)->overlay)
+    if (status != SLUICE_LIVE_WRITER_CONTENTION &&
+        (status != SLUICE_UNSUPPORTED_FILESYSTEM || !st_graph_filesystem(gc->job->graph)->overlay))
         return status;
-    /* An overlay cannot rename a directory of a lower layer. Removed in part, it is like a dead creator's directory. */
+    /* NTFS cannot rename a directory with an open file, nor an overlay one of a lower layer. Removed in part, it is like
+     * a dead creator's directory. */
     pf_error_clear(err);
     return remove_tree(gc, folder, 0, &left, err);
 }

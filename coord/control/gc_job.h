@@ -53,6 +53,8 @@ typedef struct gc_job {
 
 /* A file that goes: counted, told, and but for a dry run removed, while the claim is still ours. */
 sluice_status gc_delete(gc_job *gc, const char *path, sluice_error *err);
+/* Deletes the files that NTFS could not delete when they were removed, and sets report.in_use. */
+sluice_status gc_discarded(gc_job *gc, sluice_error *err);
 
 /* gc_branch.c: moves branches/<incarnation> of every branch that is no root (coord/files/roots.h) to trash/, and empties and
  * removes what lies in trash/ of such. */

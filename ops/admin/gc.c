@@ -112,9 +112,15 @@ static sluice_status run_gc(op_call *call, sluice_error *err)
         op_put_number(json, "versions_kept", report.versions_kept);
         op_put_bool(json, "versions_unlisted", report.versions_unlisted);
     }
+    if (report.in_use)
+        op_put_number(json, "in_use", report.in_use);
     op_put_bool(json, "dry_run", dry);
     PF_TRY(op_put_readers(call, err));
-    return op_end(call, err);
+    PF_TRY(op_end(call, err));
+    if (report.in_use)
+        op_note(call, "warning: files that are in use elsewhere stay in trash/ with their content; close the graph's "
+                      "other handles and run gc again");
+    return SLUICE_OK;
 }
 
 const op_def op_gc_def = {.name = "gc", .traits = OP_WRITES, .fields = fields, .run = run_gc};
