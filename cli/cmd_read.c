@@ -159,4 +159,4 @@ const cli_command cli_export = {
     .summary = "Write one file per type: DIR/TYPE.csv, .jsonl, .arrow or .parquet; or DIR/graph.graphml.",
     .least = 2,
     .most = 2,
-    .forms = {{&op_export_def, .text = "{rows*{$directory}/{@}.{extension}: {rows} rows, {bytes} bytes\n}"}}};
+    .forms = {{&op_export_def, .text = "{rows*{$directory}/{stem}.{extension}: {rows} rows, {bytes} bytes\n}"}}};

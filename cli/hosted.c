@@ -9,6 +9,7 @@
 #include "ops/remote/remote.h"
 #include "ops/remote/upload.h"
 #include "ops/table.h"
+#include "platform/files/path.h"
 #include "platform/files/spill.h"
 #include "platform/net/local_socket.h"
 #include "platform/s3/s3.h"
@@ -289,7 +290,8 @@ sluice_status cli_dispatch(cli_run *run, sluice_error *err)
     free(socket);
     co_call_close(connection);
     bool creates = !hosted && !visible && call->op == &op_import_def;
-    if (creates && !strchr(call->path, '/')) { /* a new directory would hide the hosted graph of that name */
+    if (creates &&
+        pf_path_name(call->path) == call->path) { /* a new directory would hide the hosted graph of that name */
         pf_hint(err, "check the name and the host at SLUICE_SOCKET; to create a local graph, write ./%s", call->path);
     } else if (creates || (!hosted && visible)) {
         pf_error_clear(err);

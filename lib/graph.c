@@ -2,6 +2,7 @@
  * Graph handles: creating, opening and closing.
  */
 #include "lib/call.h"
+#include "platform/files/path.h"
 #include "platform/s3/s3.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,12 +20,11 @@ static void destroy_graph(void *handle)
 /* The program may change its working directory while the handle is open. */
 static sluice_status make_absolute(const char *path, char **ret_path, sluice_error *err)
 {
-    const char *slash = strrchr(path, '/');
     char *folder, *absolute;
     if (pf_is_s3_url(path))
         return (*ret_path = strdup(path)) ? SLUICE_OK : pf_fail_memory(err);
     PF_TRY(pf_path_folder(path, &folder, err));
-    *ret_path = asprintf(&absolute, "%s%s", folder, slash ? slash + 1 : path) < 0 ? NULL : absolute;
+    *ret_path = asprintf(&absolute, "%s%s", folder, pf_path_name(path)) < 0 ? NULL : absolute;
     free(folder);
     return *ret_path ? SLUICE_OK : pf_fail_memory(err);
 }

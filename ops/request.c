@@ -5,6 +5,7 @@
 #include "ops/names.h"
 #include "ops/op.h"
 #include "platform/check.h"
+#include "platform/files/path.h"
 #include "store/schema/nearest.h"
 #include <stdlib.h>
 #include <string.h>
@@ -237,7 +238,8 @@ bool op_takes_untyped(const op_call *call)
 
 bool op_is_untyped(const char *input)
 {
-    return input[strcspn(input, "=/")] != '=';
+    const char *equals = strchr(input, '=');
+    return !equals || pf_path_name_before(input, equals) != input;
 }
 
 sluice_status op_each_input(const op_call *call, op_path_fn *each, void *context, sluice_error *err)

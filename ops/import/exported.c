@@ -4,6 +4,7 @@
  */
 #include "ops/import/infer.h"
 #include "ops/read/export.h"
+#include "platform/files/path.h"
 
 #define PIECE 65536u
 
@@ -39,7 +40,7 @@ static co_load_input *find_schema_file(imp_job *job, const char **ret_extension)
     for (size_t e = 0; e < sizeof extensions / sizeof *extensions; e++) {
         (void)snprintf(name, sizeof name, OP_EXPORT_SCHEMA "%s" OP_EXPORT_SCHEMA_END, *ret_extension = extensions[e]);
         for (size_t i = 0; i < job->inputs.length / sizeof *inputs; i++)
-            if (strcmp(imp_base_name(inputs[i].path), name) == 0)
+            if (strcmp(pf_path_name(inputs[i].path), name) == 0)
                 return &inputs[i];
     }
     return NULL;
@@ -91,7 +92,7 @@ static sluice_status list_hidden_types(imp_job *job, const char *extension, slui
     PF_TRY(read_schema(job, &schema, err));
     for (uint32_t i = 0; i < job->exported->type_count; i++)
         for (size_t p = 0; job->exported->types[i].name[0] == '.' && p < sizeof packings / sizeof *packings; p++) {
-            const char *path = imp_format(job, "%.*s%s.%s%s", (int)(imp_base_name(schema.path) - schema.path),
+            const char *path = imp_format(job, "%.*s%s.%s%s", (int)(pf_path_name(schema.path) - schema.path),
                                           schema.path, job->exported->types[i].name, extension, packings[p]);
             if (exists(job, path))
                 PF_TRY(pf_buffer_append(&job->inputs, &(co_load_input){"", .path = path}, sizeof schema, err));
@@ -106,14 +107,14 @@ sluice_status imp_list_export(imp_job *job, const co_load_input *given, sluice_e
 {
     const co_load_input *inputs = (const void *)job->inputs.data;
     const char *file = job->inputs.length ? inputs[0].path : NULL, *extension;
-    int directory = file ? (int)(imp_base_name(file) - file) : (int)strlen(given->path);
+    int directory = file ? (int)(pf_path_name(file) - file) : (int)strlen(given->path);
 
     if (given->type[0] || given->scratch || imp_option(job, "plan")->given || find_schema_file(job, &extension))
         return SLUICE_OK;
     for (size_t e = 0; e < sizeof extensions / sizeof *extensions; e++) {
         const char *path = imp_format(job, "%.*s%s" OP_EXPORT_SCHEMA "%s" OP_EXPORT_SCHEMA_END, directory,
                                       file ? file : given->path, file ? "" : "/", extensions[e]);
-        if ((file && !type_length(imp_base_name(file), extensions[e])) || !exists(job, path))
+        if ((file && !type_length(pf_path_name(file), extensions[e])) || !exists(job, path))
             continue;
         PF_TRY(pf_buffer_append(&job->inputs, &(co_load_input){"", .path = path}, sizeof *inputs, err));
         bool whole_directory =
@@ -125,8 +126,15 @@ sluice_status imp_list_export(imp_job *job, const co_load_input *given, sluice_e
 
 static const st_type_def *type_of(imp_job *job, const char *path, const char *extension)
 {
-    const char *name = imp_base_name(path);
-    return st_schema_find(job->exported, imp_format(job, "%.*s", (int)type_length(name, extension), name));
+    const char *name = pf_path_name(path), *stem = imp_format(job, "%.*s", (int)type_length(name, extension), name);
+    char substitute[OP_EXPORT_STEM_MAX];
+
+    for (uint32_t i = 0; strchr(stem, '=') && i < job->exported->type_count; i++) {
+        op_export_substitute(job->exported->types[i].name, substitute);
+        if (strcmp(stem, substitute) == 0)
+            return &job->exported->types[i];
+    }
+    return st_schema_find(job->exported, stem);
 }
 
 /* Why the inputs are not the files of an export, or of some of its types with their endpoints; NULL. */
@@ -134,14 +142,14 @@ static const char *find_misfit(imp_job *job, const co_load_input *inputs, size_t
                                const char *extension)
 {
     const st_schema *schema = job->exported;
-    size_t directory = (size_t)(imp_base_name(schema_path) - schema_path);
+    size_t directory = (size_t)(pf_path_name(schema_path) - schema_path);
     bool given[ST_SCHEMA_TYPES_MAX] = {0};
 
     if (has_inference_flag(job))
         return "a flag asks for inference";
     for (size_t i = 0; i < count; i++) {
         const st_type_def *type = type_of(job, inputs[i].path, extension);
-        if (!type || inputs[i].type[0] || imp_base_name(inputs[i].path) != inputs[i].path + directory ||
+        if (!type || inputs[i].type[0] || pf_path_name(inputs[i].path) != inputs[i].path + directory ||
             strncmp(inputs[i].path, schema_path, directory) != 0)
             return imp_format(job, "%s is not part of it", inputs[i].path);
         given[type - schema->types] = true;

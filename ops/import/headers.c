@@ -3,6 +3,7 @@
  * A first row is taken for a header only on evidence; without evidence either way, import refuses the file.
  */
 #include "ops/import/infer.h"
+#include "platform/files/path.h"
 #include "store/schema/scalar.h"
 #include "worker/ingest/tidy.h"
 
@@ -260,7 +261,7 @@ static const imp_table *header_owner(const imp_job *job, const imp_table *table)
     for (const imp_table *other = job->tables; other < job->tables + job->table_count; other++)
         if (are_parts(other, table) &&
             (job->options.dialect.header_first_only ||
-             (strcasestr(imp_base_name(other->given.path), "header.") && !job->schema_only &&
+             (strcasestr(pf_path_name(other->given.path), "header.") && !job->schema_only &&
               !imp_option(job, "header")->given && strcmp(other->columns[0].heading, table->columns[0].heading) != 0)))
             return other;
     return table;
@@ -316,7 +317,7 @@ static void try_single_quotes(imp_job *job, imp_table *table)
 static sluice_status borrow_header(imp_job *job, imp_table *table, const imp_table *owner, sluice_error *err)
 {
     table->dialect.no_header = true;
-    if (strcasestr(imp_base_name(owner->given.path), "header.") && owner->dialect.delimiter == ';' &&
+    if (strcasestr(pf_path_name(owner->given.path), "header.") && owner->dialect.delimiter == ';' &&
         !wk_needs_tidying(table->format, &table->dialect)) {
         table->dialect.delimiter = ';'; /* quoted text may have hidden it from detection */
         if (!table->dialect.quote_given && !table->dialect.no_quote)

@@ -146,7 +146,6 @@ bool imp_is_similar(const char *a, const char *b);                  /* but for c
 bool imp_refers_to(const char *column, const char *type);           /* Person.id, person1_id, fromPerson */
 bool imp_ends_in_id(const char *name);                              /* user_id, User.id, userId */
 wk_heading imp_heading_of(const imp_table *table, uint32_t column); /* without its envelope */
-const char *imp_base_name(const char *path);
 const char *imp_valid_name(imp_job *job, wk_name text);
 const char *imp_file_stem(imp_job *job, const char *path); /* without extensions and part numbers */
 void imp_find_layout(const imp_job *job, const imp_table *table, imp_layout *layout);

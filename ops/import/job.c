@@ -4,6 +4,7 @@
 #include "ops/import/infer.h"
 #include "ops/write/inputs.h"
 #include "platform/check.h"
+#include "platform/files/path.h"
 #include "platform/files/user_tree.h"
 #include <stdio.h>
 
@@ -118,7 +119,7 @@ typedef struct listing {
 static bool is_auxiliary(const imp_job *job, const char *path)
 {
     static const char *const outputs[] = {"plan", "plan-out", "rejects"};
-    const char *name = imp_base_name(path), *dot = strrchr(name, '.');
+    const char *name = pf_path_name(path), *dot = strrchr(name, '.');
 
     for (size_t i = 0; i < sizeof outputs / sizeof *outputs; i++)
         if (imp_option(job, outputs[i])->given && pf_path_is_input(imp_option(job, outputs[i])->text, path))
@@ -133,12 +134,12 @@ static bool is_auxiliary(const imp_job *job, const char *path)
 /* Refuses a file that was found below a directory COLUMN=VALUE, if its reader would lose that column. */
 static sluice_status check_partitions(const listing *list, const char *path, sluice_error *err)
 {
-    const char *name = imp_base_name(path), *dot = strrchr(name, '.');
+    const char *name = pf_path_name(path), *dot = strrchr(name, '.');
     size_t named = strcspn(list->pattern, "*?["); /* the directories that the user spelled out are no partitions */
     bool maps = op_field_index(list->job->call->op, "plan-out") >= 0 || imp_option(list->job, "plan")->given;
 
-    while (list->pattern[named] && named > 0 && list->pattern[named - 1] != '/')
-        named--;
+    if (list->pattern[named])
+        named = (size_t)(pf_path_name_before(list->pattern, list->pattern + named) - list->pattern);
     if ((size_t)(name - path) <= named || strcmp(path, list->pattern) == 0 ||
         !memchr(path + named, '=', (size_t)(name - path) - named) || imp_option(list->job, "ignore-unknown")->given ||
         strcasestr(name, ".parquet") || (dot && strcasecmp(dot, ".pq") == 0) ||
@@ -230,7 +231,7 @@ sluice_status imp_read_base(imp_job *job, sluice_error *err)
 static void accept_json(imp_job *job, co_load_input *input)
 {
     const char *format = input->dialect ? input->dialect->format : job->options.dialect.format;
-    const char *json = strcasestr(format ? imp_format(job, ".%s", format) : imp_base_name(input->path), ".json");
+    const char *json = strcasestr(format ? imp_format(job, ".%s", format) : pf_path_name(input->path), ".json");
 
     if (!input->format && json && (!json[5] || imp_is_one_of(json + 5, strlen(json + 5), ".gz .zst")))
         input->format = imp_format(job, "jsonl%s", json + 5);
@@ -259,10 +260,9 @@ sluice_status imp_open(imp_job *job, bool expand, sluice_error *err)
         PF_TRY(imp_table_open(job, &job->tables[i], &job->spec.inputs[i], err));
     }
     for (const imp_table *table = job->tables + 1; table < job->tables + count; table++)
-        if (table->format != table[-1].format &&
-            strncmp(table->given.path, table[-1].given.path,
-                    (size_t)(imp_base_name(table->given.path) - table->given.path) +
-                        strcspn(imp_base_name(table->given.path), ".") + 1) == 0)
+        if (table->format != table[-1].format && strncmp(table->given.path, table[-1].given.path,
+                                                         (size_t)(pf_path_name(table->given.path) - table->given.path) +
+                                                             strcspn(pf_path_name(table->given.path), ".") + 1) == 0)
             op_note(job->call, "warning: %s and %s may hold the same rows; both are read", table[-1].given.path,
                     table->given.path);
     if (job->exported)

@@ -2,6 +2,7 @@
  * Naming conventions of published graphs: which columns are ids, endpoints and labels, and what types are called.
  */
 #include "ops/import/infer.h"
+#include "platform/files/path.h"
 #include <strings.h>
 
 #define FOLDED 264
@@ -261,12 +262,6 @@ void imp_find_layout(const imp_job *job, const imp_table *table, imp_layout *lay
 
 /* ---- types ---- */
 
-const char *imp_base_name(const char *path)
-{
-    const char *slash = strrchr(path, '/');
-    return slash ? slash + 1 : path;
-}
-
 const char *imp_valid_name(imp_job *job, wk_name text)
 {
     char name[201];
@@ -298,7 +293,7 @@ static bool is_part_name(const char *name)
 
 const char *imp_file_stem(imp_job *job, const char *path)
 {
-    const char *name = imp_base_name(path);
+    const char *name = pf_path_name(path);
     char stem[FOLDED];
 
     if (name > path + 1 && is_part_name(name)) {

@@ -3,6 +3,7 @@
  * lacks. Their values are inferred like CSV fields. The Parquet reader does this itself.
  */
 #include "ops/import/infer.h"
+#include "platform/files/path.h"
 #include <stdlib.h>
 
 typedef struct imp_partition {
@@ -35,8 +36,8 @@ static sluice_status add_column(imp_job *job, imp_table *table, const char *name
 /* The directory that ends at `end` in the table's path, after its parents. */
 static sluice_status add_directory(imp_job *job, imp_table *table, const char *end, sluice_error *err)
 {
-    const char *path = table->given.path, *slash = memrchr(path, '/', (size_t)(end - path));
-    const char *start = slash ? slash + 1 : path, *equals = memchr(start, '=', (size_t)(end - start));
+    const char *path = table->given.path, *start = pf_path_name_before(path, end);
+    const char *slash = pf_path_separator_before(path, start), *equals = memchr(start, '=', (size_t)(end - start));
     imp_partition **last = &table->partitions;
 
     if (!equals || equals == start)
@@ -62,7 +63,7 @@ static sluice_status add_directory(imp_job *job, imp_table *table, const char *e
 sluice_status imp_find_partitions(imp_job *job, sluice_error *err)
 {
     for (imp_table *table = job->tables; table < job->tables + job->table_count; table++) {
-        const char *slash = strrchr(table->given.path, '/');
+        const char *slash = pf_path_separator_before(table->given.path, pf_path_name(table->given.path));
         /* --infer describes a load, which does not read them. */
         if (slash && !job->schema_only && table->format != WK_FORMAT_ARROW && !table->converted)
             PF_TRY(add_directory(job, table, slash, err));

@@ -2,6 +2,7 @@
  * Reads a plan (docs/importing.md): the options of its inputs, its schema and its mappings. Unknown members are errors.
  */
 #include "ops/import/infer.h"
+#include "platform/files/path.h"
 #include "store/schema/labels.h"
 #include <inttypes.h>
 
@@ -197,8 +198,8 @@ static sluice_status match_entry(imp_job *job, const co_load_input *input, const
     bool tie = true;
 
     IMP_EACH (const st_node, entry, op_member_first(st_tree_root(job->tree), "inputs")) {
-        const char *file = op_member_text(entry, "file"), *name = imp_base_name(file);
-        int score = strcmp(file, input->path) == 0 ? 3 : strcmp(name, imp_base_name(input->path)) == 0 ? 2 : 0;
+        const char *file = op_member_text(entry, "file"), *name = pf_path_name(file);
+        int score = strcmp(file, input->path) == 0 ? 3 : strcmp(name, pf_path_name(input->path)) == 0 ? 2 : 0;
         bool maps = !input->type[0];
         IMP_EACH (const st_node, mapping, op_member_first(entry, "mappings"))
             maps |= op_member_text(mapping, "type") && strcmp(op_member_text(mapping, "type"), input->type) == 0;

@@ -8,6 +8,7 @@
  * An import succeeds only if no question was recorded; assumptions without one are decisions, and are reported.
  */
 #include "ops/import/questions.h"
+#include "platform/files/path.h"
 
 #define ROUNDS_MAX 256u
 
@@ -260,7 +261,7 @@ static sluice_status refuse(imp_job *job, sluice_error *err)
     IMP_EACH (const question, q, first->next ? first : NULL) {
         op_note(job->call, "question %u: %s%s%s", ++count, q->error.text, q->error.hint[0] ? "; " : "", q->error.hint);
         if (q != first && q->file && strcmp(q->file, last) != 0 && strlen(files) < sizeof err->text)
-            files = imp_format(job, "%s%s%s", files, files[0] ? ", " : " about ", imp_base_name(last = q->file));
+            files = imp_format(job, "%s%s%s", files, files[0] ? ", " : " about ", pf_path_name(last = q->file));
     }
     if (!err)
         return first->error.code;

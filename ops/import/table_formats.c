@@ -3,6 +3,7 @@
  * current, so reading the files would bring deleted rows back.
  */
 #include "ops/import/infer.h"
+#include "platform/files/path.h"
 
 #define SNAPSHOT "write its current rows to one file, and load that: "
 
@@ -24,7 +25,7 @@ static const struct table_format {
 
 static sluice_status stop_at_log(void *context, const char *path, bool listed, sluice_error *err)
 {
-    const char *suffix = context, *found = strstr(imp_base_name(path), suffix);
+    const char *suffix = context, *found = strstr(pf_path_name(path), suffix);
     (void)err;
     return listed && found ? SLUICE_ALREADY_EXISTS : SLUICE_OK;
 }
@@ -52,12 +53,14 @@ sluice_status imp_refuse_table_formats(imp_job *job, sluice_error *err)
     const char *previous = "";
 
     for (size_t i = 0; i < job->inputs.length / sizeof *inputs && !job->options.dialect.format; i++) {
-        const char *path = inputs[i].path;
-        if (inputs[i].scratch || !strcasestr(imp_base_name(path), ".parquet"))
+        if (inputs[i].scratch || !strcasestr(pf_path_name(inputs[i].path), ".parquet"))
             continue;
+        char *path;
+        IMP_NEW(job, path, strlen(inputs[i].path) + 1);
+        pf_path_use_slashes(memcpy(path, inputs[i].path, strlen(inputs[i].path) + 1));
         bool remote = pf_is_s3_url(path);
         size_t root = remote ? strlen("s3://") + strcspn(path + strlen("s3://"), "/") + 1 : 0;
-        for (size_t length; root <= (size_t)(imp_base_name(path) - path); root += length + 1) {
+        for (size_t length; root <= (size_t)(pf_path_name(path) - path); root += length + 1) {
             length = strcspn(path + root, "/");
             bool checked = *previous && strncmp(previous, path, root) == 0 && strncmp(path + root, "data/", 5) != 0;
             if (!checked && length > 0 && !strstr(path + root, "../") &&

@@ -135,7 +135,11 @@ static sluice_status open_path(export_job *job, const char *stem, const char *do
 /* `type` NULL: all types, as GraphML. */
 static sluice_status open_file(export_job *job, const st_type_def *type, pf_output **ret_out, sluice_error *err)
 {
-    return open_path(job, type ? type->name : "graph", ".", "", ret_out, err);
+    char stem[OP_EXPORT_STEM_MAX] = "graph";
+
+    if (type)
+        PF_TRY(op_export_stem(st_snapshot_view(job->call->snapshot)->schema, type, stem, err));
+    return open_path(job, stem, ".", "", ret_out, err);
 }
 
 static sluice_status close_file(export_job *job, pf_output *out, sluice_status status, sluice_error *err)
@@ -246,7 +250,11 @@ static sluice_status report_files(op_call *call, bool one_file, const exported *
             op_put_number(json, name, files[i].rows);
             continue;
         }
+        char stem[OP_EXPORT_STEM_MAX] = "graph";
+        if (!one_file)
+            PF_TRY(op_export_stem(schema, &schema->types[i], stem, err));
         op_put_object(json, name);
+        op_put_text(json, "stem", stem);
         op_put_text(json, "extension", extensions[op_number(call, "format")]);
         op_put_number(json, "rows", files[i].rows);
         op_put_number(json, "bytes", files[i].bytes);

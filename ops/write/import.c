@@ -18,6 +18,7 @@
 #include "ops/table.h"
 #include "ops/write/inputs.h"
 #include "ops/write/schema.h"
+#include "platform/files/path.h"
 #include "platform/files/user_tree.h"
 #include "platform/process/watch.h"
 #include "platform/s3/s3.h"
@@ -69,10 +70,8 @@ static void name_target(char *message)
     static const char suffix[] = ".draft/graph";
 
     for (char *end; (end = strstr(message, suffix));) {
-        char *dot = end;
+        char *dot = message + (pf_path_name_before(message, end) - message);
         memmove(end, end + strlen(suffix), strlen(end + strlen(suffix)) + 1);
-        while (dot > message && dot[-1] != '/')
-            dot--;
         if (*dot == '.')
             memmove(dot, dot + 1, strlen(dot));
     }

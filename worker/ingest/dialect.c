@@ -1,4 +1,5 @@
 #include "worker/ingest/dialect.h"
+#include "platform/files/path.h"
 
 #include "store/arrow/input.h"
 #include "store/format/utf8.h"
@@ -64,8 +65,7 @@ static size_t take_packing(const char *name, wk_packing *packing)
 static sluice_status find_format(const char *format, const char *path, const extension **ret_extension,
                                  wk_packing *ret_packing, sluice_error *err)
 {
-    const char *slash = strrchr(path, '/');
-    const char *name = slash ? slash + 1 : path;
+    const char *name = pf_path_name(path);
 
     *ret_packing = WK_PACKING_NONE;
     size_t length = take_packing(name, ret_packing);

@@ -1,5 +1,6 @@
 #include "worker/ingest/parquet.h"
 #include "platform/duckdb.h"
+#include "platform/files/path.h"
 #include "platform/files/user_file.h"
 #include "platform/process/memory.h"
 #include "store/arrow/c_stream.h"
@@ -227,7 +228,7 @@ static bool has_column(const wk_parquet *file, const char *name, size_t length)
 /* The columns of the directory that ends at `end` in the file's path, after those of its parents. */
 static sluice_status add_partition(wk_parquet *file, const char *end, sluice_error *err)
 {
-    const char *slash = memrchr(file->path, '/', (size_t)(end - file->path)), *name = slash ? slash + 1 : file->path;
+    const char *name = pf_path_name_before(file->path, end), *slash = pf_path_separator_before(file->path, name);
     const char *equals = memchr(name, '=', (size_t)(end - name));
 
     if (!equals || equals == name)
@@ -285,8 +286,9 @@ static sluice_status read_schema(wk_parquet *file, sluice_error *err)
          number++)
         PF_TRY(pf_buffer_append_format(&file->select, err, "%s #%u%s", number ? "," : "", number + 1,
                                        column->traits & WK_PARQUET_VARIANT ? "::JSON" : ""));
-    if (file->path && strchr(file->path, '/'))
-        PF_TRY(add_partition(file, strrchr(file->path, '/'), err));
+    const char *slash = file->path ? pf_path_separator_before(file->path, pf_path_name(file->path)) : NULL;
+    if (slash)
+        PF_TRY(add_partition(file, slash, err));
     return pf_buffer_append_format(&file->select, err, " FROM read_parquet%c", '\0');
 }
 
