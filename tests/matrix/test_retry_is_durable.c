@@ -140,7 +140,7 @@ static unsigned retry_after_each_death(const load_fixture *base, const matrix_wr
         }
         pf_sim_disk_free(f.disk);
     }
-    if (windows == 0)
+    if (windows == 0 && !pf_sim_ntfs_is_default()) /* there a ref is durable as soon as it has its name */
         fail_msg("%s is never visible before it is durable", first->name);
     recording_free(&deaths);
     pf_sim_disk_free(ready.disk);

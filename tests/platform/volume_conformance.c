@@ -184,7 +184,7 @@ static void a_list_is_in_byte_order_and_stops_on_demand(const conformance_place 
     names seen = {.left = 100};
 
     put(volume, "b", "", 0);
-    put(volume, "B", "", 0);
+    put(volume, "Z", "", 0);
     put(volume, "\xc3\xa4", "", 0);
     put(volume, "10", "", 0);
     put(volume, "9", "", 0);
@@ -192,7 +192,7 @@ static void a_list_is_in_byte_order_and_stops_on_demand(const conformance_place 
     ASSERT_OK(pf_make_folder(volume, "a", &err));
     put(volume, "a/inner", "", 0);
     ASSERT_OK(pf_list(volume, "", note_name, &seen, &err));
-    assert_string_equal(seen.text, ".hidden 10 9 B a/ b \xc3\xa4 ");
+    assert_string_equal(seen.text, ".hidden 10 9 Z a/ b \xc3\xa4 ");
     seen = (names){.left = 2};
     ASSERT_FAILS(SLUICE_CANCELLED, pf_list(volume, ".", note_name, &seen, &err));
     assert_string_equal(seen.text, ".hidden 10 ");

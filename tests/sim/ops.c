@@ -48,6 +48,8 @@ sluice_status sim_open(sim_run *run, uint32_t process, pf_access access, st_grap
     pf_volume *volume = NULL;
     PF_TRY(pf_sim_actor(run->disk, "g", &volume, err));
     pf_sim_set_process(volume, process);
+    if (process == UINT32_MAX) /* the oracle reads while clients are stopped in the middle of testing a lock */
+        pf_sim_set_observer(volume);
     return co_graph_open_on(volume, access, &ad_registry, ret_graph, err);
 }
 

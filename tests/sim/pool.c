@@ -12,7 +12,7 @@
 void sim_pool_begin(sim_run *run)
 {
     const shm_config config = {SIM_WORKERS_MAX, 4, 64, 16};
-    if (!run->plan->pool)
+    if (!run->plan->pool || pf_sim_ntfs_is_default()) /* Windows has no pools */
         return;
     PF_ALWAYS(run->pool_count < SIM_POOLS_MAX);
     sim_pool *pool = calloc(1, sizeof *pool);

@@ -205,6 +205,8 @@ static void on_call(void *context, pf_volume *volume, bool changes, const char *
     sim_trace(run, "%" PRIu64 " %u %s%s %s", step, actor->number, changes ? "" : "(", doing, path);
     actor->calls++;
     run->counts->calls++;
+    for (uint32_t i = 0; i < run->left_count && pf_sim_has_late_locks(run->disk); i++)
+        run->left[i].step = fibers_now(run->fibers); /* nobody can tell yet that its owner is dead */
     if (changes)
         sim_invariants_at_call(run, actor, path);
     if (changes && strncmp(path, "tables/", 7) == 0 && strlen(path) < sizeof actor->staged && strchr(path + 7, '.'))

@@ -155,7 +155,8 @@ static void every_history_keeps_its_promises(void **state)
         run_seed(seed, counts);
     if (all_failed > 0)
         fail_msg("%u of %" PRIu64 " histories failed", all_failed, count);
-    if (count >= HISTORIES_LEDGER && sim_ledger_print(counts) > 0) { /* fewer need not reach everything, some more do */
+    /* Fewer need not reach everything, nor those without pools; some more do. */
+    if (count >= HISTORIES_LEDGER && !pf_sim_ntfs_is_default() && sim_ledger_print(counts) > 0) {
         for (uint64_t seed = first + count; seed < first + count + HISTORIES_LEDGER; seed++)
             run_seed(seed, counts);
         assert_int_equal(sim_ledger_print(counts), 0);

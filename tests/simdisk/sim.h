@@ -22,6 +22,15 @@
  * LIVE_WRITER_CONTENTION at once, after moving the simulated clock (pf_sim_world_install) to the deadline when there is
  * one. A scheduler that runs each process as a coroutine changes that: it is told of every call before it happens, and
  * of every wait (pf_sim_set_turns).
+ *
+ * A disk may have NTFS's rules instead of Linux's. Its actors then run the Windows volume's platform/volume/volume_ntfs.c.
+ *   - Locks are mandatory, stack, conflict within one handle too, and are released only by their exact range.
+ *   - Under a scheduler, each lock that a dead process or a closed handle still holds is released by itself, some calls
+ *     later or when a process waits.
+ *   - A mapped file cannot be deleted. An open one keeps its name until it is closed, but cannot be opened again.
+ *   - A directory cannot be renamed while a file below it is open or mapped.
+ *   - Reserved names, and names that differ only in case, are refused.
+ *   - Syncing a directory makes nothing durable. A write-through rename makes its file, and all changes of names so far.
  */
 #ifndef TESTS_SIMDISK_SIM_H
 #define TESTS_SIMDISK_SIM_H
@@ -44,6 +53,12 @@ typedef enum pf_sim_loss {
 
 sluice_status pf_sim_disk_new(uint64_t seed, pf_sim_disk **ret_disk, sluice_error *err);
 void pf_sim_disk_free(pf_sim_disk *disk);
+/* Do new disks have NTFS's rules? They do if SLUICE_SIM_NTFS is set. */
+bool pf_sim_ntfs_is_default(void);
+/* Is the release of some lock overdue? */
+bool pf_sim_has_late_locks(const pf_sim_disk *disk);
+/* Exempts an actor without open files from NTFS's rules: a test's observer, which neither blocks nor is blocked. */
+void pf_sim_set_observer(pf_volume *volume);
 /* An exact copy of the disk (cache and synced state), without actors: to try several crash states of one history. */
 sluice_status pf_sim_disk_clone(const pf_sim_disk *disk, uint64_t seed, pf_sim_disk **ret_disk, sluice_error *err);
 /* A new actor whose volume root is the folder `root` of the disk, made when absent (and durable). */

@@ -124,13 +124,33 @@ void pf_sim_link(pf_sim_disk *disk, uint32_t slot, bool add)
     change_live(disk, slot, &disk->slots[slot].links, add);
 }
 
+static void finish_deletion(pf_sim_disk *disk, uint32_t slot)
+{
+    const uint32_t folder = disk->slots[slot].parent;
+    const sim_entry *entry = pf_sim_look(disk, folder)->names.at;
+
+    while (entry->slot != slot)
+        entry++;
+    char *name = pf_sim_copy_text(entry->name);
+    disk->slots[slot].doomed = false;
+    pf_sim_names_drop(disk, folder, name, slot);
+    free(name);
+}
+
 void pf_sim_handle(pf_sim_disk *disk, uint32_t slot, bool add)
 {
     change_live(disk, slot, &disk->slots[slot].handles, add);
+    if (disk->slots[slot].doomed && disk->slots[slot].handles == 0)
+        finish_deletion(disk, slot);
     pf_sim_release(disk, slot);
 }
 
 /* ---- the disk ---- */
+
+bool pf_sim_ntfs_is_default(void)
+{
+    return getenv("SLUICE_SIM_NTFS") != NULL;
+}
 
 sluice_status pf_sim_disk_new(uint64_t seed, pf_sim_disk **ret_disk, sluice_error *err)
 {
@@ -140,6 +160,7 @@ sluice_status pf_sim_disk_new(uint64_t seed, pf_sim_disk **ret_disk, sluice_erro
         return pf_fail_memory(err);
     disk->references = 1;
     disk->random = seed;
+    disk->ntfs = pf_sim_ntfs_is_default();
     disk->failed_sync = PF_SIM_LOSE_ALL;
     (void)pf_sim_slot_new(disk, true);
     disk->slots[SIM_ROOT].links = 1;
@@ -178,16 +199,17 @@ sluice_status pf_sim_disk_clone(const pf_sim_disk *disk, uint64_t seed, pf_sim_d
     clone->actors = NULL;
     clone->turns = NULL;
     clone->locks = NULL;
+    clone->mappings = NULL;
     clone->lock_count = clone->lock_capacity = 0;
     clone->slot_capacity = disk->slot_count;
     clone->slots = pf_sim_grow(NULL, disk->slot_count, sizeof *clone->slots);
     memcpy(clone->slots, disk->slots, disk->slot_count * sizeof *clone->slots);
     pf_sim_changes_copy(disk, clone);
-    for (uint32_t i = 0; i < clone->slot_count; i++) {
+    for (uint32_t i = 0; i < clone->slot_count; i++)
+        if (clone->slots[i].inode != NULL)
+            clone->slots[i].inode->references++;
+    for (uint32_t i = 0; i < clone->slot_count; i++) { /* which may change a folder */
         sim_slot *slot = &clone->slots[i];
-        if (slot->inode == NULL)
-            continue;
-        slot->inode->references++;
         if (slot->handles > 0) {
             slot->handles = 1;
             pf_sim_handle(clone, i, false);

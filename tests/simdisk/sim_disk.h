@@ -70,6 +70,7 @@ typedef struct sim_slot {
     uint32_t handles;                /* open ones of live actors */
     uint32_t pending;                /* changes below that speak of it */
     uint32_t parent, durable_parent; /* of a folder */
+    bool doomed;                     /* NTFS: deleted while open; its name goes with its last handle */
 } sim_slot;
 
 typedef enum sim_change_kind { SIM_ADD, SIM_DROP, SIM_MOVE } sim_change_kind;
@@ -93,11 +94,20 @@ typedef struct sim_file {
 } sim_file;
 
 typedef struct sim_lock {
-    const sim_file *file;
+    const sim_file *file; /* NULL: its release is late */
     uint32_t slot;
     uint64_t start, length;
     pf_lock_mode mode;
+    uint32_t late_by; /* calls */
 } sim_lock;
+
+typedef struct sim_mapping { /* NTFS only */
+    pf_sim_disk *disk;
+    const sim_actor *actor; /* NULL: its volume is closed */
+    uint32_t slot;          /* SIM_NONE: its process is dead */
+    pf_map copy;
+    struct sim_mapping *next;
+} sim_mapping;
 
 struct pf_sim_disk {
     uint32_t references; /* the test and each actor */
@@ -115,6 +125,9 @@ struct pf_sim_disk {
     const pf_sim_turns *turns; /* NULL: one process after the other */
     sim_lock *locks;
     size_t lock_count, lock_capacity;
+    bool ntfs;
+    bool guard_awaited; /* since a lock was last released */
+    sim_mapping *mappings;
 };
 
 /* ---- sim_disk.c ---- */
@@ -171,7 +184,7 @@ void pf_sim_names_add(pf_sim_disk *disk, uint32_t folder, const char *name, uint
 void pf_sim_names_drop(pf_sim_disk *disk, uint32_t folder, const char *name, uint32_t slot);
 void pf_sim_names_move(pf_sim_disk *disk, uint32_t from_folder, const char *from, uint32_t to_folder, const char *to,
                        uint32_t slot);
-void pf_sim_names_sync(pf_sim_disk *disk, uint32_t folder);
+void pf_sim_names_sync(pf_sim_disk *disk, uint32_t folder); /* SIM_NONE: every folder */
 /* Chooses what of the unsynced changes survives a power loss, and makes the durable image the cached one. */
 void pf_sim_names_lose(pf_sim_disk *disk, pf_sim_loss loss, unsigned keep);
 void pf_sim_changes_free(pf_sim_disk *disk);

@@ -345,8 +345,8 @@ void pf_sim_names_sync(pf_sim_disk *disk, uint32_t folder)
     bool *flags, more = true;
 
     for (size_t i = 0; i < disk->change_count; i++) {
-        disk->changes[i].from_synced |= disk->changes[i].from_folder == folder;
-        disk->changes[i].to_synced |= disk->changes[i].to_folder == folder;
+        disk->changes[i].from_synced |= folder == SIM_NONE || disk->changes[i].from_folder == folder;
+        disk->changes[i].to_synced |= folder == SIM_NONE || disk->changes[i].to_folder == folder;
     }
     while (more && disk->change_count > 0) { /* again: what became durable may set a waiting rename free */
         flags = pf_sim_grow(NULL, disk->change_count, sizeof *flags);

@@ -12,7 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-static const pf_volume_ops sim_ops;
+#define LATE_CALLS_MAX 256u
 
 /* ---- death ---- */
 
@@ -22,16 +22,54 @@ void pf_sim_tell_released(const pf_sim_disk *disk)
         disk->turns->released(disk->turns->context);
 }
 
-void pf_sim_drop_locks(pf_sim_disk *disk, const sim_file *file)
+bool pf_sim_age_locks(pf_sim_disk *disk, uint32_t calls)
 {
     size_t kept = 0, before = disk->lock_count;
 
-    for (size_t i = 0; i < disk->lock_count; i++)
-        if (disk->locks[i].file != file)
-            disk->locks[kept++] = disk->locks[i];
+    for (size_t i = 0; i < before; i++) {
+        sim_lock lock = disk->locks[i];
+        if (!lock.file && lock.late_by <= calls)
+            continue;
+        lock.late_by -= lock.file ? 0 : calls;
+        disk->locks[kept++] = lock;
+    }
     disk->lock_count = kept;
     if (kept != before)
         pf_sim_tell_released(disk);
+    return kept != before;
+}
+
+bool pf_sim_has_late_locks(const pf_sim_disk *disk)
+{
+    for (size_t i = 0; i < disk->lock_count; i++)
+        if (!disk->locks[i].file)
+            return true;
+    return false;
+}
+
+void pf_sim_drop_locks(pf_sim_disk *disk, const sim_file *file)
+{
+    bool held = false;
+
+    for (size_t i = 0; i < disk->lock_count; i++) {
+        if (disk->locks[i].file != file)
+            continue;
+        held = true;
+        disk->locks[i].file = NULL;
+        disk->locks[i].late_by = disk->ntfs && disk->turns ? (uint32_t)(pf_sim_random(disk) % LATE_CALLS_MAX) : 0;
+    }
+    if (held && !pf_sim_age_locks(disk, 0))
+        pf_sim_tell_released(disk); /* those who wait go on to outlast the delay */
+}
+
+/* A mapping outlives its volume, but not its process. */
+static void leave_mappings(const sim_actor *actor)
+{
+    for (sim_mapping *mapping = actor->disk->mappings; mapping != NULL; mapping = mapping->next)
+        if (mapping->actor == actor) {
+            mapping->actor = NULL;
+            mapping->slot = actor->dead ? SIM_NONE : mapping->slot;
+        }
 }
 
 static void kill_actor(sim_actor *actor)
@@ -39,6 +77,7 @@ static void kill_actor(sim_actor *actor)
     if (actor->dead)
         return;
     actor->dead = true;
+    leave_mappings(actor);
     for (sim_file *file = actor->files; file != NULL; file = file->next) {
         pf_sim_drop_locks(actor->disk, file);
         file->open = false;
@@ -50,6 +89,9 @@ void pf_sim_actors_kill(pf_sim_disk *disk)
 {
     for (sim_actor *actor = disk->actors; actor != NULL; actor = actor->next)
         kill_actor(actor);
+    for (sim_mapping *mapping = disk->mappings; mapping != NULL; mapping = mapping->next)
+        mapping->slot = SIM_NONE;
+    (void)pf_sim_age_locks(disk, UINT32_MAX);
 }
 
 sluice_status pf_sim_fail_dead(sluice_error *err)
@@ -85,20 +127,21 @@ static int failure_of(sim_failing *failing)
     return failing->error_number;
 }
 
-/* Others may run now. */
-static void take_turns(sim_actor *actor, bool changes, const char *doing, const char *path)
+void pf_sim_take_turns(sim_actor *actor, bool changes, const char *doing, const char *path)
 {
     const pf_sim_turns *turns = actor->disk->turns;
 
     if (turns && !actor->dead)
         turns->call(turns->context, &actor->base, changes, doing, path);
+    if (actor->disk->ntfs)
+        (void)pf_sim_age_locks(actor->disk, 1);
 }
 
 sluice_status pf_sim_begin_change(sim_actor *actor, const char *doing, const char *path, sim_call *ret_call,
                                   sluice_error *err)
 {
     *ret_call = (sim_call){0};
-    take_turns(actor, true, doing, path);
+    pf_sim_take_turns(actor, true, doing, path);
     if (actor->dead)
         return pf_sim_fail_dead(err);
     if (due(&actor->interrupt)) {
@@ -130,7 +173,7 @@ sluice_status pf_sim_begin_look(sim_actor *actor, const char *doing, const char 
 {
     int error_number;
 
-    take_turns(actor, false, doing, path);
+    pf_sim_take_turns(actor, false, doing, path);
     if (actor->dead)
         return pf_sim_fail_dead(err);
     error_number = failure_of(&actor->look_failing);
@@ -179,7 +222,7 @@ int pf_sim_find_place(const sim_actor *actor, const char *path, sim_place *ret_p
     return 0;
 }
 
-static int find_folder(const sim_actor *actor, const char *path, uint32_t *ret_slot)
+int pf_sim_find_folder(const sim_actor *actor, const char *path, uint32_t *ret_slot)
 {
     int error_number;
 
@@ -247,7 +290,7 @@ static sluice_status do_open(pf_volume *volume, const char *path, pf_access acce
 
     PF_TRY(pf_sim_begin_look(actor, "opening", path, err));
     error_number = pf_sim_find_place(actor, path, &place);
-    if (error_number == 0 && place.slot == SIM_NONE)
+    if (error_number == 0 && (place.slot == SIM_NONE || actor->disk->slots[place.slot].doomed))
         error_number = ENOENT;
     if (error_number == 0 && pf_sim_look(actor->disk, place.slot)->folder)
         error_number = EISDIR;
@@ -340,7 +383,7 @@ static sluice_status do_sync_dir(pf_volume *volume, const char *path, sluice_err
 
     PF_TRY(pf_sim_begin_change(actor, "syncing the folder", path, &call, err));
     if (call.error_number == 0)
-        call.error_number = find_folder(actor, path, &slot);
+        call.error_number = pf_sim_find_folder(actor, path, &slot);
     if (call.error_number != 0)
         status = pf_volume_fail(err, call.error_number, "syncing the folder", path);
     else
@@ -358,7 +401,7 @@ static sluice_status do_list(pf_volume *volume, const char *path, pf_list_fn *ea
     int error_number;
 
     PF_TRY(pf_sim_begin_look(actor, "listing", path, err));
-    error_number = find_folder(actor, path, &slot);
+    error_number = pf_sim_find_folder(actor, path, &slot);
     if (error_number != 0)
         return pf_volume_fail(err, error_number, "listing", path);
     pf_sim_entries_copy(&pf_sim_look(actor->disk, slot)->names, &names); /* the callback may change the folder */
@@ -399,6 +442,8 @@ static sluice_status do_stat_path(pf_volume *volume, const char *path, pf_stat *
         error_number = ENOENT;
     if (error_number == 0)
         error_number = walk(actor->disk, actor->root, path, &slot);
+    if (error_number == 0 && actor->disk->slots[slot].doomed)
+        error_number = ENOENT;
     if (error_number != 0)
         return pf_volume_fail(err, error_number, "examining", path);
     pf_sim_fill_stat(actor->disk, slot, ret_stat);
@@ -444,6 +489,7 @@ static void do_close(pf_volume *volume)
     while (*at != actor)
         at = &(*at)->next;
     *at = actor->next;
+    leave_mappings(actor);
     pf_sim_disk_free(actor->disk);
     free(actor->root_path);
     free(actor);
@@ -486,7 +532,8 @@ sluice_status pf_sim_actor(pf_sim_disk *disk, const char *root, pf_volume **ret_
     actor = calloc(1, sizeof *actor);
     if (actor == NULL)
         return pf_fail_memory(err);
-    actor->base = (pf_volume){.ops = &sim_ops, .access = PF_WRITE, .simulated = true};
+    actor->base =
+        (pf_volume){.ops = disk->ntfs ? pf_sim_ntfs_ops() : &pf_sim_ops, .access = PF_WRITE, .simulated = true};
     actor->disk = disk;
     actor->root = slot;
     actor->root_path = pf_sim_copy_text(root);
@@ -555,6 +602,13 @@ void pf_sim_kill_process(pf_sim_disk *disk, uint32_t process)
 void pf_sim_set_turns(pf_sim_disk *disk, const pf_sim_turns *turns)
 {
     disk->turns = turns;
+    (void)pf_sim_age_locks(disk, UINT32_MAX);
+}
+
+void pf_sim_set_observer(pf_volume *volume)
+{
+    PF_ALWAYS(sim_actor_of(volume)->files == NULL);
+    volume->ops = &pf_sim_ops;
 }
 
 void pf_sim_kill(pf_volume *volume)
@@ -562,7 +616,7 @@ void pf_sim_kill(pf_volume *volume)
     kill_actor(sim_actor_of(volume));
 }
 
-static const pf_volume_ops sim_ops = {
+const pf_volume_ops pf_sim_ops = {
     .close = do_close,
     .check_identity = do_check_identity,
     .sync_name = do_sync_name,

@@ -60,6 +60,11 @@ static inline sim_file *sim_file_of(pf_file *file)
     return (sim_file *)file;
 }
 
+extern const pf_volume_ops pf_sim_ops;
+const pf_volume_ops *pf_sim_ntfs_ops(void); /* volume_sim_ntfs.c */
+
+/* Others may run now. */
+void pf_sim_take_turns(sim_actor *actor, bool changes, const char *doing, const char *path);
 /* Brackets of a call that changes something. The first refuses a dead actor, counts, and strikes; the last is the
  * answer. */
 sluice_status pf_sim_begin_change(sim_actor *actor, const char *doing, const char *path, sim_call *ret_call,
@@ -70,13 +75,17 @@ sluice_status pf_sim_begin_look(sim_actor *actor, const char *doing, const char 
 sluice_status pf_sim_fail_dead(sluice_error *err);
 /* The place of a name below the actor's root; 0 or an errno. */
 int pf_sim_find_place(const sim_actor *actor, const char *path, sim_place *ret_place);
+int pf_sim_find_folder(const sim_actor *actor, const char *path, uint32_t *ret_slot);
 void pf_sim_fill_stat(const pf_sim_disk *disk, uint32_t slot, pf_stat *ret_stat);
 /* Tells the scheduler that a lock was let go of. */
 void pf_sim_tell_released(const pf_sim_disk *disk);
 void pf_sim_drop_locks(pf_sim_disk *disk, const sim_file *file);
+/* So many calls pass for the locks whose release is late. True if one was released. */
+bool pf_sim_age_locks(pf_sim_disk *disk, uint32_t calls);
 
 /* ---- volume_sim_file.c ---- */
 
+void pf_sim_add_lock(pf_sim_disk *disk, const sim_file *file, uint64_t start, uint64_t length, pf_lock_mode mode);
 sluice_status pf_sim_op_read(pf_file *file, uint64_t offset, void *bytes, size_t length, size_t *ret_got,
                              sluice_error *err);
 sluice_status pf_sim_op_read_medium(pf_file *file, uint64_t offset, void *bytes, size_t length, size_t *ret_got,

@@ -193,6 +193,16 @@ static bool meets_other(const pf_sim_disk *disk, const sim_file *file, uint64_t 
     return false;
 }
 
+void pf_sim_add_lock(pf_sim_disk *disk, const sim_file *file, uint64_t start, uint64_t length, pf_lock_mode mode)
+{
+    if (disk->lock_count == disk->lock_capacity) {
+        disk->lock_capacity = disk->lock_capacity == 0 ? 16 : disk->lock_capacity * 2;
+        disk->locks = pf_sim_grow(disk->locks, disk->lock_capacity, sizeof *disk->locks);
+    }
+    disk->locks[disk->lock_count++] =
+        (sim_lock){.file = file, .slot = file->slot, .start = start, .length = length, .mode = mode};
+}
+
 sluice_status pf_sim_op_lock_try(pf_file *base, uint64_t start, uint64_t length, pf_lock_mode mode, bool *ret_busy,
                                  sluice_error *err)
 {
@@ -201,14 +211,8 @@ sluice_status pf_sim_op_lock_try(pf_file *base, uint64_t start, uint64_t length,
 
     PF_TRY(look_at_file(base, "locking", err));
     *ret_busy = meets_other(disk, file, start, length, mode);
-    if (*ret_busy)
-        return SLUICE_OK;
-    if (disk->lock_count == disk->lock_capacity) {
-        disk->lock_capacity = disk->lock_capacity == 0 ? 16 : disk->lock_capacity * 2;
-        disk->locks = pf_sim_grow(disk->locks, disk->lock_capacity, sizeof *disk->locks);
-    }
-    disk->locks[disk->lock_count++] =
-        (sim_lock){.file = file, .slot = file->slot, .start = start, .length = length, .mode = mode};
+    if (!*ret_busy)
+        pf_sim_add_lock(disk, file, start, length, mode);
     return SLUICE_OK;
 }
 
