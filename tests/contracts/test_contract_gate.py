@@ -83,6 +83,11 @@ class OfTheTree(unittest.TestCase):
         self.edited("platform/volume/preflight.c", '{0x2fc12fc1, false, "zfs"', '{0x2fc12fc1, true, "zfs"', "platform/volume/preflight.c", "zfs")
         self.edited(gate.CONTRACT, "| supported | ext4,", "| supported | zfs, ext4,", gate.CONTRACT, "zfs")
 
+    def test_windows_stays_experimental(self):
+        self.damaged(lambda matrix: self.row(matrix, "systems", "windows").pop("partial"), "systems/windows", "in part")
+        for path in (gate.CONTRACT, "README.md"):
+            self.rejected({path: SOURCE.text(path).replace("never on Windows", "and on Windows")}, path, "experimental", parts=("claims",))
+
     def test_a_failpoint_needs_a_cell(self):
         self.edited("platform/failpoint.h", '    X(ARM_AFTER, "arm.after")', '    X(ARM_LATER, "arm.later")', "arm.later", "is missing")
         self.edited("platform/failpoint.h", '    X(ARM_AFTER, "arm.after")', '    X(ARM_LATER, "arm.later")', "arm.after", "does not belong")
