@@ -182,7 +182,13 @@ sluice_status pf_ntfs_remove(pf_volume *volume, const char *path, sluice_error *
 
     if (pf_is_discarded(path))
         return ops->erase(volume, path, err);
-    PF_TRY(discard(volume, path, discarded, err));
+    sluice_status status = discard(volume, path, discarded, err);
+    /* A rename can take space, and removing the reserve is how a graph gets some. */
+    if ((status == SLUICE_NO_SPACE || status == SLUICE_QUOTA) && ops->erase(volume, path, NULL) == SLUICE_OK) {
+        pf_error_clear(err);
+        return SLUICE_OK;
+    }
+    PF_TRY(status);
     (void)ops->erase(volume, discarded, NULL); /* the name is free; gc tries again, and reports a failure */
     return SLUICE_OK;
 }

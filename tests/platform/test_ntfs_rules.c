@@ -8,8 +8,10 @@
 #include "tests/support/test.h"
 #include "volume_conformance.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 static sluice_error err;
 static pf_sim_disk *disk;
@@ -252,6 +254,14 @@ static void a_mapped_file_cannot_be_deleted_so_it_waits_in_the_trash(void **stat
     pf_unmap(&map);
 }
 
+static void a_file_is_removed_from_a_disk_that_is_too_full_for_a_rename(void **state)
+{
+    (void)state;
+    pf_sim_fail_at(mine, 1, ENOSPC, 1);
+    ASSERT_OK(pf_remove(mine, "d/a", &err));
+    assert_false(sim_exists(disk, "d/a"));
+}
+
 static void a_directory_in_use_cannot_be_renamed(void **state)
 {
     pf_map map;
@@ -315,6 +325,7 @@ int main(void)
         CASE(locks_are_released_late_unless_they_are_unlocked),
         CASE(a_deleted_file_keeps_its_name_while_open_so_the_port_moves_it_first),
         CASE(a_mapped_file_cannot_be_deleted_so_it_waits_in_the_trash),
+        CASE(a_file_is_removed_from_a_disk_that_is_too_full_for_a_rename),
         CASE(a_directory_in_use_cannot_be_renamed),
         CASE(reserved_names_and_twins_in_case_are_refused),
         CASE(only_a_write_through_rename_is_a_barrier_so_a_directory_sync_makes_one),
