@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Windows's paths and names above the platform. On Linux a backslash is part of a file's name, so the files are flat."""
+"""Windows's paths and names above the platform. To Linux, a path with backslashes is one file's name."""
 
 import os
 import re
@@ -15,15 +15,15 @@ class WindowsPaths(ProgramTest):
     def test_an_export_avoids_reserved_names_and_twins_and_is_imported_everywhere(self):
         names = PLAIN + UNFIT
         self.init({"nodes": {name: {"key": "id", "properties": {"id": "int64"}} for name in names}, "edges": {}})
-        self.load(*[f"{name}={self.write(f'{i}.csv', 'id' + chr(10) + str(i))}" for i, name in enumerate(names)])
+        self.load(*[name + "=" + self.write(f"{i}.csv", f"id\n{i}\n") for i, name in enumerate(names)])
         self.done("export", "G", "linux")
         self.assertCountEqual(os.listdir(self.path("linux")), [name + ".csv" for name in names] + [".schema.csv.json"])
 
         printed = re.findall(r"^out/(.*): 1 rows", self.done("export", "G", "out", env=WINDOWS).out, re.M)
         self.assertCountEqual(os.listdir(self.path("out")), printed + [".schema.csv.json"])
         self.assertEqual(len({name.upper() for name in printed}), len(names))
-        self.assertCountEqual([re.sub("=[0-9a-f]{8}", "=", name) for name in printed],
-                              [name + ".csv" for name in PLAIN] + [re.sub("[.?*|]", "+", name) + "=.csv" for name in UNFIT])
+        stems = PLAIN + [re.sub("[.?*|]", "+", name) + "=" for name in UNFIT]
+        self.assertCountEqual([re.sub("=[0-9a-f]{8}", "=", name) for name in printed], [s + ".csv" for s in stems])
         for graph, env in (("linux", None), ("windows", WINDOWS)):
             self.assertNotIn("inferred", self.done("import", graph + ".graph", "out", env=env).err)
             self.done("export", graph + ".graph", graph + ".again")
@@ -37,6 +37,11 @@ class WindowsPaths(ProgramTest):
         self.done("load", "G", "cities=" + self.write("C:\\a=b\\more.csv", "id\n3\n"), env=WINDOWS)
         self.assertEqual(self.rows("cities"), [{"id": 2}, {"id": 3}])
         self.assertIn("not a valid type name", self.run_program("import", "H", path).err)  # TYPE=FILE on Linux
+
+        self.done("export", "G", "out", "--format", "parquet")
+        os.rename(self.path("out/cities.parquet"), self.path("C:year=2021\\more.parquet"))
+        self.done("load", "G", "people=C:year=2021\\more.parquet", env=WINDOWS)
+        self.assertEqual({row["id"]: row["year"] for row in self.rows("people")}, {1: 2020, 2: 2021, 3: 2021})
 
 
 if __name__ == "__main__":

@@ -15,7 +15,9 @@ from support.program import SANITIZED, main, seed_of_run
 LONG = bool(os.environ.get("SLUICE_LONG"))
 DICE = random.Random(seed_of_run())
 QUICK = ["test_checkpoint", "test_statement_sim", "test_fail_at_every_call", "test_retry_is_durable"]
-SLOW = ["test_power_loss", "test_die_at_every_call", "test_backup", "test_branch_control", "test_retention"]
+SLOW = ["test_power_loss", "test_die_at_every_call", "test_backup", "test_backup_collect", "test_branch_control",
+        "test_retention", "test_optimize", "test_init", "test_refs", "test_index_files", "test_merge_deaths",
+        "test_mutate_crash", "test_fold_crash", "test_statement_crash", "test_schema_change"]
 
 
 class Sweeps(unittest.TestCase):
@@ -23,8 +25,9 @@ class Sweeps(unittest.TestCase):
         """Returns its output."""
         settings = {name: str(value) for name, value in {"SLUICE_SIM_NTFS": 1, **settings}.items()}
         inherited = {name: value for name, value in os.environ.items() if name != "SLUICE_LONG"}
-        done = subprocess.run([os.path.join(os.environ["SLUICE_BUILD_DIR"], "tests", program)], env={**inherited, **settings},
-                              text=True, errors="replace", stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
+        done = subprocess.run([os.path.join(os.environ["SLUICE_BUILD_DIR"], "tests", program)], text=True,
+                              env={**inherited, **settings}, errors="replace",
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
         self.assertEqual(done.returncode, 0, f"{settings} {program}\n{done.stdout[-4000:]}")
         return done.stdout
 

@@ -34,11 +34,12 @@ static bool folding_commit(graph_fixture *fixture, const uint64_t *rows, uint32_
         st_append_outcome outcome = ST_APPEND_NOT;
         pf_sha256 digest;
         done = lk_take(fixture->locks, LK_BYTE_PUBLISH, PF_LOCK_EXCLUSIVE, pf_deadline_in_ms(1000), &err) == SLUICE_OK;
-        if (done)
+        if (done) {
             done =
                 st_generation_build(fixture->graph, view, deltas, 1, 0, &manifest, &attachments, &err) == SLUICE_OK &&
                 st_log_append(fixture->log, &manifest, &attachments, NULL, &outcome, &digest, &err) == SLUICE_OK;
-        lk_release(fixture->locks, LK_BYTE_PUBLISH);
+            lk_release(fixture->locks, LK_BYTE_PUBLISH);
+        }
         pf_buffer_free(&manifest);
         pf_buffer_free(&attachments);
     }
