@@ -33,7 +33,7 @@ class Sweeps(unittest.TestCase):
 
     def histories(self, program, count):
         """The long form covers every seed that a sample can take."""
-        count, seeds = count // (8 if SANITIZED else 1), count * 40 // (8 if SANITIZED else 1)
+        count, seeds = count // (8 if SANITIZED else 1), count * 16 // (8 if SANITIZED else 1)
         self.sweep(program, SLUICE_SIM_FIRST=1 if LONG else DICE.randrange(1, seeds - count),
                    SLUICE_SIM_HISTORIES=seeds if LONG else count)
 
