@@ -2,12 +2,8 @@
  * Plots (see cli/plot.h).
  */
 #include "cli/plot.h"
-#include "cli/hosted.h"
 #include "cli/output.h"
-#include "platform/net/local_socket.h"
 #include <stdlib.h>
-
-#define PATIENCE_MS 2000u /* a reader does not depend on a supervisor */
 
 sluice_status cli_plot(cli_run *run, const char *what, const double *values, uint32_t count, sluice_error *err)
 {
@@ -56,38 +52,4 @@ sluice_status cli_plot_commits(cli_run *run, const cli_plotted_commit *commits, 
     PF_TRY(cli_print(run, err, " s\n"));
     PF_TRY(cli_plot(run, "throughput      ", steps, (uint32_t)step + 1, err));
     return cli_print(run, err, " rows in %lld s\n", (long long)seconds);
-}
-
-static sluice_status plot_recent(cli_run *run, const st_node *graph, sluice_error *err)
-{
-    PF_TRY(cli_print(run, err, "\nthe last 5 minutes of all branches, by the supervisor:\n"));
-    PF_TRY(cli_plot_nodes(run, "throughput      ", st_node_member(graph, "recent_commits"), err));
-    PF_TRY(cli_print(run, err, " commits in 10 s\n"));
-    PF_TRY(cli_plot_nodes(run, "latency of jobs ", st_node_member(graph, "recent_milliseconds"), err));
-    return cli_print(run, err, " ms, 95 of 100\n");
-}
-
-sluice_status cli_plot_hosted(cli_run *run, const char *graph, sluice_error *err)
-{
-    uint64_t device = 0, inode = 0;
-    bool visible = false, hinted = false;
-    co_call *call = NULL;
-    st_tree *tree = NULL;
-    const st_node *result = NULL, *graphs = NULL;
-    sluice_status status = SLUICE_OK;
-    if (run->hosted || pf_folder_identity(graph, &device, &inode, &visible, NULL) != SLUICE_OK)
-        return SLUICE_OK;
-    char *socket = cli_find_socket(graph, &hinted);
-    if (socket && co_call_open(socket, hinted, &call, NULL) == SLUICE_OK &&
-        co_call_bound(call, PATIENCE_MS, NULL) == SLUICE_OK &&
-        co_call_ask(call, "status", "{\"detail\":true}", &tree, &result, NULL) == SLUICE_OK)
-        graphs = st_node_member(result, "graphs");
-    for (const st_node *one = graphs ? graphs->first : NULL; one && status == SLUICE_OK; one = one->next)
-        if (strtoull(cli_node_text(one, "device"), NULL, 10) == device &&
-            strtoull(cli_node_text(one, "inode"), NULL, 10) == inode)
-            status = plot_recent(run, one, err);
-    st_tree_free(tree);
-    co_call_close(call);
-    free(socket);
-    return status;
 }
