@@ -3,9 +3,10 @@
  * SIGBUS later. In builds with failpoints, SLUICE_TEST_BULK spills every block that may.
  */
 #include "platform/files/spill.h"
-#include "platform/files/user_file.h"
+#include "platform/files/user_tree.h"
 #include "platform/process/memory.h"
 #include "platform/volume/allowance.h"
+#include <errno.h>
 #include <fcntl.h>
 #include <sys/mman.h>
 
@@ -87,4 +88,25 @@ bool pf_spill_free(void *block)
     pf_allowance_release(found->bytes);
     *found = blocks[--pf_spilled_blocks];
     return true;
+}
+
+sluice_status pf_spill_map(size_t bytes, void **ret_memory, sluice_error *err)
+{
+    pf_scratch *file = NULL;
+    PF_TRY(pf_scratch_open(&file, err));
+    int fd = pf_scratch_descriptor(file), error_number = posix_fallocate(fd, 0, (off_t)bytes); /* else SIGBUS if full */
+    void *memory = error_number ? NULL : mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+    if (memory == MAP_FAILED)
+        error_number = errno;
+    pf_scratch_close(file);
+    if (error_number)
+        return pf_fail_errno(err, error_number, "a temporary file in TMPDIR");
+    *ret_memory = memory;
+    return SLUICE_OK;
+}
+
+void pf_spill_unmap(void *memory, size_t bytes)
+{
+    if (memory)
+        (void)munmap(memory, bytes);
 }

@@ -11,7 +11,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
-#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -19,6 +18,28 @@ bool pf_path_exists(const char *path)
 {
     struct stat st;
     return lstat(path, &st) == 0;
+}
+
+sluice_status pf_path_folder(const char *path, char **ret_folder, sluice_error *err)
+{
+    const char *slash = strrchr(path, '/');
+    char *here = NULL;
+    int length;
+
+    *ret_folder = NULL;
+    if (path[0] != '/') {
+        here = pf_adopt_text(getcwd(NULL, 0));
+        if (here == NULL)
+            return pf_fail_errno(err, errno, "finding the working directory");
+    }
+    length =
+        asprintf(ret_folder, "%s%s%.*s", here ? here : "", here ? "/" : "", slash ? (int)(slash - path) + 1 : 0, path);
+    free(here);
+    if (length < 0) {
+        *ret_folder = NULL;
+        return pf_fail_memory(err);
+    }
+    return SLUICE_OK;
 }
 
 typedef struct expansion {
@@ -185,27 +206,4 @@ void pf_draft_close(pf_draft *draft)
         (void)rmdir(draft->directory);
     (void)close(draft->lock);
     free(draft);
-}
-
-/* ---- spilled memory ---- */
-
-sluice_status pf_spill_map(size_t bytes, void **ret_memory, sluice_error *err)
-{
-    pf_scratch *file = NULL;
-    PF_TRY(pf_scratch_open(&file, err));
-    int fd = pf_scratch_descriptor(file), error_number = posix_fallocate(fd, 0, (off_t)bytes); /* else SIGBUS if full */
-    void *memory = error_number ? NULL : mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
-    if (memory == MAP_FAILED)
-        error_number = errno;
-    pf_scratch_close(file);
-    if (error_number)
-        return pf_fail_errno(err, error_number, "a temporary file in TMPDIR");
-    *ret_memory = memory;
-    return SLUICE_OK;
-}
-
-void pf_spill_unmap(void *memory, size_t bytes)
-{
-    if (memory)
-        (void)munmap(memory, bytes);
 }
