@@ -2,10 +2,9 @@
 
 #include "store/format/utf8.h"
 #include "store/schema/scalar.h"
-#include <locale.h>
+#include "worker/ingest/date_format.h"
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 #define DIGITS "0123456789"
 
@@ -28,7 +27,7 @@ bool wk_is_null_word(const char *text, size_t length, bool quoted)
                        : length == 2 && (memcmp(text, "\\N", 2) == 0 || memcmp(text, "NA", 2) == 0);
 }
 
-/* It names a whole day, and nothing that strptime reads and discards. */
+/* It names a whole day, with the conversions of wk_date_read. */
 bool wk_date_format_is_valid(const char *format)
 {
     for (const char *at = format; (at = strchr(at, '%')); at += 2)
@@ -45,19 +44,17 @@ static size_t put(char *out, const char *text)
 
 static size_t by_format(const char *format, st_type type, char *text)
 {
-    struct tm tm = {0};
-    locale_t plain = newlocale(LC_ALL_MASK, "C", NULL);
-    const char *end = plain ? strptime_l(text, format, &tm, plain) : NULL;
+    wk_date date;
     bool zoned = strstr(format, "%z");
 
-    if (plain)
-        freelocale(plain);
-    if (!end || *end || tm.tm_year < 1000 - 1900 ||
-        (type == ST_DATE && (tm.tm_hour || tm.tm_min || tm.tm_sec || zoned)))
+    if (!wk_date_read(format, text, &date) || date.year < 1000 ||
+        (type == ST_DATE && (date.hour || date.minute || date.second || zoned)))
         return 0;
-    if (type == ST_DATE)
-        return strftime(text, WK_SPELLED_MAX, "%F", &tm);
-    return strftime(text, WK_SPELLED_MAX, zoned ? "%FT%T%z" : "%FT%T", &tm);
+    (void)snprintf(text, WK_SPELLED_MAX, "%d-%02d-%02dT%02d:%02d:%02d%+05d", date.year, date.month, date.day, date.hour,
+                   date.minute, date.second, date.zone);
+    size_t length = type == ST_DATE ? strlen("2000-01-01") : strlen(text) - (zoned ? 0 : strlen("+0000"));
+    text[length] = '\0';
+    return length;
 }
 
 static size_t by_epoch(unsigned unit, st_type type, char *text, size_t length)
