@@ -49,7 +49,7 @@ sluice_status sql_session_begin(op_call *call, uint64_t memory, bool shared, sql
 
 sluice_status sql_session_open(sql_session *session, const char *allowed_path, sluice_error *err)
 {
-    char spill[PF_SPILL_PATH] = "", settings[256];
+    char spill[PF_SPILL_PATH] = "", settings[2 * PF_SPILL_PATH + 256];
     uint64_t memory = session->memory ? session->memory : pf_memory_available() / 2;
     memory = pf_memory_part(2, 0, memory - memory / 4); /* DuckDB's limit covers only its large buffers */
     unsigned threads = memory / THREAD_BYTES < pf_processors() ? (unsigned)(memory / THREAD_BYTES) : pf_processors();

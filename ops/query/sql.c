@@ -16,6 +16,7 @@
 #include "ops/read/extra_warning.h"
 #include "ops/read/label_warning.h"
 #include "platform/arena.h"
+#include "platform/files/descriptor_path.h"
 #include "platform/process/thread.h"
 #include "platform/process/watch.h"
 #include <stdio.h>
@@ -50,8 +51,8 @@ typedef struct query {
     uint64_t memory, seconds; /* 0: the default */
     pf_watch *watch;
     bool timed_out;
-    pf_scratch *parquet; /* DuckDB writes only to paths; NULL: the result is read */
-    char parquet_path[40];
+    pf_scratch *parquet;                    /* DuckDB writes only to paths; NULL: the result is read */
+    pf_buffer parquet_path;                 /* as an SQL string */
     const sql_parquet_names *parquet_names; /* of an export */
     pf_buffer sql;
     void *statement;
@@ -73,10 +74,13 @@ typedef struct query {
 static sluice_status open_database(void *context, sluice_error *err)
 {
     query *q = context;
-    if (q->parquet)
-        (void)snprintf(q->parquet_path, sizeof q->parquet_path, "'" PF_DESCRIPTOR_PATH "'",
-                       pf_scratch_descriptor(q->parquet));
-    return sql_session_open(q->session, q->parquet_path, err);
+    char path[PF_SPILL_PATH];
+    if (!q->parquet)
+        return sql_session_open(q->session, "", err);
+    (void)pf_descriptor_path(pf_scratch_descriptor(q->parquet), path); /* COPY takes any path literally */
+    PF_TRY(pf_duck_quote(&q->parquet_path, '\'', path, err));
+    PF_TRY(pf_buffer_append(&q->parquet_path, "", 1, err));
+    return sql_session_open(q->session, (const char *)q->parquet_path.data, err);
 }
 
 /* Whether a syntax error, which quotes its line, is about from or to used as a column. Both are keywords. */
@@ -276,7 +280,7 @@ static sluice_status start_parquet(query *q, sluice_error *err)
     st_column_builder *builders[2] = {0}; /* of DESCRIBE's names and types */
     st_column names, types;
     pf_buffer text = {0};
-    char target[128];
+    char target[2 * PF_SPILL_PATH + 64];
     sluice_status status;
     if (q->is_plan)
         return pf_fail(err, SLUICE_USAGE, "a plan cannot be written as Parquet: choose another --format");
@@ -297,7 +301,8 @@ static sluice_status start_parquet(query *q, sluice_error *err)
     q->sql.length = 0;
     for (uint64_t row = 0; row < names.length; row++)
         PF_GOTO(status, done, append_parquet_column(q, &names, &types, row, &text, err));
-    (void)snprintf(target, sizeof target, ") TO %s (FORMAT parquet, USE_TMP_FILE false)", q->parquet_path);
+    (void)snprintf(target, sizeof target, ") TO %s (FORMAT parquet, USE_TMP_FILE false)",
+                   (const char *)q->parquet_path.data);
     PF_GOTO(status, done, pf_buffer_append_text(&q->sql, " FROM", err));
     status = execute_around(q, target, err);
     if (status == SLUICE_USAGE && err && strstr(err->text, OUT_OF_RANGE) && strstr(err->text, "column ")) {
@@ -520,7 +525,7 @@ static sluice_status run_query(op_call *call, query *q, op_csv *csv, pf_output *
     const bool shared = q->format != PARQUET && (!q->memory || call->hosted);
     PF_GOTO(status, done, sql_session_begin(call, q->memory, shared, &q->session, err));
     if (q->format == PARQUET)
-        PF_GOTO(status, done, pf_scratch_open(&q->parquet, err));
+        PF_GOTO(status, done, pf_scratch_open_for_library(&q->parquet, err));
     if (!q->session->db.database)
         PF_GOTO(status, done, watched(q, open_database, err));
     PF_GOTO(status, done, watched(q, start_and_fetch, err));
@@ -546,6 +551,7 @@ done:
         st_column_builder_free(q->builders[i]);
     pf_arena_free(&q->arena);
     pf_scratch_close(q->parquet);
+    pf_buffer_free(&q->parquet_path);
     pf_buffer_free(&q->sql);
     free(q);
     return status;

@@ -4,7 +4,7 @@
  */
 #include "platform/check.h"
 #include "platform/clock.h"
-#include "platform/files/user_file.h"
+#include "platform/files/descriptor_path.h"
 #include "platform/linux/kernel.h"
 
 #include <errno.h>
@@ -14,6 +14,10 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+
+#ifndef O_LENDABLE /* platform/windows/posix.h; here, no open excludes another */
+#define O_LENDABLE 0
+#endif
 
 struct pf_scratch {
     int fd;
@@ -48,7 +52,7 @@ static int open_named(const char *folder)
 static const char *scratch_directory(void)
 {
     const char *chosen = getenv("TMPDIR");
-    return chosen && chosen[0] ? chosen : "/var/tmp";
+    return chosen && chosen[0] ? chosen : pf_default_scratch_directory();
 }
 
 void pf_spill_directory(char ret_path[PF_SPILL_PATH])
@@ -62,14 +66,14 @@ void pf_spill_directory(char ret_path[PF_SPILL_PATH])
         ret_path[0] = '\0';
 }
 
-sluice_status pf_scratch_open(pf_scratch **ret_scratch, sluice_error *err)
+static sluice_status open_scratch(int flags, pf_scratch **ret_scratch, sluice_error *err)
 {
     const char *folder = scratch_directory();
     pf_scratch *scratch = calloc(1, sizeof *scratch);
 
     if (scratch == NULL)
         return pf_fail_memory(err);
-    scratch->fd = PF_DESCRIPTOR(open(folder, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600));
+    scratch->fd = PF_DESCRIPTOR(open(folder, O_TMPFILE | O_RDWR | O_CLOEXEC | flags, 0600));
     if (scratch->fd < 0 && (errno == EOPNOTSUPP || errno == EISDIR || errno == EINVAL))
         scratch->fd = open_named(folder);
     if (scratch->fd < 0) {
@@ -79,6 +83,16 @@ sluice_status pf_scratch_open(pf_scratch **ret_scratch, sluice_error *err)
     }
     *ret_scratch = scratch;
     return SLUICE_OK;
+}
+
+sluice_status pf_scratch_open(pf_scratch **ret_scratch, sluice_error *err)
+{
+    return open_scratch(0, ret_scratch, err);
+}
+
+sluice_status pf_scratch_open_for_library(pf_scratch **ret_scratch, sluice_error *err)
+{
+    return open_scratch(O_LENDABLE, ret_scratch, err);
 }
 
 sluice_status pf_scratch_adopt(int descriptor, pf_scratch **ret_scratch, sluice_error *err)

@@ -3,6 +3,7 @@
  */
 #include "platform/files/zoneinfo.h"
 #include "platform/files/user_file.h"
+#include "platform/linux/kernel.h"
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,7 +14,7 @@
 const char *pf_zoneinfo_directory(void)
 {
     const char *directory = getenv("TZDIR");
-    return directory && directory[0] ? directory : "/usr/share/zoneinfo";
+    return directory && directory[0] ? directory : pf_default_zone_directory();
 }
 
 sluice_status pf_zoneinfo_read(const char *name, pf_buffer *buffer, sluice_error *err)

@@ -1,5 +1,6 @@
 /*
- * The system's time zone database: TZif files under $TZDIR, or else /usr/share/zoneinfo.
+ * The system's time zone database: TZif files under $TZDIR, or else /usr/share/zoneinfo (on Windows, zoneinfo beside
+ * the program or library).
  */
 #ifndef PLATFORM_FILES_ZONEINFO_H
 #define PLATFORM_FILES_ZONEINFO_H

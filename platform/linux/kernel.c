@@ -2,6 +2,7 @@
  * Helpers for calls into the kernel (see platform/linux/kernel.h).
  */
 #include "platform/linux/kernel.h"
+#include "platform/files/descriptor_path.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -34,6 +35,22 @@ int pf_descriptor_raise(int fd)
     (void)close(fd);
     errno = error_number;
     return raised;
+}
+
+bool pf_descriptor_path(int fd, char ret_path[PF_SPILL_PATH])
+{
+    (void)snprintf(ret_path, PF_SPILL_PATH, PF_DESCRIPTOR_PATH, fd);
+    return true;
+}
+
+const char *pf_default_scratch_directory(void)
+{
+    return "/var/tmp";
+}
+
+const char *pf_default_zone_directory(void)
+{
+    return "/usr/share/zoneinfo";
 }
 
 void pf_signal(int pidfd, pid_t pid, int number)

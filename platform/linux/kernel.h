@@ -1,6 +1,6 @@
 /*
  * Kernel interfaces that glibc 2.28 and its Linux 4.18 headers do not declare, and the rule for new descriptors.
- * Private to platform/.
+ * Private to platform/. platform/windows implements the functions that files of both systems use.
  */
 #ifndef PLATFORM_LINUX_KERNEL_H
 #define PLATFORM_LINUX_KERNEL_H
@@ -45,6 +45,10 @@ struct open_how {
 /* Opens /dev/null on each closed standard descriptor, in the direction in which its normal use still gives EBADF. */
 void pf_standard_occupy(void);
 int pf_descriptor_raise(int fd);
+
+/* Where temporary files and time zones are, unless TMPDIR or TZDIR says otherwise. */
+const char *pf_default_scratch_directory(void);
+const char *pf_default_zone_directory(void);
 
 /* Signals a child that has not been reaped; does nothing if pidfd is -1. */
 void pf_signal(int pidfd, pid_t pid, int number);

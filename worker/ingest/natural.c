@@ -1,5 +1,6 @@
 #include "worker/ingest/natural.h"
 
+#include "platform/wide_float.h"
 #include "store/format/tokens.h"
 #include "store/schema/scalar.h"
 #include "worker/ingest/hints.h"
@@ -64,7 +65,7 @@ static bool split_number(const char *text, size_t length, number *n)
 static bool is_rounded(const number *n)
 {
     uint64_t digits = n->digits;
-    long double scale = 1, square = 10;
+    pf_wide_float scale = 1, square = 10;
 
     if (digits == 0 || (n->significant <= EXACT_DIGITS && n->power >= -SAFE_POWER))
         return false;
@@ -74,10 +75,10 @@ static bool is_rounded(const number *n)
         scale *= left % 2 ? square : 1;
         square *= square;
     }
-    long double exact = n->power < 0 ? (long double)digits / scale : (long double)digits * scale;
+    pf_wide_float exact = n->power < 0 ? (pf_wide_float)digits / scale : (pf_wide_float)digits * scale;
     while (digits % 10 == 0)
         digits /= 10;
-    long double error = ((long double)(double)exact - exact) / exact * (long double)digits;
+    pf_wide_float error = ((pf_wide_float)(double)exact - exact) / exact * (pf_wide_float)digits;
     return error > 0.55L || error < -0.55L; /* the margin covers the rounding of these steps */
 }
 

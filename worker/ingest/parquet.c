@@ -1,7 +1,7 @@
 #include "worker/ingest/parquet.h"
 #include "platform/duckdb.h"
+#include "platform/files/descriptor_path.h"
 #include "platform/files/path.h"
-#include "platform/files/user_file.h"
 #include "platform/process/memory.h"
 #include "store/arrow/c_stream.h"
 #include "store/format/utf8.h"
@@ -93,15 +93,23 @@ static sluice_status select_from(const wk_parquet *file, const char *head, const
     struct ArrowArrayStream stream;
     pf_buffer sql = {0};
     sluice_error cause;
+    char path[PF_SPILL_PATH];
     if (!rows)
         return pf_fail_memory(err);
     if (!file->descriptor)
         PF_TRY(pf_input_open(file->path, &rows->file, err));
-    PF_TRY(pf_buffer_append_format(&sql, err, "%s('" PF_DESCRIPTOR_PATH "'%s%c", head,
-                                   file->descriptor ? file->descriptor : pf_input_descriptor(rows->file), tail, '\0'));
-    sluice_status status = pf_duck_stream(&database, (const char *)sql.data, &stream, &cause);
+    /* Not plain only for a copy, and then only by the temporary directory's name. */
+    (void)pf_descriptor_path(file->descriptor ? file->descriptor : pf_input_descriptor(rows->file), path);
+    sluice_status status;
+    PF_GOTO(status, done, pf_buffer_append_format(&sql, err, "%s(", head));
+    PF_GOTO(status, done, pf_duck_quote(&sql, '\'', path, err));
+    PF_GOTO(status, done, pf_buffer_append(&sql, tail, strlen(tail) + 1, err));
+    status = pf_duck_stream(&database, (const char *)sql.data, &stream, &cause) == SLUICE_OK
+                 ? st_c_input_open(&stream, &rows->batches, err)
+                 : explain(file, &cause, err);
+done:
     pf_buffer_free(&sql);
-    return status == SLUICE_OK ? st_c_input_open(&stream, &rows->batches, err) : explain(file, &cause, err);
+    return status;
 }
 
 static sluice_status next_batch(const wk_parquet *file, wk_parquet_rows *rows, const st_arrow_array **ret_arrays,
@@ -156,12 +164,11 @@ static sluice_status select_rows(const wk_parquet *file, const char *tail, wk_pa
 static bool can_reopen(const char *path)
 {
     pf_input *first = NULL, *second = NULL;
-    char name[32];
+    char name[PF_SPILL_PATH];
     /* A pool's worker has closed the descriptor that was given for a name, and may have reused its number. */
     if (!path || pf_input_is_given(path) || pf_input_open(path, &first, NULL) != SLUICE_OK)
         return false;
-    (void)snprintf(name, sizeof name, PF_DESCRIPTOR_PATH, pf_input_descriptor(first));
-    bool can = pf_input_open(name, &second, NULL) == SLUICE_OK;
+    bool can = pf_descriptor_path(pf_input_descriptor(first), name) && pf_input_open(name, &second, NULL) == SLUICE_OK;
     pf_input_close(first);
     pf_input_close(second);
     return can;
