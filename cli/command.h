@@ -42,6 +42,7 @@ typedef struct cli_command {
     uint32_t option_count;
     cli_form forms[CLI_FORMS_MAX];
     sluice_status (*run)(cli_run *run, sluice_error *err); /* without forms the command; else it adjusts run->call */
+    bool absent;                                           /* on this system: it is refused whatever its arguments */
 } cli_command;
 
 struct cli_run {

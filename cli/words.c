@@ -122,6 +122,8 @@ static sluice_status run_command(cli_run *run, char *const *words, uint32_t coun
                                  sluice_error *err)
 {
     const cli_command *command = run->command;
+    if (command->absent)
+        return command->run(run, err);
     run->option_count = cli_options(command, run->options);
     sluice_status status = cli_parse(run->options, run->option_count, words, count, operands, &run->arguments, err);
     if (status != SLUICE_OK) {

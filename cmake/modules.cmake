@@ -1,6 +1,9 @@
 # One static library, sluice_NAME, for each directory in layers.txt, linked against the layers below it; and the command.
 # Sets `sluice_modules` to the directories, lowest first.
 set(allocation_port -include ${PROJECT_SOURCE_DIR}/platform/allocation.h) # all of their memory comes through it
+if(WIN32)
+  list(PREPEND allocation_port "SHELL:-include \"${PROJECT_SOURCE_DIR}/platform/windows/libc.h\"")
+endif()
 
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS cmake/layers.txt)
 file(STRINGS cmake/layers.txt layers REGEX "^[a-z]")
@@ -8,8 +11,13 @@ set(below sluice_external)
 foreach(layer ${layers})
   separate_arguments(layer)
   foreach(module ${layer})
-    file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${module}/*.c)
-    list(REMOVE_ITEM sources ${PROJECT_SOURCE_DIR}/cli/main.c) # so that tests can link the rest of cli/
+    file(GLOB_RECURSE sources CONFIGURE_DEPENDS RELATIVE ${PROJECT_SOURCE_DIR} ${module}/*.c)
+    list(REMOVE_ITEM sources cli/main.c) # so that tests can link the rest of cli/
+    list(FILTER sources EXCLUDE REGEX ${foreign_sources})
+    if(NOT sources)
+      add_library(sluice_${module} INTERFACE)
+      continue()
+    endif()
     add_library(sluice_${module} STATIC ${sources})
     target_link_libraries(sluice_${module} PUBLIC ${below} PRIVATE sluice_options)
     target_compile_options(sluice_${module} PRIVATE ${allocation_port})

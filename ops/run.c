@@ -2,6 +2,7 @@
  * Running a call: validation, the graph and snapshot that it opens, and what its errors have in common.
  */
 #include "adapters/registry.h"
+#include "coord/pool/pool.h"
 #include "ops/indexes.h"
 #include "ops/remote/remote.h"
 #include "platform/check.h"
@@ -198,6 +199,8 @@ static sluice_status validate(const op_call *call, sluice_error *err)
             return pf_fail(err, SLUICE_USAGE, "--%s must be at least 1", field->name);
         if (value->number > UINT32_MAX && strcmp(field->name, "workers") == 0)
             return pf_fail(err, SLUICE_USAGE, "--workers is too large");
+        if (value->number > 1 && strcmp(field->name, "workers") == 0) /* a system may have none */
+            PF_TRY(co_pool_workers((unsigned)value->number, &(unsigned){0}, &(bool){false}, err));
     }
     return SLUICE_OK;
 }

@@ -18,6 +18,16 @@
 #undef aligned_alloc
 #undef free
 
+#ifdef _WIN32 /* whose C runtime cannot free an aligned block like any other */
+#include "platform/windows/posix.h"
+#define malloc(size)                   win_allocate(size, 1)
+#define aligned_alloc(alignment, size) win_allocate(size, alignment)
+#define calloc                         win_allocate_zeros
+#define realloc                        win_reallocate
+#define malloc_usable_size             win_block_size
+#define free                           win_release
+#endif
+
 #define THREAD_CACHED_MAX 1024u /* glibc serves such blocks from a per-thread cache, but before 2.41 not to calloc */
 
 static sluice_allocator given; /* allocate NULL: the C library's */

@@ -12,8 +12,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#ifdef _WIN32
+#define LIBRARY "duckdb.dll"
+#undef close /* a member of `duck` */
+#else
 #define LIBRARY "libduckdb.so"
-#define FLAGS   (RTLD_LAZY | RTLD_LOCAL)
+#endif
+#define FLAGS (RTLD_LAZY | RTLD_LOCAL)
 
 struct pf_duck_helpers {
     atomic_bool wanted;
@@ -28,6 +33,9 @@ static char load_problem[256];
 /* Relative to the program or library that holds this code: a build directory, a Python package, or a prefix. */
 static void *open_own_copy(void)
 {
+#ifdef _WIN32
+    return dlopen(LIBRARY, FLAGS);
+#else
     static const char *const places[] = {"", "sluice/", "../sluice/", "../lib/sluice/"};
     char own[PATH_MAX], path[PATH_MAX + 32];
     struct link_map *map = NULL;
@@ -41,6 +49,7 @@ static void *open_own_copy(void)
         handle = dlopen(path, FLAGS);
     }
     return handle;
+#endif
 }
 
 static void load(void)

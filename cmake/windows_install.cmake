@@ -1,0 +1,39 @@
+# The Windows build's products. bin/ is self-contained: the program, the library, what they load, and the notices of that.
+target_include_directories(sluice_platform BEFORE PRIVATE ${generated}/posix)
+target_link_options(sluice PRIVATE -municode) # platform/windows/main.c
+
+add_library(sluice_shared SHARED $<TARGET_OBJECTS:sluice_lib> $<FILTER:$<TARGET_OBJECTS:sluice_platform>,INCLUDE,/error[.]c>)
+target_link_libraries(sluice_shared PRIVATE sluice_ops)
+target_link_options(sluice_shared PRIVATE -Wl,--export-all-symbols,--version-script=${PROJECT_SOURCE_DIR}/cmake/sluice.map)
+set_target_properties(sluice_shared PROPERTIES OUTPUT_NAME sluice LINKER_LANGUAGE C)
+
+install(TARGETS sluice_shared RUNTIME DESTINATION bin ARCHIVE DESTINATION lib)
+install(TARGETS stemmer utf8proc RUNTIME DESTINATION bin ARCHIVE DESTINATION lib EXCLUDE_FROM_ALL)
+install(DIRECTORY include/sluice DESTINATION include)
+install(FILES ${tools}/duckdb/duckdb.dll DESTINATION bin)
+
+# Windows has no time zone files. Debian's are partly links.
+file(GLOB_RECURSE zones RELATIVE /usr/share/zoneinfo /usr/share/zoneinfo/*)
+list(FILTER zones INCLUDE REGEX "^[A-Z][^.]*$")
+foreach(zone ${zones})
+  file(REAL_PATH /usr/share/zoneinfo/${zone} real)
+  install(FILES ${real} DESTINATION bin/zoneinfo RENAME ${zone})
+endforeach()
+
+install(FILES ${tools}/duckdb/LICENSE DESTINATION bin/licenses RENAME duckdb)
+foreach(name cjson expat libzstd lz4 pcre2 snowball utf8proc xxhash)
+  install(FILES ${third}/${name}/debian/copyright DESTINATION bin/licenses RENAME ${name})
+endforeach()
+foreach(name libz-mingw-w64-dev mingw-w64-common gcc-mingw-w64-base tzdata)
+  install(FILES /usr/share/doc/${name}/copyright DESTINATION bin/licenses RENAME ${name})
+endforeach()
+
+if(SLUICE_TESTS)
+  add_executable(test_volume tests/windows/volume/test_volume.c tests/platform/volume_conformance.c tests/support/test.c
+    ${third}/cmocka/src/cmocka.c)
+  target_compile_definitions(test_volume PRIVATE HAVE_SIGNAL_H HAVE_INTTYPES_H HAVE_MALLOC_H CMOCKA_STATIC)
+  target_include_directories(test_volume PRIVATE . include ${third}/cmocka/include)
+  target_link_libraries(test_volume PRIVATE sluice_platform)
+  target_link_options(test_volume PRIVATE -municode)
+  set_property(SOURCE tests/windows/volume/test_volume.c PROPERTY COMPILE_OPTIONS -include platform/allocation.h)
+endif()
