@@ -5,7 +5,11 @@ project(sluice_python LANGUAGES NONE)
 
 set(cytoscape ${PROJECT_SOURCE_DIR}/../build/cytoscape)
 set(library "$ENV{SLUICE_LIBRARY}")
-if(library)
+if(library MATCHES "[.]dll$") # in the self-contained bin/ of the Windows build
+  cmake_path(GET library PARENT_PATH directory)
+  install(DIRECTORY "${directory}/" DESTINATION sluice)
+  return()
+elseif(library)
   file(REAL_PATH "${library}" library)
   cmake_path(GET library PARENT_PATH directory)
   find_program(command sluice PATHS "${directory}" "${directory}/../bin" NO_DEFAULT_PATH)

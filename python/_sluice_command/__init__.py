@@ -8,6 +8,12 @@ import sys
 def main() -> None:
     command = os.path.join(os.path.dirname(os.path.dirname(__file__)), "sluice", "sluice")
     os.environ.setdefault("SLUICE_PYTHON", sys.executable)  # with which the command runs `sluice mcp`
+    if os.path.exists(command + ".exe"):
+        import subprocess
+
+        for interrupt in ("SIGINT", "SIGBREAK"):  # the command gets them too; Windows has no exec
+            signal.signal(getattr(signal, interrupt), lambda *_: None)
+        sys.exit(subprocess.call([command + ".exe", *sys.argv[1:]]))
     if not os.path.exists(command):
         if sys.argv[1:2] == ["mcp"]:
             return _serve_mcp()

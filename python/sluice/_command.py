@@ -18,10 +18,12 @@ from ._sources import Input
 from ._values import to_json
 from .errors import SluiceError, from_document, refusal
 
+HAS_WORKERS = hasattr(os, "fork")  # without them everything runs in the library, which refuses workers=2
+
 
 def find() -> str | None:
-    """The command that was built or installed with the library."""
-    if _library.missing:
+    """The command that was built or installed with the library, if it can do more than the library."""
+    if _library.missing or not HAS_WORKERS:
         return None
     directory = _library.directory
     beside = directory and os.pathsep.join(os.path.join(directory, each) for each in ("", "../bin", "../../bin"))

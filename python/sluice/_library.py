@@ -10,7 +10,7 @@ import os
 from typing import Any, NoReturn
 
 VERSION = "0.3.0"
-SONAME = "libsluice.so.0"
+SONAME = "libsluice.dll" if os.name == "nt" else "libsluice.so.0"
 
 _bundled = os.path.join(os.path.dirname(os.path.abspath(__file__)), SONAME)
 _name = os.environ.get("SLUICE_LIBRARY") or (_bundled if os.path.exists(_bundled) else SONAME)

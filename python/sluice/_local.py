@@ -84,6 +84,8 @@ class Local:
         if request.get("workers") == 0:
             del request["workers"]
             return False
+        if not _command.HAS_WORKERS:
+            return False
         if request.get("workers") is None and request.get("memory") is None:
             # A stream's digest depends on how it is spooled, so a retry must not change sides by itself.
             return (sum(each.size for each in operation.inputs) >= POOL_BYTES and not request.get("op_id")

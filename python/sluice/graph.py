@@ -117,7 +117,7 @@ def import_graph(path: Path | Graph, *data: Path | Sources, progress: Progress |
 
 
 def _import_here(operation: Operation, path: str, workers: int | None) -> None:
-    if workers == 0 or (workers is None and _command.find() is None):
+    if workers == 0 or not _command.HAS_WORKERS or (workers is None and _command.find() is None):
         call_library(operation, path=path)
     else:
         _command.run(operation, path)
