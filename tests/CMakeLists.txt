@@ -5,6 +5,7 @@
 #                            polars live in it), else the machine's.
 #   tests/<area>/test_*.sh   a script, run with bash.
 #   tests/fuzz/              fuzz targets; their kept corpus is replayed as tests of the area fuzz
+#   tests/windows/           not built here: scripts/test --windows runs it
 #   tests/golden/            small files of every format; C tests find them through TEST_GOLDEN_DIR
 # Scripts get SLUICE (the program), SLUICE_SOURCE_DIR and SLUICE_BUILD_DIR in their environment. Exit status 77: skipped.
 pkg_check_modules(CMOCKA REQUIRED IMPORTED_TARGET cmocka)
@@ -56,7 +57,7 @@ foreach(area_dir ${areas})
     continue()
   endif()
   get_filename_component(area ${area_dir} NAME)
-  if(area MATCHES "^(support|simdisk|fuzz|bench)$")
+  if(area MATCHES "^(support|simdisk|fuzz|bench|windows)$")
     continue()
   endif()
   # These look at the sources, documents and the model alone: one build is enough.
