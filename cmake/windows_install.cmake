@@ -29,11 +29,11 @@ foreach(name libz-mingw-w64-dev mingw-w64-common gcc-mingw-w64-base tzdata)
 endforeach()
 
 if(SLUICE_TESTS)
-  add_executable(test_volume tests/windows/volume/test_volume.c tests/platform/volume_conformance.c tests/support/test.c
+  add_executable(volume_tests tests/windows/volume/volume_tests.c tests/platform/volume_conformance.c tests/support/test.c
     ${third}/cmocka/src/cmocka.c)
-  target_compile_definitions(test_volume PRIVATE HAVE_SIGNAL_H HAVE_INTTYPES_H HAVE_MALLOC_H CMOCKA_STATIC)
-  target_include_directories(test_volume PRIVATE . include ${third}/cmocka/include)
-  target_link_libraries(test_volume PRIVATE sluice_platform)
-  target_link_options(test_volume PRIVATE -municode)
-  set_property(SOURCE tests/windows/volume/test_volume.c PROPERTY COMPILE_OPTIONS -include platform/allocation.h)
+  target_compile_definitions(volume_tests PRIVATE HAVE_SIGNAL_H HAVE_INTTYPES_H HAVE_MALLOC_H CMOCKA_STATIC)
+  target_include_directories(volume_tests PRIVATE . include ${third}/cmocka/include)
+  target_link_libraries(volume_tests PRIVATE sluice_platform)
+  target_link_options(volume_tests PRIVATE -municode)
+  set_property(SOURCE tests/windows/volume/volume_tests.c PROPERTY COMPILE_OPTIONS -include platform/allocation.h)
 endif()

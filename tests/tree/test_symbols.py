@@ -1,5 +1,6 @@
 """The layers hold for linked symbols too, so a hand-written declaration cannot bypass the rule on includes."""
 
+import json
 import os
 import subprocess
 import unittest
@@ -12,11 +13,12 @@ ROOT, BUILD = Path(os.environ["SLUICE_SOURCE_DIR"]), Path(os.environ["SLUICE_BUI
 
 def uses():
     """(user, symbol, definer) for every reference from one source file of the product to another."""
+    compiled = {Path(each["file"]).resolve() for each in json.loads((BUILD / "compile_commands.json").read_text())}
     objects = {
         f"CMakeFiles/sluice_{module}.dir/{path.relative_to(ROOT)}.o": str(path.relative_to(ROOT))
         for module in MODULES
         for path in (ROOT / module).rglob("*.c")
-        if path != ROOT / "cli/main.c"
+        if path != ROOT / "cli/main.c" and path.resolve() in compiled  # some are for another system
     }
     listing = subprocess.check_output(["nm", "-APg", *objects], cwd=BUILD, text=True)
     rows = [(objects[file[:-1]], name, kind) for file, name, kind, *_ in map(str.split, listing.splitlines())]
