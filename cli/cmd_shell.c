@@ -267,7 +267,7 @@ static sluice_status loop(cli_shell_state *shell, sluice_error *err)
 /* Owned by the caller; NULL: none. */
 static char *history_file(void)
 {
-    const char *given = getenv("SLUICE_HISTORY"), *home = getenv(getenv("HOME") ? "HOME" : "USERPROFILE");
+    const char *given = getenv("SLUICE_HISTORY"), *home = getenv("HOME");
     char *path = NULL;
     if (given)
         return *given ? strdup(given) : NULL;

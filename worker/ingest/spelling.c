@@ -1,8 +1,8 @@
 #include "worker/ingest/spelling.h"
 
+#include "platform/date_format.h"
 #include "store/format/utf8.h"
 #include "store/schema/scalar.h"
-#include "worker/ingest/date_format.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -27,7 +27,7 @@ bool wk_is_null_word(const char *text, size_t length, bool quoted)
                        : length == 2 && (memcmp(text, "\\N", 2) == 0 || memcmp(text, "NA", 2) == 0);
 }
 
-/* It names a whole day, with the conversions of wk_date_read. */
+/* It names a whole day, with the conversions of pf_date_read. */
 bool wk_date_format_is_valid(const char *format)
 {
     for (const char *at = format; (at = strchr(at, '%')); at += 2)
@@ -44,10 +44,10 @@ static size_t put(char *out, const char *text)
 
 static size_t by_format(const char *format, st_type type, char *text)
 {
-    wk_date date;
+    pf_date date;
     bool zoned = strstr(format, "%z");
 
-    if (!wk_date_read(format, text, &date) || date.year < 1000 ||
+    if (!pf_date_read(format, text, &date) || date.year < 1000 ||
         (type == ST_DATE && (date.hour || date.minute || date.second || zoned)))
         return 0;
     (void)snprintf(text, WK_SPELLED_MAX, "%d-%02d-%02dT%02d:%02d:%02d%+05d", date.year, date.month, date.day, date.hour,

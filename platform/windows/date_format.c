@@ -1,4 +1,7 @@
-#include "worker/ingest/date_format.h"
+/*
+ * platform/date_format.h without strptime, which Windows lacks. Portable, so that a test on Linux can compare the two.
+ */
+#include "platform/date_format.h"
 #include <string.h>
 
 #define SPACES " \t\n\v\f\r"
@@ -43,7 +46,7 @@ static const char *read_zone(const char *text, int *ret_zone)
     return sign == 'Z' || digits == 2 || (digits == 4 && value % 100 < 60) ? text : NULL;
 }
 
-static const char *read_part(char conversion, const char *text, wk_date *date, int *half)
+static const char *read_part(char conversion, const char *text, pf_date *date, int *half)
 {
     static const char *const months[] = {"january", "february",  "march",   "april",    "may",      "june", "july",
                                          "august",  "september", "october", "november", "december", NULL};
@@ -78,11 +81,11 @@ static const char *read_part(char conversion, const char *text, wk_date *date, i
     }
 }
 
-bool wk_date_read(const char *format, const char *text, wk_date *ret_date)
+bool pf_date_read(const char *format, const char *text, pf_date *ret_date)
 {
     bool of_twelve = false;
     int half = 0;
-    *ret_date = (wk_date){0};
+    *ret_date = (pf_date){0};
     for (; text && *format; format++) {
         if (strchr(SPACES, *format)) {
             text += strspn(text, SPACES);

@@ -1,11 +1,14 @@
 /*
- * wk_date_read agrees with glibc's strptime on valid dates and on random damage to them.
+ * The Windows build reads dates as glibc's strptime does: valid ones, and random damage to them.
  */
+#include "platform/date_format.h"
 #include "tests/support/test.h"
-#include "worker/ingest/date_format.h"
 #include <stdlib.h>
-#include <string.h>
-#include <time.h>
+
+bool windows_date_read(const char *format, const char *text, pf_date *ret_date);
+#define pf_date_read windows_date_read
+#include "platform/windows/date_format.c" /* NOLINT(bugprone-suspicious-include) */
+#undef pf_date_read
 
 static const char *const samples[][2] = {{"%Y/%m/%d", "2024/02/29"},
                                          {"%d.%m.%y", "1.3.69"},
@@ -21,19 +24,10 @@ static const char *const samples[][2] = {{"%Y/%m/%d", "2024/02/29"},
 
 static bool agrees(const char *format, const char *text)
 {
-    struct tm tm = {0};
-    wk_date date;
-    const char *end = strptime(text, format, &tm);
-    const bool valid = wk_date_read(format, text, &date);
-    if (valid != (end && !*end))
+    pf_date date, expected;
+    const bool valid = windows_date_read(format, text, &date);
+    if (valid != pf_date_read(format, text, &expected))
         fail_msg("\"%s\" as %s is %s", text, format, valid ? "accepted" : "refused");
-    const wk_date expected = {tm.tm_year + 1900,
-                              tm.tm_mon + 1,
-                              tm.tm_mday,
-                              tm.tm_hour,
-                              tm.tm_min,
-                              tm.tm_sec,
-                              (int)(tm.tm_gmtoff / 3600 * 100 + tm.tm_gmtoff / 60 % 60)};
     if (valid && memcmp(&date, &expected, sizeof date) != 0)
         fail_msg("\"%s\" as %s is misread", text, format);
     return valid;
