@@ -68,6 +68,15 @@ class Paths(Case):
             self.assertEqual(sorted(row["id"] for row in self.documents("scan", "G", "Person")), keys, pattern)
         self.assertIn(b"no file matches", self.command("load", "G", "Person=in\\*.csv", status=2).stderr)
 
+    def test_reserved_and_colliding_types_are_exported_and_imported(self) -> None:
+        names = ["NUL", "Aux", "Person", "person", "why?", "City"]
+        graph = self.create(schema={"nodes": {name: {"key": "id", "properties": {"id": "int64"}} for name in names}})
+        graph.load({name: [{"id": key} for key in range(count)] for count, name in enumerate(names, 1)})
+        self.command("export", "G", "out")
+        self.assertEqual([name for name in sorted(os.listdir("out")) if "=" not in name], [".schema.csv.json", "City.csv"])
+        self.command("import", "H", "out")
+        self.assertEqual(self.documents("count", "H"), [{name: count for count, name in enumerate(names, 1)}])
+
     def test_a_reparse_point_is_refused_before_anything_changes(self) -> None:
         link = pathlib.Path(os.environ.get("SLUICE_TEST_JUNCTION") or "link")  # under Wine, a link that Linux made
         if not link.exists():
@@ -101,7 +110,10 @@ class Streams(Case):
                 ("utf-16-be", "UTF-16BE", "\U0001f600"),
                 ("latin-1", "latin1", "\u00e4"),
                 ("cp1252", "windows-1252", "\u20ac"),
+                ("iso8859-15", "ISO-8859-15", "\u20ac"),
+                ("cp437", "cp437", "\u2563"),
                 ("cp932", "Shift_JIS", "\u4e16\uff76"),
+                ("gbk", "GBK", "\u4e16a"),
             )
         ):
             pathlib.Path("in.csv").write_bytes(f"id,name\r\n{key},{text * 20000}\r\n".encode(codec))

@@ -1,5 +1,6 @@
 """What depends on the compiler, the C library or a loaded library gives the same answers as on Linux."""
 
+import concurrent.futures
 import gzip
 import math
 import os
@@ -91,6 +92,13 @@ class Features(Case):
         self.command("export", "G", "out.graphml", "--format", "graphml")
         self.command("import", "H", "out.graphml")
         self.assertEqual(self.documents("count", "H"), [{"Person": 2}])
+
+    def test_processes_share_a_distributed_load(self) -> None:
+        graph = self.create()
+        with sluice.DistributedLoad(graph, 2) as load, concurrent.futures.ProcessPoolExecutor(2) as pool:
+            parts = [pool.submit(sluice.stage, "G", load.ticket, part, {"Person": [{"id": part}]}) for part in range(2)]
+            self.assertEqual(load.commit([part.result() for part in parts]).inserted, 2)
+        self.assertEqual(graph.verify()["problems"], [])
 
     def test_maintenance_beside_a_reader(self) -> None:
         graph = self.create()
