@@ -9,7 +9,7 @@ import pyarrow
 
 import sluice
 
-ROWS = 2000
+ROWS = 5000  # enough for index files
 SCHEMA = {
     "nodes": {
         "Doc": {
@@ -27,7 +27,9 @@ SCHEMA = {
 
 def check(graph: sluice.Graph, turns: int) -> None:
     assert graph.verify()["problems"] == []
-    assert graph.index()["built"] == 0, "the other system's index files were not used"
+    assert graph.index()["index_files"] == 0, "the other system's index files were not used"
+    head = next(branch for branch in graph.status()["branches"] if branch["branch"] == "main")
+    assert [index["built"] > 0 for index in head["types"][0]["indexes"]] == [turns > 0] * 2
     assert (graph.count("Doc"), graph.count("CITES")) == (turns * (ROWS - 1), turns)
     for turn in range(turns):
         key = turn * ROWS + 7
