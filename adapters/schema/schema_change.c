@@ -248,7 +248,7 @@ static sluice_status digest_request(const co_schema_request *request, pf_sha256 
 sluice_status co_schema_apply(st_graph *graph, const co_schema_request *request, co_receipt *ret_receipt,
                               sluice_error *err)
 {
-    schema_writer context = {request, .rewrite = {request->pool, request->watch}};
+    schema_writer context = {request, .rewrite = {.pool = request->pool, .watch = request->watch}};
     wk_executor executor = request->executor ? *request->executor : (wk_executor){.workers = 1, .epoch = pf_id_new()};
     co_request write = {.branch = request->branch,
                         .operation = request->operation,
