@@ -8,6 +8,7 @@
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/sabotage.h"
+#include "store/fragment/sealed.h"
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
@@ -31,14 +32,6 @@ static void compute_check(const uint8_t *bytes, size_t length, size_t at, uint8_
     pf_xxh128 digest = pf_xxh128_of(scratch, length);
     pf_put_u64(ret_check, digest.low);
     pf_put_u64(ret_check + 8, digest.high);
-}
-
-static bool all_zero(const uint8_t *bytes, size_t length)
-{
-    for (size_t i = 0; i < length; i++)
-        if (bytes[i])
-            return false;
-    return true;
 }
 
 /* ---- the scope header ---- */
@@ -133,7 +126,7 @@ static frame_info judge(const uint8_t *bytes, size_t room, uint8_t *scratch)
 {
     frame_info found = {.state = FRAME_BROKEN};
     uint8_t check[16];
-    if (all_zero(bytes, room)) {
+    if (st_all_zero(bytes, room)) {
         found.state = FRAME_ZERO;
         return found;
     }
@@ -486,8 +479,8 @@ done:
 
 static bool has_remains(const slot_image *image)
 {
-    return !all_zero(image->bytes + frame_at[0] + CO_FRAME_HEAD, CO_FRAME_BYTES - CO_FRAME_HEAD) ||
-           !all_zero(image->bytes + frame_at[1] + CO_FRAME_HEAD, CO_FRAME_BYTES - CO_FRAME_HEAD);
+    return !st_all_zero(image->bytes + frame_at[0] + CO_FRAME_HEAD, CO_FRAME_BYTES - CO_FRAME_HEAD) ||
+           !st_all_zero(image->bytes + frame_at[1] + CO_FRAME_HEAD, CO_FRAME_BYTES - CO_FRAME_HEAD);
 }
 
 /* Writes a retired frame at its full size. */
