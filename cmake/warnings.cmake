@@ -18,6 +18,10 @@ if(SLUICE_SANITIZE)
   # Tests start thousands of processes: at fixed addresses, and with one runtime less, a start takes half as long.
   target_link_options(sluice_options INTERFACE -fsanitize=${SLUICE_SANITIZERS} $<$<C_COMPILER_ID:GNU>:-static-libubsan>
     $<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:-no-pie>)
+  add_library(sluice_asan_globals STATIC cmake/asan_globals.c)
+  target_compile_options(sluice_asan_globals PRIVATE -fomit-frame-pointer -fno-optimize-sibling-calls)
+  target_link_libraries(sluice_options INTERFACE sluice_asan_globals)
+  target_link_options(sluice_options INTERFACE LINKER:--wrap=__asan_register_globals)
   # AddressSanitizer looks for the C++ runtime only at startup, and aborts when DuckDB, loaded later, throws.
   target_link_options(sluice_options INTERFACE "LINKER:--push-state,--no-as-needed,-l:libstdc++.so.6,--pop-state")
 endif()
