@@ -7,6 +7,7 @@
 #include "coord/recovery/recover.h"
 #include "die.h"
 #include "store/state/lineage.h"
+#include "tests/support/sample.h"
 #include "tests/support/test.h"
 #include <errno.h>
 #include <stdlib.h>
@@ -174,6 +175,8 @@ static void recovery_goes_on_where_a_branch_is_deleted_and_collected_under_it(vo
         if (intent)
             leave_intent(origin);
         for (bool ran = true; ran; k++) {
+            if (!sanitized_sample_has(k, 5))
+                continue;
             sluice_error err = {0};
             meeting m = {.disk = copy_of(origin, k)};
             st_graph *graph = toy_open(m.disk);
@@ -210,6 +213,8 @@ static void collection_lets_go_of_nothing_that_does_not_stand_yet_when_a_pin_end
     make_branch(origin, "c", "b");
     write_key(origin, "c", 4);
     for (bool ran = true; ran; k++) {
+        if (!sanitized_sample_has(k, 5))
+            continue;
         sluice_error err = {0};
         int64_t found[16];
         co_gc_report report = {0};
@@ -253,6 +258,8 @@ static void collection_passes_over_attempts_that_end_under_its_eyes(void **state
     pf_sim_disk *origin = two_branches(7);
     uint64_t k = 1;
     for (bool ran = true; ran; k++) {
+        if (!sanitized_sample_has(k, 5))
+            continue;
         sluice_error err = {0};
         co_gc_report report = {0};
         meeting m = {.disk = copy_of(origin, k)};

@@ -5,6 +5,7 @@
  */
 #include "coord/write.h"
 #include "die.h"
+#include "tests/support/sample.h"
 #include "tests/support/test.h"
 #include <errno.h>
 
@@ -150,8 +151,9 @@ static void a_retry_that_fails_never_denies_what_is_there_or_comes(void **state)
         pf_sim_disk_free(copy);
         deaths += waits || done;
         /* every failing call of the retry, beside an intent that waits and behind a commit that nobody was told of */
+        const bool swept = (waits || done) && sanitized_sample_has(deaths, 3);
         unsigned quiet = 0;
-        for (uint64_t j = 1; (waits || done) && quiet < 40 && j < CALLS_MAX; j++) {
+        for (uint64_t j = 1; swept && quiet < 40 && j < CALLS_MAX; j++) {
             bool failed = false;
             for (int look = 0; look < 2; look++) {
                 ASSERT_OK(pf_sim_disk_clone(disk, j, &copy, &err));

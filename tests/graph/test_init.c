@@ -3,6 +3,7 @@
  * init converges (L-037, L-038).
  */
 #include "small_graph.h"
+#include "tests/support/sample.h"
 
 #include <errno.h>
 #include <string.h>
@@ -96,12 +97,14 @@ static void an_init_cut_short_at_any_call_converges(void **state)
                 {PF_SIM_POWER_LOSS, PF_SIM_TEAR_LAST, 2},
                 {PF_SIM_POWER_LOSS, PF_SIM_RANDOM, 4}};
     uint64_t calls = count_calls();
-    unsigned stood = 0, runs = 0;
+    unsigned stood = 0, runs = 0, step = 0;
 
     for (size_t i = 0; i < sizeof(ends) / sizeof(ends[0]); i++)
         for (uint64_t k = 1; k <= calls; k++)
             for (int before = 0; before < 2; before++)
                 for (unsigned seed = 0; seed < ends[i].seeds; seed++) {
+                    if (!sanitized_sample_has(step++, 5))
+                        continue;
                     sluice_error err = {0};
                     pf_id id;
                     pf_sim_disk *disk = empty_disk(seed * 131 + k);

@@ -8,6 +8,7 @@
 #include "lib_fixture.h"
 #include "platform/digest.h"
 #include "tests/support/folder.h"
+#include "tests/support/sample.h"
 #include <ctype.h>
 #include <dirent.h>
 #include <fcntl.h>
@@ -272,6 +273,8 @@ static void every_bit_of_a_ref_is_checked(void **state)
 {
     const lib_fixture *fixture = *state;
     for (int i = 0; i < ALL; i++) {
+        if (!sanitized_sample_has((uint64_t)i, ALL))
+            continue;
         char *path = test_path(fixture->path, ref_of(branches[i].name));
         const size_t length = read_file(path);
         assert_int_equal(flip_bits(fixture->path, ref_of(branches[i].name), i), length * 8);
@@ -300,7 +303,8 @@ static void other_control_files_give_an_error_or_the_right_rows(void **state)
                  {"intents", A, false}};
     const lib_fixture *fixture = *state;
     for (size_t i = 0; i < COUNT(files); i++)
-        if ((flip_bits(fixture->path, files[i].file, files[i].branch) > 0) != files[i].needed)
+        if (sanitized_sample_has(i, 4) &&
+            (flip_bits(fixture->path, files[i].file, files[i].branch) > 0) != files[i].needed)
             fail_msg("damage to %s should%s stop a read", files[i].file, files[i].needed ? "" : " not");
 }
 

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Look-ups, differences and verify with every key hash equal: only the keys themselves tell rows apart (LESSONS K-04).
 set -euo pipefail
-SLUICE_TEST_EQUAL_HASHES=1 "$SLUICE_BUILD_DIR/tests/test_snapshot"
-SLUICE_TEST_EQUAL_HASHES=1 "$SLUICE_BUILD_DIR/tests/test_diff"
-SLUICE_TEST_EQUAL_HASHES=1 "$SLUICE_BUILD_DIR/tests/test_lib_lookup"
-SLUICE_TEST_EQUAL_HASHES=1 exec "$SLUICE_BUILD_DIR/tests/test_verify"
+. "$SLUICE_SOURCE_DIR/tests/support/sample.sh"
+export SLUICE_TEST_EQUAL_HASHES=1
+for program in test_snapshot test_diff test_lib_lookup test_verify; do
+  sanitized_sample 2 "$SLUICE_BUILD_DIR/tests/$program"
+done
