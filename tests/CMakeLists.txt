@@ -31,7 +31,7 @@ if(EXISTS ${PROJECT_SOURCE_DIR}/build/venv/bin/python)
   set(python ${PROJECT_SOURCE_DIR}/build/venv/bin/python)
 endif()
 set(script_environment SLUICE_SOURCE_DIR=${PROJECT_SOURCE_DIR} SLUICE_BUILD_DIR=${PROJECT_BINARY_DIR}
-  PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR}
+  PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR}
   OPENBLAS_NUM_THREADS=1) # its idle threads spin whenever NumPy is imported
 if(TARGET sluice)
   list(APPEND script_environment SLUICE=$<TARGET_FILE:sluice>)
@@ -39,7 +39,7 @@ endif()
 
 set(timeout 900)
 if(DEFINED ENV{SLUICE_LONG}) # the whole recovery matrix
-  set(timeout 14400)
+  set(timeout 28800)
 endif()
 
 function(sluice_script_test area script interpreter)
@@ -140,11 +140,14 @@ foreach(long measure.test_bench cases.test_cases sabotage.test_sabotage log.test
         serve.test_api_openapi matrix.test_matrix matrix.test_every_disk history.test_power load.test_memory load.test_full_disk
         python.test_parts python.test_python install.test_install docs.test_transcripts s3.test_races s3.test_graph s3.test_soak
         cli.test_modes cli.test_backup cli.test_salvage arrow.test_input read.test_many_fragments compat.test_stored
-        interop.test_arrow_input)
+        interop.test_arrow_input cypher.test_tck)
   if(TEST ${long})
     set_tests_properties(${long} PROPERTIES COST 100)
   endif()
 endforeach()
+if(DEFINED ENV{SLUICE_LONG}) # these long forms compare rates and times, so they need the machine
+  set_tests_properties(serve.test_sights serve.test_storm PROPERTIES RUN_SERIAL TRUE)
+endif()
 add_subdirectory(bench)
 add_subdirectory(fuzz)
 

@@ -12,6 +12,8 @@ from decimal import Decimal
 from pathlib import Path
 from typing import Any
 
+import support.package  # noqa: F401
+
 import dask
 import dask.dataframe
 import numpy
@@ -22,8 +24,6 @@ import pyarrow.feather
 import pyarrow.parquet as pq
 from boundary_values import PROPERTIES, Case, as_json, cases, equal, nearest, value_of
 from gateway import ApiTest
-
-import support.package  # noqa: F401
 
 import sluice  # noqa: E402
 import sluice.dask  # noqa: E402

@@ -5,6 +5,7 @@ Each function below is one rule and yields "file:line: what is wrong". A rule th
 with the reason, and nowhere else.
 """
 
+import functools
 import os
 import re
 import subprocess
@@ -67,18 +68,21 @@ def blank(match):
     return kept + re.sub(r"[^\n]", " ", match.group(0)[1:-1]) + (kept if kept != " " else " ")
 
 
+@functools.cache
+def blanked(text):
+    return TOKEN.sub(blank, text)
+
+
 def code_of(path):
     """The text without comments and the insides of strings, line numbers kept."""
-    return TOKEN.sub(blank, text_of(path))
+    return blanked(text_of(path))
 
 
 def calls(path, names):
-    pattern = re.compile(r"(?<![\w.>])(%s)\s*\(" % "|".join(map(re.escape, names)))
+    pattern, names = re.compile(r"(?<![\w.>])(\w+)\s*\("), set(names)
     for number, line in enumerate(code_of(path).split("\n"), 1):
-        if line.lstrip().startswith("#include"):
-            continue
-        for match in pattern.finditer(line):
-            yield number, match.group(1)
+        if "(" in line and not line.lstrip().startswith("#include"):
+            yield from ((number, name) for name in pattern.findall(line) if name in names)
 
 
 def only_platform_asks_the_machine():
