@@ -107,6 +107,7 @@ def program_of(test):
 def run(test, name, defect="", **more):
     """(did it pass, what it said). One that fails is not waited for any longer."""
     environment = {**os.environ, "SLUICE_SABOTAGE": defect, "SLUICE_TEST": name, **more}
+    environment.pop("SLUICE_LONG", None)  # the ordinary programs run the long forms
     said = b""
     with tempfile.TemporaryDirectory() as traces, \
          subprocess.Popen([program_of(test)], cwd=traces, env=environment, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
