@@ -3,6 +3,7 @@
  */
 #include "coord/branch/branch.h"
 #include "ops/operation.h"
+#include "platform/number_map.h"
 #include "store/state/lineage.h"
 #include <stdlib.h>
 #include <string.h>
@@ -62,6 +63,7 @@ typedef struct branch_line {
 typedef struct branch_lines {
     branch_line *lines;
     uint32_t count;
+    pf_number_map named; /* the positions of the lines that have names, by incarnation */
 } branch_lines;
 
 static sluice_status add_line(void *context, const char *name, uint64_t incarnation, sluice_error *err)
@@ -121,10 +123,8 @@ static sluice_status fill_line(st_graph *graph, branch_line *line, bool *ret_gon
 
 static const char *name_of(const branch_lines *list, uint64_t incarnation)
 {
-    for (uint32_t i = 0; i < list->count; i++)
-        if (list->lines[i].name && list->lines[i].incarnation == incarnation)
-            return list->lines[i].name;
-    return NULL;
+    const size_t at = pf_number_map_find(&list->named, incarnation);
+    return at < list->count ? list->lines[at].name : NULL;
 }
 
 /* The nearest existing branch that a deleted one descends from. NULL also if the logs in between are gone. */
@@ -189,6 +189,8 @@ static sluice_status fill_lines(st_graph *graph, branch_lines *list, sluice_erro
         branch_line line = list->lines[i];
         list->lines[i].name = NULL;
         list->lines[kept++] = line;
+        if (line.name)
+            PF_TRY(pf_number_map_add(&list->named, line.incarnation, kept - 1, err));
     }
     list->count = kept;
     return SLUICE_OK;
@@ -209,6 +211,7 @@ done:
     for (uint32_t i = 0; i < list.count; i++)
         free(list.lines[i].name);
     free(list.lines);
+    pf_number_map_free(&list.named);
     return status;
 }
 

@@ -109,7 +109,9 @@ static sluice_status search(st_graph *graph, const pf_sha256 *name, uint64_t inc
     if (*ret_receipt || graph->now.receipt_count < STRIDE)
         return SLUICE_OK;
     uint64_t newest = graph->now_at / STRIDE * STRIDE;
-    if (evidence == ST_REF_BY_INDEX && st_receipt_index_confirms(graph, newest, name, incarnation))
+    /* The index is scanned, so a handle that has all receipts in its hash tables is better off without it. */
+    const bool has_all = old->newest == newest && old->next == 0 && !old->has_gaps;
+    if (evidence == ST_REF_BY_INDEX && !has_all && st_receipt_index_confirms(graph, newest, name, incarnation))
         return SLUICE_OK;
     if (old->newest != newest || old->has_gaps) {
         old->newest = old->next = newest;
