@@ -8,6 +8,7 @@
 #include "platform/check.h"
 #include "platform/clock.h"
 #include "platform/sabotage.h"
+#include "store/graph/boundary.h"
 #include "store/state/ancestry.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -343,11 +344,11 @@ static uint64_t count_dropped(const st_boundary *boundary, uint64_t first)
 static sluice_status add_standing(co_kept *result, const st_boundary *old, uint64_t first, uint64_t last,
                                   sluice_error *err)
 {
-    for (uint32_t i = 0; old && i < old->kept_count; i++) {
+    for (uint32_t i = old ? st_boundary_seek(old, first) : 0; old && i < old->kept_count && old->kept[i].first <= last;
+         i++) {
         uint64_t from = old->kept[i].first > first ? old->kept[i].first : first;
         uint64_t to = old->kept[i].last < last ? old->kept[i].last : last;
-        if (from <= to)
-            PF_TRY(keep(result, from, to, err));
+        PF_TRY(keep(result, from, to, err));
     }
     uint64_t below = old ? old->below : 0, from = first > below ? first : below;
     return from <= last ? keep(result, from, last, err) : SLUICE_OK;

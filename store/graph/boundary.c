@@ -65,14 +65,25 @@ void st_control_drop_boundary(st_control *control, uint64_t incarnation)
             (control->boundary_count - at) * sizeof(*control->boundaries));
 }
 
+uint32_t st_boundary_seek(const st_boundary *boundary, uint64_t generation)
+{
+    uint32_t low = 0, high = boundary->kept_count;
+    while (low < high) {
+        uint32_t middle = low + (high - low) / 2;
+        if (boundary->kept[middle].last < generation)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
 bool st_boundary_dropped(const st_boundary *boundary, uint64_t generation)
 {
     if (!boundary || generation >= boundary->below)
         return false;
-    for (uint32_t i = 0; i < boundary->kept_count; i++)
-        if (generation >= boundary->kept[i].first && generation <= boundary->kept[i].last)
-            return false;
-    return true;
+    const uint32_t at = st_boundary_seek(boundary, generation);
+    return at == boundary->kept_count || generation < boundary->kept[at].first;
 }
 
 /* Control/ as it stands, read anew only when it has moved. */
