@@ -288,10 +288,24 @@ static sluice_status make_folders(pf_volume *to, const char *folder, sluice_erro
     return pf_close(file, err);
 }
 
+/* Writes nothing, unless the copy's segment has lost its size. */
+static sluice_status keep_copy(const st_log *log, pf_volume *to, const char *folder, const st_log_cut *have,
+                               st_copied *copied, sluice_error *err)
+{
+    char path[128];
+    const uint64_t before = copied->files;
+    PF_TRY(copy_segment(&log->active, to, folder, have, copied, err));
+    join(folder, "log", path);
+    return copied->files == before ? SLUICE_OK : pf_sync_dir(to, path, err);
+}
+
 sluice_status st_log_copy(st_log *log, pf_volume *to, const char *folder, const st_log_cut *have, st_copied *copied,
                           sluice_error *err)
 {
     st_mark mark = {.number = st_segment_end_number(&log->active), .segment = log->active.number};
+    /* Taking `have` made that copy durable. Only a log with earlier segments changes without a new generation. */
+    if (have && have->segment == mark.segment && have->number == mark.number && log->active.earlier_count == 0)
+        return keep_copy(log, to, folder, have, copied, err);
     if (!have)
         PF_TRY(make_folders(to, folder, err));
     PF_TRY(copy_segments(log, to, folder, have, copied, err));
