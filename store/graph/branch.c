@@ -10,6 +10,7 @@
 #include "store/format/json.h"
 #include "store/graph/parent_log.h"
 #include "store/log/parked.h"
+#include "store/log/prefix.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -157,10 +158,17 @@ sluice_status st_graph_log_for_reading(st_graph *graph, uint64_t incarnation, st
     return get_log(graph, incarnation, read_only, ret_log, err);
 }
 
+void st_graph_close_log(st_graph *graph, st_log *log)
+{
+    if (log && !st_is_bucket(graph->volume))  /* which changes only in transactions */
+        (void)st_log_store_prefix(log, NULL); /* without it, the next writer computes the digests */
+    st_log_close(log);
+}
+
 void st_graph_keep_logs(st_graph *graph, uint32_t count)
 {
     while (graph->log_count > count)
-        st_log_close(graph->logs[--graph->log_count].log);
+        st_graph_close_log(graph, graph->logs[--graph->log_count].log);
     pf_number_map_clear(&graph->log_positions);
     for (uint32_t i = 0; i < graph->log_count; i++)
         PF_ALWAYS(pf_number_map_add(&graph->log_positions, graph->logs[i].incarnation, i, NULL) == SLUICE_OK);

@@ -147,6 +147,7 @@ sluice_status st_remove_tree(pf_volume *volume, const char *folder, sluice_error
 
 /* ---- branch.c ---- */
 
+void st_graph_close_log(st_graph *graph, st_log *log); /* NULL is allowed */
 /* Closes all logs but the first `count`, which the caller may have reordered. */
 void st_graph_keep_logs(st_graph *graph, uint32_t count);
 /* Opens a log as it is, or as of the graph's cut. */

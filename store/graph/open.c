@@ -84,7 +84,7 @@ static sluice_status look_for_backup(st_graph *graph, sluice_error *err)
 static void close_logs(st_graph *graph)
 {
     st_graph_keep_logs(graph, 0);
-    st_log_close(graph->control);
+    st_graph_close_log(graph, graph->control);
     graph->control = NULL;
 }
 

@@ -265,7 +265,7 @@ static sluice_status note_written(st_log *log, const pf_buffer *bytes, sluice_er
     st_head head;
     st_head_state state = st_head_decode(bytes->data, &head);
     PF_ALWAYS(state == ST_HEAD_VALID);
-    return st_segment_note(&log->active, &head, err);
+    return st_segment_note_intact(&log->active, &head, bytes->data, err);
 }
 
 /* Other processes can already read the record, and for the length of the work this handle can too. */

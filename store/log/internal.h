@@ -8,6 +8,7 @@
  * from_mark.c  opening a segment for reading from the mark on
  * current.c  the file CURRENT
  * mark.c     the file acknowledged
+ * prefix.c   the checksum of the active segment's verified prefix, in that file
  * suspect.c  the file suspect; healing
  * lineage.c  what stays of a segment that collection took
  * log.c      opening, refreshing, reading by number
@@ -81,6 +82,10 @@ typedef struct st_earlier { /* an earlier segment, as an opening record names it
     pf_sha256 opening;
 } st_earlier;
 
+typedef struct st_prefix { /* intact records from the start of a segment (prefix.c) */
+    uint64_t end, sum;
+} st_prefix;
+
 #define ST_FOLLOWED 8u
 
 typedef struct st_segment {
@@ -94,6 +99,7 @@ typedef struct st_segment {
     pf_sha256 opening; /* digest of the opening record */
     uint64_t opening_size;
     uint64_t opening_check; /* XXH3-64 of its manifest; 0 in a lineage */
+    uint64_t opening_sum;   /* as st_entry.check, of the whole opening record */
     uint64_t base;          /* the generation that the opening record continues */
     pf_sha256 base_digest;  /* its digest */
     bool repeats;           /* the first record is generation `base` once more */
@@ -107,6 +113,9 @@ typedef struct st_segment {
     uint64_t end;     /* offset behind the last whole record */
     bool capped;      /* it is followed up to generation `cap` and no further, whatever stands there */
     uint64_t cap;
+    st_prefix verified;  /* by this handle */
+    st_prefix claimed;   /* while it is opened: the stored prefix, until `verified` equals it; else zeros */
+    uint64_t digested;   /* bytes of the records that needed their SHA-256 to be indexed */
     struct st_followed { /* small records that were followed last, whole, until they are asked for */
         uint8_t *bytes;  /* NULL: none */
         uint64_t offset;
@@ -161,6 +170,10 @@ sluice_status st_segment_make(pf_volume *volume, const char *folder, const st_se
 sluice_status st_segment_open(pf_volume *volume, const char *folder, uint64_t number, uint64_t incarnation,
                               const pf_sha256 *opening, pf_access access, st_source source, st_segment *ret_segment,
                               sluice_error *err);
+/* The same for writing; the records of `stored` need no SHA-256 if their checksum matches it. */
+sluice_status st_segment_open_after(pf_volume *volume, const char *folder, uint64_t number, uint64_t incarnation,
+                                    const pf_sha256 *opening, st_prefix stored, st_segment *ret_segment,
+                                    sluice_error *err);
 /* For who has followed the one before to its end: reads the opening record (its manifest only, where `check`, the
  * mark's of it, is not 0), and then what follows it, one record after the other. */
 sluice_status st_segment_open_next(pf_volume *volume, const char *folder, uint64_t number, uint64_t incarnation,
@@ -188,6 +201,8 @@ sluice_status st_segment_follow(st_segment *segment, sluice_error *err);
 /* Room for one more entry, so that the next note cannot fail. */
 sluice_status st_segment_reserve(st_segment *segment, sluice_error *err);
 sluice_status st_segment_note(st_segment *segment, const st_head *head, sluice_error *err);
+/* The same for a record whose `bytes` are known to be intact. */
+sluice_status st_segment_note_intact(st_segment *segment, const st_head *head, const uint8_t *bytes, sluice_error *err);
 uint64_t st_segment_end_number(const st_segment *segment);
 const pf_sha256 *st_segment_end_digest(const st_segment *segment);
 /* The first generation that is in it (or would be). */
@@ -257,6 +272,13 @@ sluice_status st_mark_read(pf_volume *volume, const char *folder, pf_access acce
 /* Writes it without a sync; a missing file is made. */
 sluice_status st_mark_write(pf_volume *volume, const char *folder, pf_file **file, const st_mark *mark,
                             sluice_error *err);
+
+/* ---- prefix.c ---- */
+
+/* Adds an intact record to segment->verified if it continues that. Returns the XXH3-64 of its bytes. */
+uint64_t st_prefix_extend(st_segment *segment, uint64_t offset, const uint8_t *bytes, uint64_t size);
+/* The stored prefix of the segment that CURRENT names; zeros if there is none. */
+sluice_status st_prefix_read(const st_log *log, st_prefix *ret_prefix, sluice_error *err);
 
 /* ---- from_mark.c ---- */
 

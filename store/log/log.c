@@ -43,6 +43,18 @@ static sluice_status missing_is_corrupt(const st_log *log, uint64_t segment, slu
     return status;
 }
 
+static sluice_status open_whole(const st_log *log, st_segment *ret_segment, sluice_error *err)
+{
+    const st_current *named = &log->current;
+    st_prefix stored;
+    if (log->access == PF_READ)
+        return st_segment_open(log->volume, log->folder, named->segment, log->incarnation, &named->opening, PF_READ,
+                               ST_FROM_CACHE, ret_segment, err);
+    PF_TRY(st_prefix_read(log, &stored, err));
+    return st_segment_open_after(log->volume, log->folder, named->segment, log->incarnation, &named->opening, stored,
+                                 ret_segment, err);
+}
+
 /* Opens the segment that CURRENT names. One that is gone was collected meanwhile if CURRENT moved on. */
 static sluice_status open_named(st_log *log, st_segment *ret_segment, sluice_error *err)
 {
@@ -67,8 +79,7 @@ static sluice_status open_named(st_log *log, st_segment *ret_segment, sluice_err
         sluice_status status =
             next ? st_segment_open_next(log->volume, log->folder, log->current.segment, log->incarnation,
                                         &log->current.opening, log->access, check, ret_segment, &local)
-                 : st_segment_open(log->volume, log->folder, log->current.segment, log->incarnation,
-                                   &log->current.opening, log->access, ST_FROM_CACHE, ret_segment, &local);
+                 : open_whole(log, ret_segment, &local);
         if (status == SLUICE_OK)
             return status;
         if (st_current_read(log->current_file, ST_FROM_CACHE, &now, NULL) != SLUICE_OK ||

@@ -104,6 +104,14 @@ sluice_status st_segment_note(st_segment *segment, const st_head *head, sluice_e
     return SLUICE_OK;
 }
 
+sluice_status st_segment_note_intact(st_segment *segment, const st_head *head, const uint8_t *bytes, sluice_error *err)
+{
+    PF_TRY(st_segment_note(segment, head, err));
+    st_entry *entry = &segment->entries[segment->entry_count - 1];
+    entry->check = st_prefix_extend(segment, entry->offset, bytes, entry->size);
+    return SLUICE_OK;
+}
+
 sluice_status st_segment_corrupt(const st_segment *segment, const char *what, sluice_error *err)
 {
     sluice_status status = pf_fail(err, SLUICE_CORRUPT, "log segment %" PRIu64 ": %s", segment->number, what);
@@ -154,6 +162,15 @@ static bool head_continues(const st_segment *segment, const st_head *head)
     return st_head_fits(head, &next);
 }
 
+/* Of the record at the end. Within the claimed prefix, the answer holds only once that is confirmed. */
+static bool body_is_whole(st_segment *segment, const st_head *head, uint8_t *bytes)
+{
+    if (segment->end + st_head_record_size(head) <= segment->claimed.end)
+        return true;
+    segment->digested += st_head_record_size(head);
+    return st_record_body_is_whole(head, bytes);
+}
+
 /* Takes the record at the end when it is whole in `bytes`, which hold `length` bytes from there. */
 static sluice_status take_record(st_segment *segment, uint8_t *bytes, uint64_t length, bool *ret_taken,
                                  sluice_error *err)
@@ -170,12 +187,9 @@ static sluice_status take_record(st_segment *segment, uint8_t *bytes, uint64_t l
     case ST_HEAD_VALID:
         break;
     }
-    if (!head_continues(segment, &head) || st_head_record_size(&head) > length ||
-        !st_record_body_is_whole(&head, bytes))
+    if (!head_continues(segment, &head) || st_head_record_size(&head) > length || !body_is_whole(segment, &head, bytes))
         return SLUICE_OK;
-    PF_TRY(st_segment_note(segment, &head, err));
-    st_entry *entry = &segment->entries[segment->entry_count - 1];
-    entry->check = pf_xxh64_of(bytes, entry->size);
+    PF_TRY(st_segment_note_intact(segment, &head, bytes, err));
     *ret_taken = true;
     return SLUICE_OK;
 }
@@ -351,8 +365,9 @@ static sluice_status take_opening(st_segment *segment, uint8_t *bytes, uint64_t 
     if (head.kind != ST_RECORD_OPENING || head.incarnation != segment->incarnation ||
         !pf_sha256_equal(&head.own, opening))
         return st_segment_corrupt(segment, "its opening record does not match", err);
-    if (st_head_record_size(&head) > length || !st_record_body_is_whole(&head, bytes))
+    if (st_head_record_size(&head) > length || !body_is_whole(segment, &head, bytes))
         return st_segment_corrupt(segment, "its opening record is damaged", err);
+    segment->opening_sum = st_prefix_extend(segment, 0, bytes, st_head_record_size(&head));
     return st_segment_take_manifest(segment, &head, bytes, err);
 }
 
@@ -462,6 +477,8 @@ static sluice_status open_whole(pf_volume *volume, const char *folder, st_segmen
     PF_GOTO(status, done, slide_to_record(&segment, &at, err));
     PF_GOTO(status, done, take_opening(&segment, at.bytes, at.length, opening, err));
     PF_GOTO(status, done, take_records(&segment, &at, err));
+    if (segment.claimed.end != 0)
+        PF_GOTO(status, done, st_segment_corrupt(&segment, "its stored prefix does not match", err));
     PF_GOTO(status, done, scan_rest(&segment, &at, err));
     *ret_segment = segment;
     segment = (st_segment){0};
@@ -477,6 +494,18 @@ sluice_status st_segment_open(pf_volume *volume, const char *folder, uint64_t nu
 {
     st_segment segment = {.number = number, .incarnation = incarnation};
     return open_whole(volume, folder, segment, opening, access, source, ret_segment, err);
+}
+
+sluice_status st_segment_open_after(pf_volume *volume, const char *folder, uint64_t number, uint64_t incarnation,
+                                    const pf_sha256 *opening, st_prefix stored, st_segment *ret_segment,
+                                    sluice_error *err)
+{
+    st_segment segment = {.number = number, .incarnation = incarnation, .claimed = stored};
+    sluice_status status = open_whole(volume, folder, segment, opening, PF_WRITE, ST_FROM_CACHE, ret_segment, err);
+    if (status != SLUICE_CORRUPT || stored.end == 0)
+        return status;
+    pf_error_clear(err); /* only the digests prove damage */
+    return st_segment_open(volume, folder, number, incarnation, opening, PF_WRITE, ST_FROM_CACHE, ret_segment, err);
 }
 
 sluice_status st_segment_open_until(pf_volume *volume, const char *folder, uint64_t number, uint64_t incarnation,
@@ -751,7 +780,8 @@ bool st_segment_take_followed(st_segment *segment, const st_entry *entry, st_rec
 
 sluice_status st_segment_read_opening(const st_segment *segment, st_record *ret_record, sluice_error *err)
 {
-    st_entry entry = {.number = segment->base, .offset = 0, .size = segment->opening_size, .own = segment->opening};
+    const st_entry entry = {
+        .number = segment->base, .size = segment->opening_size, .own = segment->opening, .check = segment->opening_sum};
     PF_TRY(st_segment_read_entry(segment, &entry, ret_record, err));
     st_opening_line_skip(ret_record);
     return SLUICE_OK;
@@ -778,6 +808,7 @@ static sluice_status encode_start(const st_segment_plan *plan, st_segment *segme
                              bytes, &segment->opening, err));
     segment->opening_size = bytes->length;
     segment->opening_check = pf_xxh64_of(manifest.data, manifest.length);
+    segment->opening_sum = st_prefix_extend(segment, 0, bytes->data, bytes->length);
     if (plan->behind) {
         PF_GOTO(status, done, pf_buffer_append(bytes, plan->behind, plan->behind_size, err));
         st_record_resalt(bytes->data + segment->opening_size, segment->salt);
@@ -831,7 +862,7 @@ sluice_status st_segment_make(pf_volume *volume, const char *folder, const st_se
     if (plan->behind) {
         st_head_state state = st_head_decode(bytes.data + segment.opening_size, &head);
         PF_ALWAYS(state == ST_HEAD_VALID);
-        PF_GOTO(status, done, st_segment_note(&segment, &head, err));
+        PF_GOTO(status, done, st_segment_note_intact(&segment, &head, bytes.data + segment.opening_size, err));
     }
     PF_GOTO(status, done, create_file(volume, path, &segment.file, err));
     pf_allow_parking(segment.file, PF_PARK_SYNCED);

@@ -1,0 +1,12 @@
+/*
+ * Handing the verified prefix of a log's active segment on to the next writer (prefix.c).
+ */
+#ifndef STORE_LOG_PREFIX_H
+#define STORE_LOG_PREFIX_H
+
+#include "store/log/log.h"
+
+/* Before st_log_close. Does nothing unless the handle has advanced the watermark. Needs no lock. */
+sluice_status st_log_store_prefix(const st_log *log, sluice_error *err);
+
+#endif
