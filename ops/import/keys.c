@@ -1,6 +1,6 @@
 /*
- * Sets of keys in one hash table of 96-bit digests, with linear probing. Equal keys of different sets are neighbors, so
- * testing a key against many sets costs one cache miss. A large table lives in a temporary file.
+ * Sets of keys in one hash table of 96-bit digests, with linear probing. Equal keys of eight successive sets are
+ * neighbors, so testing a key against them costs one cache miss, while hundreds of sets form no long run. A large table lives in a temporary file.
  */
 #include "ops/import/import.h"
 #include "platform/files/user_tree.h"
@@ -46,9 +46,14 @@ imp_key imp_key_digest(const imp_job *job, uint32_t set)
     return (imp_key){.hash = hash.low, .check = (uint32_t)hash.high, .set = set};
 }
 
+static uint64_t home_of(const imp_key *key)
+{
+    return key->hash + key->set / 8 * UINT64_C(0x9E3779B97F4A7C15);
+}
+
 static imp_key *slot_of(imp_key *slots, uint64_t room, const imp_key *key)
 {
-    for (uint64_t at = key->hash;; at++) {
+    for (uint64_t at = home_of(key);; at++) {
         imp_key *slot = &slots[at & (room - 1)];
         if (!slot->set || (slot->hash == key->hash && slot->check == key->check && slot->set == key->set))
             return slot;
@@ -58,8 +63,8 @@ static imp_key *slot_of(imp_key *slots, uint64_t room, const imp_key *key)
 void imp_keys_prefetch(const imp_job *job, const imp_key *keys, size_t count)
 {
     for (size_t i = 0; job->keys && i < count; i++) {
-        __builtin_prefetch(&job->keys[keys[i].hash & (job->key_room - 1)]);
-        __builtin_prefetch(&job->keys[(keys[i].hash + 2) & (job->key_room - 1)]); /* the next cache line */
+        __builtin_prefetch(&job->keys[home_of(&keys[i]) & (job->key_room - 1)]);
+        __builtin_prefetch(&job->keys[(home_of(&keys[i]) + 2) & (job->key_room - 1)]); /* the next cache line */
     }
 }
 
