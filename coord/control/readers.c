@@ -4,35 +4,22 @@
 #include "coord/control/readers.h"
 
 #include "coord/control/retention.h"
+#include "store/graph/ref_names.h"
 
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
+
+#define UNKNOWN_MAX 16u /* searches of all processes that may fail: the pins of a backup have no visible holder */
 
 typedef struct search {
     st_graph *graph;
     co_reader_fn *each;
     void *context;
+    st_ref_names names; /* a backup pins every branch */
+    unsigned unknown;
 } search;
 
-typedef struct branch_name {
-    uint64_t incarnation;
-    char *name; /* owned */
-} branch_name;
-
-static sluice_status match_ref(void *context, const char *name, uint64_t incarnation, sluice_error *err)
+static sluice_status report_oldest(search *s, uint64_t incarnation, pf_file *pins, sluice_error *err)
 {
-    branch_name *wanted = context;
-
-    if (!name || incarnation != wanted->incarnation || wanted->name)
-        return SLUICE_OK;
-    wanted->name = strdup(name);
-    return wanted->name ? SLUICE_OK : pf_fail_memory(err);
-}
-
-static sluice_status report_oldest(const search *s, uint64_t incarnation, pf_file *pins, sluice_error *err)
-{
-    branch_name branch = {.incarnation = incarnation};
     co_reader reader = {.incarnation = incarnation};
     st_log *log = NULL;
 
@@ -41,19 +28,19 @@ static sluice_status report_oldest(const search *s, uint64_t incarnation, pf_fil
         st_log_refresh(log, NULL) != SLUICE_OK)
         return SLUICE_OK;
     reader.head = st_log_end(log).number;
-    sluice_status status = st_ref_list(s->graph, match_ref, &branch, err);
-    if (status == SLUICE_OK && (!branch.name || reader.generation < reader.head)) {
-        reader.branch = branch.name;
+    PF_TRY(st_ref_names_find(s->graph, &s->names, incarnation, &reader.branch, err));
+    if (reader.branch && reader.generation >= reader.head)
+        return SLUICE_OK;
+    /* Only pins of all generations come in thousands. */
+    if (reader.generation > 0 || s->unknown < UNKNOWN_MAX)
         reader.process = pf_lock_holder(pins, reader.generation);
-        status = s->each(s->context, &reader, err);
-    }
-    free(branch.name);
-    return status;
+    s->unknown += reader.generation == 0 && reader.process.pid == 0;
+    return s->each(s->context, &reader, err);
 }
 
 static sluice_status visit_branch(void *context, uint64_t incarnation, sluice_error *err)
 {
-    const search *s = context;
+    search *s = context;
     char directory[64], path[80];
     pf_file *pins = NULL;
 
@@ -68,5 +55,8 @@ static sluice_status visit_branch(void *context, uint64_t incarnation, sluice_er
 
 sluice_status co_readers_list(st_graph *graph, co_reader_fn *each, void *context, sluice_error *err)
 {
-    return st_branch_list(graph, visit_branch, &(search){graph, each, context}, err);
+    search s = {.graph = graph, .each = each, .context = context};
+    const sluice_status status = st_branch_list(graph, visit_branch, &s, err);
+    st_ref_names_free(&s.names);
+    return status;
 }

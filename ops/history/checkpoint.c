@@ -3,7 +3,7 @@
  */
 #include "coord/control/checkpoint.h"
 #include "ops/operation.h"
-#include <string.h>
+#include "store/graph/ref_names.h"
 
 static const op_field create_fields[] = {
     {"name", 0, OP_TEXT, "NAME", "the new checkpoint", OP_OPERAND | OP_REQUIRED},
@@ -43,27 +43,14 @@ static sluice_status run_change(op_call *call, sluice_error *err)
     return op_report_named(call, 0, err);
 }
 
-typedef struct branch_search { /* the branch whose own log has the commit; NULL: it is deleted */
-    uint64_t incarnation;
-    char name[256];
-} branch_search;
-
-static sluice_status match_branch(void *context, const char *name, uint64_t incarnation, sluice_error *err)
+static sluice_status report_checkpoint(op_call *call, st_ref_names *names, const st_checkpoint *checkpoint,
+                                       sluice_error *err)
 {
-    branch_search *search = context;
-    (void)err;
-    if (name && incarnation == search->incarnation && strlen(name) < sizeof search->name)
-        memcpy(search->name, name, strlen(name) + 1);
-    return SLUICE_OK;
-}
-
-static sluice_status report_checkpoint(op_call *call, const st_checkpoint *checkpoint, sluice_error *err)
-{
-    branch_search search = {.incarnation = checkpoint->incarnation};
-    PF_TRY(st_ref_list(call->graph, match_branch, &search, err));
+    const char *branch = NULL; /* whose own log has the commit; NULL: it is deleted */
+    PF_TRY(st_ref_names_find(call->graph, names, checkpoint->incarnation, &branch, err));
     st_json *json = op_begin(call);
     op_put_text(json, "checkpoint", checkpoint->name);
-    st_json_named_text(json, "branch", search.name);
+    st_json_named_text(json, "branch", branch);
     op_put_id(json, "commit", &checkpoint->commit);
     op_put_number(json, "generation", checkpoint->generation);
     op_put_number(json, "index", checkpoint->index);
@@ -74,10 +61,12 @@ static sluice_status report_checkpoint(op_call *call, const st_checkpoint *check
 static sluice_status run_list(op_call *call, sluice_error *err)
 {
     st_control control = {0};
+    st_ref_names names = {0};
     PF_TRY(op_open(call, PF_READ, err));
     sluice_status status = st_control_read(call->graph, &control, err);
     for (uint32_t i = 0; status == SLUICE_OK && i < control.checkpoint_count; i++)
-        status = report_checkpoint(call, &control.checkpoints[i], err);
+        status = report_checkpoint(call, &names, &control.checkpoints[i], err);
+    st_ref_names_free(&names);
     st_control_free(&control);
     return status;
 }

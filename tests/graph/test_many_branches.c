@@ -1,11 +1,12 @@
 /*
- * Work for one branch does not grow with the others: checking its ref, asking its boundary, opening a log to write, and
- * copying it when it is unchanged.
+ * Work for one branch does not grow with the others: checking its ref, asking its boundary, opening a log to write,
+ * copying it when it is unchanged, and naming its readers.
  */
 #include "small_graph.h"
 
 #include "coord/branch/branch.h"
 #include "coord/control/backup.h"
+#include "coord/control/readers.h"
 #include "platform/process/tally.h"
 #include "store/graph/boundary.h"
 #include "store/graph/internal.h"
@@ -130,6 +131,36 @@ static void a_backup_syncs_nothing_for_an_unchanged_branch(void **state)
     st_graph_close(graph);
 }
 
+static sluice_status count_reader(void *count, const co_reader *reader, sluice_error *err)
+{
+    char name[24] = "main";
+    (void)err;
+    if (reader->incarnation > 1)
+        (void)snprintf(name, sizeof name, "b%u", (unsigned)reader->incarnation - 2);
+    assert_string_equal(reader->branch, name);
+    ++*(unsigned *)count;
+    return SLUICE_OK;
+}
+
+static void the_readers_of_all_branches_cost_one_listing(void **state)
+{
+    sluice_error err = {0};
+    pf_file *pins[BRANCHES + 1];
+    unsigned readers = 0;
+    st_graph *holder = small_open(*state, PF_WRITE), *graph = small_open(*state, PF_READ);
+    add_branches(holder, 0, BRANCHES);
+    for (unsigned i = 0; i <= BRANCHES; i++) /* as a backup does */
+        ASSERT_OK(st_branch_hold(holder, i + 1, &pins[i], &err));
+    pf_volume_counters_reset(graph->volume);
+    ASSERT_OK(co_readers_list(graph, count_reader, &readers, &err));
+    assert_int_equal(readers, BRANCHES + 1);
+    assert_int_equal(pf_volume_counters(graph->volume)->lists, 2); /* branches/ and refs/ */
+    for (unsigned i = 0; i <= BRANCHES; i++)
+        ASSERT_OK(pf_close(pins[i], &err));
+    st_graph_close(graph);
+    st_graph_close(holder);
+}
+
 static int make_disk(void **state)
 {
     *state = small_disk(1, &(pf_id){0});
@@ -151,6 +182,7 @@ int main(void)
         cmocka_unit_test(a_boundary_is_searched_and_not_scanned),
         ON_DISK(the_next_writer_computes_no_digest_of_the_active_segment),
         ON_DISK(a_backup_syncs_nothing_for_an_unchanged_branch),
+        ON_DISK(the_readers_of_all_branches_cost_one_listing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
