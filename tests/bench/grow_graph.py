@@ -1,53 +1,39 @@
-"""Makes the graphs of the part "growth": grow_graph.py GRAPH..., each named branches-COUNT or types-COUNT.
+"""Makes the graphs of the part "growth" through the library: grow_graph.py PLAN..., each a JSON object with the arguments of `grow`."""
 
-All have node types N0, N1, ... and edge types E0, E1, ..., each from its node type to N0, with an index on N0.name,
-and a branch "side" that has a commit of its own.
-"""
-
+import json
 import os
 import sys
 from concurrent.futures import ProcessPoolExecutor
 
 import sluice
 
-ROWS = 200
-
-
-def create(path: str, pairs: int) -> sluice.Graph:
-    node = {"key": "id", "properties": {"id": "int64", "name": "string?"}}
-    graph = sluice.Graph.create(path, {"nodes": {f"N{i}": node for i in range(pairs)},
-                                       "edges": {f"E{i}": {"from": f"N{i}", "to": "N0"} for i in range(pairs)}})
-    rows = {f"N{i}": [{"id": key, "name": f"name {key}"} for key in range(ROWS)] for i in range(pairs)}
-    edges = {f"E{i}": [{"from": key, "to": (key + 1) % ROWS} for key in range(ROWS)] for i in range(pairs)}
-    graph.load({**rows, **edges}, workers=0)
-    graph.query("CREATE INDEX FOR (n:N0) ON (n.name)")
-    graph.create_branch("side")
-    insert(graph, -1, "side")
-    return graph
+FIRST_KEY = 1_000_000  # beyond those of all loads
 
 
 def insert(graph: sluice.Graph, key: int, branch: str) -> None:
-    graph.mutate([{"op": "insert", "node": "N0", "set": {"id": key}}], branch=branch)
+    graph.mutate([{"op": "insert", "node": "N0", "key": key}], branch=branch)
 
 
-def add_branches(graph: sluice.Graph, count: int) -> None:
-    """Main gains a commit for each branch. Every tenth branch is written to and merged, and stays."""
-    for number in range(count):
-        name = f"b{number}"
-        graph.create_branch(name)
-        insert(graph, ROWS + 2 * number, "main")
-        if number % 10 == 0:
-            insert(graph, ROWS + 2 * number + 1, name)
-            graph.merge(name)
-
-
-def grow(path: str) -> None:
-    dimension, digits = os.path.basename(path).split("-")
-    count = int(digits)
-    with create(path, count // 2 if dimension == "types" else 1) as graph:
-        add_branches(graph, count if dimension == "branches" else 1)
+def grow(folder: str, inputs: list[str], sides: int, branches: int) -> None:
+    """Makes the graph G in `folder`, which has its schema and inputs. The oldest branches, side0, side1, ..., each have a commit.
+    Main gains a commit for each further branch. Every tenth of these is written to, and every fiftieth merged. All stay."""
+    os.chdir(folder)
+    with open("schema.json") as file, sluice.Graph.create("G", json.load(file)) as graph:
+        graph.load(dict(words.split("=") for words in inputs), workers=0)
+        for number in range(sides):
+            graph.create_branch(f"side{number}")
+            insert(graph, -1 - number, f"side{number}")
+        for number in range(branches):
+            name = f"b{number}"
+            graph.create_branch(name)
+            insert(graph, FIRST_KEY + 2 * number, "main")
+            if number % 10 == 0:
+                insert(graph, FIRST_KEY + 2 * number + 1, name)
+            if number % 50 == 0:
+                graph.merge(name)
 
 
 if __name__ == "__main__":
-    with ProcessPoolExecutor(len(sys.argv) - 1) as pool:  # they mostly wait for the disk
-        list(pool.map(grow, sys.argv[1:]))
+    with ProcessPoolExecutor(len(sys.argv) - 1) as pool:  # they often wait for the disk
+        for made in [pool.submit(grow, **json.loads(plan)) for plan in sys.argv[1:]]:
+            made.result()
