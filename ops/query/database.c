@@ -47,7 +47,7 @@ sluice_status sql_session_begin(op_call *call, uint64_t memory, bool shared, sql
     return db.database ? pf_duck_connect(&session->db, err) : SLUICE_OK;
 }
 
-sluice_status sql_session_open(sql_session *session, const char *allowed_path, sluice_error *err)
+sluice_status sql_session_open(sql_session *session, const char *allowed_path, bool views, sluice_error *err)
 {
     char spill[PF_SPILL_PATH] = "", settings[2 * PF_SPILL_PATH + 256];
     uint64_t memory = session->memory ? session->memory : pf_memory_available() / 2;
@@ -57,6 +57,9 @@ sluice_status sql_session_open(sql_session *session, const char *allowed_path, s
         pf_spill_directory(spill);
     PF_TRY(pf_duck_open(threads ? threads : 1, memory, spill, &session->db, err));
     PF_TRY(sql_add_tables(session, err));
+    PF_ASSERT(views || !session->shared); /* invariant 2 */
+    if (views)
+        PF_TRY(sql_add_views(session, err));
     PF_TRY(sql_add_traversals(session, err));
     PF_TRY(sql_add_search(session, err));
     (void)snprintf(settings, sizeof settings,

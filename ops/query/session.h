@@ -59,6 +59,7 @@ void sql_add_parameter(void *function, const char *name);
 sluice_status sql_register(sql_session *session, const char *name, void *function, sluice_error *err); /* destroys it */
 
 sluice_status sql_add_tables(sql_session *session, sluice_error *err);
+sluice_status sql_add_views(sql_session *session, sluice_error *err); /* of scan(), one for each type */
 /* Call it before DuckDB binds the query, also again. `push_down` false: its scans no longer use their filters. */
 void sql_begin_binding(sql_session *session, bool push_down);
 sluice_status sql_add_traversals(sql_session *session, sluice_error *err);

@@ -76,11 +76,12 @@ static sluice_status open_database(void *context, sluice_error *err)
     query *q = context;
     char path[PF_SPILL_PATH];
     if (!q->parquet)
-        return sql_session_open(q->session, "", err);
+        return sql_session_open(q->session, "", true, err);
     (void)pf_descriptor_path(pf_scratch_descriptor(q->parquet), path); /* COPY takes any path literally */
     PF_TRY(pf_duck_quote(&q->parquet_path, '\'', path, err));
     PF_TRY(pf_buffer_append(&q->parquet_path, "", 1, err));
-    return sql_session_open(q->session, (const char *)q->parquet_path.data, err);
+    /* An export opens a database for each type, so views of all types would make it quadratic. */
+    return sql_session_open(q->session, (const char *)q->parquet_path.data, !q->parquet_names, err);
 }
 
 /* Whether a syntax error, which quotes its line, is about from or to used as a column. Both are keywords. */

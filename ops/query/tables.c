@@ -301,9 +301,7 @@ static sluice_status create_view(sql_session *session, const st_schema *schema, 
 
 sluice_status sql_add_tables(sql_session *session, sluice_error *err)
 {
-    const st_schema *schema = st_snapshot_view(session->call->snapshot)->schema;
     void *function = duck.create_table_function();
-    pf_buffer sql = {0};
     sql_add_parameter(function, NULL);
     sql_add_parameter(function, "where");
     sql_add_parameter(function, "params");
@@ -312,7 +310,14 @@ sluice_status sql_add_tables(sql_session *session, sluice_error *err)
     duck.table_function_set_local_init(function, begin_thread);
     duck.table_function_set_function(function, next_chunk);
     duck.table_function_supports_projection_pushdown(function, true);
-    sluice_status status = sql_register(session, "scan", function, err);
+    return sql_register(session, "scan", function, err);
+}
+
+sluice_status sql_add_views(sql_session *session, sluice_error *err)
+{
+    const st_schema *schema = st_snapshot_view(session->call->snapshot)->schema;
+    pf_buffer sql = {0};
+    sluice_status status = SLUICE_OK;
     for (uint32_t i = 0; i < schema->type_count && status == SLUICE_OK; i++)
         status = create_view(session, schema, &schema->types[i], &sql, err);
     pf_buffer_free(&sql);

@@ -113,6 +113,8 @@ class ManyTypes(ServeTest):
                 graph.index()
                 graph.optimize(purge=True)
             self.expect(3, 1)
+            self.command("export", "G", "out", "--format", "parquet")
+            self.assertEqual(len(glob.glob("*.parquet", root_dir=self.path("out"))), NODES + EDGES)
 
         def test_with_workers(self) -> None:
             self.environment.update(SLUICE_WORKERS="2", SLUICE_TEST_BULK="1")
