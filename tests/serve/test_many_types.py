@@ -84,7 +84,7 @@ class ManyTypes(ServeTest):
         self.expect(3, 1)
         self.command("export", "G", "out")
         self.command("import", "H", "out")
-        self.command("import", "G", "out", "--mode", "upsert")
+        self.command("import", "G", "out", "--mode", "overwrite")
         self.expect(3, 1, graph="H")
         self.command("revert", "G", "--to", first)
         self.command("gc", "G", "--keep", "1")
