@@ -80,19 +80,19 @@ sluice_status st_control_read(st_graph *graph, st_control *ret_control, sluice_e
 
 static sluice_status check_record(void *context, const st_record *record, sluice_error *err)
 {
-    st_control control = {0};
-    PF_TRY(st_control_decode(record->manifest, record->manifest_length, &control, err));
-    st_control_free(&control);
-    (*(uint64_t *)context)++;
-    return SLUICE_OK;
+    return st_control_check_next(context, record->manifest, record->manifest_length, err);
 }
 
 sluice_status st_control_verify(st_graph *graph, uint64_t *ret_records, sluice_error *err)
 {
     st_log *log;
+    st_control_check check = {0};
     *ret_records = 0;
     PF_TRY(st_control_log(graph, &log, err));
-    return st_log_verify(log, check_record, ret_records, err);
+    const sluice_status status = st_log_verify(log, check_record, &check, err);
+    *ret_records = check.documents;
+    pf_buffer_free(&check.receipts);
+    return status;
 }
 
 /* ---- changing ---- */

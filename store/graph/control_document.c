@@ -106,6 +106,61 @@ void st_control_free(st_control *control)
     *control = (st_control){0};
 }
 
+/* ---- checking successive states ---- */
+
+/* No string can contain these, because its quotes are escaped. */
+#define LIST_START    ",\"receipts\":["
+#define RECEIPT_START "{\"operation\":\""
+#define DOCUMENT_END  "]}\n"
+
+/* The document is valid if its list is the one before, less the oldest if that was full, plus one receipt of a new
+ * operation, and if it is valid with only that receipt. False proves nothing. */
+static bool adds_one_receipt(const st_control_check *check, const char *text, const char *list, const char *end)
+{
+    const size_t id_end = strlen(RECEIPT_START) + PF_ID_TEXT - 1;
+    const char *shared = (const char *)check->receipts.data, *shared_end = shared + check->receipts.length;
+    if (check->count == ST_CONTROL_RECEIPTS_MAX)
+        shared = memmem(shared + 1, check->receipts.length - 1, RECEIPT_START, strlen(RECEIPT_START));
+    const size_t length = shared ? (size_t)(shared_end - shared) : 0;
+    if (!shared || (size_t)(end - list) <= length + id_end || memcmp(list, shared, length) != 0 ||
+        list[length] != ',' || memmem(shared, length, list + length + 1, id_end))
+        return false;
+    pf_buffer reduced = {0};
+    st_control control = {0};
+    const char *added = list + length + 1;
+    const bool valid = pf_buffer_append(&reduced, text, (size_t)(list - text), NULL) == SLUICE_OK &&
+                       pf_buffer_append(&reduced, added, (size_t)(end - added), NULL) == SLUICE_OK &&
+                       st_control_decode(reduced.data, reduced.length, &control, NULL) == SLUICE_OK &&
+                       control.receipt_count == 1;
+    st_control_free(&control);
+    pf_buffer_free(&reduced);
+    return valid;
+}
+
+sluice_status st_control_check_next(st_control_check *check, const char *text, size_t length, sluice_error *err)
+{
+    const char *start = memmem(text, length, LIST_START, strlen(LIST_START)), *end = text + length;
+    const char *list = start ? start + strlen(LIST_START) : end;
+    if (start && check->count > 0 && adds_one_receipt(check, text, list, end)) {
+        check->count += check->count < ST_CONTROL_RECEIPTS_MAX;
+        check->decoded++;
+    } else {
+        st_control control = {0};
+        PF_TRY(st_control_decode(text, length, &control, err));
+        check->count = control.receipt_count;
+        check->decoded += control.receipt_count;
+        st_control_free(&control);
+    }
+    PF_ALWAYS(start && (size_t)(end - list) >= strlen(DOCUMENT_END)); /* a valid state is canonical */
+    check->documents++;
+    check->receipts.length = 0;
+    if (check->count == 0)
+        return SLUICE_OK;
+    return pf_buffer_append(&check->receipts, list, (size_t)(end - list) - strlen(DOCUMENT_END), err);
+}
+
+/* ---- changing a state ---- */
+
 static void drop_receipts_like(st_control *control, const st_control_receipt *receipt)
 {
     uint32_t kept = 0;

@@ -127,6 +127,13 @@ sluice_status st_make_file(pf_volume *volume, const char *path, const void *byte
 
 sluice_status st_control_encode(const st_control *control, pf_buffer *buffer, sluice_error *err);
 sluice_status st_control_decode(const void *bytes, size_t length, st_control *ret_control, sluice_error *err);
+typedef struct st_control_check { /* of successive states; begin with zeros, and free `receipts` */
+    pf_buffer receipts;           /* of the last one, as text between the brackets */
+    uint32_t count;               /* of them */
+    uint64_t documents, decoded;  /* valid states, and the receipts that were decoded for them */
+} st_control_check;
+/* Fails as st_control_decode would, but does not decode again the receipts that the state before had. */
+sluice_status st_control_check_next(st_control_check *check, const char *text, size_t length, sluice_error *err);
 /* Makes control/'s log with generation 1, this state. */
 sluice_status st_control_make(pf_volume *volume, unsigned format, const st_control *first, sluice_error *err);
 sluice_status st_control_refresh(st_graph *graph, sluice_error *err); /* graph->now */

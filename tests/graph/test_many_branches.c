@@ -161,6 +161,48 @@ static void the_readers_of_all_branches_cost_one_listing(void **state)
     st_graph_close(holder);
 }
 
+static sluice_status check_state(st_control_check *check, const st_control *control, size_t flipped_from_end)
+{
+    sluice_error err = {0};
+    pf_buffer text = {0};
+    st_control decoded = {0};
+    ASSERT_OK(st_control_encode(control, &text, &err));
+    if (flipped_from_end > 0)
+        text.data[text.length - flipped_from_end] ^= 0x80;
+    const sluice_status status = st_control_check_next(check, (const char *)text.data, text.length, NULL);
+    if (status != SLUICE_OK || flipped_from_end > 0)
+        assert_int_equal(status, st_control_decode(text.data, text.length, &decoded, NULL));
+    st_control_free(&decoded);
+    pf_buffer_free(&text);
+    return status;
+}
+
+static void verify_decodes_each_receipt_once_and_misses_no_fault(void **state)
+{
+    enum { STATES = ST_CONTROL_RECEIPTS_MAX + 10 };
+    sluice_error err = {0};
+    st_control control = {0};
+    st_control_check check = {0};
+    (void)state;
+    for (unsigned i = 0; i < STATES; i++) {
+        assert_int_equal(check_state(&check, &control, 0), SLUICE_OK);
+        ASSERT_OK(add_receipt(NULL, &control, &err));
+    }
+    assert_int_equal(check.documents, STATES);
+    assert_int_equal(check.decoded, STATES - 1);
+    for (size_t from_end = 1; from_end < 80000; from_end += 1 + from_end / 3) /* new and shared receipts */
+        assert_int_equal(check_state(&check, &control, from_end), SLUICE_CORRUPT);
+    st_control_receipt *newest = &control.receipts[control.receipt_count - 1];
+    const st_control_receipt intact = *newest;
+    *newest = control.receipts[7];
+    assert_int_equal(check_state(&check, &control, 0), SLUICE_CORRUPT);
+    *newest = intact;
+    assert_int_equal(check_state(&check, &control, 0), SLUICE_OK);
+    assert_int_equal(check.decoded, STATES);
+    st_control_free(&control);
+    pf_buffer_free(&check.receipts);
+}
+
 static int make_disk(void **state)
 {
     *state = small_disk(1, &(pf_id){0});
@@ -183,6 +225,7 @@ int main(void)
         ON_DISK(the_next_writer_computes_no_digest_of_the_active_segment),
         ON_DISK(a_backup_syncs_nothing_for_an_unchanged_branch),
         ON_DISK(the_readers_of_all_branches_cost_one_listing),
+        cmocka_unit_test(verify_decodes_each_receipt_once_and_misses_no_fault),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
