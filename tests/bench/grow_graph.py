@@ -1,4 +1,7 @@
-"""Makes the graphs of the part "growth" through the library: grow_graph.py PLAN..., each a JSON object with the arguments of `grow`."""
+"""Makes the graphs of the part "growth" through the library.
+
+grow_graph.py PLAN..., each a JSON object with the arguments of `grow`.
+"""
 
 import json
 import os
@@ -15,8 +18,11 @@ def insert(graph: sluice.Graph, key: int, branch: str) -> None:
 
 
 def grow(folder: str, inputs: list[str], sides: int, branches: int) -> None:
-    """Makes the graph G in `folder`, which has its schema and inputs. The oldest branches, side0, side1, ..., each have a commit.
-    Main gains a commit for each further branch. Every tenth of these is written to, and every fiftieth merged. All stay."""
+    """Makes the graph G in `folder`, which has its schema and inputs.
+
+    The oldest branches, side0, side1, ..., each have a commit. Main gains a commit for each further branch.
+    Every tenth of these is written to, and every fiftieth merged. All stay.
+    """
     os.chdir(folder)
     with open("schema.json") as file, sluice.Graph.create("G", json.load(file)) as graph:
         graph.load(dict(words.split("=") for words in inputs), workers=0)

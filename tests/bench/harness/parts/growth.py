@@ -1,7 +1,9 @@
 """Every command under `ulimit -n 256`, on graphs with ten times the branches and with ten times the types.
 
-The two graphs of a dimension take turns. A round of commands is repeated on each until it has had its time or its number of runs.
-To save time, the types are measured while the branches are made, and the branches are read while they are backed up."""
+The two graphs of a dimension take turns. A round of commands is repeated on each until it has had its time or its
+number of runs. To save time, the types are measured while the branches are made, and the branches are read while they
+are backed up.
+"""
 
 import json
 import os
@@ -35,8 +37,8 @@ SHORT = [
 COPIES = [(1, {"backup": "backup G copy"}), (OFTEN, {"unchanged backup": "backup G copy"})]
 READS = [
     *each("verify G", "branch list G", "log G", "show G main", "count G", "describe G", "get G N0 1", "scan G N0",
-          "schema show G", "neighbors G N0 1", "path G N0 1 N0 3", "search G N0 --text name", "diff G 1 main", "changes G",
-          "export G out", "salvage G N0 --into out"),
+          "schema show G", "neighbors G N0 1", "path G N0 1 N0 3", "search G N0 --text name", "diff G 1 main",
+          "changes G", "export G out", "salvage G N0 --into out"),
     (OFTEN, {"init": "init out --schema schema.json"}),
     (OFTEN, {"query": ("query", "G", "MATCH (n) RETURN count(n)")}),
     (OFTEN, {"sql": ("sql", "G", "SELECT count(*) FROM N0")}),
@@ -61,7 +63,7 @@ def counts_of(sizes):
 
 
 class Graph:
-    """Node types N0, N1, ... and edge types E0, E1, ..., each from its node type to N0. Its inputs are in a directory beside it."""
+    """Node types N0, N1, ... and edge types E0, E1, ..., each from its node type to N0. Its inputs lie beside it."""
 
     def __init__(self, bench, dimension, count):
         self.bench, self.case, self.loads = bench, "%d %s" % (count, dimension), 0
@@ -76,9 +78,11 @@ class Graph:
 
     def schema(self, extra):
         nodes = {"N%d" % i: {"key": "id", "properties": {"id": "int64", "name": "string?"}} for i in range(self.pairs)}
-        nodes["N0"]["indexes"] = {"by_name": {"kind": "sorted", "on": "name"}, "words": {"kind": "text", "on": ["name"]}}
+        nodes["N0"]["indexes"] = {"by_name": {"kind": "sorted", "on": "name"},
+                                  "words": {"kind": "text", "on": ["name"]}}
         nodes["N0"]["properties"].update({"extra%d" % i: "int64?" for i in range(extra)})
-        return {"nodes": nodes, "edges": {"E%d" % i: {"from": "N%d" % i, "to": "N0"} for i in range(self.pairs)}}
+        edges = {"E%d" % i: {"from": "N%d" % i, "to": "N0"} for i in range(self.pairs)}
+        return {"nodes": nodes, "edges": edges}
 
     def inputs(self):
         """TYPE=FILE for every type, with keys that no earlier load had."""
@@ -92,7 +96,8 @@ class Graph:
         """Writes the files that a command names, and returns its arguments."""
         if "out" in words:
             self.bench.remove(os.path.join(self.folder, "out"))
-        for name, change in (("insert.jsonl", {"op": "insert", "key": -100 - run}), ("side.jsonl", {"op": "insert", "key": -200 - run}),
+        for name, change in (("insert.jsonl", {"op": "insert", "key": -100 - run}),
+                             ("side.jsonl", {"op": "insert", "key": -200 - run}),
                              ("detach.jsonl", {"op": "delete", "key": run, "detach": True})):
             if name in words:
                 self.write(name, json.dumps({"node": "N0", **change}))
@@ -118,7 +123,8 @@ class Graph:
 
 def make(bench, pair):
     env = {"PYTHONPATH": os.path.join(ROOT, "python"), "SLUICE_LIBRARY": os.path.join(bench.builds, "libsluice.so")}
-    plans = [{"folder": graph.folder, "inputs": graph.inputs(), "sides": SIDES, "branches": graph.branches} for graph in pair]
+    plans = [{"folder": graph.folder, "inputs": graph.inputs(), "sides": SIDES, "branches": graph.branches}
+             for graph in pair]
     made = measure.run([PYTHON, os.path.join(SOURCES, "grow_graph.py"), *map(json.dumps, plans)], pair[1].folder, env)
     measure.say("bench: %s were made in %.0f s (%.0f CPU s)" % (pair[1].case, made.wall, made.cpu))
 
@@ -133,7 +139,8 @@ def take_turns(bench, pair, rounds):
 
 
 def run(bench):
-    branches, types = ([Graph(bench, dimension, count) for count in counts] for dimension, counts in counts_of(bench.sizes).items())
+    branches, types = ([Graph(bench, dimension, count) for count in counts]
+                       for dimension, counts in counts_of(bench.sizes).items())
     with ThreadPoolExecutor(1) as beside:
         made = beside.submit(make, bench, branches)
         make(bench, types)
