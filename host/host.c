@@ -305,6 +305,8 @@ static void send_last_words(host_server *host)
 
 static void close_host(host_server *host)
 {
+    if (host->draining && !host->over)
+        host_clients_end_input(host);
     if (host->watch)
         send_last_words(host);
     for (uint32_t i = 0; i < HOST_CONNECTIONS_MAX; i++) {

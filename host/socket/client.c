@@ -8,6 +8,7 @@
 #include "host/scheduler/scheduler.h"
 #include "host/socket/socket.h"
 #include "platform/check.h"
+#include "platform/net/connection.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -258,6 +259,20 @@ void host_client_event(host_server *host, uint32_t slot, bool readable, bool wri
     else if (readable && !client->pending)
         read_some(host, client);
     host_client_touch(host, client);
+}
+
+void host_clients_end_input(host_server *host)
+{
+    for (uint32_t i = 0; i < host->config.connections; i++) {
+        host_client *client = host->clients[i];
+        if (!client)
+            continue;
+        pf_connection_end_input(client->fd);
+        for (size_t at = 0; at <= HOST_LINE_MAX && !client->closed && !client->broken && !client->pending;
+             at += READ_STEP)
+            read_some(host, client);
+        host_client_touch(host, client);
+    }
 }
 
 static void send_some(host_client *client)

@@ -11,6 +11,9 @@
 sluice_status host_clients_accept(host_server *host, sluice_error *err);
 void host_client_event(host_server *host, uint32_t slot, bool readable, bool writable);
 void host_client_touch(host_server *host, host_client *client); /* something was put into `out`, or it is broken */
+/* Before a drained host exits: answers the requests that have arrived, and makes later ones fail as they are sent. A
+ * request that is dropped in silence would leave its client in doubt whether it was committed. */
+void host_clients_end_input(host_server *host);
 /* The end of a turn: sends what can be sent, and closes who is done or broken. */
 void host_clients_flush(host_server *host);
 bool host_client_is_slow(const host_client *client); /* more than HOST_UNSENT_SLOW is unsent */

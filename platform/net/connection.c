@@ -34,6 +34,11 @@ bool pf_connection_send(int fd, const void *bytes, size_t length, int stall_ms)
     return true;
 }
 
+void pf_connection_end_input(int fd)
+{
+    (void)shutdown(fd, SHUT_RD); /* fails only if the peer is gone */
+}
+
 bool pf_connection_thread(void *(*serve)(void *context), void *context)
 {
     pthread_attr_t attributes;
