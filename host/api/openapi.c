@@ -94,9 +94,11 @@ static void put_parameters(st_json *json, const api_route *route, bool in_body)
         op_put_text(json, "in", "query");
         op_put_text(json, "description", field->help);
         op_put_bool(json, "required", field->traits & OP_REQUIRED);
-        /* The same, in a form that openapi-python-client skips: its argument would hide urllib's quote(). */
+        /* The same, in a form that openapi-python-client skips: its code has a `quote` and `params` of its own. */
         if (strcmp(field->name, "quote") == 0)
             put_constant(json, "content", "{'text/plain':{'schema':{'type':'string','maxLength':3}}}");
+        else if (strcmp(field->name, "params") == 0)
+            put_constant(json, "content", "{'application/json':{'schema':{'type':'object'}}}");
         else
             put_schema(json, "schema", field, false);
         st_json_object_end(json);

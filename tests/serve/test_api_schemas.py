@@ -81,7 +81,7 @@ LAST = [("remove_graph", "keep=1h"), ("list_graphs", ""), ("restore_graph", ""),
 PROGRAM = """
 import sys
 from client import AuthenticatedClient
-from client.api.default import count, get, load, mutate, query_post, scan
+from client.api.default import count, get, load, mutate, query, query_post, scan
 from client.models import Mutation, MutationOp, QueryPostBody, Row
 
 with AuthenticatedClient(sys.argv[1], "G-write") as client:
@@ -97,6 +97,8 @@ with AuthenticatedClient(sys.argv[1], "G-write") as client:
     asked = QueryPostBody(query="MATCH (p:P {id: $id}) SET p.v = 'set' RETURN p.v AS v", params={"id": 1})
     changed = query_post.sync("G", client=client, body=asked)
     assert (changed.rows[0]["v"], changed.summary.updated, count.sync("G", client=client)["P"]) == ("set", 1, 4)
+    assert query.sync("G", client=client, query="RETURN $a AS a", param=["a=7"]).rows[0]["a"] == 7
+    assert scan.sync("G", client=client, type_="P", where="id = $id", param=["id=5"]).rows[0]["v"] == "loaded"
     print(sorted(row["id"] for row in page.rows + rest.rows))
 """
 
@@ -190,6 +192,10 @@ class Described(ApiTest):
         generated = {name.removesuffix(".py").rstrip("_") for name in os.listdir(self.path("client/api/default"))}
         described = {route["operationId"] for verbs in document["paths"].values() for route in verbs.values()}
         self.assertEqual(described - generated, set())
+        for name in os.listdir(self.path("client/api/default")):  # no argument hides a name of the generator's own
+            source = self.read("client/api/default/" + name)
+            own = re.findall(r"^    (\w+): dict.* = \{|^from urllib.parse import (\w+)", source, re.M)
+            self.assertEqual([each for each in map("".join, own) if re.search(rf"^    {each}: .*,$", source, re.M)], [])
         self.assertEqual(python("-c", PROGRAM, "http://127.0.0.1:%d" % self.port), f"{[1, 5, 2**53 + 1, 2**53 + 2]}\n")
 
 
