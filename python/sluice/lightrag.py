@@ -158,11 +158,12 @@ class SluiceGraphStorage(BaseGraphStorage):  # type: ignore[misc]
         for name in names:
             _remember(seen, name, exist)
 
-    async def _read(self, type: str, keys: list[Key]) -> dict[Key, Document]:
+    async def _read(self, type: str, keys: list[Key], shown: bool = True) -> dict[Key, Document]:
+        """Unless the caller is `shown` the attributes, its next write still builds on those that it got before."""
         rows = await asyncio.to_thread(self._store.read, type, keys)
         reads = self._reads.setdefault(asyncio.current_task(), {})
         for key in keys[-_REMEMBERED_READS:]:
-            _remember(reads, key, rows.get(key, {}))
+            _remember(reads, key, rows.get(key, {}) if shown or key not in reads else reads[key])
             if type == _NODE or key in rows:
                 self._note(key, key in rows)
         return {key: _attributes(type, row) for key, row in rows.items()}
@@ -211,10 +212,10 @@ class SluiceGraphStorage(BaseGraphStorage):  # type: ignore[misc]
         return (await self.get_nodes_batch([node_id])).get(node_id)
 
     async def has_nodes_batch(self, node_ids: list[str]) -> set[str]:
-        return set(await self.get_nodes_batch(node_ids))
+        return {name for name, in await self._read(_NODE, [(name,) for name in node_ids], shown=False)}
 
     async def has_node(self, node_id: str) -> bool:
-        return await self.get_node(node_id) is not None
+        return bool(await self.has_nodes_batch([node_id]))
 
     async def get_edges_batch(self, pairs: list[dict[str, str]]) -> dict[tuple[str, str], Document]:
         keys = {(pair["src"], pair["tgt"]): _pair(pair["src"], pair["tgt"]) for pair in pairs}
@@ -226,7 +227,7 @@ class SluiceGraphStorage(BaseGraphStorage):  # type: ignore[misc]
         return (await self._read(_EDGE, [key])).get(key)
 
     async def has_edge(self, source_node_id: str, target_node_id: str) -> bool:
-        return await self.get_edge(source_node_id, target_node_id) is not None
+        return bool(await self._read(_EDGE, [_pair(source_node_id, target_node_id)], shown=False))
 
     async def upsert_nodes_batch(self, nodes: list[tuple[str, Document]]) -> None:
         await self._upsert(_NODE, (((name,), attributes) for name, attributes in nodes))

@@ -225,6 +225,19 @@ class LightRag(stand_ins.FrameworkTest):
                 (None, {"entity_type": "person"}, {"entity_type": "UNKNOWN"}, {"entity_type": "person"})):
             self.assertEqual(asyncio.run(race(base, theirs, mine)), merged, (base, theirs, mine))
 
+    def test_a_check_for_existence_does_not_hide_what_another_wrote(self) -> None:
+        async def race() -> list[str]:
+            for description, storage in (("old", one), ("old<SEP>theirs", other), ("old<SEP>mine", one)):
+                self.assertEqual(len(await storage.has_nodes_batch(["a"])), await storage.has_edge("a", "b"))
+                await storage.upsert_node("a", {"description": description})
+                await storage.upsert_edge("a", "b", {"description": description})
+                if storage is one:
+                    found = [await one.get_node("a"), await one.get_edge("a", "b")]
+            return [each["description"] for each in found]
+
+        one, other = self.storage(), self.storage()
+        self.assertEqual(asyncio.run(race()), ["old<SEP>theirs<SEP>mine"] * 2)
+
     def test_a_relation_does_not_bring_back_an_entity_that_another_has_deleted(self) -> None:
         async def race(look: Any) -> Any:
             await one.drop()
