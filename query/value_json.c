@@ -200,7 +200,10 @@ static sluice_status read_tagged(qy_context *cx, qy_kind kind, qy_value content,
     if (QY_IS(kind) & (QY_ENTITIES | QY_IS(QY_PATH)))
         return qy_fail(cx->err, QY_TYPE_ERROR, "InvalidArgumentType", "a %s cannot be passed in; pass its elementId",
                        qy_kind_name(kind));
-    return qy_fail(cx->err, QY_ARGUMENT_ERROR, "InvalidArgumentValue", "invalid content of a %s tag", tags[kind]);
+    const sluice_status status =
+        qy_fail(cx->err, QY_ARGUMENT_ERROR, "InvalidArgumentValue", "invalid content of a %s tag", tags[kind]);
+    pf_hint(cx->err, "a tag holds a string; pass a map with this one key as {\"$map\": {\"%s\": ...}}", tags[kind]);
+    return status;
 }
 
 /* Leaves the map as it is if its tag has invalid content. */

@@ -286,6 +286,8 @@ sluice_status mut_record_read(mut_job *job, mut_record *ret_record, sluice_error
                                          &problem, &within, &parse_error);
     if (status == SLUICE_INPUT_SYNTAX || status == SLUICE_RESOURCE_LIMIT) {
         mut_fault(job, job->record, status, "%s", problem ? problem : parse_error.text);
+        if (status == SLUICE_INPUT_SYNTAX)
+            mut_hint(job, "the input is JSON Lines: each line is one complete object");
         return SLUICE_OK;
     }
     if (status != SLUICE_OK) {

@@ -127,6 +127,8 @@ done:
 static sluice_status recover_outcome(co_query_result *result, st_datum text, const co_receipt *receipt,
                                      sluice_error *err)
 {
+    static const char *const no_rows[] = {
+        "the operation was committed earlier, and the rows that it returned are not kept"};
     const qy_description *description = qy_describe(result->statement.compiled);
     note reply = {.complete = receipt->repeated}; /* of an earlier call, whose clock is unknown */
     st_reach before = {receipt->incarnation, receipt->generation - (receipt->index == 0),
@@ -140,6 +142,8 @@ static sluice_status recover_outcome(co_query_result *result, st_datum text, con
     ad_outcome_free(&result->outcome);
     result->outcome.summary = (co_query_summary){.columns = description->columns,
                                                  .column_count = description->column_count,
+                                                 .warnings = no_rows,
+                                                 .warning_count = description->column_count > 0,
                                                  .writes = true,
                                                  .changes = reply.changes};
     return SLUICE_OK;

@@ -3,6 +3,7 @@
  */
 #include "adapters/query/statement.h"
 #include "query/convert.h"
+#include "store/format/tokens.h"
 
 static sluice_status encode_json(qy_context *cx, const qy_value *row, size_t count, pf_buffer *buffer)
 {
@@ -15,6 +16,24 @@ static sluice_status encode_json(qy_context *cx, const qy_value *row, size_t cou
     return pf_buffer_append(buffer, "]\n", 2, cx->err);
 }
 
+/* Drivers and the Python package write the JSON themselves, so a line of it would mean nothing to their users. */
+static sluice_status blame_parameter(const char *text, size_t length, sluice_error *err)
+{
+    st_tokens tokens;
+    st_token name, value;
+    st_tokens_begin(&tokens, text, length);
+    if (!st_tokens_next(&tokens, &value) || value.kind != ST_TOKEN_OBJECT)
+        return SLUICE_INPUT_SYNTAX;
+    while (st_tokens_next(&tokens, &name) && name.kind == ST_TOKEN_NAME) {
+        if (st_tokens_next(&tokens, &value) && st_tokens_skip(&tokens, &value))
+            continue;
+        pf_error_clear(err);
+        return pf_fail_private(err, SLUICE_USAGE, "invalid parameter", "parameter $%.*s: %s",
+                               name.length < 80 ? (int)name.length : 80, name.text, tokens.problem);
+    }
+    return SLUICE_INPUT_SYNTAX;
+}
+
 static sluice_status read_parameters(ad_statement *statement, const co_query_options *options, sluice_error *err)
 {
     qy_context cx = {.arena = &statement->arena, .err = err};
@@ -23,6 +42,8 @@ static sluice_status read_parameters(ad_statement *statement, const co_query_opt
     sluice_status status =
         text ? qy_from_json(&cx, text, options->parameters_length, QY_JSON_TAGGED, parameters) : pf_fail_memory(err);
     qy_context_free(&cx);
+    if (status == SLUICE_INPUT_SYNTAX)
+        return blame_parameter(text, options->parameters_length, err);
     if (status == SLUICE_OK && parameters->kind != QY_MAP && parameters->kind != QY_NULL)
         return pf_fail(err, SLUICE_USAGE, "the parameters must be a JSON object of names and values");
     return status;

@@ -100,6 +100,9 @@ void api_spell_error(api_request *request)
     const char *accept = api_header(request, "Accept");
     if (request->array.state == API_ARRAY_CLOSED && strstr(request->error.hint, "JSON Lines"))
         pf_hint(&request->error, "each element of the array must be one object");
+    else if (request->error.code == SLUICE_INPUT_SYNTAX && strstr(request->error.hint, "JSON Lines") &&
+             api_type_is(api_header(request, "Content-Type"), API_JSON))
+        pf_hint(&request->error, "send an array of objects, even for one; or one complete object on each line");
     if (!api_type_is(accept, OP_EVENTS_TYPE))
         op_spell_error(&request->error, SLUICE_SPELL_JSON);
     else if (strstr(accept, "spelling=python"))

@@ -49,7 +49,7 @@ static sluice_status describe_write(void *context, const st_node *summary, sluic
     }
     PF_TRY(pf_buffer_append_text(line, line->length ? "; " : "", err));
     if (op_member_bool(summary, "repeated"))
-        PF_TRY(pf_buffer_append_text(line, "already committed, and its rows are not kept; ", err));
+        PF_TRY(pf_buffer_append_text(line, "already committed; ", err));
     if (commit)
         return pf_buffer_append_format(line, err, "commit %s", commit);
     return pf_buffer_append_text(

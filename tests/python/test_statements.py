@@ -217,7 +217,7 @@ class Statements(Case):
         self.assertEqual(self.code(self.graph.query, MANY + "RETURN collect(b)", memory="8M"), "RESOURCE_LIMIT")
         self.assertEqual(self.code(self.graph.query, "RETURN 1", branch="none"), "NOT_FOUND")
         self.code(self.value, "RETURN $x", x=2**63)
-        self.assertEqual(self.code(self.value, "RETURN $x", x="\0"), "INPUT_SYNTAX")
+        self.assertEqual(self.code(self.value, "RETURN $x", x="\0"), "USAGE")
         for kind, arguments, options in (
             (ValueError, ["RETURN 1\0 + 1"], {}),
             (TypeError, ["RETURN $x", [1]], {}),
