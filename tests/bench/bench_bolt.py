@@ -2,8 +2,10 @@
 
 bench_bolt.py fill URL TOKEN NODES       for a server that has not loaded the nodes
 bench_bolt.py read URL TOKEN NODES COUNT
+bench_bolt.py warm URL TOKEN NODES COUNT the same lookups, shared by two processes
 """
 
+import concurrent.futures
 import json
 import random
 import statistics
@@ -44,6 +46,15 @@ def read(driver: Any, nodes: int, count: int) -> None:
             print(json.dumps({"measure": name, "unit": "us", "value": statistics.median(times) * 1e6}))
 
 
+def main(action: str, url: str, token: str, *numbers: int) -> None:
+    if action == "warm":
+        with concurrent.futures.ProcessPoolExecutor(2) as pool:
+            for half in [pool.submit(main, "read", url, token, numbers[0], numbers[1] // 2) for _ in range(2)]:
+                half.result()
+        return
+    with neo4j.GraphDatabase.driver(url, auth=("neo4j", token), telemetry_disabled=True) as driver:
+        (fill if action == "fill" else read)(driver, *numbers)
+
+
 if __name__ == "__main__":
-    with neo4j.GraphDatabase.driver(sys.argv[2], auth=("neo4j", sys.argv[3]), telemetry_disabled=True) as opened:
-        (fill if sys.argv[1] == "fill" else read)(opened, *map(int, sys.argv[4:]))
+    main(*sys.argv[1:4], *map(int, sys.argv[4:]))

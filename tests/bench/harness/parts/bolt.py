@@ -17,7 +17,7 @@ from harness.parts import api
 from harness.parts.cypher import PYTHON, SCHEMA
 
 CLIENT = (PYTHON, os.path.join(ROOT, "tests/bench/bench_bolt.py"))
-WARMING = 10  # times the lookups of a run
+WARMING = 10  # times the lookups of a run, for the JVM to compile its code
 
 
 def free_port() -> int:
@@ -26,7 +26,7 @@ def free_port() -> int:
 
 
 @contextlib.contextmanager
-def neo4j(bench: Any, nodes: int) -> Iterator[str]:
+def neo4j(bench: Any, nodes: int, count: int) -> Iterator[str]:
     port = free_port()
     words = [*bench.peers["neo4j"].words, bench.path("bolt/neo4j"), str(port)]
     with subprocess.Popen(words, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as server:  # it ends with its input
@@ -34,6 +34,7 @@ def neo4j(bench: Any, nodes: int) -> Iterator[str]:
             raise measure.Failed("Neo4j did not start")
         url = f"bolt://127.0.0.1:{port}"
         bench.run(*CLIENT, "fill", url, api.TOKEN, nodes)
+        bench.run(*CLIENT, "warm", url, api.TOKEN, nodes, WARMING * count)
         yield url
 
 
@@ -59,8 +60,8 @@ def run(bench: Any) -> None:
         servers.enter_context(api.hosting(bench.program, bench.path("bolt/sluice"), 2, host=bolt))
         urls = {"sluice": f"bolt://127.0.0.1:{port}"}
         if "neo4j" in bench.peers:
-            urls["neo4j"] = servers.enter_context(neo4j(bench, nodes))
-        for url in urls.values():
-            bench.run(*CLIENT, "read", url, api.TOKEN, nodes, WARMING * count)
+            urls["neo4j"] = servers.enter_context(neo4j(bench, nodes, count))
+        for url in urls.values():  # with one client, which leaves the JVM a processor to finish compiling
+            bench.run(*CLIENT, "read", url, api.TOKEN, nodes, count // 2)
         bench.in_turns("bolt", "by key", {subject: functools.partial(keep, subject) for subject in urls})
     bench.remove("bolt")
