@@ -446,10 +446,7 @@ sluice_status st_delta_add_edit(pf_volume *volume, st_delta *delta, st_edit *edi
 /* `may_merge` is asked for each table: is its folder mine? It says the same to the second question. NULL: no, but fold.
  */
 typedef bool st_may_merge_fn(void *context, uint64_t table);
-/* Has a table of the delta's edits so many edits that this write folds it? */
-bool st_delta_wants_folds(st_graph *graph, const st_view *view, const st_delta *delta, st_may_merge_fn *may_merge,
-                          void *context);
-/* Adds folds for those tables. */
+/* Adds folds for the tables of the delta's edits that have so many edits that this write folds them. */
 sluice_status st_delta_add_folds(st_graph *graph, const st_view *view, st_delta *delta, const char *stem,
                                  st_may_merge_fn *may_merge, void *context, sluice_error *err);
 /* Rows that these deltas will have numbered from the branch's block. RESOURCE_LIMIT when they are more than a block
