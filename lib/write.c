@@ -99,12 +99,9 @@ static sluice_status set_load_options(op_call *call, const sluice_load_options *
     static const struct {
         co_load_mode mode;
         bool detach;
-    } modes[] = {[SLUICE_LOAD_INSERT] = {CO_LOAD_INSERT, false},
-                 [SLUICE_LOAD_UPSERT] = {CO_LOAD_UPSERT, false},
-                 [SLUICE_LOAD_OVERWRITE] = {CO_LOAD_OVERWRITE, false},
-                 [SLUICE_LOAD_DELETE] = {CO_LOAD_DELETE, false},
-                 [SLUICE_LOAD_DELETE_DETACH] = {CO_LOAD_DELETE, true},
-                 [SLUICE_LOAD_SYNC] = {CO_LOAD_SYNC, false},
+    } modes[] = {[SLUICE_LOAD_INSERT] = {CO_LOAD_INSERT, false},       [SLUICE_LOAD_UPSERT] = {CO_LOAD_UPSERT, false},
+                 [SLUICE_LOAD_OVERWRITE] = {CO_LOAD_OVERWRITE, false}, [SLUICE_LOAD_DELETE] = {CO_LOAD_DELETE, false},
+                 [SLUICE_LOAD_DELETE_DETACH] = {CO_LOAD_DELETE, true}, [SLUICE_LOAD_SYNC] = {CO_LOAD_SYNC, false},
                  [SLUICE_LOAD_SYNC_DETACH] = {CO_LOAD_SYNC, true}};
     if ((unsigned)how->mode >= sizeof modes / sizeof *modes)
         return pf_fail(err, SLUICE_USAGE, "there is no such mode");
