@@ -91,13 +91,15 @@ class Bench:
     def of(self, ability):
         return [peer for peer in self.peers.values() if ability in peer.does]
 
-    def in_turns(self, part, case, subjects, runs=None, slow=()):
+    def in_turns(self, part, case, subjects, runs=None, slow=(), close=()):
         """`subjects`: {name: function of the run's number}. Each run goes through all of them, every other backwards, so that a slow
-        stretch of the machine falls on all. Who fails is named and left out from then on. Those of `slow` have three runs at most."""
-        runs = runs or self.runs
+        stretch of the machine falls on all. Who fails is named and left out from then on. Those of `slow` have three runs at most.
+        Those of `close`, whose ratio is near its target, have at least three at the whole size."""
+        usual = runs or self.runs
+        runs = max(usual, 3) if close and self.sizes is WHOLE else usual
         for run in range(runs):
             for name in (list(subjects) if run % 2 == 0 else list(reversed(subjects))):
-                if name in slow and run >= 3:
+                if (name in slow and run >= 3) or (name not in close and run >= usual):
                     continue
                 self.show("%-9s %-12s run %d of %d  %s" % (part, case, run + 1, runs, name))
                 try:

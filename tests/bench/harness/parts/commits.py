@@ -10,6 +10,7 @@ from harness.bench import SOURCES
 KINDS = "by kind"
 MIXED = "16 writers, mixed"
 ONE_KEY = "16 writers, one key"
+CLOSE = ("sluice", "sqlite", "postgresql")
 TRANSPORTS = {"sluice serve": "socket", "sluice serve, HTTP": "http"}
 
 
@@ -24,12 +25,13 @@ def run(bench):
             # Those that are called from Python write by one connection; of many they answer with errors, or one after the other.
             if writers == 1 or peer.name in ("sqlite", "lmdb", "rocksdb", "postgresql"):
                 subjects[peer.name] = lambda number, case=case, writers=writers, peer=peer: of_peer(bench, case, writers, peer, number)
-        bench.in_turns("commits", case, subjects)
+        bench.in_turns("commits", case, subjects, close=CLOSE)
         bench.remove("commits", "flushes")
     bench.in_turns("commits", KINDS, {"sluice": lambda number: kinds(bench, number)})
     names = ["sluice"] + [peer.name for peer in bench.of("commits") if peer.name == "postgresql"]
     most = max(bench.sizes.writers)
-    bench.in_turns("commits", ONE_KEY, {name: functools.partial(one_key, bench, name, min(16, most)) for name in names})
+    bench.in_turns("commits", ONE_KEY, {name: functools.partial(one_key, bench, name, min(16, most)) for name in names},
+                   close=CLOSE)
     if most > 1:
         bench.in_turns("commits", "500 writers", {"sluice": functools.partial(library, bench, "500 writers", 500)})
     bench.in_turns("commits", MIXED, {name: lambda number, name=name: mixed(bench, name, number) for name in names},

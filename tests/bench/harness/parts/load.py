@@ -52,5 +52,5 @@ def run(bench):
         subjects["sluice import"] = imported("sluice import")
         subjects["sluice import --memory 256M"] = imported("sluice import --memory 256M", "--memory", "256M")
         subjects["bare loader"] = bare
-        bench.in_turns("load", case, subjects, slow=SLOW)
+        bench.in_turns("load", case, subjects, slow=SLOW, close=("sluice --index", "bare loader"))
         bench.remove("bare", "plain", "other")

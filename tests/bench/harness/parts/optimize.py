@@ -89,7 +89,8 @@ def edges(bench):
         ran = bench.run(bench.path("copy_files"), bench.path("copy"), *files())
         bench.results.add_printed("optimize", case, "bare copy", number, ran)
 
-    bench.in_turns("optimize", case, {"sluice": sluice, "bare copy": copy, **peer_subjects(bench, case, "pieces", "pieces", *pieces)})
+    subjects = {"sluice": sluice, "bare copy": copy, **peer_subjects(bench, case, "pieces", "pieces", *pieces)}
+    bench.in_turns("optimize", case, subjects, close=("sluice", "pylance"))
     bench.remove("fragments", "optimized", "rows", "before optimize", *pieces)
     for path in glob.glob(glob.escape(bench.path("copy")) + ".*"):
         os.remove(path)
