@@ -94,7 +94,9 @@ static sluice_status try_lead(co_queue *queue, bool *ret_leads, sluice_error *er
 /* Sleeps for longer the longer it has waited, or on a busy machine the members' checks would starve their leader. */
 static void await_reply(co_queue *queue, int64_t waited_ns)
 {
-    pf_deadline until = is_leased(queue) ? (pf_deadline){queue->board.lease_ns} : pf_deadline_in_ms(POLL_MS);
+    pf_deadline until = {queue->board.lease_ns};
+    if (!is_leased(queue))
+        until = pf_deadline_in_ms(POLL_MS);
     until.monotonic_ns += queue->slot * STAGGER_NS + waited_ns / 2;
     co_queue_await_round(queue, until);
 }
