@@ -32,6 +32,8 @@ if(EXISTS ${PROJECT_SOURCE_DIR}/build/venv/bin/python)
 endif()
 set(script_environment SLUICE_SOURCE_DIR=${PROJECT_SOURCE_DIR} SLUICE_BUILD_DIR=${PROJECT_BINARY_DIR}
   PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR}
+  # build/venv has no bytecode, and many container images forbid writing it: each process would compile pandas again.
+  PYTHONDONTWRITEBYTECODE= PYTHONPYCACHEPREFIX=${PROJECT_SOURCE_DIR}/build/bytecode
   OPENBLAS_NUM_THREADS=1) # its idle threads spin whenever NumPy is imported
 if(TARGET sluice)
   list(APPEND script_environment SLUICE=$<TARGET_FILE:sluice>)

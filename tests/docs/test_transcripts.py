@@ -84,7 +84,7 @@ def environment_of(folder):
     kept = {name: value for name, value in os.environ.items() if not name.startswith(("SLUICE_", "AWS_"))}
     venv = os.path.join(SOURCE, "build/venv/bin")
     return {**kept, "PATH": ":".join([os.path.dirname(PROGRAM), venv, kept["PATH"]]), "NO_COLOR": "1", "LC_ALL": "C.UTF-8", "TZ": "UTC",
-            "COLUMNS": "140", "SLUICE_WORKERS": "2", "SLUICE_LIBRARY": os.path.join(BUILD, "libsluice.so"), "PYTHONDONTWRITEBYTECODE": "1",
+            "COLUMNS": "140", "SLUICE_WORKERS": "2", "SLUICE_LIBRARY": os.path.join(BUILD, "libsluice.so"),
             "PYTHONPATH": os.path.join(SOURCE, "python"), "HOME": folder, "TMPDIR": folder}
 
 
