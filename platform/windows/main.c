@@ -10,7 +10,8 @@ int wmain(int argc, wchar_t **wide);
 
 int wmain(int argc, wchar_t **wide)
 {
-    char **argv = calloc((size_t)argc + 1, sizeof *argv);
+    static char **argv; /* lasts as long as the process */
+    argv = calloc((size_t)argc + 1, sizeof *argv);
     for (int i = 0; i < argc; i++)
         if (!argv || !(argv[i] = win_utf8(wide[i], wcslen(wide[i]))))
             return sluice_status_exit(SLUICE_RESOURCE_LIMIT);

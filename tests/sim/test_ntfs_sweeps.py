@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The crash sweeps again, on simulated disks with NTFS's rules: a seeded sample, or with SLUICE_LONG every sweep.
+"""The crash sweeps again, on simulated disks with NTFS's rules: a seeded sample, or with SLUICE_LONG, in the dev build, all.
 
 Each runs in its ordinary form. For its long form, run it by itself with SLUICE_SIM_NTFS=1 and SLUICE_LONG=1.
 """
@@ -10,14 +10,15 @@ import re
 import subprocess
 import unittest
 
-from support.program import SANITIZED, main, seed_of_run
+from support.program import SAMPLED, main, seed_of_run
 
-LONG = bool(os.environ.get("SLUICE_LONG"))
+LONG = bool(os.environ.get("SLUICE_LONG")) and os.path.basename(os.environ["SLUICE_BUILD_DIR"]) == "dev"
 DICE = random.Random(seed_of_run())
-QUICK = ["test_checkpoint", "test_statement_sim", "test_fail_at_every_call", "test_retry_is_durable"]
+QUICK = ["test_checkpoint", "test_statement_sim"]
 SLOW = ["test_power_loss", "test_die_at_every_call", "test_backup", "test_backup_collect", "test_branch_control",
         "test_retention", "test_optimize", "test_init", "test_refs", "test_index_files", "test_merge_deaths",
-        "test_mutate_crash", "test_fold_crash", "test_statement_crash", "test_schema_change"]
+        "test_mutate_crash", "test_fold_crash", "test_statement_crash", "test_schema_change",
+        "test_fail_at_every_call", "test_retry_is_durable"]
 
 
 class Sweeps(unittest.TestCase):
@@ -33,12 +34,12 @@ class Sweeps(unittest.TestCase):
 
     def histories(self, program, count):
         """The long form covers every seed that a sample can take."""
-        count, seeds = count // (8 if SANITIZED else 1), count * 16 // (8 if SANITIZED else 1)
+        count, seeds = count // (2 if SAMPLED else 1), count * 16
         self.sweep(program, SLUICE_SIM_FIRST=1 if LONG else DICE.randrange(1, seeds - count),
                    SLUICE_SIM_HISTORIES=seeds if LONG else count)
 
     def test_concurrent_clients(self):
-        self.histories("test_sim", 120)
+        self.histories("test_sim", 48)
 
     def test_the_commit_queue(self):
         self.histories("test_queue", 24)

@@ -73,8 +73,7 @@ class Paths(Case):
         graph = self.create(schema={"nodes": {name: {"key": "id", "properties": {"id": "int64"}} for name in names}})
         graph.load({name: [{"id": key} for key in range(count)] for count, name in enumerate(names, 1)})
         self.command("export", "G", "out")
-        plain = [name for name in sorted(os.listdir("out")) if "=" not in name]
-        self.assertEqual(plain, [".schema.csv.json", "City.csv"])
+        self.assertEqual({name for name in os.listdir("out") if "=" not in name}, {".schema.csv.json", "City.csv"})
         self.command("import", "H", "out")
         self.assertEqual(self.documents("count", "H"), [{name: count for count, name in enumerate(names, 1)}])
 

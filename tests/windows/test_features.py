@@ -1,15 +1,22 @@
 """What depends on the compiler, the C library or a loaded library gives the same answers as on Linux."""
 
-import concurrent.futures
 import gzip
 import math
 import os
 import pathlib
+import pickle
+import subprocess
+import sys
 import threading
 
-from installed import Case
+from installed import TIMEOUT, Case
 
 import sluice
+
+STAGE = """
+import pickle, sys, sluice
+sys.stdout.buffer.write(pickle.dumps(sluice.stage(*pickle.load(sys.stdin.buffer))))
+"""
 
 
 class Features(Case):
@@ -95,9 +102,12 @@ class Features(Case):
 
     def test_processes_share_a_distributed_load(self) -> None:
         graph = self.create()
-        with sluice.DistributedLoad(graph, 2) as load, concurrent.futures.ProcessPoolExecutor(2) as pool:
-            parts = [pool.submit(sluice.stage, "G", load.ticket, part, {"Person": [{"id": part}]}) for part in range(2)]
-            self.assertEqual(load.commit([part.result() for part in parts]).inserted, 2)
+        with sluice.DistributedLoad(graph, 2) as load:
+            tasks = [pickle.dumps(("G", load.ticket, part, {"Person": [{"id": part}]})) for part in range(2)]
+            results = [
+                subprocess.check_output([sys.executable, "-c", STAGE], input=task, timeout=TIMEOUT) for task in tasks
+            ]
+            self.assertEqual(load.commit([pickle.loads(result) for result in results]).inserted, 2)
         self.assertEqual(graph.verify()["problems"], [])
 
     def test_maintenance_beside_a_reader(self) -> None:
