@@ -74,14 +74,24 @@ static bool matches(const char *pattern, const char *name)
 
 typedef PF_ARRAY(char *) path_list;
 
+static sluice_status refuse_name(const char *path, sluice_error *err)
+{
+    pf_fail_private(err, SLUICE_USAGE, "an input file has a name that Windows reserves",
+                    "%s: Windows cannot open a file of this name", path);
+    pf_hint(err, "rename the file on the system that made it; instead of an export, copy the graph's backup");
+    return SLUICE_USAGE;
+}
+
 /* Appends the paths that match. The first `literal` bytes of the pattern are no wildcards. */
 static sluice_status match_paths(const char *pattern, size_t literal, path_list *found, sluice_error *err)
 {
     const char *wild = strpbrk(pattern + literal, "*?[");
     win_listing listing;
     if (!wild) {
-        if (!pf_path_exists(pattern))
-            return SLUICE_OK;
+        if (!pf_path_exists(pattern)) /* a listed file may have come from another system */
+            return pattern[literal] || pf_name_is_allowed(pf_paths(), pf_path_name(pattern))
+                       ? SLUICE_OK
+                       : refuse_name(pattern, err);
         PF_TRY(PF_ARRAY_PUSH(found, err, NULL));
         return (found->items[found->count - 1] = strdup(pattern)) ? SLUICE_OK : pf_fail_memory(err);
     }
@@ -100,7 +110,8 @@ static sluice_status match_paths(const char *pattern, size_t literal, path_list 
     sluice_status status = SLUICE_OK;
     for (size_t i = 0; i < listing.count && status == SLUICE_OK; i++) {
         const char *name = listing.items[i].name;
-        if ((*name == '.' && *wild != '.') || !matches(wild, name))
+        const DWORD unseen = FILE_ATTRIBUTE_HIDDEN | FILE_ATTRIBUTE_SYSTEM; /* Explorer's desktop.ini and Thumbs.db */
+        if ((*name == '.' && *wild != '.') || (listing.items[i].attributes & unseen) == unseen || !matches(wild, name))
             continue;
         char *path = join(pattern, length, name, rest);
         status = path ? match_paths(path, strlen(path) - strlen(rest), found, err) : pf_fail_memory(err);

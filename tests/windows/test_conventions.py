@@ -77,6 +77,17 @@ class Paths(Case):
         self.command("import", "H", "out")
         self.assertEqual(self.documents("count", "H"), [{name: count for count, name in enumerate(names, 1)}])
 
+    def test_a_directory_is_read_without_system_files_and_with_all_others(self) -> None:
+        os.mkdir("in")
+        pathlib.Path("in/City.csv").write_text("id\n1\n")
+        pathlib.Path("in/Thumbs.db").write_bytes(bytes(8))
+        self.assertTrue(ctypes.windll.kernel32.SetFileAttributesW("in\\Thumbs.db", 2 | 4))  # hidden, system
+        self.command("import", "G", "in")
+        self.assertEqual(self.documents("count", "G"), [{"City": 1}])
+        pathlib.Path(f"\\\\?\\{self.directory}\\in\\Aux.csv").write_text("id\n2\n")
+        if not os.path.isfile("in/Aux.csv"):  # Windows 11 reserves fewer names
+            self.assertIn(b"Aux.csv: Windows cannot open", self.command("import", "H", "in", status=2).stderr)
+
     def test_a_reparse_point_is_refused_before_anything_changes(self) -> None:
         link = pathlib.Path(os.environ.get("SLUICE_TEST_JUNCTION") or "link")  # under Wine, a link that Linux made
         if not link.exists():
