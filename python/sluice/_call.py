@@ -11,17 +11,22 @@ every callback of the call answer "stop", and is raised again when C returns.
 
 from __future__ import annotations
 
+import contextlib
 import os
 import threading
 import uuid
 import weakref
-from typing import Any, Callable, TypeVar
+from typing import TYPE_CHECKING, Any, Callable, Generic, TypeVar
 
 from ._library import ffi, lib
 from ._values import Path
 from .errors import from_c
 
+if TYPE_CHECKING:
+    from ._statements import Session
+
 _T = TypeVar("_T")
+_Closable = TypeVar("_Closable", bound="Handle | Session")
 _locks: weakref.WeakSet[Lock] = weakref.WeakSet()
 
 
@@ -74,6 +79,26 @@ class Handle:
         if pointer is None:
             raise ValueError(f"the {self.kind} is closed")
         return pointer
+
+
+class Pool(Generic[_Closable]):
+    """Idle handles, or their owners. They are closed explicitly, since a traceback may still refer to one."""
+
+    def __init__(self) -> None:
+        self.idle: list[_Closable] = []
+        self._closed = False
+
+    def put(self, item: _Closable) -> None:
+        self.idle.append(item)
+        if self._closed:
+            self.close()
+
+    def close(self) -> None:
+        """Closes the idle ones now, and those in use when they return."""
+        self._closed = True
+        with contextlib.suppress(IndexError):
+            while True:
+                self.idle.pop().close()
 
 
 def c_text(text: Path | uuid.UUID | None) -> Any:

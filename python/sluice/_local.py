@@ -14,7 +14,7 @@ import warnings
 from typing import TYPE_CHECKING, Any, Iterator
 
 from . import _command
-from ._call import Call, Handle, c_text
+from ._call import Call, Handle, Pool, c_text
 from ._dicts import Encoder
 from ._cancel import requested
 from ._library import ffi, lib, missing, string
@@ -48,10 +48,10 @@ class Local:
         self._path = str(path) if on_s3 else os.path.realpath(path)
         self._identity = None if on_s3 else os.stat(path)
         self._pid = os.getpid()
-        self._idle_for_sql: list[Handle] = []  # each keeps its DuckDB
+        self._for_sql: Pool[Handle] = Pool()  # each keeps its DuckDB
 
     def close(self) -> None:
-        self._idle_for_sql = []  # a handle in use returns to the old list, and is closed with it
+        self._for_sql.close()
         self.writer.close()
         self.reader.close()
 
@@ -117,13 +117,16 @@ class Local:
         return operation
 
     def _run_sql(self, operation: Operation) -> None:
-        idle = self._idle_for_sql
         try:
-            handle = idle.pop()
+            handle = self._for_sql.idle.pop()
         except IndexError:
             handle = Handle("graph").open(lib.sluice_open, c_text(self._path), lib.SLUICE_READ)
-        call_library(operation, handle)
-        idle.append(handle)
+        try:
+            call_library(operation, handle)
+        except BaseException:
+            handle.close()
+            raise
+        self._for_sql.put(handle)
 
     def run(self, operation: Operation) -> Operation:
         if operation.name in _SHORT_READS:
@@ -237,6 +240,7 @@ def call_library(operation: Operation, graph: Handle | None = None, path: str | 
             error.report = json.loads(string(result[0]))
         raise
     finally:
+        del snapshot  # a traceback would keep it open
         lib.sluice_free(result[0])
         for slot in inputs:
             if slot.stream and slot.stream.release:  # C was never reached

@@ -11,7 +11,7 @@ import functools
 import re
 from typing import Any, Callable, Generator, Mapping
 
-from ._call import Call, Handle, c_text
+from ._call import Call, Handle, Pool, c_text
 from ._cancel import requested
 from ._library import ffi, lib, string
 from ._values import from_microseconds
@@ -46,6 +46,9 @@ class Session:
                                   onerror=functools.partial(Exception.__init__, self._interrupt))
         self._defaults = self.options([])
 
+    def close(self) -> None:
+        self.graph = None
+
     def options(self, kept: list[Any], *, at: str | None = None, memory: int | str | None = None,
                 timeout: float | None = None, dry_run: bool = False, transaction: Any = ffi.NULL,
                 **texts: str | None) -> Any:
@@ -72,8 +75,8 @@ class Session:
         if status:
             raise from_c(self._err)
 
-    def run(self, text: str, parameters: Mapping[str, Any] | None, options: Any, idle: list[Session] | None) -> Result:
-        """Appends this session to `idle` once the statement has ended."""
+    def run(self, text: str, parameters: Mapping[str, Any] | None, options: Any, pool: Sessions | None) -> Result:
+        """Returns this session to `pool` once the statement has ended."""
         slot, err, lines, length = self._result, self._err, self._lines, self._length
         streams = False
         try:
@@ -88,7 +91,7 @@ class Session:
             first = _unpack(lines[0], length[0])
             if first[-2:] == b"}\n":  # the summary
                 return Result(first)
-            rest = self._rest(slot[0], idle)
+            rest = self._rest(slot[0], pool)
             streams = True  # first, so that an interrupt cannot make both close the result
             next(rest)  # from here on it does
             return Result(first, rest)
@@ -96,10 +99,10 @@ class Session:
             result, slot[0] = slot[0], _NULL
             if not streams:
                 _close(result)
-                if idle is not None:
-                    idle.append(self)
+                if pool is not None:
+                    pool.put(self)
 
-    def _rest(self, result: Any, idle: list[Session] | None) -> Generator[bytes, None, None]:
+    def _rest(self, result: Any, pool: Sessions | None) -> Generator[bytes, None, None]:
         try:
             yield b""
             while True:
@@ -109,19 +112,16 @@ class Session:
                 yield _unpack(self._lines[0], self._length[0])
         finally:
             _close(result)
-            if idle is not None:
-                idle.append(self)
+            if pool is not None:
+                pool.put(self)
 
 
-class Sessions:
+class Sessions(Pool[Session]):
     """The pool of a graph."""
 
     def __init__(self, open_handle: Callable[[], Handle]) -> None:
+        super().__init__()
         self._open_handle = open_handle
-        self.idle: list[Session] = []
-
-    def close(self) -> None:
-        self.idle = []  # sessions in use return to the old list, and are closed with it
 
     def take(self) -> Session:
         try:
@@ -130,15 +130,19 @@ class Sessions:
             return Session(self._open_handle())
 
     def run(self, text: str, parameters: Mapping[str, Any] | None, options: dict[str, Any] | None) -> Result:
-        idle = self.idle
         try:
-            session = idle.pop()
+            session = self.idle.pop()
         except IndexError:
             session = self.take()
         if options is None:
-            return session.run(text, parameters, None, idle)
+            return session.run(text, parameters, None, self)
         kept: list[Any] = []
-        return session.run(text, parameters, session.options(kept, **options), idle)
+        try:
+            converted = session.options(kept, **options)
+        except BaseException:
+            self.put(session)
+            raise
+        return session.run(text, parameters, converted, self)
 
 
 class Transaction:
@@ -148,9 +152,14 @@ class Transaction:
     """
 
     def __init__(self, sessions: Sessions, branch: str | None, operation: str | None, **commit: Any) -> None:
-        self._idle, self._session, self._commit = sessions.idle, sessions.take(), commit
-        self._handle = Handle("transaction").open(lib.sluice_transaction_begin, self._session.graph, c_text(branch),
-                                                  c_text(operation))
+        self._pool, self._session, self._commit = sessions, sessions.take(), commit
+        try:
+            self._handle = Handle("transaction").open(
+                lambda *arguments: lib.sluice_transaction_begin(self._session.graph, *arguments),
+                c_text(branch), c_text(operation))  # as an argument, the graph would stay open in a traceback
+        except BaseException:
+            sessions.put(self._session)
+            raise
         self._open = True
         self.receipt: Receipt | None = None
 
@@ -158,10 +167,13 @@ class Transaction:
               timeout: float | None = None) -> Result:
         """Runs a statement, which sees the earlier ones' writes. If it fails, the transaction can only roll back."""
         transaction = self._handle.pointer()
-        options = self._session.options([], memory=memory, timeout=timeout, transaction=transaction)
-        result = self._session.run(text, parameters, options, None)
-        result.all()  # so that it outlives this use of the session
-        return result
+        try:
+            options = self._session.options([], memory=memory, timeout=timeout, transaction=transaction)
+            result = self._session.run(text, parameters, options, None)
+            result.all()  # so that it outlives this use of the session
+            return result
+        finally:
+            del transaction  # a traceback would keep it open
 
     def commit(self) -> Receipt:
         """Commits the writes as one commit. After WRITE_CONFLICT, run the whole transaction again."""
@@ -186,7 +198,7 @@ class Transaction:
         self._handle.close()
         if self._open:
             self._open = False
-            self._idle.append(self._session)
+            self._pool.put(self._session)
 
     def __repr__(self) -> str:
         return f"<Transaction, {'open' if self._open else 'committed' if self.receipt else 'rolled back'}>"
