@@ -76,8 +76,9 @@ static const char *hint_of_code(sluice_status code)
         {SLUICE_INVALID_NAME, "names made of letters, digits, - and _ are allowed"},
         {SLUICE_CANCELLED, "run the command again if needed; with the same operation id it is applied at most once"},
         {SLUICE_NO_SPACE, "free some disk space and try again; `sluice gc GRAPH` removes unused files"},
-        {SLUICE_PERMISSION, "run it as the owner of the graph and the files, or ask the owner for access (see ls -l)"},
-        {SLUICE_IO, "check the system log (dmesg); `sluice verify GRAPH` checks the stored data"},
+        {SLUICE_PERMISSION,
+         "run it as the owner of the graph and the files, or ask the owner for access (see ls -l or icacls)"},
+        {SLUICE_IO, "check the system log (dmesg or Event Viewer); `sluice verify GRAPH` checks the stored data"},
         {SLUICE_INTERNAL,
          "try again; `sluice verify GRAPH` checks the graph; include the output of `sluice version` in a bug report"},
     };

@@ -127,8 +127,9 @@ static bool is_auxiliary(const imp_job *job, const char *path)
     if (dot && imp_is_one_of(dot, strlen(dot), ".csv .tsv .jsonl .parquet .arrow .gz .zst"))
         return false;
     return imp_is_one_of(name, strcspn(name, ".-"), "readme license licence copying notice makefile schema") ||
-           (dot &&
-            imp_is_one_of(dot + 1, strlen(dot + 1), "md rst pdf html png jpg svg py sh ipynb sql cypher yml yaml crc"));
+           (dot && imp_is_one_of(dot + 1, strlen(dot + 1),
+                                 "md rst pdf html png jpg svg py sh ipynb sql cypher yml yaml crc")) ||
+           imp_is_one_of(name, strlen(name), "desktop.ini thumbs.db");
 }
 
 /* Refuses a file that was found below a directory COLUMN=VALUE, if its reader would lose that column. */

@@ -7,6 +7,7 @@
 #include "platform/files/user_file.h"
 
 #include "platform/check.h"
+#include "platform/files/path.h"
 #include "platform/linux/kernel.h"
 #include "platform/s3/s3.h"
 
@@ -34,6 +35,11 @@ struct pf_input {
     char *name;
 };
 
+static bool is_relative(const char *path)
+{
+    return !strchr(pf_paths()->separators, path[0]) && !(pf_paths()->has_drives && path[1] == ':');
+}
+
 static sluice_status fail_input(int error_number, const char *name, sluice_error *err)
 {
     const char *why = pf_errno_text(error_number);
@@ -45,7 +51,7 @@ static sluice_status fail_input(int error_number, const char *name, sluice_error
             return pf_fail(err, SLUICE_USAGE,
                            "only the data files of a load or import can be s3:// addresses, and a host fetches none");
         (void)pf_fail_private(err, SLUICE_USAGE, "an input file does not exist", "%s: no such file", name);
-        pf_hint(err, "check the path; it is relative to the current directory");
+        pf_hint(err, "check the path%s", is_relative(name) ? "; it is relative to the current directory" : "");
         pf_s3_hint_scheme(name, err);
         return SLUICE_USAGE;
     case EISDIR:

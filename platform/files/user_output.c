@@ -11,6 +11,7 @@
 
 #include "platform/check.h"
 #include "platform/clock.h"
+#include "platform/files/path.h"
 #include "platform/linux/kernel.h"
 #include "platform/s3/s3_files.h"
 
@@ -69,6 +70,9 @@ static sluice_status fail_output(int error_number, const char *name, sluice_erro
     case ENOTDIR:
         if (pf_is_s3_url(name))
             return pf_fail(err, SLUICE_USAGE, "this output must be a local file, not an s3:// address");
+        if (*pf_path_name(name) && !pf_name_is_allowed(pf_paths(), pf_path_name(name)))
+            return pf_fail_private(err, SLUICE_USAGE, "Windows does not allow an output's name",
+                                   "%s: Windows does not allow this name", name);
         pf_fail_private(err, SLUICE_USAGE, "the directory of an output does not exist",
                         "%s: its directory does not exist", name);
         pf_s3_hint_scheme(name, err);

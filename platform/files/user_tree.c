@@ -131,7 +131,9 @@ static sluice_status lock_draft(pf_draft *draft, sluice_error *err)
     struct stat opened, named;
 
     if (mkdir(draft->directory, 0700) != 0 && errno != EEXIST)
-        return pf_fail_errno(err, errno, "creating the graph's directory");
+        return errno == ENOENT ? pf_fail_private(err, SLUICE_NOT_FOUND, "no such directory",
+                                                 "%s: its parent directory does not exist", draft->target)
+                               : pf_fail_errno(err, errno, "creating the graph's directory");
     draft->lock = PF_DESCRIPTOR(open(draft->directory, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
     if (draft->lock < 0 || fstat(draft->lock, &opened) != 0)
         return pf_fail_errno(err, errno, "opening the graph's temporary directory");

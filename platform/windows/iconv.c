@@ -3,6 +3,7 @@
 #include <ctype.h>
 
 enum { UTF16LE = 1200, UTF16BE, UTF32LE = 12000, UTF32BE }; /* Windows has these numbers, but no converters */
+enum { ASCII = 20127, ISO_8859 = 28590 };
 
 struct win_decoder {
     UINT page;
@@ -16,14 +17,19 @@ static UINT page_of(const char *name)
         const char *name;
         UINT page;
         bool numbered; /* a number follows, and is added */
-    } known[] = {{"utf8", CP_UTF8, false},    {"utf16", UTF16LE, false}, {"utf16le", UTF16LE, false},
-                 {"utf16be", UTF16BE, false}, {"utf32", UTF32LE, false}, {"utf32le", UTF32LE, false},
-                 {"utf32be", UTF32BE, false}, {"latin1", 28591, false},  {"latin2", 28592, false},
-                 {"latin9", 28605, false},    {"iso8859", 28590, true},  {"cp", 0, true},
-                 {"windows", 0, true},        {"ibm", 0, true},          {"macintosh", 10000, false},
-                 {"koi8r", 20866, false},     {"koi8u", 21866, false},   {"shiftjis", 932, false},
-                 {"sjis", 932, false},        {"gbk", 936, false},       {"gb2312", 936, false},
-                 {"euckr", 949, false},       {"big5", 950, false}};
+    } known[] = {{"utf8", CP_UTF8, false},    {"utf16", UTF16LE, false},
+                 {"utf16le", UTF16LE, false}, {"utf16be", UTF16BE, false},
+                 {"utf32", UTF32LE, false},   {"utf32le", UTF32LE, false},
+                 {"utf32be", UTF32BE, false}, {"latin1", 28591, false},
+                 {"latin2", 28592, false},    {"latin9", 28605, false},
+                 {"iso8859", ISO_8859, true}, {"cp", 0, true},
+                 {"windows", 0, true},        {"ibm", 0, true},
+                 {"macintosh", 10000, false}, {"koi8r", 20866, false},
+                 {"koi8u", 21866, false},     {"shiftjis", 932, false},
+                 {"sjis", 932, false},        {"gbk", 936, false},
+                 {"gb2312", 936, false},      {"euckr", 949, false},
+                 {"big5", 950, false},        {"ascii", ASCII, false},
+                 {"usascii", ASCII, false}};
     for (size_t i = 0; i < ARRAYSIZE(known); i++) {
         const size_t length = strlen(known[i].name);
         if (strncmp(name, known[i].name, length) != 0)
@@ -83,12 +89,22 @@ static size_t length_of(UINT page, uint32_t first)
                                                  : 1;
 }
 
+/* Windows reads a byte that a code page does not define as a C1 control or a private character, and in ASCII drops its top bit. */
+static bool is_undefined(UINT page, uint8_t byte, wchar_t wide)
+{
+    return byte >= 0x80 &&
+           (page == ASCII || (wide == byte && byte < 0xA0 && page < ISO_8859) || (wide >= 0xF700 && wide < 0xF8FF));
+}
+
 /* One character as UTF-16. Returns the number of units; 0 if it is invalid. */
 static int decode(UINT page, const uint8_t *bytes, size_t length, wchar_t ret_wide[2])
 {
     const uint32_t first = read_unit(page, bytes);
-    if (unit_of(page) == 1)
-        return MultiByteToWideChar(page, MB_ERR_INVALID_CHARS, (const char *)bytes, (int)length, ret_wide, 2);
+    if (unit_of(page) == 1) {
+        const int units =
+            MultiByteToWideChar(page, MB_ERR_INVALID_CHARS, (const char *)bytes, (int)length, ret_wide, 2);
+        return units > 0 && length == 1 && is_undefined(page, *bytes, *ret_wide) ? 0 : units;
+    }
     ret_wide[0] = (wchar_t)(first > 0xFFFF ? 0xD7C0 + (first >> 10) : first);
     ret_wide[1] = (wchar_t)(length > unit_of(page) ? read_unit(page, bytes + 2) : 0xDC00 + (first & 0x3FF));
     return first > 0x10FFFF ? 0 : first > 0xFFFF || length > unit_of(page) ? 2 : 1;

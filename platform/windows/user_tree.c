@@ -7,7 +7,7 @@
 #include "platform/failpoint.h"
 #include "platform/files/path.h"
 #include "platform/volume/disk_usage.h"
-#include "platform/windows/win32.h"
+#include "platform/windows/volume_windows.h"
 #include <ctype.h>
 
 bool pf_path_exists(const char *path)
@@ -245,6 +245,7 @@ sluice_status pf_draft_open(const char *target, pf_draft **ret_draft, sluice_err
         end--;
     for (name = end; name > 0 && !strchr("/\\:", target[name - 1]);)
         name--;
+    PF_TRY(win_check_name(target, err));
     PF_TRY(PF_NEW(draft, 1, err));
     draft->target = target;
     (void)snprintf(draft->directory, sizeof draft->directory, "%.*s.%.*s.draft", name, target, end - name,
@@ -259,7 +260,9 @@ sluice_status pf_draft_open(const char *target, pf_draft **ret_draft, sluice_err
     sluice_status status = problem == WIN_IN_USE
                                ? pf_fail_private(err, SLUICE_ALREADY_EXISTS, "another process is creating the graph",
                                                  "another process is creating the graph in %s", draft->directory)
-                               : pf_fail_errno(err, problem, "creating the graph's directory");
+                           : problem == ENOENT ? pf_fail_private(err, SLUICE_NOT_FOUND, "no such directory",
+                                                                 "%s: its parent directory does not exist", target)
+                                               : pf_fail_errno(err, problem, "creating the graph's directory");
     free(draft);
     return status;
 }

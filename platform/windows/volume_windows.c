@@ -5,6 +5,7 @@
  * says: flushed, and renamed on the same write-through handle. Permissions are inherited from the root, and are not checked.
  */
 #include "platform/windows/volume_windows.h"
+#include "platform/files/path.h"
 #include "platform/volume/mappings.h"
 #include "platform/volume/volume_ntfs.h"
 
@@ -423,8 +424,28 @@ static const pf_ntfs_ops ops = {.volume = {.close = close_volume,
                                 .erase = erase,
                                 .flush_dir = flush_dir};
 
+sluice_status win_check_name(const char *path, sluice_error *err)
+{
+    char name[PATH_MAX];
+    const char *end = path + strlen(path);
+    while (end > path && strchr("/\\", end[-1]))
+        end--;
+    const char *start = pf_path_name_before(path, end);
+    (void)snprintf(name, sizeof name, "%.*s", (int)(end - start), start);
+    if (!name[strspn(name, ".")] || pf_name_is_allowed(pf_paths(), name))
+        return SLUICE_OK;
+    pf_fail_private(err, SLUICE_USAGE, "Windows does not allow the directory's name",
+                    "%s: Windows does not allow this name", path);
+    pf_hint(err, "%s",
+            strchr(name, '"')
+                ? "on a command line, \\\" is a quote: omit the backslash at the end of a quoted path"
+                : "avoid <>:\"|?*, a final dot or space, and the names of devices, such as NUL and con.txt");
+    return SLUICE_USAGE;
+}
+
 static sluice_status fail_root(int problem, const char *path, sluice_error *err)
 {
+    PF_TRY(win_check_name(path, err));
     switch (problem) {
     case ELOOP:
         pf_fail_private(err, SLUICE_UNSUPPORTED_FILESYSTEM, "the graph's path leads through a reparse point",

@@ -7,6 +7,8 @@
 #include "platform/volume/preflight.h"
 #include "platform/windows/win32.h"
 
+/* USAGE if a directory cannot have the last name of this path. */
+sluice_status win_check_name(const char *path, sluice_error *err);
 /* Opens a user's directory. For PF_WRITE, a reparse point anywhere in the path is UNSUPPORTED_FILESYSTEM. With `or_parent`,
  * a missing directory stands for its parent. */
 sluice_status win_open_directory(const char *path, pf_access access, bool or_parent, HANDLE *ret_directory,

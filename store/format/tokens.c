@@ -179,12 +179,18 @@ static size_t digits(const char *p, const char *end)
     return count;
 }
 
+static bool at_wide_mark(const st_tokens *tokens)
+{
+    return tokens->end - tokens->at >= 2 &&
+           (memcmp(tokens->at, "\xFF\xFE", 2) == 0 || memcmp(tokens->at, "\xFE\xFF", 2) == 0);
+}
+
 static bool read_nonfinite(st_tokens *tokens, st_token *ret_token)
 {
     const char *word = *tokens->at == 'N' ? "NaN" : *tokens->at == '-' ? "-Infinity" : "Infinity";
     size_t length = strlen(word);
     if ((size_t)(tokens->end - tokens->at) < length || memcmp(tokens->at, word, length) != 0)
-        return fault(tokens, "not a value");
+        return fault(tokens, at_wide_mark(tokens) ? "UTF-16 or UTF-32 text: save it as UTF-8" : "not a value");
     if (!tokens->nonfinite)
         return fault(tokens, "NaN and Infinity need quotes");
     ret_token->kind = ST_TOKEN_NUMBER;

@@ -5,6 +5,8 @@ import ctypes
 import json
 import os
 import pathlib
+import re
+import shutil
 import subprocess
 import sys
 import threading
@@ -50,6 +52,30 @@ class Paths(Case):
                 self.assertEqual(graph.count("Person"), 1, path)
         self.assertIn(b"inside the graph", self.command("backup", "G", "G\\copy\\here", status=2).stderr)
 
+    def test_a_bad_path_is_named_with_its_fault(self) -> None:
+        pathlib.Path("City.csv").write_text("id\n1\n")
+        for path, status, text in (
+            *((path, 2, "Windows does not allow this name") for path in ("NUL", ".\\con.txt", "a?b\\", 'q"')),
+            ("none\\G", 8, "directory"),
+        ):
+            for words in (("import", path, "City.csv"), ("init", path, "--open")):
+                self.assertRegex(self.command(*words, status=status).stderr.decode(), f"{re.escape(path)}: .*{text}")
+        self.assertEqual(os.listdir(), ["City.csv"])
+        self.assertNotIn(b"relative", self.command("import", "G", self.directory / "none.csv", status=2).stderr)
+        self.create()
+        for verb in ("export", "backup"):
+            self.assertIn(b"a?b: Windows does not allow", self.command(verb, "G", "a?b", status=2).stderr)
+
+    def test_a_closed_graph_can_be_removed_while_its_errors_are_kept(self) -> None:
+        graph = self.create()
+        graph.query("CREATE (:Person {id: 1})")
+        try:
+            graph.query("MATCH (p:Person) RETURN p.id / 0")
+        except sluice.SluiceError:
+            graph.close()
+            shutil.rmtree("G")
+        self.assertEqual(os.listdir(), [])
+
     def test_patterns(self) -> None:
         self.create()
         for key, name in enumerate(("a/1.csv", "a/\u00e4.CSV", "b/22.csv", "b/.3.csv", "b/_4.csv", "c/[5].csv")):
@@ -80,8 +106,8 @@ class Paths(Case):
     def test_a_directory_is_read_without_system_files_and_with_all_others(self) -> None:
         os.mkdir("in")
         pathlib.Path("in/City.csv").write_text("id\n1\n")
-        pathlib.Path("in/Thumbs.db").write_bytes(bytes(8))
-        self.assertTrue(ctypes.windll.kernel32.SetFileAttributesW("in\\Thumbs.db", 2 | 4))  # hidden, system
+        pathlib.Path("in/IndexerVolumeGuid").write_bytes(bytes(8))
+        self.assertTrue(ctypes.windll.kernel32.SetFileAttributesW("in\\IndexerVolumeGuid", 2 | 4))  # hidden, system
         self.command("import", "G", "in")
         self.assertEqual(self.documents("count", "G"), [{"City": 1}])
         pathlib.Path(f"\\\\?\\{self.directory}\\in\\Aux.csv").write_text("id\n2\n")
@@ -119,7 +145,8 @@ class Streams(Case):
                 ("utf-16", None, "\u00e4\U0001f600"),
                 ("utf-32", None, "\u00e4\U0001f600"),
                 ("utf-16-be", "UTF-16BE", "\U0001f600"),
-                ("latin-1", "latin1", "\u00e4"),
+                ("ascii", "ascii", "a~"),
+                ("latin-1", "latin1", "\u00e4\x81"),
                 ("cp1252", "windows-1252", "\u20ac"),
                 ("iso8859-15", "ISO-8859-15", "\u20ac"),
                 ("cp437", "cp437", "\u2563"),
@@ -133,6 +160,9 @@ class Streams(Case):
         for data, name, code in (
             (b"\x00\xd8a\x00", "utf-16le", "INPUT_SYNTAX"),
             (b"\xff", "utf-8", "INPUT_SYNTAX"),
+            (b"id,name\n20,\xe4\n", "US-ASCII", "INPUT_SYNTAX"),
+            (b"id,name\n20,\x81\n", "windows-1252", "INPUT_SYNTAX"),
+            (b"id,name\n20,\xaa\n", "windows-1253", "INPUT_SYNTAX"),
             (b"a", "cp0", "USAGE"),
         ):
             pathlib.Path("in.csv").write_bytes(data)

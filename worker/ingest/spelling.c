@@ -42,16 +42,29 @@ static size_t put(char *out, const char *text)
     return (size_t)(stpcpy(out, text) - out);
 }
 
+/* %Y also reads the 26 of 31/01/26. A year below 1000 must have its leading zeros. Overwrites the first of them. */
+static bool has_four_digits(const char *format, char *text, int year)
+{
+    char digits[12];
+    pf_date later;
+
+    (void)snprintf(digits, sizeof digits, "%04d", year);
+    char *zero = strstr(text, digits);
+    if (zero)
+        *zero = '1';
+    return zero && pf_date_read(format, text, &later) && later.year == year + 1000;
+}
+
 static size_t by_format(const char *format, st_type type, char *text)
 {
     pf_date date;
     bool zoned = strstr(format, "%z");
 
-    if (!pf_date_read(format, text, &date) || date.year < 1000 ||
+    if (!pf_date_read(format, text, &date) || (date.year < 1000 && !has_four_digits(format, text, date.year)) ||
         (type == ST_DATE && (date.hour || date.minute || date.second || zoned)))
         return 0;
-    (void)snprintf(text, WK_SPELLED_MAX, "%d-%02d-%02dT%02d:%02d:%02d%+05d", date.year, date.month, date.day, date.hour,
-                   date.minute, date.second, date.zone);
+    (void)snprintf(text, WK_SPELLED_MAX, "%04d-%02d-%02dT%02d:%02d:%02d%+05d", date.year, date.month, date.day,
+                   date.hour, date.minute, date.second, date.zone);
     size_t length = type == ST_DATE ? strlen("2000-01-01") : strlen(text) - (zoned ? 0 : strlen("+0000"));
     text[length] = '\0';
     return length;
@@ -212,5 +225,5 @@ const char *wk_spelling_hint(const char *text, size_t length, bool csv)
     if (!strchr("/.-", *first) || *second != *first || second - first > 3 || first - start > (*first == '-' ? 2 : 4) ||
         strchr(second + 1, *first))
         return NULL;
-    return "the order of day and month is ambiguous unless you state it, as in --date-format %d/%m/%Y";
+    return "the order of day and month is ambiguous without a format that matches, as in --date-format %d/%m/%Y";
 }

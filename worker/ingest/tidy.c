@@ -199,7 +199,8 @@ sluice_status wk_tidy(wk_packing packing, wk_format format, const wk_dialect *di
     if (encoding &&
         (!encoding[0] || strchr(encoding, '/') || (intptr_t)(t.decoder = iconv_open("UTF-8", encoding)) == -1))
         return pf_fail_private(err, SLUICE_USAGE, "unknown encoding",
-                               "--encoding: \"%s\" is not among those of iconv -l", encoding);
+                               "--encoding: \"%s\" is not known here; names look like latin1, windows-1252 or UTF-16",
+                               encoding);
     sluice_status status = run(&t, packing, err);
     if (encoding)
         (void)iconv_close(t.decoder);
