@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The crash sweeps again, on simulated disks with NTFS's rules: a seeded sample, or with SLUICE_LONG, in the dev build, all.
+"""The crash sweeps again, on simulated disks with NTFS's rules: a seeded sample; all with SLUICE_LONG in build/dev.
 
 Each runs in its ordinary form. For its long form, run it by itself with SLUICE_SIM_NTFS=1 and SLUICE_LONG=1.
 """
