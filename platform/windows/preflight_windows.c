@@ -73,6 +73,8 @@ sluice_status pf_preflight_classify(const char *path, pf_access access, pf_files
     wchar_t name[MAX_PATH + 1];
     HANDLE directory;
     PF_TRY(PF_FAILPOINT(PREFLIGHT_CLASSIFY, err));
+    if (access == PF_WRITE)
+        PF_TRY(win_check_name(path, err)); /* a device would be refused as a drive */
     PF_TRY(win_open_directory(path, access, true, &directory, err));
     if (GetVolumeInformationByHandleW(directory, NULL, 0, NULL, NULL, &drive.flags, name, ARRAYSIZE(name)))
         (void)snprintf(drive.filesystem, sizeof drive.filesystem, "%ls", name);
