@@ -600,7 +600,8 @@ static sluice_status add_expansion(matcher *m, const slot_set *bound, const move
     op->slot = e->ends[!side]->slot;
     op->reversed = side == 1;
     op->into = into;
-    op->labels = into ? (qy_names){0} : step->to->labels;
+    if (!into)
+        op->labels = step->to->labels;
     op->from_labels = step->range.index ? e->ends[side]->labels : (qy_names){0};
     op->step = (qy_step){.types = e->element->names, .direction = direction_from(e, side)};
     bool alone = true; /* no other part of the pattern can use its relationships */

@@ -89,7 +89,7 @@ static bool reads_column(const void *context, const st_fragment *fragment, uint3
 /* NULL if it reads all columns. */
 static const st_column_choice *choice_of(const st_scan *scan)
 {
-    return !scan->with_commits && memchr(scan->needed, false, scan->layout_count) ? &scan->choice : NULL;
+    return !scan->with_commits && memchr(scan->needed, 0, scan->layout_count) ? &scan->choice : NULL;
 }
 
 static sluice_status choose_columns(st_scan *scan, const uint32_t *columns, uint32_t count, sluice_error *err)
