@@ -331,7 +331,7 @@ static const qy_name *limited_key(const matcher *m, const slot_set *bound, uint3
     const bool compares = e->variant <= QY_GREATER_EQUAL && e->variant != QY_NOT_EQUAL;
     if (!compares && e->variant != QY_IN && e->variant != QY_STARTS_WITH)
         return NULL;
-    for (int side = 0; side <= compares; side++) {
+    for (int side = 0; side < (compares ? 2 : 1); side++) {
         const qy_expr *subject = e->args.items[side];
         slot_set needs = {0};
         *limit = (qy_limit){side ? mirrored[e->variant] : e->variant, e->args.items[!side]};
