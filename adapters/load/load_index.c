@@ -18,19 +18,14 @@
 
 #define NAMES_PER_TASK 256u
 
-typedef struct cover { /* the fragments of one type among the plan's items [first, end) */
-    uint32_t type, first, end;
-    uint64_t table;
-} cover;
-
-static uint64_t edges_of(const load_job *job, const cover *at, uint32_t item)
+static uint64_t edges_of(const load_job *job, const load_cover *at, uint32_t item)
 {
     const wk_staged *staged = &job->plan.added->items[item];
     return staged->table == at->table ? staged->add.fragment.rows : 0;
 }
 
 /* The cover behind this one, or the first behind a zeroed one. */
-static bool next_cover(const load_job *job, cover *at)
+static bool next_cover(const load_job *job, load_cover *at)
 {
     const st_schema *schema = job->payload.schema;
     uint64_t most = wk_neighbourhood_edges(WK_COVER_EDGES), edges = 0;
@@ -45,14 +40,16 @@ static bool next_cover(const load_job *job, cover *at)
                 break;
             edges += more;
         }
-        if (edges > 0)
+        if (edges > 0) {
+            at->ordinal++;
             return true;
+        }
     }
     return false;
 }
 
-static sluice_status write_cover(const load_job *job, const cover *at, uint32_t task, st_adjacency_direction direction,
-                                 st_run_info *ret_info, sluice_error *err)
+static sluice_status write_cover(const load_job *job, const load_cover *at, uint32_t task,
+                                 st_adjacency_direction direction, st_run_info *ret_info, sluice_error *err)
 {
     char attempt[PF_ID_TEXT];
     const st_edit_add **fragments = calloc(at->end - at->first, sizeof *fragments);
@@ -81,13 +78,16 @@ static sluice_status index_cover(void *context, co_task *task, sluice_error *err
 {
     load_job *job = context;
     st_run_info info = {0};
-    cover at = {0};
+    load_cover *at = &job->plan.cover;
+    const uint32_t ordinal = task->index / 2 + 1;
 
     if (job->spec->mode->added)
         PF_TRY(job->spec->mode->added(job, err));
-    for (uint32_t i = 0; i <= task->index / 2; i++)
-        PF_ALWAYS(next_cover(job, &at));
-    PF_TRY(write_cover(job, &at, task->index, task->index % 2 ? ST_ADJACENCY_IN : ST_ADJACENCY_OUT, &info, err));
+    if (at->ordinal > ordinal) /* mostly tasks come in order, and the search resumes */
+        *at = (load_cover){0};
+    while (at->ordinal < ordinal)
+        PF_ALWAYS(next_cover(job, at));
+    PF_TRY(write_cover(job, at, task->index, task->index % 2 ? ST_ADJACENCY_IN : ST_ADJACENCY_OUT, &info, err));
     PF_TRY(PF_FAILPOINT(LOAD_AFTER_ADJACENCY, err));
     return co_put(&task->result, &info, sizeof info, err);
 }
@@ -102,7 +102,7 @@ static uint32_t scope_of_fragments(const void *context)
 const co_task_phase load_index_phase = {
     "index", index_cover, .id = 52, .input = &load_plan_input, .scope = scope_of_fragments, .after = load_after_result};
 
-static sluice_status name_in_fragments(load_job *job, const cover *at, uint32_t task, sluice_error *err)
+static sluice_status name_in_fragments(load_job *job, const load_cover *at, uint32_t task, sluice_error *err)
 {
     st_index_ref index = {.present = true};
 
@@ -123,7 +123,7 @@ static sluice_status name_covers(load_job *job, sluice_error *err)
 {
     uint32_t task = 0;
 
-    for (cover at = {0}; next_cover(job, &at); task += 2)
+    for (load_cover at = {0}; next_cover(job, &at); task += 2)
         PF_TRY(name_in_fragments(job, &at, task, err));
     return SLUICE_OK;
 }
@@ -132,14 +132,14 @@ sluice_status load_index_run(load_job *job, sluice_error *err)
 {
     uint32_t tasks = 0;
 
-    for (cover at = {0}; next_cover(job, &at);)
+    for (load_cover at = {0}; next_cover(job, &at);)
         tasks += 2;
     if (tasks == 0)
         return SLUICE_OK;
     job->runner.attempt.litter =
         true; /* replaced runs, a task that was tried twice, a cover whose rows are all left out */
     PF_TRY(co_phase_run(&job->runner, &load_index_phase, tasks, err));
-    for (cover at = {0}; next_cover(job, &at);) {
+    for (load_cover at = {0}; next_cover(job, &at);) {
         char folder[64];
         (void)snprintf(folder, sizeof folder, "tables/%" PRIu64 "/indexes", at.table);
         if (at.first == 0)
@@ -153,7 +153,7 @@ sluice_status load_index_for_probes(load_job *job, bool leads, sluice_error *err
 {
     if (!load_is_certain_to_index(job))
         return SLUICE_OK;
-    for (cover at = {0}; next_cover(job, &at);)
+    for (load_cover at = {0}; next_cover(job, &at);)
         for (uint32_t item = at.first; item < at.end; item++)
             if (edges_of(job, &at, item) > 0 && wk_lacks_end_runs(&job->plan.added->items[item].add))
                 return leads ? load_index_run(job, err) : name_covers(job, err);

@@ -64,13 +64,20 @@ typedef struct load_refusal { /* by one probe */
     wk_event first; /* in order of the input; kept only if it ends the load */
 } load_refusal;
 
+typedef struct load_cover { /* the fragments of one type among the plan's items [first, end) */
+    uint32_t type, first, end;
+    uint64_t table;
+    uint32_t ordinal; /* from 1 */
+} load_cover;
+
 typedef struct load_plan {
     uint32_t number;
     st_snapshot *base;   /* NULL: none is open. `stored`, recast if the load evolves the schema */
     st_snapshot *stored; /* a worker's own, or borrowed by the leader */
     bool own_base;
-    bool covered; /* the leader has built the adjacency */
-    pf_id commit; /* that it may become */
+    bool covered;     /* the leader has built the adjacency */
+    load_cover cover; /* of this process's last index task */
+    pf_id commit;     /* that it may become */
     /* The rows that the probes check, and those that the commit adds: the staged ones, unless the mode makes others. */
     const wk_catalogue *checked, *added;
     wk_probe *probes;
