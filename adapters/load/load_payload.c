@@ -22,10 +22,9 @@ const st_schema *load_schema(const load_spec *spec, const st_snapshot *base)
 sluice_status load_type(const load_spec *spec, const st_snapshot *base, const char *name, const st_type_def **ret_type,
                         sluice_error *err)
 {
-    const char *nearest = st_schema_nearest(load_schema(spec, base), name);
-
     if ((*ret_type = st_schema_find(load_schema(spec, base), name)))
         return SLUICE_OK;
+    const char *nearest = st_schema_nearest(load_schema(spec, base), name);
     pf_fail_private(err, SLUICE_USAGE, "the schema has no such type", "there is no type \"%s\"", name);
     if (nearest)
         pf_hint(err, "did you mean \"%s\"? (--evolve adds a new type)", nearest);

@@ -159,8 +159,12 @@ static sluice_status find_candidates(imp_inference *in, imp_group *group, int en
     wk_heading heading = imp_heading_of(table, group->ends[end]);
     bool whole = !strchr(group->fields[group->ends[end]].property->name, '.'), listed = false;
 
-    IMP_NEW(job, e->candidates, in->type_count + 1);
+    const imp_type *only = chosen ? imp_type_find(in, chosen, false) : NULL;
+    IMP_NEW(job, e->candidates, chosen ? 1 : in->type_count + 1);
     IMP_EACH (imp_type, node, in->types) {
+        listed |= !node->edge && (node->first || node->known);
+        if (chosen && node != only)
+            continue;
         candidate c = {node, {group->ends[end], IMP_NONE}, 0};
         bool fits = !node->edge && (node->key_count > 0 || node->numbered || (node->known && chosen));
         for (uint32_t i = 0; !whole && i < node->key_count; i++) {
@@ -168,11 +172,10 @@ static sluice_status find_candidates(imp_inference *in, imp_group *group, int en
                 group, imp_property_find(group->type, imp_format(job, "%s.%s", end_names[end], node->key[i]->name)));
             fits &= c.columns[i] != IMP_NONE && node->key_count > 1;
         }
-        listed |= !node->edge && (node->first || node->known);
         if (fits && (node->first || node->known))
             e->candidates[e->count++] = c;
     }
-    bool named = chosen ? narrow(in, e, BY_NAME, chosen)
+    bool named = chosen ? e->count > 0
                         : (heading.typed && narrow(in, e, BY_SPACE,
                                                    imp_format(job, "%.*s", (int)heading.space.length,
                                                               heading.space.length ? heading.space.text : ""))) ||
