@@ -30,10 +30,10 @@ uint64_t st_prefix_extend(st_segment *segment, uint64_t offset, const uint8_t *b
     return check;
 }
 
-/* A first segment is small. */
+/* Most first segments are small, but not those of a graph with many types. */
 static bool is_stored(const st_log *log, uint64_t segment)
 {
-    return log->mark_file && segment > 1;
+    return log->mark_file && (segment > 1 || log->mark.place.offset >= ST_SEGMENT_FIRST / 2);
 }
 
 sluice_status st_prefix_read(const st_log *log, st_prefix *ret_prefix, sluice_error *err)

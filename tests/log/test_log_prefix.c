@@ -60,6 +60,26 @@ static void only_records_after_the_prefix_need_a_digest(void **state)
     assert_int_equal(write_to(*state, LAST + 124, 0, false), 7 * BLOCK); /* the third segment */
 }
 
+static void a_large_first_segment_has_a_prefix_too(void **state)
+{
+    enum { HALF = IN_FIRST / 2 };
+    sluice_error err = {0};
+    pf_sim_disk *disk = NULL;
+    (void)state;
+    ASSERT_OK(pf_sim_disk_new(1, &disk, &err));
+    pf_volume *volume = crash_actor(disk);
+    ASSERT_OK(log_fixture_make(volume, &err));
+    (void)write_to(disk, 0, HALF - 1, true);
+    assert_int_equal(write_to(disk, HALF - 1, 1, true), HALF * BLOCK);
+    assert_int_equal(write_to(disk, HALF, 0, false), 0);
+
+    st_log *log = NULL;
+    ASSERT_OK(pf_sim_flip(disk, "graph/" LOG_FOLDER "/log/1.seg", 3 * BLOCK + 300, 4, &err));
+    assert_int_equal(st_log_open(volume, LOG_FOLDER, LOG_INCARNATION, PF_WRITE, &log, NULL), SLUICE_CORRUPT);
+    pf_volume_close(volume);
+    pf_sim_disk_free(disk);
+}
+
 static void damage_within_the_prefix_is_refused(void **state)
 {
     sluice_error err = {0};
@@ -110,6 +130,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         IN_LOG(only_records_after_the_prefix_need_a_digest),
+        cmocka_unit_test(a_large_first_segment_has_a_prefix_too),
         IN_LOG(damage_within_the_prefix_is_refused),
         IN_LOG(a_wrong_prefix_only_costs_the_digests),
     };
