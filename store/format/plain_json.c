@@ -9,6 +9,9 @@
 typedef struct parser {
     char *at; /* the text ends with a zero byte, at which every rule fails */
     cJSON *next_node;
+    const char *list; /* NULL: none is streamed */
+    st_item_fn *each;
+    void *context;
 } parser;
 
 static bool take(parser *in, char byte)
@@ -53,6 +56,8 @@ static bool take_value(parser *in, cJSON *node, unsigned depth);
 static bool take_members(parser *in, cJSON *parent, int type, char close, unsigned depth)
 {
     cJSON **link = &parent->child;
+    const bool streamed =
+        depth == 1 && in->list && type == cJSON_Array && parent->string && strcmp(parent->string, in->list) == 0;
     parent->type = type;
     if (take(in, close))
         return true;
@@ -64,6 +69,13 @@ static bool take_members(parser *in, cJSON *parent, int type, char close, unsign
             return false;
         if (depth == ST_JSON_DEPTH || !take_value(in, node, depth + 1))
             return false;
+        if (streamed) {
+            if (!in->each(node, in->context))
+                return false;
+            in->next_node = node;
+            link = &parent->child;
+            *link = NULL;
+        }
     } while (take(in, ','));
     return take(in, close);
 }
@@ -85,6 +97,11 @@ static bool take_value(parser *in, cJSON *node, unsigned depth)
 
 cJSON *st_json_parse_plain(const void *bytes, size_t length)
 {
+    return st_json_stream_plain(bytes, length, NULL, NULL, NULL);
+}
+
+cJSON *st_json_stream_plain(const void *bytes, size_t length, const char *list, st_item_fn *each, void *context)
+{
     const char *text = bytes;
     uint32_t count = 1; /* the root; every other node follows one of these bytes */
     if (length == 0 || length > LENGTH_MAX || memchr(text, '\\', length))
@@ -94,7 +111,7 @@ cJSON *st_json_parse_plain(const void *bytes, size_t length)
     cJSON *nodes = malloc(count * sizeof *nodes + length + 1);
     if (!nodes)
         return NULL;
-    parser in = {.at = memcpy(nodes + count, text, length), .next_node = nodes + 1};
+    parser in = {memcpy(nodes + count, text, length), nodes + 1, list, each, context};
     char *end = in.at + length;
     *end = '\0';
     *nodes = (cJSON){0};

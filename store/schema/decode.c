@@ -4,11 +4,14 @@
  */
 #include "platform/check.h"
 #include "store/format/canonical.h"
+#include "store/format/plain_json.h"
 #include "store/schema/constant.h"
 #include "store/schema/grow.h"
 #include "store/schema/index_forms.h"
 #include <stdlib.h>
 #include <string.h>
+
+#define STREAMED_FROM 32768u /* bytes of a schema */
 
 static sluice_status corrupt(sluice_error *err, const char *what)
 {
@@ -224,7 +227,10 @@ static sluice_status read_end(const cJSON *object, const char *name, const st_sc
 {
     uint64_t table;
     PF_TRY(st_json_get_u64(object, name, &table, err));
-    for (uint32_t i = 0; i + 1 < schema->type_count; i++) {
+    const uint32_t earlier = schema->type_count - 1;
+    const uint64_t usual = table - schema->types[0].table; /* most ids are consecutive, so the search starts here */
+    for (uint32_t tried = 0, i = usual < earlier ? (uint32_t)usual : 0; tried < earlier; tried++, i++) {
+        i = i < earlier ? i : 0;
         if (schema->types[i].table == table && !schema->types[i].edge) {
             *ret_index = i;
             return SLUICE_OK;
@@ -296,8 +302,12 @@ static int compare_texts(const void *a, const void *b)
 /* Sorts and looks for neighbours that are equal. */
 static bool has_twins(void *items, size_t count, size_t size, int (*compare)(const void *, const void *))
 {
-    if (count > 1)
-        qsort(items, count, size, compare);
+    size_t ascending = 1; /* as most ids are */
+    while (ascending < count && compare((char *)items + (ascending - 1) * size, (char *)items + ascending * size) < 0)
+        ascending++;
+    if (ascending >= count)
+        return false;
+    qsort(items, count, size, compare);
     for (size_t i = 1; i < count; i++)
         if (compare((char *)items + (i - 1) * size, (char *)items + i * size) == 0)
             return true;
@@ -361,16 +371,21 @@ static sluice_status read_growth(const cJSON *document, st_schema *schema, sluic
     return SLUICE_OK;
 }
 
+static sluice_status read_head(const cJSON *document, st_schema *schema, sluice_error *err)
+{
+    if (st_json_check_format(document, ST_SCHEMA_FORMAT_1, NULL) != SLUICE_OK &&
+        st_json_check_format(document, ST_SCHEMA_FORMAT_2, NULL) != SLUICE_OK &&
+        st_json_check_format(document, ST_SCHEMA_FORMAT_3, NULL) != SLUICE_OK)
+        PF_TRY(st_json_check_format(document, ST_SCHEMA_FORMAT_4, err));
+    return read_growth(document, schema, err);
+}
+
 static sluice_status read_schema(const cJSON *document, void *value, sluice_error *err)
 {
     st_schema *schema = value;
     const cJSON *items, *item;
     void *array = NULL;
-    if (st_json_check_format(document, ST_SCHEMA_FORMAT_1, NULL) != SLUICE_OK &&
-        st_json_check_format(document, ST_SCHEMA_FORMAT_2, NULL) != SLUICE_OK &&
-        st_json_check_format(document, ST_SCHEMA_FORMAT_3, NULL) != SLUICE_OK)
-        PF_TRY(st_json_check_format(document, ST_SCHEMA_FORMAT_4, err));
-    PF_TRY(read_growth(document, schema, err));
+    PF_TRY(read_head(document, schema, err));
     PF_TRY(st_json_get_array(document, "types", &items, err));
     PF_TRY(make_array(items, ST_SCHEMA_TYPES_MAX, sizeof(st_type_def), &array, err));
     schema->types = array;
@@ -386,12 +401,42 @@ static sluice_status write_schema(const void *schema, pf_buffer *buffer, sluice_
     return st_schema_encode(schema, buffer, err);
 }
 
+static bool take_type(const cJSON *object, void *value)
+{
+    st_schema *schema = value;
+    return schema->type_count < ST_SCHEMA_TYPES_MAX && read_type(object, schema, NULL) == SLUICE_OK;
+}
+
+/* The checks of st_document_decode with read_schema, a type at a time: every command reads the schema, and the tree of
+ * a large one is six times its text. NULL if it is not plain JSON or fails a check; the caller then finds out why. */
+static st_schema *decode_streamed(const void *bytes, size_t length)
+{
+    pf_buffer again = {0};
+    cJSON *head = NULL;
+    st_schema *schema = calloc(1, sizeof(*schema));
+    if (schema && (schema->types = calloc(ST_SCHEMA_TYPES_MAX, sizeof(*schema->types))))
+        head = st_json_stream_plain(bytes, length, "types", take_type, schema);
+    bool valid = head && read_head(head, schema, NULL) == SLUICE_OK;
+    free(head);
+    valid = valid && check_twins(schema, NULL) == SLUICE_OK && pf_buffer_reserve(&again, length, NULL) == SLUICE_OK &&
+            st_schema_encode(schema, &again, NULL) == SLUICE_OK &&
+            st_json_check_canonical(bytes, length, &again, NULL) == SLUICE_OK;
+    pf_buffer_free(&again);
+    if (valid)
+        return schema;
+    st_schema_free(schema);
+    return NULL;
+}
+
 sluice_status st_schema_decode(const void *bytes, size_t length, st_schema **ret_schema, sluice_error *err)
 {
-    st_schema *schema = calloc(1, sizeof(*schema));
-    if (!schema)
-        return pf_fail_memory(err);
-    sluice_status status = st_document_decode(bytes, length, read_schema, write_schema, schema, err);
+    st_schema *schema = length >= STREAMED_FROM ? decode_streamed(bytes, length) : NULL;
+    sluice_status status = SLUICE_OK;
+    if (!schema) {
+        if (!(schema = calloc(1, sizeof(*schema))))
+            return pf_fail_memory(err);
+        status = st_document_decode(bytes, length, read_schema, write_schema, schema, err);
+    }
     if (status == SLUICE_OK)
         *ret_schema = schema;
     else
