@@ -78,6 +78,8 @@ static void clear_objects(mut_type *type)
 static void clear_type(mut_type *type)
 {
     clear_objects(type);
+    if (!type->specs) /* make_type has not begun */
+        return;
     for (uint32_t i = 0; type->pool && i < type->count; i++)
         st_column_builder_free(type->pool[i]);
     for (uint32_t i = 0; type->rows && i < type->count + 2; i++)

@@ -351,6 +351,15 @@ static sluice_status read_member(const cJSON *item, const st_field *field, char 
     return present ? read_value(item, field, value, err) : SLUICE_OK;
 }
 
+/* Names are too short to repay a call of strcmp. */
+static bool has_name(const cJSON *item, const char *name)
+{
+    const char *own = item->string;
+    while (*name && *own == *name)
+        own++, name++;
+    return *own == *name;
+}
+
 sluice_status st_fields_read(const cJSON *object, const st_field *fields, void *value, sluice_error *err)
 {
     const cJSON *next = cJSON_IsObject(object) ? object->child : NULL; /* in the canonical order, the one wanted */
@@ -362,8 +371,7 @@ sluice_status st_fields_read(const cJSON *object, const st_field *fields, void *
         } else if (field->kind == ST_AS_CUSTOM) {
             PF_TRY(field->check ? field->check(value, err) : field->read ? field->read(object, value, err) : SLUICE_OK);
         } else {
-            const cJSON *item =
-                next && strcmp(next->string, field->name) == 0 ? next : st_json_field(object, field->name);
+            const cJSON *item = next && has_name(next, field->name) ? next : st_json_field(object, field->name);
             next = item ? item->next : next;
             PF_TRY(read_member(item, field, value, err));
         }

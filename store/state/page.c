@@ -8,6 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define ENTRIES_STEP 256u
+
 static sluice_status damaged(const char *what, sluice_error *err)
 {
     return pf_fail(err, SLUICE_CORRUPT, "a state page is damaged: %s", what);
@@ -290,7 +292,8 @@ static sluice_status read_entry(const cJSON *object, st_table_entry *entry, slui
     const cJSON *list = NULL, *item = NULL;
     PF_TRY(st_fields_read(object, entry_fields, entry, err));
     PF_TRY(st_json_get_array(object, "edits", &list, err));
-    PF_TRY(PF_NEW(entry->edits, 0, err));
+    if (!list->child) /* never NULL */
+        PF_TRY(PF_NEW(entry->edits, 0, err));
     cJSON_ArrayForEach(item, list)
     {
         PF_TRY(read_span(item, entry, err));
@@ -315,7 +318,10 @@ static sluice_status read_document(const cJSON *document, void *value, sluice_er
     int count = cJSON_GetArraySize(list);
     if (count <= 0)
         return damaged("it is empty", err);
-    PF_TRY(PF_RESIZE(*into->entries, (size_t)*into->count + (size_t)count, err));
+    size_t room = (size_t)*into->count + (size_t)count;
+    if (*into->count > 0) /* or each of many pages would move all entries before it */
+        room += ENTRIES_STEP - 1 - (room - 1) % ENTRIES_STEP;
+    PF_TRY(PF_RESIZE(*into->entries, room, err));
     cJSON_ArrayForEach(item, list)
     {
         st_table_entry *entry = &(*into->entries)[*into->count];
