@@ -116,6 +116,8 @@ add_test(NAME load.test_load_crash_early COMMAND ${CMAKE_CURRENT_BINARY_DIR}/tes
 set_tests_properties(load.test_load_crash_early PROPERTIES LABELS load TIMEOUT ${timeout}
   ENVIRONMENT "SLUICE_TEST_ADJACENCY_RUNS=1;SLUICE_TEST=a_load_that_dies_at_any_call_is_old_or_new")
 
+set_tests_properties(lib.test_lib_parquet_cost PROPERTIES ENVIRONMENT SLUICE_DUCKDB=${PROJECT_BINARY_DIR}/libduckdb.so)
+
 # The recovery matrix writes by loads, too.
 target_link_libraries(sluice_test_matrix PUBLIC sluice_test_load)
 
