@@ -1,8 +1,9 @@
 """Every command under `ulimit -n 256`, on graphs with ten times the branches and with ten times the types.
 
-The two graphs of a dimension take turns. A round of commands is repeated on each until it has had its time or its
-number of runs. To save time, the types are measured while the branches are made, and the branches are read while they
-are backed up.
+The two graphs of a dimension take turns and get the same runs, so that they have the same history. A round of commands
+is repeated until it has had its time or its number of runs, whatever --runs says. The targets compare CPU time, which
+other work inflates. So only plain reads and first backups, which are far from their target, overlap to save time:
+those of the types with making the branches, and those of the branches with each other.
 """
 
 import json
@@ -14,7 +15,8 @@ from harness.bench import ROOT, SOURCES
 
 PYTHON = os.path.join(ROOT, "build/venv/bin/python")
 LIMITED = ("sh", "-c", 'ulimit -n 256 && exec "$@"', "sh")
-SECONDS = 1.0  # of one round on one graph, after which it is not repeated
+SECONDS = 2.0  # of CPU time for a round on both graphs, after which it is not repeated,
+FEWEST, LONG_SECONDS = 3, 8.0  # unless it has had too few runs for a median
 OFTEN = 21
 SIDES = 5  # old branches with a commit of their own
 ROWS = 200  # of each type, in each load
@@ -34,9 +36,10 @@ SHORT = [
              "checkpoint delete": "checkpoint delete G kept#"}),
     *each("status G", "recover G", "upgrade G"),
 ]
-COPIES = [(1, {"backup": "backup G copy"}), (OFTEN, {"unchanged backup": "backup G copy"})]
+COPY = [(1, {"backup": "backup G copy"})]
+CHECKS = [(OFTEN, {"unchanged backup": "backup G copy"}), *each("verify G")]
 READS = [
-    *each("verify G", "branch list G", "log G", "show G main", "count G", "describe G", "get G N0 1", "scan G N0",
+    *each("branch list G", "log G", "show G main", "count G", "describe G", "get G N0 1", "scan G N0",
           "schema show G", "neighbors G N0 1", "path G N0 1 N0 3", "search G N0 --text name", "diff G 1 main",
           "changes G", "export G out", "salvage G N0 --into out"),
     (OFTEN, {"init": "init out --schema schema.json"}),
@@ -55,7 +58,8 @@ WRITES = [
     (1, {"gc": "gc G --keep 1"}),
 ]
 CONSTANT = ("commit", "commit on the oldest branch", "new branch")
-LINEAR = tuple(step for _, steps in SHORT + COPIES + READS + WRITES for step in steps if step not in CONSTANT)
+LINEAR = tuple(step for _, steps in SHORT + COPY + READS + CHECKS + WRITES for step in steps
+               if step not in CONSTANT)
 
 
 def counts_of(sizes):
@@ -106,7 +110,7 @@ class Graph:
         return [part for word in words for part in (self.inputs() if word == "ALL" else [word.replace("#", str(run))])]
 
     def run(self, steps, run):
-        """Returns the seconds that they took."""
+        """Returns their CPU seconds."""
         seconds = 0
         for step, words in steps.items():
             words = self.prepare(words.split() if isinstance(words, str) else words, run)
@@ -114,10 +118,10 @@ class Graph:
                 ran = measure.run([*LIMITED, self.bench.program, *words], self.folder)
             except measure.Failed as failed:
                 self.bench.results.fail("growth", self.case, step, str(failed)[-400:])
-                return SECONDS
+                return LONG_SECONDS
             self.bench.results.add("growth", self.case, step, "cpu", "s", run, ran.cpu)
             self.bench.results.add("growth", self.case, step, "wall", "s", run, ran.wall)
-            seconds += ran.wall
+            seconds += ran.cpu
         return seconds
 
 
@@ -131,28 +135,29 @@ def make(bench, pair):
 
 def take_turns(bench, pair, rounds):
     for most, steps in rounds:
-        spent = dict.fromkeys(pair, 0.0)
-        for number in range(min(most, 5 * bench.runs)):
-            for graph in pair:
-                if spent[graph] < SECONDS:
-                    spent[graph] += graph.run(steps, number)
+        spent = 0.0
+        for number in range(min(most, bench.sizes.calls + 1)):
+            spent += sum(graph.run(steps, number) for graph in pair)
+            if spent >= (LONG_SECONDS if number + 1 < FEWEST else SECONDS):
+                break
 
 
 def run(bench):
     branches, types = ([Graph(bench, dimension, count) for count in counts]
                        for dimension, counts in counts_of(bench.sizes).items())
     with ThreadPoolExecutor(1) as beside:
-        made = beside.submit(make, bench, branches)
         make(bench, types)
-        take_turns(bench, types, SHORT + READS + COPIES + WRITES)
-        bench.remove(*(graph.folder for graph in types))
+        take_turns(bench, types, SHORT)
+        made = beside.submit(make, bench, branches)
+        take_turns(bench, types, READS + COPY)
         made.result()
+        take_turns(bench, types, CHECKS + WRITES)
         for graph in branches:  # into the page cache, or the first command would pay for it
             measure.run([bench.program, "branch", "list", "G"], graph.folder)
         take_turns(bench, branches, SHORT)
-        copied = beside.submit(take_turns, bench, branches, COPIES)
+        copied = beside.submit(take_turns, bench, branches, COPY)
         take_turns(bench, branches, READS)
         copied.result()
-        beside.submit(bench.remove, *(os.path.join(graph.folder, "copy") for graph in branches))
-        take_turns(bench, branches, WRITES)
-    bench.remove(*(graph.folder for graph in branches))
+    take_turns(bench, branches, CHECKS + WRITES)
+    # Only now: ext4 without a journal creates files slowly among those that were just deleted.
+    bench.remove(*(graph.folder for graph in branches + types))
