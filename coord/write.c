@@ -176,6 +176,8 @@ sluice_status co_write_run(st_graph *graph, const co_request *request, co_attemp
 
     sluice_status status = run_passes(&run, err);
     co_combine_leave(&run);
+    if (status == SLUICE_WRITE_CONFLICT && request->once)
+        pf_hint(err, "an overwrite would discard that commit: pause the other writers, or load in the mode sync");
     if (status != SLUICE_OK)
         status = co_run_fail(&run, status, err);
     if (status == SLUICE_OK) {

@@ -20,11 +20,11 @@ class OverwriteRestart(ProgramTest):
         for name in "PQ":
             self.write(name + ".jsonl", {"op": "insert", "node": name, "set": {"id": 9}})
 
-    def overwrite_across(self, *commands: str) -> Any:
+    def overwrite_across(self, *commands: str, form: tuple[str, ...] = ("--json",)) -> Any:
         """Runs the commands between the overwrite's first plan and its commit."""
         rows = "P=" + self.write("new.csv", "id\n2\n")
         stop = {"SLUICE_FAILPOINT": "prepare.after_plan=stop"}
-        process = self.start("load", "G", rows, "--mode", "overwrite", "--json", env=stop)
+        process = self.start("load", "G", rows, "--mode", "overwrite", *form, env=stop)
         stopped = self.stopped_process(process)
         codes = [self.finish(self.start(*command.split())).code for command in commands]
         os.kill(stopped, signal.SIGCONT)
@@ -44,6 +44,9 @@ class OverwriteRestart(ProgramTest):
         result = self.overwrite_across("schema apply G wider-q.json", "mutate G P.jsonl")
         self.assertEqual((result.error["code"], result.error["committed"]), ("WRITE_CONFLICT", False))
         self.assertEqual(self.rows("P"), [{"id": 1}, {"id": 9}])
+
+    def test_a_conflict_names_the_mode_that_works_beside_writers(self) -> None:
+        self.assertIn("load in the mode sync", self.overwrite_across("mutate G P.jsonl", form=()).err)
 
 
 if __name__ == "__main__":
