@@ -16,7 +16,8 @@
  *   4. An offer is planned on a base no older than `since`, so it sees all that was acknowledged before it began.
  *   5. Stage G checks each offer's epoch as it does the leader's. An owner token is checked when its member posts.
  *   6. An offer that loses a conflict stays in the queue, *deferred*, and is planned again on a later base. Deferred offers
- *      are taken oldest first, and before a younger write of the leader, so writers of one row take turns.
+ *      are taken oldest first, and before a younger write of the leader, so writers of one row take turns. The board holds
+ *      that rank, or every new leader would plan all of them again.
  *   7. So does, without that rank, an offer whose base is too old or has an old schema, or whose group needed row ids.
  *      Were a whole group declined, its members would write alone, and overtake the next leader in turn.
  *
@@ -49,11 +50,8 @@ typedef struct co_combiner { /* kept with the graph handle */
     int64_t returned_ns;
     bool stalled; /* an offer timed out, in this round: */
     uint32_t stalled_round;
-    uint32_t expected;  /* offers in the last round that it led, whose owners may be about to post again */
-    uint32_t impatient; /* rounds in which it does not wait for them, since that was in vain */
-    struct {
-        uint64_t token, since;
-    } deferred[CO_QUEUE_SLOTS];
+    uint32_t expected;    /* offers in the last round that it led, whose owners may be about to post again */
+    uint32_t impatient;   /* rounds in which it does not wait for them, since that was in vain */
     uint32_t retried;     /* the first so many guests are deferred offers, */
     uint32_t window;      /* of which it plans one more than this in a round: most would lose again */
     co_queue_offer offer; /* scratch */

@@ -147,11 +147,11 @@ static uint32_t plan_deferred(const co_run *run, bool visited[CO_QUEUE_SLOTS], s
     co_combiner *combiner = co_combiner_of(run);
     uint32_t slots[CO_QUEUE_SLOTS], count = 0;
     for (uint32_t slot = 0; slot < CO_QUEUE_SLOTS; slot++) {
-        if (combiner->deferred[slot].token != combiner->queue.board.tokens[slot] ||
-            !co_queue_is_waiting(&combiner->queue, slot))
+        const uint64_t since = co_queue_deferred_since(&combiner->queue, slot);
+        if (since == 0)
             continue;
         uint32_t at = count++;
-        for (; at > 0 && combiner->deferred[slots[at - 1]].since > combiner->deferred[slot].since; at--)
+        for (; at > 0 && co_queue_deferred_since(&combiner->queue, slots[at - 1]) > since; at--)
             slots[at] = slots[at - 1];
         slots[at] = slot;
         visited[slot] = true;
@@ -318,13 +318,6 @@ static uint32_t count_elders(const co_run *run)
     return count;
 }
 
-static void defer(co_combiner *combiner, const co_guest *guest)
-{
-    combiner->deferred[guest->slot].token = guest->token;
-    combiner->deferred[guest->slot].since = guest->since;
-    co_queue_set_reply(&combiner->queue, guest->slot, (co_queue_reply){0});
-}
-
 /* `retries`: a later round can succeed where this one had to ask again. */
 static void answer_guests(co_combiner *combiner, const co_member *members, uint32_t elders, bool retries)
 {
@@ -340,7 +333,7 @@ static void answer_guests(co_combiner *combiner, const co_member *members, uint3
         else if (answer->tried && answer->outcome == ST_APPEND_ACKNOWLEDGED)
             acknowledge(&combiner->queue, guest, answer);
         else if (is_sound && answer->finding == CO_MET)
-            defer(combiner, guest); /* queue invariant 6 */
+            co_queue_defer(&combiner->queue, guest->slot, guest->token, guest->since); /* queue invariant 6 */
         else if (is_sound && (answer->finding == CO_FAR || answer->finding == CO_MOVED || (member->again && retries)))
             co_queue_set_reply(&combiner->queue, guest->slot, (co_queue_reply){0}); /* queue invariant 7 */
     }

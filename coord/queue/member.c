@@ -105,7 +105,8 @@ static void await_reply(co_queue *queue, int64_t waited_ns)
 static sluice_status wait_in_queue(co_run *run, co_combiner *combiner, bool *ret_leads, sluice_error *err)
 {
     co_queue *queue = &combiner->queue;
-    pf_deadline patience = co_run_deadline(run); /* for a slot; then for a reply */
+    const pf_deadline limit = co_run_deadline(run);
+    pf_deadline patience = limit; /* for a slot; then for each further round */
     int64_t posted_ns = 0;
     if (!queue->file)
         PF_TRY(co_queue_open(run->volume, run->incarnation, queue, err));
@@ -114,6 +115,8 @@ static sluice_status wait_in_queue(co_run *run, co_combiner *combiner, bool *ret
         PF_TRY(try_lead(queue, ret_leads, err));
         if (*ret_leads || co_queue_own_reply(queue))
             return SLUICE_OK;
+        if (queue->token && combiner->stalled_round != queue->board.round && !pf_deadline_passed(limit))
+            patience = pf_deadline_in_ms(PATIENCE_MS); /* the leader is alive, and serves older offers */
         combiner->stalled =
             pf_deadline_passed(patience) || (combiner->stalled && combiner->stalled_round == queue->board.round);
         combiner->stalled_round = queue->board.round;

@@ -252,6 +252,18 @@ void co_queue_set_reply(co_queue *queue, uint32_t slot, co_queue_reply reply)
         queue->reply_count = slot + 1;
 }
 
+/* The complement of a token is never a token. */
+void co_queue_defer(co_queue *queue, uint32_t slot, uint64_t token, uint64_t since)
+{
+    co_queue_set_reply(queue, slot, (co_queue_reply){.token = ~token, .generation = since});
+}
+
+uint64_t co_queue_deferred_since(const co_queue *queue, uint32_t slot)
+{
+    const co_queue_reply *note = &queue->board.replies[slot];
+    return note->token == ~queue->board.tokens[slot] && co_queue_is_waiting(queue, slot) ? note->generation : 0;
+}
+
 sluice_status co_queue_resign(co_queue *queue, int64_t lease_ns, sluice_error *err)
 {
     co_queue_board *board = &queue->board;

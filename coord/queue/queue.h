@@ -105,6 +105,10 @@ bool co_queue_is_offered(co_queue *queue, uint64_t token);
 sluice_status co_queue_write_note(co_queue *queue, uint32_t slot, uint64_t token, const co_note *note,
                                   sluice_error *err);
 void co_queue_set_reply(co_queue *queue, uint32_t slot, co_queue_reply reply);
+/* Notes in place of a reply that the offer lost a conflict. Its member goes on waiting, and later leaders see the note. */
+void co_queue_defer(co_queue *queue, uint32_t slot, uint64_t token, uint64_t since);
+/* The `since` of the slot's offer if it is waiting and deferred, else 0. It only ranks offers, so it is not checked. */
+uint64_t co_queue_deferred_since(const co_queue *queue, uint32_t slot);
 /* Writes the replies and the lease, releases the leader byte and wakes the members. */
 sluice_status co_queue_resign(co_queue *queue, int64_t lease_ns, sluice_error *err);
 

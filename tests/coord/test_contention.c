@@ -101,11 +101,10 @@ static void only_a_waiting_member_holds_a_slot(void **state)
     free(queues);
 }
 
-static void offers_for_one_row_are_committed_oldest_first(void **state)
+static void check_oldest_first(scene *s, bool leader_changes)
 {
     static const uint64_t ages[] = {3, 1, 2};
     static co_queue members[3];
-    scene *s = *state;
     sluice_error err = {0};
     co_receipt first, second;
     lk_lockfile *locks = NULL; /* holds admission, so that a new handle joins the queue */
@@ -117,6 +116,10 @@ static void offers_for_one_row_are_committed_oldest_first(void **state)
         post(s, &members[i], 10 + i, ages[i]);
     st_graph *leader = open_graph(s);
     ASSERT_OK(upsert(leader, 0, 20, &first, &err));
+    if (leader_changes) {
+        st_graph_close(leader);
+        leader = open_graph(s);
+    }
     ASSERT_OK(upsert(leader, 0, 21, &second, &err));
     for (unsigned i = 0; i < 3; i++) {
         ASSERT_OK(co_queue_read(&members[i], &err));
@@ -130,6 +133,16 @@ static void offers_for_one_row_are_committed_oldest_first(void **state)
     assert_int_equal(second.restarts, 0);
     st_graph_close(leader);
     lk_lockfile_close(locks);
+}
+
+static void offers_for_one_row_are_committed_oldest_first(void **state)
+{
+    check_oldest_first(*state, false);
+}
+
+static void a_new_leader_keeps_their_order(void **state)
+{
+    check_oldest_first(*state, true);
 }
 
 static int compete(void *context)
@@ -175,6 +188,35 @@ static void run_processes(scene *s, unsigned count, unsigned keys, unsigned writ
         st_record_free(&record);
     }
     assert_int_equal(commits, (uint64_t)count * writes);
+}
+
+/* Were it to leave and write alone, it would overtake the leader, whose group would then lose too. */
+static void a_member_stays_while_rounds_go_on(void **state)
+{
+    enum { ROUNDS = 25, ROUND_MS = 100, PATIENCE_MS = 2000 };
+    static co_queue queue;
+    scene *s = *state;
+    sluice_error err = {0};
+    bool leads = false, stalled = false;
+    ASSERT_OK(co_queue_open(st_graph_volume(s->graph), ST_MAIN_INCARNATION, &queue, &err));
+    ASSERT_OK(co_queue_try_lead(&queue, &leads, &err));
+    assert_true(leads);
+    s->keys = s->writes = *s->go = 1;
+    const pid_t member = test_child(compete, s);
+    pf_deadline patience = pf_deadline_in_ms(PATIENCE_MS / 2);
+    for (unsigned rounds = 0; rounds < ROUNDS; rounds += queue.board.tokens[0] != 0) {
+        pf_sleep_until(pf_deadline_in_ms(ROUND_MS).monotonic_ns);
+        queue.board.round++;
+        ASSERT_OK(pf_write(queue.file, 0, &queue.board.round, sizeof queue.board.round, &err));
+        (void)pf_file_futex_wake(&queue.futex, 0, UINT32_MAX, 1);
+        ASSERT_OK(co_queue_read_tokens(&queue, &err));
+        stalled |= pf_deadline_passed(patience); /* on a busy machine */
+        patience = pf_deadline_in_ms(PATIENCE_MS / 2);
+    }
+    assert_true(co_queue_is_offered(&queue, queue.board.tokens[0]) || stalled);
+    ASSERT_OK(co_queue_resign(&queue, 0, &err));
+    test_child_expect_exit(member, 0);
+    co_queue_close(&queue);
 }
 
 static void sixteen_processes_upsert_one_key(void **state)
@@ -226,7 +268,10 @@ int main(void)
 #define CASE(name) cmocka_unit_test_setup_teardown(name, make_scene, free_scene)
     const struct CMUnitTest tests[] = {CASE(only_a_waiting_member_holds_a_slot),
                                        CASE(offers_for_one_row_are_committed_oldest_first),
-                                       CASE(sixteen_processes_upsert_one_key), CASE(many_processes_all_commit),
+                                       CASE(a_new_leader_keeps_their_order),
+                                       CASE(a_member_stays_while_rounds_go_on),
+                                       CASE(sixteen_processes_upsert_one_key),
+                                       CASE(many_processes_all_commit),
                                        CASE(a_mutation_that_loses_every_race_gets_the_branch_to_itself)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
