@@ -36,14 +36,16 @@ sluice_status st_reader_row_id(st_table_reader *reader, uint32_t fragment, uint6
     return SLUICE_OK;
 }
 
-static sluice_status find_explicit(st_table_reader *reader, uint32_t i, uint64_t row, bool *ret_found,
-                                   uint64_t *ret_position, sluice_error *err)
+static sluice_status find_in(st_table_reader *reader, uint32_t i, uint64_t row, bool *ret_found, uint64_t *ret_position,
+                             sluice_error *err)
 {
     const st_edit_add *add = &reader->list.fragments[i];
     st_fragment *fragment = NULL;
     uint64_t count = 0;
 
-    if (add->high > 0 && (row < add->low || row > add->high))
+    *ret_position = row - add->first_row;
+    *ret_found = !add->fragment.explicit_ids && row >= add->first_row && *ret_position < add->fragment.rows;
+    if (!add->fragment.explicit_ids || (add->high > 0 && (row < add->low || row > add->high)))
         return SLUICE_OK;
     PF_TRY(st_table_reader_fragment(reader, i, &fragment, err));
     PF_TRY(st_row_ids_find(fragment, &row, 1, ret_position, &count, err));
@@ -51,38 +53,30 @@ static sluice_status find_explicit(st_table_reader *reader, uint32_t i, uint64_t
     return SLUICE_OK;
 }
 
+/* Finds the living row, or else the last dead one. Every update of a row leaves one behind, often as a whole fragment,
+ * so fragments without a living row are searched only in a second pass. */
 sluice_status st_reader_find_row(st_table_reader *reader, uint64_t row, bool *ret_found, uint32_t *ret_fragment,
                                  uint64_t *ret_position, sluice_error *err)
 {
-    bool dead_found = false;
-    uint32_t dead_fragment = 0;
-    uint64_t dead_position = 0;
+    const st_table_list *list = &reader->list;
     *ret_found = false;
-    for (uint32_t i = 0; i < reader->list.count; i++) {
-        const st_edit_add *add = &reader->list.fragments[i];
-        bool here = false;
-        uint64_t position = 0;
-        if (add->fragment.explicit_ids) {
-            PF_TRY(find_explicit(reader, i, row, &here, &position, err));
-        } else if (row >= add->first_row && row - add->first_row < add->fragment.rows) {
-            here = true;
-            position = row - add->first_row;
-        }
-        if (!here)
-            continue;
-        if (!st_table_reader_row_is_dead(reader, i, position)) { /* an update leaves its dead row behind */
+    *ret_fragment = 0;
+    *ret_position = 0;
+    for (int all_dead = 0; all_dead <= 1; all_dead++) {
+        for (uint32_t i = *ret_fragment; i < list->count; i++) {
+            bool here = false;
+            uint64_t position = 0;
+            if ((list->dead_count[i] == list->fragments[i].fragment.rows) == all_dead)
+                PF_TRY(find_in(reader, i, row, &here, &position, err));
+            if (!here)
+                continue;
             *ret_found = true;
             *ret_fragment = i;
             *ret_position = position;
-            return SLUICE_OK;
+            if (!st_table_reader_row_is_dead(reader, i, position))
+                return SLUICE_OK;
         }
-        dead_found = true;
-        dead_fragment = i;
-        dead_position = position;
     }
-    *ret_found = dead_found;
-    *ret_fragment = dead_fragment;
-    *ret_position = dead_position;
     return SLUICE_OK;
 }
 

@@ -182,7 +182,8 @@ static sluice_status delete_rows(const st_list *list, st_list_node *node, const 
         if (node->level > 0) {
             PF_TRY(delete_rows(list, &node->children[i], rows, err));
             changed = node->children[i].changed;
-        } else if (meets(rows, node->items[i].low, node->items[i].high)) {
+        } else if (meets(rows, node->items[i].low, node->items[i].high) &&
+                   node->items[i].dead_count < node->items[i].add.fragment.rows) { /* each update leaves a dead one */
             PF_TRY(st_item_delete(list, &node->items[i], rows->ids, &changed, err));
         }
         node->changed = node->changed || changed;

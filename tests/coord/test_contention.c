@@ -5,6 +5,7 @@
 #include "adapters/mutate/mutate.h"
 #include "adapters/registry.h"
 #include "coord/queue/queue.h"
+#include "store/read/reader.h"
 #include "store/state/init.h"
 #include "tests/support/adapter.h"
 #include "tests/support/child.h"
@@ -224,6 +225,31 @@ static void sixteen_processes_upsert_one_key(void **state)
     run_processes(*state, 16, 1, getenv("SLUICE_LONG") ? 1000 : 20);
 }
 
+static void a_row_is_found_without_opening_its_dead_versions(void **state)
+{
+    enum { UPDATES = 6 };
+    scene *s = *state;
+    sluice_error err = {0};
+    co_receipt receipt;
+    st_snapshot *snapshot = NULL;
+    st_table_reader *reader = NULL;
+    bool found = false;
+    uint32_t fragment = 0;
+    uint64_t position = 0;
+    for (unsigned i = 1; i <= UPDATES; i++)
+        ASSERT_OK(upsert(s->graph, 0, i, &receipt, &err));
+    st_graph *graph = open_graph(s);
+    ASSERT_OK(st_snapshot_open(graph, ST_MAIN_BRANCH, NULL, &snapshot, &err));
+    ASSERT_OK(st_table_reader_get(snapshot, st_snapshot_view(snapshot)->schema->types[0].table, &reader, &err));
+    assert_int_equal(reader->list.count, UPDATES + 1);
+    ASSERT_OK(st_reader_find_row(reader, reader->list.fragments[0].first_row, &found, &fragment, &position, &err));
+    assert_true(found && fragment == UPDATES);
+    for (unsigned i = 0; i < UPDATES; i++)
+        assert_null(reader->opened[i].fragment);
+    st_snapshot_close(snapshot);
+    st_graph_close(graph);
+}
+
 static void many_processes_all_commit(void **state)
 {
     const unsigned count = getenv("SLUICE_LONG") ? 500 : 32; /* the long form has more than slots */
@@ -266,12 +292,10 @@ static void a_mutation_that_loses_every_race_gets_the_branch_to_itself(void **st
 int main(void)
 {
 #define CASE(name) cmocka_unit_test_setup_teardown(name, make_scene, free_scene)
-    const struct CMUnitTest tests[] = {CASE(only_a_waiting_member_holds_a_slot),
-                                       CASE(offers_for_one_row_are_committed_oldest_first),
-                                       CASE(a_new_leader_keeps_their_order),
-                                       CASE(a_member_stays_while_rounds_go_on),
-                                       CASE(sixteen_processes_upsert_one_key),
-                                       CASE(many_processes_all_commit),
-                                       CASE(a_mutation_that_loses_every_race_gets_the_branch_to_itself)};
+    const struct CMUnitTest tests[] = {
+        CASE(only_a_waiting_member_holds_a_slot), CASE(offers_for_one_row_are_committed_oldest_first),
+        CASE(a_new_leader_keeps_their_order),     CASE(a_member_stays_while_rounds_go_on),
+        CASE(sixteen_processes_upsert_one_key),   CASE(a_row_is_found_without_opening_its_dead_versions),
+        CASE(many_processes_all_commit),          CASE(a_mutation_that_loses_every_race_gets_the_branch_to_itself)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
