@@ -91,8 +91,9 @@ sluice_status st_edit_adopt(st_graph *graph, uint64_t table, const st_table_list
     if (!edit.adds)
         return pf_fail_memory(err);
     for (uint32_t i = 0; i < list->count; i++) {
-        edit.add_count++;
-        PF_GOTO(status, failed, adopt_one(graph, table, list, i, stem, &edit.adds[i], err));
+        if (list->fragments[i].fragment.attached && list->dead_count[i] == list->fragments[i].fragment.rows)
+            continue; /* as a fold would drop it; each update of one row leaves such a fragment */
+        PF_GOTO(status, failed, adopt_one(graph, table, list, i, stem, &edit.adds[edit.add_count++], err));
     }
     (void)snprintf(path, sizeof(path), "tables/%llu/deletions", (unsigned long long)table);
     PF_GOTO(status, failed, pf_sync_dir(st_graph_volume(graph), path, err));
