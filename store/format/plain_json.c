@@ -10,7 +10,7 @@ typedef struct parser {
     char *at; /* the text ends with a zero byte, at which every rule fails */
     cJSON *next_node;
     const char *list; /* NULL: none is streamed */
-    st_item_fn *each;
+    st_json_item_fn *each;
     void *context;
 } parser;
 
@@ -100,7 +100,7 @@ cJSON *st_json_parse_plain(const void *bytes, size_t length)
     return st_json_stream_plain(bytes, length, NULL, NULL, NULL);
 }
 
-cJSON *st_json_stream_plain(const void *bytes, size_t length, const char *list, st_item_fn *each, void *context)
+cJSON *st_json_stream_plain(const void *bytes, size_t length, const char *list, st_json_item_fn *each, void *context)
 {
     const char *text = bytes;
     uint32_t count = 1; /* the root; every other node follows one of these bytes */

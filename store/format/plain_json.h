@@ -13,7 +13,7 @@ cJSON *st_json_parse_plain(const void *bytes, size_t length);
 
 /* The same, but the root's array `list` stays empty: each of its items goes to `each` as soon as it is parsed, and is
  * valid only during that call. So a long list touches the memory of one item. NULL also if `each` returns false. */
-typedef bool st_item_fn(const cJSON *item, void *context);
-cJSON *st_json_stream_plain(const void *bytes, size_t length, const char *list, st_item_fn *each, void *context);
+typedef bool st_json_item_fn(const cJSON *item, void *context);
+cJSON *st_json_stream_plain(const void *bytes, size_t length, const char *list, st_json_item_fn *each, void *context);
 
 #endif
