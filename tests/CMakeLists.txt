@@ -39,16 +39,20 @@ if(TARGET sluice)
   list(APPEND script_environment SLUICE=$<TARGET_FILE:sluice>)
 endif()
 
-set(timeout 900)
-if(DEFINED ENV{SLUICE_LONG}) # the whole recovery matrix
-  set(timeout 28800)
-endif()
+function(sluice_test area name) # COMMAND...
+  set(timeout 900)
+  if(DEFINED ENV{SLUICE_LONG}) # the whole recovery matrix
+    set(timeout 28800)
+    list(PREPEND ARGN ${PROJECT_SOURCE_DIR}/scripts/lib/once ${area}.${name})
+  endif()
+  add_test(NAME ${area}.${name} COMMAND ${ARGN})
+  set_tests_properties(${area}.${name} PROPERTIES LABELS ${area} TIMEOUT ${timeout} SKIP_RETURN_CODE 77)
+endfunction()
 
 function(sluice_script_test area script interpreter)
   get_filename_component(name ${script} NAME_WE)
-  add_test(NAME ${area}.${name} COMMAND ${interpreter} ${script})
-  set_tests_properties(${area}.${name} PROPERTIES LABELS ${area} TIMEOUT ${timeout} SKIP_RETURN_CODE 77
-    ENVIRONMENT "${script_environment}")
+  sluice_test(${area} ${name} ${interpreter} ${script})
+  set_tests_properties(${area}.${name} PROPERTIES ENVIRONMENT "${script_environment}")
 endfunction()
 
 set(standalone test_fork_allocation) # programs that replace functions of the C library
@@ -98,8 +102,7 @@ foreach(area_dir ${areas})
       target_compile_options(${executable} PRIVATE -O0) # most tests take longer to optimize than to run
     endif()
     target_sources(${executable} PRIVATE ${source})
-    add_test(NAME ${area}.${program} COMMAND ${CMAKE_CURRENT_BINARY_DIR}/${program})
-    set_tests_properties(${area}.${program} PROPERTIES LABELS ${area} TIMEOUT ${timeout} SKIP_RETURN_CODE 77)
+    sluice_test(${area} ${program} ${CMAKE_CURRENT_BINARY_DIR}/${program})
   endforeach()
   file(GLOB scripts CONFIGURE_DEPENDS ${area_dir}/test_*.py)
   foreach(script ${scripts})
@@ -112,11 +115,15 @@ foreach(area_dir ${areas})
 endforeach()
 
 # The same crashes, in a load that builds its adjacency before its checks.
-add_test(NAME load.test_load_crash_early COMMAND ${CMAKE_CURRENT_BINARY_DIR}/test_load_crash)
-set_tests_properties(load.test_load_crash_early PROPERTIES LABELS load TIMEOUT ${timeout}
+sluice_test(load test_load_crash_early ${CMAKE_CURRENT_BINARY_DIR}/test_load_crash)
+set_tests_properties(load.test_load_crash_early PROPERTIES
   ENVIRONMENT "SLUICE_TEST_ADJACENCY_RUNS=1;SLUICE_TEST=a_load_that_dies_at_any_call_is_old_or_new")
 
 set_tests_properties(lib.test_lib_parquet_cost PROPERTIES ENVIRONMENT SLUICE_DUCKDB=${PROJECT_BINARY_DIR}/libduckdb.so)
+
+# These open graphs by the million. Without the option, jemalloc clears each large block by giving its pages back: a fifth of the time.
+set_tests_properties(sim.test_sim sim.test_queue sim.test_bucket sim.test_statement_sim matrix.test_every_disk matrix.test_power_loss
+  lib.test_lib_damage PROPERTIES ENVIRONMENT MALLOC_CONF=thp:always)
 
 # The recovery matrix writes by loads, too.
 target_link_libraries(sluice_test_matrix PUBLIC sluice_test_load)
