@@ -102,7 +102,8 @@ static const struct {
      "{outcome:text,commit:?CommitRef,source:?id," CHANGES ",branch_deleted?:bool,reason?:?text,dry_run:bool,"
      OPERATION "}", NULL},
     {"RevertResult", "revert ", "{commit:?CommitRef," CHANGES ",dry_run:bool," OPERATION "}", NULL},
-    {"SchemaResult", "schema_apply ", "{commit:?CommitRef," OPERATION "}", NULL},
+    {"SchemaCommit", "", "{commit:?CommitRef," OPERATION "}", NULL},
+    {"SchemaResult", "schema_apply ", "<SchemaCommit|SchemaPlan>", "With dry_run=true, the plan"},
     {"BranchResult", "branch_create branch_delete ",
      "{branch:text,incarnation?:int,commit:?CommitRef,dry_run:bool," OPERATION "}", NULL},
     {"CheckpointResult", "checkpoint_create checkpoint_delete ",

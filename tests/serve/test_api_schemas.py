@@ -123,6 +123,8 @@ class Described(ApiTest):
     def check(self, name, query, body=None, status=None):
         verb, path, route = self.routes[name]
         self.unseen.discard(name)
+        if "dry_run" not in query and any(each.get("name") == "dry_run" for each in route["parameters"]):
+            self.check(name, "&".join(filter(None, [query, "dry_run=true"])), body, status)
         if body is not None:
             content = route["requestBody"]["content"]
             media = content["application/merge-patch+json" if verb == "PATCH" else "application/json"]
