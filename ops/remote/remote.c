@@ -154,6 +154,7 @@ static sluice_status put_request(remote_call *remote, sluice_error *err)
 sluice_status op_put_authorization(pf_buffer *header, sluice_error *err)
 {
     const char *token = getenv("SLUICE_TOKEN");
+    PF_TRY(pf_http_require(err));
     if (!token || !*token) {
         pf_fail(err, SLUICE_PERMISSION, "a graph at a URL needs a token");
         pf_hint(err, "set SLUICE_TOKEN to one that the host's operator has issued");

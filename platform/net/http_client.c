@@ -125,6 +125,12 @@ static sluice_status perform(transfer *own, sluice_error *err)
                            own->problem[0] ? own->problem : own->curl.easy_strerror(code));
 }
 
+sluice_status pf_http_require(sluice_error *err)
+{
+    (void)err;
+    return SLUICE_OK;
+}
+
 sluice_status pf_http_run(pf_http_post *post, sluice_error *err)
 {
     transfer own = {.post = post};

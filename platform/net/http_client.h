@@ -32,6 +32,8 @@ typedef struct pf_http_post {
     char content_type[128];
 } pf_http_post;
 
+/* USAGE on a system without this client, so that a caller can refuse before it asks the user for anything else. */
+sluice_status pf_http_require(sluice_error *err);
 /* Any status is success. IO if the server cannot be reached or the response is truncated. */
 sluice_status pf_http_run(pf_http_post *post, sluice_error *err);
 

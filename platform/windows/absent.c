@@ -68,11 +68,16 @@ REFUSED(pf_cache_directory_renew, pf_volume *cache)
 REFUSED(pf_objects_delete_versions, pf_objects *objects, pf_key_kind (*kind_of)(const char *key), bool dry_run,
         pf_versions_report *ret_report)
 
-sluice_status pf_http_run(pf_http_post *post, sluice_error *err)
+sluice_status pf_http_require(sluice_error *err)
 {
     pf_fail(err, SLUICE_USAGE, "the command's HTTP client is available only on Linux");
     pf_hint(err, "use sluice.connect in Python, or any HTTP client");
     return SLUICE_USAGE;
+}
+
+sluice_status pf_http_run(pf_http_post *post, sluice_error *err)
+{
+    return pf_http_require(err);
 }
 
 /* ---- processes ---- */

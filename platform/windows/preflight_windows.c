@@ -38,14 +38,17 @@ sluice_status win_check_drive(const win_drive *drive, sluice_error *err)
         {drive->type == DRIVE_RAMDISK, "volatile", "it is held in memory and does not survive a power loss"},
         {drive->type != DRIVE_FIXED, "unknown_device", "its drive is not known to be fixed"},
         {strcmp(drive->filesystem, "NTFS") != 0, "kind", "only NTFS is known to keep flushed data and names"},
-        {(drive->flags & FILE_READ_ONLY_VOLUME) != 0, "read_only", "the volume is read-only"},
-        {drive->emulated, "unknown_kind", "Wine does not tell which filesystem is below it; use Sluice for Linux"}};
+        {(drive->flags & FILE_READ_ONLY_VOLUME) != 0, "read_only", "the volume is read-only"}};
     char name[16];
     name_class(drive, name);
     for (size_t i = 0; i < ARRAYSIZE(rules); i++)
         if (rules[i].refused)
             return refuse(name, "classify", rules[i].cause, rules[i].why, err);
-    return SLUICE_OK;
+    if (!drive->emulated)
+        return SLUICE_OK;
+    (void)refuse("wine", "classify", "unknown_kind", "it calls every filesystem NTFS", err);
+    pf_hint(err, "write with Sluice for Linux; read-only access works anywhere");
+    return SLUICE_UNSUPPORTED_FILESYSTEM;
 }
 
 /* Where the path's drive letter or share really leads, past SUBST and mapped drives. NULL if that is unknown, or is not the

@@ -78,7 +78,8 @@ static sluice_status refuse_name(const char *path, sluice_error *err)
 {
     pf_fail_private(err, SLUICE_USAGE, "an input file has a name that Windows reserves",
                     "%s: Windows cannot open a file of this name", path);
-    pf_hint(err, "rename the file on the system that made it; instead of an export, copy the graph's backup");
+    pf_hint(err, "rename the file on the system that made it; if it is part of an export, whose schema would then be "
+                 "lost, copy a backup of the graph instead");
     return SLUICE_USAGE;
 }
 

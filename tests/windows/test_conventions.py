@@ -235,7 +235,7 @@ class Refusals(Case):
             (("count", "http://127.0.0.1:1/g"), "HTTP client"),
         ):
             self.assertRegex(
-                self.command(*words, status=2, env={**os.environ, "SLUICE_TOKEN": "t"}).stderr.decode(),
+                self.command(*words, status=2).stderr.decode(),
                 name + ".* available only on Linux",
             )
         with self.assertRaisesRegex(sluice.SluiceError, "worker processes are available only on Linux"):
