@@ -22,6 +22,7 @@ typedef struct scene {
     st_graph *graph;
     volatile unsigned *go;
     unsigned number, keys, writes; /* of a child */
+    unsigned last;                 /* value that has been written: to write one again would commit nothing */
 } scene;
 
 static st_graph *open_graph(const scene *s)
@@ -155,7 +156,7 @@ static int compete(void *context)
     for (unsigned i = 1; i <= s->writes; i++) {
         sluice_error err = {0};
         co_receipt receipt;
-        if (upsert(graph, s->number % s->keys, s->number * s->writes + i, &receipt, &err) != SLUICE_OK ||
+        if (upsert(graph, s->number % s->keys, s->last + s->number * s->writes + i, &receipt, &err) != SLUICE_OK ||
             !receipt.committed)
             failures += fprintf(stderr, "%s\n", err.text) > 0;
     }
@@ -170,17 +171,21 @@ static void run_processes(scene *s, unsigned count, unsigned keys, unsigned writ
     pid_t *children = calloc(count, sizeof *children);
     uint64_t commits = 0;
     assert_non_null(children);
+    ASSERT_OK(st_graph_log(s->graph, ST_MAIN_INCARNATION, &log, &err));
+    ASSERT_OK(st_log_refresh(log, &err));
+    const uint64_t before = st_log_end(log).number;
     s->keys = keys;
     s->writes = writes;
+    *s->go = 0;
     for (s->number = 0; s->number < count; s->number++)
         children[s->number] = test_child(compete, s);
     *s->go = 1;
     for (unsigned i = 0; i < count; i++)
         test_child_expect_exit(children[i], 0);
     free(children);
-    ASSERT_OK(st_graph_log(s->graph, ST_MAIN_INCARNATION, &log, &err));
+    s->last += count * writes;
     ASSERT_OK(st_log_refresh(log, &err));
-    for (uint64_t number = 3; number <= st_log_end(log).number; number++) {
+    for (uint64_t number = before + 1; number <= st_log_end(log).number; number++) {
         st_record record = {0};
         st_generation generation = {0};
         ASSERT_OK(st_generation_read(log, number, &record, &generation, &err));
@@ -222,7 +227,8 @@ static void a_member_stays_while_rounds_go_on(void **state)
 
 static void sixteen_processes_upsert_one_key(void **state)
 {
-    run_processes(*state, 16, 1, getenv("SLUICE_LONG") ? 1000 : 20);
+    for (unsigned round = 0; round < (getenv("SLUICE_LONG") ? 50u : 1u); round++) /* a child has a time limit */
+        run_processes(*state, 16, 1, 20);
 }
 
 static void a_row_is_found_without_opening_its_dead_versions(void **state)
