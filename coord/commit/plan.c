@@ -107,12 +107,15 @@ sluice_status co_plan_read(pf_volume *volume, const co_intent *intent, co_read_s
         plan = &side;
     }
     PF_GOTO(status, done, co_plan_decode(plan->data, plan->length, ret_reads, ret_delta, err));
-    pf_sha256 delta = st_delta_digest(ret_delta);
-    if (!pf_sha256_equal(&delta, &intent->delta) || !pf_id_equal(&ret_delta->commit.id, &intent->scope.commit) ||
-        ret_reads->incarnation != intent->scope.incarnation) {
+    pf_sha256 delta;
+    status = st_delta_digest(ret_delta, &delta, err);
+    if (status == SLUICE_OK &&
+        (!pf_sha256_equal(&delta, &intent->delta) || !pf_id_equal(&ret_delta->commit.id, &intent->scope.commit) ||
+         ret_reads->incarnation != intent->scope.incarnation))
+        status = pf_fail(err, SLUICE_CORRUPT, "the plan of an intent is another write's");
+    if (status != SLUICE_OK) {
         co_read_set_free(ret_reads);
         st_delta_free(ret_delta);
-        status = pf_fail(err, SLUICE_CORRUPT, "the plan of an intent is another write's");
     }
 done:
     pf_buffer_free(&side);

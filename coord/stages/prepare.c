@@ -289,7 +289,7 @@ sluice_status co_stage_seal(co_run *run, sluice_error *err)
     PF_TRY(co_run_compact(run, err));
     PF_TRY(make_room_for_plan(run, err));
     PF_TRY(collect_tables(run, err));
-    run->digest = st_delta_digest(&run->write.delta);
+    PF_TRY(st_delta_digest(&run->write.delta, &run->digest, err));
     make_claim(run);
     return SLUICE_OK;
 }

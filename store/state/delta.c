@@ -4,7 +4,6 @@
  */
 #include "platform/array.h"
 #include "platform/check.h"
-#include "platform/clock.h"
 #include "store/state/build.h"
 #include "store/state/fold.h"
 #include "store/state/manifest.h"
@@ -125,17 +124,15 @@ sluice_status st_delta_decode(const void *bytes, size_t length, st_delta *ret_de
     return SLUICE_OK;
 }
 
-pf_sha256 st_delta_digest(const st_delta *delta)
+sluice_status st_delta_digest(const st_delta *delta, pf_sha256 *ret_digest, sluice_error *err)
 {
     pf_buffer bytes = {0};
-    pf_sha256 digest;
-    if (pf_buffer_reserve(&bytes, SMALL_DELTA_BYTES, NULL) == SLUICE_OK &&
-        st_delta_encode(delta, &bytes, NULL) == SLUICE_OK)
-        digest = pf_sha256_of(bytes.data, bytes.length);
-    else
-        pf_random_bytes(digest.bytes, sizeof(digest.bytes)); /* equals no other: the write is refused, not confused */
+    PF_TRY(pf_buffer_reserve(&bytes, SMALL_DELTA_BYTES, err));
+    const sluice_status status = st_delta_encode(delta, &bytes, err);
+    if (status == SLUICE_OK)
+        *ret_digest = pf_sha256_of(bytes.data, bytes.length);
     pf_buffer_free(&bytes);
-    return digest;
+    return status;
 }
 
 sluice_status st_delta_render(st_delta *delta, sluice_error *err)
@@ -144,10 +141,8 @@ sluice_status st_delta_render(st_delta *delta, sluice_error *err)
     pf_buffer text = {0};
     sluice_status status;
 
-    if (delta->in_rows) { /* its parts are quickly encoded where they go */
-        delta->rendering.digest = st_delta_digest(delta);
-        return SLUICE_OK;
-    }
+    if (delta->in_rows) /* its parts are quickly encoded where they go */
+        return st_delta_digest(delta, &delta->rendering.digest, err);
     PF_TRY(pf_buffer_reserve(&text, SMALL_DELTA_BYTES, err));
     PF_GOTO(status, failed, st_delta_encode(delta, &text, err));
     pf_sha256 digest = pf_sha256_of(text.data, text.length);

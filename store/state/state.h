@@ -435,8 +435,8 @@ void st_delta_free(st_delta *delta); /* its insides; safe on a zeroed one */
 bool st_delta_changes_schema(const st_delta *delta);
 sluice_status st_delta_encode(const st_delta *delta, pf_buffer *buffer, sluice_error *err); /* for intents; canonical */
 sluice_status st_delta_decode(const void *bytes, size_t length, st_delta *ret_delta, sluice_error *err);
-/* SHA-256 of the encoding, which leaves slots out. Without memory: a random digest, which equals none. */
-pf_sha256 st_delta_digest(const st_delta *delta);
+/* SHA-256 of the encoding, which leaves slots out. */
+sluice_status st_delta_digest(const st_delta *delta, pf_sha256 *ret_digest, sluice_error *err);
 /* Digests the delta as it is now and encodes all of it that no slot is in, so that this need not be done under the
  * publish lock. st_generation_build does it for one that comes without. */
 sluice_status st_delta_render(st_delta *delta, sluice_error *err);

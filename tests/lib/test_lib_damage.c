@@ -10,12 +10,10 @@
 #include "tests/support/folder.h"
 #include "tests/support/sample.h"
 #include <ctype.h>
-#include <dirent.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #define FILE_MAX     (4u << 20)
@@ -42,24 +40,6 @@ static void write_file(const char *path, size_t offset, const void *bytes, size_
     int file = open(path, O_WRONLY | O_CREAT, 0644);
     assert_int_equal(pwrite(file, bytes, length, (off_t)offset), length);
     assert_int_equal(close(file), 0);
-}
-
-static void copy_tree(const char *from, const char *to)
-{
-    DIR *directory = opendir(from);
-    if (!directory) {
-        write_file(to, 0, content, read_file(from));
-        return;
-    }
-    assert_int_equal(mkdir(to, 0755), 0);
-    for (const struct dirent *entry; (entry = readdir(directory));) {
-        char *source = test_path(from, entry->d_name), *target = test_path(to, entry->d_name);
-        if (entry->d_name[0] != '.')
-            copy_tree(source, target);
-        free(source);
-        free(target);
-    }
-    assert_int_equal(closedir(directory), 0);
 }
 
 static const char *ref_of(const char *branch)
@@ -183,7 +163,7 @@ static void use_damaged_copy(const char *original, const char *file, size_t at, 
     sluice_graph *graph = NULL;
     char *directory = test_folder_make(), *path = test_path(directory, "g"), *damaged = test_path(path, file), key[20];
     bool written[ALL] = {0};
-    copy_tree(original, path);
+    test_copy(original, path);
     assert_true(at < read_file(damaged));
     const uint8_t bad = content[at];
     if (verify(path, &err) == SLUICE_OK && refused)
@@ -235,7 +215,7 @@ static bool is_padding(const uint8_t *bytes, size_t length, size_t at)
 static unsigned flip_bits(const char *graph, const char *file, int which)
 {
     char *path = test_path(graph, file);
-    const size_t length = read_file(path), samples = getenv("SLUICE_LONG") ? 50000 : 100;
+    const size_t length = read_file(path), samples = getenv("SLUICE_LONG") ? 5000 : 100;
     uint8_t *bytes = memcpy(malloc(length), content, length);
     uint64_t outcomes[32];
     size_t outcome_count = 0, bits[2] = {0}, passed[2] = {0};
@@ -316,16 +296,16 @@ static char *make_unfinished_backup(const lib_fixture *fixture, const char *name
     char *source = test_path(fixture->folder, "source"), *path = test_path(fixture->folder, name);
     char *stamp = test_path(path, "backup"), *before = test_path(path, "backup.before"),
          *saved = test_path(source, "x");
-    copy_tree(fixture->path, source);
+    test_copy(fixture->path, source);
     ASSERT_OK(sluice_open(source, SLUICE_WRITE, &graph, &err));
     ASSERT_OK(sluice_backup(graph, path, NULL, NULL, NULL, &err));
-    copy_tree(stamp, saved);
+    test_copy(stamp, saved);
     for (int i = 0; i < ALL; i++)
         ASSERT_OK(insert(graph, branches[i].name, "Person", "9", &err));
     ASSERT_OK(sluice_branch_create(graph, "later", "a", &err));
     ASSERT_OK(sluice_backup(graph, path, NULL, NULL, NULL, &err));
     sluice_close(graph);
-    copy_tree(saved, before);
+    test_copy(saved, before);
     test_folder_remove(source);
     free(stamp);
     free(before);

@@ -361,25 +361,27 @@ static void a_delta_survives_an_intent_and_its_digest_leaves_slots_out(void **st
     assert_int_equal(bytes.length, second.length);
     assert_memory_equal(bytes.data, second.data, bytes.length);
     assert_string_equal(again.commit.message, "why \xC3\xA9");
-    pf_sha256 digest = st_delta_digest(&delta), other = st_delta_digest(&again);
+    pf_sha256 digest, other;
+    ASSERT_OK(st_delta_digest(&delta, &digest, &err));
+    ASSERT_OK(st_delta_digest(&again, &other, &err));
     assert_true(pf_sha256_equal(&digest, &other));
     again.commit.time_us = 77; /* slots */
     again.commit.parents[0] = pf_id_new();
     again.edits[0].edit.adds[0].first_row = 99;
-    other = st_delta_digest(&again);
+    ASSERT_OK(st_delta_digest(&again, &other, &err));
     assert_true(pf_sha256_equal(&digest, &other));
     again.commit.deleted++; /* anything else */
-    other = st_delta_digest(&again);
+    ASSERT_OK(st_delta_digest(&again, &other, &err));
     assert_false(pf_sha256_equal(&digest, &other));
     again.commit.deleted--;
     again.edits[0].edit.adds[0].fragment.rows++;
-    other = st_delta_digest(&again);
+    ASSERT_OK(st_delta_digest(&again, &other, &err));
     assert_false(pf_sha256_equal(&digest, &other));
     st_delta broken = {0};
     for (size_t at = 0; at < bytes.length; at += 7) { /* hostile bytes: refused, or another delta */
         bytes.data[at] ^= 0x15;
         if (st_delta_decode(bytes.data, bytes.length, &broken, &err) == SLUICE_OK) {
-            other = st_delta_digest(&broken);
+            ASSERT_OK(st_delta_digest(&broken, &other, &err));
             assert_false(pf_sha256_equal(&digest, &other));
             st_delta_free(&broken);
         }

@@ -9,6 +9,8 @@
 char *test_folder_make(void);
 /* Removes it with everything in it, whatever the permissions, and frees the path. */
 void test_folder_remove(char *path);
+/* Copies a file or a folder, whose copy must not exist yet. Names that begin with a dot are left out. */
+void test_copy(const char *from, const char *to);
 /* "path/name", to be freed by the caller. */
 char *test_path(const char *path, const char *name);
 
