@@ -228,9 +228,10 @@ static bool listing_add(listing *list, const char *name, pf_kind kind)
         list->entries = entries;
         list->capacity = capacity;
     }
-    list->entries[list->count].name = strdup(name);
-    list->entries[list->count].kind = kind;
-    return list->entries[list->count++].name != NULL;
+    char *copy = strdup(name);
+    if (copy != NULL)
+        list->entries[list->count++] = (listed){copy, kind};
+    return copy != NULL;
 }
 
 /* File systems may leave the type out; an entry that has gone meanwhile is other, and the caller finds that out. */
