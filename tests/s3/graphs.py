@@ -4,7 +4,7 @@ import json
 import os
 import signal
 
-from support.s3 import S3Test
+from support.s3 import ON_CEPH, S3Test
 
 SCHEMA = {
     "nodes": {"P": {"key": "id", "properties": {"id": "int64", "name": "string?"}}},
@@ -12,8 +12,13 @@ SCHEMA = {
 }
 
 
-def is_swap(request):
+def writes_root(request):
     return request.method == "PUT" and request.key.endswith("/ROOT")
+
+
+def is_swap(request):
+    """One that can take effect: Ceph refuses the quoted ETag with which a process begins."""
+    return writes_root(request) and not (ON_CEPH and request.headers.get("if-match", "").startswith('"'))
 
 
 def insert(number, name=None):

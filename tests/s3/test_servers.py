@@ -5,7 +5,7 @@ import subprocess
 from botocore.auth import S3SigV4Auth
 from botocore.awsrequest import AWSRequest
 from botocore.credentials import Credentials
-from s3.graphs import SCHEMA, GraphTest, insert, is_swap
+from s3.graphs import SCHEMA, GraphTest, insert, writes_root
 from s3.test_client import DRIVER, NO_KEYS
 from support.program import main
 from support.s3 import KEY_ID, SECRET, sign
@@ -68,7 +68,7 @@ class Servers(GraphTest):
         self.assertEqual(self.ids(), [1, 2, 3, 4])
         proxy.requests.clear()
         self.done("mutate", self.graph, self.records(insert(5)))
-        return [request.headers["if-match"][0] == '"' for request in proxy.requests if is_swap(request)]
+        return [request.headers["if-match"][0] == '"' for request in proxy.requests if writes_root(request)]
 
     def test_a_server_that_demands_quoted_etags(self):
         def demand(request):

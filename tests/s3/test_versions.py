@@ -1,18 +1,31 @@
-"""gc in a versioned bucket frees old versions, or reports that it cannot."""
+"""gc in a versioned bucket frees old versions, or reports that it cannot. Ceph cannot commit in such a bucket."""
 
 import re
+import sys
 import xml.etree.ElementTree as ElementTree
 
 from s3.graphs import GraphTest, insert
 from support.program import main
-from support.s3 import sign
+from support.s3 import ON_CEPH, sign
 
 
-class Versions(GraphTest):
+class Versioned(GraphTest):
     def set_versioning(self, state):
         body = f"<VersioningConfiguration><Status>{state}</Status></VersioningConfiguration>"
         self.server.checked("PUT", f"/{self.bucket}?versioning=", body.encode())
 
+
+class WithoutConditions(Versioned):
+    def test_a_server_that_matches_no_etag_in_a_versioned_bucket_takes_no_write(self):
+        self.done("mutate", self.graph, self.records(insert(1)))
+        self.set_versioning("Enabled")
+        refusal = self.refused(7, "init", self.url("h"), "--open", "--json").error
+        self.assertEqual(refusal["code"], "UNSUPPORTED_FILESYSTEM")
+        self.assertIs(self.refused(1, "load", self.graph, self.people(5, 1), "--json").error["committed"], False)
+        self.assertEqual(self.ids(), [1])
+
+
+class Versions(Versioned):
     def old_versions(self):
         """The keys of noncurrent versions and of delete markers."""
         page = ElementTree.fromstring(self.server.checked("GET", f"/{self.bucket}?versions="))
@@ -74,4 +87,5 @@ class Versions(GraphTest):
 
 
 if __name__ == "__main__":
+    sys.argv[1:] = sys.argv[1:] or ["WithoutConditions" if ON_CEPH else "Versions"]
     main()

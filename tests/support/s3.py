@@ -30,6 +30,7 @@ from support.program import PR_SET_CHILD_SUBREAPER, TIMEOUT, ProgramTest
 
 KEY_ID, SECRET, REGION = "sluicetestkey", "sluicetestsecret", "us-east-1"
 MINIO = Path(__file__).resolve().parents[2] / "build/minio/bin/minio"
+ON_CEPH = os.environ.get("SLUICE_TEST_S3") == "ceph" or not MINIO.exists()
 PR_GET_CHILD_SUBREAPER = 37
 
 
@@ -290,7 +291,7 @@ class Ceph(Server):
 @functools.cache
 def shared_server():
     """The server of this process, started at the first call and stopped at exit."""
-    return Ceph() if os.environ.get("SLUICE_TEST_S3") == "ceph" or not MINIO.exists() else Minio()
+    return Ceph() if ON_CEPH else Minio()
 
 
 class S3Test(ProgramTest):
