@@ -67,7 +67,7 @@ static void a_small_mutation_is_one_sync_and_makes_no_file(void **state)
  * of opening the graph and its head, which reads one segment of the branch at most. */
 #define CALLS         37u
 #define OPENING_CALLS 40u
-#define OPENING_BYTES (UINT64_C(6) << 20)
+#define OPENING_BYTES (ST_SEGMENT_STREAM + (UINT64_C(2) << 20))
 
 static call_cost open_and_read(pf_sim_disk *disk)
 {
