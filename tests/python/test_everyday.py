@@ -292,8 +292,11 @@ class Frames(Case):
         with warnings.catch_warnings(record=True) as caught:
             warnings.simplefilter("always", RuntimeWarning)
             self.assertEqual((database.sql("select count(*) from p").fetchall(), caught), ([(3,)], []))
-            database.sql("select count(*) from p").fetchall()
-        self.assertIn("to_arrow", str(caught[0].message))
+            try:
+                database.sql("select count(*) from p").fetchall()
+                self.assertIn("to_arrow", str(caught[0].message))
+            except duckdb.InvalidInputException as refusal:  # from version 2 on
+                self.assertIn("already been consumed", str(refusal))
 
     def test_a_graph_is_created_from_frames(self):
         data = {"City": pandas.DataFrame({"id": ["a", "b"], "area": [1.5, None]}),
