@@ -157,6 +157,17 @@ static sluice_status choose_command(const char *word, char *const *words, uint32
     return run->command ? SLUICE_OK : cli_unknown_command(word, err);
 }
 
+static void add_outcome(cli_run *run, sluice_error *err)
+{
+    op_mark_committed(&run->call, err);
+    if (run->hosted)
+        run->hosted->failure = *err;
+    if (run->served && run->call.op->traits & OP_WRITES && !run->call.receipt.committed) {
+        err->committed = err->acknowledged = SLUICE_UNKNOWN;
+        pf_hint(err, "the supervisor has finished the job; `sluice jobs` shows its outcome");
+    }
+}
+
 static int finish(cli_run *run, sluice_status status, sluice_error *err)
 {
     if (run->hosted && run->hosted->looks) { /* only the outcome of an earlier attempt was wanted */
@@ -166,13 +177,7 @@ static int finish(cli_run *run, sluice_status status, sluice_error *err)
     if (status == SLUICE_OK && !run->call.reader_gone)
         status = pf_output_flush(run->out, err);
     if (status != SLUICE_OK) {
-        op_mark_committed(&run->call, err);
-        if (run->hosted)
-            run->hosted->failure = *err;
-        if (run->served && run->call.op->traits & OP_WRITES && !run->call.receipt.committed) {
-            err->committed = err->acknowledged = SLUICE_UNKNOWN;
-            pf_hint(err, "the supervisor has finished the job; `sluice jobs` shows its outcome");
-        }
+        add_outcome(run, err);
         /* As in `sluice scan ... | head`: the exit status alone reports that the output is incomplete. */
         bool unread =
             status == SLUICE_IO && pf_output_is_unread(run->out) && run->call.op && !(run->call.op->traits & OP_WRITES);
@@ -181,10 +186,15 @@ static int finish(cli_run *run, sluice_status status, sluice_error *err)
         if (run->arguments.json && !run->call.explained)
             cli_print_error_document(run, err);
     }
-    sluice_status closed = pf_output_close(run->out, false, NULL);
-    if (status == SLUICE_OK && run->exit_status != 0)
-        return run->exit_status;
-    return host_exit_status(status != SLUICE_OK || run->call.reader_gone ? status : closed);
+    const bool delivers = status == SLUICE_OK && !run->call.reader_gone;
+    const sluice_status closed = pf_output_close(run->out, false, delivers ? err : NULL);
+    run->out = NULL;
+    if (delivers && closed != SLUICE_OK) { /* a network filesystem may report a failed write only now */
+        status = closed;
+        add_outcome(run, err);
+        cli_print_error(run, err);
+    }
+    return status == SLUICE_OK && run->exit_status != 0 ? run->exit_status : host_exit_status(status);
 }
 
 int cli_run_words(const char *command, char *const *words, uint32_t count, co_host_task *task)

@@ -59,6 +59,7 @@ class Outcome(ProgramTest):
         self.assertGreaterEqual(result.code, 0, context)
         claim = "ok"
         if result.code != 0:
+            self.assertIn("committed: ", result.err, context)
             claim = {"yes": True, "no": False, "unknown": None}[re.search(r"committed: (\w+)", result.err)[1]]
             self.done("recover", "G")  # "no" also means that recovery will not commit it
         before, self.head = self.head, self.newest()
@@ -82,7 +83,7 @@ class Outcome(ProgramTest):
         for failpoint in ("", BEFORE_COMMIT, ARMED, AFTER_COMMIT) if LONG else (AFTER_COMMIT,):
             self.assertEqual(self.run_traced(LOAD, failpoint), "ok")
             calls = list(self.traced_calls())
-            chosen = [call for i, call in enumerate(calls) if LONG or not call[2] or i % 40 == 0]
+            chosen = [call for i, call in enumerate(calls) if LONG or not call[2] or (len(calls) - 1 - i) % 40 == 0]
             for name, number, _ in some(chosen, 8):
                 claims.add(self.run_traced(LOAD, failpoint, f"{name}:error=EIO:when={number}"))
         self.assertLessEqual({"ok", False}, claims)
