@@ -31,6 +31,10 @@ sluice_status op_hint_at_memory(sluice_status status, const char *hint, sluice_e
 sluice_status op_read_content(op_call *call, const char *file, size_t limit, pf_buffer *storage, sluice_error *err);
 /* Hints at the branch whose name is nearest; false if none is near. */
 bool op_hint_at_near_branch(st_graph *graph, const char *name, sluice_error *err);
+/* `text` is no place, as `err` says, and has then been tried as a branch. Clears `err` if it is one, and replaces it if
+ * the branch could not be read. */
+sluice_status op_end_place_or_branch(st_graph *graph, const char *text, sluice_status status,
+                                     const sluice_error *as_branch, sluice_error *err);
 
 /* ---- results and events (result.c) ---- */
 

@@ -147,6 +147,20 @@ bool op_hint_at_near_branch(st_graph *graph, const char *name, sluice_error *err
     return true;
 }
 
+sluice_status op_end_place_or_branch(st_graph *graph, const char *text, sluice_status status,
+                                     const sluice_error *as_branch, sluice_error *err)
+{
+    if (status == SLUICE_NOT_FOUND || status == SLUICE_USAGE) {
+        (void)op_hint_at_near_branch(graph, text, err);
+        return SLUICE_USAGE;
+    }
+    if (status == SLUICE_OK)
+        pf_error_clear(err);
+    else if (err)
+        *err = *as_branch;
+    return status;
+}
+
 static void hint_at_nearest(st_graph *graph, const char *name, sluice_error *err)
 {
     uint64_t incarnation;

@@ -226,7 +226,8 @@ static sluice_status gather_or_mark(graph_status *status, uint32_t which, sluice
         return SLUICE_OK;
     while (status->gate_count > gates)
         free(status->gates[--status->gate_count].gate);
-    if (st_ref_read(status->graph, branch->name, &now, NULL) == SLUICE_NOT_FOUND || now != branch->incarnation) {
+    const sluice_status named = st_ref_read(status->graph, branch->name, &now, NULL);
+    if (named == SLUICE_NOT_FOUND || (named == SLUICE_OK && now != branch->incarnation)) {
         branch->incarnation = 0;
         return SLUICE_OK;
     }

@@ -116,7 +116,8 @@ static sluice_status fill_line(st_graph *graph, branch_line *line, bool *ret_gon
             *err = local;
         return status;
     }
-    *ret_gone = st_ref_read(graph, line->name, &now, NULL) == SLUICE_NOT_FOUND || now != line->incarnation;
+    const sluice_status named = st_ref_read(graph, line->name, &now, NULL);
+    *ret_gone = named == SLUICE_NOT_FOUND || (named == SLUICE_OK && now != line->incarnation);
     line->damaged = true;
     return SLUICE_OK;
 }

@@ -42,13 +42,8 @@ static sluice_status open_place(st_graph *graph, const char *branch, const char 
     sluice_status status = st_snapshot_open(graph, branch, text, ret_snapshot, err);
     if (status != SLUICE_USAGE)
         return status;
-    if (st_snapshot_open(graph, text, NULL, ret_snapshot, &as_branch) != SLUICE_OK) {
-        if (as_branch.code == SLUICE_NOT_FOUND)
-            (void)op_hint_at_near_branch(graph, text, err);
-        return status;
-    }
-    pf_error_clear(err);
-    return SLUICE_OK;
+    status = st_snapshot_open(graph, text, NULL, ret_snapshot, &as_branch);
+    return op_end_place_or_branch(graph, text, status, &as_branch, err);
 }
 
 static sluice_status append_name(const comparison *state, const st_row_change *change, pf_buffer *text,

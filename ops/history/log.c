@@ -277,11 +277,9 @@ static sluice_status find_shown(st_graph *graph, const char *text, const char **
     sluice_status status = st_place_find(graph, log, text, ret_number, ret_index, err);
     if (status != SLUICE_USAGE)
         return status;
-    if (st_ref_read(graph, text, &incarnation, NULL) != SLUICE_OK) {
-        (void)op_hint_at_near_branch(graph, text, err);
-        return status;
-    }
-    pf_error_clear(err);
+    sluice_error as_branch = {0};
+    status = st_ref_read(graph, text, &incarnation, &as_branch);
+    PF_TRY(op_end_place_or_branch(graph, text, status, &as_branch, err));
     *branch = text;
     PF_TRY(st_graph_log(graph, incarnation, log, err));
     return st_place_find(graph, log, "head", ret_number, ret_index, err);

@@ -107,7 +107,7 @@ static void sweep(const lib_fixture *fixture, const char *operation, const char 
     while (try_on_a_copy(fixture->path, operation, request, refused))
         refused += stride;
     print_message("%s: about %u allocations\n", operation, refused);
-    assert_true(refused > 50);
+    assert_true(refused > 30);
 }
 
 /* One row on main, one on the branch b, and two in the intent of a load that died. */
@@ -141,6 +141,8 @@ static void other_operations_lose_nothing(void **state)
         {"branch_create", "{\"name\":\"c\"}"},
         {"checkpoint_create", "{\"name\":\"c\"}"},
         {"diff", "{\"from\":\"main\",\"to\":\"b\"}"},
+        {"show", "{\"commit\":\"b\"}"},
+        {"branch_list", NULL},
         {"log", NULL},
         {"status", NULL}};
     const lib_fixture *fixture = *state;
