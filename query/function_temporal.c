@@ -128,7 +128,9 @@ static sluice_status assemble(const qy_call *call, components *c, qy_value *ret)
     if (c->zone.kind != QY_NULL && !(QY_IS(kind) & QY_WITH_ZONE))
         return refuse(call, "takes no other component with ", qy_cstring("timezone"));
     PF_TRY(check_complete(call, c));
-    qy_moment moment = c->time.kind == QY_NULL ? (qy_moment){0} : qy_moment_of(c->time);
+    qy_moment moment = {0};
+    if (c->time.kind != QY_NULL)
+        moment = qy_moment_of(c->time);
     moment.kind = kind;
     moment.zone = kind == QY_DATETIME ? moment.zone : NULL;
     moment.day = c->date.kind == QY_NULL ? 0 : qy_moment_of(c->date).day;

@@ -228,10 +228,11 @@ static bool listing_add(listing *list, const char *name, pf_kind kind)
         list->entries = entries;
         list->capacity = capacity;
     }
-    char *copy = strdup(name);
-    if (copy != NULL)
-        list->entries[list->count++] = (listed){copy, kind};
-    return copy != NULL;
+    list->entries[list->count].name = strdup(name);
+    if (list->entries[list->count].name == NULL)
+        return false;
+    list->entries[list->count++].kind = kind;
+    return true;
 }
 
 /* File systems may leave the type out; an entry that has gone meanwhile is other, and the caller finds that out. */
