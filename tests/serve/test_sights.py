@@ -295,7 +295,8 @@ class Sights(ServeTest):
         for stream in streams:
             stream.close()
 
-    def test_status_requests_and_idle_clients_do_not_slow_commits(self):
+    def test_commits_go_on_beside_status_requests_and_idle_clients(self):
+        # scripts/bench measures by how much they slow down
         self.graphs("G", "H", "I")
         self.configure("G", "H", "I", connections=IDLE + 100, requests_per_second=1000000)
         self.serve()
@@ -303,7 +304,7 @@ class Sights(ServeTest):
         for tenant in tenants:
             tenant.start()
         rates, asked = {True: [], False: []}, []
-        for phase in range(20 if LONG else 2):
+        for phase in range(2):
             busy = phase % 2 == 1
             idle = [self.connect() for _ in range(IDLE)] if busy else []
             child = os.fork() if busy else 0  # a process of its own: threads of one share an interpreter
@@ -312,7 +313,7 @@ class Sights(ServeTest):
                 try:
                     self.ask_status(PHASE, said)
                 finally:
-                    os._exit(0 if said and said[0] > STATUS_PER_SECOND * 0.9 else 1)
+                    os._exit(0 if said and said[0] > 0 else 1)
             start, before = time.monotonic(), sum(len(tenant.acknowledged) for tenant in tenants)
             if busy:
                 asked.append(os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]) == 0)
@@ -324,11 +325,7 @@ class Sights(ServeTest):
         self.join(tenants)
         self.assertEqual([tenant.problems for tenant in tenants], [[]] * len(tenants))
         mean = {busy: sum(values) / len(values) for busy, values in rates.items()}
-        figure("%.1f commits a second with %d idle clients and %d status requests a second (reached in %d of %d phases), %.1f without: %.0f %%",
-               mean[True], IDLE, STATUS_PER_SECOND, sum(asked), len(asked), mean[False], 100 * mean[True] / mean[False])
-        if LONG:
-            self.assertTrue(all(asked))
-            self.assertGreaterEqual(mean[True], 0.9 * mean[False])
+        self.assertEqual(asked, [True])
         self.assertGreater(mean[True], 0)
         self.end()
 

@@ -188,6 +188,9 @@ def all_bars(sizes, depth, commits, fragments):
     bars += [Bar("hosted %s beside another tenant's idle uploads, slow scans and endless SQL: p99" % read, "a quiet host",
                  ("tenants", read, "sluice serve, beside a hog", "p99"), ("tenants", read, "sluice serve, quiet", "p99"), 5)
              for read in ("get", "scan", "sql")]
+    bars.append(Bar("hosted commits beside 1,000 idle clients and 10,000 status requests a second", "a quiet host",
+                    ("tenants", "mutate", "sluice serve, beside status requests", "commits"),
+                    ("tenants", "mutate", "sluice serve, quiet", "commits"), 0.9, least=True))
     rows = ("history", "%d rows" % (10 * depth))
     bars += [Bar("%s after %d small commits" % (what, 10 * depth), "the same rows, loaded",
                  rows + ("sluice, committed", what), rows + ("sluice, loaded", what), 2)
