@@ -12,6 +12,7 @@
 #include <sluice/hooks.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #ifdef __SANITIZE_ADDRESS__
 #define SLOWER 7u
@@ -152,11 +153,37 @@ static void other_operations_lose_nothing(void **state)
         sweep(fixture, calls[i][0], calls[i][1], 101);
 }
 
+/* A listing reads the ref of a damaged branch again, to learn whether the branch was deleted meanwhile. */
+static void a_damaged_branch_stays_in_the_listings(void **state)
+{
+    static const char *const listings[] = {"branch_list", "status"};
+    const lib_fixture *fixture = *state;
+    const sluice_call_options options = {.size = sizeof options, .path = fixture->path};
+    char *log = test_path(fixture->path, "branches/2/log");
+    test_folder_remove(log);
+    for (size_t i = 0; i < sizeof listings / sizeof *listings; i++) {
+        bool reached = true;
+        for (unsigned refused = 1; reached; refused++) {
+            sluice_error err = {0};
+            char *result = NULL;
+            countdown = refused;
+            const sluice_status status = sluice_call(NULL, listings[i], NULL, &options, &result, NULL, &err);
+            reached = countdown == 0;
+            countdown = 0;
+            const bool listed = status == SLUICE_OK && strstr(result, "\"b\"") && strstr(result, "\"damaged\":true");
+            if (!listed && !(reached && status == SLUICE_RESOURCE_LIMIT))
+                fail_msg("allocation %u of %s: %s", refused, listings[i], status == SLUICE_OK ? result : err.text);
+            sluice_free(result);
+        }
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_recovery_leaves_the_write_to_the_next, make_graph, lib_fixture_free),
-        cmocka_unit_test_setup_teardown(other_operations_lose_nothing, make_graph, lib_fixture_free)};
+        cmocka_unit_test_setup_teardown(other_operations_lose_nothing, make_graph, lib_fixture_free),
+        cmocka_unit_test_setup_teardown(a_damaged_branch_stays_in_the_listings, make_graph, lib_fixture_free)};
     if (sluice_set_allocator(&(sluice_allocator){NULL, allocate, reallocate, release}, NULL) != SLUICE_OK)
         return 1;
     return cmocka_run_group_tests(tests, NULL, NULL);
