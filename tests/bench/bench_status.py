@@ -34,7 +34,7 @@ def commit_until(client, end):
     return count
 
 
-def ask_status(client, end):
+def ask_status(client, end, answered):
     request = b'{"jsonrpc": "2.0", "id": 1, "method": "status"}\n'
     due = time.monotonic()
     while time.monotonic() < end:
@@ -44,14 +44,15 @@ def ask_status(client, end):
         answers = [client.answers.readline() for _ in range(BATCH)]
         if "result" not in json.loads(answers[-1]):
             sys.exit(f"a status request failed: {answers[-1]}")
+        answered.value += BATCH
 
 
-def commit_rate(connect, writers, host, seconds):
+def phase(connect, writers, host, seconds):
+    """Returns the commits and the answered status requests a second."""
     idle = [connect() for _ in range(IDLE)] if host == BUSY else []
-    began = time.monotonic()
-    asker = multiprocessing.get_context("fork").Process(
-        target=ask_status, args=(connect(), began + seconds * bool(idle))
-    )
+    context = multiprocessing.get_context("fork")
+    answered, began = context.Value("q", 0), time.monotonic()
+    asker = context.Process(target=ask_status, args=(connect(), began + seconds * bool(idle), answered))
     asker.start()
     with concurrent.futures.ThreadPoolExecutor(len(writers)) as threads:
         commits = sum(threads.map(commit_until, writers, [began + seconds] * len(writers)))
@@ -59,7 +60,7 @@ def commit_rate(connect, writers, host, seconds):
     asker.join()
     if asker.exitcode != 0:
         sys.exit(1)
-    return rate
+    return rate, answered.value / seconds
 
 
 def main(sluice, folder, seconds):
@@ -80,11 +81,12 @@ def main(sluice, folder, seconds):
 
                 writers, rates = [connect(), connect()], {QUIET: [], BUSY: []}
                 for host in (QUIET, BUSY, BUSY, QUIET) * 2:
-                    rates[host].append(commit_rate(connect, writers, host, seconds))
+                    rates[host].append(phase(connect, writers, host, seconds))
             finally:
                 supervisor.kill()
-    for host, each in rates.items():
-        print(json.dumps({"read": "mutate", "host": host, "measure": "commits", "value": sum(each) / len(each)}))
+    for host, phases in rates.items():
+        for measure, each in zip(("commits", "status requests"), zip(*phases)):
+            print(json.dumps({"read": "mutate", "host": host, "measure": measure, "value": sum(each) / len(each)}))
 
 
 if __name__ == "__main__":

@@ -191,6 +191,9 @@ def all_bars(sizes, depth, commits, fragments):
     bars.append(Bar("hosted commits beside 1,000 idle clients and 10,000 status requests a second", "a quiet host",
                     ("tenants", "mutate", "sluice serve, beside status requests", "commits"),
                     ("tenants", "mutate", "sluice serve, quiet", "commits"), 0.9, least=True))
+    bars.append(Bar("status requests answered beside those commits", "",
+                    ("tenants", "mutate", "sluice serve, beside status requests", "status requests"), None, 9900,
+                    least=True, unit="/s"))
     rows = ("history", "%d rows" % (10 * depth))
     bars += [Bar("%s after %d small commits" % (what, 10 * depth), "the same rows, loaded",
                  rows + ("sluice, committed", what), rows + ("sluice, loaded", what), 2)
