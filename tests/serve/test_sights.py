@@ -268,7 +268,8 @@ class Sights(ServeTest):
                 self.assertLess(most - before[2][name], 2048 if name[1] == "allocated" else 8192, name)
             self.assertLess(after[0][0] - before[0][0], 1024)
             self.assertLess(max(after[0][1:]) - max(before[0][1:]), 8192)
-        self.assertLessEqual(after[1][0], before[1][0] + 3)  # one more worker, at most
+        # One more worker, at most. Now and then the supervisor also has a directory open at each level of the graph, to measure it.
+        self.until("its descriptors are as few as before", lambda: descriptors(self.server.pid) <= before[1][0] + 3)
         self.assertLess(max(after[1][1:]), 30)
         connection.close()
         self.end()
