@@ -248,7 +248,10 @@ static sluice_status mark_object(void *context, const char *path, sluice_error *
 static sluice_status mark_state(keeping *walk, uint64_t number, sluice_error *err)
 {
     st_view *view = NULL;
-    PF_TRY(st_view_load_kept(walk->graph, walk->log, number, &view, err));
+    if (number < st_log_first(walk->log)) /* the fork: the parent keeps it, though this log's first segment may go */
+        PF_TRY(st_view_load_at(walk->graph, walk->log, number, ST_INDEX_LAST, &view, err));
+    else
+        PF_TRY(st_view_load_kept(walk->graph, walk->log, number, &view, err));
     sluice_status status =
         st_view_unseen_objects(walk->graph, view, &walk->records->seen, mark_object, need_record, walk, err);
     st_view_free(view);
@@ -267,7 +270,11 @@ static sluice_status mark_first(keeping *walk, uint64_t number, sluice_error *er
     bool group = generation.commit_count > 1;
     st_generation_free(&generation);
     st_record_free(&record);
-    return status == SLUICE_OK && group && number > 1 ? mark_state(walk, number - 1, err) : status;
+    if (status != SLUICE_OK || !group || number == 1)
+        return status;
+    /* A segment that healing began with this group does not have the state before it. */
+    PF_TRY(need_record(walk, st_log_incarnation(walk->log), number - 1, err));
+    return mark_state(walk, number - 1, err);
 }
 
 static sluice_status mark_range(keeping *walk, uint64_t from, uint64_t to, sluice_error *err)
