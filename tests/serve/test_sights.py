@@ -3,6 +3,7 @@
 writers that are stopped and fenced, memory and descriptors after many jobs, and status requests beside commits. Each has a short
 form; SLUICE_LONG=1 runs the real one and prints its figures."""
 
+import contextlib
 import json
 import os
 import random
@@ -19,7 +20,7 @@ from support.program import main
 LONG = bool(os.environ.get("SLUICE_LONG"))
 SECONDS = float(os.environ.get("SLUICE_SIGHT_SECONDS", 600 if LONG else 2))  # of the first sight
 PHASE = 10 if LONG else 1
-JOBS = 100000 if LONG else 600
+JOBS, SAMPLES = (100000, 50) if LONG else (600, 5)
 ROWS = 20000 if LONG else 200
 STATUS_PER_SECOND = 10000
 IDLE = 1000 if LONG else 100
@@ -241,36 +242,40 @@ class Sights(ServeTest):
                 found[key] = max(found.get(key, 0), int(value) // 1024)
         return found
 
+    def sizes(self):
+        """Of the supervisor and of the largest idle runner, by process and kind."""
+        self.until("nobody works", lambda: self.status()["workers_busy"] == 0)
+        found = self.heaps()
+        for process, pids in (("supervisor", [self.server.pid]), ("runner", workers(self.server.pid))):
+            for measure in (anonymous, descriptors):
+                found[process, measure.__name__] = 0
+                for pid in pids:
+                    with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # a runner is replaced after many jobs
+                        found[process, measure.__name__] = max(found[process, measure.__name__], measure(pid))
+        return found
+
     def test_memory_and_descriptors_are_flat_after_many_jobs(self):
         self.graphs("G")
         self.configure("G", requests_per_second=1000000, http=self.http_path)
         self.serve()
         connection = self.connect()
-        self.run_jobs(connection, 0, JOBS // 5)
-
-        def sizes():
-            self.until("nobody works", lambda: self.status()["workers_busy"] == 0)
-            pids = [self.server.pid] + workers(self.server.pid)
-            return [anonymous(pid) for pid in pids], [descriptors(pid) for pid in pids], self.heaps()
-        before = sizes()
-        began = time.monotonic()
-        self.run_jobs(connection, JOBS // 5, JOBS - JOBS // 5)
-        spent = time.monotonic() - began
-        after = sizes()
-        figure("after %d and %d jobs (%.0f a second): KiB %s and %s, descriptors %s and %s (the supervisor, then idle workers)",
-               JOBS // 5, JOBS, (JOBS - JOBS // 5) / spent, before[0], after[0], before[1], after[1])
-        figure("the allocators say, in KiB: %s and %s (the supervisor, then the largest of the idle workers)", before[2], after[2])
+        samples, each = [], JOBS // SAMPLES
+        for number in range(SAMPLES):
+            self.run_jobs(connection, number * each, each)
+            samples.append(self.sizes())
+        # A runner's heap follows the log's segment, from 3 to 9 MiB and back, so peaks are compared.
+        early, late = samples[:SAMPLES * 2 // 5], samples[-SAMPLES * 2 // 5:]
+        before, after = ({name: max(sample.get(name, 0) for sample in part) for name in set().union(*part)} for part in (early, late))
+        figure("peaks of the first and the last %d jobs, in KiB or descriptors: %s and %s", len(early) * each, before, after)
         if not self.sanitized():
-            self.assertEqual(len(after[2]), 6)
-            # What is given out is flat but for what a graph's handle keeps, which has a bound and goes up by steps of up to 1 MiB (42,000 jobs:
-            # 2.7 MiB, then 3.7); what is kept for it may go by whole chunks.
-            for name, most in after[2].items():
-                self.assertLess(most - before[2][name], 2048 if name[1] == "allocated" else 8192, name)
-            self.assertLess(after[0][0] - before[0][0], 1024)
-            self.assertLess(max(after[0][1:]) - max(before[0][1:]), 8192)
-        # One more worker, at most. Now and then the supervisor also has a directory open at each level of the graph, to measure it.
-        self.until("its descriptors are as few as before", lambda: descriptors(self.server.pid) <= before[1][0] + 3)
-        self.assertLess(max(after[1][1:]), 30)
+            self.assertEqual(len(after), 10)
+            for (process, kind), most in after.items():
+                bound = 1024 if (process, kind) == ("supervisor", "anonymous") else 2048 if kind == "allocated" else 8192
+                self.assertLess(most - before[process, kind], bound, (process, kind))
+        # Now and then the supervisor has a directory open at each level of the graph, to measure it.
+        fewest = [min(sample["supervisor", "descriptors"] for sample in part) for part in (early, late)]
+        self.assertLessEqual(fewest[1], fewest[0] + 3)  # one more worker, at most
+        self.assertLess(after["runner", "descriptors"], 30)
         connection.close()
         self.end()
         self.clean()
