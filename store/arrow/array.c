@@ -182,6 +182,8 @@ const char *st_arrow_field_text(const st_arrow_field *field, char ret_text[ST_AR
 
     if (st_arrow_field_opaque(field))
         (void)snprintf(ret_text, ST_ARROW_TYPE_TEXT, "%sextension type %.60s", before, st_arrow_field_opaque(field));
+    else if (field->extension == ST_EXTENSION_NESTED)
+        (void)snprintf(ret_text, ST_ARROW_TYPE_TEXT, "struct, map or nested list");
     else if (field->kind == ST_ARROW_INT)
         (void)snprintf(ret_text, ST_ARROW_TYPE_TEXT, "%s%sint%u", before, field->is_signed ? "" : "u", field->width);
     else if (field->kind == ST_ARROW_FLOATING_POINT && field->unit <= ST_ARROW_DOUBLE)

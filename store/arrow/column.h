@@ -60,8 +60,14 @@ static inline st_datum st_column_datum(const st_column *column, uint64_t row)
                       (size_t)(column->offsets[row + 1] - column->offsets[row])};
 }
 
-/* Arrow's canonical extension types that mean something here. */
-typedef enum st_extension { ST_EXTENSION_NONE, ST_EXTENSION_BOOL8, ST_EXTENSION_UUID, ST_EXTENSION_JSON } st_extension;
+/* Arrow's canonical extension types that mean something here, and one of our own. */
+typedef enum st_extension {
+    ST_EXTENSION_NONE,
+    ST_EXTENSION_BOOL8,
+    ST_EXTENSION_UUID,
+    ST_EXTENSION_JSON,
+    ST_EXTENSION_NESTED /* JSON text that stands for a struct, map or list of a spooled stream; never stored */
+} st_extension;
 
 /* What a column is called and which property it stands for. */
 typedef struct st_column_spec {

@@ -109,12 +109,14 @@ const char *st_arrow_pairs_find(const st_arrow_pairs *pairs, const char *key, ui
 
 /* ---- columns and fields ---- */
 
-static const char *const extensions[] = {
-    [ST_EXTENSION_BOOL8] = "arrow.bool8", [ST_EXTENSION_UUID] = "arrow.uuid", [ST_EXTENSION_JSON] = "arrow.json"};
+static const char *const extensions[] = {[ST_EXTENSION_BOOL8] = "arrow.bool8",
+                                         [ST_EXTENSION_UUID] = "arrow.uuid",
+                                         [ST_EXTENSION_JSON] = "arrow.json",
+                                         [ST_EXTENSION_NESTED] = "sluice.nested"};
 
 st_extension st_arrow_extension(const char *name, size_t length)
 {
-    for (st_extension known = ST_EXTENSION_BOOL8; known <= ST_EXTENSION_JSON; known++)
+    for (st_extension known = ST_EXTENSION_BOOL8; known <= ST_EXTENSION_NESTED; known++)
         if (length == strlen(extensions[known]) && memcmp(name, extensions[known], length) == 0)
             return known;
     return ST_EXTENSION_NONE;
@@ -162,7 +164,7 @@ static sluice_status field_from_spec(const st_column_spec *spec, st_arrow_field 
     if (spec->type == ST_ROW_ID)
         PF_TRY(st_arrow_pairs_add(&field->metadata, KEY_TYPE, TYPE_ROW_ID, strlen(TYPE_ROW_ID), err));
     const char *name = st_type_name(spec->type),
-               *extension = extensions[spec->type == ST_JSON ? ST_EXTENSION_JSON : spec->extension];
+               *extension = extensions[spec->type == ST_JSON && !spec->extension ? ST_EXTENSION_JSON : spec->extension];
     if (st_type_has_items(spec->type))
         PF_TRY(st_arrow_pairs_add(&field->metadata, KEY_TYPE, name, strlen(name), err));
     if (extension)

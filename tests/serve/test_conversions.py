@@ -226,6 +226,14 @@ class Conversions(ApiTest):
                 ],
             )
 
+    def test_a_nested_column_is_no_text_with_or_without_workers(self) -> None:
+        columns = (pa.array([{"a": 1}]), pa.array([[[1]]]), pa.array([[("a", 1)]], pa.map_(pa.string(), pa.int8())))
+        for column, workers in itertools.product(columns, (0, 2)):
+            table = pa.table({"id": [next(self.numbers)], "x": column})
+            with self.assertRaisesRegex(sluice.SluiceError, "column x: .* cannot be converted to string.* type json"):
+                self.graph.load({TYPES["string"]: table}, workers=workers)
+            self.assertEqual(self.graph.load({TYPES["json"]: table}, workers=workers).inserted, 1)
+
     def test_a_slice_of_a_polars_struct_with_nulls_loads(self) -> None:
         frame = polars.DataFrame({"id": [1, 2, 3], "x": [{"n": 1}, {"n": 2}, None]}).slice(1)
         schema = {"nodes": {"T": {"key": "id", "properties": {"id": "int64", "x": "json?"}}}}

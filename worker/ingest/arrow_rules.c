@@ -87,6 +87,8 @@ const wk_arrow_rule *wk_arrow_rule_of(const st_arrow_field *field)
         return &wk_arrow_rules[BOOL8];
     if ((class == ST_CLASS_BYTES || class == ST_CLASS_TEXT) && field->extension == ST_EXTENSION_UUID)
         return &wk_arrow_rules[UUID];
+    if (class == ST_CLASS_TEXT && field->extension == ST_EXTENSION_NESTED)
+        return &wk_arrow_rules[NESTED];
     return &wk_arrow_rules[st_arrow_field_is_list(field) ? LIST : rules[class]];
 }
 
@@ -144,7 +146,7 @@ st_type wk_arrow_inferred_type(const st_arrow_field *field)
 
     if (rule == &wk_arrow_rules[BOOL8] || rule == &wk_arrow_rules[UUID])
         return rule == &wk_arrow_rules[BOOL8] ? ST_BOOL : ST_STRING;
-    if (class == ST_CLASS_TEXT && field->extension == ST_EXTENSION_JSON)
+    if (rule == &wk_arrow_rules[NESTED] || (class == ST_CLASS_TEXT && field->extension == ST_EXTENSION_JSON))
         return ST_JSON;
     if (rule == &wk_arrow_rules[LIST] && item->kind == ST_ARROW_INT && item->is_signed && item->width == 32)
         return ST_LIST_OF(ST_INT32);

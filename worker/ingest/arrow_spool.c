@@ -51,6 +51,8 @@ static sluice_status add_column(spooler *s, uint32_t i, sluice_error *err)
                                    .type = spooled_type(field),
                                    .nullable = true,
                                    .extension = (st_arrow_field_is_list(field) ? field->children : field)->extension};
+    if (s->specs[i].type == ST_JSON)
+        s->specs[i].extension = ST_EXTENSION_NESTED; /* as plain JSON text it would load into a string, too */
     PF_TRY(st_column_builder_new(&s->specs[i], &s->builders[i], err));
     s->count++;
     return SLUICE_OK;
