@@ -38,12 +38,13 @@ static bool adds_rows(const st_commit *commit, uint64_t table)
     return false;
 }
 
+/* A change of type leaves no edit in an empty table, so there any change of the schema may have been one. */
 static sluice_status judge_retyping(search *s, const st_record *record, const st_commit *commit, uint32_t index,
                                     sluice_error *err)
 {
     (void)record, (void)index, (void)err;
     s->reverted = strcmp(commit->kind, "revert") == 0;
-    if (s->reverted || (strcmp(commit->kind, "schema") == 0 && adds_rows(commit, s->table)))
+    if (s->reverted || (strcmp(commit->kind, "schema") == 0 && (s->was_empty || adds_rows(commit, s->table))))
         s->found = CERTAIN;
     return SLUICE_OK;
 }

@@ -83,21 +83,27 @@ static const st_property *find_property(const st_schema *schema, uint64_t table,
     return at < 0 ? NULL : &type->properties[at];
 }
 
+static bool has_rows(const st_view *view, uint64_t table)
+{
+    const st_table_entry *entry = st_view_table(view, table);
+    return entry && entry->rows > 0;
+}
+
 /* The other side has reverted the widening of a property that has rows. This side may still store wide values, so its
  * type stays. A key, and a narrowing by `schema apply`, are left to merge_rewritten.c. */
 static sluice_status keep_wide(mrg_job *job, bool source, const st_type_def *type, st_property *property,
                                sluice_error *err)
 {
-    const st_schema *side = st_snapshot_view(source ? job->source.snapshot : job->write->base)->schema;
-    const st_property *kept = find_property(side, type->table, property->id);
-    bool had_rows = false, reverted = false;
-    for (uint32_t i = 0; kept && st_type_widens(property->type, kept->type) && i < job->base_count; i++) {
-        const st_table_entry *base = st_view_table(st_snapshot_view(job->bases[i].snapshot), type->table);
-        had_rows |= base && base->rows > 0;
-    }
-    if (had_rows)
+    const st_view *side = st_snapshot_view(source ? job->source.snapshot : job->write->base);
+    const st_property *kept = find_property(side->schema, type->table, property->id);
+    if (!kept || !st_type_widens(property->type, kept->type))
+        return SLUICE_OK;
+    bool any_rows = has_rows(side, type->table), reverted = false;
+    for (uint32_t i = 0; i < job->base_count; i++)
+        any_rows |= has_rows(st_snapshot_view(job->bases[i].snapshot), type->table);
+    if (any_rows)
         PF_TRY(mrg_was_reverted(job, !source, type->table, &reverted, err));
-    if (had_rows && reverted) {
+    if (reverted) {
         property->type = kept->type;
         st_property_widen_constants(property);
     }

@@ -111,6 +111,23 @@ class Conflicts(ProgramTest):
                                   [{"id": 1, "v": "new", "n": 1}, {"id": 2, "v": None, "n": 2**40}])
         self.clean()
 
+    def test_a_reverted_widening_of_an_empty_type_stays_but_a_narrowing_conflicts(self):
+        self.done("mutate", "G", self.write("m.jsonl", {"op": "delete", "node": "P", "key": 1}))
+        self.apply("main", v="string?", n="int32?")
+        self.done("checkpoint", "create", "G", "narrow")
+        self.apply("main", v="string?", n="int64?")
+        self.done("checkpoint", "create", "G", "wide")
+        for branch in "reverted", "narrowed":
+            self.done("branch", "create", "G", branch)
+            self.done("revert", "G", "--to", "narrow", "--branch", branch)
+        self.done("revert", "G", "--to", "wide", "--branch", "narrowed")
+        self.apply("narrowed", v="string?", n="int32?")
+        self.done("mutate", "G", self.write("m.jsonl", {"op": "insert", "node": "P", "set": {"id": 2, "n": 2**40}}))
+        self.assertIn("changed a key or a property's type", self.refused(3, "merge", "G", "narrowed").out)
+        self.done("merge", "G", "reverted")
+        self.assertEqual(self.rows("P", "G"), [{"id": 2, "v": None, "n": 2**40}])
+        self.clean()
+
     def test_a_conflict_shows_a_base_value_that_is_wider_than_both_sides(self):
         self.widen_and_revert("main", "c")
         self.update("c", n=7)
