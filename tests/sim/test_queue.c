@@ -182,6 +182,12 @@ static void close_graph(st_graph **place)
 }
 
 /* Q has no key, so only the protocol keeps a write from being applied twice. */
+/* Are all writes on one row? Then offers are deferred and leaders yield, so few commits share a flush. */
+static bool has_hot_row(uint64_t seed)
+{
+    return seed / FAULTS % 3 == 2;
+}
+
 static void write_once(history *run, st_graph **graph, uint32_t number, pf_id operation)
 {
     outcome *write = &run->outcomes[number];
@@ -195,7 +201,7 @@ static void write_once(history *run, st_graph **graph, uint32_t number, pf_id op
     if (write->key >= 0)
         (void)snprintf(text, sizeof text, "{\"op\":\"insert\",\"node\":\"P\",\"set\":{\"id\":%u,\"u\":%d}}\n", number,
                        write->key);
-    else if (run->seed / FAULTS % 3 == 2) /* all on one row, so that offers are deferred and leaders yield */
+    else if (has_hot_row(run->seed))
         (void)snprintf(text + strlen(text), sizeof text - strlen(text),
                        "{\"op\":\"upsert\",\"node\":\"H\",\"key\":1,\"set\":{\"n\":%u}}\n", number);
     bool gated = run->gate_held;
@@ -373,14 +379,17 @@ static void every_answer_is_true(void **state)
 #else
     const uint64_t usual = 80;
 #endif
-    uint64_t first = setting("SLUICE_SIM_FIRST", 1), grouped = 0;
+    uint64_t first = setting("SLUICE_SIM_FIRST", 1), grouped = 0, spread = 0;
     uint64_t count = setting("SLUICE_SIM_HISTORIES", getenv("SLUICE_LONG") ? 20000 : usual);
     pf_sim_disk *empty = make_disk();
     (void)state;
-    for (uint64_t seed = first; seed < first + count; seed++)
+    for (uint64_t seed = first; seed < first + count; seed++) {
         grouped += run_history(empty, seed);
+        spread += !has_hot_row(seed);
+    }
     pf_sim_disk_free(empty);
-    assert_true(count < FAULTS || grouped > 2 * count); /* a third of the histories cannot group */
+    /* A third of a long range of seeds has a hot row, but a short range may have little else. */
+    assert_true(count < FAULTS || grouped > 2 * (count < 2 * FAULTS ? spread : count));
 }
 
 int main(void)
