@@ -8,7 +8,7 @@
 
 /* Was the last replacement of the table a sync, on both sides? */
 sluice_status mrg_both_synced(mrg_job *job, uint64_t table, bool *ret_both, sluice_error *err);
-/* Has the source, or else the target, a revert that no rewrite of the table by `schema apply` follows? */
+/* Has the source, or else the target, a revert after which no `schema apply` can have retyped the table? */
 sluice_status mrg_was_reverted(mrg_job *job, bool source, uint64_t table, bool *ret_was, sluice_error *err);
 
 #endif
