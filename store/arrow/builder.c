@@ -460,7 +460,7 @@ static void view_flat(const st_column_builder *builder, st_column *ret_column)
         .validity = builder->nulls ? builder->validity : NULL,
         .values = builder->values,
         .offsets = st_type_has_offsets(builder->type) && !builder->offsets ? no_offsets : builder->offsets,
-        .data = builder->data,
+        .data = st_type_has_offsets(builder->type) && !builder->data ? (const void *)no_offsets : builder->data,
     };
 }
 

@@ -210,7 +210,7 @@ static sluice_status read_text(reader *in, st_column *column, sluice_error *err)
         return pf_fail(err, SLUICE_CORRUPT, "the offsets of buffer %u do not ascend", in->buffer - 1);
     PF_TRY(next_buffer(in, (uint64_t)column->offsets[column->length], ST_COLUMN_BYTES_MAX + ST_COLUMN_ALIGNMENT, &data,
                        err));
-    column->data = data.bytes;
+    column->data = data.bytes ? data.bytes : (const void *)none; /* empty texts have an address too */
     return SLUICE_OK;
 }
 

@@ -25,6 +25,7 @@ static void read_column(const st_column *column)
         read_bytes(column->values, bits);
     else if (st_type_width(column->type))
         read_bytes(column->values, column->length * st_type_width(column->type));
+    fuzz_demand(!column->offsets || column->data);
     for (uint64_t i = 0; column->offsets && i < column->length; i++) {
         fuzz_demand(column->offsets[i] >= 0 && column->offsets[i] <= column->offsets[i + 1]);
         read_bytes(column->data + column->offsets[i], (uint64_t)(column->offsets[i + 1] - column->offsets[i]));
