@@ -34,8 +34,13 @@ static uint64_t responses; /* a digest of their tags */
 
 static sluice_status flush(bolt_session *session)
 {
+    static const char refusal[] = "HTTP/1.1 400 ";
     const pf_buffer *out = &session->out;
     size_t at = responses == 0 && out->length > 0 ? 4 : 0; /* the version */
+    if (at > 0 && out->length >= sizeof refusal && memcmp(out->data, refusal, sizeof refusal - 1) == 0) {
+        fuzz_demand(session->state == BOLT_CLOSED); /* a client of HTTP gets this answer, and nothing else */
+        at = out->length;
+    }
     responses += at;
     for (size_t size = 0; at < out->length; at += 2 + size) {
         fuzz_demand(at + 2 <= out->length);
