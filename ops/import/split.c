@@ -208,6 +208,8 @@ static sluice_status end_row(imp_job *job, imp_stream *stream, uint64_t line, sl
     char text[ST_SCALAR_TEXT_MAX + 1];
     size_t length = st_format_u64(line, text);
     text[length++] = '\n';
+    if (job->key.length == 0) /* the reader needs a field before the line, also from a mapping without columns */
+        PF_TRY(pf_buffer_append(&job->key, ",", 1, err));
     PF_TRY(pf_buffer_append(&job->key, text, length, err));
     return imp_stream_put(stream, job->key.data, job->key.length, err);
 }
@@ -411,14 +413,15 @@ static sluice_status add_input(splitter *s, imp_table *table, imp_mapping *mappi
         PF_TRY(imp_stream_new(job, &mapping->stream, err));
         IMP_NEW(job, dialect, 1);
         *dialect = imp_extracted_dialect(table);
-        mapping->headings[mapping->count] = (wk_name){"_row_id", 7};
-        mapping->headings[mapping->count + named] = (wk_name){":IGNORE", 7};
+        const uint32_t fields = mapping->count > 0 ? mapping->count + named : 1; /* before the line; see end_row */
+        mapping->headings[mapping->count] = (wk_name){named ? "_row_id" : ":IGNORE", 7};
+        mapping->headings[fields] = (wk_name){":IGNORE", 7};
         input = (co_load_input){input.type,
                                 input.path,
                                 job->scratch,
                                 .dialect = dialect,
                                 .source = &mapping->stream->source,
-                                .remap = {mapping->headings, mapping->count + named + 1, .extracted = true}};
+                                .remap = {mapping->headings, fields + 1, .extracted = true}};
         job->remapped = true;
     }
     if (mapping->if_missing && job->options.mode == CO_LOAD_SYNC)
