@@ -26,6 +26,13 @@ PRELUDE = """const all = (selector) => [...document.querySelectorAll(selector)].
     {visibilityProperty: true})), cy = (id = "graph") => document.getElementById(id)._cyreg.cy;"""
 # Cytoscape.js asks for every frame, and without a graphics processor they are most of the cost.
 FEW_FRAMES = "window.requestAnimationFrame = (draw) => setTimeout(() => draw(performance.now()), 1500)"
+# How the browser answers a command whose document is replaced before it replies.
+NAVIGATED = ("Inspected target navigated or closed", "Execution context was destroyed.",
+             "Cannot find default execution context", "Cannot find context with specified id")
+
+
+class NavigatedError(AssertionError):
+    pass
 
 
 class Browser:
@@ -79,6 +86,8 @@ class Browser:
             elif event in ("Runtime.exceptionThrown", "Runtime.consoleAPICalled") or (
                     event == "Log.entryAdded" and about["entry"]["source"] in ("security", "javascript")):
                 self.faults.append(json.dumps(about)[:1500])
+        if message.get("error", {}).get("message") in NAVIGATED:
+            raise NavigatedError(method, message)
         assert "error" not in message, (method, message)
         return message["result"]
 
@@ -88,14 +97,20 @@ class Browser:
         assert "exceptionDetails" not in reply, (script, reply)
         return reply["result"].get("value")
 
+    def _holds(self, condition: str) -> bool:
+        try:
+            return self.evaluate(condition)
+        except NavigatedError:
+            return False
+
     def until(self, condition: str) -> None:
+        """The page may reload meanwhile: the condition, which may be a promise, is then asked of the new document."""
         deadline, pause = time.monotonic() + TIMEOUT, 0.03
-        while not self.evaluate(f"Boolean({condition})"):
+        while not self._holds(f"Promise.resolve({condition}).then(Boolean)"):
             assert time.monotonic() < deadline and not self.faults, (condition, self.texts("body"), self.faults)
             time.sleep(pause := min(1.4 * pause, 1))
 
     def until_requested(self, ending: str, count: int) -> None:
-        """Runs no script, so the page may reload meanwhile."""
         deadline = time.monotonic() + TIMEOUT
         while sum(url.endswith(ending) for url in self.requests) < count:
             assert time.monotonic() < deadline, (ending, self.requests)
@@ -106,7 +121,7 @@ class Browser:
         self.until("document.body?.getAttribute('aria-busy') === 'false' || all('#login').length")
 
     def open(self, url: str, settles: bool = True) -> None:
-        self.evaluate("document.body.replaceWith(document.createElement('body')); window.old = true")
+        self.until("document.body && (document.body.replaceWith(document.createElement('body')), window.old = true)")
         self.call("Page.navigate", url=url)
         self.until("!window.old && document.readyState === 'complete'")
         if settles:

@@ -86,10 +86,11 @@ class Page(ExplorerTest):
             self.assertEqual(self.finish(self.server).code, 0, self.read("log"))
 
     def tearDown(self):
+        self.addCleanup(self.browser.faults.clear)
+        self.addCleanup(self.browser.requests.clear)
         self.browser.open("about:blank?left", settles=False)  # so that no late request counts for the next test
         self.assertEqual(self.browser.faults, [])
         elsewhere = [url for url in self.browser.requests if not url.startswith(f"http://127.0.0.1:{self.port}/v1/")]
-        self.browser.requests.clear()
         self.assertEqual(elsewhere, [])
 
     def make_graph(self, machines=0):
@@ -374,6 +375,9 @@ class Page(ExplorerTest):
         self.assertEqual(page.evaluate("[localStorage.length, document.cookie]"), [0, ""])
         page.click("#sign-out", settles=False)
         page.until("all('#login-fields').length && sessionStorage.length === 0")
+        page.evaluate("window.old = true")
+        page.until("!window.old || new Promise(() => location.reload())")  # a reload that always interrupts the wait
+        page.until("all('#login-fields').length")
 
     def test_a_notebook_shows_a_drawing(self):
         import support.package  # noqa: F401
