@@ -338,6 +338,15 @@ static sluice_status bind_positions(imp_job *job, const st_node *node, imp_mappi
     return SLUICE_OK;
 }
 
+/* In a given plan, a mapping without columns is an oversight unless its input ignores them all. */
+static bool needs_columns(const imp_job *job, const imp_table *table)
+{
+    if (!job->entries)
+        return false;
+    const st_node *ignored = op_member(job->entries[table - job->tables], "ignore");
+    return !ignored || ignored->count < table->count;
+}
+
 static sluice_status bind_mapping(imp_job *job, imp_table *table, const st_node *node, imp_mapping *mapping,
                                   sluice_error *err)
 {
@@ -374,7 +383,7 @@ static sluice_status bind_mapping(imp_job *job, imp_table *table, const st_node 
         return refuse(job, node, "by_endpoints is for edges with the columns from and to", err);
     PF_TRY(bind_positions(job, node, mapping, err));
     const st_node *where = op_member(node, "where");
-    if (mapping->count == 0 && table->count > 0 && (job->entries || where || table->json))
+    if (mapping->count == 0 && table->count > 0 && (needs_columns(job, table) || where || table->json))
         return refuse(job, node, "it maps no column", err);
     IMP_NEW(job, mapping->where, where ? where->count : 0);
     IMP_EACH (const st_node, value, where ? where->first : NULL) {
