@@ -16,16 +16,32 @@ pkg_check_modules(CURL REQUIRED libcurl)
 pkg_check_modules(UTF8PROC REQUIRED libutf8proc)
 find_path(STEMMER_INCLUDE_DIR libstemmer.h REQUIRED)
 
+# Loading shared libraries is most of the time of a small command, and tests run hundreds of thousands of those. So with
+# SLUICE_STATIC_COMMAND, the command alone links each dependency's archive, where the system has one.
+function(link_dependencies target) # PKG-CONFIG-PREFIX...
+  foreach(prefix ${ARGN})
+    set(library PkgConfig::${prefix})
+    if(SLUICE_STATIC_COMMAND)
+      list(GET ${prefix}_LIBRARIES 0 name)
+      find_library(${prefix}_ARCHIVE NAMES lib${name}_pic.a lib${name}.a HINTS ${${prefix}_LIBDIR})
+      if(${prefix}_ARCHIVE)
+        set(library $<IF:$<STREQUAL:$<TARGET_PROPERTY:NAME>,sluice>,${${prefix}_ARCHIVE},${library}>)
+      endif()
+    endif()
+    target_link_libraries(${target} INTERFACE ${library})
+  endforeach()
+  target_link_libraries(${target} INTERFACE Threads::Threads m ${CMAKE_DL_LIBS})
+endfunction()
+
 add_library(sluice_external INTERFACE)
-target_link_libraries(sluice_external INTERFACE PkgConfig::CJSON PkgConfig::UUID PkgConfig::XXHASH PkgConfig::CRYPTO
-  PkgConfig::ZLIB PkgConfig::ZSTD PkgConfig::LZ4 PkgConfig::PCRE2 PkgConfig::EXPAT Threads::Threads m ${CMAKE_DL_LIBS})
+link_dependencies(sluice_external CJSON UUID XXHASH CRYPTO ZLIB ZSTD LZ4 PCRE2 EXPAT)
 target_include_directories(sluice_external SYSTEM INTERFACE ${MICROHTTPD_INCLUDE_DIRS} ${CURL_INCLUDE_DIRS}
   ${UTF8PROC_INCLUDE_DIRS} ${STEMMER_INCLUDE_DIR}) # loaded when needed
 # The allocator is the program's: a library never chooses one for the process that it is in.
 add_library(sluice_allocator INTERFACE)
 if(SLUICE_JEMALLOC AND NOT SLUICE_SANITIZE)
   pkg_check_modules(JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)
-  target_link_libraries(sluice_allocator INTERFACE PkgConfig::JEMALLOC)
+  link_dependencies(sluice_allocator JEMALLOC)
   target_compile_definitions(sluice_external INTERFACE SLUICE_JEMALLOC=1)
 else()
   target_compile_definitions(sluice_external INTERFACE SLUICE_JEMALLOC=0)
