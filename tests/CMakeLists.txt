@@ -156,8 +156,22 @@ foreach(long measure.test_bench cases.test_cases sabotage.test_sabotage log.test
     set_tests_properties(${long} PROPERTIES COST 100)
   endif()
 endforeach()
-if(DEFINED ENV{SLUICE_LONG}) # these long forms compare rates and times, so they need the machine
+if(DEFINED ENV{SLUICE_LONG})
+  # These long forms compare rates and times, so they need the machine.
   set_tests_properties(serve.test_sights serve.test_storm PROPERTIES RUN_SERIAL TRUE)
+  set_tests_properties(matrix.test_matrix matrix.test_every_disk shm.test_instruction_kill PROPERTIES COST 300)
+  set_tests_properties(serve.test_api_soak s3.test_soak PROPERTIES COST 250)
+  set_tests_properties(python.test_wheel serve.test_conversions serve.test_many_types sim.test_bucket sim.test_ntfs_sweeps sim.test_queue
+    lib.test_lib_damage PROPERTIES COST 200)
+  # The simulator's 200,000 histories run in parts, which spread over the processors and are recorded one by one.
+  set(part 20000)
+  set_property(TEST sim.test_sim APPEND PROPERTY ENVIRONMENT SLUICE_SIM_HISTORIES=${part})
+  foreach(before RANGE ${part} 199999 ${part})
+    math(EXPR first "${before} + 1")
+    sluice_test(sim test_sim_from_${first} ${CMAKE_CURRENT_BINARY_DIR}/test_sim)
+    set_property(TEST sim.test_sim_from_${first} PROPERTY ENVIRONMENT MALLOC_CONF=thp:always
+      SLUICE_TEST=every_history_keeps_its_promises SLUICE_SIM_FIRST=${first} SLUICE_SIM_HISTORIES=${part})
+  endforeach()
 endif()
 add_subdirectory(bench)
 add_subdirectory(fuzz)
