@@ -158,11 +158,12 @@ class Storm:
             name, item = self.name("e")
             path = self.case.path(name + ".history")
             with open(path, "wb") as out:
+                with self.lock:  # before the actor can commit, or so_far would miss its writes
+                    self.running.add(path)
                 process = subprocess.Popen([self.actor, "G", name, str(self.seed * 1000 + self.names), str(left), str(self.registers), str(item)],
                                            cwd=self.case.folder, env=self.case.environment, stdout=out, stderr=subprocess.PIPE)
             with self.lock:
                 self.victims[process.pid] = True
-                self.running.add(path)
             _, err = process.communicate(timeout=10 * TIMEOUT)
             with self.lock:
                 del self.victims[process.pid]
