@@ -163,6 +163,8 @@ if(DEFINED ENV{SLUICE_LONG})
   set_tests_properties(serve.test_api_soak s3.test_soak PROPERTIES COST 250)
   set_tests_properties(python.test_wheel serve.test_conversions serve.test_many_types sim.test_bucket sim.test_ntfs_sweeps sim.test_queue
     lib.test_lib_damage PROPERTIES COST 200)
+endif()
+if(DEFINED ENV{SLUICE_LONG} AND NOT SLUICE_SANITIZE)
   # The simulator's 200,000 histories run in parts, which spread over the processors and are recorded one by one.
   set(part 20000)
   set_property(TEST sim.test_sim APPEND PROPERTY ENVIRONMENT SLUICE_SIM_HISTORIES=${part})
