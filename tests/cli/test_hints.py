@@ -276,9 +276,9 @@ class Hints(ProgramTest):
     def test_commands_of_all_hints_in_the_source_are_commands(self):
         """On a graph that is whole they end with 0."""
         checked = set()
-        for path in sorted(glob.glob(os.path.join(SOURCE, "**/*.c"), recursive=True)):
-            if os.path.relpath(path, SOURCE).startswith(("tests", "build")):
-                continue
+        # glob follows links, and Wine's prefix in build/ has one to the root, so the search must not enter that directory.
+        folders = [name for name in glob.glob("*/", root_dir=SOURCE) if not name.startswith(("tests", "build"))]
+        for path in sorted(path for name in folders for path in glob.glob(os.path.join(SOURCE, name, "**/*.c"), recursive=True)):
             with open(path, encoding="utf-8") as file:
                 text = re.sub(r'"\s*\n\s*"', "", file.read())
             for command in re.findall(r"`(sluice [a-z][^`\\]*)`", " ".join(re.findall(r'"(?:[^"\\]|\\.)*"', text))):
