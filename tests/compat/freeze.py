@@ -18,9 +18,8 @@ import subprocess
 import sys
 import tarfile
 
-from compat import interfaces
+from compat import clients, interfaces, services
 from compat.recording import RELEASES, shape
-from compat.services import OBSERVERS, Services
 
 VALUES = {
     "bool": True,
@@ -50,7 +49,7 @@ SCHEMA = {
     },
 }
 ID = "00000000-0000-7000-8000-000000000000"
-SAMPLES = {"": "", "UUID": ID, "COMMIT": ID, "SIZE": "64M", "DURATION": "30d", "F": "csv", "C": ";"}
+SAMPLES = {"": "", "UUID": ID, "ID": ID, "COMMIT": ID, "SIZE": "64M", "DURATION": "30d", "F": "csv", "C": ";"}
 LOAD = "load G P=p.csv E=e.csv M=m.csv V=v.jsonl --index -m first --op-id 00000000-0000-7000-8000-000000000001"
 MUTATE = "mutate G edit.jsonl --op-id 00000000-0000-7000-8000-000000000002"
 MERGE = "merge G merged --delete-source --op-id 00000000-0000-7000-8000-000000000003"
@@ -178,6 +177,73 @@ GROUPS["plan"] = """~ import planned --plan plan.json
 = scan planned Edge
 ~ load planned --plan plan.json --mode overwrite
 = count planned"""
+OPEN = """CREATE CONSTRAINT FOR (p:Person) REQUIRE p.name IS UNIQUE
+CREATE (:Person {name: 'Ann', age: 30})-[:KNOWS {since: 2020, note: 'school', v: [1.0, 0.0]}]->(:Person {name: 'Cy'})
+CREATE (:Person:Admin {name: 'Bo'}), (:Person {name: 'Di', age: 'old', rest: duration('P1D')}), ({name: 'none'})
+MATCH (p:Person {name: 'Cy'}) SET p:Guest
+CREATE VECTOR INDEX meaning FOR (d:Doc) ON d.v OPTIONS {indexConfig: {`vector.dimensions`: 2}}
+UNWIND range(0, 4199) AS i CREATE (:Doc {year: i % 2000, title: 't' + toString(i % 1000), v: [i % 8 * 1.0, 1.0]})
+CREATE INDEX by_year FOR (d:Doc) ON (d.year)
+CREATE FULLTEXT INDEX words FOR (d:Doc) ON EACH [d.title]
+CREATE FULLTEXT INDEX notes FOR ()-[k:KNOWS]-() ON EACH [k.note]
+CREATE VECTOR INDEX ties FOR ()-[k:KNOWS]-() ON k.w OPTIONS {indexConfig: {`vector.dimensions`: 2}}
+MATCH ()-[k:KNOWS]->() SET k.w = [0.0, 1.0]"""
+GROUPS["open"] = """~ verify open
+~ status open
+= count open
+= schema show open
+= scan open Person
+= scan open Doc --where year=1962
+~ search open Doc --text t7
+= sql open -- select count(*) as n from Doc where year = 7
+= query open -- MATCH (p:Person) OPTIONAL MATCH (p)-[k]->() RETURN p, k, elementId(p) ORDER BY p.name
+= query open -- SHOW INDEXES
+= query open -- SHOW CONSTRAINTS
+= query open -- CALL db.labels()
+= query open -- CALL db.relationshipTypes()
+= query open -- CALL db.propertyKeys()
+= query open -- CALL db.constraints()
+= query open -- CALL db.indexes()
+= query open -- CALL db.ping()
+~ query open -- CALL dbms.components()
+= query open -- CALL db.index.fulltext.queryNodes('words', 't7') YIELD node, score RETURN sum(node.year), count(score)
+= query open -- CALL db.index.vector.queryNodes('meaning', 1, [0, 1]) YIELD node, score RETURN node.v, round(score)
+= query open -- CALL db.index.fulltext.queryRelationships('notes', 'school') YIELD relationship RETURN relationship
+= query open -- CALL db.index.vector.queryRelationships('ties', 1, [0, 1]) YIELD relationship RETURN relationship
+= query open -- CALL sluice.search('Doc', {text: 't7'}) YIELD node, relationship, score RETURN sum(node.year)
+~ query open -- CREATE (:Person {name: 'Ann'})
+~ query open -- CREATE (:Doc {year: 1})
+~ query open -- CREATE (:Cat {name: 'Tom'}), (:Person {name: 'Ed', city: 'Oslo'})
+~ merge open side
+~ optimize open --purge
+~ gc open --keep 1
+~ verify open
+= query open -- MATCH (n) WHERE NOT n:Doc RETURN labels(n), properties(n) ORDER BY n.name"""
+KEYED = {
+    "nodes": {"P": {"key": "id", "properties": {"id": "int64", "code": "int64"}}},
+    "edges": {"E": {"from": "P", "to": "P"}},
+}
+GROUPS["rekeyed"] = """~ verify rekeyed
+= schema show rekeyed
+= scan rekeyed E
+= scan rekeyed E --at 2
+= changes rekeyed --since 2
+= query rekeyed -- MATCH (a)-[:E]->(b) RETURN a.id, b.id
+~ revert rekeyed --to 2
+= query rekeyed -- MATCH (a)-[:E]->(b) RETURN a.id, b.id
+~ verify rekeyed"""
+GROUPS["evolved"] = """= scan evolved P
+~ schema apply evolved keyed.json --allow-data-loss
+~ load evolved P=city-2.csv --evolve
+= scan evolved P
+~ load evolved P=city-1.csv --mode sync
+= scan evolved P
+~ verify evolved"""
+GROUPS["armed"] = """= count armed
+~ recover armed --probe
+~ recover armed
+= count armed
+~ verify armed"""
 RECOVERY = """= count {0}
 ~ status {0}
 ~ recover {0} --probe
@@ -199,7 +265,7 @@ def dump(value, depth):
     return "{\n" + ",\n".join(f"{json.dumps(key)}: {dump(item, depth - 1)}" for key, item in value.items()) + "\n}"
 
 
-class Freezer(Services):
+class Freezer(clients.Clients):
     varying = staticmethod(shape)
 
     def write_inputs(self):
@@ -262,13 +328,35 @@ class Freezer(Services):
         for record in ({"node": "N", "key": 3}, {"edge": "L", "from": 2, "to": 3}):
             self.done("mutate", "types", self.write("small.jsonl", {"op": "insert", **record, "set": TYPES_ROW}))
 
-    def record_services(self, release):
+    def store_open(self):
+        """Labels, `_extra`, constraints, and every kind of index with its files."""
+        self.done("init", "open", "--open")
+        for text in OPEN.split("\n"):
+            self.done("query", "open", text)
+        self.done("branch", "create", "open", "side")
+        self.done("query", "open", "CREATE (:Cat {name: 'Kit'})", "--branch", "side")
+
+    def store_declared(self):
+        """Closed schemas with a changed key, with an evolved property, and with the intent of a killed statement."""
+        for graph in ("rekeyed", "evolved", "armed"):
+            self.done("init", graph, "--schema", self.write("keyed.json", KEYED))
+        self.done("query", "rekeyed", "CREATE (:P {id: 1, code: 2})-[:E]->(:P {id: 2, code: 3}), (:P {id: 3, code: 1})")
+        changed = {**KEYED, "nodes": {"P": {**KEYED["nodes"]["P"], "key": "code"}}}
+        self.done("schema", "apply", "rekeyed", self.write("rekeyed.json", changed))
+        for key in (1, 2):
+            self.write(f"city-{key}.csv", f"id,code,city\n{key},{key},Oslo\n")
+        self.done("load", "evolved", "P=city-1.csv", "--evolve")
+        text = "UNWIND range(1, 5000) AS i CREATE (:P {id: i, code: 0})"
+        killed = self.run_program("query", "armed", text, env={"SLUICE_FAILPOINT": "arm.after=kill"})
+        self.assertEqual(killed.code, -signal.SIGKILL)
+
+    def record_services(self, release, name, observers):
         observed = {}
-        for part, observe in OBSERVERS.items():
+        for part, observe in observers.items():
             self.setUp()
             self.unpack(release)
             observed[part] = observe(self)
-        (release / "services.json").write_text(dump(observed, 3) + "\n")
+        (release / name).write_text(dump(observed, 3) + "\n")
 
     def record_interfaces(self, release):
         host = self.observe_host()
@@ -370,6 +458,9 @@ class Freezer(Services):
         self.store_types()
         self.write_rows()
         self.done("import", "imported", "people.csv", "links.csv", "--plan-out", "plan.json")
+        self.store_open()
+        self.store_declared()
+        self.store_host_backup()
         self.store_catalog()
         self.store_parts()
         self.store_bucket()
@@ -380,12 +471,13 @@ class Freezer(Services):
                 archive.add(self.path(name), name)
         if not release.name.startswith("format-"):
             self.record_interfaces(release)
-            self.record_services(release)
+            self.record_services(release, "services.json", services.OBSERVERS)
+            self.record_services(release, "clients.json", clients.OBSERVERS)
         with open(release / "commands.jsonl", "w") as file:
             for group, script in groups.items():
                 self.setUp()
                 self.unpack(release)
-                for line in script.format(cursor=cursor).split("\n"):
+                for line in script.replace("{cursor}", cursor).split("\n"):
                     result = self.observe(line[2:])
                     step = {"group": group, "command": line[2:], "result": result if line[0] == "=" else shape(result)}
                     print(json.dumps(step, separators=(",", ":")), file=file)

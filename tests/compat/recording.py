@@ -7,6 +7,7 @@ has only the first two files:
     host.json        socket replies, HTTP routes and metrics
     interface.json   C declarations, symbols, flags and Python signatures
     services.json    from 0.2.0 on: see services.py
+    clients.json     from 0.3.0 on: see clients.py
 
 A recording is a lower bound: an object may gain keys, but may not lose or change one.
 """
@@ -40,7 +41,7 @@ STABLE = {
     "jsonrpc",
     "dry_run",
 }
-LOCAL = {"journal", "sanitizers", "jemalloc"}  # even their types depend on the machine or the build
+LOCAL = {"journal", "sanitizers", "jemalloc", "disk_bytes"}  # even their types depend on the machine, build or timing
 
 
 def releases(part="interface.json"):
@@ -96,7 +97,9 @@ class Session(ServeTest):
             archive.extractall(self.folder)
 
     def observe(self, command):
-        result = self.run_program(*command.split(), "--json")
+        """The command is split at spaces, except that all after " -- " is one argument."""
+        words, *statement = command.split(" -- ", 1)
+        result = self.run_program(*words.split(), *statement, "--json")
         output = [result.document] if command.startswith("schema show") else result.lines
         if command.startswith(("scan", "neighbors", "diff")):  # their order is unspecified
             output.sort(key=json.dumps)

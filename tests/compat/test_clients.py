@@ -1,0 +1,22 @@
+#!/usr/bin/env python3
+"""Each release's backup of a host is restored, and its clients of HTTP, Bolt and MCP get the recorded answers."""
+
+import json
+
+from compat.clients import OBSERVERS, Clients
+from compat.recording import differences, releases
+from support.program import main
+
+
+class Recorded(Clients):  # type: ignore[misc]
+    def test_clients_get_the_recorded_answers(self) -> None:
+        for release in releases("clients.json"):
+            for part, recorded in json.loads((release / "clients.json").read_text()).items():
+                with self.subTest(release=release.name, part=part):
+                    self.setUp()
+                    self.unpack(release)
+                    self.assertEqual(list(differences(recorded, OBSERVERS[part](self))), [])
+
+
+if __name__ == "__main__":
+    main()
