@@ -132,7 +132,7 @@ sluice_status co_write_set_request(co_write *write, const pf_sha256 *request, bo
     PF_TRY(st_log_refresh(run->log, err));
     PF_TRY(run->target.look_up(run, err));
     *ret_done = run->done;
-    return SLUICE_OK;
+    return co_run_check_head(run, err);
 }
 
 void co_outcome_hint_at_twin(co_run *run, sluice_error *err)

@@ -71,6 +71,7 @@ static sluice_status run_payload(co_run *run, sluice_error *err)
     bool can_search = !run->request.operation_given || co_run_request_known(run);
     if (run->looked_up ? run->claim.seen < view->generation : can_search)
         PF_TRY(run->target.look_up(run, err));
+    PF_TRY(co_run_check_head(run, err));
     if (run->done || (run->has_payload && pf_sha256_equal(&run->payload_schema, &view->schema_identity)))
         return SLUICE_OK;
     PF_TRY(co_run_check(run, err));
@@ -81,7 +82,8 @@ static sluice_status run_payload(co_run *run, sluice_error *err)
     if (run->looked_up)
         return SLUICE_OK;
     PF_TRY(st_log_refresh(run->log, err));
-    return run->target.look_up(run, err);
+    PF_TRY(run->target.look_up(run, err));
+    return co_run_check_head(run, err);
 }
 
 /* A change that would have ended the write may have come after the last plan was judged and before this pin. */
@@ -200,9 +202,6 @@ sluice_status co_stage_prepare(co_run *run, sluice_error *err)
     PF_TRY(co_run_check_limits(run, err));
     PF_TRY(pin(run, err));
     PF_TRY(PF_FAILPOINT(PREPARE_AFTER_PIN, err));
-    if (!pf_id_is_nil(&run->request.if_head) &&
-        !pf_id_equal(&st_snapshot_view(write->base)->head, &run->request.if_head))
-        return co_fail_other_head(err);
     PF_TRY(run_payload(run, err));
     if (run->done)
         return SLUICE_OK;

@@ -72,6 +72,14 @@ sluice_status co_run_check_branch(co_run *run, sluice_error *err)
     return status;
 }
 
+sluice_status co_run_check_head(co_run *run, sluice_error *err)
+{
+    const pf_id *expected = &run->request.if_head;
+    if (pf_id_is_nil(expected) || !run->looked_up || run->done)
+        return SLUICE_OK;
+    return pf_id_equal(&st_snapshot_view(run->write.base)->head, expected) ? SLUICE_OK : co_fail_other_head(err);
+}
+
 sluice_status co_run_explain_root(co_run *run, sluice_status failed, sluice_error *err)
 {
     bool misses_files = failed == SLUICE_FENCED || failed == SLUICE_NOT_FOUND || failed == SLUICE_READ_SET_CHANGED;

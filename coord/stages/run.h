@@ -189,6 +189,9 @@ sluice_status co_run_check(const co_run *run, sluice_error *err);
 sluice_status co_run_check_limits(const co_run *run, sluice_error *err);
 /* READ_SET_CHANGED if the branch was deleted or recreated. */
 co_stage_fn co_run_check_branch;
+/* READ_SET_CHANGED if the base is not the head that a conditional write expects. It passes until the operation has been
+ * looked up, because a retry finds the head moved by its own commit. */
+co_stage_fn co_run_check_head;
 /* co_target.explain for any directory: FENCED if files are missing because the graph was moved or deleted. */
 sluice_status co_run_explain_root(co_run *run, sluice_status failed, sluice_error *err);
 /* Is it certain that the branch of the base was deleted or recreated? */
