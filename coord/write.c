@@ -88,10 +88,11 @@ static sluice_status keep_terminal_reads(co_run *run, sluice_error *err)
     return SLUICE_OK;
 }
 
-/* A new schema restarts a whole commit queue, whose writers would then compete alone. They begin anew, through the queue. */
+/* A new schema restarts a whole commit queue, whose writers would then compete alone. They begin anew, through the queue.
+ * One that has the turn goes on alone, since the leader waits for that turn. */
 static void rejoin_queue(co_run *run)
 {
-    if (run->finding != CO_MOVED || !run->queued_since || run->request.once)
+    if (run->finding != CO_MOVED || !run->queued_since || run->request.once || run->has_turn)
         return;
     co_read_set_free(&run->left);
     run->left = (co_read_set){0};

@@ -24,7 +24,8 @@
  * The state machine has three hooks for this: co_combine_enter before stage A, co_combine_plan after the leader's own
  * plan, and the methods of co_group in stage G.
  *
- * Lock rule: a leader never waits on behalf of a member. It only tries their gates.
+ * Lock rules: a leader never waits on behalf of a member. It only tries their gates. A member holds neither the turn nor
+ * admission, for which its leader may wait.
  */
 #ifndef COORD_QUEUE_COMBINE_H
 #define COORD_QUEUE_COMBINE_H

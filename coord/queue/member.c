@@ -230,7 +230,7 @@ static void lead(co_run *run, co_combiner *combiner)
 sluice_status co_combine_enter(co_run *run, sluice_error *err)
 {
     PF_ASSERT(!run->group);
-    if (run->pinned || !is_eligible(run) ||
+    if (run->pinned || run->has_turn || !is_eligible(run) ||
         !(is_attached(run) || ((has_companions(run) || starts_among_writers(run)) && attach(run))))
         return SLUICE_OK;
     co_combiner *combiner = st_graph_kept(run->write.graph, ST_KEPT_QUEUE)->data;
@@ -238,6 +238,7 @@ sluice_status co_combine_enter(co_run *run, sluice_error *err)
     PF_TRY(co_run_check(run, err));
     if (!run->write.executor->gates && !run->queued_since)
         note_prospect(combiner, pf_monotonic_ns() - combiner->returned_ns <= QUICK_RETURN_NS);
+    co_run_leave_admission(run); /* of an earlier pass, perhaps exclusive */
     bool usable = wait_in_queue(run, combiner, &leads, NULL) == SLUICE_OK;
     bool posted = combiner->queue.token != 0;
     const co_queue_reply *reply = co_queue_own_reply(&combiner->queue);

@@ -150,6 +150,13 @@ void co_run_resign(co_run *run)
         run->group->resign(run);
 }
 
+void co_run_leave_admission(co_run *run)
+{
+    if (run->admitted)
+        lk_release(run->locks, LK_BYTE_ADMISSION);
+    run->admitted = false;
+}
+
 void co_run_drop_plan(co_run *run)
 {
     PF_ASSERT(!run->group); /* its guests share the base */

@@ -208,6 +208,7 @@ bool co_run_request_known(const co_run *run);
 void co_run_note_litter(co_run *run);
 /* Ends the leadership of a commit queue, if the run has it. */
 void co_run_resign(co_run *run);
+void co_run_leave_admission(co_run *run); /* if it has it */
 /* Frees the plan, closes its base and releases its gates. The payload stays. */
 void co_run_drop_plan(co_run *run);
 /* Releases all locks of the branch in one call, if the run holds gates. */

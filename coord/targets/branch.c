@@ -83,20 +83,13 @@ static bool take_briefly(co_run *run, uint64_t byte, pf_lock_mode mode, int64_t 
     return lk_take(run->locks, byte, mode, pf_deadline_in_ms(wait_ms), NULL) == SLUICE_OK;
 }
 
-static void leave_admission(co_run *run)
-{
-    if (run->admitted)
-        lk_release(run->locks, LK_BYTE_ADMISSION);
-    run->admitted = false;
-}
-
 static void await_turn(co_run *run)
 {
     bool vacant = true;
     if (run->has_turn)
         return;
     if (run->restarts > (run->adapter->reruns || run->starves ? 0 : 1)) {
-        leave_admission(run);
+        co_run_leave_admission(run);
         run->has_turn = take_briefly(run, BYTE_TURN, PF_LOCK_EXCLUSIVE, TURN_MS);
     } else if (!run->admitted && lk_is_free(run->locks, BYTE_TURN, 1, &vacant, NULL) == SLUICE_OK && !vacant &&
                take_briefly(run, BYTE_TURN, PF_LOCK_SHARED, TURN_MS)) {
@@ -123,7 +116,7 @@ static sluice_status admit(co_run *run, sluice_error *err)
     if (mode == ST_MODE_OPTIMISTIC)
         await_turn(run);
     if (run->starves && mode == ST_MODE_OPTIMISTIC) {
-        leave_admission(run);
+        co_run_leave_admission(run);
         int64_t wait_ms = ADMISSION_LEAST_MS + run->lost_ms;
         run->admitted = take_briefly(run, LK_BYTE_ADMISSION, PF_LOCK_EXCLUSIVE,
                                      wait_ms < ADMISSION_MOST_MS ? wait_ms : ADMISSION_MOST_MS);
