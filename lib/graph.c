@@ -72,6 +72,22 @@ sluice_status sluice_create(const char *path, const char *schema, size_t length,
     return status;
 }
 
+sluice_status sluice_open_or_create(const char *path, const char *schema, size_t length, sluice_mode mode,
+                                    sluice_graph **ret_graph, sluice_error *err)
+{
+    sluice_error last = {0};
+    sluice_status status = sluice_open(path, SLUICE_WRITE, ret_graph, &last);
+    if (status == SLUICE_NOT_FOUND || status == SLUICE_UNSUPPORTED_FORMAT) { /* the latter also while it is created */
+        pf_error_clear(&last);
+        status = sluice_create(path, schema, length, mode, ret_graph, &last);
+    }
+    if (status == SLUICE_ALREADY_EXISTS)
+        return sluice_open(path, SLUICE_WRITE, ret_graph, err);
+    if (status != SLUICE_OK && err)
+        *err = last;
+    return status;
+}
+
 void sluice_close(sluice_graph *graph)
 {
     if (graph)

@@ -103,19 +103,9 @@ def _retried(attempt: Callable[[], T]) -> T:
 
 
 def _open_or_create(address: str, schema: Document) -> Graph:
-    try:
-        return Graph.open(address)
-    except SluiceError as error:
-        if error.code not in ("NOT_FOUND", "UNSUPPORTED_FORMAT"):  # the latter also while another process creates it
-            raise
     if "://" not in address:
-        os.makedirs(address, exist_ok=True)  # in an existing directory, `create` waits for a concurrent one
-    try:
-        return Graph.create(address, schema)
-    except SluiceError as error:
-        if error.code != "ALREADY_EXISTS":
-            raise
-    return Graph.open(address)
+        os.makedirs(os.path.dirname(address), exist_ok=True)
+    return Graph.open_or_create(address, schema)
 
 
 def _add_types(graph: Graph, wanted: Document) -> None:

@@ -140,8 +140,20 @@ class Graph:
 
         Without a schema the graph is open: statements add labels and properties as they need them.
         """
+        return cls._create(lib.sluice_create, path, schema, mode)
+
+    @classmethod
+    def open_or_create(cls, path: Path, schema: Schema | None = None, *, mode: str = "optimistic") -> Graph:
+        """Opens the graph at `path` for writing, and first creates it if there is none.
+
+        Workers that start together all get the same graph. An existing graph keeps its schema and mode.
+        """
+        return cls._create(lib.sluice_open_or_create, path, schema, mode)
+
+    @classmethod
+    def _create(cls, function: Any, path: Path, schema: Schema | None, mode: str) -> Graph:
         text = schema_text({"open": True} if schema is None else schema)
-        created = Handle("graph").open(lib.sluice_create, c_text(path), text, len(text), _MODES[choice(mode, _MODES)])
+        created = Handle("graph").open(function, c_text(path), text, len(text), _MODES[choice(mode, _MODES)])
         return cls(Local(path, True, created), os.fspath(path))
 
     @classmethod

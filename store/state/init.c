@@ -308,10 +308,13 @@ static sluice_status prepare_folder(const char *path, bool check, pf_volume **re
     PF_GOTO(status, done, open_existing(path, check, ret_volume, err));
     PF_GOTO(status, done, parent_of(path, &parent, err));
     PF_GOTO(status, done, pf_preflight_probe(*ret_volume ? path : parent, evidence_folder(), err));
-    if (*ret_volume) /* made by somebody, perhaps a moment ago by an init that was killed */
-        status = pf_volume_sync_name(*ret_volume, err);
-    else
+    if (!*ret_volume) {
         status = pf_volume_make(path, ret_volume, err);
+        if (status != SLUICE_ALREADY_EXISTS || pf_volume_open(path, PF_WRITE, ret_volume, NULL) != SLUICE_OK)
+            goto done;
+        pf_error_clear(err); /* a concurrent init made it; the init lock decides between them */
+    }
+    status = pf_volume_sync_name(*ret_volume, err); /* its maker may have been killed before that */
 done:
     free(parent);
     return status;
