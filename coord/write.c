@@ -193,6 +193,24 @@ sluice_status co_write_run(st_graph *graph, const co_request *request, co_attemp
     return status;
 }
 
+sluice_status co_admission_take(st_graph *graph, const co_request *request, wk_executor *executor,
+                                lk_lockfile **ret_admission, sluice_error *err)
+{
+    co_run run;
+    sluice_status status;
+    PF_ASSERT(st_graph_mode(graph) != ST_MODE_OPTIMISTIC);
+    init_run(&run, graph, request);
+    run.write.executor = executor;
+    *ret_admission = NULL;
+    PF_GOTO(status, done, co_stage_open(&run, err));
+    PF_GOTO(status, done, co_stage_barrier(&run, err));
+    if (run.admitted)
+        status = co_admission_detach(&run, ret_admission, err);
+done:
+    co_run_close(&run);
+    return status;
+}
+
 void co_write_not_begun(st_graph *graph, const co_request *request, sluice_error *err)
 {
     co_run run;

@@ -72,7 +72,7 @@ static sluice_status check_options(const sluice_graph *graph, const sluice_query
     return options->timeout_ms < 0 ? pf_fail(err, SLUICE_USAGE, "the timeout is negative") : SLUICE_OK;
 }
 
-sluice_status sluice_query(sluice_graph *graph, const char *text, const char *parameters,
+static sluice_status query(sluice_graph *graph, const char *text, const char *parameters,
                            const sluice_query_options *options, sluice_result **ret_result, sluice_error *err)
 {
     static const sluice_query_options defaults = {.size = sizeof defaults};
@@ -98,6 +98,19 @@ sluice_status sluice_query(sluice_graph *graph, const char *text, const char *pa
         *ret_result = s.result;
     else
         free(s.result);
+    return status;
+}
+
+sluice_status sluice_query(sluice_graph *graph, const char *text, const char *parameters,
+                           const sluice_query_options *options, sluice_result **ret_result, sluice_error *err)
+{
+    const sluice_status status = query(graph, text, parameters, options, ret_result, err);
+    if (status == SLUICE_OK || !options || options->size != sizeof *options || !options->transaction)
+        return status;
+    /* Also if the statement was refused before it started: the others must not commit without it. */
+    LIB_SCOPED(entered) = lib_guard_enter(&options->transaction->graph->guard, true, NULL);
+    if (entered)
+        op_transaction_abort(options->transaction->transaction);
     return status;
 }
 

@@ -62,6 +62,7 @@ struct op_call {
     const char *actor;        /* NULL: "cli" */
     bool owns_process;        /* may fork workers, handle signals and limit the process's memory */
     bool hosted;              /* in a runner, which has a memory limit already */
+    bool rerun;               /* after an earlier runner of the job was lost */
     unsigned stopped_seconds; /* coord/pool/pool.h */
 
     /* What it returns. Callbacks are optional. */

@@ -190,6 +190,7 @@ typedef struct qy_ast {
     size_t length;
     qy_query *query;
     bool explain;
+    bool sorts; /* some clause has ORDER BY */
     PF_ARRAY(const char *) symbols, parameters;
     qy_slots parameter_places;       /* where the text first uses each */
     PF_ARRAY(qy_variable) variables; /* bound: by slot */

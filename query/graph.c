@@ -105,16 +105,16 @@ int qy_table_column(const qy_table *table, qy_name *name)
 
 /* ---- life cycle ---- */
 
-sluice_status qy_graph_open(st_snapshot *snapshot, const pf_id *operation, qy_graph **ret_graph, sluice_error *err)
+sluice_status qy_graph_open(st_snapshot *snapshot, const pf_id *seed, qy_graph **ret_graph, sluice_error *err)
 {
     qy_graph *graph;
     sluice_status status = SLUICE_OK;
     PF_TRY(PF_NEW(graph, 1, err));
     graph->snapshot = snapshot;
     graph->schema = st_snapshot_view(snapshot)->schema;
-    graph->writable = operation != NULL;
+    graph->writable = seed != NULL;
     graph->cache_limit = CACHE_BYTES;
-    graph->next_id = operation ? pf_xxh64_of(operation->bytes, sizeof operation->bytes) : 0;
+    graph->next_id = seed ? pf_xxh64_of(seed->bytes, sizeof seed->bytes) : 0;
     for (uint32_t i = 0; i < graph->schema->type_count && status == SLUICE_OK; i++) {
         qy_table *table = NULL;
         status = qy_table_add(graph, &graph->schema->types[i], &table, err);

@@ -50,9 +50,9 @@ typedef struct qy_changes { /* counted as they are made, so a creation and a del
 
 /* ---- life cycle ---- */
 
-/* The snapshot must outlive the graph. With `operation`, from which hidden keys are derived, it is writable and records
+/* The snapshot must outlive the graph. With `seed`, from which hidden keys are derived, it is writable and records
  * its probes. With NULL it is read-only, and worth keeping for further statements: what it has opened stays open. */
-sluice_status qy_graph_open(st_snapshot *snapshot, const pf_id *operation, qy_graph **ret_graph, sluice_error *err);
+sluice_status qy_graph_open(st_snapshot *snapshot, const pf_id *seed, qy_graph **ret_graph, sluice_error *err);
 void qy_graph_close(qy_graph *graph); /* NULL allowed */
 const st_view *qy_graph_view(const qy_graph *graph);
 

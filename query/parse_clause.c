@@ -78,10 +78,12 @@ static sluice_status parse_projection(qy_parser *p, qy_clause *clause)
         PF_TRY(parse_column(p, clause));
     while (qy_accept(p, ','))
         PF_TRY(parse_column(p, clause));
-    if (qy_accept_words(p, "ORDER BY"))
+    if (qy_accept_words(p, "ORDER BY")) {
+        p->ast->sorts = true;
         do
             PF_TRY(parse_sort_key(p, clause));
         while (qy_accept(p, ','));
+    }
     if (qy_accept_words(p, "SKIP") || qy_accept_words(p, "OFFSET"))
         PF_TRY(qy_parse_expression(p, &clause->skip));
     if (qy_accept_words(p, "LIMIT"))

@@ -67,8 +67,8 @@ static sluice_status describe(qy_statement *statement, sluice_error *err)
     PF_TRY(PF_ARENA_NEW(&statement->arena, columns, count, err));
     for (size_t i = 0; i < count; i++)
         columns[i] = ast->explain ? "plan" : ast->symbols.items[ast->query->columns.items[i].symbol];
-    statement->description = (qy_description){columns, count, ast->parameters.items, ast->parameters.count,
-                                              ast->query->writes && !ast->explain};
+    statement->description = (qy_description){
+        columns, count, ast->parameters.items, ast->parameters.count, ast->query->writes && !ast->explain, ast->sorts};
     return SLUICE_OK;
 }
 

@@ -58,6 +58,7 @@ typedef struct qy_description {
     const char *const *parameters; /* the names that the text uses */
     size_t parameter_count;
     bool writes; /* it has an updating clause or is a schema command, and is no EXPLAIN */
+    bool sorts;  /* it has an ORDER BY, so the order of its rows is part of its result */
 } qy_description;
 /* Lives as long as the statement. */
 const qy_description *qy_describe(const qy_statement *statement);

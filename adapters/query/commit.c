@@ -8,12 +8,6 @@
 
 #define REQUEST_FORMAT "sluice-query-request/1"
 
-uint64_t ad_seed_of(const pf_id *operation, uint64_t statement)
-{
-    const uint64_t words[2] = {pf_xxh64_of(operation->bytes, sizeof operation->bytes), statement};
-    return pf_xxh64_of(words, sizeof words);
-}
-
 /* ---- requests: the text and the parameters of each statement, each after its length ---- */
 
 static sluice_status put_part(pf_buffer *request, const char *bytes, size_t length, sluice_error *err)
@@ -46,15 +40,25 @@ static sluice_status digest_request(st_datum statements, co_request *request, sl
 
 sluice_status ad_make_effect(ad_writer *writer, co_write *write, sluice_error *err)
 {
+    const pf_id seed = ad_seed_of(write->graph, write->reads.incarnation, &write->request->operation, writer->content);
     qy_graph *graph = NULL;
     qy_effect_free(&writer->effect);
-    PF_TRY(qy_graph_open(write->base, &write->request->operation, &graph, err));
-    sluice_status status = writer->run(writer->context, graph, err);
+    PF_TRY(qy_graph_open(write->base, &seed, &graph, err));
+    sluice_status status = writer->run(writer, graph, &seed, err);
     qy_graph_begin(graph, (st_watch){ad_limits_step, writer->limits});
     if (status == SLUICE_OK)
         status = qy_graph_effect(graph, &writer->effect, err);
     qy_graph_close(graph);
     return status;
+}
+
+void ad_stamp_commit(ad_writer *writer, co_write *write)
+{
+    st_commit *commit = &write->delta.commit;
+    if (writer->clock_us)
+        commit->minted_us = writer->clock_us;
+    ad_checksum_put(&commit->id, writer->digest);
+    writer->planned = commit->id;
 }
 
 sluice_status ad_query_plan(void *context, co_write *write, sluice_error *err)
@@ -64,7 +68,7 @@ sluice_status ad_query_plan(void *context, co_write *write, sluice_error *err)
     if (!pf_sha256_equal(&writer->effect_base, &st_snapshot_view(write->base)->digest))
         PF_TRY(ad_make_effect(writer, write, err));
     writer->effect_base = (pf_sha256){0};
-    writer->planned = write->delta.commit.id;
+    ad_stamp_commit(writer, write);
     return ad_plan_effect(write, &writer->effect, &writer->options->pool, (st_watch){ad_limits_step, writer->limits},
                           err);
 }
@@ -80,6 +84,7 @@ sluice_status ad_commit(st_graph *handle, ad_writer *writer, co_request *request
     request->message = options->message;
     request->if_head = options->if_head;
     request->dry_run = options->dry_run;
+    request->admit_by = writer->limits->deadline;
     ad_session_release(handle);
     writer->limits->executor = executor;
     sluice_status status = digest_request(statements, request, err);

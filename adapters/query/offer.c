@@ -2,8 +2,8 @@
  * One statement that commits by itself, and its way through the commit queue (coord/queue/combine.h).
  *
  * The request's text is the statement's clock, followed by its text and parameters. A leader that runs it sends back a
- * note with the counts. An owner that needs more, or whose leader died after the commit, runs the statement on the state
- * before that commit: nothing that it read had changed by then, so the outcome is the one that was committed.
+ * note with the counts. An owner that needs more, or whose leader died after the commit, reproduces the outcome as a retry
+ * does (repeat.c). It pins the history for that before it posts its offer.
  */
 #include "adapters/query/statement.h"
 #include "platform/bytes.h"
@@ -20,10 +20,20 @@ typedef struct note {
 } note;
 _Static_assert(sizeof(note) <= CO_NOTE_MAX, "a note crosses the queue");
 
-static sluice_status run_statement(void *context, qy_graph *graph, sluice_error *err)
+static sluice_status run_statement(ad_writer *writer, qy_graph *graph, const pf_id *seed, sluice_error *err)
 {
-    co_query_result *result = context;
-    return ad_execute(&result->statement, graph, &result->limits, &result->outcome, err);
+    co_query_result *result = writer->context;
+    result->statement.options.now_ns = (int64_t)((uint64_t)writer->clock_us * 1000); /* a stored one may be anything */
+    result->statement.options.seed = pf_get_u64(seed->bytes);
+    PF_TRY(ad_execute(&result->statement, graph, &result->limits, &result->outcome, err));
+    writer->digest = result->outcome.digest;
+    return SLUICE_OK;
+}
+
+static void take_request(ad_writer *writer, const co_request *request)
+{
+    writer->clock_us = (int64_t)pf_get_u64((const uint8_t *)request->text);
+    writer->content = pf_xxh64_of(request->text + CLOCK_BYTES, request->text_length - CLOCK_BYTES);
 }
 
 static bool scans(const qy_effect *effect)
@@ -69,8 +79,6 @@ static sluice_status read_offer(const co_write *write, ad_statement *ret_stateme
                                       .parameters_length = parameters.length,
                                       .memory = GUEST_MEMORY};
     PF_TRY(ad_statement_make(write->graph, text.bytes, text.length, &options, ret_statement, err));
-    ret_statement->options.now_ns = (int64_t)pf_get_u64((const uint8_t *)request->text);
-    ret_statement->options.seed = ad_seed_of(&request->operation, 0);
     ret_statement->options.max_steps = GUEST_STEPS;
     return forget_plan(ret_statement, text, err);
 }
@@ -79,7 +87,9 @@ static sluice_status plan_offer(co_write *write, co_query_result *guest, ad_writ
 {
     const co_query_summary *summary = &guest->outcome.summary;
     PF_TRY(read_offer(write, &guest->statement, err));
+    take_request(writer, write->request);
     PF_TRY(ad_make_effect(writer, write, err));
+    ad_stamp_commit(writer, write);
     if (writer->effect.schema || scans(&writer->effect))
         return pf_fail(err, SLUICE_USAGE, "a queued statement may neither scan nor grow the schema");
     const note reply = {st_snapshot_view(write->base)->generation,
@@ -103,50 +113,58 @@ sluice_status ad_query_plan_text(co_write *write, sluice_error *err)
 
 /* ---- the owner ---- */
 
-static sluice_status replay(co_query_result *result, st_datum text, const co_receipt *receipt, const st_reach *place,
+static sluice_status replay(ad_writer *writer, st_datum text, const co_receipt *receipt, const st_reach *place,
                             sluice_error *err)
 {
+    co_query_result *result = writer->context;
     st_snapshot *snapshot = NULL;
     qy_graph *graph = NULL;
     sluice_status status;
-    result->limits = (ad_limits){.deadline = PF_FOREVER}; /* it is short, and too late to cancel */
-    result->statement.options.memory_bytes = 0;
+    if (receipt->repeated) {
+        PF_TRY(ad_clock_of(result->handle, receipt, &writer->clock_us, err));
+    } else {
+        result->limits = (ad_limits){.deadline = PF_FOREVER}; /* it is short, and too late to cancel */
+        result->statement.options.memory_bytes = 0;
+    }
+    const pf_id seed = ad_seed_of(result->handle, receipt->incarnation, &receipt->operation, writer->content);
     PF_GOTO(status, done, forget_plan(&result->statement, text, err));
     PF_GOTO(status, done, st_snapshot_open_commit(result->handle, place, &snapshot, err));
-    PF_GOTO(status, done, qy_graph_open(snapshot, &receipt->operation, &graph, err));
-    status = run_statement(result, graph, err);
+    PF_GOTO(status, done, qy_graph_open(snapshot, &seed, &graph, err));
+    PF_GOTO(status, done, run_statement(writer, graph, &seed, err));
+    if (!ad_checksum_matches(&receipt->commit, writer->digest))
+        status = ad_fail_rows_lost(receipt, err);
 done:
     qy_graph_close(graph);
     st_snapshot_close(snapshot);
-    if (status != SLUICE_OK)
-        co_write_stands(receipt, err);
     return status;
 }
 
 /* For a commit that is not this process's last plan. */
-static sluice_status recover_outcome(co_query_result *result, st_datum text, const co_receipt *receipt,
-                                     sluice_error *err)
+static sluice_status recover_outcome(ad_writer *writer, st_datum text, const co_receipt *receipt, sluice_error *err)
 {
-    static const char *const no_rows[] = {
-        "the operation was committed earlier, and the rows that it returned are not kept"};
+    co_query_result *result = writer->context;
+    co_query_summary *summary = &result->outcome.summary;
     const qy_description *description = qy_describe(result->statement.compiled);
-    note reply = {.complete = receipt->repeated}; /* of an earlier call, whose clock is unknown */
-    st_reach before = {receipt->incarnation, receipt->generation - (receipt->index == 0),
-                       receipt->index > 0 ? receipt->index - 1 : ST_INDEX_LAST};
+    const bool is_retry = receipt->repeated && !writer->options->rerun; /* which itself has changed nothing */
+    note reply = {.complete = is_retry && description->column_count == 0};
+    st_reach before = ad_place_before(receipt);
     if (receipt->note.length == sizeof reply) {
         memcpy(&reply, receipt->note.bytes, sizeof reply);
         before = (st_reach){receipt->incarnation, reply.base, ST_INDEX_LAST};
     }
-    if (!reply.complete)
-        return replay(result, text, receipt, &before, err);
-    ad_outcome_free(&result->outcome);
-    result->outcome.summary = (co_query_summary){.columns = description->columns,
-                                                 .column_count = description->column_count,
-                                                 .warnings = no_rows,
-                                                 .warning_count = description->column_count > 0,
-                                                 .writes = true,
-                                                 .changes = reply.changes};
-    return SLUICE_OK;
+    if (reply.complete) {
+        ad_outcome_free(&result->outcome);
+        *summary = (co_query_summary){.columns = description->columns, .writes = true, .changes = reply.changes};
+        return SLUICE_OK;
+    }
+    const sluice_status status = replay(writer, text, receipt, &before, err);
+    if (status == SLUICE_NOT_FOUND || status == SLUICE_READ_SET_CHANGED) /* gc has expired that state */
+        return ad_fail_rows_lost(receipt, err);
+    if (status != SLUICE_OK)
+        co_write_stands(receipt, err);
+    if (is_retry)
+        summary->changes = (qy_changes){0};
+    return status;
 }
 
 static sluice_status commit_text(co_query_result *result, ad_writer *writer, co_request *request, st_datum text,
@@ -165,7 +183,7 @@ static sluice_status commit_text(co_query_result *result, ad_writer *writer, co_
     else if (*slow == text_hash)
         *slow = 0;
     if (receipt.committed && !pf_id_equal(&receipt.commit, &writer->planned))
-        PF_TRY(recover_outcome(result, text, &receipt, err));
+        PF_TRY(recover_outcome(writer, text, &receipt, err));
     result->outcome.summary.receipt = receipt;
     return SLUICE_OK;
 }
@@ -176,22 +194,25 @@ sluice_status ad_commit_statement(co_query_result *result, const char *text, siz
     ad_writer writer = {
         .run = run_statement, .context = result, .limits = &result->limits, .options = &options->commit};
     const bool given = !pf_id_is_nil(&options->commit.operation);
+    st_snapshot *history = NULL;
     co_request request = {.branch = options->commit.branch,
+                          .history = &history,
                           .operation = given ? options->commit.operation : st_graph_new_id(result->handle),
                           .operation_given = given,
                           .wait_ms = options->timeout_ms < CO_WAIT_MS ? options->timeout_ms : 0};
     uint8_t clock[CLOCK_BYTES];
     pf_buffer offer = {0};
     sluice_status status;
-    result->statement.options.seed = ad_seed_of(&request.operation, 0);
-    pf_put_u64(clock, (uint64_t)result->statement.options.now_ns);
+    pf_put_u64(clock, (uint64_t)pf_wall_us()); /* the commit's time, which must not precede that of its operation id */
     PF_GOTO(status, done, pf_buffer_append(&offer, clock, sizeof clock, err));
     PF_GOTO(status, done, ad_request_add(&offer, text, length, options, err));
     request.text = (const char *)offer.data;
     request.text_length = offer.length;
+    take_request(&writer, &request);
     status = commit_text(result, &writer, &request, (st_datum){text, length}, err);
 done:
     qy_effect_free(&writer.effect);
     pf_buffer_free(&offer);
+    st_snapshot_close(history);
     return status;
 }

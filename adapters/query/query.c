@@ -133,7 +133,8 @@ sluice_status co_query_start(st_graph *graph, const char *text, size_t length, c
         *ret_result = result;
     else
         co_query_close(result);
-    return status;
+    return status != SLUICE_OK && options->transaction ? ad_transaction_fail(options->transaction, status, err)
+                                                       : status;
 }
 
 sluice_status co_query_fetch(co_query_result *result, size_t bytes, pf_buffer *buffer, bool *ret_done,

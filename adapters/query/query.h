@@ -24,6 +24,7 @@ typedef struct co_commit_options {
     pf_id operation;    /* nil: none given */
     pf_id if_head;
     bool dry_run;
+    bool rerun; /* an earlier attempt at the same call was lost, so a commit of the operation is this call's own */
     const char *message;
     const char *actor;     /* NULL: the default */
     wk_executor *executor; /* NULL: this process, which cannot be cancelled */
@@ -54,8 +55,8 @@ typedef struct co_query_summary {
     bool writes;
     qy_changes changes;
     qy_index_changes indexes;
-    /* Of a write outside a transaction; for a dry run, with the counts that it would have. A repeated operation has no
-     * rows and no `changes`. */
+    /* Of a write outside a transaction; for a dry run, with the counts that it would have. A repeated operation has the
+     * rows of its commit, and no `changes`. */
     co_receipt receipt;
 } co_query_summary;
 
@@ -70,8 +71,9 @@ sluice_status co_query_fetch(co_query_result *result, size_t bytes, pf_buffer *b
 const co_query_summary *co_query_summary_of(const co_query_result *result); /* lives as long as the result */
 void co_query_close(co_query_result *result);                               /* at any time; NULL allowed */
 
-/* A transaction reads the head as it is now, overlaid with its own writes. It holds no gate. After a statement has
- * failed while running, it can only be closed. `operation`: nil, or the id to commit under. */
+/* A transaction reads the head as it is now, overlaid with its own writes. It holds no gate, but in the single and queued
+ * modes it holds admission from its first write on. After a statement has failed, it can only be closed. `operation`: nil,
+ * or the id to commit under. If that has a commit, the transaction reads the state before it. */
 sluice_status co_transaction_begin(st_graph *graph, const char *branch, const pf_id *operation,
                                    co_transaction **ret_transaction, sluice_error *err);
 /* A client without a handle rebuilds its transaction for each request, from the commit at which it began and its
@@ -86,14 +88,16 @@ sluice_status co_transaction_begin_at(st_graph *graph, const char *branch, const
                                       pf_deadline deadline, co_transaction **ret_transaction, sluice_error *err);
 pf_id co_transaction_base(const co_transaction *transaction); /* the commit that it reads; it must not have ended */
 /* Runs an earlier statement again. WRITE_CONFLICT unless its outcome is the marked one. Its writes stay in memory, so
- * the handle may be read-only. */
-sluice_status co_transaction_replay(co_transaction *transaction, const char *text, const char *mark,
+ * the handle may be read-only. `commits`: only further replays and the commit follow. */
+sluice_status co_transaction_replay(co_transaction *transaction, const char *text, const char *mark, bool commits,
                                     const co_query_options *options, sluice_error *err);
 /* Commits all its writes as one commit; `branch` and `operation` of the options are ignored. If the head has moved, the
  * statements run again there: WRITE_CONFLICT if one of them fails or gives another result. Afterwards it can only be
  * closed. */
 sluice_status co_transaction_commit(co_transaction *transaction, const co_commit_options *options,
                                     co_receipt *ret_receipt, sluice_error *err);
+/* Ends it as a failed statement does. */
+void co_transaction_abort(co_transaction *transaction);
 /* Discards what is not committed. Its results stay valid. NULL allowed. */
 void co_transaction_close(co_transaction *transaction);
 

@@ -122,6 +122,7 @@ static sluice_status summarize(ad_run *run, sluice_error *err)
     summary->warning_count = count;
     summary->indexes = qy_graph_index_changes(run->graph);
     PF_TRY(qy_graph_end(run->graph, &summary->changes, err));
+    run->outcome->digest += pf_xxh64_of(&summary->changes, sizeof summary->changes);
     if (run->statement->no_constraints && summary->indexes.added + summary->indexes.removed > 0)
         return pf_fail(err, SLUICE_PERMISSION, "the statement changes an index, but this access may only write rows");
     if (run->statement->no_constraints && summary->changes.constraints_added + summary->changes.constraints_removed > 0)
@@ -130,17 +131,30 @@ static sluice_status summarize(ad_run *run, sluice_error *err)
     return SLUICE_OK;
 }
 
+static sluice_status digest_row(ad_run *run, qy_context *cx, const qy_value *row, st_datum encoded)
+{
+    uint64_t *digest = &run->outcome->digest;
+    if (run->statement->encode != encode_json) {
+        run->json.length = 0;
+        PF_TRY(encode_json(cx, row, run->outcome->summary.column_count, &run->json));
+        encoded = (st_datum){run->json.data, run->json.length};
+    }
+    const uint64_t hash = pf_xxh64_of(encoded.bytes, encoded.length);
+    *digest = qy_describe(run->statement->compiled)->sorts ? ad_chain(*digest, hash) : *digest + hash;
+    return SLUICE_OK;
+}
+
 static sluice_status encode_row(ad_run *run, const qy_value *row, pf_buffer *buffer, sluice_error *err)
 {
     qy_context cx = {.arena = &run->arena, .graph = run->graph, .err = err};
     const size_t start = buffer->length;
     sluice_status status = run->statement->encode(&cx, row, run->outcome->summary.column_count, buffer);
+    if (status == SLUICE_OK && buffer == &run->outcome->rows)
+        status = digest_row(run, &cx, row, (st_datum){buffer->data + start, buffer->length - start});
     qy_context_free(&cx);
     pf_arena_reset(&run->arena);
     if (status != SLUICE_OK)
         buffer->length = start;
-    else if (buffer == &run->outcome->rows)
-        run->outcome->digest += pf_xxh64_of(buffer->data + start, buffer->length - start);
     return status;
 }
 
@@ -161,6 +175,7 @@ void ad_run_end(ad_run *run)
     qy_finish(run->run);
     run->run = NULL;
     pf_arena_free(&run->arena);
+    pf_buffer_free(&run->json);
 }
 
 sluice_status ad_execute(const ad_statement *statement, qy_graph *graph, ad_limits *limits, ad_outcome *outcome,

@@ -6,6 +6,7 @@
  *   commit.c       writes: the plan, and the write that runs it
  *   offer.c        one statement that commits by itself, perhaps through the commit queue
  *   effect.c       an effect as a mutation, a new schema and a read set
+ *   repeat.c       the outcome of statements that are already committed
  *   transaction.c  several statements in one commit
  */
 #ifndef ADAPTERS_QUERY_STATEMENT_H
@@ -24,7 +25,7 @@ typedef struct ad_limits {
 typedef struct ad_outcome { /* of one run of a statement; zeroed at first */
     co_query_summary summary;
     pf_buffer rows;
-    uint64_t digest; /* of the rows, in any order */
+    uint64_t digest; /* of held rows and the counts, in any format; of the rows' order only with ORDER BY */
     pf_arena arena;  /* warnings */
 } ad_outcome;
 
@@ -42,6 +43,7 @@ typedef struct ad_run { /* a statement that is running */
     qy_graph *graph;
     qy_run *run;
     pf_arena arena; /* of one row */
+    pf_buffer json; /* that row for the digest, if the statement has another format */
 } ad_run;
 
 struct co_query_result {
@@ -91,9 +93,13 @@ void ad_session_release(st_graph *handle);
 /* ---- commit.c ---- */
 
 typedef struct ad_writer {
-    /* Runs the statements on a writable graph over a base. */
-    sluice_status (*run)(void *context, qy_graph *graph, sluice_error *err);
+    /* Runs the statements on a writable graph over a base, and sets `digest`. */
+    sluice_status (*run)(struct ad_writer *writer, qy_graph *graph, const pf_id *seed, sluice_error *err);
     void *context;
+    /* Of a lone statement; 0 for a transaction: its clock, and a hash of its text and parameters. */
+    int64_t clock_us;
+    uint64_t content;
+    uint64_t digest; /* of the outcomes */
     ad_limits *limits;
     const co_commit_options *options;
     qy_effect effect;      /* the caller frees it */
@@ -108,8 +114,25 @@ sluice_status ad_commit(st_graph *handle, ad_writer *writer, co_request *request
                         co_receipt *ret_receipt, sluice_error *err);
 /* Replaces the writer's effect with that of a run on the base. */
 sluice_status ad_make_effect(ad_writer *writer, co_write *write, sluice_error *err);
+/* Gives the commit what repeat.c needs. It changes the commit's id, so it comes before anything is staged. */
+void ad_stamp_commit(ad_writer *writer, co_write *write);
 co_step_fn ad_query_plan; /* its context is an ad_writer */
-uint64_t ad_seed_of(const pf_id *operation, uint64_t statement);
+
+/* ---- repeat.c ---- */
+
+/* The origin of a write's hidden keys and random numbers. `content`: as in ad_writer. */
+pf_id ad_seed_of(st_graph *handle, uint64_t incarnation, const pf_id *operation, uint64_t content);
+uint64_t ad_chain(uint64_t digest, uint64_t next); /* a digest that depends on the order of its parts */
+void ad_checksum_put(pf_id *commit, uint64_t digest);
+bool ad_checksum_matches(const pf_id *commit, uint64_t digest);
+st_reach ad_place_before(const co_receipt *receipt);
+/* The clock of the lone statement that made this commit. NOT_FOUND if gc has removed its record. */
+sluice_status ad_clock_of(st_graph *handle, const co_receipt *receipt, int64_t *ret_clock_us, sluice_error *err);
+/* The place of the operation's commit, if it has one, whatever its request was. The handle may be read-only. */
+sluice_status ad_find_commit(st_graph *handle, uint64_t incarnation, const pf_id *operation, co_receipt *ret_receipt,
+                             sluice_error *err);
+/* Replaces the error by ALREADY_EXISTS, with `committed` true. */
+sluice_status ad_fail_rows_lost(const co_receipt *receipt, sluice_error *err);
 
 /* ---- offer.c ---- */
 
@@ -124,6 +147,8 @@ sluice_status ad_plan_effect(co_write *write, const qy_effect *effect, const co_
 
 /* ---- transaction.c ---- */
 
+/* Ends the transaction after any failure of a statement, and completes the error. */
+sluice_status ad_transaction_fail(co_transaction *transaction, sluice_status status, sluice_error *err);
 sluice_status ad_transaction_run(co_transaction *transaction, co_query_result *result, const char *text, size_t length,
                                  const co_query_options *options, sluice_error *err);
 

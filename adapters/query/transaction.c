@@ -1,11 +1,18 @@
 /*
  * Transactions (adapters/query/query.h): statements on one snapshot with one overlay, committed as one write.
  *
- * Nothing is locked or written before the commit. If the head has moved by then, the plan runs all statements again, the
+ * Nothing is written before the commit. If the head has moved by then, the plan runs all statements again, the
  * reading ones too, and requires the outcomes that the client has seen. So the commit is what the same client would have
  * made on the new base, and its read set is that of all its statements there.
+ *
+ * In the single and queued modes the first write takes admission, and moves the transaction to the head in the same way.
+ * The head then stays until the commit. A transaction that is rebuilt for each request can hold no lock.
+ *
+ * A retry, whose operation has a commit, reads the state before that commit (repeat.c), or the head if gc has expired it.
+ * Its own commit writes nothing, and succeeds only if the client has seen the rows that were committed.
  */
 #include "adapters/query/statement.h"
+#include "platform/bytes.h"
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -14,8 +21,13 @@ struct co_transaction {
     char *branch;
     uint64_t incarnation; /* of the branch; another one of its name is not the transaction's */
     pf_id operation;
-    bool operation_given, writes;
-    uint64_t plan_epoch; /* of one that is rebuilt for each request; else 0 */
+    pf_id seed;
+    bool operation_given, writes, returns_rows;
+    co_receipt earlier;     /* the commit that a retry found when it began */
+    bool expired;           /* the state before that commit */
+    uint64_t digest;        /* of all outcomes */
+    lk_lockfile *admission; /* NULL: not held */
+    uint64_t plan_epoch;    /* of one that is rebuilt for each request; else 0 */
     st_snapshot *snapshot;
     qy_graph *graph; /* NULL after a failure or the commit */
     PF_ARRAY(co_query_result *) results;
@@ -23,7 +35,7 @@ struct co_transaction {
     ad_limits limits; /* of the commit */
 };
 
-static void end(co_transaction *transaction)
+static void close_base(co_transaction *transaction)
 {
     qy_graph_close(transaction->graph);
     st_snapshot_close(transaction->snapshot);
@@ -31,11 +43,18 @@ static void end(co_transaction *transaction)
     transaction->snapshot = NULL;
 }
 
+void co_transaction_abort(co_transaction *transaction)
+{
+    close_base(transaction);
+    lk_lockfile_close(transaction->admission);
+    transaction->admission = NULL;
+}
+
 void co_transaction_close(co_transaction *transaction)
 {
     if (!transaction)
         return;
-    end(transaction);
+    co_transaction_abort(transaction);
     for (size_t i = 0; i < transaction->results.count; i++)
         co_query_close(transaction->results.items[i]);
     PF_ARRAY_FREE(&transaction->results);
@@ -44,16 +63,41 @@ void co_transaction_close(co_transaction *transaction)
     free(transaction);
 }
 
+/* Replaces the snapshot of the head if the transaction is a retry, or began at `at`. */
+static sluice_status choose_base(co_transaction *transaction, const char *at, sluice_error *err)
+{
+    st_graph *handle = transaction->handle;
+    st_snapshot *base = NULL;
+    if (transaction->operation_given)
+        PF_TRY(ad_find_commit(handle, transaction->incarnation, &transaction->operation, &transaction->earlier, err));
+    if (transaction->earlier.committed) {
+        const st_reach before = ad_place_before(&transaction->earlier);
+        const sluice_status status = st_snapshot_open_commit(handle, &before, &base, err);
+        transaction->expired = status == SLUICE_NOT_FOUND;
+        if (transaction->expired)
+            pf_error_clear(err);
+        else
+            PF_TRY(status);
+    } else if (at) {
+        PF_TRY(st_snapshot_open(handle, transaction->branch, at, &base, err));
+    }
+    if (base) {
+        st_snapshot_close(transaction->snapshot);
+        transaction->snapshot = base;
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status begin(co_transaction *transaction, const char *branch, const char *at, sluice_error *err)
 {
     if (branch && !(transaction->branch = strdup(branch)))
         return pf_fail_memory(err);
     ad_session_release(transaction->handle);
-    PF_TRY(st_snapshot_open(transaction->handle, branch, at, &transaction->snapshot, err));
+    PF_TRY(st_snapshot_open(transaction->handle, branch, NULL, &transaction->snapshot, err));
     transaction->incarnation = st_snapshot_view(transaction->snapshot)->incarnation;
-    if (at) /* the view may be of the branch that this one was created from */
-        PF_TRY(st_ref_read(transaction->handle, branch ? branch : ST_MAIN_BRANCH, &transaction->incarnation, err));
-    return qy_graph_open(transaction->snapshot, &transaction->operation, &transaction->graph, err);
+    transaction->seed = ad_seed_of(transaction->handle, transaction->incarnation, &transaction->operation, 0);
+    PF_TRY(choose_base(transaction, at, err));
+    return qy_graph_open(transaction->snapshot, &transaction->seed, &transaction->graph, err);
 }
 
 sluice_status co_transaction_begin(st_graph *graph, const char *branch, const pf_id *operation,
@@ -92,24 +136,6 @@ static sluice_status check_active(const co_transaction *transaction, sluice_erro
     pf_fail(err, SLUICE_USAGE, "the transaction has ended: it was committed, or a statement in it failed");
     pf_hint(err, "begin a new one");
     return SLUICE_USAGE;
-}
-
-sluice_status ad_transaction_run(co_transaction *transaction, co_query_result *result, const char *text, size_t length,
-                                 const co_query_options *options, sluice_error *err)
-{
-    sluice_status status;
-    PF_TRY(check_active(transaction, err));
-    result->statement.options.seed = ad_seed_of(&transaction->operation, transaction->results.count);
-    result->statement.options.plan_epoch = transaction->plan_epoch;
-    PF_GOTO(status, failed, ad_execute(&result->statement, transaction->graph, &result->limits, &result->outcome, err));
-    PF_GOTO(status, failed, ad_request_add(&transaction->request, text, length, options, err));
-    PF_GOTO(status, failed, PF_ARRAY_PUSH(&transaction->results, err, result));
-    result->shares++;
-    transaction->writes = transaction->writes || result->outcome.summary.writes;
-    return SLUICE_OK;
-failed:
-    end(transaction);
-    return status;
 }
 
 static sluice_status fail_changed(const char *cause, size_t statement, sluice_error *err)
@@ -151,42 +177,6 @@ sluice_status co_transaction_explain_loss(st_graph *graph, const char *branch, c
                : SLUICE_NOT_FOUND;
 }
 
-/* The clock, the digest of the outcome and the branch's incarnation, each as 16 hexadecimal digits. */
-void co_query_mark(const co_transaction *transaction, const co_query_result *result, char ret_mark[CO_MARK_BYTES])
-{
-    const ad_outcome *outcome = &result->outcome;
-    (void)snprintf(
-        ret_mark, CO_MARK_BYTES, "%016" PRIx64 "%016" PRIx64 "%016" PRIx64, (uint64_t)result->statement.options.now_ns,
-        outcome->digest + pf_xxh64_of(&outcome->summary.changes, sizeof(qy_changes)), transaction->incarnation);
-}
-
-static sluice_status replay(co_transaction *transaction, co_query_result *result, const char *text, const char *mark,
-                            const co_query_options *options, sluice_error *err)
-{
-    char clock[17] = "", again[CO_MARK_BYTES];
-    PF_TRY(check_mark(mark, transaction->incarnation, err));
-    PF_TRY(ad_statement_make(result->handle, text, strlen(text), options, &result->statement, err));
-    result->statement.options.now_ns = (int64_t)strtoull(memcpy(clock, mark, 16), NULL, 16);
-    PF_TRY(ad_transaction_run(transaction, result, text, strlen(text), options, err));
-    pf_buffer_free(&result->outcome.rows);
-    co_query_mark(transaction, result, again);
-    return strcmp(again, mark) == 0 ? SLUICE_OK : fail_changed("running it again", transaction->results.count, err);
-}
-
-sluice_status co_transaction_replay(co_transaction *transaction, const char *text, const char *mark,
-                                    const co_query_options *options, sluice_error *err)
-{
-    co_query_result *result;
-    PF_TRY(PF_NEW(result, 1, err));
-    result->handle = transaction->handle;
-    result->limits = (ad_limits){.deadline = transaction->limits.deadline, .watch = options->watch};
-    sluice_status status = replay(transaction, result, text, mark, options, err);
-    co_query_close(result);
-    if (status != SLUICE_OK)
-        end(transaction);
-    return status;
-}
-
 /* Did the statement fail because of the rows that it met? */
 static bool depends_on_rows(sluice_status status)
 {
@@ -195,16 +185,13 @@ static bool depends_on_rows(sluice_status status)
            status == SLUICE_CONSTRAINT_ENDPOINT;
 }
 
-static sluice_status run_again(void *context, qy_graph *graph, sluice_error *err)
+static sluice_status run_again(const co_transaction *transaction, qy_graph *graph, ad_limits *limits, sluice_error *err)
 {
-    co_transaction *transaction = context;
-    PF_TRY(check_branch(transaction->incarnation, qy_graph_view(graph)->incarnation, err));
     for (size_t i = 0; i < transaction->results.count; i++) {
         const co_query_result *first = transaction->results.items[i];
         ad_outcome again = {0};
-        sluice_status status = ad_execute(&first->statement, graph, &transaction->limits, &again, err);
-        const bool same = again.digest == first->outcome.digest &&
-                          memcmp(&again.summary.changes, &first->outcome.summary.changes, sizeof(qy_changes)) == 0;
+        sluice_status status = ad_execute(&first->statement, graph, limits, &again, err);
+        const bool same = again.digest == first->outcome.digest;
         ad_outcome_free(&again);
         if (status == SLUICE_OK && same)
             continue;
@@ -216,22 +203,158 @@ static sluice_status run_again(void *context, qy_graph *graph, sluice_error *err
     return SLUICE_OK;
 }
 
+/* ---- statements ---- */
+
+/* Before the first write. The wait may have been for a concurrent attempt at the same operation. */
+static sluice_status admit(co_transaction *transaction, ad_limits *limits, wk_executor *executor, sluice_error *err)
+{
+    st_graph *handle = transaction->handle;
+    if (st_graph_mode(handle) == ST_MODE_OPTIMISTIC || transaction->plan_epoch || transaction->earlier.committed)
+        return SLUICE_OK;
+    const co_request request = {
+        .branch = transaction->branch, .operation = transaction->operation, .admit_by = limits->deadline};
+    const pf_sha256 before = qy_graph_view(transaction->graph)->digest;
+    st_snapshot *head = NULL;
+    PF_TRY(co_admission_take(handle, &request, executor ? executor : &(wk_executor){0}, &transaction->admission, err));
+    PF_TRY(st_snapshot_open(handle, transaction->branch, NULL, &head, err));
+    if (pf_sha256_equal(&st_snapshot_view(head)->digest, &before)) {
+        st_snapshot_close(head);
+        return SLUICE_OK;
+    }
+    close_base(transaction);
+    transaction->snapshot = head;
+    PF_TRY(check_branch(transaction->incarnation, st_snapshot_view(head)->incarnation, err));
+    PF_TRY(choose_base(transaction, NULL, err));
+    PF_TRY(qy_graph_open(transaction->snapshot, &transaction->seed, &transaction->graph, err));
+    return run_again(transaction, transaction->graph, limits, err);
+}
+
+static sluice_status record(co_transaction *transaction, co_query_result *result, const char *text, size_t length,
+                            const co_query_options *options, sluice_error *err)
+{
+    const qy_description *description = qy_describe(result->statement.compiled);
+    PF_TRY(ad_request_add(&transaction->request, text, length, options, err));
+    PF_TRY(PF_ARRAY_PUSH(&transaction->results, err, result));
+    result->shares++;
+    transaction->writes |= description->writes;
+    transaction->returns_rows |= description->column_count > 0;
+    /* A transaction of one statement is the same request as that statement alone, so it has the same digest. */
+    transaction->digest = result->outcome.digest + (transaction->digest ? ad_chain(transaction->digest, 0) : 0);
+    return SLUICE_OK;
+}
+
+sluice_status ad_transaction_run(co_transaction *transaction, co_query_result *result, const char *text, size_t length,
+                                 const co_query_options *options, sluice_error *err)
+{
+    PF_TRY(check_active(transaction, err));
+    if (qy_describe(result->statement.compiled)->writes && !transaction->writes)
+        PF_TRY(admit(transaction, &result->limits, options->commit.executor, err));
+    result->statement.options.seed = ad_chain(pf_get_u64(transaction->seed.bytes), transaction->results.count);
+    result->statement.options.plan_epoch = transaction->plan_epoch;
+    PF_TRY(ad_execute(&result->statement, transaction->graph, &result->limits, &result->outcome, err));
+    return record(transaction, result, text, length, options, err);
+}
+
+sluice_status ad_transaction_fail(co_transaction *transaction, sluice_status status, sluice_error *err)
+{
+    co_transaction_abort(transaction);
+    if (transaction->expired) /* it may have failed on its own committed writes */
+        return ad_fail_rows_lost(&transaction->earlier, err);
+    if (transaction->earlier.committed && err) { /* by this request or another: it is incomplete */
+        err->committed = err->acknowledged = SLUICE_UNKNOWN;
+        pf_id_text(&transaction->operation, err->operation_id);
+    }
+    return status;
+}
+
+/* The clock, the digest of the outcome and the branch's incarnation, each as 16 hexadecimal digits. */
+void co_query_mark(const co_transaction *transaction, const co_query_result *result, char ret_mark[CO_MARK_BYTES])
+{
+    (void)snprintf(ret_mark, CO_MARK_BYTES, "%016" PRIx64 "%016" PRIx64 "%016" PRIx64,
+                   (uint64_t)result->statement.options.now_ns, result->outcome.digest, transaction->incarnation);
+}
+
+static sluice_status replay(co_transaction *transaction, co_query_result *result, const char *text, const char *mark,
+                            bool commits, const co_query_options *options, sluice_error *err)
+{
+    char digits[17] = "";
+    PF_TRY(check_mark(mark, transaction->incarnation, err));
+    PF_TRY(ad_statement_make(result->handle, text, strlen(text), options, &result->statement, err));
+    result->statement.options.now_ns = (int64_t)strtoull(memcpy(digits, mark, 16), NULL, 16);
+    const uint64_t digest = strtoull(memcpy(digits, mark + 16, 16), NULL, 16);
+    if (commits && transaction->earlier.committed) { /* a repeated COMMIT needs no state, which gc may have expired */
+        result->outcome.digest = digest;
+        return record(transaction, result, text, strlen(text), options, err);
+    }
+    PF_TRY(ad_transaction_run(transaction, result, text, strlen(text), options, err));
+    pf_buffer_free(&result->outcome.rows);
+    return result->outcome.digest == digest ? SLUICE_OK
+                                            : fail_changed("running it again", transaction->results.count, err);
+}
+
+sluice_status co_transaction_replay(co_transaction *transaction, const char *text, const char *mark, bool commits,
+                                    const co_query_options *options, sluice_error *err)
+{
+    co_query_result *result;
+    PF_TRY(PF_NEW(result, 1, err));
+    result->handle = transaction->handle;
+    result->limits = (ad_limits){.deadline = transaction->limits.deadline, .watch = options->watch};
+    sluice_status status = replay(transaction, result, text, mark, commits, options, err);
+    co_query_close(result);
+    return status == SLUICE_OK ? SLUICE_OK : ad_transaction_fail(transaction, status, err);
+}
+
+/* ---- the commit ---- */
+
+static sluice_status run_on_base(ad_writer *writer, qy_graph *graph, const pf_id *seed, sluice_error *err)
+{
+    const co_transaction *transaction = writer->context;
+    (void)seed; /* the statements have theirs */
+    PF_TRY(check_branch(transaction->incarnation, qy_graph_view(graph)->incarnation, err));
+    if (transaction->earlier.committed) /* its receipt has expired since the transaction began */
+        return pf_fail(err, SLUICE_IDEMPOTENCY_CONFLICT, "this operation id has been used");
+    return run_again(transaction, graph, writer->limits, err);
+}
+
+static sluice_status commit(co_transaction *transaction, ad_writer *writer, co_receipt *receipt, sluice_error *err)
+{
+    co_request request = {.branch = transaction->branch,
+                          .operation = transaction->operation,
+                          .operation_given = transaction->operation_given,
+                          .admitted = transaction->admission != NULL};
+    const bool is_retry = transaction->earlier.committed;
+    *receipt = (co_receipt){.operation = transaction->operation, .acknowledged = true};
+    if (!transaction->writes && (!is_retry || transaction->expired)) /* it has only read, and not an old state */
+        return SLUICE_OK;
+    if (!is_retry) {
+        writer->effect_base = qy_graph_view(transaction->graph)->digest;
+        qy_graph_begin(transaction->graph, (st_watch){0});
+        PF_TRY(qy_graph_effect(transaction->graph, &writer->effect, err));
+    }
+    close_base(transaction);
+    const sluice_status status =
+        ad_commit(transaction->handle, writer, &request,
+                  (st_datum){transaction->request.data, transaction->request.length}, receipt, err);
+    /* Other rows may have led the client to other statements. */
+    if (status == SLUICE_IDEMPOTENCY_CONFLICT && transaction->expired && transaction->returns_rows)
+        return ad_fail_rows_lost(&transaction->earlier, err);
+    PF_TRY(status);
+    if (receipt->repeated && transaction->returns_rows && !ad_checksum_matches(&receipt->commit, transaction->digest))
+        return ad_fail_rows_lost(receipt, err);
+    return SLUICE_OK;
+}
+
 sluice_status co_transaction_commit(co_transaction *transaction, const co_commit_options *options,
                                     co_receipt *ret_receipt, sluice_error *err)
 {
-    ad_writer writer = {.run = run_again, .context = transaction, .limits = &transaction->limits, .options = options};
-    co_request request = {.branch = transaction->branch,
-                          .operation = transaction->operation,
-                          .operation_given = transaction->operation_given};
+    ad_writer writer = {.run = run_on_base,
+                        .context = transaction,
+                        .digest = transaction->digest,
+                        .limits = &transaction->limits,
+                        .options = options};
     PF_TRY(check_active(transaction, err));
-    *ret_receipt = (co_receipt){.operation = transaction->operation, .acknowledged = true};
-    writer.effect_base = qy_graph_view(transaction->graph)->digest;
-    qy_graph_begin(transaction->graph, (st_watch){0});
-    sluice_status status = qy_graph_effect(transaction->graph, &writer.effect, err);
-    end(transaction);
-    if (status == SLUICE_OK && transaction->writes)
-        status = ad_commit(transaction->handle, &writer, &request,
-                           (st_datum){transaction->request.data, transaction->request.length}, ret_receipt, err);
+    const sluice_status status = commit(transaction, &writer, ret_receipt, err);
+    co_transaction_abort(transaction);
     qy_effect_free(&writer.effect);
     return status;
 }

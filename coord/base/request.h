@@ -4,6 +4,7 @@
 #ifndef COORD_BASE_REQUEST_H
 #define COORD_BASE_REQUEST_H
 
+#include "platform/clock.h"
 #include "platform/digest.h"
 #include "platform/fail.h"
 #include "platform/ids.h"
@@ -29,6 +30,11 @@ typedef struct co_request {
     const char *text;     /* the entire input, if another process may plan it (co_adapter.plan_text); else NULL */
     size_t text_length;
     bool unqueued; /* has a text and may speculate, but is too slow for a leader of the commit queue to plan */
+    /* For a caller that will read the state before its commit. If another process may plan the request, this receives a pin
+     * on that history, which the caller closes. May be NULL. */
+    struct st_snapshot **history;
+    pf_deadline admit_by; /* ends the wait in the queued mode; zero: after wait_ms if that is set, else never */
+    bool admitted;        /* the caller holds the branch's admission (co_admission_take) */
 } co_request;
 
 #define CO_NOTE_MAX 124u

@@ -57,6 +57,8 @@ static sluice_status post(co_run *run, co_combiner *combiner, sluice_error *err)
     memset(offer, 0, offsetof(co_queue_offer, text));
     PF_TRY(pf_volume_check_identity(run->volume, err));
     PF_TRY(st_log_read_watermark(run->log, &offer->since, err));
+    if (request->history && !*request->history)
+        PF_TRY(st_snapshot_pin(run->write.graph, run->incarnation, offer->since, request->history, err));
     offer->operation = request->operation;
     offer->operation_given = request->operation_given;
     offer->epoch = run->write.executor->epoch;

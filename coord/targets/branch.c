@@ -7,12 +7,18 @@
  *   the turn    A write holds it from its second conflict on, and one that `reruns` from its first. New writes wait until
  *               it is free, so that those which have lost go first, one at a time.
  *   admission   A write that still loses takes it exclusively, which stops all other writers for one pass.
+ *
+ * In the single and queued modes a transaction keeps admission between calls. It then also locks a byte that stands for
+ * its thread. A queued write of that thread without a deadline would wait for ever, so it goes on without admission, and
+ * arbitration decides as in the optimistic mode.
  */
 #include "coord/base/kept_files.h"
 #include "coord/stages/outcome.h"
 #include "coord/targets/targets.h"
+#include "locks/held.h"
 #include "locks/line.h"
 #include "platform/join.h"
+#include "platform/process/process.h"
 
 #define BYTE_TURN LK_FOLDER /* the compaction lock of no table: after those of tables in the lock order */
 #define TURN_MS   2000
@@ -108,6 +114,43 @@ static sluice_status check_run(void *context, sluice_error *err)
     return co_run_check(context, err);
 }
 
+/* Random, because process ids repeat among containers. 0: this thread has never kept admission. */
+static _Thread_local uint64_t thread_token;
+
+static uint64_t thread_byte(void)
+{
+    return LK_THREADS + (thread_token + (uint64_t)pf_pid()) % LK_THREAD_BYTES; /* a fork inherits the token */
+}
+
+sluice_status co_admission_detach(co_run *run, lk_lockfile **ret_admission, sluice_error *err)
+{
+    if (!thread_token)
+        thread_token = pf_random_u64() | 1;
+    PF_TRY(lk_take(run->locks, thread_byte(), PF_LOCK_EXCLUSIVE, PF_AT_ONCE, err));
+    lk_set_aside(run->locks);
+    *ret_admission = run->locks;
+    run->locks = NULL;
+    return SLUICE_OK;
+}
+
+static sluice_status wait_in_line(co_run *run, sluice_error *err)
+{
+    pf_deadline deadline = run->request.admit_by;
+    bool must_wait = true;
+    if (deadline.monotonic_ns == 0)
+        deadline = run->request.wait_ms ? co_run_deadline(run) : PF_FOREVER;
+    if (thread_token && deadline.monotonic_ns == PF_FOREVER.monotonic_ns)
+        PF_TRY(lk_is_free(run->locks, thread_byte(), 1, &must_wait, err));
+    if (!must_wait)
+        return SLUICE_OK;
+    PF_ERROR(busy); /* each slice of the wait fills it */
+    const sluice_status status = lk_line_take(run->locks, LK_BYTE_ADMISSION, deadline, check_run, run, &busy);
+    run->admitted = status == SLUICE_OK;
+    if (status != SLUICE_OK && err)
+        *err = busy;
+    return status;
+}
+
 /* Optimistic writers share the admission lock. Single and queued ones take it exclusively, queued ones in order. */
 static sluice_status admit(co_run *run, sluice_error *err)
 {
@@ -122,13 +165,13 @@ static sluice_status admit(co_run *run, sluice_error *err)
                                      wait_ms < ADMISSION_MOST_MS ? wait_ms : ADMISSION_MOST_MS);
     }
     run->starves = false;
-    if (run->admitted)
+    if (run->admitted || run->request.admitted)
         return SLUICE_OK;
+    if (mode == ST_MODE_QUEUED)
+        return wait_in_line(run, err);
     pf_lock_mode lock = mode == ST_MODE_OPTIMISTIC ? PF_LOCK_SHARED : PF_LOCK_EXCLUSIVE;
     pf_deadline deadline = mode == ST_MODE_SINGLE ? PF_AT_ONCE : co_run_deadline(run);
-    sluice_status status = mode == ST_MODE_QUEUED
-                               ? lk_line_take(run->locks, LK_BYTE_ADMISSION, deadline, check_run, run, &busy)
-                               : lk_take(run->locks, LK_BYTE_ADMISSION, lock, deadline, &busy);
+    sluice_status status = lk_take(run->locks, LK_BYTE_ADMISSION, lock, deadline, &busy);
     run->admitted = status == SLUICE_OK;
     if (status == SLUICE_LIVE_WRITER_CONTENTION && mode == ST_MODE_SINGLE)
         return pf_fail(err, SLUICE_WRITER_BUSY, "another writer is active on this branch");

@@ -10,6 +10,9 @@ extern const co_target co_existing_branch;            /* branch.c */
 extern const co_target co_new_branch;                 /* new_branch.c */
 co_target co_in_object_store(const co_target *inner); /* object_store.c */
 
+/* branch.c: moves the admission of a run to its caller's thread, with the run's lock file. */
+sluice_status co_admission_detach(co_run *run, lk_lockfile **ret_admission, sluice_error *err);
+
 /* targets.c */
 co_target co_target_for(st_graph *graph, const co_request *request);
 

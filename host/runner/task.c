@@ -43,6 +43,7 @@ static void apply_task(const co_host_task *task, op_call *call)
     call->executor = task->executor;
     call->stopped_seconds = task->stopped_seconds;
     call->owns_process = call->hosted = true;
+    call->rerun = task->attempt > 1;
     if (call->op == &op_mutate_def && text && text->kind == ST_NODE_STRING)
         op_set_content(call, text->text, text->length);
     if (has_field(call, "op-id") && !op_given(call, "op-id"))

@@ -46,8 +46,9 @@ sluice_status sluice_result_read(sluice_result *result, const char **ret_lines, 
 void sluice_result_receipt(const sluice_result *result, sluice_receipt *ret_receipt);
 void sluice_result_close(sluice_result *result); /* at any time; NULL allowed */
 
-/* Starts a transaction at the head of a branch (NULL: main). Its statements see that state and their own writes. It
- * blocks nobody. `operation` is as in sluice_write_options. After a statement has failed, it can only be closed. */
+/* Starts a transaction at the head of a branch (NULL: main). Its statements see that state and their own writes. In
+ * the single and queued modes it is the branch's one writer from its first write on; otherwise it blocks nobody.
+ * `operation` is as in sluice_write_options. After a statement has failed for any reason, it can only be closed. */
 sluice_status sluice_transaction_begin(sluice_graph *graph, const char *branch, const char *operation,
                                        sluice_transaction **ret_transaction, sluice_error *err);
 /* Commits its writes as one commit; `branch` and `operation` of the options are ignored. WRITE_CONFLICT if a concurrent

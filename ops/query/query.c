@@ -94,7 +94,7 @@ static sluice_status run_query(op_call *call, sluice_error *err)
 {
     const uint64_t format = call->detail || op_given(call, "format") ? op_number(call, "format") : OP_FORMAT_JSONL;
     const uint64_t most = call->hosted ? HOSTED_SECONDS : SECONDS_MAX;
-    const uint64_t seconds = op_given(call, "timeout") ? op_number(call, "timeout") : most;
+    const uint64_t seconds = op_given(call, "timeout") ? op_number(call, "timeout") : call->hosted ? most : 0;
     op_statement statement = {.encode = format == TYPED ? NULL : op_query_encoder(format),
                               .timeout_ms = (int64_t)(seconds < most ? seconds : most) * 1000};
     pf_buffer storage = {0};

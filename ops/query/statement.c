@@ -186,6 +186,7 @@ static co_commit_options commit_options(op_call *call, wk_executor *executor)
                                .operation = op_arg(call, "op-id")->id,
                                .if_head = op_arg(call, "if-head")->id,
                                .dry_run = op_given(call, "dry-run"),
+                               .rerun = call->rerun,
                                .message = op_text(call, "message"),
                                .actor = call->actor,
                                .executor = executor};
@@ -272,6 +273,11 @@ sluice_status op_transaction_commit(op_call *call, co_transaction *transaction, 
     return co_transaction_commit(transaction, &options, &call->receipt, err);
 }
 
+void op_transaction_abort(co_transaction *transaction)
+{
+    co_transaction_abort(transaction);
+}
+
 void op_transaction_close(co_transaction *transaction)
 {
     co_transaction_close(transaction);
@@ -322,9 +328,9 @@ static sluice_status replay(op_call *call, const st_node *record, const st_node 
     if (is_commit(call) && !pf_id_equal(&operation, &op_arg(call, "op-id")->id))
         return pf_fail(err, SLUICE_USAGE, "COMMIT needs the transaction's operation id as its own");
     PF_TRY(op_open(call, call->op->traits & OP_WRITES ? PF_WRITE : PF_READ, err));
-    const sluice_status status =
-        co_transaction_begin_at(call->graph, op_text(call, "branch"), at, &operation,
-                                pf_deadline_in_ms(statement->timeout_ms), &statement->transaction, err);
+    const sluice_status status = co_transaction_begin_at(
+        call->graph, op_text(call, "branch"), at, &operation,
+        statement->timeout_ms ? pf_deadline_in_ms(statement->timeout_ms) : PF_FOREVER, &statement->transaction, err);
     const char *first_mark = op_member_text(earlier->first, "mark");
     PF_TRY(status == SLUICE_NOT_FOUND && first_mark
                ? co_transaction_explain_loss(call->graph, op_text(call, "branch"), first_mark, err)
@@ -336,7 +342,7 @@ static sluice_status replay(op_call *call, const st_node *record, const st_node 
         const char *text = op_member_text(one, "query"), *mark = op_member_text(one, "mark");
         options.parameters = op_member_text(one, "params");
         options.parameters_length = options.parameters ? strlen(options.parameters) : 0;
-        PF_TRY(text && mark ? co_transaction_replay(statement->transaction, text, mark, &options, err)
+        PF_TRY(text && mark ? co_transaction_replay(statement->transaction, text, mark, is_commit(call), &options, err)
                             : refuse_record(err));
     }
     return SLUICE_OK;

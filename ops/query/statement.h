@@ -60,6 +60,7 @@ sluice_status op_query_print(op_call *call, op_statement *statement, uint64_t fo
 /* Transactions on call->graph, by the fields "branch" and "op-id", and "message", "if-head" and "dry-run". */
 sluice_status op_transaction_begin(op_call *call, co_transaction **ret_transaction, sluice_error *err);
 sluice_status op_transaction_commit(op_call *call, co_transaction *transaction, sluice_error *err);
+void op_transaction_abort(co_transaction *transaction);
 void op_transaction_close(co_transaction *transaction);
 /* Rebuilds the transaction of the field "transaction" for op_statement_start; `timeout_ms` must be set. If the text is
  * COMMIT, it commits instead, prints the receipt and sets statement->done. */

@@ -16,7 +16,7 @@ from ._cancel import requested
 from ._library import ffi, lib, string
 from ._values import from_microseconds
 from .elements import parameters_text
-from .errors import from_c
+from .errors import from_c, refusal
 from .result import Result
 from .results import Receipt
 
@@ -50,13 +50,12 @@ class Session:
         self.graph = None
 
     def options(self, kept: list[Any], *, at: str | None = None, memory: int | str | None = None,
-                timeout: float | None = None, dry_run: bool = False, transaction: Any = ffi.NULL,
-                **texts: str | None) -> Any:
+                timeout: float | None = None, dry_run: bool = False, **texts: str | None) -> Any:
         """sluice_query_options, whose strings live as long as `kept`."""
         if timeout is not None and not 0 < timeout < 2**32:
             raise ValueError("timeout is a positive number of seconds")
         options = ffi.new("sluice_query_options *", {
-            "size": ffi.sizeof("sluice_query_options"), "transaction": transaction,
+            "size": ffi.sizeof("sluice_query_options"),
             "memory": 0 if memory is None else _bytes_of(memory),
             "timeout_ms": max(round(timeout * 1000), 1) if timeout else 0,
             "write": {"actor": self._actor, "dry_run": bool(dry_run), "cancelled": self._poll}})
@@ -160,27 +159,39 @@ class Transaction:
         except BaseException:
             sessions.put(self._session)
             raise
-        self._open = True
+        self._open, self._failed = True, False
         self.receipt: Receipt | None = None
+
+    def _check_active(self) -> None:
+        if not self._open:
+            raise ValueError("the transaction is closed")
+        if self._failed:
+            raise refusal("USAGE", "the transaction has ended: a statement in it failed", "begin a new one")
 
     def query(self, text: str, parameters: Mapping[str, Any] | None = None, *, memory: int | str | None = None,
               timeout: float | None = None) -> Result:
         """Runs a statement, which sees the earlier ones' writes. If it fails, the transaction can only roll back."""
+        self._check_active()
         transaction = self._handle.pointer()
         try:
-            options = self._session.options([], memory=memory, timeout=timeout, transaction=transaction)
+            options = self._session.options([], memory=memory, timeout=timeout)
+            options.transaction = transaction
             result = self._session.run(text, parameters, options, None)
             result.all()  # so that it outlives this use of the session
             return result
+        except BaseException:  # also one that the library has not seen, such as a parameter's TypeError
+            self._failed = True
+            self._handle.close()
+            raise
         finally:
             del transaction  # a traceback would keep it open
 
     def commit(self) -> Receipt:
         """Commits the writes as one commit. After WRITE_CONFLICT, run the whole transaction again."""
         kept: list[Any] = []
-        self._handle.pointer()
         done = ffi.new("sluice_receipt *")
         try:
+            self._check_active()
             options = self._session.options(kept, **self._commit)
             try:
                 Call().run(lib.sluice_transaction_commit, self._handle, ffi.addressof(options, "write"), done)

@@ -217,7 +217,10 @@ class Graph:
 
     def transaction(self, *, branch: str | None = None, message: str | None = None, actor: str | None = None,
                     operation: str | None = None) -> Transaction:
-        """Starts a transaction, whose statements commit together. It blocks nobody meanwhile."""
+        """Starts a transaction, whose statements commit together.
+
+        In the single and queued modes it is the branch's one writer from its first write on.
+        """
         return Transaction(self._sessions, branch, operation, message=message, actor=actor)
 
     # ---- reading ----

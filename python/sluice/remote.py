@@ -269,17 +269,15 @@ class RemoteTransaction(Transaction):
         self.receipt = None
 
     def _request(self, text: str, parameters: Mapping[str, Any] | None, **fields: Any) -> Operation:
-        if not self._open or self._host.closed:
-            raise ValueError("the transaction is closed")
-        if self._failed:
-            raise refusal("USAGE", "the transaction has ended: a statement in it failed", "begin a new one")
+        self._open = self._open and not self._host.closed
+        self._check_active()
+        self._failed = True  # until the request has succeeded
         record = json.dumps(self._record, ensure_ascii=False)
         return Operation("query", query_request(text, parameters, branch=self._branch, transaction=record, **fields))
 
     def query(self, text: str, parameters: Mapping[str, Any] | None = None, *, memory: int | str | None = None,
               timeout: float | None = None) -> Result:
         operation = self._request(text, parameters, memory=memory, timeout=timeout)
-        self._failed = True
         result = from_pieces(self._host.stream(operation))
         summary = result._summarized()
         self._record["statements"].append(

@@ -287,6 +287,24 @@ done:
     return status;
 }
 
+sluice_status st_snapshot_pin(st_graph *graph, uint64_t incarnation, uint64_t generation, st_snapshot **ret_snapshot,
+                              sluice_error *err)
+{
+    st_snapshot *snapshot = calloc(1, sizeof *snapshot);
+    bool late = false;
+    if (!snapshot)
+        return pf_fail_memory(err);
+    snapshot->graph = graph;
+    sluice_status status = pin(snapshot, incarnation, generation, &late, err);
+    if (status == SLUICE_OK && late)
+        status = st_fail_collected(incarnation, generation, err);
+    if (status == SLUICE_OK)
+        *ret_snapshot = snapshot;
+    else
+        st_snapshot_close(snapshot);
+    return status;
+}
+
 void st_snapshot_suspend(st_snapshot *snapshot)
 {
     if (snapshot->pins)

@@ -34,6 +34,9 @@ bool st_snapshot_open_kept(st_graph *graph, st_log *log, st_snapshot **ret_snaps
 /* Pins a commit by its place, also of a branch that has no name any more. NOT_FOUND: collected. */
 sluice_status st_snapshot_open_commit(st_graph *graph, const st_reach *place, st_snapshot **ret_snapshot,
                                       sluice_error *err);
+/* Only keeps a recent generation and all later ones from gc. It reads nothing, and can only be closed. */
+sluice_status st_snapshot_pin(st_graph *graph, uint64_t incarnation, uint64_t generation, st_snapshot **ret_snapshot,
+                              sluice_error *err);
 void st_snapshot_close(st_snapshot *snapshot); /* NULL allowed */
 /* Releases the pin and keeps what was opened. Afterwards the snapshot may only be resumed or closed. */
 void st_snapshot_suspend(st_snapshot *snapshot);

@@ -176,7 +176,7 @@ static void an_operation_id_commits_once(void **state)
     scene at = begin(OPEN_SCHEMA, NULL);
     co_query_options options = {.parameters = "{\"x\":1}", .parameters_length = 7, .commit.operation = pf_id_new()};
     const answer first = expect_rows(at.graph, "CREATE (n {x: $x}) RETURN n.x", &options, "[1]");
-    const answer again = expect_rows(at.other, "CREATE (n {x: $x}) RETURN n.x", &options, "");
+    const answer again = expect_rows(at.other, "CREATE (n {x: $x}) RETURN n.x", &options, "[1]");
     assert_true(again.receipt.repeated && pf_id_equal(&again.receipt.commit, &first.receipt.commit));
     assert_int_equal(attempt_statement(at.graph, "CREATE (n {x: $x})", &options).status, SLUICE_IDEMPOTENCY_CONFLICT);
     options.parameters = "{\"x\":2}";
@@ -266,6 +266,9 @@ static void a_failed_or_abandoned_transaction_writes_nothing(void **state)
     co_transaction_close(in.transaction);
     ASSERT_OK(co_transaction_begin(at.graph, NULL, NULL, &in.transaction, &err));
     assert_int_equal(attempt_statement(at.graph, "CRATE", &in).status, SLUICE_INPUT_SYNTAX);
+    assert_int_equal(attempt_statement(at.graph, "CREATE (:A)", &in).status, SLUICE_USAGE);
+    co_transaction_close(in.transaction);
+    ASSERT_OK(co_transaction_begin(at.graph, NULL, NULL, &in.transaction, &err));
     (void)expect_rows(at.graph, "CREATE (:A)", &in, "");
     assert_int_equal(attempt_statement(at.graph, "CREATE (:B {x: {}})", &in).status, SLUICE_CONSTRAINT_TYPE);
     ASSERT_FAILS(SLUICE_USAGE, co_transaction_commit(in.transaction, &(co_commit_options){0}, &receipt, &err));

@@ -1,0 +1,94 @@
+/*
+ * Reproducing the outcome of statements that are already committed (adapters/query/statement.h).
+ *
+ * A commit does not store rows. Its statements run again on the state before it: nothing that they read had changed by
+ * then. Their hidden keys and random numbers follow from a seed, and a lone statement's clock is its commit's minted time.
+ *
+ * That run can still differ: by another query plan, the clocks of a transaction, or a commit of an older release. So the
+ * last bytes of the commit's id are a checksum of the outcome, and rows count as the commit's only if they match it.
+ */
+#include "adapters/query/statement.h"
+#include "platform/bytes.h"
+
+#define CHECKSUM_AT 12u /* leaves 42 random bits for each millisecond */
+
+pf_id ad_seed_of(st_graph *handle, uint64_t incarnation, const pf_id *operation, uint64_t content)
+{
+    pf_id parts[3] = {*st_graph_id(handle), *operation}, seed;
+    pf_put_u64(parts[2].bytes, incarnation);
+    pf_put_u64(parts[2].bytes + 8, content);
+    const pf_xxh128 hash = pf_xxh128_of(parts, sizeof parts);
+    memcpy(&seed, &hash, sizeof seed);
+    return seed;
+}
+
+uint64_t ad_chain(uint64_t digest, uint64_t next)
+{
+    const uint64_t words[2] = {digest, next};
+    return pf_xxh64_of(words, sizeof words);
+}
+
+void ad_checksum_put(pf_id *commit, uint64_t digest)
+{
+    pf_put_u32(commit->bytes + CHECKSUM_AT, (uint32_t)digest);
+}
+
+bool ad_checksum_matches(const pf_id *commit, uint64_t digest)
+{
+    return pf_get_u32(commit->bytes + CHECKSUM_AT) == (uint32_t)digest;
+}
+
+st_reach ad_place_before(const co_receipt *receipt)
+{
+    return receipt->index > 0 ? (st_reach){receipt->incarnation, receipt->generation, receipt->index - 1}
+                              : (st_reach){receipt->incarnation, receipt->generation - 1, ST_INDEX_LAST};
+}
+
+sluice_status ad_clock_of(st_graph *handle, const co_receipt *receipt, int64_t *ret_clock_us, sluice_error *err)
+{
+    st_log *log = NULL;
+    st_record record = {0};
+    st_generation generation = {0};
+    sluice_status status;
+    PF_TRY(st_graph_log(handle, receipt->incarnation, &log, err));
+    PF_GOTO(status, done, st_log_read_lineage(log, receipt->generation, &record, err));
+    PF_GOTO(status, done, st_generation_decode(&record, &generation, err));
+    if (receipt->index < generation.commit_count)
+        *ret_clock_us = generation.commits[receipt->index].minted_us;
+    else
+        status = pf_fail(err, SLUICE_CORRUPT, "a receipt names a commit that its generation does not have");
+done:
+    st_generation_free(&generation);
+    st_record_free(&record);
+    return status;
+}
+
+sluice_status ad_find_commit(st_graph *handle, uint64_t incarnation, const pf_id *operation, co_receipt *ret_receipt,
+                             sluice_error *err)
+{
+    st_log *log = NULL;
+    st_receipt stored;
+    bool found = false;
+    PF_TRY(st_graph_log(handle, incarnation, &log, err));
+    PF_TRY(st_log_refresh(log, err));
+    PF_TRY(st_receipt_find(handle, log, operation, &found, &stored, err));
+    *ret_receipt = (co_receipt){.committed = found,
+                                .acknowledged = stored.generation <= st_log_end(log).acknowledged,
+                                .commit = stored.commit,
+                                .operation = *operation,
+                                .incarnation = incarnation,
+                                .generation = stored.generation,
+                                .index = stored.index};
+    return SLUICE_OK;
+}
+
+sluice_status ad_fail_rows_lost(const co_receipt *receipt, sluice_error *err)
+{
+    pf_error_clear(err);
+    pf_fail(err, SLUICE_ALREADY_EXISTS,
+            "the operation is committed, but the rows that it returned cannot be reproduced");
+    pf_details(err, "{\"rows_lost\":true}");
+    pf_hint(err, "do not write it again; discard any rows of this attempt, and read the stored values instead");
+    co_write_stands(receipt, err);
+    return SLUICE_ALREADY_EXISTS;
+}

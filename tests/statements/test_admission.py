@@ -1,0 +1,127 @@
+"""Transactions in the single and queued modes, and writers that start together."""
+
+import multiprocessing
+import os
+import signal
+import subprocess
+from concurrent.futures import ThreadPoolExecutor
+
+import support.package  # noqa: F401
+from support.program import ProgramTest, main
+
+import sluice
+
+INCREMENT = "MATCH (c:C) SET c.n = c.n + 1 RETURN c.n"
+
+
+class Admission(ProgramTest):
+    def create(self, mode):
+        graph = self.enterContext(sluice.Graph.create(self.path(mode), mode=mode))
+        graph.query("CREATE (:C {n: 0})")
+        return graph
+
+    def code(self, call, *arguments, **options):
+        with self.assertRaises(sluice.SluiceError) as caught:
+            call(*arguments, **options)
+        return caught.exception.code
+
+    def test_a_transaction_is_the_one_writer_from_its_first_write_to_its_end(self):
+        for mode, refusal in (("single", "WRITER_BUSY"), ("queued", "LIVE_WRITER_CONTENTION")):
+            graph = self.create(mode)
+            for end in (lambda tx: tx.commit(), lambda tx: tx.rollback(), lambda tx: self.code(tx.query, "RETURN x")):
+                tx = graph.transaction()
+                tx.query("MATCH (c:C) RETURN count(c)")
+                before = graph.query(INCREMENT, timeout=60).single()[0]
+                self.assertEqual(tx.query(INCREMENT).single()[0], before + 1)
+                self.assertEqual(self.code(graph.query, INCREMENT, timeout=0.05), refusal)
+                self.assertEqual(self.code(graph.transaction().query, INCREMENT, timeout=0.05), refusal)
+                with ThreadPoolExecutor(1) as other:
+                    other.submit(end, tx).result()
+            self.assertEqual(graph.query(INCREMENT, timeout=60).single()[0], 5)
+
+    def test_a_changed_read_fails_the_first_write(self):
+        graph = self.create("single")
+        tx = graph.transaction()
+        tx.query("MATCH (c:C) RETURN c.n")
+        graph.query(INCREMENT)
+        self.assertEqual(self.code(tx.query, INCREMENT), "WRITE_CONFLICT")
+        self.assertEqual(graph.query(INCREMENT).single()[0], 2)
+
+    def test_queued_transactions_never_conflict(self):
+        def increment(number):
+            with graph.transaction(operation=f"order {number // 2}") as tx:
+                return tx.query(INCREMENT).single()[0]
+
+        graph = self.create("queued")
+        with ThreadPoolExecutor(6) as threads:
+            self.assertEqual(sorted(threads.map(increment, range(40))), sorted([*range(1, 21)] * 2))
+
+    def test_a_thread_does_not_wait_for_ever_for_its_own_transaction(self):
+        graph = self.create("queued")
+        with graph.transaction() as tx:
+            tx.query(INCREMENT)
+            graph.query("CREATE (:D)")
+            with graph.transaction() as inner:
+                inner.query("CREATE (:D)")
+        self.assertEqual(graph.query("MATCH (c:C), (d:D) RETURN c.n, count(d)").all(), [(1, 2)])
+
+    def test_a_queued_write_waits_until_its_caller_cancels_it(self):
+        with self.create("queued").transaction() as tx:
+            tx.query(INCREMENT)
+            patient, cancelled = (self.start("query", "queued", INCREMENT, "--json") for _ in range(2))
+            self.assertRaises(subprocess.TimeoutExpired, patient.wait, 33 if os.environ.get("SLUICE_LONG") else 1)
+            self.interrupt(cancelled)
+            self.assertNotEqual(self.finish(cancelled).code, 0)
+        self.assertEqual(self.finish(patient).lines[0], {"c.n": 2})
+
+    def test_the_holder_of_the_turn_stays_out_of_the_commit_queue(self):
+        def stopping(text, point):
+            process = self.start("query", "optimistic", text, env={"SLUICE_FAILPOINT": point})
+            self.addCleanup(self.finish, process)
+            self.addCleanup(process.kill)
+            self.stopped_process(process)
+            return process
+
+        graph = self.create("optimistic")
+        stopping(INCREMENT, "prepare.after_pin=stop@1")  # so that the next writers use the queue
+        loser = stopping(INCREMENT, "prepare.after_plan=stop@*")
+        for name in ("a", "b"):  # it takes the turn after the first new schema
+            schema = graph.schema()
+            schema["nodes"]["C"]["properties"][name] = "int64?"
+            graph.apply_schema(schema)
+            loser.send_signal(signal.SIGCONT)
+            self.stopped_process(loser)
+        leader = self.start("query", "optimistic", INCREMENT, env={"SLUICE_FAILPOINT": "publish.after_line=kill"})
+        self.assertEqual(self.finish(leader).code, 0)
+        self.assertEqual(graph.query("MATCH (c:C) RETURN c.n").all(), [(1,)])
+
+
+class Creation(ProgramTest):
+    def test_workers_that_start_together_get_one_graph(self):
+        def work(number):
+            for trial in range(4):
+                start.wait(120)
+                with sluice.Graph.open_or_create(self.path(f"g{trial}")) as graph:
+                    graph.query(f"CREATE (:W {{p{number}: 1}})")
+
+        context = multiprocessing.get_context("fork")
+        start = context.Barrier(4)
+        workers = [context.Process(target=work, args=[number], daemon=True) for number in range(4)]
+        for worker in workers:
+            worker.start()
+        for worker in workers:
+            worker.join(300)
+        self.assertEqual([worker.exitcode for worker in workers], [0] * 4)
+        for trial in range(4):
+            with sluice.Graph.open_or_create(self.path(f"g{trial}")) as graph:
+                self.assertEqual(graph.count("W"), 4)
+
+    def test_a_directory_with_other_files_stays_as_it_is(self):
+        os.mkdir(self.path("notes"))
+        self.write("notes/a.txt", "a")
+        self.assertRaisesRegex(sluice.SluiceError, "not a graph", sluice.Graph.open_or_create, self.path("notes"))
+        self.assertEqual(os.listdir(self.path("notes")), ["a.txt"])
+
+
+if __name__ == "__main__":
+    main()
