@@ -73,13 +73,9 @@ static sluice_status compare_table(change_walk *walk, uint64_t table, sluice_err
 
 static sluice_status compare(change_walk *walk, sluice_error *err)
 {
-    const st_schema *older = st_snapshot_view(walk->from)->schema, *newer = st_snapshot_view(walk->to)->schema;
-    for (uint32_t i = 0; i < newer->type_count; i++)
-        PF_TRY(compare_table(walk, newer->types[i].table, err));
-    for (uint32_t i = 0; i < older->type_count; i++) {
-        if (!st_schema_find_table(newer, older->types[i].table))
-            PF_TRY(compare_table(walk, older->types[i].table, err));
-    }
+    const st_type_def *type;
+    for (uint32_t at = 0; (type = st_diff_next_type(walk->from, walk->to, &at));)
+        PF_TRY(compare_table(walk, type->table, err));
     return SLUICE_OK;
 }
 

@@ -86,6 +86,7 @@ static const struct {
     {"RowDiff", "snapshot_diff ", LIST("{change:text,type:text," ROW_NAME ",before:?Row,after:?Row}", ""), NULL},
     {"Changes", "changes ",
      LIST("{change:text,type?:text," ROW_NAME ",before?:?Row,after?:?Row,changes?:int,kind?:text,commit:id," POSITION
+          ",renamed_from?:{types:{*:text},properties:{*:{*:text}}}"
           ",branch:text,time:time,operation_id:?id,cursor:text}", ",cursor:text"),
      "Pass cursor as since to read on"},
     {"Branches", "branch_list ",

@@ -28,7 +28,7 @@ typedef enum sluice_change_kind {
     SLUICE_CHANGE_INSERT,
     SLUICE_CHANGE_UPDATE,
     SLUICE_CHANGE_DELETE,
-    SLUICE_CHANGE_SCHEMA, /* feeds only: before all rows of its commit */
+    SLUICE_CHANGE_SCHEMA, /* feeds only: before all rows under the new schema */
     SLUICE_CHANGE_COMMIT  /* feeds only: behind all changes of a commit, also where there are none */
 } sluice_change_kind;
 
@@ -37,7 +37,8 @@ typedef struct sluice_change {
     const char *type; /* of a row; else NULL */
     /* JSON objects. `name`: what a row is known by: {"key": 7}; of edges "from", "to" and their own "key"; "_row_id"
      * where there is no key. `before` and `after`: a deleted, an inserted row; of an update the properties that
-     * changed; the schemas. NULL: none. */
+     * changed; the schemas. NULL: none. The `name` of a schema change lists its renames, if it has any:
+     * {"renamed_from": {"types": {NEW: OLD}, "properties": {TYPE: {NEW: OLD}}}}. */
     const char *name, *before, *after;
     /* Of feeds; empty, NULL or zero of a difference: the commit, and where it stands. */
     char commit[SLUICE_ID_TEXT];

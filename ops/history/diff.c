@@ -151,14 +151,14 @@ static sluice_status compare_definition(const st_schema *older, const st_schema 
 static sluice_status compare_types(comparison *state, st_snapshot *from, st_snapshot *to, sluice_error *err)
 {
     const st_schema *older = st_snapshot_view(from)->schema, *newer = st_snapshot_view(to)->schema;
-    for (uint32_t i = 0; i < newer->type_count; i++) {
-        const char *schema = NULL;
-        PF_TRY(compare_definition(older, newer, &newer->types[i], &schema, err));
-        PF_TRY(compare_type(state, from, to, &newer->types[i], schema, state->counted ? state->counted[i] : NULL, err));
-    }
-    for (uint32_t i = 0; i < older->type_count; i++) {
-        if (!st_schema_find_table(newer, older->types[i].table))
-            PF_TRY(compare_type(state, from, to, &older->types[i], "dropped", NULL, err));
+    const st_type_def *type;
+    for (uint32_t at = 0; (type = st_diff_next_type(from, to, &at));) {
+        const bool kept = st_schema_find_table(newer, type->table) != NULL;
+        const char *schema = "dropped";
+        if (kept)
+            PF_TRY(compare_definition(older, newer, type, &schema, err));
+        PF_TRY(compare_type(state, from, to, type, schema,
+                            kept && state->counted ? state->counted[type - newer->types] : NULL, err));
     }
     return SLUICE_OK;
 }

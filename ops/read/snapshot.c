@@ -47,14 +47,11 @@ static sluice_status put_change(void *context, const st_row_change *change, slui
     return op_end(state->call, err);
 }
 
-/* The types of `schema` that `except` (NULL allowed) lacks. */
-static sluice_status compare_types(comparison *state, const st_schema *schema, const st_schema *except,
-                                   sluice_error *err)
+static sluice_status compare_types(comparison *state, sluice_error *err)
 {
-    for (uint32_t i = 0; i < schema->type_count; i++) {
-        uint64_t table = schema->types[i].table;
-        if (except && st_schema_find_table(except, table))
-            continue;
+    const st_type_def *type;
+    for (uint32_t at = 0; (type = st_diff_next_type(state->call->snapshot, state->to, &at));) {
+        const uint64_t table = type->table;
         PF_TRY(st_change_text_begin(&state->text, state->call->snapshot, state->to, table, err));
         PF_TRY(st_diff_table_with(state->call->snapshot, state->to, table,
                                   &(st_diff_options){.watch = op_watch_rows(state->call)}, put_change, state, err));
@@ -68,10 +65,7 @@ static sluice_status run_diff(op_call *call, sluice_error *err)
     PF_TRY(op_limit_memory_if_given(call, err));
     PF_TRY(op_pin(call, err));
     PF_TRY(st_snapshot_open(call->graph, op_text(call, "to-branch"), op_text(call, "to"), &state.to, err));
-    const st_schema *newer = st_snapshot_view(state.to)->schema;
-    sluice_status status = compare_types(&state, newer, NULL, err);
-    if (status == SLUICE_OK)
-        status = compare_types(&state, st_snapshot_view(call->snapshot)->schema, newer, err);
+    sluice_status status = compare_types(&state, err);
     st_change_text_free(&state.text);
     st_snapshot_close(state.to);
     return status;

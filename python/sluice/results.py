@@ -50,7 +50,7 @@ class MergeReceipt(NamedTuple):
 
 
 class Difference(NamedTuple):
-    """How one type differs between two states. schema is "added", "dropped", "changed" or None."""
+    """How one type differs between two states. schema is "added", "dropped", "replaced" (both), "changed" or None."""
 
     inserted: int
     updated: int
@@ -81,6 +81,7 @@ class Change(NamedTuple):
 
     change is "insert", "update" (before and after hold the properties that changed), "delete", and in feeds "schema" and "commit" (behind
     all changes of one). name is what a row is known by: {"key": 7}; of an edge {"from": 7, "to": 8}.
+    Of a schema change that renames, it is {"renamed_from": {"types": {new: old}, "properties": {type: {new: old}}}}.
     """
 
     change: str

@@ -12,6 +12,7 @@
 #include "store/read/semi_join.h"
 #include "store/read/touched.h"
 #include "store/schema/convert.h"
+#include "store/schema/renames.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -42,7 +43,8 @@ typedef struct diff {
     st_row_set *matched; /* places in `from` */
     int *older;          /* per property of `to`'s type: its index in `from`'s type, or -1 */
     uint32_t *changed;
-    bool rekeyed, conversions;
+    bool rekeyed, conversions, by_id;
+    bool replaces; /* `older` pairs two different properties */
     st_converter converter;
     st_watch watch;
     uint64_t steps;
@@ -106,9 +108,10 @@ static sluice_status match_properties(diff *diff_, sluice_error *err)
     if (!diff_->older || !diff_->changed)
         return pf_fail_memory(err);
     for (uint32_t i = 0; i < to->property_count; i++) {
-        uint64_t id = to->properties[i].id;
-        bool in_place = i < from->property_count && from->properties[i].id == id;
-        diff_->older[i] = in_place ? (int)i : st_type_find_property_id(from, id);
+        const int at = st_property_predecessor(from, to, i);
+        const bool replaced = at >= 0 && from->properties[at].id != to->properties[i].id;
+        diff_->older[i] = replaced && diff_->by_id ? -1 : at;
+        diff_->replaces |= replaced && !diff_->by_id;
     }
     return SLUICE_OK;
 }
@@ -192,7 +195,11 @@ static uint64_t generations_worth_reading(const diff *diff_)
 
 static sluice_status find_candidates(diff *diff_, uint64_t table, sluice_error *err)
 {
-    bool unshared = false;
+    bool unshared = diff_->replaces;
+    if (diff_->replaces) { /* even a row that stores neither property may have another initial value */
+        memset(diff_->from.whole, true, diff_->from.reader->list.count);
+        memset(diff_->to.whole, true, diff_->to.reader->list.count);
+    }
     PF_TRY(mark_new_columns(diff_, &unshared, err));
     uint64_t generations = unshared ? 0 : generations_worth_reading(diff_);
     st_row_set *touched =
@@ -222,7 +229,7 @@ static sluice_status value_at(diff *diff_, side *side_, const st_row_place *plac
 }
 
 static sluice_status compare_values(diff *diff_, const st_column *before, uint64_t row_before, const st_column *after,
-                                    uint64_t row_after, bool *ret_same, sluice_error *err)
+                                    uint64_t row_after, bool converts, bool *ret_same, sluice_error *err)
 {
     st_datum converted;
     if (before->type == after->type || st_column_is_null(before, row_before) || st_column_is_null(after, row_after) ||
@@ -230,11 +237,14 @@ static sluice_status compare_values(diff *diff_, const st_column *before, uint64
         *ret_same = st_value_same(before, row_before, after, row_after);
         return SLUICE_OK;
     }
+    *ret_same = false;
+    if (!converts)
+        return SLUICE_OK;
     const st_datum value = st_column_datum(after, row_after);
     PF_TRY(st_datum_convert(&diff_->converter, before->type, st_column_datum(before, row_before), after->type,
                             &converted, err));
-    *ret_same = !diff_->conversions && converted.bytes && converted.length == value.length &&
-                memcmp(converted.bytes, value.bytes, value.length) == 0;
+    *ret_same =
+        converted.bytes && converted.length == value.length && memcmp(converted.bytes, value.bytes, value.length) == 0;
     return SLUICE_OK;
 }
 
@@ -250,8 +260,10 @@ static sluice_status compare_rows(diff *diff_, const pair *rows, uint32_t *ret_c
         uint64_t row_before = 0, row_after = 0;
         PF_TRY(value_at(diff_, &diff_->from, &rows->from, i, &before, &row_before, err));
         PF_TRY(value_at(diff_, &diff_->to, &rows->to, i, &after, &row_after, err));
+        const bool converts = !diff_->conversions && diff_->older[i] >= 0 &&
+                              diff_->from.type->properties[diff_->older[i]].id == diff_->to.type->properties[i].id;
         bool same = false;
-        PF_TRY(compare_values(diff_, &before, row_before, &after, row_after, &same, err));
+        PF_TRY(compare_values(diff_, &before, row_before, &after, row_after, converts, &same, err));
         if (!same)
             diff_->changed[(*ret_count)++] = i;
     }
@@ -396,6 +408,7 @@ sluice_status st_diff_table_with(st_snapshot *from, st_snapshot *to, uint64_t ta
                   .to.rows = options->to_rows,
                   .watch = options->watch,
                   .conversions = options->conversions,
+                  .by_id = options->by_id,
                   .each = each,
                   .context = context};
     return run(&diff_, from, to, table, err);
@@ -405,6 +418,21 @@ sluice_status st_diff_table(st_snapshot *from, st_snapshot *to, uint64_t table, 
                             sluice_error *err)
 {
     return st_diff_table_with(from, to, table, &(st_diff_options){0}, each, context, err);
+}
+
+const st_type_def *st_diff_next_type(const st_snapshot *from, const st_snapshot *to, uint32_t *at)
+{
+    const st_schema *older = st_snapshot_view(from)->schema, *newer = st_snapshot_view(to)->schema;
+    const uint32_t kept = older->type_count, dropped = kept + newer->type_count; /* where these begin */
+    while (*at < dropped + older->type_count) {
+        const uint32_t i = (*at)++;
+        if (i >= kept && i < dropped)
+            return &newer->types[i - kept];
+        const st_type_def *type = &older->types[i < kept ? i : i - dropped];
+        if (!st_schema_find_table(newer, type->table) && st_type_is_displaced(type, newer) == (i < kept))
+            return type;
+    }
+    return NULL;
 }
 
 sluice_status st_diff_candidates(st_snapshot *from, st_snapshot *to, uint64_t table, st_diff_rows *ret_rows,

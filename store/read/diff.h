@@ -4,7 +4,8 @@
  * Rows are the same row when they have the same key (nodes with key, keyed edges), else when they have the same row id.
  * What is compared is values: a row that was rewritten and says the same has not changed. A property that only `to` has
  * counts as its initial value in `from`, so adding one changes no row, and restoring one updates the rows that get a
- * value back. A property that only `from` has is ignored.
+ * value back. A property that only `from` has is ignored, unless another has replaced it (store/schema/renames.h): then
+ * the two are compared, in all rows.
  *
  * If the two have different keys (st_type_same_key), rows are the same when they have the same row id, which a change of
  * the key keeps. A value whose property has another type in `to` is compared after its conversion.
@@ -51,9 +52,14 @@ typedef struct st_diff_options {
     const st_row_set *from_rows, *to_rows; /* places (key_pass.h) of the only rows to compare; both or neither */
     st_watch watch;
     bool conversions; /* a converted value counts as updated */
+    bool by_id;       /* a replaced property is one that was dropped and one that was added */
 } st_diff_options;
 sluice_status st_diff_table_with(st_snapshot *from, st_snapshot *to, uint64_t table, const st_diff_options *options,
                                  st_row_change_fn *each, void *context, sluice_error *err);
+
+/* The next type of a diff of whole graphs, or NULL; *at is 0 at first. Dropped types come last, except that one whose
+ * name is in use again comes first: its deletions must not be taken for those of the other type's rows. */
+const st_type_def *st_diff_next_type(const st_snapshot *from, const st_snapshot *to, uint32_t *at);
 
 typedef struct st_diff_rows {
     st_row_set *from, *to; /* places */

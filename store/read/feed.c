@@ -5,6 +5,7 @@
 #include "store/read/row_json.h"
 #include "store/schema/constant.h"
 #include "store/schema/convert.h"
+#include "store/schema/renames.h"
 #include "store/state/layout.h"
 #include "store/state/lineage.h"
 #include <stdio.h>
@@ -223,7 +224,7 @@ static sluice_status tell(telling *what, st_feed_kind kind, bool row, sluice_err
     st_cursor_text(&cursor, text);
     st_feed_event event = {.kind = kind,
                            .type = row ? what->text.type->name : NULL,
-                           .name = row ? (const char *)what->text.name.data : NULL,
+                           .name = what->text.name.length > 0 ? (const char *)what->text.name.data : NULL,
                            .before = what->text.before.length > 0 ? (const char *)what->text.before.data : NULL,
                            .after = what->text.after.length > 0 ? (const char *)what->text.after.data : NULL,
                            .changes = what->events,
@@ -265,12 +266,13 @@ static sluice_status tell_table(telling *what, uint64_t table, sluice_error *err
     return status;
 }
 
-/* Before the schema changes, while a consumer still knows the rows by their old keys. Edges go before nodes. */
+/* Before the schema changes, while a consumer still knows the rows by their old keys and types. Edges go before nodes. */
 static sluice_status tell_old_keys(telling *what, sluice_error *err)
 {
     const st_schema *older = st_snapshot_view(what->from)->schema;
     for (uint32_t i = older->type_count; i-- > 0;) {
-        if (!is_rekeyed(what, older->types[i].table))
+        if (!is_rekeyed(what, older->types[i].table) &&
+            !st_type_is_displaced(&older->types[i], st_snapshot_view(what->to)->schema))
             continue;
         PF_TRY(st_change_text_begin(&what->text, what->from, what->from, older->types[i].table, err));
         PF_TRY(st_diff_table(what->from, NULL, older->types[i].table, tell_row, what, err));
@@ -334,6 +336,7 @@ static sluice_status tell_schema_step(telling *what, const st_schema *before, co
     if (++what->events <= what->skip)
         return SLUICE_OK;
     st_change_text_clear(&what->text);
+    PF_TRY(st_schema_renames(before, after, &what->text.name, err));
     PF_TRY(put_schema(before, &what->text.before, err));
     PF_TRY(put_schema(after, &what->text.after, err));
     return tell(what, ST_FEED_SCHEMA, false, err);
@@ -350,16 +353,6 @@ static bool hides_initial(const st_type_def *before, const st_property *property
     return before && st_type_find_property_id(before, property->id) < 0;
 }
 
-static sluice_status copy_schema(const st_schema *schema, st_schema **ret_copy, sluice_error *err)
-{
-    pf_buffer bytes = {0};
-    sluice_status status = st_schema_encode(schema, &bytes, err);
-    if (status == SLUICE_OK)
-        status = st_schema_decode(bytes.data, bytes.length, ret_copy, err);
-    pf_buffer_free(&bytes);
-    return status;
-}
-
 /* A consumer fills a new property with its default. Where that would be wrong, *ret_schema becomes a copy of `newer`
  * whose defaults are the initial values. The caller frees it, also on failure. */
 static sluice_status schema_as_added(const st_schema *older, const st_schema *newer, st_schema **ret_schema,
@@ -371,7 +364,7 @@ static sluice_status schema_as_added(const st_schema *older, const st_schema *ne
             if (!hides_initial(before, &newer->types[i].properties[k]))
                 continue;
             if (!*ret_schema)
-                PF_TRY(copy_schema(newer, ret_schema, err));
+                PF_TRY(st_schema_copy(newer, ret_schema, err));
             st_property *added = &(*ret_schema)->types[i].properties[k];
             added->nullable |= st_initial_is_null(added);
             st_constant_free(&added->default_value);
@@ -394,12 +387,10 @@ static sluice_status tell_schema(telling *what, sluice_error *err)
         status = tell_schema_step(what, between ? between : older, newer, err);
     st_schema_free(between);
     PF_TRY(status);
-    for (uint32_t i = 0; i < newer->type_count; i++)
-        PF_TRY(tell_table(what, newer->types[i].table, err));
-    for (uint32_t i = 0; i < older->type_count; i++) {
-        if (!st_schema_find_table(newer, older->types[i].table))
-            PF_TRY(tell_table(what, older->types[i].table, err));
-    }
+    const st_type_def *type;
+    for (uint32_t at = 0; (type = st_diff_next_type(what->from, what->to, &at));)
+        if (!st_type_is_displaced(type, newer))
+            PF_TRY(tell_table(what, type->table, err));
     return SLUICE_OK;
 }
 
@@ -521,8 +512,9 @@ sluice_status st_feed_line(const st_feed_event *event, pf_buffer *buffer, sluice
     if (event->type) {
         st_json_name(&json, "type");
         st_json_text(&json, event->type);
-        st_json_raw(&json, event->name, strlen(event->name));
     }
+    if (event->name)
+        st_json_raw(&json, event->name, strlen(event->name));
     if (event->kind == ST_FEED_COMMIT) {
         st_json_name(&json, "changes");
         st_json_unsigned(&json, event->changes);

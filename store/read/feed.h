@@ -8,7 +8,8 @@
  *
  * Events come in an order that depends on the commit alone: the schema if it changed (in two steps if a new property's default is not its initial value), then type by type (in the
  * schema's order, dropped types last) inserted and updated rows, then deleted ones; then the commit itself. The rows of a
- * table that gets another key are all deleted before the schema changes, and inserted after it. A cursor
+ * table that gets another key are all deleted before the schema changes, and inserted after it. Those of a dropped type
+ * are also deleted first if another type takes its name. A rename changes no row: the schema's event lists it. A cursor
  * counts the events of a commit, so that it may be left in the middle of one and taken up there by another process.
  *
  * Cost: of a commit, what diff costs between it and its parent: its own rows, and now and then those of a fold that
@@ -34,7 +35,7 @@ typedef enum st_feed_kind {
 typedef struct st_feed_event {
     st_feed_kind kind;
     const char *type;   /* of a row; else NULL */
-    const char *name;   /* of a row: members of an object ("key":7), st_row_change_name */
+    const char *name;   /* members of an object: st_row_change_name, or st_schema_renames. NULL: none */
     const char *before; /* objects: a deleted row, what an update found; the schema. NULL: none */
     const char *after;  /* an inserted row, what an update set; the schema */
     uint64_t changes;   /* of a commit: events that came before it */

@@ -1,6 +1,7 @@
 /* See row_json.h. */
 #include "store/read/row_json.h"
 #include "store/read/key_text.h"
+#include "store/schema/renames.h"
 #include "store/state/layout.h"
 #include <stdlib.h>
 
@@ -168,7 +169,7 @@ static sluice_status put_properties(const st_change_text *text, const st_row_cha
     st_json_object(&json);
     for (uint32_t i = 0; i < change->property_count; i++) {
         const st_property *property = &text->type->properties[change->properties[i]];
-        int own = st_type_find_property_id(row->type, property->id);
+        int own = st_property_predecessor(row->type, text->type, change->properties[i]);
         PF_TRY(own < 0 ? put_absent(text, ends + change->properties[i], &json, err)
                        : st_row_json_value(row, ends + (uint32_t)own, property->name, &json, err));
     }
