@@ -19,8 +19,8 @@
 static bool narrows(const mrg_job *job, const st_row_set *changed)
 {
     for (uint32_t i = 0; i < job->table_count; i++)
-        if (job->tables[i].by_value) /* it may leave out the source's rows, and keep rows that the source deleted */
-            return false;
+        if (job->tables[i].by_value || job->tables[i].settled)
+            return false; /* it may leave out the source's rows, and keep rows that the source deleted */
     return job->base_count == 1 && st_row_set_count(changed) > mrg_many_rows();
 }
 

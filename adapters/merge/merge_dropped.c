@@ -72,7 +72,7 @@ static sluice_status report_value(dropped *drop, const st_row_change *change, co
 
 static sluice_status compare(dropped *drop, st_row_change_fn *each, sluice_error *err)
 {
-    const st_diff_options options = {.watch = drop->job->options->watch};
+    const st_diff_options options = {.watch = drop->job->options->watch, .by_id = true};
     return st_diff_table_with(drop->base, drop->side, drop->step->before->table, &options, each, drop, err);
 }
 

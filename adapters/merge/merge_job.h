@@ -12,6 +12,7 @@
  *   merge_rows.c      the source's changes of a table, a block at a time, and the target's rows with the same keys
  *   merge_replaced.c  which tables without a key both sides have replaced
  *   merge_values.c    such a table, by the values of its rows
+ *   merge_successors.c rows without a key that one side has replaced and the other has edited
  *   merge_decide.c    what comes of a row that both sides may have changed
  *   merge_members.c   `_labels` and `_extra` of such a row, member by member
  *   merge_apply.c     a decided block: fragments are adopted, or rows copied
@@ -69,6 +70,8 @@ typedef struct mrg_table {
     st_row_set *inserted, *deleted; /* row ids */
     st_row_set **updated;           /* per property: ids of the rows that get another value */
     st_row_set *gone;               /* ids of the target's rows that are deleted or replaced */
+    st_row_set *settled;            /* ids of the rows that mrg_settle_successors has decided; NULL: none */
+    st_row_set *conceded;           /* those of them that become as in the source, present or absent */
     st_row_set *adopted;            /* places in the source */
     st_edit written;                /* its adds hold the copied rows */
 } mrg_table;
@@ -108,6 +111,11 @@ static inline st_snapshot *mrg_target(const mrg_job *job)
     return job->cast ? job->cast : job->write->base;
 }
 
+static inline bool mrg_is_keyless(const st_type_def *type)
+{
+    return type->edge ? type->identity == ST_EDGE_PARALLEL : type->key_count == 0;
+}
+
 /* Progress and cancellation, in a loop over rows. */
 static inline sluice_status mrg_step(const mrg_job *job, uint64_t row, sluice_error *err)
 {
@@ -140,6 +148,7 @@ typedef struct mrg_block { /* changes from one base: all deletions in that base'
     mrg_table *table;
     uint32_t from; /* the base */
     st_table_reader *base;
+    bool from_target; /* the base is the target itself, so no change is contested */
     bool deletes;
     mrg_change *changes;
     uint32_t count, room;
@@ -201,6 +210,13 @@ sluice_status mrg_both_replaced(mrg_job *job, const st_type_def *type, bool *ret
 
 /* merge_values.c: takes the place of mrg_merge_table, after mrg_find_theirs of the first base. */
 sluice_status mrg_merge_by_value(mrg_job *job, mrg_table *table, sluice_error *err);
+uint64_t mrg_hash_endpoints(const st_row_cursor *at);
+sluice_status mrg_hash_values(const mrg_table *table, const st_row_cursor *at, pf_buffer *scratch, uint64_t *ret_hash,
+                              sluice_error *err);
+uint64_t mrg_count_passes(uint64_t bytes); /* so that each holds its part of them within the memory limit */
+
+/* merge_successors.c: after mrg_find_theirs of the first base, and before mrg_merge_table. It may open the table. */
+sluice_status mrg_settle_successors(mrg_job *job, mrg_table *table, sluice_error *err);
 
 /* merge_decide.c: sets the action, id and marks of the undecided changes, whose targets are known. */
 sluice_status mrg_decide(mrg_job *job, mrg_block *block, sluice_error *err);

@@ -135,6 +135,14 @@ static sluice_status search_side(search *s, bool source, sluice_error *err)
     return status;
 }
 
+sluice_status mrg_has_replaced(mrg_job *job, bool source, uint64_t table, bool *ret_has, sluice_error *err)
+{
+    search s = {.job = job, .table = table, .judge = judge_replacing};
+    PF_TRY(search_side(&s, source, err));
+    *ret_has = s.found == CERTAIN;
+    return SLUICE_OK;
+}
+
 sluice_status mrg_both_synced(mrg_job *job, uint64_t table, bool *ret_both, sluice_error *err)
 {
     search theirs = {.job = job, .table = table, .judge = judge_replacing}, ours = theirs;
@@ -171,7 +179,7 @@ static sluice_status may_have_added(const mrg_job *job, st_snapshot *side, uint6
 sluice_status mrg_both_replaced(mrg_job *job, const st_type_def *type, bool *ret_both, sluice_error *err)
 {
     search theirs = {.job = job, .table = type->table, .judge = judge_replacing}, ours = theirs;
-    bool added = type->edge ? type->identity == ST_EDGE_PARALLEL : type->key_count == 0;
+    bool added = mrg_is_keyless(type);
     *ret_both = false;
     if (added)
         PF_TRY(may_have_added(job, mrg_rows(&job->source), type->table, &added, err));

@@ -34,8 +34,8 @@ static sluice_status seek_change(const mrg_job *job, st_snapshot *base, st_snaps
 {
     search sought = {.kind = kind};
     if (!*disturbed && has_type(base, table) && has_type(side, table))
-        PF_TRY(st_diff_table_with(base, side, table, &(st_diff_options){.watch = job->options->watch}, note_change,
-                                  &sought, err));
+        PF_TRY(st_diff_table_with(base, side, table, &(st_diff_options){.watch = job->options->watch, .by_id = true},
+                                  note_change, &sought, err));
     *disturbed |= sought.found;
     return SLUICE_OK;
 }

@@ -63,7 +63,7 @@ static sluice_status note_change(void *context, const st_row_change *change, slu
 static sluice_status seek(const mrg_job *job, st_snapshot *from, st_snapshot *to, uint64_t table, search *sought,
                           sluice_error *err)
 {
-    const st_diff_options options = {.watch = job->options->watch};
+    const st_diff_options options = {.watch = job->options->watch, .by_id = true};
     return sought->found ? SLUICE_OK : st_diff_table_with(from, to, table, &options, note_change, sought, err);
 }
 
@@ -163,16 +163,54 @@ done:
     return status;
 }
 
+typedef struct omission { /* one type in three schemas */
+    const st_type_def *taken, *other, *merged;
+    bool found;
+} omission;
+
+/* Does the merge keep this property of the other side, though the taken side lacks it? */
+static bool is_omitted(const omission *sought, uint32_t property)
+{
+    const uint64_t id = sought->other->properties[property].id;
+    return st_type_find_property_id(sought->taken, id) < 0 && st_type_find_property_id(sought->merged, id) >= 0;
+}
+
+static sluice_status note_omitted(void *context, const st_row_change *change, sluice_error *err)
+{
+    omission *sought = context;
+    (void)err;
+    for (uint32_t i = 0; i < change->property_count && !sought->found; i++)
+        sought->found = is_omitted(sought, change->properties[i]);
+    return SLUICE_OK;
+}
+
+/* A diff ignores the properties that only its first side has, so their values need one in the opposite direction. */
+static sluice_status seek_omitted(const mrg_job *job, st_snapshot *taken, st_snapshot *other, const st_type_def *type,
+                                  search *unequal, sluice_error *err)
+{
+    const st_diff_options options = {.watch = job->options->watch, .by_id = true};
+    omission sought = {st_schema_find_table(st_snapshot_view(taken)->schema, type->table),
+                       st_schema_find_table(st_snapshot_view(other)->schema, type->table), type, false};
+    bool any = false;
+    for (uint32_t i = 0; sought.taken && sought.other && i < sought.other->property_count; i++)
+        any |= is_omitted(&sought, i);
+    if (any && !unequal->found)
+        PF_TRY(st_diff_table_with(taken, other, type->table, &options, note_omitted, &sought, err));
+    unequal->found |= sought.found;
+    return SLUICE_OK;
+}
+
 /* Only the target's rows are kept for being equal by value: its edges may name their row ids. */
 static sluice_status seek_unequal(const group *g, bool source, const st_type_def *type, search *unequal,
                                   sluice_error *err)
 {
     st_snapshot *taken = side_of(g->job, source), *other = side_of(g->job, !source);
-    const bool keyless = type->edge ? type->identity == ST_EDGE_PARALLEL : type->key_count == 0;
     pf_xxh128 sums[2] = {0};
 
-    if (source || !keyless || co_schema_outdates(st_snapshot_view(other), g->schema, type))
-        return seek(g->job, other, taken, type->table, unequal, err);
+    if (source || !mrg_is_keyless(type) || co_schema_outdates(st_snapshot_view(other), g->schema, type)) {
+        PF_TRY(seek(g->job, other, taken, type->table, unequal, err));
+        return seek_omitted(g->job, taken, other, type, unequal, err);
+    }
     PF_TRY(sum_rows(g, taken, type, &sums[0], err));
     PF_TRY(sum_rows(g, other, type, &sums[1], err));
     unequal->found |= sums[0].low != sums[1].low || sums[0].high != sums[1].high;

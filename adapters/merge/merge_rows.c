@@ -51,6 +51,8 @@ void mrg_drop_tables(mrg_job *job)
         st_row_set_free(table->inserted);
         st_row_set_free(table->deleted);
         st_row_set_free(table->gone);
+        st_row_set_free(table->settled);
+        st_row_set_free(table->conceded);
         st_row_set_free(table->adopted);
         st_diff_rows_free(&table->theirs);
         st_diff_rows_free(&table->ours);
@@ -100,12 +102,11 @@ sluice_status mrg_find_ours(mrg_job *job, mrg_table *table, sluice_error *err)
 
 /* ---- the target's rows ---- */
 
-/* Decides the changes of rows that the target still has as the base had them. Their marks are those of the diff. A
- * table that merges by value has only such changes, since the target is their base. */
+/* Decides the changes of rows that the target still has as the base had them. Their marks are those of the diff. */
 static sluice_status take_uncontested(mrg_block *block, sluice_error *err)
 {
     for (mrg_change *change = block->changes; change < block->changes + block->count; change++) {
-        if (!block->table->by_value &&
+        if (!block->from_target &&
             (change->base == ST_NOWHERE || st_row_set_contains(block->table->ours.from, change->base)))
             continue;
         change->action = block->deletes ? MRG_DELETE : MRG_TAKE;
@@ -161,7 +162,7 @@ static sluice_status find_targets(comparison *with, sluice_error *err)
     const mrg_table *table = block->table;
     const st_join_side keys = mrg_key_side(block), target = {table->target, table->ours.to, ST_RUN_KEY, 0};
     uint32_t undecided = 0;
-    if (table->ours.to)
+    if (table->ours.to || block->from_target)
         PF_TRY(take_uncontested(block, err));
     for (uint32_t i = 0; i < block->count; i++)
         undecided += block->changes[i].action == MRG_UNDECIDED;
@@ -297,6 +298,28 @@ done:
     return status;
 }
 
+/* The places of these row ids in two readers. The caller frees the sets, also on failure. */
+static sluice_status find_places(st_table_reader *from, st_table_reader *to, const st_row_set *ids,
+                                 st_diff_rows *ret_rows, sluice_error *err)
+{
+    PF_TRY(st_row_set_new(&ret_rows->from, err));
+    PF_TRY(st_row_set_new(&ret_rows->to, err));
+    PF_TRY(ad_row_places(from, 0, ids, ret_rows->from, err));
+    return ad_row_places(to, 0, ids, ret_rows->to, err);
+}
+
+static sluice_status skip_settled(const mrg_block *block, st_diff_rows *theirs, sluice_error *err)
+{
+    st_diff_rows rows = {0};
+    sluice_status status;
+    PF_GOTO(status, done, find_places(block->base, block->table->source, block->table->settled, &rows, err));
+    PF_GOTO(status, done, st_row_set_remove_set(theirs->from, rows.from, err));
+    status = st_row_set_remove_set(theirs->to, rows.to, err);
+done:
+    st_diff_rows_free(&rows);
+    return status;
+}
+
 static sluice_status merge_changes(comparison *with, st_diff_rows *theirs, sluice_error *err)
 {
     mrg_job *job = with->job;
@@ -308,6 +331,8 @@ static sluice_status merge_changes(comparison *with, st_diff_rows *theirs, sluic
     if (!table->source)
         PF_TRY(mrg_open_table(job, table, err));
     PF_TRY(st_table_reader_get(mrg_rows(&job->bases[block->from]), table->type->table, &block->base, err));
+    if (table->settled)
+        PF_TRY(skip_settled(block, theirs, err));
     if (job->large && job->base_count == 1) {
         PF_TRY(mrg_find_ours(job, table, err));
         if (table->may_adopt && old_rows <= new_rows / MOSTLY_INSERTS)
@@ -342,14 +367,22 @@ done:
 
 sluice_status mrg_take_rows(mrg_job *job, mrg_table *table, const st_diff_rows *rows, sluice_error *err)
 {
-    comparison with = {.job = job, .block = {.table = table, .base = table->target}};
-    PF_ASSERT(table->by_value && table->ours.to);
+    comparison with = {.job = job, .block = {.table = table, .base = table->target, .from_target = true}};
     PF_TRY(compare(&with, mrg_target(job), rows, err));
     return mrg_apply_table(job, table, err);
 }
 
 sluice_status mrg_merge_table(mrg_job *job, mrg_table *table, sluice_error *err)
 {
+    st_diff_rows conceded = {0};
     PF_TRY(mrg_compare_table(job, table, err));
-    return table->source && job->result->conflicts_found == 0 ? mrg_apply_table(job, table, err) : SLUICE_OK;
+    if (!table->source || job->result->conflicts_found > 0)
+        return SLUICE_OK;
+    if (!table->settled)
+        return mrg_apply_table(job, table, err);
+    sluice_status status = find_places(table->target, table->source, table->conceded, &conceded, err);
+    if (status == SLUICE_OK)
+        status = mrg_take_rows(job, table, &conceded, err);
+    st_diff_rows_free(&conceded);
+    return status;
 }

@@ -120,7 +120,7 @@ static sluice_status merge_in_pool(mrg_job *job, uint64_t work, sluice_error *er
     if (!changed.indexes)
         return pf_fail_memory(err);
     for (uint32_t i = 0; i < job->table_count; i++)
-        if (!job->tables[i].by_value && count_changes(&job->tables[i]) > 0)
+        if (!job->tables[i].source && count_changes(&job->tables[i]) > 0)
             changed.indexes[tasks.count++] = i;
     sluice_status status =
         tasks.count > 0 ? co_write_tasks(job->write, &job->options->pool, job->options->watch, &tasks, err) : SLUICE_OK;
@@ -140,16 +140,18 @@ sluice_status mrg_merge_tables(mrg_job *job, sluice_error *err)
     job->large = rows > mrg_many_rows();
     for (mrg_table *table = job->tables; table < job->tables + job->table_count; table++) {
         PF_TRY(mrg_both_replaced(job, table->type, &table->by_value, err));
-        if (table->by_value)
-            PF_TRY(mrg_merge_by_value(job, table, err));
+        PF_TRY(table->by_value ? mrg_merge_by_value(job, table, err) : mrg_settle_successors(job, table, err));
+        if (table->source && !table->by_value)
+            PF_TRY(mrg_merge_table(job, table, err));
     }
+    /* The open tables are finished. */
     const uint64_t work = 2 * (rows - largest); /* the largest table takes one worker in any case */
     if (job->large && job->base_count == 1)
         PF_TRY(co_write_workers(&job->options->pool, work, WORKER_ROWS, &workers, &memory, err));
     if (workers > 1)
         return merge_in_pool(job, work, err);
     for (uint32_t i = 0; i < job->table_count; i++)
-        if (!job->tables[i].by_value)
+        if (!job->tables[i].source)
             PF_TRY(mrg_merge_table(job, &job->tables[i], err));
     return SLUICE_OK;
 }

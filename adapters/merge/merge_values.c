@@ -38,9 +38,9 @@ typedef struct grouping {
     pf_buffer text;
 } grouping;
 
-static uint64_t group_hash(const grouping *all, const st_row_cursor *at)
+uint64_t mrg_hash_endpoints(const st_row_cursor *at)
 {
-    return all->table->ends ? st_key_hash_row((const st_column *[]){&at->columns[0], &at->columns[1]}, 2, at->row) : 0;
+    return st_key_hash_row((const st_column *[]){&at->columns[0], &at->columns[1]}, 2, at->row);
 }
 
 static bool is_in_part(const grouping *all, uint64_t hash)
@@ -74,23 +74,24 @@ static sluice_status make_room(grouping *all, sluice_error *err)
 
 /* ---- summing the changes ---- */
 
-static sluice_status hash_values(grouping *all, const st_row_cursor *at, uint64_t *ret_hash, sluice_error *err)
+sluice_status mrg_hash_values(const mrg_table *table, const st_row_cursor *at, pf_buffer *scratch, uint64_t *ret_hash,
+                              sluice_error *err)
 {
-    all->text.length = 0;
-    for (uint32_t i = 0; i < all->table->count; i++) {
-        PF_TRY(st_value_json(&at->columns[i], at->row, &all->text, err));
-        PF_TRY(pf_buffer_append(&all->text, ",", 1, err));
+    scratch->length = 0;
+    for (uint32_t i = 0; i < table->count; i++) {
+        PF_TRY(st_value_json(&at->columns[i], at->row, scratch, err));
+        PF_TRY(pf_buffer_append(scratch, ",", 1, err));
     }
-    *ret_hash = pf_xxh64_of(all->text.data, all->text.length);
+    *ret_hash = pf_xxh64_of(scratch->data, scratch->length);
     return SLUICE_OK;
 }
 
 static sluice_status add_row(grouping *all, const st_row_cursor *at, uint64_t place, co_merge_side side,
                              uint64_t weight, sluice_error *err)
 {
-    uint64_t hash = group_hash(all, at), values = 0;
+    uint64_t hash = all->table->ends ? mrg_hash_endpoints(at) : 0, values = 0;
     if (all->by_row || is_in_part(all, hash))
-        PF_TRY(hash_values(all, at, &values, err));
+        PF_TRY(mrg_hash_values(all->table, at, &all->text, &values, err));
     hash = all->by_row ? values : hash;
     if (!is_in_part(all, hash))
         return SLUICE_OK;
@@ -175,7 +176,7 @@ static sluice_status note_taken(void *context, uint32_t fragment, uint64_t posit
         if (place >= taken->at.end)
             st_row_cursor_close(&taken->at);
         PF_TRY(st_row_cursor_move(&taken->at, place, err));
-        PF_TRY(hash_values(all, &taken->at, &hash, err));
+        PF_TRY(mrg_hash_values(all->table, &taken->at, &all->text, &hash, err));
     }
     return is_taken(all, find_slot(all, hash)) ? st_row_set_add(taken->places, place, err) : SLUICE_OK;
 }
@@ -217,14 +218,19 @@ static sluice_status decide_part(grouping *all, st_diff_rows *taken, sluice_erro
     return find_taken(all, all->table->source, taken->to, err);
 }
 
+uint64_t mrg_count_passes(uint64_t bytes)
+{
+    PF_ASSERT(bytes > 0);
+    return (bytes - 1) / pf_memory_part(MEMORY_PART, UINT64_C(1) << 20, bytes) + 1;
+}
+
 static uint64_t count_parts(const grouping *all)
 {
     const mrg_table *table = all->table;
     const st_diff_rows *theirs = &table->theirs, *ours = &table->ours;
     const uint64_t groups = st_row_set_count(theirs->from) + st_row_set_count(theirs->to) +
                             st_row_set_count(ours->from) + st_row_set_count(ours->to) + 1;
-    const uint64_t bytes = groups * 4 * sizeof(group);
-    return table->ends || all->by_row ? (bytes - 1) / pf_memory_part(MEMORY_PART, UINT64_C(1) << 20, bytes) + 1 : 1;
+    return table->ends || all->by_row ? mrg_count_passes(groups * 4 * sizeof(group)) : 1;
 }
 
 /* Replaces the sets of `taken`. */

@@ -1,0 +1,111 @@
+"""Merges of rows without a key that one branch replaced by a load, and the other updated or deleted."""
+
+import itertools
+import os
+from unittest import mock
+
+from support.program import ProgramTest, main
+
+import support.package  # noqa: F401
+import sluice
+
+SCHEMA = {
+    "nodes": {"P": {"key": "id", "properties": {"id": "int64"}}, "N": {"properties": {"w": "int64"}}},
+    "edges": {"K": {"from": "P", "to": "P", "properties": {"w": "int64"}}},
+}
+UPDATE, DELETE = "MATCH (a)-[r {w: 10}]->(b) SET r.w = 15", "MATCH (a)-[r {w: 10}]->(b) DELETE r"
+INSERT = " CREATE (a)-[:K {w: 19}]->(b)"
+# The base is [10, 11, 20]. Each case: the load, the edit, the conflict, and the rows if the load or the edit wins.
+CASES = (
+    ([12, 11, 21], UPDATE, "divergent-replace", [11, 12, 21], [11, 15, 21]),
+    ([12, 11, 21], DELETE, "divergent-replace", [11, 12, 21], [11, 21]),
+    ([12, 11], UPDATE + INSERT, "divergent-replace", [11, 12, 19], [11, 15, 19]),
+    ([12, 11], DELETE + INSERT, "divergent-replace", [11, 12], [11, 19]),
+    ([12, 13], UPDATE, "divergent-replace", [12, 13], [11, 15]),
+    ([11, 21], UPDATE, "delete-update", [11, 21], [11, 15, 21]),
+    ([11, 21], DELETE, None, [11, 21], [11, 21]),
+    ([10, 13], UPDATE, None, [13, 15], [13, 15]),
+    ([10, 10, 13], DELETE, None, [10, 13], [10, 13]),
+)
+
+
+def edges(weights: list[int]) -> dict:
+    """The tens of a weight choose the endpoints."""
+    return {"K": [{"from": 0, "to": w // 10, "w": w} for w in weights]}
+
+
+class Successors(ProgramTest):
+    def setUp(self) -> None:
+        super().setUp()
+        self.graph = self.enterContext(sluice.Graph.create(self.path("g"), SCHEMA))
+        self.graph.load({"P": [{"id": i} for i in range(4)], "N": [{"w": 1}, {"w": 2}], **edges([10, 11, 20])})
+        self.numbers = itertools.count()
+
+    def fork(self, start: str = "main") -> str:
+        name = f"b{next(self.numbers)}"
+        self.graph.create_branch(name, start)
+        return name
+
+    def merged(self, source: str, target: str, rule: str = "fail", type: str = "K") -> list:
+        """The weights after a merge into a copy of the target, or the kinds of its conflicts."""
+        into = self.fork(target)
+        try:
+            done = self.graph.merge(source, into=into, on_conflict=rule).receipt
+        except sluice.MergeConflict as error:
+            return [each.kind for each in error.conflicts]
+        counts = self.graph.diff_summary(target, into).get(type, (0, 0, 0))
+        self.assertEqual((done.inserted, done.updated, done.deleted), counts[:3])
+        return sorted(w for (w,) in self.graph.query(
+            "MATCH ()-[x]->() RETURN x.w" if type == "K" else "MATCH (x:N) RETURN x.w", branch=into))
+
+    def check(self, loader: str, editor: str, conflict: str | None, loaded: list[int], edited: list[int]) -> None:
+        for source, target, theirs, ours in (loader, editor, loaded, edited), (editor, loader, edited, loaded):
+            found = [self.merged(source, target, rule) for rule in ("fail", "theirs", "ours")]
+            self.assertEqual(found, [[conflict] if conflict else ours, theirs, ours])
+
+    def test_edges(self) -> None:
+        for number, (mode, (rows, edit, *outcome)) in enumerate(itertools.product(("sync", "overwrite"), CASES)):
+            loader, editor = self.fork(), self.fork()
+            self.graph.load(edges(rows), mode=mode, branch=loader)
+            self.graph.query(edit, branch=editor)
+            bulk = {"SLUICE_TEST_BULK": "1"} if number % 2 else {}
+            with self.subTest(mode=mode, rows=rows, edit=edit), mock.patch.dict(os.environ, bulk):
+                self.check(loader, editor, *outcome)
+        self.assertEqual(self.graph.verify()["problems"], [])
+
+    def test_the_next_sync_conflicts_again(self) -> None:
+        loader = self.fork()
+        self.graph.load(edges([11, 12]), mode="sync", branch=loader)
+        self.graph.query(UPDATE)
+        self.graph.merge(loader, on_conflict="ours")
+        self.graph.load(edges([11, 13]), mode="sync", branch=loader)
+        self.check(loader, "main", "divergent-replace", [11, 13], [11, 15])
+
+    def test_several_bases(self) -> None:
+        loader, editor = self.fork(), self.fork()
+        self.graph.load(edges([30]), branch=loader)
+        self.graph.load(edges([31]), branch=editor)
+        earlier = self.fork(loader)
+        self.graph.merge(editor, into=loader)
+        self.graph.merge(earlier, into=editor)
+        self.graph.load(edges([12, 30, 31]), mode="sync", branch=loader)
+        self.graph.query(DELETE, branch=editor)
+        self.check(loader, editor, "divergent-replace", [12, 30, 31], [11, 30, 31])
+
+    def test_a_statement_replaces_nothing(self) -> None:
+        one, other = self.fork(), self.fork()
+        self.graph.query(DELETE + INSERT, branch=one)
+        self.graph.query(DELETE, branch=other)
+        self.check(one, other, None, [11, 19, 20], [11, 19, 20])
+
+    def test_an_overwrite_does_not_undo_edits_of_nodes(self) -> None:
+        loader, editor = self.fork(), self.fork()
+        self.graph.load({"N": [{"w": w} for w in (1, 2, 3)]}, mode="overwrite", branch=loader)
+        self.graph.query("MATCH (a:N {w: 1}), (b:N {w: 2}) SET b.w = 5 DELETE a", branch=editor)
+        self.assertEqual(self.merged(loader, editor, type="N"), [3, 5])
+        self.assertEqual(self.merged(editor, loader, type="N"), [3, 5])
+        self.assertEqual(self.merged(loader, editor, "theirs", "N"), [1, 2, 3])
+
+
+if __name__ == "__main__":
+    main()
