@@ -83,7 +83,7 @@ class Mcp(ApiTest):
         tools = (await self.client.list_tools()).tools
         self.assertEqual([tool.name for tool in tools if not tool.annotations.read_only_hint], ["write"])
         done = await self.call("write", statement="MATCH (d:Doc {id: 2}) SET d.title = $title RETURN d.id",
-                               parameters={"title": "Renamed"}, message="rename", branch="main")
+                               parameters={"title": "Renamed"}, message="rename", branch="agent")
         self.assertEqual((done["branch"], done["changes"], done["rows"]), ("agent", {"properties_set": 1}, [[2]]))
         self.assertEqual([(each.commit, each.message) for each in self.graph.log("agent", limit=1)],
                          [(done["commit"], "rename")])

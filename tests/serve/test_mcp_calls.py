@@ -53,6 +53,26 @@ class McpCalls(ApiTest):
         self.assertEqual(len(call(server, "diff", old="main", new="agent")["changes"]), 4)
         self.assertIn("give `old`", call(server, "diff"))
 
+    def test_unknown_arguments_are_refused(self) -> None:
+        server = sluice.mcp.server(self.graph, write="main")
+        self.assertEqual([tool.input_schema["additionalProperties"] for tool in asyncio.run(server.list_tools())],
+                         [False] * 5)
+        create = {"statement": "CREATE (:N {id: 1})"}
+        for tool, arguments in (("write", create), ("query", {"statement": "RETURN 1"}), ("schema", {}),
+                                ("search", {"type": "N", "text": "big", "on": ["text"]}), ("diff", {"old": "1"})):
+            self.assertIn("no argument dry_run", call(server, tool, **arguments, dry_run=True))
+        self.assertIn("only the branch main", call(server, "write", **create, branch="scratch"))
+        self.assertEqual(self.graph.count("N"), 2)
+
+    def test_a_generation_may_be_an_integer(self) -> None:
+        server = sluice.mcp.server(self.graph)
+        last, first = (commit.generation for commit in self.graph.log())
+        for at, rows in ((first, 0), (str(first), 0), (last, 2)):
+            self.assertEqual(call(server, "query", statement="MATCH (n) RETURN count(n)", at=at)["rows"], [[rows]])
+        self.assertEqual([each["change"] for each in call(server, "diff", old=last, new=first)["changes"]],
+                         ["delete"] * 2)
+        self.assertIn("valid integer", call(server, "schema", at=True))
+
     def reads_wide_numbers(self, graph: sluice.Graph) -> None:
         server = sluice.mcp.server(graph)
         for row in ({"id": str(2**64 - 1), "text": "big"}, {"id": 0, "text": "wide", "sum": WIDE}):
