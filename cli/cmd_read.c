@@ -44,12 +44,6 @@ const cli_command cli_search = {.name = "search",
                                 .most = 2,
                                 .forms = {{.op = &op_search_def}}};
 
-static void complete_nothing(void *context, const char *line, size_t *ret_length, pf_buffer *words)
-{
-    (void)context, (void)line, (void)words;
-    *ret_length = 0;
-}
-
 /* Prompts for lines up to a semicolon or Ctrl-D. */
 static sluice_status read_typed(cli_run *run, sluice_error *err)
 {
@@ -59,7 +53,7 @@ static sluice_status read_typed(cli_run *run, sluice_error *err)
     sluice_status status;
     size_t before;
     cli_say("End the statement with a semicolon. For more than one, run `sluice shell GRAPH`.");
-    PF_GOTO(status, done, pf_editor_open(NULL, complete_nothing, NULL, &editor, err));
+    PF_GOTO(status, done, pf_editor_open(NULL, NULL, NULL, &editor, err));
     do {
         before = text->length;
         PF_GOTO(status, done, pf_editor_read(editor, before ? "...> " : "> ", OP_QUERY_MAX, text, err));

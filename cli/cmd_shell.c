@@ -62,6 +62,12 @@ static bool is_sql(const char *text)
            begins_with(text, "SUMMARIZE") || begins_with(text, "SQL");
 }
 
+/* Of the first statement or command; 0 if it is incomplete. */
+static size_t statement_length(const char *text)
+{
+    return *text == ':' ? strlen(text) : is_sql(text) ? sql_statement_length(text) : op_query_length(text);
+}
+
 /* SQL refuses a parameter that its statement lacks. */
 static bool mentions(const char *text, const char *parameter)
 {
@@ -208,7 +214,7 @@ static sluice_status run_pending(cli_shell_state *shell, pf_buffer *pending, boo
     char *text = (char *)pending->data;
     shell->run->exit_status = 0;
     for (text += skip_blanks(text) - text; *text; text += skip_blanks(text) - text) {
-        size_t length = *text == ':' ? strlen(text) : is_sql(text) ? sql_statement_length(text) : op_query_length(text);
+        size_t length = statement_length(text);
         if (length == 0 && !at_end)
             break;
         char *end = text + (length ? length : strlen(text)), next = *end;
@@ -264,6 +270,25 @@ static sluice_status loop(cli_shell_state *shell, sluice_error *err)
     return status;
 }
 
+/* The cursor is in a string, a quoted name or a comment if a semicolon there would not end the statement. */
+static bool complete(void *context, const char *line, size_t *ret_length, pf_buffer *words)
+{
+    char *ended = NULL;
+    size_t length = 0;
+    if (asprintf(&ended, "%s;", line) < 0)
+        return false;
+    const char *text = ended;
+    do {
+        text = skip_blanks(text + length);
+        length = statement_length(text);
+    } while (length > 0 && text[length]);
+    const bool completes = length > 0 && !(*text == ':' && strchr(text, '=')); /* nor in the value of :param */
+    free(ended);
+    if (completes)
+        cli_shell_complete(context, line, ret_length, words);
+    return completes;
+}
+
 /* Owned by the caller; NULL: none. */
 static char *history_file(void)
 {
@@ -283,7 +308,7 @@ static sluice_status run_shell(cli_run *run, sluice_error *err)
     for (unsigned i = 0; i < SHELL_SETTINGS; i++)
         PF_GOTO(status, done, replace(&shell.settings[i], cli_text_or(run, i, NULL), err));
     PF_GOTO(status, done, cli_shell_schema(&shell, NULL, NULL, err));
-    PF_GOTO(status, done, pf_editor_open(history, cli_shell_complete, &shell, &shell.editor, err));
+    PF_GOTO(status, done, pf_editor_open(history, complete, &shell, &shell.editor, err));
     if (shell.terminal)
         cli_say("End each statement with a semicolon. :help lists the commands; Ctrl-D exits.");
     if (shell.terminal && pf_is_terminal(1) && !pf_editor_can_edit(shell.editor))

@@ -22,6 +22,7 @@ typedef struct cli_shell_state {
 
 /* Passes the schema of the shell's branch, in the user's form, to `each`. */
 sluice_status cli_shell_schema(const cli_shell_state *shell, op_document_fn *each, void *context, sluice_error *err);
-pf_complete_fn cli_shell_complete; /* its context is the shell */
+/* As a pf_complete_fn, for a cursor outside strings. Its context is the shell. */
+void cli_shell_complete(void *context, const char *line, size_t *ret_length, pf_buffer *words);
 
 #endif

@@ -6,14 +6,18 @@
 #include "platform/process/terminal.h"
 #include <errno.h>
 #include <locale.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <termios.h>
 
 #define LIBRARY         "libedit.so.2"
 #define HISTORY_ENTRIES 1000
 #define LISTED_MAX      200u
+#define PASTE_GAP_MS    20    /* a terminal delivers a long paste in pieces */
+#define CANONICAL_MAX   4096u /* in canonical mode, Linux truncates a line to this size, with its newline */
 
 enum { EL_PROMPT = 0, EL_EDITOR = 2, EL_SIGNAL = 3, EL_BIND = 4, EL_ADDFN = 9, EL_HIST = 10 };
 enum { H_SETSIZE = 1, H_ENTER = 10, H_LOAD = 17, H_SAVE = 18, H_SETUNIQUE = 20 };
@@ -44,6 +48,8 @@ struct pf_editor {
     void *line, *entries; /* NULL: lines are read plainly */
     locale_t utf8;        /* in effect only while libedit runs */
     bool terminal;
+    bool uncooked;         /* canonical mode is off between two reads */
+    const pf_buffer *text; /* of the running read */
     struct sigaction interrupt_before;
     const char *prompt, *history_file;
     pf_complete_fn *complete;
@@ -95,23 +101,39 @@ static unsigned char offer(void *line, const char *typed, char *words, size_t si
     return CC_REDISPLAY;
 }
 
+/* libedit reads one byte at a time, so the rest of a paste is still in the terminal. */
+static bool is_pasting(void)
+{
+    return poll(&(struct pollfd){.fd = 0, .events = POLLIN}, 1, PASTE_GAP_MS) != 0;
+}
+
+static unsigned char insert_tab(void *line)
+{
+    return current->el_insertstr(line, "\t") == 0 ? CC_REFRESH : CC_ERROR;
+}
+
 static unsigned char on_tab(void *line, int key)
 {
+    (void)key;
+    if (!current->complete || is_pasting())
+        return insert_tab(line);
     const line_info *info = current->el_line(line);
-    char *before = strndup(info->buffer, (size_t)(info->cursor - info->buffer));
+    const pf_buffer *earlier = current->text;
+    char *before = NULL;
     pf_buffer words = {0};
     size_t length = 0;
     unsigned char result = CC_ERROR;
-    (void)key;
-    if (before && before[strspn(before, " ")] == '\0') { /* indentation, as in pasted text */
-        result = current->el_insertstr(line, "    ") == 0 ? CC_REFRESH : CC_ERROR;
-    } else if (before) {
-        (void)uselocale(LC_GLOBAL_LOCALE);
-        current->complete(current->context, before, &length, &words);
-        (void)uselocale(current->utf8);
-        if (words.length > 0)
-            result = offer(line, before + strlen(before) - length, (char *)words.data, words.length);
-    }
+    if (asprintf(&before, "%.*s%.*s", (int)earlier->length, earlier->length ? (const char *)earlier->data : "",
+                 (int)(info->cursor - info->buffer), info->buffer) < 0)
+        return CC_ERROR;
+    const bool indents = info->buffer + strspn(info->buffer, " \t") >= info->cursor;
+    (void)uselocale(LC_GLOBAL_LOCALE);
+    const bool completes = !indents && current->complete(current->context, before, &length, &words);
+    (void)uselocale(current->utf8);
+    if (!completes)
+        result = insert_tab(line);
+    else if (words.length > 0)
+        result = offer(line, before + strlen(before) - length, (char *)words.data, words.length);
     pf_buffer_free(&words);
     free(before);
     return result;
@@ -184,6 +206,32 @@ bool pf_editor_can_edit(const pf_editor *editor)
     return editor->line != NULL;
 }
 
+static bool is_canonical(void)
+{
+    struct termios modes;
+    return tcgetattr(0, &modes) == 0 && modes.c_lflag & ICANON;
+}
+
+/* libedit returns in canonical mode, which would truncate a long line that is pasted while a statement runs. */
+static void set_uncooked(pf_editor *editor, bool uncooked)
+{
+    struct termios modes;
+    if (!(uncooked ? is_canonical() : editor->uncooked) || tcgetattr(0, &modes) != 0)
+        return;
+    modes.c_lflag = uncooked ? modes.c_lflag & ~(tcflag_t)ICANON : modes.c_lflag | ICANON;
+    if (tcsetattr(0, TCSANOW, &modes) == 0)
+        editor->uncooked = uncooked;
+}
+
+static sluice_status refuse_truncated(sluice_error *err)
+{
+    (void)tcflush(0, TCIFLUSH); /* the statement's other lines must not run without this one */
+    pf_fail(err, SLUICE_RESOURCE_LIMIT, "without line editing, a terminal truncates lines at %u bytes",
+            CANONICAL_MAX - 1);
+    pf_hint(err, "use shorter lines, or redirect standard input from a file");
+    return SLUICE_RESOURCE_LIMIT;
+}
+
 static sluice_status read_failure(int number, sluice_error *err)
 {
     clearerr(stdin);
@@ -205,21 +253,25 @@ sluice_status pf_editor_read(pf_editor *editor, const char *prompt, size_t limit
     if (editor->line) {
         int count = 0;
         editor->prompt = prompt;
+        editor->text = text;
+        set_uncooked(editor, false);
         (void)uselocale(editor->utf8);
         const char *line = editor->el_gets(editor->line, &count);
         int number = errno;
+        set_uncooked(editor, true);
         (void)uselocale(LC_GLOBAL_LOCALE);
         return line ? append(text, line, strlen(line), limit, err) : count < 0 ? read_failure(number, err) : SLUICE_OK;
     }
     if (editor->terminal)
         (void)fputs(prompt, stderr);
+    const size_t start = text->length;
     for (int byte = 0; byte != '\n';) {
         byte = getc_unlocked(stdin);
         if (byte == EOF)
             return ferror(stdin) ? read_failure(errno, err) : SLUICE_OK;
         PF_TRY(append(text, &(char){(char)byte}, 1, limit, err));
     }
-    return SLUICE_OK;
+    return text->length - start == CANONICAL_MAX && is_canonical() ? refuse_truncated(err) : SLUICE_OK;
 }
 
 void pf_editor_remember(pf_editor *editor, const char *entry)
@@ -238,6 +290,7 @@ void pf_editor_close(pf_editor *editor)
 {
     if (!editor)
         return;
+    set_uncooked(editor, false);
     if (editor->line)
         editor->el_end(editor->line);
     if (editor->entries)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import fcntl
+import json
 import os
 import pty
 import re
@@ -27,13 +28,14 @@ class Case(ProgramTest):
 
 
 class Terminal(Case):
-    def open(self) -> None:
+    def open(self, *words: str) -> None:
         self.terminal, other = pty.openpty()
         self.addCleanup(os.close, self.terminal)
         fcntl.ioctl(other, termios.TIOCSWINSZ, struct.pack("4H", 24, 200, 0, 0))
         self.shell = self.start(
             "shell",
             "G",
+            *words,
             env={"HOME": self.folder, "TERM": "xterm"},
             stdin=other,
             stdout=other,
@@ -75,12 +77,54 @@ class Terminal(Case):
 
     def test_completion_follows_the_schema(self) -> None:
         self.open()
-        self.assertRegex(self.type("mat\t (p:P\t\t", r"Pet.*\n.*:Pe$"), r"Person +Pet")
-        self.assertIn("\nA\n", self.type("r\t)-[:K\t]->() RETURN p.ni\t;\n"))
+        self.type("mat\t", "MATCH$")
+        self.type(" (p:P\t", "e$")
+        self.assertRegex(self.type("\t", r"Pet.*\n.*:Pe$"), r"Person +Pet")
+        for keys, completed in (("r\t", "son$"), (")-[:K\t", "NOWS$"), ("]->() RETURN p.ni\t", "ckname$")):
+            self.type(keys, completed)
+        self.assertIn("\nA\n", self.type(";\n"))
         self.type("CREATE (:Planet {mass: 5});\n")
-        self.assertRegex(self.type("MATCH (p:Pl\t) RETURN p.m\t;\n"), r"p.mass\n +5\n")
-        self.assertIn(":param NAME=VALUE", self.type(":h\t\n"))
+        self.type("MATCH (p:Pl\t", "anet$")
+        self.type(") RETURN p.m\t", "ass$")
+        self.assertRegex(self.type(";\n"), r"p.mass\n +5\n")
+        self.type(":h\t", "elp$")
+        self.assertIn(":param NAME=VALUE", self.type("\n"))
         self.leave()
+
+    def value(self, keys: str) -> Any:
+        return json.loads(re.findall(r'\{"x":(.*)\}', self.type(keys, r"time: .*\nmain> $"))[-1])
+
+    def test_pasted_text_is_unchanged(self) -> None:
+        self.open("--format", "jsonl")
+        text = "12\t34 del\tx\n\tindented\u00a0\u00ad\u200d\U0001f600\t"
+        self.assertEqual(self.value(f"WITH\t'{text}' AS del\tRETURN\tdel\tAS x;\n"), text)
+        # Each tab is the last input so far. The editor shows it as spaces, or by moving the cursor.
+        for start, rest, value in (
+            ("RETURN 'del", "' AS x;\n", "del\t"),
+            ("RETURN 1; SELECT 'a;\ndel", "' AS x;\n", "a;\ndel\t"),
+            (":param p=del", "y\nRETURN $p AS x;\n", "del\ty"),
+        ):
+            self.type(start, r"(^|> )[^\n]*del$")
+            self.type("\t", ".")
+            self.assertEqual(self.value(rest), value)
+        self.leave()
+
+    def test_a_long_line_is_never_truncated_silently(self) -> None:
+        line = "RETURN size('%s') AS x;\n" % ("y" * 5000)
+        self.open("--format", "jsonl")
+        self.type(ENDLESS + "\n", r";\r*\n")
+        while not self.signal_masks(self.shell)[1] & 1 << signal.SIGINT - 1:
+            time.sleep(0.002)
+        self.type(line, "y{3000}")
+        self.shell.send_signal(signal.SIGINT)
+        self.assertEqual(self.value(""), 5000)
+        self.leave()
+        self.assertTrue(termios.tcgetattr(self.terminal)[3] & termios.ICANON)
+        ours, other = pty.openpty()
+        self.addCleanup(os.close, ours)
+        self.addCleanup(os.close, other)
+        os.write(ours, line.encode())
+        self.assertIn("truncates lines", self.run_program("query", "G", stdin=other).err)
 
     def test_ctrl_c_cancels_only_the_statement(self) -> None:
         self.open()
