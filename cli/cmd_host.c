@@ -17,7 +17,8 @@ static const op_field host_options[HOST_OPTIONS] = {
 #define COPIED "{graphs} {graphs=1?graph|graphs}: copied {copied.bytes:size}"
 static const char backed_up[] =
     "backed up " COPIED ", reused {reused.bytes:size}{deleted?; deleted {deleted} of removed graphs}\n";
-static const char restored[] = "restored " COPIED "{time? as of {time}}{skipped?; skipped {skipped}}\n";
+static const char restored[] = "restored " COPIED "{time? as of {time}}{skipped?; skipped {skipped}}"
+                               "{revoked_tokens?; omitted {revoked_tokens} revoked {revoked_tokens=1?token|tokens}}\n";
 
 static void warn(const char *key, const char *name, const sluice_error *error)
 {
@@ -62,6 +63,8 @@ static sluice_status run_verb(cli_run *run, const char *verb, host_backup_call *
         op_put_number(&document.json, "graphs", call->report.graphs);
     else
         host_backup_put(&document.json, &call->report);
+    if (strcmp(verb, "restore") == 0)
+        op_put_number(&document.json, "revoked_tokens", call->revoked);
     st_json_object_end(&document.json);
     if (run->arguments.json)
         return cli_json_end(run, &document, err);

@@ -57,6 +57,13 @@ sluice_status host_record_delete(host_archive *archive, host_record *record, slu
 
 /* ---- transfer.c ---- */
 
+typedef enum host_trace { HOST_IN_CATALOG, HOST_IN_TOMBSTONE, HOST_IN_ARCHIVE } host_trace;
+
+typedef struct host_known_entry {   /* an id that is or was in use */
+    char id[PF_ID_TEXT], name[256]; /* the name is "" unless the graph exists */
+    host_trace trace;
+} host_known_entry;
+
 typedef struct host_transfer { /* a backup or a restore */
     host_backup_call *call;
     bool restores;
@@ -68,6 +75,7 @@ typedef struct host_transfer { /* a backup or a restore */
     pf_id directory;    /* nil: it has no id yet */
     sluice_error first; /* of a graph */
     bool complete;      /* the last copy is, even if it failed because its graph has lost files */
+    pf_buffer known;    /* of a restore: host_known_entry, in the order of host_trace, then the restored graphs */
 } host_transfer;
 
 /* `given`, or else the configured destination. */
@@ -84,5 +92,18 @@ void host_hint_at_damaged_copy(const char *key, sluice_error *err);
 void host_transfer_fail(host_transfer *transfer, const char *key, const char *name, sluice_error *error);
 sluice_status host_transfer_check(const host_transfer *transfer, const char *verb, sluice_error *err); /* none failed */
 void host_transfer_end(host_transfer *transfer);
+/* The first with this id, or if that is NULL with this name; else NULL. */
+const host_known_entry *host_transfer_find(const host_transfer *transfer, const char *id, const char *name);
+/* Calls a method of the running host for a graph; `entry` may be NULL. It sets nothing if no host runs. The result is a node of
+ * *ret_reply, which the caller frees. */
+sluice_status host_transfer_ask(const host_transfer *transfer, const char *method, const char *name, const char *entry,
+                                st_tree **ret_reply, const st_node **ret_result, sluice_error *err);
+
+/* ---- revocations.c ---- */
+
+/* A merge patch for the settings of `saved`, the entry of the record `key`, that withdraws the access which the host has
+ * withdrawn since. The caller frees it. */
+sluice_status host_revocations_find(host_transfer *transfer, const char *key, const host_document *saved,
+                                    st_tree **ret_patch, sluice_error *err);
 
 #endif

@@ -211,8 +211,7 @@ static sluice_status run(host_transfer *transfer, sluice_error *err)
     }
     PF_TRY(host_transfer_check(transfer, "backed up", err));
     if (transfer->catalog && began_us / 1000000 > TOMBSTONE_SECONDS)
-        PF_TRY(
-            host_tombstones_remove(transfer->catalog, NULL, (uint64_t)(began_us / 1000000 - TOMBSTONE_SECONDS), err));
+        PF_TRY(host_tombstones_expire(transfer->catalog, (uint64_t)(began_us / 1000000 - TOMBSTONE_SECONDS), err));
     int64_t before_us = transfer->archive.time_us;
     transfer->archive.time_us = began_us;
     sluice_status status = host_archive_save(&transfer->archive, err);

@@ -21,6 +21,7 @@ typedef struct host_backup_call {
     bool supervised;           /* backup: the supervisor runs it, and records the outcome itself */
     uint64_t fresh_seconds;    /* backup: do nothing if a complete one began less than this long ago */
     const char *graph, *name;  /* restore: only this graph, and its new name; each may be NULL */
+    uint64_t revoked;          /* set by restore: the backup's tokens that it has omitted */
     host_backup_report report; /* set also on failure */
 } host_backup_call;
 
@@ -40,6 +41,8 @@ sluice_status host_backup_inspect(host_backup_call *call, bool verifies, st_json
 
 /* ---- outcome.c ---- */
 
+/* Is a destination configured, and does the call name another place? */
+bool host_backup_is_elsewhere(const host_config *config, const host_backup_call *call);
 /* Both concern the configured destination. Reading leaves *backups as it is unless a later outcome is stored. */
 void host_outcome_read(const host_config *config, host_backups *backups);
 void host_outcome_write(const host_config *config, host_backups *backups); /* sets its ended_us */

@@ -103,15 +103,19 @@ static bool is_same_place(const char *one, const char *other)
     return strcmp(one, other) == 0 || (pf_path_is_inside(one, other) && pf_path_is_inside(other, one));
 }
 
+bool host_backup_is_elsewhere(const host_config *config, const host_backup_call *call)
+{
+    return config->backup.destination && call->archive && !is_same_place(call->archive, config->backup.destination);
+}
+
 void host_outcome_publish(const host_config *config, const host_backup_call *call, const sluice_error *error)
 {
-    const char *destination = config->backup.destination;
     host_backups backups = {0};
     co_call *host = NULL;
     st_tree *tree = NULL;
     const st_node *result = NULL;
     sluice_error unused = {0};
-    if (!destination || (call->archive && !is_same_place(call->archive, destination)))
+    if (!config->backup.destination || host_backup_is_elsewhere(config, call))
         return;
     host_outcome_read(config, &backups);
     int64_t known_us = backups.last.time_us;

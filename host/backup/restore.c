@@ -4,11 +4,14 @@
  * A graph is copied first, and exists once its entry is written. An interrupted copy is an unlisted directory, which the
  * same command completes. Of a graph that has lost only its entry or only its files, only that part is restored.
  * A running host is then asked to serve the graph.
+ *
+ * The host's own records outrank the backup: a removed graph returns only by name, and a revoked token does not return.
  */
 #include "host/backup/archive.h"
+#include "host/catalog/ancestry.h"
 #include "host/catalog/document.h"
 #include "host/catalog/entry.h"
-#include "host/socket/call.h"
+#include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/files/user_tree.h"
 #include "platform/s3/s3.h"
@@ -18,38 +21,41 @@
 #include <stdlib.h>
 #include <string.h>
 
-typedef struct taken_entry {
-    char id[PF_ID_TEXT], name[256]; /* the name is "" unless the graph exists */
-} taken_entry;
-
-typedef struct restoration {
-    host_transfer transfer;
-    pf_buffer taken; /* a taken_entry for each entry of the directory */
-} restoration;
+static sluice_status note(host_transfer *transfer, const char *id, const char *name, host_trace trace,
+                          sluice_error *err)
+{
+    host_known_entry known = {.trace = trace};
+    (void)snprintf(known.id, sizeof known.id, "%.36s", id);
+    (void)snprintf(known.name, sizeof known.name, "%s", name);
+    return pf_buffer_append(&transfer->known, &known, sizeof known, err);
+}
 
 static sluice_status note_entry(void *context, const host_entry *entry, sluice_error *err)
 {
-    restoration *job = context;
-    taken_entry taken = {0};
+    host_transfer *transfer = context;
     host_document document;
-    (void)snprintf(taken.id, sizeof taken.id, "%.36s", entry->id);
-    sluice_status status = host_document_read(job->transfer.catalog, entry->id, NULL, &document, NULL);
-    if (status == SLUICE_OK)
-        (void)snprintf(taken.name, sizeof taken.name, "%s", document.config.name);
+    sluice_status status = host_document_read(transfer->catalog, entry->id, NULL, &document, NULL);
+    status = status == SLUICE_NOT_FOUND && host_entry_is_missing(entry)
+                 ? SLUICE_OK
+                 : note(transfer, entry->id, status == SLUICE_OK ? document.config.name : "", HOST_IN_CATALOG, err);
     host_document_free(&document);
-    return status == SLUICE_NOT_FOUND && host_entry_is_missing(entry)
-               ? SLUICE_OK
-               : pf_buffer_append(&job->taken, &taken, sizeof taken, err);
+    return status;
 }
 
-/* By its id, or if that is NULL by its name. */
-static const taken_entry *find_taken(const restoration *job, const char *id, const char *name)
+static sluice_status note_tombstone(void *context, const char *name, pf_kind kind, sluice_error *err)
 {
-    const taken_entry *all = (const taken_entry *)job->taken.data;
-    for (size_t i = 0; i < job->taken.length / sizeof *all; i++)
-        if (strcmp(id ? all[i].id : all[i].name, id ? id : name) == 0)
-            return &all[i];
-    return NULL;
+    (void)kind;
+    return note(context, name, "", HOST_IN_TOMBSTONE, err);
+}
+
+/* A tombstone is written before its entry goes, so this order misses no concurrent removal. */
+static sluice_status note_all(host_transfer *transfer, const pf_buffer *keys, sluice_error *err)
+{
+    PF_TRY(host_entries_each(transfer->catalog, note_entry, transfer, err));
+    PF_TRY(host_tombstones_each(transfer->catalog, note_tombstone, transfer, err));
+    for (size_t at = 0; at < keys->length; at += PF_ID_TEXT)
+        PF_TRY(note(transfer, (const char *)keys->data + at, "", HOST_IN_ARCHIVE, err));
+    return SLUICE_OK;
 }
 
 static const host_graph_config *find_listed(const host_config *config, const char *name)
@@ -68,38 +74,16 @@ static sluice_status refuse_name(sluice_error *err)
 }
 
 /* `id` is NULL for a listed graph. A host that does not run finds the graph when it starts. */
-static sluice_status notify_host(const host_config *config, const char *name, const char *id, sluice_error *err)
+static sluice_status notify_host(const host_transfer *transfer, const char *name, const char *id, sluice_error *err)
 {
-    co_call *call = NULL;
-    pf_buffer params = {0};
     st_tree *tree = NULL;
     const st_node *result = NULL;
-    st_json json;
-    sluice_status status = co_call_open(config->socket, false, &call, err);
-    if (status == SLUICE_NOT_FOUND) {
-        pf_error_clear(err);
-        return SLUICE_OK;
-    }
-    if (status != SLUICE_OK)
-        goto done;
-    st_json_begin(&json, &params);
-    st_json_object(&json);
-    op_put_text(&json, "graph", name);
-    op_put_object(&json, "request");
-    op_put_text(&json, "entry", id);
-    st_json_object_end(&json);
-    st_json_object_end(&json);
-    PF_GOTO(status, done, st_json_end(&json, false, err));
-    PF_GOTO(status, done, pf_buffer_append(&params, "", 1, err));
-    status = co_call_ask(call, "adopt_graph", (const char *)params.data, &tree, &result, err);
-done:
+    sluice_status status = host_transfer_ask(transfer, "adopt_graph", name, id, &tree, &result, err);
     if (status != SLUICE_OK) {
         err->committed = SLUICE_TRUE;
         pf_hint(err, "the graph is restored, but the running host does not serve it yet: reload the host");
     }
     st_tree_free(tree);
-    pf_buffer_free(&params);
-    co_call_close(call);
     return status;
 }
 
@@ -135,13 +119,17 @@ static sluice_status complete_graph(host_transfer *transfer, const host_record *
                                     sluice_error *err)
 {
     bool copied = false;
-    if (*name) /* else it is removed, or its entry is invalid */
+    host_document current;
+    /* Read again, because it may have been removed while other graphs were copied. */
+    bool gone = host_document_read(transfer->catalog, record->key, NULL, &current, NULL) == SLUICE_NOT_FOUND;
+    host_document_free(&current);
+    if (*name && !gone) /* else it is removed, or its entry is invalid */
         PF_TRY(restore_files(transfer, record, record->key, &copied, err));
     if (!copied) {
         transfer->call->report.skipped++;
         return transfer->call->graph ? refuse_name(err) : SLUICE_OK;
     }
-    PF_TRY(notify_host(&transfer->config, name, record->key, err));
+    PF_TRY(notify_host(transfer, name, record->key, err));
     transfer->call->report.graphs++;
     return SLUICE_OK;
 }
@@ -157,7 +145,7 @@ static sluice_status restore_listed(host_transfer *transfer, const host_record *
     st_graph_close(graph);
     if (listed && !exists) {
         PF_TRY(copy_back(transfer, record, listed->path, listed, err));
-        PF_TRY(notify_host(&transfer->config, name, NULL, err));
+        PF_TRY(notify_host(transfer, name, NULL, err));
         transfer->call->report.graphs++;
         return SLUICE_OK;
     }
@@ -171,64 +159,70 @@ static sluice_status restore_listed(host_transfer *transfer, const host_record *
     return SLUICE_USAGE;
 }
 
-/* The record's own key if that is free. Otherwise one that is derived from it, so that a second run finds the first one's
- * directory. */
-static void choose_id(const restoration *job, const host_record *record, const char *name, char ret_id[PF_ID_TEXT])
+/* An id is used again only by the graph that continues its copies, since a backup refuses to overwrite another history. So a
+ * deleted graph gets a new id if it has had a later one, or if the configured destination may have a newer copy. */
+static void choose_id(const host_transfer *transfer, const host_known_entry *own, const char *name, bool renames,
+                      char ret_id[PF_ID_TEXT])
 {
-    char text[PF_ID_TEXT + 256];
-    memcpy(ret_id, record->key, PF_ID_TEXT);
-    for (bool other = job->transfer.call->name != NULL; other || find_taken(job, ret_id, NULL); other = false) {
-        (void)snprintf(text, sizeof text, "%s/%s", ret_id, name);
-        pf_id id = op_id_of_text(text);
-        pf_id_text(&id, ret_id);
-    }
+    unsigned steps = 0;
+    memcpy(ret_id, own->id, PF_ID_TEXT);
+    do {
+        host_entry_derive(ret_id, name, host_entry_depth(own->id) + renames);
+        steps++;
+    } while (host_transfer_find(transfer, ret_id, NULL));
+    bool continues = steps == 1 && !host_backup_is_elsewhere(&transfer->config, transfer->call);
+    if (!transfer->call->name && (own->trace == HOST_IN_ARCHIVE || (own->trace == HOST_IN_TOMBSTONE && continues)))
+        memcpy(ret_id, own->id, PF_ID_TEXT);
 }
 
-static sluice_status restore_created(restoration *job, const host_record *record, const host_document *document,
+static sluice_status restore_created(host_transfer *transfer, const host_record *record, const host_document *document,
                                      const char *name, sluice_error *err)
 {
-    host_transfer *transfer = &job->transfer;
     host_document checked = {0};
+    st_tree *patch = NULL;
     pf_buffer entry = {0};
-    taken_entry taken = {0};
+    char id[PF_ID_TEXT];
     bool copied = false;
     sluice_status status;
     if (!transfer->catalog)
         return pf_fail(err, SLUICE_USAGE, "the configuration has no \"directory\" for this graph");
-    const taken_entry *own = find_taken(job, record->key, NULL);
-    if (own && (!transfer->call->graph || (!transfer->call->name && strcmp(own->name, name) == 0)))
+    const host_known_entry *own = host_transfer_find(transfer, record->key, NULL);
+    PF_ALWAYS(own); /* at least from the archive */
+    if (own->trace != HOST_IN_ARCHIVE &&
+        (!transfer->call->graph || (!transfer->call->name && strcmp(own->name, name) == 0)))
         return complete_graph(transfer, record, own->name, err);
     PF_GOTO(status, done, host_document_encode(name, document->settings, NULL, &entry, err));
     PF_GOTO(status, done, host_document_parse("--as", &entry, &checked, err));
-    PF_GOTO(status, done,
-            find_taken(job, NULL, name) || find_listed(&transfer->config, name) ? refuse_name(err) : SLUICE_OK);
-    choose_id(job, record, name, taken.id);
-    PF_GOTO(status, done, restore_files(transfer, record, taken.id, &copied, err));
-    PF_GOTO(status, done, host_tombstones_remove(transfer->catalog, taken.id, UINT64_MAX, err));
-    (void)st_reserve_make(transfer->catalog, NULL); /* advisory */
-    PF_GOTO(status, done, host_entry_write(transfer->catalog, taken.id, &entry, err));
-    PF_GOTO(status, done, PF_FAILPOINT(HOST_RESTORE_AFTER_ENTRY, err));
-    (void)snprintf(taken.name, sizeof taken.name, "%s", name);
-    PF_GOTO(status, done, pf_buffer_append(&job->taken, &taken, sizeof taken, err));
-    PF_GOTO(status, done, notify_host(&transfer->config, name, taken.id, err));
+    if (host_transfer_find(transfer, NULL, name) || find_listed(&transfer->config, name))
+        PF_GOTO(status, done, refuse_name(err));
+    choose_id(transfer, own, name, strcmp(name, document->config.name) != 0, id);
+    PF_GOTO(status, done, restore_files(transfer, record, id, &copied, err));
+    /* Only now, so that a revocation during the copy counts. */
+    PF_GOTO(status, done, host_revocations_find(transfer, record->key, document, &patch, err));
+    entry.length = 0;
+    PF_GOTO(status, done, host_document_encode(name, document->settings, st_tree_root(patch), &entry, err));
+    PF_GOTO(status, done, host_entry_restore(transfer->catalog, id, &entry, err));
+    PF_GOTO(status, done, note(transfer, id, name, HOST_IN_CATALOG, err));
+    PF_GOTO(status, done, notify_host(transfer, name, id, err));
     transfer->call->report.graphs++;
 done:
     host_document_free(&checked);
+    st_tree_free(patch);
     pf_buffer_free(&entry);
     return status;
 }
 
-static sluice_status restore_record(restoration *job, const host_record *record, const host_document *document,
+static sluice_status restore_record(host_transfer *transfer, const host_record *record, const host_document *document,
                                     sluice_error *err)
 {
-    const char *name = job->transfer.call->name;
-    return record->listed && !name ? restore_listed(&job->transfer, record, document->config.name, err)
-                                   : restore_created(job, record, document, name ? name : document->config.name, err);
+    const char *name = transfer->call->name;
+    return record->listed && !name
+               ? restore_listed(transfer, record, document->config.name, err)
+               : restore_created(transfer, record, document, name ? name : document->config.name, err);
 }
 
-static sluice_status restore_all(restoration *job, const pf_buffer *keys, sluice_error *err)
+static sluice_status restore_all(host_transfer *transfer, const pf_buffer *keys, sluice_error *err)
 {
-    host_transfer *transfer = &job->transfer;
     for (size_t at = 0; at < keys->length; at += PF_ID_TEXT) {
         const char *key = (const char *)keys->data + at;
         host_record record;
@@ -236,7 +230,7 @@ static sluice_status restore_all(restoration *job, const pf_buffer *keys, sluice
         sluice_error error = {0};
         sluice_status status = host_record_load(&transfer->archive, key, &record, &document, &error);
         if (status == SLUICE_OK && record.state == HOST_COPIED)
-            status = restore_record(job, &record, &document, &error);
+            status = restore_record(transfer, &record, &document, &error);
         if (status != SLUICE_OK)
             host_transfer_fail(transfer, key, document.config.name ? document.config.name : key, &error);
         host_document_free(&document);
@@ -279,17 +273,17 @@ static sluice_status find_record(host_transfer *transfer, const pf_buffer *keys,
     return *ret_key ? SLUICE_OK : pf_fail(err, SLUICE_NOT_FOUND, "the backup has no graph of this name");
 }
 
-static sluice_status restore_one(restoration *job, const pf_buffer *keys, sluice_error *err)
+static sluice_status restore_one(host_transfer *transfer, const pf_buffer *keys, sluice_error *err)
 {
     const char *key = NULL;
     host_record record;
     host_document document;
-    PF_TRY(find_record(&job->transfer, keys, &key, err));
-    sluice_status status = host_record_load(&job->transfer.archive, key, &record, &document, err);
+    PF_TRY(find_record(transfer, keys, &key, err));
+    sluice_status status = host_record_load(&transfer->archive, key, &record, &document, err);
     if (status == SLUICE_OK)
-        status = document.tree ? restore_record(job, &record, &document, err)
+        status = document.tree ? restore_record(transfer, &record, &document, err)
                                : pf_fail(err, SLUICE_NOT_FOUND, "the graph's copy has just expired");
-    job->transfer.archive.time_us = record.state == HOST_COPIED ? record.time_us : 0;
+    transfer->archive.time_us = record.state == HOST_COPIED ? record.time_us : 0;
     host_document_free(&document);
     pf_buffer_free(&record.entry);
     return status;
@@ -313,18 +307,17 @@ static sluice_status restore_configuration(host_transfer *transfer, sluice_error
 
 sluice_status host_restore(host_backup_call *call, sluice_error *err)
 {
-    restoration job = {.transfer = {.call = call, .restores = true}};
+    host_transfer transfer = {.call = call, .restores = true};
     pf_buffer keys = {0};
     sluice_status status;
-    PF_GOTO(status, done, restore_configuration(&job.transfer, err));
-    PF_GOTO(status, done, host_transfer_begin(&job.transfer, err));
-    if (job.transfer.catalog)
-        PF_GOTO(status, done, host_entries_each(job.transfer.catalog, note_entry, &job, err));
-    PF_GOTO(status, done, host_record_keys(&job.transfer.archive, &keys, err));
-    status = call->graph ? restore_one(&job, &keys, err) : restore_all(&job, &keys, err);
+    PF_GOTO(status, done, restore_configuration(&transfer, err));
+    PF_GOTO(status, done, host_transfer_begin(&transfer, err));
+    PF_GOTO(status, done, host_record_keys(&transfer.archive, &keys, err));
+    if (transfer.catalog)
+        PF_GOTO(status, done, note_all(&transfer, &keys, err));
+    status = call->graph ? restore_one(&transfer, &keys, err) : restore_all(&transfer, &keys, err);
 done:
-    host_transfer_end(&job.transfer);
-    pf_buffer_free(&job.taken);
+    host_transfer_end(&transfer);
     pf_buffer_free(&keys);
     return status;
 }

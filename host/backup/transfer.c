@@ -5,13 +5,13 @@
 #include "host/catalog/entry.h"
 #include "host/catalog/manage.h"
 #include "host/runner/files.h"
+#include "host/socket/call.h"
 #include "ops/admin/backup.h"
 #include "platform/s3/s3.h"
 #include <stdlib.h>
 #include <string.h>
 
-#define LOCK_FILE "backup.lock"
-#define ID_MAX    256u
+#define ID_MAX 256u
 
 static sluice_status read_id(host_transfer *transfer, sluice_error *err)
 {
@@ -52,8 +52,8 @@ static sluice_status lock_directory(host_transfer *transfer, sluice_error *err)
         PF_TRY(pf_volume_make(directory, &transfer->catalog, err));
     else
         PF_TRY(pf_volume_open(directory, PF_WRITE, &transfer->catalog, err));
-    if (pf_create(transfer->catalog, LOCK_FILE, &transfer->lock, NULL) != SLUICE_OK)
-        PF_TRY(pf_open(transfer->catalog, LOCK_FILE, PF_WRITE, &transfer->lock, err));
+    if (pf_create(transfer->catalog, HOST_BACKUP_LOCK, &transfer->lock, NULL) != SLUICE_OK)
+        PF_TRY(pf_open(transfer->catalog, HOST_BACKUP_LOCK, PF_WRITE, &transfer->lock, err));
     sluice_status status = pf_lock(transfer->lock, 0, 1, PF_LOCK_EXCLUSIVE, pf_deadline_in_ms(HOST_TAKEOVER_MS), err);
     if (status == SLUICE_LIVE_WRITER_CONTENTION) {
         pf_error_clear(err);
@@ -179,6 +179,46 @@ void host_transfer_end(host_transfer *transfer)
     (void)pf_close(transfer->lock, NULL); /* only locked */
     pf_volume_close(transfer->catalog);
     host_config_free(&transfer->config);
+    pf_buffer_free(&transfer->known);
+}
+
+const host_known_entry *host_transfer_find(const host_transfer *transfer, const char *id, const char *name)
+{
+    const host_known_entry *all = (const host_known_entry *)transfer->known.data;
+    for (size_t i = 0; i < transfer->known.length / sizeof *all; i++)
+        if (strcmp(id ? all[i].id : all[i].name, id ? id : name) == 0)
+            return &all[i];
+    return NULL;
+}
+
+sluice_status host_transfer_ask(const host_transfer *transfer, const char *method, const char *name, const char *entry,
+                                st_tree **ret_reply, const st_node **ret_result, sluice_error *err)
+{
+    co_call *call = NULL;
+    pf_buffer params = {0};
+    st_json json;
+    sluice_status status = co_call_open(transfer->config.socket, false, &call, err);
+    if (status == SLUICE_NOT_FOUND) {
+        pf_error_clear(err);
+        return SLUICE_OK;
+    }
+    PF_TRY(status);
+    st_json_begin(&json, &params);
+    st_json_object(&json);
+    op_put_text(&json, "graph", name);
+    op_put_bool(&json, "restoring", true);
+    op_put_object(&json, "request");
+    if (entry)
+        op_put_text(&json, "entry", entry);
+    st_json_object_end(&json);
+    st_json_object_end(&json);
+    PF_GOTO(status, done, st_json_end(&json, false, err));
+    PF_GOTO(status, done, pf_buffer_append(&params, "", 1, err));
+    status = co_call_ask(call, method, (const char *)params.data, ret_reply, ret_result, err);
+done:
+    pf_buffer_free(&params);
+    co_call_close(call);
+    return status;
 }
 
 static void put_pair(st_json *json, const char *name, uint64_t files, uint64_t bytes)

@@ -9,6 +9,7 @@
 #define NEXT       ".next"
 #define REMOVED    ".removed-"
 #define TOMBSTONES ".removed"
+#define RETIRED    ".retired"
 
 const char *host_entry_file(const char *id, const char *suffix, host_entry_name name)
 {
@@ -24,20 +25,42 @@ const char *host_removed_suffix(uint64_t until, host_entry_name suffix)
 
 /* ---- tombstones ---- */
 
+static sluice_status need_folder(pf_volume *catalog, const char *name, sluice_error *err)
+{
+    bool there = false;
+    PF_TRY(pf_is_there(catalog, name, &there, err));
+    if (there || pf_make_folder(catalog, name, NULL) == SLUICE_OK)
+        return SLUICE_OK;
+    return pf_stat_path(catalog, name, &(pf_stat){0}, err); /* another removal may have made it */
+}
+
+static sluice_status remove_retired(pf_volume *catalog, const char *id, sluice_error *err)
+{
+    host_entry_name name;
+    bool there = false;
+    (void)snprintf(name, sizeof name, RETIRED "/%.36s", id);
+    PF_TRY(pf_is_there(catalog, name, &there, err));
+    if (!there)
+        return SLUICE_OK;
+    PF_TRY(pf_remove(catalog, name, err));
+    return pf_sync_dir(catalog, RETIRED, err);
+}
+
 /* Called after the removal has committed, so a backup that has copied the graph has written its id by now. A repeated
- * removal may leave a second tombstone. */
-static sluice_status leave_tombstone(pf_volume *catalog, const char *id, sluice_error *err)
+ * removal may leave a second tombstone. The caller syncs the catalog. */
+static sluice_status leave_tombstone(pf_volume *catalog, const char *id, bool *ret_left, sluice_error *err)
 {
     host_entry_name name;
     pf_file *file = NULL;
     bool there = false;
     PF_TRY(PF_FAILPOINT(CATALOG_BEFORE_TOMBSTONE, err));
-    PF_TRY(pf_is_there(catalog, HOST_BACKUP_ID HOST_LIVE, &there, err));
-    if (!there)
+    PF_TRY(pf_is_there(catalog, HOST_BACKUP_ID HOST_LIVE, ret_left, err));
+    if (!*ret_left) /* the restore of one graph writes no id */
+        PF_TRY(pf_is_there(catalog, HOST_BACKUP_LOCK, ret_left, err));
+    if (!*ret_left)
         return SLUICE_OK;
-    PF_TRY(pf_is_there(catalog, TOMBSTONES, &there, err));
-    if (!there && pf_make_folder(catalog, TOMBSTONES, NULL) != SLUICE_OK) /* another removal may have made it */
-        PF_TRY(pf_stat_path(catalog, TOMBSTONES, &(pf_stat){0}, err));
+    PF_TRY(need_folder(catalog, TOMBSTONES, err));
+    PF_TRY(need_folder(catalog, RETIRED, err));
     (void)snprintf(name, sizeof name, TOMBSTONES "/%.36s-%lld", id, (long long)(pf_wall_us() / 1000000));
     PF_TRY(pf_is_there(catalog, name, &there, err));
     if (!there)
@@ -60,13 +83,15 @@ static sluice_status forget_if_chosen(void *context, const char *name, pf_kind k
     if (kind != PF_KIND_FILE || strlen(name) <= PF_ID_TEXT || !st_json_text_is_u64(name + PF_ID_TEXT, &time) ||
         time >= chosen->before || (chosen->id && strncmp(name, chosen->id, PF_ID_TEXT - 1) != 0))
         return SLUICE_OK;
+    if (!chosen->id)
+        PF_TRY(remove_retired(chosen->catalog, name, err));
     (void)snprintf(path, sizeof path, TOMBSTONES "/%.80s", name);
     PF_TRY(pf_remove(chosen->catalog, path, err));
     return PF_FAILPOINT(CATALOG_AFTER_FORGET, err);
 }
 
 /* Syncs even if it finds none, because an earlier call may have died before its sync. */
-sluice_status host_tombstones_remove(pf_volume *catalog, const char *id, uint64_t before, sluice_error *err)
+static sluice_status remove_tombstones(pf_volume *catalog, const char *id, uint64_t before, sluice_error *err)
 {
     bool there = false;
     PF_TRY(pf_is_there(catalog, TOMBSTONES, &there, err));
@@ -76,22 +101,47 @@ sluice_status host_tombstones_remove(pf_volume *catalog, const char *id, uint64_
     return pf_sync_dir(catalog, TOMBSTONES, err);
 }
 
+sluice_status host_tombstones_expire(pf_volume *catalog, uint64_t before, sluice_error *err)
+{
+    return remove_tombstones(catalog, NULL, before, err);
+}
+
+sluice_status host_tombstones_each(pf_volume *catalog, pf_list_fn *each, void *context, sluice_error *err)
+{
+    return pf_list_if_there(catalog, TOMBSTONES, each, context, err);
+}
+
+/* A tombstone beside the entry would make a later loss look like a removal. The retired entry must outlast a crash that
+ * precedes the new one. */
+sluice_status host_entry_restore(pf_volume *catalog, const char *id, const pf_buffer *entry, sluice_error *err)
+{
+    PF_TRY(remove_tombstones(catalog, id, UINT64_MAX, err));
+    (void)st_reserve_make(catalog, NULL); /* advisory */
+    PF_TRY(host_entry_write(catalog, id, entry, err));
+    PF_TRY(PF_FAILPOINT(HOST_RESTORE_AFTER_ENTRY, err));
+    return remove_retired(catalog, id, err);
+}
+
 /* ---- creating and removing ---- */
 
 static sluice_status delete_garbage(pf_volume *catalog, const char *id, const char *suffix, sluice_error *err)
 {
-    host_entry_name entry;
-    bool there = false;
+    host_entry_name entry, retired;
+    bool there = false, recorded = false;
     PF_TRY(pf_is_there(catalog, host_entry_file(id, suffix, entry), &there, err));
     if (!there)
         return SLUICE_OK;
     PF_TRY(pf_sync_dir(catalog, "", err)); /* the entry must not come back as ID.json */
     PF_TRY(st_remove_tree(catalog, id, err));
     if (strcmp(suffix, HOST_GONE) == 0) /* only now, when even a full disk has room */
-        PF_TRY(leave_tombstone(catalog, id, err));
+        PF_TRY(leave_tombstone(catalog, id, &recorded, err));
     PF_TRY(pf_sync_dir(catalog, "", err));
     PF_TRY(PF_FAILPOINT(CATALOG_AFTER_DELETE, err));
-    return pf_remove(catalog, entry, err);
+    if (!recorded)
+        return pf_remove(catalog, entry, err);
+    PF_TRY(remove_retired(catalog, id, err));
+    PF_TRY(pf_publish(catalog, entry, host_entry_file(RETIRED "/", id, retired), err));
+    return pf_sync_dir(catalog, RETIRED, err);
 }
 
 static sluice_status make_graph(pf_volume *catalog, const char *id, const pf_buffer *entry, host_init_fn *init,
@@ -120,6 +170,21 @@ sluice_status host_entry_create(pf_volume *catalog, const char *id, const pf_buf
     return status == SLUICE_OK ? pf_sync_dir(catalog, "", err) : status;
 }
 
+/* The removal of a graph that has lost its entry leaves only a tombstone. */
+static sluice_status remove_if_lost(pf_volume *catalog, const char *id, sluice_error *err)
+{
+    host_entry_name name;
+    bool gone = false, draft = false, recorded = false;
+    PF_TRY(pf_is_there(catalog, host_entry_file(id, HOST_GONE, name), &gone, err));
+    PF_TRY(pf_is_there(catalog, host_entry_file(id, ".new", name), &draft, err));
+    if (gone || draft)
+        return SLUICE_OK;
+    PF_TRY(leave_tombstone(catalog, id, &recorded, err));
+    if (recorded) /* a runner may have died just after retiring the entry */
+        PF_TRY(pf_sync_dir(catalog, RETIRED, err));
+    return pf_sync_dir(catalog, "", err);
+}
+
 sluice_status host_entry_remove(pf_volume *catalog, const char *id, sluice_error *err)
 {
     host_entry_name published, gone;
@@ -127,6 +192,8 @@ sluice_status host_entry_remove(pf_volume *catalog, const char *id, sluice_error
     PF_TRY(pf_is_there(catalog, host_entry_file(id, HOST_LIVE, published), &exists, err));
     if (exists)
         PF_TRY(pf_publish(catalog, published, host_entry_file(id, HOST_GONE, gone), err));
+    else
+        PF_TRY(remove_if_lost(catalog, id, err));
     PF_TRY(PF_FAILPOINT(CATALOG_AFTER_RETIRE, err));
     PF_TRY(delete_garbage(catalog, id, HOST_GONE, err));
     return delete_garbage(catalog, id, ".new", err);
@@ -245,29 +312,54 @@ sluice_status host_entries_each(pf_volume *catalog, host_entry_fn *each, void *c
     return end_entry(&walk, err);
 }
 
+/* Replaces the prefix with the first name that has it. */
 static sluice_status match_prefix(void *context, const char *name, pf_kind kind, sluice_error *err)
 {
-    const char *prefix = context;
+    char *prefix = context;
     (void)kind, (void)err;
-    return strncmp(name, prefix, strlen(prefix)) == 0 ? SLUICE_ALREADY_EXISTS : SLUICE_OK;
+    if (strncmp(name, prefix, strlen(prefix)) != 0)
+        return SLUICE_OK;
+    (void)snprintf(prefix, sizeof(host_entry_name), "%s", name);
+    return SLUICE_ALREADY_EXISTS;
 }
 
 static sluice_status has_prefix(pf_volume *catalog, const char *folder, const char *id, const char *suffix,
-                                bool *ret_found, sluice_error *err)
+                                host_entry_name ret_name, bool *ret_found, sluice_error *err)
 {
-    host_entry_name prefix;
-    (void)host_entry_file(id, suffix, prefix);
-    sluice_status status = pf_list_if_there(catalog, folder, match_prefix, prefix, err);
+    (void)host_entry_file(id, suffix, ret_name);
+    sluice_status status = pf_list_if_there(catalog, folder, match_prefix, ret_name, err);
     *ret_found = status == SLUICE_ALREADY_EXISTS;
     return *ret_found ? SLUICE_OK : status;
+}
+
+/* Tries the names in the order in which they replace each other, so a concurrent removal hides nothing. */
+sluice_status host_entry_read_last(pf_volume *catalog, const char *id, bool listed, pf_buffer *ret_text, bool *ret_live,
+                                   sluice_error *err)
+{
+    host_entry_name names[3];
+    bool kept = false;
+    sluice_status status = host_entry_read(catalog, id, HOST_ENTRY_MAX, ret_text, err);
+    *ret_live = status == SLUICE_OK;
+    if (status != SLUICE_NOT_FOUND)
+        return status;
+    pf_error_clear(err);
+    if (listed)
+        PF_TRY(has_prefix(catalog, "", id, REMOVED, names[0], &kept, err));
+    (void)host_entry_file(id, HOST_GONE, names[1]);
+    (void)host_entry_file(RETIRED "/", id, names[2]);
+    for (size_t i = !kept; i < sizeof names / sizeof *names && status == SLUICE_NOT_FOUND; i++) {
+        pf_error_clear(err);
+        status = st_document_read(catalog, names[i], HOST_ENTRY_MAX, ret_text, err);
+    }
+    return status;
 }
 
 /* Checks the records in the order in which they replace each other. */
 sluice_status host_entry_was_removed(pf_volume *catalog, const char *id, bool *ret_removed, sluice_error *err)
 {
     host_entry_name name;
-    PF_TRY(has_prefix(catalog, "", id, REMOVED, ret_removed, err));
+    PF_TRY(has_prefix(catalog, "", id, REMOVED, name, ret_removed, err));
     if (!*ret_removed)
         PF_TRY(pf_is_there(catalog, host_entry_file(id, HOST_GONE, name), ret_removed, err));
-    return *ret_removed ? SLUICE_OK : has_prefix(catalog, TOMBSTONES, id, "-", ret_removed, err);
+    return *ret_removed ? SLUICE_OK : has_prefix(catalog, TOMBSTONES, id, "-", name, ret_removed, err);
 }

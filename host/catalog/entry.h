@@ -10,9 +10,11 @@
  *   ID.removed-N   its entry after a removal          it can be restored until N, in seconds since 1970
  *   ID.gone        its entry while it is deleted      garbage after a crash
  *   .removed/ID-N  its tombstone, an empty file       tells every backup that the graph was deleted at N, not lost
+ *   .retired/ID    its last entry, as long as that    tells a restore which tokens were not revoked
  *
  * Creating syncs ID.new, makes the graph, and commits by renaming the entry to ID.json. Removing commits by renaming it
- * to ID.gone, then deletes the graph, and the entry last. So only a directory with a garbage entry is ever deleted.
+ * to ID.gone, then deletes the graph, and retires the entry last. So only a directory with a garbage entry is ever deleted.
+ * A directory that no backup or restore has used keeps neither tombstones nor retired entries.
  * Both can be repeated from any point. Whatever they return, the presence of ID.json decides the outcome.
  *
  * A volume cannot rename over a file. So a change syncs ID.next, commits by deleting ID.json, and then renames ID.next.
@@ -24,10 +26,11 @@
 #include "platform/buffer.h"
 #include "platform/volume/volume.h"
 
-#define HOST_ENTRY_MAX (UINT32_C(2) << 20) /* bytes */
-#define HOST_LIVE      ".json"
-#define HOST_GONE      ".gone"
-#define HOST_BACKUP_ID "backup" /* the document that a directory has from its first backup on */
+#define HOST_ENTRY_MAX   (UINT32_C(2) << 20) /* bytes */
+#define HOST_LIVE        ".json"
+#define HOST_GONE        ".gone"
+#define HOST_BACKUP_ID   "backup"      /* the document that a directory has from its first backup on */
+#define HOST_BACKUP_LOCK "backup.lock" /* the file that it has from its first backup or restore on */
 
 typedef char host_entry_name[96];
 const char *host_entry_file(const char *id, const char *suffix, host_entry_name name); /* returns `name` */
@@ -44,9 +47,19 @@ sluice_status host_entry_remove(pf_volume *catalog, const char *id, sluice_error
 sluice_status host_entry_move(pf_volume *catalog, const char *id, const char *from, const char *to, sluice_error *err);
 /* Is a removal of the graph recorded, by its entry or a tombstone? */
 sluice_status host_entry_was_removed(pf_volume *catalog, const char *id, bool *ret_removed, sluice_error *err);
-/* Durably deletes the tombstones of `id` (NULL: of any graph) that are older than `before`. A graph that returns under
- * its old id loses them first. The caller holds the lock for backups. */
-sluice_status host_tombstones_remove(pf_volume *catalog, const char *id, uint64_t before, sluice_error *err);
+/* The entry of a graph that exists (*ret_live), is removed or was deleted; else NOT_FOUND. `listed`: an earlier listing
+ * had an entry with this id. Only then is the directory searched for ID.removed-N. */
+sluice_status host_entry_read_last(pf_volume *catalog, const char *id, bool listed, pf_buffer *ret_text, bool *ret_live,
+                                   sluice_error *err);
+
+/* For these three the caller holds the lock for backups. */
+
+/* Writes the entry of a restored graph, and deletes the records of its removal. It can be repeated. */
+sluice_status host_entry_restore(pf_volume *catalog, const char *id, const pf_buffer *entry, sluice_error *err);
+/* Durably deletes the tombstones that are older than `before`, and their retired entries. */
+sluice_status host_tombstones_expire(pf_volume *catalog, uint64_t before, sluice_error *err);
+/* Each name that `each` receives starts with the graph's id. */
+sluice_status host_tombstones_each(pf_volume *catalog, pf_list_fn *each, void *context, sluice_error *err);
 
 /* These three serve any document that is replaced: `id` is its path without ".json". */
 

@@ -53,7 +53,8 @@ static sluice_status show_graph(host_managing *request, sluice_error *err)
     const host_graph *graph = request->graph;
     put_graph(&request->json, graph);
     host_put_tokens(&request->json, graph);
-    if (!graph->created || graph->change) {
+    /* A restore needs the tokens of a graph whose entry is lost or invalid. */
+    if (!graph->created || graph->change || op_member_bool(request->params, "restoring")) {
         op_put_json(&request->json, "settings", NULL);
         return SLUICE_OK;
     }

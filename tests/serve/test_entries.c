@@ -99,6 +99,11 @@ static bool was_removed(pf_sim_disk *disk)
     pf_volume *catalog = open_actor(disk, "graphs");
     bool removed = false;
     ASSERT_OK(host_entry_was_removed(catalog, ID, &removed, &err));
+    pf_buffer last = {0};
+    bool live = false;
+    ASSERT_OK(host_entry_read_last(catalog, ID, true, &last, &live, &err)); /* a restore needs its tokens */
+    assert_true(live != removed && last.length == entry.length);
+    pf_buffer_free(&last);
     pf_volume_close(catalog);
     return removed;
 }

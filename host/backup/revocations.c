@@ -1,0 +1,162 @@
+/*
+ * Applies the revocations that a host knows of to the entry of a graph that is being restored (host/backup/archive.h).
+ *
+ * A revocation leaves no record but the token's absence. So a token of the backup is restored only if the host's latest state
+ * of that graph has it, and then with the role, expiry and limits that it has there. The latest state is the first of:
+ *
+ *   1. the graph's entry, under the backup's id or one that an earlier restore derived (host/catalog/ancestry.h)
+ *   2. the memory of the running host, if that entry is lost or invalid
+ *   3. the last of those entries that was removed
+ *
+ * Without any of them, the backup is the latest state.
+ */
+#include "host/backup/archive.h"
+#include "host/catalog/ancestry.h"
+#include "host/catalog/entry.h"
+#include <string.h>
+
+typedef struct latest_state {
+    host_document entry;
+    st_tree *reply;
+    const st_node *shown; /* the result of show_graph, in `reply`; it overrides `entry` */
+} latest_state;
+
+/* Keeps the previous entry if this one is missing or invalid, as a host does. */
+static sluice_status read_entry(pf_volume *catalog, const host_known_entry *known, latest_state *latest, bool *ret_live,
+                                sluice_error *err)
+{
+    pf_buffer text = {0};
+    host_document document = {0};
+    bool live = false;
+    sluice_status status = host_entry_read_last(catalog, known->id, known->trace == HOST_IN_CATALOG, &text, &live, err);
+    if (status == SLUICE_OK && host_document_parse(known->id, &text, &document, err) == SLUICE_OK) {
+        host_document_free(&latest->entry);
+        latest->entry = document;
+        *ret_live = live;
+    } else {
+        host_document_free(&document);
+    }
+    pf_buffer_free(&text);
+    if (err->code == SLUICE_RESOURCE_LIMIT || (status != SLUICE_OK && status != SLUICE_NOT_FOUND))
+        return err->code;
+    pf_error_clear(err);
+    return SLUICE_OK;
+}
+
+/* *ret_shown stays NULL unless a running host serves a graph of this name. */
+static sluice_status show_graph(const host_transfer *transfer, const char *name, st_tree **ret_reply,
+                                const st_node **ret_shown, sluice_error *err)
+{
+    sluice_status status = host_transfer_ask(transfer, "show_graph", name, NULL, ret_reply, ret_shown, err);
+    if (status == SLUICE_NOT_FOUND) {
+        pf_error_clear(err);
+        return SLUICE_OK;
+    }
+    if (status != SLUICE_OK)
+        pf_hint(err, "the running host did not report the graph's tokens: try again, or stop the host and restore");
+    return status;
+}
+
+static sluice_status find_latest(host_transfer *transfer, const char *key, const char *name, latest_state *latest,
+                                 sluice_error *err)
+{
+    char id[PF_ID_TEXT];
+    const st_node *shown = NULL;
+    bool live = false;
+    memcpy(id, key, sizeof id);
+    for (bool first = true;; first = false) {
+        const host_known_entry *known = host_transfer_find(transfer, id, NULL);
+        if (known)
+            PF_TRY(read_entry(transfer->catalog, known, latest, &live, err));
+        if (live)
+            break;
+        if (first)
+            PF_TRY(show_graph(transfer, name, &latest->reply, &shown, err));
+        const char *served = op_member_text(shown, "entry");
+        latest->shown = served && strcmp(served, id) == 0 ? shown : NULL;
+        if (latest->shown || !known)
+            break;
+        host_entry_derive(id, name, host_entry_depth(key));
+    }
+    return SLUICE_OK;
+}
+
+/* An entry has a token's digest, and show_graph the start of it. */
+static bool is_identity(const st_node *member)
+{
+    return strcmp(member->name, "sha256") == 0 || strcmp(member->name, "id") == 0;
+}
+
+static const st_node *find_token(const st_node *holder, const char *digest)
+{
+    for (const st_node *token = op_member_first(holder, "tokens"); token; token = token->next)
+        for (const st_node *member = token->first; member; member = member->next)
+            if (is_identity(member) && strncmp(member->text, digest, member->length) == 0)
+                return token;
+    return NULL;
+}
+
+/* Returns the number of tokens that it omits. */
+static uint64_t put_tokens(st_json *json, const st_node *saved, const st_node *latest)
+{
+    uint64_t revoked = 0;
+    op_put_array(json, "tokens");
+    for (const st_node *token = op_member_first(saved, "tokens"); token; token = token->next) {
+        const char *digest = op_member_text(token, "sha256");
+        const st_node *current = find_token(latest, digest);
+        revoked += !current;
+        if (!current)
+            continue;
+        st_json_object(json);
+        for (const st_node *member = current->first; member; member = member->next) {
+            if (is_identity(member)) {
+                op_put_text(json, "sha256", digest);
+            } else {
+                st_json_name(json, member->name);
+                op_put_node(json, member);
+            }
+        }
+        st_json_object_end(json);
+    }
+    st_json_array_end(json);
+    return revoked;
+}
+
+static void put_users(st_json *json, const char *name, const st_node *latest)
+{
+    if (op_member(latest, name)) {
+        st_json_name(json, name);
+        op_put_node(json, op_member(latest, name));
+    } else {
+        op_put_json(json, name, NULL);
+    }
+}
+
+sluice_status host_revocations_find(host_transfer *transfer, const char *key, const host_document *saved,
+                                    st_tree **ret_patch, sluice_error *err)
+{
+    latest_state latest = {0};
+    pf_buffer patch = {0};
+    const char *problem = NULL;
+    uint64_t line = 0;
+    st_json json;
+    sluice_status status;
+    PF_GOTO(status, done, find_latest(transfer, key, saved->config.name, &latest, err));
+    st_json_begin(&json, &patch);
+    st_json_object(&json);
+    if (latest.shown) {
+        transfer->call->revoked += put_tokens(&json, saved->settings, latest.shown);
+    } else if (latest.entry.tree) {
+        transfer->call->revoked += put_tokens(&json, saved->settings, latest.entry.settings);
+        put_users(&json, "users", latest.entry.settings);
+        put_users(&json, "readers", latest.entry.settings);
+    }
+    st_json_object_end(&json);
+    PF_GOTO(status, done, st_json_end(&json, false, err));
+    status = st_tree_parse((const char *)patch.data, patch.length, HOST_NODES_MAX, ret_patch, &problem, &line, err);
+done:
+    host_document_free(&latest.entry);
+    st_tree_free(latest.reply);
+    pf_buffer_free(&patch);
+    return status;
+}
