@@ -26,6 +26,7 @@ typedef struct co_host_task {
     const st_node *params;  /* of the submit request */
     bool terminal;          /* the client's standard error is one */
     bool foreign;           /* the client is another user than the supervisor: no path is opened for it */
+    bool admin;             /* the client may remove or weaken constraints */
     int output;             /* the descriptor HOST_OUTPUT (host/runner/files.h); -1: none */
     const char *actor;      /* for its commits; NULL: the default */
     pf_id operation;        /* for a job that brought none: the same one at each attempt */

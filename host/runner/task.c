@@ -2,6 +2,7 @@
  * An operation in a runner: the checks and limits of a tenant, the run itself, and the outcome of a lost attempt.
  */
 #include "coord/stages/fate.h"
+#include "coord/stages/protect.h"
 #include "host/runner/files.h"
 #include "host/serve.h"
 #include "host/socket/socket.h"
@@ -40,6 +41,7 @@ static void apply_task(const co_host_task *task, op_call *call)
     call->path = task->graph_path;
     call->graph = task->graph;
     co_set_default_actor(task->actor);
+    co_protect_constraints(!task->admin);
     call->executor = task->executor;
     call->stopped_seconds = task->stopped_seconds;
     call->owns_process = call->hosted = true;

@@ -179,6 +179,7 @@ static int run(work_state *worker, const st_node *params)
                          .looks = worker->order.looks != 0,
                          .terminal = is_true(params, "terminal"),
                          .foreign = foreign,
+                         .admin = worker->order.admin != 0,
                          .output = worker->files.output,
                          .actor = worker->order.actor[0] ? worker->order.actor : NULL,
                          .operation = worker->order.operation,

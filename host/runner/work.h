@@ -15,7 +15,7 @@ typedef struct host_order {
     const op_def *command; /* a runner is a fork, so the address holds */
     uint32_t descriptors;
     uint32_t attempt, workers;
-    uint32_t foreign;
+    uint16_t foreign, admin;
     uint32_t stopped_seconds;
     uint32_t looks; /* for what became of the job, instead of running it */
     char actor[HOST_ACTOR_BYTES];

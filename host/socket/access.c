@@ -3,6 +3,7 @@
  * of random secrets, so the time of a comparison reveals nothing. An unknown graph and a wrong token get the same error.
  */
 #include "host/socket/access.h"
+#include "host/catalog/ancestry.h"
 #include "host/catalog/catalog.h"
 #include "host/catalog/manage.h"
 #include "host/scheduler/scheduler.h"
@@ -87,22 +88,37 @@ static host_token *find_token(const host_tokens *tokens, const pf_sha256 *digest
     return NULL;
 }
 
+/* Among graphs with one id, an original ranks before the copies that were restored from it. */
+static unsigned rank_of(const host_graph *graph)
+{
+    pf_id entry;
+    if (!graph->created || (pf_id_parse(host_catalog_id(graph), &entry) && pf_id_equal(&entry, &graph->id)))
+        return 0;
+    return 1 + host_entry_depth(host_catalog_id(graph));
+}
+
 /* Sets nothing if no graph has the token. An expired entry counts only if there is no valid one. */
 static sluice_status find_only_graph(const host_server *host, const pf_sha256 *digest, const host_graph **ret_graph,
                                      host_token **ret_token, sluice_error *err)
 {
-    bool found = false;
+    const host_graph *best = NULL;
+    bool tied = false, unrelated = false;
     for (const host_graph *graph = host->graphs; graph; graph = graph->next) {
         host_token *token = graph->leaving ? NULL : find_token(&graph->config.tokens, digest);
-        const bool valid = token && !has_expired(token);
-        if (found && valid)
-            return host_fail_unauthenticated("the token is valid for several graphs, and the user names none", err);
-        if (token && !found) {
-            *ret_graph = graph;
-            *ret_token = token;
-            found = valid;
+        if (!token || (best && has_expired(token)))
+            continue;
+        unrelated |= best && !pf_id_equal(&best->id, &graph->id);
+        if (best && rank_of(graph) >= rank_of(best)) {
+            tied |= rank_of(graph) == rank_of(best);
+            continue;
         }
+        *ret_graph = graph;
+        *ret_token = token;
+        best = has_expired(token) ? NULL : graph;
+        tied = false;
     }
+    if (tied || unrelated)
+        return host_fail_unauthenticated("the token is valid for several graphs, and the user names none", err);
     return SLUICE_OK;
 }
 
@@ -177,6 +193,14 @@ sluice_status host_access_check(const host_token *token, const op_def *op, const
         status = host_authorize(token, &call, err);
     op_request_free(&call);
     return status;
+}
+
+bool host_access_is_admin(const host_job *job)
+{
+    if (job->user != HOST_TOKEN_USER)
+        return true;
+    const host_token *token = find_token(&job->graph->config.tokens, &job->token);
+    return token && token->role == HOST_ADMIN;
 }
 
 static sluice_status check_again(const host_job *job, const host_token *token, sluice_error *err)

@@ -43,6 +43,8 @@ sluice_status host_access_grant(host_server *host, const char *method, const st_
                                 sluice_error *err);
 /* host_authorize for the parameters of `submit`. */
 sluice_status host_access_check(const host_token *token, const op_def *op, const st_node *params, sluice_error *err);
+/* Does the job's submitter have the rights of the role admin now? A local user who may write has them. */
+bool host_access_is_admin(const host_job *job);
 /* After tokens have changed: cancels the jobs that their tokens no longer allow. */
 void host_access_revoke(host_server *host);
 void host_access_tick(host_server *host); /* the same for tokens that have expired */

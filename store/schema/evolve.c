@@ -255,8 +255,7 @@ static bool in_enumeration(const st_property *property, const st_value *value)
     return false;
 }
 
-/* Does whatever meets the older checks meet the newer ones? Patterns are compared as texts. */
-static bool checks_hold(const st_property *older, const st_property *property)
+bool st_checks_imply(const st_property *older, const st_property *property)
 {
     if (!comparable(older->type, property->type))
         return !property->minimum.present && !property->maximum.present && property->enumeration_count == 0;
@@ -304,8 +303,8 @@ static sluice_status compare_property(comparison *c, const st_type_def *older, c
         step.kind = ST_STEP_DEFAULT;
         PF_TRY(add_step(c, step, "%s.%s has a new default", type->name, after->name));
     }
-    bool holds = checks_hold(before, after);
-    if (!holds || (comparable(before->type, after->type) && !checks_hold(after, before))) {
+    bool holds = st_checks_imply(before, after);
+    if (!holds || (comparable(before->type, after->type) && !st_checks_imply(after, before))) {
         step.kind = holds ? ST_STEP_LOOSEN_CHECKS : ST_STEP_TIGHTEN_CHECKS;
         PF_TRY(add_step(c, step, "%s.%s: its checks are %s", type->name, after->name,
                         holds ? "looser" : "different or tighter"));

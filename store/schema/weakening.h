@@ -1,0 +1,28 @@
+/*
+ * Whether one accepted schema removes or weakens a constraint of another.
+ *
+ * | constraint           | it is kept if the newer schema has                                                  |
+ * |----------------------|-------------------------------------------------------------------------------------|
+ * | a key, a unique list | a key or a unique list of the same or fewer properties; the generated key is exempt |
+ * | a required property  | the property, required                                                              |
+ * | checks, cardinality  | the same or tighter ones                                                            |
+ * | an edge's endpoints  | the same node types, or no such edge type                                           |
+ * | a closed schema      | a closed schema                                                                     |
+ *
+ * Dropping a type or a property removes its constraints, since a later commit can bring it back without them. In an open
+ * schema so does renaming it, since a statement can then use the old name freely.
+ */
+#ifndef STORE_SCHEMA_WEAKENING_H
+#define STORE_SCHEMA_WEAKENING_H
+
+#include "store/schema/schema.h"
+
+typedef struct st_weakening {
+    const char *constraint;      /* such as "a unique constraint"; static. NULL: all are kept */
+    const char *type, *property; /* borrowed from the older schema; each may be NULL */
+} st_weakening;
+
+/* The first constraint of `older` that `newer` does not keep. */
+st_weakening st_schema_find_weakening(const st_schema *older, const st_schema *newer);
+
+#endif
