@@ -473,7 +473,10 @@ static sluice_status compare_order(comparison *c)
     if (c->evolution->count > 0)
         return SLUICE_OK;
     PF_TRY(st_schema_identity(c->older, &older, c->err));
-    PF_TRY(st_schema_identity(c->newer, &newer, c->err));
+    st_schema visible = *c->newer; /* retired ids are no step */
+    visible.retired = c->older->retired;
+    visible.retired_count = c->older->retired_count;
+    PF_TRY(st_schema_identity(&visible, &newer, c->err));
     if (pf_sha256_equal(&older, &newer))
         return SLUICE_OK;
     return add_step(c, step, "types or properties are reordered");
