@@ -6,6 +6,7 @@
  */
 #include "store/fragment/row_set.h"
 
+#include "platform/array.h"
 #include "platform/check.h"
 
 #include <stdlib.h>
@@ -59,28 +60,37 @@ static void get_bits(const st_row_set *set, uint64_t key, uint64_t words[ST_CONT
 
 /* ---- changing ---- */
 
-static sluice_status insert(st_row_set *set, size_t at, st_container container, sluice_error *err)
+/* The containers have ascending keys that the set lacks. It owns their data unless this fails. */
+static sluice_status insert_all(st_row_set *set, const st_container *more, size_t count, sluice_error *err)
 {
-    if (set->count == set->capacity) {
-        size_t capacity = 2 * set->capacity + 1;
-        st_container *containers = reallocarray(set->containers, capacity, sizeof *containers);
-        if (!containers) {
-            free(container.data);
-            return pf_fail_memory(err);
-        }
-        set->containers = containers;
-        set->capacity = capacity;
+    const size_t total = set->count + count;
+    if (total > set->capacity) {
+        PF_TRY(PF_RESIZE(set->containers, set->capacity + total, err));
+        set->capacity += total;
     }
-    memmove(set->containers + at + 1, set->containers + at, (set->count++ - at) * sizeof container);
-    set->containers[at] = container;
-    set->rows += container.count;
+    for (; count > 0; count--) { /* from the back, so that each container moves once */
+        const size_t at = seek(set, more[count - 1].key);
+        memmove(set->containers + at + count, set->containers + at, (set->count - at) * sizeof *more);
+        set->containers[at + count - 1] = more[count - 1];
+        set->rows += more[count - 1].count;
+        set->count = at;
+    }
+    set->count = total;
     return SLUICE_OK;
+}
+
+static sluice_status insert(st_row_set *set, st_container container, sluice_error *err)
+{
+    const sluice_status status = insert_all(set, &container, 1, err);
+    if (status != SLUICE_OK)
+        free(container.data);
+    return status;
 }
 
 sluice_status st_row_set_push(st_row_set *set, st_container container, sluice_error *err)
 {
     PF_ASSERT(container.count > 0 && seek(set, container.key) == set->count);
-    return insert(set, set->count, container, err);
+    return insert(set, container, err);
 }
 
 /* Adds a container's rows under its key. */
@@ -92,7 +102,7 @@ static sluice_status unite(st_row_set *set, st_container more, sluice_error *err
         return SLUICE_OK;
     if (!container) {
         PF_TRY(st_container_add_all(&copy, &more, err));
-        return insert(set, seek(set, more.key), copy, err);
+        return insert(set, copy, err);
     }
     set->rows -= container->count;
     sluice_status status = st_container_add_all(container, &more, err);
@@ -110,6 +120,18 @@ static sluice_status add_bits(st_row_set *set, uint64_t key, const uint64_t word
     return status;
 }
 
+/* Adds the missing containers of the leading rows that ascend, each with its first row. Row ids that statements choose
+ * are scattered, and inserting their containers one by one would move the array for each. */
+static sluice_status add_containers(st_row_set *set, const uint64_t *rows, uint64_t count, sluice_error *err)
+{
+    st_container more[ST_ROW_WINDOW];
+    size_t missing = 0;
+    for (uint64_t i = 0; i < count && missing < ST_ROW_WINDOW && (i == 0 || rows[i] >= rows[i - 1]); i++)
+        if ((i == 0 || rows[i] >> 16 != rows[i - 1] >> 16) && !find(set, rows[i] >> 16))
+            more[missing++] = (st_container){.key = rows[i] >> 16, .count = 1, .first = (uint16_t)rows[i]};
+    return insert_all(set, more, missing, err);
+}
+
 sluice_status st_row_set_add_many(st_row_set *set, const uint64_t *rows, uint64_t count, sluice_error *err)
 {
     sluice_status status = SLUICE_OK;
@@ -118,7 +140,8 @@ sluice_status st_row_set_add_many(st_row_set *set, const uint64_t *rows, uint64_
         uint64_t key = rows[i] >> 16;
         st_container *container = find(set, key);
         if (!container) {
-            status = unite(set, (st_container){.key = key, .count = 1, .first = (uint16_t)rows[i++]}, err);
+            status = add_containers(set, rows + i, count - i, err);
+            i++;
             continue;
         }
         set->rows -= container->count;
