@@ -121,6 +121,7 @@ enum {
 
 typedef struct qy_update {
     uint8_t kind;
+    bool continues; /* it and the previous item of its SET assign properties of the same expression */
     qy_pattern *pattern;
     qy_expr *target, *value;
     qy_names names;

@@ -5,7 +5,7 @@
  *   integers, row id       integer; a uint64 above INT64_MAX is refused
  *   float32, float64       float; a float32 reads as the float of its shortest text, so 0.1 stays 0.1
  *   decimal                integer at scale 0, else float; refused unless that converts back to the same decimal
- *   date, timestamp        date, datetime in UTC
+ *   date, timestamp        date, zoneless datetime (temporal.h)
  *   list, vector, json     list; any JSON value
  *   bool, string, bytes    boolean, string, byte array
  *
@@ -48,6 +48,9 @@ sluice_status qy_to_datum(qy_context *cx, st_type type, qy_value value, st_datum
 bool qy_column_type(qy_value value, st_type *ret_type);
 /* TypeError unless a property may have this value: null, a scalar, or a list of scalars. */
 sluice_status qy_check_property(qy_context *cx, qy_value value);
+bool qy_holds_datetime(qy_value value); /* at any depth */
+/* Gives the zone UTC to the zoneless datetimes in a value, or to `all` of them. They keep their instants. */
+sluice_status qy_move_to_utc(qy_context *cx, qy_value value, bool all, qy_value *ret);
 
 typedef enum qy_json_style {
     QY_JSON_PLAIN, /* no tags: what a tag would hold stands alone, so a date is a string */

@@ -53,7 +53,7 @@ static sluice_status keep_key(gathering *all, const qy_key *key, const st_type_d
                              : (st_datum){member->type == ST_INT32 ? (const void *)&integer : &real, sizeof real};
         PF_TRY(keep(all, &members[i]));
     }
-    *ret_members = members;
+    *ret_members = count > 0 ? members : NULL;
     return SLUICE_OK;
 }
 

@@ -35,7 +35,7 @@ typedef struct qy_field {
 typedef struct qy_write { /* every datum has the type of its column */
     qy_write_kind kind;
     uint32_t type;           /* index into the types of the effect's schema */
-    const st_datum *key;     /* the members of the type's own key; of a stored row without one, its row id */
+    const st_datum *key;     /* the members of the type's own key; without one, the row id, or NULL for any */
     const st_datum *ends[2]; /* of an edge: the members of each endpoint's key */
     const qy_field *fields;  /* the other properties that are written */
     uint32_t field_count;

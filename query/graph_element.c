@@ -3,7 +3,6 @@
  */
 #include "query/graph_impl.h"
 #include "store/read/key_text.h"
-#include <inttypes.h>
 
 bool qy_graph_is_deleted(qy_graph *graph, qy_ref element)
 {
@@ -112,17 +111,17 @@ sluice_status qy_graph_endpoints(qy_graph *graph, qy_ref relationship, qy_ref *r
     return SLUICE_OK;
 }
 
-/* ---- ids: the type's name, a colon, and the key as JSON. A row id exists only from the commit on. ---- */
+/* ---- ids: the type's name, a colon, and the key or the row id as JSON ---- */
 
 static sluice_status format_id(qy_graph *graph, qy_ref element, pf_buffer *text, sluice_error *err)
 {
+    qy_table *table = qy_table_of(graph, element);
     qy_key key;
     key.count = 0;
+    table->ids_shown |= (element.id & QY_NEW_ROW) != 0;
     PF_TRY(qy_key_add_row(graph, &key, element, err));
-    PF_TRY(pf_buffer_append_text(text, qy_table_of(graph, element)->type->name, err));
+    PF_TRY(pf_buffer_append_text(text, table->type->name, err));
     PF_TRY(pf_buffer_append(text, ":", 1, err));
-    if (key.count == 0)
-        return pf_buffer_append_format(text, err, "new-%" PRIu64, element.id & ~QY_NEW_ROW);
     return st_key_to_json(key.columns, key.count, 0, text, err);
 }
 

@@ -341,12 +341,16 @@ static sluice_status find_key(qy_graph *graph, qy_table *table, const st_key_val
     }
     if (by_values)
         return search_table(&sought, err);
-    /* Only a stored row has a row id, or a key that no value holds. */
+    /* A row id, or a key that no value holds and that only a stored row can have. */
     sought.properties = &(qy_names){0};
     graph->visit++;
     key.count = 0;
-    if (table->type->key_count == 0)
+    if (table->type->key_count == 0) {
+        const uint64_t index = *(const uint64_t *)parsed->columns[0]->values - table->first_id;
+        if (table->ids_shown && index < table->pending.count && table->pending.items[index]->ref.id & QY_NEW_ROW)
+            return consider(graph, table->pending.items[index]->ref, &sought, NULL, err);
         qy_key_add(&key, ST_ROW_ID, st_column_datum(parsed->columns[0], 0));
+    }
     for (uint32_t i = 0; i < table->type->key_count; i++)
         qy_key_add(&key, parsed->columns[i]->type, st_column_datum(parsed->columns[i], 0));
     PF_TRY(qy_locate_key(graph, table, &key, &place, err));

@@ -101,6 +101,10 @@ typedef struct qy_table {
     struct qy_index *indexes;
     bool scanned;   /* recorded as read entirely */
     uint64_t noted; /* the row that was last recorded as read */
+    /* Without a key, a new row's id is `first_id` plus its index in `pending`. If no such id was shown, the commit assigns
+     * its own instead, which take less space. */
+    uint64_t first_id;
+    bool ids_shown;
 } qy_table;
 
 struct qy_graph {
@@ -237,7 +241,7 @@ sluice_status qy_key_add_value(qy_graph *graph, qy_key *key, st_type type, qy_va
 /* Appends the members of an endpoint of a relationship. */
 sluice_status qy_key_add_end(qy_graph *graph, qy_key *key, qy_ref edge, uint32_t end, sluice_error *err);
 /* Appends what identifies a row: an edge's endpoints and then its key; without a key, the row id. Of a new row without
- * a key, nothing. */
+ * a key, nothing unless the table's ids were shown. */
 sluice_status qy_key_add_row(qy_graph *graph, qy_key *key, qy_ref row, sluice_error *err);
 static inline uint64_t qy_key_hash(const qy_key *key)
 {

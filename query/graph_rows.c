@@ -16,11 +16,13 @@ typedef struct qy_fragment {
 
 /* ---- probes ---- */
 
+/* A scan covers every other probe of its table, but not a commit that declares an entire edge table as changed: that
+ * names no endpoints, and meets only a probe of edges. After a scan such a probe needs no keys. */
 sluice_status qy_note(qy_graph *graph, const qy_table *table, qy_probe_kind kind, uint32_t unique, const uint64_t *hash,
                       sluice_error *err)
 {
     size_t at = 0;
-    if (!graph->writable || !table->stored || table->scanned)
+    if (!graph->writable || !table->stored || (table->scanned && kind != QY_PROBE_EDGES))
         return SLUICE_OK;
     for (; at < graph->probes.count; at++) {
         const qy_probe *probe = &graph->probes.items[at];
@@ -31,7 +33,7 @@ sluice_status qy_note(qy_graph *graph, const qy_table *table, qy_probe_kind kind
         PF_TRY(PF_ARRAY_PUSH(&graph->probes, err, (qy_probe){.kind = kind, .table = table->id, .unique = unique}));
     qy_probe *probe = &graph->probes.items[at];
     probe->whole = probe->hashes.count == LISTED_MAX;
-    return hash && !probe->whole ? PF_ARRAY_PUSH(&probe->hashes, err, *hash) : SLUICE_OK;
+    return hash && !probe->whole && !table->scanned ? PF_ARRAY_PUSH(&probe->hashes, err, *hash) : SLUICE_OK;
 }
 
 sluice_status qy_note_row(qy_graph *graph, qy_ref row, qy_probe_kind kind, sluice_error *err)
@@ -39,7 +41,7 @@ sluice_status qy_note_row(qy_graph *graph, qy_ref row, qy_probe_kind kind, sluic
     const qy_table *table = qy_table_of(graph, row);
     qy_key key;
     if (!graph->writable || table->scanned)
-        return SLUICE_OK;
+        return qy_note(graph, table, kind, 0, NULL, err);
     key.count = 0;
     PF_TRY(qy_key_add_row(graph, &key, row, err));
     const uint64_t hash = qy_key_hash(&key);
@@ -136,6 +138,11 @@ static sluice_status stored_cell(qy_graph *graph, qy_table *table, qy_ref row, u
     }
     if (column->type == ST_STRING) {
         *ret_value = qy_string(datum.bytes, datum.length);
+        return SLUICE_OK;
+    }
+    if (column->type == ST_FLOAT32 && table->stored->properties[property].type == ST_FLOAT64) {
+        /* Widening is exact, as in the runs, indexes and rewritten fragments that hold this value. */
+        *ret_value = qy_float((double)((const float *)column->values)[at]);
         return SLUICE_OK;
     }
     qy_context cx = {.arena = arena, .err = err};
@@ -290,9 +297,10 @@ sluice_status qy_key_add_row(qy_graph *graph, qy_key *key, qy_ref row, sluice_er
     const qy_table *table = qy_table_of(graph, row);
     const st_type_def *type = table->type;
     const bool is_new = row.id & QY_NEW_ROW;
-    uint64_t id = 0;
-    if (qy_is_keyless(type) && !is_new) {
-        PF_TRY(st_reader_row_id(table->reader, (uint32_t)(row.id >> 32), (uint32_t)row.id, &id, err));
+    if (qy_is_keyless(type) && (!is_new || table->ids_shown)) {
+        uint64_t id = table->first_id + (row.id & ~QY_NEW_ROW);
+        if (!is_new)
+            PF_TRY(st_reader_row_id(table->reader, (uint32_t)(row.id >> 32), (uint32_t)row.id, &id, err));
         qy_key_add(key, ST_ROW_ID, (st_datum){&id, sizeof id});
     }
     for (uint32_t end = 0; end < first_property(table) && !qy_is_keyless(type); end++)

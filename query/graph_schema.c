@@ -296,7 +296,7 @@ static sluice_status try_column(qy_graph *graph, const qy_table *table, int colu
     *ret_fits = fit == QY_FIT_EXACT ||
                 (fit != QY_FIT_NONE && (property->id < ST_DERIVED_ID_FIRST || st_vector_length(property->type) > 0)) ||
                 (fit == QY_FIT_EQUAL && st_property_has_rule(table->type, (uint32_t)column));
-    if (status == SLUICE_OK && *ret_fits && fit != QY_FIT_EXACT) {
+    if (status == SLUICE_OK && *ret_fits && (fit != QY_FIT_EXACT || qy_holds_datetime(*value))) {
         status = qy_from_datum(&cx, property->type, datum, value);
         if (status == SLUICE_OK)
             status = qy_copy(&graph->scratch, *value, value, err);
@@ -381,7 +381,7 @@ sluice_status qy_place_value(qy_graph *graph, qy_ref row, qy_name *name, qy_valu
     if (table->extra_column < 0)
         PF_TRY(add_column(graph, table, ST_PROPERTY_EXTRA, ST_JSON, err));
     *ret_column = table->extra_column;
-    return SLUICE_OK;
+    return qy_move_to_utc(&(qy_context){.arena = &graph->scratch, .err = err}, *value, false, value);
 }
 
 /* ---- constraints ---- */

@@ -72,8 +72,8 @@ static sluice_status make_ranges(qy_graph *graph, st_type type, const qy_seek *s
         return SLUICE_OK;
     }
     for (const qy_bound *bound = first; bound < first + seek->count; bound++) {
-        const bool upper = bound->op <= QY_LESS_EQUAL; /* equal instants in other time zones are ordered too */
-        const bool open = (bound->op == QY_LESS || bound->op == QY_GREATER) && type != ST_TIMESTAMP;
+        const bool upper = bound->op <= QY_LESS_EQUAL;
+        const bool open = bound->op == QY_LESS || bound->op == QY_GREATER;
         PF_TRY(convert(graph, type, bound->value, upper ? &range.high : &range.low, err));
         *(upper ? &range.high_open : &range.low_open) = open;
     }

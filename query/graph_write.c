@@ -3,6 +3,9 @@
  * several rows, such as unique values, are left to the commit, which checks them on the net effect.
  */
 #include "query/graph_impl.h"
+#include "store/fragment/mix.h"
+
+#define CHOSEN_ROW_IDS (UINT64_C(1) << 61) /* the first of 2^62; above the blocks that commits assign ids from */
 
 sluice_status qy_check_writable(const qy_graph *graph, sluice_error *err)
 {
@@ -80,6 +83,8 @@ static sluice_status create(qy_graph *graph, qy_table *table, qy_pending **ret_r
     for (uint32_t i = 0; i < type->property_count; i++)
         if (type->properties[i].default_value.present)
             PF_TRY(put_default(graph, ref, i, err));
+    if (qy_is_keyless(type) && table->first_id == 0)
+        table->first_id = CHOSEN_ROW_IDS + (st_mix(graph->next_id ^ st_mix(table->id)) >> 2);
     if (qy_has_hidden_key(type))
         PF_TRY(put_cell(graph, ref, (int)type->key[0], qy_integer((int64_t)(graph->next_id++ & INT64_MAX)), err));
     return SLUICE_OK;

@@ -1,6 +1,7 @@
 /*
  * The operators that find nodes, and single relationships.
  */
+#include "query/convert.h"
 #include "query/run.h"
 
 #define SCAN_ROWS 1024
@@ -90,16 +91,38 @@ static sluice_status scan_step(qy_run *run, qy_op *op, qy_state *s, bool *found)
 const qy_op_type qy_op_scan = {"Scan", .row = scan_row, .step = scan_step};
 const qy_op_type qy_op_index_scan = {"IndexScan", .row = scan_row, .step = scan_step};
 
+/* Datetimes in different zones are distinct items of an IN list, yet can equal one timestamp. */
+static sluice_status drop_repeated_nodes(qy_run *run, const qy_op *op, qy_refs *nodes)
+{
+    size_t kept = 0;
+    while (op->input && op->input->type == &qy_op_unwind_distinct)
+        op = op->input;
+    if (op->type != &qy_op_unwind_distinct)
+        return SLUICE_OK;
+    qy_set *found = &run->states[op->id].sets[0];
+    for (size_t i = 0; i < nodes->count; i++) {
+        uint32_t known = found->count, index = 0;
+        PF_TRY(qy_set_add(found, (qy_value[]){qy_node(nodes->items[i])}, &index, run->cx.err));
+        if (index == known)
+            nodes->items[kept++] = nodes->items[i];
+    }
+    nodes->count = kept;
+    return SLUICE_OK;
+}
+
 static sluice_status seek_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
 {
+    bool by_datetime = false;
     s->next = s->nodes.count = s->values.count = 0;
     PF_TRY(PF_ARRAY_RESERVE(&s->values, op->values.count, run->cx.err));
     for (size_t i = 0; *keep && i < op->values.count; i++) {
         PF_TRY(qy_eval(run, op->values.items[i], &s->values.items[i]));
         *keep = s->values.items[i].kind != QY_NULL;
+        by_datetime |= qy_holds_datetime(s->values.items[i]);
     }
-    return *keep ? qy_graph_find(run->graph, &op->labels, &op->keys, s->values.items, &s->nodes, run->cx.err)
-                 : SLUICE_OK;
+    if (*keep)
+        PF_TRY(qy_graph_find(run->graph, &op->labels, &op->keys, s->values.items, &s->nodes, run->cx.err));
+    return by_datetime ? drop_repeated_nodes(run, op, &s->nodes) : SLUICE_OK;
 }
 
 const qy_op_type qy_op_seek = {"Seek", .row = seek_row, .step = next_node};

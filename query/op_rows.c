@@ -64,6 +64,7 @@ static sluice_status unwind_distinct_row(qy_run *run, qy_op *op, qy_state *s, bo
 {
     qy_value list;
     qy_set items = {.arena = &s->row, .width = 1};
+    s->sets[0] = items; /* for the seek that follows: the nodes that it has found */
     PF_TRY(qy_eval_as(run, op->values.items[0], QY_IS(QY_LIST), "a list after IN", &list));
     for (uint32_t i = 0, index; list.kind == QY_LIST && i < list.length; i++) {
         PF_TRY(qy_tick(run, 1));

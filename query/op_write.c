@@ -24,7 +24,7 @@ static sluice_status eval_properties(qy_run *run, const qy_op *op, const qy_elem
     return SLUICE_OK;
 }
 
-/* MERGE must be able to match what it creates, but a float32 rounds a value and a timestamp drops its zone. */
+/* MERGE must be able to match what it creates, but a float32 rounds a value. */
 static sluice_status initialize(qy_run *run, const qy_op *op, qy_ref made, qy_value properties)
 {
     if (properties.kind != QY_MAP)
@@ -34,16 +34,15 @@ static sluice_status initialize(qy_run *run, const qy_op *op, qy_ref made, qy_va
         const qy_entry *entry = &properties.entries[i];
         qy_name name = {.text = entry->key.text, .length = entry->key.length};
         qy_value stored;
-        if (!qy_has_kind(entry->value, QY_IS(QY_FLOAT) | QY_IS(QY_DATETIME) | QY_IS(QY_LIST)))
+        if (!qy_has_kind(entry->value, QY_IS(QY_FLOAT) | QY_IS(QY_LIST)))
             continue;
         PF_TRY(qy_graph_property(run->graph, made, &name, run->cx.arena, &stored, run->cx.err));
-        if (qy_order(stored, entry->value) == 0)
+        if (qy_order(stored, entry->value) == 0 || qy_is_true(qy_equals(stored, entry->value)))
             continue;
         sluice_status status = qy_fail(run->cx.err, QY_TYPE_ERROR, "InvalidPropertyType",
                                        "the property `%.*s` would change this value, so MERGE could never match it",
                                        (int)name.length, name.text);
-        pf_hint(run->cx.err,
-                "a float32 is rounded and a timestamp is in UTC; give the value as it is stored, or SET it");
+        pf_hint(run->cx.err, "a float32 is rounded; give the value as it is stored, or SET it");
         return status;
     }
     return SLUICE_OK;
@@ -85,23 +84,53 @@ static sluice_status create(qy_run *run, const qy_op *op, const qy_pattern *patt
     return pattern->symbol ? qy_eval(run, pattern->path, &run->frame[pattern->slot]) : SLUICE_OK;
 }
 
-static sluice_status set_property(qy_run *run, const qy_update *update)
+static sluice_status locate_failure(qy_run *run, const qy_update *update, sluice_status status)
+{
+    if (status != SLUICE_OK && (update->target || update->pattern))
+        qy_locate(run->cx.err, run->ast->text, run->ast->length,
+                  update->target ? update->target->at : update->pattern->at);
+    return status;
+}
+
+typedef struct assignment {
+    qy_value element, value;
+    qy_name computed, *name; /* NULL if the element is null */
+} assignment;
+
+static sluice_status eval_assignment(qy_run *run, const qy_update *update, assignment *ret)
 {
     qy_expr *target = update->target;
-    qy_value element, value, key;
-    qy_name computed, *name = &target->name;
-    PF_TRY(qy_eval_as(run, target->args.items[0], QY_ENTITIES, AN_ELEMENT, &element));
-    if (element.kind == QY_NULL)
+    qy_value key;
+    PF_TRY(qy_eval_as(run, target->args.items[0], QY_ENTITIES, AN_ELEMENT, &ret->element));
+    if (ret->element.kind == QY_NULL)
         return SLUICE_OK;
+    ret->name = &target->name;
     if (target->kind != QY_X_PROPERTY) {
         PF_TRY(qy_eval(run, target->args.items[1], &key));
         if (key.kind != QY_STRING)
             return qy_fail_kind(run, "the name of a property", key);
-        computed = (qy_name){.text = key.text, .length = key.length};
-        name = &computed;
+        ret->computed = (qy_name){.text = key.text, .length = key.length};
+        ret->name = &ret->computed;
     }
-    PF_TRY(qy_eval(run, update->value, &value));
-    return qy_graph_set(run->graph, qy_ref_of(element), name, value, run->cx.err);
+    return qy_eval(run, update->value, &ret->value);
+}
+
+/* All values are computed before the first is stored, so `SET n.a = n.b, n.b = n.a` swaps. */
+static sluice_status assign(qy_run *run, const qy_update *updates, size_t count)
+{
+    assignment only = {0}, *all = &only;
+    if (count > 1)
+        PF_TRY(PF_ARENA_NEW(run->cx.arena, all, count, run->cx.err));
+    for (size_t i = 0; i < count; i++)
+        PF_TRY(locate_failure(run, &updates[i], eval_assignment(run, &updates[i], &all[i])));
+    for (size_t i = 0; i < count; i++) {
+        const assignment *a = &all[i];
+        if (a->name)
+            PF_TRY(locate_failure(run, &updates[i],
+                                  qy_graph_set(run->graph, qy_ref_of(a->element), a->name, a->value, run->cx.err)));
+        PF_TRY(qy_tick(run, 1));
+    }
+    return SLUICE_OK;
 }
 
 static sluice_status set_properties(qy_run *run, const qy_update *update)
@@ -147,8 +176,6 @@ static sluice_status apply_update(qy_run *run, const qy_op *op, const qy_update 
     switch (update->kind) {
     case QY_U_CREATE:
         return create(run, op, update->pattern);
-    case QY_U_SET_PROPERTY:
-        return set_property(run, update);
     case QY_U_REPLACE:
     case QY_U_EXTEND:
         return set_properties(run, update);
@@ -179,13 +206,16 @@ static sluice_status apply_update(qy_run *run, const qy_op *op, const qy_update 
 
 static sluice_status apply_updates(qy_run *run, const qy_op *op, const qy_updates *updates)
 {
-    QY_EACH (update, *updates) {
-        sluice_status status = apply_update(run, op, update);
-        if (status != SLUICE_OK && (update->target || update->pattern))
-            qy_locate(run->cx.err, run->ast->text, run->ast->length,
-                      update->target ? update->target->at : update->pattern->at);
-        PF_TRY(status);
-        PF_TRY(qy_tick(run, 1));
+    for (size_t first = 0, end = 1; first < updates->count; first = end++) {
+        const qy_update *update = &updates->items[first];
+        while (end < updates->count && updates->items[end].continues)
+            end++;
+        if (update->kind == QY_U_SET_PROPERTY) {
+            PF_TRY(assign(run, update, end - first));
+        } else {
+            PF_TRY(locate_failure(run, update, apply_update(run, op, update)));
+            PF_TRY(qy_tick(run, 1));
+        }
     }
     return SLUICE_OK;
 }

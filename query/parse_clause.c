@@ -137,11 +137,25 @@ static sluice_status parse_change(qy_parser *p, bool remove, qy_update *update)
     return qy_parse_expression(p, &update->value);
 }
 
+/* The text decides: in `SET a.n = a.n - 1, b.n = b.n + 1` both items must count even if a and b are one node. */
+static bool assign_same_element(const qy_parser *p, const qy_update *first, const qy_update *second)
+{
+    if (first->kind != QY_U_SET_PROPERTY || second->kind != QY_U_SET_PROPERTY)
+        return false;
+    const qy_expr *a = first->target->args.items[0], *b = second->target->args.items[0];
+    if (a->kind == QY_X_VARIABLE && b->kind == QY_X_VARIABLE)
+        return a->symbol == b->symbol;
+    return a->end - a->at == b->end - b->at && memcmp(p->ast->text + a->at, p->ast->text + b->at, a->end - a->at) == 0;
+}
+
 static sluice_status parse_changes(qy_parser *p, bool remove, qy_updates *updates)
 {
+    const size_t first = updates->count;
     do {
         qy_update update = {0};
         PF_TRY(parse_change(p, remove, &update));
+        update.continues =
+            updates->count > first && assign_same_element(p, &updates->items[updates->count - 1], &update);
         PF_TRY(QY_PUSH(p, updates, update));
     } while (qy_accept(p, ','));
     return SLUICE_OK;

@@ -133,6 +133,7 @@ static sluice_status take_json(call_state *call, const char *name, qy_value valu
         return BAD_ARGUMENT(call->cx.err, "%s must be a %s, not %s", name, qy_kind_name(kind),
                             qy_kind_name(value.kind));
     call->json.length = 0;
+    PF_TRY(qy_move_to_utc(&call->cx, value, true, &value)); /* the text of a timestamp has no zone name */
     PF_TRY(qy_to_json(&call->cx, value, QY_JSON_PLAIN, &call->json));
     *ret_text = pf_arena_copy(call->cx.arena, call->json.data, call->json.length);
     return *ret_text ? SLUICE_OK : pf_fail_memory(call->cx.err);

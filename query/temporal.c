@@ -8,6 +8,7 @@
 #include <math.h>
 
 #define BOXED      INT16_MIN
+#define ZONELESS   INT16_MAX /* as `offset` */
 #define SIGN(a, b) (((a) > (b)) - ((a) < (b)))
 
 typedef struct zoned {
@@ -88,9 +89,11 @@ qy_nanos qy_temporal_nanos(qy_value value)
 qy_moment qy_moment_of(qy_value instant)
 {
     const zoned *box = instant.offset == BOXED ? instant.boxed : NULL;
-    int32_t offset = box ? box->offset : instant.offset * 60;
+    const bool zoneless = instant.offset == ZONELESS;
+    int32_t offset = box ? box->offset : zoneless ? 0 : instant.offset * 60;
     qy_moment moment = qy_moment_at(instant.kind, qy_temporal_nanos(instant) + offset * QY_SECOND);
     moment.offset = offset;
+    moment.zoneless = zoneless;
     moment.zone = box && box->zone[0] ? box->zone : NULL;
     return moment;
 }
@@ -108,6 +111,10 @@ sluice_status qy_instant(qy_context *cx, qy_moment moment, qy_value *ret)
                       .offset = (int16_t)(moment.offset / 60),
                       .length = (uint32_t)(moment.time % QY_SECOND),
                       .integer = moment.day * 86400 + moment.time / QY_SECOND - moment.offset};
+    if (moment.zoneless && moment.kind == QY_DATETIME) {
+        PF_ASSERT(!zone[0] && moment.offset == 0);
+        ret->offset = ZONELESS;
+    }
     if (!zone[0] && moment.offset % 60 == 0)
         return SLUICE_OK;
     zoned *box = pf_arena_alloc(cx->arena, 1, sizeof *box + strlen(zone) + 1);
@@ -153,7 +160,40 @@ int qy_temporal_order(qy_value a, qy_value b)
         return x.months != y.months ? SIGN(x.months, y.months) : SIGN(x.days, y.days);
     }
     qy_moment x = qy_moment_of(a), y = qy_moment_of(b);
-    return x.offset != y.offset ? SIGN(x.offset, y.offset) : strcmp(x.zone ? x.zone : "", y.zone ? y.zone : "");
+    return x.offset != y.offset ? SIGN(x.offset, y.offset)
+                                : strcmp(qy_has_region(&x) ? x.zone : "", qy_has_region(&y) ? y.zone : "");
+}
+
+int qy_datetime_compare(qy_value a, qy_value b)
+{
+    PF_ASSERT(a.kind == QY_DATETIME && b.kind == QY_DATETIME);
+    if (a.offset != ZONELESS && b.offset != ZONELESS)
+        return qy_temporal_order(a, b);
+    const qy_nanos left = qy_temporal_nanos(a), right = qy_temporal_nanos(b);
+    return SIGN(left, right);
+}
+
+bool qy_holds_datetime(qy_value value)
+{
+    for (size_t i = 0; qy_has_kind(value, QY_CONTAINERS) && i < qy_part_count(value); i++)
+        if (qy_holds_datetime(value.items[i]))
+            return true;
+    return value.kind == QY_DATETIME;
+}
+
+sluice_status qy_move_to_utc(qy_context *cx, qy_value value, bool all, qy_value *ret)
+{
+    qy_value *parts;
+    *ret = value;
+    if (value.kind == QY_DATETIME && (all || value.offset == ZONELESS))
+        return qy_instant(cx, qy_moment_at(QY_DATETIME, qy_temporal_nanos(value)), ret);
+    if (!qy_has_kind(value, QY_CONTAINERS) || !qy_holds_datetime(value))
+        return SLUICE_OK;
+    PF_TRY(PF_ARENA_NEW(cx->arena, parts, qy_part_count(value), cx->err));
+    for (size_t i = 0; i < qy_part_count(value); i++)
+        PF_TRY(qy_move_to_utc(cx, value.items[i], all, &parts[i]));
+    ret->items = parts;
+    return SLUICE_OK;
 }
 
 sluice_status qy_moment_add(qy_context *cx, qy_moment *moment, qy_duration duration)

@@ -3,6 +3,9 @@
  *
  * An "instant" is a value of any temporal kind but duration. Code unpacks it into a qy_moment, works on that, and packs
  * the result, which checks its range. All arithmetic is in 128-bit nanoseconds, so nothing overflows in between.
+ *
+ * The language tells datetimes of one instant apart by their zones, but a timestamp column stores no zone. So a datetime
+ * from such a column is "zoneless": it reads, sorts and groups as UTC, and comparisons with it use only the instant.
  */
 #ifndef QUERY_TEMPORAL_H
 #define QUERY_TEMPORAL_H
@@ -29,6 +32,7 @@ typedef struct qy_moment {
     int64_t day;      /* local, since 1970 */
     int64_t time;     /* local, nanoseconds since midnight */
     const char *zone; /* borrowed; NULL: only the offset */
+    bool zoneless;    /* arithmetic keeps it; setting a zone clears it */
 } qy_moment;
 
 typedef struct qy_duration {
@@ -74,6 +78,7 @@ sluice_status qy_duration_spread(qy_context *cx, qy_duration totals, qy_value *r
 size_t qy_boxed_size(qy_value value);       /* of the memory that a temporal value points to; may be 0 */
 qy_nanos qy_temporal_nanos(qy_value value); /* since 1970 in UTC, or the average length of a duration */
 int qy_temporal_order(qy_value a, qy_value b);
+int qy_datetime_compare(qy_value a, qy_value b); /* for = and <: the order, or by instant if either is zoneless */
 sluice_status qy_temporal_add(qy_context *cx, qy_value value, qy_value duration, int sign, qy_value *ret);
 sluice_status qy_duration_scale(qy_context *cx, qy_value duration, qy_value factor, bool divide, qy_value *ret);
 /* Adds months and days on the calendar, and then nanoseconds on the time line. */
@@ -131,6 +136,8 @@ sluice_status qy_zone_parse(qy_context *cx, qy_value text, qy_moment *moment);
 
 /* ---- time zones (temporal_zone.c) ---- */
 
+/* Does the moment name a zone other than UTC? UTC needs no zone file, and is the same as the offset Z. */
+bool qy_has_region(const qy_moment *moment);
 /* Sets the offset for the local time in the moment's zone. Of two possible offsets it keeps the present one, or else
  * takes the earlier instant. A time in a gap moves later by the length of the gap. */
 sluice_status qy_moment_resolve(qy_context *cx, qy_moment *moment);

@@ -203,6 +203,7 @@ sluice_status qy_zone_parse(qy_context *cx, qy_value text, qy_moment *moment)
 {
     cursor c = {text.text, text.text + text.length, false};
     moment->zone = NULL;
+    moment->zoneless = false;
     if (!read_offset(&c, &moment->offset) || (c.at < c.end && text.text[0] == 'Z')) {
         c.at = text.text;
         PF_TRY(read_zone_name(cx, &c, moment));

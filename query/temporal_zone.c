@@ -137,9 +137,24 @@ void qy_zones_free(qy_zone *zones)
     }
 }
 
+static bool is_utc(const char *name)
+{
+    return strcmp(name, "UTC") == 0 || strcmp(name, "Etc/UTC") == 0;
+}
+
+bool qy_has_region(const qy_moment *moment)
+{
+    return moment->zone && !is_utc(moment->zone);
+}
+
 static sluice_status find_zone(qy_context *cx, const char *name, const qy_zone **ret_zone)
 {
+    static const qy_zone utc = {.has_rule = true};
     qy_zone *zone = cx->zones;
+    if (is_utc(name)) {
+        *ret_zone = &utc;
+        return SLUICE_OK;
+    }
     while (zone && strcmp(zone->name, name) != 0)
         zone = zone->next;
     if (!zone) {

@@ -103,8 +103,11 @@ static sluice_status from_datum(qy_context *cx, st_type type, st_datum datum, bo
         break;
     case ST_DATE:
         return qy_instant(cx, qy_moment_at(QY_DATE, (qy_nanos)n.i32 * QY_DAY), ret);
-    case ST_TIMESTAMP:
-        return qy_instant(cx, qy_moment_at(QY_DATETIME, (qy_nanos)n.i64 * 1000), ret);
+    case ST_TIMESTAMP: {
+        qy_moment moment = qy_moment_at(QY_DATETIME, (qy_nanos)n.i64 * 1000);
+        moment.zoneless = true;
+        return qy_instant(cx, moment, ret);
+    }
     case ST_DECIMAL:
         return from_decimal(cx, type, n.i128, shown, ret);
     case ST_JSON:
@@ -167,7 +170,7 @@ static qy_fit fit_instant(qy_value value, number *n)
     qy_moment moment = qy_moment_of(value);
     if ((n->i64 = (int64_t)count) != count || count * unit != nanos)
         return QY_FIT_NONE;
-    return moment.offset || moment.zone ? QY_FIT_EQUAL : QY_FIT_EXACT;
+    return moment.offset || qy_has_region(&moment) ? QY_FIT_EQUAL : QY_FIT_EXACT;
 }
 
 static qy_fit fit_scalar(st_type type, qy_value value, uint8_t fixed[16], st_datum *ret_datum)

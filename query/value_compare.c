@@ -87,6 +87,11 @@ int qy_order(qy_value a, qy_value b)
     }
 }
 
+static int compare_simple(qy_value a, qy_value b)
+{
+    return a.kind == QY_DATETIME && b.kind == QY_DATETIME ? qy_datetime_compare(a, b) : qy_order(a, b);
+}
+
 qy_value qy_equals(qy_value a, qy_value b)
 {
     if (a.kind == QY_NULL || b.kind == QY_NULL)
@@ -94,7 +99,7 @@ qy_value qy_equals(qy_value a, qy_value b)
     if (a.kind == QY_STRING && b.kind == QY_STRING)
         return qy_boolean(a.length == b.length && memcmp(a.text, b.text, a.length) == 0);
     if (a.kind != b.kind || !qy_has_kind(a, QY_CONTAINERS))
-        return qy_boolean(qy_order(a, b) == 0 && !is_nan(a));
+        return qy_boolean(compare_simple(a, b) == 0 && !is_nan(a));
     qy_value result = qy_boolean(a.length == b.length);
     for (size_t i = 0; i < qy_part_count(a) && a.length == b.length; i++) {
         qy_value equal = qy_equals(a.items[i], b.items[i]);
@@ -115,7 +120,7 @@ qy_comparison qy_compare(qy_value a, qy_value b)
     if (a.kind == QY_DURATION) /* a month has no fixed number of days */
         return qy_order(a, b) == 0 ? QY_SAME : QY_INCOMPARABLE;
     if (a.kind != QY_LIST && a.kind != QY_MAP) {
-        int order = qy_order(a, b);
+        int order = compare_simple(a, b);
         return order < 0 ? QY_BELOW : order > 0 ? QY_ABOVE : QY_SAME;
     }
     qy_comparison by_length = a.length < b.length ? QY_BELOW : a.length > b.length ? QY_ABOVE : QY_SAME;

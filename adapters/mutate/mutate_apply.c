@@ -44,10 +44,10 @@ static sluice_status insert(mut_job *job, const mut_record *record, sluice_error
 {
     mut_object *object = NULL;
     char key[MUT_KEY_ROOM];
-    if (record->type->key_count > 0) {
-        PF_TRY(mut_find(job, record, &object, err));
-    } else {
-        PF_TRY(mut_new(job, record->type, &object, err));
+    PF_TRY(record->type->key_count > 0 || record->new_id ? mut_find(job, record, &object, err)
+                                                         : mut_new(job, record->type, &object, err));
+    if (record->type->key_count == 0 && !mut_failed(job) && !object->exists) {
+        object->row_id = record->new_id;
         for (uint32_t end = 0; end < record->type->ends && !mut_failed(job); end++) {
             object->values[end] = st_builder_length(record->type->pool[end]);
             PF_TRY(job->text->source->add_end(job, record, end, record->type->pool[end], err));

@@ -159,9 +159,11 @@ static sluice_status run_batch(void *context, co_task *task, sluice_error *err)
 
 /* ---- collecting ---- */
 
-static sluice_status take_effect(mut_job *job, mut_table *table, co_result *result, sluice_error *err)
+static sluice_status take_effect(mut_job *job, mut_table *table, bool updates, co_result *result, sluice_error *err)
 {
     PF_TRY(co_take_adds(result, &table->edit, err));
+    if (updates) /* a batch stages its changed rows last */
+        PF_TRY(st_row_set_add(table->updating, table->edit.add_count - 1, err));
     for (unsigned k = 0; k < MUT_SETS; k++)
         PF_TRY(co_take_rows(result, table->places[k], err));
     const co_result deletions = co_take(result);
@@ -181,7 +183,7 @@ static sluice_status collect_batch(void *context, uint32_t index, co_result *res
     job->inserted += done->inserted;
     job->updated += done->updated;
     job->skipped += done->skipped;
-    return done->staged ? take_effect(job, &now->bulk->tables[type], result, err) : SLUICE_OK;
+    return done->staged ? take_effect(job, &now->bulk->tables[type], done->updated > 0, result, err) : SLUICE_OK;
 }
 
 static sluice_status run_phase(phase *now, bool edges, sluice_error *err)
@@ -245,6 +247,7 @@ static sluice_status plan(mut_bulk *bulk, sluice_error *err)
     mut_job *job = bulk->job;
     for (mut_table *table = bulk->tables; table < bulk->tables + job->type_count; table++) {
         PF_TRY(st_row_set_new(&table->deleted_ids, err));
+        PF_TRY(st_row_set_new(&table->updating, err));
         for (unsigned k = 0; k < MUT_SETS; k++)
             PF_TRY(st_row_set_new(&table->places[k], err));
     }
@@ -276,6 +279,7 @@ sluice_status mut_plan_in_batches(mut_job *job, const co_caller *pool, sluice_er
         for (unsigned k = 0; k < MUT_SETS; k++)
             st_row_set_free(bulk.tables[i].places[k]);
         st_row_set_free(bulk.tables[i].deleted_ids);
+        st_row_set_free(bulk.tables[i].updating);
         pf_buffer_free(&bulk.tables[i].deletions);
         pf_buffer_free(&bulk.detachments[i].keys);
         pf_buffer_free(&bulk.detachments[i].entries);

@@ -33,6 +33,7 @@ enum { /* places in the base */
 
 typedef struct mut_table { /* what the batches of a type have done */
     st_edit edit;          /* its adds */
+    st_row_set *updating;  /* the indexes of the adds that hold changed rows, not new ones */
     st_row_set *places[MUT_SETS];
     st_row_set *deleted_ids; /* once the edges of detached nodes are found */
     pf_buffer deletions;     /* of nodes: st_run_entry with the place and the record */

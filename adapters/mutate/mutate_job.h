@@ -85,6 +85,7 @@ struct mut_record {
     uint32_t number; /* from 1 */
     mut_type *type;
     bool detach, absent, present;
+    uint64_t new_id; /* the row id of an insert without a key; 0: the commit assigns it */
     /* Of a line of JSON: */
     st_tree *tree;
     const st_node *key, *from, *to, *row_id, *set, *condition; /* condition: "if", "equals" */
@@ -98,7 +99,7 @@ struct mut_object {
     bool existed, exists;                       /* in the base; after the records so far */
     bool replaced;                              /* was deleted in between */
     bool changed;                               /* net: existed, exists, and some value differs */
-    uint64_t row_id, place;                     /* in the base */
+    uint64_t row_id, place;                     /* in the base; a new row may have its record's `new_id` */
     uint64_t *base;                             /* per column: row of the type's pool; NULL when it did not exist */
     uint64_t *values;                           /* the same, as they are now; NULL: never had any */
     uint32_t *records;                          /* per column: the record that set it; 0: none */

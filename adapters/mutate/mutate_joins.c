@@ -228,8 +228,8 @@ static sluice_status list_staged(const mut_bulk *bulk, const wk_probe *probe, wk
         PF_TRY(PF_RESIZE(catalogue->items, (size_t)catalogue->count + edit->add_count + 1, err));
         for (uint32_t i = 0; i < edit->add_count; i++) {
             wk_staged *item = &catalogue->items[catalogue->count++];
-            *item =
-                (wk_staged){.table = def->table, .add = edit->adds[i], .updates = edit->adds[i].fragment.explicit_ids};
+            *item = (wk_staged){
+                .table = def->table, .add = edit->adds[i], .updates = st_row_set_contains(bulk->tables[t].updating, i)};
             if (probe)
                 mut_order_name(&item->add, unique_of(probe), item->order);
         }

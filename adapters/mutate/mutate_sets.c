@@ -68,10 +68,10 @@ static sluice_status store_read(mut_job *job, st_change *set, sluice_error *err)
     return SLUICE_OK;
 }
 
-static bool covers(const co_write *write, const st_type_def *type, const st_edit_add *add, const st_run_ref *run,
+static bool covers(const co_write *write, const st_type_def *type, bool changed_rows, const st_run_ref *run,
                    const st_change *set)
 {
-    const bool updates = add->fragment.explicit_ids && run->use != ST_RUN_UNIQUE;
+    const bool updates = changed_rows && run->use != ST_RUN_UNIQUE;
     return ad_change_is(write, set, updates ? AD_UPDATE : AD_ADD,
                         &(ad_keys){.type = type, .use = run->use, .unique = run->unique});
 }
@@ -84,7 +84,8 @@ static sluice_status name_runs(const mut_bulk *bulk, st_change *set, sluice_erro
         for (uint32_t i = 0; i < edit->add_count; i++) {
             const st_edit_add *add = &edit->adds[i];
             for (uint32_t k = 0; k < add->run_count; k++)
-                if (covers(bulk->job->write, type->def, add, &add->runs[k], set))
+                if (covers(bulk->job->write, type->def, st_row_set_contains(bulk->tables[t].updating, i), &add->runs[k],
+                           set))
                     PF_TRY(PF_APPEND(set->runs, set->run_count, err,
                                      (struct st_change_run){type->def->table, add->runs[k], add->fragment}));
         }

@@ -1,6 +1,6 @@
 /*
- * The edits of a mutation, one per table: rows that go (deleted, or written anew), new rows without ids, changed rows
- * under their ids.
+ * The edits of a mutation, one per table: rows that go (deleted, or written anew), new rows without ids unless their
+ * records give them, changed rows under their ids.
  *
  * Small edits are attached to the record, rows and all, so that the commit is one flush and stages nothing. When one of
  * them is too large for that, all are staged like those of a load, and the write arms.
@@ -25,6 +25,7 @@ typedef struct table_edit {
     mut_type *type;
     mut_object **inserted, **changed; /* by record; by row id */
     uint32_t inserted_count, changed_count;
+    bool inserts_ids;
     uint64_t *gone; /* row ids */
     uint32_t gone_count;
     st_edit edit;
@@ -81,6 +82,10 @@ static sluice_status gather(table_edit *table, sluice_error *err)
             table->gone[table->gone_count++] = object->row_id;
     }
     sort_objects(table->inserted, table->inserted_count, by_record);
+    table->inserts_ids = table->inserted_count > 0 && table->inserted[0]->row_id != 0;
+    for (uint32_t i = 1; i < table->inserted_count; i++)
+        PF_ASSERT(table->inserts_ids ? table->inserted[i]->row_id > table->inserted[i - 1]->row_id
+                                     : table->inserted[i]->row_id == 0);
     sort_objects(table->changed, table->changed_count, by_row_id);
     table->edit.table = type->def->table;
     return SLUICE_OK;
@@ -196,7 +201,7 @@ static sluice_status attach_all(table_edit *table, uint64_t *bytes, bool *ret_fi
     table->edit.adds = calloc(2, sizeof(*table->edit.adds));
     if (!table->edit.adds)
         return pf_fail_memory(err);
-    PF_TRY(attach(table, table->inserted, table->inserted_count, false, err));
+    PF_TRY(attach(table, table->inserted, table->inserted_count, table->inserts_ids, err));
     PF_TRY(attach(table, table->changed, table->changed_count, true, err));
     uint64_t own = 0;
     for (uint32_t i = 0; i < table->edit.add_count; i++)
@@ -259,7 +264,7 @@ static sluice_status stage_rows(table_edit *table, sluice_error *err)
     table->edit = (st_edit){.table = table->type->def->table, .adds = calloc(2, sizeof(st_edit_add))};
     if (!table->edit.adds)
         return pf_fail_memory(err);
-    PF_TRY(stage(table, table->inserted, table->inserted_count, false, err));
+    PF_TRY(stage(table, table->inserted, table->inserted_count, table->inserts_ids, err));
     return stage(table, table->changed, table->changed_count, true, err);
 }
 
@@ -298,7 +303,8 @@ static sluice_status write_orders(const table_edit *table, const st_edit_add *ad
 {
     const st_type_def *def = table->type->def;
     const wk_spool spool = co_attempt_spool(table->job->graph, table->job->write->attempt);
-    mut_object *const *objects = add->fragment.explicit_ids ? table->changed : table->inserted;
+    mut_object *const *objects =
+        add == table->edit.adds && table->inserted_count > 0 ? table->inserted : table->changed;
     sluice_status status = SLUICE_OK;
     uint32_t *records = malloc(add->fragment.rows * sizeof *records);
     if (!records)

@@ -19,6 +19,8 @@ static sluice_status read_record(mut_job *job, mut_record *ret_record, sluice_er
     PF_TRY(mut_type_need(job, type, err));
     PF_ASSERT(typed->op != MUT_ASSERT && (typed->op != MUT_UPSERT || type->key_count > 0));
     PF_ASSERT(!typed->detach || !type->def->edge);
+    if (typed->op == MUT_INSERT && type->key_count == 0 && typed->key)
+        memcpy(&ret_record->new_id, typed->key->bytes, sizeof ret_record->new_id);
     return SLUICE_OK;
 }
 

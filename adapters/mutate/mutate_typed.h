@@ -20,7 +20,7 @@ typedef struct mut_typed {
     uint32_t type; /* index into the types of the base's schema */
     bool detach;
     /* The members of the type's own key, in the key's order. To update or delete a row of a type without a key, its row
-     * id. Unused otherwise. */
+     * id. The inserts into such a type either all give ascending row ids, or all leave them to the commit with NULL. */
     const st_datum *key;
     const st_datum *ends[2]; /* of a keyed or inserted edge: the members of each endpoint's key */
     const mut_cell *set;     /* an insert gives all other properties their defaults */

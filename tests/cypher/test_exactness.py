@@ -60,7 +60,7 @@ class Stored(Case):
 
     def test_merge_creates_only_what_it_can_match(self) -> None:
         self.declare()
-        for entry in ("f: 0.123456789012", "v: [0.123456789012, 1]", "t: datetime('2020-01-01T00:00+02:00')"):
+        for entry in ("f: 0.123456789012", "v: [0.123456789012, 1]"):
             self.assertIn("never match", self.error(f"MERGE (:N {{id: 1, {entry}}})").text)
         merge = "MERGE (:N {id: 1, f: 0.1, v: [0.1, 1], t: datetime('2020-01-01T00:00Z')})"
         self.assertEqual([self.graph.query(merge).changes.nodes_created for _ in range(2)], [1, 0])
