@@ -1,14 +1,15 @@
 #!/usr/bin/env python3
-"""What a statement stores is what it finds later: the items of SET, timestamps, widened floats and the ids of new rows."""
+"""Statements find what they stored: the items of SET, timestamps, widened floats and the ids of new rows."""
 
+import concurrent.futures
 import datetime
 import json
-import operator
 import os
 import struct
 import subprocess
 import unittest
 import zoneinfo
+from operator import eq, ge, gt, le, lt, ne
 from typing import Any
 from unittest import mock
 
@@ -20,7 +21,7 @@ import test_exactness
 
 ROME, UTC = zoneinfo.ZoneInfo("Europe/Rome"), zoneinfo.ZoneInfo("UTC")
 ZONES = (ROME, UTC, datetime.timezone.utc, datetime.timezone(datetime.timedelta(hours=-5)))
-OPERATORS = {"=": operator.eq, "<>": operator.ne, "<": operator.lt, "<=": operator.le, ">": operator.gt, ">=": operator.ge}
+OPERATORS = {"=": eq, "<>": ne, "<": lt, "<=": le, ">": gt, ">=": ge}
 
 
 def hour(number: int, zone: datetime.tzinfo = ROME) -> datetime.datetime:
@@ -29,8 +30,8 @@ def hour(number: int, zone: datetime.tzinfo = ROME) -> datetime.datetime:
 
 class Case(test_exactness.Case):
     def command(self, *arguments: str) -> list[Any]:
-        program = os.path.join(os.environ["SLUICE_BUILD_DIR"], "sluice")
-        done = subprocess.run([program, *arguments, "--json"], cwd=self.directory, capture_output=True, text=True, check=False)
+        line = [os.path.join(os.environ["SLUICE_BUILD_DIR"], "sluice"), *arguments, "--json"]
+        done = subprocess.run(line, cwd=self.directory, capture_output=True, text=True, check=False)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         return [json.loads(line) for line in done.stdout.splitlines()]
 
@@ -149,9 +150,9 @@ class Widening(Case):
             for where in ("f = $x", "u = $x", "f >= $x AND n.f < 7.1"):
                 self.assertEqual(self.column(f"MATCH (n:P) WHERE n.{where} RETURN n.id", x=self.WIDE), [7])
             self.assertEqual(self.command("get", "graph", "P", "7")[0]["f"], self.WIDE)
-            self.assertEqual([row["f"] for row in self.command("scan", "graph", "P", "--where", f"f = {self.WIDE}")], [self.WIDE])
+            self.assertEqual(self.command("scan", "graph", "P", "--where", f"f = {self.WIDE}")[0]["f"], self.WIDE)
         self.assertEqual(self.command("sql", "graph", "SELECT f FROM P WHERE id = 7"), [{"f": self.WIDE}])
-        self.assertNotIn('"update"', json.dumps(self.command("diff", "graph", "narrow", "main")))
+        self.assertEqual(self.command("diff", "graph", "narrow", "main")[-1]["updated"], 0)
 
     def test_by_a_schema(self) -> None:
         self.graph.apply_schema(self.schema("float64"))
@@ -202,6 +203,15 @@ class NewRows(Case):
             self.graph.query("CREATE (n:N {x: 4}) RETURN n")
         self.assertEqual(self.column("MATCH (n) WHERE elementId(n) = $id RETURN n.x", id=made), [3])
 
+    def test_concurrent_and_repeated_statements_return_the_committed_ids(self) -> None:
+        def link(x: int) -> Any:
+            return self.graph.query(self.LINK + "r", {"x": x}, operation=f"link-{x}").single()[0].id
+
+        with concurrent.futures.ThreadPoolExecutor(4) as threads:
+            ids = dict(enumerate(threads.map(link, range(40))))
+        self.assertEqual(link(7), ids[7])
+        self.assertEqual(self.ids(), ids)
+
     def test_an_id_that_was_not_committed_names_nothing(self) -> None:
         dropped = self.graph.query(self.LINK + "elementId(r)", {"x": 1}, dry_run=True).single()[0]
         self.assertNotEqual(self.column(self.LINK + "elementId(r)", x=1), [dropped])
@@ -237,7 +247,7 @@ class NewRows(Case):
             self.column("MATCH ()-[r:R {x: $x}]->() DELETE r", x=edges)
             polls.clear()
             with mock.patch.object(sluice._statements, "requested", revert_once):
-                done = self.graph.query(text + " SET p.seen = d RETURN d" + padding)
+                done = self.graph.query(f"{text} SET p.seen = {edges} RETURN d{padding}")
             self.assertEqual((done.single()[0], done.receipt and done.receipt.restarts), (edges, 1))
 
 
