@@ -14,7 +14,7 @@
 #define POSITION  "generation:int,index:int"
 #define COMMIT    "commit:id," POSITION ",parents:[id],kind:text,actor:?text,time:time,message:?text,operation_id:?id," CHANGES
 #define ROW_NAME  "key?:any,from?:any,to?:any,_row_id?:int"
-#define LOAD      "commit:?CommitRef,rows:{*:int}," CHANGES ",synced?:bool,rejected:int," OPERATION \
+#define LOAD      "commit:?CommitRef,rows:{*:int}," CHANGES ",synced?:bool,emptied?:[text],rejected:int," OPERATION \
                   ",seconds:real,memory_peak:int,schema_changes?:[{" STEP "}]" \
                   ",rejects?:[{input:text,line:int,code:text,text:text}],warnings?:[text]"
 #define STEP      "step:text,type:?text,property:?text,text:text"
@@ -129,7 +129,7 @@ static const struct {
      "{graph_id:id,disk_bytes?:int,quota_bytes?:int,format:int,mode:text,filesystem:text,journal:bool,"
      "branches:[{branch:?text,damaged:bool,incarnation?:int,generation?:int,acknowledged?:int,head?:?id,time?:time,"
      "suspect?:bool,types?:[TypeStatus]}],intents:[{id:id,kind:?text,stage:?text,classification:?text}],"
-     "gates:[{branch:text,gate:text}],readers:[Reader],unknown_entries:int}", NULL},
+     "gates:[{branch:text,gate:text}],readers:[Reader],unknown_entries:int,features?:[{feature:text,needed_to:text}]}", NULL},
 
     /* The host */
     {"Job", "cancel ",
