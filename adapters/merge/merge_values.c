@@ -79,7 +79,13 @@ sluice_status mrg_hash_values(const mrg_table *table, const st_row_cursor *at, p
 {
     scratch->length = 0;
     for (uint32_t i = 0; i < table->count; i++) {
-        PF_TRY(st_value_json(&at->columns[i], at->row, scratch, err));
+        const st_column *column = &at->columns[i];
+        if (column->type == ST_FLOAT32 && !st_column_is_null(column, at->row)) { /* a newer fragment may be wider */
+            const double wide = (double)((const float *)column->values)[at->row];
+            PF_TRY(st_datum_json(ST_FLOAT64, (st_datum){&wide, sizeof wide}, scratch, err));
+        } else {
+            PF_TRY(st_value_json(column, at->row, scratch, err));
+        }
         PF_TRY(pf_buffer_append(scratch, ",", 1, err));
     }
     *ret_hash = pf_xxh64_of(scratch->data, scratch->length);

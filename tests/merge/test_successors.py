@@ -92,6 +92,18 @@ class Successors(ProgramTest):
         self.graph.query(DELETE, branch=editor)
         self.check(loader, editor, "divergent-replace", [12, 30, 31], [11, 30, 31])
 
+    def test_a_widened_float_equals_itself(self) -> None:
+        graph = self.graph
+        graph.add_property("N", "f", "float32")
+        graph.load({"N": [{"w": 7, "f": 7.1}]})
+        schema = graph.schema()
+        schema["nodes"]["N"]["properties"]["f"] = "float64?"
+        graph.apply_schema(schema)
+        loader = self.fork()
+        graph.load({"N": graph.to_arrow("N", columns=["w", "f"])}, mode="overwrite", branch=loader)
+        graph.query("MATCH (n:N {w: 7}) DELETE n")
+        self.assertEqual(self.merged(loader, "main", type="N"), [1, 2])
+
     def test_a_statement_replaces_nothing(self) -> None:
         one, other = self.fork(), self.fork()
         self.graph.query(DELETE + INSERT, branch=one)
