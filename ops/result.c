@@ -159,6 +159,18 @@ void op_note(op_call *call, const char *fmt, ...)
     free(text);
 }
 
+void op_note_input(op_call *call, const char *path, const char *text)
+{
+    char *line = NULL;
+    if (asprintf(&line, "warning: %s: %s", path, text) < 0)
+        return;
+    op_event event;
+    op_put_text(begin_event(&event, "note"), "text", line);
+    op_put_text(&event.json, "input", path);
+    send_event(call, &event);
+    free(line);
+}
+
 void op_on_info(void *context, const char *line)
 {
     op_event event;

@@ -46,10 +46,10 @@ static co_load_input *find_schema_file(imp_job *job, const char **ret_extension)
     return NULL;
 }
 
-static sluice_status note_found(void *context, const char *path, bool listed, sluice_error *err)
+static sluice_status note_found(void *context, const pf_found *found, sluice_error *err)
 {
-    (void)path, (void)err;
-    *(bool *)context |= !listed;
+    (void)err;
+    *(bool *)context |= !found->listed;
     return SLUICE_OK;
 }
 

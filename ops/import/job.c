@@ -1,8 +1,7 @@
 /*
- * The resources of an import: its list of files, its memory, and streams that share one scratch file.
+ * The resources of an import: its open files, its memory, and streams that share one scratch file.
  */
 #include "ops/import/infer.h"
-#include "ops/write/inputs.h"
 #include "platform/check.h"
 #include "platform/files/path.h"
 #include "platform/files/user_tree.h"
@@ -111,88 +110,6 @@ sluice_status imp_stream_put(imp_stream *stream, const void *bytes, size_t lengt
 
 /* ---- inputs ---- */
 
-typedef struct listing {
-    imp_job *job;
-    const char *type, *pattern;
-} listing;
-
-static bool is_auxiliary(const imp_job *job, const char *path)
-{
-    static const char *const outputs[] = {"plan", "plan-out", "rejects"};
-    const char *name = pf_path_name(path), *dot = strrchr(name, '.');
-
-    for (size_t i = 0; i < sizeof outputs / sizeof *outputs; i++)
-        if (imp_option(job, outputs[i])->given && pf_path_is_input(imp_option(job, outputs[i])->text, path))
-            return true;
-    if (dot && imp_is_one_of(dot, strlen(dot), ".csv .tsv .jsonl .parquet .arrow .gz .zst"))
-        return false;
-    return imp_is_one_of(name, strcspn(name, ".-"), "readme license licence copying notice makefile schema") ||
-           (dot && imp_is_one_of(dot + 1, strlen(dot + 1),
-                                 "md rst pdf html png jpg svg py sh ipynb sql cypher yml yaml crc")) ||
-           imp_is_one_of(name, strlen(name), "desktop.ini thumbs.db");
-}
-
-/* Refuses a file that was found below a directory COLUMN=VALUE, if its reader would lose that column. */
-static sluice_status check_partitions(const listing *list, const char *path, sluice_error *err)
-{
-    const char *name = pf_path_name(path), *dot = strrchr(name, '.');
-    size_t named = strcspn(list->pattern, "*?["); /* the directories that the user spelled out are no partitions */
-    bool maps = op_field_index(list->job->call->op, "plan-out") >= 0 || imp_option(list->job, "plan")->given;
-
-    if (list->pattern[named])
-        named = (size_t)(pf_path_name_before(list->pattern, list->pattern + named) - list->pattern);
-    if ((size_t)(name - path) <= named || strcmp(path, list->pattern) == 0 ||
-        !memchr(path + named, '=', (size_t)(name - path) - named) || imp_option(list->job, "ignore-unknown")->given ||
-        strcasestr(name, ".parquet") || (dot && strcasecmp(dot, ".pq") == 0) ||
-        (maps && !(dot && imp_is_one_of(dot, strlen(dot), ".arrow .arrows .feather .ipc"))))
-        return SLUICE_OK;
-    pf_fail_private(
-        err, SLUICE_USAGE, "partition columns would be lost",
-        "%s: directories named COLUMN=VALUE become columns only for Parquet, and for CSV and JSON with `import`", path);
-    pf_hint(err, "%sadd --ignore-unknown to skip these columns", maps ? "" : "give the same inputs to `import`, or ");
-    return SLUICE_USAGE;
-}
-
-static sluice_status add_file(void *context, const char *path, bool listed, sluice_error *err)
-{
-    const listing *list = context;
-    co_load_input input = {.type = list->type, .path = imp_format(list->job, "%s", path)};
-
-    if (!listed || !is_auxiliary(list->job, path)) {
-        PF_TRY(check_partitions(list, path, err));
-        return pf_buffer_append(&list->job->inputs, &input, sizeof input, err);
-    }
-    op_on_info(list->job->call, imp_format(list->job, "%s: skipped, not a data file", path));
-    return SLUICE_OK;
-}
-
-sluice_status imp_list_inputs(imp_job *job, bool expand, bool untyped, sluice_error *err)
-{
-    PF_TRY(op_read_inputs(job->call, untyped, &job->options, &job->request, err));
-    for (uint32_t i = 0; i < job->options.input_count; i++) {
-        const co_load_input *input = &job->options.inputs[i];
-        size_t before = job->inputs.length;
-        if ((untyped || job->schema_only) && input->type[0] &&
-            !st_name_is_valid(input->type, strlen(input->type), false))
-            return pf_fail_private(err, SLUICE_INVALID_NAME, "invalid type name", "\"%s\" is not a valid type name",
-                                   input->type);
-        if (expand && !input->scratch)
-            PF_TRY(imp_expand(job, input->path, add_file, &(listing){job, input->type, input->path}, err));
-        else
-            PF_TRY(pf_buffer_append(&job->inputs, input, sizeof *input, err));
-        if (expand && untyped && i == 0)
-            PF_TRY(imp_list_export(job, input, err));
-        if (job->inputs.length == before)
-            return pf_fail_private(err, SLUICE_USAGE, "a directory has no data files", "%s has no data files",
-                                   input->path);
-    }
-    if (expand)
-        PF_TRY(imp_refuse_table_formats(job, err));
-    job->options.inputs = (const void *)job->inputs.data;
-    job->options.input_count = (uint32_t)(job->inputs.length / sizeof(co_load_input));
-    return imp_fetch_inputs(job, err);
-}
-
 sluice_status imp_snapshot(imp_job *job, st_snapshot **ret_snapshot, sluice_error *err)
 {
     co_source source = {0};
@@ -240,7 +157,7 @@ static void accept_json(imp_job *job, co_load_input *input)
 
 sluice_status imp_open(imp_job *job, bool expand, sluice_error *err)
 {
-    PF_TRY(imp_list_inputs(job, expand && !job->call->hosted, expand && !job->as_loaded, err));
+    PF_TRY(imp_list_inputs(job, expand && !job->call->hosted, expand && !job->schema_only, err));
     job->options.dialect.infers = !job->schema_only || (!job->options.dialect.no_header && !job->as_loaded);
     if (imp_option(job, "plan")->given)
         PF_TRY(imp_plan_inputs(job, err));
@@ -319,7 +236,7 @@ sluice_status imp_write_file(imp_job *job, const char *field, const pf_buffer *t
 sluice_status imp_infer_schema(imp_job *job, sluice_error *err)
 {
     job->schema_only = true;
-    PF_TRY(imp_open(job, false, err));
+    PF_TRY(imp_open(job, true, err));
     PF_TRY(imp_infer(job, false, err));
     imp_report(job);
     PF_TRY(imp_plan_bind(job, err));

@@ -424,6 +424,7 @@ static sluice_status add_input(splitter *s, imp_table *table, imp_mapping *mappi
                                 .remap = {mapping->headings, fields + 1, .extracted = true}};
         job->remapped = true;
     }
+    input.remap.partitions = mapping->if_missing ? NULL : table->given.remap.partitions;
     if (mapping->if_missing && job->options.mode == CO_LOAD_SYNC)
         PF_TRY(check_synced_endpoints(job, table, mapping->type, err));
     if (mapping->if_missing)

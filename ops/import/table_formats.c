@@ -23,11 +23,10 @@ static const struct table_format {
      SNAPSHOT "in Spark, spark.read.format(\"hudi\").load(DIRECTORY).write.parquet(\"rows\")"},
 };
 
-static sluice_status stop_at_log(void *context, const char *path, bool listed, sluice_error *err)
+static sluice_status stop_at_log(void *context, const pf_found *found, sluice_error *err)
 {
-    const char *suffix = context, *found = strstr(pf_path_name(path), suffix);
     (void)err;
-    return listed && found ? SLUICE_ALREADY_EXISTS : SLUICE_OK;
+    return found->listed && strstr(pf_path_name(found->path), context) ? SLUICE_ALREADY_EXISTS : SLUICE_OK;
 }
 
 /* `root`: the length of the directory in `path`, with its slash. A log that cannot be listed counts as absent. */

@@ -1,5 +1,6 @@
 /* See ops/remote/upload.h. */
 #include "ops/remote/upload.h"
+#include "ops/import/infer.h"
 #include "ops/remote/protocol.h"
 #include <string.h>
 
@@ -19,10 +20,12 @@ static sluice_status open_plan(op_upload *upload, sluice_error *err)
 static sluice_status open_file(op_upload *upload, const co_load_input *given, sluice_error *err)
 {
     op_upload_file *file = &upload->files[upload->count];
-    *file = (op_upload_file){.type = given->type, .path = given->path};
+    *file = (op_upload_file){.type = given->type, .path = imp_marked_path(&upload->job, given)};
+    if (upload->job.arena.failed)
+        return pf_fail_memory(err);
     PF_TRY(given->scratch
-               ? pf_scratch_input(given->scratch, given->format ? "stream.arrows" : given->path, &file->input, err)
-               : pf_input_open(given->path, &file->input, err));
+               ? pf_scratch_input(given->scratch, given->format ? "stream.arrows" : file->path, &file->input, err)
+               : pf_input_open(file->path, &file->input, err));
     if (upload->count++ >= OP_UPLOAD_OPEN)
         pf_input_park(file->input);
     for (const op_upload_file *other = upload->files; !pf_input_is_regular(file->input) && other < file; other++)

@@ -2,10 +2,10 @@
 
 #include "platform/failpoint.h"
 #include "platform/linux/kernel.h"
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <ftw.h>
-#include <glob.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -42,67 +42,30 @@ sluice_status pf_path_folder(const char *path, char **ret_folder, sluice_error *
     return SLUICE_OK;
 }
 
-typedef struct expansion {
-    struct stat except;
-    pf_path_fn *each;
-    void *context;
-} expansion;
-
-static sluice_status expand(const expansion *e, const char *path, int depth, sluice_error *err);
-
-static int compare_paths(const void *a, const void *b)
+int pf_directory_list(const char *path, pf_directory_entry_fn *each, void *context)
 {
-    return strcmp(*(char *const *)a, *(char *const *)b);
-}
-
-static int is_fatal(const char *path, int error_number)
-{
-    (void)path;
-    return error_number != ENOENT && error_number != ENOTDIR;
-}
-
-static sluice_status expand_pattern(const expansion *e, const char *pattern, int depth, sluice_error *err)
-{
-    glob_t found = {0};
-    int result = glob(pattern, GLOB_NOSORT, is_fatal, &found);
-    sluice_status status = SLUICE_OK;
-
-    if (result == 0)
-        qsort(found.gl_pathv, found.gl_pathc, sizeof(char *), compare_paths);
-    else if (result != GLOB_NOMATCH || depth == 0)
-        status = pf_fail_private(err, SLUICE_USAGE, "cannot list the input files", "%s: %s", pattern,
-                                 result == GLOB_NOMATCH ? "no file matches" : "cannot read the directory");
-    for (size_t i = 0; i < found.gl_pathc && status == SLUICE_OK; i++)
-        status = expand(e, found.gl_pathv[i], depth, err);
-    globfree(&found);
-    return status;
-}
-
-static sluice_status expand(const expansion *e, const char *path, int depth, sluice_error *err)
-{
+    DIR *directory = opendir(path);
+    int problem = 0;
     struct stat st;
-    char pattern[2 * PATH_MAX + 8], *end = pattern;
 
-    if (stat(path, &st) != 0 || !S_ISDIR(st.st_mode))
-        return e->each(e->context, path, depth > 0, err);
-    if (st.st_dev == e->except.st_dev && st.st_ino == e->except.st_ino)
-        return SLUICE_OK;
-    if (depth == PF_TREE_DEPTH)
-        return pf_fail_private(err, SLUICE_RESOURCE_LIMIT, "input directories are nested too deeply",
-                               "%s: more than %d levels of directories", path, PF_TREE_DEPTH);
-    for (const char *at = path; *at && strcmp(at, "/") != 0; *end++ = *at++)
-        if (strchr("*?[\\", *at))
-            *end++ = '\\';
-    memcpy(end, "/[!_]*", sizeof "/[!_]*");
-    return expand_pattern(e, pattern, depth + 1, err);
-}
-
-sluice_status pf_path_expand(const char *path, const char *except, pf_path_fn *each, void *context, sluice_error *err)
-{
-    expansion e = {.each = each, .context = context};
-
-    (void)stat(except, &e.except); /* it need not exist */
-    return (strpbrk(path, "*?[") && !pf_path_exists(path) ? expand_pattern : expand)(&e, path, 0, err);
+    if (!directory)
+        return errno;
+    while (!problem) {
+        errno = 0;
+        const struct dirent *entry = readdir(directory);
+        if (!entry) {
+            problem = errno;
+            break;
+        }
+        const char *name = entry->d_name;
+        const bool link = entry->d_type == DT_UNKNOWN
+                              ? fstatat(dirfd(directory), name, &st, AT_SYMLINK_NOFOLLOW) == 0 && S_ISLNK(st.st_mode)
+                              : entry->d_type == DT_LNK;
+        if (strcmp(name, ".") != 0 && strcmp(name, "..") != 0)
+            problem = each(context, name, link);
+    }
+    (void)closedir(directory);
+    return problem;
 }
 
 /* ---- drafts ---- */
@@ -135,10 +98,16 @@ static sluice_status lock_draft(pf_draft *draft, sluice_error *err)
                                                  "%s: its parent directory does not exist", draft->target)
                                : pf_fail_errno(err, errno, "creating the graph's directory");
     draft->lock = PF_DESCRIPTOR(open(draft->directory, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
-    if (draft->lock < 0 || fstat(draft->lock, &opened) != 0)
+    const bool removed = draft->lock < 0 && errno == ENOENT; /* by a builder that has just finished */
+    if (!removed && (draft->lock < 0 || fstat(draft->lock, &opened) != 0))
         return pf_fail_errno(err, errno, "opening the graph's temporary directory");
-    if (opened.st_uid != geteuid() || flock(draft->lock, LOCK_EX | LOCK_NB) != 0 ||
-        lstat(draft->directory, &named) != 0 || named.st_ino != opened.st_ino)
+    if (!removed && opened.st_uid != geteuid())
+        return pf_fail_private(err, SLUICE_PERMISSION, "the graph's temporary directory belongs to another user",
+                               "%s belongs to another user", draft->directory);
+    const bool locked = !removed && flock(draft->lock, LOCK_EX | LOCK_NB) == 0;
+    if (!removed && !locked && errno != EWOULDBLOCK)
+        return pf_fail_errno(err, errno, "locking the graph's temporary directory");
+    if (!locked || lstat(draft->directory, &named) != 0 || named.st_ino != opened.st_ino)
         return pf_fail_private(err, SLUICE_ALREADY_EXISTS, "another process is creating the graph",
                                "another process is creating the graph in %s", draft->directory);
     return discard(draft) ? SLUICE_OK : pf_fail_errno(err, errno, "removing an unfinished graph");

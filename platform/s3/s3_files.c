@@ -1,6 +1,7 @@
 #include "platform/s3/s3_files.h"
+#include "platform/digest.h"
+#include "platform/files/pattern.h"
 #include <errno.h>
-#include <fnmatch.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -87,40 +88,54 @@ static sluice_status fail_missing(const char *url, sluice_error *err)
 
 typedef struct expansion {
     const char *bucket, *except;
-    const char *pattern; /* of keys; NULL: all that are listed */
-    size_t depth;        /* slashes before the first name that the user did not write */
+    const char *pattern; /* of the keys after `root` bytes; "": all that are listed */
+    size_t root;
     bool matched;
     pf_path_fn *each;
     void *context;
 } expansion;
 
-static size_t count_slashes(const char *text)
+typedef enum selection { UNMATCHED, HIDDEN, MATCHED, LISTED } selection;
+
+/* What a search of directories would make of a file with this path. */
+static selection select_key(const char *pattern, const char *key)
 {
-    size_t count = 0;
-    for (; *text; text++)
-        count += *text == '/';
-    return count;
+    const bool last = !strchr(key, '/');
+
+    if (!*key || (!*pattern && pf_name_is_hidden(key))) /* "dir/" marks a directory */
+        return *pattern ? UNMATCHED : HIDDEN;
+    if (!*pattern)
+        return last ? LISTED : select_key(pattern, pf_pattern_rest(key));
+    const bool recurses = pf_pattern_recurses(pattern);
+    const selection here = recurses ? select_key(pf_pattern_rest(pattern), key) : UNMATCHED;
+    if (!pf_pattern_matches(pattern, key))
+        return here;
+    if (last)
+        return strchr(pattern, '/') ? here : MATCHED;
+    const selection below = select_key(recurses ? pattern : pf_pattern_rest(pattern), pf_pattern_rest(key));
+    return here > below ? here : below;
+}
+
+/* An object has no other name, so its address identifies it. */
+static sluice_status offer(const char *url, bool listed, pf_path_fn *each, void *context, sluice_error *err)
+{
+    const pf_xxh128 digest = pf_xxh128_of(url, strlen(url));
+    return each(context, &(pf_found){url, {digest.high, digest.low}, .listed = listed}, err);
 }
 
 static sluice_status offer_entry(void *context, const pf_object_entry *entry, sluice_error *err)
 {
     expansion *own = context;
-    size_t depth = 0;
+    const selection selected = select_key(own->pattern, entry->key + strnlen(entry->key, own->root));
     char *url = NULL;
-    if (own->pattern && fnmatch(own->pattern, entry->key, FNM_PATHNAME | FNM_PERIOD | FNM_LEADING_DIR) != 0)
+    own->matched |= selected != UNMATCHED;
+    if (selected < MATCHED)
         return SLUICE_OK;
-    own->matched = true;
-    for (const char *name = entry->key; name; depth++) {
-        if (depth >= own->depth && (*name == '.' || *name == '_' || *name == '\0')) /* "dir/" marks a directory */
-            return SLUICE_OK;
-        name = strchr(name, '/');
-        name = name ? name + 1 : NULL;
-    }
     if (asprintf(&url, "%s/%s", own->bucket, entry->key) < 0)
         return pf_fail_memory(err);
     sluice_status status = SLUICE_OK;
     if (!own->except || !pf_s3_is_inside(url, own->except))
-        status = own->each(own->context, url, depth > own->depth, err);
+        status = offer(url, selected == LISTED, own->each, own->context, err);
     free(url);
     return status;
 }
@@ -129,19 +144,21 @@ sluice_status pf_s3_expand(pf_s3_files *files, const char *url, const char *exce
                            sluice_error *err)
 {
     const char *key = key_of(url);
-    size_t literal = strcspn(key, "*?[");
+    size_t literal = strcspn(key, PF_WILDCARDS);
     bool found = false;
     char *prefix = NULL;
     PF_TRY(find_object(files, url, &found, err));
     if (found)
-        return each(context, url, false, err);
+        return offer(url, false, each, context, err);
     bool needs_slash = !key[literal] && literal > 0 && key[literal - 1] != '/';
     if (asprintf(&prefix, "%.*s%s", (int)literal, key, needs_slash ? "/" : "") < 0)
         return pf_fail_memory(err);
+    const char *slash = strrchr(prefix, '/');
+    const size_t root = slash ? (size_t)(slash + 1 - prefix) : 0;
     expansion own = {.bucket = files->bucket,
                      .except = except,
-                     .pattern = key[literal] ? key : NULL,
-                     .depth = key[literal] ? count_slashes(key) + 1 : count_slashes(prefix),
+                     .pattern = key[literal] ? key + root : "",
+                     .root = root,
                      .each = each,
                      .context = context};
     sluice_status status = pf_objects_list(files->objects, prefix, offer_entry, &own, err);

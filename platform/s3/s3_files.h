@@ -7,6 +7,7 @@
 #ifndef PLATFORM_S3_S3_FILES_H
 #define PLATFORM_S3_S3_FILES_H
 
+#include "platform/files/expand.h"
 #include "platform/files/user_tree.h"
 #include "platform/s3/s3.h"
 

@@ -1,14 +1,11 @@
 /*
  * The user's directories on Windows (platform/files/user_tree.h), and their sizes (platform/volume/disk_usage.h).
- *
- * Listed paths have forward slashes. Patterns ignore the case of ASCII letters and have no escapes: "[[]" matches "[".
  */
 #include "platform/files/user_tree.h"
 #include "platform/failpoint.h"
 #include "platform/files/path.h"
 #include "platform/volume/disk_usage.h"
 #include "platform/windows/volume_windows.h"
-#include <ctype.h>
 
 bool pf_path_exists(const char *path)
 {
@@ -39,150 +36,16 @@ static bool is_plain_directory(DWORD attributes)
     return (attributes & (FILE_ATTRIBUTE_DIRECTORY | FILE_ATTRIBUTE_REPARSE_POINT)) == FILE_ATTRIBUTE_DIRECTORY;
 }
 
-/* ---- finding inputs ---- */
-
-/* Does `name` match the pattern's first component? */
-static bool matches(const char *pattern, const char *name)
+int pf_directory_list(const char *path, pf_directory_entry_fn *each, void *context)
 {
-    const char *end = pattern + strcspn(pattern, "/"), *after_star = NULL, *retry = NULL;
-    while (*name) {
-        const char *set = pattern + 1 + (pattern < end && pattern[1] == '!');
-        const char *close = *pattern == '[' && set < end ? memchr(set + 1, ']', (size_t)(end - set - 1)) : NULL;
-        const int letter = tolower((unsigned char)*name);
-        bool fits = pattern < end && (*pattern == '?' || (!close && tolower((unsigned char)*pattern) == letter));
-        for (const char *at = set; close && at < close; at++) {
-            const int low = tolower((unsigned char)*at);
-            at += at[1] == '-' && at + 2 < close ? 2 : 0;
-            fits |= low <= letter && letter <= tolower((unsigned char)*at);
-        }
-        if (*pattern == '*') {
-            after_star = ++pattern;
-            retry = name;
-        } else if (fits != (close && pattern[1] == '!')) {
-            for (name++; (close || *pattern == '?') && (*name & 0xC0) == 0x80;)
-                name++;
-            pattern = (close ? close : pattern) + 1;
-        } else if (after_star) {
-            pattern = after_star;
-            name = ++retry;
-        } else {
-            return false;
-        }
-    }
-    return pattern + strspn(pattern, "*") == end;
-}
-
-typedef PF_ARRAY(char *) path_list;
-
-static sluice_status refuse_name(const char *path, sluice_error *err)
-{
-    pf_fail_private(err, SLUICE_USAGE, "an input file has a name that Windows reserves",
-                    "%s: Windows cannot open a file of this name", path);
-    pf_hint(err, "rename the file on the system that made it; if it is part of an export, whose schema would then be "
-                 "lost, copy a backup of the graph instead");
-    return SLUICE_USAGE;
-}
-
-/* Appends the paths that match. The first `literal` bytes of the pattern are no wildcards. */
-static sluice_status match_paths(const char *pattern, size_t literal, path_list *found, sluice_error *err)
-{
-    const char *wild = strpbrk(pattern + literal, "*?[");
+    const DWORD unseen = FILE_ATTRIBUTE_HIDDEN | FILE_ATTRIBUTE_SYSTEM; /* Explorer's desktop.ini and Thumbs.db */
     win_listing listing;
-    if (!wild) {
-        if (!pf_path_exists(pattern)) /* a listed file may have come from another system */
-            return pattern[literal] || pf_name_is_allowed(pf_paths(), pf_path_name(pattern))
-                       ? SLUICE_OK
-                       : refuse_name(pattern, err);
-        PF_TRY(PF_ARRAY_PUSH(found, err, NULL));
-        return (found->items[found->count - 1] = strdup(pattern)) ? SLUICE_OK : pf_fail_memory(err);
-    }
-    while (wild > pattern && !strchr("/:", wild[-1]))
-        wild--;
-    const size_t length = (size_t)(wild - pattern);
-    const char *rest = wild + strcspn(wild, "/");
-    char *directory = join(pattern, length, ".", "");
-    const int problem = directory ? win_list(NULL, directory, &listing) : ENOMEM;
-    free(directory);
-    if (problem)
-        return problem == ENOENT || problem == ENOTDIR
-                   ? SLUICE_OK
-                   : pf_fail_private(err, SLUICE_USAGE, "cannot list the input files", "%s: cannot read the directory",
-                                     pattern);
-    sluice_status status = SLUICE_OK;
-    for (size_t i = 0; i < listing.count && status == SLUICE_OK; i++) {
-        const char *name = listing.items[i].name;
-        const DWORD unseen = FILE_ATTRIBUTE_HIDDEN | FILE_ATTRIBUTE_SYSTEM; /* Explorer's desktop.ini and Thumbs.db */
-        if ((*name == '.' && *wild != '.') || (listing.items[i].attributes & unseen) == unseen || !matches(wild, name))
-            continue;
-        char *path = join(pattern, length, name, rest);
-        status = path ? match_paths(path, strlen(path) - strlen(rest), found, err) : pf_fail_memory(err);
-        free(path);
-    }
+    int problem = win_list(NULL, path, &listing);
+    for (size_t i = 0; i < listing.count && !problem; i++)
+        if ((listing.items[i].attributes & unseen) != unseen)
+            problem = each(context, listing.items[i].name, listing.items[i].attributes & FILE_ATTRIBUTE_REPARSE_POINT);
     win_listing_free(&listing);
-    return status;
-}
-
-typedef struct expansion {
-    struct stat except;
-    pf_path_fn *each;
-    void *context;
-} expansion;
-
-static sluice_status expand(const expansion *e, const char *path, int depth, sluice_error *err);
-
-static int compare_paths(const void *a, const void *b)
-{
-    return strcmp(*(char *const *)a, *(char *const *)b);
-}
-
-static sluice_status expand_pattern(const expansion *e, const char *pattern, size_t literal, int depth,
-                                    sluice_error *err)
-{
-    path_list found = {0};
-    sluice_status status = match_paths(pattern, literal, &found, err);
-    if (status == SLUICE_OK && found.count == 0 && depth == 0)
-        status = pf_fail_private(err, SLUICE_USAGE, "cannot list the input files", "%s: no file matches", pattern);
-    if (status == SLUICE_OK)
-        qsort(found.items, found.count, sizeof(char *), compare_paths);
-    for (size_t i = 0; i < found.count; i++) {
-        if (status == SLUICE_OK)
-            status = expand(e, found.items[i], depth, err);
-        free(found.items[i]);
-    }
-    PF_ARRAY_FREE(&found);
-    return status;
-}
-
-static sluice_status expand(const expansion *e, const char *path, int depth, sluice_error *err)
-{
-    struct stat st;
-    if (stat(path, &st) != 0 || !S_ISDIR(st.st_mode))
-        return e->each(e->context, path, depth > 0, err);
-    if (st.st_ino != 0 && st.st_dev == e->except.st_dev && st.st_ino == e->except.st_ino)
-        return SLUICE_OK;
-    if (depth == PF_TREE_DEPTH)
-        return pf_fail_private(err, SLUICE_RESOURCE_LIMIT, "input directories are nested too deeply",
-                               "%s: more than %d levels of directories", path, PF_TREE_DEPTH);
-    char *pattern = join(path, strlen(path), "[!_]*", "");
-    sluice_status status = pattern ? expand_pattern(e, pattern, strlen(path), depth + 1, err) : pf_fail_memory(err);
-    free(pattern);
-    return status;
-}
-
-sluice_status pf_path_expand(const char *path, const char *except, pf_path_fn *each, void *context, sluice_error *err)
-{
-    expansion e = {.each = each, .context = context};
-    char *copy = strdup(path);
-    if (!copy)
-        return pf_fail_memory(err);
-    pf_path_use_slashes(copy);
-    (void)stat(except, &e.except); /* it need not exist */
-    const size_t prefix = strncmp(copy, "//?/", 4) == 0 ? 4 : 0;
-    sluice_status status = strpbrk(copy + prefix, "*?[") && !pf_path_exists(copy)
-                               ? expand_pattern(&e, copy, prefix, 0, err)
-                               : expand(&e, copy, 0, err);
-    free(copy);
-    return status;
+    return problem;
 }
 
 /* ---- trees ---- */

@@ -21,13 +21,13 @@ Target = Union[str, Mapping[str, Any], None]  # a property type, the targets of 
 
 _HEAD_ROWS = 10000
 _NUMBERS = ("int32", "int64", "uint64", "float32", "float64", "decimal")
-# The property types that take a kind of value. The first is its own.
+# The property types that take a kind of value. The first is its own. Text takes all but bytes, which would be base64.
 _TAKERS = {
     "bytes": ("bytes",),
-    "date": ("date", "timestamp"),
-    "datetime": ("timestamp", "date"),
-    "datetime64": ("timestamp", "date"),
-    "UUID": ("string", "bytes"),
+    "date": ("date", "timestamp", "string", "json"),
+    "datetime": ("timestamp", "date", "string", "json"),
+    "datetime64": ("timestamp", "date", "string", "json"),
+    "UUID": ("string", "bytes", "json"),
     "Decimal": ("decimal", "string", "json", *_NUMBERS),
 }
 _NEW = "new"  # the target of a column whose type will be inferred from its text
@@ -54,7 +54,7 @@ def _prints_alike(value: decimal.Decimal, type: str) -> bool:
 
 def _scalar(value: Any, kind: str, target: str, column: str) -> str:
     type = target.partition("(")[0].partition("<")[0]
-    if target == _NEW and kind in ("bytes", "Decimal"):
+    if target == _NEW and kind == "bytes":
         problem, hint = "has no inferred type so late in the input", "pass a frame, or create the type first"
     elif target != _NEW and type not in _TAKERS[kind]:
         problem = f"cannot be stored in a property of type {target}"
@@ -143,8 +143,8 @@ class Encoder:
     def _is_new(self, type: str) -> bool:
         return self._infers and self._definition(type) is None
 
-    def as_columns(self, type: str, rows: Iterable[Any]) -> dict[str, list[Any]] | Iterator[Any]:
-        """The rows of a new type as columns, if their first values have a type that inference from text would miss."""
+    def as_table(self, type: str, rows: Iterable[Any]) -> Any:
+        """The rows of a new type as a table, if their first values have a type that inference from text would miss."""
         rest = iter(rows)
         head = list(itertools.islice(rest, _HEAD_ROWS if self._infers else 0))
         values: dict[str, list[Any]] = {}
@@ -157,7 +157,13 @@ class Encoder:
         if not typed or not self._is_new(type):
             return itertools.chain(head, rest)
         head += rest
-        return {name: [row.get(name) for row in head] for name in dict.fromkeys(itertools.chain.from_iterable(head))}
+        names = dict.fromkeys(itertools.chain.from_iterable(head))
+        try:
+            return _frames.to_table({name: [row.get(name) for row in head] for name in names})
+        except SluiceError:
+            if any("bytes" in each for each in kinds):
+                raise
+        return head  # a column has no common type, but its text loses nothing
 
     def _line(self, value: Any, target: Callable[[], Target]) -> str:
         try:

@@ -11,7 +11,7 @@ import stat
 import tempfile
 from typing import IO, Generator
 
-from . import _command
+from . import _command, _paths
 from ._local import rows_in_files
 from ._operation import WITH_ID, Operation, new_operation_id
 from ._sources import Input, upload_name
@@ -50,6 +50,18 @@ def inputs_of_plan(path: str) -> list[Input]:
         raise refusal("INPUT_SYNTAX", "the plan is invalid", text=f"{path}: {error!r}") from None
 
 
+def _list_files(operation: Operation) -> list[Input]:
+    def warn(text: str) -> None:
+        operation.info.append(f"warning: {text}")
+        _paths.log(text)
+
+    plan = operation.request.get("plan")
+    paths = _paths.expand([(given.type, given.rows) for given in operation.inputs], warn,
+                          operation.name == "import" or bool(plan), plan)
+    return [given._replace(rows=rows) for number, given in enumerate(operation.inputs)
+            for rows in paths.get(number, [given.rows])]
+
+
 class Host(abc.ABC):
     def __init__(self, environment: dict[str, str]) -> None:
         self.environment = environment  # with which the command reaches the same host
@@ -68,6 +80,8 @@ class Host(abc.ABC):
             del operation.request["workers"]
         if operation.name in WITH_ID or (operation.name == "query" and operation.writes):
             operation.request.setdefault("op_id", new_operation_id())
+        if operation.inputs:
+            operation.inputs = _list_files(operation)
         with rows_in_files(operation), contextlib.ExitStack() as files:
             last = yield from self._exchange(operation, files)
         if last["event"] == "error":

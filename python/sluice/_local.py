@@ -7,11 +7,12 @@ source and progress callback may read the graph. Operations that read everything
 from __future__ import annotations
 
 import contextlib
+import itertools
 import json
 import os
 import tempfile
 import warnings
-from typing import TYPE_CHECKING, Any, Iterator
+from typing import TYPE_CHECKING, Any, Iterable, Iterator
 
 from . import _command
 from ._call import Call, Handle, Pool, c_text
@@ -19,6 +20,7 @@ from ._dicts import Encoder
 from ._cancel import requested
 from ._library import ffi, lib, missing, string
 from ._operation import Operation
+from ._paths import search
 from ._sources import Input, frame, json_lines
 from ._values import Path, to_json
 from .errors import SluiceError, refusal
@@ -33,6 +35,14 @@ _TRAVERSALS = ("neighbors", "path")
 _WARN_OF_REREAD = None if missing else ffi.callback("void(void)", lambda: warnings.warn(
     "this scan was already read to its end and has no more rows; to query rows repeatedly, use to_arrow()",
     RuntimeWarning, stacklevel=2))
+
+
+def _are_large(inputs: Iterable[Input]) -> bool:
+    sizes = (part.size for each in inputs for part in (search(each.rows) if isinstance(each.rows, str) else [each]))
+    try:
+        return any(total >= POOL_BYTES for total in itertools.accumulate(sizes))
+    except OSError:  # the library reports it
+        return False
 
 
 class Local:
@@ -88,7 +98,7 @@ class Local:
             return False
         if request.get("workers") is None and request.get("memory") is None:
             # A stream's digest depends on how it is spooled, so a retry must not change sides by itself.
-            return (sum(each.size for each in operation.inputs) >= POOL_BYTES and not request.get("op_id")
+            return (not request.get("op_id") and _are_large(operation.inputs)
                     and self._writable and self._is_at_path() and _command.find() is not None)
         if ((operation.writes or operation.name == "backup") and not self._writable) or not self._is_at_path():
             raise refusal("USAGE", "worker processes need a graph that this process opened for writing, and that has "
@@ -151,8 +161,8 @@ def rows_in_files(operation: Operation) -> Iterator[None]:
             return given
         if operation.request.get("format") not in (None, "jsonl"):
             raise ValueError("dicts cannot be loaded together with format=")
-        rows = encoder.as_columns(given.type, given.rows)
-        if isinstance(rows, dict):
+        rows = encoder.as_table(given.type, given.rows)
+        if hasattr(rows, "schema"):
             return Input(given.type, *frame(rows))
         # Closed before it is read, since Windows does not open a temporary file twice.
         descriptor, path = tempfile.mkstemp(prefix="dicts-", suffix=".jsonl", dir=_command.scratch_directory())
@@ -160,7 +170,7 @@ def rows_in_files(operation: Operation) -> Iterator[None]:
         names[os.path.basename(path)] = f"dicts of {given.type}"
         with open(descriptor, "wb") as file:
             file.writelines(json_lines(given._replace(rows=rows), encoder))
-            return Input(given.type, path, file.tell())
+            return Input(given.type, path)
 
     def renamed(text: str) -> str:
         for name, label in names.items():

@@ -10,6 +10,7 @@ import uuid
 import warnings
 from typing import IO, Any, Callable, Sequence
 
+from ._paths import log
 from ._sources import Input
 from ._values import Document, from_microseconds
 from .results import Receipt, Reject
@@ -49,6 +50,8 @@ class Operation:
             self.receipt = Receipt(*(event[name] for name in Receipt._fields))
         elif event["event"] in ("info", "note"):
             self.info.append(event["text"])
+            if "input" in event:
+                log(event["text"].removeprefix("warning: "))
         elif event["event"] == "reject" and self.rejects is not None:
             self.rejects.append(Reject(*(event[name] for name in Reject._fields)))
         elif event["event"] == "progress" and self.progress is not None:

@@ -1,16 +1,15 @@
-"""Turns what a user wants to load (files, directories, globs, frames, dicts) into files and Arrow streams."""
+"""Turns what a user wants to load (files, directories, globs, frames, dicts) into paths and Arrow streams."""
 
 from __future__ import annotations
 
-import glob
 import itertools
 import os
-import re
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Any, Callable, Iterable, Iterator, Mapping, NamedTuple, Union
+from typing import TYPE_CHECKING, Any, Iterable, Iterator, Mapping, NamedTuple, Union
 
 from . import _frames
 from ._dicts import Encoder, located
+from ._paths import MARK
 from ._values import Path, to_json, typed_sources
 from .errors import SluiceError
 
@@ -29,18 +28,12 @@ class Input(NamedTuple):
 
     type: str
     rows: Any
-    size: int = 0  # in bytes; 0 if unknown
+    size: int = 0  # of a stream, in bytes; 0 if unknown
 
 
 def resolve(data: Sources, flags: Mapping[str, Any] = MappingProxyType({}), imports: bool = False) -> list[Input]:
-    """`flags` are those of the request. They decide which files may be below directories named COLUMN=VALUE."""
-    def keeps_partitions(path: str) -> bool:
-        name = path.lower()
-        return bool(flags.get("ignore_unknown") or name.endswith((".parquet", ".pq")) or (
-            (imports or flags.get("plan")) and not name.endswith((".arrow", ".arrows", ".feather", ".ipc"))))
-
-    return [Input(name, rows, size) for name, source in typed_sources(data)
-            for rows, size in _expand(source, keeps_partitions)]
+    """Directories and patterns stay as they are, for the library to expand."""
+    return [Input(name, rows, size) for name, source in typed_sources(data) for rows, size in _expand(source)]
 
 
 def json_lines(given: Input, encoder: Encoder) -> Iterator[bytes]:
@@ -66,9 +59,9 @@ def _is_json(value: Any) -> bool:
     return True
 
 
-def _expand(source: Any, keeps_partitions: Callable[[str], bool]) -> Iterator[tuple[Any, int]]:
+def _expand(source: Any) -> Iterator[tuple[Any, int]]:
     if isinstance(source, (str, os.PathLike)):
-        yield from _files(os.fspath(source), keeps_partitions)
+        yield os.fspath(source), 0
     elif isinstance(source, (list, tuple, Iterator)) and not hasattr(source, "__arrow_c_stream__"):
         items = iter(source)
         first = list(itertools.islice(items, 1))
@@ -79,7 +72,7 @@ def _expand(source: Any, keeps_partitions: Callable[[str], bool]) -> Iterator[tu
             yield itertools.chain(first, items), 0
         else:
             for item in itertools.chain(first, items):
-                yield from _expand(item, keeps_partitions)
+                yield from _expand(item)
     else:
         yield frame(source)
 
@@ -103,36 +96,10 @@ def frame(source: Any) -> tuple[pyarrow.RecordBatchReader, int]:
     raise TypeError(f"rows come from files, frames, dicts or an Arrow stream, not from {type(source).__name__}{cure}")
 
 
-def _walk(path: str) -> Iterator[str]:
-    if not os.path.isdir(path):
-        yield path
-        return
-    for name in sorted(os.listdir(path)):
-        if not name.startswith((".", "_")):  # _SUCCESS, .crc
-            yield from _walk(os.path.join(path, name))
-
-
-def _files(pattern: str, keeps_partitions: Callable[[str], bool]) -> Iterator[tuple[Any, int]]:
-    """A pattern without a match is passed on as a path, which the library then reports."""
-    if pattern.startswith("s3://"):  # the library lists and fetches it
-        yield pattern, 0
-        return
-    root, matches = pattern, [pattern]
-    if not os.path.lexists(pattern):
-        root = os.path.dirname(re.split(r"[*?[]", pattern)[0]) or "."
-        matches = [path for path in sorted(glob.glob(pattern, recursive=True))
-                   if os.path.basename(path) != "_SUCCESS"]
-    paths = dict.fromkeys(path for match in matches for path in _walk(match)) or [pattern]
-    for path in paths:
-        partitioned = "=" in os.path.dirname(os.path.relpath(path or ".", root))
-        if partitioned and not keeps_partitions(path):
-            raise ValueError(f"{path}: directories named COLUMN=VALUE become columns only for Parquet, and for CSV and "
-                             "JSON with import_graph; ignore_unknown=True skips these columns")
-        yield path, os.path.getsize(path) if os.path.isfile(path) else 0
-
-
 def upload_name(path: str) -> str:
     """A file's name for a host, below the directories named COLUMN=VALUE that supply its other columns."""
     *directories, name = path.replace(os.sep, "/").split("/")
+    if "=" in os.path.dirname(marked := path.partition(MARK)[2]):
+        return f".{MARK}{marked}"
     partition = list(itertools.takewhile(lambda directory: "=" in directory[1:], reversed(directories)))
     return "/".join([*reversed(partition), name])

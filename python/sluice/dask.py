@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+import ast
+import json
 import os
 import re
 from typing import Any, Iterator, Mapping
 
 import dask
 
-from .errors import refusal
+from . import _paths
+from .errors import SluiceError, refusal
 from .graph import Graph
 from .parts import DistributedLoad, check_flags, check_graph, mode_fields, stage
 from .results import Receipt, Reject
@@ -16,38 +19,76 @@ from .results import Receipt, Reject
 _dask: Any = dask  # its functions are not typed
 
 
-def _partitions(source: Any) -> Iterator[Any]:
-    if hasattr(type(source), "to_delayed"):  # a Dask frame or bag; a delayed value itself has every attribute
-        yield from source.to_delayed()
+def _partitions(graph: Graph, branch: str | None, type: str, source: Any) -> Iterator[Any]:
+    if hasattr(source.__class__, "to_delayed"):  # a Dask frame or bag; a delayed value itself has every attribute
+        kinds = _parsed_columns(graph, branch, type, source) if hasattr(source.__class__, "iterrows") else {}
+        yield from (_dask.delayed(_check_text)(part, kinds) if kinds else part for part in source.to_delayed())
     elif isinstance(source, (list, tuple)) and not source:
         raise ValueError("an empty list is no source of rows; pass an empty table to load none")
     elif isinstance(source, (list, tuple)) and not isinstance(source[0], Mapping):
         for item in source:
-            yield from _partitions(item)
+            yield from _partitions(graph, branch, type, item)
     else:
-        yield source
+        yield os.fspath(source) if issubclass(source.__class__, os.PathLike) else source
 
 
-def _check_text(graph: Graph, branch: str | None, type: str, source: Any) -> None:
-    """By default Dask replaces every Python object in a frame with its text, which would be parsed as another value."""
-    if isinstance(source, (list, tuple)) and source and not isinstance(source[0], Mapping):
-        for item in source:
-            _check_text(graph, branch, type, item)
-    if not (hasattr(source.__class__, "to_delayed") and hasattr(source.__class__, "iterrows")):
-        return
+def _without_repeats(type: str, partitions: Iterator[Any]) -> list[Any]:
+    """A task lists only its own files, so the paths of several tasks are compared here."""
+    sources = list(partitions)
+    skipped: list[str] = []
+    first: dict[str, int] = {}
+    if len(sources) < 2:
+        return sources
+    try:
+        local = [None if isinstance(each, str) and each.startswith("s3://") else each for each in sources]
+        files = _paths.expand([(type, each) for each in local], skipped.append)
+    except SluiceError:  # only the workers need access to the files, and they report what is wrong
+        files = {}
+    for number, each in enumerate(sources):
+        if isinstance(each, str) and each.startswith("s3://") and first.setdefault(each, number) != number:
+            files[number] = []
+            skipped.append(f"{each}: skipped, already read as {each}")
+    for text in skipped:
+        _paths.log(text)
+    if not skipped:
+        return sources
+    return [files.get(number, each) for number, each in enumerate(sources) if files.get(number) != []]
+
+
+def _parsed_columns(graph: Graph, branch: str | None, type: str, source: Any) -> dict[Any, str]:
+    """By default Dask replaces every Python object in a frame with its text, which may be parsed as another value."""
     texts = {_loosely(name): name for name, kind in source.dtypes.items() if str(kind) in ("string", "str")}
     if not texts or _dask.config.get("dataframe.convert-string", None) is False:
-        return
+        return {}
     with graph.snapshot(branch) as snapshot:
         schema = snapshot.schema()
-    types = {**schema.get("nodes", {}), **schema.get("edges", {})}
-    for name, spec in types.get(type, {}).get("properties", {}).items():
-        kind = spec if isinstance(spec, str) else spec["type"]
-        if _loosely(name) in texts and kind.startswith(("bytes", "list", "vector", "json")):
+    properties = {**schema.get("nodes", {}), **schema.get("edges", {})}.get(type, {}).get("properties", {})
+    kinds = {_loosely(name): spec if isinstance(spec, str) else spec["type"] for name, spec in properties.items()}
+    return {texts[name]: kind.rstrip("?") for name, kind in kinds.items()
+            if name in texts and kind.startswith(("bytes", "list", "vector", "json"))}
+
+
+def _is_exact(text: str) -> bool:
+    """Whether it is JSON or a printed Python list. NumPy rounds floats, and prints an array of one like JSON."""
+    try:
+        json.loads(text)
+        return not re.fullmatch(r"\[+-?\d+\.\d{1,8}(e[-+]\d+)?\]+", text)
+    except ValueError:
+        try:
+            items = list(ast.literal_eval(text))
+        except (ValueError, SyntaxError, TypeError):
+            return False
+    return repr(items) == text and all(item is None or isinstance(item, (str, int, float)) for item in items)
+
+
+def _check_text(frame: Any, kinds: Mapping[Any, str]) -> Any:
+    for name, kind in kinds.items():
+        if any(isinstance(each, str) and (kind == "bytes" or not _is_exact(each)) for each in frame[name].tolist()):
             raise refusal("CONSTRAINT_TYPE", "Dask may have converted the values of a column to text",
                           'call dask.config.set({"dataframe.convert-string": False}) before creating the frame',
-                          text=f"column {texts[_loosely(name)]}: Dask may have converted its values to text, "
-                               f"which need not be the same {kind.rstrip('?')}")
+                          text=f"column {name}: Dask may have converted its values to text, "
+                               f"which need not be the same {kind}")
+    return frame
 
 
 def _loosely(name: Any) -> str:
@@ -91,9 +132,8 @@ def load(
     if detach and mode != "delete":
         raise ValueError('detach=True requires mode="delete"')
     flags.update(shared)
-    for type, source in data.items():
-        _check_text(graph, branch, type, source)
-    parts = [(type, rows) for type, source in data.items() for rows in _partitions(source)]
+    parts = [(type, rows) for type, source in data.items()
+             for rows in _without_repeats(type, _partitions(graph, branch, type, source))]
     with DistributedLoad(graph, len(parts), branch=branch, operation=operation) as job:
         tasks = [
             _dask.delayed(_stage, pure=False)(graph._local._path, job.ticket, number, type, rows, flags)

@@ -15,6 +15,7 @@ from . import _command
 from ._call import Lock
 from ._local import rows_in_files
 from ._operation import Operation, Progress, new_operation_id
+from ._paths import needs_search
 from ._sources import OPEN_INPUTS, Sources, resolve
 from ._statements import Transaction
 from ._values import Document, Path, Place, choice, filter_parameters, from_microseconds, from_timestamp, place
@@ -88,7 +89,7 @@ class RemoteGraph(Graph):
     def _run(self, name: str, /, *, data: Sources = (), actor: str | None = None, progress: Progress | None = None,
              rejects: list[Reject] | None = None, sink: IO[bytes] | None = None, **request: Any) -> Operation:
         fields = {field.rstrip("_"): value for field, value in request.items() if value is not None}
-        operation = Operation(name, fields, resolve(data, fields), actor, progress, rejects, sink=sink,
+        operation = Operation(name, fields, resolve(data), actor, progress, rejects, sink=sink,
                               read_schema=lambda: schema_at(self, fields))
         if fields.get("workers") == 0:
             del fields["workers"]
@@ -101,16 +102,18 @@ class RemoteGraph(Graph):
         return operation
 
     def _needs_command(self, operation: Operation) -> bool:
-        """If it is installed. It fetches a plan's s3:// inputs, and sends many files without copying them."""
-        return ("plan" in operation.request or len(operation.inputs) > OPEN_INPUTS) and _command.find() is not None
+        """If it is installed. It lists files, fetches s3:// inputs, and sends many files without copying them."""
+        paths = [given.rows for given in operation.inputs if isinstance(given.rows, str)]
+        listed = "plan" in operation.request or any(path.startswith("s3://") or needs_search(path) for path in paths)
+        return (listed or len(operation.inputs) > OPEN_INPUTS) and _command.find() is not None
 
     def _import(self, operation: Operation, workers: int | None) -> None:
         if _command.find() is not None:
             _command.run(operation, self.path, self._open_host().environment)
             return
-        for given in operation.inputs:  # only the command knows which files are data, and which belong to an export
+        for given in operation.inputs:  # only the command knows which files belong to an export
             path = given.rows if isinstance(given.rows, str) and not given.type else None
-            if path and (os.path.isdir(path) or (not os.path.lexists(path) and set(path) & set("*?["))):
+            if path and needs_search(path):
                 raise refusal("USAGE", "without the sluice command, import_graph takes no directory or pattern",
                               "name each file, or give the type: {'Person': 'people/'}",
                               f"{path}: without the sluice command, import_graph takes no directory or pattern")

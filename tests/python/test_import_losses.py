@@ -51,17 +51,14 @@ class Losses(ProgramTest):
                 with sluice.Graph.open(self.path(f"h{number}")) as copy:
                     self.assertEqual((copy.schema(), copy.get(".A", 7)), (graph.schema(), {"id": 7}))
 
-    def test_partitions_of_text_files_are_imported_or_refused(self) -> None:
+    def test_partitions_of_text_files_are_imported(self) -> None:
         self.put(
             {"d/city=Oslo/part-0.csv": "id\n1\n", "e/city=Rome/part-0.csv": "id\n2\n", "f/a=b/p.csv": "id,city\n3,x\n"}
         )
         sluice.import_graph(self.path("g"), {"P": self.path("d")}, workers=0)
-        for source in ("P=e", "P=e/*/*.csv"):
-            self.assertRegex(self.run_program("load", "g", source).err, "COLUMN=VALUE.*\n.*`import`.*--ignore-unknown")
         self.done("import", "g", "P=e")
         self.done("load", "g", "P=f", "--ignore-unknown", "--mode", "upsert", "--dry-run")
         with sluice.Graph.open(self.path("g")) as graph:
-            self.assertRaisesRegex(ValueError, "COLUMN=VALUE", graph.load, {"P": self.path("e")})
             self.assertEqual([graph.get("P", key)["city"] for key in (1, 2)], ["Oslo", "Rome"])
 
     def test_parquet_results_refuse_the_times_that_other_formats_refuse(self) -> None:

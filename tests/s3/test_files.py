@@ -55,6 +55,15 @@ class Files(S3Test):
         self.assertIn(self.url("bad.csv:3"), self.refused(4, "load", "G", "P=" + self.url("bad.csv")).err)
         self.assertEqual(self.load("P=" + self.url("empty.jsonl"))["rows"], {"P": 0})
 
+    def test_each_object_is_read_once_at_every_depth(self):
+        self.init(SCHEMA)
+        keys = "p.csv", "a/p.csv", "a/city=Oslo/p.csv", "a/p.csv~", "a/p.csv.gz", ".a/p.csv"
+        self.put({f"d/{key}": f"id\n{number}\n" for number, key in enumerate(keys)})
+        for paths, skipped in (["d/**/*.csv"], 0), (["**/p.csv"], 0), (["d/**"], 2), (["d", "d/p.csv"], 3):
+            said = self.done("load", "G", "--mode", "overwrite", *("P=" + self.url(path) for path in paths)).err
+            self.assertEqual({row["id"]: row["city"] for row in self.rows("P")}, {0: None, 1: None, 2: "Oslo"})
+            self.assertEqual(said.count("skipped"), skipped, said)
+
     def test_more_objects_than_the_limit_of_open_files(self):
         self.init(SCHEMA)
         self.put({f"p/{i}.csv": f"id\n{i}\n" for i in range(80)})

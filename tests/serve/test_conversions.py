@@ -305,6 +305,18 @@ class Conversions(ApiTest):
                     sluice.SluiceError, "column x: .*convert-string", sluice.dask.load, self.graph, {TYPES[type]: frame}
                 )
 
+    def test_text_from_dask_that_loses_nothing_is_loaded(self) -> None:
+        for type, value, stored in (
+            ("json", '{"a": [0.5]}', {"a": [0.5]}),
+            ("list<float64>", [1 / 3, 2.0], [1 / 3, 2.0]),
+            ("list<float64>", [1 / 3, None], [1 / 3, None]),
+        ):
+            with self.subTest(value), dask.config.set({"dataframe.convert-string": None}):
+                key = next(self.numbers)
+                frame = dask.dataframe.from_pandas(pandas.DataFrame({"id": [key], "x": [value]}), npartitions=1)
+                sluice.dask.load(self.graph, {TYPES[type]: frame})
+                self.assertEqual(self.graph.get(TYPES[type], key)["x"], stored)
+
     def test_errors_in_dicts_name_the_dict_and_the_column(self) -> None:
         name, rejects = TYPES["int32"], []
         for value, error in (("a", sluice.SluiceError), (object(), TypeError), (numpy.nan, ValueError)):
@@ -322,9 +334,9 @@ class Conversions(ApiTest):
         token, day, noon = uuid.UUID(int=5), date(2024, 1, 2), datetime(2024, 1, 2, 12)
         for value, stored in (
             (b"\xd7m\xf8", {"bytes": "1234"}),  # its base64 is also a number
-            (day, {"date": "2024-01-02", "timestamp": "2024-01-02T00:00:00Z"}),
-            (noon, {"timestamp": "2024-01-02T12:00:00Z"}),
-            (token, {"string": str(token), "bytes": "AAAAAAAAAAAAAAAAAAAABQ=="}),
+            (day, {"date": "2024-01-02", "timestamp": "2024-01-02T00:00:00Z", "string": str(day), "json": str(day)}),
+            (noon, {"timestamp": "2024-01-02T12:00:00Z", "string": noon.isoformat(), "json": noon.isoformat()}),
+            (token, {"string": str(token), "json": str(token), "bytes": "AAAAAAAAAAAAAAAAAAAABQ=="}),
             (
                 Decimal("0.1"),
                 {"float32": 0.1, "float64": 0.1, "decimal(38,9)": "0.100000000", "string": "0.1", "json": 0.1},
@@ -352,8 +364,13 @@ class Conversions(ApiTest):
         types, rows = self.imported([{"id": 1, "b": b"ab", "d": Decimal("1.50"), "t": day}, {"id": 2}])
         self.assertEqual(types, {"id": "int64", "b": "bytes?", "d": "decimal(3,2)?", "t": "date?"})
         self.assertEqual(rows[0], {"id": 1, "b": "YWI=", "d": "1.50", "t": "2024-01-02"})
+        for value in day, Decimal("1.50"):
+            rows = self.imported([{"id": 1, "x": value}, {"id": 2, "x": "a"}])[1]
+            self.assertEqual([row["x"] for row in rows], [str(value), "a"])
+        rows = self.imported([*({"id": key} for key in range(10000)), {"id": -1, "x": Decimal("1.50")}])[1]
+        self.assertEqual([row["x"] for row in rows if row["id"] < 0], ["1.50"])
         self.assertRaisesRegex(
-            sluice.SluiceError, "common type", self.imported, [{"id": 1, "x": day}, {"id": 2, "x": "a"}]
+            sluice.SluiceError, "common type", self.imported, [{"id": 1, "x": b"a"}, {"id": 2, "x": "a"}]
         )
 
     def test_a_cursor_with_only_to_arrow_reader_loads(self) -> None:

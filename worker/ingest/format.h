@@ -18,12 +18,13 @@ typedef struct wk_rows wk_rows;
 
 typedef struct wk_input wk_input;
 
-typedef struct wk_remap {    /* what a plan changes about an input; zero: nothing */
+typedef struct wk_remap {    /* what a plan or its path changes about an input; zero: nothing */
     const wk_name *headings; /* replace its column names, by position */
     uint32_t count;
     bool extracted;          /* see format_mapped.c */
     bool sampled;            /* types were inferred from a sample: a value that would have changed them is a fault */
     const uint8_t *inferred; /* with `sampled`, per column of the type: 0, or what natural.h checks */
+    const wk_partition *partitions;
 } wk_remap;
 
 typedef enum wk_cell_kind {
@@ -54,6 +55,7 @@ typedef struct wk_columns { /* of an input, under a schema */
     const st_type_def *type;
     bool ignore_unknown;
     bool partial;          /* columns may be missing: the rows are completed from the base (worker/load/complete.h) */
+    bool lists_absent;     /* see wk_rows_absent; partial columns always do */
     bool needs_key;        /* none is generated */
     bool names_rows;       /* its rows have load-local names, */
     bool named[2];         /* its ends are load-local names, */

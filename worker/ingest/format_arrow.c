@@ -133,8 +133,8 @@ static sluice_status map(const wk_input *input, const wk_input *owner, wk_column
     if (input->remap.headings && input->remap.count == state->column_count)
         memcpy(names, input->remap.headings, input->remap.count * sizeof *names);
     PF_GOTO(status, done,
-            wk_mapping_make(columns->schema, columns->type, names, state->column_count, wk_columns_allow(columns),
-                            &columns->mapping, ret_fault, err));
+            wk_mapping_make(columns->schema, columns->type, names, state->column_count, input->remap.partitions,
+                            wk_columns_allow(columns), &columns->mapping, ret_fault, err));
     if (ret_fault->present)
         goto done;
     PF_GOTO(status, done, st_type_columns(columns->schema, columns->type, &specs, &count, err));

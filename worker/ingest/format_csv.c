@@ -43,14 +43,14 @@ static sluice_status map(const wk_input *input, const wk_input *owner, wk_column
 
     if (input->remap.headings)
         return wk_mapping_make(columns->schema, columns->type, input->remap.headings, input->remap.count,
-                               wk_columns_allow(columns), &columns->mapping, ret_fault, err);
+                               input->remap.partitions, wk_columns_allow(columns), &columns->mapping, ret_fault, err);
     if (given)
         PF_GOTO(status, done, wk_columns_given(columns->type, input->dialect->columns, &storage, &names, &count, err));
     else
         PF_GOTO(status, done, read_header(owner, &storage, &names, &count, ret_fault, err));
     if (!ret_fault->present)
-        status = wk_mapping_make(columns->schema, columns->type, names, count, wk_columns_allow(columns),
-                                 &columns->mapping, ret_fault, err);
+        status = wk_mapping_make(columns->schema, columns->type, names, count, input->remap.partitions,
+                                 wk_columns_allow(columns), &columns->mapping, ret_fault, err);
     if (ret_fault->present && !given)
         wk_hint_heading(names, count, columns->type, ret_fault);
     if (status == SLUICE_OK && ret_fault->present && given) {

@@ -27,6 +27,7 @@ typedef struct name_shape {
 
 typedef struct jsonl_reader {
     const wk_columns *columns;
+    const wk_partition *partitions;
     wk_csv *lines;
     wk_json_line line;
     wk_record record;
@@ -102,8 +103,9 @@ static void free_shape(name_shape *s)
     free(s);
 }
 
-static sluice_status resolve(const wk_columns *columns, uint32_t count, name_shape *s, sluice_error *err)
+static sluice_status resolve(const jsonl_reader *r, uint32_t count, name_shape *s, sluice_error *err)
 {
+    const wk_columns *columns = r->columns;
     wk_name *names = calloc((size_t)count + 1, sizeof *names);
     size_t at = 0;
     sluice_status status;
@@ -118,8 +120,8 @@ static sluice_status resolve(const wk_columns *columns, uint32_t count, name_sha
     }
     status = check_twice(names, count, &s->fault, err);
     if (status == SLUICE_OK && !s->fault.present)
-        status = wk_mapping_make(columns->schema, columns->type, names, count, wk_columns_allow(columns), &s->mapping,
-                                 &s->fault, err);
+        status = wk_mapping_make(columns->schema, columns->type, names, count, r->partitions, wk_columns_allow(columns),
+                                 &s->mapping, &s->fault, err);
     if (status == SLUICE_OK && !s->fault.present)
         wk_mapping_check_spaces(columns->schema, columns->type, &s->mapping, NULL, 0, &s->fault);
     /* What is missing in one record is a value, not a column of the file. */
@@ -148,7 +150,7 @@ static sluice_status find_shape(jsonl_reader *r, const name_shape **ret_shape, s
     (*place)->hash = hash;
     status = pf_buffer_append(&(*place)->names, names->data, names->length, err);
     if (status == SLUICE_OK)
-        status = resolve(r->columns, r->line.count, *place, err);
+        status = resolve(r, r->line.count, *place, err);
     *ret_shape = *place;
     return status;
 }
@@ -175,6 +177,7 @@ static sluice_status open_reader(const wk_chunk_view *view, void **ret_reader, s
     if (r == NULL)
         return pf_fail_memory(err);
     r->columns = view->columns;
+    r->partitions = view->input->remap.partitions;
     sluice_status status = wk_text_open(view, 1, &r->lines, err);
     if (status == SLUICE_OK)
         *ret_reader = r;

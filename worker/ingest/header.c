@@ -1,6 +1,7 @@
 #include "worker/ingest/header.h"
 #include "worker/ingest/hints.h"
 
+#include "platform/array.h"
 #include "platform/check.h"
 #include "platform/digest.h"
 #include "store/format/utf8.h"
@@ -473,6 +474,28 @@ static bool is_of_key(const st_type_def *type, uint32_t property)
     return false;
 }
 
+const wk_partition *wk_partition_find(const wk_partition *list, const char *name)
+{
+    const wk_partition *found = NULL;
+
+    for (; list; list = list->next)
+        found = strcmp(list->name, name) == 0 ? list : found;
+    return found;
+}
+
+static sluice_status take_partitions(resolver *r, const wk_partition *list, sluice_error *err)
+{
+    const uint32_t first = r->type->edge ? 2 : 0;
+
+    PF_TRY(PF_NEW(r->mapping->partitions, r->column_count, err));
+    for (uint32_t i = first; i < r->column_count; i++)
+        if (r->filled_by[i] == UNFILLED) {
+            r->mapping->partitions[i] = wk_partition_find(list, r->type->properties[i - first].name);
+            r->mapping->present[i] = r->mapping->partitions[i] != NULL;
+        }
+    return SLUICE_OK;
+}
+
 static void check_missing(resolver *r, unsigned allow)
 {
     const bool partial = allow & WK_MAP_PARTIAL;
@@ -516,7 +539,8 @@ static bool is_direct(const wk_mapping *mapping, uint32_t columns)
 }
 
 sluice_status wk_mapping_make(const st_schema *schema, const st_type_def *type, const wk_name *names, uint32_t count,
-                              unsigned allow, wk_mapping *ret_mapping, wk_fault *ret_fault, sluice_error *err)
+                              const wk_partition *partitions, unsigned allow, wk_mapping *ret_mapping,
+                              wk_fault *ret_fault, sluice_error *err)
 {
     sluice_status status = SLUICE_OK;
     resolver r = {.schema = schema, .type = type, .mapping = ret_mapping, .fault = ret_fault, .local_id = UNFILLED};
@@ -541,6 +565,8 @@ sluice_status wk_mapping_make(const st_schema *schema, const st_type_def *type, 
             take_style(&r, i, &names[i]);
     check_repeated(&r, names, count);
     name_ends(&r, allow);
+    if (partitions)
+        PF_GOTO(status, done, take_partitions(&r, partitions, err));
     if (!ret_fault->present)
         check_missing(&r, allow);
     ret_mapping->direct = is_direct(ret_mapping, r.column_count);
@@ -559,6 +585,7 @@ void wk_mapping_free(wk_mapping *mapping)
     }
     free(mapping->targets);
     free(mapping->present);
+    free(mapping->partitions);
     memset(mapping, 0, sizeof *mapping);
 }
 

@@ -44,13 +44,22 @@ typedef struct wk_target {
     char *name;   /* as the header has it, for messages (owned) */
 } wk_target;
 
+/* A directory named COLUMN=VALUE above an input. It fills the property of that name, unless a column does. */
+typedef struct wk_partition {
+    const struct wk_partition *next; /* a directory below it */
+    const char *name, *value;        /* the value is NULL for null */
+    size_t offset;                   /* in the input's path */
+} wk_partition;
+const wk_partition *wk_partition_find(const wk_partition *list, const char *name); /* the innermost, or NULL */
+
 typedef struct wk_mapping {
     wk_target *targets; /* one per column of the input */
     uint32_t field_count;
-    bool *present;    /* per column of the type: an input column fills it */
-    bool direct;      /* all are filled, none by members, and there is no load-local name */
-    bool loose;       /* a name matches only without regard to case and punctuation */
-    uint64_t unknown; /* a hash of the names of the unknown targets; 0: there are none */
+    bool *present;                   /* per column of the type: an input column or a partition fills it */
+    const wk_partition **partitions; /* per column of the type, or NULL */
+    bool direct;                     /* all are filled, none by members, and there is no load-local name */
+    bool loose;                      /* a name matches only without regard to case and punctuation */
+    uint64_t unknown;                /* a hash of the names of the unknown targets; 0: there are none */
 } wk_mapping;
 
 /* A name of a header. */
@@ -76,7 +85,8 @@ bool wk_heading_type(const wk_heading *heading, st_type *ret_type);
 #define WK_MAP_PARTIAL    2u  /* columns that are no part of the key may be missing, whatever the type says */
 /* A fault of the header is no error of the call: SLUICE_OK with `fault` set (column, code, text), and no mapping. */
 sluice_status wk_mapping_make(const st_schema *schema, const st_type_def *type, const wk_name *names, uint32_t count,
-                              unsigned allow, wk_mapping *ret_mapping, wk_fault *ret_fault, sluice_error *err);
+                              const wk_partition *partitions, unsigned allow, wk_mapping *ret_mapping,
+                              wk_fault *ret_fault, sluice_error *err);
 /* Another input of the same load. */
 typedef struct wk_mapped {
     const st_type_def *type;

@@ -413,6 +413,20 @@ static sluice_status add_generated_id(wk_rows *rows, uint32_t column, sluice_err
     return st_append_i64(rows->builders[column], (int64_t)rows->next_id++, err);
 }
 
+static sluice_status add_partition(wk_rows *rows, uint32_t column, const char *value, wk_fault *fault,
+                                   sluice_error *err)
+{
+    const wk_target target = {WK_TARGET_COLUMN, .column = column, .name = rows->specs[column].name};
+
+    rows->default_bytes += value ? strlen(value) : 0;
+    PF_TRY(value ? wk_rows_text(rows, &target, value, strlen(value), fault, err)
+                 : wk_rows_nothing(rows, &target, true, fault, err));
+    if (fault->present)
+        wk_hint(fault,
+                "the value comes from a directory named COLUMN=VALUE: rename it, or skip it with --ignore-unknown");
+    return SLUICE_OK;
+}
+
 /* Ends given by members are closed; what no input column fills gets its default, a generated key, or null. */
 static sluice_status add_rest(wk_rows *rows, const wk_mapping *mapping, wk_fault *fault, sluice_error *err)
 {
@@ -422,6 +436,8 @@ static sluice_status add_rest(wk_rows *rows, const wk_mapping *mapping, wk_fault
                 PF_TRY(st_append_struct(rows->builders[i], err));
             continue;
         }
+        if (mapping->partitions && mapping->partitions[i])
+            PF_TRY(add_partition(rows, i, mapping->partitions[i]->value, fault, err));
         if (mapping->present[i])
             continue;
         const st_property *property = &rows->columns->type->properties[i - rows->ends];
@@ -559,7 +575,7 @@ sluice_status wk_rows_add(wk_rows *rows, wk_record *record, wk_fault *ret_fault,
                 st_builder_truncate(rows->names[i], rows->length);
         return status;
     }
-    if (rows->columns->partial)
+    if (rows->columns->partial || rows->columns->lists_absent)
         PF_TRY(note_absent(rows, record->mapping, err));
     rows->length++;
     rows->bytes += record->length + rows->row_bytes + rows->default_bytes;

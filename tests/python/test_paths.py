@@ -1,0 +1,189 @@
+"""Directories and patterns stand for the same files on every route, and each file is read once."""
+
+import contextlib
+import glob
+import gzip
+import logging.handlers
+import os
+import random
+import re
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+from unittest import mock
+
+import pyarrow.feather
+from support.program import main, seed_of_run
+
+import support.package  # noqa: F401
+
+sys.path.insert(0, str(Path(__file__).parents[1] / "serve"))
+from gateway import ApiTest  # noqa: E402
+
+import sluice  # noqa: E402
+import sluice.dask  # noqa: E402
+from sluice import _paths  # noqa: E402
+
+ROWS = {"properties": {"file": "string", "day": "int64?"}}  # without a key, so that a second reading shows
+SCHEMA = {
+    "nodes": {"P": ROWS, "Q": ROWS, "K": {"key": ["file", "day"], "properties": {"file": "string", "day": "int64"}}}
+}
+
+
+def put(*names: str) -> None:
+    """Each file has one row, with its name. "a -> b" is a link."""
+    for name in names:
+        name, _, target = name.partition(" -> ")
+        Path(name).parent.mkdir(parents=True, exist_ok=True)
+        text = (f'{{"file": "{name}"}}\n' if name.endswith(".jsonl") else f'file\n"{name}"\n').encode()
+        if target:
+            os.symlink(target, name)
+        elif name.endswith(".arrow"):
+            pyarrow.feather.write_feather(pyarrow.table({"file": [name]}), name)
+        else:
+            Path(name).write_bytes(gzip.compress(text) if name.endswith(".gz") else text)
+
+
+class Paths(ApiTest):
+    def setUp(self) -> None:
+        super().setUp()
+        self.enterContext(contextlib.chdir(self.folder))
+        self.graph = self.enterContext(sluice.Graph.create("G", SCHEMA))
+        self.logged = logging.handlers.BufferingHandler(1000)
+        self.enterContext(mock.patch.object(logging.getLogger("sluice.inputs"), "handlers", [self.logged]))
+
+    def take_warnings(self) -> list[str]:
+        said = [record.getMessage() for record in self.logged.buffer]
+        self.logged.flush()
+        return said
+
+    def stored(self, type: str = "P") -> list[tuple[str, int | None]]:
+        return [(row["file"], row["day"]) for row in self.graph.to_arrow(type).to_pylist()]
+
+    def overwrite(self, graph: sluice.Graph, paths: list[str], **flags: object) -> list[str]:
+        self.logged.flush()
+        graph.load({"P": paths}, mode="overwrite", **flags)
+        return self.take_warnings()
+
+    def routes(self, *paths: str) -> Iterator[list[str]]:
+        """Replaces the rows of P on each route in turn, and yields its warnings."""
+        for flags in (), ("--evolve",):
+            said = self.done("load", "./G", "--mode", "overwrite", *flags, *(f"P={path}" for path in paths)).err
+            yield re.findall("warning: (.*)", said)
+        for workers in 0, 2:
+            yield self.overwrite(self.graph, list(paths), workers=workers)
+        self.configure_api("G")
+        self.serve()
+        for remote in sluice.connect(self.url(), token="G-admin"), sluice.connect("G", socket=self.socket_path):
+            with remote:
+                yield self.overwrite(remote, list(paths))
+                with mock.patch("sluice._library.missing", "a client without the library"):
+                    said = self.overwrite(remote, list(paths))
+                yield said
+        self.end()
+
+    def test_every_route_reads_each_file_once_and_names_the_others(self) -> None:
+        read = ["d/a/b/e.csv", "d/a/e.csv", "d/e.csv", "d/f.csv.gz", "r/a/b/e.csv", "r/a/e.csv", "r/e.csv"]
+        skipped = ["d/e.csv~", "d/e.csv.bak", "d/e.csv.tmp", "d/e.csv.gz", "d/README", "d/0 -> a", "d/0.csv -> e.csv"]
+        skipped += ["d/a/cycle -> ..", "d/outside -> ..", "r/a/cycle -> ."]
+        put(*read, *skipped, "d/.hidden.csv", "d/_SUCCESS", "r/e.txt")
+        os.link("d/e.csv", "d/hard.csv")
+        paths = "d", "./d/e.csv", "r/**/*.csv"
+        named = sorted([name.split()[0] for name in skipped] + ["d/hard.csv", "./d/e.csv"])
+
+        def check(said: list[str]) -> None:
+            self.assertEqual([file for file, _ in self.stored()], read)
+            self.assertEqual(sorted(text.partition(": skipped")[0] for text in said), named)
+
+        for said in self.routes(*paths):
+            check(said)
+        sluice.dask.load(self.graph, {"P": list(paths)}, mode="overwrite", client="sync")
+        check(self.take_warnings())
+        words = [f"P={path}" for path in paths]
+        check(re.findall("warning: (.*)", self.done("import", "./G", "--mode", "overwrite", *words).err))
+        self.assertIn("file", self.done("load", "./none", "--infer", *words).out)
+
+    def test_a_file_is_read_for_each_type_and_when_it_is_asked_for(self) -> None:
+        put("d/P.csv", "d/Q.csv -> P.csv", "e/e.csv", "e/e.csv.gz", "e/e.bak")
+        self.assertEqual(self.load("P=d", "Q=d")["rows"], {"P": 1, "Q": 1})
+        self.assertEqual(self.done("import", "G", "d", "d/P.csv", "--json").document["rows"], {"P": 1, "Q": 1})
+        self.assertEqual(self.load("P=e", "P=e/e.csv.gz", "P=e/*.bak")["rows"], {"P": 3})
+
+    def test_links_that_multiply_the_paths_do_not_multiply_the_work(self) -> None:
+        put("30/e.csv", *(f"{level}/{name} -> ../{level + 1}" for level in range(30) for name in "ab"))
+        self.assertEqual(len(self.overwrite(self.graph, ["0/**/e.csv"])), 30)
+        self.assertEqual(self.stored(), [("30/e.csv", None)])
+
+    def test_partitions_fill_properties_on_every_route(self) -> None:
+        rows = [("d/day=1/city=x/a.csv", 1), ("d/day=2/city=y/a.jsonl", 2), ("d/day=3/more/a.arrow", 3)]
+        rows += [("d/day=__HIVE_DEFAULT_PARTITION__/a.csv", None), ("e/day=5/a.csv", None), ("e/day=%36/a.csv", 6)]
+        put(*dict(rows), "d/current -> day=1", "day=7/a.csv -> ../d/day=1/city=x/a.csv")
+        self.write("day=7/b.csv", "file,day\nown,8\n")
+        for said in self.routes("d", "e/day=5", "e/./day=%36/a.csv", "day=*"):
+            self.assertEqual(self.stored(), [*rows, (rows[0][0], 7), ("own", 8)])
+            self.assertEqual(['"city" fill no property' in text for text in said], [False, True], said)
+
+    def test_partitions_are_checked_like_columns(self) -> None:
+        put("d/day=1/a.csv", "e/day=x/a.csv")
+        for mode in "insert", "upsert", "sync":
+            self.load("K=d", "--mode", mode)
+            self.assertEqual(self.stored("K"), [("d/day=1/a.csv", 1)])
+        self.assertIn("a.csv:2", self.run_program("load", "G", "K=d").err)
+        self.assertRegex(self.refused(4, "load", "G", "P=e").err, "column day: .*\n.*COLUMN=VALUE")
+        self.assertIn('"day"', self.done("load", "G", "P=e", "--ignore-unknown").err)
+        self.assertEqual(self.stored(), [("e/day=x/a.csv", None)])
+
+    def test_patterns_match_as_in_python_and_the_shell(self) -> None:
+        put("d/1.csv", "d/\u00e4.csv", "d/[.csv", "d/_.csv", "d/.a/1.csv", "d/a/22.csv", "d/a-b/1.csv", "d/a/b/1.csv")
+        same = (
+            "**/*.csv",
+            "**/**/1.csv",
+            "**/b/*",
+            "?.csv",
+            "[!1].csv",
+            "[\u00e0-\u00ef]*",
+            "[[]*",
+            "[*",
+            ".*/*",
+            "a**/*v",
+        )
+        spelled = {"[[:digit:]].csv": "1.csv", "[^1].csv": "[!1].csv", "\\[*": "[[]*", "[]1].csv": "1.csv"}
+        for pattern in *same, *spelled:
+            wanted = sorted(set(glob.glob("d/" + spelled.get(pattern, pattern), recursive=True)))
+            self.assertEqual(self.overwrite(self.graph, ["d/" + pattern]), [])
+            self.assertEqual([file for file, _ in self.stored()], wanted, pattern)
+            self.assertEqual(_paths.expand([("P", "d/" + pattern)], self.fail), {0: wanted}, pattern)
+
+    def test_a_client_without_the_library_agrees_on_random_trees(self) -> None:
+        dice = random.Random(seed_of_run())
+        directories = "a", "a-b", "_c", ".d", "day=1", "day=2"
+        names = "e.csv", "e.csv.gz", "e.csv~", "#e#", "f.TMP", "_g.csv", "_SUCCESS", "notice.txt", "schema.csv", "x.md"
+        components = "*", "**", "**", "a", "a*", "*.csv", "?.*", "[!a]*", "link0", ""
+        for tree in range(20 if os.environ.get("SLUICE_LONG") else 2):
+            files = [
+                Path(f"t{tree}", *dice.choices(directories, k=dice.randrange(3)), dice.choice(names)) for _ in range(30)
+            ]
+            put(*map(str, files))
+            for number in range(4):
+                target = dice.choice(files).absolute()
+                put(f"{dice.choice(files).parent}/link{number} -> {dice.choice([target, target.parent])}")
+            for _ in range(12):
+                paths = ["/".join([f"t{tree}", *dice.choices(components, k=dice.randrange(3))]) for _ in range(2)]
+                with self.subTest(paths):
+                    self.assertEqual(self.outcome(paths, in_python=True), self.outcome(paths, in_python=False))
+
+    def outcome(self, paths: list[str], in_python: bool) -> object:
+        said: list[str] = []
+        try:
+            if in_python:
+                listed = _paths.expand([("P", path) for path in paths], said.append)
+                self.assertEqual(self.overwrite(self.graph, [path for each in listed.values() for path in each]), [])
+            else:
+                said = self.overwrite(self.graph, paths)
+        except sluice.SluiceError as error:
+            return error.code
+        return self.stored(), sorted(said)
+
+
+if __name__ == "__main__":
+    main()
