@@ -30,7 +30,10 @@ static sluice_status stage_payload(void *context, co_write *write, sluice_error 
     if (job->spec->payload)
         return job->spec->payload(job, write, err);
     PF_TRY(load_boundaries_run(job, err));
-    PF_TRY(load_request_digest(job, &job->request, err));
+    if (job->spec->options->request)
+        job->request = *job->spec->options->request;
+    else
+        PF_TRY(load_request_digest(job, &job->request, err));
     PF_TRY(co_write_set_request(write, &job->request, &done, err));
     if (done)
         return SLUICE_OK;
@@ -80,7 +83,10 @@ static sluice_status make_plan(void *context, co_write *write, sluice_error *err
     load_job *job = context;
     st_snapshot *stored = write->base;
 
-    PF_TRY(load_plan_begin(job, stored, &write->delta.commit.id, err));
+    job->older = write->delta.schema_identity;
+    if (job->spec->options->evolved)
+        PF_TRY(load_rewrite_run(job, write, err));
+    PF_TRY(load_plan_begin(job, stored, &write->delta.commit.id, (load_rewriting){.rewritten = &write->delta}, err));
     write->base = job->plan.base;
     sluice_status status = plan_rows(job, write, err);
     write->base = stored;

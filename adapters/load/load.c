@@ -2,7 +2,7 @@
  * Loads as the command line calls them: inputs are opened and everything that is wrong with the request itself is said
  * before a process is forked; then the job runs, in a pool or here; then the attempt is ended.
  */
-#include "adapters/load/load_mode.h"
+#include "adapters/load/load_sync.h"
 #include "adapters/registry.h"
 #include "worker/ingest/foreign.h"
 #include "worker/ingest/tidy.h"
@@ -19,7 +19,12 @@ void co_load_result_free(co_load_result *result)
     free(result->types);
     free(result->bare);
     free(result->unknown);
-    result->unknown = NULL;
+    free(result->emptied);
+    st_evolution_free(&result->steps);
+    st_schema_free(result->older);
+    st_schema_free(result->newer);
+    result->older = result->newer = NULL;
+    result->unknown = result->emptied = NULL;
     result->types = NULL;
     result->bare = NULL;
     result->type_count = result->bare_count = 0;
@@ -136,7 +141,7 @@ static void list_phases(load_spec *spec)
 {
     static const co_task_phase *const common[] = {&load_spool_phase, &load_boundaries_phase, &load_named_phase,
                                                   &load_rows_phase,  &load_strict_phase,     &load_rejects_phase,
-                                                  &load_index_phase};
+                                                  &load_index_phase, &load_rewrite_phase};
     size_t count = sizeof common / sizeof(co_task_phase *);
 
     memcpy(spec->phases, common, sizeof common);
@@ -251,7 +256,25 @@ static sluice_status choose_scratch(st_snapshot *snapshot, const st_type_def *ty
     return SLUICE_OK;
 }
 
-/* Unknown types, before any work. */
+sluice_status load_find_request(st_graph *graph, const co_load_options *options, bool *ret_found,
+                                pf_sha256 *ret_request, sluice_error *err)
+{
+    st_receipt receipt = {0};
+    st_log *log = NULL;
+    uint64_t incarnation = 0;
+
+    *ret_found = false;
+    if (pf_id_is_nil(&options->operation) ||
+        st_ref_read(graph, options->branch ? options->branch : ST_MAIN_BRANCH, &incarnation, NULL) != SLUICE_OK)
+        return SLUICE_OK; /* the write creates the branch, or reports why it cannot be read */
+    PF_TRY(st_graph_log(graph, incarnation, &log, err));
+    PF_TRY(st_log_refresh(log, err));
+    PF_TRY(st_receipt_find(graph, log, &options->operation, ret_found, &receipt, err));
+    *ret_request = receipt.request;
+    return SLUICE_OK;
+}
+
+/* Unknown types, before any work. Those of a retry may have changed since its commit. */
 sluice_status load_find_types(st_graph *graph, load_spec *spec, sluice_error *err)
 {
     st_snapshot *snapshot = NULL;
@@ -271,7 +294,12 @@ sluice_status load_find_types(st_graph *graph, load_spec *spec, sluice_error *er
             status = choose_scratch(snapshot, type, spec->options, &spec->inputs[i], err);
     }
     st_snapshot_close(snapshot);
-    return status;
+    bool repeats = false;
+    if (status == SLUICE_USAGE && !spec->parts)
+        PF_TRY(load_find_request(graph, spec->options, &repeats, &(pf_sha256){0}, err));
+    if (repeats)
+        pf_error_clear(err);
+    return repeats ? SLUICE_OK : status;
 }
 
 /* ---- the end ---- */
@@ -289,7 +317,7 @@ static sluice_status list_types(const load_spec *spec, co_load_result *result, s
     PF_TRY(PF_NEW(result->types, spec->input_count, err));
     for (uint32_t i = 0; i < spec->input_count; i++) {
         uint32_t known = 0;
-        while (known < result->type_count && result->types[known].table != spec->inputs[i].table)
+        while (known < result->type_count && strcmp(result->types[known].name, spec->inputs[i].type) != 0)
             known++;
         if (known == result->type_count)
             result->types[result->type_count++] =
@@ -298,19 +326,43 @@ static sluice_status list_types(const load_spec *spec, co_load_result *result, s
     return SLUICE_OK;
 }
 
-static sluice_status add_deleted(st_graph *graph, const st_record *record, const st_commit_edit *named,
-                                 co_load_result *result, sluice_error *err)
+/* The types may have had other tables in the commit than when the load began. */
+static sluice_status find_committed_tables(st_graph *graph, const pf_sha256 *identity, co_load_result *result,
+                                           sluice_error *err)
 {
+    st_schema *schema = NULL;
+
+    PF_TRY(st_schema_fetch(st_graph_volume(graph), identity, &schema, err));
+    for (uint32_t i = 0; i < result->type_count; i++) {
+        const st_type_def *type = st_schema_find(schema, result->types[i].name);
+        result->types[i].table = type ? type->table : 0;
+    }
+    st_schema_free(schema);
+    return SLUICE_OK;
+}
+
+/* An edit that rewrites stored rows (load_rewrite.c) loads none. */
+static sluice_status add_edited(st_graph *graph, const load_spec *spec, const st_record *record,
+                                const st_commit *commit, uint32_t number, co_load_result *result, sluice_error *err)
+{
+    const st_commit_edit *named = &commit->edits[number];
+    const bool may_rewrite = strcmp(commit->kind, ad_load.kind) != 0;
     st_edit edit = {0};
 
-    PF_TRY(st_commit_edit_read(graph, record, named, &edit, err));
-    add_rows(result, edit.table, edit.deletes.present ? edit.deletes.rows : edit.delete_count);
+    for (uint32_t i = number + 1; may_rewrite && i < commit->edit_count; i++)
+        if (commit->edits[i].table == named->table)
+            return SLUICE_OK;
+    if ((may_rewrite || spec->mode->counts_deleted) && !record->collected)
+        PF_TRY(st_commit_edit_read(graph, record, named, &edit, err));
+    add_rows(result, named->table, edit.replace ? 0 : named->rows);
+    if (spec->mode->counts_deleted)
+        add_rows(result, named->table, edit.deletes.present ? edit.deletes.rows : edit.delete_count);
     st_edit_free(&edit);
     return SLUICE_OK;
 }
 
 /* What the commit added, or deleted: also that of a repeated request, whose own first receipt this is. */
-static sluice_status rows_of_commit(st_graph *graph, bool deletes, co_load_result *result, sluice_error *err)
+static sluice_status rows_of_commit(st_graph *graph, const load_spec *spec, co_load_result *result, sluice_error *err)
 {
     const co_receipt *receipt = &result->receipt;
     st_log *log = NULL;
@@ -328,11 +380,10 @@ static sluice_status rows_of_commit(st_graph *graph, bool deletes, co_load_resul
     }
     const st_commit *commit = &generation.commits[receipt->index];
     result->rejected = commit->rejected;
-    for (uint32_t i = 0; i < commit->edit_count; i++) {
-        add_rows(result, commit->edits[i].table, commit->edits[i].rows);
-        if (deletes && !record.collected)
-            PF_GOTO(status, done, add_deleted(graph, &record, &commit->edits[i], result, err));
-    }
+    if ((spec->options->evolved || receipt->repeated) && !record.collected)
+        PF_GOTO(status, done, find_committed_tables(graph, &generation.schema_identity, result, err));
+    for (uint32_t i = 0; i < commit->edit_count; i++)
+        PF_GOTO(status, done, add_edited(graph, spec, &record, commit, i, result, err));
 done:
     st_generation_free(&generation);
     st_record_free(&record);
@@ -353,6 +404,18 @@ static sluice_status rows_of_dry_run(const load_spec *spec, const wk_spool *spoo
     return status;
 }
 
+/* From the base of the commit. A dry run reports the planned steps, and so does a leader that found its predecessor's commit. */
+static sluice_status find_steps(st_graph *graph, const co_load_options *options, const load_answer *answer,
+                                co_load_result *result, sluice_error *err)
+{
+    if (!options->evolved || result->receipt.repeated || !(result->receipt.committed || options->dry_run))
+        return SLUICE_OK;
+    PF_TRY(options->dry_run || answer->job.found
+               ? st_schema_copy(options->evolved_from, &result->older, err)
+               : st_schema_fetch(st_graph_volume(graph), &answer->older, &result->older, err));
+    return load_evolve(options, result->older, &result->newer, &result->steps, err);
+}
+
 /* Fills the result. */
 static sluice_status tell(st_graph *graph, const load_spec *spec, const load_answer *answer, pf_output *rejects,
                           co_load_result *ret_result, sluice_error *err)
@@ -364,7 +427,7 @@ static sluice_status tell(st_graph *graph, const load_spec *spec, const load_ans
     sluice_status status =
         answer->unknown[0] && !ret_result->unknown ? pf_fail_memory(err) : list_types(spec, ret_result, err);
     if (status == SLUICE_OK && answer->job.receipt.committed)
-        status = rows_of_commit(graph, spec->mode->counts_deleted, ret_result, err);
+        status = rows_of_commit(graph, spec, ret_result, err);
     /* A branch that it made may be deleted since, and collected: its receipt stays, the numbers of rows are gone. */
     if (status != SLUICE_OK && spec->options->create_branch && answer->job.receipt.repeated) {
         pf_error_clear(err);
@@ -372,6 +435,10 @@ static sluice_status tell(st_graph *graph, const load_spec *spec, const load_ans
     }
     if (status == SLUICE_OK && !answer->job.receipt.committed && spec->options->dry_run)
         status = rows_of_dry_run(spec, &spec->job.spool, ret_result, err);
+    if (status == SLUICE_OK)
+        status = find_steps(graph, spec->options, answer, ret_result, err);
+    if (status == SLUICE_OK && spec->options->mode == CO_LOAD_SYNC)
+        status = load_sync_read_emptied(&spec->job.spool, &answer->outcome, &ret_result->emptied, err);
     if (status != SLUICE_OK)
         pf_output_discard(rejects);
     else if (spec->options->skip_bad_rows)
@@ -427,6 +494,33 @@ done:
     if (err)
         *err = error;
     co_load_result_free(ret_result);
+    return status;
+}
+
+static sluice_status require_receipt(void *context, co_write *write, sluice_error *err)
+{
+    const load_job *job = context;
+    bool done = false;
+
+    PF_TRY(co_write_set_request(write, job->spec->options->request, &done, err));
+    return done ? SLUICE_OK : co_fail_other_request(err);
+}
+
+sluice_status load_repeat(st_graph *graph, const co_load_options *options, co_load_result *ret_result,
+                          sluice_error *err)
+{
+    const co_load_options bare = {.branch = options->branch,
+                                  .create_branch = options->create_branch,
+                                  .from = options->from,
+                                  .operation = options->operation,
+                                  .request = options->request};
+    load_spec spec;
+
+    load_spec_init(&bare, &spec);
+    spec.payload = require_receipt;
+    sluice_status status = load_run(graph, &spec, ret_result, err);
+    ret_result->unlisted = true;
+    load_spec_close(&spec);
     return status;
 }
 

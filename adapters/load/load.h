@@ -7,6 +7,7 @@
 #include "coord/pool/pool.h"
 #include "coord/write.h"
 #include "platform/files/user_file.h"
+#include "store/schema/evolve.h"
 #include "worker/ingest/format.h"
 
 /* X(identifier, name, its load_mode in a strict load, in a skipping one). Requests hold the position: add rows last. */
@@ -31,6 +32,7 @@ typedef struct co_load_input {
     const wk_dialect *dialect; /* instead of the load's */
     const wk_source *source;   /* its plain bytes, which are a part of `scratch` */
     wk_remap remap;
+    const st_type_def *planned; /* the type that remap.inferred describes, which another writer may change; or NULL */
 } co_load_input;
 
 #define CO_LOAD_ALL UINT64_C(1000000) /* 100% */
@@ -52,18 +54,20 @@ typedef struct co_load_options {
     bool detach;               /* delete, sync: also the edges of deleted nodes */
     const char *where;         /* sync: the filter of the rows that it covers; NULL: all */
     co_load_limit max_deleted; /* sync */
-    unsigned workers;          /* 0: SLUICE_WORKERS, else the machine's processors */
-    uint64_t memory;           /* anonymous memory of all processes of the job; 0: half of what there is */
-    unsigned stopped_seconds;  /* coord/pool/pool.h */
+    const char *const *keep;   /* sync: each is PROPERTY or TYPE.PROPERTY */
+    uint32_t keep_count;
+    unsigned workers;         /* 0: SLUICE_WORKERS, else the machine's processors */
+    uint64_t memory;          /* anonymous memory of all processes of the job; 0: half of what there is */
+    unsigned stopped_seconds; /* coord/pool/pool.h */
     bool compress, index, ignore_unknown, skip_bad_rows, dry_run;
     uint64_t max_errors;      /* UINT64_MAX: no ceiling */
     const char *rejects_path; /* JSON Lines of the rows left out; NULL: each is named through `reject` */
     pf_id operation;          /* nil: none given */
     pf_id if_head;
-    /* The schema that the commit brings, with all its ids; NULL: none. Every row that is valid under `evolved_from` must be
-     * valid under it, with the same files. READ_SET_CHANGED if the branch has neither of the two. */
-    st_schema *evolved;
-    pf_sha256 evolved_from;
+    const pf_sha256 *request; /* identifies the request under `operation`; NULL: its options and bytes do */
+    /* The commit also takes the steps between these two schemas, which only add and loosen (load_evolve.c). NULL: none. */
+    const st_schema *evolved, *evolved_from;
+    bool loosens; /* it may change types that the branch has */
     const char *message;
     const char *actor; /* NULL: "cli" */
     void *progress_context;
@@ -92,8 +96,15 @@ typedef struct co_load_result {
     } * bare;
     char *unknown; /* the columns that ignore_unknown skipped, one on each line; NULL: none */
     bool unlisted; /* repeated: what the first run left out is counted, and not named again */
+    char *emptied; /* sync: each TYPE.PROPERTY that lost values because the input lacks it, one on each line; or NULL */
+    st_evolution steps;       /* of the schema, unless it is repeated */
+    st_schema *older, *newer; /* which the steps point into */
 } co_load_result;
 void co_load_result_free(co_load_result *result); /* its insides; safe on a zeroed one */
+
+/* Marks the columns of a type that a sync keeps, in a zeroed array. Returns their number, without members of the key. */
+struct wk_kept;
+uint32_t co_load_list_kept(const co_load_options *options, const st_type_def *type, struct wk_kept *kept);
 
 /* Runs a load in an embedded pool of workers. A missing input file is USAGE. */
 sluice_status co_load(const co_load_options *options, co_load_result *ret_result, sluice_error *err);

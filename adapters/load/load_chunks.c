@@ -266,6 +266,13 @@ static sluice_status describe_options(const load_job *job, pf_buffer *buffer, sl
         st_json_named_text(&json, "where", options->where);
         st_json_named_text(&json, "max_deleted", options->max_deleted.text);
     }
+    if (options->keep_count > 0) {
+        st_json_name(&json, "keep");
+        st_json_array(&json);
+        for (uint32_t i = 0; i < options->keep_count; i++)
+            st_json_text(&json, options->keep[i]);
+        st_json_array_end(&json);
+    }
     st_json_object_end(&json);
     return st_json_end(&json, true, err);
 }

@@ -20,28 +20,26 @@ static void close_job(void *context)
     load_files_close(context);
 }
 
-/* The tables that it writes or probes, so that an intent in the way is met before any work. Unknown types end here. */
+/* The tables that it writes or probes, so that an intent in the way is met before any work. */
 static sluice_status find_tables(load_job *job, uint64_t *tables, uint32_t *ret_count, sluice_error *err)
 {
     st_snapshot *snapshot = NULL;
-    sluice_status status;
 
     *ret_count = 0;
     PF_TRY(st_snapshot_open(job->runner.graph, job->spec->source.name, job->spec->source.at, &snapshot, err));
     const st_schema *schema = load_schema(job->spec, snapshot);
     for (uint32_t i = 0; i < job->spec->input_count; i++) {
-        const st_type_def *type = NULL;
-        PF_GOTO(status, done, load_type(job->spec, snapshot, job->spec->inputs[i].type, &type, err));
+        const st_type_def *type = st_schema_find(schema, job->spec->inputs[i].type);
+        if (!type) /* the payload refuses it, unless the load is a retry */
+            continue;
         tables[(*ret_count)++] = type->table;
         if (type->edge) {
             tables[(*ret_count)++] = schema->types[type->from].table;
             tables[(*ret_count)++] = schema->types[type->to].table;
         }
     }
-    status = SLUICE_OK;
-done:
     st_snapshot_close(snapshot);
-    return status;
+    return SLUICE_OK;
 }
 
 static uint64_t count_added(const load_job *job, const st_type_def *type)
@@ -97,6 +95,7 @@ static sluice_status lead(void *context, void *result, sluice_error *err)
         co_write_stands(receipt, err);
     answer->outcome = receipt->committed ? receipt->commit : job->outcome;
     answer->request = job->request;
+    answer->older = job->older;
     for (uint32_t i = 0; job->spec->options->ignore_unknown && i < job->catalogue.count; i++)
         wk_unknown_add(answer->unknown, job->catalogue.items[i].unknown);
 done:

@@ -6,6 +6,7 @@
  *   | boundaries | -       | a chunk of an input            | its lanes, lines and digests          |
  *   | named      | payload | the same, if it names its rows | what was staged, and the names        |
  *   | rows       | payload | a chunk of an input            | what was staged                       |
+ *   | rewrite    | plan    | some stored fragments          | their rows, retyped (load_rewrite.c)  |
  *   | the mode's | plan    |                                |                                       |
  *   | probe      | plan    | a range of a probe             | the first refused row (load_strict.c) |
  *   | a rule     | plan    | a range of a probe             | all refused rows (load_rules.c)       |
@@ -20,6 +21,7 @@
 #define ADAPTERS_LOAD_LOAD_JOB_H
 
 #include "adapters/load/load_spec.h"
+#include "adapters/schema/schema_rewrite.h"
 #include "platform/array.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
@@ -44,6 +46,7 @@ typedef struct load_file { /* an input, once its chunks are known */
 typedef struct load_payload {
     uint32_t number;
     st_schema *schema; /* NULL: none is open */
+    pf_arena arena;
 } load_payload;
 
 /* Load-local names (load_names.c), under the payload's schema. */
@@ -86,7 +89,9 @@ typedef struct load_plan {
     uint32_t dead_below;     /* the catalogue's dead rows are those that the rules below this one refuse; 0: unknown */
     st_row_set **superseded; /* per item: dead rows that another row replaces, which are not reported; may be NULL */
     uint64_t rejected;
-    void *state; /* the mode's */
+    void *state;           /* the mode's */
+    schema_task *rewrites; /* if the plan only rewrites stored rows */
+    pf_arena arena;
 } load_plan;
 
 typedef struct load_job {
@@ -104,15 +109,17 @@ typedef struct load_job {
         uint32_t item;
     } lines;
     load_plan plan;
-    pf_sha256 request; /* the leader's: the request's digest */
-    pf_id outcome;     /* the leader's: under which the last plan of a skipping load noted what it skipped */
+    schema_rewrite rewrite; /* the leader's, under the payload's schema */
+    pf_sha256 older;        /* the leader's: the schema of its last base */
+    pf_sha256 request;      /* the leader's: the request's digest */
+    pf_id outcome;          /* the leader's: under which the last plan noted what it skipped or emptied */
 } load_job;
 
 /* What the leader returns to the owner. */
 typedef struct load_answer {
     co_job_answer job;
     pf_id outcome;
-    pf_sha256 request;
+    pf_sha256 request, older;
     char unknown[WK_UNKNOWN_BYTES];
 } load_answer;
 #define LOAD_DRY_ROWS "dry-rows" /* the note of a dry run: per input, the rows of its type if it is the first of them */
@@ -186,8 +193,23 @@ void load_rows_least(const load_job *job, wk_fault *ret_fault);
 
 /* load_plan.c */
 extern const co_input load_plan_input;
+typedef struct load_rewriting { /* at most one of: */
+    const schema_task *tasks;   /* that rewrite stored rows */
+    uint32_t task_count;
+    const st_delta *rewritten; /* whose edits replace tables of the base */
+} load_rewriting;
 /* Opens a new plan, which borrows the base. */
-sluice_status load_plan_begin(load_job *job, st_snapshot *base, const pf_id *commit, sluice_error *err);
+sluice_status load_plan_begin(load_job *job, st_snapshot *base, const pf_id *commit, load_rewriting rewriting,
+                              sluice_error *err);
+
+/* load_evolve.c. New types and properties have no ids yet. The caller frees both results, also on failure. */
+sluice_status load_evolve(const co_load_options *options, const st_schema *base, st_schema **ret_schema,
+                          st_evolution *ret_steps, sluice_error *err);
+
+/* load_rewrite.c */
+extern const co_task_phase load_rewrite_phase;
+/* The leader, before its plan: adds what the payload's schema needs of the stored rows to the write. */
+sluice_status load_rewrite_run(load_job *job, co_write *write, sluice_error *err);
 
 /* load_index.c: adjacency of the added edges, which their fragments then name */
 extern const co_task_phase load_index_phase;

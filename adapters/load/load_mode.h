@@ -27,14 +27,13 @@ typedef struct load_mode {
     bool once;           /* a conflict ends the load (co_request.once) */
     bool counts_deleted; /* the result's rows per type include those that the commit deletes */
 
-    const co_task_phase *const *phases; /* its own, with ids from 49 to 51 or above 96; ends with NULL */
+    const co_task_phase *const *phases; /* its own, with ids from 49 to 51 or from 97 to 99; ends with NULL */
     size_t state_size;                  /* of plan.state, which is zeroed for each plan in each process */
     void (*drop)(load_job *job);        /* frees what the state holds */
 
     sluice_status (*before)(load_job *job, sluice_error *err);
-    /* Any process, while rows are completed (load_upsert.h): sets wk_complete.places. NULL: keys are looked up. */
-    sluice_status (*match)(load_job *job, const struct wk_complete *slice, uint32_t item, uint64_t *places,
-                           sluice_error *err);
+    /* Any process, while rows are completed (load_upsert.h): sets `places` and `kept`. NULL: keys are looked up. */
+    sluice_status (*match)(load_job *job, struct wk_complete *slice, uint32_t item, sluice_error *err);
     /* Any process: calls load_probes_of, and adjusts the probes. */
     sluice_status (*probes)(load_job *job, sluice_error *err);
     sluice_status (*after)(load_job *job, co_write *write, sluice_error *err);

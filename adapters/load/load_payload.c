@@ -1,10 +1,15 @@
 /*
  * The payload of a load: the schema under which its rows are staged, and the columns of each input under that schema.
+ * As an input of tasks it is the identity of a stored schema, or the text of one that the load brings.
  */
 #include "adapters/load/load_mode.h"
 #include "store/graph/transaction.h"
+#include "store/schema/grow.h"
+#include "worker/ingest/widen.h"
+#include <inttypes.h>
+#include <stdio.h>
 
-#define PAYLOADS_MAX 32u
+#define PAYLOADS_MAX 1024u /* each concurrent writer may change the schema first */
 
 bool load_is_named(const load_job *job, const st_type_def *type)
 {
@@ -33,6 +38,33 @@ sluice_status load_type(const load_spec *spec, const st_snapshot *base, const ch
     return SLUICE_USAGE;
 }
 
+/* Moves the checks of a plan to the columns that the type has now. Where another writer has chosen the property's type, a
+ * value must not lose what the planned type would have kept. */
+static sluice_status place_checks(load_job *job, const co_load_input *given, load_file *file, sluice_error *err)
+{
+    const st_type_def *type = file->columns.type, *planned = given->planned;
+    const uint8_t *wanted = given->remap.inferred;
+    const uint32_t first = type->edge ? 2 : 0;
+    bool any = wanted != NULL;
+    uint8_t *checks;
+
+    PF_TRY(PF_ARENA_NEW(&job->payload.arena, checks, (size_t)first + type->property_count + 1, err));
+    if (wanted && planned->edge)
+        memcpy(checks, wanted, first);
+    for (uint32_t i = 0; i < type->property_count; i++) {
+        const st_property *property = &type->properties[i];
+        const bool in_place = i < planned->property_count && strcmp(planned->properties[i].name, property->name) == 0;
+        const int at = in_place ? (int)i : st_type_find_property(planned, property->name);
+        if (at < 0 || planned->properties[at].type != property->type)
+            checks[first + i] = WK_NO_CODES | WK_EXACT;
+        else if (wanted)
+            checks[first + i] = wanted[at + (planned->edge ? 2 : 0)];
+        any |= checks[first + i] != 0;
+    }
+    file->input.remap.inferred = any ? checks : NULL;
+    return SLUICE_OK;
+}
+
 /* The columns of an input. What is wrong with a header is kept as a fault. */
 static sluice_status map_columns(load_job *job, uint32_t number, sluice_error *err)
 {
@@ -43,7 +75,10 @@ static sluice_status map_columns(load_job *job, uint32_t number, sluice_error *e
     PF_TRY(
         file->input.format->map(&file->input, &job->files[input->header_of].input, &file->columns, &file->fault, err));
     file->fault.argument = input->header_of;
-    return SLUICE_OK;
+    file->columns.lists_absent =
+        job->spec->mode->lists_absent && (file->columns.partial || !file->columns.mapping.direct);
+    const co_load_input *given = &job->spec->options->inputs[number];
+    return given->planned ? place_checks(job, given, file, err) : SLUICE_OK;
 }
 
 static sluice_status check_spaces(load_job *job, sluice_error *err)
@@ -77,11 +112,21 @@ static sluice_status map_all(load_job *job, sluice_error *err)
     return load_names_spaces(job, err);
 }
 
-static sluice_status map_inputs(load_job *job, const pf_sha256 *schema, sluice_error *err)
+static sluice_status read_schema(load_job *job, const co_result *bytes, sluice_error *err)
+{
+    pf_sha256 identity;
+
+    if (job->spec->options->evolved)
+        return st_schema_decode(bytes->data, bytes->length, &job->payload.schema, err);
+    PF_ALWAYS(bytes->length == sizeof identity);
+    memcpy(&identity, bytes->data, sizeof identity);
+    return st_schema_fetch(job->runner.spool.volume, &identity, &job->payload.schema, err);
+}
+
+static sluice_status map_inputs(load_job *job, const co_result *schema, sluice_error *err)
 {
     PF_TRY(load_places_get(job, err));
-    PF_TRY(job->spec->options->evolved ? st_schema_copy(job->spec->options->evolved, &job->payload.schema, err)
-                                       : st_schema_fetch(job->runner.spool.volume, schema, &job->payload.schema, err));
+    PF_TRY(read_schema(job, schema, err));
     for (uint32_t i = 0; i < job->spec->input_count; i++) {
         const char *name = job->spec->inputs[i].type;
         job->files[i].columns = (wk_columns){.schema = job->payload.schema,
@@ -101,13 +146,10 @@ static sluice_status map_inputs(load_job *job, const pf_sha256 *schema, sluice_e
 static sluice_status open_payload(void *context, uint32_t number, co_result *bytes, sluice_error *err)
 {
     load_job *job = context;
-    pf_sha256 schema;
 
-    PF_ALWAYS(bytes->length == sizeof schema);
-    memcpy(&schema, bytes->data, sizeof schema);
     load_payload_drop(job);
     job->payload.number = number;
-    sluice_status status = map_inputs(job, &schema, err);
+    sluice_status status = map_inputs(job, bytes, err);
     if (status != SLUICE_OK)
         load_payload_drop(job);
     return status;
@@ -122,29 +164,60 @@ static uint32_t current_payload(const void *context)
 const co_input load_payload_input = {
     .name = "schema", .limit = PAYLOADS_MAX, .reused = true, .current = current_payload, .open = open_payload};
 
-/* Another writer may have made the same change, but no other. */
-static sluice_status prepare_evolved(const load_job *job, const st_view *base, sluice_error *err)
+/* What --evolve adds has derived ids, so that branches merge. Other ids are taken once for each schema of the base, so that a new
+ * leader finds the staged rows. */
+static sluice_status assign_ids(const load_job *job, const st_view *base, st_schema *schema, sluice_error *err)
 {
-    const co_load_options *options = job->spec->options;
-    pf_sha256 identity;
+    uint64_t tables = 0, properties = 0, first[2];
+    char name[WK_SPOOL_NAME];
+    bool found = false;
 
-    PF_TRY(st_schema_identity(options->evolved, &identity, err));
-    if (!pf_sha256_equal(&base->schema_identity, &options->evolved_from) &&
-        !pf_sha256_equal(&base->schema_identity, &identity))
-        return pf_fail(err, SLUICE_READ_SET_CHANGED, "another commit changed the schema that this load evolves");
-    for (uint32_t i = 0; i < options->evolved->type_count; i++)
-        if (!st_schema_find_table(base->schema, options->evolved->types[i].table))
-            PF_TRY(st_table_make_folders(job->runner.spool.volume, options->evolved->types[i].table, err));
+    st_schema_count_missing_ids(schema, &tables, &properties);
+    if (job->spec->options->loosens || job->spec->options->dry_run || tables + properties == 0)
+        return st_schema_derive_missing_ids(schema, err);
+    (void)snprintf(name, sizeof name, "ids-%" PRIx64,
+                   pf_xxh64_of(&base->schema_identity, sizeof base->schema_identity));
+    PF_TRY(co_note_get(&job->runner.spool, name, 0, first, sizeof first, &found, err));
+    if (!found) {
+        PF_TRY(st_control_take_ids(job->runner.graph, tables, properties, pf_deadline_in_ms(CO_WAIT_MS), &first[0],
+                                   &first[1], err));
+        PF_TRY(co_note_put(&job->runner.spool, name, 0, first, sizeof first, NULL, err));
+    }
+    st_schema_assign_missing_ids(schema, first[0], first[1]);
     return SLUICE_OK;
+}
+
+static sluice_status put_evolved(const load_job *job, const st_view *base, pf_buffer *bytes, sluice_error *err)
+{
+    st_schema *schema = NULL;
+    st_evolution steps = {0};
+    sluice_status status;
+
+    PF_GOTO(status, done, load_evolve(job->spec->options, base->schema, &schema, &steps, err));
+    PF_GOTO(status, done, assign_ids(job, base, schema, err));
+    for (uint32_t i = 0; i < steps.count; i++)
+        if (steps.steps[i].kind == ST_STEP_ADD_TYPE)
+            PF_GOTO(status, done, st_table_make_folders(job->runner.spool.volume, steps.steps[i].after->table, err));
+    status = st_schema_encode(steps.count > 0 ? schema : base->schema, bytes, err);
+done:
+    st_evolution_free(&steps);
+    st_schema_free(schema);
+    return status;
 }
 
 sluice_status load_payload_begin(load_job *job, const st_view *base, sluice_error *err)
 {
-    co_result schema = {base->schema_identity.bytes, sizeof base->schema_identity};
+    pf_buffer bytes = {0};
     uint32_t number = 0;
+    sluice_status status;
 
-    if (job->spec->options->evolved)
-        PF_TRY(prepare_evolved(job, base, err));
-    PF_TRY(co_input_add(&job->runner, &load_payload_input, schema.data, schema.length, &number, err));
-    return open_payload(job, number, &schema, err);
+    PF_GOTO(status, done,
+            job->spec->options->evolved
+                ? put_evolved(job, base, &bytes, err)
+                : pf_buffer_append(&bytes, &base->schema_identity, sizeof base->schema_identity, err));
+    PF_GOTO(status, done, co_input_add(&job->runner, &load_payload_input, bytes.data, bytes.length, &number, err));
+    status = open_payload(job, number, &(co_result){bytes.data, bytes.length}, err);
+done:
+    pf_buffer_free(&bytes);
+    return status;
 }

@@ -117,7 +117,7 @@ static sluice_status is_behind_stop(load_job *job, uint32_t input, uint32_t chun
 
     *ret_behind = false;
     if (!job->spec->options->skip_bad_rows)
-        PF_TRY(co_note_get(&job->runner.spool, STOP_NOTE, 0, stop, sizeof stop, ret_behind, err));
+        PF_TRY(co_note_get(&job->runner.spool, STOP_NOTE, job->payload.number, stop, sizeof stop, ret_behind, err));
     *ret_behind = *ret_behind && (input > stop[0] || (input == stop[0] && chunk > stop[1])) &&
                   !is_end_of_earlier(job, job->files[input].columns.type, stop[0]);
     return SLUICE_OK;
@@ -169,7 +169,7 @@ static sluice_status stage(load_job *job, uint32_t task, wk_staged *staged, wk_s
                         .scratch = job->spec->inputs[input].scratch,
                         .narrow = st_graph_format(job->runner.graph) > 1,
                         .lines = job->spec->options->skip_bad_rows ? lines : NULL,
-                        .absent = job->spec->mode->lists_absent ? absent : NULL,
+                        .absent = file->columns.lists_absent ? absent : NULL,
                         .ret_names = names,
                         .advance = job->runner.executor->advance,
                         .advance_context = job->runner.executor->context};
@@ -187,7 +187,8 @@ static sluice_status stage_task(load_job *job, co_task *task, uint32_t input, ui
 
     PF_GOTO(status, done, stage(job, task->index, &staged, &names, err));
     if (staged.least.present && !job->spec->options->skip_bad_rows)
-        PF_GOTO(status, done, co_note_put(&job->runner.spool, STOP_NOTE, 0, stop, sizeof stop, NULL, err));
+        PF_GOTO(status, done,
+                co_note_put(&job->runner.spool, STOP_NOTE, job->payload.number, stop, sizeof stop, NULL, err));
     PF_GOTO(status, done, co_put_staged(&task->result, &staged, err));
     if (columns->names_rows)
         status = co_put_staged(&task->result, &names, err);

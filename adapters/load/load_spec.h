@@ -49,12 +49,18 @@ void load_spec_init(const co_load_options *options, load_spec *ret_spec);
 /* load_spec_init, and opens the inputs. Call load_spec_close also if this fails. */
 sluice_status load_spec_open(const co_load_options *options, load_spec *spec, sluice_error *err);
 void load_spec_close(load_spec *spec);
-/* The schema under which the load writes, if its base is this snapshot, and one of its types; USAGE if there is none. */
+/* The schema that the load expects to write under, and one of its types; USAGE if there is none. */
 const st_schema *load_schema(const load_spec *spec, const st_snapshot *base);
 sluice_status load_type(const load_spec *spec, const st_snapshot *base, const char *name, const st_type_def **ret_type,
                         sluice_error *err);
 /* Finds the source branch and the tables of the inputs. USAGE for a type that is unknown or does not suit the mode. */
 sluice_status load_find_types(st_graph *graph, load_spec *spec, sluice_error *err);
 sluice_status load_run(st_graph *graph, load_spec *spec, co_load_result *ret_result, sluice_error *err);
+/* The digest in the receipt of options->operation. It takes no lock, so only the write can tell that there is none. */
+sluice_status load_find_request(st_graph *graph, const co_load_options *options, bool *ret_found,
+                                pf_sha256 *ret_request, sluice_error *err);
+/* The receipt of options->request, which load_find_request has found. It reads no input and commits nothing. */
+sluice_status load_repeat(st_graph *graph, const co_load_options *options, co_load_result *ret_result,
+                          sluice_error *err);
 
 #endif

@@ -108,6 +108,7 @@ void load_plan_drop(load_job *job)
         st_snapshot_close(plan->base);
     if (plan->own_base)
         st_snapshot_close(plan->stored);
+    pf_arena_free(&plan->arena);
     free(plan->state);
     free(plan->probes);
     free(plan->refusals);
@@ -130,6 +131,8 @@ void load_payload_drop(load_job *job)
             free(job->files[i].spaces[w]);
         memset(job->files[i].spaces, 0, sizeof job->files[i].spaces);
     }
+    schema_rewrite_forget(&job->rewrite);
+    pf_arena_free(&job->payload.arena);
     st_schema_free(job->payload.schema);
     job->payload = (load_payload){0};
 }

@@ -58,6 +58,7 @@ static sluice_status open_types(load_job *job, sluice_error *err)
                                .slice_rows = load_slice_rows()};
         PF_TRY(st_table_reader_get(job->plan.base, type->table, &sync->diff.reader, err));
         PF_TRY(wk_diff_open(&sync->diff, err));
+        PF_TRY(load_sync_open_kept(job, sync, err));
         state->slices += sync->diff.slice_count;
     }
     return SLUICE_OK;
@@ -165,13 +166,15 @@ static sluice_status collect_vanished(void *context, uint32_t join, co_result *r
 static const co_task_phase compare_phase = {
     "compare", compare, collect_vanished, .id = 98, .input = &load_plan_input, .after = load_after_result};
 
-static sluice_status match(load_job *job, const wk_complete *slice, uint32_t item, uint64_t *places, sluice_error *err)
+static sluice_status match(load_job *job, wk_complete *slice, uint32_t item, sluice_error *err)
 {
+    uint64_t *places = slice->places;
     wk_event_array changes = {0};
     sluice_status status = SLUICE_OK;
 
     PF_TRY(state_get(job, SLICES, err));
     const load_sync_type *sync = load_sync_of(job, slice->type);
+    slice->kept = sync->kept;
     for (uint64_t i = 0; i < slice->high - slice->low; i++)
         places[i] = sync->diff.buckets > 0 ? WK_COMPLETE_PASSED : WK_MATCH_NONE; /* else the base has no rows */
     for (uint32_t join = 0, joins = wk_diff_joins(&sync->diff); join < joins && status == SLUICE_OK; join++) {
@@ -377,6 +380,7 @@ static sluice_status find_changes(load_job *job, sluice_error *err)
     PF_TRY(refuse_names(job, err));
     job->runner.attempt.litter = true; /* the staged rows */
     PF_TRY(state_get(job, TYPES, err));
+    PF_TRY(load_sync_check_keep(job, err));
     PF_TRY(co_phase_run(&job->runner, &fingerprint_phase, state->slices, err));
     PF_TRY(state_get(job, SLICES, err));
     for (uint32_t i = 0; i < job->payload.schema->type_count; i++)
@@ -407,6 +411,7 @@ static sluice_status make_probes(load_job *job, sluice_error *err)
 
 const load_mode load_sync = {.needs_key = true,
                              .strict = true,
+                             .lists_absent = true,
                              .phases = (const co_task_phase *const[]){&fingerprint_phase, &compare_phase,
                                                                       &orphans_phase, &load_complete_phase, NULL},
                              .state_size = sizeof(load_sync_state),

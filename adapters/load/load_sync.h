@@ -5,11 +5,13 @@
 #define ADAPTERS_LOAD_LOAD_SYNC_H
 
 #include "adapters/load/load_upsert.h"
+#include "worker/load/absent.h"
 #include "worker/load/diff.h"
 
 typedef struct load_sync_type {
     wk_diff diff; /* zeroed if no input names the type */
     st_filter *filter;
+    wk_kept *kept;                    /* per column */
     uint32_t first_slice, first_join; /* the numbers of its first tasks */
     /* Places in the base: */
     st_row_set *vanished; /* of the rows that the input lacks */
@@ -33,6 +35,13 @@ static inline load_sync_type *load_sync_of(const load_job *job, const st_type_de
 {
     return &((load_sync_state *)job->plan.state)->types[type - job->payload.schema->types];
 }
+
+/* load_sync_keep.c */
+sluice_status load_sync_open_kept(load_job *job, load_sync_type *sync, sluice_error *err); /* also sets diff.ignored */
+sluice_status load_sync_check_keep(const load_job *job, sluice_error *err);
+sluice_status load_sync_note_emptied(load_job *job, sluice_error *err); /* the leader, once the rows are complete */
+/* The owner: sets co_load_result.emptied, if the plan of this commit has noted any. */
+sluice_status load_sync_read_emptied(const wk_spool *spool, const pf_id *commit, char **ret_lines, sluice_error *err);
 
 /* Members of load_mode: */
 sluice_status load_sync_guard(load_job *job, co_write *write, sluice_error *err);

@@ -106,7 +106,7 @@ sluice_status load_sync_guard(load_job *job, co_write *write, sluice_error *err)
         return refuse_orphan(job, &state->orphan, err);
     for (uint32_t i = 0; job->spec->options->dry_run && i < written->count; i++) /* else declaring counts them */
         *(written->items[i].updates ? &commit->updated : &commit->inserted) += written->items[i].add.fragment.rows;
-    return SLUICE_OK;
+    return load_sync_note_emptied(job, err);
 }
 
 /* ---- the commit ---- */

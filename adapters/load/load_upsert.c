@@ -141,7 +141,7 @@ static sluice_status complete_slice(load_job *job, co_task *task, uint32_t slice
     }
     if (!request.all_new && job->spec->mode->match) {
         PF_TRY(PF_RESIZE(request.places, request.high - request.low + 1, err));
-        PF_GOTO(status, done, job->spec->mode->match(job, &request, task->index, request.places, err));
+        PF_GOTO(status, done, job->spec->mode->match(job, &request, task->index, err));
     }
     if (!request.all_new || slice == 0) /* the first slice stands for the whole chunk */
         PF_GOTO(status, done, wk_complete_slice(&request, &completed, err));
@@ -176,7 +176,7 @@ static sluice_status complete_chunk(void *context, co_task *task, sluice_error *
                            .plan = job->plan.number,
                            .staged = staged,
                            .dead = job->catalogue.dead ? job->catalogue.dead[task->index] : NULL,
-                           .absent = mode->lists_absent ? absent : NULL,
+                           .absent = mode->partial || job->files[staged->argument].columns.lists_absent ? absent : NULL,
                            .prefix = prefix,
                            .number = (uint64_t)task->index * NAMES_PER_TASK,
                            .commit = job->plan.commit,
@@ -198,11 +198,8 @@ const co_task_phase load_complete_phase = {"complete", complete_chunk, .id = 49,
 
 /* ---- the completed rows ---- */
 
-typedef sluice_status gone_fn(void *context, const st_type_def *type, const wk_gone *gone, sluice_error *err);
-
-/* What the slices of a type take out of the base. */
-static sluice_status each_gone(const load_job *job, const st_type_def *type, gone_fn *each, void *context,
-                               sluice_error *err)
+sluice_status load_each_gone(const load_job *job, const st_type_def *type, load_gone_fn *each, void *context,
+                             sluice_error *err)
 {
     for (uint32_t item = 0; item < job->catalogue.count; item++) {
         const wk_staged *staged = &job->catalogue.items[item];
@@ -238,7 +235,7 @@ static sluice_status add_hidden(const load_job *job, wk_catalogue *rows, sluice_
         struct wk_hidden *hidden = &rows->hidden[rows->hidden_count++];
         hidden->table = type->table;
         PF_TRY(st_row_set_new(&hidden->rows, err));
-        PF_TRY(each_gone(job, type, hide_gone, hidden->rows, err));
+        PF_TRY(load_each_gone(job, type, hide_gone, hidden->rows, err));
     }
     return SLUICE_OK;
 }
@@ -303,7 +300,7 @@ sluice_status load_upsert_declare_with(load_job *job, const st_type_def *type, c
 
     PF_GOTO(status, done, st_row_set_new(&updates.ids, err));
     PF_GOTO(status, done, PF_NEW(updates.changed, type->property_count, err));
-    PF_GOTO(status, done, each_gone(job, type, add_updates, &updates, err));
+    PF_GOTO(status, done, load_each_gone(job, type, add_updates, &updates, err));
     status = load_declare_upsert(job, type, &updates, write, err);
 done:
     for (uint32_t u = 0; u < type->unique_count; u++) {

@@ -6,6 +6,7 @@
 #define ADAPTERS_LOAD_LOAD_UPSERT_H
 
 #include "adapters/load/load_mode.h"
+#include "worker/load/gone.h"
 
 typedef struct load_upsert_state {
     wk_catalogue rows; /* per slice of a chunk: the added rows, then the updated ones */
@@ -19,6 +20,11 @@ uint64_t load_slice_rows(void); /* that are completed at a time */
 sluice_status load_complete_prepare(load_job *job, sluice_error *err);
 /* The leader: completes the rows that are not dead. */
 sluice_status load_complete_run(load_job *job, sluice_error *err);
+
+/* What the slices of a type take out of the base. */
+typedef sluice_status load_gone_fn(void *context, const st_type_def *type, const wk_gone *gone, sluice_error *err);
+sluice_status load_each_gone(const load_job *job, const st_type_def *type, load_gone_fn *each, void *context,
+                             sluice_error *err);
 
 /* Members of load_mode: */
 sluice_status load_upsert_refuse_keyless(const st_type_def *type, sluice_error *err);

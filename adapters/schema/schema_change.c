@@ -9,11 +9,10 @@
 #include "adapters/schema/schema_change.h"
 #include "adapters/common/commit.h"
 #include "adapters/registry.h"
-#include "adapters/schema/schema_rewrite.h"
+#include "platform/array.h"
 #include "platform/check.h"
 #include "platform/clock.h"
 #include "store/graph/transaction.h"
-#include "store/schema/grow.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -38,6 +37,14 @@ void co_schema_plan_free(co_schema_plan *plan)
 
 /* ---- what the rows make of the steps ---- */
 
+static sluice_status judge_steps(st_snapshot *base, co_schema_plan *plan, sluice_error *err)
+{
+    PF_TRY(PF_NEW(plan->steps, (size_t)plan->evolution.count + 1, err));
+    for (uint32_t i = 0; i < plan->evolution.count; i++)
+        PF_TRY(co_schema_judge(base, &plan->evolution.steps[i], &plan->steps[i], err));
+    return SLUICE_OK;
+}
+
 sluice_status co_schema_plan_make(st_snapshot *base, const char *text, size_t length, const char *file,
                                   co_schema_plan *ret_plan, sluice_error *err)
 {
@@ -45,13 +52,7 @@ sluice_status co_schema_plan_make(st_snapshot *base, const char *text, size_t le
     sluice_status status;
     PF_GOTO(status, failed, st_schema_parse(text, length, file, &plan.newer, err));
     PF_GOTO(status, failed, st_schema_evolve(st_snapshot_view(base)->schema, plan.newer, &plan.evolution, err));
-    plan.steps = calloc((size_t)plan.evolution.count + 1, sizeof *plan.steps);
-    if (!plan.steps) {
-        status = pf_fail_memory(err);
-        goto failed;
-    }
-    for (uint32_t i = 0; i < plan.evolution.count; i++)
-        PF_GOTO(status, failed, co_schema_judge(base, &plan.evolution.steps[i], &plan.steps[i], err));
+    PF_GOTO(status, failed, judge_steps(base, &plan, err));
     *ret_plan = plan;
     return SLUICE_OK;
 failed:
@@ -79,7 +80,7 @@ typedef struct schema_writer {
     schema_rewrite rewrite;
 } schema_writer;
 
-static sluice_status check_allowed(const co_schema_plan *plan, const co_schema_request *request, sluice_error *err)
+static sluice_status check_allowed(const co_schema_plan *plan, bool allow_data_loss, sluice_error *err)
 {
     for (uint32_t i = 0; i < plan->evolution.count; i++) {
         if (plan->steps[i].cost != CO_COST_REFUSED)
@@ -90,7 +91,7 @@ static sluice_status check_allowed(const co_schema_plan *plan, const co_schema_r
         pf_hint(err, "%s", plan->steps[i].why);
         return status;
     }
-    for (uint32_t i = 0; i < plan->evolution.count && !request->allow_data_loss; i++) {
+    for (uint32_t i = 0; i < plan->evolution.count && !allow_data_loss; i++) {
         if (plan->steps[i].cost != CO_COST_LOSES)
             continue;
         bool rows = plan->evolution.steps[i].kind == ST_STEP_DROP_TYPE;
@@ -103,15 +104,6 @@ static sluice_status check_allowed(const co_schema_plan *plan, const co_schema_r
     return SLUICE_OK;
 }
 
-static sluice_status derive_ids(co_write *write, st_schema *schema, sluice_error *err)
-{
-    PF_TRY(st_schema_derive_missing_ids(schema, err));
-    for (uint32_t i = 0; i < schema->type_count; i++)
-        if (!st_schema_find_table(st_snapshot_view(write->base)->schema, schema->types[i].table))
-            PF_TRY(st_table_make_folders(st_graph_volume(write->graph), schema->types[i].table, err));
-    return SLUICE_OK;
-}
-
 static sluice_status assign_ids(schema_writer *writer, co_write *write, st_schema *schema, sluice_error *err)
 {
     uint64_t tables = 0, properties = 0;
@@ -119,8 +111,6 @@ static sluice_status assign_ids(schema_writer *writer, co_write *write, st_schem
     st_schema_count_missing_ids(schema, &tables, &properties);
     if (tables + properties == 0)
         return SLUICE_OK;
-    if (writer->request->derives_ids)
-        return derive_ids(write, schema, err);
     if (!writer->has_ids)
         PF_TRY(st_control_take_ids(write->graph, tables, properties, deadline, &writer->first_table,
                                    &writer->first_property, err));
@@ -193,12 +183,34 @@ static sluice_status fill_sets(co_write *write, const co_schema_plan *plan, slui
     return SLUICE_OK;
 }
 
-/* Checks the rows, rewrites those that need it, and gives the newer schema its ids. */
-static sluice_status fit_rows(schema_writer *writer, co_write *write, const co_schema_plan *plan, sluice_error *err)
+static bool rewrites_any(const st_snapshot *base, const co_schema_plan *plan)
 {
     bool rewrites = false;
     for (uint32_t i = 0; i < plan->newer->type_count; i++)
-        rewrites |= schema_rewrites(write->base, plan, &plan->newer->types[i]);
+        rewrites |= schema_rewrites(base, plan, &plan->newer->types[i]);
+    return rewrites;
+}
+
+sluice_status schema_change_rows(schema_rewrite *rewrite, co_write *write, st_schema *newer, sluice_error *err)
+{
+    co_schema_plan plan = {.newer = st_schema_share(newer)};
+    sluice_status status;
+    PF_GOTO(status, done, st_schema_compare(st_snapshot_view(write->base)->schema, newer, &plan.evolution, err));
+    PF_GOTO(status, done, judge_steps(write->base, &plan, err));
+    PF_GOTO(status, done, check_allowed(&plan, false, err));
+    PF_GOTO(status, done,
+            rewrites_any(write->base, &plan) ? schema_rewrite_run(rewrite, write, &plan, err)
+                                             : co_schema_check(write->base, &plan, err));
+    status = fill_sets(write, &plan, err);
+done:
+    co_schema_plan_free(&plan);
+    return status;
+}
+
+/* Checks the rows, rewrites those that need it, and gives the newer schema its ids. */
+static sluice_status fit_rows(schema_writer *writer, co_write *write, const co_schema_plan *plan, sluice_error *err)
+{
+    const bool rewrites = rewrites_any(write->base, plan);
     if (!rewrites)
         PF_TRY(co_schema_check(write->base, plan, err));
     PF_TRY(assign_ids(writer, write, plan->newer, err));
@@ -224,7 +236,7 @@ sluice_status schema_change_plan(void *context, co_write *write, sluice_error *e
         status = SLUICE_OK;
         goto done;
     }
-    PF_GOTO(status, done, check_allowed(&plan, request, err));
+    PF_GOTO(status, done, check_allowed(&plan, request->allow_data_loss, err));
     PF_GOTO(status, done, fit_rows(writer, write, &plan, err));
     PF_GOTO(status, done, fill_sets(write, &plan, err));
     PF_GOTO(status, done, ad_gate_schema(write, err));

@@ -10,8 +10,7 @@
 #ifndef ADAPTERS_SCHEMA_SCHEMA_CHANGE_H
 #define ADAPTERS_SCHEMA_SCHEMA_CHANGE_H
 
-#include "adapters/common/schema_check.h"
-#include "coord/pool/fork.h"
+#include "adapters/schema/schema_rewrite.h"
 
 const char *co_step_cost_name(co_step_cost cost); /* "metadata", ...; static storage */
 
@@ -29,7 +28,6 @@ typedef struct co_schema_request {
     size_t length;
     const char *file;
     bool allow_data_loss;
-    bool derives_ids;            /* from names (store/schema/grow.h), so that equal additions on two branches merge */
     pf_id operation;             /* never nil */
     bool operation_given;        /* by --op-id */
     pf_id if_head;               /* nil: unconditional */
@@ -43,6 +41,10 @@ typedef struct co_schema_request {
  * USAGE when data would be lost that nobody allowed to. */
 sluice_status co_schema_apply(st_graph *graph, const co_schema_request *request, co_receipt *ret_receipt,
                               sluice_error *err);
+
+/* For another kind of write that brings `newer`, which has all its ids and drops nothing: checks and rewrites the base's rows,
+ * and adds those edits and reads to the write. */
+sluice_status schema_change_rows(schema_rewrite *rewrite, co_write *write, st_schema *newer, sluice_error *err);
 
 co_step_fn schema_change_plan; /* of the adapter */
 

@@ -11,9 +11,8 @@
 #include "worker/sink/sink.h"
 #include <inttypes.h>
 
-#define PART_ROWS      (UINT64_C(1) << 18) /* smaller fragments are combined, */
-#define PART_BYTES     (UINT64_C(16) << 20)
-#define PART_FRAGMENTS 256u /* but no more than these, since all may be open at once */
+#define PART_ROWS  (UINT64_C(1) << 18) /* smaller fragments are combined */
+#define PART_BYTES (UINT64_C(16) << 20)
 
 typedef struct part_source {
     char name[sizeof((st_fragment_info *)0)->name];
@@ -50,6 +49,13 @@ void schema_rewrite_forget(schema_rewrite *rewrite)
 bool schema_rewrites(const st_snapshot *base, const co_schema_plan *plan, const st_type_def *type)
 {
     return co_schema_outdates(st_snapshot_view(base), plan->newer, type);
+}
+
+static bool needs_parts(const schema_rewrite *rewrite, const st_snapshot *base, const co_schema_plan *plan,
+                        const st_type_def *type)
+{
+    return schema_rewrites(base, plan, type) &&
+           !(rewrite->job.replaces && rewrite->job.replaces(rewrite->job.context, base, type));
 }
 
 /* ---- parts ---- */
@@ -154,7 +160,7 @@ static sluice_status add_parts(schema_rewrite *rewrite, co_write *write, uint64_
         if (covered[i] || info->rows == reader->list.dead_count[i])
             continue;
         if (rows + info->rows > PART_ROWS || bytes + info->bytes > PART_BYTES ||
-            rewrite->parts[rewrite->part_count - 1].count == PART_FRAGMENTS) {
+            rewrite->parts[rewrite->part_count - 1].count == SCHEMA_PART_FRAGMENTS) {
             PF_TRY(PF_APPEND(rewrite->parts, rewrite->part_count, err, (schema_part){.table = table}));
             rows = bytes = 0;
         }
@@ -168,32 +174,25 @@ static sluice_status add_parts(schema_rewrite *rewrite, co_write *write, uint64_
 
 /* ---- tasks ---- */
 
-typedef struct new_parts {
-    schema_part *parts; /* one for each task */
-    const st_schema *newer;
-} new_parts;
-
-static sluice_status rewrite_part(void *context, co_task *task, sluice_error *err)
+sluice_status schema_rewrite_part(const schema_task *part, const st_schema *newer, uint32_t round, co_task *task,
+                                  sluice_error *err)
 {
-    const new_parts *tasks = context;
-    const schema_part *part = &tasks->parts[task->index];
-    schema_conversion conversion = {task->base, tasks->newer, st_schema_find_table(tasks->newer, part->table),
-                                    .watch = task->watch};
-    wk_compaction compaction = {.volume = st_graph_volume(task->write->graph),
-                                .graph_format = st_graph_format(task->write->graph),
+    schema_conversion conversion = {task->base, newer, st_schema_find_table(newer, part->table), .watch = task->watch};
+    wk_compaction compaction = {.volume = task->spool.volume,
+                                .graph_format = st_graph_format(task->base->graph),
                                 .base = task->base,
                                 .fragments = part->fragments,
                                 .count = part->count,
                                 .number = (uint64_t)task->index * WK_SINK_NAMES,
                                 .spool = &task->spool,
-                                .conversion = {tasks->newer, conversion.after, schema_convert_rows, &conversion}};
+                                .conversion = {newer, conversion.after, schema_convert_rows, &conversion}};
     char attempt[PF_ID_TEXT];
     st_edit made = {0};
     bool tried = false;
     sluice_status status;
 
-    pf_id_text(&task->write->attempt->id, attempt);
-    (void)snprintf(compaction.prefix, sizeof compaction.prefix, "%s-%x-", attempt, task->write->plan_number & 0xFFFF);
+    pf_id_text(&task->spool.attempt, attempt);
+    (void)snprintf(compaction.prefix, sizeof compaction.prefix, "%s-%x-", attempt, round & 0xFFFF);
     PF_GOTO(status, done, schema_conversion_open(&conversion, err));
     compaction.type = conversion.before;
     PF_GOTO(status, done, wk_compact(&compaction, &made, &tried, err));
@@ -204,10 +203,21 @@ done:
     return status;
 }
 
+typedef struct new_parts {
+    const schema_task *parts;
+    const st_schema *newer;
+} new_parts;
+
+static sluice_status rewrite_part(void *context, co_task *task, sluice_error *err)
+{
+    const new_parts *tasks = context;
+    return schema_rewrite_part(&tasks->parts[task->index], tasks->newer, task->write->plan_number, task, err);
+}
+
 static sluice_status collect_part(void *context, uint32_t index, co_result *result, sluice_error *err)
 {
     const new_parts *tasks = context;
-    return co_take_adds(result, &tasks->parts[index].made, err);
+    return co_take_adds(result, tasks->parts[index].made, err);
 }
 
 static sluice_status make_parts(schema_rewrite *rewrite, co_write *write, const co_schema_plan *plan, sluice_error *err)
@@ -218,13 +228,23 @@ static sluice_status make_parts(schema_rewrite *rewrite, co_write *write, const 
     PF_TRY(drop_useless_parts(rewrite, write->base, plan->newer, err));
     const uint32_t kept = rewrite->part_count;
     for (uint32_t i = 0; i < plan->newer->type_count; i++)
-        if (schema_rewrites(write->base, plan, &plan->newer->types[i]))
+        if (needs_parts(rewrite, write->base, plan, &plan->newer->types[i]))
             PF_TRY(add_parts(rewrite, write, plan->newer->types[i].table, &work, err));
     PF_TRY(co_write_need_attempt(write, err));
     write->attempt->litter = true; /* a check may fail, and a later plan may drop a part */
     if (rewrite->part_count == kept)
         return SLUICE_OK;
-    const co_tasks tasks = {&phase, &(new_parts){rewrite->parts + kept, plan->newer}, rewrite->part_count - kept, work};
+    const uint32_t count = rewrite->part_count - kept;
+    schema_task *parts;
+    PF_TRY(PF_ARENA_NEW(&write->arena, parts, count, err));
+    for (uint32_t i = 0; i < count; i++) {
+        schema_part *part = &rewrite->parts[kept + i];
+        parts[i] = (schema_task){part->table, part->count, .made = &part->made};
+        memcpy(parts[i].fragments, part->fragments, part->count * sizeof *part->fragments);
+    }
+    if (rewrite->job.run)
+        return rewrite->job.run(rewrite->job.context, write, parts, count, err);
+    const co_tasks tasks = {&phase, &(new_parts){parts, plan->newer}, count, work};
     return co_write_tasks(write, &rewrite->pool, rewrite->watch, &tasks, err);
 }
 
@@ -344,7 +364,7 @@ sluice_status schema_rewrite_run(schema_rewrite *rewrite, co_write *write, const
         PF_GOTO(status, done, list_part(&rewrite->parts[i], write->base, rewritten, err));
     PF_GOTO(status, done, co_schema_check_rows(rewritten, plan, err));
     for (const st_type_def *type = types; type < end; type++) {
-        if (!schema_rewrites(write->base, plan, type))
+        if (!needs_parts(rewrite, write->base, plan, type))
             continue;
         PF_GOTO(status, done,
                 check_converted(rewritten, st_schema_find_table(older, type->table), type, rewrite->watch, err));

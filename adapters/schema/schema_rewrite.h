@@ -14,7 +14,26 @@
 #include "adapters/common/schema_check.h"
 #include "coord/pool/fork.h"
 
+#define SCHEMA_PART_FRAGMENTS 256u /* all may be open at once */
+
+typedef struct schema_task { /* makes one part */
+    uint64_t table;
+    uint32_t count, fragments[SCHEMA_PART_FRAGMENTS]; /* their numbers in the base's list */
+    st_edit *made; /* in the leader, which adds the task's result to it with co_take_adds */
+} schema_task;
+/* Needs the base, spool and watch of `task`. `round` is in the file names, and differs for each list of tasks. */
+sluice_status schema_rewrite_part(const schema_task *part, const st_schema *newer, uint32_t round, co_task *task,
+                                  sluice_error *err);
+
+typedef struct schema_job { /* of a write that has workers already (coord/pool/job.h); else zero */
+    void *context;
+    sluice_status (*run)(void *context, co_write *write, const schema_task *tasks, uint32_t count, sluice_error *err);
+    /* Does the write replace all rows of the type itself? They are not rewritten then. */
+    bool (*replaces)(const void *context, const st_snapshot *base, const st_type_def *type);
+} schema_job;
+
 typedef struct schema_rewrite {
+    schema_job job;
     co_caller pool;
     st_watch watch;
     struct schema_part *parts; /* in the order in which they were made */

@@ -29,17 +29,6 @@ static st_type_def *find_type(st_schema *schema, const char *name)
     return type ? &schema->types[type - schema->types] : NULL;
 }
 
-/* A key stays required, and stays an integer. */
-static void loosen(st_type_def *type, uint32_t index, st_type wanted, bool nullable)
-{
-    st_property *property = &type->properties[index];
-    const bool is_key = st_type_key_has(type, index);
-
-    property->nullable |= nullable && !is_key;
-    if (wk_type_may_become(property->type, wanted) && (!is_key || wanted == ST_INT64))
-        property->type = wanted;
-}
-
 static sluice_status add_property(st_schema *schema, const st_type_def *type, const char *name, st_type of,
                                   sluice_error *err)
 {
@@ -73,7 +62,6 @@ static sluice_status fit_row(imp_inference *in, imp_group *group, sluice_error *
 {
     const imp_table *table = group->source->table;
 
-    (void)err;
     IMP_EACH (const target, to, group->work)
         for (uint32_t i = 0; i < table->count; i++) {
             if (to->properties[i] < 0)
@@ -81,11 +69,11 @@ static sluice_status fit_row(imp_inference *in, imp_group *group, sluice_error *
             const st_property *property = &to->type->properties[to->properties[i]];
             const wk_cell *cell = &table->cells[i];
             const bool plain = cell->kind > WK_CELL_NULL && !group->fields[i].suffix[0];
-            loosen(
+            PF_TRY(wk_loosen(
                 to->type, (uint32_t)to->properties[i],
                 plain ? wk_widened_type(&table->dialect.spelling, property->type, cell->text, cell->length, to->scratch)
                       : property->type,
-                !property->nullable && needs_null(in->job, table, property, cell));
+                !property->nullable && needs_null(in->job, table, property, cell), err));
         }
     return SLUICE_OK;
 }
@@ -118,8 +106,9 @@ static sluice_status add_target(imp_inference *in, imp_group *group, st_schema *
     }
     for (uint32_t i = 0; i < known && group->rows > 0; i++)
         if (!given[i])
-            loosen(type, i, type->properties[i].type,
-                   needs_null(in->job, table, &type->properties[i], &(wk_cell){.kind = WK_CELL_ABSENT}));
+            PF_TRY(wk_loosen(type, i, type->properties[i].type,
+                             needs_null(in->job, table, &type->properties[i], &(wk_cell){.kind = WK_CELL_ABSENT}),
+                             err));
     return SLUICE_OK;
 }
 
@@ -178,8 +167,7 @@ static sluice_status take_property(imp_job *job, st_schema *schema, st_type_def 
                                "the plan's schema: %s.%s has no valid type", type->name, node->name);
     if (at < 0)
         return add_property(schema, type, node->name, wanted, err);
-    loosen(type, (uint32_t)at, wanted, strchr(text, '?') != NULL);
-    return SLUICE_OK;
+    return wk_loosen(type, (uint32_t)at, wanted, strchr(text, '?') != NULL, err);
 }
 
 sluice_status imp_take_growth(imp_job *job, const st_node *planned, sluice_error *err)
@@ -199,23 +187,76 @@ sluice_status imp_take_growth(imp_job *job, const st_node *planned, sluice_error
     return SLUICE_OK;
 }
 
-/* ---- the steps ---- */
+/* ---- the load ---- */
 
-sluice_status imp_find_steps(imp_job *job, bool *ret_rewrites, sluice_error *err)
+/* Inference does not choose float64 for text that it would round, but it does for typed columns of integers and of floats. */
+static void mark_typed_floats(const imp_job *job, const st_type_def *type, uint8_t *checks)
 {
-    PF_TRY(st_schema_evolve(job->base, job->schema, &job->steps, err));
-    *ret_rewrites = false;
-    for (uint32_t i = 0; i < job->steps.count; i++)
-        *ret_rewrites |= job->steps.steps[i].kind == ST_STEP_RETYPE_PROPERTY;
-    if (job->steps.count == 0 || *ret_rewrites)
+    IMP_EACH (const imp_type, inferred, job->inference ? job->inference->types : NULL) {
+        if (strcmp(inferred->name, type->edge ? st_type_label(type, 0) : type->name) != 0)
+            continue;
+        IMP_EACH (const imp_property, property, inferred->properties) {
+            const bool typed =
+                property->type == ST_FLOAT64 && !property->declared && property->values.kinds & 1u << WK_CELL_STORED;
+            const int at = typed ? st_type_find_property(type, property->name) : -1;
+            if (at >= 0)
+                checks[at] |= WK_EXACT;
+        }
+    }
+}
+
+/* Inference makes 007 a string, and so it does a column with a fraction and an integer that float64 would round. A number that
+ * the graph already has cannot become one. So the loader refuses such values, under the type that they finally get. */
+static sluice_status guard_input(imp_job *job, const st_schema *schema, co_load_input *input, sluice_error *err)
+{
+    const st_type_def *type = input->planned = st_schema_find(schema, input->type);
+    const st_type_def *known = job->base ? st_schema_find(job->base, input->type) : NULL;
+    uint8_t *checks;
+
+    if (job->as_loaded) /* an earlier attempt had the same inputs */
+        input->remap.inferred = NULL;
+    if (!type || (known && !imp_evolves(job)))
         return SLUICE_OK;
-    job->options.evolved = job->schema;
-    PF_TRY(st_schema_derive_missing_ids(job->schema, err));
-    return st_schema_identity(job->base, &job->options.evolved_from, err);
+    const uint32_t first = type->edge ? 2 : 0, count = first + type->property_count;
+    IMP_NEW(job, checks, count + 1);
+    if (known)
+        memset(checks, WK_NO_CODES, count);
+    else if (input->remap.inferred)
+        memcpy(checks, input->remap.inferred, count);
+    for (uint32_t i = 0; known && i < known->property_count; i++) /* new properties follow these */
+        if (known->properties[i].type != type->properties[i].type)
+            checks[first + i] |= WK_EXACT;
+    mark_typed_floats(job, type, checks + first);
+    for (uint32_t i = 0; i < count; i++)
+        if (checks[i])
+            input->remap.inferred = checks;
+    return SLUICE_OK;
+}
+
+sluice_status imp_guard_values(imp_job *job, const st_schema *schema, sluice_error *err)
+{
+    co_load_input *inputs = (void *)job->inputs.data;
+
+    for (uint32_t i = 0; i < job->options.input_count; i++)
+        PF_TRY(guard_input(job, schema, &inputs[i], err));
+    return SLUICE_OK;
+}
+
+sluice_status imp_find_steps(imp_job *job, sluice_error *err)
+{
+    st_evolution steps;
+
+    if (job->repeats || (!imp_evolves(job) && job->schema->type_count == job->base->type_count))
+        return SLUICE_OK;
+    PF_TRY(st_schema_evolve(job->base, job->schema, &steps, err));
+    job->options.evolved = steps.count > 0 ? job->schema : NULL;
+    job->options.evolved_from = job->base;
+    job->options.loosens = imp_evolves(job);
+    st_evolution_free(&steps);
+    return st_schema_derive_missing_ids(job->schema, err);
 }
 
 void imp_forget_steps(imp_job *job)
 {
-    st_evolution_free(&job->steps);
-    job->options.evolved = NULL;
+    job->options.evolved = job->options.evolved_from = NULL;
 }

@@ -119,9 +119,10 @@ struct imp_job {
     st_schema *base;         /* of the graph; NULL: there is none */
     pf_id base_commit;
     pf_sha256 digest;    /* of an import that has an operation id */
+    bool repeats;        /* that id has a receipt */
+    bool merged;         /* which is that of an older release's merge */
     st_schema *schema;   /* of the plan, with the graph's types */
     st_schema *grown;    /* --evolve: the graph's types, loosened; else NULL */
-    st_evolution steps;  /* --evolve: from `base` to `schema` */
     st_schema *exported; /* of the export whose files are the inputs; else NULL */
     imp_table *tables;
     uint32_t table_count;
@@ -244,9 +245,18 @@ void imp_keys_clear(imp_job *job);
 bool imp_evolves(const imp_job *job);   /* --evolve is given, and the graph exists */
 bool imp_may_round(const imp_job *job); /* and a load could succeed although a type is too narrow */
 sluice_status imp_take_growth(imp_job *job, const st_node *planned, sluice_error *err); /* sets job->grown */
-/* Sets job->steps. Unless they rewrite rows, it also makes them part of the load that job->options describe. */
-sluice_status imp_find_steps(imp_job *job, bool *ret_rewrites, sluice_error *err);
+/* Has the loader refuse values that the types of `schema` were not chosen for. It follows imp_split. */
+sluice_status imp_guard_values(imp_job *job, const st_schema *schema, sluice_error *err);
+/* Makes the steps from job->base to job->schema part of the load that job->options describe. */
+sluice_status imp_find_steps(imp_job *job, sluice_error *err);
 void imp_forget_steps(imp_job *job); /* before job->base or job->schema changes */
+
+/* ---- retry.c ---- */
+
+/* Looks up the operation id, and sets job->options.request. Call it after each imp_read_base. */
+sluice_status imp_identify(imp_job *job, sluice_error *err);
+/* The first receipt of an import that has no plan. */
+sluice_status imp_repeat(imp_job *job, co_load_result *result, sluice_error *err);
 
 /* ---- the steps ---- */
 

@@ -1,36 +1,26 @@
 /*
  * import: infers or reads a plan, creates the graph or the types that it needs, and loads with adjacency.
  *
- * A schema becomes visible only together with its rows, so a wrong guess is never stored. A new graph is built as a
- * draft and renamed into place. New types of an existing graph are loaded on a temporary branch, which is then merged.
- * That merge carries the operation id, with a digest of the import's request and inputs.
- * The exception is an existing empty directory, which may be a mount point and cannot be replaced: there, all rows are
- * checked before the graph is created.
+ * A schema becomes visible only together with its rows, so a wrong guess is never stored. In an existing graph, an import and
+ * a `load --evolve` are one load whose commit also changes the schema (adapters/load/load_evolve.c).
  *
- * With --evolve the load's own commit changes the schema, also for `load`. Only a wider type that rewrites stored rows
- * takes the temporary branch.
+ * A new graph is built as a draft and renamed into place. An existing empty directory may be a mount point and cannot be
+ * replaced: there, and on an object store, all rows are checked before the graph is created. If another process creates the graph
+ * first, the import goes into that graph.
  */
-#include "adapters/merge/merge.h"
-#include "adapters/schema/schema_change.h"
-#include "coord/stages/fate.h"
 #include "ops/import/again.h"
-#include "ops/pool.h"
 #include "ops/table.h"
 #include "ops/write/inputs.h"
 #include "ops/write/schema.h"
+#include "platform/clock.h"
 #include "platform/files/path.h"
 #include "platform/files/user_tree.h"
 #include "platform/process/watch.h"
 #include "platform/s3/s3.h"
 #include "store/state/init.h"
-#include "worker/ingest/widen.h"
-#include <stdlib.h>
 
-#define EVOLVE_TRIES  8u /* while other writers keep changing the schema */
 #define NAMES_SHOWN   64 /* bytes of type names after which a message lists no more */
-#define DIGEST_STEP   ((size_t)256 << 10)
-#define BRANCH_BYTES  (7 + PF_ID_TEXT) /* "import-" and an id */
-#define BRANCH_PREFIX (7 + 18)         /* up to the id's first 8 bytes */
+#define DRAFT_POLL_NS 20000000
 
 static const op_field fields[] = {
     {"plan-out", 0, OP_TEXT, "FILE", "write the decisions as an editable plan, and load nothing", OP_OUTPUT},
@@ -83,6 +73,24 @@ static bool can_draft(const char *path)
     return !pf_is_s3_url(path) && !pf_path_exists(path);
 }
 
+/* Waits while another process builds this graph. ALREADY_EXISTS once it has. */
+static sluice_status open_draft(imp_job *job, const char *path, pf_draft **ret_draft, sluice_error *err)
+{
+    sluice_status status;
+
+    for (bool first = true; (status = pf_draft_open(path, ret_draft, err)) == SLUICE_ALREADY_EXISTS; first = false) {
+        pf_error_clear(err);
+        if (first)
+            op_on_info(job->call, "waiting for another process, which is creating the graph");
+        PF_TRY(op_check_cancelled(job->call, err));
+        pf_sleep_until(pf_monotonic_ns() + DRAFT_POLL_NS);
+    }
+    if (status != SLUICE_OK || job->options.dry_run || can_draft(path))
+        return status;
+    pf_draft_close(*ret_draft);
+    return pf_fail(err, SLUICE_ALREADY_EXISTS, "another process has created the graph's directory");
+}
+
 static sluice_status load_new_graph(imp_job *job, co_load_result *result, sluice_error *err)
 {
     const char *path = job->call->path;
@@ -101,7 +109,7 @@ static sluice_status load_new_graph(imp_job *job, co_load_result *result, sluice
             PF_TRY(imp_check_rows(job, err));
         return create_and_load(job, path, result, err);
     }
-    PF_TRY(pf_draft_open(path, &draft, err));
+    PF_TRY(open_draft(job, path, &draft, err));
     sluice_status status = create_and_load(job, pf_draft_path(draft), result, err);
     if (status != SLUICE_OK && err) {
         err->committed = err->acknowledged = SLUICE_FALSE;
@@ -112,217 +120,6 @@ static sluice_status load_new_graph(imp_job *job, co_load_result *result, sluice
         status = pf_draft_publish(draft, err);
     pf_draft_close(draft);
     return status;
-}
-
-static sluice_status load_branch(imp_job *job, const char *branch, co_load_result *result, sluice_error *err)
-{
-    wk_executor executor = op_executor(job->call);
-    co_schema_request schema = {.executor = &executor,
-                                .branch = branch,
-                                .text = (const char *)job->schema_text.data,
-                                .length = job->schema_text.length,
-                                .file = "the plan's schema",
-                                .operation = pf_id_new(),
-                                .derives_ids = imp_evolves(job),
-                                .pool = op_caller(job->call)};
-    co_load_options options = job->options;
-    co_receipt receipt;
-
-    options.branch = branch;
-    options.create_branch = false;
-    options.from = NULL;
-    options.if_head = options.operation = (pf_id){0};
-    PF_TRY(co_schema_apply(job->call->graph, &schema, &receipt, err));
-    PF_TRY(op_load_run(job->call, &options, result, err));
-    imp_summarize(job, job->call->path, branch, result);
-    return SLUICE_OK;
-}
-
-static sluice_status digest_source(pf_sha256_stream *stream, const wk_source *source, sluice_error *err)
-{
-    char *block = malloc(DIGEST_STEP);
-    sluice_status status = block ? SLUICE_OK : pf_fail_memory(err);
-
-    pf_sha256_add(stream, &source->size, sizeof source->size);
-    for (uint64_t at = 0; at < source->size && status == SLUICE_OK; at += DIGEST_STEP) {
-        size_t length = source->size - at < DIGEST_STEP ? (size_t)(source->size - at) : DIGEST_STEP;
-        status = wk_source_read(source, at, block, length, err);
-        pf_xxh128 digest = pf_xxh128_of(block, status == SLUICE_OK ? length : 0);
-        pf_sha256_add(stream, &digest, sizeof digest);
-    }
-    free(block);
-    return status;
-}
-
-/* Without an inferred plan, which depends on the types that the first attempt has added. */
-static sluice_status digest_request(const imp_job *job, pf_sha256 *ret_digest, sluice_error *err)
-{
-    static const char *const ignored[] = {"op-id", "workers", "memory", "message", "rejects"};
-    op_call request = {.op = job->call->op};
-    pf_sha256_stream *stream = NULL;
-    pf_buffer text = {0};
-    st_json json;
-
-    memcpy(request.values, job->call->values, sizeof request.values);
-    for (size_t i = 0; i < sizeof ignored / sizeof *ignored; i++)
-        op_set(&request, ignored[i])->given = false;
-    PF_TRY(pf_sha256_begin(&stream, err));
-    st_json_begin(&json, &text);
-    op_request_encode(&request, &json);
-    sluice_status status = st_json_end(&json, true, err);
-    pf_sha256_add(stream, text.data, text.length);
-    pf_buffer_free(&text);
-    if (job->entries)
-        pf_sha256_add(stream, job->plan.data, job->plan.length);
-    for (uint32_t i = 0; i < job->table_count && status == SLUICE_OK; i++)
-        status = digest_source(stream, &job->tables[i].input.source, err);
-    *ret_digest = pf_sha256_end(stream);
-    return status;
-}
-
-static sluice_status merge_branch(imp_job *job, const char *branch, co_merge_result *merged, sluice_error *err)
-{
-    const co_load_options *options = &job->options;
-    wk_executor executor = op_executor(job->call);
-    co_merge_options merge = {.source = branch,
-                              .into = options->branch,
-                              .operation = options->operation,
-                              .request = pf_id_is_nil(&options->operation) ? NULL : &job->digest,
-                              .if_head = options->if_head,
-                              .message = options->message};
-
-    return co_merge(job->call->graph, &merge, &executor, merged, err);
-}
-
-static bool is_repeatable(const imp_job *job)
-{
-    return job->base && !pf_id_is_nil(&job->options.operation) && !job->options.create_branch && !job->options.dry_run;
-}
-
-/* Finds the result of another attempt that added types. One that added none was a load, which finds its own. */
-static sluice_status find_earlier_merge(imp_job *job, co_load_result *result, sluice_error *err)
-{
-    co_merge_result merged = {0};
-    co_fate fate = {0};
-
-    PF_TRY(co_find_fate(job->call->graph, op_branch(job->call), &job->options.operation, &fate, err));
-    sluice_status status = fate.committed ? merge_branch(job, "import-repeated", &merged, err) : SLUICE_OK;
-    if (status == SLUICE_OK)
-        result->receipt = merged.receipt;
-    co_merge_result_free(&merged);
-    if (status != SLUICE_IDEMPOTENCY_CONFLICT)
-        return status;
-    pf_error_clear(err);
-    return SLUICE_OK;
-}
-
-static sluice_status publish_branch(imp_job *job, const char *branch, co_load_result *result, sluice_error *err)
-{
-    const co_load_options *options = &job->options;
-    co_merge_result merged = {0};
-    co_branch_receipt created;
-
-    if (options->create_branch)
-        return co_branch_create(job->call->graph,
-                                &(co_branch_request){.name = options->branch, .from = branch, .operation = pf_id_new()},
-                                &created, err);
-    sluice_status status = merge_branch(job, branch, &merged, err);
-    merged.receipt.inserted = result->receipt.inserted;
-    merged.receipt.updated = result->receipt.updated;
-    merged.receipt.deleted = result->receipt.deleted;
-    result->receipt = merged.receipt;
-    co_merge_result_free(&merged);
-    return status;
-}
-
-/* The attempts of one operation share the first BRANCH_PREFIX characters. Each has its own name, so that none can
- * merge the unfinished branch of another. */
-static void name_branch(const imp_job *job, char name[BRANCH_BYTES])
-{
-    pf_id id = pf_id_new();
-
-    if (is_repeatable(job)) {
-        const char *target = op_branch(job->call);
-        const pf_sha256 parts[] = {pf_sha256_of(&job->options.operation, sizeof(pf_id)),
-                                   pf_sha256_of(target, strlen(target))};
-        memcpy(id.bytes, pf_sha256_of(parts, sizeof parts).bytes, 8);
-    }
-    memcpy(name, "import-", sizeof "import-");
-    pf_id_text(&id, name + strlen(name));
-}
-
-static void delete_branch(op_call *call, const char *name)
-{
-    co_branch_request request = {.name = name, .operation = pf_id_new()};
-    co_branch_receipt receipt;
-    sluice_error error = {0};
-
-    sluice_status status = co_branch_delete(call->graph, &request, &receipt, &error);
-    if (status != SLUICE_OK && status != SLUICE_NOT_FOUND)
-        op_note(call, "the temporary branch %s remains: %s", name, error.text);
-}
-
-typedef struct sibling_branches {
-    char like[BRANCH_BYTES];
-    pf_buffer names; /* of BRANCH_BYTES each */
-} sibling_branches;
-
-static sluice_status add_sibling(void *context, const char *name, uint64_t incarnation, sluice_error *err)
-{
-    sibling_branches *found = context;
-
-    (void)incarnation;
-    if (!name || strlen(name) + 1 != BRANCH_BYTES || strncmp(name, found->like, BRANCH_PREFIX) != 0)
-        return SLUICE_OK;
-    return pf_buffer_append(&found->names, name, BRANCH_BYTES, err);
-}
-
-/* Once the operation has committed, its other attempts are dead or have nothing left to do. */
-static void delete_siblings(imp_job *job)
-{
-    sibling_branches found = {0};
-    sluice_error error = {0};
-
-    name_branch(job, found.like);
-    if (st_ref_list(job->call->graph, add_sibling, &found, &error) != SLUICE_OK)
-        op_note(job->call, "the temporary branch of an earlier attempt may remain: %s", error.text);
-    for (size_t at = 0; at < found.names.length; at += BRANCH_BYTES)
-        delete_branch(job->call, (const char *)found.names.data + at);
-    pf_buffer_free(&found.names);
-}
-
-static sluice_status load_new_types(imp_job *job, co_load_result *result, sluice_error *err)
-{
-    op_call *call = job->call;
-    char name[BRANCH_BYTES], head[PF_ID_TEXT];
-    co_branch_request branch = {.name = name, .from = head, .operation = pf_id_new()};
-    co_branch_receipt receipt;
-
-    if (job->options.create_branch && (op_given(call, "op-id") || op_given(call, "if-head"))) {
-        pf_fail(err, SLUICE_USAGE, "%s, which rules out --create-branch on a host or with --op-id or --if-head",
-                imp_evolves(job) ? "--evolve must rewrite rows" : "this import adds types to the graph");
-        pf_hint(err, "create the branch first");
-        return SLUICE_USAGE;
-    }
-    name_branch(job, name);
-    pf_id_text(&job->base_commit, head); /* the plan's schema would undo a later schema change */
-    PF_TRY(op_open(call, PF_WRITE, err));
-    PF_TRY(co_branch_create(call->graph, &branch, &receipt, err));
-    sluice_status status = load_branch(job, name, result, err);
-    if (status != SLUICE_OK && err)
-        err->committed = err->acknowledged = SLUICE_FALSE;
-    if (status == SLUICE_OK && !job->options.dry_run)
-        status = publish_branch(job, name, result, err);
-    delete_branch(call, name);
-    if (status == SLUICE_OK || !is_repeatable(job))
-        return status;
-    co_load_result earlier = {0}; /* a concurrent attempt may have committed, and deleted this one's branch */
-    if (find_earlier_merge(job, &earlier, NULL) != SLUICE_OK || !earlier.receipt.repeated)
-        return status;
-    pf_error_clear(err);
-    co_load_result_free(result);
-    *result = earlier;
-    return SLUICE_OK;
 }
 
 /* The report then follows them, so that it does not scroll away. */
@@ -355,23 +152,6 @@ static sluice_status find_keyless(imp_job *job, bool *ret_any, const char **ret_
     return status;
 }
 
-/* Inference makes 007 a string. A number that the graph already has cannot become one, so the loader refuses the value. */
-static sluice_status refuse_codes(imp_job *job, sluice_error *err)
-{
-    const size_t count = ST_SCHEMA_PROPERTIES_MAX + 3; /* with endpoints and row id */
-    co_load_input *inputs = (void *)job->inputs.data;
-    uint8_t *columns;
-
-    if (!imp_evolves(job))
-        return SLUICE_OK;
-    IMP_NEW(job, columns, count);
-    memset(columns, WK_NO_CODES, count);
-    for (uint32_t i = 0; i < job->options.input_count; i++)
-        if (st_schema_find(job->base, inputs[i].type))
-            inputs[i].remap.inferred = columns;
-    return SLUICE_OK;
-}
-
 /* The loader's hint does not know the flags of an import. */
 static void offer_to_create_nodes(imp_job *job, sluice_error *err)
 {
@@ -385,13 +165,7 @@ static void offer_to_create_nodes(imp_job *job, sluice_error *err)
 /* Loads under job->schema, which may differ from the graph's. */
 static sluice_status load_with_schema(imp_job *job, co_load_result *result, sluice_error *err)
 {
-    bool needs_branch = job->schema->type_count > job->base->type_count;
-
-    PF_TRY(refuse_codes(job, err));
-    if (imp_evolves(job))
-        PF_TRY(imp_find_steps(job, &needs_branch, err));
-    if (needs_branch)
-        return load_new_types(job, result, err);
+    PF_TRY(imp_find_steps(job, err));
     PF_TRY(op_load_run(job->call, &job->options, result, err));
     imp_summarize(job, job->schema->type_count > job->base->type_count ? job->call->path : NULL, job->options.branch,
                   result);
@@ -429,36 +203,76 @@ static sluice_status load_existing_graph(imp_job *job, co_load_result *result, s
     return status;
 }
 
+static bool blames_input(sluice_status status)
+{
+    return status == SLUICE_USAGE || sluice_status_exit(status) == sluice_status_exit(SLUICE_INPUT_SYNTAX);
+}
+
+/* Does a load fail if its rows contradict the schema? With these options it would skip or round them. */
+static bool detects_misfits(const imp_job *job)
+{
+    return !job->options.skip_bad_rows && !job->options.ignore_unknown && !imp_may_round(job);
+}
+
+/* In the single and queued modes a load that fails on a sample would lose its admission. */
+static bool loads_once(const imp_job *job)
+{
+    return job->base && st_graph_mode(job->graph) != ST_MODE_OPTIMISTIC;
+}
+
+static sluice_status load_unchanged(imp_job *job, co_load_result *result, sluice_error *err)
+{
+    if (job->base)
+        PF_TRY(imp_guard_values(job, job->base, err));
+    return op_load_run(job->call, &job->options, result, err);
+}
+
 /* Of `load --evolve`. Most inputs fit the schema, so instead of a sample it tries them as they are. */
 static sluice_status attempt_load(imp_job *job, bool sample, co_load_result *result, sluice_error *err)
 {
     job->sampled = sample && job->base;
-    if (sample || !job->base) {
-        PF_TRY(refuse_codes(job, err));
-        return op_load_run(job->call, &job->options, result, err);
+    if (sample || !job->base || job->repeats)
+        return load_unchanged(job, result, err);
+    sluice_status status = imp_infer(job, false, err);
+    if (blames_input(status) && loads_once(job) && detects_misfits(job)) { /* a writer ahead may add the endpoints */
+        sluice_error cause = {0};
+        sluice_status unchanged = load_unchanged(job, result, &cause);
+        if (blames_input(unchanged))
+            return status;
+        if (err)
+            *err = cause;
+        return unchanged;
     }
-    PF_TRY(imp_infer(job, false, err));
+    PF_TRY(status);
     PF_TRY(imp_plan_bind(job, err));
+    PF_TRY(imp_guard_values(job, job->schema, err));
     if (job->schema->type_count > job->base->type_count)
         imp_report(job);
     return load_with_schema(job, result, err);
 }
 
-static sluice_status attempt(imp_job *job, bool sample, co_load_result *result, sluice_error *err)
+static sluice_status attempt_import(imp_job *job, bool sample, co_load_result *result, sluice_error *err)
 {
-    imp_forget_steps(job);
-    if (job->as_loaded)
-        return attempt_load(job, sample, result, err);
     if (!job->entries)
         PF_TRY(imp_decide(job, sample, err));
     PF_TRY(imp_plan_bind(job, err));
     PF_TRY(imp_split(job, err));
+    PF_TRY(imp_guard_values(job, job->schema, err));
     if (!job->entries && !prints_rejects(job))
         imp_report(job);
     if (job->base)
         return load_existing_graph(job, result, err);
     return job->call->op == &op_import_def ? load_new_graph(job, result, err)
                                            : op_load_run(job->call, &job->options, result, err); /* it fails */
+}
+
+static sluice_status attempt(imp_job *job, bool sample, co_load_result *result, sluice_error *err)
+{
+    imp_forget_steps(job);
+    PF_TRY(imp_identify(job, err));
+    if (job->merged)
+        return imp_repeat(job, result, err);
+    return (job->as_loaded ? attempt_load : attempt_import)(job, sample, result, err);
 }
 
 static sluice_status attempt_again(imp_job *job, co_load_result *result, sluice_error *err)
@@ -470,54 +284,51 @@ static sluice_status attempt_again(imp_job *job, co_load_result *result, sluice_
     return attempt(job, false, result, err);
 }
 
-static void put_steps(const imp_job *job, const co_load_result *result, st_json *json)
+static void put_steps(const co_load_result *result, st_json *json)
 {
     op_put_array(json, "schema_changes");
-    for (uint32_t i = 0; i < job->steps.count && !result->receipt.repeated; i++) {
+    for (uint32_t i = 0; i < result->steps.count; i++) {
         st_json_object(json);
-        op_put_step(json, &job->steps.steps[i]);
+        op_put_step(json, &result->steps.steps[i]);
         st_json_object_end(json);
     }
     st_json_array_end(json);
 }
 
+/* Plans and loads. Conflicts with other writers are the load's business. */
+static sluice_status plan_and_load(imp_job *job, co_load_result *result, sluice_error *err)
+{
+    const bool sample = detects_misfits(job) && !loads_once(job) && (job->base || can_draft(job->call->path));
+    sluice_status status = attempt(job, sample, result, err);
+
+    if (job->sampled && blames_input(status)) {
+        if (!job->as_loaded)
+            op_on_info(job->call, "the first rows do not settle the plan; reading all rows");
+        if (job->as_loaded) /* an import keeps its base, so that its values are checked against a type that is new to it */
+            PF_TRY(imp_read_base(job, err));
+        status = attempt_again(job, result, err);
+    }
+    if (status == SLUICE_ALREADY_EXISTS && !job->base) {
+        PF_TRY(imp_read_base(job, err));
+        status = job->base ? attempt_again(job, result, err) : status;
+    }
+    if (!blames_input(status) || !job->repeats || !job->options.request)
+        return status;
+    pf_error_clear(err); /* the inputs fitted the graph when they were committed */
+    job->inference = NULL;
+    return imp_repeat(job, result, err);
+}
+
 static sluice_status import(imp_job *job, co_load_result *result, sluice_error *err)
 {
     op_call *call = job->call;
-    /* With these options the load would skip what contradicts a sample, not fail. */
-    bool sample = !job->options.skip_bad_rows && !job->options.ignore_unknown && !imp_may_round(job) &&
-                  (job->base || can_draft(call->path));
-    if (is_repeatable(job)) {
-        PF_TRY(digest_request(job, &job->digest, err));
-        PF_TRY(op_open(call, PF_WRITE, err));
-        PF_TRY(find_earlier_merge(job, result, err));
-    }
-    if (result->receipt.repeated) {
-        delete_siblings(job);
-        return op_load_report(call, result, err);
-    }
-    sluice_status status = attempt(job, sample, result, err);
+    sluice_status status = plan_and_load(job, result, err);
 
-    if (job->sampled &&
-        (status == SLUICE_USAGE || sluice_status_exit(status) == sluice_status_exit(SLUICE_INPUT_SYNTAX))) {
-        if (!job->as_loaded)
-            op_on_info(call, "the first rows do not settle the plan; reading all rows");
-        status = attempt_again(job, result, err);
-    }
-    for (unsigned tries = 1; status == SLUICE_READ_SET_CHANGED && job->options.evolved && !op_given(call, "if-head") &&
-                             tries < EVOLVE_TRIES;
-         tries++) {
-        imp_forget_steps(job);
-        PF_TRY(imp_read_base(job, err));
-        status = attempt_again(job, result, err);
-    }
     if (status == SLUICE_CONSTRAINT_TYPE && imp_evolves(job) && err && !strstr(err->hint, "schema apply"))
         pf_hint(err, "%s",
                 imp_format(job, "%s%sif the value is right, change the property's type with `schema apply`", err->hint,
                            err->hint[0] ? "; " : ""));
     PF_TRY(status);
-    if (is_repeatable(job))
-        delete_siblings(job);
     if (prints_rejects(job) && !job->as_loaded)
         imp_report(job);
     if (job->summary)
@@ -529,7 +340,7 @@ static sluice_status import(imp_job *job, co_load_result *result, sluice_error *
     if (call->op == &op_import_def)
         imp_put_summary(job, json);
     if (op_given(call, "evolve"))
-        put_steps(job, result, json);
+        put_steps(result, json);
     return op_end(call, err);
 }
 

@@ -33,6 +33,8 @@
     {"mode", 0, OP_CHOICE, modes, modes_help, 0}, \
     {"where", 0, OP_TEXT, "EXPR", "with --mode sync: cover only the rows that match, such as day = 2026-03-01", 0}, \
     {"max-deleted", 0, OP_TEXT, "N", "with --mode sync: fail if it would delete over N rows, or over N% of a type", 0}, \
+    {"keep", 0, OP_LIST, "PROPERTY", "with --mode sync: keep its stored values where the input lacks it (repeatable)", \
+     OP_ONE_OR_MORE}, \
     {"detach", 0, OP_FLAG, NULL, "also delete the edges of deleted nodes", 0}, \
     {"evolve", 0, OP_FLAG, NULL, "add types and columns, allow nulls and widen types as the inputs need", 0}, \
     OP_WRITE_BRANCH_FIELD, \

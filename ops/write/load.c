@@ -48,9 +48,13 @@ static sluice_status read_mode_options(const op_call *call, co_load_options *opt
 {
     options->detach = op_given(call, "detach");
     options->where = op_text(call, "where");
+    options->keep = op_arg(call, "keep")->items;
+    options->keep_count = (uint32_t)op_number(call, "keep");
     if (options->mode == CO_LOAD_SYNC)
         return op_given(call, "max-deleted") ? parse_limit(op_text(call, "max-deleted"), &options->max_deleted, err)
                                              : SLUICE_OK;
+    if (options->keep_count > 0)
+        return pf_fail(err, SLUICE_USAGE, "--keep requires --mode sync");
     if (options->where || op_given(call, "max-deleted"))
         return pf_fail(err, SLUICE_USAGE, "%s requires --mode sync", options->where ? "--where" : "--max-deleted");
     if (options->mode != CO_LOAD_DELETE)
@@ -92,9 +96,21 @@ static void warn(op_call *call, const co_load_result *result)
             op_note(call, "--ignore-unknown skipped column %.*s", (int)strcspn(line, "\n"), line);
         else
             op_note(call, "--ignore-unknown skipped further columns");
+    for (const char *line = result->emptied; line && *line; line = strchr(line, '\n') + 1)
+        op_note(call, "warning: the input lacks %.*s, so the sync %s its stored values; --keep preserves a property",
+                (int)strcspn(line, "\n"), line, result->receipt.committed ? "removed" : "would remove");
     if (result->unlisted && result->rejected > 0)
         op_note(call, "this load was already committed, with %llu rows skipped; they are not listed again",
                 (unsigned long long)result->rejected);
+}
+
+static void put_synced(st_json *json, const co_load_result *result)
+{
+    op_put_bool(json, "synced", true); /* "rows" then counts only those that differ */
+    op_put_array(json, "emptied");
+    for (const char *line = result->emptied; line && *line; line = strchr(line, '\n') + 1)
+        st_json_bytes_text(json, line, strcspn(line, "\n"));
+    st_json_array_end(json);
 }
 
 st_json *op_load_begin_report(op_call *call, const co_load_result *result)
@@ -109,8 +125,8 @@ st_json *op_load_begin_report(op_call *call, const co_load_result *result)
         op_put_number(json, result->types[i].name, result->types[i].rows);
     st_json_object_end(json);
     op_put_changes(call);
-    if (op_load_mode(call) == CO_LOAD_SYNC) /* "rows" then counts only those that differ */
-        op_put_bool(json, "synced", true);
+    if (op_load_mode(call) == CO_LOAD_SYNC)
+        put_synced(json, result);
     op_put_number(json, "rejected", result->rejected);
     op_put_operation(call);
     op_put_double(json, "seconds", result->seconds);

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import json
+import logging
 import os
 from typing import IO, TYPE_CHECKING, Any, Callable, Iterable, Mapping, Sequence
 
@@ -85,6 +86,16 @@ def schema_at(path: Path | Graph, request: Document) -> Document:
         raise
 
 
+def _report_emptied(result: Document, emptied: list[str] | None) -> None:
+    """Logs, since a warning that a filter turns into an exception would hide the commit."""
+    if emptied is not None:
+        emptied.extend(result.get("emptied", ()))
+    elif result.get("emptied"):
+        logging.getLogger("sluice.sync").warning(
+            "the input lacks %s, so the sync %s the stored values; keep= preserves a property",
+            ", ".join(result["emptied"]), "removed" if result["commit"] else "would remove")
+
+
 def import_graph(path: Path | Graph, *data: Path | Sources, progress: Progress | None = None,
                  rejects: list[Reject] | None = None, workers: int | None = None, **flags: Any) -> Document:
     """`sluice import`: infers the types of `data`, creates the graph at `path` if needed, and loads it.
@@ -113,6 +124,7 @@ def import_graph(path: Path | Graph, *data: Path | Sources, progress: Progress |
         except SluiceError as error:
             error.report = {"decisions": operation.info}
             raise
+    _report_emptied(operation.document, None)
     return {**operation.document, "decisions": operation.info}
 
 
@@ -364,15 +376,18 @@ class Graph:
              columns: str | Sequence[str] | None = None, index: bool = False, compress: bool = False,
              workers: int | None = None, memory: int | str | None = None, detach: bool = False,
              where: str | None = None, max_deleted: int | str | None = None, evolve: bool = False,
-             schema_changes: list[str] | None = None, **flags: Any) -> Receipt:
+             schema_changes: list[str] | None = None, keep: str | Sequence[str] | None = None,
+             emptied: list[str] | None = None, **flags: Any) -> Receipt:
         """Loads rows as one commit. Each type has a file, directory, glob, frame, Arrow stream, dicts, or a list.
 
         `progress` receives rows and bytes. on_error="skip" skips at most `max_errors` bad rows and appends them to
         `rejects`. create_branch=True creates `branch` at `start`. `workers`, `memory` or a large input start worker
         processes; workers=0 never does. mode="delete" deletes the rows with the given keys, and with detach=True their
         edges too. mode="sync" makes the types, or their rows that match `where`, equal to the input, and fails if that
-        would delete more than `max_deleted` rows (100, or "5%"). evolve=True changes the schema as the rows need, and
-        appends each step to `schema_changes`. Other arguments are the flags of `sluice load`.
+        would delete more than `max_deleted` rows (100, or "5%"). Of the properties that the input lacks, it keeps
+        embeddings and those in `keep`; each other one that loses values is appended to `emptied`, or else logged.
+        evolve=True changes the schema as the rows need, and appends each step to `schema_changes`.
+        Other arguments are the flags of `sluice load`.
         """
         skips = choice(on_error, ("fail", "skip")) == "skip"
         if max_errors is not None and max_errors < 1:
@@ -385,7 +400,10 @@ class Graph:
                          dry_run=bool(dry_run), progress=progress, on_error=on_error,
                          max_errors=max_errors if skips else None, rejects=rejects, create_branch=bool(create_branch),
                          from_=start if create_branch else None, index=bool(index), compress=bool(compress),
-                         workers=workers, memory=memory, evolve=bool(evolve), **dialect, **flags)
+                         workers=workers, memory=memory, evolve=bool(evolve),
+                         keep=keep if keep is None or isinstance(keep, str) else list(keep) or None, **dialect, **flags)
+        if mode == "sync":
+            _report_emptied(done.document, emptied)
         if evolve and schema_changes is not None:
             schema_changes.extend(step["text"] for step in done.document["schema_changes"])
         return done.receipt
@@ -451,7 +469,13 @@ class Graph:
         """The counts of `diff` for each type whose rows or definition differ. It holds no rows in memory."""
         done = self._run("diff", from_=place(a), to=place(b), branch=branch, workers=workers, memory=memory,
                          progress=progress)
-        return {each["type"]: Difference._make(map(each.get, Difference._fields)) for each in done.lines}
+        found: dict[str, Difference] = {}
+        for each in done.lines:
+            counts = Difference._make(map(each.get, Difference._fields))
+            if dropped := found.get(each["type"]):  # a dropped type precedes the one that took its name
+                counts = counts._replace(deleted=counts.deleted + dropped.deleted, schema="replaced")
+            found[each["type"]] = counts
+        return found
 
     def _place_or_branch(self, branch: str | None, name: Place) -> tuple[str | None, str | None]:
         try:

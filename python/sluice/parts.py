@@ -98,7 +98,8 @@ class DistributedLoad:
 
 def check_flags(flags: dict[str, Any]) -> None:
     """Refuses the arguments that only Graph.load has, and removes those that ask for nothing."""
-    for name in ("evolve", "schema_changes", "where", "max_deleted", "create_branch", "start", "dry_run"):
+    for name in ("evolve", "schema_changes", "where", "max_deleted", "keep", "emptied", "create_branch", "start",
+                 "dry_run"):
         value = flags.pop(name, None)
         if value is not None and value is not False:
             remedy = "change the schema first, or use" if name in ("evolve", "schema_changes") else "use"

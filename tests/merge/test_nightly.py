@@ -101,6 +101,9 @@ class Merges(Case):
         for name, w in ("x", 7.5), ("y", 7.5), ("z", 8.5):
             self.write("K.csv", f"from,to,w,new\n1,2,5,a\n2,1,{w},b\n")
             graph.load({"K": self.path("K.csv")}, mode="sync", evolve=True, branch=name, create_branch=True)
+        graph.create_branch("between")
+        graph.create_branch("zz", start="between")
+        graph.delete_branch("between")
         listed = json.loads(self.start("branch", "list", "g", "--json").communicate()[0].splitlines()[-1])
         self.assertEqual(listed["from"]["ancestor"], "main")
         graph.merge("x")

@@ -133,7 +133,7 @@ class Command(ApiTest):
         self.assertEqual(self.sluice("get", self.url(), "Stop", "2", "--json").document, {"id": 1, "pos": 2})
 
     def test_an_import_that_adds_types_is_retried_safely(self):
-        self.host("G", env={"SLUICE_FAILPOINT": "publish.after_log_record_sync=kill@3"})
+        self.host("G", env={"SLUICE_FAILPOINT": "publish.after_log_record_sync=killpool@2"})
         words = ("import", self.url(), "Town=t.csv", "--json", "--op-id", "0190a000-0000-7000-8000-000000000001")
         self.write("t.csv", "id,size\n1,5\n2,6\n")
         first, second = (self.sluice(*words).document for _ in range(2))
@@ -144,19 +144,6 @@ class Command(ApiTest):
         self.assertEqual(self.sluice("count", self.url(), "Town").out, "2\n")
         self.assertNotIn("import-", self.sluice("branch", "list", self.url()).out)
         self.end()
-
-    def test_a_retried_import_deletes_only_the_branches_of_its_operation(self):
-        self.graphs("G")
-        self.write("t.csv", "id,size\n1,5\n2,6\n")
-        words = ("import", "G", "Town=t.csv", "--json", "--op-id")
-        own, other = ("0190a000-0000-7000-8000-00000000000%d" % i for i in (1, 2))
-        killed = {"SLUICE_FAILPOINT": "publish.after_log_record_sync=kill@2"}
-        self.finish(self.start(*words, other, env=killed))
-        others = re.findall(r"import-\S+", self.sluice("branch", "list", "G").out)
-        self.finish(self.start(*words, own, env=killed))
-        self.assertEqual((len(others), self.sluice("branch", "list", "G").out.count("import-")), (1, 2))
-        self.sluice(*words, own)
-        self.assertEqual(re.findall(r"import-\S+", self.sluice("branch", "list", "G").out), others)
 
     def test_a_quote_in_a_name_arrives(self):
         self.host("G")

@@ -6,6 +6,7 @@
 #include "worker/ingest/hints.h"
 #include "worker/ingest/rows_build.h"
 #include "worker/ingest/widen.h"
+#include <math.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -286,22 +287,59 @@ static void check_code(const wk_target *target, st_type type, const char *text, 
     wk_hint(fault, "make the property a string with `schema apply`; without --evolve, the value is read as a number");
 }
 
-void wk_natural_check(const wk_rows *rows, const wk_record *record, wk_fault *fault)
+/* Of field i, which was just stored as a float. */
+static void check_integer(const wk_rows *rows, wk_record *record, uint32_t i, bool exact, wk_fault *fault)
+{
+    const wk_target *target = &record->mapping->targets[i];
+    char digits[320], shown[WK_SHOWN_ROOM], message[WK_SHOWN_ROOM + 96];
+    size_t length = 0;
+    st_column column;
+    number n;
+
+    st_builder_view(rows->builders[target->column], &column);
+    if (st_column_is_null(&column, rows->length))
+        return;
+    const bool wide = column.type == ST_FLOAT64;
+    const double stored = fabs(wide ? ((const double *)column.values)[rows->length]
+                                    : (double)((const float *)column.values)[rows->length]);
+    if (stored < (wide ? 0x1p53 : 0x1p24))
+        return;
+    const char *text = rows->input->format->text(rows->input, record, i, &length);
+    const size_t plus = length > 0 && text[0] == '+';
+    if (!split_number(text + plus, length - plus, &n) || plus + n.sign + n.whole != length ||
+        (!exact && !is_rounded(&n)))
+        return;
+    if ((size_t)snprintf(digits, sizeof digits, "%.0f", stored) == n.whole &&
+        memcmp(digits, text + length - n.whole, n.whole) == 0)
+        return;
+    (void)snprintf(message, sizeof message, "%s does not convert exactly to %s", wk_shown(text, length, shown),
+                   st_type_name(column.type));
+    wk_rows_refuse(fault, SLUICE_CONSTRAINT_TYPE, target->name, message);
+    wk_hint(fault, "make the property a decimal or a string, with `schema apply` or in a plan");
+}
+
+void wk_natural_check(const wk_rows *rows, wk_record *record, wk_fault *fault)
 {
     const uint8_t *inferred = rows->input->remap.inferred;
 
     if (rows->input->remap.sampled && record->mapping->loose)
         wk_fault_set(fault, SLUICE_INPUT_SYNTAX, "a column is unlike those of the sample");
-    for (uint32_t i = 0; record->fields && i < record->kept; i++) {
+    for (uint32_t i = 0; i < record->kept && !fault->present; i++) {
         const wk_target *target = &record->mapping->targets[i];
-        const wk_field *field = &record->fields[i];
-        if (target->kind != WK_TARGET_COLUMN || !inferred[target->column] || field->length == 0)
+        if (target->kind != WK_TARGET_COLUMN || !inferred[target->column])
             continue;
+        const unsigned checks = inferred[target->column];
         const st_type type = rows->specs[target->column].type;
+        if ((type == ST_FLOAT64 || type == ST_FLOAT32) && checks & (WK_NO_CODES | WK_EXACT) &&
+            target->column >= rows->ends)
+            check_integer(rows, record, i, checks & WK_EXACT, fault);
+        if (!record->fields || record->fields[i].length == 0)
+            continue;
+        const wk_field *field = &record->fields[i];
         const char *text = (const char *)record->text + field->start;
-        if (inferred[target->column] == WK_NO_CODES)
+        if ((checks & (WK_INFERRED | WK_NO_CODES)) == WK_NO_CODES)
             check_code(target, type, text, field->length, fault);
-        else if (!is_like_sample(rows, type, inferred[target->column], field, text))
+        else if (checks & WK_INFERRED && !is_like_sample(rows, type, checks, field, text))
             wk_rows_refuse(fault, SLUICE_CONSTRAINT_TYPE, target->name, "a value is unlike those of the sample");
     }
 }

@@ -34,7 +34,7 @@ typedef struct wk_nature { /* of a list: of all its items */
 /* `cell` is text, or a JSON scalar or well-formed list. */
 wk_nature wk_nature_of(const wk_spelling *spelling, const wk_cell *cell);
 unsigned wk_changes_of(st_type type); /* the bits of the changes that the type makes */
-/* Sets the fault if a record that was just added to `rows` contradicts the sample. */
-void wk_natural_check(const wk_rows *rows, const wk_record *record, wk_fault *fault);
+/* Sets the fault if a record that was just added to `rows` contradicts the sample, or fails a check of widen.h. */
+void wk_natural_check(const wk_rows *rows, wk_record *record, wk_fault *fault);
 
 #endif

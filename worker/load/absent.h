@@ -1,11 +1,23 @@
 /*
- * The side file that lists the values which an upsert's records lack (worker/load/upsert.h), as text that can travel to
+ * The side file that lists the values which the records of an upsert or a sync lack (worker/load/upsert.h). It can be text that can travel to
  * another machine: zstd, then base64. Most inputs lack the same values in every record, so the text is short.
  */
 #ifndef WORKER_LOAD_ABSENT_H
 #define WORKER_LOAD_ABSENT_H
 
+#include "store/schema/schema.h"
 #include "worker/sink/spool.h"
+
+#define WK_ABSENT_BYTES ((ST_SCHEMA_PROPERTIES_MAX + 2 + 7) / 8) /* of one record, at most */
+
+typedef struct wk_kept { /* a column under a sync */
+    bool kept;           /* its stored value stays if the record lacks both it */
+    uint32_t partner;    /* and this column, which may be the same */
+} wk_kept;
+
+/* The bits of the columns that all records of the file lack. */
+sluice_status wk_absent_common(const wk_spool *spool, const char *name, uint32_t columns, uint64_t rows,
+                               uint8_t ret_bits[WK_ABSENT_BYTES], sluice_error *err);
 
 /* Appends the text of a file of the spool; nothing, and *ret_size 0, if it is missing or empty. */
 sluice_status wk_absent_export(const wk_spool *spool, const char *name, pf_buffer *text, uint64_t *ret_size,

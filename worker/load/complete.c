@@ -272,6 +272,7 @@ static sluice_status open_inputs(completing *c, sluice_error *err)
 {
     const wk_complete *request = c->request;
 
+    c->upsert.kept = request->kept;
     PF_TRY(wk_upsert_select(&c->upsert, request->absent, request->low, request->high, err));
     if (request->all_new)
         return SLUICE_OK;

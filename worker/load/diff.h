@@ -42,6 +42,7 @@ typedef struct wk_diff {
     const wk_catalogue *catalogue; /* its items are the staged fragments */
     st_table_reader *reader;
     const st_filter *filter; /* NULL: all rows */
+    const bool *ignored;     /* per column: it is not compared */
     uint32_t plan;
     uint64_t seed, slice_rows;
     /* Set by wk_diff_open: */

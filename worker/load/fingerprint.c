@@ -56,7 +56,7 @@ static void list_leaves(hashing *h, encoding *e, bool of_identity)
     for (uint32_t i = 0; i < h->count; i++) {
         const st_column *column = &h->columns[i];
         const bool nested = column->type == ST_STRUCT;
-        if ((h->in_key[i] || !wk_type_has_key(h->diff->type)) != of_identity)
+        if (h->diff->ignored[i] || (h->in_key[i] || !wk_type_has_key(h->diff->type)) != of_identity)
             continue;
         for (uint32_t m = 0; m < (nested ? column->child_count : 1); m++) {
             e->leaves[e->count] = nested ? &column->children[m] : column;
@@ -159,7 +159,7 @@ typedef struct batch_range {
 static sluice_status read_columns(hashing *h, const batch_range *at, bool of_filter, sluice_error *err)
 {
     for (uint32_t i = 0; i < h->count; i++)
-        if (h->in_filter[i] == of_filter)
+        if (h->in_filter[i] == of_filter && (of_filter || !h->diff->ignored[i]))
             PF_TRY(h->stored ? st_table_reader_column(h->diff->reader, at->opened, at->batch, i, &h->columns[i], err)
                              : st_fragment_column(at->opened, at->batch, i, &h->columns[i], err));
     return SLUICE_OK;

@@ -15,7 +15,7 @@ typedef struct wk_gone {
     uint64_t count;
     const uint64_t *rows;   /* row ids, ascending */
     const uint64_t *places; /* wk_row_code of where they stand in the base */
-    const uint8_t *changed; /* bits of the columns that some of these rows have another value in */
+    const uint8_t *changed; /* as wk_upsert.changed: two bits for each column */
     uint32_t unique_count;
     struct wk_gone_tuples { /* hashes of unique tuples that these rows have no more, and have newly */
         const uint64_t *freed, *set;
@@ -25,7 +25,7 @@ typedef struct wk_gone {
 /* Words of `changed`. */
 static inline uint64_t wk_gone_column_words(const st_type_def *type)
 {
-    return (type->property_count + (type->edge ? 2u : 0u) + 63u) / 64u;
+    return (2 * (type->property_count + (type->edge ? 2u : 0u)) + 63u) / 64u;
 }
 /* Leaves the file; `bytes` is not looked at. */
 sluice_status wk_gone_put(const wk_spool *spool, const char *stem, const st_type_def *type, const wk_gone *gone,

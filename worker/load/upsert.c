@@ -263,10 +263,26 @@ typedef struct staged_row {
     uint64_t position;
 } staged_row;
 
-static bool is_given(const void *context, uint32_t column)
+static bool is_kept(const wk_upsert *upsert, uint64_t position, uint32_t column)
+{
+    return is_absent(upsert, position, column) &&
+           (!upsert->kept || (upsert->kept[column].kept && is_absent(upsert, position, upsert->kept[column].partner)));
+}
+
+/* Of a column that has a stored value. */
+static void note_replaced(const wk_upsert *upsert, uint64_t position, uint32_t column)
+{
+    if (is_absent(upsert, position, column))
+        st_bit_set((uint8_t *)upsert->changed, upsert->count + column);
+}
+
+static bool supersede(const void *context, uint32_t column)
 {
     const staged_row *row = context;
-    return !is_absent(row->upsert, row->position, column);
+    if (is_kept(row->upsert, row->position, column))
+        return false;
+    note_replaced(row->upsert, row->position, column);
+    return true;
 }
 
 sluice_status wk_upsert_complete(wk_upsert *upsert, uint64_t position, uint64_t place, wk_upsert_output *out,
@@ -279,15 +295,17 @@ sluice_status wk_upsert_complete(wk_upsert *upsert, uint64_t position, uint64_t 
     PF_TRY(read_staged(upsert, position, &row, err));
     for (uint32_t i = 0; i < upsert->count; i++) {
         const st_column *staged = &upsert->batch[i], *stored = &upsert->stored[i];
-        bool keep = upsert->in_key[i] || is_absent(upsert, position, i) || st_value_same(staged, row, stored, 0);
+        bool keep = upsert->in_key[i] || is_kept(upsert, position, i) || st_value_same(staged, row, stored, 0);
         bool superseded = false; /* a value that the record gives replaces one in `_extra` */
-        if ((int)i == upsert->extra_column && is_absent(upsert, position, i))
-            PF_TRY(st_extra_supersede(upsert->slice.type, stored, 0, is_given, &(staged_row){upsert, position},
+        if ((int)i == upsert->extra_column && is_kept(upsert, position, i))
+            PF_TRY(st_extra_supersede(upsert->slice.type, stored, 0, supersede, &(staged_row){upsert, position},
                                       out->builders[i], &superseded, err));
         if (superseded)
             out->row_bytes += st_column_datum(stored, 0).length;
         else
             PF_TRY(append(out, i, keep ? stored : staged, keep ? 0 : row, err));
+        if (!keep && !st_column_is_null(stored, 0))
+            note_replaced(upsert, position, i);
         if (!keep || superseded) {
             upsert->changed[i / 64] |= UINT64_C(1) << i % 64;
             ret_change->any = true;

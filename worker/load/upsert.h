@@ -7,6 +7,7 @@
 #ifndef WORKER_LOAD_UPSERT_H
 #define WORKER_LOAD_UPSERT_H
 
+#include "worker/load/absent.h"
 #include "worker/load/match.h"
 #include "worker/sink/sink.h"
 
@@ -19,7 +20,8 @@ typedef struct wk_upsert {
     uint32_t endpoints;    /* columns before the first property */
     pf_buffer absent;      /* per row of the slice, a bit for each column that its record omits */
     size_t stride;
-    bool *required; /* per property: a new row must give a value */
+    const wk_kept *kept; /* per column, set by a sync; NULL: every omitted value is kept */
+    bool *required;      /* per property: a new row must give a value */
     /* From wk_upsert_open_rows on: */
     st_table_reader *reader;
     st_fragment *fragment;
@@ -29,7 +31,8 @@ typedef struct wk_upsert {
     int extra_column; /* -1: none */
     st_column_builder **stored_builders;
     st_column *stored; /* the stored row that was read last */
-    uint64_t *changed; /* a bit for each column that any completed row has changed */
+    /* A bit for each column that any completed row has changed; then one for each that lost a value by being omitted. */
+    uint64_t *changed;
     pf_buffer scratch;
 } wk_upsert;
 

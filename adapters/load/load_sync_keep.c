@@ -1,0 +1,258 @@
+/*
+ * What a sync does with a stored value for which its record has no column or member.
+ *
+ *   | property                                              | the value                                  |
+ *   | named by --keep                                       | is kept                                    |
+ *   | a vector P and the string P_source, as `embed` writes | both are kept, unless the record gives one |
+ *   | any other                                             | becomes the default or null, and is named  |
+ *
+ * P_source is a hash of the embedded text. It stays when that text changes, so the next `embed` finds the row.
+ * A kept property that no record gives is left out of the fingerprints, so it costs nothing for unchanged rows.
+ */
+#include "adapters/load/load_sync.h"
+#include "store/arrow/bits.h"
+#include "store/read/row_cursor.h"
+#include "store/schema/extra.h"
+#include "worker/load/absent.h"
+#include <stdio.h>
+
+#define SOURCE_SUFFIX "_source"
+
+static uint32_t endpoints_of(const st_type_def *type)
+{
+    return type->edge ? 2 : 0;
+}
+
+/* ---- kept properties ---- */
+
+/* PROPERTY or TYPE.PROPERTY; -1 if the type has no such property. */
+static int find_kept(const st_type_def *type, const char *name)
+{
+    const size_t length = strlen(type->name);
+    const int at = st_type_find_property(type, name);
+
+    if (at >= 0 || strncmp(name, type->name, length) != 0 || name[length] != '.')
+        return at;
+    return st_type_find_property(type, name + length + 1);
+}
+
+/* The hash of an embedding; -1 if the property is none. */
+static int find_source(const st_type_def *type, const st_property *vector)
+{
+    char name[256 + sizeof SOURCE_SUFFIX];
+
+    if (!st_vector_length(vector->type) && vector->type != ST_LIST_OF(ST_FLOAT32) &&
+        vector->type != ST_LIST_OF(ST_FLOAT64))
+        return -1;
+    (void)snprintf(name, sizeof name, "%s" SOURCE_SUFFIX, vector->name);
+    const int at = st_type_find_property(type, name);
+    return at >= 0 && type->properties[at].type == ST_STRING ? at : -1;
+}
+
+uint32_t co_load_list_kept(const co_load_options *options, const st_type_def *type, wk_kept *kept)
+{
+    const uint32_t first = endpoints_of(type);
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < type->property_count; i++) {
+        const int source = find_source(type, &type->properties[i]);
+        if (source < 0)
+            continue;
+        kept[first + i] = (wk_kept){true, first + (uint32_t)source};
+        kept[first + (uint32_t)source] = (wk_kept){true, first + i};
+    }
+    for (uint32_t i = 0; i < options->keep_count; i++) {
+        const int at = find_kept(type, options->keep[i]), extra = st_hidden_column(type, ST_PROPERTY_EXTRA);
+        if (at >= 0)
+            kept[first + (uint32_t)at] = (wk_kept){true, first + (uint32_t)at};
+        if (at >= 0 && extra >= 0) /* it has the property's values of other types */
+            kept[extra] = (wk_kept){true, (uint32_t)extra};
+    }
+    for (uint32_t i = 0; i < type->property_count; i++)
+        count += kept[first + i].kept && !st_type_key_has(type, i);
+    return count;
+}
+
+/* A misspelled name would lose the values. The first sync, of types without rows, may come before the property. */
+sluice_status load_sync_check_keep(const load_job *job, sluice_error *err)
+{
+    const co_load_options *options = job->spec->options;
+
+    for (uint32_t k = 0; k < options->keep_count; k++) {
+        bool known = false, stored = false;
+        for (uint32_t i = 0; i < job->spec->input_count; i++) {
+            known |= find_kept(job->files[i].columns.type, options->keep[k]) >= 0;
+            stored |= load_sync_of(job, job->files[i].columns.type)->diff.buckets > 0;
+        }
+        if (known || !stored)
+            continue;
+        (void)pf_fail_private(err, SLUICE_USAGE, "--keep names an unknown property",
+                              "--keep %s: no synced type has this property", options->keep[k]);
+        pf_hint(err, "give each one as PROPERTY or TYPE.PROPERTY; `sluice schema show GRAPH` lists them");
+        return SLUICE_USAGE;
+    }
+    return SLUICE_OK;
+}
+
+/* Per column: do all records of the type lack it, or with `any_chunk` all those of some chunk? */
+static sluice_status find_lacking(load_job *job, const st_type_def *type, bool any_chunk, bool **ret_lacking,
+                                  sluice_error *err)
+{
+    const uint32_t columns = endpoints_of(type) + type->property_count;
+    bool *lacking;
+
+    PF_TRY(PF_ARENA_NEW(&job->plan.arena, lacking, (size_t)columns + 1, err));
+    memset(lacking, !any_chunk, columns);
+    for (uint32_t item = 0; item < job->catalogue.count; item++) {
+        const wk_staged *staged = &job->catalogue.items[item];
+        uint8_t bits[WK_ABSENT_BYTES] = {0};
+        char name[WK_SPOOL_NAME];
+        if (staged->table != type->table || staged->add.fragment.rows == 0)
+            continue;
+        load_side_file(job, "absent", item, name);
+        if (job->files[staged->argument].columns.lists_absent)
+            PF_TRY(wk_absent_common(&job->runner.spool, name, columns, staged->add.fragment.rows, bits, err));
+        for (uint32_t i = 0; i < columns; i++)
+            lacking[i] = any_chunk ? lacking[i] || st_bit(bits, i) : lacking[i] && st_bit(bits, i);
+    }
+    *ret_lacking = lacking;
+    return SLUICE_OK;
+}
+
+sluice_status load_sync_open_kept(load_job *job, load_sync_type *sync, sluice_error *err)
+{
+    const st_type_def *type = sync->diff.type;
+    const uint32_t columns = endpoints_of(type) + type->property_count;
+    const int extra = st_hidden_column(type, ST_PROPERTY_EXTRA); /* may also have values that are not kept */
+    bool *ignored, *lacking = NULL;
+
+    PF_TRY(PF_ARENA_NEW(&job->plan.arena, sync->kept, (size_t)columns + 1, err));
+    PF_TRY(PF_ARENA_NEW(&job->plan.arena, ignored, (size_t)columns + 1, err));
+    sync->diff.ignored = ignored;
+    if (co_load_list_kept(job->spec->options, type, sync->kept) == 0)
+        return SLUICE_OK;
+    PF_TRY(find_lacking(job, type, false, &lacking, err));
+    for (uint32_t i = endpoints_of(type); i < columns; i++)
+        ignored[i] = sync->kept[i].kept && lacking[i] && lacking[sync->kept[i].partner] && (int)i != extra &&
+                     !st_type_key_has(type, i - endpoints_of(type));
+    return SLUICE_OK;
+}
+
+/* ---- emptied properties ---- */
+
+static sluice_status add_emptied(void *context, const st_type_def *type, const wk_gone *gone, sluice_error *err)
+{
+    const uint32_t columns = endpoints_of(type) + type->property_count;
+    bool *emptied = context;
+
+    (void)err;
+    for (uint32_t i = 0; gone->changed && i < columns; i++)
+        emptied[i] |= st_bit(gone->changed, columns + i);
+    return SLUICE_OK;
+}
+
+/* Has a vanished row a value of the column, other than its default? */
+static sluice_status find_value(const load_sync_type *sync, uint32_t column, bool *ret_found, sluice_error *err)
+{
+    const st_property *property = &sync->diff.type->properties[column - endpoints_of(sync->diff.type)];
+    const st_column_spec spec = {.name = property->name, .type = property->type, .nullable = true};
+    st_row_iterator rows = {.set = sync->vanished};
+    st_column_builder *builder = NULL;
+    st_column usual;
+    uint64_t row_bytes = 0;
+    sluice_status status;
+
+    PF_TRY(st_column_builder_new(&spec, &builder, err));
+    PF_GOTO(status, done, st_value_append(&property->default_value, builder, err));
+    st_builder_view(builder, &usual);
+    for (uint64_t place; !*ret_found && st_row_next(&rows, &place);) {
+        st_row_key value;
+        PF_GOTO(status, done,
+                st_row_key_read(sync->diff.reader, &column, 1, (uint32_t)(place >> 32), (uint32_t)place, &value, err));
+        *ret_found =
+            !st_column_is_null(value.columns[0], value.row) && !st_value_same(value.columns[0], value.row, &usual, 0);
+        st_reader_limit_unpacked(sync->diff.reader, (uint32_t)(place >> 32), &row_bytes);
+    }
+done:
+    st_column_builder_free(builder);
+    return status;
+}
+
+/* A row without a key loses a value by being deleted and inserted, which takes its kept values too. */
+static sluice_status find_emptied(load_job *job, const load_sync_type *sync, bool *emptied, sluice_error *err)
+{
+    const st_type_def *type = sync->diff.type;
+    bool *lacking = NULL, any = false;
+
+    if (wk_type_has_key(type))
+        return load_each_gone(job, type, add_emptied, emptied, err);
+    if (st_row_set_count(sync->vanished) == 0)
+        return SLUICE_OK;
+    PF_TRY(find_lacking(job, type, true, &lacking, err));
+    const uint32_t first = endpoints_of(type), end = first + type->property_count;
+    for (uint32_t i = first; i < end; i++) {
+        if (lacking[i] && !sync->diff.ignored[i])
+            PF_TRY(find_value(sync, i, &emptied[i], err));
+        any |= emptied[i];
+    }
+    for (uint32_t i = first; any && i < end; i++)
+        if (sync->diff.ignored[i])
+            PF_TRY(find_value(sync, i, &emptied[i], err));
+    return SLUICE_OK;
+}
+
+static sluice_status list_emptied(load_job *job, const st_type_def *type, pf_buffer *lines, sluice_error *err)
+{
+    bool *emptied;
+
+    PF_TRY(PF_ARENA_NEW(&job->plan.arena, emptied, (size_t)type->property_count + 2, err));
+    PF_TRY(find_emptied(job, load_sync_of(job, type), emptied, err));
+    for (uint32_t i = 0; i < type->property_count; i++)
+        if (emptied[endpoints_of(type) + i])
+            PF_TRY(pf_buffer_append_format(lines, err, "%s.%s\n", type->name, type->properties[i].name));
+    return SLUICE_OK;
+}
+
+/* Notes 0 and 1 of this name are the length and the text. A commit id finds them also if their leader has died. */
+static const char *note_name(const pf_id *commit, char name[WK_SPOOL_NAME])
+{
+    char id[PF_ID_TEXT];
+
+    pf_id_text(commit, id);
+    (void)snprintf(name, WK_SPOOL_NAME, "emptied-%s", id);
+    return name;
+}
+
+sluice_status load_sync_note_emptied(load_job *job, sluice_error *err)
+{
+    const st_schema *schema = job->payload.schema;
+    char name[WK_SPOOL_NAME];
+    pf_buffer lines = {0};
+    sluice_status status = SLUICE_OK;
+
+    job->outcome = job->plan.commit;
+    for (const st_type_def *type = schema->types; type < schema->types + schema->type_count; type++)
+        if (load_sync_of(job, type)->diff.type)
+            PF_GOTO(status, done, list_emptied(job, type, &lines, err));
+    if (lines.length == 0)
+        goto done;
+    PF_GOTO(status, done,
+            co_note_put(&job->runner.spool, note_name(&job->outcome, name), 1, lines.data, lines.length, NULL, err));
+    status = co_note_put(&job->runner.spool, name, 0, &lines.length, sizeof lines.length, NULL, err);
+done:
+    pf_buffer_free(&lines);
+    return status;
+}
+
+sluice_status load_sync_read_emptied(const wk_spool *spool, const pf_id *commit, char **ret_lines, sluice_error *err)
+{
+    char name[WK_SPOOL_NAME];
+    size_t length = 0;
+    bool found = false;
+
+    PF_TRY(co_note_get(spool, note_name(commit, name), 0, &length, sizeof length, &found, err));
+    if (!found)
+        return SLUICE_OK;
+    PF_TRY(PF_NEW(*ret_lines, length + 1, err));
+    return co_note_get(spool, name, 1, *ret_lines, length, &found, err);
+}

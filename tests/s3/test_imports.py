@@ -1,0 +1,30 @@
+"""Imports that add types, rewrite rows or create the graph, from several machines at once."""
+
+from s3.graphs import GraphTest
+from support.program import main
+
+
+class Imports(GraphTest):
+    def test_the_loser_rewrites_the_rows_of_the_winner(self) -> None:
+        words = ("import", self.graph, "R=" + self.write("a.csv", "id,n\n1,0.5\n"), "--evolve", "--op-id", "x")
+        resume = self.stopped_at("prepare.after_plan", *words)
+        self.beside("import", self.graph, "R=" + self.write("b.csv", "id,n\n2,2\n"))
+        first = resume().document
+        self.assertEqual(first["rows"], {"R": 1})
+        self.assertEqual([step["step"] for step in first["schema_changes"]], ["change-type"])
+        self.assertEqual(self.beside(*words, "--json").document["commit"], first["commit"])
+        self.beside("import", self.graph, "S=a.csv", "--branch", "b", "--create-branch")
+        self.beside("gc", self.graph, "--keep", "1")
+        rows = self.beside("scan", self.graph, "R", "--json").lines
+        self.assertEqual(sorted(row["n"] for row in rows), [0.5, 2])
+        self.beside("verify", self.graph)
+
+    def test_one_creates_the_graph_and_all_commit(self) -> None:
+        started = [self.start("import", self.url("new"), self.people(i, 1), env=self.elsewhere()) for i in range(3)]
+        for result in list(map(self.finish, started)):
+            self.assertEqual(result.code, 0, result.err)
+        self.assertEqual(self.ids(graph=self.url("new")), [0, 1, 2])
+
+
+if __name__ == "__main__":
+    main()
