@@ -331,6 +331,9 @@ sluice_status load_request_digest(load_job *job, pf_sha256 *ret_digest, sluice_e
             const wk_name *name = &file->input.remap.headings[h];
             PF_GOTO(status, done, pf_buffer_append_format(&text, err, "%.*s\n", (int)name->length, name->text));
         }
+        for (const wk_partition *each = file->input.remap.partitions; each; each = each->next)
+            PF_GOTO(status, done,
+                    pf_buffer_append_format(&text, err, "%s=%s/\n", each->name, each->value ? each->value : ""));
         for (uint32_t c = 0; c < file->chunks; c++) {
             wk_boundaries boundaries = {0};
             PF_GOTO(status, done, read_boundaries(job, file->first_task + c, &boundaries, err));

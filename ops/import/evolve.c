@@ -105,7 +105,7 @@ static sluice_status add_target(imp_inference *in, imp_group *group, st_schema *
             PF_TRY(add_property(schema, type, property->name, property->type, err));
     }
     for (uint32_t i = 0; i < known && group->rows > 0; i++)
-        if (!given[i])
+        if (!given[i] && !wk_partition_find(table->given.remap.partitions, type->properties[i].name))
             PF_TRY(wk_loosen(type, i, type->properties[i].type,
                              needs_null(in->job, table, &type->properties[i], &(wk_cell){.kind = WK_CELL_ABSENT}),
                              err));

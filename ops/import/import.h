@@ -150,7 +150,7 @@ struct imp_job {
     pf_arena arena; /* `failed` also tells that imp_format has returned "" */
 };
 
-/* ---- job.c ---- */
+/* ---- job.c, inputs.c ---- */
 
 /* Opens the inputs of job->call, or of its plan. imp_close follows, also on failure. */
 sluice_status imp_open(imp_job *job, bool expand, sluice_error *err);

@@ -57,7 +57,7 @@ def _dialect(columns: str | Sequence[str] | None = None, **fields: Any) -> Docum
 
 def infer_schema(data: Sources, **dialect: Any) -> Document:
     """The schema with which `data` would load. Takes the sources of Graph.load and its arguments for reading files."""
-    operation = Operation("infer", _dialect(**dialect), resolve(data, dialect))
+    operation = Operation("infer", _dialect(**dialect), resolve(data))
     with rows_in_files(operation):
         call_library(operation)
     return operation.document
@@ -108,7 +108,7 @@ def import_graph(path: Path | Graph, *data: Path | Sources, progress: Progress |
     """
     inputs = [each for source in data for each in
               ([Input("", os.fspath(source))] if isinstance(source, (str, os.PathLike)) else
-               resolve(source, flags, imports=True))]
+               resolve(source))]
     request = {name.rstrip("_"): os.fspath(value) if isinstance(value, os.PathLike) else value
                for name, value in _dialect(workers=workers or None, **flags).items()}
     request.update({name: _choices(request[name]) for name in ("key", "edge_key", "endpoints", "link", "positions")
@@ -208,7 +208,7 @@ class Graph:
     def _run(self, name: str, /, *, data: Sources = (), actor: str | None = None, progress: Progress | None = None,
              rejects: list[Reject] | None = None, sink: IO[bytes] | None = None, **request: Any) -> Operation:
         fields = {field.rstrip("_"): value for field, value in request.items() if value is not None}
-        return self._local.run(Operation(name, fields, resolve(data, fields), actor, progress, rejects, sink=sink,
+        return self._local.run(Operation(name, fields, resolve(data), actor, progress, rejects, sink=sink,
                                          read_schema=lambda: schema_at(self, fields)))
 
     def _import(self, operation: Operation, workers: int | None) -> None:

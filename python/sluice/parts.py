@@ -87,6 +87,7 @@ class DistributedLoad:
         return operation.receipt
 
     def close(self) -> None:
+        """Ends the load, and discards its parts unless it has committed them."""
         self._handle.close()
 
     def __enter__(self) -> DistributedLoad:
@@ -123,7 +124,7 @@ def stage(
     """
     check_flags(flags)
     request = {**_dialect(**flags), **mode_fields(mode, on_error, max_errors)}
-    operation = Operation("load_stage", request, resolve(data, flags), read_schema=lambda: schema_at(path, {}))
+    operation = Operation("load_stage", request, resolve(data), read_schema=lambda: schema_at(path, {}))
     graph = Handle("graph").open(lib.sluice_open, c_text(path), lib.SLUICE_WRITE)
     try:
         with rows_in_files(operation):
