@@ -100,16 +100,30 @@ sluice_status qy_aggregate_result(qy_context *cx, const qy_function *function, q
     return SLUICE_OK;
 }
 
+/* clang-format off */
 const qy_function qy_aggregate_functions[] = {
-    {"count", 1, 1, {QY_ANY}, T(INTEGER), NULL, 0, COUNT},
-    {"sum", 1, 1, {QY_NUMBERS | T(DURATION)}, QY_NUMBERS | T(DURATION), NULL, 0, SUM},
-    {"avg", 1, 1, {QY_NUMBERS | T(DURATION)}, T(FLOAT) | T(DURATION), NULL, 0, AVERAGE},
-    {"min", 1, 1, {QY_ANY}, QY_ANY, NULL, 0, MINIMUM},
-    {"max", 1, 1, {QY_ANY}, QY_ANY, NULL, 0, MAXIMUM},
-    {"stDev", 1, 1, {QY_NUMBERS}, T(FLOAT), NULL, 0, SAMPLE},
-    {"stDevP", 1, 1, {QY_NUMBERS}, T(FLOAT), NULL, 0, POPULATION},
-    {"collect", 1, 1, {QY_ANY}, T(LIST), NULL, 0, COLLECT},
-    {"percentileCont", 2, 2, {QY_NUMBERS, QY_NUMBERS}, T(FLOAT), NULL, 0, CONTINUOUS},
-    {"percentileDisc", 2, 2, {QY_NUMBERS, QY_NUMBERS}, QY_NUMBERS, NULL, 0, DISCRETE},
+    {"count", 1, 1, {QY_ANY}, T(INTEGER), NULL, 0, COUNT, {"value"},
+     "Counts the values; `count(*)` counts rows.", "count(x)"},
+    {"sum", 1, 1, {QY_NUMBERS | T(DURATION)}, QY_NUMBERS | T(DURATION), NULL, 0, SUM, {"value"},
+     "Adds the values, and returns 0 if there are none.", "sum(x)"},
+    {"avg", 1, 1, {QY_NUMBERS | T(DURATION)}, T(FLOAT) | T(DURATION), NULL, 0, AVERAGE, {"value"},
+     "Returns the arithmetic mean.", "avg(x)"},
+    {"min", 1, 1, {QY_ANY}, QY_ANY, NULL, 0, MINIMUM, {"value"},
+     "Returns the value that `ORDER BY` puts first.", "min(x)"},
+    {"max", 1, 1, {QY_ANY}, QY_ANY, NULL, 0, MAXIMUM, {"value"},
+     "Returns the value that `ORDER BY` puts last.", "max(x)"},
+    {"stDev", 1, 1, {QY_NUMBERS}, T(FLOAT), NULL, 0, SAMPLE, {"value"},
+     "Returns the standard deviation of a sample, or 0.0 for one value.", "stDev(x)"},
+    {"stDevP", 1, 1, {QY_NUMBERS}, T(FLOAT), NULL, 0, POPULATION, {"value"},
+     "Returns the standard deviation of a whole population.", "stDevP(x)"},
+    {"collect", 1, 1, {QY_ANY}, T(LIST), NULL, 0, COLLECT, {"value"},
+     "Returns the values as a list, which is empty if there are none.", "collect(x)"},
+    {"percentileCont", 2, 2, {QY_NUMBERS, QY_NUMBERS}, T(FLOAT), NULL, 0, CONTINUOUS, {"value", "fraction"},
+     "Returns the percentile at a fraction from 0 to 1, interpolated between the two nearest values.",
+     "percentileCont(x, 0.5)"},
+    {"percentileDisc", 2, 2, {QY_NUMBERS, QY_NUMBERS}, QY_NUMBERS, NULL, 0, DISCRETE, {"value", "fraction"},
+     "Returns the smallest value that has at least this fraction of the values at or below it.",
+     "percentileDisc(x, 0.5)"},
     {0},
 };
+/* clang-format on */

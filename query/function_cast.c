@@ -77,12 +77,20 @@ static sluice_status cast_items(const qy_call *call, qy_value *ret)
 }
 
 /* clang-format off */
-#define CASTS(name, kind)                                                                                              \
-    {name, 1, 1, {TO_##kind}, T(kind), cast_value, 0, QY_##kind},                                                      \
-    {name "OrNull", 1, 1, {QY_ANY}, T(kind), cast_value, 0, QY_##kind},                                                \
-    {name "List", 1, 1, {T(LIST)}, T(LIST), cast_items, 0, QY_##kind}
+#define CASTS(name, kind, description, value)                                                                          \
+    {name, 1, 1, {TO_##kind}, T(kind), cast_value, 0, QY_##kind, {"value"}, description, name "(" value ")"},          \
+    {name "OrNull", 1, 1, {QY_ANY}, T(kind), cast_value, 0, QY_##kind, {"value"},                                      \
+     "Converts like `" name "`, but returns null where that fails.", name "OrNull([])"},                               \
+    {name "List", 1, 1, {T(LIST)}, T(LIST), cast_items, 0, QY_##kind, {"list"},                                        \
+     "Applies `" name "OrNull` to each item.", name "List([" value ", 0, 'x'])"}
 /* clang-format on */
 
 const qy_function qy_cast_functions[] = {
-    CASTS("toBoolean", BOOLEAN), CASTS("toInteger", INTEGER), CASTS("toFloat", FLOAT), CASTS("toString", STRING), {0},
+    CASTS("toBoolean", BOOLEAN,
+          "Converts 'true' or 'false' in any case, or an integer (0 is false); other text gives null.", "'TRUE'"),
+    CASTS("toInteger", INTEGER, "Converts to an integer, rounding towards zero; text that is not a number gives null.",
+          "'-2.9'"),
+    CASTS("toFloat", FLOAT, "Converts to a float; text that is not a number gives null.", "'2.5'"),
+    CASTS("toString", STRING, "Converts to text, in ISO 8601 for a temporal value.", "2.5"),
+    {0},
 };

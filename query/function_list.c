@@ -81,17 +81,30 @@ static sluice_status range(const qy_call *call, qy_value *ret)
     return qy_list(cx, items, (size_t)count, ret);
 }
 
+/* clang-format off */
 const qy_function qy_list_functions[] = {
-    {"coalesce", 1, QY_ARGUMENTS_MAX, {QY_ANY, QY_ANY, QY_ANY}, QY_ANY, coalesce, QY_TAKES_NULL, 0},
-    {"nullIf", 2, 2, {QY_ANY, QY_ANY}, QY_ANY, null_if, QY_TAKES_NULL, 0},
-    {"head", 1, 1, {T(LIST)}, QY_ANY, head_or_last, 0, 0},
-    {"last", 1, 1, {T(LIST)}, QY_ANY, head_or_last, 0, 1},
-    {"tail", 1, 1, {T(LIST)}, T(LIST), tail, 0, 0},
-    {"size", 1, 1, {T(LIST) | T(STRING) | T(BYTES)}, T(INTEGER), size, 0, 0},
-    {"char_length", 1, 1, {T(STRING)}, T(INTEGER), size, 0, 0},
-    {"character_length", 1, 1, {T(STRING)}, T(INTEGER), size, 0, 0},
-    {"isEmpty", 1, 1, {T(LIST) | T(STRING) | T(MAP)}, T(BOOLEAN), is_empty, 0, 0},
-    {"reverse", 1, 1, {T(LIST) | T(STRING)}, T(LIST) | T(STRING), reverse, 0, 0},
-    {"range", 2, 3, {QY_ANY, QY_ANY, QY_ANY}, T(LIST), range, 0, 0},
+    {"coalesce", 1, QY_ARGUMENTS_MAX, {QY_ANY, QY_ANY, QY_ANY}, QY_ANY, coalesce, QY_TAKES_NULL, 0, {"value"},
+     "Returns the first argument that is not null.", "coalesce(null, 2, 3)"},
+    {"nullIf", 2, 2, {QY_ANY, QY_ANY}, QY_ANY, null_if, QY_TAKES_NULL, 0, {"value", "other"},
+     "Returns null if the arguments are equal, and otherwise the first.", "nullIf('n/a', 'n/a')"},
+    {"head", 1, 1, {T(LIST)}, QY_ANY, head_or_last, 0, 0, {"list"},
+     "Returns the first item, or null for an empty list.", "head([1, 2, 3])"},
+    {"last", 1, 1, {T(LIST)}, QY_ANY, head_or_last, 0, 1, {"list"},
+     "Returns the last item, or null for an empty list.", "last([1, 2, 3])"},
+    {"tail", 1, 1, {T(LIST)}, T(LIST), tail, 0, 0, {"list"},
+     "Returns all items but the first.", "tail([1, 2, 3])"},
+    {"size", 1, 1, {T(LIST) | T(STRING) | T(BYTES)}, T(INTEGER), size, 0, 0, {"value"},
+     "Counts the items of a list, the code points of a string or the bytes of a byte array.", "size([1, 2, 3])"},
+    {"char_length", 1, 1, {T(STRING)}, T(INTEGER), size, 0, 0, {"text"},
+     "Counts the code points of a string.", "char_length('graph')"},
+    {"character_length", 1, 1, {T(STRING)}, T(INTEGER), size, 0, 0, {"text"},
+     "Is another name for `char_length`.", "character_length('graph')"},
+    {"isEmpty", 1, 1, {T(LIST) | T(STRING) | T(MAP)}, T(BOOLEAN), is_empty, 0, 0, {"value"},
+     "Tests whether a list, string or map is empty.", "isEmpty([])"},
+    {"reverse", 1, 1, {T(LIST) | T(STRING)}, T(LIST) | T(STRING), reverse, 0, 0, {"value"},
+     "Reverses the items of a list or the code points of a string.", "reverse([1, 2, 3])"},
+    {"range", 2, 3, {QY_ANY, QY_ANY, QY_ANY}, T(LIST), range, 0, 0, {"start", "end", "step"},
+     "Lists the integers from `start` to `end` inclusive, in steps of 1 by default.", "range(0, 10, 5)"},
     {0},
 };
+/* clang-format on */

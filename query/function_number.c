@@ -27,13 +27,28 @@ static double haversin(double x)
     return (1 - cos(x)) / 2;
 }
 
+/* The name in C and in the language, the description, and the argument of the example. */
 #define UNARY(X)                                                                                                       \
-    X(ceil)                                                                                                            \
-    X(floor)                                                                                                           \
-    X(sqrt) X(exp) X(log) X(log10) X(sin) X(cos) X(tan) X(cot) X(asin) X(acos) X(atan) X(degrees) X(radians) X(haversin)
-#define UNARY_VARIANT(name) UNARY_##name,
-#define UNARY_POINTER(name) name,
-#define UNARY_ROW(name)     {#name, 1, 1, {QY_NUMBERS}, T(FLOAT), unary, 0, UNARY_##name},
+    X(ceil, "Rounds towards positive infinity.", "-1.5")                                                               \
+    X(floor, "Rounds towards negative infinity.", "-1.5")                                                              \
+    X(sqrt, "Returns the square root, or NaN for a negative number.", "9")                                             \
+    X(exp, "Returns e to the power of `x`.", "2")                                                                      \
+    X(log, "Returns the natural logarithm.", "10")                                                                     \
+    X(log10, "Returns the logarithm to base 10.", "1000")                                                              \
+    X(sin, "Returns the sine of an angle in radians.", "pi() / 6")                                                     \
+    X(cos, "Returns the cosine of an angle in radians.", "pi() / 3")                                                   \
+    X(tan, "Returns the tangent of an angle in radians.", "pi() / 3")                                                  \
+    X(cot, "Returns the cotangent of an angle in radians.", "pi() / 3")                                                \
+    X(asin, "Returns the arcsine in radians.", "1")                                                                    \
+    X(acos, "Returns the arccosine in radians.", "-1")                                                                 \
+    X(atan, "Returns the arctangent in radians.", "1")                                                                 \
+    X(degrees, "Converts radians to degrees.", "pi()")                                                                 \
+    X(radians, "Converts degrees to radians.", "180")                                                                  \
+    X(haversin, "Returns (1 - cos(x)) / 2 for an angle in radians.", "pi() / 3")
+#define UNARY_VARIANT(name, ...) UNARY_##name,
+#define UNARY_POINTER(name, ...) name,
+#define UNARY_ROW(name, description, x)                                                                                \
+    {#name, 1, 1, {QY_NUMBERS}, T(FLOAT), unary, 0, UNARY_##name, {"x"}, description, #name "(" x ")"},
 enum { UNARY(UNARY_VARIANT) };
 
 static sluice_status unary(const qy_call *call, qy_value *ret)
@@ -138,16 +153,32 @@ static sluice_status similarity(const qy_call *call, qy_value *ret)
     return SLUICE_OK;
 }
 
+/* clang-format off */
 const qy_function qy_number_functions[] = {
-    {"abs", 1, 1, {QY_NUMBERS}, QY_NUMBERS, absolute, 0, 0},
-    {"sign", 1, 1, {QY_NUMBERS}, T(INTEGER), sign, 0, 0},
-    {"isNaN", 1, 1, {QY_NUMBERS}, T(BOOLEAN), is_nan, 0, 0},
-    {"round", 1, 3, {QY_NUMBERS, T(INTEGER), T(STRING)}, T(FLOAT), round_number, 0, 0},
-    {"rand", 0, 0, {0}, T(FLOAT), random_float, QY_RANDOM, 0},
-    {"e", 0, 0, {0}, T(FLOAT), constant, 0, 0},
-    {"pi", 0, 0, {0}, T(FLOAT), constant, 0, 1},
-    {"atan2", 2, 2, {QY_NUMBERS, QY_NUMBERS}, T(FLOAT), arctangent, 0, 0},
-    {"vector.similarity.euclidean", 2, 2, {T(LIST), T(LIST)}, T(FLOAT), similarity, 0, 0},
-    {"vector.similarity.cosine", 2, 2, {T(LIST), T(LIST)}, T(FLOAT), similarity, 0, 1},
+    {"abs", 1, 1, {QY_NUMBERS}, QY_NUMBERS, absolute, 0, 0, {"x"},
+     "Returns the absolute value.", "abs(-3)"},
+    {"sign", 1, 1, {QY_NUMBERS}, T(INTEGER), sign, 0, 0, {"x"},
+     "Returns -1 for a negative number, 1 for a positive one, and otherwise 0.", "sign(-2.5)"},
+    {"isNaN", 1, 1, {QY_NUMBERS}, T(BOOLEAN), is_nan, 0, 0, {"x"},
+     "Tests whether a number is NaN.", "isNaN(0.0 / 0.0)"},
+    {"round", 1, 3, {QY_NUMBERS, T(INTEGER), T(STRING)}, T(FLOAT), round_number, 0, 0, {"x", "places", "mode"},
+     "Rounds to `places` decimals (default: 0) in the mode UP, DOWN, CEILING, FLOOR, HALF_UP, HALF_DOWN or HALF_EVEN;"
+     " without a mode, a tie goes to the larger number at 0 places, and otherwise away from zero.",
+     "[round(-2.5), round(-1.25, 1), round(1.25, 1, 'HALF_EVEN')]"},
+    {"rand", 0, 0, {0}, T(FLOAT), random_float, QY_RANDOM, 0, {0},
+     "Returns a pseudorandom number that is at least 0 and less than 1.", "0 <= rand() < 1"},
+    {"e", 0, 0, {0}, T(FLOAT), constant, 0, 0, {0},
+     "Returns the base of the natural logarithm.", "e()"},
+    {"pi", 0, 0, {0}, T(FLOAT), constant, 0, 1, {0},
+     "Returns the ratio of a circle's circumference to its diameter.", "pi()"},
+    {"atan2", 2, 2, {QY_NUMBERS, QY_NUMBERS}, T(FLOAT), arctangent, 0, 0, {"y", "x"},
+     "Returns the angle of the point (x, y) in radians, from -pi to pi.", "atan2(1, 0)"},
+    {"vector.similarity.euclidean", 2, 2, {T(LIST), T(LIST)}, T(FLOAT), similarity, 0, 0, {"a", "b"},
+     "Returns 1 / (1 + d^2), where d is the distance between two vectors.",
+     "vector.similarity.euclidean([0, 0], [0, 2])"},
+    {"vector.similarity.cosine", 2, 2, {T(LIST), T(LIST)}, T(FLOAT), similarity, 0, 1, {"a", "b"},
+     "Returns (1 + c) / 2, where c is the cosine of the angle between two vectors.",
+     "vector.similarity.cosine([1, 0], [0, 1])"},
     UNARY(UNARY_ROW){0},
 };
+/* clang-format on */

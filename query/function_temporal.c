@@ -312,27 +312,51 @@ static sluice_status between(const qy_call *call, qy_value *ret)
 }
 
 /* clang-format off */
-#define INSTANT(name, kind, sources)                                                                                   \
-    {name, 0, 1, {T(STRING) | T(MAP) | (sources)}, T(kind), make_instant, 0, QY_##kind},                               \
-    {name ".transaction", 0, 1, {T(STRING)}, T(kind), read_clock, 0, QY_##kind},                                       \
-    {name ".statement", 0, 1, {T(STRING)}, T(kind), read_clock, 0, QY_##kind},                                         \
-    {name ".realtime", 0, 1, {T(STRING)}, T(kind), read_clock, 0, QY_##kind},                                          \
-    {name ".truncate", 1, 3, {T(STRING), (sources), T(MAP)}, T(kind), truncate_instant, 0, QY_##kind}
-/* clang-format on */
+#define CLOCK(name, clock, kind, description)                                                                          \
+    {name clock, 0, 1, {T(STRING)}, T(kind), read_clock, 0, QY_##kind, {"timezone"},                                   \
+     description, name clock "() = " name "()"}
+#define INSTANT(name, kind, sources, noun, value, unit)                                                                \
+    {name, 0, 1, {T(STRING) | T(MAP) | (sources)}, T(kind), make_instant, 0, QY_##kind, {"value"},                     \
+     "Makes " noun " from ISO 8601 text, a map of components or a temporal value (default: now, in UTC).",             \
+     name "(" value ")"},                                                                                              \
+    CLOCK(name, ".transaction", kind, "Is another name for `" name ".statement`."),                                    \
+    CLOCK(name, ".statement", kind, "Returns the statement's start as " noun ", in UTC by default."),                  \
+    CLOCK(name, ".realtime", kind, "Is another name for `" name ".statement`."),                                       \
+    {name ".truncate", 1, 3, {T(STRING), (sources), T(MAP)}, T(kind), truncate_instant, 0, QY_##kind,                  \
+     {"unit", "value", "components"}, "Rounds a value (default: now) down to a unit, then sets the given components.", \
+     name ".truncate('" unit "', datetime('2026-05-17T09:45Z'))"}
 
 const qy_function qy_temporal_functions[] = {
-    INSTANT("date", DATE, QY_WITH_DATE),
-    INSTANT("datetime", DATETIME, QY_WITH_DATE),
-    INSTANT("localdatetime", LOCAL_DATETIME, QY_WITH_DATE),
-    INSTANT("time", TIME, QY_WITH_TIME),
-    INSTANT("localtime", LOCAL_TIME, QY_WITH_TIME),
-    {"datetime.fromEpoch", 2, 2, {T(INTEGER), T(INTEGER)}, T(DATETIME), from_epoch_count, 0, QY_DATETIME},
-    {"datetime.fromEpochMillis", 1, 1, {T(INTEGER)}, T(DATETIME), from_epoch_count, 0, QY_DATETIME},
-    {"timestamp", 0, 0, {0}, T(INTEGER), timestamp, 0, 0},
-    {"duration", 1, 1, {T(STRING) | T(MAP) | T(DURATION)}, T(DURATION), make_duration, 0, 0},
-    {"duration.between", 2, 2, {QY_INSTANTS, QY_INSTANTS}, T(DURATION), between, 0, MONTHS | DAYS | SECONDS},
-    {"duration.inMonths", 2, 2, {QY_INSTANTS, QY_INSTANTS}, T(DURATION), between, 0, MONTHS},
-    {"duration.inDays", 2, 2, {QY_INSTANTS, QY_INSTANTS}, T(DURATION), between, 0, DAYS},
-    {"duration.inSeconds", 2, 2, {QY_INSTANTS, QY_INSTANTS}, T(DURATION), between, 0, SECONDS},
+    INSTANT("date", DATE, QY_WITH_DATE, "a date", "{year: 2026, month: 5, day: 17}", "month"),
+    INSTANT("datetime", DATETIME, QY_WITH_DATE, "a date and time with a zone", "'2026-05-17T09:45+02:00'", "day"),
+    INSTANT("localdatetime", LOCAL_DATETIME, QY_WITH_DATE, "a local date and time", "'2026-05-17T09:45'", "week"),
+    INSTANT("time", TIME, QY_WITH_TIME, "a time with an offset", "{hour: 9, minute: 45, timezone: '+02:00'}", "hour"),
+    INSTANT("localtime", LOCAL_TIME, QY_WITH_TIME, "a local time", "'09:45:30'", "hour"),
+    {"datetime.fromEpoch", 2, 2, {T(INTEGER), T(INTEGER)}, T(DATETIME), from_epoch_count, 0, QY_DATETIME,
+     {"seconds", "nanoseconds"},
+     "Returns the instant that long after the start of 1970, in UTC.", "datetime.fromEpoch(86400, 5)"},
+    {"datetime.fromEpochMillis", 1, 1, {T(INTEGER)}, T(DATETIME), from_epoch_count, 0, QY_DATETIME, {"milliseconds"},
+     "Returns the instant that long after the start of 1970, in UTC.", "datetime.fromEpochMillis(1500)"},
+    {"timestamp", 0, 0, {0}, T(INTEGER), timestamp, 0, 0, {0},
+     "Returns the statement's start time, in milliseconds since the start of 1970 in UTC.",
+     "timestamp() = datetime().epochMillis"},
+    {"duration", 1, 1, {T(STRING) | T(MAP) | T(DURATION)}, T(DURATION), make_duration, 0, 0, {"value"},
+     "Makes a duration from ISO 8601 text, or from a map of years, quarters, months, weeks, days, hours, minutes, "
+     "seconds, milliseconds, microseconds and nanoseconds.",
+     "duration({days: 2, minutes: 90})"},
+    {"duration.between", 2, 2, {QY_INSTANTS, QY_INSTANTS}, T(DURATION), between, 0, MONTHS | DAYS | SECONDS,
+     {"from", "to"},
+     "Returns the time between two values in months, days and seconds.",
+     "duration.between(date('2026-01-01'), date('2026-02-03'))"},
+    {"duration.inMonths", 2, 2, {QY_INSTANTS, QY_INSTANTS}, T(DURATION), between, 0, MONTHS, {"from", "to"},
+     "Returns the time between two values in complete months.",
+     "duration.inMonths(date('2026-01-01'), date('2026-02-03'))"},
+    {"duration.inDays", 2, 2, {QY_INSTANTS, QY_INSTANTS}, T(DURATION), between, 0, DAYS, {"from", "to"},
+     "Returns the time between two values in complete days.",
+     "duration.inDays(date('2026-01-01'), date('2026-02-03'))"},
+    {"duration.inSeconds", 2, 2, {QY_INSTANTS, QY_INSTANTS}, T(DURATION), between, 0, SECONDS, {"from", "to"},
+     "Returns the time between two values in seconds, with their fraction.",
+     "duration.inSeconds(date('2026-01-01'), date('2026-02-03'))"},
     {0},
 };
+/* clang-format on */

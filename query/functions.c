@@ -6,14 +6,18 @@
 #include "store/fragment/mix.h"
 #include <stdio.h>
 
-static const qy_function *const tables[] = {
-    qy_aggregate_functions, qy_graph_functions,  qy_list_functions,     qy_cast_functions,
-    qy_string_functions,    qy_number_functions, qy_temporal_functions, NULL};
+static const struct table {
+    const char *category;
+    const qy_function *rows;
+} tables[] = {{"Aggregating", qy_aggregate_functions}, {"Graph", qy_graph_functions},
+              {"List and null", qy_list_functions},    {"Conversion", qy_cast_functions},
+              {"String", qy_string_functions},         {"Numeric", qy_number_functions},
+              {"Temporal", qy_temporal_functions},     {0}};
 
 const qy_function *qy_function_find(const char *name, size_t length)
 {
-    for (const qy_function *const *table = tables; *table; table++)
-        for (const qy_function *function = *table; function->name; function++)
+    for (const struct table *table = tables; table->rows; table++)
+        for (const qy_function *function = table->rows; function->name; function++)
             if (st_ascii_is(name, length, function->name))
                 return function;
     return NULL;
@@ -21,10 +25,19 @@ const qy_function *qy_function_find(const char *name, size_t length)
 
 const qy_function *qy_function_at(size_t index)
 {
-    for (const qy_function *const *table = tables; *table; table++)
-        for (const qy_function *function = *table; function->name; function++)
+    for (const struct table *table = tables; table->rows; table++)
+        for (const qy_function *function = table->rows; function->name; function++)
             if (index-- == 0)
                 return function;
+    return NULL;
+}
+
+const char *qy_function_category(const qy_function *function)
+{
+    for (const struct table *table = tables; table->rows; table++)
+        for (const qy_function *row = table->rows; row->name; row++)
+            if (row == function)
+                return table->category;
     return NULL;
 }
 

@@ -25,12 +25,18 @@ typedef struct qy_function {
     sluice_status (*call)(const qy_call *call, qy_value *ret); /* NULL for an aggregate */
     uint8_t flags;
     uint8_t variant; /* distinguishes the functions that share an implementation */
+    /* For dbms.functions(), from which scripts/reference writes the manual: */
+    const char *argument_names[3];
+    const char *description; /* one sentence */
+    const char *example;     /* an expression that always has the same value, over that script's variables */
 } qy_function;
 
 /* By name in any case, with its namespace ("date.truncate"). NULL if there is none. */
 const qy_function *qy_function_find(const char *name, size_t length);
 /* Every function in turn, for suggestions and completion; NULL after the last. */
 const qy_function *qy_function_at(size_t index);
+/* The static name of the function's table, such as "String". */
+const char *qy_function_category(const qy_function *function);
 
 static inline bool qy_is_aggregate(const qy_function *function)
 {

@@ -368,8 +368,8 @@ static const qy_procedure_field type_inputs[] = {{"type", "STRING"}, {"options",
 static const qy_procedure_field text_inputs[] = {{"indexName", "STRING"}, {"queryString", "STRING"}};
 static const qy_procedure_field vector_inputs[] = {
     {"indexName", "STRING"}, {"numberOfNearestNeighbours", "INTEGER"}, {"query", "LIST"}};
-static const qy_procedure_field node_outputs[] = {{"node", "ANY"}, {"score", "FLOAT"}};
-static const qy_procedure_field outputs[] = {{"node", "ANY"}, {"relationship", "ANY"}, {"score", "FLOAT"}};
+static const qy_procedure_field node_outputs[] = {{"node", "NODE"}, {"score", "FLOAT"}};
+static const qy_procedure_field outputs[] = {{"node", "NODE"}, {"relationship", "RELATIONSHIP"}, {"score", "FLOAT"}};
 
 static sluice_status search(const qy_procedure *self, call_state *call, const qy_value *arguments)
 {
@@ -402,11 +402,23 @@ static sluice_status call_search(const qy_procedure *self, qy_graph *graph, cons
 }
 
 static const qy_procedure procedures[] = {
-    {"sluice.search", type_inputs, outputs, 2, 3, .call = call_search},
-    {"db.index.fulltext.queryNodes", text_inputs, node_outputs, 2, 2, .call = call_search},
-    {"db.index.fulltext.queryRelationships", text_inputs, outputs + 1, 2, 2, .call = call_search},
-    {"db.index.vector.queryNodes", vector_inputs, node_outputs, 3, 2, .call = call_search},
-    {"db.index.vector.queryRelationships", vector_inputs, outputs + 1, 3, 2, .call = call_search},
+    {"sluice.search", type_inputs, outputs, 2, 3, .call = call_search,
+     .description = "Ranks the nodes or relationships of a type by text, a vector or both, with the options of `sluice "
+                    "search` except `columns`.",
+     .example = "CALL sluice.search('Film', {text: 'houses', limit: 3}) YIELD node, score RETURN node.title, score"},
+    {"db.index.fulltext.queryNodes", text_inputs, node_outputs, 2, 2, .call = call_search,
+     .description = "Returns all nodes that match the words in a text index, with the best BM25 score first.",
+     .example = "CALL db.index.fulltext.queryNodes('plots', 'houses') YIELD node, score RETURN node.title, score"},
+    {"db.index.fulltext.queryRelationships", text_inputs, outputs + 1, 2, 2, .call = call_search,
+     .description = "Returns all relationships that match the words in a text index, with the best BM25 score first.",
+     .example =
+         "CALL db.index.fulltext.queryRelationships('reviews', 'funny') YIELD relationship AS r RETURN r.review"},
+    {"db.index.vector.queryNodes", vector_inputs, node_outputs, 3, 2, .call = call_search,
+     .description = "Returns the nodes nearest to a vector in a vector index, with the nearest first.",
+     .example = "CALL db.index.vector.queryNodes('themes', 2, [1, 0]) YIELD node, score RETURN node.title, score"},
+    {"db.index.vector.queryRelationships", vector_inputs, outputs + 1, 3, 2, .call = call_search,
+     .description = "Returns the relationships nearest to a vector in a vector index, with the nearest first.",
+     .example = "CALL db.index.vector.queryRelationships('moods', 1, [0, 1]) YIELD relationship AS r RETURN r.review"},
 };
 
 const qy_procedure *qy_search_procedure_at(size_t index)

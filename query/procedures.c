@@ -1,5 +1,6 @@
 #include "query/procedures.h"
 #include "query/graph_index.h"
+#include "query/procedure_listing.h"
 #include "query/procedure_search.h"
 
 /* One row for each name. */
@@ -69,15 +70,31 @@ static sluice_status call_about(const qy_procedure *self, qy_graph *graph, const
 }
 
 static const qy_procedure procedures[] = {
-    {"db.ping", .outputs = &ping_field, .output_count = 1, .call = call_about},
-    {"dbms.components", .outputs = component_fields, .output_count = 3, .call = call_about},
-    {"db.labels", .outputs = &name_fields[QY_NAME_LABEL], .output_count = 1, .call = call_names},
-    {"db.relationshipTypes", .outputs = &name_fields[QY_NAME_TYPE], .output_count = 1, .call = call_names},
-    {"db.propertyKeys", .outputs = &name_fields[QY_NAME_PROPERTY], .output_count = 1, .call = call_names},
+    {"db.ping", .outputs = &ping_field, .output_count = 1, .call = call_about,
+     .description = "Returns true, so that a client can test its connection.", .example = "CALL db.ping()"},
+    {"dbms.components", .outputs = component_fields, .output_count = 3, .call = call_about,
+     .description = "Returns the product's name, and the version of Neo4j's dialect that Bolt clients should use.",
+     .example = "CALL dbms.components()"},
+    {"db.labels", .outputs = &name_fields[QY_NAME_LABEL], .output_count = 1, .call = call_names,
+     .description = "Lists the labels that are in use, in sorted order.", .example = "CALL db.labels()"},
+    {"db.relationshipTypes", .outputs = &name_fields[QY_NAME_TYPE], .output_count = 1, .call = call_names,
+     .description = "Lists the relationship types that are in use, in sorted order.",
+     .example = "CALL db.relationshipTypes()"},
+    {"db.propertyKeys", .outputs = &name_fields[QY_NAME_PROPERTY], .output_count = 1, .call = call_names,
+     .description = "Lists the schema's property names, in sorted order.", .example = "CALL db.propertyKeys()"},
     {"db.constraints", .outputs = constraint_fields,
-     .output_count = sizeof constraint_fields / sizeof *constraint_fields, .call = call_constraints},
+     .output_count = sizeof constraint_fields / sizeof *constraint_fields, .call = call_constraints,
+     .description = "Lists the keys and unique constraints, as `SHOW CONSTRAINTS` does.",
+     .example = "CALL db.constraints()"},
     {"db.indexes", .outputs = index_fields, .output_count = sizeof index_fields / sizeof *index_fields,
-     .call = call_indexes},
+     .call = call_indexes, .description = "Lists the declared indexes, as `SHOW INDEXES` does.",
+     .example = "CALL db.indexes() YIELD name, type, labelsOrTypes, properties"},
+    {"dbms.functions", .outputs = qy_listing_fields, .output_count = QY_FUNCTION_FIELDS, .call = qy_describe_functions,
+     .description = "Lists the functions.",
+     .example = "CALL dbms.functions() YIELD name, signature WHERE name = 'left' RETURN signature"},
+    {"dbms.procedures", .outputs = qy_listing_fields, .output_count = QY_PROCEDURE_FIELDS,
+     .call = qy_describe_procedures, .description = "Lists the procedures.",
+     .example = "CALL dbms.procedures() YIELD name, signature WHERE name = 'db.ping' RETURN signature"},
 };
 
 const qy_procedure *qy_procedure_at(size_t index)

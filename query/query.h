@@ -29,7 +29,9 @@ typedef struct qy_run qy_run;
 /* A procedure for CALL. The built-in ones need no registration. */
 typedef struct qy_procedure_field {
     const char *name;
-    const char *type; /* "INTEGER", "FLOAT", "NUMBER", "STRING", "BOOLEAN", "LIST", "MAP" or "ANY"; null fits each */
+    /* "INTEGER", "FLOAT", "NUMBER", "STRING", "BOOLEAN", "LIST", "MAP" or "ANY"; null fits each. An output may also be
+     * "NODE" or "RELATIONSHIP", which only its signature shows. */
+    const char *type;
 } qy_procedure_field;
 typedef struct qy_procedure {
     const char *name; /* "db.labels" */
@@ -39,6 +41,8 @@ typedef struct qy_procedure {
     sluice_status (*call)(const struct qy_procedure *self, qy_graph *graph, const qy_value *arguments, pf_arena *arena,
                           qy_value *rows, sluice_error *err);
     void *context;
+    /* Of a built-in one, for dbms.procedures(): one sentence, and a statement that scripts/reference runs. */
+    const char *description, *example;
 } qy_procedure;
 
 /* Keeps the most recently used statements, by text. `procedures` may be NULL; it must outlive the cache's statements. */
