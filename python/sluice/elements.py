@@ -30,6 +30,7 @@ class _Element:
         return name in self.properties
 
     def get(self, name: str, default: Any = None) -> Any:
+        """The value of a property, or `default` if the element does not have it."""
         return self.properties.get(name, default)
 
     def __eq__(self, other: object) -> bool:
@@ -94,14 +95,17 @@ class Duration(Temporal):
 
     @property
     def months(self) -> int:
+        """The months, including 12 for each year."""
         return int(12 * self._part(1) + self._part(2))
 
     @property
     def days(self) -> int:
+        """The days, apart from the months and the hours."""
         return int(self._part(3))
 
     @property
     def nanoseconds(self) -> int:
+        """The hours, minutes and seconds, in nanoseconds."""
         return int(3600 * self._part(4) + 60 * self._part(5)) * 10**9 + int(self._part(6) * 10**9)
 
     def to_timedelta(self) -> datetime.timedelta:

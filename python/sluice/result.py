@@ -47,6 +47,7 @@ class Row(tuple[Any, ...]):
         return tuple.__getitem__(self, self._positions[key] if type(key) is str else key)
 
     def keys(self) -> tuple[str, ...]:
+        """The column names, in order."""
         return self._fields
 
     def __repr__(self) -> str:
