@@ -308,8 +308,6 @@ sluice_status co_merge(st_graph *graph, const co_merge_options *options, wk_exec
         request.operation = pf_id_new();
     PF_TRY(check_options(options, err));
     PF_TRY(digest_request(options, &request.request, err));
-    if (options->request)
-        request.request = *options->request;
     status = co_write_run(graph, &request, NULL, executor, &ad_merge, &job, &ret_result->receipt, err);
     if (status == SLUICE_OK && (ret_result->receipt.committed || options->dry_run)) {
         mrg_conflicts_drop(ret_result);
