@@ -36,7 +36,7 @@ bool st_filter_mentions(const char *text, const char *name, size_t length);
 void st_filter_free(st_filter *filter); /* NULL allowed */
 /* Sets needed[i] for every column that it looks at. */
 void st_filter_mark(const st_filter *filter, bool *needed);
-/* `columns[i]` is column i of specs and has its type, or is NULL when it is not needed. */
+/* `columns[i]` is column i of specs, in its type or one that widens to it; NULL when it is not needed. */
 bool st_filter_meets(const st_filter *filter, const st_column *const *columns, uint64_t row);
 /* The same for the first `rows` rows at once: sets keep[row], which is 0 or 1, to 0 where the row fails. */
 void st_filter_apply(const st_filter *filter, const st_column *const *columns, uint64_t rows, uint8_t *keep);

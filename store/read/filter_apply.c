@@ -119,10 +119,23 @@ static bool value_meets(const filter_node *node, st_type type, st_datum value)
 
 /* ---- blocks ---- */
 
-static void test_comparison(const filter_node *node, const st_column *column, uint64_t first, size_t count,
-                            uint8_t *restrict keep)
+/* A block of a column that was stored before its property was widened. The result has no nulls, and refers to `room`. */
+static st_column widen_block(const st_column *column, uint64_t first, size_t count, uint64_t room[BLOCK_ROWS])
 {
-    uint8_t hits[BLOCK_ROWS];
+    for (size_t i = 0; i < count; i++) {
+        if (column->type == ST_INT32) {
+            room[i] = (uint64_t)(int64_t)((const int32_t *)column->values)[first + i];
+        } else {
+            const double value = (double)((const float *)column->values)[first + i];
+            memcpy(&room[i], &value, sizeof value);
+        }
+    }
+    return (st_column){.type = column->type == ST_INT32 ? ST_INT64 : ST_FLOAT64, .length = count, .values = room};
+}
+
+static void test_values(const filter_node *node, const st_column *column, uint64_t first, size_t count,
+                        const uint8_t *restrict keep, uint8_t *restrict hits)
+{
     const size_t width = st_type_width(column->type);
     memset(hits, node->count == 0 && node->kind == FILTER_NOT_EQUAL, count);
     if ((width == 4 || width == 8) && node->count <= SHORT_LIST) {
@@ -133,6 +146,20 @@ static void test_comparison(const filter_node *node, const st_column *column, ui
         for (size_t i = 0; i < count && node->count > 0; i++)
             hits[i] = keep[i] && !st_column_is_null(column, first + i) &&
                       value_meets(node, column->type, st_column_datum(column, first + i));
+    }
+}
+
+/* Not inlined, so that its buffers stay out of the recursion of `test`. */
+static __attribute__((noinline)) void test_comparison(const filter_node *node, const st_column *column, uint64_t first,
+                                                      size_t count, uint8_t *restrict keep)
+{
+    uint8_t hits[BLOCK_ROWS];
+    if (st_type_width(column->type) == 4 && st_type_widens(column->type, node->type)) {
+        uint64_t room[BLOCK_ROWS];
+        const st_column wide = widen_block(column, first, count, room);
+        test_values(node, &wide, 0, count, keep, hits);
+    } else {
+        test_values(node, column, first, count, keep, hits);
     }
     for (size_t i = 0; i < count && column->validity; i++) {
         const uint64_t row = first + i;
