@@ -5,7 +5,14 @@
 #include "query/graph_impl.h"
 #include "store/fragment/mix.h"
 
-#define CHOSEN_ROW_IDS (UINT64_C(1) << 61) /* the first of 2^62; above the blocks that commits assign ids from */
+/* The first id for the new rows of a table, if the statement shows their ids before a commit can assign any. It lies in
+ * the upper half of a late block, which commits reach only after 2^39 rows, and below 2^53, so that JSON readers keep it
+ * exact. The commit refuses an id that is in use. */
+static uint64_t choose_row_id(uint64_t random)
+{
+    const uint64_t blocks = (UINT64_C(1) << 52) / ST_ROW_BLOCK, half = ST_ROW_BLOCK / 2;
+    return (blocks + random % blocks) * ST_ROW_BLOCK + half + random / blocks % (half - UINT32_MAX);
+}
 
 sluice_status qy_check_writable(const qy_graph *graph, sluice_error *err)
 {
@@ -84,7 +91,7 @@ static sluice_status create(qy_graph *graph, qy_table *table, qy_pending **ret_r
         if (type->properties[i].default_value.present)
             PF_TRY(put_default(graph, ref, i, err));
     if (qy_is_keyless(type) && table->first_id == 0)
-        table->first_id = CHOSEN_ROW_IDS + (st_mix(graph->next_id ^ st_mix(table->id)) >> 2);
+        table->first_id = choose_row_id(st_mix(graph->next_id ^ st_mix(table->id)));
     if (qy_has_hidden_key(type))
         PF_TRY(put_cell(graph, ref, (int)type->key[0], qy_integer((int64_t)(graph->next_id++ & INT64_MAX)), err));
     return SLUICE_OK;

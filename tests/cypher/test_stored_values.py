@@ -188,6 +188,7 @@ class NewRows(Case):
             ids[x] = graph.query(self.LINK + "r", {"x": x}, branch=("main", "side")[x % 2]).single()[0].id
         graph.merge("side")
         self.assertEqual(self.ids(), ids)
+        self.assertLess(max(int(each.removeprefix("R:")) for each in ids.values()), 2**53)
         graph.optimize()
         graph.query("MATCH ()-[r:R]->() WHERE elementId(r) IN $ids DELETE r", {"ids": [ids.pop(3), ids.pop(4)]})
         self.assertEqual(self.ids(), ids)
