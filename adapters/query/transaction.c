@@ -12,6 +12,7 @@
  * Its own commit writes nothing, and succeeds only if the client has seen the rows that were committed.
  */
 #include "adapters/query/statement.h"
+#include "coord/branch/branch_impl.h"
 #include "platform/bytes.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -243,15 +244,31 @@ static sluice_status record(co_transaction *transaction, co_query_result *result
     return SLUICE_OK;
 }
 
+/* A write that is refused because of the graph's content must not rest on a commit whose flush may still fail. */
+static sluice_status rely_on_base(const co_transaction *transaction, sluice_error *err)
+{
+    PF_ERROR(cause);
+    const sluice_status status = co_view_acknowledge(transaction->handle, st_snapshot_view(transaction->snapshot),
+                                                     pf_deadline_in_ms(CO_WAIT_MS), &cause);
+    if (status != SLUICE_OK && err)
+        *err = cause;
+    return status;
+}
+
 sluice_status ad_transaction_run(co_transaction *transaction, co_query_result *result, const char *text, size_t length,
                                  const co_query_options *options, sluice_error *err)
 {
     PF_TRY(check_active(transaction, err));
-    if (qy_describe(result->statement.compiled)->writes && !transaction->writes)
+    const bool writes = qy_describe(result->statement.compiled)->writes;
+    if (writes && !transaction->writes)
         PF_TRY(admit(transaction, &result->limits, options->commit.executor, err));
     result->statement.options.seed = ad_chain(pf_get_u64(transaction->seed.bytes), transaction->results.count);
     result->statement.options.plan_epoch = transaction->plan_epoch;
-    PF_TRY(ad_execute(&result->statement, transaction->graph, &result->limits, &result->outcome, err));
+    const sluice_status status =
+        ad_execute(&result->statement, transaction->graph, &result->limits, &result->outcome, err);
+    if (writes && depends_on_rows(status) && st_graph_access(transaction->handle) == PF_WRITE)
+        PF_TRY(rely_on_base(transaction, err));
+    PF_TRY(status);
     return record(transaction, result, text, length, options, err);
 }
 
