@@ -18,8 +18,7 @@ void co_maintain_result_free(co_maintain_result *result)
 
 /* ---- the request ---- */
 
-/* What makes two requests the same: kind, types in their order, how it is written. */
-static sluice_status digest_request(const co_maintain_options *options, pf_sha256 *ret_digest, sluice_error *err)
+sluice_status co_maintain_digest(const co_maintain_options *options, pf_sha256 *ret_digest, sluice_error *err)
 {
     pf_buffer text = {0};
     sluice_status status;
@@ -32,6 +31,8 @@ static sluice_status digest_request(const co_maintain_options *options, pf_sha25
         PF_GOTO(status, done,
                 pf_buffer_append_format(&text, err, "/if %llu %llu %llu\n", (unsigned long long)options->if_fragments,
                                         (unsigned long long)options->if_edits, (unsigned long long)options->if_dead));
+    if (options->purge)
+        PF_GOTO(status, done, pf_buffer_append_text(&text, "/purge\n", err));
     *ret_digest = pf_sha256_of(text.data, text.length);
 done:
     pf_buffer_free(&text);
@@ -70,14 +71,14 @@ static sluice_status measure(st_snapshot *snapshot, uint64_t table, co_maintain_
     return SLUICE_OK;
 }
 
-static sluice_status measure_tables(st_graph *graph, const maintain_spec *spec, const char *before, const char *after,
-                                    co_maintain_result *result, sluice_error *err)
+sluice_status co_maintain_measure(st_graph *graph, const co_maintain_options *options, const char *before,
+                                  const char *after, co_maintain_result *result, sluice_error *err)
 {
     st_snapshot *old = NULL, *new = NULL;
-    const co_maintain_options *options = spec->options;
+    const char *branch = options->branch ? options->branch : ST_MAIN_BRANCH;
     sluice_status status;
-    PF_GOTO(status, done, st_snapshot_open(graph, spec->job.request.branch, after, &new, err));
-    PF_GOTO(status, done, st_snapshot_open(graph, spec->job.request.branch, before, &old, err));
+    PF_GOTO(status, done, st_snapshot_open(graph, branch, after, &new, err));
+    PF_GOTO(status, done, st_snapshot_open(graph, branch, before, &old, err));
     const st_schema *schema = st_snapshot_view(new)->schema;
     uint32_t count = options->type_count > 0 ? options->type_count : schema->type_count;
     result->tables = calloc((size_t)count + 1, sizeof *result->tables);
@@ -133,11 +134,11 @@ static sluice_status tell(st_graph *graph, const maintain_spec *spec, const co_r
     char before[PF_ID_TEXT], after[PF_ID_TEXT];
     pf_id parent;
     if (!receipt->committed)
-        return measure_tables(graph, spec, NULL, NULL, result, err);
+        return co_maintain_measure(graph, spec->options, NULL, NULL, result, err);
     PF_TRY(parent_of(graph, receipt, &parent, err));
     pf_id_text(&parent, before);
     pf_id_text(&receipt->commit, after);
-    return measure_tables(graph, spec, before, after, result, err);
+    return co_maintain_measure(graph, spec->options, before, after, result, err);
 }
 
 /* `graph_path` as in co_job. */
@@ -164,7 +165,7 @@ static sluice_status run(st_graph *graph, const char *graph_path, const co_maint
     *ret_result = (co_maintain_result){0};
     spec.job.request.message = options->message;
     spec.job.request.if_head = options->if_head;
-    PF_GOTO(status, done, digest_request(options, &spec.job.request.request, &error));
+    PF_GOTO(status, done, co_maintain_digest(options, &spec.job.request.request, &error));
     PF_GOTO(status, done, check_types(graph, &spec, &error));
     PF_GOTO(status, done, co_job_run(&spec.job, &answer, &error));
     ret_result->receipt = answer.receipt;

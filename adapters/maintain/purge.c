@@ -1,6 +1,7 @@
 /*
  * The steps of a purge (purge.h). Each changes no row and is complete by itself, so a kill anywhere needs no recovery.
  *
+ *   0          The operation id is looked up. An exact retry only completes what follows the commit of step 5.
  *   1 commit   Rows move out of log records, and dropped types are emptied. This voids any incremental compaction that
  *              was staged before the purge, which could otherwise bring in a fragment with deleted rows after step 2.
  *   2 commit   optimize rewrites the fragments that store more than live values, with their runs and adjacency.
@@ -9,8 +10,13 @@
  *   5 commit   All edits are folded. Until then, a state needs their records and the fragments that they replace.
  *   6          On an object store, summaries are renewed without the keys of replaced fragments.
  *
- * The adapter of steps 1 and 5 writes no intent: recovery would publish the commit without its folds. So its truth table
- * has the one row "none", and no intent of it is ever armed or confirmed, or finds its branch incarnation gone.
+ * The adapter of steps 1 and 5 writes no intent: recovery would publish the commit without its folds. Truth table of
+ * what recovery finds:
+ *
+ * | intent | in the branch's history | read set | what is done                              |
+ * |--------|-------------------------|----------|-------------------------------------------|
+ * | none   | its commit              | -        | nothing: the step is done                 |
+ * | none   | not                     | -        | nothing: what was staged is orphaned (gc) |
  */
 #include "adapters/maintain/purge.h"
 #include "adapters/common/commit.h"
@@ -36,9 +42,10 @@ typedef struct purge {
     st_graph *graph;
     const co_maintain_options *options;
     wk_executor *executor;
+    pf_sha256 digest; /* of the request */
     purge_step step;
-    uint64_t incarnation;
-    uint64_t boundary; /* the last generation before the new segment */
+    uint64_t incarnation; /* 0 during step 0 */
+    uint64_t boundary;    /* the last generation before the new segment */
 } purge;
 
 /* ---- the commits of steps 1 and 5 ---- */
@@ -85,7 +92,7 @@ static sluice_status plan(void *context, co_write *write, sluice_error *err)
 {
     const purge *job = context;
     const st_view *view = st_snapshot_view(write->base);
-    if (view->incarnation != job->incarnation)
+    if (job->incarnation && view->incarnation != job->incarnation)
         return pf_fail(err, SLUICE_READ_SET_CHANGED, "the branch was deleted and recreated");
     for (uint32_t i = 0; job->step != NOTHING && i < view->table_count; i++)
         PF_TRY(plan_table(job, write, &view->tables[i], err));
@@ -98,13 +105,29 @@ const co_adapter ad_purge = {.kind = "purge", .version = 1, .replays = true, .re
 static sluice_status commit(purge *job, purge_step step, const pf_id *operation, const pf_id *if_head,
                             co_receipt *ret_receipt, sluice_error *err)
 {
-    static const char request_text[] = "sluice-purge-request/1";
     co_request request = co_job_request(job->options->branch, operation);
-    request.request = pf_sha256_of(request_text, sizeof request_text);
+    request.request = job->digest;
     request.message = job->options->message;
     request.if_head = *if_head;
     job->step = step;
     return co_write_run(job->graph, &request, NULL, job->executor, &ad_purge, job, ret_receipt, err);
+}
+
+/* ---- step 0 ---- */
+
+/* By an empty write, which first recovers a dead writer that has the id. */
+static sluice_status look_up(purge *job, co_receipt *ret_receipt, sluice_error *err)
+{
+    static const char any_purge[] = "sluice-purge-request/1"; /* the request in receipts up to release 0.3.0 */
+    const pf_id *operation = &job->options->operation;
+    if (pf_id_is_nil(operation))
+        return SLUICE_OK;
+    sluice_status status = commit(job, NOTHING, operation, &(pf_id){0}, ret_receipt, err);
+    if (status != SLUICE_IDEMPOTENCY_CONFLICT)
+        return status;
+    pf_error_clear(err);
+    job->digest = pf_sha256_of(any_purge, sizeof any_purge);
+    return commit(job, NOTHING, operation, &(pf_id){0}, ret_receipt, err);
 }
 
 /* ---- steps 1 and 2 ---- */
@@ -124,14 +147,38 @@ static sluice_status find_branch(purge *job, sluice_error *err)
     return status;
 }
 
+/* The steps move the head, so the retry of a conditional purge must recognize their commits. Any other purge repeats
+ * them under new ids (nil), and so also covers what was deleted since its first attempt. */
+static pf_id step_id(const purge *job, uint8_t step)
+{
+    const struct {
+        pf_id operation, if_head;
+        pf_sha256 request;
+        uint8_t step;
+    } name = {job->options->operation, job->options->if_head, job->digest, step};
+    pf_id id = {0};
+    _Static_assert(sizeof name == 2 * sizeof(pf_id) + sizeof(pf_sha256) + 1, "no padding is hashed");
+    if (pf_id_is_nil(&name.operation) || pf_id_is_nil(&name.if_head))
+        return id;
+    memcpy(id.bytes, pf_sha256_of(&name, sizeof name).bytes, sizeof id.bytes);
+    id.bytes[6] = id.bytes[8] = 0x80; /* a UUID of version 8, which has no time */
+    return id;
+}
+
 static sluice_status rewrite(purge *job, bool pooled, co_maintain_result *ret_result, sluice_error *err)
 {
     co_maintain_options options = *job->options;
-    co_receipt moved;
-    options.operation = (pf_id){0};
-    PF_TRY(commit(job, MOVE_ROWS, &options.operation, &options.if_head, &moved, err));
-    if (moved.committed && !pf_id_is_nil(&options.if_head))
+    const bool conditional = !pf_id_is_nil(&options.if_head);
+    const pf_id first = step_id(job, 1);
+    co_receipt moved = {0};
+    sluice_status status = commit(job, MOVE_ROWS, &first, &options.if_head, &moved, err);
+    if (status == SLUICE_READ_SET_CHANGED && conditional)
+        pf_error_clear(err); /* step 2 fails likewise, unless it was its own commit that moved the head */
+    else
+        PF_TRY(status);
+    if (moved.committed && conditional)
         options.if_head = moved.commit;
+    options.operation = step_id(job, 2);
     PF_TRY(pooled ? co_maintain(&options, ret_result, err) : co_maintain_inline(job->graph, &options, ret_result, err));
     PF_TRY(st_bucket_refresh(st_graph_volume(job->graph), err));
     return PF_FAILPOINT(PURGE_AFTER_REWRITE, err);
@@ -175,17 +222,24 @@ static sluice_status scrub(const purge *job, sluice_error *err)
 
 /* ---- steps 4 and 5 ---- */
 
-/* *ret_oldest: the oldest generation whose record the head needs. */
+/* The oldest generation whose record a state needs. */
+static uint64_t oldest_needed(const st_view *view)
+{
+    uint64_t oldest = view->generation;
+    for (const st_table_entry *entry = view->tables; entry < view->tables + view->table_count; entry++)
+        if (entry->edit_count > 0 && entry->edits[0].generation < oldest)
+            oldest = entry->edits[0].generation;
+    return oldest;
+}
+
 static sluice_status read_head(const purge *job, uint64_t *ret_head, uint64_t *ret_oldest, sluice_error *err)
 {
     st_log *log = NULL;
     st_view *view = NULL;
     PF_TRY(st_graph_log(job->graph, job->incarnation, &log, err));
     PF_TRY(st_view_load(job->graph, log, true, &view, err));
-    *ret_head = *ret_oldest = view->generation;
-    for (const st_table_entry *entry = view->tables; entry < view->tables + view->table_count; entry++)
-        if (entry->edit_count > 0 && entry->edits[0].generation < *ret_oldest)
-            *ret_oldest = entry->edits[0].generation;
+    *ret_head = view->generation;
+    *ret_oldest = oldest_needed(view);
     st_view_free(view);
     return SLUICE_OK;
 }
@@ -238,7 +292,6 @@ done:
 static sluice_status fold_rest(purge *job, st_reach *ret_clean, sluice_error *err)
 {
     static const pf_id none;
-    *ret_clean = (st_reach){.incarnation = job->incarnation};
     for (unsigned tries = 0; tries < FOLD_TRIES; tries++) {
         co_receipt receipt;
         uint64_t oldest = 0;
@@ -252,20 +305,70 @@ static sluice_status fold_rest(purge *job, st_reach *ret_clean, sluice_error *er
     return SLUICE_LIVE_WRITER_CONTENTION;
 }
 
-static sluice_status seal(purge *job, co_receipt *ret_receipt, sluice_error *err)
+/* Steps 1 to 4. */
+static sluice_status prepare(purge *job, bool pooled, co_maintain_result *ret_result, bool *ret_purged,
+                             sluice_error *err)
 {
-    bool purged = false;
-    PF_TRY(is_purged(job, &purged, err));
-    if (!purged)
+    PF_TRY(find_branch(job, err));
+    PF_TRY(rewrite(job, pooled, ret_result, err));
+    PF_TRY(scrub(job, err));
+    PF_TRY(is_purged(job, ret_purged, err));
+    if (!*ret_purged)
         PF_TRY(st_graph_transact(job->graph, rotate, job, pf_deadline_in_ms(CO_WAIT_MS), err));
-    PF_TRY(PF_FAILPOINT(PURGE_AFTER_SEGMENT, err));
-    return commit(job, purged ? NOTHING : FOLD_ALL, &job->options->operation, &(pf_id){0}, ret_receipt, err);
+    return PF_FAILPOINT(PURGE_AFTER_SEGMENT, err);
 }
 
-static sluice_status finish(purge *job, st_reach *ret_clean, sluice_error *err)
+/* Steps 1 to 5. An error reports the outcome of the caller's operation, not that of an earlier step. */
+static sluice_status run_steps(purge *job, bool pooled, co_maintain_result *ret_result, sluice_error *err)
 {
+    const pf_id *operation = &job->options->operation;
+    bool purged = false;
+    sluice_status status = prepare(job, pooled, ret_result, &purged, err);
+    if (status == SLUICE_OK)
+        return commit(job, purged ? NOTHING : FOLD_ALL, operation, &(pf_id){0}, &ret_result->receipt, err);
+    if (err && !pf_id_is_nil(operation)) {
+        const co_request request = co_job_request(job->options->branch, operation);
+        err->operation_id[0] = err->commit_id[0] = '\0';
+        err->committed = err->acknowledged = SLUICE_FALSE;
+        co_write_not_begun(job->graph, &request, err);
+    }
+    return status;
+}
+
+/* Sets job->boundary to that of the attempt that has committed. *ret_folded: its commit is known to have folded all. */
+static sluice_status resume(purge *job, const co_receipt *receipt, bool *ret_folded, sluice_error *err)
+{
+    st_log *log = NULL;
+    st_view *view = NULL;
+    st_record opening = {0};
+    sluice_status status;
+    job->incarnation = receipt->incarnation;
+    job->boundary = receipt->generation - 1; /* if gc has removed its segment */
+    PF_TRY(st_graph_log(job->graph, job->incarnation, &log, err));
+    PF_GOTO(status, done, st_log_read_opening_of(log, receipt->generation, false, &opening, err));
+    job->boundary = opening.number;
+    PF_GOTO(status, done, st_view_load_at(job->graph, log, receipt->generation, ST_INDEX_LAST, &view, err));
+    *ret_folded = oldest_needed(view) > job->boundary;
+done:
+    st_view_free(view);
+    st_record_free(&opening);
+    if (status != SLUICE_NOT_FOUND)
+        return status;
+    pf_error_clear(err);
+    return SLUICE_OK;
+}
+
+static sluice_status finish(purge *job, co_maintain_result *result, st_reach *ret_clean, sluice_error *err)
+{
+    bool folded = false;
     PF_TRY(PF_FAILPOINT(PURGE_AFTER_COMMIT, err));
-    PF_TRY(fold_rest(job, ret_clean, err));
+    if (result->receipt.repeated)
+        PF_TRY(resume(job, &result->receipt, &folded, err));
+    *ret_clean = (st_reach){.incarnation = job->incarnation, .generation = result->receipt.generation};
+    if (!folded)
+        PF_TRY(fold_rest(job, ret_clean, err));
+    if (!result->tables)
+        PF_TRY(co_maintain_measure(job->graph, job->options, NULL, NULL, result, err));
     return st_graph_in_bucket(job->graph) ? co_summaries_purge(job->graph, job->incarnation, err) : SLUICE_OK;
 }
 
@@ -276,11 +379,11 @@ sluice_status co_purge(st_graph *graph, const co_maintain_options *options, bool
     sluice_status status;
     PF_ASSERT(options->purge && options->kind == CO_OPTIMIZE);
     *ret_result = (co_maintain_result){0};
-    PF_TRY(find_branch(&job, err));
-    PF_GOTO(status, failed, rewrite(&job, pooled, ret_result, err));
-    PF_GOTO(status, failed, scrub(&job, err));
-    PF_GOTO(status, failed, seal(&job, &ret_result->receipt, err));
-    status = finish(&job, ret_clean, err);
+    PF_TRY(co_maintain_digest(options, &job.digest, err));
+    PF_TRY(look_up(&job, &ret_result->receipt, err));
+    if (!ret_result->receipt.repeated)
+        PF_GOTO(status, failed, run_steps(&job, pooled, ret_result, err));
+    status = finish(&job, ret_result, ret_clean, err);
     if (status == SLUICE_OK)
         return SLUICE_OK;
     co_write_stands(&ret_result->receipt, err);

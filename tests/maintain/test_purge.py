@@ -178,6 +178,21 @@ class Erasure:
         self.assertEqual((self.found(), self.entries(".out"), self.entries(".in")), ({}, 80, 80))
         self.assertEqual(shards & set(self.files()), set())
 
+    def test_refusals_and_retries(self):
+        self.create()
+        self.graph.mutate([{"op": "insert", "node": "S", "set": {"k": "a"}}])
+        head, operation = self.graph.log()[0].commit, str(uuid.uuid4())
+        for types, flags in (((), {"if_dead": 1}), (("Nobody",), {}), ((), {"if_head": operation})):
+            self.assertRaises(sluice.SluiceError, self.graph.optimize, *types, purge=True, **flags)
+        self.assertEqual(self.graph.log()[0].commit, head)
+        first = self.graph.optimize(purge=True, operation=operation, if_head=head)
+        self.graph.create_checkpoint("afterwards")
+        self.graph.mutate([{"op": "insert", "node": "S", "set": {"k": "b"}}])
+        again = self.graph.optimize(purge=True, operation=operation, if_head=head)
+        self.assertEqual((again["repeated"], again["commit"], again["holders"]), (True, first["commit"], []))
+        self.assertEqual(set(again["tables"]), set(first["tables"]))
+        self.assertEqual([each.kind for each in self.graph.log()], ["mutate", "purge", "purge", "mutate", "init"])
+
     def test_a_kill_at_any_step_changes_no_row_and_the_next_purge_is_complete(self):
         self.create()
         for number, point in enumerate(some(self.FAILPOINTS, 2)):
@@ -252,17 +267,16 @@ class Local(Erasure, ProgramTest):
         self.graph.gc(keep=1)
         self.assertEqual((self.found(), self.graph.count("P")), ({}, 60))
 
-    def test_refusals_and_retries(self):
+    def test_an_error_after_the_commit_of_a_step_reports_the_callers_operation(self):
         self.create()
         self.graph.mutate([{"op": "insert", "node": "S", "set": {"k": "a"}}])
-        head, operation = self.graph.log()[0].commit, str(uuid.uuid4())
-        for types, flags in (((), {"if_dead": 1}), (("Nobody",), {}), ((), {"if_head": operation})):
-            self.assertRaises(sluice.SluiceError, self.graph.optimize, *types, purge=True, **flags)
-        self.assertEqual(self.graph.log()[0].commit, head)
-        first = self.graph.optimize(purge=True, operation=operation, if_head=head)
-        again = self.graph.optimize(purge=True, operation=operation)
-        self.assertEqual((again["repeated"], again["commit"]), (True, first["commit"]))
-        self.assertEqual([each.kind for each in self.graph.log()], ["purge", "purge", "mutate", "init"])
+        operation = str(uuid.uuid4())
+        words = ("optimize", self.location, "--purge", "--op-id", operation, "--if-head", self.graph.log()[0].commit)
+        error = self.refused(1, *words, "--json", env={"SLUICE_FAILPOINT": "prepare.after_pin=error@3"}).error
+        self.assertEqual((error["operation_id"], error["committed"]), (operation, False))
+        self.assertEqual(self.graph.log()[0].kind, "purge")
+        self.done(*words)
+        self.assertEqual(self.graph.log()[0].operation, operation)
 
 
 class OnS3(Erasure, S3Test):
