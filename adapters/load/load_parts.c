@@ -142,6 +142,15 @@ static sluice_status check_base(const load_parts *parts, const st_view *base, sl
     return SLUICE_READ_SET_CHANGED;
 }
 
+/* An earlier load with the ticket's operation id may have committed, which a failure must not deny. */
+static void report_outcome(st_graph *graph, const load_parts *parts, sluice_status status, sluice_error *err)
+{
+    if (status == SLUICE_OK || !err || pf_id_is_nil(&parts->operation))
+        return;
+    const co_request request = co_job_request(parts->branch, &parts->operation);
+    co_write_not_begun(graph, &request, err);
+}
+
 /* ---- staging ---- */
 
 static sluice_status put_chunks(const load_job *job, st_json *json, sluice_error *err)
@@ -302,6 +311,7 @@ sluice_status co_parts_stage(st_graph *graph, const char *ticket, uint64_t part,
     PF_GOTO(status, done, stage_part(graph, &parts, *options, &spec, err));
     status = PF_FAILPOINT(PARTS_AFTER_STAGE, err);
 done:
+    report_outcome(graph, &parts, status, err);
     co_attempt_leave(&attempt);
     load_spec_close(&spec);
     st_json_free(parts.document);
@@ -579,6 +589,7 @@ sluice_status co_parts_commit(st_graph *graph, const char *ticket, const char *c
     PF_GOTO(status, done, blame_eviction(graph, &parts.attempt, load_run(graph, &spec, ret_result, err), err));
     (void)PF_FAILPOINT(PARTS_AFTER_COMMIT, NULL); /* the load is committed in any case */
 done:
+    report_outcome(graph, &parts, status, err);
     load_spec_close(&spec);
     for (uint64_t part = 0; parts.results && part < parts.count; part++)
         st_json_free(parts.results[part]);
