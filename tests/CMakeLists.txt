@@ -127,6 +127,17 @@ set_tests_properties(sim.test_sim sim.test_queue sim.test_bucket sim.test_statem
 
 # The recovery matrix writes by loads, too.
 target_link_libraries(sluice_test_matrix PUBLIC sluice_test_load)
+# Its table of writers as C, and what runs the rows that name a C function or a Python method.
+add_custom_command(OUTPUT matrix_rows.c DEPENDS matrix/writers.py matrix/write_rows.py
+  COMMAND ${python} -B ${CMAKE_CURRENT_SOURCE_DIR}/matrix/write_rows.py matrix_rows.c VERBATIM)
+target_sources(sluice_test_matrix PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/matrix_rows.c)
+target_link_options(area_matrix PRIVATE -Wl,--wrap=co_graph_open)
+add_executable(matrix_driver matrix/driver/driver.c matrix/calls.c)
+target_link_libraries(matrix_driver PRIVATE sluice_cli sluice_lib sluice_options)
+add_library(matrix_library MODULE matrix/driver/failpoints.c ${public_objects})
+target_link_libraries(matrix_library PRIVATE sluice_ops sluice_options)
+target_link_options(matrix_library PRIVATE $<TARGET_PROPERTY:sluice_shared,LINK_OPTIONS>)
+add_dependencies(area_matrix matrix_driver matrix_library)
 
 # The simulator has the small writer with effects of its own, too.
 target_link_libraries(sluice_test_sim PUBLIC sluice_test_coord)

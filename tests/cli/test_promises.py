@@ -11,17 +11,17 @@ import signal
 import socket
 import uuid
 
+from support.layers import MODULES
 from support.program import ProgramTest, main
 
 SCHEMA = {"nodes": {"P": {"key": "id", "properties": {"id": "int64", "name": "string?"}, "unique": [["name"]]}},
           "edges": {"E": {"from": "P", "to": "P", "properties": {}, "key": []}}}
 CLONE_NEWUTS = 0x04000000
 SOURCE = os.environ["SLUICE_SOURCE_DIR"]
-FOLDERS = ("platform", "locks", "shm", "store", "adapters", "worker", "coord", "lib", "cli")
 
 
 def source_files():
-    for folder in FOLDERS:
+    for folder in MODULES:
         for root, _, files in os.walk(os.path.join(SOURCE, folder)):
             for name in files:
                 if name.endswith((".c", ".h")):

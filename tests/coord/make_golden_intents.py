@@ -11,7 +11,7 @@ import subprocess
 import sys
 import tempfile
 
-from matrix.writers import FILES, SCHEMA, WIDER, WRITERS
+from matrix.writers import FILES, SET_UP, WRITERS
 
 KINDS = {"load": "load", "load-branch": "load-branch", "mutate": "mutate-staged", "merge": "merge-delete", "schema": "schema",
          "optimize": "optimize", "index": "index", "revert": "revert", "query": "query-schema"}
@@ -24,16 +24,13 @@ def main():
             subprocess.run([program, *words], cwd=folder, check=not env, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
                            env={**os.environ, **(env or {})})
 
-        for name, text in {**FILES, "schema.json": __import__("json").dumps(SCHEMA), "wider.json": __import__("json").dumps(WIDER),
-                           "base.csv": "id,name\n1,n1\n2,n2\n3,n3\n4,n4\n", "base-k.csv": "from,to\n1,2\n"}.items():
-            with open(os.path.join(folder, name), "w") as file:
-                file.write(text)
+        for name, content in FILES.items():
+            with open(os.path.join(folder, name), "w" if isinstance(content, str) else "wb") as file:
+                file.write(content)
         for kind, writer_name in KINDS.items():
             writer = next(w for w in WRITERS if w.name == writer_name)
             run("init", "G", "--schema", "schema.json")
-            run("load", "G", "P=base.csv", "K=base-k.csv")
-            run("checkpoint", "create", "G", "early")
-            for words in writer.prepare:
+            for words in SET_UP + writer.prepare:
                 run(*words)
             run(*writer.words, env={"SLUICE_FAILPOINT": "arm.after=killpool,arm.after=kill", **writer.env})
             with open(os.path.join(folder, "G/intents"), "rb") as file:

@@ -1,7 +1,6 @@
 #!/usr/bin/env python3
 """What the sources of the write protocol must look like (OW-001, OW-011, OW-075): who publishes, who retires, who writes."""
 
-import glob
 import os
 import re
 import tempfile
@@ -54,20 +53,6 @@ class Source(unittest.TestCase):
     def test_each_job_writes_through_the_one_machine(self):
         jobs = {"maintain/purge", "merge/merge", "mutate/mutate", "query/commit", "revert/revert", "schema/schema_change"}
         self.assertEqual(callers("co_write_run"), {"adapters/%s.c" % job for job in jobs} | {"coord/pool/job.c"})
-
-    def test_every_adapter_has_its_truth_table_and_its_line_in_the_registry(self):
-        with open(os.path.join(ROOT, "adapters/registry.c"), encoding="utf-8") as file:
-            registered = set(re.findall(r"&ad_(\w+)", file.read()))
-        kinds = set()
-        for name in sorted(glob.glob(os.path.join(ROOT, "adapters/*/*.c"))):
-            with open(name, encoding="utf-8") as file:
-                text = file.read()
-            for kind in re.findall(r"const co_adapter ad_(\w+) = \{", text):
-                kinds.add(kind)
-                head = text.split("*/")[0]
-                for row in ("none", "armed", "confirmed", "branch incarnation gone"):
-                    self.assertIn(row, head, "%s: no row %s" % (name, row))
-        self.assertEqual(kinds, registered)
 
 
 if __name__ == "__main__":

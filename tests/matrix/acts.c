@@ -3,35 +3,79 @@
 #include "coord/control/gc.h"
 #include "store/state/init.h"
 
-#include "adapters/maintain/purge.h"
-#include "adapters/merge/merge.h"
 #include "adapters/mutate/mutate.h"
-#include "adapters/query/query.h"
-#include "adapters/revert/revert.h"
-#include "adapters/schema/schema_change.h"
+#include "calls.h"
 #include "coord/base/epoch.h"
-#include "coord/branch/branch.h"
 #include "coord/control/backup.h"
 #include "coord/control/checkpoint.h"
 #include "coord/recovery/quarantine.h"
 #include "coord/recovery/recover.h"
+#include "lib/handle.h"
 #include "locks/claim.h"
 #include "tests/support/aftermath.h"
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-static const char schema[] = "{\"nodes\":{\"P\":{\"key\":\"id\",\"properties\":{\"id\":\"int64\",\"name\":\"string?\"},"
-                             "\"unique\":[[\"name\"]]}},"
-                             "\"edges\":{\"K\":{\"from\":\"P\",\"to\":\"P\",\"key\":[]}}}";
-static const char wider[] = "{\"nodes\":{\"P\":{\"key\":\"id\",\"properties\":{\"id\":\"int64\",\"name\":\"string?\","
-                            "\"age\":{\"type\":\"int32\",\"default\":7}},\"unique\":[[\"name\"]]}},"
-                            "\"edges\":{\"K\":{\"from\":\"P\",\"to\":\"P\",\"key\":[]}}}";
+#include <unistd.h>
 
 #define FIRST_TABLE 64u /* of the graph: P */
 
-/* ---- the writers ---- */
+/* ---- rows of the table ---- */
+
+static pf_sim_disk *disk_in_use;
+
+/* The linker puts this in the place of co_graph_open, for a writer that opens its graph once more by its path. */
+sluice_status open_simulated(const char *path, pf_access access, const co_registry *registry, st_graph **ret_graph,
+                             sluice_error *err) __asm__("__wrap_co_graph_open");
+sluice_status open_simulated(const char *path, pf_access access, const co_registry *registry, st_graph **ret_graph,
+                             sluice_error *err)
+{
+    pf_volume *volume = NULL;
+    assert_string_equal(path, "G");
+    assert_int_equal(access, PF_READ); /* faults are injected only into the writer's own handle */
+    PF_TRY(pf_sim_actor(disk_in_use, "g", &volume, err));
+    return co_graph_open_on(volume, access, registry, ret_graph, err);
+}
+
+static void forget_handle(void *handle)
+{
+    lib_idle_remove(handle);
+}
+
+static sluice_status run_words(load_fixture *f, st_graph *graph, matrix_words words, const pf_id *operation,
+                               sluice_error *err)
+{
+    char path[] = "G", id[PF_ID_TEXT];
+    sluice_graph handle = {.graph = graph, .path = path, .epoch = pf_id_new()};
+    sluice_receipt receipt;
+    const int home = open(".", O_RDONLY | O_CLOEXEC);
+    assert_int_equal(chdir(f->folder), 0);
+    disk_in_use = f->disk;
+    pf_id_text(operation, id);
+    *err = (sluice_error){0};
+    lib_guard_init(&handle.guard, forget_handle, &handle);
+    sluice_status status = matrix_call(&handle, words, id, &receipt, err);
+    lib_guard_close(&handle.guard);
+    assert_int_equal(fchdir(home), 0);
+    assert_int_equal(close(home), 0);
+    return status;
+}
+
+sluice_status matrix_perform(const matrix_writer *writer, load_fixture *f, st_graph *graph, const pf_id *operation,
+                             sluice_error *err)
+{
+    if (writer->run)
+        return writer->run(f, graph, operation, err);
+    if (writer->staged)
+        assert_int_equal(setenv("SLUICE_NO_ATTACH", "1", 1), 0);
+    sluice_status status = run_words(f, graph, writer->words, operation, err);
+    assert_int_equal(unsetenv("SLUICE_NO_ATTACH"), 0);
+    return status;
+}
+
+/* ---- steps of the tests and of special acts ---- */
 
 static sluice_status mutate_on(st_graph *graph, const char *branch, const pf_id *operation, const char *text,
                                sluice_error *err)
@@ -52,163 +96,19 @@ sluice_status matrix_mutate(load_fixture *f, st_graph *graph, const pf_id *opera
                      err);
 }
 
-static sluice_status mutate_staged(load_fixture *f, st_graph *graph, const pf_id *operation, sluice_error *err)
-{
-    assert_int_equal(setenv("SLUICE_NO_ATTACH", "1", 1), 0);
-    sluice_status status = matrix_mutate(f, graph, operation, err);
-    assert_int_equal(unsetenv("SLUICE_NO_ATTACH"), 0);
-    return status;
-}
-
-static sluice_status query(load_fixture *f, st_graph *graph, const pf_id *operation, sluice_error *err)
-{
-    static const char text[] =
-        "MATCH (a:P {id: 1}), (b:P {id: 2}) SET a.name = 'y' CREATE (a)-[:K]->(:P {id: 20}) DETACH DELETE b";
-    co_query_result *result = NULL;
-    (void)f;
-    PF_TRY(co_query_start(graph, text, sizeof text - 1, &(co_query_options){.commit.operation = *operation}, &result,
-                          err));
-    co_query_close(result);
-    return SLUICE_OK;
-}
-
-static sluice_status load_as(load_fixture *f, st_graph *graph, const char *inputs, co_load_options options,
-                             sluice_error *err)
-{
-    co_load_result result;
-    options.max_errors = UINT64_MAX;
-    sluice_status status = load_fixture_try(f, graph, inputs, &options, &result, err);
-    if (status == SLUICE_OK)
-        co_load_result_free(&result);
-    return status;
-}
-
-static sluice_status load(load_fixture *f, st_graph *graph, const pf_id *operation, sluice_error *err)
-{
-    return load_as(f, graph, "P=new.csv K=knew.csv", (co_load_options){.operation = *operation}, err);
-}
-
-static sluice_status upsert(load_fixture *f, st_graph *graph, const pf_id *operation, sluice_error *err)
-{
-    return load_as(f, graph, "P=up.csv", (co_load_options){.operation = *operation, .mode = CO_LOAD_UPSERT}, err);
-}
-
-static sluice_status overwrite(load_fixture *f, st_graph *graph, const pf_id *operation, sluice_error *err)
-{
-    return load_as(f, graph, "P=new.csv K=knew.csv",
-                   (co_load_options){.operation = *operation, .mode = CO_LOAD_OVERWRITE}, err);
-}
-
-static sluice_status load_branch(load_fixture *f, st_graph *graph, const pf_id *operation, sluice_error *err)
-{
-    return load_as(f, graph, "P=new.csv",
-                   (co_load_options){.operation = *operation, .branch = "made", .create_branch = true, .index = true},
-                   err);
-}
-
-static sluice_status merge_as(st_graph *graph, const pf_id *operation, bool deletes, sluice_error *err)
-{
-    co_merge_options options = {.source = "b", .operation = *operation, .delete_source = deletes};
-    wk_executor executor = {.workers = 1, .epoch = pf_id_new()};
-    co_merge_result result = {0};
-    sluice_status status = co_merge(graph, &options, &executor, &result, err);
-    co_merge_result_free(&result);
-    return status;
-}
-
 sluice_status matrix_merge(load_fixture *f, st_graph *graph, const pf_id *operation, sluice_error *err)
 {
-    (void)f;
-    return merge_as(graph, operation, false, err);
-}
-
-static sluice_status merge_delete(load_fixture *f, st_graph *graph, const pf_id *operation, sluice_error *err)
-{
-    (void)f;
-    return merge_as(graph, operation, true, err);
-}
-
-static sluice_status change_schema(load_fixture *f, st_graph *graph, const pf_id *operation, sluice_error *err)
-{
-    co_receipt receipt = {0};
-    co_schema_request request = {
-        .text = wider, .length = strlen(wider), .file = "wider.json", .operation = *operation, .operation_given = true};
-    (void)f;
-    return co_schema_apply(graph, &request, &receipt, err);
-}
-
-static sluice_status maintain(st_graph *graph, co_maintain_kind kind, const pf_id *operation, sluice_error *err)
-{
-    co_maintain_options options = {.kind = kind, .operation = *operation};
-    co_maintain_result result = {0};
-    sluice_status status = co_maintain_inline(graph, &options, &result, err);
-    if (status == SLUICE_OK)
-        co_maintain_result_free(&result);
-    return status;
-}
-
-static sluice_status optimize(load_fixture *f, st_graph *graph, const pf_id *operation, sluice_error *err)
-{
-    (void)f;
-    return maintain(graph, CO_OPTIMIZE, operation, err);
-}
-
-static sluice_status purge(load_fixture *f, st_graph *graph, const pf_id *operation, sluice_error *err)
-{
-    const co_maintain_options options = {.kind = CO_OPTIMIZE, .purge = true, .operation = *operation};
-    wk_executor executor = {.workers = 1, .epoch = pf_id_new(), .own_epoch = true};
-    co_maintain_result result;
-    st_reach clean;
-    (void)f;
-    sluice_status status = co_purge(graph, &options, false, &executor, &result, &clean, err);
-    co_maintain_result_free(&result);
-    return status;
-}
-
-static sluice_status make_index(load_fixture *f, st_graph *graph, const pf_id *operation, sluice_error *err)
-{
-    (void)f;
-    return maintain(graph, CO_INDEX, operation, err);
-}
-
-static sluice_status revert(load_fixture *f, st_graph *graph, const pf_id *operation, sluice_error *err)
-{
-    co_receipt receipt = {0};
-    co_revert_request request = {.to = "early", .operation = *operation, .operation_given = true};
-    (void)f;
-    return co_revert(graph, &request, &receipt, err);
-}
-
-static sluice_status branch_create(load_fixture *f, st_graph *graph, const pf_id *operation, sluice_error *err)
-{
-    co_branch_receipt receipt = {0};
-    co_branch_request request = {.name = "made", .operation = *operation, .operation_given = true};
-    (void)f;
-    return co_branch_create(graph, &request, &receipt, err);
+    return run_words(f, graph, MATRIX_WORDS("merge", "G", "b"), operation, err);
 }
 
 static sluice_status branch_delete(load_fixture *f, st_graph *graph, const pf_id *operation, sluice_error *err)
 {
-    co_branch_receipt receipt = {0};
-    co_branch_request request = {.name = "b", .operation = *operation, .operation_given = true};
-    (void)f;
-    return co_branch_delete(graph, &request, &receipt, err);
-}
-
-static sluice_status checkpoint_create(load_fixture *f, st_graph *graph, const pf_id *operation, sluice_error *err)
-{
-    co_checkpoint_receipt receipt = {0};
-    co_checkpoint_request request = {.name = "made", .operation = *operation, .operation_given = true};
-    (void)f;
-    return co_checkpoint_create(graph, &request, &receipt, err);
+    return run_words(f, graph, MATRIX_WORDS("branch", "delete", "G", "b"), operation, err);
 }
 
 static sluice_status checkpoint_delete(load_fixture *f, st_graph *graph, const pf_id *operation, sluice_error *err)
 {
-    co_checkpoint_receipt receipt = {0};
-    co_checkpoint_request request = {.name = "early", .operation = *operation, .operation_given = true};
-    (void)f;
-    return co_checkpoint_delete(graph, &request, &receipt, err);
+    return run_words(f, graph, MATRIX_WORDS("checkpoint", "delete", "G", "early"), operation, err);
 }
 
 sluice_status matrix_collect(load_fixture *f, st_graph *graph, const pf_id *operation, sluice_error *err)
@@ -226,28 +126,6 @@ sluice_status matrix_recover(load_fixture *f, st_graph *graph, const pf_id *oper
     return co_recover(graph, CO_RECOVER_FULL, 0, NULL, 0, NULL, NULL, err);
 }
 
-const matrix_writer matrix_writers[MATRIX_WRITERS] = {
-    {.name = "mutate", .run = matrix_mutate},
-    {.name = "mutate-staged", .run = mutate_staged},
-    {.name = "load", .run = load},
-    {.name = "upsert", .run = upsert},
-    {.name = "overwrite", .run = overwrite},
-    {.name = "load-branch", .run = load_branch},
-    {.name = "merge", .run = matrix_merge},
-    {.name = "merge-delete", .run = merge_delete, .follows = true},
-    {.name = "schema", .run = change_schema},
-    {.name = "optimize", .run = optimize, .unseen = true},
-    {.name = "index", .run = make_index, .unseen = true},
-    {.name = "revert", .run = revert},
-    {.name = "branch-create", .run = branch_create},
-    {.name = "branch-delete", .run = branch_delete},
-    {.name = "checkpoint-create", .run = checkpoint_create},
-    {.name = "checkpoint-delete", .run = checkpoint_delete},
-    {.name = "gc", .run = matrix_collect, .after_dead = true, .dead_at = PF_FP_LOAD_AFTER_EDITS, .unseen = true},
-    {.name = "recover", .run = matrix_recover, .after_dead = true, .dead_at = PF_FP_ARM_AFTER, .settles = true},
-    {.name = "query", .run = query},
-};
-
 static void kill_at(void *context, pf_failpoint point)
 {
     struct killing {
@@ -258,8 +136,7 @@ static void kill_at(void *context, pf_failpoint point)
         pf_sim_kill(killing->volume);
 }
 
-/* A load whose process dies there. */
-static void die_loading(load_fixture *f, pf_failpoint at)
+static void die_at(load_fixture *f, matrix_words words, pf_failpoint at)
 {
     sluice_error err = {0};
     pf_id operation = pf_id_new();
@@ -269,7 +146,7 @@ static void die_loading(load_fixture *f, pf_failpoint at)
         pf_volume *volume;
     } killing = {at, st_graph_volume(graph)};
     pf_failpoints_watch(kill_at, &killing);
-    assert_int_not_equal(load(f, graph, &operation, &err), SLUICE_OK);
+    assert_int_not_equal(run_words(f, graph, words, &operation, &err), SLUICE_OK);
     pf_failpoints_watch(NULL, NULL);
     assert_true(pf_sim_is_dead(killing.volume));
     st_graph_close(graph);
@@ -364,38 +241,10 @@ static sluice_status mutate_edges(load_fixture *f, st_graph *graph, const pf_id 
     (void)f;
     return mutate_on(graph, NULL, operation,
                      "{\"op\":\"delete\",\"edge\":\"K\",\"from\":1,\"to\":2}\n"
-                     "{\"op\":\"insert\",\"edge\":\"K\",\"from\":2,\"to\":3}\n"
+                     "{\"op\":\"insert\",\"edge\":\"K\",\"from\":3,\"to\":1}\n"
                      "{\"op\":\"insert\",\"node\":\"P\",\"set\":{\"id\":60,\"name\":\"q\"}}\n"
                      "{\"op\":\"insert\",\"edge\":\"K\",\"from\":60,\"to\":60}\n",
                      err);
-}
-
-static sluice_status fast_forward(load_fixture *f, st_graph *graph, const pf_id *operation, sluice_error *err)
-{
-    co_merge_options options = {.source = "ahead", .operation = *operation};
-    wk_executor executor = {.workers = 1, .epoch = pf_id_new()};
-    co_merge_result result = {0};
-    sluice_status status = co_merge(graph, &options, &executor, &result, err);
-    (void)f;
-    co_merge_result_free(&result);
-    return status;
-}
-
-static void prepare_ahead(load_fixture *f)
-{
-    sluice_error err = {0};
-    co_branch_receipt branch = {0};
-    pf_id operation = pf_id_new();
-    st_graph *graph = load_fixture_open(f);
-    ASSERT_OK(co_branch_create(graph, &(co_branch_request){.name = "ahead", .operation = pf_id_new()}, &branch, &err));
-    ASSERT_OK(mutate_on(graph, "ahead", &operation,
-                        "{\"op\":\"insert\",\"node\":\"P\",\"set\":{\"id\":70,\"name\":\"h\"}}\n", &err));
-    wk_executor executor = {.workers = 1, .epoch = pf_id_new()};
-    co_merge_result would = {0};
-    ASSERT_OK(co_merge(graph, &(co_merge_options){.source = "ahead", .dry_run = true}, &executor, &would, &err));
-    assert_int_equal(would.outcome, CO_MERGE_FAST_FORWARD);
-    co_merge_result_free(&would);
-    st_graph_close(graph);
 }
 
 static sluice_status collect_keeping(load_fixture *f, st_graph *graph, const pf_id *operation, sluice_error *err)
@@ -592,7 +441,7 @@ static sluice_status make_another(load_fixture *f, st_graph *graph, const pf_id 
     PF_TRY(pf_sim_actor(f->disk, "copy", &copy, err));
     pf_sim_set_process(copy, ++process);
     pf_sim_set_process(st_graph_volume(graph), process);
-    sluice_status status = st_schema_parse(schema, strlen(schema), "schema", &parsed, err);
+    sluice_status status = st_schema_parse(matrix_schema, strlen(matrix_schema), "schema", &parsed, err);
     if (status == SLUICE_OK)
         status = st_graph_init_on(copy, parsed, ST_MODE_OPTIMISTIC, &id, err);
     st_schema_free(parsed);
@@ -673,7 +522,6 @@ static void prepare_dying_checkpoint(load_fixture *f)
 
 const matrix_writer matrix_more[MATRIX_MORE] = {
     {.name = "mutate-edges", .run = mutate_edges},
-    {.name = "fast-forward", .run = fast_forward, .prepare = prepare_ahead},
     {.name = "segment-switch", .run = matrix_mutate, .prepare = prepare_full_segment},
     {.name = "gc-deleted-branch", .run = matrix_collect, .prepare = prepare_deleted_branch, .unseen = true},
     {.name = "gc-keep", .run = collect_keeping, .prepare = prepare_two_segments, .unseen = true},
@@ -698,7 +546,6 @@ const matrix_writer matrix_more[MATRIX_MORE] = {
     {.name = "heal-kept", .run = matrix_recover, .prepare = prepare_suspect_kept, .unsettled = true, .unseen = true},
     {.name = "heal-lost", .run = matrix_recover, .prepare = prepare_suspect_lost, .unsettled = true, .unseen = true},
     {.name = "epoch-void", .run = mutate_voiding, .halfway = void_epoch},
-    {.name = "purge", .run = purge, .unseen = true},
     {.name = "claim", .run = claim, .unseen = true},
     {.name = "quarantine", .run = matrix_set_aside, .prepare = prepare_unreadable, .blocks = true, .unseen = true},
     {.name = "init", .run = make_another, .prepare = prepare_copy_folder, .copies = true},
@@ -708,36 +555,27 @@ const matrix_writer matrix_more[MATRIX_MORE] = {
 
 /* ---- the graph that all begin with ---- */
 
-static void say(load_fixture *f, const char *branch, const char *text)
+static void run_script(load_fixture *f, const matrix_words *script)
 {
-    sluice_error err = {0};
-    pf_id operation = pf_id_new();
-    ASSERT_OK(mutate_on(f->graph, branch, &operation, text, &err));
+    for (; *script; script++)
+        matrix_do_writer(f, &(matrix_writer){.words = *script});
 }
 
 void matrix_base(load_fixture *f)
 {
-    sluice_error err = {0};
-    co_checkpoint_receipt point = {0};
-    co_branch_receipt branch = {0};
-    load_fixture_make(f, schema);
-    load_fixture_text(f, "p.csv", "id,name\n1,a\n2,b\n3,c\n");
-    load_fixture_text(f, "k.csv", "from,to\n1,2\n3,1\n");
-    load_fixture_text(f, "new.csv", "id,name\n101,n1\n102,n2\n103,n3\n");
-    load_fixture_text(f, "knew.csv", "from,to\n101,102\n103,101\n");
-    load_fixture_text(f, "up.csv", "id,name\n1,other\n50,fifty\n");
-    assert_int_not_equal(load_fixture_load(f, "P=p.csv K=k.csv"), 0);
-    ASSERT_OK(co_checkpoint_create(f->graph, &(co_checkpoint_request){.name = "early", .operation = pf_id_new()},
-                                   &point, &err));
-    load_fixture_text(f, "p.csv", "id,name\n4,d\n");
-    load_fixture_text(f, "k.csv", "from,to\n4,4\n");
-    assert_int_not_equal(load_fixture_load(f, "P=p.csv K=k.csv"), 0);
-    ASSERT_OK(co_branch_create(f->graph, &(co_branch_request){.name = "b", .operation = pf_id_new()}, &branch, &err));
-    say(f, "b",
-        "{\"op\":\"insert\",\"node\":\"P\",\"set\":{\"id\":30,\"name\":\"z\"}}\n"
-        "{\"op\":\"update\",\"node\":\"P\",\"key\":3,\"set\":{\"name\":\"cc\"}}\n");
-    say(f, NULL, "{\"op\":\"insert\",\"node\":\"P\",\"set\":{\"id\":40,\"name\":\"w\"}}\n");
+    load_fixture_make(f, matrix_schema);
     st_graph_close(f->graph);
+    for (const matrix_file *file = matrix_files; file->name; file++)
+        load_fixture_write(f, file->name, file->bytes, file->length);
+    run_script(f, matrix_set_up);
+}
+
+void matrix_diverge(load_fixture *f)
+{
+    MATRIX_DO(f, "load", "G", "P=one.csv", "K=one-k.csv");
+    MATRIX_DO(f, "branch", "create", "G", "b");
+    MATRIX_DO(f, "mutate", "G", "b.jsonl", "--branch", "b");
+    MATRIX_DO(f, "mutate", "G", "main.jsonl");
 }
 
 void matrix_copy(const load_fixture *base, uint64_t seed, load_fixture *ret_copy)
@@ -747,22 +585,31 @@ void matrix_copy(const load_fixture *base, uint64_t seed, load_fixture *ret_copy
     ASSERT_OK(pf_sim_disk_clone(base->disk, seed, &ret_copy->disk, &err));
 }
 
-void matrix_do(load_fixture *f, matrix_run *run)
+void matrix_do_writer(load_fixture *f, const matrix_writer *writer)
 {
     sluice_error err = {0};
     pf_id operation = pf_id_new();
     st_graph *graph = load_fixture_open(f);
-    ASSERT_OK(run(f, graph, &operation, &err));
+    ASSERT_OK(matrix_perform(writer, f, graph, &operation, &err));
     st_graph_close(graph);
+}
+
+void matrix_do(load_fixture *f, matrix_run *run)
+{
+    matrix_do_writer(f, &(matrix_writer){.run = run});
 }
 
 void matrix_prepare(const load_fixture *base, const matrix_writer *writer, load_fixture *ret_ready)
 {
     matrix_copy(base, 1, ret_ready);
+    if (writer->script)
+        run_script(ret_ready, writer->script);
+    else
+        matrix_diverge(ret_ready);
     if (writer->prepare)
         writer->prepare(ret_ready);
-    if (writer->after_dead)
-        die_loading(ret_ready, writer->dead_at);
+    if (writer->dead)
+        die_at(ret_ready, writer->dead, writer->dead_at);
 }
 
 sluice_status matrix_next_write(load_fixture *f, st_graph *graph, const pf_id *operation, sluice_error *err)

@@ -15,15 +15,15 @@ attempts/, intents, gates, trash/; the same request again gives the first result
 
 import copy
 import fcntl
-import gzip
 import os
 import re
 import shutil
 import signal
 import struct
+import sys
 import time
 
-from matrix.writers import BASE, FILES, SCHEMA, WIDER, WRITERS
+from matrix.writers import FILES, SET_UP
 from support.program import ProgramTest, end_of_orphans
 
 OPERATION = "01890a5d-ac96-4b4b-8cce-b302099a8057"  # no time in it: it never expires
@@ -34,26 +34,32 @@ GRACE = 0.1  # for a rival that need not wait for the stopped process; whether i
 
 class Cells(ProgramTest):
     leaks = False  # the same commands many hundred times; other tests look for theirs
+    mode = "optimistic"
 
     def setUp(self):
         super().setUp()
         build = self.done("version", "--json").document["build"]
         if not build["failpoints"]:
             self.skipTest("a build without failpoints")
+        self.environment["SLUICE_SOURCE_DIR"] = os.environ["SLUICE_SOURCE_DIR"]  # for driver/methods.py
         self.sanitizers = build["sanitizers"]
         for name, content in FILES.items():
             self.write(name, content)
-        self.write("schema.json", SCHEMA)
-        self.write("wider.json", WIDER)
-        self.write("bad.csv.gz", gzip.compress(FILES["bad.csv"].encode()))
         for key, name in (RIVAL, NEXT):
             self.write(name + ".jsonl", '{"op":"insert","node":"P","set":{"id":%d,"name":"%s"}}\n' % (key, name))
-        self.write("base.csv", "id,name\n" + "".join("%d,%s\n" % item for item in BASE["main"]["P"].items()))
-        self.write("base-k.csv", "from,to\n" + "".join("%d,%d\n" % edge for edge in sorted(BASE["main"]["K"])))
-        self.done("init", "base", "--schema", "schema.json")
-        self.load("P=base.csv", "K=base-k.csv", graph="base")
-        self.done("checkpoint", "create", "base", "early")
+        self.done("init", "G", "--schema", "schema.json", "--mode", self.mode)
+        for words in SET_UP:
+            self.done(*words)
+        self.copy("G", "base")
         self.made = {}
+
+    def start(self, *words, **options):
+        self.program = os.environ["SLUICE"]
+        if words[0].startswith("sluice_"):
+            self.program = os.path.join(os.environ["SLUICE_BUILD_DIR"], "tests", "matrix_driver")
+        elif words[0].startswith("Graph."):
+            self.program, words = sys.executable, (os.path.join(os.path.dirname(os.path.abspath(__file__)), "driver", "methods.py"), *words)
+        return super().start(*words, **options)
 
     # ---- templates ----
 
@@ -76,10 +82,11 @@ class Cells(ProgramTest):
             self.done("mutate", "G", "fill.jsonl")
         self.fail("no segment was opened")
 
-    def template(self, writer):
-        """The graph that a writer begins with, what a reader says of it, the windows that the writer passes and how often."""
-        if writer.name in self.made:
-            return self.made[writer.name]
+    def prepare(self, writer):
+        """Makes G the graph that a writer begins with."""
+        if os.path.exists(self.path("T-" + writer.name)):
+            self.copy("T-" + writer.name)
+            return
         self.copy("base")
         for words in writer.prepare:
             self.done(*words)
@@ -89,14 +96,26 @@ class Cells(ProgramTest):
         if writer.full:
             self.fill(writer)
         self.copy("G", "T-" + writer.name)
-        old = self.see(writer)
-        dead = len(self.probe())
+
+    def traced(self, words, env):
+        """The result of a run, the windows that it passes and how often."""
         windows = {}
         self.write("trace", "")
-        self.done(*self.words(writer), env={"SLUICE_FAILPOINT_TRACE": "trace", **writer.env})
+        result = self.finish(self.start(*words, env={"SLUICE_FAILPOINT_TRACE": "trace", **env}))
         for line in self.read("trace").splitlines():
             name, count = line.split()
             windows[name] = max(int(count), windows.get(name, 0))
+        return result, windows
+
+    def template(self, writer):
+        """What a reader says before and after a writer, the windows that it passes, and the intents that it finds."""
+        if writer.name in self.made:
+            return self.made[writer.name]
+        self.prepare(writer)
+        old = self.see(writer)
+        dead = len(self.probe())
+        result, windows = self.traced(self.words(writer), writer.env)
+        self.assertEqual(result.code, 0, writer.name + result.out + result.err)
         new = self.see(writer)
         self.assertEqual(new["said"], writer.after(old)["said"], writer.name)
         if writer.layout:
@@ -104,8 +123,8 @@ class Cells(ProgramTest):
         self.made[writer.name] = (old, new, windows, dead)
         return self.made[writer.name]
 
-    def words(self, writer):
-        return [*writer.words, *(("--op-id", OPERATION) if writer.operation else ()), "--json"]
+    def words(self, writer, replacements=None):
+        return [*writer.changed(replacements or {}), *(("--op-id", OPERATION) if writer.operation else ()), "--json"]
 
     # ---- looking ----
 
@@ -127,7 +146,9 @@ class Cells(ProgramTest):
             rows = self.beside("scan", "G", "P", "--json", *place).lines
             edges = self.beside("scan", "G", "K", "--json", *place).lines
             branches[name] = {"P": {row["id"]: row["name"] for row in rows}, "K": {(row["from"], row["to"]) for row in edges},
-                              "properties": tuple(rows[0]) if rows else ()}
+                              "properties": tuple(rows[0]) if rows else (), "embedded": {row["id"] for row in rows if row.get("v")},
+                              "other types": {t["type"]: t["rows"] for t in entry["types"] if t["type"] not in ("P", "K")},
+                              "declares": bool(writer.declares) and writer.declares in "".join(self.beside("schema", "show", "G", *place).out.split())}
             self.assertEqual((len(rows), len(edges)), (len(branches[name]["P"]), len(branches[name]["K"])), "a row twice")
             if writer.layout:
                 layout = [t[writer.layout] for t in entry["types"]]
@@ -307,7 +328,7 @@ class Cells(ProgramTest):
         self.assertEqual(len(os.listdir(self.path("G/branches"))), len(status["branches"]))
         self.assertEqual([entry["suspect"] or entry["damaged"] for entry in status["branches"]], [False] * len(status["branches"]))
         self.clean()
-        if writer.commits and settled != "either":
+        if writer.commits and writer.operation and settled != "either":
             there = [line for line in self.commits(writer) if line["operation_id"] == OPERATION]
             self.assertEqual(len(there), 1 if settled == "new" else 0)
 
@@ -320,10 +341,10 @@ class Cells(ProgramTest):
         before = self.commits(writer) if writer.commits else []
         again = self.done(*self.words(writer), env=writer.env)
         self.assertEqual(self.judge(writer, self.see(writer), states, layouts) in ("new", "either"), True)
-        if writer.commits and settled == "new":
+        commit = [line["commit"] for line in before if line["operation_id"] == OPERATION]
+        if commit or writer.commits and settled == "new":
             self.assertEqual(self.commits(writer), before)
-            commit = [line["commit"] for line in before if line["operation_id"] == OPERATION]
-            self.assertEqual([again.document["commit"]["id"]], commit)
+            self.assertEqual([again.document["commit"]["id"]] if writer.operation else [], commit)
         self.clean()
 
 

@@ -137,7 +137,7 @@ static void judge_thoroughly(scene *s, load_fixture *f, verdict found)
     if (s->commits && found == NEW)
         assert_int_equal(before.count, s->commits);
     st_graph *graph = load_fixture_open(f);
-    ASSERT_OK(s->act->run(f, graph, &s->operation, &err)); /* the same request again */
+    ASSERT_OK(matrix_perform(s->act, f, graph, &s->operation, &err)); /* the same request again */
     st_graph_close(graph);
     assert_true(is_done(s, judge(s, f)));
     found_commits after = commits_of(f, &s->operation);
@@ -246,14 +246,14 @@ static void strike(scene *s, const recording *of, const aftermath_bounds *bounds
 
 /* ---- what is right ---- */
 
-static char *run_and_look(const scene *s, const load_fixture *from, matrix_run *run, uint32_t *ret_commits)
+static char *run_and_look(const scene *s, const load_fixture *from, const matrix_writer *act, uint32_t *ret_commits)
 {
     sluice_error err = {0};
     load_fixture f;
     pf_id operation = pf_id_new();
     matrix_copy(from, 3, &f);
     st_graph *graph = load_fixture_open(&f);
-    ASSERT_OK(run(&f, graph, &operation, &err));
+    ASSERT_OK(matrix_perform(act, &f, graph, &operation, &err));
     st_graph_close(graph);
     char *text = look(s, &f);
     if (ret_commits)
@@ -265,7 +265,7 @@ static char *run_and_look(const scene *s, const load_fixture *from, matrix_run *
 static void learn(scene *s, load_fixture *ready)
 {
     s->old[0] = look(s, ready);
-    s->new_[0] = run_and_look(s, ready, s->act->run, &s->commits);
+    s->new_[0] = run_and_look(s, ready, s->act, &s->commits);
     if (!s->act->unsettled)
         assert_int_equal(is_said(s->old[0], s->new_[0]), s->act->unseen);
     if (s->act->unsettled) {
@@ -273,13 +273,13 @@ static void learn(scene *s, load_fixture *ready)
         matrix_copy(ready, 2, &without);
         pf_sim_power_loss(without.disk, PF_SIM_LOSE_ALL);
         s->old[1] = look(s, &without);
-        s->new_[1] = run_and_look(s, &without, s->act->run, NULL);
+        s->new_[1] = run_and_look(s, &without, s->act, NULL);
         pf_sim_disk_free(without.disk);
     }
     if (s->act->follows)
-        s->halfway = run_and_look(s, ready, matrix_merge, NULL);
+        s->halfway = run_and_look(s, ready, &(matrix_writer){.run = matrix_merge}, NULL);
     else if (s->act->halfway)
-        s->halfway = run_and_look(s, ready, s->act->halfway, NULL);
+        s->halfway = run_and_look(s, ready, &(matrix_writer){.run = s->act->halfway}, NULL);
 }
 
 /* ---- calls that fail ---- */
@@ -297,7 +297,7 @@ static void fail_at(scene *s, const load_fixture *ready, failure how, uint32_t k
         pf_sim_fail_look_at(st_graph_volume(graph), k, EIO, how == ONE_LOOK);
     else
         pf_sim_fail_at(st_graph_volume(graph), k, how == ONE_CHANGE ? EIO : ENOSPC, how == ONE_CHANGE);
-    sluice_status status = s->act->run(&f, graph, &s->operation, &err);
+    sluice_status status = matrix_perform(s->act, &f, graph, &s->operation, &err);
     st_graph_close(graph);
     s->moment = k;
     s->counts->failures++;
@@ -334,14 +334,14 @@ void every_disk_of(const load_fixture *base, const matrix_writer *act, const eve
     scene s = {.act = act, .limits = limits, .counts = ret_counts, .folder = base->folder, .operation = pf_id_new()};
     *ret_counts = (every_disk_counts){0};
     matrix_prepare(base, act, &ready);
-    if (limits->alone && !act->unsettled && !act->after_dead)
+    if (limits->alone && !act->unsettled && !act->dead)
         pf_sim_power_loss(ready.disk, PF_SIM_KEEP_ALL);
     learn(&s, &ready);
     matrix_copy(&ready, 5, &f);
     st_graph *graph = load_fixture_open(&f);
     recording_begin(&record, f.disk);
     uint64_t calls = pf_volume_counters(st_graph_volume(graph))->calls;
-    ASSERT_OK(act->run(&f, graph, &s.operation, &err));
+    ASSERT_OK(matrix_perform(act, &f, graph, &s.operation, &err));
     calls = pf_volume_counters(st_graph_volume(graph))->calls - calls;
     recording_end(&record);
     ret_counts->calls = record.count;

@@ -28,14 +28,12 @@ static void see_batch(eye *e, const st_batch *batch)
     }
 }
 
-static void see_type(eye *e, st_snapshot *snapshot, const char *name)
+static void see_type(eye *e, st_snapshot *snapshot, const st_type_def *type)
 {
     sluice_error err = {0};
-    const st_type_def *type = NULL;
     const st_batch *batch = NULL;
     st_scan *scan = NULL;
-    (void)fprintf(e->out, "%s\n", name);
-    ASSERT_OK(st_snapshot_type(snapshot, name, &type, &err));
+    (void)fprintf(e->out, "%s, %u indexes, %u unique\n", type->name, type->index_count, type->unique_count);
     ASSERT_OK(st_scan_open(snapshot, type, NULL, 0, &scan, &err));
     for (;;) {
         ASSERT_OK(st_scan_next(scan, &batch, &err));
@@ -55,8 +53,9 @@ static sluice_status see_ref(void *context, const char *name, uint64_t incarnati
     assert_non_null(name); /* no end in the middle damages a ref */
     (void)fprintf(e->out, "branch %s\n", name);
     ASSERT_OK(st_snapshot_open(e->graph, name, NULL, &snapshot, &err));
-    see_type(e, snapshot, "P");
-    see_type(e, snapshot, "K");
+    const st_schema *schema = st_snapshot_view(snapshot)->schema;
+    for (uint32_t i = 0; i < schema->type_count; i++)
+        see_type(e, snapshot, &schema->types[i]);
     st_snapshot_close(snapshot);
     return SLUICE_OK;
 }

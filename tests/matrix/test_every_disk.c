@@ -7,6 +7,7 @@
 
 #include "store/state/lineage.h"
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 static void add_up(aftermath_counts *sum, const aftermath_counts *more)
@@ -17,6 +18,17 @@ static void add_up(aftermath_counts *sum, const aftermath_counts *more)
     sum->distinct += more->distinct;
 }
 
+/* SLUICE_SHARD=K/N selects the K-th of N parts, counted from 1. */
+static bool is_in_shard(unsigned index)
+{
+    const char *text = getenv("SLUICE_SHARD");
+    char *slash = NULL;
+    const unsigned long shard = strtoul(text ? text : "1/1", &slash, 10);
+    const unsigned long shards = *slash == '/' ? strtoul(slash + 1, NULL, 10) : 0;
+    assert_in_range(shard, 1, shards);
+    return shards > 0 && index % shards == shard - 1;
+}
+
 static void every_act_of(const matrix_writer *acts, unsigned count)
 {
     const every_disk_limits limits = every_disk_here();
@@ -25,7 +37,7 @@ static void every_act_of(const matrix_writer *acts, unsigned count)
     matrix_base(&base);
     for (unsigned i = 0; i < count; i++) {
         every_disk_counts counts;
-        if (!every_disk_wanted(&acts[i]))
+        if (!every_disk_wanted(&acts[i]) || !is_in_shard(i))
             continue;
         every_disk_of(&base, &acts[i], &limits, &counts);
         every_disk_print(acts[i].name, &counts);
@@ -45,7 +57,7 @@ static void every_act_of(const matrix_writer *acts, unsigned count)
 static void a_writer_that_ends_at_any_call_leaves_old_or_new_on_every_disk(void **state)
 {
     (void)state;
-    every_act_of(matrix_writers, MATRIX_WRITERS);
+    every_act_of(matrix_writers, matrix_writer_count);
 }
 
 static void a_special_act_that_ends_at_any_call_leaves_old_or_new_on_every_disk(void **state)
@@ -105,7 +117,7 @@ static void note_act(const load_fixture *base, const matrix_writer *act, kinds *
     pf_id operation = pf_id_new();
     matrix_prepare(base, act, &f);
     all->graph = load_fixture_open(&f);
-    ASSERT_OK(act->run(&f, all->graph, &operation, &err));
+    ASSERT_OK(matrix_perform(act, &f, all->graph, &operation, &err));
     ASSERT_OK(st_ref_list(all->graph, on_branch, all, &err));
     ASSERT_OK(st_control_read(all->graph, &control, &err));
     for (uint32_t i = 0; i < control.receipt_count; i++)
@@ -126,8 +138,8 @@ static void every_adapter_and_every_control_operation_is_an_act(void **state)
     load_fixture base;
     (void)state;
     matrix_base(&base);
-    for (unsigned i = 0; i < MATRIX_WRITERS + MATRIX_MORE; i++) {
-        const matrix_writer *act = i < MATRIX_WRITERS ? &matrix_writers[i] : &matrix_more[i - MATRIX_WRITERS];
+    for (unsigned i = 0; i < matrix_writer_count + MATRIX_MORE; i++) {
+        const matrix_writer *act = i < matrix_writer_count ? &matrix_writers[i] : &matrix_more[i - matrix_writer_count];
         note_kind(&names, act->name);
         note_act(&base, act, &all);
     }

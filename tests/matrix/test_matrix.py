@@ -3,7 +3,8 @@
 
 Windows are generated: every failpoint that the program lists and a traced run of the writer passes. Each run takes one cell
 for every writer, then kills a writer at every failpoint where none has died yet (except under the sanitizers). The commit seeds
-the choice; SLUICE_SEED repeats a run. All cells with SLUICE_LONG=1; SLUICE_MATRIX=REGEX runs those whose names match.
+the choice; SLUICE_SEED repeats a run. All cells with SLUICE_LONG=1; SLUICE_MATRIX=REGEX runs those whose names match,
+and SLUICE_SHARD=K/N the K-th of N parts.
 """
 
 import os
@@ -20,13 +21,10 @@ DARK = {"gc.after_lineage": "a segment goes only behind many commits: tests/cli/
         "gc.after_segment": "likewise",
         **dict.fromkeys(("publish.after_line", "publish.after_take"), "needs a commit queue: tests/coord/test_group.c strikes here"),
         **dict.fromkeys(("index.before_publish", "index.after_publish"), "needs an index: tests/index/test_upkeep.py strikes here"),
-        **dict.fromkeys(("purge.after_rewrite", "purge.after_frame", "purge.after_segment", "purge.after_commit"),
-                        "makes several commits: tests/maintain/test_purge.py strikes here"),
         **dict.fromkeys(("upgrade.after_format", "upgrade.after_log"), "needs an old graph: tests/compat/test_upgrade.py strikes here"),
         **dict.fromkeys(("bucket.after_claim", "bucket.after_upload", "bucket.after_image", "bucket.before_swap", "bucket.after_swap",
-                         "cache.before_admit", "lease.after_take", "summary.before_publish", "gc.after_expiry", "gc.after_delete",
-                         "parts.after_begin", "parts.after_stage", "parts.before_commit", "parts.after_commit"),
-                        "needs an object store or the library: tests/s3/test_kills.py strikes here"),
+                         "cache.before_admit", "lease.after_take", "summary.before_publish", "gc.after_expiry", "gc.after_delete"),
+                        "needs an object store: tests/s3/test_kills.py strikes here"),
         **dict.fromkeys(("catalog.before_replace", "catalog.during_replace", "catalog.after_move"),
                         "only a host passes it: tests/serve/test_management.py strikes here"),
         **dict.fromkeys(("catalog.before_tombstone", "catalog.after_forget"),
@@ -76,12 +74,13 @@ class Matrix(Cells):
 
     def test_every_cell_leaves_the_old_state_or_the_new(self):
         seed = seed_of_run()
-        cells = self.chosen(seed)
+        shard, shards = map(int, os.environ.get("SLUICE_SHARD", "1/1").split("/"))
+        cells = self.chosen(seed)[shard - 1::shards]
         for writer, cell in cells:
             with self.subTest(cell=self.name(writer, cell)):
                 self.run_cell(writer, *cell)
         print("%d cells, %d with a write in between" % (len(cells), self.rivals_in_between), flush=True)
-        if not self.sanitizers and not os.environ.get("SLUICE_MATRIX"):
+        if shard == 1 and not self.sanitizers and not os.environ.get("SLUICE_MATRIX"):
             self.kill_at_the_rest(random.Random(seed), {cell[0] for _, cell in cells if cell[2].startswith("kill")})
 
     def kill_at_the_rest(self, dice, struck):

@@ -55,15 +55,15 @@ static uint64_t files_in(const load_fixture *f, const char *folder)
 
 static const matrix_writer *act_at(unsigned i)
 {
-    return i < MATRIX_WRITERS ? &matrix_writers[i] : &matrix_more[i - MATRIX_WRITERS];
+    return i < matrix_writer_count ? &matrix_writers[i] : &matrix_more[i - matrix_writer_count];
 }
 
 static void run_named(load_fixture *f, const char *name)
 {
     unsigned i = 0;
     while (strcmp(act_at(i)->name, name) != 0)
-        assert_true(++i < MATRIX_WRITERS + MATRIX_MORE);
-    matrix_do(f, act_at(i)->run);
+        assert_true(++i < matrix_writer_count + MATRIX_MORE);
+    matrix_do_writer(f, act_at(i));
 }
 
 static void a_bystander_changes_the_result_of_no_act(void **state)
@@ -71,12 +71,12 @@ static void a_bystander_changes_the_result_of_no_act(void **state)
     load_fixture base, alone, watched;
     (void)state;
     matrix_base(&base);
-    for (unsigned i = 0; i < MATRIX_WRITERS + MATRIX_MORE; i++) {
+    for (unsigned i = 0; i < matrix_writer_count + MATRIX_MORE; i++) {
         matrix_prepare(&base, act_at(i), &alone);
         matrix_copy(&alone, 1, &watched);
         st_graph *bystander = open_bystander(&watched);
-        matrix_do(&alone, act_at(i)->run);
-        matrix_do(&watched, act_at(i)->run);
+        matrix_do_writer(&alone, act_at(i));
+        matrix_do_writer(&watched, act_at(i));
         if (act_at(i)->blocks)
             matrix_take_away(&watched);
         matrix_do(&watched, matrix_collect);
@@ -99,11 +99,12 @@ static void gc_reports_mapped_files_and_deletes_them_later(void **state)
     load_fixture f;
     (void)state;
     matrix_base(&f);
+    matrix_diverge(&f);
     run_named(&f, "branch-delete");
     run_named(&f, "checkpoint-delete");
     run_named(&f, "load");
     st_graph *bystander = open_bystander(&f);
-    run_named(&f, "overwrite");
+    MATRIX_DO(&f, "load", "G", "P=new.csv", "K=edges.csv", "--mode", "overwrite");
     run_named(&f, "purge");
     f.graph = load_fixture_open(&f);
     const co_gc_report first = collect(f.graph), second = collect(f.graph);
@@ -123,6 +124,7 @@ static void gc_of_a_branch_in_use_may_end_at_any_call(void **state)
     bool died = true;
     (void)state;
     matrix_base(&base);
+    matrix_diverge(&base);
     for (uint64_t step = 2; died; step++) {
         matrix_copy(&base, step, &f);
         st_graph *bystander = open_bystander(&f);

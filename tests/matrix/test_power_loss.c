@@ -52,7 +52,7 @@ static sluice_status run_watched(load_fixture *f, const matrix_writer *writer, c
     st_graph *graph = load_fixture_open(f);
     s->volume = st_graph_volume(graph);
     pf_failpoints_watch(on_passage, s);
-    sluice_status status = writer->run(f, graph, operation, err);
+    sluice_status status = matrix_perform(writer, f, graph, operation, err);
     pf_failpoints_watch(NULL, NULL);
     pf_sim_kill(st_graph_volume(graph));
     st_graph_close(graph);
@@ -118,7 +118,7 @@ static void run_cell(const load_fixture *base, const matrix_writer *writer, cons
     assert_int_equal(judge(&f, e), settled);
 
     st_graph *graph = load_fixture_open(&f);
-    ASSERT_OK(writer->run(&f, graph, &operation, &err)); /* the same request again */
+    ASSERT_OK(matrix_perform(writer, &f, graph, &operation, &err)); /* the same request again */
     st_graph_close(graph);
     assert_int_not_equal(judge(&f, e), OLD);
     matrix_expect_nothing_left(&f);
@@ -183,7 +183,7 @@ static void every_writer_that_loses_power_at_any_window_is_old_or_new(void **sta
     load_fixture base;
     unsigned cells = 0;
     matrix_base(&base);
-    for (unsigned i = 0; i < MATRIX_WRITERS; i++) {
+    for (unsigned i = 0; i < matrix_writer_count; i++) {
         unsigned own = run_writer(&base, &matrix_writers[i], i + cells);
         print_message("%s: %u cells\n", matrix_writers[i].name, own);
         cells += own;

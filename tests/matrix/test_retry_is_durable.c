@@ -59,7 +59,7 @@ static const matrix_writer *find_act(const char *name)
     const struct {
         const matrix_writer *acts;
         size_t count;
-    } lists[] = {{own, sizeof own / sizeof *own}, {matrix_writers, MATRIX_WRITERS}, {matrix_more, MATRIX_MORE}};
+    } lists[] = {{own, sizeof own / sizeof *own}, {matrix_writers, matrix_writer_count}, {matrix_more, MATRIX_MORE}};
     for (size_t k = 0; k < sizeof lists / sizeof *lists; k++)
         for (size_t i = 0; i < lists[k].count; i++)
             if (strcmp(lists[k].acts[i].name, name) == 0)
@@ -101,7 +101,7 @@ static unsigned retry_on(const load_fixture *base, const pf_sim_disk *disk, cons
         sluice_error err = {0};
         load_fixture f = clone_disk(base, disk);
         st_graph *graph = load_fixture_open(&f);
-        sluice_status status = second->run(&f, graph, &ids[i], &err);
+        sluice_status status = matrix_perform(second, &f, graph, &ids[i], &err);
         pf_sim_kill(st_graph_volume(graph)); /* closing must not be what flushes it */
         st_graph_close(graph);
         if (status != SLUICE_OK && status != SLUICE_KEY_CONFLICT && status != SLUICE_IDEMPOTENCY_CONFLICT &&
@@ -129,7 +129,7 @@ static unsigned retry_after_each_death(const load_fixture *base, const matrix_wr
     pf_sim_power_loss(ready.disk, PF_SIM_KEEP_ALL);
     st_graph *graph = load_fixture_open(&ready);
     recording_begin(&deaths, ready.disk);
-    ASSERT_OK(first->run(&ready, graph, &operation, &err));
+    ASSERT_OK(matrix_perform(first, &ready, graph, &operation, &err));
     recording_end(&deaths);
     st_graph_close(graph);
     for (uint32_t i = 0; i < deaths.count; i++) {
@@ -165,10 +165,10 @@ static int free_base(void **state)
 
 static void a_repeated_request_answers_from_durable_state(void **state)
 {
-    static const char *const more[] = {"upsert-row", "fast-forward", "init", "backup", "backup-again"};
+    static const char *const more[] = {"upsert-row", "init", "backup", "backup-again"};
     unsigned wrong = 0;
-    for (unsigned i = 0; i < MATRIX_WRITERS; i++)
-        if (!matrix_writers[i].unseen && !matrix_writers[i].after_dead)
+    for (unsigned i = 0; i < matrix_writer_count; i++)
+        if (!matrix_writers[i].unseen && !matrix_writers[i].dead)
             wrong += retry_after_each_death(*state, &matrix_writers[i], &matrix_writers[i]);
     for (size_t i = 0; i < sizeof more / sizeof *more; i++)
         wrong += retry_after_each_death(*state, find_act(more[i]), find_act(more[i]));
@@ -177,7 +177,7 @@ static void a_repeated_request_answers_from_durable_state(void **state)
 
 static void another_request_that_finds_its_work_done_answers_from_durable_state(void **state)
 {
-    static const char *const pairs[][2] = {{"merge", "merge-delete"},
+    static const char *const pairs[][2] = {{"three-way", "merge-delete"},
                                            {"upsert-row", "upsert-row-dry"},
                                            {"upsert-row", "load-upsert-row"},
                                            {"upsert-row", "load-row"}};

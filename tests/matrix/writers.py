@@ -1,10 +1,14 @@
-"""The writers of the recovery matrix, and what each does to a graph: the reference model.
+"""The table of writers: each entry point that commits, and what it does to a graph (the reference model).
+
+Every test of this directory reads it, those in C through write_rows.py; test_table.py fails if a writer is missing. A row's
+words are a command line. In the place of the command they may have a C function (calls.c) or a Python method (driver/methods.py).
 
 A state is what a reader can say: for each branch its people {id: name}, its edges {(from, to)} and the names of the properties, and the
 names of all checkpoints. `does` changes a copy of such a state as the command must.
 """
 
 import copy
+import gzip
 import json
 
 SCHEMA = {"nodes": {"P": {"key": "id", "properties": {"id": "int64", "name": "string?", "note": "string?"}, "unique": [["name"]]}},
@@ -15,7 +19,8 @@ WIDER["nodes"]["P"]["properties"]["age"] = {"type": "int32", "default": 7}
 # Small pieces and little memory, so that a small load has many tasks, spills, and reads its bytes chunk by chunk.
 MANY = {"SLUICE_TEST_CHUNK": "1000", "SLUICE_TEST_RANGE": "20", "SLUICE_SPLIT": "200", "SLUICE_TEST_SPILL": "5"}
 
-BASE = {"main": {"P": {i: "n%d" % i for i in range(1, 7)}, "K": {(1, 2), (2, 3), (4, 5)}, "properties": ("id", "name", "note")}}
+BASE = {"main": {"P": {i: "n%d" % i for i in range(1, 7)}, "K": {(1, 2), (2, 3), (4, 5)}, "properties": ("id", "name", "note"),
+                 "other types": {}, "declares": False, "embedded": set()}}
 NEWCOMERS = {i: "new %d" % i for i in range(100, 140)}
 NEW_EDGES = {(i, i + 1) for i in range(100, 139)}
 CHANGED = {1: "other", 50: "fifty"}
@@ -40,7 +45,8 @@ class Writer:
     """A command, what must be done before it, and what it does."""
 
     def __init__(self, name, words, does, *, prepare=(), env=None, operation=True, pool=False, branches=("main",), settles=None,
-                 commits=True, layout=None, dead=None, full=False, halfway=None):
+                 commits=True, layout=None, dead=None, full=False, halfway=None, other=None, bad=None, declares=None, sends=None,
+                 steps=1):
         self.name, self.words, self.does, self.prepare = name, words, does, prepare
         self.env = env or {}
         self.operation = operation  # takes --op-id
@@ -52,6 +58,15 @@ class Writer:
         self.dead = dead            # a command of the preparation that is killed, and where
         self.full = full            # the active segment has no room for it
         self.halfway = halfway      # what stands when its commit does and what follows the commit does not
+        self.other = other          # replacements of words that give the request other content
+        self.bad = bad              # replacements for which it is refused because of the data
+        self.declares = declares    # a text that it adds to the schema, without spaces
+        self.sends = sends          # the command to which a Python method amounts: Python cannot run on the simulated disk
+        self.steps = steps          # the most commits that it makes; the last has the operation id
+
+    def changed(self, replacements):
+        assert set(replacements) <= set(self.words), self.name
+        return [replacements.get(word, word) for word in self.words]
 
     def after(self, state):
         state = copy.deepcopy(state)
@@ -127,6 +142,26 @@ def delete_checkpoint(state):
     state["checkpoints"].discard("early")
 
 
+def delete(state):
+    state["branches"]["main"]["P"].pop(6)
+
+
+def add_type(state, branch="main"):
+    state["branches"][branch]["other types"]["Q"] = 2
+
+
+def declare(state):
+    state["branches"]["main"]["declares"] = True
+
+
+def embed(state):
+    state["branches"]["main"]["embedded"] = {1, 2}
+
+
+def both(*effects):
+    return lambda state: [does(state) for does in effects]
+
+
 def nothing(state):
     pass
 
@@ -142,36 +177,104 @@ FILES.update({"one.csv": "id,name\n61,a\n62,b\n", "one-k.csv": "from,to\n61,62\n
 FILES["open.json"] = json.dumps({**SCHEMA, "open": True})
 STATEMENT = ("MATCH (a:P {id: 1}), (b:P {id: 2}), (c:P {id: 4}) CREATE (:P {id: 20, name: 'twenty'})-[:K]->(a) "
              "SET b.name = 'two' DETACH DELETE c")
+STATEMENTS = ("MATCH (a:P {id: 1}) CREATE (:P {id: 20, name: 'twenty'})-[:K]->(a)", "MATCH (b:P {id: 2}) SET b.name = 'two'",
+              "MATCH (c:P {id: 4}) DETACH DELETE c")
+GROWING = STATEMENT + " SET b.age = 7"
+ANOTHER, TAKEN = "CREATE (:P {id: 22})", "CREATE (:P {id: 22, name: 'n5'})"
+INDEX = "CREATE INDEX by_note FOR (p:P) ON (p.note)"
+CONSTRAINT = "CREATE CONSTRAINT one_note FOR (p:P) REQUIRE p.note IS UNIQUE"
+
+SET_UP = (("load", "G", "P=base.csv", "K=base-k.csv"), ("checkpoint", "create", "G", "early"))  # from SCHEMA to BASE
+OPEN = (("schema", "apply", "G", "open.json"),)
+CHANGE = (("mutate", "G", "m.jsonl"),)
+TWO_BRANCHES = (*BRANCH, ("branch", "create", "G", "c"))
+
+
+def loading(word, other="new2.csv", bad="taken.csv"):
+    """`other` and `bad` for a row with this input, FILE or TYPE=FILE."""
+    prefix = word[:word.find("=") + 1]
+    return {"other": {word: prefix + other}, "bad": bad and {word: prefix + bad}}
+
+
+def running(statement):
+    return {"other": {statement: ANOTHER}, "bad": {statement: TAKEN}}
+
+
+def mutating(file):
+    return loading(file, "main.jsonl", "taken.jsonl")
+
+
+MERGING = {"other": {"b": "c"}, "branches": ("main", "b")}
 
 WRITERS = [
-    Writer("load", LOAD, insert, pool=True, env=MANY),
+    Writer("load", LOAD, insert, pool=True, env=MANY, **loading("P=new.csv")),
     Writer("load-skip", ("load", "G", "P=bad.csv.gz", "K=edges.csv", "--workers", "2", "--on-error", "skip", "--rejects", "r.jsonl", "--index"),
-           insert, pool=True, env=MANY),
-    Writer("upsert", ("load", "G", "P=up.csv", "K=upk.csv", "--mode", "upsert", "--workers", "2"), upsert, pool=True, env=MANY),
+           insert, pool=True, env=MANY, other={"P=bad.csv.gz": "P=new2.csv"}),
+    Writer("upsert", ("load", "G", "P=up.csv", "K=upk.csv", "--mode", "upsert", "--workers", "2"), upsert, pool=True, env=MANY,
+           **loading("P=up.csv")),
     Writer("overwrite", ("load", "G", "P=over.csv", "--mode", "overwrite", "--workers", "2"), overwrite, pool=True, env=MANY,
-           prepare=(("mutate", "G", "six.jsonl"),)),
-    Writer("load-branch", (*LOAD, "--create-branch", "--branch", "made"), on_a_new_branch, pool=True, branches=("made", "main")),
-    Writer("mutate", ("mutate", "G", "m.jsonl"), change),
-    Writer("mutate-staged", ("mutate", "G", "m.jsonl"), change, env={"SLUICE_NO_ATTACH": "1"}),
-    Writer("mutate-large", ("mutate", "G", "many.jsonl"), insert_many, env={"SLUICE_NO_ATTACH": "1"}),  # its plan in a side file
-    Writer("mutate-segment", ("mutate", "G", "big.jsonl"), insert_big, full=True),
-    Writer("query", ("query", "G", STATEMENT), change),
-    Writer("query-schema", ("query", "G", STATEMENT + " SET b.age = 7"), lambda state: (change(state), widen(state)),
-           prepare=(("schema", "apply", "G", "open.json"),)),
-    Writer("fast-forward", ("merge", "G", "b"), merge, prepare=BRANCH, branches=("main", "b")),
-    Writer("three-way", ("merge", "G", "b"), merge, prepare=BRANCH + MAIN_MOVES, branches=("main", "b")),
-    Writer("merge-delete", ("merge", "G", "b", "--delete-source"), merge_and_delete, prepare=BRANCH + MAIN_MOVES,
-           branches=("main", "b"), halfway=merge),
-    Writer("schema", ("schema", "apply", "G", "wider.json"), widen),
-    Writer("schema-rewrite", ("schema", "apply", "G", "retyped.json"), widen),
-    Writer("load-evolve", ("load", "G", "P=aged.csv", "--evolve"), lambda state: (insert_big(state), widen(state)), pool=True),
-    Writer("optimize", ("optimize", "G", "--workers", "2"), nothing, pool=True, prepare=FRAGMENTS, layout="fragments"),
-    Writer("index", ("index", "G", "--workers", "2"), nothing, pool=True, prepare=FRAGMENTS, layout="indexed"),
-    Writer("revert", ("revert", "G", "--to", "early"), revert, prepare=(("mutate", "G", "m.jsonl"),)),
-    Writer("branch-create", ("branch", "create", "G", "made"), make_branch, branches=("made", "main"), commits=False),
-    Writer("branch-delete", ("branch", "delete", "G", "b"), delete_branch, prepare=BRANCH, branches=("b", "main"), commits=False),
-    Writer("checkpoint-create", ("checkpoint", "create", "G", "made"), make_checkpoint, commits=False),
-    Writer("checkpoint-delete", ("checkpoint", "delete", "G", "early"), delete_checkpoint, commits=False),
+           prepare=(("mutate", "G", "six.jsonl"),), other={"overwrite": "sync"}, bad={"P=over.csv": "P=two.csv"}),
+    Writer("delete", ("load", "G", "P=six.csv", "--mode", "delete"), delete, pool=True, **loading("P=six.csv", "five.csv", "five.csv")),
+    Writer("sync", ("load", "G", "P=over.csv", "--mode", "sync", "--workers", "2"), overwrite, pool=True, env=MANY,
+           other={"sync": "upsert"}, bad={"P=over.csv": "P=two.csv"}),
+    Writer("load-branch", (*LOAD, "--create-branch", "--branch", "made"), on_a_new_branch, pool=True, branches=("made", "main"),
+           **loading("P=new.csv")),
+    Writer("load-evolve", ("load", "G", "P=aged.csv", "--evolve"), both(insert_big, widen), pool=True,
+           **loading("P=aged.csv", "fraction.csv")),
+    Writer("evolve-rewrite", ("load", "G", "P=fraction.csv", "--evolve"), both(insert_big, declare), pool=True, declares="float64",
+           prepare=(("schema", "apply", "G", "wider.json"),), **loading("P=fraction.csv", "aged.csv")),
+    Writer("import", ("import", "G", "P=new.csv", "K=edges.csv"), insert, pool=True, **loading("P=new.csv")),
+    Writer("import-type", ("import", "G", "P=over.csv", "Q=q.csv", "--mode", "sync"), both(overwrite, add_type), pool=True,
+           other={"Q=q.csv": "Q=two.csv"}, bad={"P=over.csv": "P=two.csv"}),
+    Writer("import-evolve", ("import", "G", "P=aged.csv", "Q=q.csv", "--evolve"), both(insert_big, widen, add_type), pool=True,
+           **loading("P=aged.csv")),
+    Writer("import-branch", ("import", "G", "Q=q.csv", "--create-branch", "--branch", "made"), pool=True, branches=("made", "main"),
+           does=both(make_branch, lambda state: add_type(state, "made")), other={"Q=q.csv": "Q=two.csv"}),
+    Writer("parts", ("sluice_parts_commit", "G", "insert", "P", "new.csv", "K", "edges.csv"), insert, **loading("new.csv")),
+    Writer("parts-upsert", ("sluice_parts_commit", "G", "upsert", "P", "up.csv", "K", "upk.csv"), upsert, **loading("up.csv")),
+    Writer("parts-overwrite", ("sluice_parts_commit", "G", "overwrite", "P", "over.csv"), overwrite, other={"overwrite": "insert"}),
+    Writer("parts-delete", ("sluice_parts_commit", "G", "delete", "P", "six.csv"), delete, **loading("six.csv", "five.csv", "five.csv")),
+    Writer("mutate", ("mutate", "G", "m.jsonl"), change, **mutating("m.jsonl")),
+    Writer("mutate-staged", ("mutate", "G", "m.jsonl"), change, env={"SLUICE_NO_ATTACH": "1"}, **mutating("m.jsonl")),
+    Writer("mutate-large", ("mutate", "G", "many.jsonl"), insert_many, env={"SLUICE_NO_ATTACH": "1"},  # its plan in a side file
+           **mutating("many.jsonl")),
+    Writer("mutate-segment", ("mutate", "G", "big.jsonl"), insert_big, full=True, **mutating("big.jsonl")),
+    Writer("query", ("query", "G", STATEMENT), change, **running(STATEMENT)),
+    Writer("query-schema", ("query", "G", GROWING), both(change, widen), prepare=OPEN, **running(GROWING)),
+    Writer("create-index", ("query", "G", INDEX), declare, declares="by_note", other={INDEX: CONSTRAINT},
+           bad={INDEX: "DROP INDEX by_note"}),
+    Writer("create-constraint", ("query", "G", CONSTRAINT), declare, declares='["note"]', prepare=OPEN, other={CONSTRAINT: INDEX}),
+    Writer("transaction", ("sluice_transaction_commit", "G", *STATEMENTS), change, **running(STATEMENTS[2])),
+    Writer("transaction-schema", ("sluice_transaction_commit", "G", INDEX), declare, declares="by_note", other={INDEX: ANOTHER}),
+    Writer("fast-forward", ("merge", "G", "b"), merge, prepare=TWO_BRANCHES, **MERGING),
+    Writer("three-way", ("merge", "G", "b"), merge, prepare=TWO_BRANCHES + MAIN_MOVES, **MERGING),
+    Writer("merge-delete", ("merge", "G", "b", "--delete-source"), merge_and_delete, prepare=TWO_BRANCHES + MAIN_MOVES, halfway=merge,
+           **MERGING),
+    Writer("schema", ("schema", "apply", "G", "wider.json"), widen, other={"wider.json": "open.json"}),
+    Writer("schema-rewrite", ("schema", "apply", "G", "retyped.json"), widen, **loading("retyped.json", "wider.json", "numbers.json")),
+    Writer("optimize", ("optimize", "G", "--workers=2"), nothing, pool=True, prepare=FRAGMENTS, layout="fragments",
+           other={"--workers=2": "--purge"}),
+    Writer("purge", ("optimize", "G", "--purge", "--workers=2"), nothing, pool=True, steps=3,
+           prepare=(*FRAGMENTS, *MAIN_MOVES, ("mutate", "G", "six.jsonl")), other={"--workers=2": "K"}, bad={"--workers=2": "Q"}),
+    Writer("index", ("index", "G", "--workers=2"), nothing, pool=True, prepare=FRAGMENTS, layout="indexed", other={"--workers=2": "K"}),
+    Writer("revert", ("revert", "G", "--to", "early"), revert, prepare=CHANGE, other={"early": "1"}),
+    Writer("c-call", ("sluice_call", "G", "mutate", "file", "m.jsonl"), change, **mutating("m.jsonl")),
+    Writer("c-commit", ("sluice_commit", "G", "m.jsonl"), change, **mutating("m.jsonl")),
+    Writer("c-load", ("sluice_load", "G", "P", "over.csv"), overwrite, **loading("over.csv")),
+    Writer("c-load-with", ("sluice_load_with", "G", "P", "aged.csv"), insert_big, **loading("aged.csv", bad=None)),
+    Writer("c-merge", ("sluice_merge", "G", "b"), merge, prepare=TWO_BRANCHES + MAIN_MOVES, **MERGING),
+    Writer("c-query", ("sluice_query", "G", STATEMENT), change, **running(STATEMENT)),
+    Writer("c-revert", ("sluice_revert", "G", "early"), revert, prepare=CHANGE, other={"early": "1"}),
+    Writer("c-schema", ("sluice_schema_apply", "G", "wider.json"), widen, **loading("wider.json", "open.json", "numbers.json")),
+    Writer("embed", ("Graph.embed", "G", "P", "v", "name"), embed, operation=False, prepare=(("schema", "apply", "G", "vectors.json"),),
+           sends=("mutate", "G", "vectors.jsonl"), bad={"v": "note"}),
+    Writer("add-property", ("Graph.add_property", "G", "P", "age", "int32"), widen, operation=False,
+           sends=("schema", "apply", "G", "wider.json"), bad={"age": "note"}),
+    Writer("branch-create", ("branch", "create", "G", "made"), make_branch, branches=("made", "main"), commits=False, other={"create": "delete"}),
+    Writer("branch-delete", ("branch", "delete", "G", "b"), delete_branch, prepare=BRANCH, branches=("b", "main"), commits=False,
+           other={"delete": "create"}),
+    Writer("checkpoint-create", ("checkpoint", "create", "G", "made"), make_checkpoint, commits=False, other={"create": "delete"}),
+    Writer("checkpoint-delete", ("checkpoint", "delete", "G", "early"), delete_checkpoint, commits=False, other={"delete": "create"}),
     Writer("gc", ("gc", "G"), nothing, operation=False, commits=False,
            prepare=(*BRANCH, ("branch", "delete", "G", "b")), dead=(LOAD, "load.after_edits")),
     Writer("gc-history", ("gc", "G", "--keep", "1"), nothing, operation=False, commits=False, prepare=FRAGMENTS + MAIN_MOVES),
@@ -182,3 +285,20 @@ WRITERS = [
 FILES["retyped.json"] = json.dumps(WIDER).replace('"note": "string?"', '"note": "int64?"')
 FILES["aged.csv"] = "id,name,age\n21,big,7\n"
 FILES["six.jsonl"] = '{"op":"delete","node":"P","key":6}\n'
+FILES.update({
+    "schema.json": json.dumps(SCHEMA),
+    "wider.json": json.dumps(WIDER),
+    "numbers.json": json.dumps(SCHEMA).replace('"name": "string?"', '"name": "int64?"'),
+    "vectors.json": json.dumps(SCHEMA).replace('"note":', '"v": "vector<2>?", "v_source": "string?", "note":'),
+    "vectors.jsonl": "".join('{"op":"update","node":"P","key":%d,"set":{"v":[1,2],"v_source":"x"},"if":{"name":"n%d"}}\n' % (i, i) for i in (1, 2)),
+    "base.csv": "id,name\n" + "".join("%d,%s\n" % item for item in BASE["main"]["P"].items()),
+    "base-k.csv": "from,to\n" + "".join("%d,%d\n" % edge for edge in sorted(BASE["main"]["K"])),
+    "bad.csv.gz": gzip.compress(FILES["bad.csv"].encode(), mtime=0),
+    "new2.csv": FILES["new.csv"].replace("new 139", "new 931"),
+    "taken.csv": FILES["new.csv"] + "50,n5\n",
+    "taken.jsonl": '{"op":"insert","node":"P","set":{"id":22,"name":"n5"}}\n',
+    "fraction.csv": "id,name,age\n21,big,7.5\n",
+    "q.csv": "id,name\n1001,a\n1002,b\n",
+    "five.csv": "id\n5\n",
+    "six.csv": "id\n6\n",
+})

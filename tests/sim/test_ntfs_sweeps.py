@@ -10,6 +10,7 @@ import re
 import subprocess
 import unittest
 
+from matrix.writers import WRITERS
 from support.program import SAMPLED, main, seed_of_run
 
 LONG = bool(os.environ.get("SLUICE_LONG")) and os.path.basename(os.environ["SLUICE_BUILD_DIR"]) == "dev"
@@ -46,7 +47,7 @@ class Sweeps(unittest.TestCase):
 
     def test_every_disk_after_every_call(self):
         with open(os.path.join(os.environ["SLUICE_SOURCE_DIR"], "tests", "matrix", "acts.c"), encoding="utf-8") as file:
-            acts = re.findall(r'^    \{\.name = "([\w-]+)"', file.read(), re.M)
+            acts = re.findall(r'^    \{\.name = "([\w-]+)"', file.read(), re.M) + [each.name for each in WRITERS]
         for act in acts if LONG else DICE.sample(acts, 1):
             self.assertRegex(self.sweep("test_every_disk", SLUICE_EVERY_DISK=act), rf"(?m)^{act}: [1-9]\d* calls")
 
