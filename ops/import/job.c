@@ -140,7 +140,6 @@ sluice_status imp_read_base(imp_job *job, sluice_error *err)
     PF_TRY(imp_snapshot(job, &snapshot, err));
     st_schema_free(job->base);
     job->base = st_schema_share(st_snapshot_view(snapshot)->schema);
-    job->base_commit = st_snapshot_view(snapshot)->head;
     st_snapshot_close(snapshot);
     return SLUICE_OK;
 }

@@ -6,6 +6,7 @@
 #include "ops/import/infer.h"
 #include "store/schema/scalar.h"
 #include "worker/ingest/rows.h"
+#include "worker/load/absent.h"
 
 #define LABEL_FIELDS 32
 
@@ -377,11 +378,13 @@ static sluice_status need_keys(splitter *s, uint32_t number, sluice_error *err)
 }
 
 /* A sync makes the nodes equal to the endpoints, which have only keys and belong to no part of the type. */
-static sluice_status check_synced_endpoints(const imp_job *job, const imp_table *table, const st_type_def *node,
+static sluice_status check_synced_endpoints(imp_job *job, const imp_table *table, const st_type_def *node,
                                             sluice_error *err)
 {
-    bool listed = node->property_count == node->key_count;
+    wk_kept *kept;
 
+    IMP_NEW(job, kept, node->property_count + 1);
+    bool listed = node->property_count == node->key_count + co_load_list_kept(&job->options, node, kept);
     for (uint32_t t = 0; t < job->table_count; t++)
         for (uint32_t i = 0; i < job->tables[t].mapping_count; i++)
             listed |= job->tables[t].mappings[i].type == node && !job->tables[t].mappings[i].if_missing;

@@ -179,6 +179,8 @@ static sluice_status find(search *s, const char *given, sluice_error *err)
     if (!path)
         return pf_fail_memory(err);
     pf_path_use_slashes(path);
+    if (strcmp(path, given) != 0 && !pf_path_exists(path) && pf_path_exists(given)) /* only that spelling is valid */
+        memcpy(path, given, strlen(given) + 1);
     const char *names = path + (pf_paths()->has_drives && strncmp(path, "//?/", 4) == 0 ? 4 : 0);
     const bool pattern = strpbrk(names, PF_WILDCARDS) && !pf_path_exists(path);
     const char *rest = pattern ? pf_path_name_before(path, strpbrk(names, PF_WILDCARDS "\\")) : path + strlen(path);

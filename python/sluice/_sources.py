@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import itertools
 import os
-from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Iterable, Iterator, Mapping, NamedTuple, Union
 
 from . import _frames
@@ -31,7 +30,7 @@ class Input(NamedTuple):
     size: int = 0  # of a stream, in bytes; 0 if unknown
 
 
-def resolve(data: Sources, flags: Mapping[str, Any] = MappingProxyType({}), imports: bool = False) -> list[Input]:
+def resolve(data: Sources) -> list[Input]:
     """Directories and patterns stay as they are, for the library to expand."""
     return [Input(name, rows, size) for name, source in typed_sources(data) for rows, size in _expand(source)]
 

@@ -133,6 +133,20 @@ class Paths(ApiTest):
         self.assertIn('"day"', self.done("load", "G", "P=e", "--ignore-unknown").err)
         self.assertEqual(self.stored(), [("e/day=x/a.csv", None)])
 
+    def test_the_same_bytes_in_another_partition_are_no_retry(self) -> None:
+        put("d/day=1/a.csv", "e/day=2/a.csv -> ../../d/day=1/a.csv")
+        for evolve in False, True:
+            flags = {"operation": str(evolve), "evolve": evolve}
+            self.assertEqual([self.graph.load({"P": "d"}, **flags).repeated for _ in range(2)], [False, True])
+            self.assertRaisesRegex(sluice.SluiceError, "IDEMPOTENCY_CONFLICT", self.graph.load, {"P": "e"}, **flags)
+
+    def test_evolving_keeps_the_properties_that_partitions_fill(self) -> None:
+        put("d/day=1/a.csv")
+        self.write("d/day=1/a.csv", "file,more\na,1\n")
+        steps: list[str] = []
+        self.graph.load({"K": "d", "P": "d"}, evolve=True, schema_changes=steps)
+        self.assertEqual((self.stored("K"), self.stored("P"), len(steps)), ([("a", 1)], [("a", 1)], 2))
+
     def test_patterns_match_as_in_python_and_the_shell(self) -> None:
         put("d/1.csv", "d/\u00e4.csv", "d/[.csv", "d/_.csv", "d/.a/1.csv", "d/a/22.csv", "d/a-b/1.csv", "d/a/b/1.csv")
         same = (
