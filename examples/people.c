@@ -1,5 +1,5 @@
 /*
- * A graph of people: made, written, read. docs/embedding.md walks through it.
+ * A graph of people: made, written, read. docs/clients/c.md walks through it.
  *
  *   cc people.c $(pkg-config --cflags --libs sluice) -o people && ./people /some/new/folder
  */

@@ -1,5 +1,5 @@
 /*
- * The procedures that search text and vectors (docs/search.md).
+ * The procedures that search text and vectors (docs/guides/search.md).
  */
 #ifndef QUERY_PROCEDURE_SEARCH_H
 #define QUERY_PROCEDURE_SEARCH_H

@@ -1,5 +1,5 @@
 /*
- * The gateway: the process that serves the HTTP API (docs/http.md).
+ * The gateway: the process that serves the HTTP API (docs/clients/http.md).
  *
  * It never forks, so each connection has a thread, which may block. It touches no graph and decides no access: it turns
  * a request into one for the control socket, always with the digest of the caller's token. A body is received completely

@@ -1,5 +1,5 @@
 /*
- * The gateway for Bolt (docs/bolt.md). Like that for HTTP (host/api/server.h), it is a process with a thread for each
+ * The gateway for Bolt (docs/clients/bolt.md). Like that for HTTP (host/api/server.h), it is a process with a thread for each
  * connection, which touches no graph and decides no access.
  */
 #ifndef HOST_BOLT_SERVER_H

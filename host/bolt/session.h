@@ -1,5 +1,5 @@
 /*
- * One connection's state in the protocol Bolt 5.0 to 5.4 (docs/bolt.md). It does no I/O but through its port.
+ * One connection's state in the protocol Bolt 5.0 to 5.4 (docs/clients/bolt.md). It does no I/O but through its port.
  *
  *   session.c      framing, the states, and the messages that concern the connection
  *   transaction.c  the messages that run statements and fetch their rows
@@ -9,7 +9,7 @@
  *   HANDSHAKE -> HELLO -> LOGON <-> READY <-> FAILED, until RESET
  *
  * A failure before READY, and one of the protocol or the token, closes the connection. Any other ends the transaction.
- * The host keeps nothing for a transaction: the session sends the earlier statements with each (docs/http.md).
+ * The host keeps nothing for a transaction: the session sends the earlier statements with each (docs/clients/http.md).
  */
 #ifndef HOST_BOLT_SESSION_H
 #define HOST_BOLT_SESSION_H

@@ -1,5 +1,5 @@
 /*
- * The explorer (docs/explorer.md). Its page is a client of the HTTP API and has only the rights of its token, so every
+ * The explorer (docs/guides/explorer.md). Its page is a client of the HTTP API and has only the rights of its token, so every
  * gateway serves the page's files to anyone.
  *
  * `sluice ui` is a guest host (host/serve.h) with one graph and one token. The link that it prints has a ticket in its

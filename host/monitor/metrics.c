@@ -1,5 +1,5 @@
 /*
- * The metrics of a supervisor as Prometheus text (see host/host.h, docs/monitoring.md).
+ * The metrics of a supervisor as Prometheus text (see host/host.h, docs/guides/monitoring.md).
  *
  * What a graph's processes did comes from its tallies (platform/process/tally.h), which they add to when it happens; what the
  * supervisor did itself from its own counters. Labels are numbers, ids and words of ours: no name, path, key or value.

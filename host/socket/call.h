@@ -1,5 +1,5 @@
 /*
- * A client of a supervisor: one connection to its control socket (docs/control-socket.md).
+ * A client of a supervisor: one connection to its control socket (docs/clients/control-socket.md).
  */
 #ifndef HOST_SOCKET_CALL_H
 #define HOST_SOCKET_CALL_H

@@ -1,5 +1,5 @@
 /*
- * JSON-RPC 2.0 over the control socket, one document a line (docs/control-socket.md).
+ * JSON-RPC 2.0 over the control socket, one document a line (docs/clients/control-socket.md).
  */
 #include "host/socket/rpc.h"
 #include "host/catalog/catalog.h"

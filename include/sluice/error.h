@@ -18,7 +18,7 @@
 extern "C" {
 #endif
 
-/* X(code, exit status, retryable, action). docs/errors.md explains each; a test compares the two. */
+/* X(code, exit status, retryable, action). docs/reference/errors.md explains each; a test compares the two. */
 #define SLUICE_CODES(X)                                                                                                \
     X(WRITE_CONFLICT, 3, true, RETRY)                                                                                  \
     X(READ_SET_CHANGED, 3, true, REFRESH)                                                                              \

@@ -95,7 +95,7 @@ typedef struct sluice_merge_receipt {
 } sluice_merge_receipt;
 
 typedef struct sluice_conflict {
-    const char *kind;                                  /* "divergent-update", ...: docs/branches.md "Merging" */
+    const char *kind;                                  /* "divergent-update", ...: docs/guides/branches.md "Merging" */
     const char *type, *key, *property, *text;          /* key as JSON; each NULL where there is none */
     char ours[SLUICE_ID_TEXT], theirs[SLUICE_ID_TEXT]; /* who last wrote it on each side; empty: it is not there */
 } sluice_conflict;

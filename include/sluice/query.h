@@ -1,5 +1,5 @@
 /*
- * openCypher statements and transactions (docs/cypher.md). Included by sluice/sluice.h, whose rules for errors,
+ * openCypher statements and transactions (docs/guides/cypher.md). Included by sluice/sluice.h, whose rules for errors,
  * ownership, threads and forks apply. Results and transactions belong to their graph's handle, as snapshots do.
  *
  *   sluice_query(graph, "MATCH (p:Person {id: $id}) RETURN p.name", "{\"id\": 7}", NULL, &result, &err);

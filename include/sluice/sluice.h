@@ -65,7 +65,7 @@ typedef enum sluice_access { SLUICE_READ, SLUICE_WRITE } sluice_access;
 /* How writers of the graph meet: retry on conflict, one at a time (others get WRITER_BUSY), or in a queue. */
 typedef enum sluice_mode { SLUICE_OPTIMISTIC, SLUICE_SINGLE, SLUICE_QUEUED } sluice_mode;
 
-/* Makes a graph in the new folder `path` from a schema (JSON, docs/schema.md) and opens it for writing.
+/* Makes a graph in the new folder `path` from a schema (JSON, docs/guides/schema.md) and opens it for writing.
  * ALREADY_EXISTS: something is there; UNSUPPORTED_FILESYSTEM; INPUT_SYNTAX: the schema is not one, with its line. */
 sluice_status sluice_create(const char *path, const char *schema, size_t length, sluice_mode mode,
                             sluice_graph **ret_graph, sluice_error *err);

@@ -1,5 +1,5 @@
 /*
- * From users' files to the inputs of a load (docs/importing.md).
+ * From users' files to the inputs of a load (docs/guides/importing.md).
  *
  *   table.c, json.c   any input as rows of named cells
  *   infer.h           tables -> a plan, as JSON text

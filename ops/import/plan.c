@@ -1,5 +1,5 @@
 /*
- * Reads a plan (docs/importing.md): the options of its inputs, its schema and its mappings. Unknown members are errors.
+ * Reads a plan (docs/guides/importing.md): the options of its inputs, its schema and its mappings. Unknown members are errors.
  */
 #include "ops/import/infer.h"
 #include "platform/files/path.h"

@@ -283,7 +283,7 @@ void op_transaction_close(co_transaction *transaction)
     co_transaction_close(transaction);
 }
 
-/* ---- transactions that a client keeps (docs/http.md) ---- */
+/* ---- transactions that a client keeps (docs/clients/http.md) ---- */
 
 static sluice_status refuse_record(sluice_error *err)
 {

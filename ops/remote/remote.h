@@ -1,5 +1,5 @@
 /*
- * Running a call on a host over HTTP (docs/http.md). The result and the events reach the call's receivers as if it ran
+ * Running a call on a host over HTTP (docs/clients/http.md). The result and the events reach the call's receivers as if it ran
  * here. The token is SLUICE_TOKEN.
  */
 #ifndef OPS_REMOTE_REMOTE_H

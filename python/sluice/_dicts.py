@@ -1,4 +1,4 @@
-"""Dicts as JSON Lines, under the rules of the conversion table (docs/conversions.md).
+"""Dicts as JSON Lines, under the rules of the conversion table (docs/reference/conversions.md).
 
 JSON has no bytes, dates, UUIDs or decimals, and the library would read their text as that of any type. So each is
 compared here with the type of its property. Rows without such values need no schema.

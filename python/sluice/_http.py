@@ -1,4 +1,4 @@
-"""Runs operations on a host over HTTP (docs/http.md), on a pool of persistent connections."""
+"""Runs operations on a host over HTTP (docs/clients/http.md), on a pool of persistent connections."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Runs operations on a host through its control socket (docs/hosting.md), each on a connection of its own."""
+"""Runs operations on a host through its control socket (docs/guides/hosting.md), each on a connection of its own."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""An operator's handle on a running host: its graphs, their settings and tokens, and its backups (docs/tenants.md)."""
+"""An operator's handle on a running host: its graphs, their settings and tokens, and its backups."""
 
 from __future__ import annotations
 

@@ -1,5 +1,5 @@
 /*
- * Search: the best rows of one type for words, for a vector, or for both (docs/search.md).
+ * Search: the best rows of one type for words, for a vector, or for both (docs/guides/search.md).
  *
  * Hits and scores depend on the snapshot alone, not on its index files. The exception is that a vector index may miss a
  * row; the scores of the rows that it finds are exact. Ties go by row id. A search runs on the snapshot's thread, and

@@ -249,7 +249,7 @@ class Hints(ProgramTest):
                      "INPUT_CHANGED": "load/test_changing_input.py", "CANCELLED": "cli/test_concurrent.py"}
         # another process has to stand still for a bound that no test waits for
         excused = {"OK", "REBASE_EXHAUSTED", "LIVE_WRITER_CONTENTION", "RECOVERY_REQUIRED"}
-        with open(os.path.join(SOURCE, "docs/errors.md"), encoding="utf-8") as file:
+        with open(os.path.join(SOURCE, "docs/reference/errors.md"), encoding="utf-8") as file:
             codes = re.findall(r"^\| `([A-Z_]+)` \|", file.read(), re.M)
         self.assertGreater(len(codes), 30)
         for code in codes:

@@ -128,7 +128,7 @@ class OfTheTree(unittest.TestCase):
     def test_documents_claim_nothing_that_is_not_so(self):
         for claim in ("Sluice is AC" + "ID.", "It is not slow. Writes are serial" + "izable.", "Each write happens exactly\nonce.",
                       "Your data is guaran" + "teed to be there.", "It never lo" + "ses anything.", "A node has SS" + "I."):
-            for path in ("README.md", gate.CONTRACT, "docs/operations.md", TESTING):
+            for path in ("README.md", gate.CONTRACT, "docs/guides/operations.md", TESTING):
                 self.rejected({path: SOURCE.text(path) + "\n\n" + claim + "\n"}, path, "claims", parts=("claims",))
         for denial in ("Sluice is not AC" + "ID.", "Nothing here is serial" + "izable, and never was.", "It does without SS" + "I."):
             self.assertEqual(self.problems({"README.md": SOURCE.text("README.md") + "\n\n" + denial + "\n"}), [])
@@ -144,13 +144,13 @@ class OfTheTree(unittest.TestCase):
                 loose = gate.re.compile(r"[ \n]+".join(map(gate.re.escape, sentence.split(" "))))
                 self.assertRegex(text, loose)
                 self.rejected({gate.CONTRACT: loose.sub("", text)}, gate.CONTRACT, "says no more", told, parts=("claims",))
-        self.edited("README.md", "docs/contract.md", "docs/contracts.md", "README.md", gate.CONTRACT)
+        self.edited("README.md", "docs/reference/contract.md", "docs/contracts.md", "README.md", gate.CONTRACT)
 
     def test_documents_name_tests_and_files_that_exist(self):
         self.edited(TESTING, "`write_skew_is_possible_and_shown`", "`write_skew_was_once_seen`", TESTING, "write_skew_was_once_seen")
         self.edited(TESTING, "tests/mutate/test_conflicts.c", "tests/mutate/test_gone.c", TESTING, "tests/mutate/test_gone.c")
-        self.edited("README.md", "](docs/errors.md)", "](docs/mistakes.md)", "README.md", "docs/mistakes.md")
-        self.edited(gate.TABLE, "](../contract.md)", "](../contracts.md)", gate.TABLE, "contracts.md")
+        self.edited("README.md", "](docs/reference/errors.md)", "](docs/mistakes.md)", "README.md", "docs/mistakes.md")
+        self.edited(gate.TABLE, "](../reference/contract.md)", "](../reference/contracts.md)", gate.TABLE, "contracts.md")
         self.edited(gate.TABLE, "W = `tests/coord/test_write.c`", "W = `tests/coord/test_wrote.c`", gate.TABLE, "test_wrote.c")
         self.edited(gate.TABLE, "W `a_receipt_names_its_own_commit`", "W `a_receipt_names_another_commit`", "OW-085", "a_receipt_names_another_commit")
         self.edited(gate.TABLE, "W `a_delta_that_changed_after_its_preparation_is_refused`", "it is so", "OW-034", "names no test")

@@ -1,6 +1,6 @@
 /*
  * Each kind of event of a write and its surroundings, made to happen, with its level and its fields as
- * docs/embedding.md lists them; none names anything of the user's (D-14). What the library adds (backup, left-handle)
+ * docs/clients/c.md lists them; none names anything of the user's (D-14). What the library adds (backup, left-handle)
  * has its tests in tests/lib/test_lib_hooks.c.
  */
 #include "coord/control/gc.h"

@@ -206,13 +206,13 @@ class Transcripts(unittest.TestCase):
                 checked += 1
         self.assertGreater(checked, 20)
 
-    def test_user_pages_are_short_and_listed_in_the_readme(self):
-        pages = [document for document in DOCUMENTS if os.path.dirname(document) == "docs"]
-        self.assertIn("docs/concepts.md", pages)
+    def test_user_pages_are_short_and_listed_in_the_index(self):
+        pages = [document for document in DOCUMENTS if re.match(r"docs/(?!internals)\w+/", document)]
+        self.assertIn("docs/start/concepts.md", pages)
         for page in pages:
-            if page != "docs/results.md":  # tables that scripts/bench writes
+            if page != "docs/reference/results.md" and not blocks_of(page)[1].startswith("<!-- Generated"):
                 self.assertLess(os.path.getsize(os.path.join(SOURCE, page)), USER_PAGE_MAX, page)
-            self.assertIn("](%s)" % page, blocks_of("README.md")[1])
+            self.assertIn("](%s)" % page.removeprefix("docs/"), blocks_of("docs/README.md")[1])
 
     def test_scripts_and_files_that_are_named_are_there(self):
         for document in DOCUMENTS:

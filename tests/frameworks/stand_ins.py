@@ -55,7 +55,7 @@ def embedding(text: str) -> list[float]:
 
 def example(framework: str) -> Any:
     """The function `example` of the manual."""
-    with open(os.path.join(os.environ["SLUICE_SOURCE_DIR"], "docs/frameworks.md"), encoding="utf-8") as file:
+    with open(os.path.join(os.environ["SLUICE_SOURCE_DIR"], "docs/clients/frameworks.md"), encoding="utf-8") as file:
         block, = (each for each in re.findall(r"```py\n(.*?)```", file.read(), re.S) if "sluice." + framework in each)
     exec(block, names := {})
     return names["example"]

@@ -75,7 +75,7 @@ def declared():
 
 def check_guide():
     """What the guide shows is what is compiled and run here."""
-    with open(os.path.join(SOURCE, "docs/embedding.md"), encoding="utf-8") as file:
+    with open(os.path.join(SOURCE, "docs/clients/c.md"), encoding="utf-8") as file:
         pieces = re.findall(r"```c\n(.*?)```", file.read(), re.S)
     with open(os.path.join(SOURCE, "examples/people.c"), encoding="utf-8") as file:
         example = file.read()
@@ -102,7 +102,7 @@ def check_package(top):
     whole = os.path.join(top, "package")
     run("dpkg-deb", "--raw-extract", packages[0], whole)
     assert "sluice-graph/2" in run(os.path.join(whole, "usr/bin/sluice"), "version")
-    for name in ("doc/sluice/docs/loading.md", "doc/sluice/docs/internals/format.md", "zsh/vendor-completions/_sluice",
+    for name in ("doc/sluice/docs/guides/loading.md", "doc/sluice/docs/internals/format.md", "zsh/vendor-completions/_sluice",
                  "bash-completion/completions/sluice", "fish/vendor_completions.d/sluice.fish", "man/man1/sluice.1"):
         assert os.path.getsize(os.path.join(whole, "usr/share", name)) > 0, name
     with open(find(whole, "sluice.service"), encoding="utf-8") as unit:
@@ -118,7 +118,7 @@ def check_package(top):
 
 def check_own_folder(top):
     """The manual's lines for a folder of one's own, as they stand, but for make: what is built is there."""
-    with open(os.path.join(SOURCE, "docs/operations.md"), encoding="utf-8") as file:
+    with open(os.path.join(SOURCE, "docs/guides/operations.md"), encoding="utf-8") as file:
         lines = re.search(r"```sh\nmake install PREFIX=(\S+)\n(.*?)```", file.read(), re.S)
     home = os.path.join(top, "home")
     os.mkdir(home)

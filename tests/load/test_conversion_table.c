@@ -1,5 +1,5 @@
 /*
- * docs/conversions.md prints the conversion table of the code, row for row.
+ * docs/reference/conversions.md prints the conversion table of the code, row for row.
  */
 #include "load_fixture.h"
 #include "worker/ingest/arrow_rules.h"
@@ -15,7 +15,7 @@ static void the_manual_prints_the_table(void **state)
     static char page[32768];
     pf_buffer table = {0};
     sluice_error err = {0};
-    FILE *file = fopen(TEST_GOLDEN_DIR "/../../docs/conversions.md", "r");
+    FILE *file = fopen(TEST_GOLDEN_DIR "/../../docs/reference/conversions.md", "r");
 
     (void)state;
     assert_non_null(file);

@@ -240,7 +240,7 @@ class Cells(ProgramTest):
         if not writer.operation:  # what they settle is others' work
             return None
         if error["committed"] is None:
-            # a call that failed under an id that was given, and nobody can look behind it or healing may bring a record back: docs/errors.md
+            # a call that failed under an id that was given, and nobody can look behind it or healing may bring a record back: docs/reference/errors.md
             self.assertIn(result.code, (1, 5, 6) if action == "error" else (5, 6), result.out)
             self.assertNotIn("00000000-0000", error["commit_id"] or "", result.out)
             return None

@@ -310,7 +310,7 @@ class Package(unittest.TestCase):
         self.assertEqual(pins(), 0)
 
     def test_the_guide_gives_a_frame_in_six_lines(self):
-        with open(os.path.join(SOURCE, "docs/python.md"), encoding="utf-8") as file:
+        with open(os.path.join(SOURCE, "docs/clients/python.md"), encoding="utf-8") as file:
             script = re.search(r"\n\$ python3 -c '\n(.*?)'\n", file.read(), re.S).group(1)
         self.assertEqual(len(script.splitlines()), 6)
         with open(os.path.join(self.folder.name, "people.csv"), "w", encoding="utf-8") as file:

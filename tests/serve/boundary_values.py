@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 
 import pyarrow as pa
 
-# property type: its column in the table of docs/conversions.md
+# property type: its column in the table of docs/reference/conversions.md
 PROPERTIES = {
     "bool": 0,
     "int32": 1,

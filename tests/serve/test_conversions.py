@@ -1,5 +1,5 @@
 """Boundary values of every Arrow type go through every route in and out, and each is equal or refused, as the table in
-docs/conversions.md says. The ordinary run takes a seeded sample; SLUICE_LONG takes every combination."""
+docs/reference/conversions.md says. The ordinary run takes a seeded sample; SLUICE_LONG takes every combination."""
 
 import itertools
 import json
@@ -37,7 +37,7 @@ SCHEMA = {
 TYPED = ("file", "stream", "pyarrow", "http", "parquet")  # these keep the Arrow type, so the table decides
 ROUTES = (*TYPED, "pandas", "polars", "dicts", "dask")
 OUTS = ("sql", "query", "csv", "jsonl", "arrow", "parquet")
-PAGE = Path(__file__).parents[2] / "docs/conversions.md"
+PAGE = Path(__file__).parents[2] / "docs/reference/conversions.md"
 TABLE = {
     cells[1]: cells[2:12]
     for line in PAGE.read_text().splitlines()

@@ -185,7 +185,7 @@ class Metrics(ServeTest):
         self.end()
 
     def test_the_reference_lists_what_there_is(self):
-        with open(os.path.join(os.environ["SLUICE_SOURCE_DIR"], "docs", "monitoring.md"), encoding="utf-8") as file:
+        with open(os.path.join(os.environ["SLUICE_SOURCE_DIR"], "docs/guides/monitoring.md"), encoding="utf-8") as file:
             text = file.read().partition("## Metrics\n")[2].partition("\n#")[0]
         listed = {}
         for name, kind, labels in re.findall(r"^\| `(sluice_\w+)` \| (\w+) \|([^|]*)\|", text, re.M):

@@ -1,6 +1,6 @@
 /*
  * The conversion table: for each type of Arrow and each property type, whether and how a value converts. Arrow files,
- * Parquet (as parquet.h presents it) and streams from the same process all ask it. docs/conversions.md prints it.
+ * Parquet (as parquet.h presents it) and streams from the same process all ask it. docs/reference/conversions.md prints it.
  */
 #ifndef WORKER_INGEST_ARROW_RULES_H
 #define WORKER_INGEST_ARROW_RULES_H

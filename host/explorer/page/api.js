@@ -1,4 +1,4 @@
-// The client of the HTTP API (docs/http.md). Every response is read as lines, and only as many as are wanted.
+// The client of the HTTP API (docs/clients/http.md). Every response is read as lines, and only as many as are wanted.
 
 import { asList, parse, untag } from "./values.js";
 

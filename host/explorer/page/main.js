@@ -1,4 +1,4 @@
-// The start of the page (docs/explorer.md).
+// The start of the page (docs/guides/explorer.md).
 
 import { find } from "./dom.js";
 import { Explorer } from "./explorer.js";
