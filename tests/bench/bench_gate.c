@@ -5,7 +5,8 @@
  *
  * Prints a line per run: nanoseconds of entering and leaving a gate of the region, microseconds from one process's
  * leaving it until another has it that slept there, and milliseconds from kill -9 of a process that holds a table's
- * gate alone until the answer of a writer of that table who waits for it.
+ * gate alone until the answer of a writer of that table who waits for it. For comparison it adds the nanoseconds of
+ * locking and unlocking a mutex that processes can share, and that survives its holder.
  */
 #include "adapters/mutate/mutate.h"
 #include "adapters/registry.h"
@@ -13,6 +14,7 @@
 #include "tests/support/child.h"
 #include "tests/support/crew.h"
 #include "tests/support/test.h"
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -41,6 +43,21 @@ static int64_t now_ns(void)
     struct timespec now;
     (void)clock_gettime(CLOCK_MONOTONIC, &now);
     return (int64_t)now.tv_sec * 1000000000 + now.tv_nsec;
+}
+
+static double mutex_pair_ns(void)
+{
+    pthread_mutexattr_t kind;
+    pthread_mutex_t mutex;
+    assert_int_equal(pthread_mutexattr_init(&kind), 0);
+    assert_int_equal(pthread_mutexattr_setpshared(&kind, PTHREAD_PROCESS_SHARED), 0);
+    assert_int_equal(pthread_mutexattr_setrobust(&kind, PTHREAD_MUTEX_ROBUST), 0);
+    assert_int_equal(pthread_mutex_init(&mutex, &kind), 0);
+    int64_t start = now_ns();
+    for (uint32_t i = 0; i < ROUNDS; i++)
+        if (pthread_mutex_lock(&mutex) != 0 || pthread_mutex_unlock(&mutex) != 0)
+            abort();
+    return (double)(now_ns() - start) / ROUNDS;
 }
 
 /* Enters and leaves a shared gate, in the region alone; then holds the table's gate until it is killed. */
@@ -152,8 +169,9 @@ static void run(const char *folder, shared_state *shared)
     crew_kill(&all, 0);
     crew_end_all(&all);
     crew_free(&all);
-    printf("gate enter + leave %lld ns  death to next commit %.2f ms  hand-over %.1f us\n", (long long)shared->pair_ns,
-           (double)(shared->done_ns - shared->killed_ns) / 1e6, (double)shared->handing_ns / 1e3 / shared->handed);
+    printf("gate enter + leave %lld ns  death to next commit %.2f ms  hand-over %.1f us  mutex %.1f ns\n",
+           (long long)shared->pair_ns, (double)(shared->done_ns - shared->killed_ns) / 1e6,
+           (double)shared->handing_ns / 1e3 / shared->handed, mutex_pair_ns());
     (void)fflush(stdout);
     st_schema_free(schema);
 }

@@ -218,9 +218,12 @@ def all_bars(sizes, depth, commits, fragments):
              Bar("optimize of %d fragments of edges: bandwidth" % fragments, "a copy of the same files",
                  ("optimize", "%d fragments" % fragments, "sluice", "bandwidth"), ("optimize", "%d fragments" % fragments, "bare copy", "bandwidth"),
                  0.5, least=True),
-             Bar("gate enter + leave, uncontended", "", ("gates", "1 process", "sluice", "enter + leave"), None, 100, unit=" ns"),
-             Bar("kill -9 of a gate's holder to the next commit", "", ("gates", "2 processes", "sluice", "death to next commit"), None, 10, unit=" ms")]
+             Bar("gate enter + leave, uncontended", "a robust shared mutex", ("gates", "1 process", "sluice", "enter + leave"),
+                 ("gates", "1 process", "mutex", "enter + leave"), 5),
+             Bar("kill -9 of a gate's holder to the next commit", "a file lock and a flush", ("gates", "2 processes", "sluice", "death to next commit"),
+                 ("gates", "2 processes", "file lock", "death to next commit"), 10)]
     bars += [*of_queries("integer keys"), *of_queries("text keys"), *of_cypher(), *of_bolt(), *of_sorted()]
     largest = sizes[-1]
-    bars.append(Bar("sluice get as a process, %s" % largest, "", ("command", largest, "sluice get", "wall"), None, 20, unit=" ms"))
+    bars.append(Bar("sluice get as a process, %s" % largest, "sluice version", ("command", largest, "sluice get", "wall"),
+                    ("command", largest, "sluice version", "wall"), 2))
     return bars

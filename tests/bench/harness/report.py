@@ -1,5 +1,6 @@
-"""The tables: what must be seen, with ratios; and everything, by part and case."""
+"""The tables: one section for each part, with its commit, machine, targets and cases."""
 
+import re
 import statistics
 
 
@@ -38,28 +39,40 @@ def case_table(results, part, case):
 BEGIN, END = "<!-- written by scripts/bench --into -->", "<!-- end of what scripts/bench has written -->"
 
 
-def put_into(path, text):
-    """The tables between the two marks of a document, in place of those that were there; headings one level down."""
+def sections_of(text):
+    """The section of each part, by its name."""
+    return {section.split()[1]: section.strip() for section in re.split(r"^(?=## )", text, flags=re.MULTILINE)[1:]}
+
+
+def split_document(path):
+    """What is before, between and after the two marks."""
     with open(path, encoding="utf-8") as file:
         before, mark, rest = file.read().partition(BEGIN)
-    _, end, after = rest.partition(END)
+    body, end, after = rest.partition(END)
     if not mark or not end:
         raise ValueError("%s lacks the marks %s and %s" % (path, BEGIN, END))
-    body = "\n".join("#" + line if line.startswith("#") else line for line in text.strip().splitlines()[1:])
+    return before, body, after
+
+
+def put_into(path, text, only=None):
+    """Replaces or adds the sections of `text`, or `only` those parts, between the marks of a document. Its other sections stay."""
+    before, body, after = split_document(path)
+    sections = sections_of(body) | {part: section for part, section in sections_of(text).items() if not only or part in only}
     with open(path, "w", encoding="utf-8") as file:
-        file.write(before + BEGIN + "\n" + body.strip() + "\n" + END + after)
+        file.write(before + "\n\n".join([BEGIN, *sections.values(), END]) + after)
 
 
 def whole(results, bars, about):
-    lines = ["# Benchmark", "", "; ".join("%s: %s" % pair for pair in about.items()), "",
-             "Medians, with minimum and maximum. Each run is a new process, and the subjects take turns.", ""]
-    if results.left_out:
-        lines += ["Left out: " + "; ".join("%s (%s)" % pair for pair in results.left_out.items()) + ".", ""]
-    for failure in results.failures:
-        lines.append("Failed: %(subject)s in %(part)s, %(case)s: %(reason)s" % failure)
-    lines += ["", "## Targets", ""] + bars_table(results, bars)
-    for part in dict.fromkeys(key[0] for key in results.keys()):
-        lines += ["", "## %s%s" % (part, " (%.0f s)" % results.durations[part] if part in results.durations else "")]
+    lines = ["# Benchmark", "", "Medians, with minimum and maximum. Each run is a new process, and the subjects take turns."]
+    for part, seconds in results.durations.items():
+        lines += ["", "## " + part, "", "; ".join("%s: %s" % pair for pair in about.items()) + "; duration: %.0f s" % seconds]
+        if results.left_out:
+            lines += ["", "Left out: " + "; ".join("%s (%s)" % pair for pair in results.left_out.items()) + "."]
+        for failure in results.failures:
+            if failure["part"] == part:
+                lines += ["", "Failed: %(subject)s in %(part)s, %(case)s: %(reason)s" % failure]
+        if targets := [bar for bar in bars if bar.above[0] == part]:
+            lines += [""] + bars_table(results, targets)
         for case in dict.fromkeys(key[1] for key in results.keys() if key[0] == part):
             lines += [""] + case_table(results, part, case)
     return "\n".join(lines) + "\n"
