@@ -41,11 +41,11 @@ endif()
 
 function(sluice_test area name) # COMMAND...
   set(timeout 900)
-  if(DEFINED ENV{SLUICE_LONG}) # the whole recovery matrix
-    set(timeout 28800)
-    list(PREPEND ARGN ${PROJECT_SOURCE_DIR}/scripts/lib/once ${area}.${name})
+  if(DEFINED ENV{SLUICE_LONG})
+    set(timeout 7200)
   endif()
-  add_test(NAME ${area}.${name} COMMAND ${ARGN})
+  add_test(NAME ${area}.${name} COMMAND ${PROJECT_SOURCE_DIR}/scripts/lib/timed ${ARGN})
+  set_property(GLOBAL PROPERTY command_of_${area}.${name} ${ARGN})
   set_tests_properties(${area}.${name} PROPERTIES LABELS ${area} TIMEOUT ${timeout} SKIP_RETURN_CODE 77)
 endfunction()
 
@@ -175,16 +175,8 @@ if(DEFINED ENV{SLUICE_LONG})
   set_tests_properties(python.test_wheel serve.test_conversions serve.test_many_types sim.test_bucket sim.test_ntfs_sweeps sim.test_queue
     lib.test_lib_damage PROPERTIES COST 200)
 endif()
-if(DEFINED ENV{SLUICE_LONG} AND NOT SLUICE_SANITIZE)
-  # The simulator's 200,000 histories run in parts, which spread over the processors and are recorded one by one.
-  set(part 20000)
-  set_property(TEST sim.test_sim APPEND PROPERTY ENVIRONMENT SLUICE_SIM_HISTORIES=${part})
-  foreach(before RANGE ${part} 199999 ${part})
-    math(EXPR first "${before} + 1")
-    sluice_test(sim test_sim_from_${first} ${CMAKE_CURRENT_BINARY_DIR}/test_sim)
-    set_property(TEST sim.test_sim_from_${first} PROPERTY ENVIRONMENT MALLOC_CONF=thp:always
-      SLUICE_TEST=every_history_keeps_its_promises SLUICE_SIM_FIRST=${first} SLUICE_SIM_HISTORIES=${part})
-  endforeach()
+if(DEFINED ENV{SLUICE_LONG})
+  include(shards.cmake)
 endif()
 add_subdirectory(bench)
 add_subdirectory(fuzz)

@@ -118,12 +118,14 @@ class Results:
 
 
 class SeveralResults:
-    """Builds that share the tests between them."""
+    """Builds that share the tests between them. With `part`, test files that none of them ran are not judged."""
 
-    def __init__(self, builds: list[Results]) -> None:
-        self.builds = builds
+    def __init__(self, builds: list[Results], part: bool = False) -> None:
+        self.builds, self.part = builds, part
 
     def verdict(self, reference: str) -> str:
         """That of the first build that ran the test."""
+        if self.part and all(build.verdict(reference.partition(":")[0]) == NOT_RUN for build in self.builds):
+            return "ok"
         verdicts = (build.verdict(reference) for build in self.builds)
         return next((verdict for verdict in verdicts if verdict != NOT_RUN), NOT_RUN)

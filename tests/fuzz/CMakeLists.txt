@@ -3,7 +3,7 @@
 #
 # Everywhere, the kept corpus (corpus/<target>) is replayed as a test. With Clang, as libFuzzer programs:
 #   cmake --preset fuzz && ninja -C build/fuzz fuzz_fragment && build/fuzz/tests/fuzz/fuzz_fragment -max_total_time=60 NEW tests/fuzz/corpus/fragment
-# scripts/test --long runs each of them for a while (scripts/fuzz).
+# scripts/test --long fuzzing runs each of them for a while (scripts/fuzz).
 set(golden ${CMAKE_CURRENT_SOURCE_DIR}/../golden)
 set(more_fragment ${golden}/fragment-1.arrow ${golden}/fragment-1-zstd.arrow ${golden}/foreign.arrow)
 set(more_arrow ${golden}/arrow ${golden}/foreign.arrow)
@@ -23,8 +23,7 @@ foreach(source ${targets})
   add_executable(${replay} ${source})
   target_link_libraries(${replay} PRIVATE sluice_fuzz_support sluice_fuzz_replay sluice_host sluice_simdisk sluice_options sluice_allocator)
   target_link_options(${replay} PRIVATE -Wl,--wrap=pf_xxh128_equal ${wraps_${name}})
-  add_test(NAME fuzz.${replay} COMMAND ${replay} ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name} ${more_${name}})
-  set_tests_properties(fuzz.${replay} PROPERTIES LABELS fuzz TIMEOUT 900)
+  sluice_test(fuzz ${replay} $<TARGET_FILE:${replay}> ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name} ${more_${name}})
   if(SLUICE_FUZZ)
     add_executable(${target} ${source})
     target_link_libraries(${target} PRIVATE sluice_fuzz_support sluice_host sluice_simdisk sluice_options)

@@ -10,6 +10,7 @@
 #include "shm/gate_table.h"
 #include "shm/tasks.h"
 #include "step.h"
+#include "tests/support/shard.h"
 #include "tests/support/test.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -569,14 +570,16 @@ static void every_update_of_the_task_table_survives_a_kill_at_each_instruction(v
 {
     (void)state;
     for (size_t i = 0; i < sizeof task_updates / sizeof task_updates[0]; i++)
-        cut_off_everywhere(&task_updates[i]);
+        if (test_in_shard(i))
+            cut_off_everywhere(&task_updates[i]);
 }
 
 static void every_update_of_the_gate_table_survives_a_kill_at_each_instruction(void **state)
 {
     (void)state;
     for (size_t i = 0; i < sizeof gate_updates / sizeof gate_updates[0]; i++)
-        cut_off_everywhere(&gate_updates[i]);
+        if (test_in_shard(i))
+            cut_off_everywhere(&gate_updates[i]);
 }
 
 /* ---- lines with one writer ---- */
