@@ -48,7 +48,9 @@ class FeedNames(ApiTest):
                     tables[name][key] = {p: row.get(p, full(k).get("default")) for p, k in type["properties"].items()}
         elif change.change != "commit":
             row = tables.setdefault(change.type, {}).pop(change.name["key"], None)
-            self.assertEqual(row and {p: row[p] for p in change.before}, change.before, change)
+            self.assertEqual(row is None, change.change == "insert", change)
+            if change.change == "update":  # a deleted row is shown under the older schema
+                self.assertEqual({p: row[p] for p in change.before}, change.before, change)
             if change.after:
                 tables[change.type][change.name["key"]] = (row or {}) | change.after
         return {name: rows for name, rows in tables.items() if rows}
