@@ -57,7 +57,9 @@ class Privacy(Rules):
     def reveals_nothing(self, writer: Writer) -> None:
         words = self.signed(writer)
         if writer.bad:
-            self.scan_error(self.run_program(*self.signed(writer, writer.bad), env=writer.env))
+            refusal = self.run_program(*self.signed(writer, writer.bad), env=writer.env)
+            self.assertIn(CANARY, refusal.err)  # the text for the terminal shows that there is something to reveal
+            self.scan_error(refusal)
             self.prepare(writer)
         result, windows = self.traced(words, writer.env)
         self.succeeded(result)

@@ -40,4 +40,5 @@ if __name__ == "__main__":
         write(*sys.argv[1:6])
     except sluice.SluiceError as error:
         print(json.dumps({"error": {name: getattr(error, name) for name in MEMBERS}}))
+        print(error, file=sys.stderr)
         sys.exit(EXIT_STATUS.get(error.code, 2))
