@@ -6,8 +6,8 @@
 #include "every_disk.h"
 
 #include "store/state/lineage.h"
+#include "tests/support/shard.h"
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 static void add_up(aftermath_counts *sum, const aftermath_counts *more)
@@ -18,17 +18,6 @@ static void add_up(aftermath_counts *sum, const aftermath_counts *more)
     sum->distinct += more->distinct;
 }
 
-/* SLUICE_SHARD=K/N selects the K-th of N parts, counted from 1. */
-static bool is_in_shard(unsigned index)
-{
-    const char *text = getenv("SLUICE_SHARD");
-    char *slash = NULL;
-    const unsigned long shard = strtoul(text ? text : "1/1", &slash, 10);
-    const unsigned long shards = *slash == '/' ? strtoul(slash + 1, NULL, 10) : 0;
-    assert_in_range(shard, 1, shards);
-    return shards > 0 && index % shards == shard - 1;
-}
-
 static void every_act_of(const matrix_writer *acts, unsigned count)
 {
     const every_disk_limits limits = every_disk_here();
@@ -37,7 +26,7 @@ static void every_act_of(const matrix_writer *acts, unsigned count)
     matrix_base(&base);
     for (unsigned i = 0; i < count; i++) {
         every_disk_counts counts;
-        if (!every_disk_wanted(&acts[i]) || !is_in_shard(i))
+        if (!every_disk_wanted(&acts[i]) || !test_in_shard(i))
             continue;
         every_disk_of(&base, &acts[i], &limits, &counts);
         every_disk_print(acts[i].name, &counts);
