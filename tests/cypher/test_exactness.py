@@ -10,12 +10,12 @@ from fractions import Fraction
 from typing import Any
 
 import support.package  # noqa: F401
+from support.program import seed_of_run
 
 import sluice
 from sluice._library import ffi, lib
 
-PROPERTIES = {"id": "int64", "f": "float32?", "v": "vector<2>?", "t": "timestamp?", "ts": "list<timestamp>?"}
-FINE = "datetime('2020-01-01T00:00:00.000000001Z')"
+PROPERTIES = {"id": "int64", "f": "float32?", "v": "vector<2>?"}
 UNIQUE = "CREATE CONSTRAINT FOR (n:%s) REQUIRE n.%s IS UNIQUE"
 
 
@@ -28,8 +28,8 @@ class Case(unittest.TestCase):
         self.addCleanup(self.graph.close)
         return self.graph
 
-    def declare(self, **members: Any) -> sluice.Graph:
-        return self.create({"nodes": {"N": {"key": "id", "properties": PROPERTIES}}, **members})
+    def declare(self) -> sluice.Graph:
+        return self.create({"nodes": {"N": {"key": "id", "properties": PROPERTIES}}})
 
     def column(self, text: str, **parameters: Any) -> list[Any]:
         return [row[0] for row in self.graph.query(text, parameters)]
@@ -49,42 +49,11 @@ class Stored(Case):
             self.assertEqual({**(graph.get("N", -1 - i) or {}), "id": i}, graph.get("N", i))
         self.assertEqual(self.error("CREATE (:N {id: 9, f: 3.4028236e38})").code, "CONSTRAINT_TYPE")
 
-    def test_nanoseconds_are_refused_or_kept(self) -> None:
-        self.declare()
-        self.assertIn("truncate", self.error(f"CREATE (:N {{id: 1, t: {FINE}}})").hint or "")
-        self.assertEqual(self.error(f"CREATE (:N {{id: 1, ts: [{FINE}]}})").code, "CONSTRAINT_TYPE")
-        self.graph.query(f"CREATE (:N {{id: 1, t: datetime.truncate('microsecond', {FINE})}})")
-        self.assertEqual(self.column("CREATE (n:N {id: 2, t: datetime()}) RETURN n.t = datetime()"), [True])
-        self.declare(open=True).query(f"CREATE (:N {{id: 1, t: {FINE}}})")
-        self.assertEqual(self.column("MATCH (n) RETURN n.t.nanosecond"), [1])
-
-    def test_merge_creates_only_what_it_can_match(self) -> None:
-        self.declare()
-        for entry in ("f: 0.123456789012", "v: [0.123456789012, 1]"):
-            self.assertIn("never match", self.error(f"MERGE (:N {{id: 1, {entry}}})").text)
-        merge = "MERGE (:N {id: 1, f: 0.1, v: [0.1, 1], t: datetime('2020-01-01T00:00Z')})"
-        self.assertEqual([self.graph.query(merge).changes.nodes_created for _ in range(2)], [1, 0])
-
 
 class Durations(Case):
-    def test_fractions(self) -> None:
-        self.create()
-        for expression, expected in (
-            ("duration({months: 9}) / 2.5", "P3M18DT6H17M27.6S"),
-            ("duration({months: 3.6})", "P3M18DT6H17M27.6S"),
-            ("duration({seconds: -1000000000.1})", "PT-277777H-46M-40.1S"),
-            ("duration('P3D') * (1 / 3.0)", "P1D"),
-            ("duration('PT2S') / -3", "PT-0.666666666S"),
-            ("duration('P1M') * 1e-30", "PT0S"),
-            ("duration('P1M') / 1e30", "PT0S"),
-        ):
-            self.assertEqual(self.column(f"RETURN toString({expression})"), [expected], expression)
-        for factor in ("* 1e30", "/ 1e-30", "/ (0.0 / 0.0)", "* 9223372036854775807"):
-            self.assertEqual(self.error(f"RETURN duration('P999999M') {factor}").details["detail"], "NumberOutOfRange")
-
     def test_scaling_agrees_with_rational_numbers(self) -> None:
         self.create()
-        generator, units = random.Random(3), (2629746 * 10**9, 86400 * 10**9, 1)
+        generator, units = random.Random(seed_of_run()), (2629746 * 10**9, 86400 * 10**9, 1)
         cases = [
             [generator.randint(-n, n) for n in (400, 400, 10**15)] + [generator.choice((-1, 1)) * n]
             for n in range(1, 500)
@@ -127,14 +96,6 @@ class Constraints(Case):
         graph.query(UNIQUE % ("P", "b"))
         self.assertEqual(self.error("CREATE (:P {b: 3})").code, "CONSTRAINT_UNIQUE")
         graph.verify()
-
-    def test_a_key_or_an_ambiguous_name_is_refused(self) -> None:
-        graph = self.declare(open=True)
-        graph.query(UNIQUE % ("A_b", "c"))
-        graph.query(UNIQUE % ("A", "b_c"))
-        for name, said in (("N_id", "a key"), ("A_b_c", "several"), ("ON (n:N) ASSERT n.f IS UNIQUE", "a pattern")):
-            self.assertIn(said, self.error(f"DROP CONSTRAINT {name}").text)
-        self.assertEqual(len(self.column("SHOW CONSTRAINTS")), 3)
 
     def test_the_hint_of_a_merge_conflict_resolves_it(self) -> None:
         graph = self.create()

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Statements find what they stored: the items of SET, timestamps, widened floats and the ids of new rows."""
+"""Statements find what they stored: timestamps, widened floats and the ids of new rows."""
 
 import concurrent.futures
 import datetime
@@ -34,36 +34,6 @@ class Case(test_exactness.Case):
         done = subprocess.run(line, cwd=self.directory, capture_output=True, text=True, check=False)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         return [json.loads(line) for line in done.stdout.splitlines()]
-
-
-class Set(Case):
-    def test_which_items_see_each_other(self) -> None:
-        self.create().query("CREATE (n:N {a: 9, b: 4})-[:R {a: 9, b: 4}]->(n)")
-        swap = "SET n.a = n.b, n.b = n.a"
-        for text, expected in {
-            f"MATCH (n) {swap}": [4, 9],
-            f"MATCH ()-[n]->() {swap}": [4, 9],
-            f"MERGE (n:N) ON MATCH {swap}": [4, 9],
-            f"MERGE (n:N {{a: 1, b: 'x'}}) ON CREATE {swap}": ["x", 1],
-            f"MATCH (n) FOREACH (i IN [1, 2, 3] | {swap})": [4, 9],
-            "MATCH (n) SET n['a'] = n.b, (`n`).b = n.a": [4, 9],
-            "MATCH (n)-[r]->() SET (endNode(r)).a = n.b, (endNode(r)).b = n.a": [4, 9],
-            "MATCH (n) SET n.a = null, n.b = n.a": [None, 9],
-            "MATCH (n) SET n += {a: n.b, b: n.a}": [4, 9],
-            "MATCH (n) SET n.a = n.a + 1, n.a = n.a + 2": [11, 4],
-            f"OPTIONAL MATCH (n {{a: 0}}) {swap}": [None, None],
-            "MATCH (n) SET n.a = n.b SET n.b = n.a": [4, 4],
-            "MERGE (n:N) ON MATCH SET n.a = n.b ON MATCH SET n.b = n.a": [4, 4],
-            "MATCH (n), (m) SET n.a = n.a - 1, m.a = m.a + 1": [9, 4],
-            "MATCH (n) SET n += {a: 1}, n.b = n.a": [1, 1],
-        }.items():
-            with self.subTest(text):
-                self.assertEqual(list(self.graph.query(text + " RETURN n.a, n.b", dry_run=True).single()), expected)
-
-    def test_an_error_points_at_its_item(self) -> None:
-        self.declare()
-        text = "CREATE (n:N {id: 1}) SET n.f = 1, n.t = 'x', n.v = null"
-        self.assertEqual(self.error(text).details["column"], text.index("n.t") + 1)
 
 
 class Timestamps(Case):

@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
 """The openCypher TCK, unchanged, through the Python package. Arguments select features or directories: Match1 temporal.
 
-Each scenario starts on an empty branch of an open graph. Its columns, rows and side effects are checked, and the class,
+Each scenario runs on a branch of an open graph. Its columns, rows and side effects are checked, and the class,
 phase and detail of its error. Side effects are the difference between two reads of the entire graph. The scenarios in
 refused.txt must fail as unsupported.
 """
 
+import itertools
 import json
 import os
 import pathlib
@@ -24,6 +25,7 @@ from notation import normal, parse
 SOURCE, BUILD = os.environ["SLUICE_SOURCE_DIR"], os.environ["SLUICE_BUILD_DIR"]
 SCENARIOS = 3897
 PROCEDURES = "SLUICE_TEST_PROCEDURES"  # read by test builds at a handle's first statement
+SETUP = re.compile(r"(any|an empty|the \S+) graph|having executed:")
 
 
 class Mismatch(Exception):
@@ -68,7 +70,8 @@ class Run:
         self.rows: list[Any] = []
         self.effects: dict[str, int] = {}
         self.error: sluice.SluiceError | None = None
-        self.has_written = False
+        self.is_set_up = False
+        self.has_written = False  # since the setup
 
     def execute(self, text: str) -> None:
         result = self.graph.query(text, self.parameters, branch=self.branch)
@@ -76,7 +79,7 @@ class Run:
         self.has_written |= result.receipt is not None
 
     def observe(self, text: str) -> None:
-        before = contents(self.graph, self.branch) if self.has_written else {}
+        before = contents(self.graph, self.branch) if self.is_set_up or self.has_written else {}
         try:
             self.execute(text)
         except sluice.SluiceError as error:
@@ -135,11 +138,12 @@ class Run:
 
 
 class Runner:
-    """Runs scenarios on branches of one graph. A branch is used again until a scenario has written to it."""
+    """Runs scenarios on branches of one graph. Those with the same setup share a branch until one writes to it."""
 
     def __init__(self, tck: zipfile.ZipFile, path: str) -> None:
         os.environ[PROCEDURES] = "[]"
-        self.tck, self.graph, self.count, self.branch = tck, sluice.Graph.create(path), 0, ""
+        self.tck, self.graph, self.count = tck, sluice.Graph.create(path), 0
+        self.branches: dict[tuple[str, ...], str] = {}  # by setup
 
     def problem(self, scenario: Scenario, refused: bool = False) -> str:
         """Empty if the scenario behaves as it should."""
@@ -148,13 +152,18 @@ class Runner:
             os.environ[PROCEDURES] = procedures
             self.graph.close()
             self.graph = sluice.Graph.open(self.graph.path)
-        if not self.branch:
-            self.count += 1
-            self.branch = f"b{self.count}"
-            self.graph.create_branch(self.branch)
-        run = Run(self.graph, self.branch, self.tck)
+        setup = list(itertools.takewhile(lambda step: SETUP.fullmatch(step.text), scenario.steps))
+        key = tuple(step.document or step.text for step in setup if step.text not in ("any graph", "an empty graph"))
+        self.count += 1
+        run = Run(self.graph, self.branches.get(key, f"b{self.count}"), self.tck)
         try:
-            for step in scenario.steps:
+            if key not in self.branches:
+                self.graph.create_branch(run.branch)
+                for step in setup:
+                    run.step(step)
+                self.branches[key] = run.branch
+            run.is_set_up, run.has_written = bool(key), False
+            for step in scenario.steps[len(setup) :]:
                 run.step(step)
             return "it passes: remove it from refused.txt" if refused else ""
         except Mismatch as mismatch:
@@ -162,7 +171,8 @@ class Runner:
         except sluice.SluiceError as error:
             return "" if refused and error.details.get("class") == "Unsupported" else str(error)
         finally:
-            self.branch = "" if run.has_written else self.branch
+            if run.has_written:
+                self.branches.pop(key, None)
 
 
 def check_harness(runner: Runner) -> None:

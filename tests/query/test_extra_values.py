@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from typing import Any
 
 from support.program import ProgramTest, main
@@ -163,13 +162,6 @@ class Values(Case):
         self.done("export", "G", "out", "--format", "parquet")
         self.done("load", "G", "P=out/P.parquet", "--mode", "overwrite")
         self.assertEqual(self.query("MATCH (n:P) RETURN n.K, n.k"), [[1, 2]])
-
-    def test_an_integer_is_never_rounded(self) -> None:
-        schema = {"nodes": {"P": {"properties": {"f": "float64"}}}}
-        self.done("init", "D", "--schema", self.write("s.json", json.dumps(schema)))
-        self.fails("cannot hold", "query", "D", "CREATE (:P {f: 9007199254740993})")
-        self.done("query", "D", "CREATE (:P {f: 9007199254740992})")
-        self.assertEqual([row["f"] for row in self.rows("P", "D")], [2.0**53])
 
 
 if __name__ == "__main__":

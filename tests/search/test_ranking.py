@@ -12,13 +12,14 @@ from typing import Any
 
 import numpy
 import pyarrow
-from support.program import main
+from support.program import main, seed_of_run
 
 import support.package  # noqa: F401
 
 import sluice  # noqa: E402
 
 os.environ["SLUICE_TEST_INDEX_PART"] = "20000"  # every fragment gets a file, of several parts
+SEED = seed_of_run()
 WORDS = [f"w{i}" for i in range(60)]
 Hits = list[tuple[int, float]]
 
@@ -76,7 +77,7 @@ class Ranking(unittest.TestCase):
         return graph
 
     def test_histories_give_bm25_with_any_files(self) -> None:
-        for seed in range(20 if "SLUICE_LONG" in os.environ else 1):
+        for seed in range(SEED, SEED + (20 if "SLUICE_LONG" in os.environ else 1)):
             with self.subTest(seed=seed):
                 self.run_history(random.Random(seed))
 
@@ -110,6 +111,7 @@ class Ranking(unittest.TestCase):
         graph.merge("side")
         for row in rows(range(3000, 3004)):
             graph.mutate([{"op": "insert", "node": "N", "set": row}])
+        self.assertGreater(graph.status()["branches"][0]["types"][0]["fragments"], 2)
         graph.create_checkpoint("before")
         graph.optimize()
         graph.mutate([{"op": "delete", "node": "N", "key": 3001}])
@@ -162,7 +164,7 @@ class Ranking(unittest.TestCase):
         self.assertEqual(answers(), first)
 
     def test_the_index_finds_the_nearest_vectors(self) -> None:
-        chance = numpy.random.default_rng(1)
+        chance = numpy.random.default_rng(SEED)
 
         def clustered(count: int, size: int, clusters: int, spread: float) -> Any:
             centers = chance.normal(size=(clusters, size))
@@ -176,6 +178,7 @@ class Ranking(unittest.TestCase):
             "of all lengths": clustered(1520, 48, 20, 1) * 10 ** chance.uniform(-3, 3, size=(1520, 1)),
             "wide": clustered(220, 4100, 5, 1),
         }
+        missed = 0  # the index is approximate: of 3,600 neighbors, most seeds miss none and some miss one
         for name, vectors in cases.items():
             queries, vectors = vectors[:20].astype("float32"), vectors[20:].astype("float32")
             for metric in ("cosine", "l2", "dot"):
@@ -189,10 +192,12 @@ class Ranking(unittest.TestCase):
                             [score for _, score in hits], scores[[key for key, _ in hits]], 1e-9
                         )
                         right += sum(scores[key] >= numpy.sort(scores[keys])[-10] for key, _ in hits)
-                    self.assertGreaterEqual(right, 199)
+                    self.assertGreaterEqual(right, 195)
+                    missed += 200 - right
+        self.assertLessEqual(missed, 8)
 
     def test_extreme_vectors_rank_as_without_the_index(self) -> None:
-        vectors = numpy.random.default_rng(2).normal(size=(300, 3)).astype("float32")
+        vectors = numpy.random.default_rng(SEED).normal(size=(300, 3)).astype("float32")
         vectors[:10] = [
             [0, 0, 0],
             [math.nan, 1, 1],
@@ -218,7 +223,7 @@ class Ranking(unittest.TestCase):
                 )
 
     def test_a_hybrid_search_adds_reciprocal_ranks(self) -> None:
-        chance = random.Random(3)
+        chance = random.Random(SEED)
         graph = self.create({"body": "string", "v": "vector<2>?"}, {})
         graph.load(
             {

@@ -4,11 +4,15 @@
  * staged rows, and with adjacency over some of them.
  */
 #include "adapters/maintain/maintain.h"
+#include "adapters/query/statement.h"
+#include "query/graph_impl.h"
 #include "statement_fixture.h"
 #include "tests/support/graph_fixture.h"
 #include <stdio.h>
 
 #define NODES 7
+
+static uint64_t run_seed; /* SLUICE_SEED */
 
 typedef struct model {
     bool exists[NODES];
@@ -133,8 +137,26 @@ static void run_layout(const char *key, bool edge_key, uint64_t seed)
 static void every_layout_agrees_with_the_model(void **state)
 {
     (void)state;
-    for (uint64_t seed = 0; seed < (getenv("SLUICE_LONG") ? 800 : 8); seed++)
-        run_layout(keys[seed % 4], seed / 4 % 2, seed + 1);
+    for (uint64_t i = 0; i < (getenv("SLUICE_LONG") ? 800 : 8); i++)
+        run_layout(keys[i % 4], i / 4 % 2, run_seed + i + 1);
+}
+
+/* Were the last reads large enough to use each way to find edges, unless a test switch prevents it? */
+static void expect_large(st_graph *graph)
+{
+    sluice_error err = {0};
+    ad_session *session = NULL;
+    ASSERT_OK(ad_session_of(graph, &session, &err));
+    assert_non_null(session->graph);
+    for (size_t i = 0; i < session->graph->tables.count; i++) {
+        const qy_table *table = session->graph->tables.items[i];
+        if (!table->type->edge)
+            continue;
+        const qy_end *from = &table->ends[0];
+        assert_true(st_table_reader_fragments(table->reader) > 1 && !from->covered && from->stored.count > 0);
+        assert_true(getenv("SLUICE_NO_INDEXES") || st_nearby_covers(from->adjacency, 0));
+        assert_true(getenv("SLUICE_TEST_EQUAL_HASHES") || from->sparse.starts);
+    }
 }
 
 /* A read of a few hundred edges joins their table. A transaction probes each node, and so is the reference. */
@@ -153,29 +175,35 @@ static void expect_join_like_probes(st_graph *graph)
         assert_int_not_equal(probed.rows[1], '0');
         (void)expect_rows(graph, text, NULL, probed.rows);
     }
+    expect_large(graph);
     co_transaction_close(probing.transaction);
 }
 
 static void joined_tables_agree_with_probes(void **state)
 {
+    uint64_t seed = run_seed + 1;
     (void)state;
     for (size_t layout = 0; layout < sizeof keys / sizeof *keys; layout++) {
-        char schema[512];
+        char schema[512], text[256];
         (void)snprintf(schema, sizeof schema,
                        "{\"nodes\":{\"P\":{%s\"properties\":{\"n\":\"int32\",\"s\":\"string\",\"v\":\"int64?\"}},"
                        "\"Q\":{\"key\":\"n\",\"properties\":{\"n\":\"int64\"}}},"
                        "\"edges\":{\"E\":{\"from\":\"P\",\"to\":\"P\",\"properties\":{\"w\":\"int64\"}},"
                        "\"F\":{\"from\":\"P\",\"to\":\"Q\",\"properties\":{\"w\":\"int64\"}}}}",
                        keys[layout]);
-        assert_int_equal(setenv("SLUICE_NO_ATTACH", "0", 1), 0);
+        assert_int_equal(setenv("SLUICE_NO_ATTACH", "1", 1), 0); /* rows in the log get no adjacency */
         pf_sim_disk *disk =
             statement_disk(schema, "UNWIND range(0, 79) AS x CREATE " NODE("a", "x") ", (:Q {n: 79 - x})");
         st_graph *graph = statement_open(disk);
-        (void)expect_rows(graph,
-                          "MATCH (a:P) UNWIND range(1, 5) AS w MATCH (b:P {n: a.n * w * w % 80}), (q:Q {n: b.n}) "
-                          "CREATE (a)-[:E {w: w}]->(b), (a)-[:F {w: w}]->(q)",
-                          NULL, "");
+        /* Weight 1 gives loops, and weights 3 and 5 give parallel edges. */
+        (void)snprintf(text, sizeof text,
+                       "MATCH (a:P) UNWIND range(1, 5) AS w WITH a, w, (9 - (w - 4) * (w - 4)) * %d AS step "
+                       "MATCH (b:P {n: (a.n + (a.n + 1) * step %% 997) %% 80}), (q:Q {n: b.n}) "
+                       "CREATE (a)-[:E {w: w}]->(b), (a)-[:F {w: w}]->(q)",
+                       1 + (int)fixture_below(&seed, 996));
+        (void)expect_rows(graph, text, NULL, "");
         build_adjacency(graph);
+        assert_int_equal(setenv("SLUICE_NO_ATTACH", "0", 1), 0);
         (void)expect_rows(graph, "MATCH (a:P) WHERE a.n IN [0, 7, 79] DETACH DELETE a", NULL, "");
         (void)expect_rows(graph, "MATCH (a:P)-[e {w: 2}]->() WHERE a.n % 9 = 1 SET a.v = 1, e.w = 6", NULL, "");
         expect_join_like_probes(graph);
@@ -188,5 +216,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(every_layout_agrees_with_the_model),
                                        cmocka_unit_test(joined_tables_agree_with_probes)};
+    const char *seed = getenv("SLUICE_SEED");
+    run_seed = seed ? strtoull(seed, NULL, 10) : 0;
+    print_message("SLUICE_SEED=%llu\n", (unsigned long long)run_seed);
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

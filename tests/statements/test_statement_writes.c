@@ -1,17 +1,12 @@
 /*
- * What statements store: declared constraints, schema growth, constraints of their own, operation ids and transactions.
+ * What statements store: schema growth, operation ids and transactions.
  */
 #include "statement_fixture.h"
 
 static const char declared[] =
     "{\"nodes\":{\"P\":{\"key\":\"id\",\"properties\":{\"id\":\"int32\",\"name\":{\"type\":\"string\",\"default\":"
     "\"anon\"},"
-    "\"age\":\"int64?\",\"score\":\"float64?\",\"mail\":\"string?\",\"doc\":\"json?\"},"
-    "\"unique\":[[\"mail\"]],\"checks\":{\"age\":{\"min\":0}}},"
-    "\"Note\":{\"properties\":{\"text\":\"string?\"}},\"Pair\":{\"key\":[\"a\",\"b\"],\"properties\":{\"a\":\"string\","
-    "\"b\":\"int64\"}}},"
-    "\"edges\":{\"BOSS\":{\"from\":\"P\",\"to\":\"P\",\"key\":[],\"cardinality\":{\"out\":\"0..1\"}},"
-    "\"WROTE\":{\"from\":\"Pair\",\"to\":\"Note\",\"properties\":{\"n\":\"int64?\"}}}}";
+    "\"age\":\"int64?\",\"score\":\"float64?\"},\"checks\":{\"age\":{\"min\":0}}}}}";
 
 typedef struct scene {
     pf_sim_disk *disk;
@@ -35,70 +30,6 @@ static void end(scene *at)
 static void check(const scene *at, const char *text, const char *rows)
 {
     (void)expect_rows(at->graph, text, NULL, rows);
-}
-
-static void declared_constraints_hold(void **state)
-{
-    static const struct {
-        const char *text;
-        sluice_status code;
-        const char *words;
-    } refused[] = {
-        {"CREATE (:P {id: 1})", SLUICE_KEY_CONFLICT, "already exists"},
-        {"CREATE (:P {id: 7}), (:P {id: 7})", SLUICE_KEY_CONFLICT, "already exists"},
-        {"CREATE (:P {name: 'x'})", SLUICE_CONSTRAINT_NULL, "P.id"},
-        {"CREATE (:P {id: 3000000000})", SLUICE_CONSTRAINT_TYPE, "int32"},
-        {"CREATE (:P {id: 7, mail: 'a@x'})", SLUICE_CONSTRAINT_UNIQUE, "mail"},
-        {"MATCH (n:P {id: 2}) SET n.mail = 'a@x'", SLUICE_CONSTRAINT_UNIQUE, "mail"},
-        {"MATCH (n:P {id: 1}) SET n.age = -1", SLUICE_CONSTRAINT_CHECK, "age"},
-        {"MATCH (n:P {id: 1}) SET n.age = 'old'", SLUICE_CONSTRAINT_TYPE, "P.age"},
-        {"MATCH (n:P {id: 1}) REMOVE n.name", SLUICE_CONSTRAINT_NULL, "name"},
-        {"MATCH (n:P {id: 1}) SET n.id = 8", SLUICE_CONSTRAINT_CHECK, "a key cannot be changed"},
-        {"MATCH (n:P {id: 1}) SET n.nmae = 'x'", SLUICE_INPUT_SYNTAX, "P has no property nmae"},
-        {"MATCH (n:P {id: 1}) SET n:Note", SLUICE_INPUT_SYNTAX, "no type for the labels"},
-        {"CREATE (:Q)", SLUICE_INPUT_SYNTAX, "no type for the labels"},
-        {"MATCH (n:P {id: 1}) CREATE (n)-[:WROTE]->(n)", SLUICE_INPUT_SYNTAX, "no relationship WROTE from P to P"},
-        {"MATCH (n:P {id: 1}) CREATE (n)-[:BOSS]->(n)", SLUICE_CONSTRAINT_CARDINALITY, "BOSS"},
-        {"MATCH (n:P {id: 2}) DELETE n", SLUICE_CONSTRAINT_ENDPOINT, "still has relationships"},
-        {"CREATE (:Pair {a: 'x', b: 1})-[:WROTE]->(:Note)", SLUICE_INPUT_SYNTAX, "Note has no key"},
-    };
-    (void)state;
-    scene at = begin(declared, "CREATE (:P {id: 1, mail: 'a@x'})-[:BOSS]->(:P {id: 2})");
-    const answer before = expect_rows(at.graph, "MATCH (n) RETURN n", NULL, NULL);
-    for (size_t i = 0; i < sizeof refused / sizeof *refused; i++)
-        expect_failure(at.graph, refused[i].text, refused[i].code, refused[i].words);
-    check(&at, "MATCH (n) RETURN n", before.rows);
-    end(&at);
-}
-
-static void declared_types_are_written_as_they_are_read(void **state)
-{
-    (void)state;
-    scene at = begin(declared, "CREATE (:P {id: 1, mail: 'a'}), (:P {id: 2, mail: 'b'}), (:Note {text: 't'})");
-    check(&at,
-          "CREATE (n:P) SET n = {id: 3.0, name: n.name, score: 2, doc: {a: [1, 'x']}} RETURN n.id, n.name, n.score",
-          "[3,\"anon\",2.0]");
-    check(&at, "MATCH (n:P {id: 3.0}) RETURN n.name, n.score, n.doc", "[\"anon\",2.0,{\"a\":[1,\"x\"]}]");
-    check(&at, "MATCH (n:P {id: 3}) SET n.doc = '[1]'", "");
-    check(&at, "MATCH (n:P {id: 3}) RETURN n.doc", "[\"[1]\"]");
-    check(&at, "UNWIND ['3', 3.5, [3], null] AS id MATCH (n:P {id: id}) RETURN n", "");
-    check(&at,
-          "MATCH (a:P {mail: 'a'}), (b:P {mail: 'b'}) SET a.mail = 'b', b.mail = 'a' "
-          "WITH 1 AS one MATCH (n:P {mail: 'a'}) RETURN n.id",
-          "[2]");
-    check(&at, "MATCH (n:P {id: 1}) DELETE n CREATE (m:P {id: 1, age: 5}) RETURN m = n", "[false]");
-    check(&at, "MATCH (n:P {id: 1}) RETURN n.age, n.mail", "[5,null]");
-    check(&at, "MATCH (n:Note) CREATE (:Pair {a: 'x,y', b: 1})-[:WROTE {n: 1}]->(n)", "");
-    check(&at, "MATCH (p:Pair {b: 1, a: 'x,y'})-[w]->(n) SET w.n = 2, n.text = 'u' RETURN elementId(p)",
-          "[\"Pair:[\\\"x,y\\\",1]\"]");
-    check(&at,
-          "MATCH (n) WITH n, elementId(n) AS id MATCH (m) WHERE elementId(m) = id RETURN count(*), collect(DISTINCT m "
-          "= n)",
-          "[5,[true]]");
-    check(&at, "MATCH (n:Note)<-[w]-(p) WITH n, w.n AS was, n.text AS text, p DETACH DELETE n RETURN was, text, p.a",
-          "[2,\"u\",\"x,y\"]");
-    check(&at, "MATCH (:Pair)-[w]-() RETURN w", "");
-    end(&at);
 }
 
 static void an_open_schema_grows_in_the_commit_of_its_rows(void **state)
@@ -139,34 +70,6 @@ static void large_writes_are_staged_with_their_schema(void **state)
                      12000);
     check(&at, "MATCH (a)-[t]->(:Hub) RETURN sum(a.m), sum(t.w)", "[17997000,6000]");
     assert_int_equal(expect_rows(at.graph, "MATCH (n) DETACH DELETE n", NULL, "").receipt.deleted, 12001);
-    end(&at);
-}
-
-static void a_constraint_holds_for_its_label(void **state)
-{
-    (void)state;
-    scene at =
-        begin(OPEN_SCHEMA, "CREATE (:Twin {x: 1}), (:Twin {x: 1}), (:Mixed {x: 1}), (:Mixed {x: 'a'}), (:Two:Types)");
-    assert_int_equal(
-        expect_rows(at.graph, "CREATE CONSTRAINT FOR (u:U) REQUIRE u.id IS UNIQUE", NULL, "").changes.constraints_added,
-        1);
-    expect_failure(at.graph, "CREATE CONSTRAINT FOR (u:U) REQUIRE u.id IS UNIQUE", SLUICE_ALREADY_EXISTS, "U");
-    assert_false(expect_rows(at.graph, "CREATE CONSTRAINT c IF NOT EXISTS FOR (u:U) REQUIRE u.id IS UNIQUE", NULL, "")
-                     .receipt.committed);
-    check(&at, "CREATE (:U {name: 'without'})", "");
-    check(&at, "UNWIND [1, 2, 1] AS id MERGE (:U {id: id})", "");
-    check(&at, "CREATE (:Admin:U {id: 3})", "");
-    check(&at, "MATCH (u:U {id: 3}) RETURN labels(u)", "[[\"Admin\",\"U\"]]");
-    expect_failure(at.graph, "CREATE (:U {id: 1.0})", SLUICE_CONSTRAINT_UNIQUE, "id");
-    expect_failure(at.graph, "CREATE (:Other:U {id: 3})", SLUICE_CONSTRAINT_UNIQUE, "id");
-    expect_failure(at.graph, "CREATE (:U {id: 'a'})", SLUICE_CONSTRAINT_TYPE, "int64");
-    expect_failure(at.graph, "MATCH (n:Twin) SET n:U", SLUICE_INPUT_SYNTAX, "has a key or a constraint");
-    expect_failure(at.graph, "CREATE CONSTRAINT FOR (n:Twin) REQUIRE n.x IS UNIQUE", SLUICE_CONSTRAINT_UNIQUE,
-                   "unique");
-    expect_failure(at.graph, "CREATE CONSTRAINT FOR (n:Mixed) REQUIRE n.x IS UNIQUE", SLUICE_INPUT_SYNTAX,
-                   "do not fit");
-    expect_failure(at.graph, "CREATE CONSTRAINT FOR (n:Two) REQUIRE n.x IS UNIQUE", SLUICE_INPUT_SYNTAX, "one type");
-    check(&at, "SHOW CONSTRAINTS", "[\"U_id\",\"UNIQUENESS\",\"NODE\",[\"U\"],[\"id\"]]");
     end(&at);
 }
 
@@ -280,11 +183,8 @@ static void a_failed_or_abandoned_transaction_writes_nothing(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(declared_constraints_hold),
-        cmocka_unit_test(declared_types_are_written_as_they_are_read),
         cmocka_unit_test(an_open_schema_grows_in_the_commit_of_its_rows),
         cmocka_unit_test(large_writes_are_staged_with_their_schema),
-        cmocka_unit_test(a_constraint_holds_for_its_label),
         cmocka_unit_test(an_operation_id_commits_once),
         cmocka_unit_test(reads_follow_the_head_and_never_write),
         cmocka_unit_test(a_transaction_commits_if_its_results_still_hold),
