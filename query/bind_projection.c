@@ -6,6 +6,7 @@
  * grouping or DISTINCT, no other earlier variable may remain.
  */
 #include "query/binder.h"
+#include <math.h>
 
 #define MAX_COLUMNS 2000 /* rewriting takes time in proportion to them */
 
@@ -15,6 +16,27 @@ typedef struct rewriter {
     bool in_column;  /* and not in ORDER BY or WHERE */
     bool aggregates; /* the whole expression has an aggregate */
 } rewriter;
+
+/* [1] is equivalent to [1.0], but not the same. */
+static bool same_literal(qy_value x, qy_value y)
+{
+    if (x.kind != y.kind)
+        return false;
+    if (!qy_has_kind(x, QY_CONTAINERS))
+        return qy_order(x, y) == 0 && (x.kind != QY_FLOAT || !signbit(x.real) == !signbit(y.real));
+    bool same = x.length == y.length;
+    for (size_t i = 0; same && i < qy_part_count(x); i++)
+        same = same_literal(x.items[i], y.items[i]);
+    return same;
+}
+
+static bool same_names(const qy_names *x, const qy_names *y)
+{
+    bool same = x->count == y->count;
+    for (size_t i = 0; same && i < x->count; i++)
+        same = qy_name_equal(&x->items[i], &y->items[i]);
+    return same;
+}
 
 static bool same_expression(const qy_binder *b, const qy_expr *x, const qy_expr *y)
 {
@@ -35,10 +57,9 @@ static bool same_expression(const qy_binder *b, const qy_expr *x, const qy_expr 
     case QY_X_AGGREGATE:
         return x->function == y->function;
     case QY_X_LITERAL:
-        if (!qy_has_kind(x->value, QY_CONTAINERS))
-            return x->value.kind == y->value.kind && qy_order(x->value, y->value) == 0;
-        __attribute__((fallthrough)); /* [1] is equivalent to [1.0], but not the same */
+        return same_literal(x->value, y->value);
     case QY_X_HAS_LABELS:
+        return same_names(&x->labels, &y->labels);
     case QY_X_SUBQUERY:
         return x->end > x->at && x->end - x->at == y->end - y->at &&
                memcmp(b->ast->text + x->at, b->ast->text + y->at, x->end - x->at) == 0;

@@ -4,6 +4,7 @@
 #include "query/function_impl.h"
 #include "store/format/utf8.h"
 #include "store/schema/scalar.h"
+#include <float.h>
 #include <math.h>
 #include <stdlib.h>
 
@@ -134,15 +135,28 @@ static sluice_status round_number(const qy_call *call, qy_value *ret)
     return SLUICE_OK;
 }
 
+/* The binary exponent of the list's largest number. */
+static int largest_exponent(qy_value list)
+{
+    double largest = 0;
+    for (size_t i = 0; i < list.length; i++)
+        if (qy_has_kind(list.items[i], QY_NUMBERS) && fabs(qy_real(list.items[i])) > largest)
+            largest = fabs(qy_real(list.items[i]));
+    return isnormal(largest) ? ilogb(largest) : DBL_MIN_EXP;
+}
+
 /* Both measures are scaled to lie between 0 and 1. */
 static sluice_status similarity(const qy_call *call, qy_value *ret)
 {
     qy_value a = call->arguments[0], b = call->arguments[1];
     bool valid = a.length == b.length && a.length > 0, cosine = call->function->variant;
     double product = 0, left = 0, right = 0, distance = 0;
+    /* A power of two changes no cosine, and keeps the squares from overflowing or vanishing. */
+    const double scale_a = cosine ? ldexp(1, -largest_exponent(a)) : 1;
+    const double scale_b = cosine ? ldexp(1, -largest_exponent(b)) : 1;
     for (size_t i = 0; i < a.length && valid; i++) {
         valid = qy_has_kind(a.items[i], QY_NUMBERS) && qy_has_kind(b.items[i], QY_NUMBERS);
-        double x = valid ? qy_real(a.items[i]) : 0, y = valid ? qy_real(b.items[i]) : 0;
+        double x = valid ? qy_real(a.items[i]) * scale_a : 0, y = valid ? qy_real(b.items[i]) * scale_b : 0;
         product += x * y, left += x * x, right += y * y, distance += (x - y) * (x - y);
     }
     *ret = qy_float(cosine ? (1 + product / sqrt(left * right)) / 2 : 1 / (1 + distance));

@@ -1,6 +1,7 @@
 /*
  * Values as text: toString(), and the language's literals (convert.h).
  */
+#include "platform/check.h"
 #include "query/convert.h"
 #include "query/graph.h"
 #include "query/temporal.h"
@@ -64,9 +65,7 @@ sluice_status qy_to_string(qy_context *cx, qy_value value, qy_value *ret)
         return qy_string_copy(cx, text, qy_temporal_format(value, true, text), ret);
     if (qy_has_kind(value, QY_NUMBERS | QY_IS(QY_BOOLEAN)))
         return qy_string_copy(cx, text, qy_format_scalar(value, text), ret);
-    if (value.kind != QY_STRING && value.kind != QY_NULL)
-        return qy_fail(cx->err, QY_TYPE_ERROR, "InvalidArgumentValue", "cannot convert %s to String",
-                       qy_kind_name(value.kind));
+    PF_ASSERT(value.kind == QY_STRING || value.kind == QY_NULL);
     *ret = value;
     return SLUICE_OK;
 }

@@ -49,6 +49,9 @@ class Limits(unittest.TestCase):
             "MATCH ()-[:T" + "|T" * many + "]-() RETURN 1",
             "MATCH (n) WHERE " + "n.a AND " * many + "true RETURN n",
             "RETURN " + ", ".join(map(str, range(many))),
+            "WITH 1 AS x RETURN *, " + ", ".join(map(str, range(2001))),
+            "RETURN [" + ", ".join(f"sum({i})" for i in range(2001)) + "]",
+            "CREATE CONSTRAINT FOR (n:A) REQUIRE (" + ", ".join(f"n.p{i}" for i in range(99)) + ") IS UNIQUE",
             "RETURN 1" + " " * 2**22,
         ):
             with self.subTest(text[:30]):
@@ -87,6 +90,13 @@ class Limits(unittest.TestCase):
         ):
             with self.subTest(text):
                 self.assertEqual(self.failure(text, memory=4 << 20, timeout=0.05).code, "TIMEOUT")
+
+    def test_a_write_whose_rows_exceed_the_memory_commits_nothing(self) -> None:
+        error = self.failure(
+            f"CREATE (:X) WITH 1 AS one UNWIND range(1, 9999) AS i RETURN '{'x' * 999}'", memory=1 << 20
+        )
+        self.assertEqual((error.code, "held in memory" in error.hint), ("RESOURCE_LIMIT", True), error)
+        self.assertEqual(self.graph.query("MATCH (n:X) RETURN n").all(), [])
 
     def test_streaming_needs_no_memory_for_past_rows(self) -> None:
         text = "UNWIND range(1, 100000) AS x WITH [toString(x) + $padding] AS l "

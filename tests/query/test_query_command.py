@@ -29,6 +29,21 @@ class Command(ProgramTest):
         (value,) = row.values()
         return value
 
+    def test_a_table_shows_values_as_literals(self) -> None:
+        text = r"CREATE p = (:A)-[:T]->()<-[:U {k: 1}]-(:`B C`) RETURN [p, 'a\n\'\u0001'] AS x"
+        self.assertEqual(self.query(text).out.split("\n")[1], r"[<(:A)-[:T]->()<-[:U {k: 1}]-(:`B C`)>, 'a\n\'\u0001']")
+
+    def test_a_retry_whose_state_has_expired_reports_the_commit(self) -> None:
+        words = ("MATCH (p {name: 'Ann'}) SET p.age = p.age + 1 RETURN p.age", "--op-id", str(uuid.uuid4()))
+        self.assertEqual(self.value(*words), 31)
+        self.query("CREATE (:P)")
+        self.done("gc", "G", "--keep", "1")
+        error = self.run_program("query", "G", *words, "--json").error
+        self.assertEqual(
+            (error["code"], error["committed"], error["details"]["rows_lost"]), ("ALREADY_EXISTS", True, True)
+        )
+        self.assertEqual(self.value("MATCH (p {name: 'Ann'}) RETURN p.age"), 31)
+
     def test_formats(self) -> None:
         text = "MATCH (p:P) RETURN p.name AS name, p.age AS age ORDER BY name"
         self.assertEqual(self.query(text).out.split("\n"), ["name       age", "Ann         30", 'Bo, "Jr"  null', ""])
