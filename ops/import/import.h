@@ -117,7 +117,6 @@ struct imp_job {
     bool sampled;            /* the plan rests on the first rows of some table */
     bool remapped;           /* a load without the plan would read the files differently */
     st_schema *base;         /* of the graph; NULL: there is none */
-    pf_id base_commit;
     pf_sha256 digest;    /* of an import that has an operation id */
     bool repeats;        /* that id has a receipt */
     bool merged;         /* which is that of an older release's merge */

@@ -73,6 +73,13 @@ class Keep(Case):
         said = self.run_program("query", "G", "MATCH (d:D) RETURN d.rank, d.other", "--format", "csv").out
         self.assertEqual(said.splitlines()[1:], ["high,"])
 
+    def test_nodes_from_endpoints_keep_their_values(self) -> None:
+        nodes = {"D": {"key": "id", "properties": {"id": "int64", "rank": "int64?"}}}
+        graph = self.make({"nodes": nodes, "edges": {"K": {"from": "D", "to": "D"}}})
+        graph.load({"D": [{"id": 1, "rank": 5}]})
+        sluice.import_graph(graph, {"K": self.csv("from,to\n1,2\n")}, mode="sync", create_nodes=True, keep="rank")
+        self.assertEqual(self.column(graph, "rank"), [5, None])
+
     def test_mistakes_are_refused(self) -> None:
         graph, rows = self.documents(), self.csv("id,body\n1,y\n")
         self.assertIn("rnak", self.refusal(self.sync, graph, rows, keep="rnak").text)
