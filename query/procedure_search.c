@@ -403,8 +403,8 @@ static sluice_status call_search(const qy_procedure *self, qy_graph *graph, cons
 
 static const qy_procedure procedures[] = {
     {"sluice.search", type_inputs, outputs, 2, 3, .call = call_search,
-     .description = "Ranks the nodes or relationships of a type by text, a vector or both, with the options of `sluice "
-                    "search` except `columns`.",
+     .description = "Ranks the nodes or relationships of a type by text, a vector or both, with the options of the "
+                    "command `search` except `columns`.",
      .example = "CALL sluice.search('Film', {text: 'houses', limit: 3}) YIELD node, score RETURN node.title, score"},
     {"db.index.fulltext.queryNodes", text_inputs, node_outputs, 2, 2, .call = call_search,
      .description = "Returns all nodes that match the words in a text index, with the best BM25 score first.",
