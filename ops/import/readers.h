@@ -1,5 +1,5 @@
 /*
- * Readers of graph files (docs/reference/graph-formats.md). Each passes nodes and edges to the sink, which writes them as JSON
+ * Readers of graph files (docs/reference/file-formats.md). Each passes nodes and edges to the sink, which writes them as JSON
  * lines for json.c. From there on they are a table like any other, and errors name the line of the original element.
  *
  *   readers.c   the table of readers, and the sink

@@ -1,5 +1,5 @@
 /*
- * A snapshot as one GraphML document (docs/reference/graphml.md). A node's id is TYPE:KEY; type names hold no colon.
+ * A snapshot as one GraphML document (docs/reference/file-formats.md). A node's id is TYPE:KEY; type names hold no colon.
  */
 #ifndef OPS_OUTPUT_GRAPHML_H
 #define OPS_OUTPUT_GRAPHML_H
