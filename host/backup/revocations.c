@@ -148,7 +148,7 @@ sluice_status host_revocations_find(host_transfer *transfer, const char *key, co
         transfer->call->revoked += put_tokens(&json, saved->settings, latest.shown);
     } else if (latest.entry.tree) {
         transfer->call->revoked += put_tokens(&json, saved->settings, latest.entry.settings);
-        put_users(&json, "users", latest.entry.settings);
+        put_users(&json, "uids", latest.entry.settings);
         put_users(&json, "readers", latest.entry.settings);
     }
     st_json_object_end(&json);

@@ -16,7 +16,7 @@ class RestoredAccess(ManagedTest):
     def setUp(self) -> None:
         super().setUp()
         self.manage(backup={"destination": "bk"})
-        self.token = self.tenant("a", 1, readers=[4321])
+        self.token = self.tenant("a", 1, readers=[4321], uids=[4322, 4323])
         self.former = self.operator.grant("a", "former")["token"]
         self.id = self.operator.show("a")["entry"]
         self.transfer("backup")
@@ -51,7 +51,7 @@ class RestoredAccess(ManagedTest):
 
     def test_a_copy_has_no_more_access_than_its_original(self) -> None:
         app = {**self.entry("a")["settings"]["tokens"][0], "role": "read", "branches": ["main"]}
-        self.operator.update("a", tokens=[app], readers=None)
+        self.operator.update("a", tokens=[app], readers=None, uids=[4323])
         self.operator.expire("a", "app", "1d")
         self.assertEqual(self.restore("--as", "copy")["revoked_tokens"], 1)
         self.stays_revoked("copy")
