@@ -146,8 +146,12 @@ static sluice_status wait_in_line(co_run *run, sluice_error *err)
     PF_ERROR(busy); /* each slice of the wait fills it */
     const sluice_status status = lk_line_take(run->locks, LK_BYTE_ADMISSION, deadline, check_run, run, &busy);
     run->admitted = status == SLUICE_OK;
-    if (status != SLUICE_OK && err)
+    if (status == SLUICE_LIVE_WRITER_CONTENTION) {
+        pf_fail(err, status, "timed out in the branch's queue, behind another write or an open transaction");
+        pf_hint(err, "end any open transaction on this branch, or try again with a longer timeout or none");
+    } else if (status != SLUICE_OK && err) {
         *err = busy;
+    }
     return status;
 }
 

@@ -2,11 +2,15 @@
 
 A graph has two C handles. Writes queue for one and reads for the other, so a long load blocks no read, and its
 source and progress callback may read the graph. Operations that read everything open the graph for themselves.
+
+In the queued mode, other threads and worker processes wait for an open transaction. So its thread must wait for
+neither: it writes on a handle of its own, and without workers.
 """
 
 from __future__ import annotations
 
 import contextlib
+import functools
 import itertools
 import json
 import os
@@ -22,6 +26,7 @@ from ._library import ffi, lib, missing, string
 from ._operation import Operation
 from ._paths import search
 from ._sources import Input, frame, json_lines
+from ._statements import has_uncommitted_writes
 from ._values import Path, to_json
 from .errors import SluiceError, refusal
 
@@ -45,12 +50,21 @@ def _are_large(inputs: Iterable[Input]) -> bool:
         return False
 
 
+def is_queued(path: str) -> bool:
+    """Whether the path is the directory of a graph in the queued mode."""
+    if not os.path.exists(os.path.join(path, "FORMAT")):
+        return False
+    status = Operation("status", {})
+    call_library(status, path=path)
+    return bool(status.document["mode"] == "queued")
+
+
 class Local:
     def __init__(self, path: Path, write: bool, created: Handle | None = None) -> None:
         def open_handle() -> Handle:
             return Handle("graph").open(lib.sluice_open, c_text(path), lib.SLUICE_WRITE if write else lib.SLUICE_READ)
 
-        self.writer = created or open_handle()
+        self._writer = created or open_handle()
         self.reader = open_handle()
         Call().run(lib.sluice_share_streams, self.reader, _WARN_OF_REREAD)
         self._writable = write
@@ -62,7 +76,7 @@ class Local:
 
     def close(self) -> None:
         self._for_sql.close()
-        self.writer.close()
+        self._writer.close()
         self.reader.close()
 
     def __reduce__(self) -> Any:
@@ -75,6 +89,17 @@ class Local:
         access = lib.SLUICE_WRITE if self._writable else lib.SLUICE_READ
         return Handle("graph").open(lib.sluice_open, c_text(self._path), access)
 
+    @functools.cached_property
+    def _is_queued(self) -> bool:
+        return is_queued(self._path)
+
+    def _may_block_queue(self) -> bool:
+        return has_uncommitted_writes() and self._is_at_path() and self._is_queued
+
+    @property
+    def writer(self) -> Handle:
+        return self.open_another() if self._may_block_queue() else self._writer
+
     def id(self) -> str:
         text = ffi.new("char[37]")
         lib.sluice_graph_id(self.reader.pointer(), text)
@@ -82,7 +107,7 @@ class Local:
 
     def _is_at_path(self) -> bool:
         """Whether opening the path again is the same as using a handle, which otherwise decides."""
-        self.writer.pointer()
+        self._writer.pointer()
         try:
             moved = self._identity is not None and not os.path.samestat(self._identity, os.stat(self._path))
             return self._pid == os.getpid() and not moved
@@ -91,8 +116,8 @@ class Local:
 
     def _uses_pool(self, operation: Operation) -> bool:
         request = operation.request
-        if request.get("workers") == 0:
-            del request["workers"]
+        if request.get("workers") == 0 or (operation.writes and self._may_block_queue()):
+            request.pop("workers", None)
             return False
         if not _command.HAS_WORKERS:
             return False
@@ -144,7 +169,7 @@ class Local:
             return operation
         with rows_in_files(operation):
             if self._uses_pool(operation):
-                with self.writer.lock.mutex if operation.writes else contextlib.nullcontext():
+                with self._writer.lock.mutex if operation.writes else contextlib.nullcontext():
                     _command.run(operation, self._path)
             elif operation.name in _LONG_READS and self._is_at_path():
                 call_library(operation, path=self._path)

@@ -9,6 +9,8 @@ from __future__ import annotations
 
 import functools
 import re
+import threading
+import weakref
 from typing import Any, Callable, Generator, Mapping
 
 from ._call import Call, Handle, Pool, c_text
@@ -23,6 +25,19 @@ from .results import Receipt
 _query, _read, _close = lib.sluice_query, lib.sluice_result_read, lib.sluice_result_close
 _unpack, _NULL = ffi.unpack, ffi.NULL
 _WRITE_OPTIONS = ("branch", "message", "actor", "operation", "if_head")
+
+
+class _Thread(threading.local):
+    def __init__(self) -> None:
+        self.writing: weakref.WeakSet[Handle] = weakref.WeakSet()  # the transactions in which it has written
+
+
+_thread = _Thread()
+
+
+def has_uncommitted_writes() -> bool:
+    """Whether the calling thread has written in a transaction that is still open."""
+    return bool(_thread.writing) and any(not transaction.closed for transaction in _thread.writing)
 
 
 def _bytes_of(size: int | str) -> int:
@@ -178,6 +193,8 @@ class Transaction:
             options.transaction = transaction
             result = self._session.run(text, parameters, options, None)
             result.all()  # so that it outlives this use of the session
+            if "changes" in result._summarized():
+                _thread.writing.add(self._handle)
             return result
         except BaseException:  # also one that the library has not seen, such as a parameter's TypeError
             self._failed = True

@@ -12,10 +12,10 @@ from . import _command, copies, search
 from ._call import Handle, c_text
 from ._dicts import Encoder
 from ._library import lib
-from ._local import Local, call_library, rows_in_files
+from ._local import Local, call_library, is_queued, rows_in_files
 from ._operation import Operation, Progress
 from ._sources import Input, Sources, resolve
-from ._statements import Sessions, Transaction
+from ._statements import Sessions, Transaction, has_uncommitted_writes
 from ._values import (Document, Path, Place, Schema, choice, filter_parameters, from_timestamp, place, schema_text,
                       to_json)
 from .embed import Embedder, embed
@@ -129,6 +129,8 @@ def import_graph(path: Path | Graph, *data: Path | Sources, progress: Progress |
 
 
 def _import_here(operation: Operation, path: str, workers: int | None) -> None:
+    if has_uncommitted_writes() and is_queued(path):  # workers could wait for this thread's transaction
+        workers, operation.request["workers"] = 0, None
     if workers == 0 or not _command.HAS_WORKERS or (workers is None and _command.find() is None):
         call_library(operation, path=path)
     else:

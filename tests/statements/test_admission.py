@@ -4,7 +4,7 @@ import multiprocessing
 import os
 import signal
 import subprocess
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, wait
 
 import support.package  # noqa: F401
 from support.program import ProgramTest, main
@@ -64,6 +64,20 @@ class Admission(ProgramTest):
             with graph.transaction() as inner:
                 inner.query("CREATE (:D)")
         self.assertEqual(graph.query("MATCH (c:C), (d:D) RETURN c.n, count(d)").all(), [(1, 2)])
+
+    def test_a_transaction_s_thread_waits_neither_for_workers_nor_for_a_thread_that_waits_for_it(self):
+        schema = {"nodes": {"P": {"key": "id", "properties": {"id": "int64"}}}}
+        graph = self.enterContext(sluice.Graph.create(self.path("G"), schema, mode="queued"))
+        with ThreadPoolExecutor(1) as other, ThreadPoolExecutor(1) as owner, graph.transaction() as tx:
+            owner.submit(tx.query, "CREATE (:P {id: 0})").result()
+            waiting = other.submit(graph.load, {"P": {"id": [1]}})
+            self.assertFalse(wait([waiting], 0.5).done)
+            owner.submit(graph.create_branch, "b").result(60)
+            owner.submit(graph.load, {"P": {"id": [2]}}, workers=2, memory="256M").result(60)
+            owner.submit(sluice.import_graph, self.path("G"), {"P": {"id": [4]}}, workers=2).result(60)
+            with self.assertRaisesRegex(sluice.SluiceError, "open transaction"):
+                graph.query("CREATE (:P {id: 3})", timeout=0.05)
+        self.assertEqual((waiting.result().inserted, graph.count("P")), (1, 4))
 
     def test_a_queued_write_waits_until_its_caller_cancels_it(self):
         with self.create("queued").transaction() as tx:
