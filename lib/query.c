@@ -105,9 +105,10 @@ sluice_status sluice_query(sluice_graph *graph, const char *text, const char *pa
                            const sluice_query_options *options, sluice_result **ret_result, sluice_error *err)
 {
     const sluice_status status = query(graph, text, parameters, options, ret_result, err);
-    if (status == SLUICE_OK || !options || options->size != sizeof *options || !options->transaction)
+    if (status == SLUICE_OK || status == SLUICE_USAGE || !options || options->size != sizeof *options ||
+        !options->transaction)
         return status;
-    /* Also if the statement was refused before it started: the others must not commit without it. */
+    /* It may have been cancelled or lacked memory before it started. The others must not commit without it. */
     LIB_SCOPED(entered) = lib_guard_enter(&options->transaction->graph->guard, true, NULL);
     if (entered)
         op_transaction_abort(options->transaction->transaction);

@@ -48,7 +48,8 @@ void sluice_result_close(sluice_result *result); /* at any time; NULL allowed */
 
 /* Starts a transaction at the head of a branch (NULL: main). Its statements see that state and their own writes. In
  * the single and queued modes it is the branch's one writer from its first write on; otherwise it blocks nobody.
- * `operation` is as in sluice_write_options. After a statement has failed for any reason, it can only be closed. */
+ * `operation` is as in sluice_write_options. After a statement has failed, also to compile, it can only be closed. A
+ * call with invalid options runs no statement. */
 sluice_status sluice_transaction_begin(sluice_graph *graph, const char *branch, const char *operation,
                                        sluice_transaction **ret_transaction, sluice_error *err);
 /* Commits its writes as one commit; `branch` and `operation` of the options are ignored. WRITE_CONFLICT if a concurrent
