@@ -7,6 +7,7 @@
 #include "host/socket/access.h"
 #include "ops/remote/remote.h"
 #include "platform/net/http_client.h"
+#include "platform/reason.h"
 #include <ctype.h>
 #include <string.h>
 
@@ -265,7 +266,7 @@ static sluice_status receive(void *context, const void *bytes, size_t length, sl
 {
     tenant_call *own = context;
     if (own->reply.length > REPLY_MAX)
-        return pf_fail(err, SLUICE_IO, "the host's response is invalid");
+        return pf_fail_for(err, SLUICE_IO, PF_REASON_HOST_REQUEST, "the host's response is invalid");
     return pf_buffer_append(&own->reply, bytes, length, err);
 }
 
@@ -286,7 +287,8 @@ static sluice_status take_reply(tenant_call *own, long code, sluice_error *err)
     else if (status == SLUICE_OK && code / 100 == 2)
         status = print_result(own, st_tree_root(tree), err);
     else
-        status = pf_fail(err, SLUICE_IO, "the response, with HTTP status %ld, is not from a Sluice host", code);
+        status = pf_fail_for(err, SLUICE_IO, PF_REASON_HOST_REQUEST,
+                             "the response, with HTTP status %ld, is not from a Sluice host", code);
     st_tree_free(tree);
     return status;
 }

@@ -4,6 +4,7 @@
 #include "cli/error.h"
 #include "cli/output.h"
 #include "platform/process/terminal.h"
+#include "platform/reason.h"
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -88,7 +89,7 @@ static const char *hint_of_code(sluice_status code)
     return NULL;
 }
 
-/* An object store or a host fails with the codes of a local disk, so only the message tells that those hints do not apply. */
+/* An object store or a host fails with the codes of a local disk, so only the reason shows that those hints do not apply. */
 static const char *hint_of_server(const sluice_error *error)
 {
     static const char keys[] =
@@ -96,21 +97,22 @@ static const char *hint_of_server(const sluice_error *error)
     static const char host[] = "check the URL, and that the host and any proxy in front of it are running";
     static const struct {
         sluice_status code;
-        const char *phrase, *hint;
+        pf_reason reason;
+        const char *hint;
     } hints[] = {
-        {SLUICE_PERMISSION, "clock differs from the object store", "correct this machine's clock or the server's"},
-        {SLUICE_PERMISSION, "object store", keys},
-        {SLUICE_PERMISSION, "credential", keys},
-        {SLUICE_IO, "object store", "check AWS_ENDPOINT_URL, the network and the server"},
-        {SLUICE_TIMEOUT, "object store", "try again, or check AWS_ENDPOINT_URL, the network and the server"},
-        {SLUICE_NO_SPACE, "object store", "raise the bucket's quota or free space on the server, and try again"},
-        {SLUICE_IO, "the request to the host", host},
-        {SLUICE_IO, "the host's response", host},
-        {SLUICE_IO, "not from a Sluice host", host},
-        {SLUICE_IO, "the host is degraded", "the host's log has the cause"},
+        {SLUICE_PERMISSION, PF_REASON_CLOCK_SKEW, "correct this machine's clock or the server's"},
+        {SLUICE_PERMISSION, PF_REASON_STORE_REQUEST, keys},
+        {SLUICE_PERMISSION, PF_REASON_STORE_SETUP, keys},
+        {SLUICE_IO, PF_REASON_STORE_REQUEST, "check AWS_ENDPOINT_URL, the network and the server"},
+        {SLUICE_TIMEOUT, PF_REASON_STORE_REQUEST, "try again, or check AWS_ENDPOINT_URL, the network and the server"},
+        {SLUICE_NO_SPACE, PF_REASON_STORE_REQUEST,
+         "raise the bucket's quota or free space on the server, and try again"},
+        {SLUICE_IO, PF_REASON_HOST_REQUEST, host},
+        {SLUICE_IO, PF_REASON_RESPONSE_LOST, host},
+        {SLUICE_IO, PF_REASON_HOST_DEGRADED, "the host's log has the cause"},
     };
     for (size_t i = 0; i < sizeof hints / sizeof *hints; i++)
-        if (hints[i].code == error->code && strstr(error->message, hints[i].phrase))
+        if (hints[i].code == error->code && pf_error_is(error, hints[i].reason))
             return hints[i].hint;
     return NULL;
 }
@@ -190,7 +192,7 @@ static void print_failure(const sluice_error *error, const char *text, const cha
 {
     char head[sizeof error->text], *lines[2] = {0};
     (void)snprintf(head, sizeof head, "%s", text);
-    bool located = strstr(error->details, "\"class\"") && strstr(error->details, "\"line\"");
+    bool located = pf_has_detail(error, "class", NULL) && pf_has_detail(error, "line", NULL);
     for (int i = 1; located && i >= 0 && (lines[i] = strrchr(head, '\n')); i--)
         *lines[i]++ = '\0';
     print_styled(RED, "sluice: ", head, suffix);

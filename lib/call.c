@@ -1,6 +1,7 @@
 #include "lib/call.h"
 #include "ops/query/statement.h"
 #include "platform/process/interruption.h"
+#include "platform/reason.h"
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -259,4 +260,9 @@ void sluice_error_spell(sluice_error *err, sluice_spelling spelling)
 {
     if (err)
         op_spell_error(err, spelling);
+}
+
+const char *sluice_error_reason(const sluice_error *err)
+{
+    return pf_reason_name(pf_reason_of(err));
 }

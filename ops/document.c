@@ -1,4 +1,5 @@
 #include "ops/document.h"
+#include "platform/reason.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -129,6 +130,7 @@ void op_put_error(st_json *json, const sluice_error *error)
     op_put_bool(json, "retryable", sluice_status_retryable(error->code));
     op_put_text(json, "action", sluice_action_name(sluice_status_action(error->code)));
     op_put_json(json, "details", error->details[0] ? error->details : NULL);
+    op_put_text(json, "reason", pf_reason_name(pf_reason_of(error)));
 }
 
 static const char *text_of(const st_node *object, const char *name)
@@ -161,9 +163,33 @@ static void read_details(const st_node *details, sluice_error *error)
 {
     pf_buffer text = {0};
     if (details && details->kind == ST_NODE_OBJECT && st_node_write(details, ST_JSON_DEPTH, &text, NULL) == SLUICE_OK &&
-        text.length < sizeof error->details)
+        text.length < PF_DETAILS_BYTES)
         pf_details(error, "%.*s", (int)text.length, (const char *)text.data);
     pf_buffer_free(&text);
+}
+
+/* Hosts up to 0.3.0 send no reason. This is their released wording, for the reasons that a client acts on. */
+static pf_reason reason_from_old_host(const sluice_error *error)
+{
+    static const struct {
+        const char *phrase;
+        pf_reason reason;
+    } phrases[] = {
+        {"none of the keys exists", PF_REASON_NO_KEYS},
+        {"there is no path", PF_REASON_NO_PATH},
+        {"the statement writes", PF_REASON_READ_ONLY},
+        {"the host is degraded", PF_REASON_HOST_DEGRADED},
+        {"clock differs from the object store", PF_REASON_CLOCK_SKEW},
+        {"the object store", PF_REASON_STORE_REQUEST},
+        {"credential", PF_REASON_STORE_SETUP},
+        {"Read this property with SQL.", PF_REASON_WIDE_NUMBER},
+        {"the output is incomplete; run the command again", PF_REASON_OUTPUT_INCOMPLETE},
+        {"resume the feed after its last cursor", PF_REASON_OUTPUT_INCOMPLETE},
+    };
+    for (size_t i = 0; i < sizeof phrases / sizeof *phrases; i++)
+        if (strstr(error->message, phrases[i].phrase) || strcmp(error->hint, phrases[i].phrase) == 0)
+            return phrases[i].reason;
+    return PF_REASON_NONE;
 }
 
 sluice_status op_read_error(const st_node *object, sluice_error *ret_error)
@@ -181,5 +207,7 @@ sluice_status op_read_error(const st_node *object, sluice_error *ret_error)
         if (strcmp(sluice_phase_name(phase), text_of(object, "phase")) == 0)
             ret_error->phase = phase;
     read_details(op_member(object, "details"), ret_error);
+    pf_set_reason(ret_error, st_node_member(object, "reason") ? pf_reason_named(text_of(object, "reason"))
+                                                              : reason_from_old_host(ret_error));
     return code;
 }

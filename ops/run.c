@@ -8,6 +8,7 @@
 #include "platform/check.h"
 #include "platform/process/interruption.h"
 #include "platform/process/memory.h"
+#include "platform/reason.h"
 #include "platform/s3/s3.h"
 #include "platform/volume/allowance.h"
 #include "store/bucket/bucket.h"
@@ -110,8 +111,11 @@ sluice_status op_read_content(op_call *call, const char *file, size_t limit, pf_
 
 sluice_status op_hint_at_memory(sluice_status status, const char *hint, sluice_error *err)
 {
-    if (status == SLUICE_RESOURCE_LIMIT && err && strstr(err->message, PF_NO_MEMORY) && err->hint[0] == '\0')
+    if (status == SLUICE_RESOURCE_LIMIT && pf_error_is(err, PF_REASON_NO_MEMORY) && err->hint[0] == '\0') {
         pf_hint(err, "%s", pf_allowance_quota() > 0 ? SPILL_QUOTA_HINT : hint);
+        if (pf_allowance_quota() == 0)
+            pf_set_reason(err, PF_REASON_MEMORY_LIMIT);
+    }
     return status;
 }
 
@@ -233,8 +237,8 @@ static sluice_status run_current(op_call *call, sluice_error *err)
         st_bucket_set_fresh(st_graph_volume(call->graph), false);
         st_bucket_release_copies(st_graph_volume(call->graph));
     }
-    if (status == SLUICE_NOT_FOUND && err && call->path && pf_is_s3_url(call->path) &&
-        strstr(err->message, " attempts/")) {
+    if (status == SLUICE_NOT_FOUND && pf_error_is(err, PF_REASON_NO_ATTEMPT_FILE) && call->path &&
+        pf_is_s3_url(call->path)) {
         err->code = status = SLUICE_IO;
         pf_hint(err, "this job's files in the cache directory (SLUICE_CACHE_DIR) were deleted; run it again");
     }

@@ -1,5 +1,7 @@
 #include "platform/duckdb.h"
 #include "platform/check.h"
+#include "platform/duckdb_errors.h"
+#include "platform/reason.h"
 #include <dlfcn.h>
 #include <errno.h>
 #include <inttypes.h>
@@ -92,12 +94,13 @@ sluice_status pf_duck_fail(const char *message, sluice_status code, sluice_error
 {
     char line[sizeof err->text + 4]; /* longer, so that it is truncated at a character below */
     message = message ? message : "unknown error";
-    if (strstr(message, "Out of Memory Error") || strstr(message, "bad_alloc")) {
+    if (pf_duck_error_is(message, PF_DUCK_NO_MEMORY)) {
         pf_fail(err, SLUICE_RESOURCE_LIMIT, "DuckDB reached its memory limit");
         pf_hint(err, "increase --memory");
+        pf_set_reason(err, PF_REASON_MEMORY_LIMIT);
         return SLUICE_RESOURCE_LIMIT;
     }
-    if (strstr(message, "IO Error") && strstr(message, "No space left"))
+    if (pf_duck_error_is(message, PF_DUCK_NO_SPACE))
         code = SLUICE_NO_SPACE;
     /* On one line, and without the marker under the quoted query. */
     size_t length = 0;

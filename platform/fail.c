@@ -4,6 +4,7 @@
  */
 #include "platform/fail.h"
 #include "platform/linux/kernel.h"
+#include "platform/reason.h"
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -127,7 +128,7 @@ sluice_status(pf_fail_errno)(sluice_error *err, int error_number, const char *wh
 
 sluice_status(pf_fail_memory)(sluice_error *err)
 {
-    return pf_fail(err, SLUICE_RESOURCE_LIMIT, PF_NO_MEMORY);
+    return pf_fail_for(err, SLUICE_RESOURCE_LIMIT, PF_REASON_NO_MEMORY, PF_NO_MEMORY);
 }
 
 void pf_hint(sluice_error *err, const char *fmt, ...)
@@ -174,6 +175,6 @@ void pf_details(sluice_error *err, const char *fmt, ...)
         return;
     va_list args;
     va_start(args, fmt);
-    copy_format(err->details, sizeof err->details, fmt, args);
+    copy_format(err->details, PF_DETAILS_BYTES, fmt, args);
     va_end(args);
 }

@@ -2,12 +2,12 @@
  * Errors of statements (error.h).
  */
 #include "query/error.h"
+#include "platform/reason.h"
 #include "store/format/utf8.h"
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
-#define CLASS_MEMBER  "{\"class\":"
 #define EXCERPT_BYTES 60 /* on each side of the caret */
 
 sluice_status(qy_fail)(sluice_error *err, qy_error_class error_class, const char *detail, const char *fmt, ...)
@@ -34,13 +34,13 @@ sluice_status(qy_fail)(sluice_error *err, qy_error_class error_class, const char
     }
     (void)snprintf(message, sizeof message, "%s: %s", name, detail);
     sluice_status status = pf_fail_private(err, classes[error_class].status, message, "%s: %s", name, text);
-    pf_details(err, CLASS_MEMBER "\"%s\",\"detail\":\"%s\",\"phase\":\"runtime\"}", name, detail);
+    pf_details(err, "{\"class\":\"%s\",\"detail\":\"%s\",\"phase\":\"runtime\"}", name, detail);
     return status;
 }
 
 static bool is_classified(const sluice_error *err)
 {
-    return err && strncmp(err->details, CLASS_MEMBER, strlen(CLASS_MEMBER)) == 0;
+    return pf_has_detail(err, "class", NULL);
 }
 
 void qy_mark_compile_time(sluice_error *err)
@@ -57,7 +57,7 @@ static bool is_continuation(char byte)
 
 void qy_locate(sluice_error *err, const char *statement, size_t length, size_t at)
 {
-    if (!is_classified(err) || strstr(err->details, "\"line\""))
+    if (!is_classified(err) || pf_has_detail(err, "line", NULL))
         return;
     at = at < length ? at : length;
     size_t line = 1, column = 1, start = 0;
@@ -84,5 +84,5 @@ void qy_locate(sluice_error *err, const char *statement, size_t length, size_t a
     (void)snprintf(err->text + end, sizeof err->text - end, " (line %zu, column %zu)\n  %.*s\n  %*s^", line, column,
                    (int)used, excerpt, indent, "");
     end = strlen(err->details) - 1;
-    (void)snprintf(err->details + end, sizeof err->details - end, ",\"line\":%zu,\"column\":%zu}", line, column);
+    (void)snprintf(err->details + end, PF_DETAILS_BYTES - end, ",\"line\":%zu,\"column\":%zu}", line, column);
 }

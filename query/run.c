@@ -2,6 +2,7 @@
  * The loop that drives every operator, and the limits of a run.
  */
 #include "query/run.h"
+#include "platform/reason.h"
 
 #include <inttypes.h>
 
@@ -35,6 +36,7 @@ static sluice_status fail_memory(qy_run *run)
     pf_fail(run->cx.err, SLUICE_RESOURCE_LIMIT,
             "the statement needs more than its limit of %" PRIu64 " bytes of memory", run->options.memory_bytes);
     pf_hint(run->cx.err, "narrow the pattern, add LIMIT, or raise --memory");
+    pf_set_reason(run->cx.err, PF_REASON_MEMORY_LIMIT);
     return SLUICE_RESOURCE_LIMIT;
 }
 

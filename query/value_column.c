@@ -1,6 +1,7 @@
 /*
  * Values from and to the types of columns (convert.h).
  */
+#include "platform/reason.h"
 #include "query/convert.h"
 #include "query/temporal.h"
 #include "store/arrow/list.h"
@@ -39,6 +40,7 @@ static sluice_status inexact(qy_context *cx, const char *text, size_t length, bo
     (void)qy_fail(cx->err, QY_ARITHMETIC_ERROR, "NumberOutOfRange",
                   "the stored number %.*s fits neither Integer nor Float", (int)length, text);
     pf_hint(cx->err, "Read this property with SQL.");
+    pf_set_reason(cx->err, PF_REASON_WIDE_NUMBER);
     return SLUICE_CONSTRAINT_TYPE;
 }
 

@@ -3,6 +3,7 @@
  * the key as it stands in the file.
  */
 #include "adapters/load/load_carried.h"
+#include "platform/reason.h"
 #include "worker/ingest/hints.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -156,6 +157,7 @@ static void hint_existing(const load_job *job, wk_fault *fault)
         return;
     }
     wk_hint(fault, "--mode upsert updates existing rows, --on-error skip skips them");
+    fault->reason = PF_REASON_KEY_EXISTS;
 }
 
 static void say(const load_job *job, const wk_probe *probe, const wk_event *event, const key_words *words,
@@ -175,6 +177,7 @@ static void say(const load_job *job, const wk_probe *probe, const wk_event *even
             wk_fault_set(fault, SLUICE_NOT_FOUND, "%s %s: %s %s does not exist in type %s", columns, names, what,
                          values, probe->type->name);
             wk_hint(fault, "--on-error skip deletes the rows that exist and reports the other keys");
+            fault->reason = PF_REASON_BAD_ROW;
         } else if (probe->last_counts) {
             wk_fault_set(fault, SLUICE_KEY_CONFLICT, "%s %s: %s %s is superseded by %s, which is skipped", columns,
                          names, what, values, other);
@@ -206,6 +209,7 @@ static void say(const load_job *job, const wk_probe *probe, const wk_event *even
                      : probe->node->key_count == 0 ? "row id"
                                                    : "key",
                      values, probe->type->name);
+        fault->reason = PF_REASON_NO_ENDPOINT;
         if (!probe->node_named && probe->node->key_count == 0)
             wk_hint(fault, "%.80s has no key: edges name its nodes by _row_id, which `sluice scan GRAPH %s` shows",
                     probe->node->name, pf_word(word, probe->node->name));
@@ -318,6 +322,7 @@ sluice_status load_fault_of_part(const load_job *job, const wk_event *event, wk_
     PF_TRY(wk_catalogue_record(rows, event->item, event->position, &record, err));
     *ret_fault = (wk_fault){.argument = item->argument, .record = record, .rule = probe->rule};
     wk_fault_set(ret_fault, said.code, "row %" PRIu64 ": %s", row_number(job, item, record), said.text);
+    ret_fault->reason = said.reason;
     wk_hint(ret_fault, "%s", probe->rule == WK_RULE_DELETE ? said.hint : "correct the input and stage that part again");
     return SLUICE_OK;
 }
@@ -435,8 +440,9 @@ sluice_status load_fail(const load_job *job, const wk_fault *fault, sluice_error
 {
     wk_fault hinted = *fault;
     const char *hint = hinted.hint[0] ? NULL : hint_of_rule(job, fault);
+    const bool offers_skip = hint || fault->reason == PF_REASON_BAD_ROW || fault->reason == PF_REASON_KEY_EXISTS;
 
-    if (job->spec->mode->strict && strstr(hint ? hint : hinted.hint, "--on-error skip"))
+    if (job->spec->mode->strict && offers_skip)
         hint = "correct the input; --mode overwrite --dry-run --on-error skip lists its bad rows";
     if (may_be_other_format(job, fault))
         (void)snprintf(hinted.hint, sizeof hinted.hint,

@@ -1,6 +1,7 @@
 #include "adapters/load/load_parts.h"
 #include "adapters/load/load_carried.h"
 #include "coord/files/lease.h"
+#include "platform/reason.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -406,6 +407,7 @@ static sluice_status blame_eviction(st_graph *graph, const pf_id *attempt, sluic
         memcpy(err->text, evicted.text, sizeof err->text);
         memcpy(err->hint, evicted.hint, sizeof err->hint);
         err->details[0] = '\0';
+        pf_set_reason(err, pf_reason_of(&evicted));
     }
     return SLUICE_FENCED;
 }

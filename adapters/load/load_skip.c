@@ -6,6 +6,7 @@
  * commit. So it can be found again from the state before the commit, as long as that is kept.
  */
 #include "adapters/load/load_mode.h"
+#include "platform/reason.h"
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -71,6 +72,7 @@ static sluice_status check_ceiling(load_job *job, sluice_error *err)
             "this is bad row number %" PRIu64 ", and --max-errors allows %" PRIu64
             "; --dry-run --on-error skip --rejects FILE without --max-errors lists them all",
             most + 1, most);
+    pf_set_reason(err, PF_REASON_NONE); /* the limit failed the load, not this row */
     return status;
 }
 

@@ -10,6 +10,7 @@
 #include "adapters/common/schema_check.h"
 #include "adapters/merge/merge_history.h"
 #include "platform/check.h"
+#include "platform/reason.h"
 #include "store/graph/transaction.h"
 #include "store/read/key_text.h"
 #include "store/schema/merge.h"
@@ -31,13 +32,13 @@ void mrg_drop_schema(mrg_job *job)
     job->schema = NULL;
 }
 
-static sluice_status note_clash(void *context, const char *type, const char *property, const char *text,
+static sluice_status note_clash(void *context, const char *type, const char *property, const char *text, bool same_name,
                                 sluice_error *err)
 {
     mrg_job *job = context;
     const uint32_t listed = job->result->conflict_count;
     PF_TRY(mrg_schema_conflict(job, type, NULL, property, text, err));
-    if (job->result->conflict_count > listed && strstr(text, "has its own"))
+    if (job->result->conflict_count > listed && same_name)
         job->result->conflicts[listed].remedy =
             "rename or drop it on one branch with `schema apply`, merge, then load that branch's rows again; equal "
             "additions merge only if both branches make them with --evolve";
@@ -45,8 +46,9 @@ static sluice_status note_clash(void *context, const char *type, const char *pro
 }
 
 static sluice_status ignore_clash(void *context, const char *type, const char *property, const char *text,
-                                  sluice_error *err)
+                                  bool same_name, sluice_error *err)
 {
+    (void)same_name;
     (void)context, (void)type, (void)property, (void)text, (void)err;
     return SLUICE_OK;
 }
@@ -169,7 +171,7 @@ static sluice_status check_rules(mrg_job *job, sluice_error *err)
         goto done;
     const char *reason = cause.text + strspn(cause.text, ":0123456789 "); /* skips the line number */
     (void)snprintf(text, sizeof text, "the merged schema would be invalid: %s", reason);
-    status = strcmp(cause.message, PF_NO_MEMORY) == 0
+    status = pf_error_is(&cause, PF_REASON_NO_MEMORY)
                  ? pf_fail_memory(err)
                  : mrg_schema_conflict(job, type_in_path(job->schema, reason), NULL, NULL, text, err);
 done:

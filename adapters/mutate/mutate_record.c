@@ -4,6 +4,7 @@
 #include "adapters/mutate/mutate.h"
 #include "adapters/mutate/mutate_job.h"
 #include "platform/array.h"
+#include "platform/reason.h"
 #include "store/schema/labels.h"
 #include "store/schema/nearest.h"
 #include <stdlib.h>
@@ -286,8 +287,10 @@ sluice_status mut_record_read(mut_job *job, mut_record *ret_record, sluice_error
                                          &problem, &within, &parse_error);
     if (status == SLUICE_INPUT_SYNTAX || status == SLUICE_RESOURCE_LIMIT) {
         mut_fault(job, job->record, status, "%s", problem ? problem : parse_error.text);
-        if (status == SLUICE_INPUT_SYNTAX)
+        if (status == SLUICE_INPUT_SYNTAX && job->fault_is_newest) {
             mut_hint(job, "the input is JSON Lines: each line is one complete object");
+            job->fault.reason = PF_REASON_NOT_JSON_LINES;
+        }
         return SLUICE_OK;
     }
     if (status != SLUICE_OK) {

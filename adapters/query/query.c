@@ -5,6 +5,7 @@
  * the same time opens its own, and an idle handle keeps nothing from gc.
  */
 #include "adapters/query/statement.h"
+#include "platform/reason.h"
 #include "query/test_procedures.h"
 
 /* ---- the session ---- */
@@ -101,9 +102,11 @@ static void end_read(co_query_result *result, bool failed)
 static sluice_status check_may_write(st_graph *handle, const co_query_options *options, sluice_error *err)
 {
     if (options->at || options->snapshot)
-        return pf_fail(err, SLUICE_USAGE, "the statement writes, but a snapshot or a past commit is read-only");
+        return pf_fail_for(err, SLUICE_USAGE, PF_REASON_READ_ONLY,
+                           "the statement writes, but a snapshot or a past commit is read-only");
     if (options->read_only || st_graph_access(handle) != PF_WRITE)
-        return pf_fail(err, SLUICE_PERMISSION, "the statement writes, but this access is read-only");
+        return pf_fail_for(err, SLUICE_PERMISSION, PF_REASON_READ_ONLY,
+                           "the statement writes, but this access is read-only");
     return SLUICE_OK;
 }
 

@@ -2,6 +2,7 @@
  * Compiling one statement, and running it on a graph (adapters/query/statement.h).
  */
 #include "adapters/query/statement.h"
+#include "platform/reason.h"
 #include "query/convert.h"
 #include "store/format/tokens.h"
 
@@ -88,6 +89,7 @@ sluice_status ad_limits_step(void *context, uint64_t rows, sluice_error *err)
         return SLUICE_OK;
     pf_fail(err, SLUICE_TIMEOUT, "the query exceeded its time limit");
     pf_hint(err, "raise --timeout, or narrow the pattern; EXPLAIN shows the plan");
+    pf_set_reason(err, PF_REASON_TIME_LIMIT);
     return SLUICE_TIMEOUT;
 }
 
@@ -193,5 +195,6 @@ sluice_status ad_execute(const ad_statement *statement, qy_graph *graph, ad_limi
         return status;
     pf_fail(err, SLUICE_RESOURCE_LIMIT, "the result exceeds the memory limit");
     pf_hint(err, "results of writes and transactions are held in memory: return less, or raise --memory");
+    pf_set_reason(err, PF_REASON_MEMORY_LIMIT);
     return SLUICE_RESOURCE_LIMIT;
 }

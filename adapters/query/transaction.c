@@ -14,6 +14,7 @@
 #include "adapters/query/statement.h"
 #include "coord/branch/branch_impl.h"
 #include "platform/bytes.h"
+#include "platform/reason.h"
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -173,9 +174,8 @@ sluice_status co_transaction_explain_loss(st_graph *graph, const char *branch, c
     if (st_ref_read(graph, branch ? branch : ST_MAIN_BRANCH, &incarnation, NULL) != SLUICE_OK)
         return SLUICE_NOT_FOUND;
     PF_TRY(check_mark(mark, incarnation, err));
-    return strstr(err->details, "\"collected\":true")
-               ? fail_lost("gc expired the state that the transaction reads", err)
-               : SLUICE_NOT_FOUND;
+    return pf_has_detail(err, "collected", "true") ? fail_lost("gc expired the state that the transaction reads", err)
+                                                   : SLUICE_NOT_FOUND;
 }
 
 /* Did the statement fail because of the rows that it met? */

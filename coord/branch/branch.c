@@ -3,6 +3,7 @@
  */
 #include "coord/branch/branch_impl.h"
 #include "platform/check.h"
+#include "platform/reason.h"
 #include "store/state/summary.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -60,7 +61,7 @@ static sluice_status find_source(st_graph *graph, const char *from, char **ret_n
         *ret_name = search.name;
         *ret_is_place = true;
         if (status == SLUICE_OK && !search.name)
-            return pf_fail(err, SLUICE_NOT_FOUND, "no branch has the commit %s", from);
+            return pf_fail_for(err, SLUICE_NOT_FOUND, PF_REASON_NO_COMMIT, "no branch has the commit %s", from);
         return status;
     }
     if (status == SLUICE_NOT_FOUND)

@@ -15,6 +15,7 @@
 #include "coord/control/gc_job.h"
 #include "coord/files/lease.h"
 #include "platform/failpoint.h"
+#include "platform/reason.h"
 #include "platform/s3/versions.h"
 #include "platform/sabotage.h"
 #include "store/format/json.h"
@@ -64,7 +65,8 @@ static sluice_status add_object(void *context, const pf_object_entry *entry, slu
         objects->room = room;
     }
     if (objects->count > 0 && strcmp(objects->items[objects->count - 1].path, entry->key) >= 0)
-        return pf_fail(err, SLUICE_IO, "the object store does not list keys in order"); /* marking searches them */
+        return pf_fail_for(err, SLUICE_IO, PF_REASON_STORE_REQUEST,
+                           "the object store does not list keys in order"); /* marking searches them */
     (void)snprintf(object.path, sizeof object.path, "%s", entry->key);
     all->listed[objects->count] = (listed){entry->size, entry->modified_us};
     objects->items[objects->count++] = object;

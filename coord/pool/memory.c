@@ -5,6 +5,7 @@
  */
 #include "coord/pool/memory.h"
 #include "platform/process/memory.h"
+#include "platform/reason.h"
 #include <string.h>
 
 #define MIB               (UINT64_C(1) << 20)
@@ -42,6 +43,7 @@ static sluice_status choose(uint64_t given, unsigned asked_workers, unsigned *re
                       (unsigned long long)(least / MIB));
         pf_hint(err, "use --memory %lluM or more%s", (unsigned long long)(least / MIB),
                 *ret_workers > 1 ? ", or fewer --workers" : "");
+        pf_set_reason(err, PF_REASON_MEMORY_LIMIT);
         return SLUICE_RESOURCE_LIMIT;
     }
     *ret_share = (memory - SUPERVISOR) / *ret_workers;
@@ -53,8 +55,10 @@ sluice_status co_memory_run(const wk_job *job, uint64_t memory, unsigned workers
 {
     PF_TRY(choose(memory, workers, &pool->workers, &pool->share, err));
     sluice_status status = co_pool_run(job, pool, result, err);
-    if (status == SLUICE_RESOURCE_LIMIT && err && strstr(err->message, PF_NO_MEMORY) && err->hint[0] == '\0')
+    if (status == SLUICE_RESOURCE_LIMIT && pf_error_is(err, PF_REASON_NO_MEMORY) && err->hint[0] == '\0') {
         pf_hint(err, "each of %u worker%s is limited to %lluM: increase --memory, or use fewer --workers",
                 pool->workers, pool->workers == 1 ? "" : "s", (unsigned long long)(pool->share / MIB));
+        pf_set_reason(err, PF_REASON_MEMORY_LIMIT);
+    }
     return status;
 }

@@ -4,6 +4,7 @@
 #include "coord/stages/fate.h"
 #include "platform/check.h"
 #include "platform/process/tally.h"
+#include "platform/reason.h"
 #include "platform/sabotage.h"
 #include "store/bucket/bucket.h"
 #include <string.h>
@@ -387,8 +388,9 @@ static sluice_status check_never_created(st_graph *graph, const char *branch, co
     st_control_receipt receipt;
     bool found = false;
     PF_TRY(co_receipt_look_up(graph, operation, false, NULL, branch, &found, &receipt, err));
-    return found && receipt.done ? pf_fail(err, SLUICE_NOT_FOUND, "the branch of the operation was deleted")
-                                 : SLUICE_OK;
+    return found && receipt.done
+               ? pf_fail_for(err, SLUICE_NOT_FOUND, PF_REASON_NO_BRANCH, "the branch of the operation was deleted")
+               : SLUICE_OK;
 }
 
 sluice_status co_find_fate(st_graph *graph, const char *branch, const pf_id *operation, co_fate *ret_fate,

@@ -4,6 +4,7 @@
  */
 #include "host/api/api.h"
 #include "host/serve.h"
+#include "platform/reason.h"
 #include "platform/s3/store_failure.h"
 #include <stdarg.h>
 #include <stdio.h>
@@ -98,9 +99,9 @@ static enum MHD_Result queue(api_request *request, struct MHD_Response *response
 void api_spell_error(api_request *request)
 {
     const char *accept = api_header(request, "Accept");
-    if (request->array.state == API_ARRAY_CLOSED && strstr(request->error.hint, "JSON Lines"))
+    if (request->array.state == API_ARRAY_CLOSED && pf_error_is(&request->error, PF_REASON_NOT_JSON_LINES))
         pf_hint(&request->error, "each element of the array must be one object");
-    else if (request->error.code == SLUICE_INPUT_SYNTAX && strstr(request->error.hint, "JSON Lines") &&
+    else if (pf_error_is(&request->error, PF_REASON_NOT_JSON_LINES) &&
              api_type_is(api_header(request, "Content-Type"), API_JSON))
         pf_hint(&request->error, "send an array of objects, even for one; or one complete object on each line");
     if (!api_type_is(accept, OP_EVENTS_TYPE))

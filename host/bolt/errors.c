@@ -4,6 +4,7 @@
  */
 #include "host/bolt/session.h"
 #include "host/socket/access.h"
+#include "platform/reason.h"
 #include <stdio.h>
 
 #define CLIENT(name)    "Neo.ClientError." name
@@ -13,40 +14,45 @@
 /* The first row that fits applies. */
 static const struct {
     sluice_status status;
-    const char *message; /* a part of it; "": any */
+    pf_reason reason; /* NONE: any */
     const char *code;
+    const char *detail, *value; /* a member of the details; NULL: any */
 } codes[] = {
-    {SLUICE_WRITE_CONFLICT, "", TRANSIENT("Transaction.Outdated")},
-    {SLUICE_READ_SET_CHANGED, "", TRANSIENT("Transaction.Outdated")},
-    {SLUICE_REBASE_EXHAUSTED, "", TRANSIENT("Transaction.Outdated")},
-    {SLUICE_LIVE_WRITER_CONTENTION, "", TRANSIENT("Transaction.LockAcquisitionTimeout")},
-    {SLUICE_WRITER_BUSY, "", TRANSIENT("General.DatabaseUnavailable")},
-    {SLUICE_QUEUE_FULL, "", TRANSIENT("Request.NoThreadsAvailable")},
-    {SLUICE_INPUT_SYNTAX, "SemanticError:", CLIENT("Statement.SemanticError")},
-    {SLUICE_INPUT_SYNTAX, "ProcedureNotFound", CLIENT("Procedure.ProcedureNotFound")},
-    {SLUICE_INPUT_SYNTAX, "ProcedureError:", CLIENT("Procedure.ProcedureCallFailed")},
-    {SLUICE_INPUT_SYNTAX, "", CLIENT("Statement.SyntaxError")},
-    {SLUICE_USAGE, "ParameterMissing:", CLIENT("Statement.ParameterMissing")},
-    {SLUICE_USAGE, "", CLIENT("Statement.ArgumentError")},
-    {SLUICE_INVALID_NAME, "", CLIENT("Statement.ArgumentError")},
-    {SLUICE_CONSTRAINT_TYPE, "TypeError:", CLIENT("Statement.TypeError")},
-    {SLUICE_CONSTRAINT_TYPE, "ArgumentError:", CLIENT("Statement.ArgumentError")},
-    {SLUICE_CONSTRAINT_TYPE, "ArithmeticError:", CLIENT("Statement.ArithmeticError")},
-    {SLUICE_CONSTRAINT_TYPE, "", VIOLATION},
-    {SLUICE_CONSTRAINT_NULL, "", VIOLATION},
-    {SLUICE_CONSTRAINT_UNIQUE, "", VIOLATION},
-    {SLUICE_CONSTRAINT_ENDPOINT, "", VIOLATION},
-    {SLUICE_CONSTRAINT_CARDINALITY, "", VIOLATION},
-    {SLUICE_CONSTRAINT_CHECK, "", VIOLATION},
-    {SLUICE_KEY_CONFLICT, "", VIOLATION},
-    {SLUICE_NOT_FOUND, "branch", CLIENT("Database.DatabaseNotFound")},
-    {SLUICE_NOT_FOUND, "", CLIENT("Statement.EntityNotFound")},
-    {SLUICE_ALREADY_EXISTS, "", CLIENT("Schema.EquivalentSchemaRuleAlreadyExists")},
-    {SLUICE_PERMISSION, "", CLIENT("Security.Forbidden")},
-    {SLUICE_TIMEOUT, "", CLIENT("Transaction.TransactionTimedOut")},
-    {SLUICE_CANCELLED, "", CLIENT("Transaction.Terminated")},
-    {SLUICE_QUOTA, "", CLIENT("Transaction.TransactionValidationFailed")},
-    {SLUICE_RESOURCE_LIMIT, "", CLIENT("Transaction.TransactionValidationFailed")},
+    {SLUICE_WRITE_CONFLICT, .code = TRANSIENT("Transaction.Outdated")},
+    {SLUICE_READ_SET_CHANGED, .code = TRANSIENT("Transaction.Outdated")},
+    {SLUICE_REBASE_EXHAUSTED, .code = TRANSIENT("Transaction.Outdated")},
+    {SLUICE_LIVE_WRITER_CONTENTION, .code = TRANSIENT("Transaction.LockAcquisitionTimeout")},
+    {SLUICE_WRITER_BUSY, .code = TRANSIENT("General.DatabaseUnavailable")},
+    {SLUICE_QUEUE_FULL, .code = TRANSIENT("Request.NoThreadsAvailable")},
+    {SLUICE_INPUT_SYNTAX, .detail = "class", .value = "SemanticError", .code = CLIENT("Statement.SemanticError")},
+    {SLUICE_INPUT_SYNTAX, .detail = "detail", .value = "ProcedureNotFound",
+     .code = CLIENT("Procedure.ProcedureNotFound")},
+    {SLUICE_INPUT_SYNTAX, .detail = "class", .value = "ProcedureError",
+     .code = CLIENT("Procedure.ProcedureCallFailed")},
+    {SLUICE_INPUT_SYNTAX, .code = CLIENT("Statement.SyntaxError")},
+    {SLUICE_USAGE, .detail = "class", .value = "ParameterMissing", .code = CLIENT("Statement.ParameterMissing")},
+    {SLUICE_USAGE, .code = CLIENT("Statement.ArgumentError")},
+    {SLUICE_INVALID_NAME, .code = CLIENT("Statement.ArgumentError")},
+    {SLUICE_CONSTRAINT_TYPE, .detail = "class", .value = "TypeError", .code = CLIENT("Statement.TypeError")},
+    {SLUICE_CONSTRAINT_TYPE, .detail = "class", .value = "ArgumentError", .code = CLIENT("Statement.ArgumentError")},
+    {SLUICE_CONSTRAINT_TYPE, .detail = "class", .value = "ArithmeticError",
+     .code = CLIENT("Statement.ArithmeticError")},
+    {SLUICE_CONSTRAINT_TYPE, .code = VIOLATION},
+    {SLUICE_CONSTRAINT_NULL, .code = VIOLATION},
+    {SLUICE_CONSTRAINT_UNIQUE, .code = VIOLATION},
+    {SLUICE_CONSTRAINT_ENDPOINT, .code = VIOLATION},
+    {SLUICE_CONSTRAINT_CARDINALITY, .code = VIOLATION},
+    {SLUICE_CONSTRAINT_CHECK, .code = VIOLATION},
+    {SLUICE_KEY_CONFLICT, .code = VIOLATION},
+    {SLUICE_NOT_FOUND, PF_REASON_NO_BRANCH, .code = CLIENT("Database.DatabaseNotFound")},
+    {SLUICE_NOT_FOUND, PF_REASON_NO_COMMIT, .code = CLIENT("Database.DatabaseNotFound")},
+    {SLUICE_NOT_FOUND, .code = CLIENT("Statement.EntityNotFound")},
+    {SLUICE_ALREADY_EXISTS, .code = CLIENT("Schema.EquivalentSchemaRuleAlreadyExists")},
+    {SLUICE_PERMISSION, .code = CLIENT("Security.Forbidden")},
+    {SLUICE_TIMEOUT, .code = CLIENT("Transaction.TransactionTimedOut")},
+    {SLUICE_CANCELLED, .code = CLIENT("Transaction.Terminated")},
+    {SLUICE_QUOTA, .code = CLIENT("Transaction.TransactionValidationFailed")},
+    {SLUICE_RESOURCE_LIMIT, .code = CLIENT("Transaction.TransactionValidationFailed")},
 };
 
 const char *bolt_code_of(const sluice_error *error)
@@ -56,7 +62,8 @@ const char *bolt_code_of(const sluice_error *error)
     if (host_is_unauthenticated(error))
         return BOLT_UNAUTHORIZED;
     for (size_t i = 0; i < sizeof codes / sizeof *codes; i++)
-        if (codes[i].status == error->code && strstr(error->message, codes[i].message))
+        if (codes[i].status == error->code && (!codes[i].reason || pf_error_is(error, codes[i].reason)) &&
+            (!codes[i].detail || pf_has_detail(error, codes[i].detail, codes[i].value)))
             return codes[i].code;
     return "Neo.DatabaseError.General.UnknownError";
 }
@@ -64,15 +71,20 @@ const char *bolt_code_of(const sluice_error *error)
 /* A Bolt client has no flags to set. */
 static const char *hint_of(const sluice_error *error)
 {
-    static const char *const hints[][2] = {
-        {"--branch is", "use the database GRAPH/BRANCH, with a branch that the token's patterns match"},
-        {"--timeout", "narrow the pattern; EXPLAIN shows the plan"},
-        {"--memory", "narrow the statement, or ask the host's operator for more memory"}};
+    static const struct {
+        pf_reason reason;
+        const char *hint;
+    } hints[] = {
+        {PF_REASON_DEFAULT_BRANCH_DENIED,
+         "use the database GRAPH/BRANCH, with a branch that the token's patterns match"},
+        {PF_REASON_TIME_LIMIT, "narrow the pattern; EXPLAIN shows the plan"},
+        {PF_REASON_MEMORY_LIMIT, "narrow the statement, or ask the host's operator for more memory"},
+    };
     if (host_is_unauthenticated(error))
         return "log on with the graph's name as the user, and one of its tokens as the password";
     for (size_t i = 0; i < sizeof hints / sizeof *hints; i++)
-        if (strstr(error->hint, hints[i][0]))
-            return hints[i][1];
+        if (pf_error_is(error, hints[i].reason))
+            return hints[i].hint;
     return error->hint;
 }
 

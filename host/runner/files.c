@@ -1,6 +1,7 @@
 /* See host/runner/files.h. */
 #include "host/runner/files.h"
 #include "ops/document.h"
+#include "platform/reason.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -90,7 +91,6 @@ void host_hide_path(const char *graph_path, sluice_error *err)
 
 void host_hint_at_restore(sluice_error *err)
 {
-    if ((err->code == SLUICE_NOT_FOUND && strstr(err->hint, "sluice init")) ||
-        (err->code == SLUICE_UNSUPPORTED_FORMAT && strstr(err->hint, "`init`")))
+    if (pf_error_is(err, PF_REASON_NO_GRAPH))
         pf_hint(err, "if the host has lost this graph, its operator brings it back with `sluice host restore`");
 }

@@ -12,6 +12,7 @@
 #include "ops/table.h"
 #include "platform/failpoint.h"
 #include "platform/process/memory.h"
+#include "platform/reason.h"
 #include "platform/s3/s3.h"
 #include "platform/s3/store_failure.h"
 #include "platform/volume/allowance.h"
@@ -117,6 +118,7 @@ static sluice_status hide_store(co_host_task *task, sluice_error *err)
     if (!failed)
         return err->code;
     task->cause = cause;
+    pf_set_reason(err, PF_REASON_NONE);
     err->code = cause.committed == SLUICE_FALSE ? SLUICE_WRITER_BUSY : SLUICE_IO; /* a plain retry might write twice */
     (void)snprintf(err->message, sizeof err->message, "the host cannot use the graph's storage");
     pf_hint(err, cause.committed == SLUICE_FALSE ? "try again later; the host's health check tells its operator"
@@ -144,10 +146,12 @@ sluice_status host_task_run(co_host_task *task, op_call *call, sluice_error *err
     /* The client has yet to store the output, and needs the outcome if that fails. With progress it has it already. */
     if (status == SLUICE_OK && task->output >= 0 && !call->progress && call->receipt.committed)
         op_send_receipt(call);
-    if (status == SLUICE_RESOURCE_LIMIT && strstr(err->hint, "--memory") && has_field(call, "memory") &&
-        op_number(call, "memory") >= task->memory)
+    if (status == SLUICE_RESOURCE_LIMIT && pf_error_is(err, PF_REASON_MEMORY_LIMIT) && has_field(call, "memory") &&
+        op_number(call, "memory") >= task->memory) {
         pf_hint(err, "this host gives a job at most %llu MiB: ask its operator to raise the graph's \"memory\"",
                 (unsigned long long)(task->memory >> 20));
+        pf_set_reason(err, PF_REASON_HOST_MEMORY_LIMIT);
+    }
     if (status != SLUICE_OK)
         host_hint_at_restore(err);
     if (status != SLUICE_OK && task->attempt > 1 && call->op->traits & OP_WRITES && !err->operation_id[0]) {

@@ -23,6 +23,7 @@
 #include "ops/remote/protocol.h"
 #include "ops/table.h"
 #include "platform/check.h"
+#include "platform/reason.h"
 #include "platform/s3/store_failure.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -630,7 +631,7 @@ static void fail_removed(sluice_error *error)
 static void fail_shutdown(const host_job *job, sluice_error *error)
 {
     (void)pf_fail(error, job->lane == HOST_FOLLOW ? SLUICE_CANCELLED : SLUICE_WRITER_BUSY, "the host is shutting down");
-    pf_details(error, OP_HOST_STOPS);
+    pf_details(error, "{\"shutdown\":true}");
 }
 
 void host_job_lost(host_server *host, host_job *job, bool crashed, const char *how)
@@ -675,8 +676,10 @@ void host_job_lost(host_server *host, host_job *job, bool crashed, const char *h
     else
         (void)pf_fail(&error, SLUICE_INTERNAL, "the job's process died %u time%s, the last time by %s", job->attempts,
                       job->attempts == 1 ? "" : "s", how);
-    if (partial && !removed)
-        pf_hint(&error, "%s", job->lane == HOST_FOLLOW ? OP_HINT_RESUME : OP_HINT_RERUN);
+    if (partial && !removed) {
+        pf_hint(&error, "%s", job->lane == HOST_FOLLOW ? "resume the feed after its last cursor" : OP_HINT_RERUN);
+        pf_set_reason(&error, PF_REASON_OUTPUT_INCOMPLETE);
+    }
     job->failed = error;
     look_for_fate(host, job);
 }

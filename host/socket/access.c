@@ -10,10 +10,10 @@
 #include "host/socket/socket.h"
 #include "ops/query/statement.h"
 #include "ops/table.h"
+#include "platform/reason.h"
 #include <string.h>
 
-#define SECOND_NS       INT64_C(1000000000)
-#define UNAUTHENTICATED "{\"authenticated\":false}"
+#define SECOND_NS INT64_C(1000000000)
 
 host_role host_role_of(const op_def *op)
 {
@@ -48,13 +48,13 @@ sluice_status host_fail_unauthenticated(const char *message, sluice_error *err)
     pf_fail(err, SLUICE_PERMISSION, "%s", message);
     pf_hint(err,
             "check the graph's name, and send one of its tokens: SLUICE_TOKEN, or the header Authorization: Bearer");
-    pf_details(err, UNAUTHENTICATED);
+    pf_details(err, "{\"authenticated\":false}");
     return SLUICE_PERMISSION;
 }
 
 bool host_is_unauthenticated(const sluice_error *error)
 {
-    return error->code == SLUICE_PERMISSION && strcmp(error->details, UNAUTHENTICATED) == 0;
+    return error->code == SLUICE_PERMISSION && pf_has_detail(error, "authenticated", "false");
 }
 
 void host_token_make(char ret_secret[HOST_SECRET_BYTES], char ret_digest[PF_SHA256_TEXT])

@@ -16,6 +16,7 @@
 #include "host/socket/access.h"
 #include "ops/document.h"
 #include "ops/table.h"
+#include "platform/reason.h"
 #include "store/read/cursor.h"
 #include "store/schema/scalar.h"
 #include <string.h>
@@ -217,9 +218,12 @@ sluice_status host_authorize(const host_token *token, const op_call *call, sluic
     for (uint32_t i = 0; op->fields[i].name; i++) {
         field_use use = use_of(op, &op->fields[i]);
         sluice_status status = check_field(token, call, use, &call->values[i], err);
-        if (status == SLUICE_PERMISSION && !call->values[i].given && use != SHADOWS)
+        if (status == SLUICE_PERMISSION && !call->values[i].given && use != SHADOWS) {
             pf_hint(err, "--%s is main by default: give it a branch that the token's patterns match",
                     op->fields[i].name);
+            if (strcmp(op->fields[i].name, "branch") == 0)
+                pf_set_reason(err, PF_REASON_DEFAULT_BRANCH_DENIED);
+        }
         PF_TRY(status);
         bounded |= use == (writes ? WRITES : READS);
     }

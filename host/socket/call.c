@@ -8,6 +8,7 @@
 #include "ops/remote/follow.h"
 #include "ops/remote/protocol.h"
 #include "platform/check.h"
+#include "platform/reason.h"
 #include "store/schema/scalar.h"
 #include <stdlib.h>
 #include <string.h>
@@ -449,9 +450,10 @@ static void explain_loss(const op_call *call, sluice_error *err)
     err->committed = err->acknowledged = writes ? SLUICE_UNKNOWN : SLUICE_FALSE;
     if (err->hint[0] && (writes || err->code != SLUICE_CANCELLED))
         return;
-    if (!writes)
+    if (!writes) {
         pf_hint(err, OP_HINT_RERUN);
-    else if (op_field_index(call->op, "op-id") < 0)
+        pf_set_reason(err, PF_REASON_OUTPUT_INCOMPLETE);
+    } else if (op_field_index(call->op, "op-id") < 0)
         pf_hint(err, "it is safe to run the command again");
     else
         pf_hint(err, "retry with the same --op-id to learn the outcome; without one, see `sluice log GRAPH`");

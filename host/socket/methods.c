@@ -17,6 +17,7 @@
 #include "ops/query/statement.h"
 #include "ops/table.h"
 #include "platform/check.h"
+#include "platform/reason.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -487,7 +488,8 @@ static void reload(const rpc_request *request)
         host_audit(caller, "reload", NULL, NULL, host_reload(request->host, &error));
     }
     if (error.code == SLUICE_OK && host_is_degraded(request->host, faults)) {
-        (void)pf_fail(&error, SLUICE_IO, "the configuration was reloaded, but the host is degraded: %s", faults);
+        (void)pf_fail_for(&error, SLUICE_IO, PF_REASON_HOST_DEGRADED,
+                          "the configuration was reloaded, but the host is degraded: %s", faults);
         pf_hint(&error, "the host's log has the cause");
     }
     if (error.code != SLUICE_OK) {

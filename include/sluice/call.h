@@ -52,6 +52,8 @@ typedef enum sluice_spelling {
 } sluice_spelling;
 /* Rewrites those references in an error's text and hint. Quoted text and shell commands are kept. Any thread. */
 void sluice_error_spell(sluice_error *err, sluice_spelling spelling);
+/* The name of the error's reason, such as "no_branch", or NULL if it has none. Static storage. Any thread. */
+const char *sluice_error_reason(const sluice_error *err);
 
 #ifdef __cplusplus
 }

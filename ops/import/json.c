@@ -6,6 +6,7 @@
 #include "ops/import/infer.h"
 #include "platform/files/user_tree.h"
 #include "platform/process/memory.h"
+#include "platform/reason.h"
 #include "store/format/tokens.h"
 #include "store/schema/scalar.h"
 
@@ -133,7 +134,8 @@ static sluice_status scan_lines(json_reader *r, wk_csv *lines, sluice_error *err
         uint64_t number, at;
         if (wk_csv_next(lines, &line, &error) != SLUICE_OK) {
             wk_csv_place(lines, &number, &at);
-            return imp_fail(r->scan->table, at, error.code, error.hint, err, "%s", error.text);
+            return pf_with_reason(imp_fail(r->scan->table, at, error.code, error.hint, err, "%s", error.text),
+                                  pf_reason_of(&error), err);
         }
         if (!line)
             break;

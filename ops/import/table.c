@@ -3,6 +3,7 @@
  */
 #include "ops/import/infer.h"
 #include "platform/files/user_tree.h"
+#include "platform/reason.h"
 #include "worker/ingest/hints.h"
 #include "worker/ingest/text.h"
 #include "worker/ingest/tidy.h"
@@ -59,7 +60,10 @@ static sluice_status add_column(void *context, wk_name name, st_type type, sluic
 
 static sluice_status report_fault(const imp_table *table, uint64_t line, const wk_fault *fault, sluice_error *err)
 {
-    return fault->present ? imp_fail(table, line, fault->code, fault->hint, err, "%s", fault->text) : SLUICE_OK;
+    if (!fault->present)
+        return SLUICE_OK;
+    return pf_with_reason(imp_fail(table, line, fault->code, fault->hint, err, "%s", fault->text),
+                          (pf_reason)fault->reason, err);
 }
 
 sluice_status imp_table_describe(imp_job *job, imp_table *table, sluice_error *err)
@@ -165,7 +169,8 @@ static sluice_status read_records(imp_job *job, imp_table *table, const wk_input
         uint64_t number, line;
         if (input->format->next(reader, &record, &error) != SLUICE_OK) {
             input->format->place(reader, &number, &line);
-            return imp_fail(table, line, error.code, error.hint, err, "%s", error.text);
+            return pf_with_reason(imp_fail(table, line, error.code, error.hint, err, "%s", error.text),
+                                  pf_reason_of(&error), err);
         }
         if (!record)
             break;

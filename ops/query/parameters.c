@@ -1,6 +1,7 @@
 #include "ops/query/parameters.h"
 #include "ops/query/sql_text.h"
 #include "ops/query/vectors.h"
+#include "platform/duckdb_errors.h"
 #include "store/arrow/list.h"
 #include "store/read/filter.h"
 #include "store/schema/scalar.h"
@@ -251,7 +252,8 @@ sluice_status sql_bind(void *statement, const char *text, const op_value *parame
 
 unsigned sql_fallback_for(const char *problem)
 {
-    if (strstr(problem, "Binder Error")) /* some functions take no BIGINT, as in DATE + $days */
+    if (pf_duck_error_is(problem, PF_DUCK_BINDING)) /* some functions take no BIGINT, as in DATE + $days */
         return SQL_INTEGERS;
-    return strstr(problem, "DECIMAL") ? SQL_FLOATS : 0; /* an overflow, as in a product of long fractions */
+    /* An overflow, as in a product of long fractions. */
+    return pf_duck_error_is(problem, PF_DUCK_DECIMAL) ? SQL_FLOATS : 0;
 }

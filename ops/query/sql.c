@@ -16,9 +16,11 @@
 #include "ops/read/extra_warning.h"
 #include "ops/read/label_warning.h"
 #include "platform/arena.h"
+#include "platform/duckdb_errors.h"
 #include "platform/files/descriptor_path.h"
 #include "platform/process/thread.h"
 #include "platform/process/watch.h"
+#include "platform/reason.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
@@ -35,7 +37,6 @@ static const op_field fields[] = {
     {0},
 };
 
-#define OUT_OF_RANGE   ": a value is outside the range of "
 #define PARQUET        4 /* among the choices */
 #define HOSTED_SECONDS 60u
 #define FETCH_CHUNKS   16u
@@ -84,13 +85,6 @@ static sluice_status open_database(void *context, sluice_error *err)
     return sql_session_open(q->session, (const char *)q->parquet_path.data, !q->parquet_names, err);
 }
 
-/* Whether a syntax error, which quotes its line, is about from or to used as a column. Both are keywords. */
-static bool has_bare_endpoint(const char *problem)
-{
-    return strstr(problem, "Parser Error") && (strcasestr(problem, "near \"from\"") ||
-                                               strcasestr(problem, "near \"to\"") || strcasestr(problem, " from,"));
-}
-
 static bool begins_with(const char *text, const char *keywords)
 {
     return sql_token_in(sql_first_token(text), keywords);
@@ -99,16 +93,14 @@ static bool begins_with(const char *text, const char *keywords)
 /* The type that DuckDB's message misses, if it has no view because of a name that differs only by case; else NULL. */
 static const st_type_def *find_hidden_type(const st_schema *schema, const char *problem, const st_type_def **ret_twin)
 {
-    static const char before[] = "Table with name ", after[] = " does not exist";
-    const char *name = problem ? strstr(problem, before) : NULL, *end = name ? strstr(name, after) : NULL;
+    size_t length = 0;
+    const char *name = pf_duck_missing_table(problem, &length);
     const st_type_def *found = NULL;
     *ret_twin = NULL;
-    if (!end || end < name + strlen(before))
+    if (!name)
         return NULL;
-    name += strlen(before);
     for (const st_type_def *type = schema->types; type < schema->types + schema->type_count; type++) {
-        const size_t length = strlen(type->name);
-        if (name + length != end || strncasecmp(name, type->name, length) != 0)
+        if (strlen(type->name) != length || strncasecmp(name, type->name, length) != 0)
             continue;
         const bool better = !found || strncmp(name, type->name, length) == 0;
         *ret_twin = better ? found : type;
@@ -135,7 +127,7 @@ static sluice_status prepare(query *q, const char *text, sluice_error *err)
             return SLUICE_USAGE;
         }
         sluice_status status = pf_duck_fail(problem, SLUICE_USAGE, err);
-        if (problem && has_bare_endpoint(problem))
+        if (pf_duck_error_is(problem, PF_DUCK_BARE_ENDPOINT))
             pf_hint(err, "the endpoints of edges need double quotes: \"from\" and \"to\"");
         else if (begins_with(text, "MATCH OPTIONAL UNWIND RETURN"))
             pf_hint(err, "this looks like openCypher: run it with query instead of sql");
@@ -251,7 +243,8 @@ static sluice_status append_range_check(pf_buffer *sql, const char *type, const 
         sql, err, " CASE WHEN %s(#%u) < '0000-01-01' OR %s(#%u) >= '10000-01-01' THEN error('column ' || ",
         list ? "list_min" : "", number, list ? "list_max" : "", number));
     PF_TRY(pf_duck_quote(sql, '\'', name, err));
-    return pf_buffer_append_format(sql, err, " || '" OUT_OF_RANGE "%s') ELSE", type[0] == 'D' ? "date" : "timestamp");
+    return pf_buffer_append_format(sql, err, " || '" PF_DUCK_OUT_OF_RANGE "%s') ELSE",
+                                   type[0] == 'D' ? "date" : "timestamp");
 }
 
 /* A row of DESCRIBE as an item of a select list. */
@@ -306,10 +299,10 @@ static sluice_status start_parquet(query *q, sluice_error *err)
                    (const char *)q->parquet_path.data);
     PF_GOTO(status, done, pf_buffer_append_text(&q->sql, " FROM", err));
     status = execute_around(q, target, err);
-    if (status == SLUICE_USAGE && err && strstr(err->text, OUT_OF_RANGE) && strstr(err->text, "column ")) {
+    if (status == SLUICE_USAGE && err && pf_duck_range_error(err->text)) {
         const sluice_error cause = *err;
         status = pf_fail_private(err, SLUICE_CONSTRAINT_TYPE, "a value is outside the range of its type", "%s",
-                                 strstr(cause.text, "column "));
+                                 pf_duck_range_error(cause.text));
         pf_hint(err, "cast the column to VARCHAR in the query");
     }
 done:
@@ -390,6 +383,7 @@ static sluice_status watched(query *q, sluice_status (*work)(void *, sluice_erro
     if (q->timed_out) {
         pf_fail(err, SLUICE_TIMEOUT, "the query took longer than %llu s", (unsigned long long)q->seconds);
         pf_hint(err, "narrow the query, or increase --timeout");
+        pf_set_reason(err, PF_REASON_TIME_LIMIT);
         return SLUICE_TIMEOUT;
     }
     if (q->session->stopped) {
@@ -416,7 +410,8 @@ static sluice_status read_chunk(query *q, void *chunk, bool *full, sluice_error 
         sluice_status status = sql_read(duck.data_chunk_get_vector(chunk, i), &q->layouts[i],
                                         duck.data_chunk_get_size(chunk), q->builders[i], &cause);
         if (status != SLUICE_OK) {
-            pf_fail_private(err, status, cause.message, "column %.200s: %s", q->specs[i].name, cause.text);
+            pf_fail_private_for(err, status, pf_reason_of(&cause), cause.message, "column %.200s: %s", q->specs[i].name,
+                                cause.text);
             if (status == SLUICE_CONSTRAINT_TYPE)
                 pf_hint(err, "cast the column to VARCHAR in the query");
             return status;

@@ -5,6 +5,7 @@
 #include "ops/query/session.h"
 #include "ops/read/node.h"
 #include "ops/table.h"
+#include "platform/reason.h"
 #include <stdlib.h>
 
 static const struct {
@@ -181,7 +182,7 @@ static sluice_status traverse(void *info, const traversal *bound, sluice_error *
     if (status == SLUICE_OK)
         status = op_run(&call, err);
     op_request_free(&call);
-    return status == SLUICE_NOT_FOUND && strcmp(err->message, OP_NO_PATH) == 0 ? SLUICE_OK : status;
+    return status == SLUICE_NOT_FOUND && pf_error_is(err, PF_REASON_NO_PATH) ? SLUICE_OK : status;
 }
 
 static void begin_traversal(void *info)

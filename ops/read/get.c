@@ -4,6 +4,7 @@
 #include "ops/operation.h"
 #include "ops/read/extra_warning.h"
 #include "ops/read/node.h"
+#include "platform/reason.h"
 
 static const op_field fields[] = {
     OP_TYPE_FIELD(OP_REQUIRED),
@@ -72,7 +73,7 @@ static sluice_status run_get(op_call *call, sluice_error *err)
     }
     if (any)
         return SLUICE_OK;
-    pf_fail(err, SLUICE_NOT_FOUND, "none of the keys exists");
+    pf_fail_for(err, SLUICE_NOT_FOUND, PF_REASON_NO_KEYS, "none of the keys exists");
     pf_hint(err,
             "get looks up keys; `sluice scan GRAPH %s --limit 10` shows some rows, and --where filters by any column",
             pf_word(word, type->name));

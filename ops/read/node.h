@@ -16,8 +16,6 @@ sluice_status op_find_node(st_snapshot *snapshot, const st_type_def *type, const
 sluice_status op_get_node(st_snapshot *snapshot, const st_type_def *type, const st_key_values *key, st_json *json,
                           bool *ret_found, const char **ret_in_extra, sluice_error *err);
 
-#define OP_NO_PATH "there is no path" /* the message of that NOT_FOUND; SQL and Python return no rows instead */
-
 typedef struct op_node {
     const st_type_def *type;
     st_key_values key;

@@ -7,6 +7,7 @@
 #include "ops/read/extra_warning.h"
 #include "ops/read/node.h"
 #include "platform/files/spill.h"
+#include "platform/reason.h"
 #include "store/read/filter.h"
 #include <stdlib.h>
 
@@ -328,7 +329,7 @@ static sluice_status traverse(listing *list, const char *limit, uint32_t depth, 
     PF_TRY(op_traverse(call->snapshot, &list->start, list->is_path ? &list->goal : NULL, edges->items, edges->number,
                        how, err));
     if (list->is_path && !list->begun) {
-        pf_fail(err, SLUICE_NOT_FOUND, OP_NO_PATH);
+        pf_fail_for(err, SLUICE_NOT_FOUND, PF_REASON_NO_PATH, "there is no path");
         pf_hint(err, "the search is limited by --direction (out, unless given), --edge and --max-depth");
         return SLUICE_NOT_FOUND;
     }

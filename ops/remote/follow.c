@@ -7,6 +7,7 @@
 #include "ops/operation.h"
 #include "ops/remote/protocol.h"
 #include "ops/table.h"
+#include "platform/reason.h"
 #include "store/arrow/ipc.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -173,7 +174,7 @@ static bool may_pass(op_follower *follower, const sluice_error *error)
 {
     if (op_follow_is_over(follower) || follower->connection)
         return false;
-    return follower->lost || sluice_status_retryable(error->code) || strcmp(error->details, OP_HOST_STOPS) == 0;
+    return follower->lost || sluice_status_retryable(error->code) || pf_has_detail(error, "shutdown", "true");
 }
 
 static sluice_status resume(op_call *call, op_follow_fn *request, op_follower *follower, sluice_error *err)
@@ -226,7 +227,7 @@ static bool invites_retry(const sluice_error *error)
 {
     if (!error->hint[0])
         return error->code == SLUICE_CANCELLED || sluice_status_retryable(error->code);
-    return strcmp(error->hint, OP_HINT_RERUN) == 0 || strcmp(error->hint, OP_HINT_RESUME) == 0;
+    return pf_error_is(error, PF_REASON_OUTPUT_INCOMPLETE) || pf_error_is(error, PF_REASON_RESPONSE_LOST);
 }
 
 sluice_status op_follow(op_call *call, op_follow_fn *request, void *connection, sluice_error *err)

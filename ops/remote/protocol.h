@@ -14,9 +14,7 @@
 #define OP_EVENT_END    "{\"event\":\"end\"}"
 #define OP_EVENT_ERROR  "{\"event\":\"error\"" /* its beginning */
 #define OP_EVENT_FILE   "{\"event\":\"file\"}"
-#define OP_HOST_STOPS   "{\"shutdown\":true}" /* the details of an error that a restart of the host caused */
 #define OP_HINT_RERUN   "the output is incomplete; run the command again"
-#define OP_HINT_RESUME  "resume the feed after its last cursor"
 #define OP_PART_PLAN    "_plan" /* names of multipart parts; no type begins with an underscore */
 #define OP_PART_UNTYPED "_file"
 #define OP_UPLOADS_MAX  4096u /* inputs of one request */

@@ -8,6 +8,7 @@
 #include "ops/remote/upload.h"
 #include "platform/process/interruption.h"
 #include "platform/process/watch.h"
+#include "platform/reason.h"
 #include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -199,8 +200,11 @@ static void explain_loss(const remote_call *remote, sluice_error *err)
             pf_hint(err,
                     "check the URL and that the host is running; SSL_CERT_FILE names a private certificate authority");
     } else if (!(call->op->traits & OP_WRITES)) {
-        if (!err->hint[0])
+        if (!err->hint[0]) {
             pf_hint(err, OP_HINT_RERUN);
+            pf_set_reason(err, pf_error_is(err, PF_REASON_HOST_REQUEST) ? PF_REASON_RESPONSE_LOST
+                                                                        : PF_REASON_OUTPUT_INCOMPLETE);
+        }
     } else if (err->code != SLUICE_INPUT_CHANGED) { /* which breaks the upload off */
         err->committed = err->acknowledged = SLUICE_UNKNOWN;
         pf_hint(err, "the host finishes a write that it has received; %s",

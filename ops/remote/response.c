@@ -1,5 +1,6 @@
 #include "ops/remote/response.h"
 #include "ops/document.h"
+#include "platform/reason.h"
 #include "store/schema/scalar.h"
 #include <string.h>
 
@@ -78,7 +79,7 @@ static sluice_status take_frame(op_response *response, sluice_error *err)
     if (text[0] != '{')
         return st_parse_u64(text, length, &response->left) == ST_PARSE_OK
                    ? SLUICE_OK
-                   : pf_fail(err, SLUICE_IO, "the host's response is invalid");
+                   : pf_fail_for(err, SLUICE_IO, PF_REASON_HOST_REQUEST, "the host's response is invalid");
     if (strncmp(text, OP_EVENT_ERROR, strlen(OP_EVENT_ERROR)) == 0)
         return op_with_document(text, length, take_failure, response, err);
     if (strcmp(text, OP_EVENT_END) == 0)
@@ -94,7 +95,7 @@ sluice_status op_response_add(op_response *response, const void *bytes, size_t l
 {
     const char *at = bytes, *end = at + length;
     if (response->head.length > HEAD_MAX)
-        return pf_fail(err, SLUICE_IO, "the host's response is invalid");
+        return pf_fail_for(err, SLUICE_IO, PF_REASON_HOST_REQUEST, "the host's response is invalid");
     if (!is_framed(response))
         return pf_buffer_append(&response->head, bytes, length, err);
     while (at < end) {
@@ -115,10 +116,10 @@ sluice_status op_response_end(op_response *response, sluice_error *err)
     if (!is_framed(response) && response->head.length > 0) /* what is not JSON came from another server */
         (void)op_with_document(response->head.data, response->head.length, take_failure, response, NULL);
     if (!response->ended && is_framed(response))
-        return pf_fail(err, SLUICE_IO, "the host's response is truncated");
+        return pf_fail_for(err, SLUICE_IO, PF_REASON_HOST_REQUEST, "the host's response is truncated");
     if (!response->ended) {
-        pf_fail(err, SLUICE_IO, "the response, with HTTP status %ld, is not from a Sluice host",
-                response->post->status);
+        pf_fail_for(err, SLUICE_IO, PF_REASON_HOST_REQUEST,
+                    "the response, with HTTP status %ld, is not from a Sluice host", response->post->status);
         pf_hint(err, "check the URL, and that the host behind the proxy is running");
         return SLUICE_IO;
     }

@@ -16,6 +16,7 @@
 #include "platform/files/path.h"
 #include "platform/files/user_tree.h"
 #include "platform/process/watch.h"
+#include "platform/reason.h"
 #include "platform/s3/s3.h"
 #include "store/state/init.h"
 
@@ -156,7 +157,7 @@ static sluice_status find_keyless(imp_job *job, bool *ret_any, const char **ret_
 static void offer_to_create_nodes(imp_job *job, sluice_error *err)
 {
     if (err && job->call->op == &op_import_def && job->inference && !op_given(job->call, "create-nodes") &&
-        strstr(err->text, "there is no "))
+        pf_error_is(err, PF_REASON_NO_ENDPOINT))
         pf_hint(err, "%s",
                 imp_format(job, "--create-nodes makes the missing nodes; otherwise %s",
                            err->hint[0] ? err->hint : "add them to the input"));
@@ -194,7 +195,8 @@ static sluice_status load_existing_graph(imp_job *job, co_load_result *result, s
                 overwrite);
     if (status != SLUICE_KEY_CONFLICT || !keyless || !err || !err->hint[0])
         return status;
-    bool offers_modes = strstr(err->hint, "--mode upsert"); /* it is refused, and skipping adds keyless rows again */
+    /* Its hint offers an upsert, which is refused, and skipping, which adds keyless rows again. */
+    bool offers_modes = pf_error_is(err, PF_REASON_KEY_EXISTS);
     if (filled[0])
         pf_hint(err, "%s; %s", offers_modes ? imp_format(job, "no key detects duplicates in %s", filled) : err->hint,
                 overwrite);
@@ -324,7 +326,7 @@ static sluice_status import(imp_job *job, co_load_result *result, sluice_error *
     op_call *call = job->call;
     sluice_status status = plan_and_load(job, result, err);
 
-    if (status == SLUICE_CONSTRAINT_TYPE && imp_evolves(job) && err && !strstr(err->hint, "schema apply"))
+    if (status == SLUICE_CONSTRAINT_TYPE && imp_evolves(job) && err && !pf_error_is(err, PF_REASON_UNFIT_PROPERTY))
         pf_hint(err, "%s",
                 imp_format(job, "%s%sif the value is right, change the property's type with `schema apply`", err->hint,
                            err->hint[0] ? "; " : ""));

@@ -3,6 +3,7 @@
 #include "platform/files/spill.h"
 #include "platform/files/user_file.h"
 #include "platform/process/memory.h"
+#include "platform/reason.h"
 #include "platform/volume/allowance.h"
 #include <stdlib.h>
 #include <sys/mman.h>
@@ -30,7 +31,8 @@ static sluice_status blame_scratch(sluice_status status, const sluice_error *inn
 {
     if (status == SLUICE_OK)
         return SLUICE_OK;
-    status = pf_fail(err, status == SLUICE_IO ? SLUICE_RESOURCE_LIMIT : status, "%s", inner->message);
+    status = pf_fail_for(err, status == SLUICE_IO ? SLUICE_RESOURCE_LIMIT : status, PF_REASON_MEMORY_LIMIT, "%s",
+                         inner->message);
     pf_hint(err, PF_SPILL_HINT);
     return status;
 }

@@ -1,5 +1,6 @@
 #include "platform/net/http_client.h"
 #include "platform/net/libcurl.h"
+#include "platform/reason.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -120,9 +121,9 @@ static sluice_status perform(transfer *own, sluice_error *err)
             *err = own->failure;
         return own->failure.code;
     }
-    return pf_fail_private(err, code == CURLE_URL_MALFORMAT ? SLUICE_USAGE : SLUICE_IO,
-                           "the request to the host failed", "the request to the host failed: %s",
-                           own->problem[0] ? own->problem : own->curl.easy_strerror(code));
+    return pf_fail_private_for(err, code == CURLE_URL_MALFORMAT ? SLUICE_USAGE : SLUICE_IO, PF_REASON_HOST_REQUEST,
+                               "the request to the host failed", "the request to the host failed: %s",
+                               own->problem[0] ? own->problem : own->curl.easy_strerror(code));
 }
 
 sluice_status pf_http_require(sluice_error *err)

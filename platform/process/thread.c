@@ -1,5 +1,6 @@
 #include "platform/process/thread.h"
 #include "platform/linux/kernel.h"
+#include "platform/reason.h"
 #include <errno.h>
 #include <pthread.h>
 #include <signal.h>
@@ -35,6 +36,7 @@ sluice_status pf_run_watched(sluice_status (*work)(void *, sluice_error *), void
     if (problem) {
         pf_fail(err, SLUICE_RESOURCE_LIMIT, "starting a thread: %s", pf_errno_text(problem));
         pf_hint(err, "increase --memory, which its stack counts against, or the limit on processes");
+        pf_set_reason(err, PF_REASON_MEMORY_LIMIT);
         return SLUICE_RESOURCE_LIMIT;
     }
     for (;; tick(context)) {

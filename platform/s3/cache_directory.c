@@ -3,6 +3,7 @@
  * directory may be shared with other programs and other versions.
  */
 #include "platform/s3/cache_directory.h"
+#include "platform/reason.h"
 #include "platform/s3/store_failure.h"
 #include "platform/volume/volume_posix.h"
 #include <errno.h>
@@ -27,7 +28,7 @@ static sluice_status unusable(const char *path, int error_number, sluice_error *
     pf_fail_private(err, SLUICE_USAGE, "the cache directory cannot be created", "the cache directory %s: %s", path,
                     strerror_r(error_number, reason, sizeof reason));
     pf_hint(err, "set SLUICE_CACHE_DIR to a writable directory on a local disk");
-    return pf_blame_store(SLUICE_USAGE, err);
+    return pf_blame_store(SLUICE_USAGE, PF_REASON_STORE_SETUP, err);
 }
 
 /* `path` ends with a slash. */

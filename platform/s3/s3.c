@@ -1,4 +1,5 @@
 #include "platform/s3/s3.h"
+#include "platform/reason.h"
 #include "platform/s3/s3_impl.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -309,7 +310,7 @@ static sluice_status make_handle(const char *url, const char *profile, pf_s3 **r
     PF_TRY(parse_url(s3, url, err));
     if (profile && !(s3->profile = strdup(profile)))
         return pf_fail_memory(err);
-    PF_TRY(pf_blame_store(pf_s3_configure(s3, err), err));
+    PF_TRY(pf_blame_store(pf_s3_configure(s3, err), PF_REASON_STORE_SETUP, err));
     return asprintf(&s3->location, "%s/%s", s3->bucket_url, s3->prefix) < 0 ? pf_fail_memory(err) : SLUICE_OK;
 }
 

@@ -11,6 +11,7 @@
  */
 #define OPENSSL_SUPPRESS_DEPRECATED /* see digest.c */
 #include "platform/crc32c.h"
+#include "platform/reason.h"
 #include "platform/s3/s3_impl.h"
 #include <arpa/inet.h>
 #include <inttypes.h>
@@ -86,7 +87,7 @@ static sluice_status connect_once(pf_s3 *s3, sluice_error *err)
     if (s3->multi && s3->owner == getpid())
         return SLUICE_OK;
     pf_s3_disconnect(s3);
-    PF_TRY(pf_blame_store(pf_curl_load(&s3->curl, err), err));
+    PF_TRY(pf_blame_store(pf_curl_load(&s3->curl, err), PF_REASON_STORE_SETUP, err));
     s3->owner = getpid();
     s3->multi = s3->curl.multi_init();
     if (!s3->multi || s3->curl.multi_setopt(s3->multi, CURLMOPT_MAXCONNECTS, (long)PARALLEL) != CURLM_OK)
@@ -359,7 +360,9 @@ static sluice_status start(transfer *own, sluice_error *err)
     PF_GOTO(status, done, make_headers(own, (const char *)url.data, err));
     own->easy = s3->curl.easy_init();
     if (!own->easy || !set_options(own, (const char *)url.data) || s3->curl.multi_add_handle(s3->multi, own->easy))
-        status = pf_fail_store(err, SLUICE_IO, "libcurl refused the request's options; S3 needs version 7.88 or later");
+        status = pf_blame_store(
+            pf_fail(err, SLUICE_IO, "libcurl refused the request's options; S3 needs version 7.88 or later"),
+            PF_REASON_STORE_SETUP, err);
     else
         own->call->reply = PF_REPLY_LOST; /* until the server says otherwise */
 done:
@@ -393,7 +396,7 @@ static sluice_status judge_broken(const transfer *own, CURLcode result, sluice_e
     bool lasting = untrusted || result == CURLE_URL_MALFORMAT;
     pf_fail_private(err, lasting ? SLUICE_IO : SLUICE_TIMEOUT, problem, "%s at %s: %s", problem, s3->bucket_url,
                     s3->curl.easy_strerror(result == CURLE_ABORTED_BY_CALLBACK ? CURLE_OPERATION_TIMEDOUT : result));
-    (void)pf_blame_store(SLUICE_IO, err);
+    (void)pf_blame_store(SLUICE_IO, PF_REASON_STORE_REQUEST, err);
     pf_hint(err, untrusted ? "its certificate could not be verified; name a private authority's file in AWS_CA_BUNDLE"
                            : "check AWS_ENDPOINT_URL, the network and the server");
     return lasting ? SLUICE_IO : SLUICE_OK;
@@ -412,7 +415,7 @@ static sluice_status fail_reply(const transfer *own, sluice_status status, const
     const char *key = own->call->request->key;
     pf_fail_private(err, status, problem, "%s: %s s3://%s/%s%s: HTTP %ld%s%s", problem, own->call->method,
                     own->s3->bucket, own->s3->prefix, key ? key : "", http_status(own), *code ? " " : "", code);
-    return pf_blame_store(status, err);
+    return pf_blame_store(status, PF_REASON_STORE_REQUEST, err);
 }
 
 /* The reply to a HEAD has no body, and so no code for an expired token. */
@@ -434,6 +437,7 @@ static sluice_status judge_denial(const transfer *own, long status, const char *
         pf_hint(err, "set AWS_REGION to %s", own->region[0] ? own->region : "the bucket's region");
     } else if (strcmp(code, "RequestTimeTooSkewed") == 0) {
         result = fail_reply(own, SLUICE_PERMISSION, "this machine's clock differs from the object store's", code, err);
+        pf_set_reason(err, PF_REASON_CLOCK_SKEW);
     } else if (denies_access(own, status, code)) {
         result = fail_reply(own, SLUICE_PERMISSION, "the object store denied access", code, err);
         pf_hint(err, "%s; without s3:ListBucket, even a missing object is denied",
@@ -549,7 +553,8 @@ static sluice_status advance(batch *own, sluice_error *err)
     unsigned before = own->running;
     int unused;
     if (s3->curl.multi_perform(s3->multi, &unused) != CURLM_OK)
-        return pf_fail_store(err, SLUICE_IO, "libcurl could not run the transfers");
+        return pf_blame_store(pf_fail(err, SLUICE_IO, "libcurl could not run the transfers"), PF_REASON_STORE_SETUP,
+                              err);
     for (const CURLMsg *message; (message = s3->curl.multi_info_read(s3->multi, &unused));) {
         transfer *slot = own->slots;
         while (slot->easy != message->easy_handle)
@@ -574,7 +579,8 @@ static sluice_status advance(batch *own, sluice_error *err)
         own->running--;
     }
     if (own->running == before && s3->curl.multi_wait(s3->multi, NULL, 0, POLL_MS, NULL) != CURLM_OK)
-        return pf_fail_store(err, SLUICE_IO, "libcurl could not wait for the network");
+        return pf_blame_store(pf_fail(err, SLUICE_IO, "libcurl could not wait for the network"), PF_REASON_STORE_SETUP,
+                              err);
     return SLUICE_OK;
 }
 

@@ -8,6 +8,7 @@
 #include "platform/s3/s3_credentials.h"
 #include "platform/clock.h"
 #include "platform/digest.h"
+#include "platform/reason.h"
 #include "platform/s3/store_failure.h"
 #include <stdio.h>
 #include <string.h>
@@ -246,5 +247,5 @@ sluice_status pf_s3_credentials_renew(pf_s3_credentials *credentials, const char
         return SLUICE_OK;
     if (err)
         *err = failure;
-    return pf_blame_store(status, err);
+    return pf_blame_store(status, PF_REASON_STORE_SETUP, err);
 }

@@ -12,6 +12,7 @@
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/process/tally.h"
+#include "platform/reason.h"
 #include "platform/sabotage.h"
 #include "platform/volume/allowance.h"
 
@@ -101,6 +102,8 @@ sluice_status pf_volume_fail(sluice_error *err, int error_number, const char *do
         return pf_fail(err, SLUICE_UNSUPPORTED_FILESYSTEM, "%s %s: not supported by the system", doing, path);
     default:
         (void)PF_JOIN(what, sizeof what, doing, " ", path);
+        if (error_number == ENOENT && strncmp(path, "attempts/", strlen("attempts/")) == 0)
+            return pf_with_reason(pf_fail_errno(err, error_number, what), PF_REASON_NO_ATTEMPT_FILE, err);
         return pf_fail_errno(err, error_number, what);
     }
 }

@@ -40,15 +40,24 @@ def _spelled(code: str, text: str, hint: str) -> tuple[str, str]:
     return string(err.text), string(err.hint)
 
 
+def _reason_from_old_host(err: Document) -> str | None:
+    """Hosts up to 0.3.0 send no reason. This is their released wording, for the reasons that the package acts on."""
+    if err.get("hint") == "Read this property with SQL.":
+        return "wide_number"
+    return {"none of the keys exists": "no_keys", "there is no path": "no_path"}.get(err["message"])
+
+
 class SluiceError(Exception):
     """A failed operation.
 
     `code` is a name such as "KEY_CONFLICT". `text` and `hint` are for people; `message` has no names or values and may
     be logged. `committed` and `acknowledged` are None when unknown. `report` is what verify or merge found.
+    `reason` is a name such as "no_branch" that distinguishes errors with the same code, or None.
     """
 
     def __init__(self, err: Document) -> None:
         self.code: str = err["code"]
+        self.reason: str | None = err["reason"] if "reason" in err else _reason_from_old_host(err)
         self.message: str = err["message"]
         text, hint = _spelled(self.code, err.get("text") or self.message, err.get("hint") or "")
         retryable, action = _CODES.get(self.code) or (bool(err.get("retryable")), err.get("action", "none"))
@@ -95,7 +104,7 @@ def from_c(err: Any) -> SluiceError:
         **{name: string(getattr(err, name)) for name in ("message", "text", "hint", "operation_id", "commit_id")},
         "code": string(lib.sluice_status_name(err.code)), "phase": string(lib.sluice_phase_name(err.phase)),
         "committed": _TRUTHS[err.committed], "acknowledged": _TRUTHS[err.acknowledged],
-        "details": json.loads(string(err.details) or "{}")})
+        "details": json.loads(string(err.details) or "{}"), "reason": string(lib.sluice_error_reason(err)) or None})
 
 
 def batches(reader: pyarrow.RecordBatchReader) -> Iterator[pyarrow.RecordBatch]:

@@ -32,7 +32,6 @@ from .snapshot import Snapshot, query_request
 
 _DIFF_ROWS = 10_000  # a listed diff is held in memory
 _FEWER_HITS = "lower `limit`, or choose `columns`"
-_SQL_HINT = "Read this property with SQL."  # the engine's, for a number that openCypher cannot hold
 _WIDE_NUMBER_HINT = "openCypher cannot compute with this value: return the whole node or relationship to see it."
 _EXITS = {"USAGE": 2, "INVALID_NAME": 2, "PERMISSION": 2, "CORRUPT": 6, "UNSUPPORTED_FILESYSTEM": 7,
           "UNSUPPORTED_FORMAT": 7, "NOT_FOUND": 8}  # as in the command, for what can fail at the start
@@ -55,14 +54,16 @@ def _as_tool(method: Callable[..., Document]) -> Callable[..., Any]:
             cancellation.request()
             raise
         except (SluiceError, ValueError) as error:
-            raise ToolError(str(error).replace(_SQL_HINT, _WIDE_NUMBER_HINT)) from error
+            if isinstance(error, SluiceError) and error.reason == "wide_number":  # no tool runs SQL
+                raise ToolError(str(error).replace(error.hint, _WIDE_NUMBER_HINT)) from error
+            raise ToolError(str(error)) from error
         document = json.loads(text, parse_constant=str)  # JSON has no NaN
         return CallToolResult(content=[TextContent(type="text", text=_text(document))], structured_content=document)
 
     return call
 
 
-class _Server(MCPServer):
+class _Server(MCPServer):  # type: ignore[misc, unused-ignore]  # the base is Any without the SDK's types
     """Refuses unknown arguments, which the SDK would drop. Tools that a caller adds keep the SDK's behavior."""
 
     def __init__(self, instructions: str, methods: Iterable[Callable[..., Document]]) -> None:
@@ -78,7 +79,7 @@ class _Server(MCPServer):
         self._arguments.pop(name, None)
 
     async def list_tools(self) -> list[Tool]:
-        tools = await super().list_tools()
+        tools: list[Tool] = await super().list_tools()
         for tool in tools:
             if tool.name in self._arguments:
                 tool.input_schema = {**tool.input_schema, "additionalProperties": False}

@@ -232,7 +232,7 @@ class RemoteSnapshot(Snapshot):
         try:
             return self._run("get", type=type, keys=[_key_text(key)]).document
         except SluiceError as error:
-            if error.message == "none of the keys exists":
+            if error.reason == "no_keys":
                 return None
             raise
 

@@ -210,7 +210,7 @@ class Snapshot:
             done = self._run("path", type=type, key=_key_text(key), to_type=to_type, to_key=_key_text(to_key),
                              edge=_edges(edge), direction=direction, max_depth=max_depth, columns=joined(columns))
         except SluiceError as error:
-            if error.message == "there is no path":
+            if error.reason == "no_path":
                 return []
             raise
         return [Hop._make(map(line.get, Hop._fields)) for line in done.lines]

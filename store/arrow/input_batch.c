@@ -8,6 +8,7 @@
 #include "store/arrow/input_batch.h"
 
 #include "platform/check.h"
+#include "platform/reason.h"
 #include "store/arrow/bits.h"
 #include <stdlib.h>
 
@@ -71,6 +72,7 @@ static sluice_status no_room(sluice_error *err)
 {
     (void)pf_fail(err, SLUICE_RESOURCE_LIMIT, "there is not enough memory to unpack a compressed batch");
     pf_hint(err, "use more --memory, fewer --workers, an uncompressed file or smaller batches");
+    pf_set_reason(err, PF_REASON_MEMORY_LIMIT);
     return SLUICE_RESOURCE_LIMIT;
 }
 

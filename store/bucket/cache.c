@@ -16,6 +16,7 @@
 #include "platform/digest.h"
 #include "platform/failpoint.h"
 #include "platform/ids.h"
+#include "platform/reason.h"
 #include "platform/s3/cache_directory.h"
 #include "platform/s3/store_failure.h"
 #include "store/bucket/internal.h"
@@ -473,7 +474,9 @@ static void end_download(bk_volume *bucket, download *one)
 sluice_status bk_cache_download(bk_volume *bucket, pf_object_request *gets, size_t count, sluice_error *err)
 {
     sluice_status status = pf_objects_run(bucket->objects, gets, count, err);
-    return status == SLUICE_NOT_FOUND ? pf_fail_store(err, SLUICE_IO, "the bucket no longer exists") : status;
+    return status == SLUICE_NOT_FOUND
+               ? pf_blame_store(pf_fail(err, SLUICE_IO, "the bucket no longer exists"), PF_REASON_STORE_SETUP, err)
+               : status;
 }
 
 /* The files of the objects that were found stay open. */

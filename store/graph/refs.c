@@ -11,6 +11,7 @@
 #include "platform/array.h"
 #include "platform/check.h"
 #include "platform/join.h"
+#include "platform/reason.h"
 #include "platform/sabotage.h"
 #include "store/format/document.h"
 #include "store/format/fields.h"
@@ -145,7 +146,8 @@ static sluice_status check_name(const char *name, sluice_error *err)
 
 static sluice_status no_such_branch(const char *name, sluice_error *err)
 {
-    return pf_fail_private(err, SLUICE_NOT_FOUND, "there is no such branch", "there is no branch \"%s\"", name);
+    return pf_fail_private_for(err, SLUICE_NOT_FOUND, PF_REASON_NO_BRANCH, "there is no such branch",
+                               "there is no branch \"%s\"", name);
 }
 
 /* This incarnation's ref is durable: it need not be synced again. Without memory for the note it only is once more. */

@@ -14,6 +14,7 @@
 #include "store/log/internal.h"
 
 #include "platform/check.h"
+#include "platform/reason.h"
 #include "store/log/parked.h"
 #include <inttypes.h>
 #include <stdlib.h>
@@ -440,7 +441,8 @@ static uint32_t choose_earlier(const st_segment *segment, uint64_t number)
 
 static sluice_status not_retained(const st_log *log, uint64_t number, sluice_error *err)
 {
-    pf_fail(err, SLUICE_NOT_FOUND, "generation %" PRIu64 " of this branch does not exist or is not retained", number);
+    pf_fail_for(err, SLUICE_NOT_FOUND, PF_REASON_NO_COMMIT,
+                "generation %" PRIu64 " of this branch does not exist or is not retained", number);
     pf_details(err, "{\"generation\":\"%" PRIu64 "\",\"incarnation\":\"%" PRIu64 "\"}", number, log->incarnation);
     pf_hint(err, "`sluice log GRAPH` lists the commits");
     return SLUICE_NOT_FOUND;

@@ -1,6 +1,7 @@
 /* See feed.h. */
 #include "store/read/feed.h"
 #include "platform/check.h"
+#include "platform/reason.h"
 #include "store/bucket/bucket.h"
 #include "store/read/row_json.h"
 #include "store/schema/constant.h"
@@ -50,8 +51,8 @@ static sluice_status fail_gap(uint64_t generation, sluice_error *err)
 
 static sluice_status fail_gone(const st_feed *feed, sluice_error *err)
 {
-    (void)pf_fail_private(err, SLUICE_NOT_FOUND, "the branch was deleted", "the branch \"%s\" was deleted",
-                          feed->branch);
+    (void)pf_fail_private_for(err, SLUICE_NOT_FOUND, PF_REASON_NO_BRANCH, "the branch was deleted",
+                              "the branch \"%s\" was deleted", feed->branch);
     pf_details(err, "{\"gap\":false,\"incarnation\":\"%llu\"}", (unsigned long long)feed->incarnation);
     return SLUICE_NOT_FOUND;
 }
@@ -100,14 +101,16 @@ static sluice_status from_cursor(st_feed *feed, const st_cursor *cursor, sluice_
 {
     sluice_error local = {0};
     if (cursor->incarnation != feed->incarnation) {
-        (void)pf_fail(err, SLUICE_NOT_FOUND, "the cursor belongs to another branch, or to a deleted one");
+        (void)pf_fail_for(err, SLUICE_NOT_FOUND, PF_REASON_NO_COMMIT,
+                          "the cursor belongs to another branch, or to a deleted one");
         pf_hint(err, "pass the --branch that it came from");
         return SLUICE_NOT_FOUND;
     }
     sluice_status status = load_generation(feed, cursor->generation, true, &local);
     if (status == SLUICE_OK &&
         (cursor->index >= feed->commits || !pf_id_equal(&feed->generation.commits[cursor->index].id, &cursor->commit)))
-        return pf_fail(err, SLUICE_NOT_FOUND, "the cursor's commit is not on this branch: it belongs to another graph");
+        return pf_fail_for(err, SLUICE_NOT_FOUND, PF_REASON_NO_COMMIT,
+                           "the cursor's commit is not on this branch: it belongs to another graph");
     if (status == SLUICE_NOT_FOUND && cursor->generation <= st_log_end(feed->log).number)
         return fail_gap(cursor->generation, err);
     if (status != SLUICE_OK) {
@@ -127,7 +130,8 @@ static sluice_status from_place(st_feed *feed, const char *place, sluice_error *
     sluice_status status = load_generation(feed, view->generation, true, err);
     if (status == SLUICE_OK &&
         (view->index >= feed->commits || !pf_id_equal(&feed->generation.commits[view->index].id, &view->head)))
-        status = pf_fail(err, SLUICE_NOT_FOUND, "that place is not in the history of this branch");
+        status =
+            pf_fail_for(err, SLUICE_NOT_FOUND, PF_REASON_NO_COMMIT, "that place is not in the history of this branch");
     return status;
 }
 

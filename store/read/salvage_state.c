@@ -8,6 +8,7 @@
 #include "store/read/salvage_files.h"
 
 #include "platform/check.h"
+#include "platform/reason.h"
 #include "store/state/page.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -94,7 +95,8 @@ static sluice_status find_nameless(st_salvage *salvage, const char *branch, uint
                                 (unsigned long long)*ret_incarnation);
     if (found.folders == 0)
         return SLUICE_OK;
-    status = pf_fail(err, SLUICE_NOT_FOUND, "there is no branch of this name, and %zu without a name", found.count);
+    status = pf_fail_for(err, SLUICE_NOT_FOUND, PF_REASON_NO_BRANCH,
+                         "there is no branch of this name, and %zu without a name", found.count);
     pf_hint(err, "omit --branch to salvage main");
     return status;
 }

@@ -1,5 +1,6 @@
 /* See convert.h. */
 #include "store/schema/convert.h"
+#include "platform/reason.h"
 #include "store/arrow/list.h"
 #include "store/schema/scalar.h"
 #include <math.h>
@@ -138,7 +139,7 @@ static sluice_status convert_one(st_converter *c, st_type from, st_datum value, 
     sluice_status status = st_datum_parse(to, (st_text_style){0}, text, length, &c->room, ret_value, &cause);
     if (status != SLUICE_OK) {
         *ret_value = (st_datum){0};
-        return strcmp(cause.message, PF_NO_MEMORY) == 0 ? pf_fail_memory(err) : SLUICE_OK;
+        return pf_error_is(&cause, PF_REASON_NO_MEMORY) ? pf_fail_memory(err) : SLUICE_OK;
     }
     const bool floats = is_float(st_type_has_items(to) ? st_type_item(to) : to);
     return floats && !rounds && ret_value->bytes ? check_digits(c, from, to, ret_value, err) : SLUICE_OK;

@@ -5,6 +5,7 @@
  */
 #include "store/schema/merge.h"
 #include "platform/check.h"
+#include "platform/reason.h"
 #include "store/schema/constant.h"
 #include "store/schema/grow.h"
 #include "store/schema/indexes.h"
@@ -49,7 +50,15 @@ static choice choose(bool same, bool ours_as_base, bool theirs_as_base)
 static sluice_status clash(merging *m, const char *type, const char *property, const char *text)
 {
     m->clashed = true;
-    return m->clash(m->context, type, property, text, m->err);
+    return m->clash(m->context, type, property, text, false, m->err);
+}
+
+static sluice_status name_clash(merging *m, const char *type, const char *property)
+{
+    const char *text = property ? "each branch has its own property with this name, even if their definitions are equal"
+                                : "each branch has its own type with this name, even if their definitions are equal";
+    m->clashed = true;
+    return m->clash(m->context, type, property, text, true, m->err);
 }
 
 static sluice_status both_changed(merging *m, const char *type, const char *property, const char *what)
@@ -721,15 +730,12 @@ static sluice_status check_names(merging *m)
         for (uint32_t k = 0; k < i; k++) {
             PF_ASSERT(type->name && m->types[k].def.name);
             if (strcmp(type->name, m->types[k].def.name) == 0)
-                PF_TRY(clash(m, type->name, NULL,
-                             "each branch has its own type with this name, even if their definitions are equal"));
+                PF_TRY(name_clash(m, type->name, NULL));
         }
         for (uint32_t p = 0; p < type->property_count; p++)
             for (uint32_t q = 0; q < p; q++)
                 if (strcmp(type->properties[p].name, type->properties[q].name) == 0)
-                    PF_TRY(
-                        clash(m, type->name, type->properties[p].name,
-                              "each branch has its own property with this name, even if their definitions are equal"));
+                    PF_TRY(name_clash(m, type->name, type->properties[p].name));
     }
     return SLUICE_OK;
 }
@@ -779,7 +785,7 @@ static sluice_status make_schema(merging *m, st_schema **ret_merged)
         status = st_schema_copy(&merged, ret_merged, &error);
     free(merged.retired);
     free(types);
-    if (status == SLUICE_OK || strcmp(error.message, PF_NO_MEMORY) == 0) {
+    if (status == SLUICE_OK || pf_error_is(&error, PF_REASON_NO_MEMORY)) {
         if (status != SLUICE_OK && m->err)
             *m->err = error;
         return status;

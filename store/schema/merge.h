@@ -28,9 +28,10 @@ typedef struct st_schema_sides {
     uint32_t base_count;
 } st_schema_sides;
 
-/* `property` NULL: the type as a whole; `type` NULL: the schema as a whole. */
+/* `property` NULL: the type as a whole; `type` NULL: the schema as a whole. `same_name`: each branch has its own
+ * type or property of this name. */
 typedef sluice_status st_schema_clash_fn(void *context, const char *type, const char *property, const char *text,
-                                         sluice_error *err);
+                                         bool same_name, sluice_error *err);
 
 /* Tells every clash; *ret_merged (owned by the caller) stays NULL when there was one. */
 sluice_status st_schema_merge(const st_schema_sides *sides, st_schema_clash_fn *clash, void *context,

@@ -5,6 +5,7 @@
  *
  * Rankings hold negated distances until the end.
  */
+#include "platform/reason.h"
 #include "store/arrow/list.h"
 #include "store/index/vector.h"
 #include "store/schema/value.h"
@@ -170,7 +171,7 @@ static sluice_status parse_vector(const char *text, st_datum_room *room, st_datu
     if (status == SLUICE_OK && ret_vector->length > 0 && ret_vector->length % sizeof(float) == 0)
         return SLUICE_OK;
     if (status == SLUICE_RESOURCE_LIMIT)
-        return pf_fail(err, status, "%s", cause.message);
+        return pf_fail_for(err, status, pf_reason_of(&cause), "%s", cause.message);
     pf_fail_private(err, SLUICE_USAGE, "the query vector is not an array of numbers",
                     "the query vector is not an array of numbers%s%s", first[0] == '[' ? ": " : "",
                     first[0] == '[' ? cause.text : "");

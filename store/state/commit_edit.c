@@ -3,6 +3,7 @@
  */
 #include "store/state/commit_edit.h"
 #include "platform/check.h"
+#include "platform/reason.h"
 #include "store/graph/parent_log.h"
 #include "store/state/change.h"
 #include "store/state/fold.h"
@@ -491,7 +492,8 @@ static sluice_status changes_of(st_graph *graph, const st_record *record, const 
     PF_ERROR(cause);
     sluice_status status =
         attachments->packed ? read_row_changes(&from, ret_changes, &cause) : read_changes(&from, ret_changes, &cause);
-    if (status == SLUICE_RESOURCE_LIMIT && strstr(cause.message, PF_NO_MEMORY)) /* which says nothing of the record */
+    if (status == SLUICE_RESOURCE_LIMIT &&
+        pf_error_is(&cause, PF_REASON_NO_MEMORY)) /* which says nothing of the record */
         return pf_fail_memory(err);
     return status == SLUICE_OK ? SLUICE_OK : everything(ret_changes, err);
 }

@@ -6,6 +6,7 @@
  * then in the branch that this one was forked from, up to the fork.
  */
 #include "platform/check.h"
+#include "platform/reason.h"
 #include "store/state/manifest.h"
 
 /* Between the clock's two readings for a commit's id and its minted time lies at most this much. */
@@ -87,7 +88,8 @@ sluice_status st_commit_find(st_graph *graph, st_log *log, const pf_id *commit, 
         st_fork fork = opening.fork;
         st_opening_free(&opening);
         if (fork.incarnation == 0)
-            return pf_fail(err, SLUICE_NOT_FOUND, "there is no commit %s on this branch", text);
+            return pf_fail_for(err, SLUICE_NOT_FOUND, PF_REASON_NO_COMMIT, "there is no commit %s on this branch",
+                               text);
         PF_TRY(st_graph_log(graph, fork.incarnation, &log, err));
         last = fork.generation;
         last_index = fork.index;

@@ -56,8 +56,9 @@ static st_schema *applied(const st_schema *older, const char *text, uint32_t ste
 }
 
 static sluice_status count_clash(void *context, const char *type, const char *property, const char *text,
-                                 sluice_error *err)
+                                 bool same_name, sluice_error *err)
 {
+    (void)same_name;
     (void)type, (void)property, (void)text, (void)err;
     ++*(unsigned *)context;
     return SLUICE_OK;

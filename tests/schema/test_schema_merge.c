@@ -109,8 +109,10 @@ static st_schema *evolve(const st_schema *base, const char *text, uint64_t first
     return schema;
 }
 
-static sluice_status note(void *context, const char *type, const char *property, const char *text, sluice_error *err)
+static sluice_status note(void *context, const char *type, const char *property, const char *text, bool same_name,
+                          sluice_error *err)
 {
+    (void)same_name;
     char *notes = context;
     size_t at = strlen(notes);
     assert_true(text[0] != '\0');

@@ -205,6 +205,45 @@ def every_failpoint_is_used():
             yield "%s:%d: the failpoint %s is passed nowhere" % (table, number, match.group(1))
 
 
+# The files and functions that may search an error's texts.
+READERS_OF_WORDING = {
+    "platform/duckdb_errors.c",  # DuckDB gives only text
+    "python/sluice/_values.py:to_json",  # so does Python's json
+    "python/sluice/errors.py:batches",  # and an Arrow stream
+    "ops/document.c:reason_from_old_host",  # and a host up to 0.3.0
+    "python/sluice/errors.py:_reason_from_old_host",
+    "platform/reason.c:pf_has_detail",  # these two read and edit the JSON of the details
+    "query/error.c:qy_mark_compile_time",
+    "cli/error.c:fill_hint",  # the next five insert, remove or extract a path or an address
+    "host/runner/files.c:host_hide_path",
+    "host/runner/task.c:hide_store",
+    "ops/write/import.c:name_target",
+    "store/read/verify.c:file_of",
+    "ops/import/questions.c:add_question",  # compares two errors with each other
+    "ops/admin/verify.c:note_problem",  # compares a finding with the constant that it was made from
+    "worker/ingest/parquet.c:next_batch",  # removes our prefix from DuckDB's message
+}
+
+
+def no_decision_by_wording():
+    error = r"\b\w*(?:err|error|cause|fault|failure|failed|inner)"
+    c_text = rf"(?:(?:->|\.)(?:message|hint|details)|{error}(?:->|\.)text|\b(?:message|hint|problem))\s*[,)]"
+    text = rf"(?:(?:\.(?:message|hint)|{error}\.text)\b|{error}(?:\[|\.get\()\"(?:message|text|hint)\"[])]|\b(?:str|String)\({error}\))"
+    script = (rf"{text}(?:\s*[=!]=| (?:not )?in |\??\.(?:(?:starts|ends)[wW]ith|includes|indexOf|find|match|search)\()"
+              rf"|(?:[=!]=|\bin) [\w.]*{text}|(?:\bre\.\w+|\.test|\.exec)\(.*{text}")
+    c_call = rf"\b(?:str(?:case)?str|strn?(?:case)?cmp|memmem|sscanf)\((?:[^();]|\([^()]*\))*?{c_text}"
+    for suffixes, read, search, function in (((".c", ".h"), code_of, c_call, r"^\w[^(\n]*?(\w+)\("),
+                                             ((".py", ".js"), text_of, script, r"\b(?:def|function) (\w+)")):
+        for path in files(*suffixes, folders=[*MODULES, "python"]):
+            source = read(path)
+            for match in re.finditer(search, source):
+                before = source[:match.start()]
+                name = "".join(re.findall(function, before, re.M)[-1:])
+                if not {path, path + ":" + name} & READERS_OF_WORDING:
+                    yield "%s:%d: %s searches an error's wording; use a reason (platform/reason.h)" % (
+                        path, before.count("\n") + 1, name)
+
+
 # Each rule with a breach of it, planted in an otherwise empty tree: a rule that does not see its breach proves nothing.
 RULES = {
     only_platform_asks_the_machine: ("store/x.c", "int f(void)\n{\n    return fsync(3);\n}\n"),
@@ -221,6 +260,13 @@ RULES = {
     the_contract_is_held_against_tests_that_exist: ("tests/contracts/durability-isolation.json", "{}\n"),
     every_failpoint_is_used: ("platform/failpoint.h", '    X(ARM_NEVER, "arm.never")\n'),
     no_path_of_a_building_machine: ("docs/x.md", "See /ro" + "ot/tree.\n"),
+    no_decision_by_wording: [
+        ("cli/x.c", 'bool f(t *e)\n{\n    return strstr(e->message, "branch");\n}\n'),
+        ("cli/x.c", 'bool f(t cause)\n{\n    return strcmp(NO_PATH,\n        cause.text) == 0;\n}\n'),
+        ("python/sluice/x.py", 'missing = error.message == "there is no path"\n'),
+        ("python/sluice/x.py", 'missing = "branch" in str(error)\n'),
+        ("host/explorer/page/x.js", 'const writes = error.message.startsWith("the statement writes");\n'),
+    ],
 }
 HARMLESS = {
     "store/x.h": "/* A call of fsync(), in words. */\n#ifndef STORE_X_H\n#define STORE_X_H\nint (*open)(int fd);\n#endif\n",
@@ -248,7 +294,7 @@ def main():
     failed = 0
     for rule, planted in RULES.items():
         breaches = list(rule())
-        if not found_in(dict([planted]), rule):
+        if not all(found_in(dict([each]), rule) for each in (planted if isinstance(planted, list) else [planted])):
             breaches.append("the rule does not see its own planted breach")
         breaches += ["the rule sees a breach where none is: " + b for b in found_in(HARMLESS, rule)]
         print("%s %s" % ("FAIL" if breaches else "ok  ", rule.__name__))

@@ -1,6 +1,7 @@
 #include "worker/ingest/arrow_spool.h"
 
 #include "platform/check.h"
+#include "platform/reason.h"
 #include "store/arrow/ipc.h"
 #include "worker/ingest/arrow_value.h"
 #include <stdlib.h>
@@ -103,8 +104,8 @@ static sluice_status add_row(spooler *s, const st_arrow_array *arrays, uint64_t 
                 st_vector_length(s->specs[i].type)
                     ? "cast the column to a list of variable size first, for a property of type list<float32>"
                     : wk_arrow_value_cure(arrays[i].field);
-            (void)pf_fail_private(err, status, error.message, "row %llu: column %.200s: %s",
-                                  (unsigned long long)s->rows + 1, s->specs[i].name, error.text);
+            (void)pf_fail_private_for(err, status, pf_reason_of(&error), error.message, "row %llu: column %.200s: %s",
+                                      (unsigned long long)s->rows + 1, s->specs[i].name, error.text);
             if (cure && status == SLUICE_CONSTRAINT_TYPE)
                 pf_hint(err, "%s", cure);
             return status;

@@ -2,6 +2,7 @@
 
 #include "platform/check.h"
 #include "platform/process/memory.h"
+#include "platform/reason.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -117,9 +118,11 @@ static sluice_status too_long(const wk_csv *csv, sluice_error *err)
 {
     (void)pf_fail(err, SLUICE_RESOURCE_LIMIT, "a record is longer than the limit of %llu bytes",
                   (unsigned long long)csv->record_max);
-    if (csv->by_memory)
+    if (csv->by_memory) {
         pf_hint(err, "the limit follows from --memory: use more memory or fewer workers; a limit of the system, such "
                      "as ulimit, also counts");
+        pf_set_reason(err, PF_REASON_MEMORY_LIMIT);
+    }
     return SLUICE_RESOURCE_LIMIT;
 }
 

@@ -1,5 +1,6 @@
 #include "worker/ingest/fault.h"
 
+#include "platform/reason.h"
 #include "store/format/utf8.h"
 #include <stdarg.h>
 #include <stdio.h>
@@ -73,6 +74,7 @@ void wk_fault_set(wk_fault *fault, sluice_status code, const char *fmt, ...)
     va_end(arguments);
     fault->present = true;
     fault->code = code;
+    fault->reason = PF_REASON_NONE;
     fault->hint[0] = '\0';
     (void)copy_printable(fault->text, sizeof fault->text, text, strlen(text));
 }
@@ -80,6 +82,7 @@ void wk_fault_set(wk_fault *fault, sluice_status code, const char *fmt, ...)
 void wk_fault_from_error(wk_fault *fault, const sluice_error *error)
 {
     wk_fault_set(fault, error->code, "%s", error->text);
+    fault->reason = (uint8_t)pf_reason_of(error);
     (void)copy_printable(fault->hint, sizeof fault->hint, error->hint, strnlen(error->hint, sizeof error->hint));
 }
 
@@ -119,8 +122,8 @@ sluice_status wk_fault_fail(const wk_fault *fault, const char *file, sluice_erro
 
     if (fault->line > 0)
         (void)snprintf(line, sizeof line, ":%llu", (unsigned long long)fault->line);
-    (void)pf_fail_private(err, fault->code, safe_text(fault->code), "%s%s%s%s", file ? file : "", line,
-                          file ? ": " : "", fault->text);
+    (void)pf_fail_private_for(err, fault->code, (pf_reason)fault->reason, safe_text(fault->code), "%s%s%s%s",
+                              file ? file : "", line, file ? ": " : "", fault->text);
     if (fault->hint[0])
         pf_hint(err, "%s", fault->hint);
     if (file)

@@ -19,6 +19,7 @@
 
 typedef struct wk_fault {
     bool present;
+    uint8_t reason;    /* a pf_reason */
     uint32_t argument; /* number of the input in the command */
     uint64_t record;   /* in the file, the header counted */
     uint32_t column;   /* of the input, from 0; 0 for the record as a whole */
@@ -34,7 +35,7 @@ bool wk_fault_before(const wk_fault *a, const wk_fault *b);
 void wk_fault_least(wk_fault *least, const wk_fault *other);
 /* Sets code and text of a fault (not its place). */
 void wk_fault_set(wk_fault *fault, sluice_status code, const char *fmt, ...) PF_PRINTF(3, 4);
-/* Takes code, text and hint from an error. */
+/* Takes code, reason, text and hint from an error. */
 void wk_fault_from_error(wk_fault *fault, const sluice_error *error);
 /* The error that a load ends with: "FILE:LINE: text", "FILE: text", or without a file "text". The message names the rule only. */
 sluice_status wk_fault_fail(const wk_fault *fault, const char *file, sluice_error *err);

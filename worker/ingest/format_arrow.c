@@ -3,6 +3,7 @@
  * arrow_input.h.
  */
 #include "platform/check.h"
+#include "platform/reason.h"
 #include "store/format/json.h"
 #include "worker/ingest/arrow_input.h"
 #include "worker/ingest/arrow_value.h"
@@ -269,7 +270,8 @@ static sluice_status blame(const arrow_reader *r, sluice_status status, uint32_t
             *err = *error;
         return status;
     }
-    (void)pf_fail_private(err, error->code, error->message, "column %s: %s", r->input->leaves[leaf].name, error->text);
+    (void)pf_fail_private_for(err, error->code, pf_reason_of(error), error->message, "column %s: %s",
+                              r->input->leaves[leaf].name, error->text);
     if (error->hint[0])
         pf_hint(err, "%s", error->hint);
     return error->code;

@@ -1,4 +1,5 @@
 #include "worker/ingest/hints.h"
+#include "platform/reason.h"
 #include "worker/ingest/widen.h"
 
 #include <stdarg.h>
@@ -60,6 +61,7 @@ void wk_hint_line_end(wk_fault *fault)
 
 void wk_hint_count(uint64_t given, uint32_t wanted, wk_fault *fault)
 {
+    fault->reason = PF_REASON_BAD_ROW;
     if (given > wanted)
         wk_hint(fault,
                 "put quotes around a value that contains the delimiter, or use --on-error skip to skip such rows");

@@ -1,5 +1,6 @@
 #include "worker/ingest/jsonl.h"
 
+#include "platform/reason.h"
 #include "store/format/tokens.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -227,5 +228,6 @@ sluice_status wk_json_line_read(wk_json_line *line, const st_type_def *type, con
         return keep_frame(line, text, length, err);
     (void)snprintf(ret_fault->hint, sizeof ret_fault->hint,
                    "JSON Lines has one object on each line; `import` also reads arrays and documents");
+    ret_fault->reason = PF_REASON_NOT_JSON_LINES;
     return SLUICE_OK;
 }

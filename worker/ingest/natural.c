@@ -1,5 +1,6 @@
 #include "worker/ingest/natural.h"
 
+#include "platform/reason.h"
 #include "platform/wide_float.h"
 #include "store/format/tokens.h"
 #include "store/schema/scalar.h"
@@ -285,6 +286,7 @@ static void check_code(const wk_target *target, st_type type, const char *text, 
                    st_type_name(type));
     wk_rows_refuse(fault, SLUICE_CONSTRAINT_TYPE, target->name, message);
     wk_hint(fault, "make the property a string with `schema apply`; without --evolve, the value is read as a number");
+    fault->reason = PF_REASON_UNFIT_PROPERTY;
 }
 
 /* Of field i, which was just stored as a float. */
@@ -316,6 +318,7 @@ static void check_integer(const wk_rows *rows, wk_record *record, uint32_t i, bo
                    st_type_name(column.type));
     wk_rows_refuse(fault, SLUICE_CONSTRAINT_TYPE, target->name, message);
     wk_hint(fault, "make the property a decimal or a string, with `schema apply` or in a plan");
+    fault->reason = PF_REASON_UNFIT_PROPERTY;
 }
 
 void wk_natural_check(const wk_rows *rows, wk_record *record, wk_fault *fault)

@@ -1,5 +1,6 @@
 #include "worker/ingest/parquet.h"
 #include "platform/duckdb.h"
+#include "platform/duckdb_errors.h"
 #include "platform/files/descriptor_path.h"
 #include "platform/files/path.h"
 #include "platform/process/memory.h"
@@ -62,25 +63,15 @@ static sluice_status refuse_millis(const wk_parquet *file, sluice_error *err)
 static sluice_status explain(const wk_parquet *file, const sluice_error *cause, sluice_error *err)
 {
     char text[sizeof cause->text];
-    const char *class_end = strstr(cause->text, "Error: ");
 
     if (cause->code != SLUICE_INPUT_SYNTAX) {
         if (err)
             *err = *cause;
         return cause->code;
     }
-    if (file->select.length && strstr(cause->text, "Could not convert Timestamp(MS)"))
+    if (file->select.length && pf_duck_error_is(cause->text, PF_DUCK_MILLIS_RANGE))
         return refuse_millis(file, err);
-    (void)snprintf(text, sizeof text, "%s", class_end ? class_end + strlen("Error: ") : cause->text);
-    char *query = strstr(text, " LINE 1:");
-    if (query)
-        *query = '\0';
-    for (char *path; (path = strstr(text, "/proc/self/fd/"));) {
-        const char *end = path + strcspn(path, " ");
-        while (path > text && strchr(" '\"", path[-1]))
-            path--;
-        memmove(path, end, strlen(end) + 1);
-    }
+    pf_duck_trim_error(cause->text, text, sizeof text);
     return pf_fail_private(err, cause->code, "an input is not a valid Parquet file", "not a valid Parquet file: %s",
                            text);
 }

@@ -2,6 +2,7 @@
 
 #include "platform/check.h"
 #include "platform/ids.h"
+#include "platform/reason.h"
 #include "store/format/utf8.h"
 #include "store/fragment/key.h"
 #include "store/read/snapshot.h"
@@ -210,8 +211,10 @@ static sluice_status add_default(wk_rows *rows, uint32_t column, const st_proper
     if (!fault || !rows->checks[column].any || property->default_value.is_null)
         return SLUICE_OK;
     st_builder_view(rows->builders[column], &view);
-    if (!wk_check_value(&rows->checks[column], property->name, &view, view.length - 1, fault))
+    if (!wk_check_value(&rows->checks[column], property->name, &view, view.length - 1, fault)) {
         wk_hint(fault, "this is the property's default: give a value, or correct the default with `schema apply`");
+        fault->reason = PF_REASON_UNFIT_PROPERTY;
+    }
     return SLUICE_OK;
 }
 
@@ -229,6 +232,7 @@ sluice_status wk_rows_nothing(wk_rows *rows, const wk_target *target, bool may_d
     wk_hint(fault, "give it a value%s, or use --on-error skip to skip such rows%s",
             wk_rows_slot(rows, target).spec->type == ST_STRING ? " (an empty string is \"\")" : "",
             rows->checks[column].is_key ? "" : "; --evolve allows nulls in it");
+    fault->reason = PF_REASON_BAD_ROW;
     return SLUICE_OK;
 }
 

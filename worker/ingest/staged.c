@@ -28,6 +28,7 @@ static const st_field fault_fields[] = {
     ST_FIELD_NUMBER(wk_fault, code, "code"),
     ST_FIELD_TEXT(wk_fault, text, "text"),
     ST_FIELD_TEXT(wk_fault, hint, "hint"),
+    ST_FIELD_NUMBER(wk_fault, reason, "reason", .presence = ST_OPTIONAL), /* a part carries no fault */
     ST_FIELD_CHECK(mark_present),
     {0},
 };

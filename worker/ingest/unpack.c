@@ -1,6 +1,7 @@
 #include "worker/ingest/unpack.h"
 
 #include "platform/process/memory.h"
+#include "platform/reason.h"
 #include <stdlib.h>
 #include <string.h>
 #include <zlib.h>
@@ -182,6 +183,8 @@ static sluice_status fail_zstd(const unpacking *u, size_t code, sluice_error *er
                               1u << (window_log() - 20));
         pf_hint(err, window_log() < WK_UNPACK_WINDOW_LOG ? "increase --memory, or unpack it first: zstd -d --long=31"
                                                          : "unpack it first: zstd -d --long=31");
+        if (window_log() < WK_UNPACK_WINDOW_LOG)
+            pf_set_reason(err, PF_REASON_MEMORY_LIMIT);
         return SLUICE_RESOURCE_LIMIT;
     case ZSTD_error_dictionary_wrong:
         return pf_fail_private(err, SLUICE_UNSUPPORTED_FORMAT, "a compressed input needs a dictionary",

@@ -14,13 +14,14 @@ import { asList, parse, untag } from "./values.js";
 export class ApiError extends Error {
   /**
    * @param {number} status
-   * @param {{code?: string, message: string, text?: string, hint?: string}} error
+   * @param {{code?: string, reason?: string | null, message: string, text?: string, hint?: string}} error
    */
   constructor(status, error) {
     super(error.text || error.message);
     this.status = status;
     this.code = error.code ?? `HTTP ${status}`;
     this.hint = error.hint;
+    this.reason = error.reason;
   }
 }
 

@@ -231,7 +231,7 @@ export class Explorer {
     try {
       return await result;
     } catch (error) {
-      if (writes || !(error instanceof ApiError) || !error.message.startsWith("the statement writes")) throw error;
+      if (writes || !(error instanceof ApiError) || error.reason !== "read_only") throw error;
       // The server's message speaks of a past commit, because the request has named one.
       const remedy =
         this.#api.session.writes === false

@@ -1,0 +1,59 @@
+#include "platform/duckdb_errors.h"
+#include <stdio.h>
+#include <string.h>
+
+bool pf_duck_error_is(const char *message, pf_duck_cause cause)
+{
+    if (!message)
+        return false;
+    switch (cause) {
+    case PF_DUCK_NO_MEMORY:
+        return strstr(message, "Out of Memory Error") || strstr(message, "bad_alloc");
+    case PF_DUCK_NO_SPACE:
+        return strstr(message, "IO Error") && strstr(message, "No space left");
+    case PF_DUCK_BINDING:
+        return strstr(message, "Binder Error");
+    case PF_DUCK_DECIMAL:
+        return strstr(message, "DECIMAL");
+    case PF_DUCK_BARE_ENDPOINT: /* the message quotes the line */
+        return strstr(message, "Parser Error") && (strcasestr(message, "near \"from\"") ||
+                                                   strcasestr(message, "near \"to\"") || strcasestr(message, " from,"));
+    case PF_DUCK_MILLIS_RANGE:
+        return strstr(message, "Could not convert Timestamp(MS)");
+    }
+    return false;
+}
+
+const char *pf_duck_range_error(const char *message)
+{
+    return strstr(message, PF_DUCK_OUT_OF_RANGE) ? strstr(message, "column ") : NULL;
+}
+
+const char *pf_duck_missing_table(const char *message, size_t *ret_length)
+{
+    static const char before[] = "Table with name ";
+    const char *name = message ? strstr(message, before) : NULL;
+    if (!name)
+        return NULL;
+    name += strlen(before);
+    const char *end = strstr(name, " does not exist");
+    if (!end)
+        return NULL;
+    *ret_length = (size_t)(end - name);
+    return name;
+}
+
+void pf_duck_trim_error(const char *message, char *ret_text, size_t size)
+{
+    const char *class_end = strstr(message, "Error: ");
+    (void)snprintf(ret_text, size, "%s", class_end ? class_end + strlen("Error: ") : message);
+    char *query = strstr(ret_text, " LINE 1:");
+    if (query)
+        *query = '\0';
+    for (char *path; (path = strstr(ret_text, "/proc/self/fd/"));) {
+        const char *end = path + strcspn(path, " ");
+        while (path > ret_text && strchr(" '\"", path[-1]))
+            path--;
+        memmove(path, end, strlen(end) + 1);
+    }
+}

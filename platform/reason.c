@@ -1,0 +1,52 @@
+#include "platform/reason.h"
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+
+static const char *const names[] = {
+#define NAME(constant, name) [PF_REASON_##constant] = (name),
+    PF_REASONS(NAME)
+#undef NAME
+};
+
+#define COUNT (sizeof names / sizeof *names)
+_Static_assert(COUNT <= SCHAR_MAX, "a reason is kept in a char");
+
+void pf_set_reason(sluice_error *err, pf_reason reason)
+{
+    if (err)
+        err->details[PF_DETAILS_BYTES] = (char)reason;
+}
+
+pf_reason pf_reason_of(const sluice_error *error)
+{
+    if (!error || error->code == SLUICE_OK) /* PF_ERROR leaves the byte uninitialized */
+        return PF_REASON_NONE;
+    const unsigned char reason = (unsigned char)error->details[PF_DETAILS_BYTES];
+    return reason < COUNT ? (pf_reason)reason : PF_REASON_NONE; /* a caller or a dying worker may have filled it */
+}
+
+const char *pf_reason_name(pf_reason reason)
+{
+    return names[reason];
+}
+
+pf_reason pf_reason_named(const char *name)
+{
+    for (size_t i = PF_REASON_NONE + 1; i < COUNT; i++)
+        if (strcmp(names[i], name) == 0)
+            return (pf_reason)i;
+    return PF_REASON_NONE;
+}
+
+bool pf_has_detail(const sluice_error *error, const char *name, const char *value)
+{
+    char member[64];
+    (void)snprintf(member, sizeof member, "\"%s\":", name);
+    const char *at = error ? strstr(error->details, member) : NULL;
+    if (!at || !value)
+        return at != NULL;
+    at += strlen(member);
+    at += *at == '"';
+    return strcspn(at, "\",}") == strlen(value) && strncmp(at, value, strlen(value)) == 0;
+}
