@@ -272,15 +272,23 @@ sluice_status ad_transaction_run(co_transaction *transaction, co_query_result *r
     return record(transaction, result, text, length, options, err);
 }
 
+/* The operation has a commit, by this request or another. Only equal statements would show that it is this one's. */
+static void report_unknown_outcome(const co_transaction *transaction, sluice_error *err)
+{
+    if (!err)
+        return;
+    err->committed = err->acknowledged = SLUICE_UNKNOWN;
+    pf_id_text(&transaction->operation, err->operation_id);
+    if (transaction->expired)
+        pf_hint(err, "this operation id has a commit, and gc has expired the state before it: if this is a retry, read "
+                     "the stored values instead; otherwise use a new id");
+}
+
 sluice_status ad_transaction_fail(co_transaction *transaction, sluice_status status, sluice_error *err)
 {
     co_transaction_abort(transaction);
-    if (transaction->expired) /* it may have failed on its own committed writes */
-        return ad_fail_rows_lost(&transaction->earlier, err);
-    if (transaction->earlier.committed && err) { /* by this request or another: it is incomplete */
-        err->committed = err->acknowledged = SLUICE_UNKNOWN;
-        pf_id_text(&transaction->operation, err->operation_id);
-    }
+    if (transaction->earlier.committed)
+        report_unknown_outcome(transaction, err);
     return status;
 }
 
@@ -354,7 +362,7 @@ static sluice_status commit(co_transaction *transaction, ad_writer *writer, co_r
                   (st_datum){transaction->request.data, transaction->request.length}, receipt, err);
     /* Other rows may have led the client to other statements. */
     if (status == SLUICE_IDEMPOTENCY_CONFLICT && transaction->expired && transaction->returns_rows)
-        return ad_fail_rows_lost(&transaction->earlier, err);
+        report_unknown_outcome(transaction, err);
     PF_TRY(status);
     if (receipt->repeated && transaction->returns_rows && !ad_checksum_matches(&receipt->commit, transaction->digest))
         return ad_fail_rows_lost(receipt, err);

@@ -268,7 +268,7 @@ class RemoteTransaction(Transaction):
         self._host, self._branch, self._message = host, branch, message
         self._record: Document = {"at": RemoteSnapshot(host, branch, None).pin().commit,
                                   "operation": new_operation_id() if operation is None else operation, "statements": []}
-        self._open, self._failed, self._writes = True, False, False
+        self._open, self._failed, self._must_commit = True, False, False
         self.receipt = None
 
     def _request(self, text: str, parameters: Mapping[str, Any] | None, **fields: Any) -> Operation:
@@ -285,14 +285,16 @@ class RemoteTransaction(Transaction):
         summary = result._summarized()
         self._record["statements"].append(
             {"query": text, "params": operation.request.get("params"), "mark": summary["mark"]})
-        self._failed, self._writes = False, self._writes or "changes" in summary
+        self._failed = False
+        # Under a used operation id it reads an earlier state, and only COMMIT shows whether it is a retry.
+        self._must_commit |= "changes" in summary or summary["at"] != self._record["at"]
         return result
 
     def commit(self) -> Receipt:
         operation_id = self._record["operation"]
         try:
             operation = self._request("COMMIT", None, operation=operation_id, message=self._message)
-            self.receipt = (self._host.run(operation).receipt if self._writes else
+            self.receipt = (self._host.run(operation).receipt if self._must_commit else
                             Receipt(None, operation_id, 0, 0, from_microseconds(0), 0, 0, 0, 0, False, True, 0))
         finally:
             self.rollback()

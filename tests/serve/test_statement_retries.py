@@ -71,9 +71,22 @@ class Embedded(Fixture):
         plain = self.statement("CREATE (:Plain)", operation="three")
         self.local.gc(keep=1)
         self.assertEqual(self.failure(self.statement, ORDER, operation="one"), lost)
-        self.assertEqual(self.failure(self.transaction, ORDER, operation="two"), lost)
+        self.assertEqual(self.failure(self.transaction, ORDER, operation="two"), ("IDEMPOTENCY_CONFLICT", None))
         self.assertEqual(self.statement("CREATE (:Plain)", operation="three"), plain)
         self.assertEqual(self.counter(), 3)
+
+    def test_another_transaction_under_a_used_id_is_never_reported_as_committed(self):
+        def run(text):
+            with self.graph.transaction(operation="used") as tx:
+                tx.query(text)
+
+        run(ORDER)
+        self.assertEqual(self.failure(run, "MATCH (c:Counter) RETURN c.n"), ("IDEMPOTENCY_CONFLICT", False))
+        self.graph.query(ORDER)
+        self.local.gc(keep=1)
+        self.assertEqual(self.failure(run, "CREATE (p:Payment) RETURN p"), ("IDEMPOTENCY_CONFLICT", None))
+        self.assertEqual(self.failure(run, "CREATE ("), ("INPUT_SYNTAX", None))
+        self.assertEqual(self.failure(run, ORDER), ("ALREADY_EXISTS", True))
 
     def test_of_two_open_attempts_the_second_succeeds_only_with_the_same_rows(self):
         for interferes in (False, True):
