@@ -8,7 +8,6 @@ shown cannot be the same twice it is matched by its form: ids, digests, times, d
 any lines (`test_transcripts.py --write DOCUMENT` puts what is printed in its place). ```python blocks run in the same folder, ```sh blocks in a test that is named behind them. Other commands of sluice, in the text and in blocks, are held against `sluice help`.
 """
 
-import functools
 import glob
 import os
 import re
@@ -88,11 +87,12 @@ def environment_of(folder):
             "PYTHONPATH": os.path.join(SOURCE, "python"), "HOME": folder, "TMPDIR": folder}
 
 
-@functools.cache
 def object_store():
-    """The settings of a server whose bucket "graphs" has the example files below data/."""
+    """The settings of a server whose bucket "graphs" has only the example files, below data/."""
     server = s3.shared_server()
-    server.checked("PUT", "/graphs")
+    server.request("PUT", "/graphs")  # an earlier page may have created it
+    for key in server.sizes("graphs"):
+        server.delete("graphs", key)
     for name in os.listdir(os.path.join(SOURCE, "examples/social")):
         with open(os.path.join(SOURCE, "examples/social", name), "rb") as file:
             server.put("graphs", "data/" + name, file.read())
@@ -118,14 +118,14 @@ def script_of(document):
     return steps, script
 
 
-def run(document):
-    """Yields (line, command, lines that it shows, what it printed, its status) of each step."""
+def run(document, root=SOURCE):
+    """Yields (line, command, lines that it shows, what it printed, its status) of each step. `root` holds examples/."""
     steps, script = script_of(document)
     if not steps:
         return
     with tempfile.TemporaryDirectory(prefix="sluice-docs-", dir=os.environ.get("SLUICE_TEST_DIR") or BUILD) as folder:
-        for name in ("examples", "scripts"):
-            shutil.copytree(os.path.join(SOURCE, name), os.path.join(folder, name))
+        for parent, name in ((root, "examples"), (SOURCE, "scripts")):
+            shutil.copytree(os.path.join(parent, name), os.path.join(folder, name))
         variables = {**environment_of(folder), **(object_store() if "s3://" in script else {})}
         shell = subprocess.Popen(["bash", "-c", script], cwd=folder, env=variables, stdin=subprocess.DEVNULL, text=True,
                                  stdout=subprocess.PIPE, stderr=subprocess.STDOUT, start_new_session=True)
