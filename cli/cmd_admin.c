@@ -13,6 +13,7 @@ static sluice_status render_status(cli_run *run, const st_node *status, sluice_e
                                "{filesystem=overlay?: deleted when the container is removed|"
                                "{journal?| without a journal: check the filesystem after a power loss}}\n"
                                "{format=1?format 1: `sluice upgrade GRAPH` makes small commits faster\n}"
+                               "{features?required features: {features*{feature} (to {needed_to})|, }\n}"
                                "{quota_bytes?uses {disk_bytes:size} of its quota of {quota_bytes:size}\n}";
     static const char branch[] = "\nbranch {branch?{branch}|?}: {damaged?CORRUPT, run sluice verify|generation "
                                  "{generation}, head {head}, {time}}{pending?, its last commit is not acknowledged "

@@ -6,6 +6,7 @@
 #include "coord/base/epoch.h"
 #include "coord/base/events.h"
 #include "coord/queue/combine.h"
+#include "coord/stages/features.h"
 #include "coord/stages/outcome.h"
 #include "coord/stages/speculate.h"
 #include "coord/targets/targets.h"
@@ -27,6 +28,7 @@ static const struct {
     {SLUICE_PHASE_BARRIER, co_combine_enter},       /*      commit queue: be served, lead, or go on alone */
     {SLUICE_PHASE_BARRIER, co_stage_barrier},       /*    pass admission; recover the intents of dead writers */
     {SLUICE_PHASE_PREPARE, co_stage_prepare},       /* B  pin the base; search for the operation; payload and plan */
+    {SLUICE_PHASE_PREPARE, co_stage_features},      /*    record the required features that a new schema uses */
     {SLUICE_PHASE_PREPARE, co_combine_plan},        /*      commit queue: plan the guests */
     {SLUICE_PHASE_PREPARE, co_stage_seal},          /*    add incremental compaction; digest the delta */
     {SLUICE_PHASE_GATES, co_stage_gates},           /* C  take the gates; list the intents again */

@@ -12,6 +12,7 @@
 #include "platform/check.h"
 #include "platform/process/tally.h"
 #include "platform/sabotage.h"
+#include "store/graph/features.h"
 #include "store/graph/format.h"
 #include "store/graph/transaction.h"
 #include "store/state/head.h"
@@ -264,6 +265,7 @@ sluice_status co_append_deltas(co_append *append, sluice_error *err)
     if (append->epoch)
         PF_TRY(co_epoch_check(append->graph, append->epoch, err));
     PF_TRY(co_upgrade_log(append->graph, append->log, err));
+    PF_TRY(st_features_check_log(append->graph, append->log, PF_WRITE, err));
     bool guarded = false;
     for (uint32_t i = 0; i < append->count; i++)
         guarded = guarded || !is_self_contained(append->parts[i].delta);

@@ -1,10 +1,6 @@
 /*
- * Upgrading a graph in place to the newest format version. No stored byte is rewritten: FORMAT is raised, and then each
- * log switches to a segment of the new version. History, ids, receipts and cursors are therefore unchanged.
- *
- * Crash rule: after any step the graph is valid, with some logs still at the old version. The next upgrade, or the next
- * append to such a log, switches it.
- * Lock rule: holds the refs lock shared, and one publish lock at a time. Writers go on.
+ * Upgrading a graph in place, by the steps of coord/commit/require.h: to ST_FORMAT, and with the features that release
+ * 0.3.0 has used without recording them. Safe to repeat.
  */
 #ifndef COORD_CONTROL_UPGRADE_H
 #define COORD_CONTROL_UPGRADE_H

@@ -202,6 +202,7 @@ static sluice_status decode_image(const slot_image *image, co_intent *ret_intent
     const frame_info *newest = &image->frames[image->newest];
     const uint8_t *body = image->bytes + frame_at[image->newest] + CO_FRAME_HEAD;
     PF_TRY(co_intent_decode(body, newest->document_length, ret_intent, err));
+    co_intent_load_kind(ret_intent);
     ret_intent->phase = newest->phase;
     ret_intent->scope.sequence = newest->sequence;
     if (!ret_intent->plan_inline)

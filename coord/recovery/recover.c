@@ -15,6 +15,7 @@
 #include "coord/recovery/recovery.h"
 #include "platform/check.h"
 #include "platform/process/tally.h"
+#include "store/graph/features.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -90,6 +91,8 @@ static void classify_from_outside(co_recovered *line, co_slot_state state, bool 
 static sluice_status resolve_held(recovery_state *recovery, co_slot *slot, co_slot_state state, bool scope_known,
                                   const co_intent *intent, co_recovered *line, sluice_error *err)
 {
+    /* A later release's intent must not be taken for a damaged one. */
+    PF_TRY(st_features_check_graph(recovery->graph, PF_WRITE, err));
     if (state == CO_SLOT_INTENT)
         return co_resolve(&recovery->how, slot, intent, line, err);
     (void)snprintf(line->classification, sizeof line->classification, "%s", "quarantined");

@@ -19,15 +19,14 @@ static sluice_status make_intent(co_run *run, sluice_error *err)
     const st_view *view = st_snapshot_view(run->write.base);
     const st_commit *commit = &run->write.delta.commit;
     co_intent *intent = &run->intent;
-    *intent = (co_intent){.version = run->adapter->version,
-                          .epoch = run->write.executor->epoch,
+    *intent = (co_intent){.epoch = run->write.executor->epoch,
                           .base_generation = view->generation,
                           .base_digest = view->digest,
                           .schema_identity = view->schema_identity,
                           .request = commit->request,
                           .delta = run->digest,
                           .plan_number = run->write.plan_number};
-    (void)snprintf(intent->kind, sizeof intent->kind, "%s", run->adapter->kind);
+    co_intent_store_kind(intent, run->adapter->kind, run->adapter->version);
     (void)snprintf(intent->branch, sizeof intent->branch, "%s", run->request.branch);
     co_scope *scope = &intent->scope;
     scope->incarnation = run->made ? run->made : run->incarnation;

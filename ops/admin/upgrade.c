@@ -9,14 +9,15 @@ static const op_field fields[] = {{0}};
 
 static sluice_status run_upgrade(op_call *call, sluice_error *err)
 {
-    unsigned before = 0;
+    unsigned before = 0, after = 0;
     PF_TRY(op_open(call, PF_WRITE, err));
     PF_TRY(st_format_read(st_graph_volume(call->graph), &before, err));
     PF_TRY(co_upgrade(call->graph, err));
+    PF_TRY(st_format_read(st_graph_volume(call->graph), &after, err));
     st_json *json = op_begin(call);
     op_put_number(json, "from", before);
-    op_put_number(json, "to", ST_FORMAT);
-    op_put_bool(json, "upgraded", before != ST_FORMAT);
+    op_put_number(json, "to", after);
+    op_put_bool(json, "upgraded", before != after);
     return op_end(call, err);
 }
 

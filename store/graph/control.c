@@ -12,6 +12,7 @@
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "store/format/json.h"
+#include "store/graph/features.h"
 #include "store/graph/transaction.h"
 #include <string.h>
 
@@ -113,6 +114,7 @@ static void check_never_lowered(const st_control *before, const st_control *afte
 {
     PF_ALWAYS(after->next_table >= before->next_table && after->next_property >= before->next_property &&
               after->next_incarnation >= before->next_incarnation && after->next_row_block >= before->next_row_block);
+    PF_ALWAYS(after->feature_count >= before->feature_count);
 }
 
 /* The state in `record`. The handle gives up its own copy if that is the same, which saves decoding it. */
@@ -142,6 +144,7 @@ static sluice_status update_locked(st_graph *graph, st_log *log, st_control_chan
     PF_GOTO(status, done, st_log_settle(log, err));
     PF_GOTO(status, done, read_newest(log, &before, err));
     PF_GOTO(status, done, take_state(graph, &before, &control, err));
+    PF_GOTO(status, done, st_features_check(&control, PF_WRITE, err));
     const st_control counters = control; /* its lists are not used */
     PF_GOTO(status, done, change(context, &control, err));
     check_never_lowered(&counters, &control);
@@ -174,18 +177,20 @@ static sluice_status lock_log(st_graph *graph, pf_deadline deadline, st_log **re
     return lk_take(graph->control_locks, LK_BYTE_PUBLISH, PF_LOCK_EXCLUSIVE, deadline, err);
 }
 
-sluice_status st_graph_upgrade(st_graph *graph, pf_deadline deadline, sluice_error *err)
+sluice_status st_graph_upgrade(st_graph *graph, unsigned version, pf_deadline deadline, sluice_error *err)
 {
     st_log *log = NULL;
     sluice_status status;
+    if (version < graph->format)
+        version = graph->format;
     PF_TRY(lock_log(graph, deadline, &log, err));
     st_opening_source opening = {.context = log, .encode = encode_opening};
-    PF_GOTO(status, done, st_format_raise(graph->volume, ST_FORMAT, err));
-    graph->format = ST_FORMAT;
+    PF_GOTO(status, done, st_format_raise(graph->volume, version, err));
+    graph->format = version;
     PF_GOTO(status, done, PF_FAILPOINT(UPGRADE_AFTER_FORMAT, err));
     PF_GOTO(status, done, st_log_heal(log, &opening, err));
     PF_GOTO(status, done, st_log_settle(log, err));
-    status = st_log_upgrade(log, ST_FORMAT, &opening, err);
+    status = st_log_upgrade(log, version, &opening, err);
 done:
     lk_release(graph->control_locks, LK_BYTE_PUBLISH);
     return status;

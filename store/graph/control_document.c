@@ -6,6 +6,7 @@
 
 #include "platform/array.h"
 #include "store/format/fields.h"
+#include "store/graph/features.h"
 #include "store/schema/nearest.h"
 #include <stdlib.h>
 #include <string.h>
@@ -58,6 +59,19 @@ static const st_field receipt_fields[] = {
     {0},
 };
 
+/* Errors quote it. */
+static bool is_feature_name(const char *text, size_t length)
+{
+    return length > 0 && strspn(text, "abcdefghijklmnopqrstuvwxyz0123456789-") == length;
+}
+
+static const st_field feature_fields[] = {
+    ST_FIELD_TEXT(st_listed_feature, name, "name", .valid = is_feature_name),
+    ST_FIELD_BOOL(st_listed_feature, readers, "readers"),
+    ST_FIELD_BOOL(st_listed_feature, enforced, "enforced"),
+    {0},
+};
+
 static sluice_status check_control(void *value, sluice_error *err)
 {
     const st_control *control = value;
@@ -73,6 +87,7 @@ static sluice_status check_control(void *value, sluice_error *err)
 
 static const st_field control_fields[] = {
     ST_FIELD_FORMAT("sluice-control/1"),
+    ST_FIELD_LIST(st_control, features, feature_count, "features", .fields = feature_fields, .presence = ST_OPTIONAL),
     ST_FIELD_U64(st_control, next_table, "next_table"),
     ST_FIELD_U64(st_control, next_property, "next_property"),
     ST_FIELD_U64(st_control, next_incarnation, "next_incarnation"),

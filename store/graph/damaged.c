@@ -7,6 +7,7 @@
 #include "platform/s3/s3.h"
 #include "store/bucket/bucket.h"
 #include "store/format/document.h"
+#include "store/graph/features.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -30,8 +31,15 @@ sluice_status st_graph_open_damaged(const char *path, st_graph **ret_graph, slui
     graph->damaged = true;
     if (st_info_read(volume, &info, NULL) == SLUICE_OK)
         graph->id = info.id;
-    *ret_graph = graph;
-    return SLUICE_OK;
+    if (st_format_read(volume, &graph->format, NULL) != SLUICE_OK)
+        graph->format = ST_FORMAT_FEATURES;
+    const sluice_status status = st_features_check_open(graph, err);
+    graph->seen = 0; /* damage of control/ loses no commit */
+    if (status == SLUICE_OK)
+        *ret_graph = graph;
+    else
+        st_graph_close(graph);
+    return status;
 }
 
 uint64_t st_graph_damage_seen(const st_graph *graph)

@@ -14,19 +14,20 @@ void st_format_text(unsigned version, char ret_text[ST_FORMAT_BYTES])
     ret_text[PREFIX_LENGTH] = (char)('0' + version);
 }
 
-/* The newest version fits any graph: raising FORMAT is the first step of an upgrade. */
+/* A later version fits any graph: raising FORMAT is the first step of an upgrade. */
 void st_format_hint_at_repair(sluice_error *err)
 {
     pf_hint(err,
             "if this was a graph, its owner can make FORMAT again with the one line " ST_FORMAT_PREFIX
-            "%u, which upgrades an older graph; `sluice verify GRAPH` then reports any other damage",
+            "%u, which upgrades an older graph (/3 if it had format 3); `sluice verify GRAPH` then reports any other "
+            "damage",
             (unsigned)ST_FORMAT);
 }
 
 static sluice_status parse(const pf_buffer *bytes, unsigned *ret_version, sluice_error *err)
 {
     char text[ST_FORMAT_BYTES];
-    for (*ret_version = 1; *ret_version <= ST_FORMAT; ++*ret_version) {
+    for (*ret_version = 1; *ret_version <= ST_FORMAT_FEATURES; ++*ret_version) {
         st_format_text(*ret_version, text);
         if (bytes->length == sizeof text && memcmp(bytes->data, text, sizeof text) == 0)
             return SLUICE_OK;

@@ -58,8 +58,8 @@ const pf_id *st_graph_id(const st_graph *graph);
 st_write_mode st_graph_mode(const st_graph *graph);
 /* The version in FORMAT when the handle was opened or upgraded. A writer uses no layout of a later version. */
 unsigned st_graph_format(const st_graph *graph);
-/* Raises FORMAT and the log of control/ to ST_FORMAT. Safe to repeat. Branch logs follow at their next append. */
-sluice_status st_graph_upgrade(st_graph *graph, pf_deadline deadline, sluice_error *err);
+/* Raises FORMAT and the log of control/ to this version. Safe to repeat. Branch logs follow at their next append. */
+sluice_status st_graph_upgrade(st_graph *graph, unsigned version, pf_deadline deadline, sluice_error *err);
 /* Both, of a folder that nobody has opened as a graph: graph.json is read, and nothing else. */
 sluice_status st_graph_info_of(pf_volume *volume, pf_id *ret_id, st_write_mode *ret_mode, sluice_error *err);
 pf_access st_graph_access(const st_graph *graph);
@@ -198,6 +198,8 @@ typedef struct st_control {
     uint32_t checkpoint_count;
     st_control_receipt *receipts; /* oldest first */
     uint32_t receipt_count;
+    struct st_listed_feature *features; /* features.h; in the order of first use */
+    uint32_t feature_count;
 } st_control;
 /* The control state now. Free with st_control_free. */
 sluice_status st_control_read(st_graph *graph, st_control *ret_control, sluice_error *err);

@@ -46,7 +46,10 @@ struct st_graph {
     lk_lockfile *control_locks;
     st_control now; /* control/ as of its generation `now_at`; 0: not read yet */
     uint64_t now_at;
-    pf_sha256 now_digest;    /* of that generation */
+    pf_sha256 now_digest; /* of that generation */
+    struct st_segment_id {
+        uint64_t incarnation, segment;
+    } features_at;           /* `now` was read after this segment became active (features.h) */
     struct st_old_receipts { /* of earlier generations of control/, newest first (ref_check.c) */
         st_control_receipt *items;
         size_t count, capacity;

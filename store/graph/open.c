@@ -10,6 +10,7 @@
 #include "store/bucket/bucket.h"
 #include "store/format/json.h"
 #include "store/graph/calls.h"
+#include "store/graph/features.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -139,6 +140,7 @@ sluice_status st_graph_open_on(pf_volume *volume, pf_access access, st_graph **r
     PF_GOTO(status, failed, st_info_read(volume, &info, err));
     graph->id = info.id;
     PF_GOTO(status, failed, look_for_backup(graph, err));
+    PF_GOTO(status, failed, st_features_check_open(graph, err));
     /* Who made the graph may have died before its name was durable; nothing may be acknowledged in it before that. */
     if (access == PF_WRITE)
         PF_GOTO(status, failed, pf_sync_dir(volume, "", err));

@@ -25,12 +25,13 @@
 #include "platform/digest.h"
 #include "platform/volume/volume.h"
 
-#define ST_FORMAT         2u /* the newest version of a graph, and of the segments of its logs */
-#define ST_RECORD_ALIGN   4096u
-#define ST_RECORD_HEAD    256u
-#define ST_SEGMENT_FIRST  (256u * 1024u)
-#define ST_SEGMENT_MAX    (4u * 1024u * 1024u)
-#define ST_SEGMENT_STREAM (UINT64_C(8) << 20) /* instead, for a handle that fills segments */
+#define ST_FORMAT          2u /* the version of a new graph, and of the segments of its logs */
+#define ST_FORMAT_FEATURES 3u /* the newest version: that of a graph that lists required features */
+#define ST_RECORD_ALIGN    4096u
+#define ST_RECORD_HEAD     256u
+#define ST_SEGMENT_FIRST   (256u * 1024u)
+#define ST_SEGMENT_MAX     (4u * 1024u * 1024u)
+#define ST_SEGMENT_STREAM  (UINT64_C(8) << 20) /* instead, for a handle that fills segments */
 
 typedef enum st_record_kind { ST_RECORD_OPENING = 1, ST_RECORD_GENERATION = 2 } st_record_kind;
 

@@ -32,7 +32,7 @@ static bool is_used(const st_schema *schema, uint64_t id)
     return false;
 }
 
-static sluice_status retire(st_schema *schema, uint64_t id, sluice_error *err)
+sluice_status st_schema_retire(st_schema *schema, uint64_t id, sluice_error *err)
 {
     if (id < ST_DERIVED_ID_FIRST || is_used(schema, id) || st_schema_is_retired(schema, id))
         return SLUICE_OK;
@@ -50,14 +50,14 @@ static sluice_status retire(st_schema *schema, uint64_t id, sluice_error *err)
 sluice_status st_schema_inherit_retired(st_schema *schema, const st_schema *older, sluice_error *err)
 {
     for (uint32_t i = 0; i < older->retired_count; i++)
-        PF_TRY(retire(schema, older->retired[i], err));
+        PF_TRY(st_schema_retire(schema, older->retired[i], err));
     for (uint32_t i = 0; i < older->type_count; i++) {
         const st_type_def *type = &older->types[i], *kept = st_schema_find_table(schema, type->table);
         if (!kept) /* the ids of its properties derive from this one */
-            PF_TRY(retire(schema, type->table, err));
+            PF_TRY(st_schema_retire(schema, type->table, err));
         for (uint32_t p = 0; kept && p < type->property_count; p++)
             if (st_type_find_property_id(kept, type->properties[p].id) < 0)
-                PF_TRY(retire(schema, type->properties[p].id, err));
+                PF_TRY(st_schema_retire(schema, type->properties[p].id, err));
     }
     return SLUICE_OK;
 }
@@ -125,7 +125,7 @@ sluice_status st_schema_retype_property(st_schema *schema, uint64_t table, uint3
     PF_ASSERT(property->nullable && !property->default_value.present && !st_property_is_hidden(property));
     property->id = derive_property_id(schema, table, type, property->name);
     property->type = type;
-    return retire(schema, old, err);
+    return st_schema_retire(schema, old, err);
 }
 
 sluice_status st_schema_add_unique(st_schema *schema, uint64_t table, const uint32_t *properties, uint32_t count,

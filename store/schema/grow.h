@@ -47,6 +47,8 @@ sluice_status st_schema_derive_missing_ids(st_schema *schema, sluice_error *err)
 /* ---- for whatever drops types or properties ---- */
 
 bool st_schema_is_retired(const st_schema *schema, uint64_t id);
+/* Does nothing if the id is in use, or below ST_DERIVED_ID_FIRST. */
+sluice_status st_schema_retire(st_schema *schema, uint64_t id, sluice_error *err);
 /* Retires in `schema` the derived ids that `older` has or has retired, unless `schema` uses them. */
 sluice_status st_schema_inherit_retired(st_schema *schema, const st_schema *older, sluice_error *err);
 

@@ -8,6 +8,7 @@
  */
 #include "platform/array.h"
 #include "platform/check.h"
+#include "store/graph/features.h"
 #include "store/graph/parent_log.h"
 #include "store/state/apply.h"
 #include "store/state/commit_edit.h"
@@ -353,6 +354,7 @@ sluice_status st_view_load(st_graph *graph, st_log *log, bool refresh, st_view *
     sluice_status status;
     if (refresh)
         PF_TRY(st_log_refresh(log, err));
+    PF_TRY(st_features_check_log(graph, log, PF_READ, err));
     *ret_view = st_head_kept(graph, log);
     if (*ret_view)
         return SLUICE_OK;
@@ -456,6 +458,7 @@ sluice_status st_view_load_at(st_graph *graph, st_log *log, uint64_t generation,
         pf_hint(err, "`sluice log GRAPH` lists the commits");
         return SLUICE_NOT_FOUND;
     }
+    PF_TRY(st_features_check_log(graph, log, PF_READ, err));
     for (unsigned forks = 0; forks < ST_FORKS_MAX; forks++) {
         st_view *view = NULL;
         st_opening opening = {0};

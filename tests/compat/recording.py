@@ -6,6 +6,7 @@ has only the first two files:
     commands.jsonl   commands run on them, with exit status and output
     host.json        socket replies, HTTP routes and metrics
     interface.json   C declarations, symbols, flags and Python signatures
+    manual.tar.xz    the examples of its manual, from freeze_manual.py
     services.json    from 0.2.0 on: see services.py
     clients.json     from 0.3.0 on: see clients.py
 
@@ -92,9 +93,9 @@ def differences(recorded, actual, path=""):
 class Session(ServeTest):
     leaks = False  # the tests of each command check for leaks
 
-    def unpack(self, release):
+    def unpack(self, release, *prefixes):
         with tarfile.open(release / "graphs.tar.xz") as archive:
-            archive.extractall(self.folder)
+            archive.extractall(self.folder, (item for item in archive if item.name.startswith(prefixes or "")))
 
     def observe(self, command):
         """The command is split at spaces, except that all after " -- " is one argument."""

@@ -118,7 +118,7 @@ def check_package(top):
 
 def check_own_folder(top):
     """The manual's lines for a folder of one's own, as they stand, but for make: what is built is there."""
-    with open(os.path.join(SOURCE, "docs/guides/operations.md"), encoding="utf-8") as file:
+    with open(os.path.join(SOURCE, "docs/start/install.md"), encoding="utf-8") as file:
         lines = re.search(r"```sh\nmake install PREFIX=(\S+)\n(.*?)```", file.read(), re.S)
     home = os.path.join(top, "home")
     os.mkdir(home)
