@@ -88,6 +88,16 @@ class Admission(ProgramTest):
             self.assertNotEqual(self.finish(cancelled).code, 0)
         self.assertEqual(self.finish(patient).lines[0], {"c.n": 2})
 
+    def test_a_queued_statement_is_dated_after_its_wait(self):
+        graph = self.create("queued")
+        with ThreadPoolExecutor(1) as other, graph.transaction() as tx:
+            tx.query(INCREMENT)
+            waiting = other.submit(graph.query, INCREMENT + ", timestamp()")
+            self.assertRaises(TimeoutError, waiting.result, 0.2)
+            meanwhile = tx.query("RETURN timestamp()").single()[0]
+            tx.rollback()
+        self.assertGreaterEqual(waiting.result().single()[1], meanwhile)
+
     def test_the_holder_of_the_turn_stays_out_of_the_commit_queue(self):
         def stopping(text, point):
             process = self.start("query", "optimistic", text, env={"SLUICE_FAILPOINT": point})
