@@ -5,6 +5,7 @@
 #include "store/graph/internal.h"
 
 #include "platform/check.h"
+#include "platform/reason.h"
 #include "platform/s3/s3.h"
 #include "platform/volume/parking.h"
 #include "store/bucket/bucket.h"
@@ -29,8 +30,10 @@ static sluice_status no_graph(pf_volume *volume, sluice_status status, const slu
     else if (pf_stat_path(volume, ST_INFO_FILE, &stat, NULL) == SLUICE_OK &&
              pf_stat_path(volume, ST_FORMAT_NEW, &stat, NULL) == SLUICE_NOT_FOUND)
         st_format_hint_at_repair(err);
-    else
+    else {
         pf_hint(err, "use the directory that `init` created; if `init` was interrupted, run the same `init` again");
+        pf_set_reason(err, PF_REASON_NO_GRAPH);
+    }
     return SLUICE_UNSUPPORTED_FORMAT;
 }
 
@@ -165,6 +168,7 @@ static sluice_status open_in_bucket(const char *url, pf_access access, st_graph 
     pf_volume_close(volume);
     pf_fail_private(err, SLUICE_NOT_FOUND, "there is no graph at this address", "there is no graph at %s", url);
     pf_hint(err, "check the address and AWS_ENDPOINT_URL; sluice init GRAPH --schema FILE creates a graph");
+    pf_set_reason(err, PF_REASON_NO_GRAPH);
     return SLUICE_NOT_FOUND;
 }
 
@@ -180,8 +184,10 @@ sluice_status st_graph_open(const char *path, pf_access access, st_graph **ret_g
     /* Opened before it is judged, so that a missing folder and a link on the way are said as such; nothing is written.
      */
     sluice_status status = pf_volume_open(path, access, &volume, err);
-    if (status == SLUICE_NOT_FOUND && err && !err->hint[0])
+    if (status == SLUICE_NOT_FOUND && err && !err->hint[0]) {
         pf_hint(err, "check the path; sluice init GRAPH --schema FILE creates a graph");
+        pf_set_reason(err, PF_REASON_NO_GRAPH);
+    }
     PF_TRY(status);
     status = pf_preflight_classify(path, access, &filesystem, err);
     if (status != SLUICE_OK) {
