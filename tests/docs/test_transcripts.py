@@ -6,13 +6,18 @@ and scripts/. A command is a line that begins with "$ "; lines of a here-documen
 what it prints. A command whose output is not shown may print anything; it fails only if an error is shown ("sluice: "). Where what is
 shown cannot be the same twice it is matched by its form: ids, digests, times, durations, sizes; "..." is any text, on a line of its own
 any lines (`test_transcripts.py --write DOCUMENT` puts what is printed in its place). ```python blocks run in the same folder, ```sh blocks in a test that is named behind them. Other commands of sluice, in the text and in blocks, are held against `sluice help`.
+
+A page that links to the "example host" first runs the first block of the hosting guide. On these pages the runner replaces fixed ports by
+free ones, waits for the host to answer, and stops it at the end.
 """
 
+import contextlib
 import glob
 import os
 import re
 import shutil
 import signal
+import socket
 import subprocess
 import sys
 import tempfile
@@ -27,6 +32,11 @@ DOCUMENTS = sorted([*glob.glob("*.md", root_dir=SOURCE), *glob.glob("docs/**/*.m
                     *(layer + "/README.md" for layer in LAYERS)])
 USER_PAGE_MAX = 24 * 1024
 TIMEOUT = 300
+HOSTING = "docs/guides/hosting.md"
+ADDRESS = re.compile(r"127\.0\.0\.1:\d+")
+AWAIT_HOST = """host=$!; trap 'kill $host; wait $host' EXIT
+until sluice jobs --socket sluice.sock >/dev/null 2>&1; do kill -0 $host || { cat serve.log; exit 1; }; sleep 0.05; done
+"""
 BLOCK = re.compile(r"^```(\w*)\n(.*?)^```$", re.M | re.S)
 HEREDOC = re.compile(r"<<-?\s*'?(\w+)'?")
 JOURNAL = re.compile(r"sluice: the filesystem \(\w+\) has no journal")  # said on some machines
@@ -105,17 +115,30 @@ def blocks_of(document):
     return [(text.count("\n", 0, match.start()) + 1, match.group(1), match.group(2)) for match in BLOCK.finditer(text)], BLOCK.sub("", text)
 
 
+def with_free_ports(script: str) -> str:
+    """All ports stay bound until the last is chosen, so they differ."""
+    with contextlib.ExitStack() as stack:
+        free = {fixed: stack.enter_context(socket.create_server(("127.0.0.1", 0))) for fixed in set(ADDRESS.findall(script))}
+        return ADDRESS.sub(lambda match: "%s:%d" % free[match[0]].getsockname(), script)
+
+
 def script_of(document):
     """One bash script of all transcripts and Python blocks; (line, command, shown) of its steps."""
     steps, script = [], ""
-    for line, kind, block in blocks_of(document)[0]:
+    blocks, text = blocks_of(document)
+    if "[example host](" in text:  # a released manual uses its own guide
+        blocks.insert(0, blocks_of(document.rpartition("docs/")[0] + HOSTING)[0][0])
+    has_host = "example host" in text
+    for line, kind, block in blocks:
         if kind == "console":
             steps += [(line, command, shown) for command, shown in commands_of(block)]
         elif kind == "python":
             steps.append((line, "python3 - <<'END_OF_PYTHON'\n%s\nEND_OF_PYTHON" % block.rstrip(), []))
     for _, command, _ in steps:
         script += "%s\nprintf '\\n\\001%%d\\n' $?\n" % command
-    return steps, script
+        if has_host and re.fullmatch(r"sluice serve .*&", command):
+            script += AWAIT_HOST
+    return steps, with_free_ports(script) if has_host else script
 
 
 def run(document, root=SOURCE):
