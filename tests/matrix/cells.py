@@ -17,7 +17,6 @@ import copy
 import fcntl
 import os
 import re
-import shutil
 import signal
 import struct
 import sys
@@ -25,6 +24,7 @@ import time
 
 from matrix.writers import FILES, SET_UP
 from support.program import ProgramTest, end_of_orphans
+from support.trees import mirror
 
 OPERATION = "01890a5d-ac96-4b4b-8cce-b302099a8057"  # no time in it: it never expires
 RIVAL, NEXT = (900, "rival"), (901, "next")
@@ -64,8 +64,7 @@ class Cells(ProgramTest):
     # ---- templates ----
 
     def copy(self, template, to="G"):
-        shutil.rmtree(self.path(to), ignore_errors=True)
-        shutil.copytree(self.path(template), self.path(to))
+        mirror(self.path(template), self.path(to))
 
     def fill(self, writer):
         """Makes the branch's active segment so full that the writer's commit opens the next one."""
