@@ -278,8 +278,8 @@ static sluice_status read_mountinfo(char **ret_text, sluice_error *err)
     if (fd < 0)
         return pf_fail_errno(err, errno, "opening the mount table");
     do {
-        PF_GOTO(status, done, pf_buffer_reserve(&text, 65536, err));
-        n = read(fd, text.data + text.length, 65535);
+        PF_GOTO(status, done, pf_buffer_reserve(&text, 4096, err));
+        n = read(fd, text.data + text.length, 4095);
         if (n < 0 && errno != EINTR) {
             status = pf_fail_errno(err, errno, "reading the mount table");
             goto done;

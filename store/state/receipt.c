@@ -57,18 +57,28 @@ typedef struct noted_receipts { /* of one generation */
     uint32_t count;
 } noted_receipts;
 
+typedef struct noted_table {
+    size_t used; /* later entries were never handed out, so a short command does not touch their pages */
+    noted_receipts entries[NOTED];
+} noted_table;
+
 static void release_noted(void *data)
 {
-    noted_receipts *all = data;
-    for (uint32_t i = 0; i < NOTED; i++)
-        free(all[i].items);
+    noted_table *all = data;
+    for (size_t i = 0; i < all->used; i++)
+        free(all->entries[i].items);
     free(all);
 }
 
 static noted_receipts *place_of(st_graph *graph, uint64_t incarnation, uint64_t number)
 {
-    noted_receipts *all = st_graph_keep(graph, ST_KEPT_RECEIPTS, NOTED * sizeof(noted_receipts), release_noted);
-    return all ? all + (incarnation + number) % NOTED : NULL;
+    noted_table *all = st_graph_keep(graph, ST_KEPT_RECEIPTS, sizeof(*all), release_noted);
+    size_t at = (size_t)((incarnation + number) % NOTED);
+    if (!all)
+        return NULL;
+    if (at >= all->used)
+        all->used = at + 1;
+    return &all->entries[at];
 }
 
 void st_receipts_note(st_graph *graph, const st_generation *generation, const pf_sha256 *digest)
