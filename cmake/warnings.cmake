@@ -9,15 +9,18 @@ target_compile_options(sluice_options INTERFACE
   -Wswitch-enum -fno-common -fstack-protector-strong -fno-strict-aliasing
   -fno-semantic-interposition)
 target_include_directories(sluice_options INTERFACE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/include)
+# Tests start thousands of processes, which need no relocation at fixed addresses. A release stays position-independent.
+if(SLUICE_SANITIZE OR (CMAKE_BUILD_TYPE STREQUAL Debug AND NOT WIN32))
+  target_link_options(sluice_options INTERFACE $<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:-no-pie>)
+endif()
 if(SLUICE_SANITIZE)
   target_compile_options(sluice_options INTERFACE -fsanitize=${SLUICE_SANITIZERS} -fno-sanitize-recover=all -fno-omit-frame-pointer)
   # GCC makes a guarded global of each check's description: 10 MB, which every process registers and searches for leaks.
   if(NOT SLUICE_UBSAN_MESSAGES)
     target_compile_options(sluice_options INTERFACE -fsanitize-undefined-trap-on-error)
   endif()
-  # Tests start thousands of processes: at fixed addresses, and with one runtime less, a start takes half as long.
-  target_link_options(sluice_options INTERFACE -fsanitize=${SLUICE_SANITIZERS} $<$<C_COMPILER_ID:GNU>:-static-libubsan>
-    $<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:-no-pie>)
+  # With one runtime less, a process starts sooner.
+  target_link_options(sluice_options INTERFACE -fsanitize=${SLUICE_SANITIZERS} $<$<C_COMPILER_ID:GNU>:-static-libubsan>)
   add_library(sluice_asan_globals STATIC cmake/asan_globals.c)
   target_compile_options(sluice_asan_globals PRIVATE -fomit-frame-pointer -fno-optimize-sibling-calls)
   target_link_libraries(sluice_options INTERFACE sluice_asan_globals)

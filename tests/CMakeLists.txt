@@ -19,7 +19,8 @@ endif()
 file(GLOB simdisk CONFIGURE_DEPENDS simdisk/*.c)
 add_library(sluice_simdisk STATIC ${simdisk})
 target_link_libraries(sluice_simdisk PUBLIC sluice_platform PRIVATE sluice_options)
-target_compile_options(sluice_simdisk PRIVATE ${allocation_port})
+# GCC would inline copies of up to a page as string instructions, which are slow for the many short ones.
+target_compile_options(sluice_simdisk PRIVATE ${allocation_port} -fno-builtin-memcpy -fno-builtin-memset)
 
 file(GLOB support CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/support/*.c)
 add_library(sluice_test_support STATIC ${support})
@@ -162,7 +163,8 @@ foreach(long measure.test_bench cases.test_cases sabotage.test_sabotage log.test
         serve.test_api_openapi matrix.test_matrix matrix.test_every_disk history.test_power load.test_memory load.test_full_disk
         python.test_parts python.test_python install.test_install docs.test_transcripts s3.test_races s3.test_graph s3.test_soak
         cli.test_modes cli.test_backup cli.test_salvage arrow.test_input read.test_many_fragments compat.test_stored
-        interop.test_arrow_input cypher.test_tck)
+        interop.test_arrow_input cypher.test_tck matrix.test_retries matrix.test_admission matrix.test_privacy serve.test_mcp
+        serve.test_pure_client serve.test_sights serve.test_sharing sim.test_bucket statements.test_statement_processes tree.test_rules)
   if(TEST ${long})
     set_tests_properties(${long} PROPERTIES COST 100)
   endif()
