@@ -78,8 +78,15 @@ def code_of(path):
     return blanked(text_of(path))
 
 
+@functools.cache
+def words_in(code):
+    return set(re.findall(r"\w+", code))
+
+
 def calls(path, names):
     pattern, names = re.compile(r"(?<![\w.>])(\w+)\s*\("), set(names)
+    if names.isdisjoint(words_in(code_of(path))):
+        return
     for number, line in enumerate(code_of(path).split("\n"), 1):
         if "(" in line and not line.lstrip().startswith("#include"):
             yield from ((number, name) for name in pattern.findall(line) if name in names)
@@ -184,7 +191,7 @@ def the_contract_is_held_against_tests_that_exist():
 
 
 def no_path_of_a_building_machine():
-    pattern = re.compile(r"(?<![\w.])/(work|farm|home/[a-z]+|root)/[a-z]")
+    pattern = re.compile(r"/(?<![\w.]/)(work|farm|home/[a-z]+|root)/[a-z]")
     for path in files(".c", ".h", ".py", ".sh", ".md", ".txt", ".cmake", ".json"):
         for number, line in enumerate(text_of(path).split("\n"), 1):
             if pattern.search(line) and "re.compile" not in line:
