@@ -82,6 +82,12 @@ def needs_search(path: str) -> bool:
     return os.path.isdir(path) or _is_pattern(path)
 
 
+def as_pattern(path: str) -> str:
+    """In Python a final ** matches at every depth, as in `glob`. The command takes it for *, so it hides `a/_b.csv`."""
+    deep = os.path.basename(path) == "**" and not path.startswith("s3://") and _is_pattern(path)
+    return path + "/*" if deep else path
+
+
 def _translate(component: str) -> re.Pattern[str]:
     def member(found: re.Match[str]) -> str:
         name, low, high = found.groups()
@@ -222,7 +228,8 @@ def expand(
     files: list[File] = []
     for number, (type, source) in enumerate(sources):
         if isinstance(source, str):
-            own = [dataclasses.replace(each, argument=number, type=type) for each in _data_files(source, plan, warn)]
+            found = _data_files(as_pattern(source), plan, warn)
+            own = [dataclasses.replace(each, argument=number, type=type) for each in found]
             _skip_leftovers(own, warn)
             files += own
     _skip_repeats(files, planned)

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, Iterable, Iterator, Mapping, NamedTuple, 
 
 from . import _frames
 from ._dicts import Encoder, located
-from ._paths import MARK
+from ._paths import MARK, as_pattern
 from ._values import Path, to_json, typed_sources
 from .errors import SluiceError
 
@@ -60,7 +60,7 @@ def _is_json(value: Any) -> bool:
 
 def _expand(source: Any) -> Iterator[tuple[Any, int]]:
     if isinstance(source, (str, os.PathLike)):
-        yield os.fspath(source), 0
+        yield as_pattern(os.fspath(source)), 0
     elif isinstance(source, (list, tuple, Iterator)) and not hasattr(source, "__arrow_c_stream__"):
         items = iter(source)
         first = list(itertools.islice(items, 1))

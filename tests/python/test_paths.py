@@ -186,6 +186,12 @@ class Paths(ApiTest):
                 with self.subTest(paths):
                     self.assertEqual(self.outcome(paths, in_python=True), self.outcome(paths, in_python=False))
 
+    def test_a_final_double_star_matches_every_depth_in_python(self) -> None:
+        names = ["d/_a.csv", "d/b/f.csv", "d/b/_c.csv", "d/b/_d/e.csv"]
+        put(*names, "d/b/_SUCCESS", "d/b/.g.csv")
+        for in_python in (False, True):
+            self.assertEqual(self.outcome(["d/**"], in_python), ([(name, None) for name in names], []))
+
     def outcome(self, paths: list[str], in_python: bool) -> object:
         said: list[str] = []
         try:
