@@ -76,7 +76,8 @@ static sluice_status map_columns(load_job *job, uint32_t number, sluice_error *e
         file->input.format->map(&file->input, &job->files[input->header_of].input, &file->columns, &file->fault, err));
     file->fault.argument = input->header_of;
     file->columns.lists_absent =
-        job->spec->mode->lists_absent && (file->columns.partial || !file->columns.mapping.direct);
+        job->spec->mode->lists_absent &&
+        (file->columns.partial || !file->columns.mapping.direct || file->input.format->mark_absent);
     const co_load_input *given = &job->spec->options->inputs[number];
     return given->planned ? place_checks(job, given, file, err) : SLUICE_OK;
 }

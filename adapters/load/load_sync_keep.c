@@ -94,15 +94,17 @@ sluice_status load_sync_check_keep(const load_job *job, sluice_error *err)
     return SLUICE_OK;
 }
 
-/* Per column: do all records of the type lack it, or with `any_chunk` all those of some chunk? */
-static sluice_status find_lacking(load_job *job, const st_type_def *type, bool any_chunk, bool **ret_lacking,
+typedef enum extent { ALL_RECORDS, SOME_CHUNK, SOME_RECORD } extent;
+
+/* Per column: do so many records of the type lack it? */
+static sluice_status find_lacking(load_job *job, const st_type_def *type, extent among, bool **ret_lacking,
                                   sluice_error *err)
 {
     const uint32_t columns = endpoints_of(type) + type->property_count;
     bool *lacking;
 
     PF_TRY(PF_ARENA_NEW(&job->plan.arena, lacking, (size_t)columns + 1, err));
-    memset(lacking, !any_chunk, columns);
+    memset(lacking, among == ALL_RECORDS, columns);
     for (uint32_t item = 0; item < job->catalogue.count; item++) {
         const wk_staged *staged = &job->catalogue.items[item];
         uint8_t bits[WK_ABSENT_BYTES] = {0};
@@ -111,9 +113,10 @@ static sluice_status find_lacking(load_job *job, const st_type_def *type, bool a
             continue;
         load_side_file(job, "absent", item, name);
         if (job->files[staged->argument].columns.lists_absent)
-            PF_TRY(wk_absent_common(&job->runner.spool, name, columns, staged->add.fragment.rows, bits, err));
+            PF_TRY(wk_absent_columns(&job->runner.spool, name, columns, staged->add.fragment.rows, among == SOME_RECORD,
+                                     bits, err));
         for (uint32_t i = 0; i < columns; i++)
-            lacking[i] = any_chunk ? lacking[i] || st_bit(bits, i) : lacking[i] && st_bit(bits, i);
+            lacking[i] = among != ALL_RECORDS ? lacking[i] || st_bit(bits, i) : lacking[i] && st_bit(bits, i);
     }
     *ret_lacking = lacking;
     return SLUICE_OK;
@@ -131,7 +134,7 @@ sluice_status load_sync_open_kept(load_job *job, load_sync_type *sync, sluice_er
     sync->diff.ignored = ignored;
     if (co_load_list_kept(job->spec->options, type, sync->kept) == 0)
         return SLUICE_OK;
-    PF_TRY(find_lacking(job, type, false, &lacking, err));
+    PF_TRY(find_lacking(job, type, ALL_RECORDS, &lacking, err));
     for (uint32_t i = endpoints_of(type); i < columns; i++)
         ignored[i] = sync->kept[i].kept && lacking[i] && lacking[sync->kept[i].partner] && (int)i != extra &&
                      !st_type_key_has(type, i - endpoints_of(type));
@@ -178,25 +181,32 @@ done:
     return status;
 }
 
-/* A row without a key loses a value by being deleted and inserted, which takes its kept values too. */
+static bool adds_rows(const load_job *job, const st_type_def *type)
+{
+    const wk_catalogue *added = job->plan.added;
+
+    for (uint32_t i = 0; i < added->count; i++)
+        if (added->items[i].table == type->table && added->items[i].add.fragment.rows > 0)
+            return true;
+    return false;
+}
+
+/* A row without a key changes by being deleted and inserted, which takes its kept values too. Any inserted row may be such a one. */
 static sluice_status find_emptied(load_job *job, const load_sync_type *sync, bool *emptied, sluice_error *err)
 {
     const st_type_def *type = sync->diff.type;
-    bool *lacking = NULL, any = false;
+    bool *lacking = NULL, *omitted = NULL;
 
     if (wk_type_has_key(type))
         return load_each_gone(job, type, add_emptied, emptied, err);
     if (st_row_set_count(sync->vanished) == 0)
         return SLUICE_OK;
-    PF_TRY(find_lacking(job, type, true, &lacking, err));
+    PF_TRY(find_lacking(job, type, SOME_CHUNK, &lacking, err));
+    if (adds_rows(job, type))
+        PF_TRY(find_lacking(job, type, SOME_RECORD, &omitted, err));
     const uint32_t first = endpoints_of(type), end = first + type->property_count;
-    for (uint32_t i = first; i < end; i++) {
-        if (lacking[i] && !sync->diff.ignored[i])
-            PF_TRY(find_value(sync, i, &emptied[i], err));
-        any |= emptied[i];
-    }
-    for (uint32_t i = first; any && i < end; i++)
-        if (sync->diff.ignored[i])
+    for (uint32_t i = first; i < end; i++)
+        if (sync->kept[i].kept ? omitted && omitted[i] : lacking[i])
             PF_TRY(find_value(sync, i, &emptied[i], err));
     return SLUICE_OK;
 }

@@ -189,15 +189,16 @@ sluice_status imp_take_growth(imp_job *job, const st_node *planned, sluice_error
 
 /* ---- the load ---- */
 
-/* Inference does not choose float64 for text that it would round, but it does for typed columns of integers and of floats. */
+/* Inference does not choose float64 for text that it would round, but it does for typed columns of integers and of floats.
+ * A typed column of lists counts as declared. */
 static void mark_typed_floats(const imp_job *job, const st_type_def *type, uint8_t *checks)
 {
     IMP_EACH (const imp_type, inferred, job->inference ? job->inference->types : NULL) {
         if (strcmp(inferred->name, type->edge ? st_type_label(type, 0) : type->name) != 0)
             continue;
         IMP_EACH (const imp_property, property, inferred->properties) {
-            const bool typed =
-                property->type == ST_FLOAT64 && !property->declared && property->values.kinds & 1u << WK_CELL_STORED;
+            const bool typed = property->type == (property->declared ? ST_LIST_OF(ST_FLOAT64) : ST_FLOAT64) &&
+                               property->values.kinds & 1u << WK_CELL_STORED;
             const int at = typed ? st_type_find_property(type, property->name) : -1;
             if (at >= 0)
                 checks[at] |= WK_EXACT;

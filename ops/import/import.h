@@ -117,12 +117,12 @@ struct imp_job {
     bool sampled;            /* the plan rests on the first rows of some table */
     bool remapped;           /* a load without the plan would read the files differently */
     st_schema *base;         /* of the graph; NULL: there is none */
-    pf_sha256 digest;    /* of an import that has an operation id */
-    bool repeats;        /* that id has a receipt */
-    bool merged;         /* which is that of an older release's merge */
-    st_schema *schema;   /* of the plan, with the graph's types */
-    st_schema *grown;    /* --evolve: the graph's types, loosened; else NULL */
-    st_schema *exported; /* of the export whose files are the inputs; else NULL */
+    pf_sha256 digest;        /* of an import that has an operation id */
+    bool repeats;            /* that id has a receipt */
+    bool merged;             /* which is that of an older release's merge */
+    st_schema *schema;       /* of the plan, with the graph's types */
+    st_schema *grown;        /* --evolve: the graph's types, loosened; else NULL */
+    st_schema *exported;     /* of the export whose files are the inputs; else NULL */
     imp_table *tables;
     uint32_t table_count;
     pf_buffer plan, schema_text;
@@ -133,6 +133,7 @@ struct imp_job {
     const char *summary;         /* of imp_summarize, like the next two */
     uint64_t loaded[2];          /* nodes, edges */
     uint64_t unconnected;        /* UINT64_MAX: not counted */
+    uint64_t missing_nodes;      /* that imp_split made from endpoints */
     const st_node **entries;     /* of a given plan, per table */
 
     pf_buffer request, inputs, key;

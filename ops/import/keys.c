@@ -157,15 +157,17 @@ static sluice_status add_scanned(imp_job *job, st_scan *scan, uint32_t members, 
 
 sluice_status imp_keys_of_graph(imp_job *job, const char *type, uint32_t set, sluice_error *err)
 {
-    const st_type_def *known = job->base ? st_schema_find(job->base, type) : NULL;
     st_snapshot *snapshot = NULL;
     st_scan *scan = NULL;
-    sluice_status status;
+    sluice_status status = SLUICE_OK;
 
-    if (!known || known->key_count == 0)
+    if (!job->base)
         return SLUICE_OK;
     PF_TRY(imp_snapshot(job, &snapshot, err));
-    PF_GOTO(status, done, st_snapshot_type(snapshot, type, &known, err));
+    const st_type_def *known =
+        st_schema_find(st_snapshot_view(snapshot)->schema, type); /* may be newer than the base */
+    if (!known || known->edge || known->key_count == 0)
+        goto done;
     PF_GOTO(status, done, st_scan_open(snapshot, known, known->key, known->key_count, &scan, err));
     status = add_scanned(job, scan, known->key_count, set, err);
 done:

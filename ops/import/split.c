@@ -204,15 +204,19 @@ static sluice_status put_numbered(splitter *s, const imp_table *table, const imp
 }
 
 /* The row is built in job->key, where it can be looked up among the distinct rows. */
-static sluice_status end_row(imp_job *job, imp_stream *stream, uint64_t line, sluice_error *err)
+static sluice_status end_row(imp_job *job, const imp_table *table, const imp_mapping *mapping, bool marks_absent,
+                             sluice_error *err)
 {
-    char text[ST_SCALAR_TEXT_MAX + 1];
-    size_t length = st_format_u64(line, text);
-    text[length++] = '\n';
+    char text[ST_SCALAR_TEXT_MAX + 1] = ":", *digits = text + 1;
+
     if (job->key.length == 0) /* the reader needs a field before the line, also from a mapping without columns */
         PF_TRY(pf_buffer_append(&job->key, ",", 1, err));
-    PF_TRY(pf_buffer_append(&job->key, text, length, err));
-    return imp_stream_put(stream, job->key.data, job->key.length, err);
+    PF_TRY(pf_buffer_append(&job->key, digits, st_format_u64(table->line, digits), err));
+    for (uint32_t i = 0; marks_absent && i < mapping->count; i++)
+        if (table->cells[mapping->sources[i]].kind == WK_CELL_ABSENT)
+            PF_TRY(pf_buffer_append(&job->key, text, 1 + st_format_u64(i, digits), err));
+    PF_TRY(pf_buffer_append(&job->key, "\n", 1, err));
+    return imp_stream_put(mapping->stream, job->key.data, job->key.length, err);
 }
 
 static sluice_status extract(splitter *s, const imp_table *table, const imp_mapping *mapping, sluice_error *err)
@@ -255,7 +259,10 @@ static sluice_status extract(splitter *s, const imp_table *table, const imp_mapp
         job->key.length = length;
         s->duplicates += !added;
     }
-    return mapping->distinct && !added ? SLUICE_OK : end_row(job, mapping->stream, table->line, err);
+    job->missing_nodes += mapping->if_missing;
+    /* A retry stores nothing, and an older release's receipt has the digest of unmarked rows (retry.c). */
+    const bool marks_absent = job->options.mode == CO_LOAD_SYNC && !job->repeats;
+    return mapping->distinct && !added ? SLUICE_OK : end_row(job, table, mapping, marks_absent, err);
 }
 
 /* Passes a malformed record on to the loader once, unless the loader reads the file itself. */
@@ -278,7 +285,7 @@ static sluice_status extract_malformed(splitter *s, const imp_table *table, slui
     PF_TRY(imp_put_field(row, table->record.text, table->record.length, true, err));
     PF_TRY(imp_put_field(row, table->fault->text, strlen(table->fault->text), true, err));
     PF_TRY(pf_buffer_append(row, "!", 1, err));
-    return end_row(s->job, first->stream, table->line, err);
+    return end_row(s->job, table, first, false, err);
 }
 
 static bool selects(const imp_job *job, const imp_table *table, const imp_mapping *mapping)
@@ -486,6 +493,7 @@ sluice_status imp_split(imp_job *job, sluice_error *err)
 
     job->sets += job->schema->type_count;
     job->inputs.length = 0;
+    job->missing_nodes = 0;
     imp_keys_clear(job);
     IMP_NEW(job, s.key_sets, job->schema->type_count);
     IMP_NEW(job, s.numbered, job->schema->type_count);

@@ -163,11 +163,39 @@ static void offer_to_create_nodes(imp_job *job, sluice_error *err)
                            err->hint[0] ? err->hint : "add them to the input"));
 }
 
+static void forget_failure(imp_job *job, co_load_result *result, sluice_error *err)
+{
+    if (job->call->owns_process)
+        pf_release_interrupts();
+    pf_error_clear(err);
+    co_load_result_free(result);
+}
+
+/* Another writer may insert a node that imp_split found missing. Each further load makes fewer nodes, so the loop ends. */
+static sluice_status load_missing_nodes(imp_job *job, co_load_result *result, sluice_error *err)
+{
+    for (;;) {
+        const uint64_t missing = job->missing_nodes;
+        const sluice_status status = op_load_run(job->call, &job->options, result, err);
+        if (status != SLUICE_KEY_CONFLICT || missing == 0 || job->options.mode != CO_LOAD_INSERT)
+            return status;
+        sluice_error conflict = err ? *err : (sluice_error){0};
+        forget_failure(job, result, err);
+        PF_TRY(imp_split(job, err));
+        PF_TRY(imp_guard_values(job, job->schema, err));
+        if (job->missing_nodes < missing)
+            continue;
+        if (err)
+            *err = conflict;
+        return status;
+    }
+}
+
 /* Loads under job->schema, which may differ from the graph's. */
 static sluice_status load_with_schema(imp_job *job, co_load_result *result, sluice_error *err)
 {
     PF_TRY(imp_find_steps(job, err));
-    PF_TRY(op_load_run(job->call, &job->options, result, err));
+    PF_TRY(load_missing_nodes(job, result, err));
     imp_summarize(job, job->schema->type_count > job->base->type_count ? job->call->path : NULL, job->options.branch,
                   result);
     return SLUICE_OK;
@@ -279,10 +307,7 @@ static sluice_status attempt(imp_job *job, bool sample, co_load_result *result, 
 
 static sluice_status attempt_again(imp_job *job, co_load_result *result, sluice_error *err)
 {
-    if (job->call->owns_process)
-        pf_release_interrupts();
-    pf_error_clear(err);
-    co_load_result_free(result);
+    forget_failure(job, result, err);
     return attempt(job, false, result, err);
 }
 

@@ -97,7 +97,9 @@ static void warn(op_call *call, const co_load_result *result)
         else
             op_note(call, "--ignore-unknown skipped further columns");
     for (const char *line = result->emptied; line && *line; line = strchr(line, '\n') + 1)
-        op_note(call, "warning: the input lacks %.*s, so the sync %s its stored values; --keep preserves a property",
+        op_note(call,
+                "warning: the input lacks %.*s, so the sync %s its stored values; --keep preserves a property, except "
+                "in changed rows without a key",
                 (int)strcspn(line, "\n"), line, result->receipt.committed ? "removed" : "would remove");
     if (result->unlisted && result->rejected > 0)
         op_note(call, "this load was already committed, with %llu rows skipped; they are not listed again",

@@ -92,15 +92,17 @@ def _report_emptied(result: Document, emptied: list[str] | None) -> None:
         emptied.extend(result.get("emptied", ()))
     elif result.get("emptied"):
         logging.getLogger("sluice.sync").warning(
-            "the input lacks %s, so the sync %s the stored values; keep= preserves a property",
+            "the input lacks %s, so the sync %s the stored values; keep= preserves a property, "
+            "except in changed rows without a key",
             ", ".join(result["emptied"]), "removed" if result["commit"] else "would remove")
 
 
 def import_graph(path: Path | Graph, *data: Path | Sources, progress: Progress | None = None,
-                 rejects: list[Reject] | None = None, workers: int | None = None, **flags: Any) -> Document:
+                 rejects: list[Reject] | None = None, workers: int | None = None, operation: str | None = None,
+                 emptied: list[str] | None = None, **flags: Any) -> Document:
     """`sluice import`: infers the types of `data`, creates the graph at `path` if needed, and loads it.
 
-    `path` may also be an open or connected graph.
+    `path` may also be an open or connected graph. `operation` and `emptied` are as for Graph.load.
     Each of `data` is a file, directory or glob, or typed sources as for Graph.load. Other arguments are the command's
     flags; repeatable ones take a list, one text, or a dict such as key={"City": "code"}.
     workers=0 runs in this process. Returns the command's JSON result, with the
@@ -113,19 +115,20 @@ def import_graph(path: Path | Graph, *data: Path | Sources, progress: Progress |
                for name, value in _dialect(workers=workers or None, **flags).items()}
     request.update({name: _choices(request[name]) for name in ("key", "edge_key", "endpoints", "link", "positions")
                     if request.get(name) is not None})
-    operation = Operation("import", request, inputs, None, progress, rejects,
-                          read_schema=lambda: schema_at(path, request))
-    with rows_in_files(operation):
+    if operation is not None:
+        request["op_id"] = operation
+    job = Operation("import", request, inputs, None, progress, rejects, read_schema=lambda: schema_at(path, request))
+    with rows_in_files(job):
         try:
             if isinstance(path, Graph):
-                path._import(operation, workers)
+                path._import(job, workers)
             else:
-                _import_here(operation, os.fspath(path), workers)
+                _import_here(job, os.fspath(path), workers)
         except SluiceError as error:
-            error.report = {"decisions": operation.info}
+            error.report = {"decisions": job.info}
             raise
-    _report_emptied(operation.document, None)
-    return {**operation.document, "decisions": operation.info}
+    _report_emptied(job.document, emptied)
+    return {**job.document, "decisions": job.info}
 
 
 def _import_here(operation: Operation, path: str, workers: int | None) -> None:

@@ -66,6 +66,19 @@ class Concurrent(Writes):
         self.assertEqual((self.values(graph, "P"), self.values(graph, "Q")), ({1: 1.0, 2: 2.5}, {1: 1}))
         self.assertEqual((done["rows"], done["deleted"]), ({"P": 1, "Q": 0, "R": 1}, 5))
 
+    def test_imports_that_need_the_same_missing_node_all_commit(self) -> None:
+        graph = self.filled()
+        for edge, node, nodes in (("K", "P", [1, 2, 3, 7, 8]), ("L", "N", [1, 2, 7, 8])):
+            words = ["import", "G", "--create-nodes", "--endpoints", f"{edge}={node},{node}"]
+            self.write("a.csv", "from,to\n1,7\n7,8\n")
+            self.write("b.csv", "from,to\n2,7\n")
+            other = functools.partial(self.command, *words, f"{edge}=b.csv")
+            done = self.overtaken([*words, f"{edge}=a.csv", "--op-id", edge], other)
+            self.assertEqual((done["rows"][edge], sorted(self.values(graph, node, "id"))), (2, nodes))
+        self.write("b.csv", "from,to\n1,9\n")
+        taken = self.launch("import", "G", "K=b.csv", "P=" + self.csv("id\n1\n"), "--create-nodes")
+        self.assertEqual(self.result(taken)["error"]["code"], "KEY_CONFLICT")
+
     def test_a_rewrite_takes_in_concurrent_changes(self) -> None:
         graph = self.filled()
         changes = [
@@ -172,6 +185,22 @@ class Alone(Writes):
         self.assertEqual(self.refusal(graph.load, {"P": data["P"]}, evolve=True).code, "KEY_CONFLICT")
         self.assertEqual(graph.load(data, evolve=True, on_error="skip", index=True).inserted, 2)
         self.assertEqual((graph.count("P"), graph.count("K")), (4, 2))
+
+    def test_an_integer_in_a_list_is_not_rounded(self) -> None:
+        for kind, odd in (("list<float64>", ODD), ("list<float32>", 2**24 + 1), ("vector<2>", 2**24 + 1)):
+            graph = self.make({"nodes": {"F": {"properties": {"a": kind}}}}, kind[-3:-1].strip("<"))
+            for rows in (
+                self.csv(f'a\n"[0.5, -{odd}]"\n'),
+                self.csv(f"a:double[]\n{odd};1\n", "b.csv"),
+                self.csv(f'{{"a": [1e30, {odd}]}}\n', "c.jsonl"),
+                pyarrow.table({"a": [[1, odd]]}),
+            ):
+                self.assertIn(str(odd), self.refusal(graph.load, {"F": rows}, evolve=True).text)
+            fit = [self.csv(f'a\n"[{odd + 1}, 0.{odd}]"\n"[{10**30}, 1]"\n'), pyarrow.table({"a": [[2.0**60, 1e30]]})]
+            self.assertEqual(graph.load({"F": fit}, evolve=True).inserted, 3)
+        parts = [pyarrow.table({"id": [i], "a": [[item]]}) for i, item in enumerate((2.0**60, 3, ODD))]
+        self.assertIn(str(ODD), self.refusal(sluice.import_graph, graph, {"N": parts}).text)
+        self.assertEqual(sluice.import_graph(graph, {"N": parts[:2]})["inserted"], 2)
 
     def test_widened_checks_admit_the_stored_rows_and_their_digits(self) -> None:
         checks = {"a": {"max": 0.1}, "b": {"min": 0.7}}

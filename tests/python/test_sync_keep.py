@@ -41,7 +41,8 @@ class Keep(Case):
             ):
                 self.assertIsNone(graph.load({"D": same}, mode="sync", keep="rank").commit)
             changed = self.csv("id,body\n1,x\n2,four\n3,new\n")
-            self.assertEqual(self.sync(graph, changed, keep=["D.rank"], workers=2), [])
+            emptied = self.sync(graph, changed, keep=["D.rank"], workers=2)
+            self.assertEqual(emptied, [] if keyed else ["D.v", "D.v_source", "D.rank"])
             self.assertEqual(self.column(graph, "rank"), [1, 2 if keyed else None, None])
             self.assertEqual((self.embed(graph), self.column(graph, "v")), (2, [[1, 0], [4, 0], [3, 0]]))
 
@@ -57,6 +58,25 @@ class Keep(Case):
             self.assertIn("D.rank", logged.output[0])
             self.assertEqual(self.sync(graph, rows), ["D.rank"] if keyed else ["D.v", "D.v_source", "D.rank"])
             self.assertEqual((self.sync(graph, rows), self.column(graph, "rank")), ([], [None, None]))
+
+    def test_without_a_key_only_a_replaced_row_is_a_loss(self) -> None:
+        graph = self.documents(keyed=False)
+        mixed = self.csv('{"id": 1, "body": "x"}\n{"id": 2, "body": "xx", "rank": 2}\n', "d.jsonl")
+        self.assertIn("D.rank", self.sync(graph, mixed, keep="rank", dry_run=True))
+        self.assertEqual(self.sync(graph, self.csv("id,body\n1,x\n"), keep="rank"), [])
+
+    def test_an_import_tells_an_absent_member_from_a_null(self) -> None:
+        one = '{"id": 1, "body": "x"}'
+        two = '{"id": 2, "body": "xx", "rank": null, "v": [7, 7], "v_source": "s", "no": true}'
+        for name, text in (("a.json", f"[{one}, {two}]"), ("b.jsonl", f'{{"data": {one}}}\n{{"data": {two}}}\n')):
+            graph, rows = self.documents(name[0]), {"D": self.csv(text, name)}
+            emptied: list[str] = []
+            sluice.import_graph(graph, rows, mode="sync", dry_run=True, emptied=emptied)
+            self.assertEqual(emptied, ["D.rank"])
+            for repeated in (False, True):
+                done = sluice.import_graph(graph, rows, mode="sync", keep="rank", operation="night")
+                self.assertEqual((done["updated"], done["repeated"]), (1, repeated))
+            self.assertEqual((self.column(graph, "rank"), self.column(graph, "v")), ([1, None], [[1, 0], [7, 7]]))
 
     def test_a_value_of_the_input_wins(self) -> None:
         graph = self.documents()

@@ -101,6 +101,8 @@ typedef struct wk_format_ops {
     void (*close)(void *reader); /* NULL allowed */
     /* Appends the values of a record to rows (worker/ingest/rows_build.h), or sets the fault of its least column. */
     sluice_status (*add)(wk_rows *rows, wk_record *record, wk_fault *fault, sluice_error *err);
+    /* Sets the bit of each column that an added record lacks although its mapping has it. NULL: there are none. */
+    void (*mark_absent)(const wk_record *record, uint8_t *bits);
     /* Field i of a record (i < kept) as text, for messages. */
     const char *(*text)(const wk_input *input, wk_record *record, uint32_t i, size_t *ret_length);
     /* Appends a record as the rejects file shows it; NULL: its text as it stands. */

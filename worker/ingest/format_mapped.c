@@ -1,7 +1,9 @@
 /*
  * Rows that a plan extracted from another input (ops/import/split.c): CSV without a header, whose last field is the
  * row's line in that input. A malformed source record is `"text","cause",!line`, so that it is rejected like any other.
+ * For a sync, `line:2:5` says that the source record has no member for the fields 2 and 5, which are empty.
  */
+#include "store/arrow/bits.h"
 #include "store/schema/scalar.h"
 #include "worker/ingest/rows_build.h"
 
@@ -14,6 +16,15 @@ static size_t last_field(const wk_record *record)
     return at;
 }
 
+/* Takes a number of the last field, and the byte after it. */
+static bool take_number(const wk_record *record, size_t *at, uint64_t *ret_number)
+{
+    const size_t start = *at;
+    while (*at < record->length - 1 && record->text[*at] != ':')
+        ++*at;
+    return st_parse_u64((const char *)record->text + start, (*at)++ - start, ret_number) == ST_PARSE_OK;
+}
+
 static sluice_status next(void *reader, wk_record **ret_record, sluice_error *err)
 {
     PF_TRY(wk_csv_ops.next(reader, ret_record, err));
@@ -22,7 +33,7 @@ static sluice_status next(void *reader, wk_record **ret_record, sluice_error *er
         return SLUICE_OK;
     size_t at = last_field(record);
     at += record->text[at] == '!';
-    if (st_parse_u64((const char *)record->text + at, record->length - 1 - at, &record->line) != ST_PARSE_OK)
+    if (!take_number(record, &at, &record->line))
         return pf_fail(err, SLUICE_IO, "a temporary file is damaged");
     return SLUICE_OK;
 }
@@ -36,6 +47,18 @@ static sluice_status add(wk_rows *rows, wk_record *record, wk_fault *fault, slui
     fault->column = 0;
     wk_fault_set(fault, SLUICE_INPUT_SYNTAX, "%.*s", (int)length, cause);
     return SLUICE_OK;
+}
+
+static void mark_absent(const wk_record *record, uint8_t *bits)
+{
+    const wk_mapping *mapping = record->mapping;
+    size_t at = last_field(record);
+    uint64_t field;
+
+    (void)take_number(record, &at, &field); /* the line */
+    while (at < record->length && take_number(record, &at, &field))
+        if (field < mapping->field_count && mapping->targets[field].kind == WK_TARGET_COLUMN)
+            st_bit_set(bits, mapping->targets[field].column);
 }
 
 static sluice_status show(wk_record *record, pf_buffer *buffer, sluice_error *err)
@@ -56,6 +79,7 @@ void wk_input_prepare(wk_input *input, wk_format format)
         input->derived = wk_csv_ops;
         input->derived.next = next;
         input->derived.add = add;
+        input->derived.mark_absent = mark_absent;
         input->derived.show = show;
         input->format = &input->derived;
     }

@@ -2,6 +2,7 @@
 
 #include "platform/reason.h"
 #include "platform/wide_float.h"
+#include "store/arrow/list.h"
 #include "store/format/tokens.h"
 #include "store/schema/scalar.h"
 #include "worker/ingest/hints.h"
@@ -289,33 +290,82 @@ static void check_code(const wk_target *target, st_type type, const char *text, 
     fault->reason = PF_REASON_UNFIT_PROPERTY;
 }
 
-/* Of field i, which was just stored as a float. */
-static void check_integer(const wk_rows *rows, wk_record *record, uint32_t i, bool exact, wk_fault *fault)
+/* Is this float beyond the range in which its type holds every integer? */
+static bool is_large(st_type type, st_datum value)
 {
-    const wk_target *target = &record->mapping->targets[i];
-    char digits[320], shown[WK_SHOWN_ROOM], message[WK_SHOWN_ROOM + 96];
-    size_t length = 0;
-    st_column column;
+    union {
+        double f64;
+        float f32;
+    } copy = {0};
+
+    if (value.bytes)
+        memcpy(&copy, value.bytes, type == ST_FLOAT64 ? sizeof copy.f64 : sizeof copy.f32);
+    return type == ST_FLOAT64 ? fabs(copy.f64) >= 0x1p53 : fabsf(copy.f32) >= 0x1p24f;
+}
+
+static bool has_large(st_type type, st_datum value)
+{
+    if (!st_type_has_items(type))
+        return is_large(type, value);
+    for (st_datum item; value.bytes && st_items_next(type, &value, &item);)
+        if (is_large(st_type_item(type), item))
+            return true;
+    return false;
+}
+
+/* Unless `exact`, an integer may also be the shortest text of a float. */
+static bool is_rounded_integer(st_type type, const char *text, size_t length, bool exact)
+{
+    const size_t sign = length > 0 && (text[0] == '+' || text[0] == '-');
+    char digits[320];
+    double wide, printed;
+    float narrow = 0;
     number n;
 
+    text += sign;
+    length -= sign;
+    if (!split_number(text, length, &n) || n.whole != length || st_parse_f64(text, length, &wide) != ST_PARSE_OK ||
+        (type == ST_FLOAT32 && st_parse_f32(text, length, &narrow) != ST_PARSE_OK))
+        return false;
+    if ((size_t)snprintf(digits, sizeof digits, "%.0f", type == ST_FLOAT32 ? (double)narrow : wide) == length &&
+        memcmp(digits, text, length) == 0)
+        return false;
+    return exact || is_rounded(&n) ||
+           (type == ST_FLOAT32 && st_parse_f64(digits, st_format_f32(narrow, digits), &printed) == ST_PARSE_OK &&
+            islessgreater(printed, wide));
+}
+
+/* In every spelling of a list, the items are separated by bytes that no number has. */
+static size_t item_length(const char *text, const char *end)
+{
+    const char *at = text;
+    while (at < end && (is_digit(*at) || memchr("+-.eE", *at, 5)))
+        at++;
+    return (size_t)(at - text);
+}
+
+/* Of field i, which was just stored as a float of this type, or as a list or vector of them. */
+static void check_integers(const wk_rows *rows, wk_record *record, uint32_t i, st_type type, bool exact,
+                           wk_fault *fault)
+{
+    const wk_target *target = &record->mapping->targets[i];
+    char shown[WK_SHOWN_ROOM], message[WK_SHOWN_ROOM + 96];
+    size_t length = 0;
+    st_column column;
+
     st_builder_view(rows->builders[target->column], &column);
-    if (st_column_is_null(&column, rows->length))
+    if (!has_large(column.type, st_column_datum(&column, rows->length)))
         return;
-    const bool wide = column.type == ST_FLOAT64;
-    const double stored = fabs(wide ? ((const double *)column.values)[rows->length]
-                                    : (double)((const float *)column.values)[rows->length]);
-    if (stored < (wide ? 0x1p53 : 0x1p24))
-        return;
-    const char *text = rows->input->format->text(rows->input, record, i, &length);
-    const size_t plus = length > 0 && text[0] == '+';
-    if (!split_number(text + plus, length - plus, &n) || plus + n.sign + n.whole != length ||
-        (!exact && !is_rounded(&n)))
-        return;
-    if ((size_t)snprintf(digits, sizeof digits, "%.0f", stored) == n.whole &&
-        memcmp(digits, text + length - n.whole, n.whole) == 0)
-        return;
+    const char *text = rows->input->format->text(rows->input, record, i, &length), *end = text + length;
+    for (;; text += length + 1) {
+        length = column.type == type ? length : item_length(text, end);
+        if (is_rounded_integer(type, text, length, exact))
+            break;
+        if (text + length == end)
+            return;
+    }
     (void)snprintf(message, sizeof message, "%s does not convert exactly to %s", wk_shown(text, length, shown),
-                   st_type_name(column.type));
+                   st_type_name(type));
     wk_rows_refuse(fault, SLUICE_CONSTRAINT_TYPE, target->name, message);
     wk_hint(fault, "make the property a decimal or a string, with `schema apply` or in a plan");
     fault->reason = PF_REASON_UNFIT_PROPERTY;
@@ -333,9 +383,10 @@ void wk_natural_check(const wk_rows *rows, wk_record *record, wk_fault *fault)
             continue;
         const unsigned checks = inferred[target->column];
         const st_type type = rows->specs[target->column].type;
-        if ((type == ST_FLOAT64 || type == ST_FLOAT32) && checks & (WK_NO_CODES | WK_EXACT) &&
+        const st_type item = st_type_has_items(type) ? st_type_item(type) : type;
+        if ((item == ST_FLOAT64 || item == ST_FLOAT32) && checks & (WK_NO_CODES | WK_EXACT) &&
             target->column >= rows->ends)
-            check_integer(rows, record, i, checks & WK_EXACT, fault);
+            check_integers(rows, record, i, item, checks & WK_EXACT, fault);
         if (!record->fields || record->fields[i].length == 0)
             continue;
         const wk_field *field = &record->fields[i];

@@ -455,15 +455,17 @@ static sluice_status add_rest(wk_rows *rows, const wk_mapping *mapping, wk_fault
     return SLUICE_OK;
 }
 
-static sluice_status note_absent(wk_rows *rows, const wk_mapping *mapping, sluice_error *err)
+static sluice_status note_absent(wk_rows *rows, const wk_record *record, sluice_error *err)
 {
     uint8_t bits[(ST_SCHEMA_PROPERTIES_MAX + 2 + 7) / 8];
     size_t stride = wk_rows_absent_stride(rows->count);
 
     memset(bits, 0, stride);
     for (uint32_t i = 0; i < rows->count; i++)
-        if (!mapping->present[i])
+        if (!record->mapping->present[i])
             bits[i / 8] |= (uint8_t)(1u << i % 8);
+    if (rows->input->format->mark_absent)
+        rows->input->format->mark_absent(record, bits);
     return pf_buffer_append(&rows->absent, bits, stride, err);
 }
 
@@ -580,7 +582,7 @@ sluice_status wk_rows_add(wk_rows *rows, wk_record *record, wk_fault *ret_fault,
         return status;
     }
     if (rows->columns->partial || rows->columns->lists_absent)
-        PF_TRY(note_absent(rows, record->mapping, err));
+        PF_TRY(note_absent(rows, record, err));
     rows->length++;
     rows->bytes += record->length + rows->row_bytes + rows->default_bytes;
     return SLUICE_OK;
