@@ -8,7 +8,8 @@
 
 enum { SERVE_CONFIG, SERVE_CHECK, SERVE_OPTIONS };
 static const op_field serve_options[SERVE_OPTIONS] = {
-    [SERVE_CONFIG] = {"config", 'c', OP_TEXT, "FILE", "the configuration file (see docs/guides/hosting.md)", 0},
+    [SERVE_CONFIG] = {"config", 'c', OP_TEXT, "FILE", "the configuration file (see docs/reference/configuration.md)",
+                      0},
     [SERVE_CHECK] = {"check", 0, OP_FLAG, NULL, "validate the configuration and exit", 0},
 };
 

@@ -28,7 +28,8 @@
  *     ]
  *   }
  *
- * "api" and the "tokens" of a graph are described in docs/clients/http.md, and "bolt" in docs/clients/bolt.md. An error names the file, the line, and the path of the member in it.
+ * docs/reference/configuration.md describes every member. An error names the file, the line, and the path of the
+ * member in it.
  */
 #ifndef HOST_CONFIG_H
 #define HOST_CONFIG_H
