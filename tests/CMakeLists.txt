@@ -162,7 +162,7 @@ foreach(long measure.test_bench cases.test_cases sabotage.test_sabotage log.test
         model.test_model serve.test_hosted serve.test_maintenance serve.test_api serve.test_api_access serve.test_api_command
         serve.test_api_openapi matrix.test_matrix matrix.test_every_disk history.test_power load.test_memory load.test_full_disk
         python.test_parts python.test_python install.test_install docs.test_transcripts s3.test_races s3.test_graph s3.test_soak
-        cli.test_modes cli.test_backup cli.test_salvage arrow.test_input read.test_many_fragments compat.test_stored
+        cli.test_modes cli.test_backup cli.test_salvage arrow.test_input read.test_many_fragments compat.test_stored compat.test_manuals
         interop.test_arrow_input cypher.test_tck matrix.test_retries matrix.test_admission matrix.test_privacy serve.test_mcp
         serve.test_pure_client serve.test_sights serve.test_sharing sim.test_bucket statements.test_statement_processes tree.test_rules)
   if(TEST ${long})

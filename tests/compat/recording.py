@@ -18,9 +18,9 @@ import json
 import pathlib
 import re
 import socket
-import tarfile
 
 from serve.serving import ServeTest
+from support.trees import extract
 
 RELEASES = pathlib.Path(__file__).resolve().parent / "releases"
 TYPES = {"<string>": (str,), "<number>": (int, float), "<boolean>": (bool,), "<array>": (list,)}
@@ -94,8 +94,7 @@ class Session(ServeTest):
     leaks = False  # the tests of each command check for leaks
 
     def unpack(self, release, *prefixes):
-        with tarfile.open(release / "graphs.tar.xz") as archive:
-            archive.extractall(self.folder, (item for item in archive if item.name.startswith(prefixes or "")))
+        extract(release / "graphs.tar.xz", self.folder, prefixes or "")
 
     def observe(self, command):
         """The command is split at spaces, except that all after " -- " is one argument."""

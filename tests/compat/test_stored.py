@@ -3,9 +3,11 @@
 
 import itertools
 import json
+import re
 
 from compat.recording import Session, differences, releases, shape
 from support.program import SANITIZED, main
+from support.trees import loose_files
 
 
 class Stored(Session):
@@ -13,9 +15,11 @@ class Stored(Session):
         for release in releases("commands.jsonl"):
             steps = map(json.loads, (release / "commands.jsonl").read_text().splitlines())
             for _, group in itertools.groupby(steps, lambda step: step["group"]):
+                script = list(group)
+                named = re.findall(r"[\w.-]+", " ".join(step["command"] for step in script))
                 self.setUp()
-                self.unpack(release)
-                for step in group:
+                self.unpack(release, *named, *loose_files(release / "graphs.tar.xz"))
+                for step in script:
                     with self.subTest(release=release.name, command=step["command"]):
                         self.assertEqual(list(differences(step["result"], self.observe(step["command"]))), [])
 

@@ -9,7 +9,6 @@ import os
 import shutil
 import stat
 import tarfile
-from collections.abc import Callable
 from pathlib import Path
 from typing import IO
 
@@ -74,12 +73,16 @@ def members_of(archive: Path) -> list[tuple[tarfile.TarInfo, bytes]]:
         return [(each, trimmed(file) if (file := opened.extractfile(each)) else b"") for each in opened]
 
 
-def extract(archive: Path, target: str, needs: Callable[[str], bool] = lambda _: True) -> None:
-    """Extracts the files at the top of a tar archive, and those of its directories whose names `needs` accepts."""
+def loose_files(archive: Path) -> list[str]:
+    """The files of a tar archive that are in no directory."""
+    return [member.name for member, _ in members_of(archive) if member.isfile() and "/" not in member.name]
+
+
+def extract(archive: Path, target: str, prefixes: str | tuple[str, ...]) -> None:
+    """Extracts the members of a tar archive whose names begin with one of the prefixes."""
     for member, head in members_of(archive):
         assert member.isdir() or member.isfile(), member.name
-        top, _, rest = member.name.partition("/")
-        if (rest or member.isdir()) and not needs(top):
+        if not member.name.startswith(prefixes):
             continue
         path = os.path.join(target, member.name)
         if member.isdir():
