@@ -19,8 +19,7 @@ endif()
 file(GLOB simdisk CONFIGURE_DEPENDS simdisk/*.c)
 add_library(sluice_simdisk STATIC ${simdisk})
 target_link_libraries(sluice_simdisk PUBLIC sluice_platform PRIVATE sluice_options)
-# GCC would inline copies of up to a page as string instructions, which are slow for the many short ones.
-target_compile_options(sluice_simdisk PRIVATE ${allocation_port} -fno-builtin-memcpy -fno-builtin-memset)
+target_compile_options(sluice_simdisk PRIVATE ${allocation_port})
 
 file(GLOB support CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/support/*.c)
 add_library(sluice_test_support STATIC ${support})
