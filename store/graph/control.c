@@ -184,6 +184,8 @@ sluice_status st_graph_upgrade(st_graph *graph, unsigned version, pf_deadline de
     if (version < graph->format)
         version = graph->format;
     PF_TRY(lock_log(graph, deadline, &log, err));
+    if (version < st_log_version(log)) /* FORMAT was repaired by hand */
+        version = st_log_version(log);
     st_opening_source opening = {.context = log, .encode = encode_opening};
     PF_GOTO(status, done, st_format_raise(graph->volume, version, err));
     graph->format = version;

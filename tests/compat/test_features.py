@@ -75,6 +75,13 @@ class Features(Services):  # type: ignore[misc]
             self.assertEqual(self.state(graph), (2, []))
         self.assertEqual({schema["format"] for schema in self.schemas("G")}, {"sluice-schema/1"})
 
+    def test_upgrade_restores_the_version_of_a_repaired_format_file(self) -> None:
+        self.done("upgrade", "rekeyed")
+        self.write("rekeyed/FORMAT", "sluice-graph/2\n")
+        self.done("upgrade", "rekeyed")
+        self.assertEqual(self.read("rekeyed/FORMAT"), "sluice-graph/3\n")
+        self.done("verify", "rekeyed")
+
     def test_a_mark_survives_a_merge_a_revert_and_a_backup(self) -> None:
         changes = ((DERIVED, ["load"], EVOLVE), (REWRITTEN, ["schema", "apply"], ["rekeyed.json"]))
         for number, (feature, command, arguments) in enumerate(changes):
