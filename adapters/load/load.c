@@ -4,6 +4,7 @@
  */
 #include "adapters/load/load_sync.h"
 #include "adapters/registry.h"
+#include "coord/stages/fate.h"
 #include "worker/ingest/foreign.h"
 #include "worker/ingest/tidy.h"
 #include <stdio.h>
@@ -267,9 +268,7 @@ sluice_status load_find_request(st_graph *graph, const co_load_options *options,
     if (pf_id_is_nil(&options->operation) ||
         st_ref_read(graph, options->branch ? options->branch : ST_MAIN_BRANCH, &incarnation, NULL) != SLUICE_OK)
         return SLUICE_OK; /* the write creates the branch, or reports why it cannot be read */
-    PF_TRY(st_graph_log(graph, incarnation, &log, err));
-    PF_TRY(st_log_refresh(log, err));
-    PF_TRY(st_receipt_find(graph, log, &options->operation, ret_found, &receipt, err));
+    PF_TRY(co_peek_receipt(graph, incarnation, &options->operation, &log, ret_found, &receipt, err));
     *ret_request = receipt.request;
     return SLUICE_OK;
 }

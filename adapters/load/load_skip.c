@@ -6,6 +6,7 @@
  * commit. So it can be found again from the state before the commit, as long as that is kept.
  */
 #include "adapters/load/load_mode.h"
+#include "coord/stages/fate.h"
 #include "platform/reason.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -175,22 +176,10 @@ sluice_status load_skip_run(load_job *job, sluice_error *err)
 static sluice_status find_parent(const load_job *job, const co_receipt *receipt, char ret_parent[PF_ID_TEXT],
                                  sluice_error *err)
 {
-    st_log *log = NULL;
-    st_record record = {0};
-    st_generation generation = {0};
-    sluice_status status;
-
-    PF_TRY(st_graph_log(job->runner.graph, receipt->incarnation, &log, err));
-    PF_GOTO(status, done, st_log_read_lineage(log, receipt->generation, &record, err));
-    PF_GOTO(status, done, st_generation_decode(&record, &generation, err));
-    if (receipt->index < generation.commit_count)
-        pf_id_text(&generation.commits[receipt->index].parents[0], ret_parent);
-    else
-        status = pf_fail(err, SLUICE_CORRUPT, "a receipt names a commit that its generation does not have");
-done:
-    st_generation_free(&generation);
-    st_record_free(&record);
-    return status;
+    pf_id parent;
+    PF_TRY(co_commit_origin(job->runner.graph, receipt, &parent, &(int64_t){0}, err));
+    pf_id_text(&parent, ret_parent);
+    return SLUICE_OK;
 }
 
 static sluice_status skip_from(load_job *job, st_snapshot *base, const pf_id *commit, sluice_error *err)

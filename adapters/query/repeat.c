@@ -8,6 +8,7 @@
  * last bytes of the commit's id are a checksum of the outcome, and rows count as the commit's only if they match it.
  */
 #include "adapters/query/statement.h"
+#include "coord/stages/fate.h"
 #include "platform/bytes.h"
 
 #define CHECKSUM_AT 12u /* leaves 42 random bits for each millisecond */
@@ -46,21 +47,7 @@ st_reach ad_place_before(const co_receipt *receipt)
 
 sluice_status ad_clock_of(st_graph *handle, const co_receipt *receipt, int64_t *ret_clock_us, sluice_error *err)
 {
-    st_log *log = NULL;
-    st_record record = {0};
-    st_generation generation = {0};
-    sluice_status status;
-    PF_TRY(st_graph_log(handle, receipt->incarnation, &log, err));
-    PF_GOTO(status, done, st_log_read_lineage(log, receipt->generation, &record, err));
-    PF_GOTO(status, done, st_generation_decode(&record, &generation, err));
-    if (receipt->index < generation.commit_count)
-        *ret_clock_us = generation.commits[receipt->index].minted_us;
-    else
-        status = pf_fail(err, SLUICE_CORRUPT, "a receipt names a commit that its generation does not have");
-done:
-    st_generation_free(&generation);
-    st_record_free(&record);
-    return status;
+    return co_commit_origin(handle, receipt, &(pf_id){0}, ret_clock_us, err);
 }
 
 sluice_status ad_find_commit(st_graph *handle, uint64_t incarnation, const pf_id *operation, co_receipt *ret_receipt,
@@ -69,9 +56,7 @@ sluice_status ad_find_commit(st_graph *handle, uint64_t incarnation, const pf_id
     st_log *log = NULL;
     st_receipt stored;
     bool found = false;
-    PF_TRY(st_graph_log(handle, incarnation, &log, err));
-    PF_TRY(st_log_refresh(log, err));
-    PF_TRY(st_receipt_find(handle, log, operation, &found, &stored, err));
+    PF_TRY(co_peek_receipt(handle, incarnation, operation, &log, &found, &stored, err));
     *ret_receipt = (co_receipt){.committed = found,
                                 .acknowledged = stored.generation <= st_log_end(log).acknowledged,
                                 .commit = stored.commit,

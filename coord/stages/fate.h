@@ -1,10 +1,11 @@
 /*
- * What became of a write whose process is gone: for whoever has to answer in its place (a supervisor).
+ * What became of a write, for those outside it: a supervisor that answers for a dead process, or a retry.
  */
 #ifndef COORD_STAGES_FATE_H
 #define COORD_STAGES_FATE_H
 
-#include "store/graph/graph.h"
+#include "coord/base/request.h"
+#include "store/state/state.h"
 
 typedef struct co_fate {
     bool committed; /* and acknowledged; else it is not, and never will be */
@@ -16,5 +17,13 @@ typedef struct co_fate {
  * has no commits). Everybody who worked under the operation id has ended before. An error: it cannot be told now. */
 sluice_status co_find_fate(st_graph *graph, const char *branch, const pf_id *operation, co_fate *ret_fate,
                            sluice_error *err);
+
+/* The operation's receipt in a branch's log as it is now. It takes no lock and settles nothing, so the answer is not
+ * final. The graph may be read-only, and owns *ret_log. */
+sluice_status co_peek_receipt(st_graph *graph, uint64_t incarnation, const pf_id *operation, st_log **ret_log,
+                              bool *ret_found, st_receipt *ret_receipt, sluice_error *err);
+/* The first parent and the clock of a receipt's commit, from which a retry computes its result again. */
+sluice_status co_commit_origin(st_graph *graph, const co_receipt *receipt, pf_id *ret_parent, int64_t *ret_clock_us,
+                               sluice_error *err);
 
 #endif

@@ -412,9 +412,7 @@ sluice_status co_find_fate(st_graph *graph, const char *branch, const pf_id *ope
             *err = missing;
         return status;
     }
-    PF_TRY(st_graph_log(graph, incarnation, &log, err));
-    PF_TRY(st_log_refresh(log, err));
-    PF_TRY(st_receipt_find(graph, log, operation, &ret_fate->committed, &receipt, err));
+    PF_TRY(co_peek_receipt(graph, incarnation, operation, &log, &ret_fate->committed, &receipt, err));
     /* Only a receipt at or below the watermark is final. A group's leader may still be appending the dead writer's
      * offer, and repairing a suspect log may restore a record. */
     if (!ret_fate->committed || receipt.generation > st_log_end(log).acknowledged) {
@@ -426,4 +424,34 @@ sluice_status co_find_fate(st_graph *graph, const char *branch, const pf_id *ope
     ret_fate->commit = receipt.commit;
     ret_fate->incarnation = incarnation;
     return SLUICE_OK;
+}
+
+sluice_status co_peek_receipt(st_graph *graph, uint64_t incarnation, const pf_id *operation, st_log **ret_log,
+                              bool *ret_found, st_receipt *ret_receipt, sluice_error *err)
+{
+    PF_TRY(st_graph_log(graph, incarnation, ret_log, err));
+    PF_TRY(st_log_refresh(*ret_log, err));
+    return st_receipt_find(graph, *ret_log, operation, ret_found, ret_receipt, err);
+}
+
+sluice_status co_commit_origin(st_graph *graph, const co_receipt *receipt, pf_id *ret_parent, int64_t *ret_clock_us,
+                               sluice_error *err)
+{
+    st_log *log = NULL;
+    st_record record = {0};
+    st_generation generation = {0};
+    sluice_status status;
+    PF_TRY(st_graph_log(graph, receipt->incarnation, &log, err));
+    PF_GOTO(status, done, st_log_read_lineage(log, receipt->generation, &record, err));
+    PF_GOTO(status, done, st_generation_decode(&record, &generation, err));
+    if (receipt->index < generation.commit_count) {
+        *ret_parent = generation.commits[receipt->index].parents[0];
+        *ret_clock_us = generation.commits[receipt->index].minted_us;
+    } else {
+        status = pf_fail(err, SLUICE_CORRUPT, "a receipt names a commit that its generation does not have");
+    }
+done:
+    st_generation_free(&generation);
+    st_record_free(&record);
+    return status;
 }
