@@ -48,7 +48,7 @@ class PythonPeer:
 
     def make(self, folder, python):
         if subprocess.run([python, "-c", "import " + self.module], capture_output=True).returncode != 0:
-            raise Missing("the Python module %s is not installed for %s" % (self.module, python))
+            raise Missing("the Python module %s is not installed" % self.module)
         return Peer(self.name, [python, os.path.join(PROGRAMS, self.script), self.module], self.does)
 
 
