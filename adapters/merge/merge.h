@@ -1,5 +1,5 @@
 /*
- * Merging a branch into another (DESIGN 9, LESSONS 4, docs/guides/branches.md "Merging").
+ * Merging a branch into another (docs/guides/branches.md "Merging").
  *
  * What each side did since their histories met is compared key by key, and the target gets what the source did, as one
  * commit with two parents; all or nothing. Where both did something else to one object, or the result would break a
