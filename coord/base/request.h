@@ -22,6 +22,7 @@ typedef struct co_request {
     const char *message;  /* NULL: none */
     pf_id if_head;        /* nil: unconditional */
     bool once;            /* any conflict ends it, and only a new schema restarts it (overwrite) */
+    bool incremental;     /* a new plan repeats only the work for keys that changed since the last one */
     bool dry_run;         /* plans and changes nothing: the receipt has the counts and no commit */
     int64_t wait_ms;      /* bound of every wait for gates and the publish lock; 0: CO_WAIT_MS */
     const uint64_t
