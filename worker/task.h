@@ -3,10 +3,10 @@
  *
  * A job is conducted by one restartable function that runs phases of tasks; a task is a small, idempotent piece of work
  * known by (phase, index) that leaves its result in the attempt's folder (see coord/pool/phase.h). Who runs
- * tasks is an executor: inline (this process, in order; also on the sim volume) or the pool (the region's task queue;
- * the conductor runs tasks itself while it waits). A task that was interrupted by a death is run again by another
- * worker, a bounded number of times (WK_TASK_TRIES crashes; many more kills from outside), then the job fails INTERNAL
- * naming task and phase.
+ * tasks is an executor: inline (this process, in order; also on the sim volume), the pool (the region's task queue;
+ * the conductor runs tasks itself while it waits) or a cluster (coord/pool/cluster.h). A task that was interrupted by a
+ * death is run again by another worker, a bounded number of times (WK_TASK_TRIES crashes; many more kills from outside),
+ * then the job fails INTERNAL naming task and phase.
  *
  * A phase number names its work for the whole job: tasks that finished are never run again, also when the conductor
  * died and its successor runs the phase once more. Work that depends on what the conductor has just decided (a plan,
@@ -49,6 +49,9 @@ typedef struct wk_executor {
      * yes ends it with CANCELLED and nothing changed. Later it is not asked any more: the write ends normally. NULL:
      * never. */
     bool (*cancelled)(void *context);
+    /* After a commit on an object store: has another machine update the branch's summaries. NULL, or false: this process
+     * does. */
+    bool (*summarize)(void *context, uint64_t incarnation);
 } wk_executor;
 
 /* What a kind of job is. `spec` is made before the workers are forked and read-only afterwards (also by workers forked
