@@ -365,7 +365,7 @@ static sluice_status fill_commits(st_scan *scan, uint32_t batch, const living *r
     }
     for (uint64_t row = 0, live = 0; live < rows->live; row++) {
         row = rows->picks ? rows->picks[live] : row;
-        scan->commits[live] = commits ? commits[row] : add->commit;
+        scan->commits[live] = commits && !pf_id_is_nil(&commits[row]) ? commits[row] : add->commit;
         live += rows->keep ? rows->keep[row] : 1u;
     }
     return SLUICE_OK;
