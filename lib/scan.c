@@ -1,9 +1,10 @@
 /*
  * Scans as Arrow C streams (store/read/scan_stream.c does the work); a stream holds its snapshot.
  */
-#include "lib/handle.h"
+#include "lib/snapshot.h"
 #include "platform/event.h"
 #include "store/read/extra_scan.h"
+#include "store/read/split.h"
 
 /* A stream has no warnings, so this one goes to the log. */
 static sluice_status warn_of_extra(sluice_snapshot *snapshot, const st_type_def *type, sluice_error *err)
@@ -20,29 +21,83 @@ static sluice_status warn_of_extra(sluice_snapshot *snapshot, const st_type_def 
     return SLUICE_OK;
 }
 
+/* `split` may be NULL. */
+static sluice_status open_stream(sluice_snapshot *snapshot, const char *type, const st_split *split,
+                                 const st_stream_options *options, struct ArrowArrayStream *ret_stream,
+                                 sluice_error *err)
+{
+    const st_type_def *def = NULL;
+    PF_TRY(st_snapshot_type(snapshot->snapshot, type, &def, err));
+    /* The search for the warning reads the entire table, so sluice_splits does it once for all splits. */
+    PF_TRY(split ? st_split_check(split, snapshot->snapshot, def, err) : warn_of_extra(snapshot, def, err));
+    PF_TRY(st_scan_stream_split(snapshot->snapshot, def, split, options, ret_stream, err));
+    return lib_stream_wrap(snapshot, ret_stream, err);
+}
+
+static sluice_status open_split(sluice_snapshot *given, const char *type, const char *text,
+                                const st_stream_options *options, struct ArrowArrayStream *ret_stream,
+                                sluice_error *err)
+{
+    st_split split;
+    st_snapshot *inner = NULL;
+    sluice_snapshot *own = NULL;
+    PF_TRY(st_split_read(given->graph->graph, text, &split, err));
+    if (st_split_is_at(&split, given->snapshot))
+        return open_stream(given, type, &split, options, ret_stream, err);
+    PF_TRY(st_split_open(given->graph->graph, &split, &inner, err));
+    PF_TRY(lib_snapshot_wrap(given->graph, inner, &own, err));
+    sluice_status status = open_stream(own, type, &split, options, ret_stream, err);
+    lib_snapshot_release(own); /* the stream holds it */
+    return status;
+}
+
 sluice_status sluice_scan(sluice_snapshot *snapshot, const char *type, const sluice_scan_options *options,
                           struct ArrowArrayStream *ret_stream, sluice_error *err)
 {
-    return sluice_scan_with(snapshot, type, options, NULL, ret_stream, err);
+    return sluice_scan_split(snapshot, type, NULL, options, NULL, ret_stream, err);
 }
 
 sluice_status sluice_scan_with(sluice_snapshot *snapshot, const char *type, const sluice_scan_options *options,
                                const char *parameters, struct ArrowArrayStream *ret_stream, sluice_error *err)
 {
+    return sluice_scan_split(snapshot, type, NULL, options, parameters, ret_stream, err);
+}
+
+sluice_status sluice_scan_split(sluice_snapshot *snapshot, const char *type, const char *split,
+                                const sluice_scan_options *options, const char *parameters,
+                                struct ArrowArrayStream *ret_stream, sluice_error *err)
+{
     static const sluice_scan_options defaults;
-    const st_type_def *def = NULL;
     PF_TRY(lib_need(ret_stream, "ret_stream", err));
     *ret_stream = (struct ArrowArrayStream){0};
     LIB_ENTER_SNAPSHOT(snapshot, err);
     PF_TRY(lib_need(type, "the type", err));
-    PF_TRY(st_snapshot_type(snapshot->snapshot, type, &def, err));
     options = options ? options : &defaults;
-    st_stream_options chosen = {.columns = options->columns,
-                                .column_count = options->column_count,
-                                .where = options->where,
-                                .limit = options->limit,
-                                .parameters = parameters};
+    const st_stream_options chosen = {.columns = options->columns,
+                                      .column_count = options->column_count,
+                                      .where = options->where,
+                                      .limit = options->limit,
+                                      .parameters = parameters};
+    return split ? open_split(snapshot, type, split, &chosen, ret_stream, err)
+                 : open_stream(snapshot, type, NULL, &chosen, ret_stream, err);
+}
+
+sluice_status sluice_splits(sluice_snapshot *snapshot, const char *type, uint32_t count, char **ret_lines,
+                            size_t *ret_length, sluice_error *err)
+{
+    const st_type_def *def = NULL;
+    pf_buffer lines = {0};
+    PF_TRY(lib_need(ret_lines, "ret_lines", err));
+    *ret_lines = NULL;
+    if (ret_length)
+        *ret_length = 0;
+    LIB_ENTER_SNAPSHOT(snapshot, err);
+    PF_TRY(lib_need(type, "the type", err));
+    PF_TRY(st_snapshot_type(snapshot->snapshot, type, &def, err));
     PF_TRY(warn_of_extra(snapshot, def, err));
-    PF_TRY(st_scan_stream(snapshot->snapshot, def, &chosen, ret_stream, err));
-    return lib_stream_wrap(snapshot, ret_stream, err);
+    sluice_status status = st_splits_write(snapshot->snapshot, def, count, &lines, err);
+    if (status == SLUICE_OK)
+        return lib_give(&lines, ret_lines, ret_length, err);
+    pf_buffer_free(&lines);
+    return status;
 }

@@ -1,10 +1,23 @@
 /*
  * Snapshots: pinned states, and what is asked of them by key.
  */
-#include "lib/handle.h"
+#include "lib/snapshot.h"
 #include "ops/read/node.h"
 #include <stdlib.h>
 #include <string.h>
+
+sluice_status lib_snapshot_wrap(sluice_graph *graph, st_snapshot *inner, sluice_snapshot **ret_snapshot,
+                                sluice_error *err)
+{
+    *ret_snapshot = malloc(sizeof **ret_snapshot);
+    if (!*ret_snapshot) {
+        st_snapshot_close(inner);
+        return pf_fail_memory(err);
+    }
+    **ret_snapshot = (sluice_snapshot){.graph = graph, .snapshot = inner, .holds = 1};
+    lib_graph_hold(graph);
+    return SLUICE_OK;
+}
 
 sluice_status sluice_snapshot_open(sluice_graph *graph, const char *branch, const char *at,
                                    sluice_snapshot **ret_snapshot, sluice_error *err)
@@ -12,19 +25,9 @@ sluice_status sluice_snapshot_open(sluice_graph *graph, const char *branch, cons
     PF_TRY(lib_need(ret_snapshot, "ret_snapshot", err));
     *ret_snapshot = NULL;
     LIB_ENTER(graph, err);
-    sluice_snapshot *snapshot = calloc(1, sizeof *snapshot);
-    if (!snapshot)
-        return pf_fail_memory(err);
-    sluice_status status = st_snapshot_open(graph->graph, branch, at, &snapshot->snapshot, err);
-    if (status != SLUICE_OK) {
-        free(snapshot);
-        return status;
-    }
-    snapshot->graph = graph;
-    snapshot->holds = 1;
-    lib_graph_hold(graph);
-    *ret_snapshot = snapshot;
-    return SLUICE_OK;
+    st_snapshot *inner = NULL;
+    PF_TRY(st_snapshot_open(graph->graph, branch, at, &inner, err));
+    return lib_snapshot_wrap(graph, inner, ret_snapshot, err);
 }
 
 static void close_snapshot(void *handle)

@@ -155,6 +155,19 @@ sluice_status sluice_scan(sluice_snapshot *snapshot, const char *type, const slu
 sluice_status sluice_scan_with(sluice_snapshot *snapshot, const char *type, const sluice_scan_options *options,
                                const char *parameters, struct ArrowArrayStream *ret_stream, sluice_error *err);
 
+/* Divides a scan among readers: one split a line, at least one and at most `count` (0: one for each 64 MiB). Together
+ * they hold each row once, and no two share a stored file. A split is a JSON object without secrets, which any process
+ * may scan; its members "commit", "rows" and "bytes" are stable. It pins nothing, so keep the snapshot open until the
+ * splits are read. Free *ret_lines with sluice_free. */
+sluice_status sluice_splits(sluice_snapshot *snapshot, const char *type, uint32_t count, char **ret_lines,
+                            size_t *ret_length, sluice_error *err);
+/* sluice_scan_with of one split (a line without its line feed; NULL: all rows of the snapshot). It reads the split's
+ * commit, whichever state of the graph `snapshot` has. READ_SET_CHANGED: gc has expired that commit. USAGE: not a split
+ * of this graph and type. */
+sluice_status sluice_scan_split(sluice_snapshot *snapshot, const char *type, const char *split,
+                                const sluice_scan_options *options, const char *parameters,
+                                struct ArrowArrayStream *ret_stream, sluice_error *err);
+
 /* For programs that hand streams to an engine with threads of its own. From now on any thread may read this handle's
  * streams at any time: get_next and calls on the handle wait for each other instead of being refused. A stream does not
  * wait for the callbacks of sluice_neighbors, sluice_diff and sluice_feed_read. `reread` (NULL allowed) is called by a

@@ -141,13 +141,16 @@ class Snapshot:
     def _repr_html_(self) -> str | None:
         return None if self._is_closed() else self._summary(repr(self))._repr_html_()
 
-    def _read_json(self, function: Any, *arguments: Any) -> Any:
+    def _read_text(self, function: Any, *arguments: Any) -> str:
         text = ffi.new("char **")
         try:
             Call().run(function, self._handle, *arguments, text, ffi.NULL)
-            return json.loads(string(text[0]) or "null")
+            return string(text[0])
         finally:
             lib.sluice_free(text[0])
+
+    def _read_json(self, function: Any, *arguments: Any) -> Any:
+        return json.loads(self._read_text(function, *arguments) or "null")
 
     def _run(self, name: str, /, **request: Any) -> Operation:
         operation = Operation(name, request)
@@ -267,9 +270,28 @@ class Snapshot:
         """The whole graph. Nodes are (type, key), edge keys are (type, number), and properties are attributes."""
         return to_networkx(self)
 
+    def splits(self, type: str, count: int | None = None) -> list[str]:
+        """Divides a scan into at most `count` splits (default: one for each 64 MiB), which any process can scan.
+
+        A split is a small JSON text. It pins nothing, so keep the snapshot open until all are read.
+        """
+        if count is not None and count < 1:
+            raise ValueError("count is at least 1; None chooses it by the size of the type")
+        lines = self._read_text(lib.sluice_splits, c_text(type), min(count or 0, 2**32 - 1))
+        if "_extra" in self._property_names(type):
+            self._warn_of_extra(type)
+        return lines.splitlines()
+
+    def _warn_of_extra(self, type: str) -> None:
+        self._run_apart("scan", {"type": type, "limit": 0}).warn()  # a stream has no warnings
+
     def scan(self, type: str, *, columns: Sequence[str] | None = None, where: str | None = None,
-             parameters: Mapping[str, Any] | None = None, limit: int | None = None) -> pyarrow.RecordBatchReader:
-        """The rows of a type, readable once. `where` is a filter, like "age >= 18 or id in $ids", with `parameters`."""
+             parameters: Mapping[str, Any] | None = None, limit: int | None = None,
+             split: str | None = None) -> pyarrow.RecordBatchReader:
+        """The rows of a type, readable once. `where` is a filter, like "age >= 18 or id in $ids", with `parameters`.
+
+        With one of `splits`, it reads only that split, at the split's commit.
+        """
         import pyarrow
 
         if limit is not None and limit < 0:
@@ -281,14 +303,14 @@ class Snapshot:
             options.columns = call.keep(ffi.new("char *[]", [*map(call.text, columns), ffi.NULL]))
             options.column_count = len(columns)
         try:
-            call.run(lib.sluice_scan_with, self._handle, c_text(type), options, c_text(filter_parameters(parameters)),
-                     stream)
+            call.run(lib.sluice_scan_split, self._handle, c_text(type), c_text(split), options,
+                     c_text(filter_parameters(parameters)), stream)
             reader = pyarrow.RecordBatchReader._import_from_c(int(ffi.cast("uintptr_t", stream)))
         finally:
             if stream.release:
                 stream.release(stream)
-        if "_extra" in (reader.schema.names if columns is None else self._property_names(type)):
-            self._run_apart("scan", {"type": type, "limit": 0}).warn()  # a stream has no warnings
+        if split is None and "_extra" in (reader.schema.names if columns is None else self._property_names(type)):
+            self._warn_of_extra(type)
         if limit != 0:
             return reader
         empty = pyarrow.RecordBatch.from_pylist([], reader.schema)

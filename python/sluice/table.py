@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from typing import TYPE_CHECKING, Any
 
 from .display import ROWS, Preview, of_arrow
@@ -32,7 +33,8 @@ class Table:
                                                        min(own, limit + 1)})
         if first.num_rows <= limit or where is not None:
             return of_arrow(first, limit, first.num_rows if first.num_rows <= limit else None)
-        count = self._snapshot.count(self._type)
+        split = self._choice.get("split")
+        count = self._snapshot.count(self._type) if split is None else json.loads(split)["rows"]
         return of_arrow(first, limit, count if own is None else min(own, count))
 
     def __repr__(self) -> str:

@@ -13,6 +13,7 @@
 #include "store/fragment/fragment_format.h"
 #include "store/read/reader.h"
 #include "store/read/selection.h"
+#include "store/read/split.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -188,6 +189,13 @@ void st_scan_only_fragment(st_scan *scan, uint32_t fragment)
 {
     scan->next_fragment = fragment;
     scan->end = fragment + 1;
+}
+
+void st_scan_only_split(st_scan *scan, const st_split *split)
+{
+    PF_ASSERT(split->first <= split->end && split->end <= scan->list->count);
+    scan->next_fragment = split->first;
+    scan->end = split->end;
 }
 
 void st_scan_skip_row_ids(st_scan *scan)

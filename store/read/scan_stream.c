@@ -7,7 +7,7 @@
 #include "store/arrow/c_stream.h"
 #include "store/fragment/fragment.h"
 #include "store/read/filter.h"
-#include "store/read/snapshot.h"
+#include "store/read/split.h"
 #include "store/schema/nearest.h"
 #include <stdlib.h>
 #include <string.h>
@@ -175,6 +175,13 @@ static sluice_status open_stream(scan_stream *scan, st_snapshot *snapshot, const
 sluice_status st_scan_stream(st_snapshot *snapshot, const st_type_def *type, const st_stream_options *options,
                              struct ArrowArrayStream *ret_stream, sluice_error *err)
 {
+    return st_scan_stream_split(snapshot, type, NULL, options, ret_stream, err);
+}
+
+sluice_status st_scan_stream_split(st_snapshot *snapshot, const st_type_def *type, const st_split *split,
+                                   const st_stream_options *options, struct ArrowArrayStream *ret_stream,
+                                   sluice_error *err)
+{
     static const st_stream_options defaults;
     scan_stream *scan = calloc(1, sizeof *scan);
     st_c_batches batches = {.context = scan, .next = next_batch, .close = close_stream};
@@ -187,6 +194,8 @@ sluice_status st_scan_stream(st_snapshot *snapshot, const st_type_def *type, con
         return pf_fail_memory(err);
     *scan = (scan_stream){.left = options->limit ? options->limit : UINT64_MAX};
     PF_GOTO(status, failed, open_stream(scan, snapshot, type, options, err));
+    if (split)
+        st_scan_only_split(scan->scan, split);
     specs = calloc((size_t)scan->layout_count + 2, sizeof *specs);
     if (!specs) {
         status = pf_fail_memory(err);
