@@ -11,7 +11,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define OPEN_INPUTS_MAX      32u /* further files hold no descriptor between reads */
+#define OPEN_INPUTS_MAX      32u                  /* further files hold no descriptor between reads */
+#define HELD_INPUT_BYTES     (UINT64_C(64) << 10) /* further files up to this size are read once, */
+#define HELD_BYTES           (UINT64_C(64) << 20) /* up to this total, */
+#define HELD_SHARE           16u                  /* and this part of --memory */
 #define PARQUET_WORKER_BYTES (UINT64_C(100) << 20)
 #define PIECE_DEFAULT        ((size_t)1 << 20)
 
@@ -66,6 +69,19 @@ static void find_header(load_spec *spec, uint32_t number)
         }
 }
 
+/* Opening a small file again for each pass would cost more than parsing it. */
+static void hold_if_small(load_spec *spec, load_input *input)
+{
+    const uint64_t memory = spec->options->memory, total = spec->held_bytes + input->identity.size;
+
+    if (input->identity.size > HELD_INPUT_BYTES || total > HELD_BYTES || (memory && total > memory / HELD_SHARE) ||
+        !pf_input_is_regular(input->file) || input->is_copy)
+        return;
+    pf_input_hold(input->file, (size_t)input->identity.size);
+    input->held = true;
+    spec->held_bytes = total;
+}
+
 static sluice_status open_input(load_spec *spec, uint32_t number, sluice_error *err)
 {
     const co_load_input *given = &spec->options->inputs[number];
@@ -86,19 +102,20 @@ static sluice_status open_input(load_spec *spec, uint32_t number, sluice_error *
     }
     PF_TRY(given->scratch ? pf_scratch_input(given->scratch, given->path, &input->file, err)
                           : pf_input_open(given->path, &input->file, err));
-    for (uint32_t i = 0; i < number; i++)
+    for (uint32_t i = 0; !pf_input_is_regular(input->file) && i < number; i++)
         if (spec->inputs[i].file && pf_input_is_same_stream(spec->inputs[i].file, input->file))
             return pf_fail_private(err, SLUICE_USAGE, "a stream is given as two inputs",
                                    "%s: a stream can be one input only: it cannot be read twice",
                                    pf_input_name(input->file));
     PF_TRY(pf_input_identify(input->file, &input->identity, err));
+    if (number >= OPEN_INPUTS_MAX)
+        hold_if_small(spec, input);
     wk_source source = load_file_source(input);
     if (pf_input_is_regular(input->file))
         PF_TRY(wk_detect(&source, input->path, given->dialect, &input->packing, &input->format, &input->dialect, err));
     find_header(spec, number); /* again, for what was detected */
     input->spooled = input->packing != WK_PACKING_NONE || !pf_input_is_regular(input->file) ||
                      wk_needs_tidying(input->format, &input->dialect);
-    spec->spooled_count += input->spooled;
     if (number >= OPEN_INPUTS_MAX)
         pf_input_park(input->file);
     spec->descriptors[number] = pf_input_descriptor(input->file);
@@ -218,6 +235,7 @@ sluice_status load_spec_open(const co_load_options *options, load_spec *spec, sl
     spec->job.descriptor_count = spec->input_count = options->input_count;
     for (uint32_t i = 0; i < options->input_count; i++)
         PF_TRY(open_input(spec, i, err));
+    load_spools_divide(spec);
     PF_TRY(fit_workers(spec, err));
     return check_flags(spec, err);
 }

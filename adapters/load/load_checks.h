@@ -22,12 +22,12 @@ static inline const wk_catalogue *load_probe_rows(const load_job *job, const wk_
 /* load_fault.c: refused rows as faults */
 sluice_status load_fault_of_event(load_job *job, const wk_event *event, wk_fault *ret_fault, sluice_error *err);
 /* The same where its record is at hand. */
-sluice_status load_fault_of_record(load_job *job, const wk_event *event, wk_record *record, wk_fault *ret_fault,
-                                   sluice_error *err);
+sluice_status load_fault_of_record(load_job *job, const wk_event *event, uint32_t input, wk_record *record,
+                                   wk_fault *ret_fault, sluice_error *err);
 /* Of an edge of the base, the event's `other`, that would lose the probe's endpoint. */
 sluice_status load_fault_of_stranded(load_job *job, const wk_probe *probe, const wk_event *event, wk_fault *ret_fault,
                                      sluice_error *err);
-/* Finds the line of a fault in this staged item. */
+/* Finds the input, record and line of a fault that has the item's own input and numbering (load_tasks.h). */
 sluice_status load_fault_locate(load_job *job, const wk_staged *item, wk_fault *fault, sluice_error *err);
 sluice_status load_fail(const load_job *job, const wk_fault *fault, sluice_error *err);
 
@@ -72,6 +72,10 @@ typedef sluice_status load_reject_fn(void *context, const wk_fault *fault, const
 /* Calls `each` for the rows left out of a chunk, in order of the file, until it has enough. `record`: as it stands in
  * the file, without its line end. */
 sluice_status load_rejects_each(load_job *job, uint32_t item, load_reject_fn *each, void *context, sluice_error *err);
+/* The same, but having enough ends only the rows of one input of the item. */
+sluice_status load_rejects_by_input(load_job *job, uint32_t item, load_reject_fn *each, void *context,
+                                    sluice_error *err);
+uint64_t load_left_out_in(const load_job *job, uint32_t item, const load_span *span); /* load_left_out of one input */
 
 /* load_skip.c */
 /* Runs the probes rule by rule, and notes the outcome under the plan's commit id. */
@@ -82,7 +86,7 @@ sluice_status load_skip_again(load_job *job, const co_receipt *receipt, sluice_e
 /* load_left_out.c: what a skipping load reports to its user */
 typedef struct load_outcome { /* of one input */
     uint64_t rows, rejected;
-    uint32_t plan, first_item, items; /* where its messages are */
+    uint32_t plan, first_item, items; /* where the messages of the items that start with it are */
     uint64_t line;                    /* of an input without any row: its first rejected one */
     char text[WK_FAULT_TEXT];
 } load_outcome;

@@ -41,33 +41,30 @@ sluice_status load_files_open(load_job *job, sluice_error *err)
     return SLUICE_OK;
 }
 
-static sluice_status open_source(load_job *job, uint32_t input, uint32_t *spooled, sluice_error *err)
+static void open_source(load_job *job, uint32_t input)
 {
     const load_input *from = &job->spec->inputs[input];
     load_file *file = &job->files[input];
 
     if (!from->file)
         file->input.source = *job->spec->options->inputs[input].source;
-    else if (from->spooled)
-        PF_TRY(load_spool_open(job, (*spooled)++, file, err));
-    else
+    else if (!from->spooled)
         file->input.source = load_file_source(from);
     /* A mark that is none of ours is the header's fault to report; the boundary pass reads bytes. */
     if (wk_source_skip_mark(&file->input.source, &file->input.mark, NULL) != SLUICE_OK)
         file->input.mark = 0;
-    return SLUICE_OK;
 }
 
 /* Once all inputs are spooled. */
 static sluice_status chunks_get(load_job *job, sluice_error *err)
 {
     uint64_t chunks = 0, total = 0;
-    uint32_t spooled = 0;
 
-    if (job->chunk_count > 0)
+    if (job->scan_count > 0)
         return SLUICE_OK;
+    PF_TRY(load_spools_open(job, err));
     for (uint32_t i = 0; i < job->spec->input_count; i++) {
-        PF_TRY(open_source(job, i, &spooled, err));
+        open_source(job, i);
         uint64_t size = job->files[i].input.source.size;
         total = size < UINT64_MAX - total ? total + size : UINT64_MAX;
     }
@@ -75,7 +72,6 @@ static sluice_status chunks_get(load_job *job, sluice_error *err)
     for (uint32_t i = 0; i < job->spec->input_count; i++) {
         load_file *file = &job->files[i];
         uint64_t count = (file->input.source.size + job->chunk - 1) / job->chunk;
-        file->first_task = (uint32_t)chunks;
         file->chunks =
             count ? (uint32_t)count : 1; /* an empty file has a chunk, too: somebody must say that it is empty */
         chunks += file->chunks;
@@ -83,8 +79,7 @@ static sluice_status chunks_get(load_job *job, sluice_error *err)
             return pf_fail(err, SLUICE_RESOURCE_LIMIT, "the inputs have more than %llu bytes",
                            (unsigned long long)(CHUNKS_MAX * job->chunk));
     }
-    job->chunk_count = (uint32_t)chunks;
-    return SLUICE_OK;
+    return load_scans_divide(job, err);
 }
 
 void load_files_close(load_job *job)
@@ -93,26 +88,13 @@ void load_files_close(load_job *job)
         wk_input *input = &job->files[i].input;
         if (input->format && input->format->release)
             input->format->release(input);
+        free(job->files[i].boundaries);
         free(job->files[i].places);
     }
+    free(job->scans);
+    job->scans = NULL;
     free(job->files);
     job->files = NULL;
-}
-
-void load_find_chunk(const load_job *job, uint32_t task, uint32_t *ret_input, uint32_t *ret_chunk)
-{
-    uint32_t low = 0, high = job->spec->input_count;
-
-    PF_ASSERT(task < job->chunk_count);
-    while (high - low > 1) {
-        uint32_t middle = low + (high - low) / 2;
-        if (job->files[middle].first_task <= task)
-            low = middle;
-        else
-            high = middle;
-    }
-    *ret_input = low;
-    *ret_chunk = task - job->files[low].first_task;
 }
 
 wk_chunk_view load_chunk_view(const load_job *job, uint32_t input, uint32_t chunk)
@@ -174,63 +156,69 @@ static sluice_status scan_chunk(load_job *job, const load_file *file, uint32_t c
 static sluice_status find_boundaries(void *context, co_task *task, sluice_error *err)
 {
     load_job *job = context;
-    wk_boundaries boundaries = {0};
-    uint32_t input, chunk;
 
     PF_TRY(chunks_get(job, err));
-    load_find_chunk(job, task->index, &input, &chunk);
-    PF_TRY(scan_chunk(job, &job->files[input], chunk, &boundaries, err));
-    return co_put(&task->result, &boundaries, sizeof boundaries, err);
+    const load_task *scan = &job->scans[task->index];
+    for (uint32_t i = 0; i < scan->inputs; i++) {
+        wk_boundaries boundaries = {0};
+        PF_TRY(scan_chunk(job, &job->files[scan->input + i], scan->chunk, &boundaries, err));
+        PF_TRY(co_put(&task->result, &boundaries, sizeof boundaries, err));
+    }
+    return SLUICE_OK;
 }
 
-const co_task_phase load_boundaries_phase = {"boundaries", find_boundaries, .id = 1, .lasting = true};
-
-static sluice_status read_boundaries(load_job *job, uint32_t task, wk_boundaries *ret_boundaries, sluice_error *err)
+static sluice_status collect_boundaries(void *context, uint32_t task, co_result *result, sluice_error *err)
 {
-    return co_result_copy(&job->runner, &load_boundaries_phase, task, ret_boundaries, sizeof *ret_boundaries, err);
+    load_job *job = context;
+    const load_task *scan = &job->scans[task];
+
+    for (load_file *file = &job->files[scan->input]; file < &job->files[scan->input + scan->inputs]; file++) {
+        if (!file->boundaries)
+            PF_TRY(PF_NEW(file->boundaries, file->chunks, err));
+        co_take_copy(result, &file->boundaries[scan->chunk], sizeof *file->boundaries);
+    }
+    return SLUICE_OK;
 }
 
-static sluice_status join_chunks(load_job *job, load_file *file, sluice_error *err)
-{
-    wk_boundaries *boundaries = NULL;
-    sluice_status status = SLUICE_OK;
-
-    if (!file->places)
-        PF_TRY(PF_NEW(file->places, file->chunks, err));
-    PF_TRY(PF_NEW(boundaries, file->chunks, err));
-    for (uint32_t c = 0; c < file->chunks && status == SLUICE_OK; c++)
-        status = read_boundaries(job, file->first_task + c, &boundaries[c], err);
-    if (status == SLUICE_OK)
-        status = file->input.format->join(&file->input, boundaries, file->chunks, file->places, &file->shape, err);
-    free(boundaries);
-    return status;
-}
+const co_task_phase load_boundaries_phase = {"boundaries", find_boundaries, collect_boundaries, .id = 1,
+                                             .lasting = true};
 
 sluice_status load_places_get(load_job *job, sluice_error *err)
 {
+    if (job->has_places)
+        return SLUICE_OK;
     PF_TRY(chunks_get(job, err));
-    for (uint32_t i = 0; !job->has_places && i < job->spec->input_count; i++)
-        PF_TRY(join_chunks(job, &job->files[i], err));
+    PF_TRY(co_phase_collect(&job->runner, &load_boundaries_phase, job->scan_count, err));
+    for (load_file *file = job->files; file < job->files + job->spec->input_count; file++) {
+        if (!file->places)
+            PF_TRY(PF_NEW(file->places, file->chunks, err));
+        PF_TRY(file->input.format->join(&file->input, file->boundaries, file->chunks, file->places, &file->shape, err));
+    }
     job->has_places = true;
+    return SLUICE_OK;
+}
+
+static sluice_status check_inputs(load_job *job, bool also_held, sluice_error *err)
+{
+    for (const load_input *input = job->spec->inputs; input < job->spec->inputs + job->spec->input_count; input++)
+        if (input->file && (also_held || !input->held))
+            PF_TRY(pf_input_check(input->file, &input->identity, err));
     return SLUICE_OK;
 }
 
 sluice_status load_boundaries_run(load_job *job, sluice_error *err)
 {
-    PF_TRY(co_phase_run(&job->runner, &load_spool_phase, job->spec->spooled_count, err));
+    PF_TRY(co_phase_run(&job->runner, &load_spool_phase, job->spec->spool_tasks, err));
     PF_TRY(chunks_get(job, err));
-    PF_TRY(co_phase_run(&job->runner, &load_boundaries_phase, job->chunk_count, err));
+    PF_TRY(co_phase_run(&job->runner, &load_boundaries_phase, job->scan_count, err));
     PF_TRY(PF_FAILPOINT(LOAD_AFTER_BOUNDARIES, err));
-    PF_TRY(load_inputs_check(job, err));
+    PF_TRY(check_inputs(job, false, err));
     return load_places_get(job, err);
 }
 
 sluice_status load_inputs_check(load_job *job, sluice_error *err)
 {
-    for (uint32_t i = 0; i < job->spec->input_count; i++)
-        if (job->spec->inputs[i].file)
-            PF_TRY(pf_input_check(job->spec->inputs[i].file, &job->spec->inputs[i].identity, err));
-    return SLUICE_OK;
+    return check_inputs(job, true, err);
 }
 
 /* ---- the request's digest ---- */
@@ -335,12 +323,11 @@ sluice_status load_request_digest(load_job *job, pf_sha256 *ret_digest, sluice_e
             PF_GOTO(status, done,
                     pf_buffer_append_format(&text, err, "%s=%s/\n", each->name, each->value ? each->value : ""));
         for (uint32_t c = 0; c < file->chunks; c++) {
-            wk_boundaries boundaries = {0};
-            PF_GOTO(status, done, read_boundaries(job, file->first_task + c, &boundaries, err));
-            for (unsigned d = 0; d < boundaries.digest_count; d++) {
-                uint64_t left = boundaries.bytes - d * WK_DIGESTED;
+            const wk_boundaries *boundaries = &file->boundaries[c];
+            for (unsigned d = 0; d < boundaries->digest_count; d++) {
+                uint64_t left = boundaries->bytes - d * WK_DIGESTED;
                 char digest[PF_XXH128_TEXT + 24];
-                pf_xxh128_text(boundaries.digests[d], digest);
+                pf_xxh128_text(boundaries->digests[d], digest);
                 (void)snprintf(digest + PF_XXH128_TEXT - 1, 24, " %" PRIu64 "\n",
                                left < WK_DIGESTED ? left : WK_DIGESTED);
                 PF_GOTO(status, done, pf_buffer_append_text(&text, digest, err));

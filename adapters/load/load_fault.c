@@ -62,16 +62,20 @@ static void take_words(key_words *words, wk_record *record)
     }
 }
 
-static sluice_status visit(load_job *job, const wk_catalogue *rows, uint32_t item, uint64_t position,
-                           wk_record_fn *each, void *context, sluice_error *err)
+static sluice_status find_origin(const load_job *job, const wk_catalogue *rows, uint32_t item, uint64_t position,
+                                 load_origin *ret_origin, sluice_error *err)
 {
-    const wk_staged *staged = &rows->items[item];
-    uint64_t record;
-    wk_chunk_view view;
+    uint64_t record = 0;
 
     PF_TRY(wk_catalogue_record(rows, item, position, &record, err));
-    view = load_chunk_view(job, staged->argument, staged->chunk);
-    return wk_chunk_visit(&view, &record, 1, each, context, err);
+    *ret_origin = load_origin_of(job, &rows->items[item], record);
+    return SLUICE_OK;
+}
+
+static sluice_status visit(load_job *job, load_origin origin, wk_record_fn *each, void *context, sluice_error *err)
+{
+    const wk_chunk_view view = load_chunk_view(job, origin.input, origin.chunk);
+    return wk_chunk_visit(&view, &origin.record, 1, each, context, err);
 }
 
 static sluice_status take_line(void *context, wk_record *record, sluice_error *err)
@@ -84,25 +88,31 @@ static sluice_status take_line(void *context, wk_record *record, sluice_error *e
 }
 
 /* Of a load in parts, where lines are not known: a record's number among the data rows of its input, from 1. */
-static uint64_t row_number(const load_job *job, const wk_staged *item, uint64_t record)
+static uint64_t row_number(const load_job *job, const wk_staged *item, load_origin origin)
 {
     uint64_t before = 0;
 
+    if (origin.input != item->argument)
+        return origin.record + 1;
     for (const wk_staged *chunk = job->catalogue.items; chunk < job->catalogue.items + job->catalogue.count; chunk++)
         if (chunk->argument == item->argument && chunk->chunk < item->chunk)
             before += chunk->records;
-    return before + record - item->first_record + 1;
+    return before + origin.record - item->first_record + 1;
 }
 
 sluice_status load_fault_locate(load_job *job, const wk_staged *item, wk_fault *fault, sluice_error *err)
 {
+    const load_origin origin = load_origin_of(job, item, fault->record);
+
+    PF_ASSERT(fault->argument == item->argument);
+    fault->argument = origin.input;
+    fault->record = origin.record;
     if (load_commits_parts(job)) {
         const wk_fault said = *fault;
-        wk_fault_set(fault, said.code, "row %" PRIu64 ": %s", row_number(job, item, said.record), said.text);
+        wk_fault_set(fault, said.code, "row %" PRIu64 ": %s", row_number(job, item, origin), said.text);
         return SLUICE_OK;
     }
-    const wk_chunk_view view = load_chunk_view(job, item->argument, item->chunk);
-    return wk_chunk_visit(&view, &fault->record, 1, take_line, &fault->line, err);
+    return visit(job, origin, take_line, &fault->line, err);
 }
 
 /* The line on which a staged row of a skipping load began. */
@@ -129,19 +139,21 @@ static sluice_status read_line(load_job *job, uint32_t item, uint64_t position, 
 }
 
 /* "line 5", "line 5 of other.csv". */
-static sluice_status other_place(load_job *job, const wk_event *event, char *ret_text, size_t room, sluice_error *err)
+static sluice_status other_place(load_job *job, const wk_event *event, uint32_t input, char *ret_text, size_t room,
+                                 sluice_error *err)
 {
     const wk_catalogue *rows = load_probe_rows(job, &job->plan.probes[event->probe]);
-    const wk_staged *other = &rows->items[event->other_item];
+    load_origin other;
     uint64_t line = 0;
 
+    PF_TRY(find_origin(job, rows, event->other_item, event->other_position, &other, err));
     if (job->spec->options->skip_bad_rows) /* there may be many: the row tasks have kept the lines */
         PF_TRY(read_line(job, event->other_item, event->other_position, &line, err));
     else
-        PF_TRY(visit(job, rows, event->other_item, event->other_position, take_line, &line, err));
-    bool same = other->argument == rows->items[event->item].argument;
+        PF_TRY(visit(job, other, take_line, &line, err));
+    bool same = other.input == input;
     (void)snprintf(ret_text, room, "line %" PRIu64 "%s%s", line, same ? "" : " of ",
-                   same ? "" : job->spec->inputs[other->argument].path);
+                   same ? "" : job->spec->inputs[other.input].path);
     return SLUICE_OK;
 }
 
@@ -232,20 +244,17 @@ static void say(const load_job *job, const wk_probe *probe, const wk_event *even
     }
 }
 
-sluice_status load_fault_of_record(load_job *job, const wk_event *event, wk_record *record, wk_fault *ret_fault,
-                                   sluice_error *err)
+sluice_status load_fault_of_record(load_job *job, const wk_event *event, uint32_t input, wk_record *record,
+                                   wk_fault *ret_fault, sluice_error *err)
 {
     const wk_probe *probe = &job->plan.probes[event->probe];
-    key_words words = {.job = job,
-                       .input = load_probe_rows(job, probe)->items[event->item].argument,
-                       .plan = &probe->plan,
-                       .of_names = probe->of_names};
+    key_words words = {.job = job, .input = input, .plan = &probe->plan, .of_names = probe->of_names};
     char other[WK_FAULT_TEXT] = "";
 
     *ret_fault = (wk_fault){0};
     take_words(&words, record);
     if (event->has_other && !event->other_in_base)
-        PF_TRY(other_place(job, event, other, sizeof other, err));
+        PF_TRY(other_place(job, event, input, other, sizeof other, err));
     ret_fault->argument = words.input;
     ret_fault->record = record->number;
     ret_fault->column = words.column;
@@ -258,13 +267,14 @@ sluice_status load_fault_of_record(load_job *job, const wk_event *event, wk_reco
 typedef struct event_visit {
     load_job *job;
     const wk_event *event;
+    uint32_t input;
     wk_fault *fault;
 } event_visit;
 
 static sluice_status take_fault(void *context, wk_record *record, sluice_error *err)
 {
     const event_visit *at = context;
-    return load_fault_of_record(at->job, at->event, record, at->fault, err);
+    return load_fault_of_record(at->job, at->event, at->input, record, at->fault, err);
 }
 
 /* ---- rows of parts, whose inputs are on other machines: the key is read from the fragment ---- */
@@ -309,19 +319,19 @@ sluice_status load_fault_of_part(const load_job *job, const wk_event *event, wk_
     key_words words = {.job = job};
     wk_fault said = {0};
     char other[WK_FAULT_TEXT] = "";
-    uint64_t record = 0;
+    load_origin origin;
 
     PF_TRY(take_stored_words(&words, probe, event, side, err));
     if (event->has_other && !event->other_in_base) {
         const wk_staged *first = &rows->items[event->other_item];
-        PF_TRY(wk_catalogue_record(rows, event->other_item, event->other_position, &record, err));
-        (void)snprintf(other, sizeof other, "row %" PRIu64 " of %s", row_number(job, first, record),
-                       job->spec->inputs[first->argument].path);
+        PF_TRY(find_origin(job, rows, event->other_item, event->other_position, &origin, err));
+        (void)snprintf(other, sizeof other, "row %" PRIu64 " of %s", row_number(job, first, origin),
+                       job->spec->inputs[origin.input].path);
     }
     say(job, probe, event, &words, other, &said);
-    PF_TRY(wk_catalogue_record(rows, event->item, event->position, &record, err));
-    *ret_fault = (wk_fault){.argument = item->argument, .record = record, .rule = probe->rule};
-    wk_fault_set(ret_fault, said.code, "row %" PRIu64 ": %s", row_number(job, item, record), said.text);
+    PF_TRY(find_origin(job, rows, event->item, event->position, &origin, err));
+    *ret_fault = (wk_fault){.argument = origin.input, .record = origin.record, .rule = probe->rule};
+    wk_fault_set(ret_fault, said.code, "row %" PRIu64 ": %s", row_number(job, item, origin), said.text);
     ret_fault->reason = said.reason;
     wk_hint(ret_fault, "%s", probe->rule == WK_RULE_DELETE ? said.hint : "correct the input and stage that part again");
     return SLUICE_OK;
@@ -400,15 +410,16 @@ done:
 
 sluice_status load_fault_of_event(load_job *job, const wk_event *event, wk_fault *ret_fault, sluice_error *err)
 {
-    event_visit at = {.job = job, .event = event, .fault = ret_fault};
+    load_origin origin;
 
     *ret_fault = (wk_fault){0};
     if (job->plan.probes[event->probe].rule == WK_RULE_STRANDED)
         return load_fault_of_stranded(job, &job->plan.probes[event->probe], event, ret_fault, err);
     if (job->spec->parts)
         return fault_of_part(job, event, ret_fault, err);
-    return visit(job, load_probe_rows(job, &job->plan.probes[event->probe]), event->item, event->position, take_fault,
-                 &at, err);
+    PF_TRY(find_origin(job, load_probe_rows(job, &job->plan.probes[event->probe]), event->item, event->position,
+                       &origin, err));
+    return visit(job, origin, take_fault, &(event_visit){job, event, origin.input, ret_fault}, err);
 }
 
 /* For what has no hint of its own: flags that let the load go on. */

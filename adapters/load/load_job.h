@@ -2,15 +2,15 @@
  * What each process of a load has, and the staging of its rows. Modes are in load_mode.h, checks in load_checks.h.
  *
  *   | phase      | input   | task                           | result                                |
- *   | input      | -       | a compressed input or a stream | its plain bytes (load_spool.c)        |
- *   | boundaries | -       | a chunk of an input            | its lanes, lines and digests          |
+ *   | input      | -       | compressed inputs or a stream  | their plain bytes (load_spool.c)      |
+ *   | boundaries | -       | a chunk, or small inputs       | their lanes, lines and digests        |
  *   | named      | payload | the same, if it names its rows | what was staged, and the names        |
- *   | rows       | payload | a chunk of an input            | what was staged                       |
+ *   | rows       | payload | the same (load_tasks.h)        | what was staged                       |
  *   | rewrite    | plan    | some stored fragments          | their rows, retyped (load_rewrite.c)  |
  *   | the mode's | plan    |                                |                                       |
  *   | probe      | plan    | a range of a probe             | the first refused row (load_strict.c) |
  *   | a rule     | plan    | a range of a probe             | all refused rows (load_rules.c)       |
- *   | rejects    | plan    | a chunk of an input            | the messages for its skipped rows     |
+ *   | rejects    | plan    | a staged item                  | the messages for its skipped rows     |
  *   | index      | plan    | a direction of a cover         | its adjacency file (load_index.c)     |
  *
  * A payload is the schema under which rows are staged; nearly always there is one. A plan is a base and a payload; each
@@ -21,6 +21,7 @@
 #define ADAPTERS_LOAD_LOAD_JOB_H
 
 #include "adapters/load/load_spec.h"
+#include "adapters/load/load_tasks.h"
 #include "adapters/schema/schema_rewrite.h"
 #include "platform/array.h"
 #include "platform/check.h"
@@ -32,10 +33,13 @@ typedef struct load_file { /* an input, once its chunks are known */
     uint32_t chunks, first_task;
     pf_volume *volume; /* with the plain bytes of a spooled input, at: */
     char spool[WK_SPOOL_PATH];
+    uint64_t spool_offset;
     wk_input input;
-    void *state; /* of its format: see wk_input */
+    void *state;               /* of its format: see wk_input */
+    wk_boundaries *boundaries; /* per chunk */
     wk_chunk *places;
     wk_shape shape;
+    load_share share;    /* under the payload's schema */
     wk_columns columns;  /* under the payload's schema */
     wk_fault fault;      /* of its header; then it has no mapping */
     char *spaces[3];     /* of load-local names: of its rows, its ends; NULL: none is said */
@@ -99,7 +103,10 @@ typedef struct load_job {
     const load_spec *spec;
     load_file *files;
     uint64_t chunk;       /* bytes of a chunk */
-    uint32_t chunk_count; /* of all files; 0: not known yet */
+    load_task *scans;     /* of the boundaries phase */
+    uint32_t scan_count;  /* 0: not known yet */
+    load_task *tasks;     /* of the rows phase, under the payload's schema; NULL in the commit of a load in parts */
+    uint32_t chunk_count; /* of those, and so of the staged items */
     bool has_places;
     load_payload payload;
     load_names names;
@@ -150,7 +157,7 @@ sluice_status load_after_result(sluice_error *err); /* the failpoint */
 
 /* load_spool.c: compressed inputs and streams */
 extern const co_task_phase load_spool_phase;
-sluice_status load_spool_open(load_job *job, uint32_t task, load_file *file, sluice_error *err);
+sluice_status load_spools_open(load_job *job, sluice_error *err); /* sets the sources of the spooled inputs */
 
 /* load_chunks.c: chunks, boundaries, the request's digest */
 extern const co_task_phase load_boundaries_phase;
@@ -158,7 +165,6 @@ sluice_status load_files_open(load_job *job, sluice_error *err);
 void load_files_close(load_job *job);
 sluice_status load_boundaries_run(load_job *job, sluice_error *err);
 sluice_status load_places_get(load_job *job, sluice_error *err); /* the chunks, and where their records begin */
-void load_find_chunk(const load_job *job, uint32_t task, uint32_t *ret_input, uint32_t *ret_chunk);
 wk_chunk_view load_chunk_view(const load_job *job, uint32_t input, uint32_t chunk);
 sluice_status load_request_digest(load_job *job, pf_sha256 *ret_digest, sluice_error *err);
 sluice_status load_inputs_check(load_job *job, sluice_error *err); /* INPUT_CHANGED */

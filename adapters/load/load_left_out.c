@@ -192,11 +192,11 @@ sluice_status load_rejects_tell(const load_spec *spec, const wk_spool *spool, co
         return SLUICE_OK;
     }
     result->rejected = 0;
-    for (const load_outcome *input = inputs; input < inputs + spec->input_count; input++) {
-        for (uint32_t c = 0; input->rejected > 0 && c < input->items; c++)
+    for (uint32_t i = 0; i < spec->input_count; i++)
+        result->rejected += inputs[i].rejected;
+    for (const load_outcome *input = inputs; result->rejected > 0 && input < inputs + spec->input_count; input++)
+        for (uint32_t c = 0; c < input->items; c++)
             PF_GOTO(status, done, tell_item(spool, input->plan, input->first_item + c, spec->options, output, err));
-        result->rejected += input->rejected;
-    }
     status = note_bare(spec, inputs, result, err);
 done:
     free(inputs);

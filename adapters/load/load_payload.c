@@ -141,7 +141,8 @@ static sluice_status map_inputs(load_job *job, const co_result *schema, sluice_e
     }
     if (job->spec->mode->takes_row_ids)
         PF_TRY(load_row_ids_find(job, err));
-    return map_all(job, err);
+    PF_TRY(map_all(job, err));
+    return load_tasks_divide(job, err);
 }
 
 static sluice_status open_payload(void *context, uint32_t number, co_result *bytes, sluice_error *err)

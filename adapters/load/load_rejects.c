@@ -13,19 +13,57 @@
 #define WINDOW ((uint64_t)1 << 15) /* rows whose refusals are in memory at once */
 #define FLUSH  ((size_t)1 << 20)
 
-/* ---- the rows of one chunk ---- */
+/* ---- the rows of one item ---- */
 
 typedef struct walk {
     load_job *job;
     uint32_t item;
     const wk_staged *staged;
-    wk_rows *rows; /* to judge bad rows again; made when the first is met */
+    load_span span; /* of the input that is being read */
+    wk_rows *rows;  /* to judge its bad rows again; made when the first is met */
     uint64_t bad_at;
     wk_event_array events; /* of the rows in [low, high), by position */
     uint64_t event_at, low, high;
     pf_buffer record;
-    wk_side *side; /* of a part's keys */
+    wk_side *side;        /* of a part's keys */
+    const cJSON *carried; /* a part's bad row number carried_at */
+    uint64_t carried_at;
 } walk;
+
+/* How many bad records precede this offset. */
+static uint64_t bad_before(const wk_staged *staged, uint64_t offset)
+{
+    uint64_t low = 0, high = staged->bad_count;
+
+    while (low < high) {
+        const uint64_t middle = low + (high - low) / 2;
+        if (staged->bad[middle] < offset)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+static bool is_refused(const load_job *job, uint32_t item, uint64_t position)
+{
+    return load_row_sets_has(job->catalogue.dead, item, position) &&
+           !load_row_sets_has(job->plan.superseded, item, position);
+}
+
+uint64_t load_left_out_in(const load_job *job, uint32_t item, const load_span *span)
+{
+    const wk_staged *staged = &job->catalogue.items[item];
+    const uint64_t all = load_left_out(job, item);
+
+    if (all == 0 || span->end - span->first == staged->records)
+        return all;
+    const uint64_t before = bad_before(staged, span->first), through = bad_before(staged, span->end);
+    uint64_t count = through - before;
+    for (uint64_t position = span->first - before; position < span->end - through; position++)
+        count += is_refused(job, item, position);
+    return count;
+}
 
 static int by_position(const void *a, const void *b)
 {
@@ -59,9 +97,10 @@ static sluice_status fault_of(walk *w, const wk_event *event, wk_record *record,
 
     if (event->probe < w->job->plan.probe_count)
         return of_part ? load_fault_of_part(w->job, event, &w->side, ret_fault, err)
-                       : load_fault_of_record(w->job, event, record, ret_fault, err);
-    *ret_fault = (wk_fault){.argument = w->staged->argument, .record = record->number, .line = record->line};
-    wk_weak_fault(w->job->files[w->staged->argument].columns.type, event, ret_fault);
+                       : load_fault_of_record(w->job, event, w->span.input, record, ret_fault, err);
+    *ret_fault = (wk_fault){
+        .argument = of_part ? w->staged->argument : w->span.input, .record = record->number, .line = record->line};
+    wk_weak_fault(w->job->files[w->span.input].columns.type, event, ret_fault);
     return of_part ? load_fault_locate(w->job, w->staged, ret_fault, err) : SLUICE_OK;
 }
 
@@ -83,14 +122,14 @@ static sluice_status judge_refused(walk *w, uint64_t position, wk_record *record
 
 static sluice_status judge_bad(walk *w, wk_record *record, wk_fault *ret_fault, sluice_error *err)
 {
-    const load_file *file = &w->job->files[w->staged->argument];
+    const load_file *file = &w->job->files[w->span.input];
 
     if (w->rows == NULL)
         PF_TRY(wk_rows_make(&file->input, &file->columns, &w->rows, err));
     PF_TRY(wk_rows_add(w->rows, record, ret_fault, err));
     if (!ret_fault->present)
         return pf_fail(err, SLUICE_INPUT_CHANGED, "an input file changed while it was read");
-    ret_fault->argument = w->staged->argument;
+    ret_fault->argument = w->span.input;
     ret_fault->record = record->number;
     if (ret_fault->line == 0)
         ret_fault->line = record->line;
@@ -100,7 +139,7 @@ static sluice_status judge_bad(walk *w, wk_record *record, wk_fault *ret_fault, 
 /* Before it is judged: resolving quotes moves bytes. */
 static sluice_status keep_text(walk *w, wk_record *record, sluice_error *err)
 {
-    const wk_format_ops *format = w->job->files[w->staged->argument].input.format;
+    const wk_format_ops *format = w->job->files[w->span.input].input.format;
     size_t length = record->length;
 
     w->record.length = 0;
@@ -111,9 +150,9 @@ static sluice_status keep_text(walk *w, wk_record *record, sluice_error *err)
     return pf_buffer_append(&w->record, record->text, length, err);
 }
 
-static sluice_status take(walk *w, wk_record *record, wk_fault *ret_fault, sluice_error *err)
+static sluice_status take(walk *w, uint64_t offset, wk_record *record, wk_fault *ret_fault, sluice_error *err)
 {
-    uint64_t offset = record->number - w->staged->first_record, position = offset - w->bad_at;
+    const uint64_t position = offset - w->bad_at;
 
     *ret_fault = (wk_fault){0};
     if (w->bad_at < w->staged->bad_count && w->staged->bad[w->bad_at] == offset) {
@@ -121,37 +160,37 @@ static sluice_status take(walk *w, wk_record *record, wk_fault *ret_fault, sluic
         PF_TRY(keep_text(w, record, err));
         return judge_bad(w, record, ret_fault, err);
     }
-    if (!load_row_sets_has(w->job->catalogue.dead, w->item, position) ||
-        load_row_sets_has(w->job->plan.superseded, w->item, position))
+    if (!is_refused(w->job, w->item, position))
         return SLUICE_OK;
     PF_TRY(keep_text(w, record, err));
     return judge_refused(w, position, record, ret_fault, err);
 }
 
-static sluice_status walk_records(walk *w, uint64_t left, load_reject_fn *each, void *context, sluice_error *err)
+static sluice_status walk_records(walk *w, uint64_t left, load_reject_fn *each, void *context, bool *enough,
+                                  sluice_error *err)
 {
-    wk_chunk_view view = load_chunk_view(w->job, w->staged->argument, w->staged->chunk);
+    const load_origin first = load_origin_of(w->job, w->staged, w->staged->first_record + w->span.first);
+    wk_chunk_view view = load_chunk_view(w->job, first.input, first.chunk);
     const wk_format_ops *format = view.input->format;
     void *reader = NULL;
-    bool enough = false;
     sluice_status status;
 
     PF_TRY(format->open(&view, &reader, err));
-    while (left > 0 && !enough) {
+    while (left > 0 && !*enough) {
         wk_record *record = NULL;
         wk_fault fault;
         PF_GOTO(status, done, format->next(reader, &record, err));
-        if (record == NULL || record->number >= w->staged->first_record + w->staged->records) {
+        if (record == NULL || record->number >= first.record + (w->span.end - w->span.first)) {
             status = pf_fail(err, SLUICE_INPUT_CHANGED, "an input file changed while it was read");
             goto done;
         }
-        if (record->number < w->staged->first_record) /* the header */
+        if (record->number < first.record) /* the header */
             continue;
-        PF_GOTO(status, done, take(w, record, &fault, err));
+        PF_GOTO(status, done, take(w, w->span.first + (record->number - first.record), record, &fault, err));
         if (!fault.present)
             continue;
         left--;
-        PF_GOTO(status, done, each(context, &fault, &w->record, &enough, err));
+        PF_GOTO(status, done, each(context, &fault, &w->record, enough, err));
     }
     status = SLUICE_OK;
 done:
@@ -159,42 +198,62 @@ done:
     return status;
 }
 
-static sluice_status walk_part(walk *w, load_reject_fn *each, void *context, sluice_error *err)
+static sluice_status walk_part(walk *w, load_reject_fn *each, void *context, bool *enough, sluice_error *err)
 {
-    const load_job *job = w->job;
-    const cJSON *bad = job->spec->bad_rows[w->item];
-    bool enough = false;
-
-    for (uint64_t offset = 0; offset < w->staged->records && !enough; offset++) {
+    for (uint64_t offset = w->span.first; offset < w->span.end && !*enough; offset++) {
         const uint64_t number = w->staged->first_record + offset, position = offset - w->bad_at;
-        const bool is_bad = bad && w->staged->bad[w->bad_at] == offset;
-        if (!is_bad && (!load_row_sets_has(job->catalogue.dead, w->item, position) ||
-                        load_row_sets_has(job->plan.superseded, w->item, position)))
+        const bool is_bad = w->bad_at < w->staged->bad_count && w->staged->bad[w->bad_at] == offset;
+        if (!is_bad && !is_refused(w->job, w->item, position))
             continue;
-        wk_fault fault = {.argument = w->staged->argument, .record = number};
-        PF_TRY(is_bad ? load_fault_of_carried(bad, &fault, err)
+        const load_origin origin = load_origin_of(w->job, w->staged, number);
+        wk_fault fault = {.argument = origin.input, .record = origin.record};
+        for (; is_bad && w->carried_at < w->bad_at; w->carried_at++)
+            w->carried = w->carried->next;
+        PF_TRY(is_bad ? load_fault_of_carried(w->carried, &fault, err)
                       : judge_refused(w, position, &(wk_record){.number = number}, &fault, err));
-        bad = is_bad ? bad->next : bad;
         w->bad_at += is_bad;
-        PF_TRY(each(context, &fault, &w->record, &enough, err));
+        PF_TRY(each(context, &fault, &w->record, enough, err));
     }
     return SLUICE_OK;
 }
 
-sluice_status load_rejects_each(load_job *job, uint32_t item, load_reject_fn *each, void *context, sluice_error *err)
+static sluice_status walk_item(load_job *job, uint32_t item, bool by_input, load_reject_fn *each, void *context,
+                               sluice_error *err)
 {
-    walk w = {.job = job, .item = item, .staged = &job->catalogue.items[item]};
-    uint64_t left = load_left_out(job, item);
-    sluice_status status;
+    const bool of_part = load_commits_parts(job);
+    walk w = {.job = job,
+              .item = item,
+              .staged = &job->catalogue.items[item],
+              .carried = of_part ? job->spec->bad_rows[item] : NULL};
+    sluice_status status = SLUICE_OK;
+    bool enough = false;
 
-    if (left == 0)
-        return SLUICE_OK;
-    status = load_commits_parts(job) ? walk_part(&w, each, context, err) : walk_records(&w, left, each, context, err);
+    while (status == SLUICE_OK && (by_input || !enough) && load_span_next(job, w.staged, &w.span)) {
+        const uint64_t left = load_left_out_in(job, item, &w.span);
+        if (left == 0)
+            continue;
+        enough = false;
+        w.bad_at = bad_before(w.staged, w.span.first);
+        status =
+            of_part ? walk_part(&w, each, context, &enough, err) : walk_records(&w, left, each, context, &enough, err);
+        wk_rows_free(w.rows);
+        w.rows = NULL;
+    }
     wk_side_close(w.side);
-    wk_rows_free(w.rows);
     free(w.events.items);
     pf_buffer_free(&w.record);
     return status;
+}
+
+sluice_status load_rejects_each(load_job *job, uint32_t item, load_reject_fn *each, void *context, sluice_error *err)
+{
+    return walk_item(job, item, false, each, context, err);
+}
+
+sluice_status load_rejects_by_input(load_job *job, uint32_t item, load_reject_fn *each, void *context,
+                                    sluice_error *err)
+{
+    return walk_item(job, item, true, each, context, err);
 }
 
 /* ---- as lines of JSON ---- */

@@ -22,7 +22,8 @@ static sluice_status collect_names(void *context, uint32_t task, co_result *resu
     load_job *job = context;
     wk_staged *item = &job->names.catalogue.items[task], names;
 
-    load_find_chunk(job, task, &item->argument, &item->chunk);
+    item->argument = job->tasks[task].input;
+    item->chunk = job->tasks[task].chunk;
     if (result->length == 0)
         return SLUICE_OK;
     PF_TRY(co_take_staged(result, item, err));
@@ -95,7 +96,7 @@ static sluice_status run_names(load_job *job, sluice_error *err)
     return SLUICE_OK;
 }
 
-/* ---- one chunk ---- */
+/* ---- one task ---- */
 
 /* A node type that an input up to `last` has edges of: its rows are needed to judge them. */
 static bool is_end_of_earlier(const load_job *job, const st_type_def *type, uint32_t last)
@@ -140,11 +141,13 @@ static sluice_status use_names(load_job *job, const load_file *file, wk_stage *r
     return SLUICE_OK;
 }
 
-static sluice_status stage(load_job *job, uint32_t task, wk_staged *staged, wk_staged *names, sluice_error *err)
+static sluice_status stage(load_job *job, uint32_t task, wk_stage_input *inputs, wk_staged *staged, wk_staged *names,
+                           sluice_error *err)
 {
     const uint32_t input = staged->argument, chunk = staged->chunk;
     const load_file *file = &job->files[input];
     char absent[WK_SPOOL_NAME], lines[WK_SPOOL_NAME];
+    uint64_t records = 0;
     bool behind = false;
 
     if (file->fault.present) {
@@ -155,16 +158,20 @@ static sluice_status stage(load_job *job, uint32_t task, wk_staged *staged, wk_s
     PF_TRY(is_behind_stop(job, input, chunk, &behind, err));
     if (behind)
         return SLUICE_OK;
+    for (uint32_t i = 0; i < job->tasks[task].inputs; i++) {
+        inputs[i] = (wk_stage_input){load_chunk_view(job, input + i, chunk), &file[i].shape,
+                                     job->spec->inputs[input + i].has_header};
+        records += inputs[i].view.place->records;
+    }
     load_side_file(job, "absent", task, absent);
     load_side_file(job, "lines", task, lines);
     wk_stage request = {.spool = &job->runner.spool,
                         .number = job->spec->first_number + ((uint64_t)job->payload.number << 40) +
                                   (uint64_t)task * WK_SINK_NAMES,
-                        .view = load_chunk_view(job, input, chunk),
+                        .inputs = inputs,
+                        .input_count = job->tasks[task].inputs,
                         .argument = input,
                         .chunk = chunk,
-                        .shape = &file->shape,
-                        .has_header = job->spec->inputs[input].has_header,
                         .compress = job->spec->options->compress,
                         .scratch = job->spec->inputs[input].scratch,
                         .narrow = st_graph_format(job->runner.graph) > 1,
@@ -173,19 +180,22 @@ static sluice_status stage(load_job *job, uint32_t task, wk_staged *staged, wk_s
                         .ret_names = names,
                         .advance = job->runner.executor->advance,
                         .advance_context = job->runner.executor->context};
-    request.no_ends = load_is_certain_to_index(job) && wk_neighbourhood_is_runs(request.view.place->records);
+    request.no_ends = load_is_certain_to_index(job) && wk_neighbourhood_is_runs(records);
     PF_TRY(use_names(job, file, &request, err));
     return wk_stage_chunk(&request, staged, err);
 }
 
-static sluice_status stage_task(load_job *job, co_task *task, uint32_t input, uint32_t chunk, sluice_error *err)
+static sluice_status stage_task(load_job *job, co_task *task, sluice_error *err)
 {
+    const uint32_t input = job->tasks[task->index].input, chunk = job->tasks[task->index].chunk;
     const wk_columns *columns = &job->files[input].columns;
     wk_staged staged = {.table = columns->type->table, .argument = input, .chunk = chunk}, names = staged;
     const uint32_t stop[2] = {input, chunk};
+    wk_stage_input *inputs = NULL;
     sluice_status status;
 
-    PF_GOTO(status, done, stage(job, task->index, &staged, &names, err));
+    PF_TRY(PF_NEW(inputs, job->tasks[task->index].inputs, err));
+    PF_GOTO(status, done, stage(job, task->index, inputs, &staged, &names, err));
     if (staged.least.present && !job->spec->options->skip_bad_rows)
         PF_GOTO(status, done,
                 co_note_put(&job->runner.spool, STOP_NOTE, job->payload.number, stop, sizeof stop, NULL, err));
@@ -193,6 +203,7 @@ static sluice_status stage_task(load_job *job, co_task *task, uint32_t input, ui
     if (columns->names_rows)
         status = co_put_staged(&task->result, &names, err);
 done:
+    free(inputs);
     wk_staged_free(&staged);
     wk_staged_free(&names);
     return status;
@@ -201,10 +212,8 @@ done:
 static sluice_status stage_named(void *context, co_task *task, sluice_error *err)
 {
     load_job *job = context;
-    uint32_t input, chunk;
 
-    load_find_chunk(job, task->index, &input, &chunk);
-    return job->files[input].columns.names_rows ? stage_task(job, task, input, chunk, err) : SLUICE_OK;
+    return job->files[job->tasks[task->index].input].columns.names_rows ? stage_task(job, task, err) : SLUICE_OK;
 }
 
 static sluice_status stage_rows(void *context, co_task *task, sluice_error *err)
@@ -212,11 +221,9 @@ static sluice_status stage_rows(void *context, co_task *task, sluice_error *err)
     load_job *job = context;
     pf_buffer buffer = {0};
     co_result named;
-    uint32_t input, chunk;
 
-    load_find_chunk(job, task->index, &input, &chunk);
-    if (!job->files[input].columns.names_rows)
-        return stage_task(job, task, input, chunk, err);
+    if (!job->files[job->tasks[task->index].input].columns.names_rows)
+        return stage_task(job, task, err);
     sluice_status status = co_result_read(&job->runner, &load_named_phase, task->index, &buffer, &named, err);
     if (status == SLUICE_OK) {
         const co_result staged = co_take(&named);

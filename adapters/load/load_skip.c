@@ -120,30 +120,50 @@ static sluice_status check_stranded(load_job *job, sluice_error *err)
     return load_fail_least(job, WK_RULE_STRANDED, &(wk_fault){0}, err);
 }
 
+static bool is_bare(const load_outcome *input)
+{
+    return input->rows == 0 && input->rejected > 0;
+}
+
+static sluice_status on_first(void *context, const wk_fault *fault, const pf_buffer *record, bool *ret_enough,
+                              sluice_error *err)
+{
+    load_outcome *input = (load_outcome *)context + fault->argument;
+
+    (void)record, (void)err;
+    *ret_enough = true;
+    if (input->text[0] == '\0') {
+        input->line = fault->line;
+        (void)snprintf(input->text, sizeof input->text, "%s", fault->text);
+    }
+    return SLUICE_OK;
+}
+
 /* Numbers per input, and why an input has no row at all. */
 static sluice_status leave_outcome(load_job *job, sluice_error *err)
 {
-    const uint32_t count = job->spec->input_count;
     load_outcome *inputs = NULL;
     sluice_status status;
 
-    PF_TRY(PF_NEW(inputs, count, err));
+    PF_TRY(PF_NEW(inputs, job->spec->input_count, err));
     for (uint32_t i = 0; i < job->catalogue.count; i++) {
         const wk_staged *item = &job->catalogue.items[i];
-        load_outcome *input = &inputs[item->argument];
-        input->plan = job->plan.number;
-        if (input->items++ == 0)
-            input->first_item = i;
-        input->rejected += load_left_out(job, i);
-        input->rows += item->add.fragment.rows + item->bad_count - load_left_out(job, i);
+        load_outcome *first = &inputs[item->argument];
+        first->plan = job->plan.number;
+        if (first->items++ == 0)
+            first->first_item = i;
+        for (load_span span = {0}; load_span_next(job, item, &span);) {
+            const uint64_t rejected = load_left_out_in(job, i, &span);
+            inputs[span.input].rejected += rejected;
+            inputs[span.input].rows += span.end - span.first - rejected;
+        }
     }
-    for (uint32_t i = 0; i < count; i++) {
-        wk_fault fault;
-        if (inputs[i].rows > 0 || inputs[i].rejected == 0)
-            continue;
-        PF_GOTO(status, done, find_nth(job, inputs[i].first_item, 0, &fault, err));
-        inputs[i].line = fault.line;
-        (void)snprintf(inputs[i].text, sizeof inputs[i].text, "%s", fault.text);
+    for (uint32_t i = 0; i < job->catalogue.count; i++) {
+        bool wanted = false;
+        for (load_span span = {0}; load_span_next(job, &job->catalogue.items[i], &span);)
+            wanted |= is_bare(&inputs[span.input]) && inputs[span.input].text[0] == '\0';
+        if (wanted)
+            PF_GOTO(status, done, load_rejects_by_input(job, i, on_first, inputs, err));
     }
     PF_GOTO(status, done, load_outcome_put(job->spec, &job->runner.spool, &job->plan.commit, inputs, err));
     job->outcome = job->plan.commit;

@@ -20,6 +20,8 @@ typedef struct load_input {
     uint32_t header_of; /* the input whose header names its columns: itself, or with --header first the type's first */
     wk_packing packing;
     bool spooled;               /* its plain bytes are copied into the attempt first */
+    uint32_t spool_task;        /* which copies them; ascending */
+    bool held;                  /* its bytes were read into memory when it was opened */
     pf_input *file;             /* NULL: the caller gave a source */
     bool is_copy;               /* `file` is a temporary file */
     pf_input_identity identity; /* when it was opened */
@@ -31,7 +33,8 @@ typedef struct load_spec {
     const struct load_mode *mode;
     const char *mode_name; /* in the request's digest */
     load_input *inputs;
-    uint32_t input_count, spooled_count;
+    uint32_t input_count, spool_tasks;
+    uint64_t held_bytes;
     int *descriptors;
     co_job job;
     const co_task_phase *phases[LOAD_PHASES_MAX + 1];
@@ -43,6 +46,8 @@ typedef struct load_spec {
     const struct cJSON **bad_rows;  /* of the commit, per chunk: the first that its part skipped (load_carried.h) */
     uint64_t first_number;          /* of the files that it stages */
 } load_spec;
+
+void load_spools_divide(load_spec *spec); /* sets spool_task and spool_tasks */
 
 /* A spec without inputs. It must not be moved afterwards. */
 void load_spec_init(const co_load_options *options, load_spec *ret_spec);

@@ -1,6 +1,7 @@
 /*
  * Inputs that cannot be read by ranges where they are: compressed ones, and streams (standard input, pipes, devices).
- * One task each copies their plain bytes into the attempt's folder, as its result; all later phases read that file.
+ * A task copies the plain bytes of one of them, or of several small files, into the attempt's folder; all later phases
+ * read that file. After the bytes of several inputs it has the offset at which each ends, as a uint64_t.
  *
  * A compressed file is read again when its worker dies. A stream gives its bytes once, so a note is
  * left before the first of them is taken; who finds it without the finished file ends the load.
@@ -10,12 +11,13 @@
 #include <inttypes.h>
 
 #define CANCEL_SLICE_MS 100 /* how long a waiting reader does not look whether the job was taken back */
+#define EXPECTED_RATIO  8u  /* of plain to compressed bytes */
 
 typedef struct spooling {
     load_job *job;
     const load_input *input;
     wk_spool_file file;
-    uint64_t taken;
+    uint64_t taken; /* of the input */
 } spooling;
 
 static sluice_status check_cancelled(const load_job *job, sluice_error *err)
@@ -97,26 +99,63 @@ static sluice_status spool(spooling *s, sluice_error *err)
     return status;
 }
 
-/* The n-th input that is spooled. */
-static uint32_t find_input(const load_spec *spec, uint32_t task)
+void load_spools_divide(load_spec *spec)
 {
-    for (uint32_t i = 0; i < spec->input_count; i++)
-        if (spec->inputs[i].spooled && task-- == 0)
-            return i;
-    PF_NEVER("a task for every spooled input");
-    return 0;
+    const uint64_t most = wk_chunk_size(0) / EXPECTED_RATIO;
+    uint64_t bytes = 0;
+    uint32_t inputs = 0; /* of the last task */
+
+    for (load_input *input = spec->inputs; input < spec->inputs + spec->input_count; input++) {
+        if (!input->spooled)
+            continue;
+        const uint64_t size = pf_input_is_regular(input->file) ? input->identity.size : most + 1;
+        if (inputs == 0 || inputs == LOAD_TASK_INPUTS || bytes + size > most) {
+            spec->spool_tasks++;
+            bytes = inputs = 0;
+        }
+        input->spool_task = spec->spool_tasks - 1;
+        bytes += size;
+        inputs++;
+    }
 }
 
-static sluice_status spool_input(void *context, co_task *task, sluice_error *err)
+/* The numbers of a task's inputs, none of which is below `from`. Returns how many there are. */
+static uint32_t list_inputs(const load_spec *spec, uint32_t task, uint32_t from, uint32_t ret_inputs[LOAD_TASK_INPUTS])
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = from; i < spec->input_count && spec->inputs[i].spool_task <= task; i++)
+        if (spec->inputs[i].spooled && spec->inputs[i].spool_task == task)
+            ret_inputs[count++] = i;
+    PF_ALWAYS(count > 0);
+    return count;
+}
+
+static sluice_status spool_all(spooling *s, const uint32_t *inputs, uint32_t count, sluice_error *err)
+{
+    uint64_t ends[LOAD_TASK_INPUTS];
+
+    for (uint32_t i = 0; i < count; i++) {
+        s->input = &s->job->spec->inputs[inputs[i]];
+        s->taken = 0;
+        PF_TRY(spool(s, err));
+        ends[i] = s->file.length;
+    }
+    return count > 1 ? give(s, ends, count * sizeof *ends, err) : SLUICE_OK;
+}
+
+static sluice_status spool_inputs(void *context, co_task *task, sluice_error *err)
 {
     load_job *job = context;
-    spooling s = {.job = job, .input = &job->spec->inputs[find_input(job->spec, task->index)]};
+    spooling s = {.job = job};
+    uint32_t inputs[LOAD_TASK_INPUTS];
+    const uint32_t count = list_inputs(job->spec, task->index, 0, inputs);
 
     PF_TRY(PF_FAILPOINT(LOAD_BEFORE_SPOOLING, err));
-    PF_TRY(begin_stream(job, task->index, s.input, err));
+    PF_TRY(begin_stream(job, task->index, &job->spec->inputs[inputs[0]], err));
     PF_TRY(wk_spool_clean(&job->runner.spool, task->name, err));
     PF_TRY(wk_spool_begin(&job->runner.spool, task->name, &s.file, err));
-    sluice_status status = spool(&s, err);
+    sluice_status status = spool_all(&s, inputs, count, err);
     if (status != SLUICE_OK) {
         wk_spool_abandon(&s.file);
         return status;
@@ -125,29 +164,58 @@ static sluice_status spool_input(void *context, co_task *task, sluice_error *err
     return PF_FAILPOINT(LOAD_AFTER_SPOOLING, err);
 }
 
-const co_task_phase load_spool_phase = {"input", spool_input, .id = 48, .lasting = true, .streams = true};
+const co_task_phase load_spool_phase = {"input", spool_inputs, .id = 48, .lasting = true, .streams = true};
 
 static sluice_status read_spool(void *context, uint64_t offset, void *bytes, size_t length, size_t *ret_got,
                                 sluice_error *err)
 {
     const load_file *file = context;
     pf_file *opened = NULL; /* for each read: reads are large, and there may be more inputs than descriptors */
+    const uint64_t left = offset < file->input.source.size ? file->input.source.size - offset : 0;
 
     PF_TRY(pf_open(file->volume, file->spool, PF_READ, &opened, err));
-    sluice_status status = pf_read(opened, offset, bytes, length, ret_got, err);
+    sluice_status status =
+        pf_read(opened, file->spool_offset + offset, bytes, length < left ? length : (size_t)left, ret_got, err);
     (void)pf_close(opened, NULL); /* only read */
     return status;
 }
 
-sluice_status load_spool_open(load_job *job, uint32_t task, load_file *file, sluice_error *err)
+static sluice_status open_spool(load_job *job, uint32_t task, const uint32_t *inputs, uint32_t count, sluice_error *err)
 {
-    char name[WK_SPOOL_NAME];
+    char name[WK_SPOOL_NAME], path[WK_SPOOL_PATH];
+    uint64_t ends[LOAD_TASK_INPUTS];
+    const size_t listed = count * sizeof *ends;
     pf_stat stat = {0};
 
     co_result_name(&job->runner, &load_spool_phase, task, name);
-    file->volume = job->runner.spool.volume;
-    wk_spool_path(&job->runner.spool, name, file->spool);
-    PF_TRY(pf_stat_path(file->volume, file->spool, &stat, err));
-    file->input.source = (wk_source){.context = file, .size = stat.size, .read = read_spool};
+    wk_spool_path(&job->runner.spool, name, path);
+    PF_TRY(pf_stat_path(job->runner.spool.volume, path, &stat, err));
+    ends[0] = stat.size;
+    if (count > 1) {
+        pf_file *opened = NULL;
+        PF_TRY(pf_open(job->runner.spool.volume, path, PF_READ, &opened, err));
+        sluice_status status = pf_read_exact(opened, stat.size - listed, ends, listed, err);
+        (void)pf_close(opened, NULL); /* only read */
+        PF_TRY(status);
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        load_file *file = &job->files[inputs[i]];
+        file->volume = job->runner.spool.volume;
+        memcpy(file->spool, path, sizeof path);
+        file->spool_offset = i > 0 ? ends[i - 1] : 0;
+        file->input.source = (wk_source){.context = file, .size = ends[i] - file->spool_offset, .read = read_spool};
+    }
+    return SLUICE_OK;
+}
+
+sluice_status load_spools_open(load_job *job, sluice_error *err)
+{
+    uint32_t inputs[LOAD_TASK_INPUTS];
+
+    for (uint32_t task = 0, from = 0; task < job->spec->spool_tasks; task++) {
+        const uint32_t count = list_inputs(job->spec, task, from, inputs);
+        PF_TRY(open_spool(job, task, inputs, count, err));
+        from = inputs[count - 1] + 1;
+    }
     return SLUICE_OK;
 }

@@ -123,6 +123,8 @@ void load_payload_drop(load_job *job)
     load_catalogue_free(&job->catalogue);
     load_catalogue_free(&job->names.catalogue);
     free(job->names.sets);
+    free(job->tasks);
+    job->tasks = NULL;
     job->names = (load_names){0};
     for (uint32_t i = 0; job->files && i < job->spec->input_count; i++) {
         wk_mapping_free(&job->files[i].columns.mapping);

@@ -24,8 +24,10 @@
 #define READ_ALL_STEP 65536u
 
 struct pf_input {
-    int fd;       /* -1 while parked */
-    char *parked; /* then its resolved path */
+    int fd;        /* -1 while parked */
+    char *parked;  /* then its resolved path */
+    uint8_t *held; /* or its bytes */
+    size_t held_size;
     bool regular;
     bool nameless;                    /* `name` is for messages only: no file has it */
     bool end_reported, end_confirmed; /* see pf_inputs_confirm_with */
@@ -238,6 +240,7 @@ void pf_input_close(pf_input *input)
     if (input->fd >= 0 && !input->part)
         (void)close(input->fd);
     free(input->parked);
+    free(input->held);
     free(input->name);
     free(input);
 }
@@ -251,11 +254,26 @@ void pf_input_park(pf_input *input)
 {
     char path[PATH_MAX];
 
-    if (input->nameless || input->parked || !realpath(input->name, path) || !pf_input_is_file(input, path))
+    if (input->nameless || input->fd < 0 || !realpath(input->name, path) || !pf_input_is_file(input, path))
         return;
     input->parked = strdup(path);
     if (input->parked == NULL)
         return;
+    (void)close(input->fd);
+    input->fd = -1;
+}
+
+void pf_input_hold(pf_input *input, size_t size)
+{
+    uint8_t *bytes = input->regular && !input->nameless && input->fd >= 0 ? malloc(size + 1) : NULL;
+
+    if (!bytes || pread(input->fd, bytes, size + 1, 0) != (ssize_t)size) {
+        free(bytes);
+        pf_input_park(input);
+        return;
+    }
+    input->held = bytes;
+    input->held_size = size;
     (void)close(input->fd);
     input->fd = -1;
 }
@@ -354,7 +372,7 @@ sluice_status pf_input_identify(pf_input *input, pf_input_identity *ret_identity
     *ret_identity = (pf_input_identity){0};
     if (!input->regular)
         return SLUICE_OK;
-    if ((input->parked ? stat(input->parked, &st) : fstat(input->fd, &st)) != 0)
+    if ((input->fd < 0 ? stat(input->parked ? input->parked : input->name, &st) : fstat(input->fd, &st)) != 0)
         return errno == ENOENT ? fail_changed(input, err) : fail_input(errno, input->name, err);
     *ret_identity = identity_of(&st);
     if (input->part)
@@ -370,7 +388,7 @@ sluice_status pf_input_check(pf_input *input, const pf_input_identity *identity,
     if (!input->regular)
         return SLUICE_OK;
     PF_TRY(pf_input_identify(input, &opened, err));
-    if (input->nameless)
+    if (input->nameless || input->held)
         named = opened;
     else if (stat(input->name, &st) == 0)
         named = identity_of(&st);
@@ -391,6 +409,13 @@ sluice_status pf_input_read_at(pf_input *input, uint64_t offset, void *bytes, si
     PF_ASSERT(input->regular);
     if (!pf_add_u64(offset, length, &end) || end > INT64_MAX)
         return pf_fail(err, SLUICE_INTERNAL, "an input is read beyond what a file can hold");
+    if (input->held) {
+        const size_t start = offset < input->held_size ? (size_t)offset : input->held_size;
+        *ret_got = (end < input->held_size ? (size_t)end : input->held_size) - start;
+        if (*ret_got > 0)
+            memcpy(bytes, input->held + start, *ret_got);
+        return SLUICE_OK;
+    }
     if (input->part) {
         uint64_t start = offset < input->part->size ? offset : input->part->size;
         length = end < input->part->size ? length : (size_t)(input->part->size - start);

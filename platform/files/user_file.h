@@ -31,6 +31,9 @@ void pf_input_close(pf_input *input); /* NULL allowed */
 /* Gives up the descriptor of a regular file, for callers with many inputs: each read then opens the file again
  * (INPUT_CHANGED if it was replaced), and pf_input_descriptor is -1. Does nothing to inputs without a path. */
 void pf_input_park(pf_input *input);
+/* The same, but it first reads the file, which has `size` bytes, into memory, so that reads need no system call. Only
+ * pf_input_check notices a change then. A file that cannot be read now is only parked. */
+void pf_input_hold(pf_input *input, size_t size);
 /* From here on pf_input_open takes these names as those of open descriptors, which somebody else opened with rights
  * that this process need not have; "-" may be among them. Both lists stay the caller's and must live until the next
  * call; a count of 0 ends it. What is given is known by its descriptor alone: whether its name means another file by

@@ -91,8 +91,8 @@ static row read_row(const char *at, const wk_dialect *d, char delimiter)
 
 static const char *next_line(const char *at)
 {
-    at += strcspn(at, "\n");
-    return at + (*at != '\0');
+    const char *end = strchr(at, '\n');
+    return end ? end + 1 : at + strlen(at);
 }
 
 typedef struct reading { /* of the sample under one delimiter */
@@ -223,7 +223,11 @@ static sluice_status choose_delimiter(const char *text, const char *name, wk_dia
 
 static bool has_blank_row(const char *text, const wk_dialect *d)
 {
-    for (row r = {.next = text}; *r.next;) {
+    const char *line = text;
+
+    while (*line && *line != d->delimiter && *line != ' ' && *line != '\t') /* as a blank row would start */
+        line = next_line(line);
+    for (row r = {.next = text}; *line && *r.next;) {
         r = read_row(r.next, d, d->delimiter);
         if (r.fields && !r.filled)
             return true;

@@ -123,6 +123,7 @@ struct wk_input { /* as its format reads it */
     wk_lexer lexer; /* of text */
     void **state;   /* where a format keeps what it found out about the input, until `release` */
     wk_remap remap;
+    const wk_input *next;  /* will be read after this one, so a format may read ahead; NULL: none */
     wk_format_ops derived; /* `format` may point here */
 };
 

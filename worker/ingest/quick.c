@@ -36,13 +36,10 @@ static wk_quick make_quick(const wk_rows *rows, const st_column_spec *spec, cons
     return (wk_quick){builder, spec, spec->type, flags_of(spec->type)};
 }
 
-sluice_status wk_quick_make(wk_rows *rows, sluice_error *err)
+void wk_quick_set(wk_rows *rows)
 {
     const char *token = rows->input->dialect->null_token;
 
-    rows->quick = calloc((size_t)rows->count + 2 * ST_KEY_MEMBERS_MAX, sizeof *rows->quick);
-    if (!rows->quick)
-        return pf_fail_memory(err);
     rows->null_length = token ? strlen(token) : 0;
     for (uint32_t i = 0; i < rows->count; i++)
         rows->quick[i] = make_quick(rows, &rows->specs[i], &rows->checks[i], rows->builders[i]);
@@ -51,7 +48,6 @@ sluice_status wk_quick_make(wk_rows *rows, sluice_error *err)
             *quick_of_member(rows, end, i) =
                 make_quick(rows, &rows->specs[end].children[i], &rows->member_checks[end][i],
                            st_builder_child(rows->builders[end], i));
-    return SLUICE_OK;
 }
 
 /* ---- values ---- */

@@ -11,7 +11,7 @@
 #include "worker/ingest/rows_build.h"
 
 /* Fills rows->quick. */
-sluice_status wk_quick_make(wk_rows *rows, sluice_error *err);
+void wk_quick_set(wk_rows *rows);
 /* Appends the values of a record from field `first` on; returns the first field that it has not taken. WK_LEX_SLACK
  * bytes behind the record's text can be read. */
 uint32_t wk_quick_add(const wk_rows *rows, const wk_record *record, uint32_t first);

@@ -1,5 +1,6 @@
 #include "worker/ingest/rows_build.h"
 
+#include "platform/array.h"
 #include "platform/check.h"
 #include "platform/ids.h"
 #include "platform/reason.h"
@@ -118,6 +119,12 @@ static sluice_status make_names(wk_rows *rows, sluice_error *err)
     return SLUICE_OK;
 }
 
+/* Where a value may be missing although the type asks for one, a null stands for it until rows are completed. */
+static bool may_be_missing(const wk_rows *rows, const wk_columns *columns, uint32_t column)
+{
+    return columns->partial && column >= rows->ends && (!columns->mapping.present || !columns->mapping.present[column]);
+}
+
 sluice_status wk_rows_make(const wk_input *input, const wk_columns *columns, wk_rows **ret_rows, sluice_error *err)
 {
     sluice_status status;
@@ -135,22 +142,43 @@ sluice_status wk_rows_make(const wk_input *input, const wk_columns *columns, wk_
         status = pf_fail_memory(err);
         goto failed;
     }
-    /* Where a value may be missing although the type asks for one, a null stands for it until rows are completed. */
-    for (uint32_t i = rows->ends; columns->partial && i < rows->count; i++)
-        rows->specs[i].nullable |= columns->mapping.present == NULL || !columns->mapping.present[i];
     for (uint32_t i = 0; i < rows->count; i++) {
+        rows->specs[i].nullable |= may_be_missing(rows, columns, i);
         PF_GOTO(status, failed, st_column_builder_new(&rows->specs[i], &rows->builders[i], err));
         rows->row_bytes += bytes_of_slot(&rows->specs[i]);
     }
     PF_GOTO(status, failed, make_names(rows, err));
     PF_GOTO(status, failed, make_checks(rows, err));
     PF_GOTO(status, failed, make_groups(rows, err));
-    PF_GOTO(status, failed, wk_quick_make(rows, err));
+    PF_GOTO(status, failed, PF_NEW(rows->quick, (size_t)rows->count + 2 * ST_KEY_MEMBERS_MAX, err));
+    wk_quick_set(rows);
     *ret_rows = rows;
     return SLUICE_OK;
 failed:
     wk_rows_free(rows);
     return status;
+}
+
+sluice_status wk_rows_admit(wk_rows *rows, const wk_columns *columns, sluice_error *err)
+{
+    PF_ASSERT(rows->length == 0 && columns->type->table == rows->columns->type->table);
+    PF_ASSERT(columns->names_rows == rows->columns->names_rows);
+    for (uint32_t i = 0; i < rows->count; i++) {
+        if (rows->specs[i].nullable || !may_be_missing(rows, columns, i))
+            continue;
+        rows->specs[i].nullable = true;
+        st_column_builder_free(rows->builders[i]);
+        rows->builders[i] = NULL;
+        PF_TRY(st_column_builder_new(&rows->specs[i], &rows->builders[i], err));
+    }
+    return SLUICE_OK;
+}
+
+void wk_rows_read(wk_rows *rows, const wk_input *input, const wk_columns *columns)
+{
+    rows->input = input;
+    rows->columns = columns;
+    wk_quick_set(rows);
 }
 
 void wk_rows_free(wk_rows *rows)
@@ -238,7 +266,12 @@ sluice_status wk_rows_nothing(wk_rows *rows, const wk_target *target, bool may_d
 
 bool wk_rows_may_be_null(const wk_rows *rows, const wk_target *target)
 {
-    return target->kind == WK_TARGET_COLUMN && rows->specs[target->column].nullable;
+    const uint32_t column = target->column;
+
+    /* Not by the spec, which also has the nulls of the other admitted inputs. */
+    return target->kind == WK_TARGET_COLUMN && column >= rows->ends &&
+           (rows->columns->type->properties[column - rows->ends].nullable ||
+            may_be_missing(rows, rows->columns, column));
 }
 
 wk_slot wk_rows_slot(const wk_rows *rows, const wk_target *target)

@@ -12,6 +12,10 @@
 
 /* `input` and `columns` must outlive it. */
 sluice_status wk_rows_make(const wk_input *input, const wk_columns *columns, wk_rows **ret_rows, sluice_error *err);
+/* Before the first record: makes the rows fit for another input of the same type, which has names where the first has. */
+sluice_status wk_rows_admit(wk_rows *rows, const wk_columns *columns, sluice_error *err);
+/* The next records come from this input, which is the first or was admitted. */
+void wk_rows_read(wk_rows *rows, const wk_input *input, const wk_columns *columns);
 void wk_rows_free(wk_rows *rows); /* NULL allowed */
 /* Appends a record, or sets *ret_fault (column, code, text; its place is the caller's). */
 sluice_status wk_rows_add(wk_rows *rows, wk_record *record, wk_fault *ret_fault, sluice_error *err);

@@ -12,6 +12,9 @@ typedef struct staging {
     const wk_stage *stage;
     wk_staged *out;
     wk_rows *rows;
+    const wk_stage_input *input; /* that is being read */
+    uint64_t shift;              /* from the number of its record to the offset in the item, modulo 2^64 */
+    bool gave_up;                /* on it */
     const wk_format_ops *format;
     void *reader;
     wk_sink *sink;
@@ -82,46 +85,45 @@ static sluice_status flush_batch(staging *s, sluice_error *err)
 
 /* ---- records ---- */
 
-static sluice_status leave_out(staging *s, wk_fault *fault, const wk_record *record, sluice_error *err)
+static void note_fault(staging *s, wk_fault *fault, uint64_t record)
+{
+    fault->argument = s->stage->argument + (uint32_t)(s->input - s->stage->inputs);
+    fault->record = record;
+    fault->rule = 0;
+    wk_fault_least(&s->out->least, fault);
+}
+
+static sluice_status leave_out(staging *s, uint64_t record, sluice_error *err)
 {
     wk_staged *out = s->out;
 
-    fault->argument = s->stage->argument;
-    fault->record = record->number;
-    fault->rule = 0;
-    if (fault->line == 0)
-        fault->line = record->line;
-    wk_fault_least(&out->least, fault);
     if (out->bad_count == s->bad_room) {
         uint64_t room = s->bad_room ? s->bad_room * 2 : 64;
         PF_TRY(PF_RESIZE(out->bad, room, err));
         s->bad_room = room;
     }
-    out->bad[out->bad_count++] = (uint32_t)(record->number - out->first_record);
+    out->bad[out->bad_count++] = (uint32_t)(record + s->shift);
     return SLUICE_OK;
 }
 
 /* A fault that ends the reading of the file; the rest of it cannot be told apart into records. */
 static void give_up(staging *s, wk_fault *fault, uint64_t record, uint64_t line)
 {
-    fault->argument = s->stage->argument;
-    fault->record = record;
     fault->line = line;
-    fault->rule = 0;
     if (fault->hint[0] == '\0')
         wk_hint(fault, "repair or recreate the file: the rest of it cannot be read");
-    s->out->damaged = true;
-    s->out->damage = *fault;
-    wk_fault_least(&s->out->least, fault);
+    note_fault(s, fault, record);
+    wk_fault_least(&s->out->damage, fault);
+    s->gave_up = s->out->damaged = true;
 }
 
 /* Keeps the line of a record once one does not begin where its number says. */
 static sluice_status note_line(staging *s, const wk_record *record, sluice_error *err)
 {
     wk_staged *out = s->out;
-    uint64_t number = record->number - out->first_record;
+    uint64_t number = record->number + s->shift;
 
-    if (number == 0)
+    if (number == 0 && s->stage->input_count == 1) /* else lines start again, so they are counted from 0 */
         out->first_line = record->line;
     if (s->lines == NULL) {
         if (record->line - out->first_line == number)
@@ -143,7 +145,7 @@ static void note_unknown(staging *s, const wk_mapping *mapping)
     for (const wk_target *target = mapping->targets; target < mapping->targets + mapping->field_count; target++)
         if (target->unknown &&
             snprintf(line, sizeof line, "%s of %s\n", wk_shown(target->name, strlen(target->name), shown),
-                     s->stage->view.columns->type->name) > 0)
+                     s->input->view.columns->type->name) > 0)
             wk_unknown_add(s->out->unknown, line);
 }
 
@@ -160,7 +162,7 @@ static sluice_status take_record(staging *s, uint64_t number, sluice_error *err)
         uint64_t reached, line;
         s->format->place(s->reader, &reached, &line);
         wk_fault_from_error(fault, &error);
-        give_up(s, fault, number, line);
+        give_up(s, fault, reached < number ? reached : number, line);
         return SLUICE_OK;
     }
     if (status != SLUICE_OK) {
@@ -172,15 +174,19 @@ static sluice_status take_record(staging *s, uint64_t number, sluice_error *err)
     if (record == NULL || record->number != number || record->unclosed)
         return pf_fail(err, SLUICE_INPUT_CHANGED, "an input file changed while it was read");
     s->seen += record->length;
-    if (number == 0 && stage->has_header)
+    if (number == 0 && s->input->has_header)
         return SLUICE_OK;
     if (stage->lines)
         PF_TRY(note_line(s, record, err));
     if (fault->present)
         *fault = (wk_fault){0};
     PF_TRY(wk_rows_add(s->rows, record, fault, err));
-    if (fault->present)
-        return leave_out(s, fault, record, err);
+    if (fault->present) {
+        if (fault->line == 0)
+            fault->line = record->line;
+        note_fault(s, fault, number);
+        return leave_out(s, number, err);
+    }
     if (record->mapping->unknown != s->unknown)
         note_unknown(s, record->mapping);
     if (wk_rows_length(s->rows) >= WK_BATCH_ROWS || wk_rows_bytes(s->rows) >= WK_BATCH_BYTES)
@@ -188,25 +194,55 @@ static sluice_status take_record(staging *s, uint64_t number, sluice_error *err)
     return SLUICE_OK;
 }
 
+static bool starts_with_header(const wk_stage_input *input)
+{
+    return input->has_header && input->view.place->first_record == 0 && input->view.place->records > 0;
+}
+
 static sluice_status take_records(staging *s, sluice_error *err)
 {
-    const wk_stage *stage = s->stage;
-    const wk_chunk *place = stage->view.place;
+    const wk_stage_input *input = s->input;
+    const wk_chunk *place = input->view.place;
+    const bool is_last = input + 1 == s->stage->inputs + s->stage->input_count;
 
-    PF_TRY(s->format->open(&stage->view, &s->reader, err));
-    for (uint64_t i = 0; i < place->records && !s->out->damaged; i++) {
-        uint64_t number = place->first_record + i;
-        if (stage->shape->unclosed && number + 1 == stage->shape->records) {
+    for (uint64_t number = place->first_record; number < place->first_record + place->records; number++) {
+        if (!s->gave_up && input->shape->unclosed && number + 1 == input->shape->records) {
             wk_fault fault = {0};
             uint64_t open_line = place->first_line;
-            PF_TRY(wk_count_lines(&stage->view.input->source, stage->view.start, stage->shape->open_quote, &open_line,
+            PF_TRY(wk_count_lines(&input->view.input->source, input->view.start, input->shape->open_quote, &open_line,
                                   err));
             wk_fault_set(&fault, SLUICE_INPUT_SYNTAX, "a quote opens here and is never closed");
             wk_hint(&fault, WK_HINT_UNCLOSED);
             give_up(s, &fault, number, open_line);
-            break;
         }
-        PF_TRY(take_record(s, number, err));
+        if (!s->gave_up)
+            PF_TRY(take_record(s, number, err));
+        if (s->gave_up && is_last)
+            break;
+        /* The load is lost, but the rows of the later inputs decide whether an earlier edge is the least fault. */
+        if (s->gave_up && !(number == 0 && input->has_header))
+            PF_TRY(leave_out(s, number, err));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status take_inputs(staging *s, sluice_error *err)
+{
+    uint64_t offset = 0;
+
+    for (s->input = s->stage->inputs; s->input < s->stage->inputs + s->stage->input_count; s->input++) {
+        const wk_chunk_view *view = &s->input->view;
+        if (view->place->records == 0)
+            continue;
+        s->format = view->input->format;
+        s->shift = offset - view->place->first_record - starts_with_header(s->input);
+        s->gave_up = false;
+        offset += view->place->records - starts_with_header(s->input);
+        wk_rows_read(s->rows, view->input, view->columns);
+        PF_TRY(s->format->open(view, &s->reader, err));
+        sluice_status status = take_records(s, err);
+        s->format->close(s->reader);
+        PF_TRY(status);
     }
     return SLUICE_OK;
 }
@@ -214,10 +250,11 @@ static sluice_status take_records(staging *s, sluice_error *err)
 static sluice_status make_staging(staging *s, sluice_error *err)
 {
     const wk_stage *stage = s->stage;
+    const wk_chunk_view *first = &stage->inputs->view;
     char attempt[PF_ID_TEXT];
     wk_sink_setup setup = {.volume = stage->spool->volume,
-                           .schema = stage->view.columns->schema,
-                           .type = stage->view.columns->type,
+                           .schema = first->columns->schema,
+                           .type = first->columns->type,
                            .number = stage->number,
                            .compress = stage->compress,
                            .narrow = stage->narrow,
@@ -226,7 +263,9 @@ static sluice_status make_staging(staging *s, sluice_error *err)
                            .spool = stage->spool,
                            .expected = s->out->records};
 
-    PF_TRY(wk_rows_make(stage->view.input, stage->view.columns, &s->rows, err));
+    PF_TRY(wk_rows_make(first->input, first->columns, &s->rows, err));
+    for (uint32_t i = 1; i < stage->input_count; i++)
+        PF_TRY(wk_rows_admit(s->rows, stage->inputs[i].view.columns, err));
     setup.specs = wk_rows_specs(s->rows, &setup.count);
     pf_id_text(&stage->spool->attempt, attempt);
     (void)snprintf(setup.prefix, sizeof setup.prefix, "%s-", attempt);
@@ -248,7 +287,6 @@ static sluice_status make_staging(staging *s, sluice_error *err)
 
 static void free_staging(staging *s)
 {
-    s->format->close(s->reader);
     if (s->absent_open)
         wk_spool_abandon(&s->absent);
     wk_sink_close(s->sink);
@@ -261,20 +299,23 @@ static void free_staging(staging *s)
 
 sluice_status wk_stage_chunk(const wk_stage *stage, wk_staged *ret_staged, sluice_error *err)
 {
-    staging s = {.stage = stage, .out = ret_staged, .format = stage->view.input->format};
-    bool header_here = stage->has_header && stage->view.place->first_record == 0 && stage->view.place->records > 0;
+    staging s = {.stage = stage, .out = ret_staged};
+    bool any = false;
     sluice_status status = SLUICE_OK;
 
     memset(ret_staged, 0, sizeof *ret_staged);
-    ret_staged->table = stage->view.columns->type->table;
+    ret_staged->table = stage->inputs->view.columns->type->table;
     ret_staged->argument = stage->argument;
     ret_staged->chunk = stage->chunk;
-    ret_staged->first_record = stage->view.place->first_record + header_here;
-    ret_staged->records = stage->view.place->records - header_here;
-    if (stage->view.place->records == 0)
+    ret_staged->first_record = stage->inputs->view.place->first_record + starts_with_header(stage->inputs);
+    for (const wk_stage_input *input = stage->inputs; input < stage->inputs + stage->input_count; input++) {
+        ret_staged->records += input->view.place->records - starts_with_header(input);
+        any |= input->view.place->records > 0;
+    }
+    if (!any)
         return SLUICE_OK;
     PF_GOTO(status, done, make_staging(&s, err));
-    PF_GOTO(status, done, take_records(&s, err));
+    PF_GOTO(status, done, take_inputs(&s, err));
     PF_GOTO(status, done, flush_batch(&s, err));
     if (s.absent_open) {
         s.absent_open = false;

@@ -2,6 +2,9 @@
  * Staging a chunk: the records that begin in it are parsed, checked one by one, encoded and written as one fragment
  * with its runs, synced by the process that wrote them. The bytes of fragment and runs are a function of the input and
  * of the schema alone: not of the pieces in which it is read, nor of who works beside.
+ *
+ * Several small inputs of one type can take the place of the chunk. They share batches, and their data records are
+ * counted on from the first one's. Faults have the number of their own input and record.
  */
 #ifndef WORKER_LOAD_STAGE_H
 #define WORKER_LOAD_STAGE_H
@@ -16,13 +19,18 @@
 #define WK_BATCH_ROWS  WK_SINK_ROWS
 #define WK_BATCH_BYTES (UINT64_C(6) << 20) /* as wk_rows_bytes counts */
 
+typedef struct wk_stage_input {
+    wk_chunk_view view;
+    const wk_shape *shape; /* of the whole file */
+    bool has_header;       /* record 0 is no data */
+} wk_stage_input;
+
 typedef struct wk_stage {
     const wk_spool *spool; /* volume and attempt */
     uint64_t number;       /* of the names of its files: the first of WK_SINK_NAMES that are this task's alone */
-    wk_chunk_view view;
-    uint32_t argument, chunk;
-    const wk_shape *shape;                   /* of the whole file */
-    bool has_header;                         /* record 0 is no data */
+    const wk_stage_input *inputs;
+    uint32_t input_count;
+    uint32_t argument, chunk;                /* of the first input */
     bool compress, narrow, no_ends, scratch; /* as in wk_sink_setup */
     const char *lines;  /* the file of the attempt that gets the records' lines, if they are listed; NULL: none */
     const char *absent; /* of partial columns: the file of the attempt that gets what wk_rows_absent says; NULL: none */
