@@ -105,7 +105,9 @@ static sluice_status take_absent(const load_job *job, uint32_t item, const cJSON
     if (size > staged->add.fragment.rows * wk_rows_absent_stride((uint32_t)columns))
         return malformed(err);
     load_side_file(job, "absent", item, name);
-    return wk_absent_import(&job->runner.spool, name, text, size, err);
+    bool exists = false; /* the driver has restored it for its workers */
+    PF_TRY(wk_spool_has(&job->runner.spool, name, &exists, err));
+    return exists ? SLUICE_OK : wk_absent_import(&job->runner.spool, name, text, size, err);
 }
 
 sluice_status load_carried_take(load_job *job, uint32_t item, const cJSON *carried, sluice_error *err)

@@ -5,6 +5,7 @@
 #include "adapters/common/commit.h"
 #include "adapters/common/deletes.h"
 #include "adapters/load/load_mode.h"
+#include "store/arrow/bits.h"
 #include "store/state/codec.h" /* st_add_copy */
 #include <inttypes.h>
 #include <stdio.h>
@@ -183,7 +184,7 @@ sluice_status load_declare_replace(load_job *job, const st_type_def *type, co_wr
 /* ---- upserts ---- */
 
 typedef struct upserted {
-    const load_updates *updates;
+    const wk_gone *gone;
     ad_keys all, added, updated;
 } upserted;
 
@@ -200,7 +201,7 @@ static sluice_status declare_upserted_keys(const upserted *rows, co_write *write
         return ad_commit_change(write, AD_UPDATE, &updated, err);
     for (uint32_t i = 0; count > 0 && i < type->property_count; i++) {
         updated.property = type->properties[i].id;
-        if (rows->updates->changed[i])
+        if (st_bit((const uint8_t *)rows->gone->changed, i + (type->edge ? 2 : 0)))
             PF_TRY(ad_commit_change(write, AD_UPDATE, &updated, err));
     }
     return SLUICE_OK;
@@ -212,7 +213,7 @@ static sluice_status declare_upserted_tuples(const upserted *rows, const wk_run_
 {
     const st_type_def *type = rows->all.type;
     const uint32_t position = load_unique_position(type, plan->unique);
-    const load_hashes *set = &rows->updates->set[position], *freed = &rows->updates->freed[position];
+    const wk_hashes *set = &rows->gone->set[position], *freed = &rows->gone->freed[position];
     const ad_keys all = values(rows->all, plan), old = {type,
                                                         plan->use,
                                                         plan->unique,
@@ -239,17 +240,32 @@ static sluice_status declare_upserted(const upserted *rows, const wk_run_plan *p
     return ad_keys_count(&endpoints) > 0 ? ad_commit_claim(write, &endpoints, err) : SLUICE_OK;
 }
 
-sluice_status load_declare_upsert(load_job *job, const st_type_def *type, const load_updates *updates, co_write *write,
+static sluice_status add_upsert_edit(const load_job *job, const wk_gone *gone, const st_row_set *removed,
+                                     co_write *write, bool *ret_edited, sluice_error *err)
+{
+    st_row_set *ids = NULL;
+    sluice_status status;
+
+    PF_TRY(st_row_set_new(&ids, err));
+    PF_GOTO(status, done, st_row_set_add_set(ids, gone->ids, err));
+    PF_GOTO(status, done, remove_rows(gone->type, removed, ids, write, err));
+    status = add_edit(job, gone->type, false, ids, write, ret_edited, err);
+done:
+    st_row_set_free(ids);
+    return status;
+}
+
+sluice_status load_declare_upsert(load_job *job, const wk_gone *gone, const st_row_set *removed, co_write *write,
                                   sluice_error *err)
 {
-    upserted rows = {.updates = updates};
+    const st_type_def *type = gone->type;
+    upserted rows = {.gone = gone};
     wk_run_plan *plans = NULL;
     uint32_t count = 0;
     bool edited = false;
     sluice_status status = SLUICE_OK;
 
-    PF_TRY(remove_rows(type, updates->removed, updates->ids, write, err));
-    PF_TRY(add_edit(job, type, false, updates->ids, write, &edited, err));
+    PF_TRY(add_upsert_edit(job, gone, removed, write, &edited, err));
     if (!wk_type_has_key(type))
         return edited ? claim(job, type, false, write, err) : SLUICE_OK;
     PF_TRY(load_declare_keys(job, type, CO_READ_ROW, write, err));

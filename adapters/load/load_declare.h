@@ -5,20 +5,7 @@
 #define ADAPTERS_LOAD_LOAD_DECLARE_H
 
 #include "adapters/load/load_job.h"
-
-typedef struct load_hashes {
-    uint64_t *items; /* all of them, unless there are more than ST_LISTED_HASHES_MAX */
-    size_t count, capacity;
-    uint64_t total;
-} load_hashes;
-
-typedef struct load_updates { /* what the updated rows of a type take out of the base */
-    st_row_set *ids;
-    const st_row_set
-        *removed;  /* places of rows that the same edit deletes, whose ids are added to `ids`; may be NULL */
-    bool *changed; /* per property */
-    load_hashes freed[ST_SCHEMA_UNIQUES_MAX], set[ST_SCHEMA_UNIQUES_MAX]; /* per unique constraint */
-} load_updates;
+#include "worker/load/gone.h"
 
 /* Ids of unique constraints have gaps after a schema change. */
 static inline uint32_t load_unique_position(const st_type_def *type, uint32_t id)
@@ -32,7 +19,8 @@ static inline uint32_t load_unique_position(const st_type_def *type, uint32_t id
 /* These add the type's fragments of plan.added. */
 sluice_status load_declare_insert(load_job *job, const st_type_def *type, co_write *write, sluice_error *err);
 sluice_status load_declare_replace(load_job *job, const st_type_def *type, co_write *write, sluice_error *err);
-sluice_status load_declare_upsert(load_job *job, const st_type_def *type, const load_updates *updates, co_write *write,
+/* `removed`: places of rows that the same edit deletes; may be NULL. */
+sluice_status load_declare_upsert(load_job *job, const wk_gone *gone, const st_row_set *removed, co_write *write,
                                   sluice_error *err);
 /* `places`: in the base; may be NULL. */
 sluice_status load_declare_delete(load_job *job, const st_type_def *type, const st_row_set *places, co_write *write,

@@ -27,7 +27,7 @@ typedef struct load_mode {
     bool once;           /* a conflict ends the load (co_request.once) */
     bool counts_deleted; /* the result's rows per type include those that the commit deletes */
 
-    const co_task_phase *const *phases; /* its own, with ids from 49 to 51 or from 97 to 99; ends with NULL */
+    const co_task_phase *const *phases; /* its own, with ids of 47, from 49 to 51, or from 97 to 99; ends with NULL */
     size_t state_size;                  /* of plan.state, which is zeroed for each plan in each process */
     void (*drop)(load_job *job);        /* frees what the state holds */
 

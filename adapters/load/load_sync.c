@@ -334,7 +334,7 @@ static void drop(load_job *job)
         st_row_set_free(state->types[i].removed);
     }
     free(state->types);
-    load_catalogue_free(&state->upsert.rows);
+    load_upsert_drop(job);
     *state = (load_sync_state){0};
 }
 

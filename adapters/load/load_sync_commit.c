@@ -168,7 +168,9 @@ sluice_status load_sync_declare(load_job *job, const st_type_def *type, co_write
 
     if (!sync->diff.type)
         return load_declare_delete(job, type, sync->removed, write, err);
-    PF_TRY(load_upsert_declare_with(job, type, sync->removed, write, err));
+    wk_gone *gone = NULL;
+    PF_TRY(load_gone_get(job, type, &gone, err));
+    PF_TRY(load_declare_upsert(job, gone, sync->removed, write, err));
     if (!type->edge && st_row_set_count(sync->removed) > 0)
         PF_TRY(read_no_edges(job, sync, write, err));
     return read_covered(sync, write, err);

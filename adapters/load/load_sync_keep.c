@@ -143,14 +143,14 @@ sluice_status load_sync_open_kept(load_job *job, load_sync_type *sync, sluice_er
 
 /* ---- emptied properties ---- */
 
-static sluice_status add_emptied(void *context, const st_type_def *type, const wk_gone *gone, sluice_error *err)
+static sluice_status add_emptied(load_job *job, const st_type_def *type, bool *emptied, sluice_error *err)
 {
     const uint32_t columns = endpoints_of(type) + type->property_count;
-    bool *emptied = context;
+    wk_gone *gone = NULL;
 
-    (void)err;
-    for (uint32_t i = 0; gone->changed && i < columns; i++)
-        emptied[i] |= st_bit(gone->changed, columns + i);
+    PF_TRY(load_gone_get(job, type, &gone, err));
+    for (uint32_t i = 0; i < columns; i++)
+        emptied[i] = st_bit((const uint8_t *)gone->changed, columns + i);
     return SLUICE_OK;
 }
 
@@ -198,7 +198,7 @@ static sluice_status find_emptied(load_job *job, const load_sync_type *sync, boo
     bool *lacking = NULL, *omitted = NULL;
 
     if (wk_type_has_key(type))
-        return load_each_gone(job, type, add_emptied, emptied, err);
+        return add_emptied(job, type, emptied, err);
     if (st_row_set_count(sync->vanished) == 0)
         return SLUICE_OK;
     PF_TRY(find_lacking(job, type, SOME_CHUNK, &lacking, err));

@@ -9,7 +9,6 @@
  * an update.
  */
 #include "adapters/load/load_upsert.h"
-#include "store/arrow/bits.h"
 #include "worker/load/complete.h"
 #include "worker/load/match.h"
 #include <stdio.h>
@@ -102,16 +101,45 @@ uint64_t load_slice_rows(void)
     return WK_COMPLETE_SLICE;
 }
 
-sluice_status load_complete_prepare(load_job *job, sluice_error *err)
+/* The keys that this task merges. Past the last task their type is NULL, and *ret_tasks is the number of tasks. */
+static sluice_status directory_of(const load_job *job, uint32_t task, wk_match *ret_keys, uint32_t *ret_tasks,
+                                  sluice_error *err)
 {
     const st_schema *schema = job->payload.schema;
-    wk_match keys = {.spool = &job->runner.spool, .plan = job->plan.number, .base = job->plan.base};
 
+    *ret_keys = (wk_match){.spool = &job->runner.spool, .plan = job->plan.number, .base = job->plan.base};
+    *ret_tasks = 0;
     for (uint32_t i = 0; i < schema->type_count; i++) {
-        keys.type = &schema->types[i];
-        PF_TRY(wk_match_prepare(&keys, &job->catalogue, load_slice_rows(), err));
+        bool wants = false;
+        ret_keys->type = &schema->types[i];
+        PF_TRY(wk_match_wants_directory(ret_keys, &job->catalogue, load_slice_rows(), &wants, err));
+        if (wants && (*ret_tasks)++ == task)
+            return SLUICE_OK;
     }
+    ret_keys->type = NULL;
     return SLUICE_OK;
+}
+
+static sluice_status make_directory(void *context, co_task *task, sluice_error *err)
+{
+    wk_match keys;
+    uint32_t tasks;
+
+    PF_TRY(directory_of(context, task->index, &keys, &tasks, err));
+    PF_ALWAYS(keys.type);
+    return wk_match_make_directory(&keys, err);
+}
+
+const co_task_phase load_directory_phase = {"directory", make_directory, .id = 47, .input = &load_plan_input,
+                                            .after = load_after_result};
+
+sluice_status load_complete_prepare(load_job *job, sluice_error *err)
+{
+    wk_match keys;
+    uint32_t tasks;
+
+    PF_TRY(directory_of(job, UINT32_MAX, &keys, &tasks, err));
+    return co_phase_run(&job->runner, &load_directory_phase, tasks, err);
 }
 
 static uint32_t slices_of(const wk_staged *staged)
@@ -179,7 +207,6 @@ static sluice_status complete_chunk(void *context, co_task *task, sluice_error *
                            .absent = mode->partial || job->files[staged->argument].columns.lists_absent ? absent : NULL,
                            .prefix = prefix,
                            .number = (uint64_t)task->index * NAMES_PER_TASK,
-                           .commit = job->plan.commit,
                            .high = staged->add.fragment.rows,
                            .compress = job->spec->options->compress};
     PF_ALWAYS((uint64_t)slices * 2 * WK_SINK_NAMES <= NAMES_PER_TASK);
@@ -198,33 +225,38 @@ const co_task_phase load_complete_phase = {"complete", complete_chunk, .id = 49,
 
 /* ---- the completed rows ---- */
 
-sluice_status load_each_gone(const load_job *job, const st_type_def *type, load_gone_fn *each, void *context,
-                             sluice_error *err)
+static sluice_status sum_gone(const load_job *job, wk_gone *sum, sluice_error *err)
 {
     for (uint32_t item = 0; item < job->catalogue.count; item++) {
         const wk_staged *staged = &job->catalogue.items[item];
-        for (uint32_t slice = 0; staged->table == type->table && slice < slices_of(staged); slice++) {
+        for (uint32_t slice = 0; staged->table == sum->type->table && slice < slices_of(staged); slice++) {
             char stem[STEM_ROOM];
-            wk_gone gone = {0};
             stem_of(job, item, slice, stem);
-            sluice_status status = wk_gone_get(&job->runner.spool, stem, type, &gone, err);
-            if (status == SLUICE_OK)
-                status = each(context, type, &gone, err);
-            wk_gone_free(&gone);
-            PF_TRY(status);
+            PF_TRY(wk_gone_add(&job->runner.spool, stem, sum, err));
         }
     }
     return SLUICE_OK;
 }
 
-static sluice_status hide_gone(void *hidden, const st_type_def *type, const wk_gone *gone, sluice_error *err)
+sluice_status load_gone_get(load_job *job, const st_type_def *type, wk_gone **ret_gone, sluice_error *err)
 {
-    (void)type;
-    return st_row_set_add_many(hidden, gone->places, gone->count, err);
+    load_upsert_state *state = job->plan.state;
+
+    if (!state->gone)
+        PF_TRY(PF_NEW(state->gone, job->payload.schema->type_count, err));
+    wk_gone *gone = *ret_gone = &state->gone[type - job->payload.schema->types];
+    if (gone->type)
+        return SLUICE_OK;
+    sluice_status status = wk_gone_new(type, gone, err);
+    if (status == SLUICE_OK)
+        status = sum_gone(job, gone, err);
+    if (status != SLUICE_OK)
+        wk_gone_free(gone); /* never a part of it */
+    return status;
 }
 
 /* The probes of unique tuples pass over the updated rows of the base. */
-static sluice_status add_hidden(const load_job *job, wk_catalogue *rows, sluice_error *err)
+static sluice_status add_hidden(load_job *job, wk_catalogue *rows, sluice_error *err)
 {
     const st_schema *schema = job->payload.schema;
 
@@ -235,7 +267,9 @@ static sluice_status add_hidden(const load_job *job, wk_catalogue *rows, sluice_
         struct wk_hidden *hidden = &rows->hidden[rows->hidden_count++];
         hidden->table = type->table;
         PF_TRY(st_row_set_new(&hidden->rows, err));
-        PF_TRY(load_each_gone(job, type, hide_gone, hidden->rows, err));
+        wk_gone *gone = NULL;
+        PF_TRY(load_gone_get(job, type, &gone, err));
+        PF_TRY(st_row_set_add_set(hidden->rows, gone->places, err));
     }
     return SLUICE_OK;
 }
@@ -268,48 +302,23 @@ sluice_status load_complete_run(load_job *job, sluice_error *err)
 
 /* ---- the commit ---- */
 
-static sluice_status add_hashes(load_hashes *hashes, const uint64_t *more, uint64_t count, sluice_error *err)
-{
-    hashes->total += count;
-    return hashes->total > ST_LISTED_HASHES_MAX ? SLUICE_OK : PF_ARRAY_EXTEND(hashes, more, count, err);
-}
-
-static sluice_status add_updates(void *context, const st_type_def *type, const wk_gone *gone, sluice_error *err)
-{
-    load_updates *updates = context;
-
-    for (uint32_t p = 0; gone->changed && p < type->property_count; p++)
-        updates->changed[p] |= st_bit(gone->changed, p + (type->edge ? 2 : 0));
-    for (uint32_t u = 0; u < gone->unique_count; u++) {
-        PF_TRY(add_hashes(&updates->freed[u], gone->tuples[u].freed, gone->tuples[u].freed_count, err));
-        PF_TRY(add_hashes(&updates->set[u], gone->tuples[u].set, gone->tuples[u].set_count, err));
-    }
-    return st_row_set_add_many(updates->ids, gone->rows, gone->count, err);
-}
-
 sluice_status load_upsert_declare(load_job *job, const st_type_def *type, co_write *write, sluice_error *err)
 {
-    return load_upsert_declare_with(job, type, NULL, write, err);
+    wk_gone *gone = NULL;
+
+    PF_TRY(load_gone_get(job, type, &gone, err));
+    return load_declare_upsert(job, gone, NULL, write, err);
 }
 
-sluice_status load_upsert_declare_with(load_job *job, const st_type_def *type, const st_row_set *removed,
-                                       co_write *write, sluice_error *err)
+void load_upsert_drop(load_job *job)
 {
-    load_updates updates = {.removed = removed};
-    sluice_status status;
+    load_upsert_state *state = job->plan.state;
 
-    PF_GOTO(status, done, st_row_set_new(&updates.ids, err));
-    PF_GOTO(status, done, PF_NEW(updates.changed, type->property_count, err));
-    PF_GOTO(status, done, load_each_gone(job, type, add_updates, &updates, err));
-    status = load_declare_upsert(job, type, &updates, write, err);
-done:
-    for (uint32_t u = 0; u < type->unique_count; u++) {
-        free(updates.freed[u].items);
-        free(updates.set[u].items);
-    }
-    free(updates.changed);
-    st_row_set_free(updates.ids);
-    return status;
+    for (uint32_t i = 0; state->gone && i < job->payload.schema->type_count; i++)
+        wk_gone_free(&state->gone[i]);
+    free(state->gone);
+    load_catalogue_free(&state->rows);
+    free(state->keys);
 }
 
 /* ---- the strict mode ---- */
@@ -338,21 +347,14 @@ static sluice_status make_probes(load_job *job, sluice_error *err)
     return SLUICE_OK;
 }
 
-static void drop(load_job *job)
-{
-    load_upsert_state *state = job->plan.state;
-
-    load_catalogue_free(&state->rows);
-    free(state->keys);
-}
-
-const load_mode load_upsert = {.refuse_keyless = load_upsert_refuse_keyless,
-                               .partial = true,
-                               .lists_absent = true,
-                               .phases = (const co_task_phase *const[]){&last_phase, &load_complete_phase, NULL},
-                               .state_size = sizeof(load_upsert_state),
-                               .drop = drop,
-                               .before = complete_last_rows,
-                               .probes = make_probes,
-                               .added = load_upsert_added,
-                               .declare = load_upsert_declare};
+const load_mode load_upsert = {
+    .refuse_keyless = load_upsert_refuse_keyless,
+    .partial = true,
+    .lists_absent = true,
+    .phases = (const co_task_phase *const[]){&load_directory_phase, &last_phase, &load_complete_phase, NULL},
+    .state_size = sizeof(load_upsert_state),
+    .drop = load_upsert_drop,
+    .before = complete_last_rows,
+    .probes = make_probes,
+    .added = load_upsert_added,
+    .declare = load_upsert_declare};

@@ -10,29 +10,26 @@
 
 typedef struct load_upsert_state {
     wk_catalogue rows; /* per slice of a chunk: the added rows, then the updated ones */
+    wk_gone *gone;     /* per type of the schema; see load_gone_get */
     wk_probe *keys;    /* strict: of all staged rows, whatever the base has */
     uint32_t key_count, key_tasks;
 } load_upsert_state;
 
-extern const co_task_phase load_complete_phase;
+extern const co_task_phase load_directory_phase, load_complete_phase;
 uint64_t load_slice_rows(void); /* that are completed at a time */
 /* The leader, before any task matches rows with the base. */
 sluice_status load_complete_prepare(load_job *job, sluice_error *err);
 /* The leader: completes the rows that are not dead. */
 sluice_status load_complete_run(load_job *job, sluice_error *err);
 
-/* What the slices of a type take out of the base. */
-typedef sluice_status load_gone_fn(void *context, const st_type_def *type, const wk_gone *gone, sluice_error *err);
-sluice_status load_each_gone(const load_job *job, const st_type_def *type, load_gone_fn *each, void *context,
-                             sluice_error *err);
+/* What the updated rows of a type take out of the base. It belongs to the plan. */
+sluice_status load_gone_get(load_job *job, const st_type_def *type, wk_gone **ret_gone, sluice_error *err);
 
 /* Members of load_mode: */
 sluice_status load_upsert_refuse_keyless(const st_type_def *type, sluice_error *err);
 sluice_status load_upsert_added(load_job *job, sluice_error *err);
 sluice_status load_upsert_declare(load_job *job, const st_type_def *type, co_write *write, sluice_error *err);
-/* The same for an edit that also deletes the rows at these places of the base. */
-sluice_status load_upsert_declare_with(load_job *job, const st_type_def *type, const st_row_set *removed,
-                                       co_write *write, sluice_error *err);
+void load_upsert_drop(load_job *job);
 
 static inline bool load_is_key_probe(const wk_probe *probe)
 {

@@ -443,21 +443,21 @@ static void drop(load_job *job)
     free(state->exceptions.items);
     load_row_sets_free(state->weak, job->catalogue.count);
     load_catalogue_free(&state->whole);
-    load_catalogue_free(&state->upsert.rows);
+    load_upsert_drop(job);
 }
 
 static const load_rules rules = {narrow, settle, add_dead, find_refused};
 
-const load_mode load_upsert_skipping = {.refuse_keyless = load_upsert_refuse_keyless,
-                                        .partial = true,
-                                        .lists_absent = true,
-                                        .phases =
-                                            (const co_task_phase *const[]){&whole_phase, &load_complete_phase, NULL},
-                                        .state_size = sizeof(skipping_upsert),
-                                        .drop = drop,
-                                        .before = run_whole,
-                                        .probes = make_probes,
-                                        .after = complete_survivors,
-                                        .added = load_upsert_added,
-                                        .declare = load_upsert_declare,
-                                        .rules = &rules};
+const load_mode load_upsert_skipping = {
+    .refuse_keyless = load_upsert_refuse_keyless,
+    .partial = true,
+    .lists_absent = true,
+    .phases = (const co_task_phase *const[]){&load_directory_phase, &whole_phase, &load_complete_phase, NULL},
+    .state_size = sizeof(skipping_upsert),
+    .drop = drop,
+    .before = run_whole,
+    .probes = make_probes,
+    .after = complete_survivors,
+    .added = load_upsert_added,
+    .declare = load_upsert_declare,
+    .rules = &rules};

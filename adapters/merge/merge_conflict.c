@@ -94,7 +94,8 @@ sluice_status mrg_row_commit(st_table_reader *reader, uint64_t place, pf_id *ret
         PF_TRY(st_fragment_column(opened, batch, (uint32_t)at, &column, err));
     if (at < 0 || column.type != ST_COMMIT_ID || column.nulls > 0)
         return pf_fail(err, SLUICE_CORRUPT, "a fragment lacks the commits of its rows");
-    *ret_commit = ((const pf_id *)column.values)[row];
+    if (!pf_id_is_nil((const pf_id *)column.values + row)) /* else the list supplies it */
+        *ret_commit = ((const pf_id *)column.values)[row];
     return SLUICE_OK;
 }
 

@@ -70,7 +70,7 @@ static sluice_status adopt_one(st_graph *graph, uint64_t table, const st_table_l
     char name[72];
     PF_TRY(st_add_copy(&list->fragments[i], add, err));
     add->first_row_given = !add->fragment.explicit_ids;
-    add->commit_given = !add->fragment.explicit_ids;
+    add->commit_given = !pf_id_is_nil(&add->commit); /* a nil value in the column _commit refers to it */
     add->dead = (st_dead_ref){0};
     if (add->fragment.attached)
         PF_TRY(stage_attached(graph, table, stem, i, &add->fragment, err));

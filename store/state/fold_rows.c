@@ -245,15 +245,15 @@ static sluice_status build_ids(fold_rows *fold, sluice_error *err)
     st_column_builder *ids = fold->builders[fold->layout], *commits = fold->builders[fold->layout + 1];
     for (uint64_t i = 0; i < fold->row_count; i++) {
         const moving *from = &fold->items[fold->rows[i].from];
-        st_column values;
+        st_column values = {0};
         uint64_t row = 0;
         PF_TRY(st_append_u64(ids, fold->rows[i].id, err));
-        if (from->commits < 0) {
+        if (from->commits >= 0)
+            PF_TRY(value_at(from, from->commits, fold->rows[i].position, &values, &row, err));
+        if (from->commits < 0 || (values.type == ST_COMMIT_ID && pf_id_is_nil((const pf_id *)values.values + row)))
             PF_TRY(st_append_bytes(commits, from->item->add.commit.bytes, sizeof(pf_id), err));
-            continue;
-        }
-        PF_TRY(value_at(from, from->commits, fold->rows[i].position, &values, &row, err));
-        PF_TRY(st_append_from(commits, &values, row, err));
+        else
+            PF_TRY(st_append_from(commits, &values, row, err));
     }
     return SLUICE_OK;
 }

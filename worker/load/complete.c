@@ -19,8 +19,6 @@ typedef struct match {
     uint64_t position;
 } match;
 
-typedef PF_ARRAY(uint64_t) hashes;
-
 typedef struct output { /* one of the two fragments */
     wk_upsert_output rows;
     pf_buffer order; /* per row: its record, counted from the chunk's first */
@@ -34,10 +32,11 @@ typedef struct completing {
     wk_upsert upsert;
     uint64_t *places; /* per row of the slice: where the base has it */
     match *matches;
-    uint64_t match_count, kept; /* kept: those that change */
+    uint64_t match_count;
     output added, updated;
-    hashes *freed, *set; /* per unique tuple */
-    uint64_t *gone_places;
+    wk_gone gone;
+    uint64_t ids[ST_ROW_WINDOW], old_places[ST_ROW_WINDOW]; /* of updated rows that are not in `gone` yet */
+    uint32_t noted;
     wk_fault least;
 } completing;
 
@@ -75,8 +74,7 @@ static sluice_status sort_matches(completing *c, sluice_error *err)
     uint64_t at = 0;
 
     c->matches = malloc((c->match_count + 1) * sizeof *c->matches);
-    c->gone_places = malloc((c->match_count + 1) * sizeof *c->gone_places);
-    if (c->matches == NULL || c->gone_places == NULL)
+    if (c->matches == NULL)
         return pf_fail_memory(err);
     for (uint64_t position = c->request->low; position < c->request->high; position++) {
         uint64_t place = *place_of(c, position);
@@ -166,15 +164,26 @@ static sluice_status note_tuples(completing *c, uint64_t tuples, sluice_error *e
         const st_unique *unique = &c->request->type->uniques[u];
         wk_upsert_tuple(&c->upsert, out, unique, old, new);
         if (!st_key_has_null(old, unique->count, 0))
-            PF_TRY(PF_ARRAY_PUSH(&c->freed[u], err, st_key_hash_row(old, unique->count, 0)));
+            PF_TRY(wk_hashes_add(&c->gone.freed[u], st_key_hash_row(old, unique->count, 0), err));
         if (!st_key_has_null(new, unique->count, out->rows))
-            PF_TRY(PF_ARRAY_PUSH(&c->set[u], err, st_key_hash_row(new, unique->count, out->rows)));
+            PF_TRY(wk_hashes_add(&c->gone.set[u], st_key_hash_row(new, unique->count, out->rows), err));
     }
     return SLUICE_OK;
 }
 
+static sluice_status note_gone(completing *c, sluice_error *err)
+{
+    const uint32_t count = c->noted;
+
+    c->noted = 0;
+    PF_TRY(st_row_set_add_many(c->gone.ids, c->ids, count, err));
+    return c->request->type->unique_count > 0 ? st_row_set_add_many(c->gone.places, c->old_places, count, err)
+                                              : SLUICE_OK;
+}
+
 static sluice_status update_row(completing *c, const match *found, sluice_error *err)
 {
+    static const pf_id of_the_list; /* the row may be committed by a later plan, under another commit id */
     output *out = &c->updated;
     wk_upsert_change change;
 
@@ -189,17 +198,20 @@ static sluice_status update_row(completing *c, const match *found, sluice_error 
         refuse(c, found->position, &fault);
     }
     PF_TRY(st_append_u64(out->rows.builders[c->upsert.count], found->row, err));
-    PF_TRY(st_append_bytes(out->rows.builders[c->upsert.count + 1], c->request->commit.bytes, 16, err));
+    PF_TRY(st_append_bytes(out->rows.builders[c->upsert.count + 1], of_the_list.bytes, sizeof of_the_list, err));
     PF_TRY(note_tuples(c, change.tuples, err));
-    c->gone_places[c->kept] = *place_of(c, found->position);
-    c->matches[c->kept++].row = found->row;
+    c->ids[c->noted] = found->row;
+    c->old_places[c->noted++] = *place_of(c, found->position);
+    if (c->noted == ST_ROW_WINDOW)
+        PF_TRY(note_gone(c, err));
     return end_row(c, out, found->position, err);
 }
 
 static sluice_status update_rows(completing *c, sluice_error *err)
 {
     for (uint64_t i = 0; i < c->match_count; i++)
-        PF_TRY(update_row(c, &(match){c->matches[i].row, c->matches[i].position}, err));
+        PF_TRY(update_row(c, &c->matches[i], err));
+    PF_TRY(note_gone(c, err));
     return wk_upsert_flush(&c->updated.rows, err);
 }
 
@@ -227,30 +239,12 @@ static sluice_status finish_output(completing *c, output *out, wk_staged *staged
                         out->order.length / sizeof(uint32_t), err);
 }
 
-static sluice_status write_gone(const completing *c, sluice_error *err)
+static sluice_status write_gone(completing *c, sluice_error *err)
 {
-    const st_type_def *type = c->request->type;
-    wk_gone gone = {.count = c->kept,
-                    .places = c->gone_places,
-                    .changed = (const uint8_t *)c->upsert.changed,
-                    .unique_count = type->unique_count,
-                    .tuples = calloc((size_t)type->unique_count + 1, sizeof *gone.tuples)};
-    uint64_t *rows = malloc((c->kept + 1) * sizeof *rows);
-    sluice_status status = gone.tuples && rows ? SLUICE_OK : pf_fail_memory(err);
-
-    for (uint64_t i = 0; status == SLUICE_OK && i < c->kept; i++)
-        rows[i] = c->matches[i].row;
-    for (uint32_t u = 0; status == SLUICE_OK && u < type->unique_count; u++)
-        gone.tuples[u] = (struct wk_gone_tuples){.freed = c->freed[u].items,
-                                                 .set = c->set[u].items,
-                                                 .freed_count = c->freed[u].count,
-                                                 .set_count = c->set[u].count};
-    gone.rows = rows;
-    if (status == SLUICE_OK && c->kept > 0)
-        status = wk_gone_put(c->request->spool, c->request->stem, type, &gone, err);
-    free(gone.tuples);
-    free(rows);
-    return status;
+    if (st_row_set_count(c->gone.ids) == 0)
+        return SLUICE_OK;
+    memcpy(c->gone.changed, c->upsert.changed, wk_gone_column_words(c->request->type) * sizeof *c->gone.changed);
+    return wk_gone_put(c->request->spool, c->request->stem, &c->gone, err);
 }
 
 /* ---- all of it ---- */
@@ -277,9 +271,7 @@ static sluice_status open_inputs(completing *c, sluice_error *err)
     if (request->all_new)
         return SLUICE_OK;
     c->places = request->places ? request->places : malloc((c->rows + 1) * sizeof *c->places);
-    c->freed = calloc((size_t)request->type->unique_count + 1, sizeof *c->freed);
-    c->set = calloc((size_t)request->type->unique_count + 1, sizeof *c->set);
-    if (c->places == NULL || c->freed == NULL || c->set == NULL)
+    if (c->places == NULL)
         return pf_fail_memory(err);
     if (!request->places)
         memset(c->places, 0xff, c->rows * sizeof *c->places);
@@ -292,13 +284,7 @@ static void close_all(completing *c)
     wk_upsert_output_close(&c->updated.rows);
     pf_buffer_free(&c->added.order);
     pf_buffer_free(&c->updated.order);
-    for (uint32_t u = 0; c->freed && c->set && u < c->request->type->unique_count; u++) {
-        free(c->freed[u].items);
-        free(c->set[u].items);
-    }
-    free(c->freed);
-    free(c->set);
-    free(c->gone_places);
+    wk_gone_free(&c->gone);
     free(c->matches);
     if (!c->request->places)
         free(c->places);
@@ -345,6 +331,7 @@ static sluice_status run(completing *c, wk_completed *out, sluice_error *err)
     PF_TRY(wk_upsert_open_rows(&c->upsert, err));
     PF_TRY(open_output(c, &c->added, "added", err));
     PF_TRY(open_output(c, &c->updated, "updated", err));
+    PF_TRY(wk_gone_new(c->request->type, &c->gone, err));
     PF_TRY(sort_matches(c, err));
     PF_TRY(add_new_rows(c, err));
     PF_TRY(update_rows(c, err));

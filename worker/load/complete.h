@@ -32,7 +32,6 @@ typedef struct wk_complete {
     const char *stem;   /* of the names of the files that it leaves in the attempt's folder */
     const char *prefix; /* of the names of fragments and runs; the first 2 * WK_SINK_NAMES numbers from `number` */
     uint64_t number;
-    pf_id commit;       /* that will have written the rows */
     uint64_t low, high; /* the positions of the slice */
     bool all_new; /* the base has no key of the chunk (wk_complete_any_known); nothing is dead; the slice is the whole
                      of it */

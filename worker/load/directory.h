@@ -2,7 +2,7 @@
  * Directories: all runs of a side merged into one sorted file of the attempt's folder.
  *
  * Where each task asks for hashes from all over the range, each would walk or probe all runs, and the time would grow
- * with the product of both sizes. The conductor merges them once, before those tasks; they map the result.
+ * with the product of both sizes. They are merged once, before those tasks; they map the result.
  */
 #ifndef WORKER_LOAD_DIRECTORY_H
 #define WORKER_LOAD_DIRECTORY_H

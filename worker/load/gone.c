@@ -1,100 +1,151 @@
+/* See gone.h. The file is a sequence of blocks, each a length and that many bytes, padded to a word. */
 #include "worker/load/gone.h"
 
+#include "platform/array.h"
 #include <stdio.h>
-#include <stdlib.h>
+
+#define WORD sizeof(uint64_t)
 
 static void file_name(const char *stem, char ret_name[WK_SPOOL_NAME])
 {
     (void)snprintf(ret_name, WK_SPOOL_NAME, "%s-gone", stem);
 }
 
-static sluice_status put_words(wk_spool_file *file, const uint64_t *words, uint64_t count, sluice_error *err)
+static sluice_status add_hashes(wk_hashes *hashes, const void *more, uint64_t count, sluice_error *err)
 {
-    return count ? wk_spool_append(file, words, count * sizeof *words, err) : SLUICE_OK;
+    hashes->total += count;
+    return hashes->total > ST_LISTED_HASHES_MAX ? SLUICE_OK : PF_ARRAY_EXTEND(hashes, more, count, err);
 }
 
-static sluice_status append_all(wk_spool_file *file, const st_type_def *type, const wk_gone *gone, sluice_error *err)
+sluice_status wk_hashes_add(wk_hashes *hashes, uint64_t hash, sluice_error *err)
 {
-    PF_TRY(put_words(file, &gone->count, 1, err));
-    for (uint32_t u = 0; u < gone->unique_count; u++) {
-        PF_TRY(put_words(file, &gone->tuples[u].freed_count, 1, err));
-        PF_TRY(put_words(file, &gone->tuples[u].set_count, 1, err));
-    }
-    PF_TRY(put_words(file, gone->rows, gone->count, err));
-    PF_TRY(put_words(file, gone->places, gone->count, err));
-    PF_TRY(put_words(file, (const uint64_t *)(const void *)gone->changed, wk_gone_column_words(type), err));
-    for (uint32_t u = 0; u < gone->unique_count; u++) {
-        PF_TRY(put_words(file, gone->tuples[u].freed, gone->tuples[u].freed_count, err));
-        PF_TRY(put_words(file, gone->tuples[u].set, gone->tuples[u].set_count, err));
-    }
+    return add_hashes(hashes, &hash, 1, err);
+}
+
+sluice_status wk_gone_new(const st_type_def *type, wk_gone *ret_gone, sluice_error *err)
+{
+    *ret_gone = (wk_gone){.type = type};
+    PF_TRY(st_row_set_new(&ret_gone->ids, err));
+    PF_TRY(st_row_set_new(&ret_gone->places, err));
+    PF_TRY(PF_NEW(ret_gone->changed, wk_gone_column_words(type), err));
+    PF_TRY(PF_NEW(ret_gone->freed, 2 * (size_t)type->unique_count, err));
+    ret_gone->set = ret_gone->freed + type->unique_count;
     return SLUICE_OK;
-}
-
-sluice_status wk_gone_put(const wk_spool *spool, const char *stem, const st_type_def *type, const wk_gone *gone,
-                          sluice_error *err)
-{
-    char name[WK_SPOOL_NAME];
-    wk_spool_file file;
-
-    file_name(stem, name);
-    PF_TRY(wk_spool_begin(spool, name, &file, err));
-    sluice_status status = append_all(&file, type, gone, err);
-    if (status == SLUICE_OK)
-        return wk_spool_end(&file, NULL, err);
-    wk_spool_abandon(&file);
-    return status;
 }
 
 void wk_gone_free(wk_gone *gone)
 {
-    pf_buffer_free(&gone->bytes);
-    free(gone->tuples);
+    for (uint32_t i = 0; gone->freed && i < 2 * gone->type->unique_count; i++)
+        free(gone->freed[i].items);
+    free(gone->freed);
+    free(gone->changed);
+    st_row_set_free(gone->ids);
+    st_row_set_free(gone->places);
     *gone = (wk_gone){0};
 }
 
-/* The next `count` words; NULL when there are fewer. */
-static const uint64_t *take_words(const wk_gone *gone, size_t *at, uint64_t count)
-{
-    const uint64_t *words = (const uint64_t *)(const void *)gone->bytes.data + *at;
+/* ---- writing ---- */
 
-    if (count > gone->bytes.length / sizeof *words - *at)
-        return NULL;
-    *at += count;
-    return words;
+static sluice_status put_block(pf_buffer *file, const void *bytes, uint64_t length, sluice_error *err)
+{
+    PF_TRY(pf_buffer_append(file, &length, WORD, err));
+    PF_TRY(pf_buffer_append(file, bytes, length, err));
+    return pf_buffer_align(file, WORD, err);
 }
 
-sluice_status wk_gone_get(const wk_spool *spool, const char *stem, const st_type_def *type, wk_gone *ret_gone,
-                          sluice_error *err)
+static sluice_status put_rows(pf_buffer *file, const st_row_set *rows, sluice_error *err)
+{
+    pf_buffer bytes = {0};
+    sluice_status status = st_row_set_count(rows) > 0 ? st_deletion_encode(0, rows, &bytes, err) : SLUICE_OK;
+
+    if (status == SLUICE_OK)
+        status = put_block(file, bytes.data, bytes.length, err);
+    pf_buffer_free(&bytes);
+    return status;
+}
+
+sluice_status wk_gone_put(const wk_spool *spool, const char *stem, const wk_gone *gone, sluice_error *err)
 {
     char name[WK_SPOOL_NAME];
-    bool found = false, whole = true;
-    size_t at = 0;
-    uint32_t unique_count = type->unique_count;
+    pf_buffer file = {0};
+    sluice_status status;
 
-    *ret_gone = (wk_gone){.unique_count = unique_count};
-    file_name(stem, name);
-    PF_TRY(wk_spool_get(spool, name, &ret_gone->bytes, &found, err));
-    ret_gone->tuples = calloc((size_t)unique_count + 1, sizeof *ret_gone->tuples);
-    if (ret_gone->tuples == NULL)
-        return pf_fail_memory(err);
-    if (!found)
-        return SLUICE_OK;
-    const uint64_t *head = take_words(ret_gone, &at, 1 + 2 * (uint64_t)unique_count);
-    whole = head != NULL;
-    ret_gone->count = whole ? head[0] : 0;
-    ret_gone->rows = take_words(ret_gone, &at, ret_gone->count);
-    ret_gone->places = take_words(ret_gone, &at, ret_gone->count);
-    ret_gone->changed = (const uint8_t *)take_words(ret_gone, &at, wk_gone_column_words(type));
-    whole = whole && ret_gone->rows && ret_gone->places && ret_gone->changed;
-    for (uint32_t u = 0; u < unique_count && whole; u++) {
-        struct wk_gone_tuples *tuples = &ret_gone->tuples[u];
-        tuples->freed_count = head[1 + 2 * u];
-        tuples->set_count = head[2 + 2 * u];
-        tuples->freed = take_words(ret_gone, &at, tuples->freed_count);
-        tuples->set = take_words(ret_gone, &at, tuples->set_count);
-        whole = tuples->freed && tuples->set;
+    PF_GOTO(status, done, put_rows(&file, gone->ids, err));
+    PF_GOTO(status, done, put_rows(&file, gone->places, err));
+    PF_GOTO(status, done, put_block(&file, gone->changed, wk_gone_column_words(gone->type) * WORD, err));
+    for (const wk_hashes *hashes = gone->freed; hashes < gone->set + gone->type->unique_count; hashes++) {
+        PF_GOTO(status, done, put_block(&file, &hashes->total, WORD, err));
+        PF_GOTO(status, done, put_block(&file, hashes->items, hashes->count * WORD, err));
     }
-    return whole && at * sizeof *head == ret_gone->bytes.length
-               ? SLUICE_OK
-               : pf_fail(err, SLUICE_CORRUPT, "a task's result is incomplete");
+    file_name(stem, name);
+    status = wk_spool_put(spool, name, file.data, file.length, NULL, err);
+done:
+    pf_buffer_free(&file);
+    return status;
+}
+
+/* ---- summing ---- */
+
+typedef struct block {
+    const uint64_t *words;
+    uint64_t length; /* in bytes */
+} block;
+
+/* The next block of `rest`, which must have at least `least` bytes. */
+static sluice_status take_block(block *rest, uint64_t least, block *ret_block, sluice_error *err)
+{
+    if (rest->length < WORD || rest->length % WORD != 0 || rest->words[0] > rest->length - WORD ||
+        rest->words[0] < least)
+        return pf_fail(err, SLUICE_CORRUPT, "a task's result is incomplete");
+    *ret_block = (block){rest->words + 1, rest->words[0]};
+    const uint64_t taken = 1 + (ret_block->length + WORD - 1) / WORD;
+    *rest = (block){rest->words + taken, rest->length - taken * WORD};
+    return SLUICE_OK;
+}
+
+static sluice_status take_rows(block *rest, st_row_set *sum, sluice_error *err)
+{
+    st_row_set *rows = NULL;
+    block bytes = {0};
+
+    PF_TRY(take_block(rest, 0, &bytes, err));
+    if (bytes.length == 0)
+        return SLUICE_OK;
+    PF_TRY(st_deletion_decode(bytes.words, bytes.length, 0, "a task's result", &rows, err));
+    sluice_status status = st_row_set_add_set(sum, rows, err);
+    st_row_set_free(rows);
+    return status;
+}
+
+static sluice_status take_all(block rest, wk_gone *sum, sluice_error *err)
+{
+    const uint64_t words = wk_gone_column_words(sum->type);
+    block changed = {0}, total = {0}, listed = {0};
+
+    PF_TRY(take_rows(&rest, sum->ids, err));
+    PF_TRY(take_rows(&rest, sum->places, err));
+    PF_TRY(take_block(&rest, words * WORD, &changed, err));
+    for (uint64_t i = 0; i < words; i++)
+        sum->changed[i] |= changed.words[i];
+    for (wk_hashes *hashes = sum->freed; hashes < sum->set + sum->type->unique_count; hashes++) {
+        PF_TRY(take_block(&rest, WORD, &total, err));
+        const uint64_t count = total.words[0];
+        PF_TRY(take_block(&rest, count > ST_LISTED_HASHES_MAX ? 0 : count * WORD, &listed, err));
+        PF_TRY(add_hashes(hashes, listed.words, count, err));
+    }
+    return SLUICE_OK;
+}
+
+sluice_status wk_gone_add(const wk_spool *spool, const char *stem, wk_gone *sum, sluice_error *err)
+{
+    char name[WK_SPOOL_NAME];
+    pf_buffer file = {0};
+    bool found = false;
+
+    file_name(stem, name);
+    sluice_status status = wk_spool_get(spool, name, &file, &found, err);
+    if (status == SLUICE_OK && found)
+        status = take_all((block){(const void *)file.data, file.length}, sum, err);
+    pf_buffer_free(&file);
+    return status;
 }

@@ -1,38 +1,40 @@
 /*
- * What the rows that an upsert updates (worker/load/complete.h) take out of the base, as a file of the attempt's
- * folder: which rows, where they stand, and which unique tuples they give up and take. Words as they lie in memory:
- * counts first, then everything that they count.
+ * What the rows that an upsert updates (worker/load/complete.h) take out of the base: which rows, where they are, and
+ * which unique tuples they give up and take. Each slice leaves this in a file of the attempt's directory, and the files
+ * of a type are summed. Rows are kept as sets, so summing costs no work for each row.
  */
 #ifndef WORKER_LOAD_GONE_H
 #define WORKER_LOAD_GONE_H
 
-#include "store/schema/schema.h"
+#include "store/state/state.h"
 #include "worker/sink/spool.h"
 
-/* What the updated rows of a slice take out of the base (file "<stem>-gone"). */
+typedef struct wk_hashes {
+    uint64_t *items; /* all of them, unless there are more than ST_LISTED_HASHES_MAX */
+    size_t count, capacity;
+    uint64_t total;
+} wk_hashes;
+sluice_status wk_hashes_add(wk_hashes *hashes, uint64_t hash, sluice_error *err);
+
 typedef struct wk_gone {
-    pf_buffer bytes; /* what the rest points into */
-    uint64_t count;
-    const uint64_t *rows;   /* row ids, ascending */
-    const uint64_t *places; /* wk_row_code of where they stand in the base */
-    const uint8_t *changed; /* as wk_upsert.changed: two bits for each column */
-    uint32_t unique_count;
-    struct wk_gone_tuples { /* hashes of unique tuples that these rows have no more, and have newly */
-        const uint64_t *freed, *set;
-        uint64_t freed_count, set_count;
-    } * tuples;
+    const st_type_def *type;
+    st_row_set *ids;
+    st_row_set *places;     /* wk_row_code in the base; only of a type with unique tuples */
+    uint64_t *changed;      /* as wk_upsert.changed: two bits for each column */
+    wk_hashes *freed, *set; /* per unique tuple: those that these rows no longer have, and have newly */
 } wk_gone;
 /* Words of `changed`. */
 static inline uint64_t wk_gone_column_words(const st_type_def *type)
 {
     return (2 * (type->property_count + (type->edge ? 2u : 0u)) + 63u) / 64u;
 }
-/* Leaves the file; `bytes` is not looked at. */
-sluice_status wk_gone_put(const wk_spool *spool, const char *stem, const st_type_def *type, const wk_gone *gone,
-                          sluice_error *err);
-/* No file: nothing is gone. */
-sluice_status wk_gone_get(const wk_spool *spool, const char *stem, const st_type_def *type, wk_gone *ret_gone,
-                          sluice_error *err);
+
+/* An empty one. Call wk_gone_free also if this fails; it is safe on a zeroed one. */
+sluice_status wk_gone_new(const st_type_def *type, wk_gone *ret_gone, sluice_error *err);
 void wk_gone_free(wk_gone *gone);
+/* Writes the file "<stem>-gone". */
+sluice_status wk_gone_put(const wk_spool *spool, const char *stem, const wk_gone *gone, sluice_error *err);
+/* Adds that file, if it exists. */
+sluice_status wk_gone_add(const wk_spool *spool, const char *stem, wk_gone *sum, sluice_error *err);
 
 #endif

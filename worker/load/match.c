@@ -27,10 +27,10 @@ static void directory_name(const wk_match *request, char ret_name[WK_SPOOL_NAME]
     (void)snprintf(ret_name, WK_SPOOL_NAME, "keys-%u-%" PRIu64, request->plan, request->type->table);
 }
 
-sluice_status wk_match_prepare(const wk_match *request, const wk_catalogue *chunks, uint64_t slice, sluice_error *err)
+sluice_status wk_match_wants_directory(const wk_match *request, const wk_catalogue *chunks, uint64_t slice,
+                                       bool *ret_wants, sluice_error *err)
 {
-    char name[WK_SPOOL_NAME];
-    wk_side *base = NULL;
+    st_table_reader *base = NULL;
     uint64_t keys = 0, cost = 0;
 
     PF_TRY(st_snapshot_count(request->base, request->type, &keys, err));
@@ -39,13 +39,22 @@ sluice_status wk_match_prepare(const wk_match *request, const wk_catalogue *chun
         if (rows == 0)
             continue;
         if (!base)
-            PF_TRY(wk_side_of_base(request->base, request->type, &base, err));
-        uint64_t probes = rows * WK_PROBE_COST * wk_side_count(base);
+            PF_TRY(st_table_reader_get(request->base, request->type->table, &base, err));
+        uint64_t probes = rows * WK_PROBE_COST * st_table_reader_fragments(base);
         cost += ((rows - 1) / slice + 1) * (probes < keys ? probes : keys);
     }
+    *ret_wants = cost > DIRECTORY_COST * keys;
+    return SLUICE_OK;
+}
+
+sluice_status wk_match_make_directory(const wk_match *request, sluice_error *err)
+{
+    char name[WK_SPOOL_NAME];
+    wk_side *base = NULL;
+
+    PF_TRY(wk_side_of_base(request->base, request->type, &base, err));
     directory_name(request, name);
-    sluice_status status =
-        cost > DIRECTORY_COST * keys ? wk_directory_make(request->spool, name, base, ST_RUN_KEY, err) : SLUICE_OK;
+    sluice_status status = wk_directory_make(request->spool, name, base, ST_RUN_KEY, err);
     wk_side_close(base);
     return status;
 }

@@ -19,9 +19,11 @@ typedef struct wk_match {
     uint64_t low, high;      /* the positions that are looked at */
 } wk_match;
 
-/* Before the chunks of a type are matched, `slice` rows at a time: merges the keys of the base into a directory, where
- * that is less work than each slice's own search. Of the request only spool, plan, type and base count. */
-sluice_status wk_match_prepare(const wk_match *request, const wk_catalogue *chunks, uint64_t slice, sluice_error *err);
+/* The chunks of a type are matched `slice` rows at a time. Is merging the keys of the base into a directory first less
+ * work than each slice's own search? In these two, only spool, plan, type and base of the request count. */
+sluice_status wk_match_wants_directory(const wk_match *request, const wk_catalogue *chunks, uint64_t slice,
+                                       bool *ret_wants, sluice_error *err);
+sluice_status wk_match_make_directory(const wk_match *request, sluice_error *err);
 /* Sets places[position - low] to the wk_row_code of each row that the base has, where all were WK_MATCH_NONE;
  * *ret_count is how many there are. `places` NULL: one is enough to know. */
 sluice_status wk_match_rows(const wk_match *request, uint64_t *places, uint64_t *ret_count, sluice_error *err);

@@ -98,7 +98,7 @@ static sluice_status make_copy(const wk_spool *spool, const st_type_def *type, b
     char path[WK_SPOOL_PATH], file[WK_SPOOL_NAME];
     bool first = false;
 
-    (void)snprintf(file, sizeof file, "copy-%016" PRIx64, pf_random_u64());
+    (void)snprintf(file, sizeof file, "local-copy-%016" PRIx64, pf_random_u64());
     wk_spool_path(spool, file, path);
     PF_TRY(write_copy(spool, type, whole, from, path, &info, err));
     (void)snprintf(info.name, sizeof info.name, "%s", file);
@@ -111,11 +111,11 @@ static sluice_status open_copy(const wk_spool *spool, const st_type_def *type, b
 {
     st_fragment_info copy;
     pf_buffer buffer = {0};
-    char name[sizeof "plain-" + 20 + sizeof info->name], path[WK_SPOOL_PATH];
+    char name[sizeof "local-plain-" + 20 + sizeof info->name], path[WK_SPOOL_PATH];
     bool found = false;
     sluice_status status;
 
-    (void)snprintf(name, sizeof name, "%s-%" PRIu64 "-%s", whole ? "whole" : "plain", type->table, info->name);
+    (void)snprintf(name, sizeof name, "local-%s-%" PRIu64 "-%s", whole ? "whole" : "plain", type->table, info->name);
     PF_GOTO(status, done, wk_spool_get(spool, name, &buffer, &found, err));
     if (!found) {
         PF_GOTO(status, done, make_copy(spool, type, whole, info, name, err));

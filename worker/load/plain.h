@@ -3,7 +3,7 @@
  * unpacking a whole column for each of them would take for ever, keeping all columns unpacked would take any memory.
  *
  * A copy is made by whoever needs it first, batch by batch, in the attempt's folder, for everybody who works under the
- * attempt: "plain-<table>-<name of the fragment>" says which file of that folder it is. Nobody names it afterwards, so
+ * attempt: "local-plain-<table>-<name of the fragment>" says which file of that folder it is. Nobody names it afterwards, so
  * it goes with the folder.
  */
 #ifndef WORKER_LOAD_PLAIN_H
@@ -19,7 +19,7 @@
 sluice_status wk_plain_open(const wk_spool *spool, const st_type_def *type, const st_fragment_info *info,
                             st_fragment **ret_copy, sluice_error *err);
 /* After a row of this fragment of the base was read, and with no column of it in hand: once the reader holds more
- * unpacked than its part of the memory, it gets a plain copy of all columns ("whole-…") in that fragment's place. */
+ * unpacked than its part of the memory, it gets a plain copy of all columns ("local-whole-…") in that fragment's place. */
 sluice_status wk_plain_relieve(const wk_spool *spool, const st_type_def *type, st_table_reader *reader,
                                uint32_t fragment, sluice_error *err);
 
