@@ -1,0 +1,36 @@
+"""bench_updates.py GRAPH TYPE ROWS RATE: updates the age of a random row RATE times a second, until its input ends.
+
+It prints "ready" after its first update, and at the end a JSON list of [began, ended, error code or null], with times
+of the monotonic clock. An update that is late is not made up for.
+"""
+
+import json
+import random
+import select
+import sys
+import time
+
+import sluice
+
+
+def main(path, type, rows, rate):
+    chance, updates, period = random.Random(1), [], 1 / float(rate)
+    with sluice.Graph.open(path) as graph:
+        while True:
+            key = chance.randrange(int(rows))
+            change = {"op": "update", "node": type, "key": key, "set": {"age": 200 + len(updates)}}
+            began, code = time.monotonic(), None
+            try:
+                graph.mutate([change])
+            except sluice.SluiceError as error:
+                code = error.code
+            updates.append((began, time.monotonic(), code))
+            if len(updates) == 1:
+                print("ready", flush=True)
+            if select.select([sys.stdin], [], [], max(began + period - time.monotonic(), 0))[0]:
+                break
+    print(json.dumps(updates))
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])
