@@ -6,11 +6,12 @@ import ast
 import json
 import os
 import re
-from typing import Any, Iterator, Mapping
+from typing import Any, Callable, Iterator, Mapping
 
 import dask
 
 from . import _paths
+from ._dask_read import read as read
 from .errors import SluiceError, refusal
 from .graph import Graph
 from .parts import DistributedLoad, check_flags, check_graph, mode_fields, stage

@@ -307,10 +307,10 @@ class Graph:
 
     def scan(self, type: str, *, columns: Sequence[str] | None = None, where: str | None = None,
              parameters: Mapping[str, Any] | None = None, limit: int | None = None, branch: str | None = None,
-             at: Place | None = None) -> pyarrow.RecordBatchReader:
-        """The rows of a type, readable once. The reader pins their state until it is closed or deleted."""
+             at: Place | None = None, split: str | None = None) -> pyarrow.RecordBatchReader:
+        """The rows of a type or split, readable once. The reader pins their state until it is closed or deleted."""
         with self.snapshot(branch, at) as snapshot:
-            return snapshot.scan(type, columns=columns, where=where, parameters=parameters, limit=limit)
+            return snapshot.scan(type, columns=columns, where=where, parameters=parameters, limit=limit, split=split)
 
     def sorted_scan(self, type: str, *, columns: Sequence[str] | None = None, where: str | None = None,
                     parameters: Mapping[str, Any] | None = None, limit: int | None = None, branch: str | None = None,

@@ -252,8 +252,14 @@ class RemoteSnapshot(Snapshot):
     def table(self, type: str, **choice: Any) -> Table:
         return Table(copy.copy(self), type, choice)
 
+    def splits(self, type: str, count: int | None = None) -> list[str]:
+        raise refusal("USAGE", "a graph on a host has no splits", "open its directory or s3:// address with Graph.open")
+
     def scan(self, type: str, *, columns: Sequence[str] | None = None, where: str | None = None,
-             parameters: Mapping[str, Any] | None = None, limit: int | None = None) -> pyarrow.RecordBatchReader:
+             parameters: Mapping[str, Any] | None = None, limit: int | None = None,
+             split: str | None = None) -> pyarrow.RecordBatchReader:
+        if split is not None:
+            self.splits(type)  # which refuses
         return self._read_arrow("scan", type=type, columns=joined(columns), where=where,
                                 params=filter_parameters(parameters), limit=limit)
 
