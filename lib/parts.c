@@ -95,33 +95,51 @@ static sluice_status prepare_commit(sluice_parts *parts, const char *const *resu
     return SLUICE_OK;
 }
 
-static sluice_status commit(sluice_parts *parts, const char *const *results, size_t count, const char *request,
-                            const sluice_call_options *options, char **ret_result, sluice_error *failure)
+static sluice_status commit(sluice_parts *parts, const char *const *results, size_t count, op_call *call,
+                            const char *request, const sluice_call_options *options, char **ret_result,
+                            sluice_error *failure)
 {
-    op_call call = {.op = &op_load_commit_def};
-    sluice_status status = prepare_commit(parts, results, count, &call, failure);
+    sluice_status status = prepare_commit(parts, results, count, call, failure);
     if (status != SLUICE_OK) {
-        op_request_free(&call);
+        op_request_free(call);
         return lib_call_refused(status, options, ret_result);
     }
-    status = lib_call(parts->graph, &call, NULL, request, options, ret_result, NULL, failure);
+    status = lib_call(parts->graph, call, NULL, request, options, ret_result, NULL, failure);
     parts->committed = status == SLUICE_OK;
     parts->maybe_committed |= status == SLUICE_OK || failure->committed != SLUICE_FALSE;
     parts->attempt.uncertain = status != SLUICE_OK && parts->maybe_committed; /* recovery may need its directory */
     return status;
 }
 
-sluice_status sluice_parts_commit(sluice_parts *parts, const char *const *results, size_t count, const char *request,
-                                  const sluice_call_options *options, char **ret_result, sluice_error *err)
+sluice_status sluice_parts_commit_with(sluice_parts *parts, const char *const *results, size_t count,
+                                       sluice_parts_map_fn *map, void *context, const char *request,
+                                       const sluice_call_options *options, char **ret_result, sluice_error *err)
 {
+    op_parts_call call = {.call.op = &op_load_commit_def, .scheduler = {sluice_version(), map, context}};
     sluice_error failure = {0};
     if (lib_need(parts, "the load", err) != SLUICE_OK || lib_check(parts->graph, err) != SLUICE_OK)
         return lib_call_refused(SLUICE_USAGE, options, ret_result);
     LIB_SCOPED(entered) = lib_guard_enter(&parts->graph->guard, false, err);
     if (!entered)
         return lib_call_refused(SLUICE_USAGE, options, ret_result);
-    sluice_status status = commit(parts, results, count, request, options, ret_result, &failure);
+    sluice_status status = commit(parts, results, count, &call.call, request, options, ret_result, &failure);
     if (status != SLUICE_OK && err)
         *err = failure;
     return status;
+}
+
+sluice_status sluice_parts_commit(sluice_parts *parts, const char *const *results, size_t count, const char *request,
+                                  const sluice_call_options *options, char **ret_result, sluice_error *err)
+{
+    return sluice_parts_commit_with(parts, results, count, NULL, NULL, request, options, ret_result, err);
+}
+
+sluice_status sluice_parts_run(sluice_graph *graph, const char *task, const char *request,
+                               const sluice_call_options *options, char **ret_result, sluice_error *err)
+{
+    op_parts_call call = {.call.op = &op_load_task_def, .scheduler.release = sluice_version()};
+    op_set_text(&call.call, "task", task);
+    if (graph)
+        return lib_call(graph, &call.call, NULL, request, options, ret_result, NULL, err);
+    return lib_call_refused(lib_check(graph, err), options, ret_result);
 }

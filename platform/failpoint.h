@@ -142,6 +142,9 @@
     X(PARTS_AFTER_STAGE, "parts.after_stage")                                                                          \
     X(PARTS_BEFORE_COMMIT, "parts.before_commit")                                                                      \
     X(PARTS_AFTER_COMMIT, "parts.after_commit")                                                                        \
+    X(CLUSTER_AFTER_RESERVE, "cluster.after_reserve")                                                                  \
+    X(CLUSTER_AFTER_TASKS, "cluster.after_tasks")                                                                      \
+    X(CLUSTER_AFTER_ROUND, "cluster.after_round")                                                                      \
     X(WORKER_AFTER_START, "worker.after_start")                                                                        \
     X(WORKER_AFTER_TAKE, "worker.after_take")                                                                          \
     X(WORKER_BEFORE_DONE, "worker.before_done")

@@ -19,6 +19,7 @@ typedef struct load_parts {
     const char *branch;
     pf_id attempt, operation;
     uint64_t incarnation, count;
+    bool is_open; /* `count` is only a bound, until the commit */
     pf_sha256 schema;
     /* Staging */
     uint64_t part;
@@ -27,6 +28,8 @@ typedef struct load_parts {
     cJSON **results;        /* by part */
     const cJSON **bad_rows; /* by chunk */
     uint32_t chunk_count;
+    co_result description; /* for the workers, if there are any */
+    bool is_worker;
 } load_parts;
 
 /* Inserts and overwrites stage the same rows. */
@@ -72,7 +75,7 @@ sluice_status co_parts_begin(st_graph *graph, const char *branch, const pf_id *o
     st_snapshot *snapshot = NULL;
     st_json json;
 
-    if (part_count < 1 || part_count > CO_PARTS_MAX)
+    if (part_count < 1 || (part_count > CO_PARTS_MAX && part_count != CO_PARTS_UNKNOWN))
         return pf_fail(err, SLUICE_USAGE, "a load has from 1 to %u parts", CO_PARTS_MAX);
     uint64_t since = st_graph_in_bucket(graph) ? st_bucket_lock_count(st_graph_volume(graph)) : 0;
     PF_TRY(st_snapshot_open(graph, request.branch, NULL, &snapshot, err));
@@ -116,6 +119,10 @@ static sluice_status decode_ticket(const char *text, load_parts *parts, pf_id *r
     PF_TRY(st_json_get_id(parts->document, "attempt", &parts->attempt, err));
     PF_TRY(st_json_get_id(parts->document, "operation", &parts->operation, err));
     PF_TRY(st_json_get_u64(parts->document, "parts", &parts->count, err));
+    if (parts->count == CO_PARTS_UNKNOWN) {
+        parts->count = CO_PARTS_MAX;
+        parts->is_open = true;
+    }
     return st_json_get_sha256(parts->document, "schema", &parts->schema, err);
 }
 
@@ -258,26 +265,6 @@ static sluice_status lead_stage(void *context, void *answer, sluice_error *err)
     return fault.present ? load_fail(job, &fault, err) : encode_result(job, err);
 }
 
-static sluice_status find_lease(void *context, const pf_id *attempt, int64_t taken_us, sluice_error *err)
-{
-    (void)taken_us, (void)err;
-    return pf_id_equal(attempt, context) ? SLUICE_ALREADY_EXISTS : SLUICE_OK;
-}
-
-/* On an object store the attempt's directory is on the driver's machine, and there is nothing to hold: if the lease
- * ends after this check, the uploads are garbage that no commit can name. */
-static sluice_status join(st_graph *graph, load_parts *parts, co_attempt *ret_attempt, sluice_error *err)
-{
-    sluice_status status;
-    if (st_graph_in_bucket(graph)) {
-        status = co_leases_list(graph, find_lease, &parts->attempt, err);
-        status = status == SLUICE_ALREADY_EXISTS ? SLUICE_OK : status == SLUICE_OK ? SLUICE_NOT_FOUND : status;
-    } else {
-        status = co_attempt_join(graph, &parts->attempt, ret_attempt, err);
-    }
-    return status == SLUICE_NOT_FOUND ? pf_fail(err, SLUICE_FENCED, "the load of this ticket has ended") : status;
-}
-
 static sluice_status stage_part(st_graph *graph, const load_parts *parts, co_load_options options, load_spec *spec,
                                 sluice_error *err)
 {
@@ -308,7 +295,7 @@ sluice_status co_parts_stage(st_graph *graph, const char *ticket, uint64_t part,
     sluice_status status;
 
     PF_GOTO(status, done, read_ticket(graph, ticket, &parts, err));
-    PF_GOTO(status, done, join(graph, &parts, &attempt, err));
+    PF_GOTO(status, done, co_cluster_join(graph, &parts.attempt, &attempt, err));
     PF_GOTO(status, done, stage_part(graph, &parts, *options, &spec, err));
     status = PF_FAILPOINT(PARTS_AFTER_STAGE, err);
 done:
@@ -334,8 +321,10 @@ static sluice_status take_result(load_parts *parts, cJSON **result, sluice_error
     if (!list->child)
         return SLUICE_CORRUPT;
     PF_TRY(st_json_get_array(*result, "chunks", &list, err));
-    if (!pf_id_equal(&attempt, &parts->attempt) || part >= parts->count)
+    if (!pf_id_equal(&attempt, &parts->attempt) || (part >= parts->count && !parts->is_open))
         return pf_fail(err, SLUICE_USAGE, "a result is from another load");
+    if (part >= parts->count) /* so an earlier part has none, which the caller reports */
+        return SLUICE_OK;
     if (parts->results[part])
         return pf_fail(err, SLUICE_USAGE, "part %" PRIu64 " has two results; give exactly one", part);
     parts->results[part] = *result;
@@ -345,6 +334,8 @@ static sluice_status take_result(load_parts *parts, cJSON **result, sluice_error
 
 static sluice_status read_results(load_parts *parts, const char *const *texts, uint64_t count, sluice_error *err)
 {
+    if (parts->is_open && count < parts->count)
+        parts->count = count ? count : 1;
     parts->results = calloc(parts->count, sizeof(void *));
     if (!parts->results)
         return pf_fail_memory(err);
@@ -440,12 +431,15 @@ done:
  * fragments with runs, and without fetching the fragments from an object store. */
 static sluice_status check_fragment(const load_job *job, const wk_staged *staged, sluice_error *err)
 {
+    pf_volume *volume = job->runner.spool.volume;
     char path[128];
+    pf_object_request head = {.verb = PF_OBJECT_HEAD, .key = path}; /* pf_is_there would download it */
     bool there = false;
 
     (void)snprintf(path, sizeof path, "tables/%" PRIu64 "/fragments/%s", staged->table, staged->add.fragment.name);
-    PF_TRY(pf_is_there(job->runner.spool.volume, path, &there, err));
-    if (there)
+    PF_TRY(st_is_bucket(volume) ? pf_objects_run(st_bucket_objects(volume), &head, 1, err)
+                                : pf_is_there(volume, path, &there, err));
+    if (there || head.outcome == PF_OBJECT_DONE)
         return SLUICE_OK;
     pf_fail_private(err, SLUICE_NOT_FOUND, "a staged file is not in the graph", "%s: its file %s is not in the graph",
                     job->spec->inputs[staged->argument].path, path);
@@ -498,7 +492,7 @@ static sluice_status add_chunks(load_job *job, const cJSON *result, uint32_t fir
             PF_TRY(take_carried(job, carried, err));
             carried = carried->next;
         }
-        if (staged->add.fragment.rows > 0 && staged->add.run_count == 0)
+        if (staged->add.fragment.rows > 0 && staged->add.run_count == 0 && !job->spec->parts->is_worker)
             PF_TRY(check_fragment(job, staged, err));
     }
     return SLUICE_OK;
@@ -540,11 +534,19 @@ static sluice_status make_catalogue(load_job *job, sluice_error *err)
     return job->spec->mode->takes_row_ids ? check_layouts(job, err) : SLUICE_OK;
 }
 
-/* The commit's tasks run in this process, so they find the payload and the catalogue in the job. */
+/* No task staged these rows, so each process takes its payload and catalogue from the parts' results. */
+static sluice_status adopt_results(load_job *job, sluice_error *err)
+{
+    for (uint32_t i = 0; i < job->spec->input_count; i++) {
+        job->files[i].columns.type = st_schema_find(job->payload.schema, job->spec->inputs[i].type);
+        if (!job->files[i].columns.type)
+            return pf_fail(err, SLUICE_USAGE, "a part's result names an unknown type");
+    }
+    return make_catalogue(job, err);
+}
+
 static sluice_status adopt_parts(void *context, co_write *write, sluice_error *err)
 {
-    /* A commit that is tried again may have other results, so it shares no side files with the tries before. */
-    static const co_input commits = {.name = "results", .limit = CO_INPUTS_MAX};
     load_job *job = context;
     const load_parts *parts = job->spec->parts;
     bool done = false;
@@ -555,49 +557,175 @@ static sluice_status adopt_parts(void *context, co_write *write, sluice_error *e
         return SLUICE_OK;
     PF_TRY(check_base(parts, st_snapshot_view(write->base), err));
     load_payload_drop(job);
-    PF_TRY(co_input_add(&job->runner, &commits, "", 0, &job->payload.number, err));
+    /* A commit that is tried again may have other results, so it shares no side files with the tries before. */
+    PF_TRY(co_input_add(&job->runner, &co_description_input, parts->description.data, parts->description.length,
+                        &job->payload.number, err));
     job->payload.schema = st_schema_share(st_snapshot_view(write->base)->schema);
-    for (uint32_t i = 0; i < job->spec->input_count; i++) {
-        job->files[i].columns.type = st_schema_find(job->payload.schema, job->spec->inputs[i].type);
-        if (!job->files[i].columns.type)
-            return pf_fail(err, SLUICE_USAGE, "a part's result names an unknown type");
-    }
-    return make_catalogue(job, err);
+    return adopt_results(job, err);
 }
 
-sluice_status co_parts_commit(st_graph *graph, const char *ticket, const char *const *results, uint64_t count,
-                              const co_load_options *options, pf_buffer *names, co_load_result *ret_result,
-                              sluice_error *err)
+/* What the driver and its workers make of the ticket and the results. It must not be moved. */
+typedef struct committing {
+    load_parts parts;
+    co_load_options options;
+    co_load_input *given;
+    load_spec spec;
+} committing;
+
+/* Call close_commit also if this fails. */
+static sluice_status open_commit(st_graph *graph, const char *ticket, const char *const *results, uint64_t count,
+                                 pf_buffer *names, committing *commit, sluice_error *err)
 {
-    load_parts parts = {0};
-    co_load_options own = *options;
-    co_load_input *given = NULL;
-    load_spec spec = {0};
+    load_parts *parts = &commit->parts;
+    load_spec *spec = &commit->spec;
+
+    PF_TRY(read_ticket(graph, ticket, parts, err));
+    commit->options.operation = parts->operation;
+    load_spec_init(&commit->options, spec);
+    spec->parts = parts;
+    spec->payload = adopt_parts;
+    spec->job.borrowed = &parts->attempt;
+    PF_TRY(blame_caller(read_results(parts, results, count, err), INVALID_RESULT, err));
+    PF_TRY(blame_caller(list_inputs(parts, names, &commit->given, spec, err), INVALID_RESULT, err));
+    commit->options.inputs = commit->given;
+    spec->bad_rows = parts->bad_rows;
+    return SLUICE_OK;
+}
+
+static void close_commit(committing *commit)
+{
+    load_parts *parts = &commit->parts;
+
+    load_spec_close(&commit->spec);
+    for (uint64_t part = 0; parts->results && part < parts->count; part++)
+        st_json_free(parts->results[part]);
+    free(parts->results);
+    free(parts->bad_rows);
+    free(commit->given);
+    st_json_free(parts->document);
+}
+
+/* ---- the workers of a commit ---- */
+
+/* The first item of the job's description. The ticket and the results follow. */
+typedef struct described_options {
+    uint64_t max_errors;
+    co_load_mode mode;
+    bool detach, compress, index, skip_bad_rows;
+} described_options;
+
+static sluice_status describe(const co_load_options *options, const char *ticket, const char *const *results,
+                              uint64_t count, pf_buffer *description, sluice_error *err)
+{
+    const described_options described = {options->max_errors, options->mode,  options->detach,
+                                         options->compress,   options->index, options->skip_bad_rows};
+
+    PF_TRY(co_put(description, &described, sizeof described, err));
+    PF_TRY(co_put(description, ticket, strlen(ticket) + 1, err));
+    for (uint64_t i = 0; i < count; i++)
+        PF_TRY(co_put(description, results[i], strlen(results[i]) + 1, err));
+    return SLUICE_OK;
+}
+
+static co_plan_name name_plan(const void *context)
+{
+    const load_job *job = context;
+    return (co_plan_name){job->payload.number, job->plan.commit, st_snapshot_view(job->plan.stored)->head};
+}
+
+static sluice_status adopt_description(void *context, uint32_t number, sluice_error *err)
+{
+    load_job *job = context;
+
+    job->payload.number = number;
+    PF_TRY(st_schema_fetch(job->runner.spool.volume, &job->spec->parts->schema, &job->payload.schema, err));
+    return adopt_results(job, err);
+}
+
+/* Not load_find_types: the head may have another schema by now, which is for the driver to find. */
+static sluice_status find_described_types(st_graph *graph, committing *commit, sluice_error *err)
+{
+    load_spec *spec = &commit->spec;
+    st_schema *schema = NULL;
+
+    if (!(spec->source.name = strdup(commit->parts.branch)))
+        return pf_fail_memory(err);
+    PF_TRY(st_schema_fetch(st_graph_volume(graph), &commit->parts.schema, &schema, err));
+    for (uint32_t i = 0; i < spec->input_count; i++) {
+        const st_type_def *type = st_schema_find(schema, spec->inputs[i].type);
+        spec->inputs[i].table = type ? type->table : 0;
+    }
+    st_schema_free(schema);
+    return SLUICE_OK;
+}
+
+typedef struct serving {
+    st_graph *graph;
+    const co_load_options *callbacks;
+} serving;
+
+static sluice_status serve(void *context, co_batch *batch, co_result description, sluice_error *err)
+{
+    const serving *worker = context;
+    committing commit = {.parts.is_worker = true, .options = *worker->callbacks};
+    PF_ARRAY(const char *) results = {0};
+    described_options described;
+    pf_buffer names = {0};
     sluice_status status;
 
-    PF_GOTO(status, done, read_ticket(graph, ticket, &parts, err));
-    own.operation = parts.operation;
-    load_spec_init(&own, &spec);
-    spec.parts = &parts;
-    spec.payload = adopt_parts;
-    spec.job.borrowed = &parts.attempt;
-    PF_GOTO(status, done, blame_caller(read_results(&parts, results, count, err), INVALID_RESULT, err));
-    PF_GOTO(status, done, blame_caller(list_inputs(&parts, names, &given, &spec, err), INVALID_RESULT, err));
-    if (strcmp(options->branch, parts.branch) != 0)
+    co_take_copy(&description, &described, sizeof described);
+    commit.options.max_errors = described.max_errors;
+    commit.options.mode = described.mode;
+    commit.options.detach = described.detach;
+    commit.options.compress = described.compress;
+    commit.options.index = described.index;
+    commit.options.skip_bad_rows = described.skip_bad_rows;
+    const char *ticket = (const char *)co_take(&description).data;
+    while (description.length > 0)
+        PF_GOTO(status, done, PF_ARRAY_PUSH(&results, err, (const char *)co_take(&description).data));
+    PF_GOTO(status, done, open_commit(worker->graph, ticket, results.items, results.count, &names, &commit, err));
+    PF_GOTO(status, done, find_described_types(worker->graph, &commit, err));
+    status = co_batch_run(batch, &commit.spec.job, adopt_description, name_plan, err);
+done:
+    close_commit(&commit);
+    pf_buffer_free(&names);
+    free(results.items);
+    return status;
+}
+
+sluice_status co_parts_run(st_graph *graph, const char *release, const char *batch, const co_load_options *options,
+                           pf_buffer *result, sluice_error *err)
+{
+    return co_cluster_serve(graph, release, batch, serve, &(serving){graph, options}, result, err);
+}
+
+/* ---- the driver ---- */
+
+sluice_status co_parts_commit(st_graph *graph, const char *ticket, const char *const *results, uint64_t count,
+                              const co_load_options *options, const co_scheduler *scheduler, pf_buffer *names,
+                              co_load_result *ret_result, sluice_error *err)
+{
+    committing commit = {.options = *options};
+    co_cluster cluster = {.scheduler = *scheduler, .name_plan = name_plan};
+    pf_buffer description = {0};
+    sluice_status status;
+
+    PF_GOTO(status, done, open_commit(graph, ticket, results, count, names, &commit, err));
+    if (strcmp(options->branch, commit.parts.branch) != 0)
         PF_GOTO(status, done, pf_fail(err, SLUICE_USAGE, "the load began on another branch"));
-    own.inputs = given;
-    spec.bad_rows = parts.bad_rows;
+    if (scheduler->map) {
+        PF_GOTO(status, done, describe(options, ticket, results, count, &description, err));
+        commit.parts.description = (co_result){description.data, description.length};
+        commit.spec.job.cluster = &cluster;
+    }
     PF_GOTO(status, done, PF_FAILPOINT(PARTS_BEFORE_COMMIT, err));
-    PF_GOTO(status, done, blame_eviction(graph, &parts.attempt, load_run(graph, &spec, ret_result, err), err));
+    PF_GOTO(status, done,
+            blame_eviction(graph, &commit.parts.attempt, load_run(graph, &commit.spec, ret_result, err), err));
     (void)PF_FAILPOINT(PARTS_AFTER_COMMIT, NULL); /* the load is committed in any case */
 done:
-    report_outcome(graph, &parts, status, err);
-    load_spec_close(&spec);
-    for (uint64_t part = 0; parts.results && part < parts.count; part++)
-        st_json_free(parts.results[part]);
-    free(parts.results);
-    free(parts.bad_rows);
-    free(given);
-    st_json_free(parts.document);
+    co_cluster_close(&cluster);
+    report_outcome(graph, &commit.parts, status, err);
+    close_commit(&commit);
+    pf_buffer_free(&description);
     return status;
 }

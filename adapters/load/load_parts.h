@@ -4,6 +4,7 @@
  *   co_parts_begin    makes the attempt, whose lock or lease protects staged files from gc, and a ticket
  *   co_parts_stage    the payload half of a load, for one part; returns a result that names the files it wrote
  *   co_parts_commit   the plan half over one result per part: all probes, one commit
+ *   co_parts_run      some tasks of that plan, if the commit has a scheduler (coord/pool/cluster.h)
  *
  * Every try of a part numbers its files from a new random start, so repeated and concurrent tries never share a name.
  * Files of the tries whose results are not committed are orphans, which gc removes once the attempt has ended. The
@@ -13,8 +14,10 @@
 #define ADAPTERS_LOAD_LOAD_PARTS_H
 
 #include "adapters/load/load.h"
+#include "coord/pool/cluster.h"
 
-#define CO_PARTS_MAX 1000000u
+#define CO_PARTS_MAX     1000000u
+#define CO_PARTS_UNKNOWN UINT64_MAX /* as their number: there are as many as the commit gets results */
 
 /* `branch` NULL: main; `operation` nil: a new id. Appends the ticket. */
 sluice_status co_parts_begin(st_graph *graph, const char *branch, const pf_id *operation, uint64_t part_count,
@@ -23,10 +26,13 @@ sluice_status co_parts_begin(st_graph *graph, const char *branch, const pf_id *o
 sluice_status co_parts_stage(st_graph *graph, const char *ticket, uint64_t part, const co_load_options *options,
                              pf_buffer *result, sluice_error *err);
 /* Uses the branch, mode, detach, skipping, index, commit fields and callbacks of `options`. The names in *ret_result point into `names`, an
- * empty buffer that the caller frees. */
+ * empty buffer that the caller frees. Without scheduler->map, all tasks run in this process. */
 sluice_status co_parts_commit(st_graph *graph, const char *ticket, const char *const *results, uint64_t count,
-                              const co_load_options *options, pf_buffer *names, co_load_result *ret_result,
-                              sluice_error *err);
+                              const co_load_options *options, const co_scheduler *scheduler, pf_buffer *names,
+                              co_load_result *ret_result, sluice_error *err);
+/* co_cluster_serve. Uses the callbacks of `options`. */
+sluice_status co_parts_run(st_graph *graph, const char *release, const char *batch, const co_load_options *options,
+                           pf_buffer *result, sluice_error *err);
 /* Ends the attempt. Its files are removed unless `maybe_committed`; what cannot be removed is left to gc. */
 void co_parts_end(st_graph *graph, co_attempt *attempt, bool maybe_committed);
 

@@ -2,6 +2,7 @@
  * The attempt, executor, commit outcome and cleanup of a job (see coord/pool/job.h).
  */
 #include "coord/pool/job.h"
+#include "coord/pool/cluster.h"
 #include "coord/pool/memory.h"
 #include "coord/stages/fate.h"
 #include "platform/array.h"
@@ -71,29 +72,37 @@ static sluice_status open_worker(const void *job, wk_executor *executor, void **
     return status;
 }
 
-static const co_task_phase *find_phase(const co_job *job, uint32_t id)
+const co_task_phase *co_job_phase(const co_job *job, uint32_t number)
 {
     const co_task_phase *const *phase = job->phases;
-    while (*phase && (*phase)->id != id)
+    while (*phase && (*phase)->id != number % CO_PHASE_IDS)
         phase++;
     PF_ALWAYS(*phase);
     return *phase;
 }
 
+sluice_status co_job_task(const co_job *job, const co_runner *runner, uint32_t number, uint32_t index,
+                          sluice_error *err)
+{
+    co_task task = {.phase = co_job_phase(job, number), .index = index};
+
+    if (task.phase->input)
+        PF_TRY(co_input_open(runner, task.phase->input, number / CO_PHASE_IDS, err));
+    return co_task_run(runner, &task, err);
+}
+
 static sluice_status run_task(void *context, uint32_t number, uint32_t index, sluice_error *err)
 {
     const worker *self = context;
-    co_task task = {.phase = find_phase(self->job, number % CO_PHASE_IDS), .index = index};
-
-    if (task.phase->input)
-        PF_TRY(co_input_open(self->runner, task.phase->input, number / CO_PHASE_IDS, err));
-    return co_task_run(self->runner, &task, err);
+    return co_job_task(self->job, self->runner, number, index, err);
 }
 
 static sluice_status lead(void *context, wk_executor *executor, void *answer, sluice_error *err)
 {
     const worker *self = context;
     PF_ASSERT(executor == self->runner->executor);
+    if (self->job->cluster)
+        co_cluster_lead(self->job->cluster, self->job, self->runner);
     return self->job->type->lead(self->runner, answer, err);
 }
 
@@ -209,7 +218,7 @@ sluice_status co_job_run(co_job *job, co_job_answer *answer, sluice_error *err)
                           .conduct = lead};
 
     for (const co_task_phase *const *phase = job->phases; *phase; phase++)
-        PF_ALWAYS((*phase)->id > 0 && find_phase(job, (*phase)->id) == *phase);
+        PF_ALWAYS((*phase)->id > 0 && co_job_phase(job, (*phase)->id) == *phase);
     job->started_ns = pf_monotonic_ns();
     PF_TRY(job->borrowed ? co_attempt_join(job->graph, job->borrowed, &job->attempt, err)
                          : co_attempt_make(job->graph, &job->attempt, err));

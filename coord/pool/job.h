@@ -35,7 +35,8 @@ typedef struct co_job {
     uint64_t memory;      /* as for co_memory_run */
     co_pool_options pool; /* `workers` may be 0; without a pool only the progress callback is used */
     bool (*cancelled)(void *progress_context); /* without a pool; may be NULL */
-    const pf_id *borrowed; /* an attempt that the caller made and will end; NULL: the job has its own */
+    const pf_id *borrowed;      /* an attempt that the caller made and will end; NULL: the job has its own */
+    struct co_cluster *cluster; /* without a pool: runs its tasks (cluster.h); NULL: this process does */
     /* Set by co_job_run: */
     const co_registry *registry;
     co_attempt attempt;
@@ -69,5 +70,10 @@ sluice_status co_job_write(co_runner *runner, const co_request *request, const c
 /* Has the workers run tasks 0 to count - 1 under the input that the leader has open. Returns the error of the first task
  * that failed. */
 sluice_status co_phase_run(const co_runner *runner, const co_task_phase *phase, uint32_t count, sluice_error *err);
+
+/* For executors, which know a phase under an input by one number. */
+const co_task_phase *co_job_phase(const co_job *job, uint32_t number);
+sluice_status co_job_task(const co_job *job, const co_runner *runner, uint32_t number, uint32_t index,
+                          sluice_error *err);
 
 #endif

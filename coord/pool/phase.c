@@ -156,16 +156,22 @@ sluice_status co_input_count(const co_runner *runner, const co_input *input, uin
     return SLUICE_OK;
 }
 
-sluice_status co_input_open(const co_runner *runner, const co_input *input, uint32_t number, sluice_error *err)
+sluice_status co_input_read(const wk_spool *spool, const co_input *input, uint32_t number, pf_buffer *buffer,
+                            co_result *ret_bytes, sluice_error *err)
 {
     char name[WK_SPOOL_NAME];
+    return read_file(spool, note_name(input->name, number, name), buffer, ret_bytes, err);
+}
+
+sluice_status co_input_open(const co_runner *runner, const co_input *input, uint32_t number, sluice_error *err)
+{
     pf_buffer buffer = {0};
     co_result bytes;
 
     if (input->current(runner->context) == number)
         return SLUICE_OK;
     PF_TRY(st_bucket_refresh(runner->spool.volume, err));
-    sluice_status status = read_file(&runner->spool, note_name(input->name, number, name), &buffer, &bytes, err);
+    sluice_status status = co_input_read(&runner->spool, input, number, &buffer, &bytes, err);
     if (status == SLUICE_OK)
         status = input->open(runner->context, number, &bytes, err);
     pf_buffer_free(&buffer);

@@ -3,7 +3,7 @@
  * results, and runs a task again if its worker dies. Two policies run phases:
  *
  *   job.h   A worker leads, and another takes over if it dies. What the tasks depend on is an input, which the leader
- *           writes to the attempt. Loads, optimize and index.
+ *           writes to the attempt. Loads, optimize and index. The workers may be on other machines (cluster.h).
  *   fork.h  The caller leads. Workers are forked for one phase and inherit its memory. Mutations, merges and reads.
  *
  * Invariants:
@@ -102,6 +102,9 @@ sluice_status co_phase_collect(const co_runner *runner, const co_task_phase *pha
 sluice_status co_input_add(const co_runner *runner, const co_input *input, const void *bytes, size_t length,
                            uint32_t *ret_number, sluice_error *err);
 sluice_status co_input_count(const co_runner *runner, const co_input *input, uint32_t *ret_count, sluice_error *err);
+/* *ret_bytes points into `buffer`, which the caller frees, also on failure. */
+sluice_status co_input_read(const wk_spool *spool, const co_input *input, uint32_t number, pf_buffer *buffer,
+                            co_result *ret_bytes, sluice_error *err);
 /* Does nothing if it is open. */
 sluice_status co_input_open(const co_runner *runner, const co_input *input, uint32_t number, sluice_error *err);
 

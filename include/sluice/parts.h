@@ -6,6 +6,8 @@
  *   workers   sluice_parts_stage for each part, and send the results back
  *   driver    sluice_parts_commit with one result for each part, then sluice_parts_close
  *
+ * That commit checks, completes and indexes the rows in the driver. sluice_parts_commit_with has the workers do so.
+ *
  * Tickets and results are opaque UTF-8 texts without secrets. A part may be staged any number of times, also at once;
  * only the result that is given to the commit counts. Nothing is visible before the commit.
  */
@@ -20,6 +22,9 @@ extern "C" {
 
 typedef struct sluice_parts sluice_parts;
 struct sluice_call_options;
+
+/* As the number of parts: the load has as many as its commit gets results. */
+#define SLUICE_PARTS_UNKNOWN UINT64_MAX
 
 /* Begins a load of `count` parts into a branch (NULL: main). `operation` is as in sluice_write_options. Until the handle
  * is closed, gc keeps what is staged. The handle belongs to `graph`, as a snapshot does. */
@@ -41,6 +46,27 @@ sluice_status sluice_parts_stage(sluice_graph *graph, const char *ticket, uint64
  * most once. */
 sluice_status sluice_parts_commit(sluice_parts *parts, const char *const *results, size_t count, const char *request,
                                   const struct sluice_call_options *options, char **ret_result, sluice_error *err);
+
+/* Has workers call sluice_parts_run for each of `count` tasks (at most 256), and waits. It stores their results, in any
+ * order, in `results`, which has `count` NULLs at first. Tasks whose results are missing are passed again, up to five
+ * times in all. The tasks are valid during the call; the results stay the callee's, and must be valid until its next call
+ * or the commit's return. Return false to stop with CANCELLED; once the load is committed, the driver finishes alone
+ * instead. It runs on the commit's thread, and must not use the handle of the load or of its graph. */
+typedef bool sluice_parts_map_fn(void *context, const char *const *tasks, size_t count, const char **results);
+
+/* sluice_parts_commit, in which `map` (NULL: none) runs each phase of the checks, of an upsert's completion and of the
+ * adjacency. The outcome is the same, and a task's failure is the commit's. USAGE: a result is not of those tasks. IO: a
+ * task never got a result. */
+sluice_status sluice_parts_commit_with(sluice_parts *parts, const char *const *results, size_t count,
+                                       sluice_parts_map_fn *map, void *context, const char *request,
+                                       const struct sluice_call_options *options, char **ret_result, sluice_error *err);
+
+/* Runs such a task. `graph` is as for sluice_parts_stage. `request` has no fields, and of `options` only `cancelled` is
+ * used; both may be NULL. A task may run any number of times, also at once and after the load has ended, and its process
+ * may die. If it fails, the result says so. Free *ret_result with sluice_free.
+ * USAGE: it is no task of this graph. UNSUPPORTED_FORMAT: the driver is of another release. */
+sluice_status sluice_parts_run(sluice_graph *graph, const char *task, const char *request,
+                               const struct sluice_call_options *options, char **ret_result, sluice_error *err);
 
 /* Ends the load, and discards what it has not committed. NULL allowed. */
 void sluice_parts_close(sluice_parts *parts);

@@ -109,7 +109,7 @@ static sluice_status run_commit(op_call *call, sluice_error *err)
     pf_buffer names = {0};
     PF_TRY(read_mode(call, &options, err));
     sluice_status status = co_parts_commit(call->graph, op_text(call, "ticket"), results->items, results->number,
-                                           &options, &names, &result, err);
+                                           &options, &((op_parts_call *)call)->scheduler, &names, &result, err);
     if (status == SLUICE_OK)
         status = op_load_report(call, &result, err);
     co_load_result_free(&result);
@@ -122,3 +122,20 @@ const op_def op_load_commit_def = {.name = "load",
                                    .traits = OP_WRITES | OP_COMMITS | OP_LOCAL,
                                    .fields = commit_fields,
                                    .run = run_commit};
+
+static const op_field task_fields[] = {
+    {"task", 0, OP_TEXT, "TASK", "of the commit", OP_REQUIRED},
+    {0},
+};
+
+static sluice_status run_task(op_call *call, sluice_error *err)
+{
+    const co_load_options options = {.progress_context = call, .cancelled = call->cancelled ? op_on_cancelled : NULL};
+
+    PF_TRY(co_parts_run(call->graph, ((op_parts_call *)call)->scheduler.release, op_text(call, "task"), &options,
+                        &call->document, err));
+    return pf_output_write(call->out, call->document.data, call->document.length, err);
+}
+
+const op_def op_load_task_def = {
+    .name = "load", .verb = "task", .traits = OP_WRITES | OP_LOCAL, .fields = task_fields, .run = run_task};

@@ -1,18 +1,24 @@
 /*
- * Beginning, staging and committing a load in parts (adapters/load/load_parts.h). These operations are not in ops/table.h: only the
+ * The steps of a load in parts (adapters/load/load_parts.h). These operations are not in ops/table.h: only the
  * library offers them, because the load lives as long as a handle.
  */
 #ifndef OPS_WRITE_PARTS_H
 #define OPS_WRITE_PARTS_H
 
+#include "coord/pool/cluster.h"
 #include "ops/op.h"
 
-extern const op_def op_load_begin_def, op_load_stage_def, op_load_commit_def;
+extern const op_def op_load_begin_def, op_load_stage_def, op_load_commit_def, op_load_task_def;
 
 typedef struct op_parts_begun { /* the context of a call of op_load_begin_def, which fills it */
     co_attempt attempt;
     pf_buffer ticket; /* the caller frees it, also on failure */
 } op_parts_begun;
+
+typedef struct op_parts_call { /* a call of op_load_commit_def or op_load_task_def is one of these */
+    op_call call;
+    co_scheduler scheduler; /* a task uses only its release */
+} op_parts_call;
 
 /* co_parts_end. */
 void op_parts_end(st_graph *graph, co_attempt *attempt, bool maybe_committed);

@@ -144,16 +144,20 @@ class Call:
         """Acts as if a callback had raised `error`."""
         self._failure.args = (type(error), error, None)
 
-    def run(self, function: Any, *arguments: Any) -> None:
-        """Calls function(*arguments, err) under the locks of the Handles among the arguments, and raises its error."""
-        err = ffi.new("sluice_error *")
-        mutexes = sorted([each.lock.mutex for each in arguments if type(each) is Handle], key=id)
-        status = _call_locked(mutexes, function, (*arguments, err))
+    def raise_failure(self) -> None:
+        """Raises what a callback has raised, if any."""
         if self._failure.args:
             try:
                 raise self._failure.args[1]
             finally:
                 self._failure.args = ()
+
+    def run(self, function: Any, *arguments: Any) -> None:
+        """Calls function(*arguments, err) under the locks of the Handles among the arguments, and raises its error."""
+        err = ffi.new("sluice_error *")
+        mutexes = sorted([each.lock.mutex for each in arguments if type(each) is Handle], key=id)
+        status = _call_locked(mutexes, function, (*arguments, err))
+        self.raise_failure()
         if status != lib.SLUICE_OK:
             if err.code == lib.SLUICE_OK:
                 err.code = status

@@ -1,4 +1,4 @@
-"""Loads on a Dask cluster: each partition is staged by the worker that has it, and this process commits them all."""
+"""Loads on a Dask cluster: its workers stage, check and index the partitions, and this process commits them all."""
 
 from __future__ import annotations
 
@@ -133,6 +133,10 @@ def load(
     if detach and mode != "delete":
         raise ValueError('detach=True requires mode="delete"')
     flags.update(shared)
+
+    def on_workers(function: Callable[[str], str], tasks: list[str]) -> Any:
+        return _dask.compute(*map(_dask.delayed(function, name="sluice-commit", pure=False), tasks), scheduler=client)
+
     parts = [(type, rows) for type, source in data.items()
              for rows in _without_repeats(type, _partitions(graph, branch, type, source))]
     with DistributedLoad(graph, len(parts), branch=branch, operation=operation) as job:
@@ -149,5 +153,6 @@ def load(
             if_head=if_head,
             rejects=rejects,
             detach=detach,
+            map=on_workers,
             **shared,
         )

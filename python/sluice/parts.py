@@ -3,24 +3,29 @@
 with sluice.DistributedLoad(graph, len(files)) as load:                       # on the driver
     results = pool.starmap(sluice.stage, [(graph.path, load.ticket, number, {"KNOWS": file})
                                           for number, file in enumerate(files)])
-    load.commit(results)
+    load.commit(results, map=pool.map)
 """
 
 from __future__ import annotations
 
-from typing import Any, Iterable
+import contextlib
+import functools
+from typing import Any, Callable, Iterable
 
-from ._call import Handle, c_text
+from ._call import Call, Handle, c_text
 from ._library import ffi, lib, string
 from ._local import call_library, rows_in_files
 from ._operation import Operation
 from ._sources import Sources, resolve
 from ._values import Path, choice
+from .errors import SluiceError
 from .graph import Graph, _dialect, schema_at
 from .remote import RemoteGraph
 from .results import Receipt, Reject
 
 MODES = ("insert", "upsert", "overwrite", "delete")
+_UNKNOWN = 2**64 - 1  # SLUICE_PARTS_UNKNOWN
+Map = Callable[[Callable[[str], str], list[str]], Iterable["str | None"]]
 
 
 def mode_fields(mode: str, on_error: str, max_errors: int | None) -> dict[str, Any]:
@@ -44,15 +49,43 @@ def check_graph(graph: Any) -> None:
         )
 
 
-class DistributedLoad:
-    """A load of `parts` parts that others stage with its `ticket`. Closing it discards what it has not committed."""
+def _run_task(path: str, task: str) -> str:
+    operation = Operation("load_task", {})
+    with contextlib.closing(Handle("graph").open(lib.sluice_open, c_text(path), lib.SLUICE_WRITE)) as graph:
+        call_library(operation, instead=(lib.sluice_parts_run, graph, c_text(task)))
+    return operation.output.decode()
 
-    def __init__(self, graph: Graph, parts: int, *, branch: str | None = None, operation: str | None = None) -> None:
+
+def _map_callback(call: Call, map: Map, path: str) -> Any:
+    """A sluice_parts_map_fn."""
+    texts: list[Any] = []  # C reads them until the next call
+
+    def run(tasks: Any, count: int, slots: Any) -> bool:
+        results = map(functools.partial(_run_task, path), [string(tasks[i]) for i in range(count)])
+        texts[:] = [c_text(result) for result in results if result is not None]
+        if len(texts) > count:
+            raise ValueError(f"map returned {len(texts)} results for {count} tasks")
+        slots[0:len(texts)] = texts
+        return True
+
+    return call.callback("bool(void *, char **, size_t, char **)", run, False)
+
+
+class DistributedLoad:
+    """A load of `parts` parts that others stage with its `ticket`. Closing it discards what it has not committed.
+
+    If `parts` is None, the load has as many as its commit gets results.
+    """
+
+    def __init__(
+        self, graph: Graph, parts: int | None, *, branch: str | None = None, operation: str | None = None
+    ) -> None:
         check_graph(graph)
         writer = graph._local.writer
         self._handle = Handle("parts", writer.lock).open(
-            lib.sluice_parts_begin, writer, c_text(branch), c_text(operation), parts
+            lib.sluice_parts_begin, writer, c_text(branch), c_text(operation), _UNKNOWN if parts is None else parts
         )
+        self._path = graph._local._path
         self.ticket = string(lib.sluice_parts_ticket(self._handle.pointer()))
 
     def commit(
@@ -69,10 +102,15 @@ class DistributedLoad:
         rejects: list[Reject] | None = None,
         detach: bool = False,
         compress: bool = False,
+        map: Map | None = None,
     ) -> Receipt:
         """Checks the constraints over all parts and makes one commit. Takes one result for each part, in any order.
 
         `mode` and `on_error` are those of the parts. `rejects` also receives the rows that they skipped.
+
+        With `map`, such as Executor.map, workers check, complete and index the rows instead of this process. It is
+        called for each phase with a function and a list of tasks, which can be pickled, and returns the function's
+        results in any order. Tasks without a result are passed again. It must not write through this load's graph.
         """
         texts = [c_text(result) for result in results]
         request = {
@@ -83,7 +121,17 @@ class DistributedLoad:
         }
         request.update(detach=bool(detach), compress=bool(compress))
         operation = Operation("load_commit", request, actor=actor, rejects=rejects)
-        call_library(operation, instead=(lib.sluice_parts_commit, self._handle, ffi.new("char *[]", texts), len(texts)))
+        rounds = Call()
+        callback = ffi.NULL if map is None else _map_callback(rounds, map, self._path)
+        try:
+            call_library(operation, instead=(lib.sluice_parts_commit_with, self._handle, ffi.new("char *[]", texts),
+                                             len(texts), callback, ffi.NULL))
+        except SluiceError as error:
+            if error.code == "CANCELLED":
+                rounds.raise_failure()
+            raise
+        with contextlib.suppress(Exception):  # of the tasks after the commit, which this process then did itself
+            rounds.raise_failure()
         return operation.receipt
 
     def close(self) -> None:

@@ -15,6 +15,7 @@
 
 #include "platform/volume/volume_impl.h"
 #include "store/bucket/bucket.h"
+#include "store/bucket/peers.h"
 
 #define BK_PAGE       4096u
 #define BK_NONCES     128u
@@ -112,6 +113,7 @@ typedef struct bk_volume {
     bk_listed *listed; /* all of tables/, by key, while `is_listed` */
     size_t listed_count, listed_room;
     bool is_listed;
+    const st_bucket_peers *peers; /* or NULL */
 } bk_volume;
 
 static inline bk_volume *bk_of(pf_volume *volume)

@@ -2,7 +2,8 @@
  * The files below tables/, as objects with the same names. Directories exist implicitly.
  *
  * A task that runs again finds an unused name by exclusive creation. The store cannot decide that while an earlier
- * upload may still be under way, so a marker in the attempt's scratch directory does.
+ * upload may still be under way, so a marker in the attempt's scratch directory does, or one among the job's peers
+ * (peers.h).
  *
  * Listing any directory lists all of tables/ once. Until the next refresh that listing also answers for sizes and
  * existence, which otherwise come from the cache.
@@ -154,6 +155,8 @@ static sluice_status reserve_name(bk_volume *bucket, const char *path, sluice_er
     char folder[BK_NAME_BYTES], marker[2 * BK_NAME_BYTES];
     pf_file *file = NULL;
 
+    if (bucket->peers && bucket->peers->reserve)
+        return bucket->peers->reserve(bucket->peers->context, path, err);
     (void)snprintf(folder, sizeof folder, "attempts/%.*s", PF_ID_TEXT - 1, strrchr(path, '/') + 1);
     bk_cache_path(bucket, folder, path, marker);
     sluice_status status = pf_create(bucket->base.local, marker, &file, err);

@@ -35,6 +35,17 @@ static bool is_object(const char *path)
     return is_below(path, "tables") || is_below(path, "derived");
 }
 
+static bool is_remote(pf_volume *volume, const char *path, uint64_t *ret_size)
+{
+    const st_bucket_peers *peers = bk_of(volume)->peers;
+    return peers && peers->is_remote(peers->context, path, ret_size);
+}
+
+void st_bucket_set_peers(pf_volume *volume, const st_bucket_peers *peers)
+{
+    bk_of(volume)->peers = peers;
+}
+
 static bk_file *file_of(pf_file *file)
 {
     return (bk_file *)file;
@@ -133,6 +144,8 @@ static sluice_status open_file(pf_volume *volume, const char *path, pf_access ac
                                sluice_error *err)
 {
     bk_node *node;
+    if (is_remote(volume, path, &(uint64_t){0}))
+        PF_TRY(bk_of(volume)->peers->fetch(bk_of(volume)->peers->context, path, err));
     if (is_scratch(path))
         return volume->local->ops->open(volume->local, path, access, ret_file, err);
     if (is_object(path))
@@ -262,6 +275,11 @@ static pf_stat stat_of(const bk_volume *bucket, const bk_node *node)
 static sluice_status stat_path(pf_volume *volume, const char *path, pf_stat *ret_stat, sluice_error *err)
 {
     bk_node top = {.kind = PF_KIND_FOLDER}, *node = &top;
+    uint64_t size = 0;
+    if (is_remote(volume, path, &size)) {
+        *ret_stat = (pf_stat){.kind = PF_KIND_FILE, .size = size, .links = 1};
+        return SLUICE_OK;
+    }
     if (is_scratch(path))
         return volume->local->ops->stat_path(volume->local, path, ret_stat, err);
     if (is_object(path))

@@ -10,6 +10,7 @@
 
 #define WORDS_MAX 32u
 #define TEXT_MAX  512u
+#define TASKS_MAX 256u
 
 typedef struct arguments {
     sluice_graph *graph;
@@ -145,8 +146,35 @@ static sluice_status call_by_name(arguments *a, sluice_error *err)
         NULL, NULL, err);
 }
 
+typedef struct workers {
+    const char *path;
+    char *results[TASKS_MAX];
+} workers;
+
+static void free_results(workers *own)
+{
+    for (size_t i = 0; i < TASKS_MAX; i++) {
+        sluice_free(own->results[i]);
+        own->results[i] = NULL;
+    }
+}
+
+static bool run_tasks(void *context, const char *const *tasks, size_t count, const char **results)
+{
+    workers *own = context;
+    sluice_graph *graph = NULL;
+    free_results(own);
+    if (sluice_open(own->path, SLUICE_WRITE, &graph, NULL) != SLUICE_OK)
+        return true; /* without results, so the tasks come again */
+    for (size_t i = 0; i < count; i++)
+        if (sluice_parts_run(graph, tasks[i], NULL, NULL, &own->results[i], NULL) == SLUICE_OK)
+            results[i] = own->results[i];
+    sluice_close(graph);
+    return true;
+}
+
 /* MODE, and TYPE FILE for each part */
-static sluice_status call_parts(arguments *a, sluice_error *err)
+static sluice_status load_parts(arguments *a, workers *helpers, sluice_error *err)
 {
     const sluice_call_options options = {.size = sizeof options, .context = a->receipt, .event = take_receipt};
     const uint32_t count = a->count / 2;
@@ -159,14 +187,28 @@ static sluice_status call_parts(arguments *a, sluice_error *err)
         status = sluice_parts_stage(a->graph, sluice_parts_ticket(parts), i, REQUEST("mode", a->operands[0]), &part,
                                     &results[i], err);
     }
+    const char *request = REQUEST("mode", a->operands[0], "if_head", a->write.if_head, "message", a->write.message);
     if (status == SLUICE_OK)
-        status = sluice_parts_commit(
-            parts, (const char *const *)results, count,
-            REQUEST("mode", a->operands[0], "if_head", a->write.if_head, "message", a->write.message), &options, NULL,
-            err);
+        status = helpers
+                     ? sluice_parts_commit_with(parts, (const char *const *)results, count, run_tasks, helpers, request,
+                                                &options, NULL, err)
+                     : sluice_parts_commit(parts, (const char *const *)results, count, request, &options, NULL, err);
     sluice_parts_close(parts);
     for (uint32_t i = 0; i < count; i++)
         sluice_free(results[i]);
+    return status;
+}
+
+static sluice_status call_parts(arguments *a, sluice_error *err)
+{
+    return load_parts(a, NULL, err);
+}
+
+static sluice_status call_parts_with(arguments *a, sluice_error *err)
+{
+    workers own = {.path = a->graph->path};
+    sluice_status status = load_parts(a, &own, err);
+    free_results(&own);
     return status;
 }
 
@@ -180,6 +222,7 @@ static const struct {
     {"sluice_load_with", call_load_with},
     {"sluice_merge", call_merge},
     {"sluice_parts_commit", call_parts},
+    {"sluice_parts_commit_with", call_parts_with},
     {"sluice_query", call_query},
     {"sluice_revert", call_revert},
     {"sluice_schema_apply", call_schema_apply},

@@ -24,7 +24,7 @@ NO_COMMIT = {
 }
 # Functions of a graph's handle that make no commit. Those that change something only pass a request to an operation.
 NO_COMMIT_FUNCTIONS = """backup branch_create branch_delete branches checkpoint_create checkpoint_delete checkpoints
-    feed_open gc log parts_begin parts_stage share_streams snapshot_open transaction_begin""".split()
+    feed_open gc log parts_begin parts_run parts_stage share_streams snapshot_open transaction_begin""".split()
 
 
 def source(pattern: str) -> str:
@@ -57,6 +57,8 @@ def entry_points(writer: Writer) -> set[str]:
     name = " ".join(words[: words.index("G")])
     if name == "sluice_parts_commit":
         return {name, "load begin", "load stage", "load commit", "load commit --mode " + words[2]}
+    if name == "sluice_parts_commit_with":
+        return {name, "load task"}
     return {name, f"{name} --mode {words[words.index('--mode') + 1] if '--mode' in words else 'insert'}"}
 
 

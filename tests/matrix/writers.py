@@ -232,6 +232,7 @@ WRITERS = [
            does=both(make_branch, lambda state: add_type(state, "made")), other={"Q=q.csv": "Q=two.csv"}),
     Writer("parts", ("sluice_parts_commit", "G", "insert", "P", "new.csv", "K", "edges.csv"), insert, **loading("new.csv")),
     Writer("parts-upsert", ("sluice_parts_commit", "G", "upsert", "P", "up.csv", "K", "upk.csv"), upsert, **loading("up.csv")),
+    Writer("parts-workers", ("sluice_parts_commit_with", "G", "upsert", "P", "up.csv", "K", "upk.csv"), upsert, **loading("up.csv")),
     Writer("parts-overwrite", ("sluice_parts_commit", "G", "overwrite", "P", "over.csv"), overwrite, other={"overwrite": "insert"}),
     Writer("parts-delete", ("sluice_parts_commit", "G", "delete", "P", "six.csv"), delete, **loading("six.csv", "five.csv", "five.csv")),
     Writer("mutate", ("mutate", "G", "m.jsonl"), change, **mutating("m.jsonl")),
