@@ -35,7 +35,7 @@ static sluice_status put_bad(void *context, const wk_fault *fault, const pf_buff
         return status;
     }
     st_json_object(rows->json);
-    put_u64(rows->json, "offset", fault->record - rows->staged->first_record);
+    put_u64(rows->json, "offset", load_offset_of(rows->job, rows->staged, fault));
     put_u64(rows->json, "line", fault->line);
     put_u64(rows->json, "code", fault->code);
     st_json_named_text(rows->json, "text", fault->text);

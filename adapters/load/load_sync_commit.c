@@ -24,11 +24,8 @@ static sluice_status refuse_empty(const load_job *job, uint32_t input, sluice_er
 {
     const st_type_def *type = job->files[input].columns.type;
     const uint64_t vanished = st_row_set_count(load_sync_of(job, type)->vanished);
-    uint64_t rows = 0;
 
-    for (uint32_t i = 0; i < job->files[input].chunks; i++)
-        rows += job->catalogue.items[job->files[input].first_task + i].add.fragment.rows;
-    if (rows > 0 || vanished == 0)
+    if (load_input_records(job, input) > 0 || vanished == 0)
         return SLUICE_OK;
     (void)pf_fail_private(err, SLUICE_CONSTRAINT_CHECK, "an input of a sync has no rows",
                           "%s has no rows, and the sync would delete %" PRIu64 " rows of %s",

@@ -112,11 +112,17 @@ static sluice_status find_lacking(load_job *job, const st_type_def *type, extent
         if (staged->table != type->table || staged->add.fragment.rows == 0)
             continue;
         load_side_file(job, "absent", item, name);
-        if (job->files[staged->argument].columns.lists_absent)
-            PF_TRY(wk_absent_columns(&job->runner.spool, name, columns, staged->add.fragment.rows, among == SOME_RECORD,
-                                     bits, err));
-        for (uint32_t i = 0; i < columns; i++)
-            lacking[i] = among != ALL_RECORDS ? lacking[i] || st_bit(bits, i) : lacking[i] && st_bit(bits, i);
+        /* Records are rows, or a bad one fails the sync. Each input counts as a chunk of its own. */
+        for (load_span span = {0}; load_span_next(job, staged, &span);) {
+            const uint64_t end = span.end < staged->add.fragment.rows ? span.end : staged->add.fragment.rows;
+            if (span.first >= end)
+                continue;
+            if (job->files[span.input].columns.lists_absent)
+                PF_TRY(wk_absent_columns(&job->runner.spool, name, columns, span.first, end, among == SOME_RECORD, bits,
+                                         err));
+            for (uint32_t i = 0; i < columns; i++)
+                lacking[i] = among != ALL_RECORDS ? lacking[i] || st_bit(bits, i) : lacking[i] && st_bit(bits, i);
+        }
     }
     *ret_lacking = lacking;
     return SLUICE_OK;

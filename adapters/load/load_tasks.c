@@ -57,8 +57,6 @@ static bool shares_fragment(const load_job *job, uint32_t first, uint32_t input)
 {
     const wk_columns *a = &job->files[first].columns, *b = &job->files[input].columns;
 
-    if (job->spec->mode->match) /* a sync still takes an item for one input */
-        return false;
     return a->type->table == b->type->table && a->names_rows == b->names_rows && can_share(job, first) &&
            can_share(job, input);
 }

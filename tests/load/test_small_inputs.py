@@ -114,7 +114,7 @@ class SmallInputs(ProgramTest):
     def test_only_some_inputs_name_their_rows(self):
         for name, text in {"a": ":ID,a\nx,1\n", "b": "a,:ID\n2,y\n", "c": "a\n3\n", "l": "from,to\nx,y\n", "m": "from,to\ny,y\n"}.items():
             self.write(name + ".csv", text)
-        self.done("load", "G", "N=a.csv", "N=b.csv", "L=l.csv", "L=m.csv")
+        self.done("load", "G", "N=a.csv", "N=b.csv", "N=c.csv", "L=l.csv", "L=m.csv")
         values = {row["_row_id"]: row["a"] for row in self.rows("N")}
         self.assertEqual([(values[row["from"]], values[row["to"]]) for row in self.rows("L")], [(1, 2), (2, 2)])
 

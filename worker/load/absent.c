@@ -11,8 +11,8 @@
 
 #define READ_BYTES ((size_t)1 << 20)
 
-sluice_status wk_absent_columns(const wk_spool *spool, const char *name, uint32_t columns, uint64_t rows, bool any,
-                                uint8_t ret_bits[WK_ABSENT_BYTES], sluice_error *err)
+sluice_status wk_absent_columns(const wk_spool *spool, const char *name, uint32_t columns, uint64_t first, uint64_t end,
+                                bool any, uint8_t ret_bits[WK_ABSENT_BYTES], sluice_error *err)
 {
     const size_t stride = wk_rows_absent_stride(columns);
     pf_buffer bytes = {0};
@@ -20,8 +20,8 @@ sluice_status wk_absent_columns(const wk_spool *spool, const char *name, uint32_
 
     PF_ASSERT(stride <= WK_ABSENT_BYTES);
     memset(ret_bits, any ? 0 : 0xff, stride);
-    for (uint64_t row = 0, count; stride > 0 && row < rows && status == SLUICE_OK; row += count) {
-        count = rows - row < READ_BYTES / stride ? rows - row : READ_BYTES / stride;
+    for (uint64_t row = first, count; stride > 0 && row < end && status == SLUICE_OK; row += count) {
+        count = end - row < READ_BYTES / stride ? end - row : READ_BYTES / stride;
         status = wk_spool_get_range(spool, name, row * stride, count * stride, &bytes, err);
         for (size_t at = 0; status == SLUICE_OK && at < count * stride; at += stride)
             for (size_t i = 0; i < stride; i++)

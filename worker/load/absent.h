@@ -15,9 +15,9 @@ typedef struct wk_kept { /* a column under a sync */
     uint32_t partner;    /* and this column, which may be the same */
 } wk_kept;
 
-/* The bits of the columns that all records of the file lack, or with `any` at least one. */
-sluice_status wk_absent_columns(const wk_spool *spool, const char *name, uint32_t columns, uint64_t rows, bool any,
-                                uint8_t ret_bits[WK_ABSENT_BYTES], sluice_error *err);
+/* The bits of the columns that all of the rows [first, end) lack, or with `any` at least one. */
+sluice_status wk_absent_columns(const wk_spool *spool, const char *name, uint32_t columns, uint64_t first, uint64_t end,
+                                bool any, uint8_t ret_bits[WK_ABSENT_BYTES], sluice_error *err);
 
 /* Appends the text of a file of the spool; nothing, and *ret_size 0, if it is missing or empty. */
 sluice_status wk_absent_export(const wk_spool *spool, const char *name, pf_buffer *text, uint64_t *ret_size,

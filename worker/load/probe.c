@@ -378,22 +378,27 @@ static sluice_status run_ends(checking *c, sluice_error *err)
     return SLUICE_OK;
 }
 
-/* Is it the id of a row that the load adds? Its fragments come in the order of their ids. */
+/* Is it the id of a row that the load adds? The fragments that have ids, which are those of inputs that name their rows,
+ * come in the order of the ids. */
 static bool is_in_load(const checking *c, uint64_t id)
 {
     const wk_side *side = c->node_load;
+    const wk_staged *items = c->run->catalogue->items;
     uint32_t low = 0, high = wk_side_count(side);
 
     while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (c->run->catalogue->items[wk_side_item(side, middle)].add.first_row <= id)
-            low = middle + 1;
+        const uint32_t middle = low + (high - low) / 2;
+        uint32_t named = middle;
+        while (named < high && !items[wk_side_item(side, named)].add.first_row_given)
+            named++;
+        if (named < high && items[wk_side_item(side, named)].add.first_row <= id)
+            low = named + 1;
         else
             high = middle;
     }
     if (low == 0)
         return false;
-    const st_edit_add *add = &c->run->catalogue->items[wk_side_item(side, low - 1)].add;
+    const st_edit_add *add = &items[wk_side_item(side, low - 1)].add;
     return add->first_row_given && id - add->first_row < add->fragment.rows &&
            !wk_side_is_dead(side, low - 1, id - add->first_row);
 }
