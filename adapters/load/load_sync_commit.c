@@ -12,6 +12,7 @@
  * What it changes is declared by key, so it disturbs only writers of the rows that differ.
  */
 #include "adapters/common/commit.h"
+#include "adapters/load/load_carried.h"
 #include "adapters/load/load_sync.h"
 #include "platform/join.h"
 #include "store/read/reader.h"
@@ -20,12 +21,23 @@
 
 /* ---- guards ---- */
 
+/* Empty parts are usual, so a load in parts needs rows only in some input of the type. */
+static bool has_rows(const load_job *job, uint32_t input)
+{
+    if (!load_commits_parts(job))
+        return load_input_records(job, input) > 0;
+    for (uint32_t i = 0; i < job->catalogue.count; i++)
+        if (job->catalogue.items[i].table == job->spec->inputs[input].table && job->catalogue.items[i].records > 0)
+            return true;
+    return false;
+}
+
 static sluice_status refuse_empty(const load_job *job, uint32_t input, sluice_error *err)
 {
     const st_type_def *type = job->files[input].columns.type;
     const uint64_t vanished = st_row_set_count(load_sync_of(job, type)->vanished);
 
-    if (load_input_records(job, input) > 0 || vanished == 0)
+    if (vanished == 0 || has_rows(job, input))
         return SLUICE_OK;
     (void)pf_fail_private(err, SLUICE_CONSTRAINT_CHECK, "an input of a sync has no rows",
                           "%s has no rows, and the sync would delete %" PRIu64 " rows of %s",
