@@ -21,6 +21,13 @@ sluice_status load_probes_get(load_job *job, sluice_error *err)
     PF_TRY(load_index_for_probes(job, false, err));
     PF_TRY(job->spec->mode->probes(job, err));
     PF_TRY(load_names_probes(job, err));
+    for (wk_probe *probe = job->plan.probes; probe < job->plan.probes + job->plan.probe_count; probe++) {
+        const st_type_def *searched = probe->rule == WK_RULE_ENDS ? probe->node
+                                      : probe->joined             ? probe->joined
+                                                                  : probe->type;
+        if (!probe->alone && !probe->node_alone && !probe->of_names)
+            PF_TRY(st_snapshot_count(job->plan.base, searched, &probe->searched, err));
+    }
     return PF_NEW(job->plan.refusals, job->plan.probe_count, err);
 }
 

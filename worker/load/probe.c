@@ -11,6 +11,9 @@
 #define RANGE_ENTRIES (UINT64_C(1) << 20) /* about so many entries of the load in one range */
 /* Every range's task opens every run, so without a small bound that work grows with the square of the load. */
 #define RANGES_MAX 64u
+/* Few entries in a large base cost what they read of its runs: each about so many entries, in up to so many ranges. */
+#define SEARCH_ENTRIES 128u
+#define SEARCH_RANGES  8u
 
 /* ---- what is to be checked ---- */
 
@@ -134,6 +137,11 @@ static uint64_t range_entries(void)
 uint32_t wk_probe_ranges(const wk_probe *probe)
 {
     uint64_t ranges = probe->entries / range_entries() + 1;
+    const uint64_t read =
+        probe->searched / SEARCH_ENTRIES < probe->entries ? probe->searched : probe->entries * SEARCH_ENTRIES;
+    const uint64_t searching = 2 * read / RANGE_ENTRIES < SEARCH_RANGES ? 2 * read / RANGE_ENTRIES : SEARCH_RANGES;
+
+    ranges = ranges > searching ? ranges : searching;
     return ranges < RANGES_MAX ? (uint32_t)ranges : RANGES_MAX;
 }
 

@@ -38,6 +38,7 @@ typedef struct wk_probe {
     wk_run_plan plan;        /* the run that drives it */
     uint64_t limit;          /* counts */
     uint64_t entries;        /* in the runs that drive it: the load's, for `stranded` the base's */
+    uint64_t searched;       /* rows of the base in which they are looked up; 0: not known */
     bool alone;              /* rows of the type in the base do not count: they are replaced, or looked for elsewhere */
     bool node_alone;         /* ends: nodes of the base do not count */
     bool node_named;         /* ends: row ids that the load gives to its own nodes */
@@ -70,7 +71,7 @@ sluice_status wk_probes_make(const st_schema *schema, const wk_catalogue *catalo
 /* The probe of one end of the edges of a type in the base, whose nodes are replaced. */
 sluice_status wk_probe_make_stranded(const st_type_def *type, const st_type_def *node, st_run_use use,
                                      st_snapshot *base, wk_probe *ret_probe, sluice_error *err);
-/* Into how many ranges a probe is cut: by its entries, never by the number of workers. (In builds with failpoints
+/* Into how many ranges a probe is cut: by its entries and the searched rows, never by the number of workers. (In builds with failpoints
  * SLUICE_TEST_RANGE=ENTRIES makes ranges smaller.) */
 uint32_t wk_probe_ranges(const wk_probe *probe);
 wk_range wk_probe_range(uint32_t ranges, uint32_t number);
