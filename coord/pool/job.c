@@ -8,6 +8,7 @@
 #include "platform/array.h"
 #include "platform/check.h"
 #include "platform/clock.h"
+#include "platform/process/span.h"
 #include "store/bucket/bucket.h"
 #include <assert.h>
 
@@ -85,10 +86,13 @@ sluice_status co_job_task(const co_job *job, const co_runner *runner, uint32_t n
                           sluice_error *err)
 {
     co_task task = {.phase = co_job_phase(job, number), .index = index};
+    const int64_t span = pf_span_begin();
 
     if (task.phase->input)
         PF_TRY(co_input_open(runner, task.phase->input, number / CO_PHASE_IDS, err));
-    return co_task_run(runner, &task, err);
+    PF_TRY(co_task_run(runner, &task, err));
+    pf_span_end(span, "task", task.phase->name, index);
+    return SLUICE_OK;
 }
 
 static sluice_status run_task(void *context, uint32_t number, uint32_t index, sluice_error *err)
@@ -100,10 +104,14 @@ static sluice_status run_task(void *context, uint32_t number, uint32_t index, sl
 static sluice_status lead(void *context, wk_executor *executor, void *answer, sluice_error *err)
 {
     const worker *self = context;
+    const int64_t span = pf_span_begin();
+
     PF_ASSERT(executor == self->runner->executor);
     if (self->job->cluster)
         co_cluster_lead(self->job->cluster, self->job, self->runner);
-    return self->job->type->lead(self->runner, answer, err);
+    sluice_status status = self->job->type->lead(self->runner, answer, err);
+    pf_span_end(span, "lead", "job", executor->workers);
+    return status;
 }
 
 sluice_status co_phase_run(const co_runner *runner, const co_task_phase *phase, uint32_t count, sluice_error *err)
@@ -114,8 +122,11 @@ sluice_status co_phase_run(const co_runner *runner, const co_task_phase *phase, 
     PF_ASSERT(input < CO_INPUTS_MAX);
     if (count == 0)
         return SLUICE_OK;
-    return runner->executor->run(runner->executor->context, phase->lasting ? number : number | WK_PHASE_ANEW, count,
-                                 err);
+    const int64_t span = pf_span_begin();
+    PF_TRY(
+        runner->executor->run(runner->executor->context, phase->lasting ? number : number | WK_PHASE_ANEW, count, err));
+    pf_span_end(span, "phase", phase->name, count);
+    return SLUICE_OK;
 }
 
 sluice_status co_job_write(co_runner *runner, const co_request *request, const co_adapter *adapter,
@@ -219,6 +230,7 @@ sluice_status co_job_run(co_job *job, co_job_answer *answer, sluice_error *err)
 
     for (const co_task_phase *const *phase = job->phases; *phase; phase++)
         PF_ALWAYS((*phase)->id > 0 && co_job_phase(job, (*phase)->id) == *phase);
+    PF_TRY(pf_spans_check(err));
     job->started_ns = pf_monotonic_ns();
     PF_TRY(job->borrowed ? co_attempt_join(job->graph, job->borrowed, &job->attempt, err)
                          : co_attempt_make(job->graph, &job->attempt, err));
