@@ -7,8 +7,9 @@
 
 #include "coord/pool/fork.h"
 #include "ops/operation.h"
+#include "shm/region.h"
 
-#define OP_POOL_WORKERS_MAX CO_FORK_WORKERS_MAX
+#define OP_POOL_WORKERS_MAX SHM_WORKERS_MAX
 /* clang-format off */
 #define OP_POOL_WORKERS_FIELD \
     {"workers", 0, OP_NUMBER, "N", "the most worker processes for a large graph (default: as for load)", OP_POSITIVE}

@@ -3,6 +3,7 @@
 #include "coord/pool/memory.h"
 #include "platform/process/memory.h"
 #include "platform/process/process.h"
+#include "shm/region.h"
 #include "store/read/reader.h"
 #include <stdlib.h>
 
@@ -20,7 +21,7 @@ sluice_status co_fork_workers(const co_caller *caller, uint64_t work, uint64_t w
     const unsigned fitting = co_memory_workers(caller->memory ? caller->memory : pf_memory_available() / 2);
     PF_TRY(co_pool_workers(caller->workers, &allowed, &asked, err));
     allowed = allowed < fitting ? allowed : fitting;
-    allowed = allowed < CO_FORK_WORKERS_MAX ? allowed : CO_FORK_WORKERS_MAX;
+    allowed = allowed < SHM_WORKERS_MAX ? allowed : SHM_WORKERS_MAX;
     *ret_workers = allowed < work / worker_work ? allowed : (unsigned)(work / worker_work);
     return SLUICE_OK;
 }

@@ -13,8 +13,6 @@
 #include "coord/pool/phase.h"
 #include "coord/pool/pool.h"
 
-#define CO_FORK_WORKERS_MAX 16u
-
 typedef struct co_caller {  /* what the front end allows */
     const char *graph_path; /* NULL: this process must not fork */
     unsigned workers;       /* as for co_pool_workers */
