@@ -6,6 +6,8 @@
 #include "adapters/common/commit.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
+#include "store/state/folding.h"
+#include "store/state/gone.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -185,20 +187,34 @@ static sluice_status read_fragments(const st_edit *edit, co_write *write, sluice
     return ad_commit_read(write, CO_READ_FRAGMENTS, &keys, err);
 }
 
-/* Edits behind the folded list go into its pages, whoever few they are. */
-static sluice_status add_fold(const maintain_job *job, co_write *write, uint64_t table, sluice_error *err)
+static sluice_status stage_fold(co_write *write, const st_view *view, uint64_t table, const st_edit *substitution,
+                                sluice_error *err)
 {
-    const st_view *view = st_snapshot_view(write->base);
-    const st_table_entry *entry = st_view_table(view, table);
+    st_delta *delta = &write->delta;
     char attempt[PF_ID_TEXT], stem[56];
-    if (!entry || entry->edit_count == 0)
-        return SLUICE_OK;
-    PF_TRY(PF_RESIZE(write->delta.folds, (size_t)write->delta.fold_count + 1, err));
-    pf_id_text(&job->runner.spool.attempt, attempt);
+    PF_TRY(PF_RESIZE(delta->folds, (size_t)delta->fold_count + 1, err));
+    pf_id_text(&write->attempt->id, attempt);
     (void)snprintf(stem, sizeof stem, "%s-%um", attempt, write->plan_number);
-    PF_TRY(
-        st_fold_stage(job->runner.graph, view, table, false, stem, &write->delta.folds[write->delta.fold_count], err));
-    write->delta.fold_count++;
+    st_fold *fold = &delta->folds[delta->fold_count];
+    PF_TRY(substitution ? st_fold_stage_with(write->graph, view, substitution, &delta->commit.id, stem, fold, err)
+                        : st_fold_stage(write->graph, view, table, false, stem, fold, err));
+    delta->fold_count++;
+    return SLUICE_OK;
+}
+
+/* Folds the substitution, so that gc can remove what it replaces. The fold starts from the head, since other writers
+ * may have folded the table while the tasks ran. The base's pin protects every later state. */
+static sluice_status fold_substitution(const maintain_job *job, co_write *write, const st_edit *edit, sluice_error *err)
+{
+    st_log *log = NULL;
+    st_view *head = NULL;
+    PF_TRY(st_graph_log(write->graph, job->incarnation, &log, err));
+    PF_TRY(st_view_load(write->graph, log, true, &head, err));
+    sluice_status status = stage_fold(write, head, edit->table, edit, err);
+    st_view_free(head);
+    if (status != SLUICE_WRITE_CONFLICT)
+        return status;
+    pf_error_clear(err); /* arbitration finds the same conflict, and restarts the plan */
     return SLUICE_OK;
 }
 
@@ -216,7 +232,7 @@ static sluice_status add_edit(maintain_job *job, co_write *write, uint32_t first
     }
     PF_TRY(ad_commit_edit(write, &edit, NULL, err));
     PF_TRY(ad_gate_table(write, table, true, err));
-    return add_fold(job, write, table, err);
+    return fold_substitution(job, write, &write->delta.edits[write->delta.edit_count - 1].edit, err);
 }
 
 static bool has_edit(const co_write *write, uint64_t table)
@@ -227,27 +243,41 @@ static bool has_edit(const co_write *write, uint64_t table)
     return false;
 }
 
-/* Rows that only records hold are moved into a fragment also where nothing is rewritten. Whoever else folds them first
- * leaves nothing to do. */
-static sluice_status fold_records(const maintain_job *job, co_write *write, sluice_error *err)
+/* Would a fold let gc free something: records that hold rows, or fragments that a substitution has replaced? The
+ * latter remain if its own fold was dropped, as it is by recovery. */
+static sluice_status is_worth_folding(co_write *write, const st_table_entry *entry, bool *ret_worth, sluice_error *err)
 {
+    st_table_reader *reader = NULL;
+    st_edit_reader edits = {.graph = write->graph};
+    st_gone gone = {0};
+    PF_TRY(st_table_reader_get(write->base, entry->id, &reader, err));
+    const st_table_list *list = st_table_reader_list(reader);
+    for (uint32_t i = 0; i < list->count; i++)
+        *ret_worth |= list->fragments[i].fragment.attached;
+    sluice_status status = *ret_worth ? SLUICE_OK : st_gone_find(&edits, entry, &gone, err);
+    for (uint32_t i = 0; i < gone.count; i++)
+        *ret_worth |= gone.items[i].leaves;
+    st_gone_free(&gone);
+    st_edit_reader_close(&edits);
+    return status;
+}
+
+/* Folds the tables in which nothing is rewritten. */
+static sluice_status fold_others(const maintain_job *job, co_write *write, sluice_error *err)
+{
+    const st_view *view = st_snapshot_view(write->base);
     for (uint32_t i = 0; i < job->table_count; i++) {
-        const st_table_entry *entry = st_view_table(st_snapshot_view(write->base), job->tables[i]);
-        st_table_reader *reader = NULL;
-        const st_type_def *type = st_schema_find_table(st_snapshot_view(write->base)->schema, job->tables[i]);
-        bool attached = false, wanted = false;
+        const st_table_entry *entry = st_view_table(view, job->tables[i]);
+        const st_type_def *type = st_schema_find_table(view->schema, job->tables[i]);
+        bool worth = false, wanted = false;
         if (!entry || !type || !entry->live || entry->edit_count == 0 || has_edit(write, job->tables[i]))
             continue;
         PF_TRY(optimize_is_wanted(job, write->base, type, &wanted, err));
-        if (!wanted)
+        if (wanted)
+            PF_TRY(is_worth_folding(write, entry, &worth, err));
+        if (!worth)
             continue;
-        PF_TRY(st_table_reader_get(write->base, job->tables[i], &reader, err));
-        const st_table_list *list = st_table_reader_list(reader);
-        for (uint32_t k = 0; k < list->count; k++)
-            attached |= list->fragments[k].fragment.attached;
-        if (!attached)
-            continue;
-        PF_TRY(add_fold(job, write, job->tables[i], err));
+        PF_TRY(stage_fold(write, view, job->tables[i], NULL, err));
         write->lineage = true; /* a commit of the fold alone */
     }
     return SLUICE_OK;
@@ -263,7 +293,7 @@ sluice_status maintain_plan(void *context, co_write *write, sluice_error *err)
         PF_TRY(add_edit(job, write, first, end, err));
     }
     if (job->spec->options->kind == CO_OPTIMIZE)
-        PF_TRY(fold_records(job, write, err));
+        PF_TRY(fold_others(job, write, err));
     if (job->work.list.count == 0 && write->delta.fold_count == 0)
         return SLUICE_OK;
     if (write->delta.edit_count + write->delta.fold_count == 0) {

@@ -1,12 +1,13 @@
 /*
  * Building a generation (state.h): deltas become commits, edits get their ids, table entries their new state, pages
  * their places. Runs in G under the publish lock, so it reads nothing but what it is given, a new schema, and the few
- * edits that stand behind a fold that merged.
+ * edits that stand behind a fold that merged or substituted.
  *
  * Slots bound here and nowhere else (OW-035): number, parents, index, times, first row ids, totals, pages, skip
  * pointers.
  */
 #include "store/state/build.h"
+#include "platform/array.h"
 #include "platform/check.h"
 #include "platform/clock.h"
 #include "store/state/apply.h"
@@ -14,10 +15,13 @@
 #include "store/state/fold.h"
 #include "store/state/head.h"
 #include "store/state/manifest_parts.h"
+#include "store/state/places.h"
 #include "store/state/row_record.h"
 #include "store/state/workspace.h"
 #include <stdlib.h>
 #include <string.h>
+
+#define OVERTAKING_MAX 1024u /* edits that are read under the publish lock for the fold of a substitution */
 
 typedef struct generation_build {
     const st_view *head; /* NULL: the first generation */
@@ -208,7 +212,8 @@ static bool leaves_fragments(const generation_build *build, st_edit_reader *read
                              const st_fold *fold, const st_table_entry *entry)
 {
     bool leaves = true;
-    for (uint32_t i = fold->edit_count; i < entry->edit_count && fold->merged && leaves; i++) {
+    const uint32_t end = fold->merged || fold->substituted ? entry->edit_count - fold->substituted : 0;
+    for (uint32_t i = fold->edit_count; i < end && leaves; i++) {
         const st_edit_place *place = &entry->edits[i];
         st_bound_edit bound = {0};
         if (place->generations > 0) /* row records take none out */
@@ -223,18 +228,54 @@ static bool leaves_fragments(const generation_build *build, st_edit_reader *read
     return leaves;
 }
 
+/* Is the entry's last edit the substitution that this fold has, with few others since the fold was staged? */
+static bool ends_with_own(const generation_build *build, st_delta *const *deltas, const st_delta *delta,
+                          const st_fold *fold, const st_table_entry *entry)
+{
+    const st_edit_place *last = entry->edit_count > 0 ? &entry->edits[entry->edit_count - 1] : NULL;
+    return last && last->generations == 0 && last->incarnation == build->generation.incarnation &&
+           last->generation == build->generation.number && deltas[last->index] == delta &&
+           st_places_edits(entry->edits, entry->edit_count) <=
+               st_places_edits(fold->edits, fold->edit_count) + OVERTAKING_MAX;
+}
+
+static sluice_status append_place(void *context, const st_edit_place *place, sluice_error *err)
+{
+    st_table_entry *entry = context;
+    PF_TRY(PF_RESIZE(entry->edits, (size_t)entry->edit_count + 1, err));
+    entry->edits[entry->edit_count++] = *place;
+    return SLUICE_OK;
+}
+
+/* Names the edits of a final range one by one. The next row record would otherwise extend the range across this
+ * generation, and so bring back its folded substitution. */
+static sluice_status close_range(st_edit_reader *reader, st_table_entry *entry, sluice_error *err)
+{
+    if (entry->edit_count == 0 || entry->edits[entry->edit_count - 1].generations == 0)
+        return SLUICE_OK;
+    const st_edit_place range = entry->edits[--entry->edit_count];
+    PF_TRY(st_places_each(reader, entry->id, &range, 1, append_place, entry, err));
+    entry->spans = entry->edit_count >= ST_SPANS_FROM;
+    return SLUICE_OK;
+}
+
 /* Folds go last: the state between two commits is computed without them. */
 static sluice_status apply_folds(generation_build *build, st_edit_reader *reader, st_delta *const *deltas,
                                  st_delta *delta, sluice_error *err)
 {
     delta->folded = 0;
     for (uint32_t i = 0; i < delta->fold_count; i++) {
-        int64_t at = st_entries_find(&build->entries, delta->folds[i].table);
-        if (at < 0 || !st_fold_applies(&delta->folds[i], &build->entries.items[at]) ||
-            !leaves_fragments(build, reader, deltas, &delta->folds[i], &build->entries.items[at]))
+        const st_fold *fold = &delta->folds[i];
+        int64_t at = st_entries_find(&build->entries, fold->table);
+        st_table_entry *entry = at < 0 ? NULL : &build->entries.items[at];
+        if (!entry || !st_fold_applies(fold, entry) ||
+            (fold->substituted && !ends_with_own(build, deltas, delta, fold, entry)) ||
+            !leaves_fragments(build, reader, deltas, fold, entry))
             continue;
-        PF_TRY(st_fold_apply(&delta->folds[i], &build->entries.items[at], err));
-        PF_TRY(note_changed(build, delta->folds[i].table, err));
+        PF_TRY(st_fold_apply(fold, entry, err));
+        if (fold->substituted)
+            PF_TRY(close_range(reader, entry, err));
+        PF_TRY(note_changed(build, fold->table, err));
         delta->folded++;
     }
     return SLUICE_OK;

@@ -44,6 +44,7 @@ struct st_folding {
     char stem[64];
     uint32_t place, generation; /* the next to apply; the second counts within a range */
     st_row_mover *mover;
+    const st_bound_edit *own; /* NULL, or the substitution that follows the published edits */
 };
 
 void st_folding_free(st_folding *folding)
@@ -118,6 +119,8 @@ sluice_status st_folding_advance(st_folding *folding, uint64_t effort, sluice_er
     if (folding->phase == APPLYING && folding->place < fold->edit_count)
         return apply_edits(folding, effort, err);
     if (folding->phase == APPLYING) {
+        if (folding->own)
+            PF_TRY(st_list_apply(&folding->list, folding->own, err));
         PF_TRY(st_row_mover_new(&folding->list, folding->schema, folding->merge, folding->stem, fold, &folding->mover,
                                 err));
         folding->phase = folding->mover ? MOVING : WRITING;
@@ -154,11 +157,10 @@ st_fold st_folding_take(st_folding *folding)
     return fold;
 }
 
-sluice_status st_fold_stage(st_graph *graph, const st_view *view, uint64_t table, bool merge, const char *stem,
-                            st_fold *ret_fold, sluice_error *err)
+/* Frees the folding. */
+static sluice_status stage_at_once(st_folding *folding, st_fold *ret_fold, sluice_error *err)
 {
-    st_folding *folding = NULL;
-    sluice_status status = st_folding_new(graph, view, table, merge, stem, &folding, err);
+    sluice_status status = SLUICE_OK;
     while (status == SLUICE_OK && !st_folding_is_done(folding))
         status = st_folding_advance(folding, UINT64_MAX, err);
     if (status == SLUICE_OK)
@@ -167,11 +169,32 @@ sluice_status st_fold_stage(st_graph *graph, const st_view *view, uint64_t table
     return status;
 }
 
+sluice_status st_fold_stage(st_graph *graph, const st_view *view, uint64_t table, bool merge, const char *stem,
+                            st_fold *ret_fold, sluice_error *err)
+{
+    st_folding *folding = NULL;
+    PF_TRY(st_folding_new(graph, view, table, merge, stem, &folding, err));
+    return stage_at_once(folding, ret_fold, err);
+}
+
+sluice_status st_fold_stage_with(st_graph *graph, const st_view *view, const st_edit *substitution, const pf_id *commit,
+                                 const char *stem, st_fold *ret_fold, sluice_error *err)
+{
+    const st_bound_edit own = {.edit = *substitution, .commit = *commit};
+    st_folding *folding = NULL;
+    PF_ASSERT(substitution->out_count > 0 && substitution->delete_count == 0 && !substitution->deletes.present);
+    PF_TRY(st_folding_new(graph, view, substitution->table, false, stem, &folding, err));
+    folding->own = &own;
+    folding->fold.substituted = true;
+    return stage_at_once(folding, ret_fold, err);
+}
+
 /* ---- applying ---- */
 
 bool st_fold_applies(const st_fold *fold, const st_table_entry *entry)
 {
-    return fold->table == entry->id && fold->base_count == entry->page_count && fold->edit_count > 0 &&
+    return fold->table == entry->id && fold->base_count == entry->page_count &&
+           (fold->edit_count > 0 || fold->substituted) &&
            st_list_refs_equal(fold->base, entry->pages, fold->base_count) &&
            st_places_start_with(entry->edits, entry->edit_count, fold->edits, fold->edit_count);
 }
@@ -193,7 +216,8 @@ sluice_status st_fold_apply(const st_fold *fold, st_table_entry *entry, sluice_e
     free(entry->pages);
     entry->pages = pages;
     entry->page_count = fold->page_count;
-    entry->edit_count = st_places_drop(entry->edits, entry->edit_count, fold->edits, fold->edit_count);
+    entry->edit_count = st_places_drop(entry->edits, entry->edit_count - fold->substituted, fold->edits,
+                                       fold->edit_count);
     return SLUICE_OK;
 }
 

@@ -24,6 +24,13 @@ bool st_folding_applies(const st_folding *folding, const st_view *view);
 /* Moves the fold to the caller. Requires that it is done. */
 st_fold st_folding_take(st_folding *folding);
 
+/* As st_fold_stage, but the pages also have a substitution of the write with this commit id, so the state after that write
+ * needs none of the replaced fragments. Edits that are published between the view and the write stay behind the pages:
+ * adding rows and deleting them by id commute with a substitution, and any other edit voids the fold. WRITE_CONFLICT if
+ * the substitution does not hold in the view. */
+sluice_status st_fold_stage_with(st_graph *graph, const st_view *view, const st_edit *substitution, const pf_id *commit,
+                                 const char *stem, st_fold *ret_fold, sluice_error *err);
+
 typedef enum st_fold_need { ST_FOLD_NOT_DUE, ST_FOLD_CAN_WAIT, ST_FOLD_NOW } st_fold_need;
 /* The most urgent need among the tables that st_delta_add_folds would fold. With ST_FOLD_CAN_WAIT, *ret_table and
  * *ret_merge describe one of them. */

@@ -317,6 +317,7 @@ typedef struct st_fold {
     st_edit made;                 /* the fragment that rows were moved into; at most one add */
     uint64_t bytes_in, bytes_out; /* of the fragments that came and went by that */
     bool merged;                  /* a staged fragment went: void when an edit behind it takes fragments out */
+    bool substituted;             /* `pages` also have the write's own substitution (st_fold_stage_with) */
 } st_fold;
 void st_fold_free(st_fold *fold); /* its insides; safe on a zeroed one */
 /* Stages a fold of all edits of the entry; files are called "<stem>-l<n>.json", "<stem>.arrow" and "<stem>.<use>.run"
