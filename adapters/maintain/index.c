@@ -4,7 +4,8 @@
  *
  * One pair of files covers fragments of at most WK_COVER_EDGES edges together. A pair that covers half of that is kept
  * as it is while most of its edges are still listed; the fragments of smaller ones are covered anew together with those
- * that are not covered at all. So what is indexed once is left alone, and files stay few.
+ * that are not covered at all, by size class (maintain_outweighs). So an edge is indexed a logarithmic number of times,
+ * and files stay few.
  */
 #include "adapters/maintain/maintain_job.h"
 #include "platform/check.h"
@@ -68,6 +69,11 @@ static sluice_status is_readable(const choosing *c, const st_index_ref *ref, boo
     return SLUICE_OK;
 }
 
+static bool is_mostly_listed(const pair *files)
+{
+    return files->listed >= files->ref->out.entries / 2;
+}
+
 static sluice_status find_pairs(choosing *c, sluice_error *err)
 {
     c->pairs = calloc((size_t)c->list->count + 1, sizeof *c->pairs);
@@ -88,9 +94,29 @@ static sluice_status find_pairs(choosing *c, sluice_error *err)
         PF_TRY(is_readable(c, c->pairs[i].ref, &readable, err));
         if (!readable)
             c->pairs[i].listed = 0; /* as if it were not there */
-        c->pairs[i].kept = c->pairs[i].listed >= c->most / 2 && c->pairs[i].listed >= c->pairs[i].ref->out.entries / 2;
+        c->pairs[i].kept = c->pairs[i].listed >= c->most / 2 && is_mostly_listed(&c->pairs[i]);
     }
     return SLUICE_OK;
+}
+
+/* Keeps each pair that outweighs all smaller candidates together. Each round halves their edges. */
+static void keep_by_size_class(choosing *c)
+{
+    uint64_t edges = 0, before;
+    for (uint32_t i = 0; i < c->list->count; i++)
+        edges += c->list->fragments[i].fragment.attached ? 0 : c->list->fragments[i].fragment.rows;
+    for (uint32_t i = 0; i < c->pair_count; i++)
+        edges -= c->pairs[i].kept ? c->pairs[i].listed : 0;
+    do {
+        before = edges;
+        for (pair *at = c->pairs; at < c->pairs + c->pair_count; at++) {
+            if (at->kept || !is_mostly_listed(at) ||
+                !maintain_outweighs(at->listed, edges, at->ref->out.bytes + at->ref->in.bytes))
+                continue;
+            at->kept = true;
+            edges -= at->listed;
+        }
+    } while (edges < before);
 }
 
 static sluice_status end_group(choosing *c, bool add, sluice_error *err)
@@ -130,6 +156,7 @@ static sluice_status choose_adjacency(choosing *c, sluice_error *err)
 {
     uint32_t smaller = 0;
     PF_TRY(find_pairs(c, err));
+    keep_by_size_class(c);
     PF_TRY(group_candidates(c, false, err));
     for (uint32_t i = 0; i < c->pair_count; i++)
         smaller += !c->pairs[i].kept;

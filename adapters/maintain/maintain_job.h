@@ -60,6 +60,14 @@ typedef struct maintain_job {
     uint32_t table_count;
 } maintain_job;
 
+#define MAINTAIN_CHEAP_BYTES (UINT64_C(256) << 10) /* rewriting so little costs less than the commit */
+
+/* The rule of size classes: is a file with `rows` of a group's `all` rows too large to be rewritten with the others? */
+static inline bool maintain_outweighs(uint64_t rows, uint64_t all, uint64_t bytes)
+{
+    return bytes > MAINTAIN_CHEAP_BYTES && rows > all - rows;
+}
+
 /* maintain_job.c */
 extern const co_job_type maintain_job_type;
 extern const co_task_phase *const maintain_phases[];

@@ -5,6 +5,9 @@
  * many are deleted, or that shall be compressed and are not. Candidates that follow each other in the list are put
  * together until the aim is reached, so that rows keep their order, and only where it changes something: two fragments
  * or more, or one of those rewritten for its own sake. So what optimize has made is nothing for the next one to do.
+ *
+ * Size classes: a fragment that is not due joins a group only if the others have at least as many rows
+ * (maintain_outweighs). A row's fragment thus doubles with each rewrite, of which there is a logarithmic number.
  */
 #include "adapters/maintain/maintain_job.h"
 #include "platform/check.h"
@@ -32,9 +35,8 @@ typedef struct choosing {
     uint64_t rows_each; /* at which a group ends: from half of rows_aim to all of it */
     uint32_t *group;    /* fragments that go together so far */
     uint32_t count;
-    bool *stale;          /* per fragment: a purge must rewrite it */
     uint64_t bytes, rows; /* that live in them, about */
-    bool worth;           /* one of them is rewritten for its own sake */
+    bool *due;            /* per fragment: it is rewritten for its own sake */
 } choosing;
 
 static sluice_status is_compressed(pf_volume *volume, uint64_t table, const st_fragment_info *info,
@@ -47,28 +49,52 @@ static sluice_status is_compressed(pf_volume *volume, uint64_t table, const st_f
     return status;
 }
 
-/* Is it rewritten whatever stands beside it? */
-static sluice_status is_due(choosing *c, uint32_t i, bool *ret_due, sluice_error *err)
+static sluice_status find_due(choosing *c, uint32_t i, sluice_error *err)
 {
     const st_fragment_info *info = &c->list->fragments[i].fragment;
     bool compressed = false;
-    *ret_due = c->stale[i] || (c->list->dead_count[i] > 0 && c->list->dead_count[i] >= info->rows / DEAD_SHARE);
-    if (*ret_due || !c->job->spec->options->compress)
+    c->due[i] |= c->list->dead_count[i] > 0 && c->list->dead_count[i] >= info->rows / DEAD_SHARE;
+    if (c->due[i] || !c->job->spec->options->compress)
         return SLUICE_OK;
     PF_TRY(is_compressed(c->job->runner.spool.volume, c->type->table, info, &compressed, err));
-    *ret_due = !compressed;
+    c->due[i] = !compressed;
     return SLUICE_OK;
+}
+
+static uint64_t live_rows(const st_table_list *list, uint32_t fragment)
+{
+    return list->fragments[fragment].fragment.rows - list->dead_count[fragment];
+}
+
+static sluice_status add_group(choosing *c, const uint32_t *group, uint32_t count, sluice_error *err)
+{
+    if (count == 0 || (count == 1 && !c->due[group[0]]))
+        return SLUICE_OK;
+    return maintain_work_add(&c->job->work, c->type->table, MAINTAIN_COMPACT, group, count, err);
+}
+
+/* Splits the group at a fragment that has most of its rows. Each level of recursion halves the rows. */
+static sluice_status add_by_size_class(choosing *c, const uint32_t *group, uint32_t count, sluice_error *err)
+{
+    uint64_t rows = 0;
+    for (uint32_t i = 0; i < count; i++)
+        rows += live_rows(c->list, group[i]);
+    for (uint32_t i = 0; i < count; i++) {
+        if (c->due[group[i]] || !maintain_outweighs(live_rows(c->list, group[i]), rows,
+                                                    c->list->fragments[group[i]].fragment.bytes))
+            continue;
+        PF_TRY(add_by_size_class(c, group, i, err));
+        return add_by_size_class(c, group + i + 1, count - i - 1, err);
+    }
+    return add_group(c, group, count, err);
 }
 
 static sluice_status end_group(choosing *c, sluice_error *err)
 {
-    sluice_status status = SLUICE_OK;
-    if (c->count > 1 || c->worth)
-        status = maintain_work_add(&c->job->work, c->type->table, MAINTAIN_COMPACT, c->group, c->count, err);
+    const uint32_t count = c->count;
     c->count = 0;
     c->bytes = c->rows = 0;
-    c->worth = false;
-    return status;
+    return add_by_size_class(c, c->group, count, err);
 }
 
 static bool is_small(const choosing *c, const st_fragment_info *info)
@@ -93,14 +119,12 @@ static sluice_status choose_fragment(choosing *c, uint32_t i, sluice_error *err)
 {
     const st_fragment_info *info = &c->list->fragments[i].fragment;
     uint64_t live = info->rows - c->list->dead_count[i];
-    bool due = false;
     if (info->attached) /* a fold moves its rows: it may go without an edit */
         return end_group(c, err);
-    PF_TRY(is_due(c, i, &due, err));
-    if (!due && !is_small(c, info))
+    PF_TRY(find_due(c, i, err));
+    if (!c->due[i] && !is_small(c, info))
         return end_group(c, err);
     c->group[c->count++] = i;
-    c->worth |= due;
     c->rows += live;
     c->bytes += (uint64_t)((double)info->bytes * ((double)live / (double)info->rows));
     return c->bytes >= c->aim || c->rows >= c->rows_each ? end_group(c, err) : SLUICE_OK;
@@ -153,15 +177,15 @@ sluice_status optimize_choose(maintain_job *job, st_snapshot *base, const st_typ
     c.list = st_table_reader_list(c.reader);
     c.rows_each = rows_of_each(&c);
     PF_GOTO(status, done, PF_NEW(c.group, (size_t)c.list->count + 1, err));
-    PF_GOTO(status, done, PF_NEW(c.stale, (size_t)c.list->count + 1, err));
+    PF_GOTO(status, done, PF_NEW(c.due, (size_t)c.list->count + 1, err));
     if (job->spec->options->purge)
-        PF_GOTO(status, done, optimize_find_stale(job->runner.spool.volume, type, c.list, c.stale, err));
+        PF_GOTO(status, done, optimize_find_stale(job->runner.spool.volume, type, c.list, c.due, err));
     for (uint32_t i = 0; i < c.list->count; i++)
         PF_GOTO(status, done, choose_fragment(&c, i, err));
     status = end_group(&c, err);
 done:
     free(c.group);
-    free(c.stale);
+    free(c.due);
     return status;
 }
 
