@@ -2,7 +2,7 @@
  * The adjacency of a load's own edges (--index), published by the load's commit.
  *
  * Once the probes hold, the fragments that a plan adds are put into covers, type by type in the order of the input, and
- * a task writes one direction of one cover. Every process finds the same covers: workers have equal shares of the
+ * built by adapters/common/covers.h. Every process finds the same covers: workers have equal shares of the
  * memory. Adjacency depends on nothing but its fragments and has the rows that were left out, too; so a later plan
  * takes the files of an earlier one, unless the fragments are the plan's own.
  *
@@ -11,8 +11,8 @@
  *
  * Crash rule: files and folder are synced before an edit names them, and are litter of the attempt until then.
  */
+#include "adapters/common/covers.h"
 #include "adapters/load/load_mode.h"
-#include "worker/maintain/neighbourhood.h"
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -48,38 +48,13 @@ static bool next_cover(const load_job *job, load_cover *at)
     return false;
 }
 
-static sluice_status write_cover(const load_job *job, const load_cover *at, uint32_t task,
-                                 st_adjacency_direction direction, st_run_info *ret_info, sluice_error *err)
-{
-    char attempt[PF_ID_TEXT];
-    const st_edit_add **fragments = calloc(at->end - at->first, sizeof *fragments);
-    wk_neighbourhood work = {.volume = job->runner.spool.volume,
-                             .graph_format = st_graph_format(job->runner.graph),
-                             .spool = &job->runner.spool,
-                             .table = at->table,
-                             .fragments = fragments,
-                             .direction = direction,
-                             .number = ((uint64_t)job->plan.number << 40) + (uint64_t)task * NAMES_PER_TASK,
-                             .tries = NAMES_PER_TASK};
-
-    if (fragments == NULL)
-        return pf_fail_memory(err);
-    for (uint32_t item = at->first; item < at->end; item++)
-        if (edges_of(job, at, item) > 0)
-            fragments[work.count++] = &job->plan.added->items[item].add;
-    pf_id_text(&job->runner.spool.attempt, attempt);
-    (void)snprintf(work.prefix, sizeof work.prefix, "%s-", attempt);
-    sluice_status status = wk_neighbourhood_write(&work, ret_info, err);
-    free(fragments);
-    return status;
-}
-
-static sluice_status index_cover(void *context, co_task *task, sluice_error *err)
+static sluice_status describe_file(void *context, uint32_t file, wk_neighbourhood *work, sluice_error *err)
 {
     load_job *job = context;
-    st_run_info info = {0};
     load_cover *at = &job->plan.cover;
-    const uint32_t ordinal = task->index / 2 + 1;
+    const st_edit_add **fragments = NULL;
+    const uint32_t ordinal = file / 2 + 1;
+    char attempt[PF_ID_TEXT];
 
     if (job->spec->mode->added)
         PF_TRY(job->spec->mode->added(job, err));
@@ -87,9 +62,30 @@ static sluice_status index_cover(void *context, co_task *task, sluice_error *err
         *at = (load_cover){0};
     while (at->ordinal < ordinal)
         PF_ALWAYS(next_cover(job, at));
-    PF_TRY(write_cover(job, at, task->index, task->index % 2 ? ST_ADJACENCY_IN : ST_ADJACENCY_OUT, &info, err));
-    PF_TRY(PF_FAILPOINT(LOAD_AFTER_ADJACENCY, err));
-    return co_put(&task->result, &info, sizeof info, err);
+    PF_TRY(PF_NEW(fragments, at->end - at->first, err));
+    work->fragments = fragments;
+    for (uint32_t item = at->first; item < at->end; item++)
+        if (edges_of(job, at, item) > 0)
+            fragments[work->count++] = &job->plan.added->items[item].add;
+    work->table = at->table;
+    work->number = ((uint64_t)job->plan.number << 40) + (uint64_t)file * NAMES_PER_TASK;
+    work->tries = NAMES_PER_TASK;
+    pf_id_text(&job->runner.spool.attempt, attempt);
+    (void)snprintf(work->prefix, sizeof work->prefix, "%s-", attempt);
+    return SLUICE_OK;
+}
+
+static const ad_covering covering = {&load_piece_phase, &load_index_phase, describe_file};
+
+static sluice_status write_piece(void *context, co_task *task, sluice_error *err)
+{
+    return ad_cover_piece(&((load_job *)context)->runner, &covering, task, err);
+}
+
+static sluice_status write_file(void *context, co_task *task, sluice_error *err)
+{
+    PF_TRY(ad_cover_file(&((load_job *)context)->runner, &covering, task, err));
+    return PF_FAILPOINT(LOAD_AFTER_ADJACENCY, err);
 }
 
 /* A load in parts may be committed again in the same attempt, with other results of its parts. */
@@ -99,46 +95,47 @@ static uint32_t scope_of_fragments(const void *context)
     return job->spec->mode->added || job->spec->parts ? job->plan.number : job->payload.number;
 }
 
+const co_task_phase load_piece_phase = {"piece", write_piece, .id = 56, .input = &load_plan_input,
+                                        .scope = scope_of_fragments, .streams = true, .after = load_after_result};
 const co_task_phase load_index_phase = {
-    "index", index_cover, .id = 52, .input = &load_plan_input, .scope = scope_of_fragments, .after = load_after_result};
+    "index", write_file, .id = 52, .input = &load_plan_input, .scope = scope_of_fragments, .after = load_after_result};
 
-static sluice_status name_in_fragments(load_job *job, const load_cover *at, uint32_t task, sluice_error *err)
+static sluice_status name_in_fragments(load_job *job, const load_cover *at, sluice_error *err)
 {
-    st_index_ref index = {.present = true};
+    wk_cover cover;
 
-    PF_TRY(co_result_copy(&job->runner, &load_index_phase, task, &index.out, sizeof index.out, err));
-    PF_TRY(co_result_copy(&job->runner, &load_index_phase, task + 1, &index.in, sizeof index.in, err));
+    PF_TRY(ad_cover_result(&job->runner, &covering, at->ordinal - 1, &cover, err));
     for (uint32_t item = at->first; item < at->end; item++) {
         if (edges_of(job, at, item) == 0)
             continue;
-        st_edit_add *add = &job->plan.added->items[item].add;
-        add->index = index;
-        PF_TRY(wk_neighbourhood_replace_runs(job->runner.spool.volume, at->table, add, err));
-        index.ordinal++;
+        PF_TRY(wk_neighbourhood_attach(&cover, &job->plan.added->items[item].add, err));
+        cover.index.ordinal++;
     }
     return SLUICE_OK;
 }
 
 static sluice_status name_covers(load_job *job, sluice_error *err)
 {
-    uint32_t task = 0;
-
-    for (load_cover at = {0}; next_cover(job, &at); task += 2)
-        PF_TRY(name_in_fragments(job, &at, task, err));
+    for (load_cover at = {0}; next_cover(job, &at);)
+        PF_TRY(name_in_fragments(job, &at, err));
     return SLUICE_OK;
 }
 
 sluice_status load_index_run(load_job *job, sluice_error *err)
 {
-    uint32_t tasks = 0;
+    ad_cover_sizes sizes = {0};
 
-    for (load_cover at = {0}; next_cover(job, &at);)
-        tasks += 2;
-    if (tasks == 0)
+    for (load_cover at = {0}; next_cover(job, &at);) {
+        uint64_t edges = 0;
+        for (uint32_t item = at.first; item < at.end; item++)
+            edges += edges_of(job, &at, item);
+        ad_cover_sizes_add(&sizes, edges);
+    }
+    if (sizes.count == 0)
         return SLUICE_OK;
     job->runner.attempt.litter =
         true; /* replaced runs, a task that was tried twice, a cover whose rows are all left out */
-    PF_TRY(co_phase_run(&job->runner, &load_index_phase, tasks, err));
+    PF_TRY(ad_covers_run(&job->runner, &covering, sizes, err));
     for (load_cover at = {0}; next_cover(job, &at);) {
         char folder[64];
         (void)snprintf(folder, sizeof folder, "tables/%" PRIu64 "/indexes", at.table);

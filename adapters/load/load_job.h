@@ -218,7 +218,7 @@ extern const co_task_phase load_rewrite_phase;
 sluice_status load_rewrite_run(load_job *job, co_write *write, sluice_error *err);
 
 /* load_index.c: adjacency of the added edges, which their fragments then name */
-extern const co_task_phase load_index_phase;
+extern const co_task_phase load_piece_phase, load_index_phase;
 sluice_status load_index_run(load_job *job, sluice_error *err);
 /* Any process, before the probes: gives the staged fragments that lack endpoint runs their adjacency. The leader builds
  * it first. */

@@ -125,10 +125,11 @@ static sluice_status end_group(choosing *c, bool add, sluice_error *err)
     if (c->count == 0)
         return SLUICE_OK;
     c->groups++;
-    if (add) {
-        PF_TRY(maintain_work_add(work, c->type->table, MAINTAIN_OUT, c->group, c->count, err));
-        PF_TRY(maintain_work_add(work, c->type->table, MAINTAIN_IN, c->group, c->count, err));
-    }
+    maintain_item item = {.table = c->type->table, .task = MAINTAIN_COVER, .count = c->count, .covered = c->edges};
+    for (uint32_t i = 0; i < c->count; i++)
+        item.bytes += c->list->fragments[c->group[i]].fragment.bytes;
+    if (add)
+        PF_TRY(maintain_work_add(work, item, c->group, err));
     c->count = 0;
     c->edges = 0;
     return SLUICE_OK;
@@ -180,8 +181,9 @@ sluice_status index_choose(maintain_job *job, st_snapshot *base, const st_type_d
         if (c.list->fragments[i].fragment.attached) /* without runs until a fold moves its rows */
             continue;
         PF_GOTO(status, done, wk_runs_are_lost(reader, i, &lost, err));
+        const maintain_item item = {.table = type->table, .task = MAINTAIN_RUNS, .count = 1};
         if (lost)
-            PF_GOTO(status, done, maintain_work_add(&job->work, type->table, MAINTAIN_RUNS, &i, 1, err));
+            PF_GOTO(status, done, maintain_work_add(&job->work, item, &i, err));
     }
     status = type->edge ? choose_adjacency(&c, err) : SLUICE_OK;
 done:
@@ -192,60 +194,21 @@ done:
 
 /* ---- the tasks ---- */
 
-static sluice_status rebuild_runs(maintain_job *job, co_task *task, st_table_reader *reader, sluice_error *err)
+sluice_status index_task(maintain_job *job, uint32_t number, pf_buffer *result, sluice_error *err)
 {
-    const maintain_item *item = &job->work.list.items[task->index];
+    const maintain_item *item = &job->work.list.items[number];
+    st_table_reader *reader = NULL;
     char prefix[48];
     uint64_t first = 0;
     st_edit_add made = {0};
-    maintain_names(job, task->index, prefix, &first);
+    PF_TRY(maintain_item_reader(&job->work, item, &reader, err));
+    maintain_names(job, number, prefix, &first);
     PF_TRY(wk_runs_rebuild(reader, job->work.fragments.items[item->first], prefix, first, NAMES, &made, err));
     made.dead = (st_dead_ref){0}; /* the list keeps its own */
     st_edit edit = {.table = item->table, .adds = &made, .add_count = 1};
-    sluice_status status = st_edit_encode(&edit, &task->result, err);
+    sluice_status status = st_edit_encode(&edit, result, err);
     st_add_free(&made);
     return status;
-}
-
-static sluice_status build_adjacency(maintain_job *job, co_task *task, const st_table_list *list, sluice_error *err)
-{
-    const maintain_item *item = &job->work.list.items[task->index];
-    st_run_info info = {0};
-    const st_edit_add **fragments = calloc((size_t)item->count + 1, sizeof *fragments);
-    wk_neighbourhood work = {.volume = job->runner.spool.volume,
-                             .graph_format = st_graph_format(job->runner.graph),
-                             .spool = &job->runner.spool,
-                             .table = item->table,
-                             .fragments = fragments,
-                             .count = item->count,
-                             .direction = item->task == MAINTAIN_OUT ? ST_ADJACENCY_OUT : ST_ADJACENCY_IN,
-                             .tries = NAMES,
-                             .advance = job->runner.executor->advance,
-                             .advance_context = job->runner.executor->context};
-    if (!fragments)
-        return pf_fail_memory(err);
-    for (uint32_t i = 0; i < item->count; i++)
-        fragments[i] = &list->fragments[job->work.fragments.items[item->first + i]];
-    maintain_names(job, task->index, work.prefix, &work.number);
-    sluice_status status = wk_neighbourhood_write(&work, &info, err);
-    if (status == SLUICE_OK)
-        status = co_put(&task->result, &info, sizeof info, err);
-    free(fragments);
-    return status;
-}
-
-sluice_status index_task(maintain_job *job, co_task *task, sluice_error *err)
-{
-    const maintain_item *item = &job->work.list.items[task->index];
-    st_table_reader *reader = NULL;
-    PF_TRY(st_table_reader_get(job->work.base, item->table, &reader, err));
-    const st_table_list *list = st_table_reader_list(reader);
-    for (uint32_t i = 0; i < item->count; i++)
-        if (job->work.fragments.items[item->first + i] >= list->count)
-            return pf_fail(err, SLUICE_INTERNAL, "a work list names a fragment that its base does not have");
-    if (item->task == MAINTAIN_RUNS)
-        return rebuild_runs(job, task, reader, err);
-    return build_adjacency(job, task, list, err);
 }
 
 /* ---- the edit ---- */
@@ -253,7 +216,7 @@ sluice_status index_task(maintain_job *job, co_task *task, sluice_error *err)
 typedef struct renewal { /* what a fragment of the base gets */
     bool present;
     const st_edit_add *runs; /* the fragment with its new runs; NULL: they stay */
-    st_index_ref index;
+    wk_cover cover;          /* without index.present: its adjacency stays */
 } renewal;
 
 /* Per fragment of the list's base: what the items [first, end) made for it. */
@@ -269,11 +232,25 @@ static void list_renewals(const maintain_work *work, uint32_t first, uint32_t en
                 into->runs = result->edit.adds;
                 continue;
             }
-            into->index.present = true;
-            into->index.ordinal = i;
-            *(item->task == MAINTAIN_OUT ? &into->index.out : &into->index.in) = result->adjacency;
+            into->cover = result->cover;
+            into->cover.index.ordinal = i;
         }
     }
+}
+
+static sluice_status find_cover(pf_volume *volume, uint64_t table, const st_index_ref *index, wk_cover *ret_cover,
+                                sluice_error *err)
+{
+    *ret_cover = (wk_cover){.index = *index, .serves_as_runs = true};
+    for (st_adjacency_direction direction = ST_ADJACENCY_OUT; direction <= ST_ADJACENCY_IN; direction++) {
+        const st_run_info *file = direction == ST_ADJACENCY_OUT ? &index->out : &index->in;
+        st_adjacency *adjacency = NULL;
+        st_run_info run;
+        PF_TRY(st_adjacency_open(volume, table, file, direction, &adjacency, err));
+        ret_cover->serves_as_runs &= st_adjacency_as_run(adjacency, file, index->ordinal, &run);
+        st_adjacency_close(adjacency);
+    }
+    return SLUICE_OK;
 }
 
 /* The fragment by itself, with what is new. */
@@ -296,9 +273,10 @@ static sluice_status renew(pf_volume *volume, const st_edit_add *listed, const r
         memcpy(add->runs, with_runs->runs, with_runs->run_count * sizeof *add->runs);
     add->run_count = with_runs->run_count;
     add->dead = (st_dead_ref){0}; /* the list keeps its own, and the ids */
-    if (fresh->index.present)
-        add->index = fresh->index;
-    return add->index.present ? wk_neighbourhood_replace_runs(volume, edit->table, add, err) : SLUICE_OK;
+    wk_cover cover = fresh->cover;
+    if (!cover.index.present && add->index.present)
+        PF_TRY(find_cover(volume, edit->table, &add->index, &cover, err));
+    return cover.index.present ? wk_neighbourhood_attach(&cover, add, err) : SLUICE_OK;
 }
 
 /* Lists mostly keep their order: the search goes on behind the last one that was found. */

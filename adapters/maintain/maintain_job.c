@@ -8,37 +8,138 @@
 #include "platform/failpoint.h"
 #include "store/state/folding.h"
 #include "store/state/gone.h"
+#include "worker/sink/sink.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+/* ---- fragments and runs ---- */
+
 static sluice_status run_item(void *context, co_task *task, sluice_error *err)
 {
     maintain_job *job = context;
-    PF_ASSERT(task->index < job->work.list.count);
-    bool compacts = job->work.list.items[task->index].task == MAINTAIN_COMPACT;
-    return compacts ? optimize_task(job, task, err) : index_task(job, task, err);
+    PF_ASSERT(task->index < job->work.tasks.count);
+    const uint32_t number = job->work.tasks.items[task->index];
+    return job->work.list.items[number].task == MAINTAIN_RUNS ? index_task(job, number, &task->result, err)
+                                                              : optimize_task(job, number, &task->result, err);
 }
 
 static sluice_status collect_item(void *context, uint32_t index, co_result *result, sluice_error *err)
 {
-    maintain_job *job = context;
-    maintain_result *into = &job->work.results[index];
-    if (job->work.list.items[index].task < MAINTAIN_OUT)
-        return st_edit_decode(result->data, result->length, &into->edit, err);
-    co_take_copy(result, &into->adjacency, sizeof into->adjacency);
+    maintain_work *work = &((maintain_job *)context)->work;
+    uint32_t number = work->tasks.items[index];
+    if (work->list.items[number].task != MAINTAIN_COMPACT_RUN) {
+        st_edit_free(&work->results[number].edit);
+        return st_edit_decode(result->data, result->length, &work->results[number].edit, err);
+    }
+    while (work->list.items[number].task == MAINTAIN_COMPACT_RUN)
+        number--;
+    PF_ALWAYS(work->results[number].edit.add_count == 1);
+    st_edit_add *add = work->results[number].edit.adds;
+    PF_TRY(PF_RESIZE(add->runs, (size_t)add->run_count + 1, err));
+    co_take_copy(result, &add->runs[add->run_count++], sizeof *add->runs);
     return SLUICE_OK;
 }
 
-static sluice_status after_item(sluice_error *err)
+static sluice_status after_task(sluice_error *err)
 {
     return PF_FAILPOINT(MAINTAIN_AFTER_TASK_RESULT, err);
 }
 
-static const co_task_phase work_phase = {
-    "item", run_item, collect_item, .id = 2, .input = &maintain_work_input, .lasting = true, .after = after_item};
-const co_task_phase *const maintain_phases[] = {&work_phase, NULL};
+#define OF_THE_LIST .input = &maintain_work_input, .lasting = true, .after = after_task
+
+static const co_task_phase item_phase = {"item", run_item, collect_item, .id = 2, OF_THE_LIST};
+
+/* ---- adjacency ---- */
+
+/* The fragment that a MAINTAIN_COMPACT has made. */
+static sluice_status find_made(maintain_job *job, uint32_t number, const st_edit_add **ret_add, sluice_error *err)
+{
+    st_edit *edit = &job->work.results[number].edit;
+    pf_buffer buffer = {0};
+    co_result result;
+    sluice_status status = SLUICE_OK;
+
+    PF_ASSERT(job->work.tasks.items[number] == number); /* optimize has no item without a task */
+    if (edit->add_count == 0) {
+        PF_GOTO(status, done, co_result_read(&job->runner, &item_phase, number, &buffer, &result, err));
+        PF_GOTO(status, done, collect_item(job, number, &result, err));
+    }
+    PF_ALWAYS(edit->add_count == 1);
+    *ret_add = edit->adds;
+done:
+    pf_buffer_free(&buffer);
+    return status;
+}
+
+static sluice_status describe_file(void *context, uint32_t file, wk_neighbourhood *work, sluice_error *err)
+{
+    maintain_job *job = context;
+    const uint32_t number = job->work.covers.items[file / 2];
+    const maintain_item *item = &job->work.list.items[number];
+    const st_edit_add **fragments = NULL;
+    st_table_reader *reader = NULL;
+
+    PF_TRY(PF_NEW(fragments, item->count, err));
+    work->fragments = fragments;
+    work->table = item->table;
+    work->tries = WK_SINK_NAMES;
+    maintain_names(job, number, work->prefix, &work->number);
+    if (item->no_ends && work->graph_format < 2) /* this handle is older than an upgrade that the leader has seen */
+        work->graph_format = 2;
+    if (item->task == MAINTAIN_COMPACT) {
+        work->count = 1;
+        return find_made(job, number, fragments, err);
+    }
+    PF_TRY(maintain_item_reader(&job->work, item, &reader, err));
+    for (; work->count < item->count; work->count++)
+        fragments[work->count] =
+            &st_table_reader_list(reader)->fragments[job->work.fragments.items[item->first + work->count]];
+    return SLUICE_OK;
+}
+
+static const co_task_phase piece_phase, file_phase;
+static const ad_covering covering = {&piece_phase, &file_phase, describe_file};
+
+static sluice_status write_piece(void *context, co_task *task, sluice_error *err)
+{
+    return ad_cover_piece(&((maintain_job *)context)->runner, &covering, task, err);
+}
+
+static sluice_status write_file(void *context, co_task *task, sluice_error *err)
+{
+    const maintain_job *job = context;
+    const maintain_item *item = &job->work.list.items[job->work.covers.items[task->index / 2]];
+    PF_TRY(ad_cover_file(&job->runner, &covering, task, err));
+    if (item->task == MAINTAIN_COVER) /* else its rows are counted */
+        job->runner.executor->advance(job->runner.executor->context, item->covered, item->bytes);
+    return SLUICE_OK;
+}
+
+static const co_task_phase piece_phase = {"piece", write_piece, .id = 56, .streams = true, OF_THE_LIST};
+static const co_task_phase file_phase = {"index", write_file, .id = 52, OF_THE_LIST};
+const co_task_phase *const maintain_phases[] = {&item_phase, &piece_phase, &file_phase, NULL};
+
+/* The leader: runs all phases, and fills the list's results. */
+static sluice_status run_work(maintain_job *job, sluice_error *err)
+{
+    maintain_work *work = &job->work;
+    ad_cover_sizes sizes = {0};
+
+    PF_TRY(co_phase_run(&job->runner, &item_phase, (uint32_t)work->tasks.count, err));
+    for (uint32_t i = 0; i < work->covers.count; i++)
+        ad_cover_sizes_add(&sizes, work->list.items[work->covers.items[i]].covered);
+    PF_TRY(ad_covers_run(&job->runner, &covering, sizes, err));
+    PF_TRY(co_phase_collect(&job->runner, &item_phase, (uint32_t)work->tasks.count, err));
+    for (uint32_t i = 0; i < work->covers.count; i++) {
+        maintain_result *result = &work->results[work->covers.items[i]];
+        PF_TRY(ad_cover_result(&job->runner, &covering, i, &result->cover, err));
+        if (result->edit.add_count > 0)
+            PF_TRY(wk_neighbourhood_attach(&result->cover, result->edit.adds, err));
+    }
+    return SLUICE_OK;
+}
 
 /* ---- the folder bytes ---- */
 
@@ -133,6 +234,8 @@ static sluice_status choose(maintain_job *job, co_write *write, sluice_error *er
             PF_TRY(optimizes ? optimize_choose(job, write->base, type, err)
                              : index_choose(job, write->base, type, err));
     }
+    if (optimizes)
+        PF_TRY(optimize_split(job, write->base, err));
     return maintain_work_begin(job, &base->head, err);
 }
 
@@ -162,10 +265,7 @@ sluice_status maintain_payload(void *context, co_write *write, sluice_error *err
     if (job->work.list.count == 0)
         return SLUICE_OK;
     st_snapshot_close_readers(write->base); /* tasks have a snapshot of their own, and deleted rows take memory */
-    PF_TRY(co_phase_run(&job->runner, &work_phase, (uint32_t)job->work.list.count, err));
-    PF_ASSERT(!job->work.results); /* the payload runs again only under another schema */
-    PF_TRY(PF_NEW(job->work.results, job->work.list.count, err));
-    PF_TRY(co_phase_collect(&job->runner, &work_phase, (uint32_t)job->work.list.count, err));
+    PF_TRY(run_work(job, err));
     write->attempt->litter = true; /* a task that was tried twice, a list that was given up */
     PF_TRY(optimize_check_disk(job, err));
     return sync_folders(job, err);

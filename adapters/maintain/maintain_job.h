@@ -1,5 +1,6 @@
 /*
- * The inside of the maintenance job. It has one phase, whose input is the work list and whose tasks are the list's items.
+ * The inside of the maintenance job. The input of its phases is the work list. The first phase rewrites fragments and
+ * runs, one task for each item. The others build the adjacency of the items that are covered (adapters/common/covers.h).
  *
  * The payload half chooses what to do by the first base, writes the list, and has it done: a substitution
  * stays good whatever rows change meanwhile, so a restart makes the edits anew and stages nothing again. Tasks open
@@ -13,8 +14,8 @@
 #ifndef ADAPTERS_MAINTAIN_MAINTAIN_JOB_H
 #define ADAPTERS_MAINTAIN_MAINTAIN_JOB_H
 
+#include "adapters/common/covers.h"
 #include "adapters/maintain/maintain.h"
-#include "coord/pool/job.h"
 #include "platform/array.h"
 
 typedef struct maintain_spec {
@@ -24,21 +25,25 @@ typedef struct maintain_spec {
 } maintain_spec;
 
 typedef enum maintain_task {
-    MAINTAIN_COMPACT, /* fragments into one; its result is the substitution */
-    MAINTAIN_RUNS,    /* a fragment's lost runs; its result is an edit that adds the fragment with all of its runs */
-    MAINTAIN_OUT,     /* adjacency of fragments; its result is an st_run_info */
-    MAINTAIN_IN
+    MAINTAIN_COMPACT,     /* fragments into one; its result is the substitution */
+    MAINTAIN_COMPACT_RUN, /* one run of the MAINTAIN_COMPACT before it; its result is an st_run_ref */
+    MAINTAIN_RUNS,        /* a fragment's lost runs; its result is an edit that adds the fragment with all of its runs */
+    MAINTAIN_COVER        /* only adjacency, so it has no task in the first phase */
 } maintain_task;
 
 typedef struct maintain_item {
     uint64_t table;
-    uint32_t task;         /* maintain_task */
+    uint64_t covered;      /* edges that get adjacency, as one cover: of its fragments, or of the one that it makes */
+    uint64_t bytes;        /* MAINTAIN_COVER: of its fragments, for progress */
     uint32_t first, count; /* of the list's fragments */
+    uint32_t run;          /* MAINTAIN_COMPACT_RUN: among wk_run_plans */
+    uint16_t task;         /* maintain_task */
+    bool no_ends, no_runs; /* MAINTAIN_COMPACT: as in wk_sink_setup */
 } maintain_item;
 
-typedef struct maintain_result { /* of an item: one of the two */
+typedef struct maintain_result { /* of an item */
     st_edit edit;
-    st_run_info adjacency;
+    wk_cover cover;
 } maintain_result;
 
 /* What is to be done, by one base. Items of a table follow each other, in the order of its list. */
@@ -47,7 +52,9 @@ typedef struct maintain_work {
     st_snapshot *base; /* NULL: no list is open */
     PF_ARRAY(maintain_item) list;
     PF_ARRAY(uint32_t) fragments; /* numbers in the tables' lists at the base */
-    maintain_result *results;     /* the leader's, per item */
+    PF_ARRAY(uint32_t) tasks;     /* the items that have a task in the first phase */
+    PF_ARRAY(uint32_t) covers;    /* the items that are covered */
+    maintain_result *results;     /* per item. In a worker, only the edits that it has needed */
 } maintain_work;
 
 typedef struct maintain_job {
@@ -74,8 +81,11 @@ extern const co_task_phase *const maintain_phases[];
 
 /* maintain_work.c: the list */
 extern const co_input maintain_work_input;
-sluice_status maintain_work_add(maintain_work *work, uint64_t table, maintain_task task, const uint32_t *fragments,
-                                uint32_t count, sluice_error *err);
+/* Sets item.first. */
+sluice_status maintain_work_add(maintain_work *work, maintain_item item, const uint32_t *fragments, sluice_error *err);
+/* The list at the work's base of the item's table, which is checked to have the item's fragments. */
+sluice_status maintain_item_reader(const maintain_work *work, const maintain_item *item, st_table_reader **ret_reader,
+                                   sluice_error *err);
 /* Writes the list that was chosen by this commit, and opens it. */
 sluice_status maintain_work_begin(maintain_job *job, const pf_id *commit, sluice_error *err);
 void maintain_work_drop(maintain_work *work);
@@ -87,9 +97,12 @@ void maintain_names(const maintain_job *job, uint32_t item, char ret_prefix[48],
 sluice_status optimize_is_wanted(const maintain_job *job, st_snapshot *base, const st_type_def *type, bool *ret_wanted,
                                  sluice_error *err);
 sluice_status optimize_choose(maintain_job *job, st_snapshot *base, const st_type_def *type, sluice_error *err);
+/* After all tables are chosen: if workers would be idle, gives each run of a large group a task of its own. The files
+ * have the same bytes either way. */
+sluice_status optimize_split(maintain_job *job, st_snapshot *base, sluice_error *err);
 /* Once the tasks have run: enforces options->disk_limit. */
 sluice_status optimize_check_disk(maintain_job *job, sluice_error *err);
-sluice_status optimize_task(maintain_job *job, co_task *task, sluice_error *err);
+sluice_status optimize_task(maintain_job *job, uint32_t number, pf_buffer *result, sluice_error *err);
 /* The substitution of a table, of those items [first, end) that hold at the write's base; nothing is left out of
  * *ret_edit but what does not. */
 sluice_status optimize_edit(maintain_job *job, co_write *write, uint32_t first, uint32_t end, st_edit *ret_edit,
@@ -101,7 +114,7 @@ sluice_status optimize_find_stale(pf_volume *volume, const st_type_def *type, co
 
 /* index.c */
 sluice_status index_choose(maintain_job *job, st_snapshot *base, const st_type_def *type, sluice_error *err);
-sluice_status index_task(maintain_job *job, co_task *task, sluice_error *err);
+sluice_status index_task(maintain_job *job, uint32_t number, pf_buffer *result, sluice_error *err);
 sluice_status index_edit(maintain_job *job, co_write *write, uint32_t first, uint32_t end, st_edit *ret_edit,
                          sluice_error *err);
 

@@ -23,21 +23,43 @@ void maintain_work_drop(maintain_work *work)
     st_snapshot_close(work->base);
     free(work->list.items);
     free(work->fragments.items);
+    free(work->tasks.items);
+    free(work->covers.items);
     *work = (maintain_work){0};
 }
 
-sluice_status maintain_work_add(maintain_work *work, uint64_t table, maintain_task task, const uint32_t *fragments,
-                                uint32_t count, sluice_error *err)
+sluice_status maintain_work_add(maintain_work *work, maintain_item item, const uint32_t *fragments, sluice_error *err)
 {
-    PF_TRY(PF_ARRAY_PUSH(&work->list, err, (maintain_item){table, task, (uint32_t)work->fragments.count, count}));
-    return PF_ARRAY_EXTEND(&work->fragments, fragments, count, err);
+    item.first = (uint32_t)work->fragments.count;
+    PF_TRY(PF_ARRAY_PUSH(&work->list, err, item));
+    return PF_ARRAY_EXTEND(&work->fragments, fragments, item.count, err);
 }
 
+sluice_status maintain_item_reader(const maintain_work *work, const maintain_item *item, st_table_reader **ret_reader,
+                                   sluice_error *err)
+{
+    PF_TRY(st_table_reader_get(work->base, item->table, ret_reader, err));
+    for (uint32_t i = 0; i < item->count; i++)
+        if (work->fragments.items[item->first + i] >= st_table_reader_fragments(*ret_reader))
+            return pf_fail(err, SLUICE_INTERNAL, "a work list names a fragment that its base does not have");
+    return SLUICE_OK;
+}
+
+/* Completes a list that has its items. */
 static sluice_status open_base(maintain_job *job, const pf_id *commit, sluice_error *err)
 {
+    maintain_work *work = &job->work;
     char text[PF_ID_TEXT];
+
+    PF_TRY(PF_NEW(work->results, work->list.count + 1, err));
+    for (uint32_t i = 0; i < work->list.count; i++) {
+        if (work->list.items[i].task != MAINTAIN_COVER)
+            PF_TRY(PF_ARRAY_PUSH(&work->tasks, err, i));
+        if (work->list.items[i].covered > 0)
+            PF_TRY(PF_ARRAY_PUSH(&work->covers, err, i));
+    }
     pf_id_text(commit, text);
-    return st_snapshot_open(job->runner.graph, job->spec->job.request.branch, text, &job->work.base, err);
+    return st_snapshot_open(job->runner.graph, job->spec->job.request.branch, text, &work->base, err);
 }
 
 sluice_status maintain_work_begin(maintain_job *job, const pf_id *commit, sluice_error *err)

@@ -17,12 +17,11 @@
 #include "store/state/codec.h" /* st_add_copy */
 #include "store/state/places.h"
 #include "worker/maintain/compact.h"
-#include "worker/maintain/neighbourhood.h"
-#include "worker/sink/sink.h"
 #include <stdlib.h>
 #include <string.h>
 
 #define ROWS_AIMED_AT (UINT64_C(2) << 20) /* of a fragment: bounds the memory that its runs take */
+#define SPLIT_ROWS    (UINT64_C(256) << 10) /* of a group whose runs are worth tasks of their own */
 #define DEAD_SHARE    10u                 /* a tenth of the rows deleted is many */
 
 typedef struct choosing {
@@ -66,19 +65,34 @@ static uint64_t live_rows(const st_table_list *list, uint32_t fragment)
     return list->fragments[fragment].fragment.rows - list->dead_count[fragment];
 }
 
+static uint64_t live_rows_of(const st_table_list *list, const uint32_t *group, uint32_t count)
+{
+    uint64_t rows = 0;
+    for (uint32_t i = 0; i < count; i++)
+        rows += live_rows(list, group[i]);
+    return rows;
+}
+
+/* What had adjacency gets it again. */
 static sluice_status add_group(choosing *c, const uint32_t *group, uint32_t count, sluice_error *err)
 {
+    maintain_item item = {.table = c->type->table, .task = MAINTAIN_COMPACT, .count = count};
+    bool indexed = false;
     if (count == 0 || (count == 1 && !c->due[group[0]]))
         return SLUICE_OK;
-    return maintain_work_add(&c->job->work, c->type->table, MAINTAIN_COMPACT, group, count, err);
+    for (uint32_t i = 0; i < count; i++)
+        indexed |= c->list->fragments[group[i]].index.present;
+    const uint64_t rows = live_rows_of(c->list, group, count);
+    if (indexed && rows <= c->rows_aim + c->rows_aim / 2) /* more do not fit into a worker's part of the memory */
+        item.covered = rows;
+    item.no_ends = item.covered > 0 && wk_neighbourhood_is_runs(rows) && st_graph_format(c->job->runner.graph) > 1;
+    return maintain_work_add(&c->job->work, item, group, err);
 }
 
 /* Splits the group at a fragment that has most of its rows. Each level of recursion halves the rows. */
 static sluice_status add_by_size_class(choosing *c, const uint32_t *group, uint32_t count, sluice_error *err)
 {
-    uint64_t rows = 0;
-    for (uint32_t i = 0; i < count; i++)
-        rows += live_rows(c->list, group[i]);
+    const uint64_t rows = live_rows_of(c->list, group, count);
     for (uint32_t i = 0; i < count; i++) {
         if (c->due[group[i]] || !maintain_outweighs(live_rows(c->list, group[i]), rows,
                                                     c->list->fragments[group[i]].fragment.bytes))
@@ -124,6 +138,8 @@ static sluice_status choose_fragment(choosing *c, uint32_t i, sluice_error *err)
     PF_TRY(find_due(c, i, err));
     if (!c->due[i] && !is_small(c, info))
         return end_group(c, err);
+    if (c->rows >= c->rows_aim / 2 && c->rows + live / 2 > c->rows_each) /* it is nearer to its aim without this one */
+        PF_TRY(end_group(c, err));
     c->group[c->count++] = i;
     c->rows += live;
     c->bytes += (uint64_t)((double)info->bytes * ((double)live / (double)info->rows));
@@ -189,12 +205,54 @@ done:
     return status;
 }
 
+/* Appends the item to the job's list, followed by one for each of its runs if it is large. */
+static sluice_status add_with_runs(maintain_work *work, st_snapshot *base, maintain_item item, sluice_error *err)
+{
+    st_table_reader *reader = NULL;
+    wk_run_plan *plans = NULL;
+    uint32_t count = 0;
+
+    PF_TRY(st_table_reader_get(base, item.table, &reader, err));
+    item.no_runs = live_rows_of(st_table_reader_list(reader), work->fragments.items + item.first, item.count) >=
+                   co_task_work(SPLIT_ROWS);
+    PF_TRY(PF_ARRAY_PUSH(&work->list, err, item));
+    if (!item.no_runs)
+        return SLUICE_OK;
+    sluice_status status =
+        wk_run_plans(st_schema_find_table(st_snapshot_view(base)->schema, item.table), &plans, &count, err);
+    item.task = MAINTAIN_COMPACT_RUN;
+    item.covered = 0;
+    for (item.run = 0; item.run < count && status == SLUICE_OK; item.run++)
+        if (!item.no_ends || (plans[item.run].use != ST_RUN_FROM && plans[item.run].use != ST_RUN_TO))
+            status = PF_ARRAY_PUSH(&work->list, err, item);
+    free(plans);
+    return status;
+}
+
+sluice_status optimize_split(maintain_job *job, st_snapshot *base, sluice_error *err)
+{
+    const unsigned workers = job->runner.executor->workers;
+    maintain_item *groups = job->work.list.items;
+    const size_t count = job->work.list.count;
+    sluice_status status = SLUICE_OK;
+
+    if (count / 2 + 1 >= workers) /* about two rounds of tasks keep them busy */
+        return SLUICE_OK;
+    memset(&job->work.list, 0, sizeof job->work.list);
+    for (size_t i = 0; i < count && status == SLUICE_OK; i++)
+        status = add_with_runs(&job->work, base, groups[i], err);
+    free(groups);
+    return status;
+}
+
 /* Will the graph be clearly smaller once gc has removed the replaced fragments? */
 static sluice_status reclaims_space(maintain_job *job, bool *ret_reclaims, sluice_error *err)
 {
     uint64_t bytes = 0, dead = 0;
     for (const maintain_item *item = job->work.list.items; item < job->work.list.items + job->work.list.count; item++) {
         st_table_reader *reader = NULL;
+        if (item->task != MAINTAIN_COMPACT)
+            continue;
         PF_TRY(st_table_reader_get(job->work.base, item->table, &reader, err));
         const st_table_list *list = st_table_reader_list(reader);
         for (uint32_t i = item->first; i < item->first + item->count; i++) {
@@ -230,55 +288,34 @@ sluice_status optimize_check_disk(maintain_job *job, sluice_error *err)
 
 /* ---- the tasks ---- */
 
-/* What was compressed stays so, and what had adjacency gets it: *compress, *indexed are set when one of the fragments
- * is. */
-static sluice_status look_at_inputs(maintain_job *job, const maintain_item *item, bool *compress, bool *indexed,
+static sluice_status write_fragment(wk_compaction *compaction, const st_table_list *list, pf_buffer *result,
                                     sluice_error *err)
 {
-    st_table_reader *reader = NULL;
-    PF_TRY(st_table_reader_get(job->work.base, item->table, &reader, err));
-    const st_table_list *list = st_table_reader_list(reader);
-    for (uint32_t i = 0; i < item->count; i++) {
-        uint32_t fragment = job->work.fragments.items[item->first + i];
-        if (fragment >= list->count)
-            return pf_fail(err, SLUICE_INTERNAL, "a work list names a fragment that its base does not have");
-        *indexed |= list->fragments[fragment].index.present;
-        if (!*compress)
-            PF_TRY(is_compressed(job->runner.spool.volume, item->table, &list->fragments[fragment].fragment, compress,
-                                 err));
-    }
-    return SLUICE_OK;
+    st_edit edit = {0};
+    for (uint32_t i = 0; i < compaction->count && !compaction->compress; i++) /* what was compressed stays so */
+        PF_TRY(is_compressed(compaction->volume, compaction->type->table,
+                             &list->fragments[compaction->fragments[i]].fragment, &compaction->compress, err));
+    PF_TRY(wk_compact(compaction, &edit, &(bool){false}, err));
+    sluice_status status = st_edit_encode(&edit, result, err);
+    st_edit_free(&edit);
+    return status;
 }
 
-/* Adjacency of what was written, in both directions. What does not fit into this process's part of the memory stays
- * uncovered. */
-static sluice_status cover(const wk_compaction *compaction, st_edit_add *add, sluice_error *err)
+static sluice_status write_run(const wk_compaction *compaction, uint32_t number, pf_buffer *result, sluice_error *err)
 {
-    const st_edit_add *fragments[] = {add};
-    wk_neighbourhood work = {.volume = compaction->volume,
-                             .graph_format = compaction->graph_format,
-                             .spool = compaction->spool,
-                             .table = compaction->type->table,
-                             .fragments = fragments,
-                             .count = 1,
-                             .direction = ST_ADJACENCY_OUT,
-                             .number = compaction->number,
-                             .tries = WK_SINK_NAMES};
-    st_index_ref index = {.present = true};
-    uint64_t most = wk_neighbourhood_edges(ROWS_AIMED_AT);
-    if (add->fragment.rows > most + most / 2)
-        return SLUICE_OK;
-    memcpy(work.prefix, compaction->prefix, sizeof work.prefix);
-    PF_TRY(wk_neighbourhood_write(&work, &index.out, err));
-    work.direction = ST_ADJACENCY_IN;
-    PF_TRY(wk_neighbourhood_write(&work, &index.in, err));
-    add->index = index;
-    return wk_neighbourhood_replace_runs(work.volume, work.table, add, err);
+    wk_run_plan *plans = NULL;
+    uint32_t count = 0;
+    st_run_ref run;
+    PF_TRY(wk_run_plans(compaction->type, &plans, &count, err));
+    PF_ALWAYS(number < count);
+    sluice_status status = wk_compact_run(compaction, &plans[number], &run, err);
+    free(plans);
+    return status == SLUICE_OK ? co_put(result, &run, sizeof run, err) : status;
 }
 
-sluice_status optimize_task(maintain_job *job, co_task *task, sluice_error *err)
+sluice_status optimize_task(maintain_job *job, uint32_t number, pf_buffer *result, sluice_error *err)
 {
-    const maintain_item *item = &job->work.list.items[task->index];
+    const maintain_item *item = &job->work.list.items[number];
     const st_schema *schema = st_snapshot_view(job->work.base)->schema;
     wk_compaction compaction = {.volume = job->runner.spool.volume,
                                 .graph_format = st_graph_format(job->runner.graph),
@@ -287,21 +324,16 @@ sluice_status optimize_task(maintain_job *job, co_task *task, sluice_error *err)
                                 .fragments = job->work.fragments.items + item->first,
                                 .count = item->count,
                                 .compress = job->spec->options->compress,
+                                .no_ends = item->no_ends,
+                                .no_runs = item->no_runs,
                                 .spool = &job->runner.spool,
                                 .advance = job->runner.executor->advance,
                                 .advance_context = job->runner.executor->context};
-    st_edit edit = {0};
-    bool tried = false, indexed = false;
-    sluice_status status;
-    PF_TRY(look_at_inputs(job, item, &compaction.compress, &indexed, err));
-    maintain_names(job, task->index, compaction.prefix, &compaction.number);
-    PF_TRY(wk_compact(&compaction, &edit, &tried, err));
-    if (indexed && edit.add_count > 0)
-        PF_GOTO(status, done, cover(&compaction, edit.adds, err));
-    status = st_edit_encode(&edit, &task->result, err);
-done:
-    st_edit_free(&edit);
-    return status;
+    st_table_reader *reader = NULL;
+    PF_TRY(maintain_item_reader(&job->work, item, &reader, err));
+    maintain_names(job, number, compaction.prefix, &compaction.number);
+    return item->task == MAINTAIN_COMPACT ? write_fragment(&compaction, st_table_reader_list(reader), result, err)
+                                          : write_run(&compaction, item->run, result, err);
 }
 
 /* ---- the edit ---- */
@@ -355,6 +387,8 @@ sluice_status optimize_edit(maintain_job *job, co_write *write, uint32_t first, 
         st_edit_free(&edit);
         edit.table = job->work.list.items[first].table;
         for (uint32_t i = first; i < end; i++) {
+            if (job->work.list.items[i].task != MAINTAIN_COMPACT)
+                continue;
             PF_GOTO(status, done, holds(job, write, &job->work.results[i].edit, &hold, err));
             if (hold)
                 PF_GOTO(status, done, append_edit(&edit, &job->work.results[i].edit, err));

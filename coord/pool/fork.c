@@ -1,4 +1,4 @@
-/* See fork.h. In builds with failpoints, SLUICE_TEST_BULK makes any amount of work worth a worker. */
+/* See fork.h. */
 #include "coord/pool/fork.h"
 #include "coord/pool/memory.h"
 #include "platform/process/memory.h"
@@ -12,9 +12,7 @@ sluice_status co_fork_workers(const co_caller *caller, uint64_t work, uint64_t w
 {
     unsigned allowed = 1;
     bool asked = false;
-#if SLUICE_FAILPOINTS
-    worker_work = getenv("SLUICE_TEST_BULK") ? 1 : worker_work;
-#endif
+    worker_work = co_task_work(worker_work);
     *ret_workers = 1;
     if (!caller->graph_path || work / worker_work < 2)
         return SLUICE_OK;

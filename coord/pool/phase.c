@@ -1,9 +1,20 @@
 #include "coord/pool/phase.h"
 #include "platform/check.h"
+#include "platform/failpoint.h"
 #include "store/bucket/bucket.h"
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+
+uint64_t co_task_work(uint64_t least)
+{
+#if SLUICE_FAILPOINTS
+    if (getenv("SLUICE_TEST_BULK"))
+        return 1;
+#endif
+    return least;
+}
 
 wk_spool co_attempt_spool(st_graph *graph, const co_attempt *attempt)
 {
@@ -28,14 +39,16 @@ void co_result_name_in(uint64_t scope, const co_task_phase *phase, uint32_t inde
     (void)snprintf(ret_name, WK_SPOOL_NAME, "%s-%" PRIu64 "-%u", phase->name, scope, index);
 }
 
+uint32_t co_result_scope(const co_runner *runner, const co_task_phase *phase)
+{
+    const uint32_t scope = (phase->scope ? phase->scope : phase->input->current)(runner->context);
+    PF_ASSERT(scope != CO_NO_INPUT);
+    return scope;
+}
+
 void co_result_name(const co_runner *runner, const co_task_phase *phase, uint32_t index, char ret_name[WK_SPOOL_NAME])
 {
-    uint64_t scope = runner->scope;
-    if (phase->input) {
-        scope = (phase->scope ? phase->scope : phase->input->current)(runner->context);
-        PF_ASSERT(scope != CO_NO_INPUT);
-    }
-    co_result_name_in(scope, phase, index, ret_name);
+    co_result_name_in(phase->input ? co_result_scope(runner, phase) : runner->scope, phase, index, ret_name);
 }
 
 sluice_status co_task_run(const co_runner *runner, co_task *task, sluice_error *err)

@@ -77,6 +77,9 @@ typedef struct co_runner {
     uint64_t scope; /* for phases without an input */
 } co_runner;
 
+/* The least work that is worth a task or a worker of its own. In builds with failpoints, SLUICE_TEST_BULK makes it 1. */
+uint64_t co_task_work(uint64_t least);
+
 /* Where the tasks of an attempt leave their results. */
 wk_spool co_attempt_spool(st_graph *graph, const co_attempt *attempt);
 
@@ -85,6 +88,8 @@ sluice_status co_task_run(const co_runner *runner, co_task *task, sluice_error *
 
 /* ---- results, under the open input; a missing one is INTERNAL ---- */
 
+/* The number in their names, for a phase that has an input. */
+uint32_t co_result_scope(const co_runner *runner, const co_task_phase *phase);
 void co_result_name(const co_runner *runner, const co_task_phase *phase, uint32_t index, char ret_name[WK_SPOOL_NAME]);
 /* The same for a process that has no input open. */
 void co_result_name_in(uint64_t scope, const co_task_phase *phase, uint32_t index, char ret_name[WK_SPOOL_NAME]);

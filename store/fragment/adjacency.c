@@ -438,13 +438,17 @@ bool st_run_is_adjacency(const st_run_info *run, char ret_file[sizeof run->name]
     return true;
 }
 
-bool st_adjacency_as_run(const st_adjacency *adjacency, const st_run_info *file, uint32_t ordinal, st_run_info *ret_run)
+bool st_adjacency_name_run(const st_run_info *file, uint32_t ordinal, uint64_t rows, st_run_info *ret_run)
 {
-    if (!st_adjacency_is_marked(&adjacency->footer) || ordinal >= adjacency->footer.covers)
-        return false;
-    *ret_run = (st_run_info){.entries = adjacency->covers[ordinal].rows, .bytes = file->bytes, .footer = file->footer};
+    *ret_run = (st_run_info){.entries = rows, .bytes = file->bytes, .footer = file->footer};
     int length = snprintf(ret_run->name, sizeof ret_run->name, "%s.%u", file->name, ordinal);
     return length > 0 && (size_t)length < sizeof ret_run->name;
+}
+
+bool st_adjacency_as_run(const st_adjacency *adjacency, const st_run_info *file, uint32_t ordinal, st_run_info *ret_run)
+{
+    return st_adjacency_is_marked(&adjacency->footer) && ordinal < adjacency->footer.covers &&
+           st_adjacency_name_run(file, ordinal, adjacency->covers[ordinal].rows, ret_run);
 }
 
 sluice_status st_adjacency_open_run(pf_volume *volume, uint64_t table, const st_run_info *run,

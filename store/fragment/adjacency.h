@@ -13,6 +13,7 @@
 #define STORE_FRAGMENT_ADJACENCY_H
 
 #include "store/fragment/run.h"
+#include "store/fragment/sealed.h"
 
 #define ST_ADJACENCY_EDGES_MAX UINT32_MAX
 
@@ -36,6 +37,17 @@ sluice_status st_adjacency_write(pf_volume *volume, unsigned graph_format, uint6
                                  st_adjacency_direction direction, const st_adjacency_cover *covers,
                                  uint32_t cover_count, const st_run_source *near, uint64_t count,
                                  const uint64_t *const *far, st_run_info *ret_info, sluice_error *err);
+
+/* The same file in two steps. A piece has the edges of one range of near hashes, so `near` has only those, but `far` has
+ * all. It is appended to `output`, which is flushed. Pieces are temporary: they have no version and no checksums. */
+sluice_status st_adjacency_write_piece(st_output *output, const st_adjacency_cover *covers, uint32_t cover_count,
+                                       const st_run_source *near, uint64_t count, const uint64_t *const *far,
+                                       sluice_error *err);
+/* `pieces`: at least one, by ascending range, which together have all edges. CORRUPT if their sizes do not fit. */
+sluice_status st_adjacency_join(pf_volume *volume, unsigned graph_format, uint64_t table, const char *name,
+                                st_adjacency_direction direction, const st_adjacency_cover *covers,
+                                uint32_t cover_count, const pf_map *pieces, uint32_t piece_count, st_run_info *ret_info,
+                                sluice_error *err);
 
 typedef struct st_adjacency st_adjacency;
 /* CORRUPT when it is missing, or not what the list says. */
@@ -70,7 +82,9 @@ sluice_status st_adjacency_verify(st_adjacency *adjacency, sluice_error *err);
 
 /* Is it one? Then *ret_file (NULL allowed) gets the name of its file below indexes/. */
 bool st_run_is_adjacency(const st_run_info *run, char ret_file[sizeof run->name]);
-/* The run of a covered fragment. False: the file cannot serve as one. */
+/* The run of a covered fragment of so many rows, in a file that can serve as one. False: its name would be too long. */
+bool st_adjacency_name_run(const st_run_info *file, uint32_t ordinal, uint64_t rows, st_run_info *ret_run);
+/* The same for an open file. False: the file cannot serve as one. */
 bool st_adjacency_as_run(const st_adjacency *adjacency, const st_run_info *file, uint32_t ordinal,
                          st_run_info *ret_run);
 

@@ -1,7 +1,11 @@
 /*
  * Writing adjacency files (adjacency_format.h). The sorted near ends are gone through twice: nodes are counted, then
  * entries are packed while the nodes are noted, twelve bytes each.
+ *
+ * A piece is what that second pass makes of one range of near hashes: the packed entries, padded to 8 bytes; the nodes;
+ * the first entry of each within the piece, padded to 8 bytes; and a piece_trailer. Joining shifts the entries into place.
  */
+#include "platform/array.h"
 #include "platform/bytes.h"
 #include "platform/check.h"
 #include "store/arrow/bits.h"
@@ -12,7 +16,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define PIECE 1024u /* entries that are packed at a time */
+#define BATCH 1024u /* entries that are packed at a time */
 
 static uint64_t aligned(uint64_t offset)
 {
@@ -73,8 +77,12 @@ static st_adjacency_packing choose_packing(const st_adjacency_cover *covers, uin
 }
 
 typedef struct writing {
-    st_output output;
+    st_output *output;
     st_adjacency_footer layout;
+    const st_run_source *near; /* the entries come from these two ... */
+    const uint64_t *const *far;
+    const pf_map *pieces; /* ... or from these */
+    uint32_t piece_count;
     uint64_t *nodes; /* near hashes */
     uint32_t *firsts;
     uint64_t noted, entries; /* nodes and entries so far */
@@ -120,12 +128,12 @@ static void note_nodes(writing *w, const st_run_entry *near, uint64_t count)
     w->entries = entry;
 }
 
-static sluice_status write_piece(writing *w, const st_run_entry *near, uint64_t count, const uint64_t *const *far,
-                                 sluice_error *err)
+static sluice_status pack_entries(writing *w, const st_run_entry *near, uint64_t count, sluice_error *err)
 {
+    const uint64_t *const *far = w->far;
     const st_adjacency_packing packing = w->layout.packing;
-    uint64_t hashes[PIECE];
-    uint8_t bytes[(PIECE + 1) * 16];
+    uint64_t hashes[BATCH];
+    uint8_t bytes[(BATCH + 1) * 16];
     st_bit_writer bits = {.at = bytes, .word = w->bits.word, .used = w->bits.used};
 
     for (uint64_t i = 0; i < count; i++) /* by themselves, so that misses of the cache overlap */
@@ -139,29 +147,86 @@ static sluice_status write_piece(writing *w, const st_run_entry *near, uint64_t 
     if (w->entries == w->layout.edges)
         st_end_bits(&bits);
     w->bits = (st_bit_writer){.word = bits.word, .used = bits.used};
-    return st_output_append(&w->output, bytes, (size_t)(bits.at - bytes), err);
+    return st_output_append(w->output, bytes, (size_t)(bits.at - bytes), err);
 }
 
-static sluice_status write_entries(writing *w, const st_run_source *near, const uint64_t *const *far, sluice_error *err)
+static sluice_status write_entries(writing *w, sluice_error *err)
 {
+    const st_run_source *near = w->near;
     const st_run_entry *block = NULL;
     uint64_t count = 0;
 
     PF_TRY(near->rewind(near->context, err));
     do {
         PF_TRY(near->next(near->context, &block, &count, err));
-        for (uint64_t at = 0; at < count; at += PIECE)
-            PF_TRY(write_piece(w, block + at, count - at < PIECE ? count - at : PIECE, far, err));
+        for (uint64_t at = 0; at < count; at += BATCH)
+            PF_TRY(pack_entries(w, block + at, count - at < BATCH ? count - at : BATCH, err));
     } while (count > 0);
-    PF_ALWAYS(w->noted == w->layout.nodes && w->entries == w->layout.edges);
-    w->firsts[w->noted] = (uint32_t)w->entries;
     return SLUICE_OK;
 }
+
+/* ---- pieces ---- */
+
+typedef struct piece_trailer {
+    uint64_t edges, nodes;
+    st_adjacency_packing packing;
+} piece_trailer;
+
+static uint64_t entry_words(const piece_trailer *piece)
+{
+    return (piece->edges * st_adjacency_entry_bits(&piece->packing) + 63) / 64;
+}
+
+static piece_trailer trailer_of(const pf_map *piece)
+{
+    piece_trailer trailer = {0};
+    if (piece->length >= sizeof trailer)
+        memcpy(&trailer, piece->data + piece->length - sizeof trailer, sizeof trailer);
+    return trailer;
+}
+
+static sluice_status copy_entries(writing *w, const uint8_t *from, uint64_t bit_count, sluice_error *err)
+{
+    uint8_t bytes[BATCH * 8];
+
+    for (uint64_t done = 0; done < bit_count;) {
+        st_bit_writer bits = {.at = bytes, .word = w->bits.word, .used = w->bits.used};
+        for (unsigned i = 0; i < BATCH && done < bit_count; i++, done += 64)
+            st_put_bits(&bits, pf_get_u64(from + done / 8), bit_count - done < 64 ? (unsigned)(bit_count - done) : 64);
+        w->bits = (st_bit_writer){.word = bits.word, .used = bits.used};
+        PF_TRY(st_output_append(w->output, bytes, (size_t)(bits.at - bytes), err));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status join_entries(writing *w, sluice_error *err)
+{
+    uint8_t rest[8];
+
+    for (const pf_map *piece = w->pieces; piece < w->pieces + w->piece_count; piece++) {
+        const piece_trailer trailer = trailer_of(piece);
+        const uint8_t *nodes = piece->data + 8 * entry_words(&trailer), *firsts = nodes + 8 * trailer.nodes;
+        PF_TRY(copy_entries(w, piece->data, trailer.edges * st_adjacency_entry_bits(&trailer.packing), err));
+        memcpy(w->nodes + w->noted, nodes, 8 * trailer.nodes);
+        for (uint64_t i = 0; i < trailer.nodes; i++) {
+            const uint32_t first = pf_get_u32(firsts + 4 * i);
+            if (first >= trailer.edges)
+                return pf_fail(err, SLUICE_CORRUPT, "a temporary piece of an adjacency file is damaged");
+            w->firsts[w->noted++] = (uint32_t)w->entries + first;
+        }
+        w->entries += trailer.edges;
+    }
+    st_bit_writer bits = {.at = rest, .word = w->bits.word, .used = w->bits.used};
+    st_end_bits(&bits);
+    return st_output_append(w->output, rest, (size_t)(bits.at - rest), err);
+}
+
+/* ---- the file ---- */
 
 static sluice_status write_nodes(writing *w, sluice_error *err)
 {
     st_adjacency_packing *packing = &w->layout.packing;
-    uint8_t bytes[(PIECE + 1) * 8];
+    uint8_t bytes[(BATCH + 1) * 8];
 
     if (st_adjacency_is_marked(&w->layout)) {
         word_range range = NO_WORDS;
@@ -169,13 +234,13 @@ static sluice_status write_nodes(writing *w, sluice_error *err)
         choose_bits(range, &packing->near_bits, &packing->near_least);
         st_adjacency_lay_out(&w->layout);
     }
-    for (uint64_t at = 0; at < w->layout.nodes; at += PIECE) { /* a full piece ends with a byte */
+    for (uint64_t at = 0; at < w->layout.nodes; at += BATCH) { /* a full batch ends with a byte */
         st_bit_writer bits = {.at = bytes};
-        for (uint64_t i = at; i < at + PIECE && i < w->layout.nodes; i++)
+        for (uint64_t i = at; i < at + BATCH && i < w->layout.nodes; i++)
             st_put_bits(&bits, packing->near_bits < 64 ? st_unmix(w->nodes[i]) - packing->near_least : w->nodes[i],
                         packing->near_bits);
         st_end_bits(&bits);
-        PF_TRY(st_output_append(&w->output, bytes, (size_t)(bits.at - bytes), err));
+        PF_TRY(st_output_append(w->output, bytes, (size_t)(bits.at - bytes), err));
     }
     return SLUICE_OK;
 }
@@ -185,19 +250,19 @@ static sluice_status write_marks(writing *w, sluice_error *err)
     size_t length = w->layout.edges / 8 + 1;
 
     for (uint64_t node = 0; node < w->layout.nodes; node += ST_ADJACENCY_SAMPLE)
-        PF_TRY(st_output_append(&w->output, &w->firsts[node], 4, err));
-    PF_TRY(st_output_align(&w->output, 64, err));
+        PF_TRY(st_output_append(w->output, &w->firsts[node], 4, err));
+    PF_TRY(st_output_align(w->output, 64, err));
     uint8_t *marks = calloc(length, 1);
     if (!marks)
         return pf_fail_memory(err);
     for (uint64_t node = 0; node <= w->layout.nodes; node++)
         st_bit_set(marks, w->firsts[node]);
-    sluice_status status = st_output_append(&w->output, marks, length, err);
+    sluice_status status = st_output_append(w->output, marks, length, err);
     free(marks);
     return status;
 }
 
-static sluice_status write_blocks(writing *w, const st_run_source *near, const uint64_t *const *far, sluice_error *err)
+static sluice_status write_blocks(writing *w, sluice_error *err)
 {
     uint8_t header[ST_ADJACENCY_HEADER] = {0};
     const st_adjacency_footer *layout = &w->layout;
@@ -207,15 +272,17 @@ static sluice_status write_blocks(writing *w, const st_run_source *near, const u
     pf_put_u64(header + 16, layout->table);
     pf_put_u64(header + 24, layout->edges);
     pf_put_u64(header + 32, layout->nodes);
-    PF_TRY(st_output_append(&w->output, header, sizeof header, err));
-    PF_TRY(write_entries(w, near, far, err));
-    PF_TRY(st_output_align(&w->output, 64, err));
+    PF_TRY(st_output_append(w->output, header, sizeof header, err));
+    PF_TRY(w->pieces ? join_entries(w, err) : write_entries(w, err));
+    PF_ALWAYS(w->noted == layout->nodes && w->entries == layout->edges);
+    w->firsts[w->noted] = (uint32_t)w->entries;
+    PF_TRY(st_output_align(w->output, 64, err));
     PF_TRY(write_nodes(w, err));
-    PF_TRY(st_output_align(&w->output, 64, err));
+    PF_TRY(st_output_align(w->output, 64, err));
     PF_TRY(st_adjacency_is_marked(layout) ? write_marks(w, err)
-                                          : st_output_append(&w->output, w->firsts, (layout->nodes + 1) * 4, err));
-    PF_TRY(st_output_align(&w->output, 64, err));
-    return st_output_flush(&w->output, err);
+                                          : st_output_append(w->output, w->firsts, (layout->nodes + 1) * 4, err));
+    PF_TRY(st_output_align(w->output, 64, err));
+    return st_output_flush(w->output, err);
 }
 
 static sluice_status write_footer(writing *w, const st_adjacency_cover *covers, pf_sha256 *ret_digest,
@@ -238,9 +305,54 @@ static sluice_status write_footer(writing *w, const st_adjacency_cover *covers, 
     PF_GOTO(status, done, pf_buffer_append(&bytes, word, sizeof word, err));
     PF_GOTO(status, done, pf_buffer_append(&bytes, st_adjacency_end_magic, 8, err));
     *ret_digest = pf_sha256_of(bytes.data, bytes.length);
-    status = st_output_append(&w->output, bytes.data, bytes.length, err);
+    status = st_output_append(w->output, bytes.data, bytes.length, err);
 done:
     pf_buffer_free(&bytes);
+    return status;
+}
+
+static sluice_status make_node_lists(writing *w, sluice_error *err)
+{
+    w->nodes = malloc(w->layout.nodes * 8 + 8);
+    w->firsts = malloc((w->layout.nodes + 1) * 4);
+    return w->nodes && w->firsts ? SLUICE_OK : pf_fail_memory(err);
+}
+
+/* `w` has the source of the entries, and their packing and counts. */
+static sluice_status write_file(writing *w, pf_volume *volume, unsigned graph_format, const char *name,
+                                const st_adjacency_cover *covers, st_run_info *ret_info, sluice_error *err)
+{
+    char path[ST_PATH_MAX];
+    st_output output = {0};
+    st_run_info info = {.entries = w->layout.edges};
+    sluice_status status;
+
+    if (w->layout.edges > ST_ADJACENCY_EDGES_MAX || w->layout.covers > ST_ADJACENCY_COVERS_MAX)
+        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "adjacency of %llu edges", (unsigned long long)w->layout.edges);
+    if (strlen(name) >= sizeof info.name)
+        return pf_fail(err, SLUICE_INTERNAL, "the name of an adjacency file is too long");
+    PF_TRY(st_sealed_path(w->layout.table, "indexes", name, path, err));
+    w->layout.version = graph_format > 1 ? ST_ADJACENCY_VERSION : ST_ADJACENCY_UNMARKED;
+    st_adjacency_lay_out(&w->layout); /* at its largest, until the nodes are packed */
+    w->output = &output;
+    PF_GOTO(status, done, make_node_lists(w, err));
+    PF_GOTO(status, done, PF_NEW(w->digests, ST_BLOCK_DIGEST * w->layout.blocks, err));
+    PF_GOTO(status, done, st_output_create(volume, path, &output, err));
+    output.see = digest_blocks;
+    output.context = w;
+    PF_GOTO(status, done, write_blocks(w, err));
+    output.see = NULL;
+    PF_ASSERT(w->blocks == w->layout.blocks && st_output_offset(&output) == w->layout.end);
+    PF_GOTO(status, done, write_footer(w, covers, &info.footer, err));
+    PF_GOTO(status, done, st_output_finish(&output, &info.bytes, err));
+    memcpy(info.name, name, strlen(name) + 1);
+    *ret_info = info;
+done:
+    st_output_abandon(&output);
+    w->output = NULL;
+    free(w->nodes);
+    free(w->firsts);
+    free(w->digests);
     return status;
 }
 
@@ -249,47 +361,69 @@ sluice_status st_adjacency_write(pf_volume *volume, unsigned graph_format, uint6
                                  uint32_t cover_count, const st_run_source *near, uint64_t count,
                                  const uint64_t *const *far, st_run_info *ret_info, sluice_error *err)
 {
-    char path[ST_PATH_MAX];
-    writing w = {0};
-    st_run_info info = {.entries = count};
+    writing w = {.near = near,
+                 .far = far,
+                 .layout = {.direction = (uint32_t)direction,
+                            .covers = cover_count,
+                            .table = table,
+                            .edges = count,
+                            .packing = choose_packing(covers, cover_count, far)}};
+    PF_TRY(count_nodes(near, &w.layout.nodes, err));
+    return write_file(&w, volume, graph_format, name, covers, ret_info, err);
+}
+
+sluice_status st_adjacency_write_piece(st_output *output, const st_adjacency_cover *covers, uint32_t cover_count,
+                                       const st_run_source *near, uint64_t count, const uint64_t *const *far,
+                                       sluice_error *err)
+{
+    piece_trailer trailer = {.edges = count, .packing = choose_packing(covers, cover_count, far)};
     sluice_status status;
 
-    if (count > ST_ADJACENCY_EDGES_MAX || cover_count > ST_ADJACENCY_COVERS_MAX)
-        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "adjacency of %llu edges", (unsigned long long)count);
-    if (strlen(name) >= sizeof info.name)
-        return pf_fail(err, SLUICE_INTERNAL, "the name of an adjacency file is too long");
-    PF_TRY(st_sealed_path(table, "indexes", name, path, err));
-    uint64_t nodes = 0;
-    PF_TRY(count_nodes(near, &nodes, err));
-    w.layout = (st_adjacency_footer){.version = graph_format > 1 ? ST_ADJACENCY_VERSION : ST_ADJACENCY_UNMARKED,
-                                     .direction = (uint32_t)direction,
-                                     .covers = cover_count,
-                                     .table = table,
-                                     .edges = count,
-                                     .nodes = nodes,
-                                     .packing = choose_packing(covers, cover_count, far)};
-    st_adjacency_lay_out(&w.layout); /* at its largest, until the nodes are packed */
-    w.nodes = malloc(nodes * 8 + 8);
-    w.firsts = malloc((nodes + 1) * 4);
-    w.digests = malloc(ST_BLOCK_DIGEST * w.layout.blocks);
-    if (!w.nodes || !w.firsts || !w.digests) {
-        status = pf_fail_memory(err);
-        goto done;
-    }
-    PF_GOTO(status, done, st_output_create(volume, path, &w.output, err));
-    w.output.see = digest_blocks;
-    w.output.context = &w;
-    PF_GOTO(status, done, write_blocks(&w, near, far, err));
-    w.output.see = NULL;
-    PF_ASSERT(w.blocks == w.layout.blocks && st_output_offset(&w.output) == w.layout.end);
-    PF_GOTO(status, done, write_footer(&w, covers, &info.footer, err));
-    PF_GOTO(status, done, st_output_finish(&w.output, &info.bytes, err));
-    memcpy(info.name, name, strlen(name) + 1);
-    *ret_info = info;
+    PF_TRY(count_nodes(near, &trailer.nodes, err));
+    writing w = {.output = output,
+                 .near = near,
+                 .far = far,
+                 .layout = {.edges = count, .nodes = trailer.nodes, .packing = trailer.packing}};
+    PF_GOTO(status, done, make_node_lists(&w, err));
+    PF_GOTO(status, done, write_entries(&w, err));
+    PF_ALWAYS(w.noted == trailer.nodes && w.entries == count);
+    PF_GOTO(status, done, st_output_align(output, 8, err));
+    PF_GOTO(status, done, st_output_append(output, w.nodes, 8 * trailer.nodes, err));
+    PF_GOTO(status, done, st_output_append(output, w.firsts, 4 * trailer.nodes, err));
+    PF_GOTO(status, done, st_output_align(output, 8, err));
+    PF_GOTO(status, done, st_output_append(output, &trailer, sizeof trailer, err));
+    status = st_output_flush(output, err);
 done:
-    st_output_abandon(&w.output);
     free(w.nodes);
     free(w.firsts);
-    free(w.digests);
     return status;
+}
+
+sluice_status st_adjacency_join(pf_volume *volume, unsigned graph_format, uint64_t table, const char *name,
+                                st_adjacency_direction direction, const st_adjacency_cover *covers,
+                                uint32_t cover_count, const pf_map *pieces, uint32_t piece_count, st_run_info *ret_info,
+                                sluice_error *err)
+{
+    writing w = {.pieces = pieces,
+                 .piece_count = piece_count,
+                 .layout = {.direction = (uint32_t)direction,
+                            .covers = cover_count,
+                            .table = table,
+                            .packing = trailer_of(pieces).packing}};
+    uint64_t rows = 0;
+    bool fit = true;
+
+    for (uint32_t i = 0; i < cover_count; i++)
+        rows += covers[i].rows;
+    for (uint32_t i = 0; i < piece_count && fit; i++) {
+        const piece_trailer piece = trailer_of(&pieces[i]);
+        fit = piece.edges <= ST_ADJACENCY_EDGES_MAX && piece.nodes <= piece.edges &&
+              memcmp(&piece.packing, &w.layout.packing, sizeof piece.packing) == 0 &&
+              pieces[i].length == 8 * (entry_words(&piece) + piece.nodes + (piece.nodes + 1) / 2) + sizeof piece;
+        w.layout.edges += piece.edges;
+        w.layout.nodes += piece.nodes;
+    }
+    if (!fit || w.layout.edges != rows)
+        return pf_fail(err, SLUICE_CORRUPT, "a temporary piece of an adjacency file is damaged");
+    return write_file(&w, volume, graph_format, name, covers, ret_info, err);
 }

@@ -42,6 +42,13 @@ sluice_status st_sealed_damaged(sluice_error *err, const char *path, const char 
     return status;
 }
 
+sluice_status st_output_borrow(pf_file *file, st_output *ret_output, sluice_error *err)
+{
+    *ret_output = (st_output){.file = file, .borrowed = true, .scratch = true};
+    ret_output->staging = aligned_alloc(4096, ST_OUTPUT_CHUNK);
+    return ret_output->staging ? SLUICE_OK : pf_fail_memory(err);
+}
+
 sluice_status st_output_create(pf_volume *volume, const char *path, st_output *ret_output, sluice_error *err)
 {
     *ret_output = (st_output){0};
@@ -144,7 +151,7 @@ done:
 
 void st_output_abandon(st_output *output)
 {
-    if (output->file)
+    if (output->file && !output->borrowed)
         (void)pf_close(output->file, NULL); /* an unfinished file is litter already */
     free(output->staging);
     *output = (st_output){.failed = SLUICE_INTERNAL};

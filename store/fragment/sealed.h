@@ -30,6 +30,7 @@ typedef struct st_output {
     uint64_t written; /* file offset of staging[0] */
     uint64_t behind;  /* write-behind was asked for up to here */
     sluice_status failed;
+    bool borrowed;
     bool scratch; /* nothing reads it after a power loss, so it is not synced */
     /* Sees all bytes in order before they are written, in pieces that begin at multiples of ST_OUTPUT_CHUNK. NULL
      * allowed. */
@@ -39,6 +40,8 @@ typedef struct st_output {
 #define ST_OUTPUT_CHUNK (1u << 20)
 
 sluice_status st_output_create(pf_volume *volume, const char *path, st_output *ret_output, sluice_error *err);
+/* A scratch output into an empty file that stays the caller's: end it with st_output_flush and st_output_abandon. */
+sluice_status st_output_borrow(pf_file *file, st_output *ret_output, sluice_error *err);
 sluice_status st_output_append(st_output *output, const void *bytes, size_t length, sluice_error *err);
 /* Zero bytes up to the next multiple of `boundary` (a power of two, at most 4096). */
 sluice_status st_output_align(st_output *output, uint64_t boundary, sluice_error *err);

@@ -1,10 +1,10 @@
 #include "worker/maintain/compact.h"
 
+#include "platform/array.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "store/fragment/fragment_format.h"
 #include "store/fragment/heap.h"
-#include "worker/sink/sink.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -25,10 +25,13 @@ typedef struct merge {
     const st_schema *schema; /* of the output, like its type */
     const st_type_def *type;
     const st_table_list *list;
+    const wk_run_plan *run; /* NULL: the fragment is written */
     source *sources; /* a heap by next row id */
     uint32_t count;
-    st_column_spec *specs; /* the layout, then _row_id and _commit, unless the list says them */
-    uint32_t layout_count, count_all;
+    st_column_spec *layout;
+    uint32_t layout_count;
+    st_column_spec *specs; /* those of the layout or the run, then _row_id and _commit, unless the list says them */
+    uint32_t value_count, count_all;
     st_column_builder **builders;
     st_column *views;
     wk_sink *sink;
@@ -93,7 +96,8 @@ static sluice_status next_batch(source *from, bool *ret_any, sluice_error *err)
 static sluice_status open_source(const merge *m, source *from, bool *ret_any, sluice_error *err)
 {
     const wk_compaction *compaction = m->compaction;
-    PF_TRY(st_scan_open_fragment(compaction->base, compaction->type, NULL, 0, from->fragment, &from->scan, err));
+    PF_TRY(st_scan_open_fragment(compaction->base, compaction->type, m->run ? m->run->columns : NULL,
+                                 m->run ? m->run->count : 0, from->fragment, &from->scan, err));
     return next_batch(from, ret_any, err);
 }
 
@@ -177,7 +181,7 @@ static sluice_status flush(merge *m, sluice_error *err)
     for (uint32_t i = 0; i < m->count_all; i++)
         st_builder_truncate(m->builders[i], 0);
     m->pending = 0;
-    if (compaction->advance)
+    if (compaction->advance && !m->run)
         compaction->advance(compaction->advance_context, rows, bytes);
     return SLUICE_OK;
 }
@@ -185,7 +189,7 @@ static sluice_status flush(merge *m, sluice_error *err)
 static bool is_full(const merge *m)
 {
     uint64_t bytes = 0;
-    for (uint32_t i = 0; i < m->layout_count; i++)
+    for (uint32_t i = 0; i < m->value_count; i++)
         bytes += built_bytes(m->builders[i]);
     return bytes >= BATCH_BYTES || m->pending >= WK_SINK_ROWS;
 }
@@ -234,11 +238,11 @@ static sluice_status take_rows(merge *m, source *from, uint64_t rows, sluice_err
     const wk_compaction *how = m->compaction;
     if (how->conversion.append)
         PF_TRY(how->conversion.append(how->conversion.context, batch, from->at, rows, m->builders, err));
-    for (uint32_t i = 0; i < m->layout_count && !how->conversion.append; i++)
+    for (uint32_t i = 0; i < m->value_count && !how->conversion.append; i++)
         PF_TRY(st_append_slice(m->builders[i], &batch->columns[i], from->at, rows, err));
-    if (!m->bound) {
-        PF_TRY(st_append_values(m->builders[m->layout_count], batch->row_ids + from->at, rows, err));
-        PF_TRY(st_append_values(m->builders[m->layout_count + 1], batch->commits + from->at, rows, err));
+    if (m->count_all > m->value_count) {
+        PF_TRY(st_append_values(m->builders[m->value_count], batch->row_ids + from->at, rows, err));
+        PF_TRY(st_append_values(m->builders[m->value_count + 1], batch->commits + from->at, rows, err));
     }
     from->at += rows;
     m->pending += rows;
@@ -276,17 +280,14 @@ static sluice_status step(merge *m, sluice_error *err)
 static sluice_status make_columns(merge *m, sluice_error *err)
 {
     static char row_id[] = ST_FRAGMENT_ROW_ID, commit[] = ST_FRAGMENT_COMMIT;
-    st_column_spec *layout = NULL;
-    PF_TRY(st_type_columns(m->schema, m->type, &layout, &m->layout_count, err));
-    m->specs = realloc(layout, ((size_t)m->layout_count + 2) * sizeof *m->specs);
-    if (!m->specs) {
-        st_type_columns_free(layout, m->layout_count);
-        m->layout_count = 0;
-        return pf_fail_memory(err);
-    }
-    m->specs[m->layout_count] = (st_column_spec){.name = row_id, .type = ST_ROW_ID};
-    m->specs[m->layout_count + 1] = (st_column_spec){.name = commit, .type = ST_COMMIT_ID};
-    m->count_all = m->layout_count + (m->bound ? 0 : 2);
+    PF_TRY(st_type_columns(m->schema, m->type, &m->layout, &m->layout_count, err));
+    m->value_count = m->run ? m->run->count : m->layout_count;
+    PF_TRY(PF_NEW(m->specs, (size_t)m->value_count + 2, err));
+    for (uint32_t i = 0; i < m->value_count; i++)
+        m->specs[i] = m->layout[m->run ? m->run->columns[i] : i];
+    m->specs[m->value_count] = (st_column_spec){.name = row_id, .type = ST_ROW_ID};
+    m->specs[m->value_count + 1] = (st_column_spec){.name = commit, .type = ST_COMMIT_ID};
+    m->count_all = m->value_count + (m->bound || m->run ? 0 : 2);
     m->builders = calloc((size_t)m->count_all + 1, sizeof(st_column_builder *));
     m->views = calloc((size_t)m->count_all + 1, sizeof *m->views);
     if (!m->builders || !m->views)
@@ -306,7 +307,8 @@ static void free_merge(merge *m)
     free(m->views);
     free(m->sources);
     wk_sink_close(m->sink);
-    st_type_columns_free(m->specs, m->layout_count);
+    free(m->specs);
+    st_type_columns_free(m->layout, m->layout_count);
 }
 
 static uint64_t living_rows(const merge *m)
@@ -327,10 +329,18 @@ static sluice_status merge_rows(merge *m, st_edit *edit, bool *ret_tried, sluice
                            .type = m->type,
                            .number = compaction->number,
                            .spool = compaction->spool,
-                           .expected = living_rows(m),
                            .compress = compaction->compress,
-                           .narrow = compaction->graph_format > 1};
+                           .narrow = compaction->graph_format > 1,
+                           .no_ends = compaction->no_ends,
+                           .no_runs = compaction->no_runs && !m->run,
+                           .only_run = m->run};
+    st_table_reader *reader = NULL;
+    PF_ASSERT(compaction->count > 0);
     memcpy(setup.prefix, compaction->prefix, sizeof setup.prefix);
+    PF_TRY(st_table_reader_get(compaction->base, compaction->type->table, &reader, err));
+    m->list = st_table_reader_list(reader);
+    setup.expected = living_rows(m);
+    PF_TRY(PF_NEW(m->sources, compaction->count, err));
     PF_TRY(find_bound(m, err));
     PF_TRY(make_columns(m, err));
     setup.specs = m->specs;
@@ -409,22 +419,32 @@ sluice_status wk_compact(const wk_compaction *compaction, st_edit *ret_edit, boo
                .schema = converts ? compaction->conversion.schema : st_snapshot_view(compaction->base)->schema,
                .type = converts ? compaction->conversion.type : compaction->type};
     st_edit edit = {.table = compaction->type->table};
-    st_table_reader *reader = NULL;
     sluice_status status;
-    PF_ASSERT(compaction->count > 0);
-    PF_GOTO(status, done, st_table_reader_get(compaction->base, compaction->type->table, &reader, err));
-    m.list = st_table_reader_list(reader);
-    m.sources = calloc(compaction->count, sizeof *m.sources);
-    if (!m.sources) {
-        status = pf_fail_memory(err);
-        goto done;
-    }
     PF_GOTO(status, done, merge_rows(&m, &edit, ret_tried, err));
     if (!converts)
         PF_GOTO(status, done, name_leaving(&m, &edit, ret_tried, err));
     *ret_edit = edit;
     edit = (st_edit){0};
 done:
+    st_edit_free(&edit);
+    free_merge(&m);
+    return status;
+}
+
+sluice_status wk_compact_run(const wk_compaction *compaction, const wk_run_plan *plan, st_run_ref *ret_run,
+                             sluice_error *err)
+{
+    merge m = {.compaction = compaction,
+               .schema = st_snapshot_view(compaction->base)->schema,
+               .type = compaction->type,
+               .run = plan};
+    st_edit edit = {0};
+    PF_ASSERT(!compaction->conversion.append);
+    sluice_status status = merge_rows(&m, &edit, &(bool){false}, err);
+    if (status == SLUICE_OK) {
+        PF_ALWAYS(edit.add_count == 1 && edit.adds->run_count == 1);
+        *ret_run = edit.adds->runs[0];
+    }
     st_edit_free(&edit);
     free_merge(&m);
     return status;

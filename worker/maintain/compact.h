@@ -12,7 +12,7 @@
 #define WORKER_MAINTAIN_COMPACT_H
 
 #include "store/read/snapshot.h"
-#include "worker/sink/spool.h"
+#include "worker/sink/sink.h"
 
 typedef struct wk_compaction {
     pf_volume *volume;
@@ -24,6 +24,7 @@ typedef struct wk_compaction {
     char prefix[48]; /* of the files' names */
     uint64_t number; /* the first of WK_SINK_NAMES */
     bool compress;
+    bool no_ends, no_runs; /* as in wk_sink_setup */
     const wk_spool *spool; /* where entries of the new runs go that do not fit into memory */
     void (*advance)(void *context, uint64_t rows, uint64_t bytes); /* progress; NULL allowed */
     void *advance_context;
@@ -40,5 +41,9 @@ typedef struct wk_compaction {
 /* Writes and syncs the files, not their folders. The substitution has no addition when no row lives. CORRUPT when row
  * ids do not ascend in a fragment or stand twice. *ret_tried: files of an earlier try are litter. */
 sluice_status wk_compact(const wk_compaction *compaction, st_edit *ret_edit, bool *ret_tried, sluice_error *err);
+/* One run of the fragment that wk_compact makes with `no_runs`, from the same sources and only its own columns. Requires
+ * a living row and no conversion. */
+sluice_status wk_compact_run(const wk_compaction *compaction, const wk_run_plan *plan, st_run_ref *ret_run,
+                             sluice_error *err);
 
 #endif

@@ -17,27 +17,38 @@ typedef struct wk_neighbourhood {
     unsigned graph_format;
     const wk_spool *spool; /* where near ends go that do not fit into memory; NULL: a temporary file */
     uint64_t table;
-    const st_edit_add *const *fragments; /* staged ones */
+    const st_edit_add **fragments; /* staged ones */
     uint32_t count;
     st_adjacency_direction direction;
     char prefix[48]; /* of the file's name */
     uint64_t number;
-    uint32_t tries;                                                /* how many numbers it may use */
-    void (*advance)(void *context, uint64_t rows, uint64_t bytes); /* NULL allowed */
-    void *advance_context;
+    uint32_t tries; /* how many numbers it may use */
 } wk_neighbourhood;
+
+typedef struct wk_cover { /* the two files that cover a fragment */
+    st_index_ref index;
+    bool serves_as_runs;
+} wk_cover;
 
 /* How many edges this process's part of the memory allows at once, up to `most`; 65,536 in any case. */
 uint64_t wk_neighbourhood_edges(uint64_t most);
 /* Writes and syncs the file, not the folder. */
 sluice_status wk_neighbourhood_write(const wk_neighbourhood *work, st_run_info *ret_info, sluice_error *err);
+/* The same file in two steps. The first writes piece `index` of `count` equal ranges of the near hash, as the file `name`
+ * of work->spool, and takes sorter memory only for that range. The second reads no fragment. */
+sluice_status wk_neighbourhood_piece(const wk_neighbourhood *work, uint32_t index, uint32_t count, const char *name,
+                                     sluice_error *err);
+sluice_status wk_neighbourhood_join(const wk_neighbourhood *work, const pf_map *pieces, uint32_t count,
+                                    st_run_info *ret_info, sluice_error *err);
+/* Is the file of a version that can serve as runs? */
+bool wk_neighbourhood_serves_as_runs(const wk_neighbourhood *work);
 /* Is a fragment of so many rows large, in the sense of the next function? */
 bool wk_neighbourhood_is_runs(uint64_t rows);
 /* Of a fragment of edges: it was staged with wk_sink_setup.no_ends, and is not covered yet. */
 bool wk_lacks_end_runs(const st_edit_add *add);
-/* After add->index was set: the adjacency becomes the fragment's end runs too, if its files can serve as runs and the
- * fragment is large or has none. Reading such a run passes over the entries of the other fragments, which are then at most fifteen
+/* Sets add->index. The adjacency becomes the fragment's end runs too, if its files can serve as runs and the fragment is
+ * large or has none. Reading such a run passes over the entries of the other fragments, which are then at most fifteen
  * times as many. The rule is about the fragment alone, so it holds again when the fragment is covered anew. */
-sluice_status wk_neighbourhood_replace_runs(pf_volume *volume, uint64_t table, st_edit_add *add, sluice_error *err);
+sluice_status wk_neighbourhood_attach(const wk_cover *cover, st_edit_add *add, sluice_error *err);
 
 #endif

@@ -2,6 +2,7 @@
 
 #include "platform/check.h"
 #include "platform/failpoint.h"
+#include "store/fragment/sealed.h"
 #include "store/fragment/sorter.h"
 #include "store/state/layout.h"
 #include <inttypes.h>
@@ -308,11 +309,8 @@ static sluice_status check_sizes(const wk_sink *s, const st_column *columns, uin
     return SLUICE_OK;
 }
 
-sluice_status wk_sink_write(wk_sink *s, const st_column *columns, uint64_t rows, sluice_error *err)
+static sluice_status write_batch(wk_sink *s, const st_column *columns, uint64_t rows, sluice_error *err)
 {
-    PF_ASSERT(rows <= WK_SINK_ROWS);
-    if (rows == 0)
-        return SLUICE_OK;
     PF_TRY(check_sizes(s, columns, rows, err));
     if (!narrow_batch(s, columns) && s->writer != NULL) {
         PF_TRY(begin_again(s, err));
@@ -320,8 +318,17 @@ sluice_status wk_sink_write(wk_sink *s, const st_column *columns, uint64_t rows,
     }
     if (s->writer == NULL)
         PF_TRY(create_fragment(s, err));
+    return st_fragment_write(s->writer, s->stored, rows, err);
+}
+
+sluice_status wk_sink_write(wk_sink *s, const st_column *columns, uint64_t rows, sluice_error *err)
+{
+    PF_ASSERT(rows <= WK_SINK_ROWS);
+    if (rows == 0)
+        return SLUICE_OK;
+    if (!s->setup.only_run)
+        PF_TRY(write_batch(s, columns, rows, err));
     PF_TRY(add_entries(s, columns, rows, err));
-    PF_TRY(st_fragment_write(s->writer, s->stored, rows, err));
     s->written += rows;
     return SLUICE_OK;
 }
@@ -364,15 +371,37 @@ static sluice_status write_runs(wk_sink *s, st_edit_add *add, sluice_error *err)
     return SLUICE_OK;
 }
 
+/* A run without a fragment takes the first of the task's names that no earlier try has taken. */
+static sluice_status number_run(wk_sink *s, sluice_error *err)
+{
+    char name[sizeof s->name], path[ST_PATH_MAX];
+    pf_stat stat;
+
+    for (; s->tries < WK_SINK_NAMES; s->tries++) {
+        s->number = s->setup.number + s->tries;
+        run_name(s, s->plans, name, sizeof name);
+        PF_TRY(st_sealed_path(s->setup.type->table, "keys", name, path, err));
+        sluice_status status = pf_stat_path(s->setup.volume, path, &stat, err);
+        if (status == SLUICE_NOT_FOUND) {
+            pf_error_clear(err);
+            return SLUICE_OK;
+        }
+        PF_TRY(status);
+    }
+    return pf_fail(err, SLUICE_INTERNAL, "a run was tried %u times without success", WK_SINK_NAMES);
+}
+
 sluice_status wk_sink_finish(wk_sink *s, st_edit_add *ret_add, sluice_error *err)
 {
-    st_fragment_writer *writer = s->writer;
-
-    if (writer == NULL)
+    if (s->written == 0)
         return SLUICE_OK;
     PF_TRY(PF_FAILPOINT(LOAD_AFTER_FRAGMENT_WRITE, err));
-    PF_TRY(st_layout_describe(s->setup.schema, s->setup.type, writer, err));
-    PF_TRY(finish_fragment(s, &ret_add->fragment, err));
+    if (s->setup.only_run) {
+        PF_TRY(number_run(s, err));
+    } else {
+        PF_TRY(st_layout_describe(s->setup.schema, s->setup.type, s->writer, err));
+        PF_TRY(finish_fragment(s, &ret_add->fragment, err));
+    }
     ret_add->runs = calloc(s->plan_count + 1, sizeof *ret_add->runs);
     if (ret_add->runs == NULL)
         return pf_fail_memory(err);
@@ -413,6 +442,15 @@ static void drop_end_plans(wk_sink *s)
     s->plan_count = kept;
 }
 
+static void keep_only_plan(wk_sink *s)
+{
+    PF_ALWAYS(s->plan_count > 0 && s->setup.count == s->setup.only_run->count);
+    s->plan_count = 1;
+    s->plans[0] = *s->setup.only_run;
+    for (uint32_t i = 0; i < s->setup.count; i++)
+        s->plans[0].columns[i] = i;
+}
+
 sluice_status wk_sink_open(const wk_sink_setup *setup, wk_sink **ret_sink, sluice_error *err)
 {
     sluice_status status;
@@ -421,8 +459,10 @@ sluice_status wk_sink_open(const wk_sink_setup *setup, wk_sink **ret_sink, sluic
     if (s == NULL)
         return pf_fail_memory(err);
     s->setup = *setup;
-    if (!setup->scratch)
+    if (!setup->scratch && !setup->no_runs)
         PF_GOTO(status, failed, wk_run_plans(setup->type, &s->plans, &s->plan_count, err));
+    if (setup->only_run)
+        keep_only_plan(s);
     if (setup->no_ends)
         drop_end_plans(s);
     PF_GOTO(status, failed,

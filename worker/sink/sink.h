@@ -42,6 +42,9 @@ typedef struct wk_sink_setup {
     bool compress;
     bool narrow;  /* int64 endpoints are stored as int32 where all of the fragment's fit: for graphs of format 2 */
     bool no_ends; /* it gets no endpoint runs: its adjacency will serve as them (worker/maintain/neighbourhood.h) */
+    bool no_runs; /* other sinks write them, with `only_run` */
+    /* If set, the sink writes this run and no fragment. `specs` are the run's columns, in its order. */
+    const wk_run_plan *only_run;
     bool scratch; /* it is only read, by wk_fragment_open: a plain file of the spool, without runs, and not synced */
 } wk_sink_setup;
 
@@ -56,7 +59,7 @@ void wk_sink_limit_rows(uint64_t bytes);
 uint64_t wk_sink_rows(const wk_sink *sink);
 uint32_t wk_sink_tries(const wk_sink *sink); /* names that earlier tries had taken: their files are litter */
 /* Completes and syncs the files (not their folders). *ret_add gets fragment and runs (owned by the caller); without
- * rows it is left as it is. */
+ * rows it is left as it is. With `only_run` it gets that run alone. */
 sluice_status wk_sink_finish(wk_sink *sink, st_edit_add *ret_add, sluice_error *err);
 void wk_sink_close(wk_sink *sink); /* what is not finished stays as litter. NULL allowed */
 
