@@ -1,0 +1,121 @@
+#!/usr/bin/env python3
+"""Idle workers split adjacency files and the runs of optimize, and write the same bytes as one worker, also if they die."""
+
+import collections
+import json
+import os
+import random
+import shutil
+import sys
+
+sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+from support.program import ProgramTest, main, seed_of_run
+
+SCHEMA = {
+    "nodes": {
+        "P": {"key": "id", "properties": {"id": "int64", "mail": "string?"}, "unique": [["mail"]]},
+        "T": {"key": "name", "properties": {"name": "string"}},
+    },
+    "edges": {"K": {"from": "P", "to": "T", "properties": {"n": "int64"}, "key": ["n"]}},
+}
+NODES, EDGES = 300, 1500
+SMALL_IS_LARGE = {"SLUICE_TEST_BULK": "1", "SLUICE_TEST_ADJACENCY_RUNS": "1"}
+
+
+class Split(ProgramTest):
+    leaks = False
+
+    def setUp(self):
+        super().setUp()
+        if not self.done("version", "--json").document["build"]["failpoints"]:
+            self.skipTest("a build without failpoints")
+        dice = random.Random(seed_of_run())
+        self.init(SCHEMA, "base")
+        self.write("t.csv", "name\n" + "".join(f"tag{i}\n" for i in range(3)))  # so that some pieces are empty
+        self.load("T=t.csv", graph="base")
+        for part in range(2):
+            keys = range(part * NODES, (part + 1) * NODES)
+            self.write("p.csv", "id,mail\n" + "".join(f"{key},{key if key % 3 else ''}\n" for key in keys))
+            ends = [(dice.choice((0, dice.choice(keys))), dice.randrange(3)) for _ in range(EDGES)]
+            rows = "".join(f"{start},tag{end},{part * EDGES + n}\n" for n, (start, end) in enumerate(ends))
+            self.write("k.csv", "from,to,n\n" + rows)
+            self.load("P=p.csv", "K=k.csv", graph="base")
+        records = [{"op": "delete", "node": "P", "key": key, "detach": True} for key in range(1, 2 * NODES, 7)]
+        records += [{"op": "update", "node": "P", "key": key, "set": {"mail": f"m{key}"}} for key in (2, 500, 3)]
+        self.done("mutate", "base", self.write("m.jsonl", "".join(json.dumps(record) + "\n" for record in records)))
+        self.write("more.csv", "from,to,n\n" + "".join(f"{n % 2 * 2},tag{n % 3},{-1 - n}\n" for n in range(EDGES)))
+
+    def files(self, graph):
+        return {
+            os.path.join(os.path.relpath(at, self.path(graph)), name)
+            for at, _, names in os.walk(self.path(graph + "/tables"))
+            for name in names
+            if name.endswith((".arrow", ".run", ".out", ".in"))
+        }
+
+    def content_of(self, name):
+        """Of an adjacency file only the blocks, since its footer has the names of fragments."""
+        with open(self.path("G/" + name), "rb") as file:
+            data = file.read()
+        if name.endswith((".out", ".in")):
+            data = data[: -int.from_bytes(data[-16:-8], "little")]
+        return os.path.dirname(name), name.rsplit(".", 1)[1], data
+
+    def copy(self):
+        shutil.rmtree(self.path("G"), ignore_errors=True)
+        shutil.copytree(self.path("base"), self.path("G"))
+        self.write("trace", "")
+
+    def written(self):
+        """The new files that the graph needs."""
+        self.done("gc", "G")
+        self.assertEqual(os.listdir(self.path("G/attempts")), [])
+        self.clean()
+        return sorted(map(self.content_of, self.files("G") - self.files("base")))
+
+    def job(self, workers, verb, *words, **env):
+        """The files that it writes, and the tasks of each phase."""
+        self.copy()
+        env = {**SMALL_IS_LARGE, "SLUICE_TASK_TRACE": self.path("trace"), **env}
+        self.done(verb, "G", *words, "--workers", str(workers), env=env)
+        lines = [line.split() for line in self.read("trace").splitlines()]
+        tasks = collections.Counter(line[2] for line in lines if line[1] == "task")
+        return self.written(), {name: count for name, count in tasks.items() if name in ("item", "piece", "index")}
+
+    def check(self, words, alone, split, failpoints=()):
+        files, tasks = self.job(1, *words)
+        self.assertEqual(tasks, alone)
+        self.assertGreater(len(files), 1)
+        self.assertEqual(self.job(10, *words), (files, split))
+        for failpoint in failpoints:
+            self.assertEqual(self.job(6, *words, SLUICE_FAILPOINT=failpoint)[0], files, failpoint)
+
+    def test_index(self):
+        self.check(["index"], {"index": 2}, {"piece": 10, "index": 2}, ["maintain.after_task_result=kill@3"])
+
+    def test_load(self):
+        """The kill comes after a task has removed its pieces, and before its result."""
+        self.check(["load", "K=more.csv", "--index"], {"index": 2}, {"piece": 10, "index": 2}, ["load.after_adjacency=kill@1"])
+
+    def test_optimize(self):
+        self.check(["optimize"], {"item": 2}, {"item": 7}, [f"load.after_fragment_sync=kill@{n}" for n in (2, 5)])
+
+    def test_optimize_with_adjacency(self):
+        self.done("index", "base", env=SMALL_IS_LARGE)
+        self.check(["optimize"], {"item": 2, "index": 2}, {"item": 5, "piece": 10, "index": 2})
+
+    def test_a_forked_phase_has_more_than_16_workers(self):
+        self.copy()
+        env = {**SMALL_IS_LARGE, "SLUICE_FAILPOINT": "worker.after_start=sleep:1@*", "SLUICE_FAILPOINT_TRACE": self.path("trace")}
+        self.done("verify", "G", "--workers", "20", env=env)
+        self.assertIn("worker.after_start 20", self.read("trace").splitlines())
+
+    def test_a_trace_that_cannot_be_written_is_refused(self):
+        self.copy()
+        refused = self.refused(2, "index", "G", env={"SLUICE_TASK_TRACE": self.path("no/such/file")})
+        self.assertIn("SLUICE_TASK_TRACE", refused.err)
+        self.assertEqual(self.files("G"), self.files("base"))
+
+
+if __name__ == "__main__":
+    main()
