@@ -95,8 +95,13 @@ static uint32_t scope_of_fragments(const void *context)
     return job->spec->mode->added || job->spec->parts ? job->plan.number : job->payload.number;
 }
 
-const co_task_phase load_piece_phase = {"piece", write_piece, .id = 56, .input = &load_plan_input,
-                                        .scope = scope_of_fragments, .streams = true, .after = load_after_result};
+const co_task_phase load_piece_phase = {"piece",
+                                        write_piece,
+                                        .id = 56,
+                                        .input = &load_plan_input,
+                                        .scope = scope_of_fragments,
+                                        .streams = true,
+                                        .after = load_after_result};
 const co_task_phase load_index_phase = {
     "index", write_file, .id = 52, .input = &load_plan_input, .scope = scope_of_fragments, .after = load_after_result};
 

@@ -25,23 +25,6 @@ static sluice_status run_item(void *context, co_task *task, sluice_error *err)
                                                               : optimize_task(job, number, &task->result, err);
 }
 
-static sluice_status collect_item(void *context, uint32_t index, co_result *result, sluice_error *err)
-{
-    maintain_work *work = &((maintain_job *)context)->work;
-    uint32_t number = work->tasks.items[index];
-    if (work->list.items[number].task != MAINTAIN_COMPACT_RUN) {
-        st_edit_free(&work->results[number].edit);
-        return st_edit_decode(result->data, result->length, &work->results[number].edit, err);
-    }
-    while (work->list.items[number].task == MAINTAIN_COMPACT_RUN)
-        number--;
-    PF_ALWAYS(work->results[number].edit.add_count == 1);
-    st_edit_add *add = work->results[number].edit.adds;
-    PF_TRY(PF_RESIZE(add->runs, (size_t)add->run_count + 1, err));
-    co_take_copy(result, &add->runs[add->run_count++], sizeof *add->runs);
-    return SLUICE_OK;
-}
-
 static sluice_status after_task(sluice_error *err)
 {
     return PF_FAILPOINT(MAINTAIN_AFTER_TASK_RESULT, err);
@@ -49,29 +32,46 @@ static sluice_status after_task(sluice_error *err)
 
 #define OF_THE_LIST .input = &maintain_work_input, .lasting = true, .after = after_task
 
-static const co_task_phase item_phase = {"item", run_item, collect_item, .id = 2, OF_THE_LIST};
+static const co_task_phase item_phase = {"item", run_item, .id = 2, OF_THE_LIST};
 
-/* ---- adjacency ---- */
-
-/* The fragment that a MAINTAIN_COMPACT has made. */
-static sluice_status find_made(maintain_job *job, uint32_t number, const st_edit_add **ret_add, sluice_error *err)
+/* Decodes the edit of an item, unless this process has it. */
+static sluice_status read_edit(maintain_job *job, uint32_t number, sluice_error *err)
 {
-    st_edit *edit = &job->work.results[number].edit;
+    maintain_result *into = &job->work.results[number];
     pf_buffer buffer = {0};
     co_result result;
     sluice_status status = SLUICE_OK;
 
-    PF_ASSERT(job->work.tasks.items[number] == number); /* optimize has no item without a task */
-    if (edit->add_count == 0) {
-        PF_GOTO(status, done, co_result_read(&job->runner, &item_phase, number, &buffer, &result, err));
-        PF_GOTO(status, done, collect_item(job, number, &result, err));
-    }
-    PF_ALWAYS(edit->add_count == 1);
-    *ret_add = edit->adds;
+    if (into->edit.table != 0)
+        return SLUICE_OK;
+    PF_GOTO(status, done, co_result_read(&job->runner, &item_phase, into->task, &buffer, &result, err));
+    status = st_edit_decode(result.data, result.length, &into->edit, err);
 done:
     pf_buffer_free(&buffer);
     return status;
 }
+
+/* The leader: reads the edits, and gives each fragment the runs that other tasks made for it. */
+static sluice_status collect_items(maintain_job *job, sluice_error *err)
+{
+    st_edit_add *made = NULL;
+    for (uint32_t i = 0; i < job->work.list.count; i++) {
+        const maintain_task task = job->work.list.items[i].task;
+        if (task == MAINTAIN_COMPACT_RUN) {
+            PF_ALWAYS(made);
+            PF_TRY(PF_RESIZE(made->runs, (size_t)made->run_count + 1, err));
+            PF_TRY(co_result_copy(&job->runner, &item_phase, job->work.results[i].task, &made->runs[made->run_count],
+                                  sizeof *made->runs, err));
+            made->run_count++;
+        } else if (task != MAINTAIN_COVER) {
+            PF_TRY(read_edit(job, i, err));
+            made = job->work.results[i].edit.adds;
+        }
+    }
+    return SLUICE_OK;
+}
+
+/* ---- adjacency ---- */
 
 static sluice_status describe_file(void *context, uint32_t file, wk_neighbourhood *work, sluice_error *err)
 {
@@ -89,8 +89,10 @@ static sluice_status describe_file(void *context, uint32_t file, wk_neighbourhoo
     if (item->no_ends && work->graph_format < 2) /* this handle is older than an upgrade that the leader has seen */
         work->graph_format = 2;
     if (item->task == MAINTAIN_COMPACT) {
-        work->count = 1;
-        return find_made(job, number, fragments, err);
+        PF_TRY(read_edit(job, number, err));
+        PF_ALWAYS(job->work.results[number].edit.add_count == 1);
+        fragments[work->count++] = job->work.results[number].edit.adds;
+        return SLUICE_OK;
     }
     PF_TRY(maintain_item_reader(&job->work, item, &reader, err));
     for (; work->count < item->count; work->count++)
@@ -131,7 +133,7 @@ static sluice_status run_work(maintain_job *job, sluice_error *err)
     for (uint32_t i = 0; i < work->covers.count; i++)
         ad_cover_sizes_add(&sizes, work->list.items[work->covers.items[i]].covered);
     PF_TRY(ad_covers_run(&job->runner, &covering, sizes, err));
-    PF_TRY(co_phase_collect(&job->runner, &item_phase, (uint32_t)work->tasks.count, err));
+    PF_TRY(collect_items(job, err));
     for (uint32_t i = 0; i < work->covers.count; i++) {
         maintain_result *result = &work->results[work->covers.items[i]];
         PF_TRY(ad_cover_result(&job->runner, &covering, i, &result->cover, err));

@@ -27,8 +27,8 @@ typedef struct maintain_spec {
 typedef enum maintain_task {
     MAINTAIN_COMPACT,     /* fragments into one; its result is the substitution */
     MAINTAIN_COMPACT_RUN, /* one run of the MAINTAIN_COMPACT before it; its result is an st_run_ref */
-    MAINTAIN_RUNS,        /* a fragment's lost runs; its result is an edit that adds the fragment with all of its runs */
-    MAINTAIN_COVER        /* only adjacency, so it has no task in the first phase */
+    MAINTAIN_RUNS, /* a fragment's lost runs; its result is an edit that adds the fragment with all of its runs */
+    MAINTAIN_COVER /* only adjacency, so it has no task in the first phase */
 } maintain_task;
 
 typedef struct maintain_item {
@@ -42,6 +42,7 @@ typedef struct maintain_item {
 } maintain_item;
 
 typedef struct maintain_result { /* of an item */
+    uint32_t task;               /* its index in the first phase */
     st_edit edit;
     wk_cover cover;
 } maintain_result;

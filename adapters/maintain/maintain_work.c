@@ -45,6 +45,17 @@ sluice_status maintain_item_reader(const maintain_work *work, const maintain_ite
     return SLUICE_OK;
 }
 
+static sluice_status list_tasks(maintain_work *work, maintain_task task, sluice_error *err)
+{
+    for (uint32_t i = 0; i < work->list.count; i++) {
+        if (work->list.items[i].task != task)
+            continue;
+        work->results[i].task = (uint32_t)work->tasks.count;
+        PF_TRY(PF_ARRAY_PUSH(&work->tasks, err, i));
+    }
+    return SLUICE_OK;
+}
+
 /* Completes a list that has its items. */
 static sluice_status open_base(maintain_job *job, const pf_id *commit, sluice_error *err)
 {
@@ -52,12 +63,12 @@ static sluice_status open_base(maintain_job *job, const pf_id *commit, sluice_er
     char text[PF_ID_TEXT];
 
     PF_TRY(PF_NEW(work->results, work->list.count + 1, err));
-    for (uint32_t i = 0; i < work->list.count; i++) {
-        if (work->list.items[i].task != MAINTAIN_COVER)
-            PF_TRY(PF_ARRAY_PUSH(&work->tasks, err, i));
+    PF_TRY(list_tasks(work, MAINTAIN_COMPACT_RUN, err)); /* first, since sorting takes longer than copying rows */
+    PF_TRY(list_tasks(work, MAINTAIN_COMPACT, err));
+    PF_TRY(list_tasks(work, MAINTAIN_RUNS, err));
+    for (uint32_t i = 0; i < work->list.count; i++)
         if (work->list.items[i].covered > 0)
             PF_TRY(PF_ARRAY_PUSH(&work->covers, err, i));
-    }
     pf_id_text(commit, text);
     return st_snapshot_open(job->runner.graph, job->spec->job.request.branch, text, &work->base, err);
 }

@@ -20,9 +20,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define ROWS_AIMED_AT (UINT64_C(2) << 20) /* of a fragment: bounds the memory that its runs take */
+#define ROWS_AIMED_AT (UINT64_C(2) << 20)   /* of a fragment: bounds the memory that its runs take */
 #define SPLIT_ROWS    (UINT64_C(256) << 10) /* of a group whose runs are worth tasks of their own */
-#define DEAD_SHARE    10u                 /* a tenth of the rows deleted is many */
+#define DEAD_SHARE    10u                   /* a tenth of the rows deleted is many */
 
 typedef struct choosing {
     maintain_job *job;
@@ -94,8 +94,8 @@ static sluice_status add_by_size_class(choosing *c, const uint32_t *group, uint3
 {
     const uint64_t rows = live_rows_of(c->list, group, count);
     for (uint32_t i = 0; i < count; i++) {
-        if (c->due[group[i]] || !maintain_outweighs(live_rows(c->list, group[i]), rows,
-                                                    c->list->fragments[group[i]].fragment.bytes))
+        if (c->due[group[i]] ||
+            !maintain_outweighs(live_rows(c->list, group[i]), rows, c->list->fragments[group[i]].fragment.bytes))
             continue;
         PF_TRY(add_by_size_class(c, group, i, err));
         return add_by_size_class(c, group + i + 1, count - i - 1, err);

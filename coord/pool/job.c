@@ -44,6 +44,15 @@ static void close_worker(void *context)
     free(self);
 }
 
+/* The job is over. Freeing its large files takes the owner as long as a phase takes many workers, so they do it. */
+static void end_worker(void *context)
+{
+    const worker *self = context;
+    if (self->job->graph_path && !self->job->borrowed)
+        (void)wk_spool_drop_scratch(&self->runner->spool, NULL); /* the owner removes the rest */
+    close_worker(context);
+}
+
 static sluice_status join(worker *self, wk_executor *executor, sluice_error *err)
 {
     const co_job *job = self->job;
@@ -224,7 +233,7 @@ sluice_status co_job_run(co_job *job, co_job_answer *answer, sluice_error *err)
                           .descriptor_count = job->descriptor_count,
                           .result_size = job->type->answer_size,
                           .open = open_worker,
-                          .close = close_worker,
+                          .close = end_worker,
                           .task = run_task,
                           .conduct = lead};
 

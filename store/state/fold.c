@@ -216,8 +216,8 @@ sluice_status st_fold_apply(const st_fold *fold, st_table_entry *entry, sluice_e
     free(entry->pages);
     entry->pages = pages;
     entry->page_count = fold->page_count;
-    entry->edit_count = st_places_drop(entry->edits, entry->edit_count - fold->substituted, fold->edits,
-                                       fold->edit_count);
+    entry->edit_count =
+        st_places_drop(entry->edits, entry->edit_count - fold->substituted, fold->edits, fold->edit_count);
     return SLUICE_OK;
 }
 

@@ -26,7 +26,7 @@ typedef struct merge {
     const st_type_def *type;
     const st_table_list *list;
     const wk_run_plan *run; /* NULL: the fragment is written */
-    source *sources; /* a heap by next row id */
+    source *sources;        /* a heap by next row id */
     uint32_t count;
     st_column_spec *layout;
     uint32_t layout_count;

@@ -10,8 +10,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SCRATCH ".scratch" /* in the name of such a fragment */
-
 struct wk_sink {
     wk_sink_setup setup;
     st_fragment_writer *writer;
@@ -128,7 +126,7 @@ static sluice_status add_entries(wk_sink *s, const st_column *columns, uint64_t 
 
 bool wk_is_scratch(const st_fragment_info *info)
 {
-    return strstr(info->name, SCRATCH) != NULL;
+    return strstr(info->name, WK_SCRATCH) != NULL;
 }
 
 sluice_status wk_fragment_open(const wk_spool *spool, uint64_t table, const st_fragment_info *info,
@@ -165,7 +163,7 @@ static sluice_status create_fragment(wk_sink *s, sluice_error *err)
         s->number = setup->number + i;
         s->tries = i;
         int length = snprintf(s->name, sizeof s->name, "%s%" PRIu64 "%s.arrow", setup->scratch ? "" : setup->prefix,
-                              s->number, setup->scratch ? SCRATCH : "");
+                              s->number, setup->scratch ? WK_SCRATCH : "");
         PF_ALWAYS(length > 0 && (size_t)length < sizeof s->name);
         if (setup->scratch) {
             wk_spool_path(setup->spool, s->name, path);

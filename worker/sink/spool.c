@@ -95,6 +95,22 @@ sluice_status wk_spool_clean(const wk_spool *spool, const char *name, sluice_err
     return pf_list(spool->volume, spool->folder, clean_entry, &clean, err);
 }
 
+static sluice_status drop_entry(void *context, const char *entry, pf_kind kind, sluice_error *err)
+{
+    const cleaning *clean = context;
+    char path[WK_SPOOL_PATH];
+
+    if (kind != PF_KIND_FILE || !strstr(entry, WK_SCRATCH) || strlen(entry) >= WK_SPOOL_NAME)
+        return SLUICE_OK;
+    wk_spool_path(clean->spool, entry, path);
+    return pf_remove_if_there(clean->spool->volume, path, err);
+}
+
+sluice_status wk_spool_drop_scratch(const wk_spool *spool, sluice_error *err)
+{
+    return pf_list(spool->volume, spool->folder, drop_entry, &(cleaning){.spool = spool}, err);
+}
+
 sluice_status wk_spool_get(const wk_spool *spool, const char *name, pf_buffer *ret_bytes, bool *ret_found,
                            sluice_error *err)
 {

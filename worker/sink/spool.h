@@ -11,8 +11,9 @@
 #include "platform/volume/volume.h"
 #include <stdbool.h>
 
-#define WK_SPOOL_NAME 64u  /* room for a name */
-#define WK_SPOOL_PATH 160u /* room for "attempts/<id>/<name>" */
+#define WK_SPOOL_NAME 64u        /* room for a name */
+#define WK_SPOOL_PATH 160u       /* room for "attempts/<id>/<name>" */
+#define WK_SCRATCH    ".scratch" /* in the name of a file that only the tasks and leaders of its job read */
 
 typedef struct wk_spool {
     pf_volume *volume;
@@ -35,6 +36,9 @@ void wk_spool_abandon(wk_spool_file *file); /* gives its space back */
 /* Gives back the space of files of this name that were begun and never ended. Whoever still writes one fails to end it.
  */
 sluice_status wk_spool_clean(const wk_spool *spool, const char *name, sluice_error *err);
+
+/* Removes the files that have WK_SCRATCH in their name. Several processes may do so at once, and then share the work. */
+sluice_status wk_spool_drop_scratch(const wk_spool *spool, sluice_error *err);
 
 /* Publishes a result. Somebody else's equal work may have been faster: *ret_first tells (NULL allowed); theirs stands.
  */
