@@ -132,6 +132,23 @@ def of_sync(case, nights, reads):
         yield Bar("%s after %s" % (read, nights), "a fresh load", ("sync", nights, "sluice, synced", read), ("sync", nights, "sluice, fresh", read), 1.5)
 
 
+def of_job(case, alone, live):
+    def key(measure, subject=live):
+        return ("jobs", case, subject, measure)
+    work = case + ", beside writers, --memory 256M: "
+    yield Bar(work + "commits", "", key("commits"), None, 10, least=True, unit=" of 10")
+    for said, measure in (("CPU time", "cpu"), ("bytes written", "bytes written")):
+        yield Bar(work + said, "a lone run", key(measure), key(measure, alone), 1.3)
+    yield Bar(work + "peak memory", "", key("anonymous memory"), None, 256, unit=" MiB")
+    yield Bar(work + "failed updates", "", key("failed updates"), None, 0)
+    yield Bar(work + "longest wait of the same type", "", key("its share of the job's time"), None, 0.1, unit=" of the job's time")
+    yield Bar(work + "longest wait of another type", "without the job", key("longest wait, other type"), key("the same without the job"), 5)
+
+
+def of_day(cases):
+    return [Bar("a day in the life of %s: failed steps" % case, "", ("day", case, "all", "failures"), None, 0) for case in cases]
+
+
 def of_lightrag(case):
     return [Bar("LightRAG's storage calls on %s, persisted after every document" % case, "its default storage",
                 ("lightrag", case, "sluice", "document"), ("lightrag", case, "networkx", "document"), 0.2)]
