@@ -29,7 +29,9 @@ void cli_render_begin(cli_run *run);
 sluice_status cli_render_end(cli_run *run, sluice_error *err); /* after success */
 
 #define CLI_REPEATED "{repeated?done before: }"
-#define CLI_COMMIT   "commit {commit.id}, generation {commit.generation} of {commit.branch}"
-#define CLI_CHANGES  "inserted {inserted}, updated {updated}, deleted {deleted}"
+#define CLI_COMMIT                                                                                                     \
+    "commit {commit.id}, generation {commit.generation} of {commit.branch}{restarts?, {restarts} "                     \
+    "restart{restarts=1?|s}}"
+#define CLI_CHANGES "inserted {inserted}, updated {updated}, deleted {deleted}"
 
 #endif

@@ -50,7 +50,7 @@ st_json *op_list_end(op_call *call); /* the document stays open */
 void op_put_time(op_call *call, int64_t time_us); /* "time"; with call->detail also "time_us" */
 void op_put_commit(op_call *call);                /* "commit", from call->receipt */
 void op_put_changes(op_call *call);               /* "inserted", "updated", "deleted" */
-void op_put_operation(op_call *call);             /* "repeated", "operation_id" */
+void op_put_operation(op_call *call);             /* "repeated", "operation_id", "restarts" */
 /* The whole result of creating or deleting a branch or checkpoint, from call->receipt. */
 sluice_status op_report_named(op_call *call, uint64_t incarnation, sluice_error *err);
 

@@ -99,11 +99,17 @@ void op_put_changes(op_call *call)
     op_put_number(&call->json, "deleted", call->receipt.deleted);
 }
 
-void op_put_operation(op_call *call)
+static void put_operation_id(op_call *call)
 {
     op_put_bool(&call->json, "repeated", call->receipt.repeated);
     st_json_name(&call->json, "operation_id");
     st_json_id(&call->json, &call->receipt.operation);
+}
+
+void op_put_operation(op_call *call)
+{
+    put_operation_id(call);
+    op_put_number(&call->json, "restarts", call->receipt.restarts);
 }
 
 sluice_status op_report_named(op_call *call, uint64_t incarnation, sluice_error *err)
@@ -114,7 +120,7 @@ sluice_status op_report_named(op_call *call, uint64_t incarnation, sluice_error 
         op_put_number(json, "incarnation", incarnation);
     put_commit(call, !pf_id_is_nil(&call->receipt.commit), NULL);
     op_put_bool(json, "dry_run", !call->receipt.committed);
-    op_put_operation(call);
+    put_operation_id(call);
     return op_end(call, err);
 }
 

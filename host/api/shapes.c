@@ -9,7 +9,7 @@
 
 /* clang-format off */
 #define LIST(item, more) "{rows:[" item "]" more ",warnings:[text]}"
-#define OPERATION "repeated:bool,operation_id:id"
+#define OPERATION "repeated:bool,operation_id:id,restarts?:int"
 #define CHANGES   "inserted:int,updated:int,deleted:int"
 #define POSITION  "generation:int,index:int"
 #define COMMIT    "commit:id," POSITION ",parents:[id],kind:text,actor:?text,time:time,message:?text,operation_id:?id," CHANGES

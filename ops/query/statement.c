@@ -118,7 +118,6 @@ static void put_receipt(op_call *call)
     op_put_operation(call);
     op_put_bool(&call->json, "acknowledged", call->receipt.acknowledged);
     op_put_number(&call->json, "time_us", (uint64_t)call->receipt.time_us);
-    op_put_number(&call->json, "restarts", call->receipt.restarts);
 }
 
 static void put_warnings(st_json *json, const co_query_summary *summary)
