@@ -434,7 +434,7 @@ static sluice_status serve_batch(co_batch *batch, co_serve_fn *serve, void *cont
     sluice_error failure = {0};
 
     if (head->phase == SUMMARIES)
-        co_summaries_update_all(batch->graph);
+        co_summaries_update_branch(batch->graph, head->incarnation);
     else
         failure.code = serve_phase(batch, serve, context, &failure);
     (void)pf_memory_advise(advised);

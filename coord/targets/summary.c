@@ -144,7 +144,7 @@ static void update_table(st_graph *graph, uint64_t incarnation, uint64_t table)
     }
 }
 
-static void update_branch(st_graph *graph, uint64_t incarnation)
+void co_summaries_update_branch(st_graph *graph, uint64_t incarnation)
 {
     st_view *view = NULL;
 
@@ -182,7 +182,7 @@ static sluice_status update_named(void *graph, const char *name, uint64_t incarn
 {
     (void)err;
     if (name)
-        update_branch(graph, incarnation);
+        co_summaries_update_branch(graph, incarnation);
     return SLUICE_OK;
 }
 
@@ -207,7 +207,7 @@ void co_summaries_follow(const co_write *write, uint64_t incarnation)
     if (incarnation == 0)
         return;
     if (st_delta_changes_schema(delta) || (write->attempt && delta->edit_count == 0)) {
-        update_branch(write->graph, incarnation);
+        co_summaries_update_branch(write->graph, incarnation);
         return;
     }
     for (uint32_t i = 0; i < delta->edit_count; i++)

@@ -11,6 +11,8 @@
 
 /* After a write has succeeded: for the tables that it changed, or for all if it was a job that changed none. */
 void co_summaries_follow(const co_write *write, uint64_t incarnation);
+/* For all tables of a branch. */
+void co_summaries_update_branch(st_graph *graph, uint64_t incarnation);
 /* For all tables of all branches. */
 void co_summaries_update_all(st_graph *graph);
 /* Renews those of a branch that hold anything of a fragment that its head does not list. Failures are the caller's. */
