@@ -15,23 +15,19 @@
 #include "platform/process/tally.h"
 
 #define FREE_RESTARTS_MAX 32u /* so many owners of intents may die during one write */
-#define STARVING_RESTARTS 2u
-/* The longest pass for which a starving write may stop all other writers, who wait for CO_WAIT_MS. */
-#define EXCLUSIVE_PASS_MS (CO_WAIT_MS * 2 / 3)
-#define COSTLY_PASS_MS    1000 /* such a pass is not lost a third time */
 
 static const struct {
     sluice_phase phase;
     co_stage_fn *run;
 } stages[] = {
-    {SLUICE_PHASE_BARRIER, co_stage_open},          /* A  find the branch */
-    {SLUICE_PHASE_BARRIER, co_combine_enter},       /*      commit queue: be served, lead, or go on alone */
-    {SLUICE_PHASE_BARRIER, co_stage_barrier},       /*    pass admission; recover the intents of dead writers */
-    {SLUICE_PHASE_PREPARE, co_stage_prepare},       /* B  pin the base; search for the operation; payload and plan */
-    {SLUICE_PHASE_PREPARE, co_stage_features},      /*    record the required features that a new schema uses */
-    {SLUICE_PHASE_PREPARE, co_combine_plan},        /*      commit queue: plan the guests */
-    {SLUICE_PHASE_PREPARE, co_stage_seal},          /*    add incremental compaction; digest the delta */
-    {SLUICE_PHASE_GATES, co_stage_gates},           /* C  take the gates; list the intents again */
+    {SLUICE_PHASE_BARRIER, co_stage_open},     /* A  find the branch */
+    {SLUICE_PHASE_BARRIER, co_combine_enter},  /*      commit queue: be served, lead, or go on alone */
+    {SLUICE_PHASE_BARRIER, co_stage_barrier},  /*    pass admission; reserve; recover the intents of dead writers */
+    {SLUICE_PHASE_PREPARE, co_stage_prepare},  /* B  pin the base; search for the operation; payload and plan */
+    {SLUICE_PHASE_PREPARE, co_stage_features}, /*    record the required features that a new schema uses */
+    {SLUICE_PHASE_PREPARE, co_combine_plan},   /*      commit queue: plan the guests */
+    {SLUICE_PHASE_PREPARE, co_stage_seal},     /*    add incremental compaction; digest the delta */
+    {SLUICE_PHASE_GATES, co_stage_gates},      /* C  wait for reservations; take the gates; list the intents again */
     {SLUICE_PHASE_REVALIDATE, co_stage_revalidate}, /* D  check the new generations against the read set */
     {SLUICE_PHASE_ARM, co_stage_arm},               /* E  write the intent */
     {SLUICE_PHASE_ARM, co_stage_effects},           /* F  apply visible effects; confirm the intent */
@@ -48,12 +44,18 @@ static sluice_status run_pass(co_run *run, sluice_error *err)
     return SLUICE_OK;
 }
 
+/* Is the next plan as good as a request that begins only now? */
+static bool starts_over(const co_run *run)
+{
+    return run->adapter->reruns || (run->reservation.deferred && !run->request.once);
+}
+
 /* The restart rule: after a conflict the write either fails here or returns to stage A. */
 static sluice_status allow_restart(co_run *run, sluice_error *err)
 {
     const co_adapter *adapter = run->adapter;
     bool met = run->finding == CO_MET; /* else the head or the schema has moved */
-    if (met && co_read_kind_ends(run->found.kind) && !adapter->reruns)
+    if (met && co_read_kind_ends(run->found.kind) && !starts_over(run))
         return co_fail_terminal(&run->found, err);
     if (!met && !pf_id_is_nil(&run->request.if_head))
         return co_fail_other_head(err);
@@ -62,9 +64,10 @@ static sluice_status allow_restart(co_run *run, sluice_error *err)
                        "another commit changed what this write read");
     if (run->restarts == 0)
         run->retry_until = co_run_deadline(run);
-    if (run->restarts >= adapter->retry_budget && pf_deadline_passed(run->retry_until)) {
+    if (run->restarts >= adapter->retry_budget && co_reservation_is_exhausted(run) &&
+        pf_deadline_passed(run->retry_until)) {
         pf_fail(err, SLUICE_REBASE_EXHAUSTED, "gave up after %u restarts", run->restarts);
-        pf_hint(err, "other writers keep changing what this write reads: retry, or write on a branch and merge it");
+        pf_hint(err, "other writers ignore its reservation: upgrade or pause them, and retry");
         pf_details(err, "{\"attempts\":%u,\"table\":\"%llu\",\"read\":\"%s\"}", run->restarts + 1,
                    (unsigned long long)(met ? run->found.table : 0),
                    met ? co_read_kind_name(run->found.kind) : "schema");
@@ -79,7 +82,7 @@ static sluice_status allow_restart(co_run *run, sluice_error *err)
 /* Reads whose change would have ended the write outlive their plan. Stage B checks them up to the next base. */
 static sluice_status keep_terminal_reads(co_run *run, sluice_error *err)
 {
-    if (!run->write.base || run->adapter->reruns)
+    if (!run->write.base || starts_over(run))
         return SLUICE_OK;
     run->left_from = st_snapshot_view(run->write.base)->generation;
     co_read_set_free(&run->left);
@@ -90,25 +93,26 @@ static sluice_status keep_terminal_reads(co_run *run, sluice_error *err)
     return SLUICE_OK;
 }
 
-/* A new schema restarts a whole commit queue, whose writers would then compete alone. They begin anew, through the queue.
- * One that has the turn goes on alone, since the leader waits for that turn. */
+/* A new schema or a large write restarts a whole commit queue, whose writers would then compete alone. They begin anew,
+ * through the queue. One that has the turn or a reservation goes on alone, since the leader would wait for those. */
 static void rejoin_queue(co_run *run)
 {
-    if (run->finding != CO_MOVED || !run->queued_since || run->request.once || run->has_turn)
+    if ((run->finding != CO_MOVED && !run->reservation.deferred) || !run->queued_since || run->request.once ||
+        run->has_turn || run->reservation.at != CO_RESERVE_NEVER)
         return;
     co_read_set_free(&run->left);
     run->left = (co_read_set){0};
-    run->pinned = run->looked_up = run->has_payload = run->starves = false;
+    run->pinned = run->looked_up = run->has_payload = false;
 }
 
-static sluice_status restart(co_run *run, int64_t pass_ms, sluice_error *err)
+static sluice_status restart(co_run *run, sluice_error *err)
 {
     bool conflict = run->restart == CO_RESTART_CONFLICT;
     if (run->armed)
         PF_TRY(co_run_give_up(run, err));
     co_run_resign(run);
-    run->lost_ms = pass_ms;
-    run->starves = run->restarts + (pass_ms >= COSTLY_PASS_MS) >= STARVING_RESTARTS && pass_ms < EXCLUSIVE_PASS_MS;
+    if (conflict)
+        PF_TRY(co_reservation_plan(run, err));
     PF_TRY(keep_terminal_reads(run, err));
     co_run_drop_plan(run);
     co_run_note_litter(run);
@@ -127,7 +131,6 @@ static sluice_status run_passes(co_run *run, sluice_error *err)
     PF_TRY(co_run_call(run, run->target.begin, err));
     PF_TRY(co_epochs_void(run->write.graph, run->write.executor, co_run_deadline(run), err));
     for (;;) {
-        int64_t began = pf_monotonic_ns();
         sluice_status status = run_pass(run, err);
         if (co_speculation_retract(run, status, err))
             continue;
@@ -135,7 +138,7 @@ static sluice_status run_passes(co_run *run, sluice_error *err)
             return run->target.explain(run, status, err);
         if (run->done)
             return SLUICE_OK;
-        PF_TRY(restart(run, (pf_monotonic_ns() - began) / 1000000, err));
+        PF_TRY(restart(run, err));
     }
 }
 
@@ -170,6 +173,7 @@ sluice_status co_write_run(st_graph *graph, const co_request *request, co_attemp
     init_run(&run, graph, request);
     run.adapter = adapter;
     run.context = context;
+    run.reservation.began_ns = began;
     run.write.executor = executor;
     run.write.attempt = attempt;
     /* Staged names carry the plan's number, and a job's new leader must avoid those of a dead one. */
@@ -179,6 +183,7 @@ sluice_status co_write_run(st_graph *graph, const co_request *request, co_attemp
 
     sluice_status status = run_passes(&run, err);
     co_combine_leave(&run);
+    co_reservation_end(&run);
     if (status == SLUICE_WRITE_CONFLICT && request->once)
         pf_hint(err, "an overwrite would discard that commit: pause the other writers, or load in the mode sync");
     if (status != SLUICE_OK)

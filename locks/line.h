@@ -19,8 +19,8 @@
 #define LK_LINE_PLACES             64u /* that wait */
 #define LK_LINE_PLACE(byte, place) (LK_LINE + (byte)*LK_LINE_STRIDE + (place))
 /* Beyond all lines, and likewise outside the lock order: bytes that name the thread of a holder. */
-#define LK_THREAD_BYTES (LK_LINE / 2)
-#define LK_THREADS      (LK_LINE + LK_THREAD_BYTES)
+#define LK_THREAD_BYTES (LK_LINE / 4)
+#define LK_THREADS      (LK_RESERVATIONS - LK_THREAD_BYTES)
 
 /* Asked now and then while waiting; what it returns ends the wait. */
 typedef sluice_status lk_line_check_fn(void *context, sluice_error *err);

@@ -9,6 +9,8 @@
  * | LK_BYTE_GUESTS 4       | a leader that publishes other processes' writes     | inside G, by try |
  * | table id (>= 64)       | table gate: keyed writers shared, overwrite alone   | whole attempt  |
  * | LK_LINE + …            | places of who waits for the admission of a queued graph (locks/line.h) | while it waits |
+ * | LK_RESERVATIONS + …    | reservations (coord/targets/reserve_locks.c), shared | one pass, by try |
+ * | LK_TURN                | the turn of a write that has lost short passes, alone | until it ends |
  * | LK_FOLDER + table id   | folder of that table: optimize, index, folds that merge, alone | whole attempt |
  * | LK_TURNSTILE + byte    | turnstile of that byte: exclusive takers hold it while they wait, shared ones pass it |
  *
@@ -20,17 +22,20 @@
 
 #include "platform/volume/volume.h"
 
-#define LK_BYTE_SCHEMA    0u
-#define LK_BYTE_BRANCH    1u
-#define LK_BYTE_PUBLISH   2u
-#define LK_BYTE_ADMISSION 3u
-#define LK_BYTE_GUESTS    4u
-#define LK_TURNSTILE      (UINT64_C(1) << 62)
-#define LK_FOLDER         (UINT64_C(1) << 61)
-#define LK_GRAPH_REFS     0u
-#define LK_GRAPH_RECLAIM  1u
-#define LK_GRAPH_HOST     3u
-#define LK_GRAPH_BACKUP   4u /* whoever writes a backup into this folder, or puts one back: by try, in no order */
+#define LK_BYTE_SCHEMA       0u
+#define LK_BYTE_BRANCH       1u
+#define LK_BYTE_PUBLISH      2u
+#define LK_BYTE_ADMISSION    3u
+#define LK_BYTE_GUESTS       4u
+#define LK_TURNSTILE         (UINT64_C(1) << 62)
+#define LK_FOLDER            (UINT64_C(1) << 61)
+#define LK_TURN              LK_FOLDER /* the compaction lock of no table: after those of tables in the lock order */
+#define LK_RESERVATION_BYTES (UINT64_C(1) << 58)
+#define LK_RESERVATIONS      (LK_FOLDER - LK_RESERVATION_BYTES)
+#define LK_GRAPH_REFS        0u
+#define LK_GRAPH_RECLAIM     1u
+#define LK_GRAPH_HOST        3u
+#define LK_GRAPH_BACKUP      4u /* whoever writes a backup into this folder, or puts one back: by try, in no order */
 
 typedef struct lk_lockfile lk_lockfile;
 /* Opens an existing lock file ("branches/1/locks") on a descriptor of its own. */

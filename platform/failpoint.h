@@ -65,6 +65,7 @@
     X(INDEX_AFTER_PUBLISH, "index.after_publish")                                                                      \
     X(SCHEMA_AFTER_REWRITE, "schema.after_rewrite")                                                                    \
     X(PREPARE_AFTER_PLAN, "prepare.after_plan")                                                                        \
+    X(RESERVATION_AFTER_TAKE, "reservation.after_take")                                                                \
     X(GATES_AFTER, "gates.after")                                                                                      \
     X(REVALIDATE_AFTER, "revalidate.after")                                                                            \
     X(ARM_BEFORE_SIDE_FILE, "arm.before_side_file")                                                                    \

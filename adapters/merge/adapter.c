@@ -2,8 +2,8 @@
  * The adapter of merges: one branch into another.
  *
  * What a merge stages is inert: rows of the source that the target takes over, attached to the record when they are
- * few, else staged objects and an intent that is armed and confirmed in one write. It reads the head of its branch, so
- * any commit in between plans it anew. The source's commit is captured, a precondition that cannot change. Where the
+ * few, else staged objects and an intent that is armed and confirmed in one write. It is planned again after another
+ * merge, or a commit to a table that it read (merge_edits.c); recovery discards it after any commit. The source's commit is captured, a precondition that cannot change. Where the
  * source is to be deleted, that follows the commit: the intent is armed before the commit and says which incarnation
  * and head it meant, and recovery completes it, or leaves a source that has moved on. Truth table of what recovery
  * finds:

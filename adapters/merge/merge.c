@@ -86,7 +86,7 @@ static void drop_rows(mrg_job *job)
     for (uint32_t i = 0; i < job->ancestor_count; i++)
         close_side(&job->bases[i]);
     job->base_count = job->ancestor_count = 0;
-    job->takes_schema = false;
+    job->takes_schema = job->retyped = false;
 }
 
 static void drop_plan(mrg_job *job)
@@ -127,8 +127,6 @@ static sluice_status add_lineage(mrg_job *job, co_write *write, sluice_error *er
 {
     st_commit *commit = &write->delta.commit;
     write->lineage = true;
-    write->reads.reads_head = true;
-    write->reads.head = st_snapshot_view(write->base)->head;
     commit->parents[1] = st_snapshot_view(job->source.snapshot)->head;
     return st_history_reduce(job->graph, &job->source_history, &commit->merged, &commit->merged_count, err);
 }
@@ -162,6 +160,7 @@ static sluice_status plan_rows(mrg_job *job, co_write *write, sluice_error *err)
     PF_TRY(mrg_put_schema(job, err));
     PF_TRY(declare_follow_up(job, write, err));
     PF_TRY(mrg_put_rows(job, err));
+    PF_TRY(mrg_put_reads(job, err));
     return add_lineage(job, write, err);
 }
 
@@ -193,6 +192,7 @@ sluice_status mrg_plan(void *context, co_write *write, sluice_error *err)
     drop_plan(job);
     job->write = write;
     job->graph = write->graph;
+    job->target_generation = st_snapshot_view(write->base)->generation;
     PF_TRY(capture_source(job, err));
     PF_TRY(st_history_of(write->graph, st_snapshot_view(write->base), &target, err));
     sluice_status status = plan_merge(job, write, &target, err);
@@ -316,6 +316,8 @@ sluice_status co_merge(st_graph *graph, const co_merge_options *options, wk_exec
         ret_result->deleted = ret_result->receipt.deleted;
         if (ret_result->receipt.repeated)
             status = tell_repeated(graph, ret_result, err);
+        else if (ret_result->receipt.generation > job.target_generation + 1) /* the target has moved on meanwhile */
+            ret_result->outcome = CO_MERGE_MERGED;
         if (status != SLUICE_OK)
             co_write_stands(&ret_result->receipt, err);
     }

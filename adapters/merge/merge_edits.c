@@ -1,6 +1,10 @@
 /*
- * The commit of a merge: one edit for each changed table, the change sets that other writers are checked against, and
- * the gates. It declares no reads but the target's head.
+ * The commit of a merge: one edit for each changed table, the change sets that other writers are checked against, the
+ * gates, and the read set.
+ *
+ * The plan stays right after a commit that is no merge, which leaves the merge bases as they are, and that changes only
+ * tables that the source has not. So it reads the source's changed tables entirely, and what their constraints need of
+ * others. A merge that changes the schema, or spans a change of a key or type, may depend on any table, and reads the head.
  */
 #include "adapters/common/deletes.h"
 #include "adapters/common/record_limits.h"
@@ -128,5 +132,44 @@ sluice_status mrg_put_rows(mrg_job *job, sluice_error *err)
         PF_TRY(put_changes(job, table, err));
         PF_TRY(put_edit(job, table, err));
     }
+    return SLUICE_OK;
+}
+
+/* ---- reads ---- */
+
+static sluice_status read_all_keys(co_write *write, uint64_t table, sluice_error *err)
+{
+    if (co_read_set_has(&write->reads, CO_READ_KEY_PRESENT, table))
+        return SLUICE_OK;
+    return co_read_set_add(&write->reads, &(co_read){CO_READ_KEY_PRESENT, {.table = table, .whole = true}}, err);
+}
+
+/* A read of all nodes also meets new edges at them, except those of a replaced table. */
+static sluice_status read_table(mrg_job *job, const mrg_table *table, sluice_error *err)
+{
+    const st_type_def *type = table->type;
+    PF_TRY(ad_commit_read_table(job->write, CO_READ_WHOLE_TABLE, type->table, err));
+    if (type->edge) {
+        PF_TRY(read_all_keys(job->write, job->tables[type->from].type->table, err));
+        return read_all_keys(job->write, job->tables[type->to].type->table, err);
+    }
+    return table->whole || st_row_set_count(table->deleted) > 0
+               ? ad_commit_read_table(job->write, CO_READ_EDGES_EMPTY, type->table, err)
+               : SLUICE_OK;
+}
+
+sluice_status mrg_put_reads(mrg_job *job, sluice_error *err)
+{
+    co_read_set *reads = &job->write->reads;
+    const st_view *base = st_snapshot_view(job->write->base);
+    /* The source may have merged the target between the pin and its capture. */
+    const bool is_stale = st_history_has(&job->source_history, &(st_reach){base->incarnation, base->generation + 1, 0});
+    const bool is_conditional = reads->reads_head;
+    reads->only_merges = !is_conditional && !is_stale && !job->retyped && !st_delta_changes_schema(&job->write->delta);
+    reads->reads_head = true;
+    reads->head = base->head;
+    for (uint32_t i = 0; i < job->table_count && reads->only_merges; i++)
+        if (job->tables[i].source || job->tables[i].whole)
+            PF_TRY(read_table(job, &job->tables[i], err));
     return SLUICE_OK;
 }

@@ -18,7 +18,7 @@
  *   merge_apply.c     a decided block: fragments are adopted, or rows copied
  *   merge_check.c     the constraints, on the result
  *   merge_owners.c    nodes that would escape a constraint on their label
- *   merge_edits.c     the edits, change sets and gates of the commit
+ *   merge_edits.c     the edits, change sets, reads and gates of the commit
  *   merge_conflict.c  the list of conflicts
  *
  * Rows stay in their fragments and are named by place or row id. Memory holds one block, and a few bits per changed row.
@@ -94,6 +94,8 @@ typedef struct mrg_job {
     bool stages;                        /* the write arms, so nothing is attached to its record */
     uint64_t fragments, attached_bytes; /* written by this plan */
     bool takes_schema;                  /* the source's, with all tables */
+    bool retyped;                       /* a side has changed a key or a property's type */
+    uint64_t target_generation;         /* of the plan's base */
     st_schema *schema;                  /* of the merge, where it is not the target's */
     st_snapshot *cast;                  /* the target under it; NULL: it has that */
     st_snapshot *merged;                /* the target with each finished table's changes applied */
@@ -246,6 +248,8 @@ sluice_status mrg_check_owners(mrg_job *job, sluice_error *err);
 sluice_status mrg_begin_staging(mrg_job *job, sluice_error *err); /* the write arms, and has an attempt */
 /* Adds the edits and change sets of the merged tables to the delta, and declares all gates. */
 sluice_status mrg_put_rows(mrg_job *job, sluice_error *err);
+/* Declares the read set, once the delta is complete. */
+sluice_status mrg_put_reads(mrg_job *job, sluice_error *err);
 
 /* merge_adopt.c */
 /* Of a fast-forward: has the source changed so many rows of the table that its list is taken over as it is? */

@@ -276,6 +276,7 @@ static sluice_status take_group(const group *g, sluice_error *err)
         first++;
     if (first == g->schema->type_count)
         return SLUICE_OK;
+    job->retyped = true;
     PF_TRY(may_take(g, false, &ours, err));
     if (!ours)
         PF_TRY(may_take(g, true, &theirs, err));

@@ -34,8 +34,9 @@ typedef struct co_request {
     /* For a caller that will read the state before its commit. If another process may plan the request, this receives a pin
      * on that history, which the caller closes. May be NULL. */
     struct st_snapshot **history;
-    pf_deadline admit_by; /* ends the wait in the queued mode; zero: after wait_ms if that is set, else never */
-    bool admitted;        /* the caller holds the branch's admission (co_admission_take) */
+    pf_deadline
+        admit_by; /* ends a wait in the queued mode or for a reservation; zero: after wait_ms if that is set, else never */
+    bool admitted; /* the caller holds the branch's admission (co_admission_take) */
 } co_request;
 
 #define CO_NOTE_MAX 124u

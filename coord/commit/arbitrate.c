@@ -48,6 +48,11 @@ static sluice_status meets(const co_claim *claim, st_judged *judged, uint32_t in
     return co_read_set_meets(claim->graph, claim->reads, changes, ret_meets, &found->kind, &found->table, err);
 }
 
+static bool moves_head(const co_read_set *reads, const st_commit *commit)
+{
+    return reads->reads_head && (!reads->only_merges || commit->merged_count > 0);
+}
+
 /* Is this commit mine, or my operation's? CO_HOLDS: neither. */
 static co_finding identify(const co_claim *claim, const st_commit *commit)
 {
@@ -95,7 +100,7 @@ static sluice_status judge(const co_claim *claim, uint64_t number, co_finding *f
         if (!counts || *finding != CO_HOLDS)
             continue;
         bool meet = false;
-        if (judged.collected || claim->reads->reads_head || other_schema) {
+        if (judged.collected || moves_head(claim->reads, commit) || other_schema) {
             *finding = CO_MOVED;
         } else {
             PF_GOTO(status, done, meets(claim, &judged, i, &meet, found, err));
@@ -175,7 +180,7 @@ sluice_status co_arbitrate_behind(const co_claim *claim, const co_append_part *e
         }
         if (*ret_finding != CO_HOLDS)
             continue;
-        if (claim->reads->reads_head || st_delta_changes_schema(delta)) {
+        if (moves_head(claim->reads, &delta->commit) || st_delta_changes_schema(delta)) {
             *ret_finding = CO_MOVED;
         } else if (claim->reads->count > 0) {
             PF_TRY(meets_delta(claim, delta, &meet, ret_found, err));

@@ -24,8 +24,8 @@
  * The state machine has three hooks for this: co_combine_enter before stage A, co_combine_plan after the leader's own
  * plan, and the methods of co_group in stage G.
  *
- * Lock rules: a leader never waits on behalf of a member. It only tries their gates. A member holds neither the turn nor
- * admission, for which its leader may wait.
+ * Lock rules: a leader never waits on behalf of a member. It only tries their gates, and declines one that must wait for a
+ * reservation. A member holds no turn, admission or reservation, for which its leader may wait.
  */
 #ifndef COORD_QUEUE_COMBINE_H
 #define COORD_QUEUE_COMBINE_H
@@ -40,6 +40,7 @@ typedef struct co_guest {    /* a member's write, in the leader */
     uint32_t slot;
     uint64_t token, since;
     bool voidable; /* its epoch */
+    bool blocked;  /* by a reservation */
 } co_guest;
 
 typedef struct co_combiner { /* kept with the graph handle */

@@ -5,6 +5,7 @@
 #include "coord/base/epoch.h"
 #include "coord/queue/combine.h"
 #include "coord/recovery/recovery.h"
+#include "coord/stages/reserve.h"
 #include "locks/held.h"
 #include "platform/array.h"
 #include "platform/check.h"
@@ -243,6 +244,10 @@ static sluice_status take_gates(co_run *run, guest_needs *needs, bool *ret_due, 
         .incarnation = run->incarnation, .tables = needs->tables.items, .table_count = (uint32_t)needs->tables.count};
     PF_TRY(lk_gates_take(run->locks, NULL, needs->gates.items, (uint32_t)needs->gates.count, &run->request.operation,
                          PF_AT_ONCE, &combiner->gates, &orphaned, err));
+    for (uint32_t i = 0; i < combiner->group.guest_count; i++) {
+        co_guest *guest = guest_at(combiner, i);
+        PF_TRY(co_reservation_blocks(run, &guest->run.write, &guest->blocked, err));
+    }
     return co_recovery_is_due(run->write.graph, &overlap, ret_due, err);
 }
 
@@ -351,8 +356,8 @@ static sluice_status publish_offered(co_run *run, co_member *own, co_member *mem
     members[elders] = *own;
     for (uint32_t i = 0; i < combiner->group.guest_count; i++) {
         co_guest *guest = guest_at(combiner, i);
-        bool offered = guest->companion ||
-                       (co_queue_is_offered(&combiner->queue, guest->token) && has_valid_epoch(guest, &checked));
+        bool offered = !guest->blocked && (guest->companion || (co_queue_is_offered(&combiner->queue, guest->token) &&
+                                                                has_valid_epoch(guest, &checked)));
         members[i + (i >= elders)] =
             (co_member){.run = &guest->run, .answer.status = offered ? SLUICE_OK : SLUICE_CANCELLED};
     }

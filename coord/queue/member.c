@@ -240,7 +240,7 @@ sluice_status co_combine_enter(co_run *run, sluice_error *err)
     PF_TRY(co_run_check(run, err));
     if (!run->write.executor->gates && !run->queued_since)
         note_prospect(combiner, pf_monotonic_ns() - combiner->returned_ns <= QUICK_RETURN_NS);
-    co_run_leave_admission(run); /* of an earlier pass, perhaps exclusive */
+    co_run_leave_admission(run); /* of an earlier pass */
     bool usable = wait_in_queue(run, combiner, &leads, NULL) == SLUICE_OK;
     bool posted = combiner->queue.token != 0;
     const co_queue_reply *reply = co_queue_own_reply(&combiner->queue);

@@ -59,6 +59,11 @@ sluice_status co_read_set_add(co_read_set *set, const co_read *read, sluice_erro
     return PF_APPEND(set->reads, set->count, err, *read);
 }
 
+unsigned co_read_kind_spaces(co_read_kind kind)
+{
+    return rules[kind].spaces;
+}
+
 bool co_read_kind_ends(co_read_kind kind)
 {
     return rules[kind].ends;

@@ -35,6 +35,8 @@ typedef struct co_read_set {
     uint64_t incarnation;      /* always a member */
     pf_sha256 schema_identity; /* always a member */
     bool reads_head;           /* --if-head, merge, revert */
+    bool
+        only_merges; /* with reads_head: of the commits since, only a merge moves the head. Not stored, so recovery is stricter */
     pf_id head;
     co_read *reads;
     uint32_t count;
@@ -46,6 +48,8 @@ sluice_status co_read_set_decode(const void *bytes, size_t length, co_read_set *
 /* Does any read meet these writes? Hash hits are confirmed on the key itself where both sides name fragments. */
 sluice_status co_read_set_meets(st_graph *graph, const co_read_set *set, const st_changes *changes, bool *ret_meets,
                                 co_read_kind *ret_kind, uint64_t *ret_table, sluice_error *err);
+/* The conflict spaces that a read of this kind meets, a bit for each. */
+unsigned co_read_kind_spaces(co_read_kind kind);
 /* Does a change of what was read end the write? */
 bool co_read_kind_ends(co_read_kind kind);
 /* Moves the reads that end a write into a set of the same identities. */

@@ -1,9 +1,9 @@
 /*
- * Stage A: opens the target, passes admission, and recovers the dead intents of the branch. It ends before the base is
+ * Stage A: opens the target, passes admission, reserves if that is due, and recovers the dead intents of the branch. It ends before the base is
  * chosen, so the base includes whatever recovery has published.
  */
 #include "coord/base/kept_files.h"
-#include "coord/stages/run.h"
+#include "coord/stages/reserve.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "store/graph/features.h"
@@ -28,6 +28,7 @@ sluice_status co_stage_barrier(co_run *run, sluice_error *err)
     if (!run->graph_locks)
         PF_TRY(co_locks_open(run->write.graph, "locks/graph", &run->graph_locks, err));
     PF_TRY(co_run_call(run, run->target.admit, err));
+    PF_TRY(co_reservation_at_barrier(run, err));
     PF_TRY(PF_FAILPOINT(BARRIER_BEFORE, err));
     PF_TRY(co_run_check(run, err));
     PF_TRY(co_run_repair_log(run, err));

@@ -140,6 +140,7 @@ static sluice_status start_plan(co_run *run, sluice_error *err)
 
 static sluice_status run_plan(co_run *run, sluice_error *err)
 {
+    run->reservation.plan_began_ns = pf_monotonic_ns();
     PF_TRY(co_run_check(run, err));
     PF_TRY(start_plan(run, err));
     run->write.row_records = run->adapter->plan_text && !run->write.arms && st_log_version(run->log) >= 2;

@@ -14,6 +14,13 @@ pf_deadline co_run_deadline(const co_run *run)
     return pf_deadline_in_ms(run->request.wait_ms ? run->request.wait_ms : CO_WAIT_MS);
 }
 
+pf_deadline co_run_callers_deadline(const co_run *run)
+{
+    if (run->request.admit_by.monotonic_ns != 0)
+        return run->request.admit_by;
+    return run->request.wait_ms ? co_run_deadline(run) : PF_FOREVER;
+}
+
 void co_run_enter(co_run *run, sluice_phase phase)
 {
     if (run->phase == phase)
@@ -155,6 +162,13 @@ void co_run_leave_admission(co_run *run)
     if (run->admitted)
         lk_release(run->locks, LK_BYTE_ADMISSION);
     run->admitted = false;
+}
+
+void co_run_leave_turn(co_run *run)
+{
+    if (run->has_turn)
+        lk_release(run->locks, LK_TURN);
+    run->has_turn = false;
 }
 
 void co_run_drop_plan(co_run *run)

@@ -12,6 +12,7 @@
 #include "coord/commit/arbitrate.h"
 #include "coord/intent/intent.h"
 #include "coord/stages/step.h"
+#include "platform/array.h"
 #include "platform/volume/postponed.h"
 
 #define CO_SMALL_TEXT_MAX  14336u
@@ -41,7 +42,8 @@ typedef struct co_target {
     sluice_status (*explain)(co_run *run, sluice_status failed, sluice_error *err);
     /* After the run has failed: is it certain that its operation has no commit? It may find the receipt instead. */
     sluice_status (*rule_out)(co_run *run, sluice_status failed, bool *ret_none, sluice_error *err);
-    const struct co_target *inner; /* that it wraps, or NULL */
+    const struct co_reservations *reservations; /* ? coord/stages/reserve.h */
+    const struct co_target *inner;              /* that it wraps, or NULL */
 } co_target;
 
 /* A fold that a leader stages and syncs, a little in each round (coord/stages/compact.c). */
@@ -80,6 +82,22 @@ typedef struct co_compaction {           /* coord/stages/compact.c */
     bool only_this_plan; /* has staged anything under that id */
 } co_compaction;
 
+typedef PF_ARRAY(uint64_t) co_scopes;
+typedef enum co_reserve_at { CO_RESERVE_NEVER, CO_RESERVE_AT_GATES, CO_RESERVE_AT_BARRIER } co_reserve_at;
+
+typedef struct co_reservation { /* coord/stages/reserve.h */
+    co_reserve_at at;           /* in this pass */
+    bool held;
+    bool is_long;             /* a lost pass was */
+    bool deferred;            /* this pass has seen another write's reservation, so no conflict is terminal */
+    unsigned losses;          /* of passes that were reserved from their start */
+    int64_t began_ns;         /* the run */
+    int64_t plan_began_ns;    /* this pass's plan, moved on by its waits for reservations */
+    int64_t lost_ns;          /* what the last lost pass took from there */
+    co_scopes reads, changes; /* of the lost plans */
+    pf_file *file;            /* whose locks it is, in a directory */
+} co_reservation;
+
 struct co_run {
     co_write write;     /* first, so that co_write_need_attempt and co_write_set_request can find the run */
     co_request request; /* a copy: the payload step may set its digest */
@@ -98,8 +116,6 @@ struct co_run {
     lk_lockfile *graph_locks; /* locks/graph */
     bool admitted;
     bool has_turn;       /* coord/targets/branch.c */
-    bool starves;        /* keeps losing to other writers, and asks to be admitted alone */
-    int64_t lost_ms;     /* the duration of its last lost pass */
     co_source source;    /* of a new branch */
     uint64_t made;       /* its incarnation */
     uint64_t lock_count; /* on an object store: st_bucket_lock_count when the run began; later pins are its own */
@@ -118,6 +134,7 @@ struct co_run {
     uint64_t queued_since; /* the generation at which it joined a commit queue; 0: it has not */
     unsigned free_restarts, restarts;
     pf_deadline retry_until; /* set at the first conflict */
+    co_reservation reservation;
 
     /* One pass. */
     bool recovered;   /* stage A has completed */
@@ -177,6 +194,8 @@ sluice_status co_run_fail(co_run *run, sluice_status failed, sluice_error *err);
 /* ---- run.c ---- */
 
 pf_deadline co_run_deadline(const co_run *run);
+/* For a wait behind the work of another write, which only the caller limits. */
+pf_deadline co_run_callers_deadline(const co_run *run);
 /* Sets the phase, for errors and metrics. */
 void co_run_enter(co_run *run, sluice_phase phase);
 /* Calls an optional method of the target. */
@@ -209,6 +228,7 @@ void co_run_note_litter(co_run *run);
 /* Ends the leadership of a commit queue, if the run has it. */
 void co_run_resign(co_run *run);
 void co_run_leave_admission(co_run *run); /* if it has it */
+void co_run_leave_turn(co_run *run);      /* likewise */
 /* Frees the plan, closes its base and releases its gates. The payload stays. */
 void co_run_drop_plan(co_run *run);
 /* Releases all locks of the branch in one call, if the run holds gates. */

@@ -1,12 +1,10 @@
 /*
  * The usual target: an existing branch, which other writers change concurrently.
  *
- * Progress. Some system-wide progress is certain, since a write restarts only because another one has committed. Two
- * locks also keep a single write from starving. Neither affects any result, so both are waited for only briefly:
- *
- *   the turn    A write holds it from its second conflict on, and one that `reruns` from its first. New writes wait until
- *               it is free, so that those which have lost go first, one at a time.
- *   admission   A write that still loses takes it exclusively, which stops all other writers for one pass.
+ * Progress. Some system-wide progress is certain, since a write restarts only because another one has committed. A
+ * write with short passes holds the *turn* from its second conflict on, or from its first if it `reruns`. New writes wait
+ * until that is free, so that those which have lost go first, one at a time. It affects no result, and is waited for only
+ * briefly. A write that still loses, or whose passes are long, reserves tables (coord/stages/reserve.h).
  *
  * In the single and queued modes a transaction keeps admission between calls. It then also locks a byte that stands for
  * its thread. A queued write of that thread without a deadline would wait for ever, so it goes on without admission, and
@@ -20,11 +18,7 @@
 #include "platform/join.h"
 #include "platform/process/process.h"
 
-#define BYTE_TURN LK_FOLDER /* the compaction lock of no table: after those of tables in the lock order */
-#define TURN_MS   2000
-/* Everybody waits meanwhile, and in vain if a long load holds admission. So the wait follows what a lost pass costs. */
-#define ADMISSION_LEAST_MS 20
-#define ADMISSION_MOST_MS  500
+#define TURN_MS 2000
 
 /* ---- A ---- */
 
@@ -82,24 +76,25 @@ static sluice_status find_branch(co_run *run, sluice_error *err)
     }
 }
 
-static bool take_briefly(co_run *run, uint64_t byte, pf_lock_mode mode, int64_t wait_ms)
+static bool take_turn(co_run *run, pf_lock_mode mode)
 {
-    if (run->request.wait_ms && run->request.wait_ms < wait_ms)
-        wait_ms = run->request.wait_ms;
-    return lk_take(run->locks, byte, mode, pf_deadline_in_ms(wait_ms), NULL) == SLUICE_OK;
+    const int64_t wait_ms = run->request.wait_ms && run->request.wait_ms < TURN_MS ? run->request.wait_ms : TURN_MS;
+    return lk_take(run->locks, LK_TURN, mode, pf_deadline_in_ms(wait_ms), NULL) == SLUICE_OK;
 }
 
 static void await_turn(co_run *run)
 {
     bool vacant = true;
-    if (run->has_turn)
+    if (run->reservation.is_long)
+        co_run_leave_turn(run);
+    if (run->has_turn || run->reservation.is_long)
         return;
-    if (run->restarts > (run->adapter->reruns || run->starves ? 0 : 1)) {
+    if (run->restarts > (run->adapter->reruns ? 0 : 1)) {
         co_run_leave_admission(run);
-        run->has_turn = take_briefly(run, BYTE_TURN, PF_LOCK_EXCLUSIVE, TURN_MS);
-    } else if (!run->admitted && lk_is_free(run->locks, BYTE_TURN, 1, &vacant, NULL) == SLUICE_OK && !vacant &&
-               take_briefly(run, BYTE_TURN, PF_LOCK_SHARED, TURN_MS)) {
-        lk_release(run->locks, BYTE_TURN);
+        run->has_turn = take_turn(run, PF_LOCK_EXCLUSIVE);
+    } else if (!run->admitted && lk_is_free(run->locks, LK_TURN, 1, &vacant, NULL) == SLUICE_OK && !vacant &&
+               take_turn(run, PF_LOCK_SHARED)) {
+        lk_release(run->locks, LK_TURN);
     }
 }
 
@@ -135,10 +130,8 @@ sluice_status co_admission_detach(co_run *run, lk_lockfile **ret_admission, slui
 
 static sluice_status wait_in_line(co_run *run, sluice_error *err)
 {
-    pf_deadline deadline = run->request.admit_by;
+    const pf_deadline deadline = co_run_callers_deadline(run);
     bool must_wait = true;
-    if (deadline.monotonic_ns == 0)
-        deadline = run->request.wait_ms ? co_run_deadline(run) : PF_FOREVER;
     if (thread_token && deadline.monotonic_ns == PF_FOREVER.monotonic_ns)
         PF_TRY(lk_is_free(run->locks, thread_byte(), 1, &must_wait, err));
     if (!must_wait)
@@ -162,13 +155,6 @@ static sluice_status admit(co_run *run, sluice_error *err)
     PF_ERROR(busy);
     if (mode == ST_MODE_OPTIMISTIC)
         await_turn(run);
-    if (run->starves && mode == ST_MODE_OPTIMISTIC) {
-        co_run_leave_admission(run);
-        int64_t wait_ms = ADMISSION_LEAST_MS + run->lost_ms;
-        run->admitted = take_briefly(run, LK_BYTE_ADMISSION, PF_LOCK_EXCLUSIVE,
-                                     wait_ms < ADMISSION_MOST_MS ? wait_ms : ADMISSION_MOST_MS);
-    }
-    run->starves = false;
     if (run->admitted || run->request.admitted)
         return SLUICE_OK;
     if (mode == ST_MODE_QUEUED)
@@ -201,18 +187,33 @@ static bool resign(void *context)
     return false;
 }
 
-/* Under the gates the intents are listed again, since an owner may have died since stage A. */
-static sluice_status hold(co_run *run, sluice_error *err)
+static sluice_status take_gates(co_run *run, sluice_error *err)
 {
-    const co_overlap overlap = {
-        .incarnation = run->incarnation, .tables = run->tables, .table_count = run->table_count};
-    bool orphaned = false, due = false;
+    bool orphaned = false;
     lk_while_waiting(run->locks, resign, run);
     sluice_status status =
         lk_gates_take(run->locks, run->write.executor->gates, run->write.gates, run->write.gate_count,
                       &run->request.operation, co_run_deadline(run), &run->gates, &orphaned, err);
     lk_while_waiting(run->locks, NULL, NULL);
-    PF_TRY(status);
+    return status;
+}
+
+/* Under the gates the intents are listed again, since an owner may have died since stage A. */
+static sluice_status hold(co_run *run, sluice_error *err)
+{
+    const co_overlap overlap = {
+        .incarnation = run->incarnation, .tables = run->tables, .table_count = run->table_count};
+    bool blocked = false, due = false;
+    PF_TRY(co_reservation_at_gates(run, err));
+    for (;;) {
+        PF_TRY(take_gates(run, err));
+        PF_TRY(co_reservation_blocks(run, &run->write, &blocked, err));
+        if (!blocked)
+            break;
+        lk_gates_release(run->gates);
+        run->gates = NULL;
+        PF_TRY(co_reservation_await(run, err));
+    }
     PF_TRY(co_recovery_is_due(run->write.graph, &overlap, &due, err));
     if (due)
         run->restart = CO_RESTART_FREE;
@@ -252,4 +253,5 @@ const co_target co_existing_branch = {.open = open_target,
                                       .publish = co_run_append,
                                       .follow = co_run_follow_up,
                                       .explain = explain,
+                                      .reservations = &co_reservations_in_locks,
                                       .rule_out = co_outcome_rule_out_in_log};

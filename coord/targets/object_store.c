@@ -19,7 +19,7 @@
 typedef struct publishing {
     co_run *run;
     const co_run before;
-    bool appended, expired;
+    bool appended, expired, blocked;
 } publishing;
 
 static sluice_status begin(co_run *run, sluice_error *err)
@@ -122,6 +122,9 @@ static sluice_status publish_once(void *context, sluice_error *err)
 
     restore(state);
     state->appended = state->expired = false;
+    PF_TRY(co_reservation_blocks(run, &run->write, &state->blocked, err));
+    if (state->blocked)
+        return SLUICE_OK;
     PF_TRY(check_substitutions(run, &hold, err));
     if (!hold)
         return co_run_judge(run, err);
@@ -135,14 +138,27 @@ static sluice_status publish_once(void *context, sluice_error *err)
     if (state->expired)
         return fail_expired(err);
     co_run_follow_up(run);
+    PF_TRY(co_reservations_sweep(run, err));
     return pf_remove_if_there(run->volume, CO_BACKUP_LEASE, err);
+}
+
+/* Gates and intents are the handle's own here, so a write can wait with them for a reservation that the swap has found. */
+static sluice_status transact(publishing *state, sluice_error *err)
+{
+    co_run *run = state->run;
+    for (;;) {
+        PF_TRY(st_graph_transact(run->write.graph, publish_once, state, co_run_deadline(run), err));
+        if (!state->blocked)
+            return SLUICE_OK;
+        PF_TRY(co_reservation_await(run, err));
+    }
 }
 
 static sluice_status publish(co_run *run, sluice_error *err)
 {
     publishing state = {.run = run, .before = *run};
     sluice_error failure = {0};
-    sluice_status status = st_graph_transact(run->write.graph, publish_once, &state, co_run_deadline(run), &failure);
+    sluice_status status = transact(&state, &failure);
 
     if (status == SLUICE_OK) {
         pf_tally_add(PF_TALLY_COMMITS, state.appended);
@@ -172,7 +188,11 @@ static sluice_status publish(co_run *run, sluice_error *err)
 
 static void update_summaries(co_run *run)
 {
-    co_summaries_follow(&run->write, run->receipt.incarnation ? run->receipt.incarnation : run->incarnation);
+    const uint64_t incarnation = run->receipt.incarnation ? run->receipt.incarnation : run->incarnation;
+    const wk_executor *executor = run->write.executor;
+
+    if (!executor->summarize || !executor->summarize(executor->context, incarnation))
+        co_summaries_follow(&run->write, incarnation);
 }
 
 co_target co_in_object_store(const co_target *inner)
@@ -186,5 +206,6 @@ co_target co_in_object_store(const co_target *inner)
     target.follow = NULL; /* part of the transaction */
     target.close = update_summaries;
     target.explain = explain;
+    target.reservations = inner->reservations ? &co_reservations_in_root : NULL;
     return target;
 }

@@ -185,6 +185,9 @@ static sluice_status gather_gates(graph_status *status, uint32_t branch, const s
         if (!is_free)
             PF_GOTO(result, done, add_gate(status, branch, special[i].name, "", err));
     }
+    PF_GOTO(result, done, pf_lock_is_free(file, LK_RESERVATIONS, LK_RESERVATION_BYTES, &is_free, err));
+    if (!is_free)
+        PF_GOTO(result, done, add_gate(status, branch, "reservation", "", err));
     for (uint32_t i = 0; i < view->table_count; i++) {
         PF_GOTO(result, done, pf_lock_is_free(file, view->tables[i].id, 1, &is_free, err));
         if (!is_free)

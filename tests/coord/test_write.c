@@ -298,16 +298,14 @@ static void a_rival_at_each_restart_exhausts_the_budget(void **state)
     race_scene *scene = *state;
     sluice_error err = {0};
     toy_writer toy = racing(scene, 1, 1);
-    lk_lockfile *locks = NULL; /* admission is held as by a long load, so the write is never admitted alone */
-    st_graph *load = toy_open(scene->disk);
-    ASSERT_OK(co_branch_locks(load, ST_MAIN_INCARNATION, &locks, &err));
-    ASSERT_OK(lk_take(locks, LK_BYTE_ADMISSION, PF_LOCK_SHARED, PF_AT_ONCE, &err));
+    assert_int_equal(setenv("SLUICE_NO_RESERVATIONS", "1", 1), 0);    /* as if the rival ignored them */
+    assert_int_equal(setenv("SLUICE_TEST_LONG_PASS", "60000", 1), 0); /* its waits for the turn move the clock */
     toy.reads_table = true;
     scene->rival = toy_of("A", 1000, 1);
     ASSERT_FAILS(SLUICE_REBASE_EXHAUSTED, toy_write(scene->graph, &toy, NULL, NULL, &err));
     assert_int_equal(err.committed, SLUICE_FALSE);
-    lk_lockfile_close(locks);
-    st_graph_close(load);
+    assert_int_equal(unsetenv("SLUICE_NO_RESERVATIONS"), 0);
+    assert_int_equal(unsetenv("SLUICE_TEST_LONG_PASS"), 0);
     assert_int_equal(toy.plans, ad_load.retry_budget + 1);
     assert_int_equal(toy.payloads, 1);
     assert_non_null(strstr(err.details, "\"attempts\":17"));

@@ -300,15 +300,12 @@ static void a_rival_of_another_property_at_every_plan_exhausts_the_budget(void *
     (void)state;
     scene made = begin();
     mutate_try try_ = {.text = N("update", "1", SET(A("6"))), .after_plan = commit_another, .context = made.theirs};
-    sluice_error err = {0};
-    lk_lockfile *locks = NULL; /* admission is held as by a long load, so the write is never admitted alone */
-    st_graph *load = mutate_open(made.disk);
-    ASSERT_OK(co_branch_locks(load, ST_MAIN_INCARNATION, &locks, &err));
-    ASSERT_OK(lk_take(locks, LK_BYTE_ADMISSION, PF_LOCK_SHARED, PF_AT_ONCE, &err));
+    assert_int_equal(setenv("SLUICE_NO_RESERVATIONS", "1", 1), 0);    /* as if the rival ignored them */
+    assert_int_equal(setenv("SLUICE_TEST_LONG_PASS", "60000", 1), 0); /* its waits for the turn move the clock */
     rounds = 0;
     mutate_run(made.mine, &try_);
-    lk_lockfile_close(locks);
-    st_graph_close(load);
+    assert_int_equal(unsetenv("SLUICE_NO_RESERVATIONS"), 0);
+    assert_int_equal(unsetenv("SLUICE_TEST_LONG_PASS"), 0);
     assert_int_equal(try_.status, SLUICE_REBASE_EXHAUSTED);
     assert_int_equal(try_.plans, ad_mutate.retry_budget + 1);
     assert_non_null(strstr(try_.error.details, "\"attempts\":17"));

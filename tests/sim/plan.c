@@ -94,7 +94,7 @@ const char *sim_plan_why_not(pf_failpoint point)
         return "a purge is interrupted at every call by the crash matrix (tests/matrix/acts.c)";
     if (point == PF_FP_INDEX_BEFORE_PUBLISH || point == PF_FP_INDEX_AFTER_PUBLISH)
         return "index files have their own simulation (tests/index/test_index_files.c)";
-    if (point >= PF_FP_PARTS_AFTER_BEGIN && point <= PF_FP_PARTS_AFTER_COMMIT)
+    if (point >= PF_FP_PARTS_AFTER_BEGIN && point <= PF_FP_CLUSTER_AFTER_ROUND)
         return "no load is distributed (tests/s3/test_kills.py)";
     for (size_t i = 0; i < sizeof never / sizeof *never; i++)
         if (never[i].point == point)

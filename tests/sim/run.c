@@ -442,6 +442,8 @@ bool sim_history(const sim_plan *plan, sim_counts *counts, pf_buffer *trace, cha
     run->counts = counts;
     run->trace = trace;
     pf_sim_disk *base = sim_base(plan, &run->folder);
+    /* In every other history, a write reserves after its first conflict. */
+    PF_ALWAYS(setenv("SLUICE_TEST_LONG_PASS", sim_mix(plan->seed) % 2 ? "0" : "50", 1) == 0);
     pf_sim_world_install(plan->seed);
     pf_sim_world_advance(INT64_C(3600000000000));
     PF_ALWAYS(pf_sim_disk_clone(base, sim_mix(plan->seed), &run->disk, &err) == SLUICE_OK);

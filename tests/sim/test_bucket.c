@@ -1,5 +1,6 @@
 /*
- * A graph on the simulated object store. Writers, a maintainer and two collectors, each with a small cache of its own,
+ * A graph on the simulated object store. Writers, a maintainer, two collectors and a statement over all rows, which must
+ * reserve its table, have small caches of their own. They
  * are interleaved at every request, and meet lost, late and repeated requests, long stops and deaths. The collectors
  * expire nearly all history and sometimes evict every lease. The graph must verify whenever it is looked at, its log
  * must agree with every answer given, and a last collection must leave no object that nothing names.
@@ -8,6 +9,7 @@
  */
 #include "adapters/maintain/maintain.h"
 #include "adapters/mutate/mutate.h"
+#include "adapters/query/query.h"
 #include "adapters/registry.h"
 #include "adapters/revert/revert.h"
 #include "coord/branch/branch.h"
@@ -50,7 +52,7 @@ typedef struct history {
 } history;
 
 static struct {
-    unsigned committed, unknown, fenced, images, segments, shards;
+    unsigned committed, unknown, fenced, images, segments, shards, sweeps;
 } seen; /* over all histories */
 
 #define REQUIRE(condition)                                                                                             \
@@ -222,6 +224,25 @@ static void run_maintainer(void *context)
     st_graph_close(graph);
 }
 
+/* Changes every row of K, so each writer's commit makes it lose. */
+static void run_sweeper(void *context)
+{
+    static const char text[] = "MATCH (k:K) SET k.round = coalesce(k.round, 0) + 1";
+    history *run = context;
+    st_graph *graph = open_graph(run, on_request);
+    while (run->writing > 0) {
+        sluice_error err = {0};
+        co_query_result *result = NULL;
+        sluice_status status = co_query_start(graph, text, sizeof text - 1, &(co_query_options){0}, &result, &err);
+        seen.sweeps += status == SLUICE_OK && co_query_summary_of(result)->receipt.restarts > 0;
+        co_query_close(result);
+        REQUIRE(status != SLUICE_REBASE_EXHAUSTED);
+        (void)after_call(run, &graph, status, &err);
+        on_sleep(run, pf_sim_world_now() + below(8000) * MS);
+    }
+    st_graph_close(graph);
+}
+
 static sluice_status collect(st_graph *graph, uint64_t keep, bool evicts, sluice_error *err)
 {
     co_gc_report report;
@@ -310,7 +331,7 @@ static void check_log(history *run, st_graph *graph)
     sluice_error err = {0};
     st_log *log = NULL;
     st_snapshot *snapshot = NULL;
-    unsigned owners[KEYS] = {0}, rows = 0;
+    unsigned owners[KEYS] = {0}, rows = 0, keys = 0;
 
     ASSERT_OK(st_graph_log(graph, ST_MAIN_INCARNATION, &log, &err));
     for (uint64_t number = 2; number <= st_log_end(log).number; number++) {
@@ -318,8 +339,12 @@ static void check_log(history *run, st_graph *graph)
         st_generation generation = {0};
         ASSERT_OK(st_log_read_lineage(log, number, &record, &err));
         ASSERT_OK(st_generation_decode(&record, &generation, &err));
-        if (strcmp(generation.commits[0].kind, "mutate") == 0)
-            check_commit(run, &generation.commits[0]);
+        const st_commit *commit = &generation.commits[0];
+        if (strcmp(commit->kind, "mutate") == 0) {
+            check_commit(run, commit);
+            keys++;
+        }
+        REQUIRE(strcmp(commit->kind, "query") != 0 || commit->updated == keys);
         st_generation_free(&generation);
         st_record_free(&record);
     }
@@ -364,7 +389,8 @@ static void create_graph(history *run)
 {
     static const char text[] =
         "{\"nodes\":{\"Q\":{\"properties\":{\"n\":\"int64\",\"u\":\"int64?\",\"text\":\"string\"},"
-        "\"unique\":[[\"u\"]]},\"K\":{\"key\":\"n\",\"properties\":{\"n\":\"int64\",\"text\":\"string\"}}}}";
+        "\"unique\":[[\"u\"]]},\"K\":{\"key\":\"n\",\"properties\":{\"n\":\"int64\",\"text\":\"string\",\"round\":"
+        "\"int64?\"}}}}";
     sluice_error err = {0};
     pf_volume *volume = NULL;
     st_schema *schema = NULL;
@@ -388,6 +414,8 @@ static void run_history(uint64_t seed)
     run->fibers = fibers_new(seed, &(fiber_turns){.one_in = 1});
     for (uint32_t i = 0; i < WRITERS + 3; i++)
         (void)fibers_add(run->fibers, i < WRITERS ? run_writer : i == WRITERS ? run_maintainer : run_collector, run);
+    if (seed % 2)
+        (void)fibers_add(run->fibers, run_sweeper, run);
     pf_sim_world_set_sleeper(&sleeper);
     REQUIRE(fibers_run(run->fibers, 1000000));
     pf_sim_world_set_sleeper(NULL);
@@ -424,8 +452,8 @@ static void every_answer_is_true_and_nothing_is_lost(void **state)
         run_history(seed);
     print_message("%u committed, %u unknown, %u fenced, %u images, %u segments collected, %u shards read\n",
                   seen.committed, seen.unknown, seen.fenced, seen.images, seen.segments, seen.shards);
-    assert_true(count < 16 ||
-                (seen.committed > count * WRITES && seen.unknown && seen.fenced && seen.images && seen.shards));
+    assert_true(count < 16 || (seen.committed > count * WRITES && seen.unknown && seen.fenced && seen.images &&
+                               seen.shards && seen.sweeps));
     assert_true(count < 200 || seen.segments > 0);
 }
 

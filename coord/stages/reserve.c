@@ -1,0 +1,262 @@
+/* Reservations: their scopes, when a write takes one, and waiting for them (coord/stages/reserve.h). */
+#include "coord/stages/reserve.h"
+#include "platform/check.h"
+#include "platform/failpoint.h"
+
+#define NS_PER_MS      INT64_C(1000000)
+#define LONG_PASS_MS   50 /* for a shorter one, the turn may stop the entire branch */
+#define SHORT_LOSSES   3u /* after which a write with short passes reserves */
+#define SMALL_FRACTION 16 /* of the time so far: a pass that others can be asked to wait for */
+#define BRANCH_LOSSES  2u /* reserved passes that are lost before the entire branch is reserved */
+#define EXPIRY_PASSES  3
+#define EXPIRY_MS      2000 /* in addition */
+
+/* ---- scopes: the table, the kind of change, and a bit for a change that the holder itself will make ---- */
+
+enum { KIND_EDIT = ST_SPACE_COUNT, KIND_SCHEMA, KIND_MERGE, KIND_COUNT }; /* after the conflict spaces */
+#define ANY_TABLE   0u
+#define INTENDED    1u
+#define TABLE_SHIFT 5
+_Static_assert(KIND_COUNT << 1 <= 1 << TABLE_SHIFT, "a kind fits below the table");
+
+static uint64_t scope_of(uint64_t table, unsigned kind)
+{
+    return table << TABLE_SHIFT | kind << 1;
+}
+
+uint64_t co_scope_table(uint64_t scope)
+{
+    return scope >> TABLE_SHIFT;
+}
+
+bool co_scope_is_branch(uint64_t scope)
+{
+    return scope == scope_of(ANY_TABLE, KIND_EDIT);
+}
+
+static sluice_status add(co_scopes *scopes, uint64_t scope, sluice_error *err)
+{
+    const size_t at = PF_ARRAY_LOWER_BOUND(scopes, &scope, pf_compare_u64);
+    if (at < scopes->count && scopes->items[at] == scope)
+        return SLUICE_OK;
+    PF_TRY(PF_ARRAY_RESERVE(scopes, 1, err));
+    memmove(scopes->items + at + 1, scopes->items + at, (scopes->count++ - at) * sizeof scope);
+    scopes->items[at] = scope;
+    return SLUICE_OK;
+}
+
+/* The scopes in which another commit can make this plan lose. */
+static sluice_status add_reads(co_scopes *scopes, const co_read_set *set, sluice_error *err)
+{
+    PF_TRY(add(scopes, scope_of(ANY_TABLE, KIND_SCHEMA), err));
+    if (set->reads_head)
+        PF_TRY(add(scopes, scope_of(ANY_TABLE, set->only_merges ? KIND_MERGE : KIND_EDIT), err));
+    for (const co_read *read = set->reads; read < set->reads + set->count; read++) {
+        const unsigned spaces = co_read_kind_spaces(read->kind) | 1u << ST_SPACE_WHOLE_TABLE;
+        for (unsigned space = 0; space < ST_SPACE_COUNT; space++)
+            if (spaces >> space & 1)
+                PF_TRY(add(scopes, scope_of(read->set.table, space), err));
+        /* A count is met in the table of the nodes, but only by an edit of its own table. */
+        if (read->kind == CO_READ_WHOLE_TABLE || read->kind == CO_READ_COUNT)
+            PF_TRY(add(scopes, scope_of(read->set.table, KIND_EDIT), err));
+        if (read->kind == CO_READ_EDGES_EMPTY)
+            PF_TRY(add(scopes, scope_of(ANY_TABLE, ST_SPACE_WHOLE_TABLE), err));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status add_changes(co_scopes *scopes, const st_delta *delta, sluice_error *err)
+{
+    PF_TRY(add(scopes, scope_of(ANY_TABLE, KIND_EDIT), err));
+    if (st_delta_changes_schema(delta))
+        PF_TRY(add(scopes, scope_of(ANY_TABLE, KIND_SCHEMA), err));
+    if (delta->commit.merged_count > 0)
+        PF_TRY(add(scopes, scope_of(ANY_TABLE, KIND_MERGE), err));
+    for (uint32_t i = 0; i < delta->edit_count; i++)
+        PF_TRY(add(scopes, scope_of(delta->edits[i].edit.table, KIND_EDIT), err));
+    for (uint32_t i = 0; i < delta->changes.count; i++) {
+        const st_change *change = &delta->changes.items[i];
+        PF_TRY(add(scopes, scope_of(change->table, change->space), err));
+        if (change->space == ST_SPACE_WHOLE_TABLE)
+            PF_TRY(add(scopes, scope_of(ANY_TABLE, ST_SPACE_WHOLE_TABLE), err));
+    }
+    return SLUICE_OK;
+}
+
+/* ---- the policy ---- */
+
+static int64_t test_switch(const char *name, int64_t otherwise)
+{
+    const char *text = SLUICE_FAILPOINTS ? getenv(name) : NULL;
+    return text ? strtoll(text, NULL, 10) : otherwise;
+}
+
+/* An incremental write catches up while others go on, as long as that at least halves what they would wait for. It still
+ * reserves for each commit that it tries, or a writer of its rows could lose to it without having been deferred. */
+static co_reserve_at choose_stage(const co_run *run, int64_t now_ns, int64_t pass_ns)
+{
+    const co_reservation *own = &run->reservation;
+    if (!own->is_long)
+        return run->restarts + 1 >= SHORT_LOSSES ? CO_RESERVE_AT_BARRIER : CO_RESERVE_NEVER;
+    const bool converges =
+        own->at == CO_RESERVE_NEVER || (own->at == CO_RESERVE_AT_GATES && pass_ns < own->lost_ns / 2 &&
+                                        pass_ns > (now_ns - own->began_ns) / SMALL_FRACTION);
+    return run->request.incremental && converges ? CO_RESERVE_AT_GATES : CO_RESERVE_AT_BARRIER;
+}
+
+sluice_status co_reservation_plan(co_run *run, sluice_error *err)
+{
+    co_reservation *own = &run->reservation;
+    const int64_t now_ns = pf_monotonic_ns(), pass_ns = now_ns - own->plan_began_ns;
+    own->losses += own->at == CO_RESERVE_AT_BARRIER;
+    own->is_long |= pass_ns / NS_PER_MS >= test_switch("SLUICE_TEST_LONG_PASS", LONG_PASS_MS);
+    own->at = choose_stage(run, now_ns, pass_ns);
+    own->lost_ns = pass_ns;
+    if (own->at == CO_RESERVE_NEVER)
+        return SLUICE_OK;
+    if (own->losses >= BRANCH_LOSSES) /* each plan reads other tables, or the rules are finer than the scopes */
+        PF_TRY(add(&own->reads, scope_of(ANY_TABLE, KIND_EDIT), err));
+    PF_TRY(add_reads(&own->reads, &run->write.reads, err));
+    return add_changes(&own->changes, &run->write.delta, err);
+}
+
+bool co_reservation_is_exhausted(const co_run *run)
+{
+    return run->reservation.losses > BRANCH_LOSSES;
+}
+
+/* ---- waiting ---- */
+
+static sluice_status pause_once(co_run *run, unsigned attempt, pf_deadline deadline, sluice_error *err)
+{
+    PF_ASSERT(!run->reservation.held); /* invariant 2 */
+    co_run_resign(run);
+    co_run_leave_turn(run);
+    run->reservation.deferred = true;
+    PF_TRY(co_run_check(run, err));
+    if (pf_deadline_passed(deadline)) {
+        pf_fail(err, SLUICE_LIVE_WRITER_CONTENTION, "timed out behind a large write that has reserved the same types");
+        pf_hint(err, "try again when it has finished, or with a longer timeout or none");
+        return SLUICE_LIVE_WRITER_CONTENTION;
+    }
+    const int64_t began_ns = pf_monotonic_ns();
+    PF_TRY(run->target.reservations->pause(run, attempt, deadline, err));
+    run->reservation.plan_began_ns += pf_monotonic_ns() - began_ns; /* no part of the pass's cost */
+    return SLUICE_OK;
+}
+
+/* Frees the scopes. `status` is that of making them. */
+static sluice_status await_scopes(co_run *run, co_scopes *scopes, sluice_status status, sluice_error *err)
+{
+    const pf_deadline deadline = co_run_callers_deadline(run);
+    bool reserved = true;
+    for (unsigned attempt = 0; status == SLUICE_OK && reserved; attempt++) {
+        status = run->target.reservations->test(run, scopes, &reserved, err);
+        if (status == SLUICE_OK && reserved)
+            status = pause_once(run, attempt, deadline, err);
+    }
+    PF_ARRAY_FREE(scopes);
+    return status;
+}
+
+sluice_status co_reservation_await(co_run *run, sluice_error *err)
+{
+    co_scopes changes = {0};
+    run->reservation.deferred = true;
+    return await_scopes(run, &changes, add_changes(&changes, &run->write.delta, err), err);
+}
+
+sluice_status co_reservation_blocks(co_run *run, const co_write *write, bool *ret_blocks, sluice_error *err)
+{
+    const co_reservations *store = run->target.reservations;
+    co_scopes changes = {0};
+    *ret_blocks = false;
+    if (!store || run->reservation.held || write->request->once || test_switch("SLUICE_NO_RESERVATIONS", 0))
+        return SLUICE_OK;
+    PF_TRY(store->test(run, NULL, ret_blocks, err));
+    if (!*ret_blocks)
+        return SLUICE_OK;
+    sluice_status status = add_changes(&changes, &write->delta, err);
+    if (status == SLUICE_OK)
+        status = store->test(run, &changes, ret_blocks, err);
+    PF_ARRAY_FREE(&changes);
+    return status;
+}
+
+/* Any conflict ends an overwrite, so a wait after its pin would decide its outcome. It waits before, and never later. */
+static sluice_status await_tables(co_run *run, sluice_error *err)
+{
+    co_scopes tables = {0};
+    sluice_status status = SLUICE_OK;
+    for (uint32_t i = 0; i < run->request.table_count && status == SLUICE_OK; i++)
+        status = add(&tables, scope_of(run->request.tables[i], ST_SPACE_WHOLE_TABLE), err);
+    return await_scopes(run, &tables, status, err);
+}
+
+/* ---- taking ---- */
+
+static sluice_status unite(const co_scopes *plain, const co_scopes *intended, co_scopes *all, sluice_error *err)
+{
+    PF_TRY(PF_ARRAY_EXTEND(all, plain->items, plain->count, err));
+    for (size_t i = 0; i < intended->count; i++)
+        PF_TRY(add(all, intended->items[i] | INTENDED, err));
+    return SLUICE_OK;
+}
+
+static sluice_status take(co_run *run, sluice_error *err)
+{
+    co_reservation *own = &run->reservation;
+    const pf_deadline deadline = co_run_callers_deadline(run);
+    const int64_t duration_ms = EXPIRY_PASSES * own->lost_ns / NS_PER_MS + test_switch("SLUICE_TEST_EXPIRY", EXPIRY_MS);
+    co_scopes held = {0}, opposed = {0};
+    sluice_status status;
+    if (!run->target.reservations || test_switch("SLUICE_NO_RESERVATIONS", 0))
+        return SLUICE_OK;
+    PF_GOTO(status, done, unite(&own->reads, &own->changes, &held, err));
+    PF_GOTO(status, done, unite(&own->changes, &own->reads, &opposed, err));
+    for (unsigned attempt = 0;; attempt++) {
+        PF_GOTO(status, done, run->target.reservations->take(run, &held, &opposed, duration_ms, &own->held, err));
+        if (own->held)
+            break;
+        PF_GOTO(status, done, pause_once(run, attempt, deadline, err));
+    }
+    status = PF_FAILPOINT(RESERVATION_AFTER_TAKE, err);
+done:
+    PF_ARRAY_FREE(&held);
+    PF_ARRAY_FREE(&opposed);
+    return status;
+}
+
+static void release(co_run *run)
+{
+    if (run->reservation.held)
+        run->target.reservations->release(run);
+    run->reservation.held = false;
+}
+
+sluice_status co_reservation_at_barrier(co_run *run, sluice_error *err)
+{
+    co_reservation *own = &run->reservation;
+    own->deferred = false;
+    if (own->at == CO_RESERVE_AT_BARRIER)
+        return take(run, err);
+    release(run);
+    if (!run->target.reservations)
+        return SLUICE_OK;
+    if (run->request.once)
+        return await_tables(run, err);
+    /* The holder may commit and leave between this run's pin and its gates. */
+    return run->target.reservations->test(run, NULL, &own->deferred, err);
+}
+
+sluice_status co_reservation_at_gates(co_run *run, sluice_error *err)
+{
+    return run->reservation.at == CO_RESERVE_AT_GATES ? take(run, err) : SLUICE_OK;
+}
+
+void co_reservation_end(co_run *run)
+{
+    release(run);
+    PF_ARRAY_FREE(&run->reservation.reads);
+    PF_ARRAY_FREE(&run->reservation.changes);
+}

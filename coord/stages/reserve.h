@@ -1,0 +1,52 @@
+/*
+ * Reservations, which let a write finish although others keep changing what it reads.
+ *
+ * A *scope* is one kind of change to one table. A write that has lost a long pass, or several short ones, reserves the
+ * scopes that its lost plan's reads can meet, and then pins its next base. A write whose own changes are in a reserved
+ * scope waits at stage C, without gates. So a load that is still parsing obstructs nobody, and other tables go on.
+ *
+ * Invariants:
+ *   1. A reservation costs time, and never decides an outcome. Every pass is arbitrated as if there were none, and a
+ *      write that may have waited is judged as if it had begun afterwards (`deferred`).
+ *   2. A write waits only while it holds no reservation, turn or gate, and leads no commit queue. A holder therefore
+ *      ignores other reservations. It took its own only when neither holder could make the other lose.
+ *   3. Every reservation expires, after a few times its owner's lost pass. A stopped or dead owner costs no more.
+ */
+#ifndef COORD_STAGES_RESERVE_H
+#define COORD_STAGES_RESERVE_H
+
+#include "coord/stages/run.h"
+
+/* Where a target keeps the reservations of its branches. Scopes are sorted. A run never meets its own reservation. */
+typedef struct co_reservations {
+    /* Is one of the scopes reserved? NULL asks for any, and may count one that has expired. */
+    sluice_status (*test)(co_run *run, const co_scopes *scopes, bool *ret_reserved, sluice_error *err);
+    /* Ends the run's reservation, if it has one, and reserves `held` unless another write has one of `opposed`. */
+    sluice_status (*take)(co_run *run, const co_scopes *held, const co_scopes *opposed, int64_t duration_ms,
+                          bool *ret_taken, sluice_error *err);
+    void (*release)(co_run *run); /* best effort */
+    /* Between two tests; `attempt` counts from 0. */
+    sluice_status (*pause)(co_run *run, unsigned attempt, pf_deadline deadline, sluice_error *err);
+} co_reservations;
+
+/* The table of a scope; 0 if it is about the entire branch. */
+uint64_t co_scope_table(uint64_t scope);
+/* Do all writes wait for this scope? */
+bool co_scope_is_branch(uint64_t scope);
+
+/* After a conflict, while the run still has the lost plan: decides whether and when the next pass reserves. */
+co_stage_fn co_reservation_plan;
+/* May the run give up? Not before a reservation of the entire branch has failed to help. */
+bool co_reservation_is_exhausted(const co_run *run);
+/* Stage A, before recovery and the pin: takes the planned reservation. */
+co_stage_fn co_reservation_at_barrier;
+/* Stage C, before the gates: takes the reservation that was planned only for the commit. */
+co_stage_fn co_reservation_at_gates;
+/* Must the sealed plan of `write`, which is the run or one of its guests, wait? */
+sluice_status co_reservation_blocks(co_run *run, const co_write *write, bool *ret_blocks, sluice_error *err);
+/* Waits until it need not. LIVE_WRITER_CONTENTION only at a deadline that the caller has set. */
+co_stage_fn co_reservation_await;
+/* At the end of every run. */
+void co_reservation_end(co_run *run);
+
+#endif

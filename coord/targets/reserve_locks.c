@@ -1,0 +1,110 @@
+/*
+ * Reservations in a directory (coord/stages/reserve.h): shared locks in the branch's lock file.
+ *
+ * Each scope has a range of bytes, one for each second of the wall clock. The holder locks those from now until its
+ * expiry, and others test the byte of the current second. So the kernel frees the reservation of a dead owner, and that
+ * of a stopped one expires without anything being written. Scopes that share a range, or a clock that jumps, cost time.
+ *
+ * Lock rule: these locks are only tried, so they are outside the lock order. Writers test them under their gates, and a
+ * new holder passes those gates once. After that, no write that has missed the reservation is still on its way.
+ */
+#include "coord/targets/targets.h"
+#include "platform/join.h"
+
+#define SECOND_BITS 32
+#define DRAIN_MS    2000
+
+static uint64_t byte_of(uint64_t scope, int64_t wall_us)
+{
+    const uint64_t seconds = (uint64_t)wall_us / 1000000 % (UINT64_C(1) << SECOND_BITS);
+    return LK_RESERVATIONS + (scope << SECOND_BITS | seconds) % LK_RESERVATION_BYTES;
+}
+
+/* Through the handle that holds the run's reservation, if there is one, for which its own locks count as free. */
+static sluice_status test_range(co_run *run, uint64_t first, uint64_t count, bool *ret_reserved, sluice_error *err)
+{
+    bool vacant = true;
+    PF_TRY(run->reservation.file ? pf_lock_is_free(run->reservation.file, first, count, &vacant, err)
+                                 : lk_is_free(run->locks, first, count, &vacant, err));
+    *ret_reserved = !vacant;
+    return SLUICE_OK;
+}
+
+static sluice_status test(co_run *run, const co_scopes *scopes, bool *ret_reserved, sluice_error *err)
+{
+    if (!scopes)
+        return test_range(run, LK_RESERVATIONS, LK_RESERVATION_BYTES, ret_reserved, err);
+    const int64_t now_us = pf_wall_us();
+    *ret_reserved = false;
+    for (size_t i = 0; i < scopes->count && !*ret_reserved; i++)
+        PF_TRY(test_range(run, byte_of(scopes->items[i], now_us), 1, ret_reserved, err));
+    return SLUICE_OK;
+}
+
+static void release(co_run *run)
+{
+    (void)pf_close(run->reservation.file, NULL); /* nothing was written through it */
+    run->reservation.file = NULL;
+}
+
+static sluice_status lock_scopes(co_run *run, const co_scopes *scopes, int64_t duration_ms, sluice_error *err)
+{
+    char folder[64], path[96];
+    const int64_t now_us = pf_wall_us();
+    st_branch_folder(run->incarnation, folder);
+    (void)PF_JOIN(path, sizeof path, folder, "/locks");
+    PF_TRY(pf_open(run->volume, path, PF_WRITE, &run->reservation.file, err));
+    for (size_t i = 0; i < scopes->count; i++)
+        PF_TRY(pf_lock(run->reservation.file, byte_of(scopes->items[i], now_us), (uint64_t)duration_ms / 1000 + 2,
+                       PF_LOCK_SHARED, PF_AT_ONCE, err));
+    return SLUICE_OK;
+}
+
+/* A writer that is slower than this costs the run another pass. */
+static void pass_gate(co_run *run, uint64_t byte, pf_lock_mode mode, pf_deadline deadline)
+{
+    if (lk_take(run->locks, byte, mode, deadline, NULL) == SLUICE_OK)
+        lk_release(run->locks, byte);
+}
+
+static void drain(co_run *run, const co_scopes *scopes)
+{
+    const pf_deadline deadline = pf_deadline_in_ms(DRAIN_MS);
+    pass_gate(run, LK_BYTE_SCHEMA, PF_LOCK_SHARED, deadline);
+    for (size_t i = 0; i < scopes->count; i++) {
+        const uint64_t table = co_scope_table(scopes->items[i]);
+        if (co_scope_is_branch(scopes->items[i]))
+            pass_gate(run, LK_BYTE_BRANCH, PF_LOCK_EXCLUSIVE, deadline);
+        else if (table != 0 && (i == 0 || table != co_scope_table(scopes->items[i - 1])))
+            pass_gate(run, table, PF_LOCK_EXCLUSIVE, deadline);
+    }
+}
+
+/* Two writes that lock at once both see the other in the second test, and both try again. */
+static sluice_status take(co_run *run, const co_scopes *held, const co_scopes *opposed, int64_t duration_ms,
+                          bool *ret_taken, sluice_error *err)
+{
+    bool busy = false;
+    release(run);
+    sluice_status status = test(run, opposed, &busy, err);
+    if (status == SLUICE_OK && !busy)
+        status = lock_scopes(run, held, duration_ms, err);
+    if (status == SLUICE_OK && !busy)
+        status = test(run, opposed, &busy, err);
+    *ret_taken = status == SLUICE_OK && !busy;
+    if (*ret_taken)
+        drain(run, held);
+    else
+        release(run);
+    return status;
+}
+
+static sluice_status pause_briefly(co_run *run, unsigned attempt, pf_deadline deadline, sluice_error *err)
+{
+    (void)run, (void)err;
+    pf_backoff(attempt + (unsigned)(pf_random_u64() % 4), deadline);
+    return SLUICE_OK;
+}
+
+const co_reservations co_reservations_in_locks = {
+    .test = test, .take = take, .release = release, .pause = pause_briefly};

@@ -1,0 +1,88 @@
+"""Reservations in a directory, and the reads of a merge."""
+
+from coord.reservations import ALL_OF_P, LASTING, ReservationCases, update
+from support.program import ProgramTest, main
+
+ONCE = {"SLUICE_FAILPOINT": "prepare.after_plan=stop"}
+
+
+class InDirectory(ReservationCases, ProgramTest):
+    def setUp(self):
+        super().setUp()
+        self.fill("G")
+
+    def test_a_dead_owner_is_not_waited_for(self):
+        self.kill_after_reserving("query", "G", ALL_OF_P)
+        self.change(update("P", 1, 7))
+        self.assertEqual(self.values("P"), {0: 1, 1: 7, 2: 0})
+
+    def test_status_shows_it(self):
+        statement = self.reserved("query", "G", ALL_OF_P)
+        self.assertIn('"reservation"', self.command("status", "G").out)
+        self.result_of(statement)
+        self.assertNotIn('"reservation"', self.command("status", "G").out)
+
+    def test_an_overwrite_waits_before_it_reads(self):
+        statement = self.reserved("query", "G", ALL_OF_P)
+        overwrite = self.start("load", "G", "P=" + self.write("p.csv", "id,n\n8,8\n"), "--mode", "overwrite")
+        self.change(update("Q", 1, 5))
+        self.assertEqual(self.result_of(statement)["restarts"], 1)
+        self.assertEqual(self.finish(overwrite).code, 0)
+        self.assertEqual(self.values("P"), {8: 8})
+
+    def test_two_owners_that_would_beat_each_other_take_turns(self):
+        other = self.planned("query", "G", "MATCH (p:P) WITH sum(p.n) AS s MATCH (q:Q {id: 0}) SET q.n = s + 1",
+                             env={**LASTING, **ONCE})
+        statement = self.reserved("query", "G", ALL_OF_P)
+        self.step(other)
+        self.assertEqual(self.result_of(statement)["restarts"], 1)
+        self.assertIn('"restarts":1', self.finish(other).out.replace(" ", ""))
+        self.assertEqual(self.values("Q")[0], 32)
+
+    def test_a_write_whose_reservations_do_not_help_reserves_the_branch(self):
+        """Its rival ignores them, as an older release does."""
+        statement = self.reserved("query", "G", ALL_OF_P)
+        for value in (2, 3):
+            self.command(*self.mutation(update("P", 0, value)), env={"SLUICE_NO_RESERVATIONS": "1"})
+            self.step(statement)
+            self.stopped_process(statement)
+        self.must_wait("MATCH (q:Q {id: 1}) SET q.n = 7")
+        self.assertEqual(self.result_of(statement)["restarts"], 3)
+
+    def merge_beside(self, theirs, *rival):
+        self.command("branch", "create", "G", "side")
+        self.change(theirs, branch="side")
+        merge = self.planned("merge", "G", "side", env=ONCE)
+        self.command(*rival)
+        self.step(merge)
+        return self.finish(merge).lines[-1]
+
+    def test_a_commit_to_another_type_turns_a_fast_forward_into_a_merge(self):
+        result = self.merge_beside(update("P", 2, 3), *self.mutation(update("Q", 1, 5)))
+        self.assertEqual((result["outcome"], result["restarts"]), ("merged", 0))
+        self.assertEqual((self.values("P")[2], self.values("Q")[1]), (3, 5))
+        self.assertEqual(self.command("merge", "G", "side").document["outcome"], "up-to-date")
+
+    def test_a_merge_restarts_after_another_merge(self):
+        self.command("branch", "create", "G", "other")
+        self.change(update("Q", 1, 5), branch="other")
+        self.assertEqual(self.merge_beside(update("P", 2, 3), "merge", "G", "other")["restarts"], 1)
+
+    def test_a_merged_edge_keeps_its_endpoint(self):
+        result = self.merge_beside({"op": "insert", "edge": "E", "from": 1, "to": 2},
+                                   *self.mutation({"op": "delete", "node": "P", "key": 2}))
+        self.assertIn("MERGE_CONFLICT", str(result))
+
+    def test_a_merged_deletion_sees_a_new_edge(self):
+        result = self.merge_beside({"op": "delete", "node": "P", "key": 2},
+                                   *self.mutation({"op": "insert", "edge": "E", "from": 1, "to": 2}))
+        self.assertIn("MERGE_CONFLICT", str(result))
+
+    def test_a_merged_deletion_sees_replaced_edges(self):
+        result = self.merge_beside({"op": "delete", "node": "P", "key": 2},
+                                   "load", "G", "E=" + self.write("e.csv", "from,to\n1,2\n"), "--mode", "overwrite")
+        self.assertIn("MERGE_CONFLICT", str(result))
+
+
+if __name__ == "__main__":
+    main()

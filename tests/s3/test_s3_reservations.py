@@ -1,0 +1,45 @@
+"""Reservations on an object store, where they are part of ROOT and no kernel frees them."""
+
+import uuid
+
+from coord.reservations import ALL_OF_P, ReservationCases, update
+from support.program import main
+from support.s3 import S3Test
+
+
+class OnObjectStore(ReservationCases, S3Test):
+    def setUp(self):
+        super().setUp()
+        self.fill(self.url("g"))
+
+    def test_the_reservation_of_a_dead_owner_expires(self):
+        self.kill_after_reserving("query", self.graph, ALL_OF_P, SLUICE_TEST_EXPIRY="200")
+        self.change(update("P", 1, 7))
+        self.assertEqual(self.values("P"), {0: 1, 1: 7, 2: 0})
+
+    def test_a_retry_takes_it_over(self):
+        words = ("query", self.graph, ALL_OF_P, "--op-id", str(uuid.uuid4()))
+        self.kill_after_reserving(*words)
+        self.must_wait("MATCH (p:P {id: 1}) SET p.n = 7")
+        self.command("gc", self.graph)
+        self.command("backup", self.graph, "copy")
+        self.clean("copy")
+        self.command(*words)
+        self.change(update("P", 1, 7))
+        self.assertEqual(self.values("P"), {0: 11, 1: 7, 2: 10})
+
+    def test_a_write_that_planned_before_it_finds_it_at_its_swap(self):
+        statement = self.planned("query", self.graph, ALL_OF_P)
+        self.change(update("P", 0, 1))
+        early = self.planned(*self.mutation(update("P", 1, 7)), env={"SLUICE_FAILPOINT": "gates.after=stop"})
+        self.step(statement)
+        self.stopped_process(statement)
+        self.step(early)
+        self.must_wait("MATCH (p:P {id: 2}) SET p.n = 7")
+        self.assertEqual(self.result_of(statement)["restarts"], 1)
+        self.assertEqual(self.finish(early).code, 0)
+        self.assertEqual(self.values("P"), {0: 11, 1: 7, 2: 10})
+
+
+if __name__ == "__main__":
+    main()
