@@ -36,8 +36,21 @@ typedef struct load_parts {
 static const char *staged_for(const load_spec *spec)
 {
     return spec->options->mode == CO_LOAD_UPSERT   ? "upsert"
+           : spec->options->mode == CO_LOAD_SYNC   ? "sync"
            : spec->options->mode == CO_LOAD_DELETE ? "delete"
                                                    : "insert";
+}
+
+static bool must_carry(const load_spec *spec)
+{
+    return spec->mode->partial || spec->mode->lists_absent;
+}
+
+/* The commit does not know the columns of the inputs, so each of them has such a list. */
+static void list_absent_for_all(load_job *job)
+{
+    for (uint32_t i = 0; i < job->spec->input_count; i++)
+        job->files[i].columns.lists_absent = job->spec->mode->lists_absent;
 }
 
 /* ---- tickets ---- */
@@ -196,7 +209,7 @@ static sluice_status put_carried(load_job *job, st_json *json, sluice_error *err
 
 static sluice_status encode_result(load_job *job, sluice_error *err)
 {
-    const bool carries = job->spec->mode->partial || job->spec->options->skip_bad_rows;
+    const bool carries = must_carry(job->spec) || job->spec->options->skip_bad_rows;
     const load_parts *parts = job->spec->parts;
     pf_sha256 digest;
     st_json json;
@@ -258,6 +271,7 @@ static sluice_status lead_stage(void *context, void *answer, sluice_error *err)
     job->runner.spool.attempt = job->spec->parts->attempt;
     PF_TRY(load_boundaries_run(job, err));
     PF_TRY(begin_payload(job, err));
+    list_absent_for_all(job);
     PF_TRY(load_rows_run(job, err));
     for (const wk_staged *item = job->catalogue.items; item < job->catalogue.items + job->catalogue.count; item++)
         if (item->damaged || !job->spec->options->skip_bad_rows)
@@ -276,6 +290,8 @@ static sluice_status stage_part(st_graph *graph, const load_parts *parts, co_loa
     options.branch = parts->branch;
     PF_TRY(load_spec_open(&options, spec, err));
     PF_TRY(load_find_types(graph, spec, err));
+    for (uint32_t i = 0; i < spec->input_count; i++)
+        spec->inputs[i].scratch = false; /* other machines read the rows */
     spec->parts = parts;
     spec->first_number = pf_random_u64() >> (64 - NUMBER_BITS);
     spec->job.graph = graph;
@@ -403,6 +419,16 @@ static sluice_status blame_eviction(st_graph *graph, const pf_id *attempt, sluic
     return SLUICE_FENCED;
 }
 
+/* `where`, `max_deleted` and the names in `keep`, as items (result.h). One that is not given is empty. */
+static sluice_status put_sync_options(const co_load_options *options, pf_buffer *bytes, sluice_error *err)
+{
+    for (uint32_t i = 0; i < 2 + options->keep_count; i++) {
+        const char *text = i == 0 ? options->where : i == 1 ? options->max_deleted.text : options->keep[i - 2];
+        PF_TRY(co_put(bytes, text, text ? strlen(text) + 1 : 0, err));
+    }
+    return SLUICE_OK;
+}
+
 /* The inputs' digests and the options that decide the outcome; not the files' names, which differ in every try. */
 static sluice_status request_digest(const load_job *job, pf_sha256 *ret_digest, sluice_error *err)
 {
@@ -416,6 +442,8 @@ static sluice_status request_digest(const load_job *job, pf_sha256 *ret_digest, 
         PF_GOTO(status, done,
                 pf_buffer_append_format(&bytes, err, "%d %d %" PRIu64 "\n", options->detach, options->skip_bad_rows,
                                         options->max_errors));
+    if (options->mode == CO_LOAD_SYNC)
+        PF_GOTO(status, done, put_sync_options(options, &bytes, err));
     PF_GOTO(status, done, pf_buffer_append(&bytes, &options->if_head, sizeof options->if_head, err));
     for (uint64_t part = 0; part < parts->count; part++) {
         PF_GOTO(status, done, st_json_get_sha256(parts->results[part], "digest", ret_digest, err));
@@ -452,7 +480,7 @@ static sluice_status check_mode(const load_job *job, const cJSON *result, uint32
     const cJSON *given = st_json_field(result, "mode");
     const char *mode = cJSON_IsString(given) ? given->valuestring : "insert";
 
-    if (strcmp(mode, staged_for(job->spec)) == 0 && (st_json_field(result, "carried") || !job->spec->mode->partial))
+    if (strcmp(mode, staged_for(job->spec)) == 0 && (st_json_field(result, "carried") || !must_carry(job->spec)))
         return SLUICE_OK;
     pf_fail(err, SLUICE_USAGE, "part %" PRIu32 " was staged for another mode than the commit's", part);
     pf_hint(err, "give the same mode to each stage and to the commit");
@@ -542,6 +570,7 @@ static sluice_status adopt_results(load_job *job, sluice_error *err)
         if (!job->files[i].columns.type)
             return pf_fail(err, SLUICE_USAGE, "a part's result names an unknown type");
     }
+    list_absent_for_all(job);
     return make_catalogue(job, err);
 }
 
@@ -607,20 +636,22 @@ static void close_commit(committing *commit)
 
 /* ---- the workers of a commit ---- */
 
-/* The first item of the job's description. The ticket and the results follow. */
+/* The first item of the job's description. The options of a sync, the ticket and the results follow. */
 typedef struct described_options {
     uint64_t max_errors;
     co_load_mode mode;
+    uint32_t keep_count;
     bool detach, compress, index, skip_bad_rows;
 } described_options;
 
 static sluice_status describe(const co_load_options *options, const char *ticket, const char *const *results,
                               uint64_t count, pf_buffer *description, sluice_error *err)
 {
-    const described_options described = {options->max_errors, options->mode,  options->detach,
+    const described_options described = {options->max_errors, options->mode,  options->keep_count,   options->detach,
                                          options->compress,   options->index, options->skip_bad_rows};
 
     PF_TRY(co_put(description, &described, sizeof described, err));
+    PF_TRY(put_sync_options(options, description, err));
     PF_TRY(co_put(description, ticket, strlen(ticket) + 1, err));
     for (uint64_t i = 0; i < count; i++)
         PF_TRY(co_put(description, results[i], strlen(results[i]) + 1, err));
@@ -668,7 +699,7 @@ static sluice_status serve(void *context, co_batch *batch, co_result description
 {
     const serving *worker = context;
     committing commit = {.parts.is_worker = true, .options = *worker->callbacks};
-    PF_ARRAY(const char *) results = {0};
+    PF_ARRAY(const char *) texts = {0};
     described_options described;
     pf_buffer names = {0};
     sluice_status status;
@@ -680,16 +711,24 @@ static sluice_status serve(void *context, co_batch *batch, co_result description
     commit.options.compress = described.compress;
     commit.options.index = described.index;
     commit.options.skip_bad_rows = described.skip_bad_rows;
-    const char *ticket = (const char *)co_take(&description).data;
-    while (description.length > 0)
-        PF_GOTO(status, done, PF_ARRAY_PUSH(&results, err, (const char *)co_take(&description).data));
-    PF_GOTO(status, done, open_commit(worker->graph, ticket, results.items, results.count, &names, &commit, err));
+    while (description.length > 0) {
+        const co_result text = co_take(&description);
+        PF_GOTO(status, done, PF_ARRAY_PUSH(&texts, err, text.length ? (const char *)text.data : NULL));
+    }
+    const size_t ticket = 2 + (size_t)described.keep_count;
+    PF_ALWAYS(ticket < texts.count);
+    commit.options.where = texts.items[0]; /* only the driver checks max_deleted */
+    commit.options.keep = texts.items + 2;
+    commit.options.keep_count = described.keep_count;
+    PF_GOTO(status, done,
+            open_commit(worker->graph, texts.items[ticket], texts.items + ticket + 1, texts.count - ticket - 1, &names,
+                        &commit, err));
     PF_GOTO(status, done, find_described_types(worker->graph, &commit, err));
     status = co_batch_run(batch, &commit.spec.job, adopt_description, name_plan, err);
 done:
     close_commit(&commit);
     pf_buffer_free(&names);
-    free(results.items);
+    free(texts.items);
     return status;
 }
 

@@ -25,7 +25,7 @@ sluice_status co_parts_begin(st_graph *graph, const char *branch, const pf_id *o
 /* Uses the inputs, dialect, mode, skipping, compress and callbacks of `options`. Appends the result. */
 sluice_status co_parts_stage(st_graph *graph, const char *ticket, uint64_t part, const co_load_options *options,
                              pf_buffer *result, sluice_error *err);
-/* Uses the branch, mode, detach, skipping, index, commit fields and callbacks of `options`. The names in *ret_result point into `names`, an
+/* Uses the branch, mode and its options, skipping, index, commit fields and callbacks of `options`. The names in *ret_result point into `names`, an
  * empty buffer that the caller frees. Without scheduler->map, all tasks run in this process. */
 sluice_status co_parts_commit(st_graph *graph, const char *ticket, const char *const *results, uint64_t count,
                               const co_load_options *options, const co_scheduler *scheduler, pf_buffer *names,

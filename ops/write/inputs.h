@@ -28,13 +28,15 @@
     {"header", 0, OP_CHOICE, "each|first", "every file has a header row (default), or only a type's first file", 0}
 #define OP_LOAD_FIELDS OP_LOAD_FIELDS_WITH("insert|upsert|overwrite|sync", \
     "fail on existing keys (default), update them, replace all rows of the types, or make them equal to the input")
-#define OP_LOAD_FIELDS_WITH(modes, modes_help) \
-    {"plan", 0, OP_TEXT, "FILE", "read the inputs as this plan says (see import --plan-out)", OP_INPUT}, \
-    {"mode", 0, OP_CHOICE, modes, modes_help, 0}, \
+#define OP_SYNC_FIELDS \
     {"where", 0, OP_TEXT, "EXPR", "with --mode sync: cover only the rows that match, such as day = 2026-03-01", 0}, \
     {"max-deleted", 0, OP_TEXT, "N", "with --mode sync: fail if it would delete over N rows, or over N% of a type", 0}, \
     {"keep", 0, OP_LIST, "PROPERTY", "with --mode sync: keep its stored values where the input lacks it (repeatable)", \
-     OP_ONE_OR_MORE}, \
+     OP_ONE_OR_MORE}
+#define OP_LOAD_FIELDS_WITH(modes, modes_help) \
+    {"plan", 0, OP_TEXT, "FILE", "read the inputs as this plan says (see import --plan-out)", OP_INPUT}, \
+    {"mode", 0, OP_CHOICE, modes, modes_help, 0}, \
+    OP_SYNC_FIELDS, \
     {"detach", 0, OP_FLAG, NULL, "also delete the edges of deleted nodes", 0}, \
     {"evolve", 0, OP_FLAG, NULL, "add types and columns, allow nulls and widen types as the inputs need", 0}, \
     OP_WRITE_BRANCH_FIELD, \
@@ -64,6 +66,8 @@ sluice_status op_read_inputs(op_call *call, bool untyped, co_load_options *optio
                              sluice_error *err);
 
 co_load_mode op_load_mode(const op_call *call); /* of an operation with the field "mode" */
+/* Reads OP_SYNC_FIELDS into options that have their mode. */
+sluice_status op_load_sync_options(const op_call *call, co_load_options *options, sluice_error *err);
 
 /* The parts of load and init that import shares. */
 sluice_status op_load_options(op_call *call, co_load_options *ret_options, sluice_error *err); /* without inputs */

@@ -44,9 +44,8 @@ static sluice_status parse_limit(const char *text, co_load_limit *ret_limit, slu
     return pf_fail(err, SLUICE_USAGE, "--max-deleted must be a number of rows, or a percentage from 0%% to 100%%");
 }
 
-static sluice_status read_mode_options(const op_call *call, co_load_options *options, sluice_error *err)
+sluice_status op_load_sync_options(const op_call *call, co_load_options *options, sluice_error *err)
 {
-    options->detach = op_given(call, "detach");
     options->where = op_text(call, "where");
     options->keep = op_arg(call, "keep")->items;
     options->keep_count = (uint32_t)op_number(call, "keep");
@@ -57,6 +56,15 @@ static sluice_status read_mode_options(const op_call *call, co_load_options *opt
         return pf_fail(err, SLUICE_USAGE, "--keep requires --mode sync");
     if (options->where || op_given(call, "max-deleted"))
         return pf_fail(err, SLUICE_USAGE, "%s requires --mode sync", options->where ? "--where" : "--max-deleted");
+    return SLUICE_OK;
+}
+
+static sluice_status read_mode_options(const op_call *call, co_load_options *options, sluice_error *err)
+{
+    options->detach = op_given(call, "detach");
+    PF_TRY(op_load_sync_options(call, options, err));
+    if (options->mode == CO_LOAD_SYNC)
+        return SLUICE_OK;
     if (options->mode != CO_LOAD_DELETE)
         return options->detach ? pf_fail(err, SLUICE_USAGE, "--detach requires --mode delete or --mode sync")
                                : SLUICE_OK;

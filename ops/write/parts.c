@@ -27,7 +27,7 @@ void op_parts_end(st_graph *graph, co_attempt *attempt, bool maybe_committed)
 
 /* The modes are in the order of co_load_mode. */
 #define MODE_FIELDS                                                                                                    \
-    {"mode", 0, OP_CHOICE, "insert|upsert|overwrite|delete", "as for load; the same for each part and the commit", 0}, \
+    {"mode", 0, OP_CHOICE, "insert|upsert|overwrite|delete|sync", "the same for each part and the commit", 0},         \
         {"on-error", 0, OP_CHOICE, "fail|skip", "a bad row fails the load (default), or is skipped and reported", 0},  \
     {                                                                                                                  \
         "max-errors", 0, OP_NUMBER, "N", "fail if more than N rows are skipped", 0                                     \
@@ -40,8 +40,10 @@ static sluice_status read_mode(const op_call *call, co_load_options *options, sl
     options->max_errors = op_given(call, "max-errors") ? op_number(call, "max-errors") : UINT64_MAX;
     if (op_given(call, "max-errors") && !options->skip_bad_rows)
         return pf_fail(err, SLUICE_USAGE, "--max-errors requires --on-error skip");
-    if (options->detach && options->mode != CO_LOAD_DELETE)
-        return pf_fail(err, SLUICE_USAGE, "--detach requires --mode delete");
+    if (options->detach && options->mode != CO_LOAD_DELETE && options->mode != CO_LOAD_SYNC)
+        return pf_fail(err, SLUICE_USAGE, "--detach requires --mode delete or --mode sync");
+    if (options->skip_bad_rows && options->mode == CO_LOAD_SYNC)
+        return pf_fail(err, SLUICE_USAGE, "--mode sync takes no --on-error skip: it would delete the skipped rows");
     if (options->mode == CO_LOAD_DELETE && (options->index || options->compress))
         return pf_fail(err, SLUICE_USAGE, "--mode delete stores no rows, so it takes no --index or --compress");
     return SLUICE_OK;
@@ -81,7 +83,8 @@ static const op_field commit_fields[] = {
     OP_WRITE_BRANCH_FIELD,
     {"results", 0, OP_LIST, "RESULT", "one for each part", 0},
     MODE_FIELDS,
-    {"detach", 0, OP_FLAG, NULL, "with --mode delete: also delete the edges of the deleted nodes", 0},
+    OP_SYNC_FIELDS,
+    {"detach", 0, OP_FLAG, NULL, "also delete the edges of the deleted nodes", 0},
     {"compress", 0, OP_FLAG, NULL, "compress the rows that an upsert completes (zstd)", 0},
     {"index", 0, OP_FLAG, NULL, "build the adjacency of the edges in the same commit", 0},
     OP_NO_INDEX_FIELD,
@@ -108,6 +111,7 @@ static sluice_status run_commit(op_call *call, sluice_error *err)
     co_load_result result = {0};
     pf_buffer names = {0};
     PF_TRY(read_mode(call, &options, err));
+    PF_TRY(op_load_sync_options(call, &options, err));
     sluice_status status = co_parts_commit(call->graph, op_text(call, "ticket"), results->items, results->number,
                                            &options, &((op_parts_call *)call)->scheduler, &names, &result, err);
     if (status == SLUICE_OK)

@@ -6,7 +6,7 @@ import ast
 import json
 import os
 import re
-from typing import Any, Callable, Iterator, Mapping
+from typing import Any, Callable, Iterator, Mapping, Sequence
 
 import dask
 
@@ -119,19 +119,25 @@ def load(
     max_errors: int | None = None,
     rejects: list[Reject] | None = None,
     detach: bool = False,
+    where: str | None = None,
+    max_deleted: int | str | None = None,
+    keep: str | Sequence[str] | None = None,
+    emptied: list[str] | None = None,
     **flags: Any,
 ) -> Receipt:
     """Loads rows as one commit. Each type has a Dask frame or bag, a delayed value, a source of Graph.load, or a list.
 
     Every partition and list item is one task. Tasks run on `client`, by default on Dask's current scheduler; workers
     need this package, and access to the graph and the files. `flags` are those of `stage`. The other arguments are as
-    for Graph.load, except that the mode cannot be "sync" and the schema cannot evolve.
+    for Graph.load, except that the schema cannot evolve.
     """
     check_graph(graph)
     check_flags(flags)
     shared = {**mode_fields(mode, on_error, max_errors), "compress": flags.pop("compress", False)}
-    if detach and mode != "delete":
-        raise ValueError('detach=True requires mode="delete"')
+    if detach and mode not in ("delete", "sync"):
+        raise ValueError('detach=True requires mode="delete" or mode="sync"')
+    if mode != "sync" and (where is not None or max_deleted is not None or keep):
+        raise ValueError('where, max_deleted and keep require mode="sync"')
     flags.update(shared)
 
     def on_workers(function: Callable[[str], str], tasks: list[str]) -> Any:
@@ -153,6 +159,10 @@ def load(
             if_head=if_head,
             rejects=rejects,
             detach=detach,
+            where=where,
+            max_deleted=max_deleted,
+            keep=keep,
+            emptied=emptied,
             map=on_workers,
             **shared,
         )

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import contextlib
 import functools
-from typing import Any, Callable, Iterable
+from typing import Any, Callable, Iterable, Sequence
 
 from ._call import Call, Handle, c_text
 from ._library import ffi, lib, string
@@ -19,19 +19,17 @@ from ._operation import Operation
 from ._sources import Sources, resolve
 from ._values import Path, choice
 from .errors import SluiceError
-from .graph import Graph, _dialect, schema_at
+from .graph import Graph, _dialect, _report_emptied, schema_at
 from .remote import RemoteGraph
 from .results import Receipt, Reject
 
-MODES = ("insert", "upsert", "overwrite", "delete")
+MODES = ("insert", "upsert", "overwrite", "delete", "sync")
 _UNKNOWN = 2**64 - 1  # SLUICE_PARTS_UNKNOWN
 Map = Callable[[Callable[[str], str], list[str]], Iterable["str | None"]]
 
 
 def mode_fields(mode: str, on_error: str, max_errors: int | None) -> dict[str, Any]:
     """The fields that staging and committing share, checked."""
-    if mode == "sync":
-        raise ValueError('a distributed load cannot sync; use mode="overwrite", or Graph.load on one machine')
     if max_errors is not None and max_errors < 1:
         raise ValueError("max_errors is at least 1")
     skips = choice(on_error, ("fail", "skip")) == "skip"
@@ -102,11 +100,16 @@ class DistributedLoad:
         rejects: list[Reject] | None = None,
         detach: bool = False,
         compress: bool = False,
+        where: str | None = None,
+        max_deleted: int | str | None = None,
+        keep: str | Sequence[str] | None = None,
+        emptied: list[str] | None = None,
         map: Map | None = None,
     ) -> Receipt:
         """Checks the constraints over all parts and makes one commit. Takes one result for each part, in any order.
 
-        `mode` and `on_error` are those of the parts. `rejects` also receives the rows that they skipped.
+        `mode` and `on_error` are those of the parts. `rejects` also receives the rows that they skipped. The other
+        arguments are as for Graph.load.
 
         With `map`, such as Executor.map, workers check, complete and index the rows instead of this process. It is
         called for each phase with a function and a list of tasks, which can be pickled, and returns the function's
@@ -119,7 +122,8 @@ class DistributedLoad:
             "if_head": if_head,
             **mode_fields(mode, on_error, max_errors),
         }
-        request.update(detach=bool(detach), compress=bool(compress))
+        request.update(detach=bool(detach), compress=bool(compress), where=where, max_deleted=max_deleted,
+                       keep=keep if keep is None or isinstance(keep, str) else list(keep) or None)
         operation = Operation("load_commit", request, actor=actor, rejects=rejects)
         rounds = Call()
         callback = ffi.NULL if map is None else _map_callback(rounds, map, self._path)
@@ -132,6 +136,8 @@ class DistributedLoad:
             raise
         with contextlib.suppress(Exception):  # of the tasks after the commit, which this process then did itself
             rounds.raise_failure()
+        if mode == "sync":
+            _report_emptied(operation.document, emptied)
         return operation.receipt
 
     def close(self) -> None:
@@ -146,13 +152,16 @@ class DistributedLoad:
 
 
 def check_flags(flags: dict[str, Any]) -> None:
-    """Refuses the arguments that only Graph.load has, and removes those that ask for nothing."""
-    for name in ("evolve", "schema_changes", "where", "max_deleted", "keep", "emptied", "create_branch", "start",
-                 "dry_run"):
+    """Refuses the arguments of Graph.load that staging lacks, and removes those that ask for nothing."""
+    of_commit = ("where", "max_deleted", "keep", "emptied")
+    for name in ("evolve", "schema_changes", "create_branch", "start", "dry_run", *of_commit):
         value = flags.pop(name, None)
-        if value is not None and value is not False:
-            remedy = "change the schema first, or use" if name in ("evolve", "schema_changes") else "use"
-            raise ValueError(f"a distributed load does not take {name}: {remedy} Graph.load")
+        if value is None or value is False:
+            continue
+        if name in of_commit:
+            raise ValueError(f"stage does not take {name}: pass it to DistributedLoad.commit")
+        remedy = "change the schema first, or use" if name in ("evolve", "schema_changes") else "use"
+        raise ValueError(f"a distributed load does not take {name}: {remedy} Graph.load")
 
 
 def stage(
