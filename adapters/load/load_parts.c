@@ -228,6 +228,7 @@ static sluice_status encode_result(load_job *job, sluice_error *err)
         st_json_object(&json);
         st_json_named_text(&json, "type", job->spec->inputs[i].type);
         st_json_named_text(&json, "name", job->spec->inputs[i].path);
+        load_share_put(&job->files[i].share, &json);
         if (job->files[i].columns.type == &job->files[i].id_type) {
             st_json_name(&json, "row_ids");
             st_json_bool(&json, true);
@@ -555,6 +556,7 @@ static sluice_status make_catalogue(load_job *job, sluice_error *err)
         PF_TRY(add_chunks(job, parts->results[part], first_input, err));
         for (const cJSON *input = st_json_field(parts->results[part], "inputs")->child; input; input = input->next) {
             load_file *file = &job->files[first_input++];
+            PF_TRY(blame_caller(load_share_take(input, &file->share, err), INVALID_RESULT, err));
             if (job->spec->mode->takes_row_ids && cJSON_IsTrue(st_json_field(input, "row_ids")))
                 load_row_ids_use(file, file->columns.type);
         }

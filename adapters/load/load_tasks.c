@@ -48,8 +48,6 @@ uint64_t load_input_records(const load_job *job, uint32_t input)
  * in an item have 32 bits. */
 static bool can_share(const load_job *job, uint32_t input)
 {
-    if (job->spec->parts) /* a part's result does not carry shares yet */
-        return false;
     return !job->files[input].fault.present && load_input_records(job, input) < UINT32_MAX / LOAD_TASK_INPUTS;
 }
 
