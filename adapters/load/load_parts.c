@@ -757,7 +757,7 @@ sluice_status co_parts_commit(st_graph *graph, const char *ticket, const char *c
     if (scheduler->map) {
         PF_GOTO(status, done, describe(options, ticket, results, count, &description, err));
         commit.parts.description = (co_result){description.data, description.length};
-        commit.spec.job.cluster = &cluster;
+        co_cluster_attach(&cluster, &commit.spec.job);
     }
     PF_GOTO(status, done, PF_FAILPOINT(PARTS_BEFORE_COMMIT, err));
     PF_GOTO(status, done,

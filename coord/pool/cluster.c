@@ -302,12 +302,12 @@ static void advance(void *context, uint64_t rows, uint64_t bytes)
     inner->advance(inner->context, rows, bytes);
 }
 
-void co_cluster_lead(co_cluster *cluster, const co_job *job, co_runner *runner)
+static void replace_executor(void *context, co_runner *runner)
 {
+    co_cluster *cluster = context;
     wk_executor *inner = runner->executor;
 
-    PF_ASSERT(!job->graph_path && !inner->gates && !inner->allowed);
-    cluster->job = job;
+    PF_ASSERT(!cluster->job->graph_path && !inner->gates && !inner->allowed);
     cluster->runner = runner;
     cluster->inner = inner;
     cluster->executor = (wk_executor){.context = cluster,
@@ -319,6 +319,13 @@ void co_cluster_lead(co_cluster *cluster, const co_job *job, co_runner *runner)
                                       .summarize = summarize};
     runner->executor = &cluster->executor;
     co_exchange_open(&cluster->exchange, runner->graph, &runner->spool, false);
+}
+
+void co_cluster_attach(co_cluster *cluster, co_job *job)
+{
+    cluster->job = job;
+    job->choose_executor = replace_executor;
+    job->executor_context = cluster;
 }
 
 void co_cluster_close(co_cluster *cluster)

@@ -52,9 +52,9 @@ typedef struct co_cluster {
     co_exchange exchange;
 } co_cluster;
 
-/* For co_job_run: replaces the leader's executor, whose progress and cancellation stay. */
-void co_cluster_lead(co_cluster *cluster, const co_job *job, co_runner *runner);
-/* After the owner has read the job's spool. Safe if it never led. */
+/* Before co_job_run of a job without a pool: has the cluster run its tasks. Progress and cancellation stay the job's. */
+void co_cluster_attach(co_cluster *cluster, co_job *job);
+/* After the owner has read the job's spool. Safe if the job never ran. */
 void co_cluster_close(co_cluster *cluster);
 
 /* ---- a worker ---- */

@@ -2,7 +2,6 @@
  * The attempt, executor, commit outcome and cleanup of a job (see coord/pool/job.h).
  */
 #include "coord/pool/job.h"
-#include "coord/pool/cluster.h"
 #include "coord/pool/memory.h"
 #include "coord/stages/fate.h"
 #include "platform/array.h"
@@ -116,8 +115,8 @@ static sluice_status lead(void *context, wk_executor *executor, void *answer, sl
     const int64_t span = pf_span_begin();
 
     PF_ASSERT(executor == self->runner->executor);
-    if (self->job->cluster)
-        co_cluster_lead(self->job->cluster, self->job, self->runner);
+    if (self->job->choose_executor)
+        self->job->choose_executor(self->job->executor_context, self->runner);
     sluice_status status = self->job->type->lead(self->runner, answer, err);
     pf_span_end(span, "lead", "job", executor->workers);
     return status;

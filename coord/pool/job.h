@@ -35,8 +35,10 @@ typedef struct co_job {
     uint64_t memory;      /* as for co_memory_run */
     co_pool_options pool; /* `workers` may be 0; without a pool only the progress callback is used */
     bool (*cancelled)(void *progress_context); /* without a pool; may be NULL */
-    const pf_id *borrowed;      /* an attempt that the caller made and will end; NULL: the job has its own */
-    struct co_cluster *cluster; /* without a pool: runs its tasks (cluster.h); NULL: this process does */
+    const pf_id *borrowed; /* an attempt that the caller made and will end; NULL: the job has its own */
+    /* Without a pool: may replace the leader's executor, as a cluster does (cluster.h). NULL: this process runs the tasks. */
+    void (*choose_executor)(void *context, co_runner *leader);
+    void *executor_context;
     /* Set by co_job_run: */
     const co_registry *registry;
     co_attempt attempt;

@@ -1,5 +1,6 @@
 /* Rows of the table of writers, as calls (calls.h). */
 #include "calls.h"
+#include "adapters/load/load_parts.h"
 #include "cli/command.h"
 #include "lib/call.h"
 #include "ops/query/statement.h"
@@ -10,7 +11,6 @@
 
 #define WORDS_MAX 32u
 #define TEXT_MAX  512u
-#define TASKS_MAX 256u
 
 typedef struct arguments {
     sluice_graph *graph;
@@ -147,29 +147,19 @@ static sluice_status call_by_name(arguments *a, sluice_error *err)
 }
 
 typedef struct workers {
-    const char *path;
-    char *results[TASKS_MAX];
+    st_graph *graph; /* the driver's own: the simulated disk injects faults only into that handle */
+    pf_buffer results[CO_BATCHES_MAX];
 } workers;
-
-static void free_results(workers *own)
-{
-    for (size_t i = 0; i < TASKS_MAX; i++) {
-        sluice_free(own->results[i]);
-        own->results[i] = NULL;
-    }
-}
 
 static bool run_tasks(void *context, const char *const *tasks, size_t count, const char **results)
 {
     workers *own = context;
-    sluice_graph *graph = NULL;
-    free_results(own);
-    if (sluice_open(own->path, SLUICE_WRITE, &graph, NULL) != SLUICE_OK)
-        return true; /* without results, so the tasks come again */
-    for (size_t i = 0; i < count; i++)
-        if (sluice_parts_run(graph, tasks[i], NULL, NULL, &own->results[i], NULL) == SLUICE_OK)
-            results[i] = own->results[i];
-    sluice_close(graph);
+    for (size_t i = 0; i < count; i++) {
+        own->results[i].length = 0;
+        if (co_parts_run(own->graph, sluice_version(), tasks[i], &(co_load_options){0}, &own->results[i], NULL) ==
+            SLUICE_OK)
+            results[i] = (const char *)own->results[i].data; /* else the task comes again */
+    }
     return true;
 }
 
@@ -206,9 +196,10 @@ static sluice_status call_parts(arguments *a, sluice_error *err)
 
 static sluice_status call_parts_with(arguments *a, sluice_error *err)
 {
-    workers own = {.path = a->graph->path};
+    workers own = {.graph = a->graph->graph};
     sluice_status status = load_parts(a, &own, err);
-    free_results(&own);
+    for (size_t i = 0; i < CO_BATCHES_MAX; i++)
+        pf_buffer_free(&own.results[i]);
     return status;
 }
 

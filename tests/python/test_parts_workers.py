@@ -347,7 +347,7 @@ class OnS3(Workers, S3Test):
             self.proxy.requests.clear()
             load.commit(results, mode=mode, index=True, map=unrecorded)
             fetched = {each.key for each in self.proxy.requests if each.method == "GET" and "/tables/" in each.key}
-            self.assertEqual({key.rpartition(".")[2] for key in fetched} & {"arrow", "run"}, set(), mode)
+            self.assertEqual({key.rpartition(".")[2] for key in fetched} & {"arrow", "run", "in", "out"}, set(), mode)
         self.assertTrue(any(name.endswith(".shard") for name in self.stored()))  # a worker has made the summary
         self.assertEqual({each[10] for each in self.rows()[:1]} | {self.rows()[1][10, 10]}, {2})
         self.check_intact()
