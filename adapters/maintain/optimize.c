@@ -89,13 +89,26 @@ static sluice_status add_group(choosing *c, const uint32_t *group, uint32_t coun
     return maintain_work_add(&c->job->work, item, group, err);
 }
 
+static bool are_of_one_load(const st_edit_add *one, const st_edit_add *two)
+{
+    return !one->fragment.explicit_ids && !two->fragment.explicit_ids && pf_id_equal(&one->commit, &two->commit);
+}
+
+/* The fragments of one load are combined whatever their sizes, which happens to a row only once. */
+static bool stays_apart(const choosing *c, const uint32_t *group, uint32_t count, uint32_t i, uint64_t rows)
+{
+    const st_edit_add *all = c->list->fragments, *own = &all[group[i]];
+    return !c->due[group[i]] && maintain_outweighs(live_rows(c->list, group[i]), rows, own->fragment.bytes) &&
+           !(i > 0 && are_of_one_load(&all[group[i - 1]], own)) &&
+           !(i + 1 < count && are_of_one_load(own, &all[group[i + 1]]));
+}
+
 /* Splits the group at a fragment that has most of its rows. Each level of recursion halves the rows. */
 static sluice_status add_by_size_class(choosing *c, const uint32_t *group, uint32_t count, sluice_error *err)
 {
     const uint64_t rows = live_rows_of(c->list, group, count);
     for (uint32_t i = 0; i < count; i++) {
-        if (c->due[group[i]] ||
-            !maintain_outweighs(live_rows(c->list, group[i]), rows, c->list->fragments[group[i]].fragment.bytes))
+        if (!stays_apart(c, group, count, i, rows))
             continue;
         PF_TRY(add_by_size_class(c, group, i, err));
         return add_by_size_class(c, group + i + 1, count - i - 1, err);

@@ -9,6 +9,7 @@
 #include "platform/check.h"
 #include "platform/files/user_file.h"
 #include "platform/process/memory.h"
+#include "platform/process/span.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -163,9 +164,13 @@ static sluice_status run_in_region(co_supervisor *supervisor, void *result, bool
     bool in_child = false;
     wk_place place;
     PF_TRY(make_region(supervisor, err));
-    sluice_status status = supervise(supervisor, &in_child, &place, err);
+    sluice_status status = co_seats_start(supervisor, &in_child, &place, err);
+    const int64_t span = pf_span_begin();
+    if (status == SLUICE_OK && !in_child)
+        status = supervise(supervisor, &in_child, &place, err);
     if (in_child)
         pf_leave(wk_work(&place));
+    pf_span_end(span, "watch", "pool", supervisor->seat_count);
     *ret_damaged = status == SLUICE_OK && shm_region_state(&supervisor->region) == SHM_POISONED;
     if (status == SLUICE_OK && !*ret_damaged)
         (void)dismiss(supervisor, NULL); /* whoever is left is killed */

@@ -1,10 +1,8 @@
 /* See span.h. */
 #include "platform/process/span.h"
 #include "platform/process/process.h"
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 #include <time.h>
 
 static const char *trace_path(void)
@@ -22,7 +20,7 @@ sluice_status pf_spans_check(sluice_error *err)
     if (file && fclose(file) == 0)
         return SLUICE_OK;
     pf_fail_private(err, SLUICE_USAGE, "SLUICE_TASK_TRACE names a file that cannot be written",
-                    "SLUICE_TASK_TRACE: cannot write %s: %s", path, strerror(errno));
+                    "SLUICE_TASK_TRACE: cannot write %s", path);
     pf_hint(err, "name a file in an existing directory, or unset the variable");
     return SLUICE_USAGE;
 }

@@ -82,6 +82,13 @@ class SizeClasses(ProgramTest):
         self.done("optimize", "G")
         self.assertEqual(self.classes(), [4])
 
+    def test_the_fragments_of_one_load_are_combined(self):
+        self.environment["SLUICE_TEST_CHUNK"] = str(400 * len(TEXT))
+        self.add(500)
+        self.assertEqual(len(self.classes()), 2)
+        self.done("optimize", "G")
+        self.assertEqual(self.classes(), [5])
+
     def test_index_keeps_adjacency_that_outweighs_the_new_edges(self):
         self.load("P=" + self.write("p.csv", "id\n" + "".join(f"{key}\n" for key in range(1000))))
         covers = []

@@ -1,9 +1,14 @@
 """A model of jobs on 32 processors, from a machine that has fewer.
 
-Each job runs once with one worker, and once with 32 under SLUICE_TASK_TRACE. The model's time is the sum of: the
-supervisor's processor time; the leader's outside its tasks; for each phase, the end of its last task if each goes in order
-to the first idle worker; and the rest (the start and exit of workers) divided by 32. The speedup is the processor time
-with one worker, divided by that. It ignores waits for the disk and the limits of memory bandwidth.
+Each job runs once with one worker, and once with 32 under SLUICE_TASK_TRACE. The model's time is the sum of:
+
+- the supervisor's processor time until it has started the workers, and after the job;
+- the leader's, outside its tasks;
+- for each phase, the end of its last task, if each goes in order to the first idle worker;
+- all other processor time, such as the start and exit of workers, divided by 32.
+
+The speedup is the processor time with one worker, divided by that. It ignores waits for the disk and the limits of memory
+bandwidth.
 """
 
 from __future__ import annotations
@@ -21,6 +26,8 @@ from harness import bars, measure
 WORKERS = 32
 MEMORY = "32G"  # a limit, as on a machine of that size; about 5 GiB are used
 JOBS = ("load", "index", "optimize", "load --index", "sync", "optimize with adjacency")
+LIFE = ("load", "index", "sync", "optimize with adjacency")
+ALL_FOUR = "load, index, sync and optimize together"
 
 
 @dataclasses.dataclass
@@ -39,13 +46,14 @@ class Phase:
 class Trace:
     phases: list[Phase]
     leader: float  # processor seconds outside its tasks
+    watching: float  # the supervisor's, while the workers run
 
     @classmethod
     def read(cls, lines: Iterable[str]) -> Trace:
         phases: list[Phase] = []
         tasks: dict[int, float] = {}
         in_tasks: dict[str, float] = {}
-        leader = 0.0
+        leader = watching = 0.0
         for line in lines:
             process, kind, name, number, begun, ended = line.split()
             seconds = (int(ended) - int(begun)) / 1e6
@@ -55,13 +63,18 @@ class Trace:
             elif kind == "phase":
                 phases.append(Phase(name, [tasks[index] for index in range(int(number))]))
                 tasks = {}
+            elif kind == "watch":
+                watching += seconds
             else:
                 leader += int(ended) / 1e6 - in_tasks.get(process, 0)
-        return cls(phases, leader)
+        return cls(phases, leader, watching)
+
+    def serial(self, supervisor: float) -> float:
+        return supervisor - self.watching + self.leader
 
     def seconds(self, workers: int, total: float, supervisor: float) -> float:
-        rest = total - supervisor - self.leader - sum(sum(phase.tasks) for phase in self.phases)
-        return supervisor + self.leader + sum(phase.seconds(workers) for phase in self.phases) + max(rest, 0) / workers
+        rest = total - self.serial(supervisor) - sum(sum(phase.tasks) for phase in self.phases)
+        return self.serial(supervisor) + sum(phase.seconds(workers) for phase in self.phases) + max(rest, 0) / workers
 
 
 def processor_seconds(words: Sequence[str], folder: str, env: dict[str, str]) -> tuple[float, float]:
@@ -89,7 +102,7 @@ def graph_of(sizes: Any) -> tuple[str, int, int]:
 
 def bars_of(sizes: Any) -> Iterator[Any]:
     case = graph_of(sizes)[0]
-    for job in JOBS:
+    for job in (*JOBS, ALL_FOUR):
         work = f"{job} of {case}, {WORKERS} workers (a model)"
         yield bars.Bar(work, "one worker", ("cores", case, job, "speedup, modelled"), None, 16, least=True, unit=" ×")
 
@@ -100,6 +113,8 @@ def run(bench: Any) -> None:
     first = os.path.dirname(bench.files(*graph)[0])
     os.makedirs(bench.path("cores dump"), exist_ok=True)
     bench.run(bench.path("next_dump"), first, bench.path("cores dump"), graph[1], 1)
+
+    seconds: dict[str, tuple[float, float]] = {}  # with one worker, and in the model
 
     def inputs(folder: str) -> list[str]:
         return [f"N={folder}/nodes.csv", f"E={folder}/edges.csv"]
@@ -128,10 +143,11 @@ def run(bench: Any) -> None:
             trace = Trace.read(lines)
         add("cpu, 1 worker", "s", alone)
         add(f"cpu, {WORKERS} workers", "s", total)
-        add("serial", "s", supervisor + trace.leader)
+        add("serial", "s", trace.serial(supervisor))
         for number, phase in enumerate(trace.phases, 1):
             add(f"phase {number}: {len(phase.tasks)} × {phase.name}, modelled", "s", phase.seconds(WORKERS))
-        add("speedup, modelled", "×", alone / trace.seconds(WORKERS, total, supervisor))
+        seconds[job] = alone, trace.seconds(WORKERS, total, supervisor)
+        add("speedup, modelled", "×", alone / seconds[job][1])
 
     def keep() -> None:
         bench.remove("cores before")
@@ -145,4 +161,6 @@ def run(bench: Any) -> None:
     keep()
     model("sync", "cores before", "load", *inputs(bench.path("cores dump")), "--mode", "sync")
     model("optimize with adjacency", "cores before", "optimize")
+    together = sum(seconds[job][0] for job in LIFE) / sum(seconds[job][1] for job in LIFE)
+    bench.results.add("cores", case, ALL_FOUR, "speedup, modelled", "×", 0, together)
     bench.remove("cores before", "cores after", "cores dump", "cores.trace", "files " + case)
