@@ -42,7 +42,7 @@ static sluice_status read_head(sample *s, const char *name, wk_packing packing, 
     sluice_error error = {0};
 
     s->taken = s->length = 0;
-    sluice_status status = wk_tidy(packing, WK_FORMAT_CSV, &(wk_dialect){.encoding = encoding},
+    sluice_status status = packing == WK_PACKING_NONE && !encoding ? take(s, s->text, HEAD, &s->length, &error) : wk_tidy(packing, WK_FORMAT_CSV, &(wk_dialect){.encoding = encoding},
                                    &(wk_flow){.context = s, .name = name, .take = take, .give = give}, &error);
     s->text[s->length] = '\0';
     if (status == SLUICE_OK || status == SLUICE_CANCELLED || status == SLUICE_INPUT_SYNTAX ||
@@ -82,6 +82,8 @@ static row read_row(const char *at, const wk_dialect *d, char delimiter)
             r.numbers += empty && (*at == '-' || (*at >= '0' && *at <= '9'));
             empty = false;
             at += *at == d->escape && at[1];
+            while (!opened && at[1] > ' ' && at[1] != delimiter && at[1] != d->escape) /* these change nothing */
+                at++;
         }
     }
     r.fields = delimiter == ' ' ? r.filled : r.fields;
@@ -102,8 +104,9 @@ typedef struct reading { /* of the sample under one delimiter */
 } reading;
 
 /* A title has one value, or fewer than the header and a blank row below. The header under it has no number. A lone name
- * directly above rows without numbers is no title, but the header of one column. */
-static reading try_delimiter(const char *text, const wk_dialect *d, char delimiter)
+ * directly above rows without numbers is no title, but the header of one column. Unless the rows must be
+ * `counted`, the vote on the first row ends with a majority. */
+static reading try_delimiter(const char *text, const wk_dialect *d, char delimiter, bool counted)
 {
     reading best = {0};
     uint32_t widest = 0;
@@ -113,6 +116,8 @@ static reading try_delimiter(const char *text, const wk_dialect *d, char delimit
         reading here = {text, read_row(text, d, delimiter), 0};
         uint32_t rows = 0, numbers = 0;
         for (row r = {.next = text}; *r.next && rows<ROWS; rows += r.filled> 0) {
+            if (!counted && !widest && here.agreeing * 2 > ROWS)
+ break;
             r = read_row(r.next, d, delimiter);
             numbers += r.numbers;
             here.agreeing += r.filled && (r.fields == here.first.fields ||
@@ -180,20 +185,20 @@ static sluice_status choose_delimiter(const char *text, const char *name, wk_dia
 {
     char usual = d->delimiter, rival = 0;
     row first = read_row(text, d, usual);
+    const bool expected = first.fields > 1 && !d->any_extension && (!d->infers || !first.numbers);
 
-    *best = try_delimiter(text, d, usual);
-    if (d->delimiter_given ||
-        (first.fields > 1 && !d->any_extension && (!d->infers || !first.numbers) && best->agreeing))
+    *best = try_delimiter(text, d, usual, !expected);
+    if (d->delimiter_given || (expected && best->agreeing))
         return SLUICE_OK;
     const char *data = strstr(text, " {");
     if (d->infers && data && data < text + strcspn(text, "\t;|,\n") && read_row(text, d, ' ').fields == 3) {
         d->delimiter = ' '; /* NetworkX: the commas are inside its braces */
         d->whitespace = true;
-        *best = try_delimiter(text, d, ' ');
+        *best = try_delimiter(text, d, ' ', true);
         return SLUICE_OK;
     }
     for (const char *c = "\t;|,"; *c; c++) {
-        reading other = try_delimiter(text, d, *c);
+        reading other = try_delimiter(text, d, *c, true);
         if (*c == usual || !other.agreeing || other.agreeing < best->agreeing ||
             (first.fields > other.first.fields && !first.numbers))
             continue;
@@ -206,7 +211,7 @@ static sluice_status choose_delimiter(const char *text, const char *name, wk_dia
             d->delimiter = *c;
         }
     }
-    reading spaced = try_delimiter(text, d, ' ');
+    reading spaced = try_delimiter(text, d, ' ', true);
     if (!best->agreeing && first.fields < 2 && spaced.agreeing && (d->any_extension || spaced.first.numbers > 1)) {
         *best = spaced;
         d->whitespace = true;
@@ -384,7 +389,7 @@ static sluice_status identify(sample *s, const char *name, wk_packing *packing, 
 sluice_status wk_detect(const wk_source *packed, const char *name, bool planned, wk_packing *packing, wk_format *format,
                         wk_dialect *dialect, sluice_error *err)
 {
-    sample *s = calloc(1, sizeof *s);
+    sample *s = malloc(sizeof *s);
     if (!s)
         return pf_fail_memory(err);
     s->source = packed;
