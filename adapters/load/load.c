@@ -495,6 +495,7 @@ sluice_status load_run(st_graph *graph, load_spec *spec, co_load_result *ret_res
 
     *ret_result = (co_load_result){0};
     spec->job.graph = graph;
+    wk_read_ahead_drop(); /* of an import's inference */
     PF_GOTO(status, done, load_find_types(graph, spec, &error));
     PF_GOTO(status, done, load_rejects_open(spec, &rejects, &error));
     status = co_job_run(&spec->job, &answer.job, &error);

@@ -247,6 +247,8 @@ const co_task_phase load_rows_phase = {
 
 sluice_status load_catalogue_get(load_job *job, sluice_error *err)
 {
+    if (!job->catalogue.items) /* all row tasks are finished */
+        wk_read_ahead_drop();
     PF_TRY(names_get(job, err));
     PF_TRY(load_catalogue_read(job, &load_rows_phase, job->chunk_count, job->chunk_count, &job->catalogue, err));
     for (uint32_t i = 0; job->names.wanted && i < job->catalogue.count; i++) {

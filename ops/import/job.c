@@ -175,6 +175,8 @@ sluice_status imp_open(imp_job *job, bool expand, sluice_error *err)
         job->tables[i] = (imp_table){.given = inputs[i], .number = i};
         pf_input_park(job->spec.inputs[i].file); /* the loader opens it again */
         PF_TRY(imp_table_open(job, &job->tables[i], &job->spec.inputs[i], err));
+        if (i > 0)
+            job->tables[i - 1].input.next = &job->tables[i].input;
     }
     for (const imp_table *table = job->tables + 1; table < job->tables + count; table++)
         if (table->format != table[-1].format && strncmp(table->given.path, table[-1].given.path,

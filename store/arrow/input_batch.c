@@ -3,7 +3,8 @@
  *
  * A slice begins at a multiple of eight rows, so that one offset serves bits and values alike. Of plain buffers only
  * what the slice needs is read; a compressed buffer is unpacked whole when it is first needed and kept as long as its
- * batch. Texts bound a slice: it ends before they exceed SLICE_BYTES, unless one row alone does.
+ * batch, but the large ones of a large batch pass through a window while they are read forward.
+ * Texts bound a slice: it ends before they exceed SLICE_BYTES, unless one row alone does.
  */
 #include "store/arrow/input_batch.h"
 
@@ -12,12 +13,14 @@
 #include "store/arrow/bits.h"
 #include <stdlib.h>
 
-#define SLICE_BYTES  (UINT64_C(8) << 20)
-#define SLICE_ITEMS  (UINT64_C(1) << 18)
-#define UNPACKED_MAX (UINT64_C(4) << 30)
-#define RATIO_MAX    65536u /* beyond what LZ4 and zstd can reach */
-#define VIEW_BYTES   16u
-#define VIEW_INLINE  12u
+#define SLICE_BYTES     (UINT64_C(8) << 20)
+#define SLICE_ITEMS     (UINT64_C(1) << 18)
+#define UNPACKED_MAX    (UINT64_C(4) << 30)
+#define RATIO_MAX       65536u                /* beyond what LZ4 and zstd can reach */
+#define WINDOWED_BODY   (UINT64_C(8) << 20)   /* stored bytes of a batch, */
+#define WINDOWED_BUFFER (UINT64_C(256) << 10) /* and plain bytes of its buffer, above which that gets a window */
+#define VIEW_BYTES      16u
+#define VIEW_INLINE     12u
 
 static sluice_status damaged(sluice_error *err, const char *what)
 {
@@ -26,10 +29,17 @@ static sluice_status damaged(sluice_error *err, const char *what)
 
 /* ---- batches ---- */
 
+static void drop_unpacked(st_unpacked *unpacked)
+{
+    free(unpacked->bytes);
+    st_codec_window_close(unpacked->window);
+    *unpacked = (st_unpacked){0};
+}
+
 void st_open_batch_end(st_open_batch *batch)
 {
     for (uint32_t i = 0; batch->unpacked && i < batch->batch.buffer_count; i++)
-        free(batch->unpacked[i].bytes);
+        drop_unpacked(&batch->unpacked[i]);
     free(batch->unpacked);
     st_arrow_batch_free(&batch->batch);
     *batch = (st_open_batch){0};
@@ -120,11 +130,31 @@ static sluice_status unpack(st_open_batch *batch, uint32_t number, sluice_error 
     if (status == SLUICE_OK)
         status = unpack_into(batch, stored, buffer->length, into, err);
     free(stored);
-    if (status != SLUICE_OK) {
-        free(into->bytes);
-        *into = (st_unpacked){0};
-    }
+    if (status != SLUICE_OK)
+        drop_unpacked(into);
     return status;
+}
+
+/* A buffer with an impossible length gets no window, and unpacking it reports that. */
+static sluice_status open_window(st_open_batch *batch, uint32_t number, sluice_error *err)
+{
+    const st_arrow_buffer *buffer = &batch->batch.buffers[number];
+    st_unpacked *into = &batch->unpacked[number];
+    uint64_t size = 0;
+
+    if (into->ready || batch->at.body_length <= WINDOWED_BODY || buffer->length <= ST_CODEC_MARK)
+        return SLUICE_OK;
+    PF_TRY(read_body(batch, buffer->offset, sizeof size, &size, err));
+    const uint64_t length = buffer->length - ST_CODEC_MARK;
+    into->stored_plain = size == ST_CODEC_PLAIN;
+    if (!into->stored_plain && (size <= WINDOWED_BUFFER || size > UNPACKED_MAX || size / RATIO_MAX > length))
+        return SLUICE_OK;
+    if (!into->stored_plain)
+        PF_TRY(st_codec_window_open(&batch->input->source, batch->at.body + buffer->offset + ST_CODEC_MARK, length,
+                                    batch->batch.codec, size, &into->window, err));
+    into->length = into->stored_plain ? length : size;
+    into->ready = true;
+    return SLUICE_OK;
 }
 
 /* How many plain bytes a buffer has. */
@@ -133,9 +163,32 @@ static sluice_status buffer_length(st_open_batch *batch, uint32_t number, uint64
     *ret_length = batch->batch.buffers[number].length;
     if (!batch->unpacked)
         return SLUICE_OK;
+    PF_TRY(open_window(batch, number, err));
     PF_TRY(unpack(batch, number, err));
     *ret_length = batch->unpacked[number].length;
     return SLUICE_OK;
+}
+
+static sluice_status fetch_unpacked(st_open_batch *batch, uint32_t number, uint64_t from, uint64_t length,
+                                    const uint8_t **ret_bytes, sluice_error *err)
+{
+    st_unpacked *buffer = &batch->unpacked[number];
+
+    if (buffer->window && st_codec_window_has_passed(buffer->window, from)) { /* views may lead anywhere */
+        const uint64_t size = buffer->length;
+        drop_unpacked(buffer);
+        PF_TRY(unpack(batch, number, err));
+        if (buffer->length != size)
+            return damaged(err, "a batch has changed");
+    }
+    if (!buffer->window) {
+        *ret_bytes = buffer->bytes + from;
+        return SLUICE_OK;
+    }
+    const sluice_status status = st_codec_window_read(buffer->window, from, length, ret_bytes, err);
+    if (status != SLUICE_OK)
+        drop_unpacked(buffer);
+    return status;
 }
 
 /* Bytes [from, from + length) of a buffer; NULL for none. */
@@ -150,10 +203,9 @@ static sluice_status fetch(st_open_batch *batch, uint32_t number, uint64_t from,
         return damaged(err, "a buffer is too short");
     if (length == 0)
         return SLUICE_OK;
-    if (batch->unpacked) {
-        *ret_bytes = batch->unpacked[number].bytes + from;
-        return SLUICE_OK;
-    }
+    if (batch->unpacked && !batch->unpacked[number].stored_plain)
+        return fetch_unpacked(batch, number, from, length, ret_bytes, err);
+    from += batch->unpacked ? ST_CODEC_MARK : 0;
     room->length = 0;
     PF_TRY(pf_buffer_reserve(room, (size_t)length, err));
     *ret_bytes = room->data;

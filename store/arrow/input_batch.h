@@ -5,12 +5,14 @@
 #define STORE_ARROW_INPUT_BATCH_H
 
 #include "store/arrow/codec.h"
-#include "store/arrow/input.h"
+#include "store/arrow/codec_window.h"
 
 typedef struct st_unpacked {
     uint8_t *bytes;
+    st_codec_window *window; /* instead of `bytes` */
     uint64_t length;
     bool ready;
+    bool stored_plain; /* it has neither, and is read in place */
 } st_unpacked;
 
 typedef struct st_open_batch { /* of rows, or of a dictionary's values */

@@ -172,6 +172,7 @@ void wk_arrow_release(wk_input *input)
 {
     wk_arrow_state *state = *input->state;
 
+    wk_read_ahead_drop();
     if (state)
         free_state(state);
     *input->state = NULL;
@@ -180,13 +181,13 @@ void wk_arrow_release(wk_input *input)
 /* ---- chunks ---- */
 
 /* How many rows of the batch lie before byte `at`. */
-static uint64_t rows_before(const st_arrow_batch_place *batch, uint64_t at)
+static uint64_t rows_before(const st_arrow_batch_place *batch, uint64_t at, uint64_t chunk)
 {
     uint64_t begin = batch->at.offset, length = batch->at.body + batch->at.body_length - begin;
 
     if (at <= begin)
         return 0;
-    if (batch->compressed || at - begin >= length)
+    if ((batch->compressed && length <= 2 * chunk) || at - begin >= length)
         return batch->rows;
     return (uint64_t)(((unsigned __int128)(at - begin) * batch->rows + length - 1) / length);
 }
@@ -218,7 +219,7 @@ sluice_status wk_arrow_join(const wk_input *input, const wk_boundaries *boundari
         const st_arrow_batch_place *batch = &state->input->batches[i];
         uint32_t chunk = chunk_of(batch->at.offset, size, count);
         for (uint64_t done = 0; done < batch->rows; chunk++) {
-            uint64_t upto = chunk + 1 < count ? rows_before(batch, (chunk + 1) * size) : batch->rows;
+            uint64_t upto = chunk + 1 < count ? rows_before(batch, (chunk + 1) * size, size) : batch->rows;
             PF_TRY(add_records(&ret_chunks[chunk], upto - done, err));
             done = upto;
         }

@@ -2,8 +2,8 @@
  * An Arrow or Parquet input of a load: opened once in each process, and where in its chunks the rows lie.
  *
  * A batch lies in the chunks that its bytes span, row i of n of its bytes at the i-th n-th of them; of a compressed
- * batch, which can only be had whole, all rows lie where it begins. Damage is a record of its own, behind the last row
- * before it, which cannot be read.
+ * batch of at most two chunks, all rows lie where it begins, since a reader must decompress those that it skips. Damage is
+ * a record of its own, behind the last row before it, which cannot be read.
  */
 #ifndef WORKER_INGEST_ARROW_INPUT_H
 #define WORKER_INGEST_ARROW_INPUT_H

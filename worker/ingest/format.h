@@ -131,6 +131,8 @@ struct wk_input { /* as its format reads it */
 void wk_input_prepare(wk_input *input, wk_format format);
 
 extern const wk_format_ops wk_csv_ops, wk_jsonl_ops, wk_arrow_ops;
+/* Frees what this thread has read ahead for its next reader: memory, and descriptors, which a forked worker would lose. */
+void wk_read_ahead_drop(void);
 const wk_format_ops *wk_format_find(wk_format format);
 
 #endif

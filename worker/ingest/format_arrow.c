@@ -22,7 +22,7 @@ typedef struct arrow_reader {
     const wk_mapping *mapping;
     st_arrow_reader *rows;
     const wk_parquet *parquet; /* not NULL: read instead of `rows` */
-    wk_parquet_rows *parquet_rows;
+    wk_parquet_reader parquet_rows;
     bool *wanted;      /* per leaf */
     uint32_t *slots;   /* per column of the input: its array, RANGE_SLOT or NO_SLOT */
     st_type *refusing; /* per column: its property's type if only nulls convert to that, else ST_KINDS; NULL: none */
@@ -150,20 +150,58 @@ done:
 
 /* ---- records ---- */
 
-static void close_reader(void *reader)
-{
-    arrow_reader *r = reader;
+/* The reader of a chunk that ended inside a compressed batch. The thread's next chunk goes on with it, and so does not
+ * decompress the batch from its start. */
+static _Thread_local arrow_reader *kept;
 
+static void free_reader(arrow_reader *r)
+{
     if (r == NULL)
         return;
     st_arrow_reader_free(r->rows);
-    wk_parquet_rows_close(r->parquet_rows);
+    wk_parquet_reader_close(&r->parquet_rows);
     pf_buffer_free(&r->text);
     free(r->slots);
     free(r->wanted);
     free(r->refusing);
     free(r->native);
     free(r);
+}
+
+void wk_read_ahead_drop(void)
+{
+    free_reader(kept);
+    kept = NULL;
+    wk_parquet_drop_scan();
+}
+
+static void close_reader(void *reader)
+{
+    arrow_reader *r = reader;
+    const st_arrow_batch_place *batch =
+        r && r->rows && r->batch < r->input->batch_count ? &r->input->batches[r->batch] : NULL;
+
+    if (batch && batch->compressed && r->count > 0 && r->next == r->end && r->end < batch->first_row + batch->rows) {
+        wk_read_ahead_drop();
+        kept = r;
+    } else {
+        free_reader(r);
+    }
+}
+
+/* NULL if the kept reader has other columns, or has passed the first row. */
+static st_arrow_reader *take_kept(const arrow_reader *r)
+{
+    st_arrow_reader *rows = NULL;
+
+    if (kept && kept->input == r->input && kept->next <= r->next &&
+        memcmp(kept->wanted, r->wanted, r->input->leaf_count * sizeof *r->wanted) == 0) {
+        rows = kept->rows;
+        kept->rows = NULL;
+    }
+    free_reader(kept);
+    kept = NULL;
+    return rows;
 }
 
 /* The batch that has row `row`, or the number of batches. */
@@ -202,7 +240,9 @@ static sluice_status open_rows(arrow_reader *r, sluice_error *err)
         if (r->slots[i] < RANGE_SLOT)
             r->wanted[leaves[count++] = leaf] = true;
     }
-    sluice_status status = r->parquet ? SLUICE_OK : st_arrow_reader_new(r->input, leaves, count, &r->rows, err);
+    r->rows = take_kept(r);
+    sluice_status status =
+        r->parquet || r->rows ? SLUICE_OK : st_arrow_reader_new(r->input, leaves, count, &r->rows, err);
     free(leaves);
     return status;
 }
@@ -231,6 +271,19 @@ static sluice_status find_refusing(arrow_reader *r, const wk_columns *columns, s
     return SLUICE_OK;
 }
 
+static void open_parquet(arrow_reader *r, const wk_input *input)
+{
+    wk_parquet_reader *reader = &r->parquet_rows;
+
+    *reader = (wk_parquet_reader){.wanted = r->wanted, .first = r->next, .end = r->end};
+    for (; input && input->format == &wk_arrow_ops && reader->file_count < WK_PARQUET_FILES; input = input->next) {
+        const wk_arrow_state *state = *input->state;
+        if (!state || !state->input || !state->parquet)
+            break;
+        reader->files[reader->file_count++] = state->parquet;
+    }
+}
+
 static sluice_status open_reader(const wk_chunk_view *view, void **ret_reader, sluice_error *err)
 {
     wk_arrow_state *state = NULL;
@@ -252,6 +305,8 @@ static sluice_status open_reader(const wk_chunk_view *view, void **ret_reader, s
     r->end = r->next + view->place->records;
     r->batch = find_batch(r->input, r->next);
     PF_GOTO(status, failed, open_rows(r, err));
+    if (r->parquet)
+        open_parquet(r, view->input);
     if (view->columns->type) /* inference has none */
         PF_GOTO(status, failed, find_refusing(r, view->columns, err));
     *ret_reader = r;
@@ -285,8 +340,12 @@ static sluice_status read_slice(arrow_reader *r, sluice_error *err)
 
     r->first = r->next;
     r->native_known = false;
-    if (r->parquet)
-        return wk_parquet_read(r->parquet, r->wanted, &r->parquet_rows, r->next, r->end, &r->arrays, &r->count, err);
+    if (r->parquet) {
+        const sluice_status status = wk_parquet_read(&r->parquet_rows, r->next, &r->arrays, &r->first, &r->count, err);
+        if (status != SLUICE_OK)
+            r->next = r->first;
+        return status;
+    }
     while (r->batch < r->input->batch_count &&
            r->input->batches[r->batch].first_row + r->input->batches[r->batch].rows <= r->next)
         r->batch++;

@@ -1,6 +1,6 @@
 /*
- * A Parquet input, decoded by DuckDB and presented as Arrow: its row groups are batches that can only be read whole, so
- * each belongs to the chunk in which it starts, and workers read different groups at once.
+ * A Parquet input, decoded by DuckDB and presented as Arrow. Its row groups are batches that belong whole to the chunk in
+ * which they start; a group of more than two chunks is several batches, as far as its pages allow.
  *
  * The file's own schema is read first and corrects DuckDB's (parquet_schema.h). DuckDB truncates INT96 to microseconds,
  * so such columns are read a second time, as nanoseconds; a value that would lose digits is CONSTRAINT_TYPE.
@@ -16,17 +16,29 @@
 #include "store/arrow/input.h"
 #include "worker/ingest/source.h"
 
+#define WK_PARQUET_FILES 32u /* that one query reads; it holds a descriptor for each */
+
 typedef struct wk_parquet wk_parquet;
 /* *ret_input has only leaves, batches, rows and pandas' metadata, and belongs to *ret_file, which is closed also on failure. */
 sluice_status wk_parquet_open(const wk_source *source, wk_parquet **ret_file, st_arrow_input **ret_input,
                               sluice_error *err);
 void wk_parquet_close(wk_parquet *file); /* NULL allowed */
 
-typedef struct wk_parquet_rows wk_parquet_rows;
-/* The next of the rows [first, end), at least one, with an array for every leaf; `wanted` marks those that are used.
- * *rows is NULL at first. */
-sluice_status wk_parquet_read(const wk_parquet *file, const bool *wanted, wk_parquet_rows **rows, uint64_t first,
-                              uint64_t end, const st_arrow_array **ret_arrays, uint64_t *ret_count, sluice_error *err);
-void wk_parquet_rows_close(wk_parquet_rows *rows); /* NULL allowed */
+typedef struct wk_parquet_reader {
+    const wk_parquet *files[WK_PARQUET_FILES]; /* the one to read, then those that will probably be read next */
+    uint32_t file_count;
+    const bool *wanted;           /* per leaf: it is used */
+    uint64_t first, end;          /* the rows to read */
+    struct wk_parquet_scan *scan; /* NULL at first */
+} wk_parquet_reader;
+
+/* An array for every leaf, with *ret_count rows, among them `row`, which only ascends. *ret_first is the number of their
+ * first row, modulo 2^64, since they may start in an earlier file. On failure it is the first row that cannot be read,
+ * which may be below `row`. */
+sluice_status wk_parquet_read(wk_parquet_reader *reader, uint64_t row, const st_arrow_array **ret_arrays,
+                              uint64_t *ret_first, uint64_t *ret_count, sluice_error *err);
+/* If its query has more rows, the thread keeps that for the next reader, until wk_parquet_drop_scan or wk_parquet_close. */
+void wk_parquet_reader_close(wk_parquet_reader *reader);
+void wk_parquet_drop_scan(void);
 
 #endif

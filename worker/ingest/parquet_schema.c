@@ -142,6 +142,28 @@ static sluice_status apply_arrow(const st_arrow_field *written, st_arrow_field *
     return SLUICE_OK;
 }
 
+static sluice_status put_written(const st_arrow_field *written, pf_buffer *bytes, sluice_error *err)
+{
+    const char *opaque = st_arrow_field_opaque(written);
+    const uint32_t numbers[] = {written->kind,        written->width, written->extension, st_arrow_field_class(written),
+                                written->child_count, opaque != NULL};
+
+    PF_TRY(pf_buffer_append(bytes, numbers, sizeof numbers, err));
+    PF_TRY(pf_buffer_append(bytes, written->name, strlen(written->name) + 1, err));
+    if (opaque)
+        PF_TRY(pf_buffer_append(bytes, opaque, strlen(opaque) + 1, err));
+    for (uint32_t i = 0; i < written->child_count; i++)
+        PF_TRY(put_written(&written->children[i], bytes, err));
+    return SLUICE_OK;
+}
+
+sluice_status wk_parquet_schema_put_arrow(const wk_parquet_schema *schema, pf_buffer *bytes, sluice_error *err)
+{
+    for (uint32_t i = 0; i < schema->arrow.field_count; i++)
+        PF_TRY(put_written(&schema->arrow.fields[i], bytes, err));
+    return SLUICE_OK;
+}
+
 /* The stored schema may have columns that the file lacks, such as those of its partition. */
 static const st_arrow_field *find_written(const st_arrow_schema *arrow, const char *name, uint32_t start)
 {

@@ -45,6 +45,8 @@ sluice_status wk_parquet_schema_link(wk_parquet_schema *schema, sluice_error *er
 /* Takes the decoded value of the key ARROW:schema. */
 sluice_status wk_parquet_schema_set_arrow(wk_parquet_schema *schema, const uint8_t *bytes, size_t length,
                                           sluice_error *err);
+/* Appends all of the Arrow schema that wk_parquet_schema_apply uses: equal bytes mean equal corrections. */
+sluice_status wk_parquet_schema_put_arrow(const wk_parquet_schema *schema, pf_buffer *bytes, sluice_error *err);
 /* The column after `column`, or the first one for NULL; NULL after the last. */
 const wk_parquet_node *wk_parquet_next_column(const wk_parquet_schema *schema, const wk_parquet_node *column);
 /* Corrects the first children of `root`, which are the file's columns in order. */
