@@ -255,26 +255,50 @@ static bool are_parts(const imp_table *a, const imp_table *b)
            (a->given.type[0] || strcmp(a->stem, b->stem) == 0);
 }
 
-/* The table whose header row also names this one's columns: by --header first, or neo4j-admin's NAME_header.csv. */
-static const imp_table *header_owner(const imp_job *job, const imp_table *table)
+static bool is_header_file(const imp_table *table)
 {
-    for (const imp_table *other = job->tables; other < job->tables + job->table_count; other++)
-        if (are_parts(other, table) &&
-            (job->options.dialect.header_first_only ||
-             (strcasestr(pf_path_name(other->given.path), "header.") && !job->schema_only &&
-              !imp_option(job, "header")->given && strcmp(other->columns[0].heading, table->columns[0].heading) != 0)))
+    return strcasestr(pf_path_name(table->given.path), "header.") != NULL;
+}
+
+/* Links the tables whose header row may name the columns of others: all with --header first, or neo4j-admin's NAME_header.csv. */
+static const imp_table *list_owners(imp_job *job)
+{
+    const imp_table *first = NULL;
+
+    for (uint32_t i = job->table_count; i-- > 0;)
+        if (job->options.dialect.header_first_only ||
+            (is_header_file(&job->tables[i]) && !job->schema_only && !imp_option(job, "header")->given)) {
+            job->tables[i].next_owner = first;
+            first = &job->tables[i];
+        }
+    return first;
+}
+
+/* The table whose header row names this one's columns. */
+static const imp_table *header_owner(const imp_job *job, const imp_table *owners, const imp_table *table)
+{
+    for (const imp_table *other = owners; other; other = other->next_owner)
+        if (are_parts(other, table) && (job->options.dialect.header_first_only ||
+                                        strcmp(other->columns[0].heading, table->columns[0].heading) != 0))
             return other;
     return table;
+}
+
+static bool is_sibling(const imp_table *other, const imp_table *table)
+{
+    return are_parts(other, table) && !other->dialect.no_header && other->count == table->count;
 }
 
 /* The nearest part of the same width that has a header row, looking back first; NULL. Tables from `end` on are left out. */
 static const imp_table *find_sibling(const imp_job *job, const imp_table *table, const imp_table *end)
 {
-    const imp_table *found = NULL;
-    for (const imp_table *other = job->tables; other < end && !(found && other > table); other++)
-        if (other != table && are_parts(other, table) && !other->dialect.no_header && other->count == table->count)
-            found = other;
-    return found;
+    for (const imp_table *other = table; other > job->tables; other--)
+        if (is_sibling(other - 1, table))
+            return other - 1;
+    for (const imp_table *other = table + 1; other < end; other++)
+        if (is_sibling(other, table))
+            return other;
+    return NULL;
 }
 
 typedef struct quoting {
@@ -317,8 +341,7 @@ static void try_single_quotes(imp_job *job, imp_table *table)
 static sluice_status borrow_header(imp_job *job, imp_table *table, const imp_table *owner, sluice_error *err)
 {
     table->dialect.no_header = true;
-    if (strcasestr(pf_path_name(owner->given.path), "header.") && owner->dialect.delimiter == ';' &&
-        !wk_needs_tidying(table->format, &table->dialect)) {
+    if (is_header_file(owner) && owner->dialect.delimiter == ';' && !wk_needs_tidying(table->format, &table->dialect)) {
         table->dialect.delimiter = ';'; /* quoted text may have hidden it from detection */
         if (!table->dialect.quote_given && !table->dialect.no_quote)
             try_single_quotes(job, table);
@@ -340,12 +363,14 @@ sluice_status imp_find_headers(imp_job *job, sluice_error *err)
 {
     evidence e = {.job = job, .set = job->sets + 1};
     imp_table *end = job->tables + job->table_count;
+    const imp_table *owners = list_owners(job);
     bool doubt = false, stated = imp_option(job, "header")->given;
 
     job->sets += 2;
     for (imp_table *table = job->tables; table < end; table++) {
         if (table->format == WK_FORMAT_CSV)
-            PF_TRY(check_delimiter(job, table, !table->dialect.no_header && header_owner(job, table) == table, err));
+            PF_TRY(check_delimiter(job, table, !table->dialect.no_header && header_owner(job, owners, table) == table,
+                                   err));
         if (table->json) {
             PF_TRY(imp_scan_run(&(imp_scan){job, table, SAMPLE_ROWS, find_envelope, job, true}, err));
             table->count = 0;
@@ -358,7 +383,7 @@ sluice_status imp_find_headers(imp_job *job, sluice_error *err)
     for (imp_table *table = job->tables; table < end; table++) {
         if (table->format != WK_FORMAT_CSV || table->dialect.no_header || table->doubt)
             continue;
-        const imp_table *owner = header_owner(job, table);
+        const imp_table *owner = header_owner(job, owners, table);
         bool header = true;
         if (owner != table)
             PF_TRY(borrow_header(job, table, owner, err));

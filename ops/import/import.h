@@ -65,10 +65,11 @@ typedef struct imp_table {
     uint32_t partition_columns; /* CSV: so many of the last columns are not in the file */
     struct imp_mapping *mappings;
     uint32_t mapping_count;
-    bool skip_other_rows; /* that no mapping selects */
-    bool sampled;         /* inference has seen only its first rows */
-    sluice_error *doubt;  /* the open question about its header row or delimiter; NULL */
-    const char *doubted;  /* the field that answers it */
+    bool skip_other_rows;               /* that no mapping selects */
+    bool sampled;                       /* inference has seen only its first rows */
+    sluice_error *doubt;                /* the open question about its header row or delimiter; NULL */
+    const char *doubted;                /* the field that answers it */
+    const struct imp_table *next_owner; /* see list_owners in headers.c */
 
     /* The current row of a scan */
     wk_cell *cells;
