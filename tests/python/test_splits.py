@@ -36,7 +36,7 @@ class Splits:
 
     def rows_of(self, split, type="P", **choice):
         with sluice.Graph.open(self.graph.path, write=False) as other:
-            return other.to_arrow(type, split=split, **choice).to_pylist()
+            return other.scan(type, split=split, **choice).read_all().to_pylist()
 
     def fails(self, code, text, *arguments, **options):
         with self.assertRaisesRegex(sluice.SluiceError, text) as caught:
@@ -128,7 +128,7 @@ class InDirectory(Splits, ProgramTest):
         self.assertEqual(rows.read_all()["id"].to_pylist(), list(range(10)))
 
     def test_dask_reads_lazily_one_commit_and_only_the_columns_it_needs(self):
-        from sluice._dask_read import read
+        from sluice.dask import read
 
         self.graph.load(people(0, 100))
         self.graph.load({"P": [{"id": 100, "raw": b"\xff", "tags": ["a", None]}], "Note": [{"text": "x"}]})
