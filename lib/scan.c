@@ -41,9 +41,10 @@ static sluice_status open_split(sluice_snapshot *given, const char *type, const 
     st_split split;
     st_snapshot *inner = NULL;
     sluice_snapshot *own = NULL;
-    PF_TRY(st_split_read(given->graph->graph, text, &split, err));
+    PF_TRY(st_split_read(st_graph_id(given->graph->graph), text, &split, err));
     if (st_split_is_at(&split, given->snapshot))
         return open_stream(given, type, &split, options, ret_stream, err);
+    PF_TRY(st_graph_begin_call(given->graph->graph, given->graph->guard.depth > 1, err));
     PF_TRY(st_split_open(given->graph->graph, &split, &inner, err));
     PF_TRY(lib_snapshot_wrap(given->graph, inner, &own, err));
     sluice_status status = open_stream(own, type, &split, options, ret_stream, err);

@@ -83,7 +83,7 @@ static sluice_status refuse(const char *reason, sluice_error *err)
     return SLUICE_USAGE;
 }
 
-sluice_status st_split_read(const st_graph *graph, const char *text, st_split *ret_split, sluice_error *err)
+sluice_status st_split_read(const pf_id *graph, const char *text, st_split *ret_split, sluice_error *err)
 {
     pf_buffer line = {0};
     *ret_split = (st_split){0};
@@ -96,8 +96,7 @@ sluice_status st_split_read(const st_graph *graph, const char *text, st_split *r
     if (status == SLUICE_CORRUPT)
         return refuse("the text is not a split", err);
     PF_TRY(status);
-    return pf_id_equal(&ret_split->graph, st_graph_id(graph)) ? SLUICE_OK
-                                                              : refuse("the split is of another graph", err);
+    return pf_id_equal(&ret_split->graph, graph) ? SLUICE_OK : refuse("the split is of another graph", err);
 }
 
 bool st_split_is_at(const st_split *split, const st_snapshot *snapshot)

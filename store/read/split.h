@@ -24,8 +24,8 @@ typedef struct st_split {
 /* Appends at least one split and at most `count`, of about equal bytes, one a line. 0: one for each ST_SPLIT_BYTES. */
 sluice_status st_splits_write(st_snapshot *snapshot, const st_type_def *type, uint32_t count, pf_buffer *lines,
                               sluice_error *err);
-/* USAGE: the text is not a split of this graph. */
-sluice_status st_split_read(const st_graph *graph, const char *text, st_split *ret_split, sluice_error *err);
+/* USAGE: the text is not a split of the graph with this id. */
+sluice_status st_split_read(const pf_id *graph, const char *text, st_split *ret_split, sluice_error *err);
 bool st_split_is_at(const st_split *split, const st_snapshot *snapshot);
 /* Pins the split's commit. READ_SET_CHANGED: gc has expired it. */
 sluice_status st_split_open(st_graph *graph, const st_split *split, st_snapshot **ret_snapshot, sluice_error *err);

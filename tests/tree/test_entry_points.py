@@ -17,6 +17,7 @@ ALLOWED = {
         "st_graph_volume": "reads no state",
         "op_parts_end": "removes only the load's own files",
         "st_snapshot_open": "refreshes it",
+        "st_split_open": "refreshes it",
         "st_feed_open": "refreshes it",
     },
     "host/": {
