@@ -3,7 +3,8 @@
  *
  * The hash space is cut into slices so that the smaller side's hashes of each fit into memory; that side's slice is
  * gathered and sorted in memory, the larger side is walked past it, or looked up point by point where that is much
- * cheaper. Runs are opened while they are needed and not longer: a set may name thousands.
+ * cheaper. A large write is joined with thousands of small commits, partly under the publish lock, and opening a run costs
+ * a hundred times as much as probing it. So its own runs stay open; all others are open only while they are read.
  */
 #include "coord/read_set/read_join.h"
 #include "platform/array.h"
@@ -30,7 +31,15 @@ typedef struct open_fragment { /* a fragment opened to confirm keys; one is kept
     uint32_t run;
 } open_fragment;
 
+struct co_open_runs {
+    co_open_runs *next;
+    const struct st_change_run *of;
+    uint32_t count;
+    st_run **runs; /* NULL: not opened yet */
+};
+
 typedef struct join_state {
+    st_run **large_runs; /* of a co_open_runs; NULL: they are not kept */
     st_graph *graph;
     const pf_sha256 *identity;
     st_schema *schema; /* fetched at the first hit */
@@ -41,6 +50,31 @@ typedef struct join_state {
     open_fragment small_place, large_place;
     PF_ARRAY(hash_hit) hits;
 } join_state;
+
+void co_open_runs_free(co_open_runs *open)
+{
+    for (co_open_runs *next; open; open = next) {
+        next = open->next;
+        for (uint32_t i = 0; i < open->count; i++)
+            st_run_close(open->runs[i]);
+        free(open->runs);
+        free(open);
+    }
+}
+
+static sluice_status open_runs_get(co_open_runs **open, const st_change *set, st_run ***ret_runs, sluice_error *err)
+{
+    while (*open && ((*open)->of != set->runs || (*open)->count != set->run_count))
+        open = &(*open)->next;
+    if (!*open) {
+        PF_TRY(PF_NEW(*open, 1, err));
+        PF_TRY(PF_NEW((*open)->runs, set->run_count, err));
+        (*open)->of = set->runs;
+        (*open)->count = set->run_count;
+    }
+    *ret_runs = (*open)->runs;
+    return SLUICE_OK;
+}
 
 /* Does a run of this side count under the rule? */
 static bool counts(const join_state *join, const st_change *side, uint32_t run)
@@ -254,10 +288,11 @@ static sluice_status pass_run(join_state *join, uint32_t number, uint64_t low, u
                               sluice_error *err)
 {
     const st_change *side = join->large;
-    st_run *run = NULL;
+    st_run *run = join->large_runs ? join->large_runs[number] : NULL;
     join->touched = side;
-    PF_TRY(
-        st_run_open(st_graph_volume(join->graph), side->runs[number].table, &side->runs[number].run.info, &run, err));
+    if (!run)
+        PF_TRY(st_run_open(st_graph_volume(join->graph), side->runs[number].table, &side->runs[number].run.info, &run,
+                           err));
     sluice_status status = SLUICE_OK;
     if (join->hits.count > side->runs[number].run.info.entries / POINT_COST) {
         status = walk(join, run, number, low, high, ret_meet, err);
@@ -274,7 +309,10 @@ static sluice_status pass_run(join_state *join, uint32_t number, uint64_t low, u
             PF_GOTO(status, done, walk(join, run, number, hash, hash, ret_meet, err));
     }
 done:
-    st_run_close(run);
+    if (join->large_runs)
+        join->large_runs[number] = run;
+    else
+        st_run_close(run);
     return status;
 }
 
@@ -294,7 +332,7 @@ static sluice_status join_slice(join_state *join, uint64_t low, uint64_t high, b
 }
 
 sluice_status co_join(st_graph *graph, const pf_sha256 *identity, const st_change *mine, const st_change *theirs,
-                      co_join_rule rule, bool *ret_meet, sluice_error *err)
+                      co_join_rule rule, co_open_runs **open, bool *ret_meet, sluice_error *err)
 {
     /* A group of one-row commits compares every pair. */
     if (mine->hash_count == 1 && theirs->hash_count == 1 && mine->run_count == 0 && theirs->run_count == 0 &&
@@ -315,6 +353,8 @@ sluice_status co_join(st_graph *graph, const pf_sha256 *identity, const st_chang
     }
     if (small == 0)
         return SLUICE_OK;
+    if (join.large == mine && mine->run_count > 0)
+        PF_TRY(open_runs_get(open, mine, &join.large_runs, err));
     uint64_t in_memory = pf_memory_part(SLICE_PART, SLICE_MIN, SLICE) / sizeof(hash_hit);
     uint64_t slices = (small - 1) / in_memory + 1, width = UINT64_MAX / slices;
     sluice_status status = SLUICE_OK;

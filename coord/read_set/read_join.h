@@ -16,8 +16,13 @@ typedef struct co_join_rule {
     bool same_direction; /* of two runs over ends, only from with from and to with to */
 } co_join_rule;
 
-/* `identity`: the schema that both were written under, fetched when a key must be looked at. */
+/* A list of runs that stay open, by the set that names them. NULL is empty. */
+typedef struct co_open_runs co_open_runs;
+void co_open_runs_free(co_open_runs *open);
+
+/* `identity`: the schema that both were written under, fetched when a key must be looked at. If `mine` is the larger
+ * side, its runs stay in *open. */
 sluice_status co_join(st_graph *graph, const pf_sha256 *identity, const st_change *mine, const st_change *theirs,
-                      co_join_rule rule, bool *ret_meet, sluice_error *err);
+                      co_join_rule rule, co_open_runs **open, bool *ret_meet, sluice_error *err);
 
 #endif

@@ -46,6 +46,8 @@ void co_read_set_free(co_read_set *set)
         free(set->reads[i].set.hashes);
         free(set->reads[i].set.runs);
     }
+    co_open_runs_free(set->open);
+    set->open = NULL;
     free(set->reads);
     set->reads = NULL;
     set->count = 0;
@@ -158,7 +160,8 @@ static sluice_status meets(st_graph *graph, const co_read_set *set, const co_rea
         return SLUICE_OK;
     }
     co_join_rule join = {.runs_of = rule->by_node ? mine->table : 0, .same_direction = rule->by_node};
-    return co_join(graph, &set->schema_identity, mine, theirs, join, ret_meets, err);
+    return co_join(graph, &set->schema_identity, mine, theirs, join, (co_open_runs **)(uintptr_t)&set->open, ret_meets,
+                   err);
 }
 
 sluice_status co_read_set_meets(st_graph *graph, const co_read_set *set, const st_changes *changes, bool *ret_meets,

@@ -40,8 +40,10 @@ typedef struct co_read_set {
     pf_id head;
     co_read *reads;
     uint32_t count;
+    struct co_open_runs
+        *open; /* a cache: the runs of the reads, which arbitration probes for one commit after another */
 } co_read_set;
-void co_read_set_free(co_read_set *set);
+void co_read_set_free(co_read_set *set); /* before the graph that it was arbitrated in is closed */
 sluice_status co_read_set_add(co_read_set *set, const co_read *read, sluice_error *err); /* takes its insides over */
 sluice_status co_read_set_encode(const co_read_set *set, pf_buffer *buffer, sluice_error *err);
 sluice_status co_read_set_decode(const void *bytes, size_t length, co_read_set *ret_set, sluice_error *err);
