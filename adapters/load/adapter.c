@@ -16,7 +16,7 @@
  * | confirmed | not                          | met by others | undo, discard; the winners are untouched               |
  * | any       | branch incarnation gone      | -             | undo, discard                                          |
  */
-#include "adapters/load/load_mode.h"
+#include "adapters/load/load_redo.h"
 #include "adapters/registry.h"
 #include "coord/effects.h"
 #include "store/graph/transaction.h"
@@ -26,7 +26,7 @@ static sluice_status stage_payload(void *context, co_write *write, sluice_error 
     load_job *job = context;
     bool done = false;
 
-    load_plan_drop(job);
+    PF_TRY(load_discard_plan(job, err));
     if (job->spec->payload)
         return job->spec->payload(job, write, err);
     PF_TRY(load_boundaries_run(job, err));
@@ -55,7 +55,8 @@ static sluice_status stage_schema(load_job *job, co_write *write, sluice_error *
     return st_graph_store_schema(write->graph, job->payload.schema, &write->delta.new_schema, err);
 }
 
-static sluice_status plan_rows(load_job *job, co_write *write, sluice_error *err)
+/* Finds the outcome from all staged rows. */
+static sluice_status run_full_pass(load_job *job, co_write *write, sluice_error *err)
 {
     const load_mode *mode = job->spec->mode;
     const co_load_options *options = job->spec->options;
@@ -66,14 +67,20 @@ static sluice_status plan_rows(load_job *job, co_write *write, sluice_error *err
         PF_TRY(mode->after(job, write, err));
     if (mode->added)
         PF_TRY(mode->added(job, err));
+    return options->index && !options->dry_run && !job->plan.covered ? load_index_run(job, err) : SLUICE_OK;
+}
+
+static sluice_status declare(load_job *job, co_write *write, sluice_error *err)
+{
+    const bool rewrites = write->delta.edit_count > 0;
+
     write->delta.commit.rejected = job->plan.rejected;
-    if (options->dry_run)
+    if (job->spec->options->dry_run)
         return SLUICE_OK;
-    if (options->index && !job->plan.covered)
-        PF_TRY(load_index_run(job, err));
-    if (options->evolved)
+    if (job->spec->options->evolved)
         PF_TRY(stage_schema(job, write, err));
     PF_TRY(load_declare(job, write, err));
+    PF_TRY(load_redo_note(job, write, !rewrites, err));
     return write->delta.edit_count > 0 ? PF_FAILPOINT(LOAD_AFTER_EDITS, err) : SLUICE_OK;
 }
 
@@ -82,13 +89,21 @@ static sluice_status make_plan(void *context, co_write *write, sluice_error *err
 {
     load_job *job = context;
     st_snapshot *stored = write->base;
+    bool redone = false;
 
     job->older = write->delta.schema_identity;
     if (job->spec->options->evolved)
         PF_TRY(load_rewrite_run(job, write, err));
-    PF_TRY(load_plan_begin(job, stored, &write->delta.commit.id, (load_rewriting){.rewritten = &write->delta}, err));
+    PF_TRY(load_redo_run(job, write, &redone, err));
+    if (!redone) {
+        PF_TRY(load_discard_plan(job, err));
+        PF_TRY(
+            load_plan_begin(job, stored, &write->delta.commit.id, (load_rewriting){.rewritten = &write->delta}, err));
+    }
     write->base = job->plan.base;
-    sluice_status status = plan_rows(job, write, err);
+    sluice_status status = redone ? SLUICE_OK : run_full_pass(job, write, err);
+    if (status == SLUICE_OK)
+        status = declare(job, write, err);
     write->base = stored;
     return status;
 }

@@ -97,6 +97,8 @@ static sluice_status add_fragments(const load_job *job, const st_type_def *type,
         if (live_rows(rows, i) == add->fragment.rows)
             continue;
         dead = true;
+        if (add->dead.present) /* by a redo */
+            continue;
         (void)snprintf(name, sizeof name, "%s-%u.dead", stem, i);
         PF_TRY(st_deletion_write(job->runner.spool.volume, type->table, name, rows->dead[i], &add->dead, err));
     }

@@ -7,11 +7,14 @@
  *
  * For a type without a key, the row id takes its place (load_row_ids.c), or else both endpoints of an edge.
  */
-#include "adapters/load/load_mode.h"
-#include "store/read/key_pass.h"
+#include "adapters/load/load_redo.h"
+#include "store/read/row_cursor.h"
 
 typedef struct deletes { /* the leader's */
-    st_row_set **places; /* in the base, per type of the schema */
+    load_upsert_state upsert;
+    /* Places in the base, per type of the schema: */
+    st_row_set **named;  /* of the rows that hold a staged key as their own */
+    st_row_set **places; /* of those, and of their edges */
     bool orphans;
     wk_event orphan; /* the first in input order */
 } deletes;
@@ -103,13 +106,21 @@ static sluice_status collect(void *context, const wk_event *event, sluice_error 
     const uint32_t type = (uint32_t)(probe->joined - job->payload.schema->types);
     const uint64_t place = ST_PLACE(event->other_item, event->other_position);
     if (probe->joined_use == ST_RUN_KEY || job->spec->options->detach)
-        return load_row_sets_add(found->places, type, &place, 1, err);
-    if (load_row_sets_has(found->places, type, place))
+        return load_row_sets_add(probe->joined_use == ST_RUN_KEY ? found->named : found->places, type, &place, 1, err);
+    if (load_row_sets_has(found->named, type, place))
         return SLUICE_OK;
     if (!found->orphans ||
         ST_PLACE(event->item, event->position) < ST_PLACE(found->orphan.item, found->orphan.position))
         found->orphan = *event;
     found->orphans = true;
+    return SLUICE_OK;
+}
+
+static sluice_status count_deleted(load_job *job, co_write *write, sluice_error *err)
+{
+    (void)err;
+    for (uint32_t i = 0; i < job->payload.schema->type_count; i++)
+        write->delta.commit.deleted += load_row_sets_count(((const deletes *)job->plan.state)->places, i);
     return SLUICE_OK;
 }
 
@@ -119,6 +130,7 @@ static sluice_status find_rows(load_job *job, co_write *write, sluice_error *err
     deletes *found = job->plan.state;
     wk_fault fault;
     write->attempt->litter = true; /* the staged keys */
+    PF_TRY(PF_NEW(found->named, types, err));
     PF_TRY(PF_NEW(found->places, types, err));
     PF_TRY(co_phase_run(&job->runner, &join_phase, tasks, err));
     PF_TRY(load_lists_each(job, &join_phase, tasks, collect, job, err));
@@ -126,9 +138,13 @@ static sluice_status find_rows(load_job *job, co_write *write, sluice_error *err
         PF_TRY(load_fault_of_event(job, &found->orphan, &fault, err));
         return load_fail(job, &fault, err);
     }
-    for (uint32_t i = 0; i < types; i++)
-        write->delta.commit.deleted += load_row_sets_count(found->places, i);
-    return SLUICE_OK;
+    for (uint32_t i = 0; i < types; i++) {
+        if (found->named[i] && !found->places[i])
+            PF_TRY(st_row_set_new(&found->places[i], err));
+        if (found->named[i])
+            PF_TRY(st_row_set_add_set(found->places[i], found->named[i], err));
+    }
+    return count_deleted(job, write, err);
 }
 
 static const st_row_set *places_of(const load_job *job, const st_type_def *type)
@@ -141,11 +157,12 @@ static uint64_t count(const load_job *job, const st_type_def *type)
     return st_row_set_count(places_of(job, type));
 }
 
-/* A delete reads every key, found or not, and that its nodes, and its pairs of endpoints, get no new edges. */
+/* A delete reads its rows, that none of its keys is inserted, and that its nodes, and its pairs of endpoints, get no new
+ * edges. An update restarts only a small one, which lists the unique tuples that it frees (ad_commit_delete). */
 static sluice_status declare(load_job *job, const st_type_def *type, co_write *write, sluice_error *err)
 {
     PF_TRY(load_declare_delete(job, type, places_of(job, type), write, err));
-    PF_TRY(load_declare_keys(job, type, CO_READ_ROW, write, err));
+    PF_TRY(load_declare_keys(job, type, CO_READ_KEY_ABSENT, write, err));
     if (!type->edge)
         return load_declare_keys(job, type, CO_READ_EDGES_EMPTY, write, err);
     return wk_type_has_key(type) ? SLUICE_OK : load_declare_keys(job, type, CO_READ_COUNT, write, err);
@@ -153,8 +170,64 @@ static sluice_status declare(load_job *job, const st_type_def *type, co_write *w
 
 static void drop(load_job *job)
 {
-    load_row_sets_free(((deletes *)job->plan.state)->places, job->payload.schema->type_count);
+    deletes *found = job->plan.state;
+
+    load_row_sets_free(found->named, job->payload.schema->type_count);
+    load_row_sets_free(found->places, job->payload.schema->type_count);
+    load_upsert_drop(job);
 }
+
+/* ---- after a conflict ---- */
+
+static sluice_status open_redo(load_redo *redo, load_redo_type *of, sluice_error *err)
+{
+    deletes *found = redo->job->plan.state;
+
+    of->vanished = &found->named[of - redo->types];
+    of->removed = &found->places[of - redo->types];
+    return redo->job->spec->options->skip_bad_rows ? load_dead_get(redo->job, WK_RULE_STRANDED, err) : SLUICE_OK;
+}
+
+static sluice_status decide_by(load_redo *redo, load_redo_type *of, const wk_probe *key, wk_finder *staged,
+                               sluice_error *err)
+{
+    const wk_run_plan *stored = key->node ? &of->key : &key->plan;
+    st_row_iterator before = {.set = of->was_vanished}, after = {.set = of->after};
+
+    for (uint64_t place; st_row_next(&before, &place);) {
+        PF_TRY(wk_finder_read(&of->old, stored, place, &redo->value, err));
+        PF_TRY(wk_finder_find(&of->base, stored, &redo->value, err));
+        if (of->base.found.count == 0) /* the key is now refused */
+            return load_redo_give_up(err);
+    }
+    for (uint64_t place; st_row_next(&after, &place);) {
+        PF_TRY(wk_finder_read(&of->base, stored, place, &redo->value, err));
+        PF_TRY(wk_finder_find(staged, &key->plan, &redo->value, err));
+        if (staged->found.count > 0)
+            PF_TRY(load_redo_vanish(of, place, true, err));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status decide(load_redo *redo, load_redo_type *of, sluice_error *err)
+{
+    const load_job *job = redo->job;
+    sluice_status status = SLUICE_OK;
+
+    for (uint32_t i = 0; i < job->plan.probe_count && status == SLUICE_OK; i++) {
+        const wk_probe *key = &job->plan.probes[i];
+        wk_finder staged;
+        if (!key->must_exist || key->type->table != of->type->table)
+            continue;
+        status = wk_finder_of_load(&job->runner.spool, &job->catalogue, key->type, &staged, err);
+        if (status == SLUICE_OK)
+            status = decide_by(redo, of, key, &staged, err);
+        wk_finder_close(&staged);
+    }
+    return status;
+}
+
+static const load_redo_mode redo_mode = {.removes = true, .open = open_redo, .decide = decide, .after = count_deleted};
 
 const load_mode load_delete = {.takes_row_ids = true,
                                .partial = true,
@@ -165,4 +238,5 @@ const load_mode load_delete = {.takes_row_ids = true,
                                .probes = make_probes,
                                .after = find_rows,
                                .count = count,
-                               .declare = declare};
+                               .declare = declare,
+                               .redo = &redo_mode};

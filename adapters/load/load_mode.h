@@ -4,6 +4,7 @@
  *
  *   before  ->  the checks, strict or skipping  ->  after  ->  declare, for each type
  *
+ * After a conflict, `redo` may take the place of all but `declare` (load_redo.h).
  * A dry run ends before `declare`. Only `probes` and `declare` are required. Functions marked "any process" also run in
  * workers, so they must derive everything from the plan and from the results of phases that have run.
  */
@@ -44,6 +45,8 @@ typedef struct load_mode {
     sluice_status (*declare)(load_job *job, const st_type_def *type, co_write *write, sluice_error *err);
 
     const struct load_rules *rules; /* NULL unless a skipping load needs more than its probes */
+    const struct load_redo_mode
+        *redo; /* NULL: each plan is a full pass. Else the state begins with a load_upsert_state */
 } load_mode;
 
 /* For a mode in which the rows of a skipping load affect each other. All are required. */

@@ -3,7 +3,7 @@
  * Its items are a plan_input, the tasks that rewrite rows, and then the id and fragments of each rewritten table.
  */
 #include "adapters/common/recast.h"
-#include "adapters/load/load_mode.h"
+#include "adapters/load/load_redo.h"
 #include "store/read/reader.h"
 
 typedef struct plan_input {
@@ -126,4 +126,20 @@ sluice_status load_plan_begin(load_job *job, st_snapshot *base, const pf_id *com
 done:
     pf_buffer_free(&bytes);
     return status;
+}
+
+sluice_status load_plan_rebase(load_job *job, st_snapshot *base, const pf_id *commit, sluice_error *err)
+{
+    load_plan *plan = &job->plan;
+    st_snapshot *recast = NULL;
+
+    PF_ASSERT(plan->base && !plan->own_base);
+    if (job->spec->options->evolved)
+        PF_TRY(st_snapshot_recast(base, job->payload.schema, &recast, err));
+    if (plan->base != plan->stored)
+        st_snapshot_close(plan->base);
+    plan->stored = base;
+    plan->base = recast ? recast : base;
+    plan->commit = *commit;
+    return SLUICE_OK;
 }

@@ -11,6 +11,7 @@
  * hold in the base, and can only lose an endpoint, which `orphans` finds.
  */
 #include "adapters/load/load_sync.h"
+#include "adapters/load/load_redo.h"
 #include "store/read/semi_join.h"
 #include "worker/load/complete.h"
 #include <stdio.h>
@@ -88,6 +89,7 @@ static sluice_status read_slices(load_job *job, sluice_error *err)
         for (uint32_t i = 0; i < sync->diff.slice_count; i++)
             PF_TRY(co_result_copy(&job->runner, &fingerprint_phase, sync->first_slice + i, &sync->diff.slices[i],
                                   sizeof *sync->diff.slices, err));
+        sync->covered = wk_diff_selected(&sync->diff, &sync->diff.stored);
         sync->first_join = state->joins;
         state->joins += wk_diff_joins(&sync->diff);
     }
@@ -235,9 +237,8 @@ static sluice_status find_edges(load_job *job, const struct load_orphan *end, st
     return st_row_set_remove_set(found, load_sync_of(job, type)->vanished, err);
 }
 
-/* A remaining edge that the sync covers is a row of the input. */
-static sluice_status find_in_input(const load_sync_type *sync, const st_row_set *edges, uint64_t *ret_place,
-                                   sluice_error *err)
+sluice_status load_sync_find_in_input(const load_sync_type *sync, const st_row_set *edges, uint64_t *ret_place,
+                                      sluice_error *err)
 {
     st_row_cursor cursor = {.reader = sync->diff.reader};
     st_row_iterator rows = {.set = edges};
@@ -277,7 +278,7 @@ static sluice_status find_orphans(void *context, co_task *task, sluice_error *er
     PF_ALWAYS(end.type);
     PF_TRY(st_row_set_new(&edges, err));
     PF_GOTO(status, done, find_edges(job, &end, edges, err));
-    PF_GOTO(status, done, find_in_input(load_sync_of(job, end.type), edges, &places[0], err));
+    PF_GOTO(status, done, load_sync_find_in_input(load_sync_of(job, end.type), edges, &places[0], err));
     (void)st_row_set_read(edges, 0, &places[1], 1);
     PF_GOTO(status, done, co_put(&task->result, places, sizeof places, err));
     status = co_put_rows(&task->result, edges, err);
@@ -421,4 +422,5 @@ const load_mode load_sync = {.needs_key = true,
                              .probes = make_probes,
                              .after = load_sync_guard,
                              .added = load_upsert_added,
-                             .declare = load_sync_declare};
+                             .declare = load_sync_declare,
+                             .redo = &load_sync_redo};

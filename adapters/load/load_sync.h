@@ -13,6 +13,7 @@ typedef struct load_sync_type {
     st_filter *filter;
     wk_kept *kept;                    /* per column */
     uint32_t first_slice, first_join; /* the numbers of its first tasks */
+    uint64_t covered;                 /* stored rows that meet the filter */
     /* Places in the base: */
     st_row_set *vanished; /* of the rows that the input lacks */
     st_row_set *removed;  /* of those, and of the edges of vanished nodes */
@@ -35,6 +36,10 @@ static inline load_sync_type *load_sync_of(const load_job *job, const st_type_de
 {
     return &((load_sync_state *)job->plan.state)->types[type - job->payload.schema->types];
 }
+
+/* A remaining edge that the sync covers is a row of the input. The first of them, or WK_DIFF_NO_ROW. */
+sluice_status load_sync_find_in_input(const load_sync_type *sync, const st_row_set *edges, uint64_t *ret_place,
+                                      sluice_error *err);
 
 /* load_sync_keep.c */
 sluice_status load_sync_open_kept(load_job *job, load_sync_type *sync, sluice_error *err); /* also sets diff.ignored */

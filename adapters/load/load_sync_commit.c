@@ -55,8 +55,7 @@ static sluice_status hint_limit(sluice_error *err)
 static sluice_status check_share(const load_job *job, const load_sync_type *sync, sluice_error *err)
 {
     const co_load_limit *limit = &job->spec->options->max_deleted;
-    const uint64_t vanished = st_row_set_count(sync->vanished),
-                   rows = wk_diff_selected(&sync->diff, &sync->diff.stored);
+    const uint64_t vanished = st_row_set_count(sync->vanished), rows = sync->covered;
 
     /* rows * limit->value / CO_LOAD_ALL, without overflow */
     if (vanished <= rows / CO_LOAD_ALL * limit->value + rows % CO_LOAD_ALL * limit->value / CO_LOAD_ALL)

@@ -192,7 +192,8 @@ static bool adds_rows(const load_job *job, const st_type_def *type)
     const wk_catalogue *added = job->plan.added;
 
     for (uint32_t i = 0; i < added->count; i++)
-        if (added->items[i].table == type->table && added->items[i].add.fragment.rows > 0)
+        if (added->items[i].table == type->table &&
+            added->items[i].add.fragment.rows > load_row_sets_count(added->dead, i))
             return true;
     return false;
 }

@@ -5,11 +5,11 @@
  * are updated. Of rows with one key only the last is completed. The probes then check the completed rows. Updated rows of
  * the base give up their unique tuples, so that rows may swap them.
  *
- * Every key is read, found or not. So any concurrent write to one of them restarts the plan, which decides again what is
- * an update.
+ * Every key is read, found or not. So any concurrent write to one of them restarts the plan, which decides again about
+ * that key (load_redo.h).
  */
-#include "adapters/load/load_upsert.h"
-#include "worker/load/complete.h"
+#include "adapters/load/load_redo.h"
+#include "store/read/row_cursor.h"
 #include "worker/load/match.h"
 #include <stdio.h>
 
@@ -181,34 +181,57 @@ done:
     return status;
 }
 
+const char *load_absent_file(const load_job *job, uint32_t item, char name[WK_SPOOL_NAME])
+{
+    load_side_file(job, "absent", item, name);
+    return job->spec->mode->partial || job->files[job->catalogue.items[item].argument].columns.lists_absent ? name
+                                                                                                            : NULL;
+}
+
+wk_complete load_complete_request(const load_job *job, const st_type_def *type, const wk_staged *chunk, uint32_t number,
+                                  load_chunk_names *names)
+{
+    char attempt[PF_ID_TEXT];
+
+    pf_id_text(&job->runner.spool.attempt, attempt);
+    (void)snprintf(names->prefix, sizeof names->prefix, "%s-p%u-", attempt, job->plan.number);
+    stem_of(job, number, 0, names->stem);
+    return (wk_complete){.spool = &job->runner.spool,
+                         .schema = job->payload.schema,
+                         .type = type,
+                         .base = job->plan.base,
+                         .plan = job->plan.number,
+                         .staged = chunk,
+                         .stem = names->stem,
+                         .prefix = names->prefix,
+                         .number = (uint64_t)number * NAMES_PER_TASK,
+                         .compress = job->spec->options->compress};
+}
+
+/* The staged rows that are not completed become dead. */
+static sluice_status passed_get(load_job *job, sluice_error *err)
+{
+    return job->spec->options->skip_bad_rows ? load_dead_get(job, WK_RULE_STRANDED, err) : superseded_get(job, err);
+}
+
 static sluice_status complete_chunk(void *context, co_task *task, sluice_error *err)
 {
     load_job *job = context;
-    char absent[WK_SPOOL_NAME], attempt[PF_ID_TEXT], prefix[48];
+    char absent[WK_SPOOL_NAME];
+    load_chunk_names names;
     const wk_staged *staged = &job->catalogue.items[task->index];
     const uint32_t slices = slices_of(staged);
     const load_mode *mode = job->spec->mode;
+    wk_complete request =
+        load_complete_request(job, job->files[staged->argument].columns.type, staged, task->index, &names);
     uint64_t stored = 1;
     bool known = true;
 
     if (!mode->match)
-        PF_TRY(job->spec->options->skip_bad_rows ? load_dead_get(job, WK_RULE_STRANDED, err)
-                                                 : superseded_get(job, err));
-    load_side_file(job, "absent", task->index, absent);
-    pf_id_text(&job->runner.spool.attempt, attempt);
-    (void)snprintf(prefix, sizeof prefix, "%s-p%u-", attempt, job->plan.number);
-    wk_complete request = {.spool = &job->runner.spool,
-                           .schema = job->payload.schema,
-                           .type = job->files[staged->argument].columns.type,
-                           .base = job->plan.base,
-                           .plan = job->plan.number,
-                           .staged = staged,
-                           .dead = job->catalogue.dead ? job->catalogue.dead[task->index] : NULL,
-                           .absent = mode->partial || job->files[staged->argument].columns.lists_absent ? absent : NULL,
-                           .prefix = prefix,
-                           .number = (uint64_t)task->index * NAMES_PER_TASK,
-                           .high = staged->add.fragment.rows,
-                           .compress = job->spec->options->compress};
+        PF_TRY(passed_get(job, err));
+    request.dead = job->catalogue.dead ? job->catalogue.dead[task->index] : NULL;
+    request.absent = load_absent_file(job, task->index, absent);
+    request.high = staged->add.fragment.rows;
     PF_ALWAYS((uint64_t)slices * 2 * WK_SINK_NAMES <= NAMES_PER_TASK);
     if (mode->match)
         PF_TRY(st_snapshot_count(request.base, request.type, &stored, err));
@@ -317,9 +340,57 @@ void load_upsert_drop(load_job *job)
     for (uint32_t i = 0; state->gone && i < job->payload.schema->type_count; i++)
         wk_gone_free(&state->gone[i]);
     free(state->gone);
+    load_row_sets_free(state->rows.dead, state->rows.count);
     load_catalogue_free(&state->rows);
     free(state->keys);
+    pf_buffer_free(&state->last.files);
 }
+
+/* ---- after a conflict ---- */
+
+static sluice_status open_redo(load_redo *redo, load_redo_type *of, sluice_error *err)
+{
+    (void)of;
+    return passed_get(redo->job, err);
+}
+
+/* Picks the staged row of each of these keys. A key of the old base that the new one has is left to the new one's row. */
+static sluice_status pick_rows(load_redo *redo, load_redo_type *of, wk_finder *staged, bool is_old, sluice_error *err)
+{
+    st_row_iterator rows = {.set = is_old ? of->before : of->after};
+    wk_value *key = &redo->value;
+
+    for (uint64_t place; st_row_next(&rows, &place);) {
+        PF_TRY(wk_finder_read(is_old ? &of->old : &of->base, &of->key, place, key, err));
+        PF_TRY(wk_finder_find(staged, &of->key, key, err));
+        if (staged->found.count == 0)
+            continue;
+        PF_ASSERT(staged->found.count == 1);
+        if (is_old)
+            PF_TRY(wk_finder_find(&of->base, &of->key, key, err));
+        if (is_old && of->base.found.count > 0)
+            continue;
+        PF_TRY(load_redo_kill_key(redo, of, key, err));
+        PF_TRY(PF_ARRAY_PUSH(&of->picks, err, (load_pick){staged->found.items[0], is_old ? WK_MATCH_NONE : place}));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status decide(load_redo *redo, load_redo_type *of, sluice_error *err)
+{
+    const load_job *job = redo->job;
+    wk_finder staged;
+    sluice_status status;
+
+    PF_GOTO(status, done, wk_finder_of_load(&job->runner.spool, &job->catalogue, of->type, &staged, err));
+    PF_GOTO(status, done, pick_rows(redo, of, &staged, true, err));
+    status = pick_rows(redo, of, &staged, false, err);
+done:
+    wk_finder_close(&staged);
+    return status;
+}
+
+const load_redo_mode load_upsert_redo = {.open = open_redo, .decide = decide};
 
 /* ---- the strict mode ---- */
 
@@ -357,4 +428,5 @@ const load_mode load_upsert = {
     .before = complete_last_rows,
     .probes = make_probes,
     .added = load_upsert_added,
-    .declare = load_upsert_declare};
+    .declare = load_upsert_declare,
+    .redo = &load_upsert_redo};

@@ -1,24 +1,37 @@
 /*
  * What a sync and the two modes of an upsert share: completing the staged rows from the base. The state of each begins with a
- * load_upsert_state.
+ * load_upsert_state. So does that of a delete, which completes no rows but is redone like them (load_redo.h).
  */
 #ifndef ADAPTERS_LOAD_LOAD_UPSERT_H
 #define ADAPTERS_LOAD_LOAD_UPSERT_H
 
 #include "adapters/load/load_mode.h"
-#include "worker/load/gone.h"
+#include "worker/load/complete.h"
 
 typedef struct load_upsert_state {
     wk_catalogue rows; /* per slice of a chunk: the added rows, then the updated ones */
     wk_gone *gone;     /* per type of the schema; see load_gone_get */
     wk_probe *keys;    /* strict: of all staged rows, whatever the base has */
     uint32_t key_count, key_tasks;
+    struct load_last_pass { /* the leader's */
+        bool declared, reusable;
+        st_reach base;
+        pf_buffer files; /* that only its delta names: a path on each line */
+    } last;
 } load_upsert_state;
 
 extern const co_task_phase load_directory_phase, load_complete_phase;
 uint64_t load_slice_rows(void); /* that are completed at a time */
 /* The leader, before any task matches rows with the base. */
 sluice_status load_complete_prepare(load_job *job, sluice_error *err);
+typedef struct load_chunk_names {
+    char stem[40], prefix[48];
+} load_chunk_names;
+/* The request for the first slice of the chunk with this number, but for its rows. It refers to `names`. */
+wk_complete load_complete_request(const load_job *job, const st_type_def *type, const wk_staged *chunk, uint32_t number,
+                                  load_chunk_names *names);
+/* The name of a staged item's file of absent values; NULL if its records are complete. */
+const char *load_absent_file(const load_job *job, uint32_t item, char name[WK_SPOOL_NAME]);
 /* The leader: completes the rows that are not dead. */
 sluice_status load_complete_run(load_job *job, sluice_error *err);
 

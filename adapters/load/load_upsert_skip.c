@@ -15,7 +15,7 @@
  * and lists these rows after the tasks' lists. A row is refused once, so the waves end; and collisions within the load
  * are settled by then, so their order does not matter.
  */
-#include "adapters/load/load_upsert.h"
+#include "adapters/load/load_redo.h"
 #include "worker/load/returned.h"
 #include "worker/load/whole.h"
 #include <stdio.h>
@@ -460,4 +460,5 @@ const load_mode load_upsert_skipping = {
     .after = complete_survivors,
     .added = load_upsert_added,
     .declare = load_upsert_declare,
-    .rules = &rules};
+    .rules = &rules,
+    .redo = &load_upsert_redo};

@@ -1,6 +1,5 @@
 """load --mode sync in a pool: against a model beside writers and kills, and which commits restart its plan."""
 
-import glob
 import os
 import random
 import signal
@@ -33,7 +32,8 @@ class Pool(ProgramTest):
 
     def race(self, words: tuple[str, ...], rival: Row) -> Any:
         """`rival` commits after the first plan."""
-        process = self.start(*words, "--workers", "1", env={"SLUICE_FAILPOINT": "load.after_edits=stop@1", **SMALL})
+        process = self.start(*words, "--workers", "1", env={
+            "SLUICE_FAILPOINT": "load.after_edits=stop@1", "SLUICE_FAILPOINT_TRACE": self.path(self.write("trace", "")), **SMALL})
         worker = self.stopped_worker(process)
         try:
             self.graph.mutate([rival])
@@ -43,9 +43,8 @@ class Pool(ProgramTest):
         return self.finish(process)
 
     def plans(self) -> int:
-        """Of the last commit, whose fragments have the number of their plan in their names."""
-        names = glob.glob(self.path("G/tables/*/fragments/*-p*.arrow"))
-        return int(max(names, key=os.path.getmtime).split("-p")[-1].split("-")[0]) + 1
+        """Of the last race."""
+        return self.read("trace").count("prepare.after_pin ")
 
     def test_against_a_model(self) -> None:
         chance = random.Random(seed_of_run())

@@ -55,7 +55,8 @@ void wk_diff_close(wk_diff *diff)
 
 void wk_diff_file(const wk_diff *diff, uint32_t slice, char ret_name[WK_SPOOL_NAME])
 {
-    (void)snprintf(ret_name, WK_SPOOL_NAME, "rows-%u-%" PRIu64 "-%u.hashes", diff->plan, diff->type->table, slice);
+    (void)snprintf(ret_name, WK_SPOOL_NAME, "prints-%u-%" PRIu64 "-%u" WK_SCRATCH, diff->plan, diff->type->table,
+                   slice);
 }
 
 uint64_t wk_diff_place(const wk_diff_side *side, uint64_t row)
@@ -156,7 +157,7 @@ static sluice_status make_room(joining *j, size_t more, sluice_error *err)
 
 /* ---- passes over a side ---- */
 
-typedef enum pass { COUNT_STAGED, MATCH_STORED, ADD_REPEATED } pass;
+typedef enum pass { COUNT_STAGED, MATCH_STORED, ADD_REPEATED, FIND_STAGED } pass;
 
 /* `stored` may be WK_DIFF_NO_ROW. */
 static sluice_status report(joining *j, uint64_t staged, uint64_t stored, sluice_error *err)
@@ -191,6 +192,9 @@ static inline sluice_status visit(joining *j, pass which, const wk_fingerprint *
         found->unmatched--;
         if (found->values != print->values)
             return report(j, found->row, row, err);
+    } else if (which == FIND_STAGED && found) {
+        found->values = print->values;
+        found->row = row;
     } else if (found && found->unmatched > 0) {
         found->unmatched--;
         return report(j, row, WK_DIFF_NO_ROW, err);
@@ -285,5 +289,48 @@ sluice_status wk_diff_join(const wk_diff *diff, uint32_t join, wk_events *change
 
     pf_block_give(j.identities, block_bytes(&j));
     pf_buffer_free(&j.bytes);
+    return status;
+}
+
+/* ---- single identities ---- */
+
+#define SPARSE 16u /* nearly every staged row misses, which is fastest in an empty table */
+
+static sluice_status find_in_bucket(joining *j, wk_diff_row *rows, size_t count, sluice_error *err)
+{
+    PF_TRY(make_room(j, count * SPARSE + 64, err));
+    for (size_t i = 0; i < count; i++) {
+        const wk_fingerprint *print = &rows[i].print;
+        j->identities[j->count++] = (identity){.low = print->low, .high = print->high, .row = WK_DIFF_NO_ROW};
+        *find_slot(j, print->low, print->high) = (uint32_t)j->count;
+    }
+    PF_TRY(run_pass(j, FIND_STAGED, err));
+    for (size_t i = 0; i < count; i++) {
+        const identity *found = &j->identities[i];
+        rows[i].print.values = found->values;
+        rows[i].place = found->row == WK_DIFF_NO_ROW ? WK_DIFF_NO_ROW : wk_diff_place(&j->diff->staged, found->row);
+    }
+    return SLUICE_OK;
+}
+
+sluice_status wk_diff_find_staged(const wk_diff *diff, wk_diff_row *rows, size_t count, sluice_error *err)
+{
+    pf_buffer bytes = {0};
+    sluice_status status = SLUICE_OK;
+
+    for (size_t first = 0, end = 0; first < count && status == SLUICE_OK; first = end) {
+        const uint32_t bucket = rows[first].bucket;
+        joining j = {.diff = diff,
+                     .keyed = wk_type_has_key(diff->type),
+                     .first_bucket = bucket,
+                     .end_bucket = bucket + 1,
+                     .bytes = bytes};
+        while (end < count && rows[end].bucket == bucket)
+            end++;
+        status = find_in_bucket(&j, rows + first, end - first, err);
+        pf_block_give(j.identities, block_bytes(&j));
+        bytes = j.bytes;
+    }
+    pf_buffer_free(&bytes);
     return status;
 }

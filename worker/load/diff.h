@@ -13,7 +13,7 @@
  *   | n, otherwise                  | m           | n - m are added, or the last m - n are removed             |
  *
  * Values are equal as st_value_same has it, and keys as st_key_equal has it. Fingerprints stand for them without a
- * second look: 96 bits of XXH3 for an identity, and 64 for the other values of one key. The seed is random for each plan,
+ * second look: 96 bits of XXH3 for an identity, and 64 for the other values of one key. The seed is random for each full pass,
  * so no pair of rows is mistaken twice.
  */
 #ifndef WORKER_LOAD_DIFF_H
@@ -78,5 +78,21 @@ static inline size_t wk_fingerprint_size(const st_type_def *type)
 }
 void wk_diff_file(const wk_diff *diff, uint32_t slice, char ret_name[WK_SPOOL_NAME]);
 uint64_t wk_diff_place(const wk_diff_side *side, uint64_t row); /* the wk_row_code of a row's number */
+
+/* ---- single rows, for a later plan that keeps the files of this one ---- */
+
+typedef struct wk_diff_row {
+    wk_fingerprint print; /* without `row` */
+    uint32_t bucket;
+    bool selected; /* by the filter */
+    uint64_t place;
+} wk_diff_row;
+typedef sluice_status wk_diff_row_fn(void *context, const wk_diff_row *row, sluice_error *err);
+/* Fingerprints the rows at these places of `reader`, or if that is NULL, of `catalogue`. */
+sluice_status wk_diff_each_row(const wk_diff *diff, st_table_reader *reader, const wk_catalogue *catalogue,
+                               const st_row_set *places, wk_diff_row_fn *each, void *context, sluice_error *err);
+/* For distinct identities in order of bucket, sets `place` and `print.values` to those of a staged row, or `place` to
+ * WK_DIFF_NO_ROW. Only their buckets are read. */
+sluice_status wk_diff_find_staged(const wk_diff *diff, wk_diff_row *rows, size_t count, sluice_error *err);
 
 #endif

@@ -8,7 +8,7 @@
 #include "platform/blocks.h"
 #include "platform/check.h"
 #include "store/arrow/bits.h"
-#include "store/read/reader.h"
+#include "store/read/row_cursor.h"
 #include "worker/load/diff.h"
 
 #define XXH_INLINE_ALL /* rows are short: the call would cost more than the hash */
@@ -297,6 +297,19 @@ static sluice_status open_hashing(hashing *h, uint64_t rows, sluice_error *err)
     return SLUICE_OK;
 }
 
+static void close_hashing(hashing *h, uint64_t rows)
+{
+    free(h->columns);
+    free(h->pointers);
+    free(h->in_filter);
+    free(h->in_key);
+    free(h->identity.leaves);
+    free(h->values.leaves);
+    free(h->words.items);
+    free(h->keep.items);
+    pf_block_give(h->prints, rows * ROW_BYTES);
+}
+
 sluice_status wk_diff_fingerprint(const wk_diff *diff, uint32_t slice, wk_diff_slice *ret_slice, sluice_error *err)
 {
     hashing h = {.diff = diff, .stored = slice >= diff->stored.first_slice, .result.outside = WK_DIFF_NO_ROW};
@@ -313,14 +326,64 @@ sluice_status wk_diff_fingerprint(const wk_diff *diff, uint32_t slice, wk_diff_s
         status = write_slice(&h, slice, err);
     *ret_slice = h.result;
 done:
-    free(h.columns);
-    free(h.pointers);
-    free(h.in_filter);
-    free(h.in_key);
-    free(h.identity.leaves);
-    free(h.values.leaves);
-    free(h.words.items);
-    free(h.keep.items);
-    pf_block_give(h.prints, rows * ROW_BYTES);
+    close_hashing(&h, rows);
+    return status;
+}
+
+/* ---- single rows ---- */
+
+/* Reads the batch that has this place. */
+static sluice_status move_to(hashing *h, batch_range *at, uint64_t place, sluice_error *err)
+{
+    const wk_diff *diff = h->diff;
+    const uint32_t fragment = (uint32_t)(place >> 32);
+    uint64_t row = 0;
+
+    if (at->opened)
+        st_fragment_drop_unpacked(at->opened);
+    if (h->stored) {
+        PF_TRY(st_table_reader_fragment(diff->reader, fragment, &at->opened, err));
+    } else if (!at->opened || at->fragment != fragment) {
+        st_fragment_close(at->opened);
+        at->opened = NULL;
+        PF_TRY(wk_fragment_open(diff->spool, diff->type->table, &diff->catalogue->items[fragment].add.fragment,
+                                &at->opened, err));
+    }
+    at->fragment = fragment;
+    st_fragment_locate(at->opened, (uint32_t)place, &at->batch, &row);
+    at->position = (uint32_t)place - row;
+    at->high = (uint32_t)st_fragment_batch_rows(at->opened, at->batch);
+    PF_TRY(read_columns(h, at, true, err));
+    PF_TRY(read_columns(h, at, false, err));
+    list_leaves(h, &h->identity, true);
+    list_leaves(h, &h->values, false);
+    return PF_ARRAY_RESERVE(&h->words, h->identity.words + h->values.words, err);
+}
+
+sluice_status wk_diff_each_row(const wk_diff *diff, st_table_reader *reader, const wk_catalogue *catalogue,
+                               const st_row_set *places, wk_diff_row_fn *each, void *context, sluice_error *err)
+{
+    wk_diff source = *diff;
+    hashing h = {.diff = &source, .stored = reader != NULL};
+    st_row_iterator rows = {.set = places};
+    batch_range at = {0};
+    sluice_status status;
+
+    source.reader = reader;
+    source.catalogue = catalogue;
+    PF_GOTO(status, done, open_hashing(&h, 1, err));
+    for (uint64_t place; st_row_next(&rows, &place);) {
+        if (place >= wk_row_code(at.fragment, at.position) + at.high)
+            PF_GOTO(status, done, move_to(&h, &at, place, err));
+        const uint32_t row = (uint32_t)((uint32_t)place - at.position);
+        h.result.selected = 0;
+        hash_group(&h, &row, 1, 0);
+        const bool selected = !diff->filter || st_filter_meets(diff->filter, h.pointers, row);
+        PF_GOTO(status, done, each(context, &(wk_diff_row){h.prints[0], h.buckets[0], selected, place}, err));
+    }
+done:
+    if (!h.stored)
+        st_fragment_close(at.opened);
+    close_hashing(&h, 1);
     return status;
 }
