@@ -183,6 +183,7 @@ void load_spec_init(const co_load_options *options, load_spec *ret_spec)
     request.if_head = options->if_head;
     request.dry_run = options->dry_run;
     request.once = mode->once;
+    request.incremental = mode->redo != NULL;
     *ret_spec = (load_spec){.options = options,
                             .mode = mode,
                             .mode_name = options->detach && options->mode == CO_LOAD_DELETE ? "detach"
