@@ -214,11 +214,11 @@ class Local(Workers, ProgramTest):
             counts.append(len(tasks))
             return map(function, tasks)
 
-        counts, files = [], [self.path(self.write(f"{i}.csv", f"id,age\n{i},{-i}\n")) for i in range(300)]
-        with mock.patch.dict(os.environ, SLUICE_TEST_RANGE="1"):
-            receipt = self.commit([{"P": each} for each in files], counting, mode="upsert")
-        self.assertEqual((max(counts), receipt.updated, receipt.inserted), (256, 5, 294))
-        self.assertEqual(self.rows()[0], {i: -i for i in range(300)})
+        counts, ids = [], range(10, 80)
+        people = [{"id": i, "age": 0, "mail": f"m{i}"} for i in ids]
+        with mock.patch.dict(os.environ, SLUICE_TEST_RANGE="1"):  # five probes of 64 ranges
+            receipt = self.commit([{"P": people}, {"K": [{"from": i, "to": i} for i in ids]}], counting)
+        self.assertEqual((counts, receipt.inserted), ([256], 140))
 
     def test_a_failing_scheduler_commits_nothing_and_the_commit_can_be_repeated(self):
         def changed(name, value):
@@ -335,13 +335,13 @@ class OnS3(Workers, S3Test):
             del self.proxy.requests[known:]
             return results
 
-        ids, r = list(range(10, 9010)), random.Random(1)
+        ids, r = list(range(10, 1810)), random.Random(1)
         self.enterContext(mock.patch.dict(os.environ, SLUICE_TEST_ADJACENCY_RUNS="1"))
         for mode, age in ("insert", 1), ("upsert", 2):
             r.shuffle(ids)
-            people = pyarrow.table({"id": ids, "age": [age] * 9000, "mail": [f"{each}@" for each in ids]})
-            parts = [{"P": people.slice(first, 1500)} for first in range(0, 9000, 1500)]
-            parts.append({"K": pyarrow.table({"from": ids, "to": ids, "w": [age] * 9000})})
+            people = pyarrow.table({"id": ids, "age": [age] * 1800, "mail": [f"{each}@" for each in ids]})
+            parts = [{"P": people.slice(first, 300)} for first in range(0, 1800, 300)]
+            parts.append({"K": pyarrow.table({"from": ids, "to": ids, "w": [age] * 1800})})
             parts += [{"Note": [{"text": "x"}]}] * (mode == "insert")
             load, results = self.begin(parts, mode=mode)
             self.proxy.requests.clear()
@@ -349,7 +349,8 @@ class OnS3(Workers, S3Test):
             fetched = {each.key for each in self.proxy.requests if each.method == "GET" and "/tables/" in each.key}
             self.assertEqual({key.rpartition(".")[2] for key in fetched} & {"arrow", "run", "in", "out"}, set(), mode)
         self.assertTrue(any(name.endswith(".shard") for name in self.stored()))  # a worker has made the summary
-        self.assertEqual({each[10] for each in self.rows()[:1]} | {self.rows()[1][10, 10]}, {2})
+        people, edges = self.rows()
+        self.assertEqual({(people[each], edges[each, each]) for each in ids}, {(2, 2)})
         self.check_intact()
 
     def test_the_driver_finishes_alone_if_the_scheduler_fails_after_the_commit(self):

@@ -1,0 +1,353 @@
+/*
+ * A distributed upsert with adjacency on the simulated object store. Workers with caches of their own take any task that
+ * the driver has ever sent, meet lost, late and repeated requests, stall and die. A collector expires history throughout,
+ * and another load may overtake the plan. No object may have two writers, the graph must get exactly the input, and a
+ * last collection must leave nothing that the workers exchanged.
+ *
+ * SLUICE_SIM_FIRST and SLUICE_SIM_HISTORIES choose the seeds.
+ */
+#include "adapters/load/load_parts.h"
+#include "adapters/registry.h"
+#include "coord/control/gc.h"
+#include "coord/files/objects.h"
+#include "fiber.h"
+#include "platform/array.h"
+#include "store.h"
+#include "store/bucket/bucket.h"
+#include "store/state/init.h"
+#include "tests/simdisk/sim.h"
+#include "tests/support/folder.h"
+#include "tests/support/test.h"
+#include <stdio.h>
+
+#define WORKERS     3u
+#define CACHE_BYTES (256u * 1024u)
+#define MS          INT64_C(1000000)
+#define RELEASE     "1.0"
+
+enum { BASE, RIVAL, NODES, EDGES, FILES };
+static const char *const texts[FILES] = {"id,v,w\n1,1,1\n2,2,2\n3,3,3\n", "id,w\n2,20\n", "id,v\n2,0\n3,0\n4,0\n",
+                                         "from,to\n1,4\n4,2\n"};
+static co_load_input inputs[FILES] = {{.type = "P"}, {.type = "P"}, {.type = "P"}, {.type = "K"}};
+
+typedef struct task {
+    char *text;
+    pf_buffer result; /* of the first try that finished */
+} task;
+
+typedef struct upload {
+    char key[160];
+    uint32_t call;
+} upload;
+
+typedef struct history {
+    uint64_t seed;
+    pf_sim_disk *disk;
+    sim_store *store;
+    fibers *fibers;
+    uint32_t machines, calls, call_of[FIBERS_MAX];
+    PF_ARRAY(task) tasks;
+    size_t round; /* its first task */
+    PF_ARRAY(upload) uploads;
+    bool ended, overtaken;
+} history;
+
+static struct {
+    unsigned deaths, taken_names, late_calls, restarts;
+} seen; /* over all histories */
+
+#define REQUIRE(condition)                                                                                             \
+    do {                                                                                                               \
+        if (!(condition))                                                                                              \
+            fail_msg("seed %llu: %s", (unsigned long long)run->seed, #condition);                                      \
+    } while (0)
+
+static uint32_t below(size_t bound)
+{
+    return (uint32_t)(pf_random_u64() % bound);
+}
+
+static void on_sleep(void *context, int64_t until_ns)
+{
+    fibers_sleep(((history *)context)->fibers, until_ns);
+}
+
+static void pause_up_to(history *run, uint32_t ms)
+{
+    on_sleep(run, pf_sim_world_now() + (1 + below(ms)) * MS);
+}
+
+static void on_clock(void *context)
+{
+    (void)context;
+}
+
+static sim_request_fate on_sound_request(void *context, const pf_object_request *request)
+{
+    (void)request;
+    pause_up_to(context, 5);
+    return SIM_DELIVERED;
+}
+
+static sim_request_fate on_workers_request(void *context, const pf_object_request *request)
+{
+    history *run = context;
+    const bool of_name = request && strstr(request->key, ".name");
+
+    pause_up_to(run, below(of_name ? 6 : 100) == 0 ? 5000 : 10); /* which may outlast the load and a collection */
+    seen.taken_names += of_name && request->verb == PF_OBJECT_GET;
+    if (request && request->verb == PF_OBJECT_PUT && !request->if_absent && strncmp(request->key, "tables/", 7) == 0) {
+        upload made = {.call = run->call_of[fibers_current(run->fibers)]};
+        (void)snprintf(made.key, sizeof made.key, "%s", request->key);
+        for (size_t i = 0; i < run->uploads.count; i++)
+            REQUIRE(strcmp(run->uploads.items[i].key, made.key) != 0 || run->uploads.items[i].call == made.call);
+        REQUIRE(PF_ARRAY_PUSH(&run->uploads, NULL, made) == SLUICE_OK);
+    }
+    return below(of_name ? 5 : 25) > 0 ? SIM_DELIVERED : (sim_request_fate)(SIM_REQUEST_LOST + below(SIM_DEATH));
+}
+
+static sluice_status open_volume(history *run, sim_fate_fn *fate, pf_volume **ret_volume, sluice_error *err)
+{
+    char name[32];
+    pf_volume *cache = NULL;
+    (void)snprintf(name, sizeof name, "cache-%u", run->machines++);
+    PF_TRY(pf_sim_actor(run->disk, name, &cache, err));
+    return st_bucket_open_on(sim_store_client(run->store, fate, run), "sim", cache, CACHE_BYTES, PF_WRITE, ret_volume,
+                             err);
+}
+
+static st_graph *open_graph(history *run, sim_fate_fn *fate)
+{
+    pf_volume *volume = NULL;
+    st_graph *graph = NULL;
+    while (open_volume(run, fate, &volume, NULL) != SLUICE_OK ||
+           co_graph_open_on(volume, PF_WRITE, &ad_registry, &graph, NULL) != SLUICE_OK)
+        REQUIRE(fate == on_workers_request);
+    return graph;
+}
+
+static co_receipt upsert(history *run, sim_fate_fn *fate, unsigned first, uint32_t count)
+{
+    const co_load_options options = {.inputs = &inputs[first], .input_count = count, .mode = CO_LOAD_UPSERT};
+    st_graph *graph = open_graph(run, fate);
+    sluice_error err = {0};
+    co_load_result result;
+
+    ASSERT_OK(co_load_inline(graph, &options, &result, &err));
+    const co_receipt receipt = result.receipt;
+    co_load_result_free(&result);
+    st_graph_close(graph);
+    return receipt;
+}
+
+static void collect(st_graph *graph)
+{
+    sluice_error err = {0};
+    ASSERT_OK(co_gc_with(graph, &(co_gc_options){.keep = 1}, &(co_gc_report){0}, &err));
+}
+
+/* ---- the actors ---- */
+
+/* Waits for some time only, so a dead worker's task has no result. */
+static bool map(void *context, const char *const *batches, size_t count, const char **results)
+{
+    history *run = context;
+    size_t found = 0;
+
+    run->round = run->tasks.count;
+    for (size_t i = 0; i < count; i++)
+        REQUIRE(PF_ARRAY_PUSH(&run->tasks, NULL, (task){.text = strdup(batches[i])}) == SLUICE_OK);
+    if (run->seed % 2 && !run->overtaken && below(2))
+        run->overtaken = upsert(run, on_sound_request, RIVAL, 1).committed;
+    for (unsigned waits = 0; found < count && waits < 200; waits++) {
+        pause_up_to(run, 100);
+        found = 0;
+        for (size_t i = run->round; i < run->tasks.count; i++)
+            if (run->tasks.items[i].result.length > 0)
+                results[found++] = (const char *)run->tasks.items[i].result.data;
+    }
+    return true;
+}
+
+static void run_driver(void *context)
+{
+    history *run = context;
+    const co_scheduler scheduler = {RELEASE, map, run};
+    co_load_options options = {.branch = "main", .mode = CO_LOAD_UPSERT, .input_count = 1, .max_errors = UINT64_MAX};
+    st_graph *graph = open_graph(run, on_sound_request);
+    pf_buffer ticket = {0}, parts[2] = {{0}}, names = {0};
+    sluice_error err = {0};
+    co_attempt attempt;
+    co_load_result result;
+
+    ASSERT_OK(co_parts_begin(graph, NULL, &(pf_id){0}, 2, &attempt, &ticket, &err));
+    ASSERT_OK(pf_buffer_append(&ticket, "", 1, &err));
+    for (unsigned i = 0; i < 2; i++) {
+        st_graph *stager = open_graph(run, on_sound_request);
+        options.inputs = &inputs[NODES + i];
+        ASSERT_OK(co_parts_stage(stager, (const char *)ticket.data, i, &options, &parts[i], &err));
+        ASSERT_OK(pf_buffer_append(&parts[i], "", 1, &err));
+        st_graph_close(stager);
+    }
+    const char *const results[] = {(const char *)parts[0].data, (const char *)parts[1].data};
+    options.index = true;
+    for (sluice_status status = SLUICE_IO; status != SLUICE_OK; pf_buffer_free(&names)) {
+        pf_error_clear(&err);
+        status = co_parts_commit(graph, (const char *)ticket.data, results, 2, &options, &scheduler, &names, &result, &err);
+        if (status != SLUICE_OK && (status != SLUICE_IO || err.committed != SLUICE_FALSE))
+            fail_msg("seed %llu: %s", (unsigned long long)run->seed, err.text);
+    }
+    REQUIRE(result.receipt.inserted == 3 && result.receipt.updated == 2);
+    seen.restarts += result.receipt.restarts;
+    co_load_result_free(&result);
+    co_parts_end(graph, &attempt, true);
+    run->ended = true;
+    st_graph_close(graph);
+    pf_buffer_free(&ticket);
+    pf_buffer_free(&parts[0]);
+    pf_buffer_free(&parts[1]);
+}
+
+static void run_worker(void *context)
+{
+    history *run = context;
+
+    for (; !run->ended; pause_up_to(run, 100)) {
+        if (run->tasks.count == 0)
+            continue;
+        const size_t first = below(5) ? run->round : 0, chosen = first + below(run->tasks.count - first);
+        st_graph *graph = open_graph(run, on_workers_request);
+        pf_buffer result = {0};
+        sluice_error err = {0};
+        run->call_of[fibers_current(run->fibers)] = ++run->calls;
+        ASSERT_OK(co_parts_run(graph, RELEASE, run->tasks.items[chosen].text, &(co_load_options){0}, &result, &err));
+        const bool died = sim_store_client_is_dead(st_bucket_objects(st_graph_volume(graph)));
+        seen.deaths += died;
+        seen.late_calls += run->ended;
+        if (died || run->tasks.items[chosen].result.length > 0)
+            pf_buffer_free(&result);
+        else
+            run->tasks.items[chosen].result = result;
+        st_graph_close(graph);
+    }
+}
+
+static void run_collector(void *context)
+{
+    history *run = context;
+    st_graph *graph = open_graph(run, on_sound_request);
+
+    do {
+        pause_up_to(run, 1000);
+        collect(graph);
+    } while (!run->ended);
+    collect(graph);
+    st_graph_close(graph);
+}
+
+/* ---- the verdict ---- */
+
+static sluice_status on_problem(void *context, const char *object, const char *type, const char *problem,
+                                sluice_error *err)
+{
+    (void)type, (void)err;
+    fail_msg("seed %llu: %s: %s", (unsigned long long)((history *)context)->seed, object, problem);
+    return SLUICE_CORRUPT;
+}
+
+static void check_graph(history *run)
+{
+    st_graph *graph = open_graph(run, NULL);
+    sluice_error err = {0};
+    co_objects objects = {0};
+
+    collect(graph);
+    ASSERT_OK(st_graph_verify(graph, false, on_problem, run, &(uint64_t){0}, &err));
+    ASSERT_OK(co_objects_list(graph, NULL, &objects, &err));
+    for (size_t i = 0; i < objects.count; i++)
+        REQUIRE(strncmp(objects.items[i].path, "tables/0/", 9) != 0);
+    co_objects_free(&objects);
+    st_graph_close(graph);
+    REQUIRE(!upsert(run, NULL, NODES, 2).committed); /* which changes nothing if the rows are there */
+    REQUIRE(upsert(run, NULL, RIVAL, 1).committed != run->overtaken);
+}
+
+static void create_graph(history *run)
+{
+    static const char text[] = "{\"nodes\":{\"P\":{\"key\":\"id\",\"properties\":{\"id\":\"int64\",\"v\":\"int64\","
+                               "\"w\":\"int64?\"}}},\"edges\":{\"K\":{\"from\":\"P\",\"to\":\"P\",\"key\":[]}}}";
+    sluice_error err = {0};
+    pf_volume *volume = NULL;
+    st_schema *schema = NULL;
+
+    ASSERT_OK(st_schema_parse(text, sizeof text - 1, "schema", &schema, &err));
+    ASSERT_OK(open_volume(run, NULL, &volume, &err));
+    ASSERT_OK(st_graph_init_in_bucket(volume, schema, pf_id_new(), &err));
+    pf_volume_close(volume);
+    st_schema_free(schema);
+    (void)upsert(run, NULL, BASE, 1);
+}
+
+static void run_history(uint64_t seed)
+{
+    sluice_error err = {0};
+    history *run = &(history){.seed = seed};
+    const pf_sim_sleeper sleeper = {.context = run, .look = on_clock, .sleep = on_sleep};
+
+    pf_sim_world_install(seed);
+    ASSERT_OK(pf_sim_disk_new(seed, &run->disk, &err));
+    run->store = sim_store_new();
+    create_graph(run);
+    run->fibers = fibers_new(seed, &(fiber_turns){.one_in = 1});
+    for (uint32_t i = 0; i < WORKERS + 2; i++)
+        (void)fibers_add(run->fibers, i < WORKERS ? run_worker : i == WORKERS ? run_driver : run_collector, run);
+    pf_sim_world_set_sleeper(&sleeper);
+    REQUIRE(fibers_run(run->fibers, 1000000));
+    pf_sim_world_set_sleeper(NULL);
+    sim_store_deliver_all(run->store);
+    check_graph(run);
+    for (size_t i = 0; i < run->tasks.count; i++) {
+        free(run->tasks.items[i].text);
+        pf_buffer_free(&run->tasks.items[i].result);
+    }
+    free(run->tasks.items);
+    free(run->uploads.items);
+    fibers_free(run->fibers);
+    sim_store_free(run->store);
+    pf_sim_disk_free(run->disk);
+    pf_sim_world_remove();
+}
+
+static uint64_t setting(const char *name, uint64_t otherwise)
+{
+    const char *text = getenv(name);
+    return text ? strtoull(text, NULL, 10) : otherwise;
+}
+
+static void repeated_late_and_dying_tasks_change_no_result(void **state)
+{
+    const uint64_t first = setting("SLUICE_SIM_FIRST", 1);
+    const uint64_t count = setting("SLUICE_SIM_HISTORIES", getenv("SLUICE_LONG") ? 500 : 8);
+    char *folder = test_folder_make(), *paths[FILES];
+
+    (void)state;
+    for (unsigned i = 0; i < FILES; i++) {
+        inputs[i].path = paths[i] = test_path(folder, (char[]){(char)('a' + i), '.', 'c', 's', 'v', 0});
+        FILE *file = fopen(paths[i], "w");
+        assert_true(file && fputs(texts[i], file) >= 0 && fclose(file) == 0);
+    }
+    for (uint64_t seed = first; seed < first + count; seed++)
+        run_history(seed);
+    print_message("%u deaths, %u names in doubt or taken, %u calls that outlasted the load, %u restarts\n", seen.deaths,
+                  seen.taken_names, seen.late_calls, seen.restarts);
+    assert_true(count < 8 || (seen.deaths && seen.taken_names && seen.late_calls && seen.restarts));
+    for (unsigned i = 0; i < FILES; i++)
+        free(paths[i]);
+    test_folder_remove(folder);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {cmocka_unit_test(repeated_late_and_dying_tasks_change_no_result)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
