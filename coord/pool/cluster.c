@@ -243,12 +243,13 @@ static sluice_status has_results(const co_cluster *cluster, const batch_head *he
 static sluice_status run_round(co_cluster *cluster, batch_head head, uint32_t tasks, const pf_buffer *files,
                                sluice_error *err)
 {
-    const co_plan_name name =
-        head.phase == SUMMARIES ? (co_plan_name){0} : cluster->name_plan(cluster->runner->context);
+    co_plan_name name = {0}; /* summaries belong to no plan */
     const uint64_t batches = tasks < CO_BATCHES_MAX ? tasks : CO_BATCHES_MAX;
     batch_round *round = NULL;
     sluice_status status;
 
+    if (head.phase != SUMMARIES)
+        name = cluster->name_plan(cluster->runner->context);
     PF_TRY(PF_NEW(round, 1, err));
     round->cluster = cluster;
     round->plan = name.commit;

@@ -188,7 +188,7 @@ static sluice_status share_file(void *context, const char *name, pf_kind kind, s
     pf_buffer frame = {0};
     pf_map map = {0};
 
-    /* Closing a descriptor of the attempt's lock file could release the lock. */
+    /* Each machine's attempt has a lock file of its own. */
     if (kind != PF_KIND_FILE || begins_with(name, LOCAL) || strcmp(name, "lock") == 0 || find(exchange, name))
         return SLUICE_OK;
     wk_spool_path(&exchange->spool, name, path);

@@ -1,8 +1,8 @@
 """bench_cluster.py files FOLDER NODES EDGES: the schema, and CSV parts for the modes insert and upsert.
 bench_cluster.py load FOLDER GRAPH MODE RUNNER [ENDPOINT]: a distributed load of them with adjacency, on two processes.
 
-The upsert changes every row. RUNNER is "workers" or "driver": where the commit's tasks run. Each process has a cache of its
-own, and the workers reach S3 at ENDPOINT. CPU times are those of the calls, without Python's start.
+The upsert changes every row. RUNNER is "workers" or "driver": where the commit's tasks run. Each process has a cache
+of its own, and the workers reach S3 at ENDPOINT. CPU times are those of the calls, without Python's start.
 """
 
 from __future__ import annotations
@@ -44,7 +44,9 @@ def write_files(folder: str, nodes: int, edges: int) -> None:
         people = {"id": ids, "name": [f"person {each}" for each in ids], "age": ids % 90}
         tables = {
             "N": pyarrow.table({**people, "score": random.random(nodes)}),
-            "E": pyarrow.table({"from": pairs // nodes, "to": pairs % nodes, "weight": random.random(edges), "since": pairs % 2**30}),
+            "E": pyarrow.table(
+                {"from": pairs // nodes, "to": pairs % nodes, "weight": random.random(edges), "since": pairs % 2**30}
+            ),
         }
         for name, table in tables.items():
             size = -(-len(table) // PARTS)

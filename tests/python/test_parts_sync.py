@@ -49,7 +49,9 @@ class Sync:
 
     def csv(self, columns, rows):
         lines = [columns, *([row[name] for name in columns] for row in rows)]
-        return self.path(self.write(uuid.uuid4().hex + ".csv", "".join(",".join(map(str, line)) + "\n" for line in lines)))
+        return self.path(
+            self.write(uuid.uuid4().hex + ".csv", "".join(",".join(map(str, line)) + "\n" for line in lines))
+        )
 
     def test_parts_equal_one_sync(self):
         r = random.Random(seed_of_run())
@@ -64,7 +66,9 @@ class Sync:
             options.update(max_deleted=r.choice((None, None, 3, "90%")), where="day = 1" if number % 3 == 2 else None)
             ids = r.sample(range(1, 12, 2) if options["where"] else range(12), 6)
             people = [{"id": i, "day": i % 2, "note": r.choice("ab"), "tag": r.choice("cd")} for i in ids]
-            files = [self.csv(["id", "day", *r.sample(["note", "tag"], r.randrange(3))], people[i::2]) for i in range(2)]
+            files = [
+                self.csv(["id", "day", *r.sample(["note", "tag"], r.randrange(3))], people[i::2]) for i in range(2)
+            ]
             pairs = [{"from": r.choice(ids), "to": r.choice(ids)} for _ in range(3)]
             edges = {} if options["where"] else {"SAW": self.csv(["from", "to"], pairs)}
             parts = [{"P": files[0]}, {"P": files[1], **edges}]
@@ -108,7 +112,9 @@ class Local(Sync, ProgramTest):
         import dask.bag
         import sluice.dask
 
-        rows = dask.bag.from_sequence([{"id": i, "day": 1} for i in range(4)], npartitions=2).filter(lambda row: row["id"] == 3)
+        rows = dask.bag.from_sequence([{"id": i, "day": 1} for i in range(4)], npartitions=2).filter(
+            lambda row: row["id"] == 3
+        )
         found = outcome(sluice.dask.load, self.graph, {"P": rows}, where="day = 1", keep="note", client="synchronous")
         self.assertEqual(found, (0, 1, 2, ["P.tag"]))
 

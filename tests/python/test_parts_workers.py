@@ -25,7 +25,10 @@ SCHEMA = {
     },
     "edges": {"K": {"from": "P", "to": "P", "key": [], "properties": {"w": "int64?"}}},
 }
-UPSERT = [{"P": [{"id": 1, "age": 11}, {"id": 6, "age": 6}]}, {"K": [{"from": 0, "to": 1, "w": 2}, {"from": 6, "to": 1}]}]
+UPSERT = [
+    {"P": [{"id": 1, "age": 11}, {"id": 6, "age": 6}]},
+    {"K": [{"from": 0, "to": 1, "w": 2}, {"from": 6, "to": 1}]},
+]
 UPSERTED = [{0: 0, 1: 11, 2: 2, 3: 3, 4: 4, 5: 5, 6: 6}, {(0, 1): 2, (6, 1): None}]
 
 
@@ -119,7 +122,9 @@ class Workers:
             bad, size = (0.15, 6) if flags["on_error"] == "skip" else (0, 2)
             people = [[person(mode, bad) for _ in range(r.randint(1, size))] for _ in range(2)]
             edges = [{"from": r.randrange(4), "to": r.randrange(4)} for _ in range(size)]
-            files = [self.write(f"{i}.jsonl", "\n".join(map(json.dumps, each))) for i, each in enumerate([*people, edges])]
+            files = [
+                self.write(f"{i}.jsonl", "\n".join(map(json.dumps, each))) for i, each in enumerate([*people, edges])
+            ]
             parts = [{"P": self.path(files[0])}, {"P": self.path(files[1]), "K": self.path(files[2])}]
             found = outcome(self.commit, parts, unreliable, **flags)
             self.assertEqual(found, outcome(self.commit, parts, None, "alone", **flags), flags)
@@ -132,7 +137,9 @@ class Workers:
             for point, task in zip(self.POINTS, itertools.cycle(tasks)):
                 environment = {**os.environ, "SLUICE_FAILPOINT": point + "=kill"}
                 environment["SLUICE_CACHE_DIR"] = self.path(uuid.uuid4().hex)
-                ran = subprocess.run([PARTS, self.graph.path, task], env=environment, capture_output=True, timeout=TIMEOUT)
+                ran = subprocess.run(
+                    [PARTS, self.graph.path, task], env=environment, capture_output=True, timeout=TIMEOUT
+                )
                 self.assertIn(ran.returncode, (0, -signal.SIGKILL), ran.stderr)
                 killed.update([point] * (ran.returncode != 0))
             other.load({"Note": [{"text": "x"}]})
@@ -255,7 +262,9 @@ class Local(Workers, ProgramTest):
 
     def test_a_load_may_begin_before_its_number_of_parts_is_known(self):
         with sluice.DistributedLoad(self.graph, None) as load:
-            results = [sluice.stage(self.graph.path, load.ticket, i, {"P": [{"id": 7 + i, "age": 1}]}) for i in range(3)]
+            results = [
+                sluice.stage(self.graph.path, load.ticket, i, {"P": [{"id": 7 + i, "age": 1}]}) for i in range(3)
+            ]
             self.fails("USAGE", "part 1 of 2 has no result", load.commit, results[::2])
             self.fails("USAGE", "part 0 of 1 has no result", load.commit, [])
             self.assertEqual(load.commit(results[::-1], map=map).inserted, 3)

@@ -1,7 +1,7 @@
 """The driver's share of a distributed load and upsert with adjacency, beside a commit that the driver runs alone.
 
-On S3 the driver and the workers use separate proxies, which count their downloads. The driver's include the results that
-the workers return. Inputs are local files, and count for nobody.
+On S3 the driver and the workers use separate proxies, which count their downloads. The driver's include the results
+that the workers return. Inputs are local files, and count for nobody.
 """
 
 from __future__ import annotations
@@ -36,7 +36,9 @@ def script(bench: Any, *words: Any, **variables: str) -> Any:
 def once(bench: Any, server: Any, subject: str, number: int) -> None:
     (name, nodes, edges), folder = bench.sizes.graphs[0], bench.path("cluster")
     with contextlib.ExitStack() as stack:
-        proxies = [stack.enter_context(contextlib.closing(s3_proxy.FaultProxy(server))) for _ in range(2 if server else 0)]
+        proxies = [
+            stack.enter_context(contextlib.closing(s3_proxy.FaultProxy(server))) for _ in range(2 if server else 0)
+        ]
         graph = f"s3://{server.make_bucket()}/g" if server else os.path.join(folder, uuid.uuid4().hex)
         env = {**proxies[0].environment, "SLUICE_CACHE_DIR": os.path.join(folder, "cache")} if server else {}
         bench.run(bench.program, "init", graph, "--schema", os.path.join(folder, "schema.json"), env=env)
@@ -44,7 +46,9 @@ def once(bench: Any, server: Any, subject: str, number: int) -> None:
             case = case_of(mode, name, "on S3" if server else "in a directory")
             for proxy in proxies:
                 proxy.reply_sizes.clear()
-            ran = script(bench, "load", folder, graph, mode, SUBJECTS[subject], *(each.endpoint for each in proxies[1:]), **env)
+            ran = script(
+                bench, "load", folder, graph, mode, SUBJECTS[subject], *(each.endpoint for each in proxies[1:]), **env
+            )
             measures = {each: value for each, (_, value) in ran.measures().items()}
             if measures["rows written"] != nodes + edges:
                 raise measure.Failed(f"the {mode} wrote {measures['rows written']} rows of {nodes + edges}")
@@ -53,7 +57,9 @@ def once(bench: Any, server: Any, subject: str, number: int) -> None:
                 driver, workers = (sum(proxy.reply_sizes) / 1e6 for proxy in proxies)
                 driver += measures["results received"]
                 bench.results.add("cluster", case, subject, "downloads", "MB", number, driver + workers)
-                bench.results.add("cluster", case, subject, "driver's downloads", "%", number, 100 * driver / (driver + workers))
+                bench.results.add(
+                    "cluster", case, subject, "driver's downloads", "%", number, 100 * driver / (driver + workers)
+                )
         if not server:
             shutil.rmtree(graph)
 
