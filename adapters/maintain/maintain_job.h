@@ -84,7 +84,7 @@ extern const co_task_phase *const maintain_phases[];
 extern const co_input maintain_work_input;
 /* Sets item.first. */
 sluice_status maintain_work_add(maintain_work *work, maintain_item item, const uint32_t *fragments, sluice_error *err);
-/* The list at the work's base of the item's table, which is checked to have the item's fragments. */
+/* The reader of the item's table at the list's base. INTERNAL if it lacks one of the item's fragments. */
 sluice_status maintain_item_reader(const maintain_work *work, const maintain_item *item, st_table_reader **ret_reader,
                                    sluice_error *err);
 /* Writes the list that was chosen by this commit, and opens it. */

@@ -145,7 +145,7 @@ static uint64_t rows_of_each(const choosing *c)
 static sluice_status choose_fragment(choosing *c, uint32_t i, sluice_error *err)
 {
     const st_fragment_info *info = &c->list->fragments[i].fragment;
-    uint64_t live = info->rows - c->list->dead_count[i];
+    uint64_t live = live_rows(c->list, i);
     if (info->attached) /* a fold moves its rows: it may go without an edit */
         return end_group(c, err);
     PF_TRY(find_due(c, i, err));

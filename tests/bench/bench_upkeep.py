@@ -1,4 +1,4 @@
-"""bench_upkeep.py sluice|pylance DIRECTORY LOADS ROWS TEXT_BYTES: small loads, with compaction and cleanup after every tenth.
+"""bench_upkeep.py sluice|pylance DIRECTORY LOADS ROWS TEXT_BYTES: small loads, with maintenance after every tenth.
 
 Sluice checks and indexes the key, and syncs each commit. Lance has no key, and does not sync.
 """

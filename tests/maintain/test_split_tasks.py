@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Idle workers split adjacency files and the runs of optimize, and write the same bytes as one worker, also if they die."""
+"""Idle workers split adjacency files and the runs of optimize, and write the same bytes, also if they die."""
 
 import collections
 import json
@@ -95,7 +95,8 @@ class Split(ProgramTest):
 
     def test_load(self):
         """The kill comes after a task has removed its pieces, and before its result."""
-        self.check(["load", "K=more.csv", "--index"], {"index": 2}, {"piece": 10, "index": 2}, ["load.after_adjacency=kill@1"])
+        words = ["load", "K=more.csv", "--index"]
+        self.check(words, {"index": 2}, {"piece": 10, "index": 2}, ["load.after_adjacency=kill@1"])
 
     def test_optimize(self):
         self.check(["optimize"], {"item": 2}, {"item": 7}, [f"load.after_fragment_sync=kill@{n}" for n in (2, 5)])
@@ -106,9 +107,8 @@ class Split(ProgramTest):
 
     def test_a_forked_phase_has_more_than_16_workers(self):
         self.copy()
-        env = {**SMALL_IS_LARGE, "SLUICE_FAILPOINT": "worker.after_start=sleep:1@*", "SLUICE_FAILPOINT_TRACE": self.path("trace")}
-        self.done("verify", "G", "--workers", "20", env=env)
-        self.assertIn("worker.after_start 20", self.read("trace").splitlines())
+        self.done("verify", "G", "--workers", "20", env={**SMALL_IS_LARGE, "SLUICE_TASK_TRACE": self.path("trace")})
+        self.assertIn(" watch pool 20 ", self.read("trace"))
 
     def test_a_trace_that_cannot_be_written_is_refused(self):
         self.copy()

@@ -7,8 +7,8 @@ Each job runs once with one worker, and once with 32 under SLUICE_TASK_TRACE. Th
 - for each phase, the end of its last task, if each goes in order to the first idle worker;
 - all other processor time, such as the start and exit of workers, divided by 32.
 
-The speedup is the processor time with one worker, divided by that. It ignores waits for the disk and the limits of memory
-bandwidth.
+The speedup is the processor time with one worker, divided by that. It ignores waits for the disk and the limits of
+memory bandwidth.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""240 small loads with optimize and gc after every tenth, through Python, beside pylance: time, bytes written and disk."""
+"""240 small loads with optimize and gc after every tenth, beside pylance: time, bytes written and disk."""
 
 from __future__ import annotations
 
