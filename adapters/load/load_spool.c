@@ -102,6 +102,7 @@ static sluice_status spool(spooling *s, sluice_error *err)
 void load_spools_divide(load_spec *spec)
 {
     const uint64_t most = wk_chunk_size(0) / EXPECTED_RATIO;
+    const uint32_t most_inputs = load_task_inputs(spec->input_count);
     uint64_t bytes = 0;
     uint32_t inputs = 0; /* of the last task */
 
@@ -109,7 +110,7 @@ void load_spools_divide(load_spec *spec)
         if (!input->spooled)
             continue;
         const uint64_t size = pf_input_is_regular(input->file) ? input->identity.size : most + 1;
-        if (inputs == 0 || inputs == LOAD_TASK_INPUTS || bytes + size > most) {
+        if (inputs == 0 || inputs == most_inputs || bytes + size > most) {
             spec->spool_tasks++;
             bytes = inputs = 0;
         }

@@ -1,12 +1,26 @@
 #include "adapters/load/load_mode.h"
 
+#define FEW_INPUTS 8u
+
 /* ---- dividing ---- */
+
+uint32_t load_task_inputs(uint32_t input_count)
+{
+#if SLUICE_FAILPOINTS
+    const char *value = getenv("SLUICE_TEST_TASK_INPUTS");
+    const unsigned long most = value ? strtoul(value, NULL, 10) : 0;
+    if (most >= 1 && most <= LOAD_TASK_INPUTS)
+        return (uint32_t)most;
+#endif
+    return input_count > FEW_INPUTS ? LOAD_TASK_INPUTS : 1;
+}
 
 typedef bool joins_fn(const load_job *job, uint32_t first, uint32_t input);
 
 static sluice_status divide(const load_job *job, joins_fn *joins, load_task **ret_tasks, uint32_t *ret_count,
                             sluice_error *err)
 {
+    const uint32_t most = load_task_inputs(job->spec->input_count);
     size_t chunks = 0;
     uint64_t bytes = 0; /* of the inputs of the last task */
     uint32_t count = 0;
@@ -18,8 +32,7 @@ static sluice_status divide(const load_job *job, joins_fn *joins, load_task **re
     for (uint32_t i = 0; i < job->spec->input_count; i++) {
         const uint64_t size = job->files[i].input.source.size;
         load_task *last = count > 0 ? &tasks[count - 1] : NULL;
-        if (last && bytes + size <= job->chunk && last->inputs < LOAD_TASK_INPUTS &&
-            (!joins || joins(job, last->input, i))) {
+        if (last && bytes + size <= job->chunk && last->inputs < most && (!joins || joins(job, last->input, i))) {
             PF_ASSERT(last->chunk == 0 && job->files[i].chunks == 1);
             last->inputs++;
             bytes += size;

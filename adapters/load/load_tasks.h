@@ -18,6 +18,10 @@
 
 struct load_job;
 
+/* The most inputs of a task, in a load of so many. A load of a few keeps a task for each, which its workers can use. In
+ * builds with failpoints, SLUICE_TEST_TASK_INPUTS is that number for all loads. */
+uint32_t load_task_inputs(uint32_t input_count);
+
 typedef struct load_task {
     uint32_t input, inputs; /* the first, and how many */
     uint32_t chunk;         /* 0 if there are several */

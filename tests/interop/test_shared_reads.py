@@ -31,6 +31,7 @@ class Reads(ProgramTest):
     def setUp(self):
         super().setUp()
         self.init(SCHEMA)
+        self.environment["SLUICE_TEST_TASK_INPUTS"] = "512"  # also in loads of a few
 
     def fragments(self, graph):
         return sum(len(names) for folder, _, names in os.walk(self.path(graph + "/tables")) if folder.endswith("fragments"))

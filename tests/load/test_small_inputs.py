@@ -25,27 +25,26 @@ SCHEMA = {
     "edges": {"K": {"from": "P", "to": "P", "properties": {"w": "int64?"}}, "L": {"from": "N", "to": "N"}},
 }
 FORMATS = ("csv", "jsonl", "csv.gz", "arrow", "parquet")
-CHUNK = 4000  # every file of the random test has more than half of it, so none shares a task of this size
-APART = {"SLUICE_TEST_CHUNK": str(CHUNK)}
+APART = {"SLUICE_TEST_TASK_INPUTS": "1"}
 ROUNDS = 120 if os.environ.get("SLUICE_LONG") == "1" else 10
 
 
-def encode(form, columns, rows, pad=0):
-    """A file of these rows. `pad` adds bytes that hold no record."""
+def encode(form, columns, rows):
+    """A file of these rows."""
     if form.endswith(".gz"):
-        return gzip.compress(encode(form[:-3], columns, rows, pad))
+        return gzip.compress(encode(form[:-3], columns, rows))
     if form == "jsonl":
-        return ("".join(json.dumps(dict(zip(columns, row))) + "\n" for row in rows) + "\n" * pad).encode()
+        return "".join(json.dumps(dict(zip(columns, row))) + "\n" for row in rows).encode()
     if form == "csv":
         lines = [",".join("" if value is None else str(value) for value in row) for row in [columns, *rows]]
-        return ("\n".join(lines) + "\n" * (pad + 1)).encode()
+        return ("\n".join(lines) + "\n").encode()
     table = pa.table({name: pa.array([row[i] for row in rows], pa.string() if name == "mail" else pa.int64())
                       for i, name in enumerate(columns)})
     out = io.BytesIO()
     if form == "arrow":
-        pyarrow.feather.write_feather(table.replace_schema_metadata({"pad": "x" * (pad // 3)}), out, chunksize=2)
+        pyarrow.feather.write_feather(table, out, chunksize=2)
     else:
-        pyarrow.parquet.write_table(table.replace_schema_metadata({"pad": "x" * (pad // 4)}), out, row_group_size=4)
+        pyarrow.parquet.write_table(table, out, row_group_size=4)
     return out.getvalue()
 
 
@@ -53,6 +52,7 @@ class SmallInputs(ProgramTest):
     def setUp(self):
         super().setUp()
         self.init(SCHEMA)
+        self.environment["SLUICE_TEST_TASK_INPUTS"] = "512"  # also in loads of a few
 
     def fragments(self, graph="G"):
         return sum(len(names) for folder, _, names in os.walk(self.path(graph + "/tables")) if folder.endswith("fragments"))
@@ -71,10 +71,13 @@ class SmallInputs(ProgramTest):
             self.assertEqual([(row["id"], row["age"]) for row in self.rows("P")[-210:]], [(i, i % 7) for i in ids])
         self.clean()
 
-    def test_a_task_has_at_most_512_inputs(self):
-        self.files("p", "csv", ["id", "age"], [[(i, 1)] for i in range(1025)])
-        self.done("load", "G", "P=p")
-        self.assertEqual((self.fragments(), len(self.rows("P"))), (3, 1025))
+    def test_over_8_inputs_share_tasks_of_at_most_512(self):
+        del self.environment["SLUICE_TEST_TASK_INPUTS"]
+        for count, fragments in (8, 8), (9, 1), (1025, 3):
+            self.files("p", "csv", ["id", "age"], [[(i, 1)] for i in range(count)])
+            self.init(SCHEMA, f"G{count}")
+            self.done("load", f"G{count}", "P=p")
+            self.assertEqual((self.fragments(f"G{count}"), len(self.rows("P", f"G{count}"))), (fragments, count))
 
     def test_partitions_share_fragments_in_load_and_import(self):
         for form in "csv", "parquet":
@@ -138,10 +141,7 @@ class SmallInputs(ProgramTest):
                  "to": lambda: 99 if dice.random() < bad else dice.randrange(3)}
         rows = [[value.get(column, lambda: dice.randrange(3))() for column in columns] for _ in range(dice.randrange(5))]
         form = dice.choice(FORMATS)
-        size = lambda data: len(gzip.decompress(data) if form.endswith(".gz") else data)  # noqa: E731
-        data = next(data for pad in range(0, 3 * CHUNK, 500) if size(data := encode(form, columns, rows, pad)) > CHUNK // 2)
-        self.assertLessEqual(size(data), CHUNK)
-        self.write(f"{name}.{form}", data)
+        self.write(f"{name}.{form}", encode(form, columns, rows))
         return f"{kind}={name}.{form}"
 
     def outcome(self, graph, words, env):
@@ -170,7 +170,7 @@ class SmallInputs(ProgramTest):
             words += ["--max-errors", "3"] if skips and dice.random() < 0.2 else []
             words += ["--max-deleted", "100%"] if mode == "sync" and dice.random() < 0.7 else []
             apart = self.outcome("APART", [*words, "--workers", "1"], APART)
-            self.assertEqual(self.outcome("SHARED", [*words, "--workers", "2"], {}), apart, words)
+            self.assertEqual(self.outcome("SHARED", [*words, "--workers", "2"], {"SLUICE_TEST_TASK_INPUTS": dice.choice(("3", "512"))}), apart, words)
             if apart[0] == 0:  # another digest would be an IDEMPOTENCY_CONFLICT
                 self.done("load", "APART", *words)
                 self.assertLessEqual(self.fragments("SHARED"), self.fragments("APART"))

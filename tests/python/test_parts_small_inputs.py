@@ -1,6 +1,7 @@
 """The small inputs of a part share a fragment, and the commit still names the input and row of each fault."""
 
 import os
+from unittest import mock
 
 from support.program import ProgramTest, main
 
@@ -11,6 +12,7 @@ SCHEMA = {"nodes": {"P": {"key": "id", "properties": {"id": "int64", "age": "int
 FILES = {"a": "id,age\n1,1\nx,2\n", "empty": "id,age\n", "b": "age,id\n3,3\n4,y\n5,1\n", "c": "id\n6\n"}
 
 
+@mock.patch.dict(os.environ, SLUICE_TEST_TASK_INPUTS="512")  # also in parts of a few
 class SmallInputsOfParts(ProgramTest):
     def test_faults_name_their_own_input(self):
         with sluice.Graph.create(self.path("G"), SCHEMA) as graph, sluice.DistributedLoad(graph, 2) as load:

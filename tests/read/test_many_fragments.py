@@ -44,6 +44,7 @@ class ManyFragments(ProgramTest):
         self.same("scan", "E", "--order-by", "key", "--columns", "from,to,w", "--json")
 
     def test_every_job(self):
+        self.environment["SLUICE_TEST_TASK_INPUTS"] = "1"  # a fragment for each file
         self.init(SCHEMA)
         nodes = self.files("N", "n", "id,mail,v\n", lambda i: "k%d,m%d,%d\n" % (i, i, i))
         edges = self.files("E", "e", "from,to,w\n", lambda i: "k%d,k%d,%d\n" % (i % 3, i, i))

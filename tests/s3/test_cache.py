@@ -18,6 +18,7 @@ def is_fragment(request):
 class ReadAhead(GraphTest):
     def setUp(self):
         super().setUp()
+        self.environment["SLUICE_TEST_TASK_INPUTS"] = "1"  # a fragment for each file
         self.done("load", self.graph, *(self.people(first, 80) for first in range(1000, 3000, 80)))
         self.fragments = {key: size for key, size in self.objects().items() if "/fragments/" in key}
         self.assertGreater(len(self.fragments), 21)

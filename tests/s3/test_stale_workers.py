@@ -27,6 +27,7 @@ class StaleWorkers(GraphTest):
         return result.document
 
     def inputs(self) -> list[str]:
+        self.environment["SLUICE_TEST_TASK_INPUTS"] = "1"  # a fragment for each file
         return [self.people(ROWS * i, ROWS) for i in range(INPUTS)]
 
     def test_a_load_stages_its_rows_again(self) -> None:

@@ -13,6 +13,7 @@ EVICTING = {"SLUICE_LEASE_SECONDS": "0"}
 class Summaries(GraphTest):
     def setUp(self):
         super().setUp()
+        self.environment["SLUICE_TEST_TASK_INPUTS"] = "1"  # a fragment for each file
         self.proxy = FaultProxy(self.server)
         self.addCleanup(self.proxy.close)
         self.names = {}
