@@ -88,7 +88,6 @@ def main(subject: str, directory: str, loads: int, rows: int, text_bytes: int) -
     os.mkdir(directory)
     kept, fresh = (os.path.join(directory, name) for name in ("kept", "fresh"))
     kind(fresh).load(pyarrow.concat_tables(tables).combine_chunks())
-    os.sync()
     store = kind(kept)
     started, times, written = time.perf_counter(), os.times(), bytes_written()
     for number, table in enumerate(tables, 1):

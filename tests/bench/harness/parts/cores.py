@@ -128,7 +128,6 @@ def run(bench: Any) -> None:
                 bench.run("cp", "-a", start, "cores after")
             else:
                 bench.new_graph("cores after")
-            os.sync()
             command = [bench.program, verb, "cores after", *words, "--workers", str(workers), "--memory", MEMORY]
             return processor_seconds(command, bench.folder, env)
 
