@@ -1,8 +1,9 @@
 /*
  * Sharing a spool through an object store (exchange.h).
  *
- * An entry has three items (result.h): an entry_head, the name, and the packed file unless that is an object. A packed
- * file is one zstd frame with a checksum for each BLOCK bytes.
+ * An entry has three items (result.h): an entry_head, the name, and the stored bytes unless they are an object. A file of
+ * up to PACKED_MAX bytes is stored as a zstd frame, and unpacked into the spool. A larger one, such as the directory of a
+ * table's keys, is stored as it is and read in the cache, so all batches of a machine share one copy.
  */
 #include "coord/pool/exchange.h"
 #include "coord/files/lease.h"
@@ -18,14 +19,14 @@
 
 #define FOLDER     "tables/0/lists/"
 #define LOCAL      "local-"
-#define BLOCK      ((size_t)4 << 20)
-#define LISTED_MAX 1024u /* packed bytes of a file that is part of the list */
+#define PACKED_MAX ((size_t)1 << 20)
+#define LISTED_MAX 1024u /* stored bytes of a file that is part of the list */
 #define SENDS_MAX  3u    /* of a marker, each with the port's own retries */
 #define KEY_BYTES  96u
 
 typedef struct entry_head {
     uint64_t size;
-    uint64_t object; /* its random number; 0: none */
+    uint64_t object, checksum; /* its random number, or 0; and of its bytes */
 } entry_head;
 
 typedef struct file_entry {
@@ -38,6 +39,7 @@ typedef struct node { /* its name follows it */
     const char *name;
     size_t offset; /* of its entry in the list */
     bool is_here;
+    bool is_checked; /* its object */
 } node;
 
 static void object_key(const co_exchange *exchange, uint64_t number, const char *kind, char ret_key[KEY_BYTES])
@@ -94,7 +96,7 @@ static sluice_status add(co_exchange *exchange, const file_entry *added, bool is
     PF_ASSERT(!find(exchange, added->name)); /* invariant 1 */
     if (!made)
         return pf_fail_memory(err);
-    *made = (node){memcpy(made + 1, added->name, size), offset, is_here};
+    *made = (node){memcpy(made + 1, added->name, size), offset, is_here, false};
     if (put_entry(&exchange->list, added, err) == SLUICE_OK && tsearch(made, &exchange->names, by_name))
         return SLUICE_OK;
     exchange->list.length = offset;
@@ -114,67 +116,53 @@ sluice_status co_exchange_take(co_exchange *exchange, co_result entries, sluice_
 
 /* ---- sharing ---- */
 
-static sluice_status pack_block(const uint8_t *bytes, size_t length, pf_buffer *ret_frame, sluice_error *err)
-{
-    ret_frame->length = 0;
-    PF_TRY(pf_buffer_reserve(ret_frame, ZSTD_compressBound(length), err));
-    ZSTD_CCtx *context = ZSTD_createCCtx();
-    if (!context)
-        return pf_fail_memory(err);
-    (void)ZSTD_CCtx_setParameter(context, ZSTD_c_compressionLevel, 1); /* valid parameters cannot fail */
-    (void)ZSTD_CCtx_setParameter(context, ZSTD_c_checksumFlag, 1);
-    const size_t size = ZSTD_compress2(context, ret_frame->data, ret_frame->capacity, bytes, length);
-    (void)ZSTD_freeCCtx(context);
-    if (ZSTD_isError(size))
-        return pf_fail_memory(err);
-    ret_frame->length = size;
-    return SLUICE_OK;
-}
-
-/* `frame` has the first block. */
-static sluice_status upload(const co_exchange *exchange, co_result plain, uint64_t number, pf_buffer *frame,
-                            sluice_error *err)
+static sluice_status upload(const co_exchange *exchange, co_result stored, entry_head *head, sluice_error *err)
 {
     char key[KEY_BYTES];
     pf_file *file = NULL;
-    uint64_t written = 0;
-    sluice_status status;
 
-    object_key(exchange, number, "spool", key);
+    head->object = pf_random_u64() | 1;
+    head->checksum = pf_xxh64_of(stored.data, stored.length);
+    object_key(exchange, head->object, "spool", key);
     PF_TRY(pf_create(exchange->spool.volume, key, &file, err));
-    for (size_t at = 0; at < plain.length; at += BLOCK) {
-        if (at > 0)
-            PF_GOTO(status, done,
-                    pack_block(plain.data + at, plain.length - at < BLOCK ? plain.length - at : BLOCK, frame, err));
-        PF_GOTO(status, done, pf_write(file, written, frame->data, frame->length, err));
-        written += frame->length;
-    }
-    status = pf_sync(file, err);
-done:
+    sluice_status status = pf_write(file, 0, stored.data, stored.length, err);
+    if (status == SLUICE_OK)
+        status = pf_sync(file, err);
     (void)pf_close(file, NULL); /* the sync has decided */
     return status;
 }
 
 /* Completes an entry that has its name. It may point into `frame`, which the caller frees, also on failure. */
-static sluice_status pack(const co_exchange *exchange, co_result plain, pf_buffer *frame, file_entry *packed,
+static sluice_status pack(const co_exchange *exchange, co_result plain, pf_buffer *frame, file_entry *entry,
                           sluice_error *err)
 {
-    packed->head.size = plain.length;
-    if (plain.length > 0)
-        PF_TRY(pack_block(plain.data, plain.length < BLOCK ? plain.length : BLOCK, frame, err));
-    if (plain.length <= BLOCK && frame->length <= LISTED_MAX) {
-        packed->packed = (co_result){frame->data, frame->length};
+    entry->head.size = plain.length;
+    if (plain.length == 0)
         return SLUICE_OK;
-    }
-    packed->head.object = pf_random_u64() | 1;
-    return upload(exchange, plain, packed->head.object, frame, err);
+    if (plain.length > PACKED_MAX)
+        return upload(exchange, plain, &entry->head, err);
+    PF_TRY(pf_buffer_reserve(frame, ZSTD_compressBound(plain.length), err));
+    const co_result packed = {frame->data, ZSTD_compress(frame->data, frame->capacity, plain.data, plain.length, 1)};
+    if (ZSTD_isError(packed.length))
+        return pf_fail_memory(err);
+    if (packed.length > LISTED_MAX)
+        return upload(exchange, packed, &entry->head, err);
+    entry->packed = packed;
+    return SLUICE_OK;
+}
+
+/* A reader would take NOT_FOUND for a file that no task has written. */
+static sluice_status open_existing(pf_volume *volume, const char *path, pf_file **ret_file, sluice_error *err)
+{
+    sluice_status status = pf_open(volume, path, PF_READ, ret_file, err);
+    return status == SLUICE_NOT_FOUND ? pf_fail(err, SLUICE_CORRUPT, "%s is missing", path) : status;
 }
 
 static sluice_status map_path(pf_volume *volume, const char *path, pf_map *ret_map, sluice_error *err)
 {
     pf_file *file = NULL;
 
-    PF_TRY(pf_open(volume, path, PF_READ, &file, err));
+    PF_TRY(open_existing(volume, path, &file, err));
     sluice_status status = pf_map_file(file, ret_map, err);
     (void)pf_close(file, NULL); /* only read */
     return status;
@@ -209,7 +197,7 @@ sluice_status co_exchange_share(co_exchange *exchange, sluice_error *err)
 
 sluice_status co_exchange_put_list(co_exchange *exchange, pf_buffer *reference, sluice_error *err)
 {
-    file_entry list = {.name = LOCAL "list"};
+    file_entry list = {.name = ""};
     pf_buffer frame = {0};
 
     if (!exchange->graph)
@@ -223,50 +211,44 @@ sluice_status co_exchange_put_list(co_exchange *exchange, pf_buffer *reference, 
 
 /* ---- fetching ---- */
 
-static sluice_status unpack(co_result packed, uint64_t size, wk_spool_file *file, sluice_error *err)
-{
-    uint8_t *block = NULL;
-    st_codec codec = {0};
-    sluice_status status;
-
-    PF_GOTO(status, done, PF_RESIZE(block, size < BLOCK ? size + 1 : BLOCK, err));
-    while (file->length < size) {
-        const size_t length = size - file->length < BLOCK ? (size_t)(size - file->length) : BLOCK;
-        const size_t frame = ZSTD_findFrameCompressedSize(packed.data, packed.length);
-        if (ZSTD_isError(frame))
-            PF_GOTO(status, done, pf_fail(err, SLUICE_CORRUPT, "a file that the job's workers share is damaged"));
-        PF_GOTO(status, done, st_codec_unpack(&codec, ST_ARROW_ZSTD, packed.data, frame, block, length, err));
-        PF_GOTO(status, done, wk_spool_append(file, block, length, err));
-        packed = (co_result){packed.data + frame, packed.length - frame};
-    }
-done:
-    st_codec_free(&codec);
-    free(block);
-    return status;
-}
-
-static sluice_status fetch_entry(const co_exchange *exchange, const file_entry *wanted, sluice_error *err)
+static sluice_status map_object(const co_exchange *exchange, const entry_head *head, pf_map *ret_map, sluice_error *err)
 {
     char key[KEY_BYTES];
-    wk_spool_file file;
+
+    object_key(exchange, head->object, "spool", key);
+    for (unsigned tries = 0; tries < 2; tries++) {
+        PF_TRY(map_path(exchange->spool.volume, key, ret_map, err));
+        if (pf_xxh64_of(ret_map->data, ret_map->length) == head->checksum)
+            return SLUICE_OK;
+        pf_unmap(ret_map);
+        (void)st_bucket_evict(exchange->spool.volume, key); /* a power loss may have torn the cached copy */
+    }
+    return pf_fail(err, SLUICE_CORRUPT, "%s is damaged", key);
+}
+
+/* Fills an empty buffer, which the caller frees, also on failure. */
+static sluice_status read_entry(const co_exchange *exchange, const file_entry *entry, pf_buffer *plain,
+                                sluice_error *err)
+{
+    const size_t size = (size_t)entry->head.size;
+    co_result stored = entry->packed;
+    st_codec codec = {0};
     pf_map map = {0};
     sluice_status status;
 
-    object_key(exchange, wanted->head.object, "spool", key);
-    if (wanted->head.object) {
-        status = map_path(exchange->spool.volume, key, &map, err);
-        if (status == SLUICE_NOT_FOUND) /* which the reader would take for a file that no task has written */
-            return pf_fail(err, SLUICE_CORRUPT, "%s is missing", key);
-        PF_TRY(status);
+    PF_GOTO(status, done, pf_buffer_reserve(plain, size + 1, err));
+    if (entry->head.object) {
+        PF_GOTO(status, done, map_object(exchange, &entry->head, &map, err));
+        stored = (co_result){map.data, map.length};
     }
-    PF_GOTO(status, done, wk_spool_begin(&exchange->spool, wanted->name, &file, err));
-    status =
-        unpack(wanted->head.object ? (co_result){map.data, map.length} : wanted->packed, wanted->head.size, &file, err);
-    if (status == SLUICE_OK)
-        status = wk_spool_end(&file, NULL, err);
-    else
-        wk_spool_abandon(&file);
+    if (size > PACKED_MAX) {
+        status = pf_buffer_append(plain, stored.data, stored.length, err);
+    } else if (size > 0) {
+        status = st_codec_unpack(&codec, ST_ARROW_ZSTD, stored.data, stored.length, plain->data, size, err);
+        plain->length = size;
+    }
 done:
+    st_codec_free(&codec);
     pf_unmap(&map);
     return status;
 }
@@ -274,16 +256,13 @@ done:
 sluice_status co_exchange_take_list(co_exchange *exchange, co_result reference, sluice_error *err)
 {
     pf_buffer entries = {0};
-    bool found = false;
-    sluice_status status;
 
     if (!exchange->graph)
         return SLUICE_OK;
     const file_entry list = take_entry(&reference);
-    PF_GOTO(status, done, fetch_entry(exchange, &list, err));
-    PF_GOTO(status, done, wk_spool_get(&exchange->spool, list.name, &entries, &found, err));
-    status = co_exchange_take(exchange, (co_result){entries.data, entries.length}, err);
-done:
+    sluice_status status = read_entry(exchange, &list, &entries, err);
+    if (status == SLUICE_OK)
+        status = co_exchange_take(exchange, (co_result){entries.data, entries.length}, err);
     pf_buffer_free(&entries);
     return status;
 }
@@ -306,14 +285,30 @@ static bool is_remote(void *context, const char *path, uint64_t *ret_size)
     return found != NULL;
 }
 
-static sluice_status fetch(void *context, const char *path, sluice_error *err)
+static sluice_status open_remote(void *context, const char *path, pf_file **ret_file, sluice_error *err)
 {
-    node *found = find_remote(context, path);
-    const file_entry wanted = entry_at(context, found);
+    const co_exchange *exchange = context;
+    node *found = find_remote(exchange, path);
+    const file_entry entry = entry_at(exchange, found);
+    char key[KEY_BYTES];
+    pf_buffer plain = {0};
+    pf_map map = {0};
 
-    PF_TRY(fetch_entry(context, &wanted, err));
+    if (entry.head.size > PACKED_MAX) {
+        if (!found->is_checked)
+            PF_TRY(map_object(exchange, &entry.head, &map, err));
+        pf_unmap(&map);
+        found->is_checked = true;
+        object_key(exchange, entry.head.object, "spool", key);
+        return open_existing(exchange->spool.volume, key, ret_file, err);
+    }
+    sluice_status status = read_entry(exchange, &entry, &plain, err);
+    if (status == SLUICE_OK)
+        status = wk_spool_put(&exchange->spool, entry.name, plain.data, plain.length, NULL, err);
+    pf_buffer_free(&plain);
+    PF_TRY(status);
     found->is_here = true;
-    return SLUICE_OK;
+    return pf_open(exchange->spool.volume, path, PF_READ, ret_file, err);
 }
 
 /* Any reply but success may hide one. The marker's content then tells whose it is. */
@@ -359,7 +354,7 @@ void co_exchange_open(co_exchange *exchange, st_graph *graph, const wk_spool *sp
     *exchange = (co_exchange){0};
     if (!st_graph_in_bucket(graph))
         return;
-    *exchange = (co_exchange){graph, *spool, .peers = {exchange, is_remote, fetch, is_worker ? reserve : NULL}};
+    *exchange = (co_exchange){graph, *spool, .peers = {exchange, is_remote, open_remote, is_worker ? reserve : NULL}};
     st_bucket_set_peers(spool->volume, &exchange->peers);
 }
 

@@ -1,6 +1,6 @@
 /*
  * The spool of a job on an object store, for processes on several machines (cluster.h). Each has a spool of its own and a
- * list of the shared files. A listed file that the spool lacks is fetched when it is first opened.
+ * list of the shared files. A listed file that the spool lacks is fetched when it is opened.
  *
  * A small file is part of the list. Any other is an object, tables/0/lists/<attempt>-<random>.spool, which the attempt's
  * lease protects like a staged file. No table has the id 0 and no commit names these objects, so gc removes them afterwards.

@@ -12,8 +12,8 @@ typedef struct st_bucket_peers {
     void *context;
     /* Is this scratch file one that only another machine has? */
     bool (*is_remote)(void *context, const char *path, uint64_t *ret_size);
-    /* Creates such a file here. */
-    sluice_status (*fetch)(void *context, const char *path, sluice_error *err);
+    /* Opens such a file for reading. */
+    sluice_status (*open)(void *context, const char *path, pf_file **ret_file, sluice_error *err);
     /* Before a file is created below tables/: ALREADY_EXISTS if any process has taken its name. NULL: only this machine's
      * processes can have. */
     sluice_status (*reserve)(void *context, const char *path, sluice_error *err);

@@ -144,8 +144,8 @@ static sluice_status open_file(pf_volume *volume, const char *path, pf_access ac
                                sluice_error *err)
 {
     bk_node *node;
-    if (is_remote(volume, path, &(uint64_t){0}))
-        PF_TRY(bk_of(volume)->peers->fetch(bk_of(volume)->peers->context, path, err));
+    if (access == PF_READ && is_remote(volume, path, &(uint64_t){0}))
+        return bk_of(volume)->peers->open(bk_of(volume)->peers->context, path, ret_file, err);
     if (is_scratch(path))
         return volume->local->ops->open(volume->local, path, access, ret_file, err);
     if (is_object(path))

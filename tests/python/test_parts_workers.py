@@ -362,6 +362,28 @@ class OnS3(Workers, S3Test):
         self.assertEqual({(people[each], edges[each, each]) for each in ids}, {(2, 2)})
         self.check_intact()
 
+    def test_a_large_file_of_the_job_is_shared_in_the_cache_and_checked(self):
+        import pyarrow
+
+        def one_machine(function, tasks):
+            results = []
+            for task in tasks:
+                with mock.patch.dict(os.environ, SLUICE_CACHE_DIR=self.path("machine")):
+                    results.append(function(task))
+                for path in Path(self.path("machine")).rglob("*"):
+                    if not torn and path.is_file() and path.stat().st_size == 16 * count:  # the directory of the keys
+                        torn.append(path.write_bytes(bytes(16 * count)))
+            return results
+
+        count, torn = 70000, []
+        self.graph.load({"P": pyarrow.table({"id": range(6, count), "age": [0] * (count - 6)})})
+        ids = range(0, count, 2)
+        parts = [{"P": pyarrow.table({"id": ids[i::4], "age": [-1] * len(ids[i::4])})} for i in range(4)]
+        receipt = self.commit(parts, one_machine, mode="upsert")
+        (key,) = (key for key, size in self.server.sizes(self.bucket, "g/tables/0/").items() if size == 16 * count)
+        downloads = sum(each.method == "GET" and each.key == key for each in self.proxy.requests)
+        self.assertEqual((len(torn), downloads, receipt.inserted, receipt.updated), (1, 1, 0, len(ids)))
+
     def test_the_driver_finishes_alone_if_the_scheduler_fails_after_the_commit(self):
         def until_committed(function, tasks):
             with sluice.Graph.open(self.graph.path) as other:
