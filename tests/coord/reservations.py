@@ -1,6 +1,6 @@
 """Cases of reservations that hold both in a directory and on an object store.
 
-A large write is stopped after each of its plans. Its rival commits at the first stop, and the second is its reserved pass.
+A large write is stopped after each plan. Its rival commits at the first stop, and the second is in its reserved pass.
 """
 
 import json
