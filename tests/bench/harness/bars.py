@@ -145,6 +145,18 @@ def of_job(case, alone, live):
     yield Bar(work + "longest wait of another type", "without the job", key("longest wait, other type"), key("the same without the job"), 5)
 
 
+def of_shapes(cases):
+    def key(work, subject, measure="wall"):
+        return ("shapes", cases[work], subject, measure)
+    for measure, said in (("wall", ""), ("cpu", ": CPU time")):
+        yield Bar("load of %s, CSV%s" % (cases["files"], said), "one file", key("files", "sluice, CSV", measure),
+                  key("files", "sluice, one CSV file", measure), 2)
+    yield Bar("load of %s, Parquet" % cases["files"], "duckdb", key("files", "sluice, Parquet"), key("files", "duckdb"), 1.5)
+    for work in ("uuids", "documents"):
+        for peer in ("duckdb", "ladybug"):
+            yield Bar("load of " + cases[work], peer, key(work, "sluice"), key(work, peer), 1)
+
+
 def of_day(cases):
     return [Bar("a day in the life of %s: failed steps" % case, "", ("day", case, "all", "failures"), None, 0) for case in cases]
 
