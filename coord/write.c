@@ -44,18 +44,12 @@ static sluice_status run_pass(co_run *run, sluice_error *err)
     return SLUICE_OK;
 }
 
-/* Is the next plan as good as a request that begins only now? */
-static bool starts_over(const co_run *run)
-{
-    return run->adapter->reruns || (run->reservation.deferred && !run->request.once);
-}
-
 /* The restart rule: after a conflict the write either fails here or returns to stage A. */
 static sluice_status allow_restart(co_run *run, sluice_error *err)
 {
     const co_adapter *adapter = run->adapter;
     bool met = run->finding == CO_MET; /* else the head or the schema has moved */
-    if (met && co_read_kind_ends(run->found.kind) && !starts_over(run))
+    if (met && co_read_kind_ends(run->found.kind) && !co_run_starts_over(run))
         return co_fail_terminal(&run->found, err);
     if (!met && !pf_id_is_nil(&run->request.if_head))
         return co_fail_other_head(err);
@@ -64,8 +58,7 @@ static sluice_status allow_restart(co_run *run, sluice_error *err)
                        "another commit changed what this write read");
     if (run->restarts == 0)
         run->retry_until = co_run_deadline(run);
-    if (run->restarts >= adapter->retry_budget && co_reservation_is_exhausted(run) &&
-        pf_deadline_passed(run->retry_until)) {
+    if (co_reservation_is_exhausted(run) && pf_deadline_passed(run->retry_until)) {
         pf_fail(err, SLUICE_REBASE_EXHAUSTED, "gave up after %u restarts", run->restarts);
         pf_hint(err, "other writers ignore its reservation: upgrade or pause them, and retry");
         pf_details(err, "{\"attempts\":%u,\"table\":\"%llu\",\"read\":\"%s\"}", run->restarts + 1,
@@ -82,7 +75,7 @@ static sluice_status allow_restart(co_run *run, sluice_error *err)
 /* Reads whose change would have ended the write outlive their plan. Stage B checks them up to the next base. */
 static sluice_status keep_terminal_reads(co_run *run, sluice_error *err)
 {
-    if (!run->write.base || starts_over(run))
+    if (!run->write.base || co_run_starts_over(run))
         return SLUICE_OK;
     run->left_from = st_snapshot_view(run->write.base)->generation;
     co_read_set_free(&run->left);

@@ -94,6 +94,8 @@ typedef enum host_state { HOST_WAITING, HOST_RUNNING, HOST_ENDED } host_state;
 
 /* In place of an exit status: the runner has not begun the job, and leaves so that a new one can. */
 #define HOST_EXIT_DECLINED 256
+/* Likewise: the job would have to wait for a reservation, which it does in the queue, without a place or a runner. */
+#define HOST_EXIT_POSTPONED 257
 
 typedef struct host_answer { /* what a runner says when its job has ended */
     uint32_t exit, fate;
@@ -144,7 +146,8 @@ struct host_job {
     unsigned attempts, crashes;
     int64_t submitted_ns, started_ns, ended_ns;
     int64_t start_by_ns, end_by_ns; /* INT64_MAX: none */
-    bool extra;                     /* it runs beyond its lane's places */
+    int64_t postponed_until_ns;
+    bool extra; /* it runs beyond its lane's places */
     bool cancelled;
     uint64_t keep_until; /* of a removal: until when the graph can be restored, in seconds since 1970 */
     bool repeated;       /* an earlier request did its work */

@@ -35,6 +35,7 @@
     X(STORE_SETUP, "store_setup")                                                                                      \
     X(CLOCK_SKEW, "clock_skew")                                                                                        \
     X(HOST_REQUEST, "host_request")                                                                                    \
+    X(RESERVED, "reserved")                                                                                            \
     X(HOST_DEGRADED, "host_degraded")                                                                                  \
     X(RESPONSE_LOST, "response_lost")                                                                                  \
     X(OUTPUT_INCOMPLETE, "output_incomplete")

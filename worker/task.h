@@ -49,6 +49,9 @@ typedef struct wk_executor {
      * yes ends it with CANCELLED and nothing changed. Later it is not asked any more: the write ends normally. NULL:
      * never. */
     bool (*cancelled)(void *context);
+    /* A write fails instead of waiting for a reservation, with the reason RESERVED. The owner runs it again later under the same
+     * operation id, so that failure is neither counted nor checked against the log. */
+    bool impatient;
     /* After a commit on an object store: has another machine update the branch's summaries. NULL, or false: this process
      * does. */
     bool (*summarize)(void *context, uint64_t incarnation);

@@ -11,6 +11,7 @@
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/process/tally.h"
+#include "platform/reason.h"
 #include <stdio.h>
 
 static sluice_status retire(co_run *run, sluice_error *err)
@@ -125,6 +126,8 @@ sluice_status co_run_fail(co_run *run, sluice_status failed, sluice_error *err)
 {
     sluice_status status = run->armed && run->committed == SLUICE_FALSE ? co_run_give_up(run, err) : SLUICE_OK;
     co_run_note_litter(run);
+    if (run->write.executor->impatient && status == SLUICE_OK && pf_error_is(err, PF_REASON_RESERVED))
+        return failed;
     status = co_outcome_after_failure(run, confirm_refusal(run, status == SLUICE_OK ? failed : status, err), err);
     if (status == SLUICE_OK)
         return SLUICE_OK;

@@ -76,8 +76,11 @@ static sluice_status run_payload(co_run *run, sluice_error *err)
     if (run->done || (run->has_payload && pf_sha256_equal(&run->payload_schema, &view->schema_identity)))
         return SLUICE_OK;
     PF_TRY(co_run_check(run, err));
-    if (run->adapter->payload)
+    if (run->adapter->payload) {
+        const int64_t began_ns = pf_monotonic_ns();
         PF_TRY(run->adapter->payload(run->context, &run->write, err));
+        run->reservation.payload_ns = pf_monotonic_ns() - began_ns;
+    }
     run->has_payload = true;
     run->payload_schema = view->schema_identity;
     if (run->looked_up)
@@ -98,6 +101,8 @@ static sluice_status judge_left(co_run *run, sluice_error *err)
                       .any_schema = true, /* the next plan is made for the new one */
                       .verdict = run->left_from,
                       .seen = run->left_from};
+    if (co_run_starts_over(run))
+        co_read_set_free(&run->left);
     if (run->left.count == 0)
         return SLUICE_OK;
     PF_TRY(st_log_refresh(run->log, err));

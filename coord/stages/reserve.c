@@ -2,6 +2,7 @@
 #include "coord/stages/reserve.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
+#include "platform/reason.h"
 
 #define NS_PER_MS      INT64_C(1000000)
 #define LONG_PASS_MS   50 /* for a shorter one, the turn may stop the entire branch */
@@ -45,10 +46,9 @@ static sluice_status add(co_scopes *scopes, uint64_t scope, sluice_error *err)
     return SLUICE_OK;
 }
 
-/* The scopes in which another commit can make this plan lose. */
+/* The scopes, besides the schema, in which another commit can make this plan lose. */
 static sluice_status add_reads(co_scopes *scopes, const co_read_set *set, sluice_error *err)
 {
-    PF_TRY(add(scopes, scope_of(ANY_TABLE, KIND_SCHEMA), err));
     if (set->reads_head)
         PF_TRY(add(scopes, scope_of(ANY_TABLE, set->only_merges ? KIND_MERGE : KIND_EDIT), err));
     for (const co_read *read = set->reads; read < set->reads + set->count; read++) {
@@ -107,22 +107,28 @@ static co_reserve_at choose_stage(const co_run *run, int64_t now_ns, int64_t pas
 sluice_status co_reservation_plan(co_run *run, sluice_error *err)
 {
     co_reservation *own = &run->reservation;
-    const int64_t now_ns = pf_monotonic_ns(), pass_ns = now_ns - own->plan_began_ns;
+    /* A new schema makes it parse its input again. Only the next schema change need wait for that. */
+    const bool is_new_schema = run->finding == CO_MOVED && !run->write.reads.reads_head && run->adapter->payload;
+    const int64_t now_ns = pf_monotonic_ns(),
+                  pass_ns = now_ns - own->plan_began_ns + (is_new_schema ? own->payload_ns : 0);
     own->losses += own->at == CO_RESERVE_AT_BARRIER;
     own->is_long |= pass_ns / NS_PER_MS >= test_switch("SLUICE_TEST_LONG_PASS", LONG_PASS_MS);
-    own->at = choose_stage(run, now_ns, pass_ns);
+    own->at = is_new_schema && own->is_long ? CO_RESERVE_AT_BARRIER : choose_stage(run, now_ns, pass_ns);
     own->lost_ns = pass_ns;
     if (own->at == CO_RESERVE_NEVER)
         return SLUICE_OK;
     if (own->losses >= BRANCH_LOSSES) /* each plan reads other tables, or the rules are finer than the scopes */
         PF_TRY(add(&own->reads, scope_of(ANY_TABLE, KIND_EDIT), err));
-    PF_TRY(add_reads(&own->reads, &run->write.reads, err));
+    PF_TRY(add(&own->reads, scope_of(ANY_TABLE, KIND_SCHEMA), err));
+    if (!is_new_schema)
+        PF_TRY(add_reads(&own->reads, &run->write.reads, err));
     return add_changes(&own->changes, &run->write.delta, err);
 }
 
 bool co_reservation_is_exhausted(const co_run *run)
 {
-    return run->reservation.losses > BRANCH_LOSSES;
+    const co_reservation *own = &run->reservation;
+    return own->losses > BRANCH_LOSSES && (own->is_long || run->restarts >= run->adapter->retry_budget);
 }
 
 /* ---- waiting ---- */
@@ -132,10 +138,12 @@ static sluice_status pause_once(co_run *run, unsigned attempt, pf_deadline deadl
     PF_ASSERT(!run->reservation.held); /* invariant 2 */
     co_run_resign(run);
     co_run_leave_turn(run);
+    co_run_drop_folds(run);
     run->reservation.deferred = true;
     PF_TRY(co_run_check(run, err));
-    if (pf_deadline_passed(deadline)) {
-        pf_fail(err, SLUICE_LIVE_WRITER_CONTENTION, "timed out behind a large write that has reserved the same types");
+    if (pf_deadline_passed(deadline) || run->write.executor->impatient) {
+        pf_fail_for(err, SLUICE_LIVE_WRITER_CONTENTION, PF_REASON_RESERVED,
+                    "timed out behind a large write that has reserved the same types");
         pf_hint(err, "try again when it has finished, or with a longer timeout or none");
         return SLUICE_LIVE_WRITER_CONTENTION;
     }
@@ -187,7 +195,9 @@ sluice_status co_reservation_blocks(co_run *run, const co_write *write, bool *re
 static sluice_status await_tables(co_run *run, sluice_error *err)
 {
     co_scopes tables = {0};
-    sluice_status status = SLUICE_OK;
+    sluice_status status = add(&tables, scope_of(ANY_TABLE, KIND_EDIT), err);
+    if (status == SLUICE_OK)
+        status = add(&tables, scope_of(ANY_TABLE, ST_SPACE_WHOLE_TABLE), err);
     for (uint32_t i = 0; i < run->request.table_count && status == SLUICE_OK; i++)
         status = add(&tables, scope_of(run->request.tables[i], ST_SPACE_WHOLE_TABLE), err);
     return await_scopes(run, &tables, status, err);

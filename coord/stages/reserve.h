@@ -8,7 +8,7 @@
  * Invariants:
  *   1. A reservation costs time, and never decides an outcome. Every pass is arbitrated as if there were none, and a
  *      write that may have waited is judged as if it had begun afterwards (`deferred`).
- *   2. A write waits only while it holds no reservation, turn or gate, and leads no commit queue. A holder therefore
+ *   2. A write waits only while it holds no reservation, turn, gate or fold, and leads no commit queue. A holder therefore
  *      ignores other reservations. It took its own only when neither holder could make the other lose.
  *   3. Every reservation expires, after a few times its owner's lost pass. A stopped or dead owner costs no more.
  */
@@ -17,9 +17,9 @@
 
 #include "coord/stages/run.h"
 
-/* Where a target keeps the reservations of its branches. Scopes are sorted. A run never meets its own reservation. */
+/* Where a target keeps the reservations of its branches. Scopes are sorted. */
 typedef struct co_reservations {
-    /* Is one of the scopes reserved? NULL asks for any, and may count one that has expired. */
+    /* For a run that holds none: is one of the scopes reserved? NULL asks for any, and may count an expired one. */
     sluice_status (*test)(co_run *run, const co_scopes *scopes, bool *ret_reserved, sluice_error *err);
     /* Ends the run's reservation, if it has one, and reserves `held` unless another write has one of `opposed`. */
     sluice_status (*take)(co_run *run, const co_scopes *held, const co_scopes *opposed, int64_t duration_ms,
@@ -36,7 +36,8 @@ bool co_scope_is_branch(uint64_t scope);
 
 /* After a conflict, while the run still has the lost plan: decides whether and when the next pass reserves. */
 co_stage_fn co_reservation_plan;
-/* May the run give up? Not before a reservation of the entire branch has failed to help. */
+/* May the run give up? Not before a reservation of the entire branch has failed to help, nor while short passes are
+ * within the adapter's budget. */
 bool co_reservation_is_exhausted(const co_run *run);
 /* Stage A, before recovery and the pin: takes the planned reservation. */
 co_stage_fn co_reservation_at_barrier;
@@ -44,7 +45,8 @@ co_stage_fn co_reservation_at_barrier;
 co_stage_fn co_reservation_at_gates;
 /* Must the sealed plan of `write`, which is the run or one of its guests, wait? */
 sluice_status co_reservation_blocks(co_run *run, const co_write *write, bool *ret_blocks, sluice_error *err);
-/* Waits until it need not. LIVE_WRITER_CONTENTION only at a deadline that the caller has set. */
+/* Waits until it need not. LIVE_WRITER_CONTENTION, with the reason RESERVED, only at a deadline that the caller has
+ * set, or at once if its executor is impatient. */
 co_stage_fn co_reservation_await;
 /* At the end of every run. */
 void co_reservation_end(co_run *run);

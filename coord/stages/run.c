@@ -139,6 +139,11 @@ sluice_status co_write_need_attempt(co_write *write, sluice_error *err)
     return co_run_call(run, run->target.lease, err);
 }
 
+bool co_run_starts_over(const co_run *run)
+{
+    return run->adapter->reruns || (run->reservation.deferred && !run->request.once);
+}
+
 bool co_run_request_known(const co_run *run)
 {
     static const pf_sha256 none;
@@ -171,6 +176,14 @@ void co_run_leave_turn(co_run *run)
     run->has_turn = false;
 }
 
+void co_run_drop_folds(co_run *run)
+{
+    while (run->write.delta.fold_count > 0)
+        st_fold_free(&run->write.delta.folds[--run->write.delta.fold_count]);
+    while (run->compaction.table_count > 0)
+        lk_release(run->locks, LK_FOLDER + run->compaction.tables[--run->compaction.table_count]);
+}
+
 void co_run_drop_plan(co_run *run)
 {
     PF_ASSERT(!run->group); /* its guests share the base */
@@ -180,8 +193,7 @@ void co_run_drop_plan(co_run *run)
     run->source.gates = NULL;
     lk_lockfile_close(run->source.locks);
     run->source.locks = NULL;
-    while (run->compaction.table_count > 0)
-        lk_release(run->locks, LK_FOLDER + run->compaction.tables[--run->compaction.table_count]);
+    co_run_drop_folds(run);
     st_delta_free(&run->write.delta);
     run->write.delta = (st_delta){0};
     co_read_set_free(&run->write.reads);

@@ -93,6 +93,7 @@ typedef struct co_reservation { /* coord/stages/reserve.h */
     unsigned losses;          /* of passes that were reserved from their start */
     int64_t began_ns;         /* the run */
     int64_t plan_began_ns;    /* this pass's plan, moved on by its waits for reservations */
+    int64_t payload_ns;       /* what the last payload step took */
     int64_t lost_ns;          /* what the last lost pass took from there */
     co_scopes reads, changes; /* of the lost plans */
     pf_file *file;            /* whose locks it is, in a directory */
@@ -221,6 +222,8 @@ co_stage_fn co_run_repair_log;
 co_stage_fn co_run_rely_on_log;
 /* A request that fits the commit queue, on a local graph. */
 bool co_run_is_small(const co_run *run);
+/* Is its next plan as good as a request that begins only now? Then no conflict is terminal. */
+bool co_run_starts_over(const co_run *run);
 /* Some adapters learn the request's digest only in their payload step. */
 bool co_run_request_known(const co_run *run);
 /* Staged files may now be orphaned. */
@@ -229,6 +232,8 @@ void co_run_note_litter(co_run *run);
 void co_run_resign(co_run *run);
 void co_run_leave_admission(co_run *run); /* if it has it */
 void co_run_leave_turn(co_run *run);      /* likewise */
+/* Drops the plan's incremental compactions, and releases their locks. */
+void co_run_drop_folds(co_run *run);
 /* Frees the plan, closes its base and releases its gates. The payload stays. */
 void co_run_drop_plan(co_run *run);
 /* Releases all locks of the branch in one call, if the run holds gates. */

@@ -5,6 +5,8 @@
  * expiry, and others test the byte of the current second. So the kernel frees the reservation of a dead owner, and that
  * of a stopped one expires without anything being written. Scopes that share a range, or a clock that jumps, cost time.
  *
+ * A write tests and locks while it holds the *door*, an exclusive lock that expires in the same way.
+ *
  * Lock rule: these locks are only tried, so they are outside the lock order. Writers test them under their gates, and a
  * new holder passes those gates once. After that, no write that has missed the reservation is still on its way.
  */
@@ -12,6 +14,7 @@
 #include "platform/join.h"
 
 #define SECOND_BITS 32
+#define DOOR        31u /* no scope */
 #define DRAIN_MS    2000
 
 static uint64_t byte_of(uint64_t scope, int64_t wall_us)
@@ -20,12 +23,10 @@ static uint64_t byte_of(uint64_t scope, int64_t wall_us)
     return LK_RESERVATIONS + (scope << SECOND_BITS | seconds) % LK_RESERVATION_BYTES;
 }
 
-/* Through the handle that holds the run's reservation, if there is one, for which its own locks count as free. */
 static sluice_status test_range(co_run *run, uint64_t first, uint64_t count, bool *ret_reserved, sluice_error *err)
 {
     bool vacant = true;
-    PF_TRY(run->reservation.file ? pf_lock_is_free(run->reservation.file, first, count, &vacant, err)
-                                 : lk_is_free(run->locks, first, count, &vacant, err));
+    PF_TRY(lk_is_free(run->locks, first, count, &vacant, err));
     *ret_reserved = !vacant;
     return SLUICE_OK;
 }
@@ -47,17 +48,27 @@ static void release(co_run *run)
     run->reservation.file = NULL;
 }
 
-static sluice_status lock_scopes(co_run *run, const co_scopes *scopes, int64_t duration_ms, sluice_error *err)
+static sluice_status lock_unless_opposed(co_run *run, const co_scopes *held, const co_scopes *opposed,
+                                         int64_t duration_ms, bool *ret_busy, sluice_error *err)
 {
     char folder[64], path[96];
-    const int64_t now_us = pf_wall_us();
+    PF_ERROR(busy);
     st_branch_folder(run->incarnation, folder);
     (void)PF_JOIN(path, sizeof path, folder, "/locks");
     PF_TRY(pf_open(run->volume, path, PF_WRITE, &run->reservation.file, err));
-    for (size_t i = 0; i < scopes->count; i++)
-        PF_TRY(pf_lock(run->reservation.file, byte_of(scopes->items[i], now_us), (uint64_t)duration_ms / 1000 + 2,
-                       PF_LOCK_SHARED, PF_AT_ONCE, err));
-    return SLUICE_OK;
+    pf_file *file = run->reservation.file;
+    const int64_t now_us = pf_wall_us();
+    const sluice_status status = pf_lock(file, byte_of(DOOR, now_us), 2, PF_LOCK_EXCLUSIVE, PF_AT_ONCE, &busy);
+    *ret_busy = status == SLUICE_LIVE_WRITER_CONTENTION;
+    if (status != SLUICE_OK && !*ret_busy && err)
+        *err = busy;
+    if (status != SLUICE_OK)
+        return *ret_busy ? SLUICE_OK : status;
+    PF_TRY(test(run, opposed, ret_busy, err));
+    for (size_t i = 0; i < held->count && !*ret_busy; i++)
+        PF_TRY(pf_lock(file, byte_of(held->items[i], now_us), (uint64_t)duration_ms / 1000 + 2, PF_LOCK_SHARED,
+                       PF_AT_ONCE, err));
+    return pf_unlock(file, byte_of(DOOR, now_us), 2, err);
 }
 
 /* A writer that is slower than this costs the run another pass. */
@@ -80,17 +91,12 @@ static void drain(co_run *run, const co_scopes *scopes)
     }
 }
 
-/* Two writes that lock at once both see the other in the second test, and both try again. */
 static sluice_status take(co_run *run, const co_scopes *held, const co_scopes *opposed, int64_t duration_ms,
                           bool *ret_taken, sluice_error *err)
 {
     bool busy = false;
     release(run);
-    sluice_status status = test(run, opposed, &busy, err);
-    if (status == SLUICE_OK && !busy)
-        status = lock_scopes(run, held, duration_ms, err);
-    if (status == SLUICE_OK && !busy)
-        status = test(run, opposed, &busy, err);
+    const sluice_status status = lock_unless_opposed(run, held, opposed, duration_ms, &busy, err);
     *ret_taken = status == SLUICE_OK && !busy;
     if (*ret_taken)
         drain(run, held);
@@ -102,7 +108,7 @@ static sluice_status take(co_run *run, const co_scopes *held, const co_scopes *o
 static sluice_status pause_briefly(co_run *run, unsigned attempt, pf_deadline deadline, sluice_error *err)
 {
     (void)run, (void)err;
-    pf_backoff(attempt + (unsigned)(pf_random_u64() % 4), deadline);
+    pf_backoff(attempt, deadline);
     return SLUICE_OK;
 }
 

@@ -190,11 +190,12 @@ done:
         status = pf_fail(&error, SLUICE_CANCELLED, "the client stopped reading the result");
     }
     (void)pf_output_close(call.out, false, NULL); /* flushed already, unless the job has failed */
-    if (status != SLUICE_OK && !task->looks) {
+    const bool postponed = task->executor && task->executor->impatient && pf_error_is(&error, PF_REASON_RESERVED);
+    if (status != SLUICE_OK && !task->looks && !postponed) {
         op_mark_committed(&call, &error);
         op_send_error(&call, &error);
         task->failure = error;
     }
     op_request_free(&call);
-    return host_exit_status(status);
+    return postponed ? HOST_EXIT_POSTPONED : host_exit_status(status);
 }

@@ -190,6 +190,8 @@ static int run(work_state *worker, const st_node *params)
                          .memory = worker->order.memory,
                          .stopped_seconds = worker->order.stopped_seconds};
     int exit = 1;
+    worker->executor.impatient =
+        worker->place->stays && op == &op_mutate_def && !words && worker->descriptor_count == 0;
     if (list) {
         if (is_true(params, "folder") && !foreign && !task.looks)
             (void)pf_working_folder_set(worker->descriptors[input_count], NULL); /* else the path is told to be wrong */

@@ -35,7 +35,7 @@ int64_t host_group_held_until(const host_job *job)
     const host_job *carrier = graph->carrier;
     bool held = job->group && carrier && carrier->group == job->group && graph->queued <= graph->config.queue / 2 &&
                 graph->queued < HOST_COMPANIONS_MAX;
-    return held ? carrier->started_ns + HOLD_NS : 0;
+    return held ? carrier->started_ns + HOLD_NS : job->postponed_until_ns;
 }
 
 void host_group_gather(host_server *host, host_job *carrier)

@@ -29,11 +29,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define STRIDE        (UINT64_C(1) << 20)
-#define SLICE_NS      INT64_C(100000000)
-#define FOLLOWERS_MAX 16u /* of one graph */
-#define SHARES_MAX    8u
-#define MEMORY_LEAST  (UINT64_C(64) << 20) /* a job with less is of no use */
+#define STRIDE            (UINT64_C(1) << 20)
+#define SLICE_NS          INT64_C(100000000)
+#define POSTPONE_LEAST_NS INT64_C(5000000)
+#define POSTPONE_MOST_NS  INT64_C(500000000)
+#define FOLLOWERS_MAX     16u /* of one graph */
+#define SHARES_MAX        8u
+#define MEMORY_LEAST      (UINT64_C(64) << 20) /* a job with less is of no use */
 
 host_job *host_job_find(host_server *host, const pf_id *id)
 {
@@ -311,7 +313,7 @@ int64_t host_next_start(const host_server *host)
     for (const host_graph *graph = host->active; graph; graph = graph->active_next) {
         if (graph->queue && graph->not_before_ns > now && graph->not_before_ns < next)
             next = graph->not_before_ns;
-        for (const host_job *job = graph->carrier ? graph->queue : NULL; job; job = job->queued_next) {
+        for (const host_job *job = graph->queue; job; job = job->queued_next) {
             int64_t until_ns = host_group_held_until(job);
             next = until_ns > host->dispatched_ns && until_ns < next ? until_ns : next;
         }
@@ -565,6 +567,13 @@ void host_job_declined(host_server *host, host_job *job)
     job->runner = NULL;
     job->attempts--;
     host_job_return(host, job);
+}
+
+void host_job_postpone(host_server *host, host_job *job)
+{
+    const int64_t now = pf_monotonic_ns(), pause_ns = POSTPONE_LEAST_NS + (now - job->submitted_ns) / 8;
+    job->postponed_until_ns = now + (pause_ns < POSTPONE_MOST_NS ? pause_ns : POSTPONE_MOST_NS);
+    host_job_declined(host, job);
 }
 
 void host_job_output(host_server *host, host_job *job, unsigned stream, const uint8_t *bytes, size_t length)

@@ -392,6 +392,10 @@ static void take_answer(host_server *host, host_runner *runner)
         runner->graph->leaving || host->draining)
         dismiss(host, runner);
     trim_idle(host);
+    if (answer.exit == HOST_EXIT_POSTPONED) {
+        host_job_postpone(host, job);
+        return;
+    }
     if (job->fates == 0 && answer.exit != 0) {
         job->code = answer.code > 0 && answer.code < PF_TALLY_CODES ? (sluice_status)answer.code : SLUICE_INTERNAL;
         (void)snprintf(job->reason, sizeof job->reason, "%.255s", answer.message);

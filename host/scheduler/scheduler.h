@@ -18,6 +18,7 @@ void host_job_begin(host_server *host, host_job *job);  /* from waiting to runni
 void host_job_return(host_server *host, host_job *job); /* of a companion, to the front of the queue */
 /* Its runner has declined it. It waits again, and that attempt does not count. */
 void host_job_declined(host_server *host, host_job *job);
+void host_job_postpone(host_server *host, host_job *job); /* the same, with a pause that grows with its wait */
 void host_job_output(host_server *host, host_job *job, unsigned stream, const uint8_t *bytes, size_t length);
 /* The end of a job, in any state: `failed` NULL for one that ended by itself. */
 void host_job_end(host_server *host, host_job *job, int exit, const sluice_error *failed);
@@ -55,7 +56,7 @@ typedef struct host_companion_reply { /* before its standard output and error */
 } host_companion_reply;
 
 uint64_t host_group_key(const host_job *job, const st_node *params);
-int64_t host_group_held_until(const host_job *job);           /* for a running job of its group; 0: not at all */
+int64_t host_group_held_until(const host_job *job); /* for a running job of its group, or postponed; 0: not at all */
 void host_group_gather(host_server *host, host_job *carrier); /* as it starts */
 sluice_status host_group_put_orders(const host_job *carrier, pf_buffer *orders, sluice_error *err);
 /* Ends or returns each companion, once the carrier's runner has answered or is gone. Safe to repeat. */

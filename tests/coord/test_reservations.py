@@ -25,7 +25,8 @@ class InDirectory(ReservationCases, ProgramTest):
     def test_an_overwrite_waits_before_it_reads(self):
         statement = self.reserved("query", "G", ALL_OF_P)
         overwrite = self.start("load", "G", "P=" + self.write("p.csv", "id,n\n8,8\n"), "--mode", "overwrite")
-        self.change(update("Q", 1, 5))
+        self.must_wait("MATCH (p:P {id: 1}) SET p.n = 7")
+        self.assertIsNone(overwrite.poll())
         self.assertEqual(self.result_of(statement)["restarts"], 1)
         self.assertEqual(self.finish(overwrite).code, 0)
         self.assertEqual(self.values("P"), {8: 8})
@@ -35,6 +36,8 @@ class InDirectory(ReservationCases, ProgramTest):
                              env={**LASTING, **ONCE})
         statement = self.reserved("query", "G", ALL_OF_P)
         self.step(other)
+        self.must_wait("MATCH (p:P {id: 1}) SET p.n = 7")
+        self.assertIsNone(other.poll())
         self.assertEqual(self.result_of(statement)["restarts"], 1)
         self.assertIn('"restarts":1', self.finish(other).out.replace(" ", ""))
         self.assertEqual(self.values("Q")[0], 32)
@@ -48,6 +51,36 @@ class InDirectory(ReservationCases, ProgramTest):
             self.stopped_process(statement)
         self.must_wait("MATCH (q:Q {id: 1}) SET q.n = 7")
         self.assertEqual(self.result_of(statement)["restarts"], 3)
+
+    def test_an_overwrite_of_another_type_waits_for_a_revert(self):
+        self.change(update("P", 2, 3))
+        revert = self.reserved("revert", "G", "--to", "2")
+        overwrite = self.start("load", "G", "Q=" + self.write("q.csv", "id,n\n8,8\n"), "--mode", "overwrite")
+        self.must_wait("MATCH (q:Q {id: 1}) SET q.n = 7")
+        self.assertEqual(self.result_of(revert)["restarts"], 1)
+        self.assertEqual(self.finish(overwrite).code, 0)
+        self.assertEqual((self.values("P"), self.values("Q")), ({0: 0, 1: 0, 2: 0}, {8: 8}))
+
+    def test_a_mutation_that_waits_between_its_plans_commits_on_top(self):
+        upsert = {"op": "upsert", "node": "Q", "key": 5, "set": {"n": 1}}
+        at_gates = {**LASTING, "SLUICE_FAILPOINT": "gates.after=stop"}
+        mutation = self.planned(*self.mutation(update("P", 1, 7), upsert), env=at_gates)
+        self.change({"op": "insert", "node": "Q", "set": {"id": 5}})
+        statement = self.reserved("query", "G", ALL_OF_P)  # which soon stops waiting for the mutation's gates
+        self.step(mutation)
+        self.must_wait("MATCH (p:P {id: 2}) SET p.n = 7")
+        self.result_of(statement)
+        self.assertEqual(self.finish(mutation).code, 0)
+        self.assertEqual(self.values("P"), {0: 11, 1: 7, 2: 10})
+
+    def test_a_load_that_lost_to_a_new_schema_stops_only_the_next_one(self):
+        load = self.planned("load", "G", "P=" + self.write("p.csv", "id,n\n8,8\n"))
+        self.command("load", "G", "Q=" + self.write("q.csv", "id,a\n8,8\n"), "--evolve")
+        self.step(load)
+        self.stopped_process(load)
+        self.change({"op": "insert", "node": "P", "set": {"id": 9}})
+        self.must_wait("CREATE INDEX FOR (q:Q) ON (q.n)")
+        self.assertEqual(self.result_of(load)["restarts"], 1)
 
     def merge_beside(self, theirs, *rival):
         self.command("branch", "create", "G", "side")

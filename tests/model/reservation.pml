@@ -11,7 +11,7 @@
 #define M_TRUSTED        1 /* a reserved pass is not arbitrated */
 #define M_NOT_DRAINED    2 /* the new holder does not pass the gate */
 #define M_TESTED_EARLY   3 /* a writer tests before it takes its gate */
-#define M_NOT_RETESTED   4 /* two writes lock at once, and neither tests again */
+#define M_NO_DOOR        4 /* two writes test and lock at once */
 #define M_WAITS_IN_GATE  5 /* a writer keeps its gate while it waits */
 
 /* clang-format off */
@@ -40,15 +40,11 @@ inline take_gate(me, holds)
 
 inline reserve(me)
 {
-    do
-    :: holders = holders & ~me;
-        !OTHERS(me);
-        holders = holders | me;
-        if
-        :: !OTHERS(me) || defect == M_NOT_RETESTED -> break
-        :: else
-        fi
-    od;
+    holders = holders & ~me;
+    if
+    :: defect == M_NO_DOOR -> !OTHERS(me); holders = holders | me
+    :: else -> atomic { !OTHERS(me) -> holders = holders | me }
+    fi;
     sharers == 0 || defect == M_NOT_DRAINED
 }
 
