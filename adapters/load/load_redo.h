@@ -14,7 +14,8 @@
  * Row ids find the touched rows, so compaction may move any row in between, and types need no key.
  *
  * Invariants:
- *   1. The result equals that of a full pass on the new base, up to the order and the ids of new rows.
+ *   1. The result equals that of a full pass on the new base, up to the order and the ids of new rows, and a sync's choice
+ *      among equal rows without a key.
  *   2. It is only an outcome. The new plan declares its delta and its entire read set from it, under a new commit id.
  *   3. No row is refused here, and no refusal is withdrawn. If one might be, a full pass decides and reports it. A full
  *      pass also follows a replaced table, a new schema, expired history, and changes too many to be worth it.

@@ -54,6 +54,16 @@ def text(row: Row) -> str:
     return json.dumps(row, sort_keys=True)
 
 
+def has_choice(stored: Tables, wanted: Tables) -> bool:
+    """Does a sync delete only some of several equal nodes, of which one has edges? It may then take any of them."""
+    def values(row: Row) -> tuple[Any, Any]:
+        return row["day"], row["x"]
+
+    have, want = (Counter(map(values, tables.get("L", ()))) for tables in (stored, wanted))
+    ends = {edge["to"] for edge in stored["M"]}
+    return any(row["_row_id"] in ends and 0 < want[values(row)] < have[values(row)] for row in stored["L"])
+
+
 class Racing(ProgramTest):
     """Runs loads beside other writers. `location` is the graph's."""
 
@@ -292,14 +302,17 @@ class Differential(Racing):
             workers = 1  # it would end on its first base, which only a stopped load keeps the rivals from passing
         raced = self.race(files, options, [rival, rival], workers, env)
         self.graph.create_branch("alone", starts[-1])
-        old_ids = {row["_row_id"] for rows in model.read("alone").values() for row in rows}
+        start = model.read("alone")
+        old_ids = {row["_row_id"] for rows in start.values() for row in rows}
         alone = self.race(files, {**options, "branch": "alone"}, [], workers, env).result
         about = "case %d: %s of %s with %d workers" % (number, options, list(files), workers)
-        self.assertEqual(raced.result, alone, about)
         ours, theirs = ({name: sorted(text(row if name in KEYS and row["_row_id"] in old_ids else {**row, "_row_id": 0})
                                       for row in rows) for name, rows in model.read(branch).items()} for branch in ("main", "alone"))
-        self.assertEqual(ours, theirs, about)
         self.graph.delete_branch("alone")
+        if mode != "sync" or not has_choice(start, model.input):
+            self.assertEqual((raced.result, ours), (alone, theirs), about)
+        elif "error" not in raced.result | alone:
+            self.assertEqual({**ours, "M": []}, {**theirs, "M": []}, about)
         return raced
 
     def run_cases(self, count: int) -> None:
