@@ -9,12 +9,6 @@
 
 #define TOUCHED_COST 8u /* a touched row costs about as much as this many rows of a full pass */
 
-/* An object store reports expired history with the same status, and a full pass is the remedy for that too. */
-sluice_status load_redo_give_up(sluice_error *err)
-{
-    return pf_fail(err, SLUICE_READ_SET_CHANGED, "the earlier plan cannot be reused");
-}
-
 static load_redo_type *end_of(const load_redo *redo)
 {
     return redo->types + redo->job->payload.schema->type_count;
@@ -141,45 +135,6 @@ static sluice_status carry(load_redo_type *of, sluice_error *err)
     return carry_places(of, of->removed, err);
 }
 
-/* ---- deciding ---- */
-
-sluice_status load_redo_kill(load_redo *redo, load_redo_type *of, uint64_t row, sluice_error *err)
-{
-    wk_catalogue *rows = &((load_upsert_state *)redo->job->plan.state)->rows;
-    const uint64_t position = (uint32_t)row;
-
-    PF_TRY(load_row_sets_add(rows->dead, (uint32_t)(row >> 32), &position, 1, err));
-    return st_row_set_add(of->rewritten, row, err);
-}
-
-sluice_status load_redo_kill_key(load_redo *redo, load_redo_type *of, const wk_value *key, sluice_error *err)
-{
-    PF_TRY(wk_finder_find(&of->added, &of->key, key, err));
-    PF_ASSERT(of->added.found.count <= 1);
-    return of->added.found.count > 0 ? load_redo_kill(redo, of, of->added.found.items[0], err) : SLUICE_OK;
-}
-
-static sluice_status set_member(st_row_set *set, uint64_t place, bool member, sluice_error *err)
-{
-    st_row_set *one = NULL;
-
-    if (member)
-        return st_row_set_add(set, place, err);
-    PF_TRY(st_row_set_new(&one, err));
-    sluice_status status = st_row_set_add(one, place, err);
-    if (status == SLUICE_OK)
-        status = st_row_set_remove_set(set, one, err);
-    st_row_set_free(one);
-    return status;
-}
-
-sluice_status load_redo_vanish(load_redo_type *of, uint64_t place, bool vanishes, sluice_error *err)
-{
-    PF_TRY(set_member(*of->vanished, place, vanishes, err));
-    PF_TRY(set_member(*of->removed, place, vanishes, err));
-    return st_row_set_add(of->flipped, place, err);
-}
-
 /* ---- edges that go with their nodes ---- */
 
 static sluice_status add_incident(load_redo *redo, load_redo_type *edge, const wk_run_plan *end, wk_finder *nodes,
@@ -294,6 +249,8 @@ static sluice_status open_type(load_redo *redo, st_snapshot *old, load_redo_type
 
 static void close_type(load_redo_type *of)
 {
+    if (of->base.reader) /* these lookups only tested the outcome, from which the read set follows */
+        of->base.reader->probed = 0;
     wk_finder_close(&of->old);
     wk_finder_close(&of->base);
     wk_finder_close(&of->added);

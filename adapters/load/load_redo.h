@@ -88,7 +88,7 @@ sluice_status load_discard_file(const load_job *job, const char *path, sluice_er
 /* Notes the files for load_discard_delta. */
 sluice_status load_discard_note(load_job *job, const co_write *write, sluice_error *err);
 
-/* ---- for the modes ---- */
+/* ---- for the modes: load_redo_rows.c ---- */
 
 /* Ends the redo in favour of a full pass. */
 sluice_status load_redo_give_up(sluice_error *err);

@@ -237,34 +237,6 @@ static sluice_status find_edges(load_job *job, const struct load_orphan *end, st
     return st_row_set_remove_set(found, load_sync_of(job, type)->vanished, err);
 }
 
-sluice_status load_sync_find_in_input(const load_sync_type *sync, const st_row_set *edges, uint64_t *ret_place,
-                                      sluice_error *err)
-{
-    st_row_cursor cursor = {.reader = sync->diff.reader};
-    st_row_iterator rows = {.set = edges};
-    const st_column **columns = NULL;
-    sluice_status status = SLUICE_OK;
-    uint64_t row_bytes = 0;
-
-    *ret_place = WK_DIFF_NO_ROW;
-    if (!sync->diff.type)
-        return SLUICE_OK;
-    const uint32_t count = sync->diff.type->property_count + 2;
-    PF_TRY(PF_NEW(columns, count, err));
-    for (uint64_t place; *ret_place == WK_DIFF_NO_ROW && st_row_next(&rows, &place);) {
-        PF_GOTO(status, done, st_row_cursor_load(&cursor, place, err));
-        for (uint32_t i = 0; i < count; i++)
-            columns[i] = &cursor.columns[i];
-        if (!sync->filter || st_filter_meets(sync->filter, columns, cursor.row))
-            *ret_place = place;
-        st_reader_limit_unpacked(cursor.reader, (uint32_t)(place >> 32), &row_bytes);
-    }
-done:
-    st_row_cursor_close(&cursor);
-    free(columns);
-    return status;
-}
-
 static sluice_status find_orphans(void *context, co_task *task, sluice_error *err)
 {
     load_job *job = context;
