@@ -3,9 +3,11 @@
 of reading each file alone."""
 
 import datetime
+import gzip
 import json
 import os
 import random
+import resource
 
 import numpy
 import pyarrow as pa
@@ -109,6 +111,15 @@ class SmallFiles(Reads):
         self.files([indexed(10 * i, i % 4) for i in range(40)])
         self.load("P=p")
         self.assertEqual([(row["id"], row["n"]) for row in self.rows("P")], [(10 * i + k, k) for i in range(40) for k in range(i % 4)])
+
+    def test_more_files_than_descriptors(self):
+        self.files([pa.table({"id": [i]}) for i in range(180)])
+        for name in sorted(os.listdir(self.path("p")))[::2]:  # DuckDB reads these from copies
+            with open(self.path("p/" + name), "rb") as file:
+                packed = gzip.compress(file.read())
+            self.write("p/" + name, packed)
+        self.done("load", "G", "P=p", "--workers", "1", preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_NOFILE, (80, 80)))
+        self.assertEqual(sorted(row["id"] for row in self.rows("P")), list(range(180)))
 
     def test_only_the_arrow_schema_differs(self):
         self.files([pa.table({"id": [i], "n": pa.array([1], kind)}) for i, kind in enumerate((pa.int64(), pa.duration("s")))])

@@ -1,7 +1,6 @@
 /*
  * Opening a Parquet input. Only the first file of each layout needs queries; the others are known from their footers.
  */
-#include "platform/files/descriptor_path.h"
 #include "platform/files/path.h"
 #include "store/schema/scalar.h"
 #include "worker/ingest/boundary.h"
@@ -14,37 +13,11 @@
 
 static _Thread_local wk_parquet_layout *layouts;
 
-/* ---- a file that DuckDB can open ---- */
-
-static bool can_reopen(const char *path)
-{
-    pf_input *first = NULL, *second = NULL;
-    char name[PF_SPILL_PATH];
-    /* A pool's worker has closed the descriptor that was given for a name, and may have reused its number. */
-    if (!path || pf_input_is_given(path) || pf_input_open(path, &first, NULL) != SLUICE_OK)
-        return false;
-    bool can = pf_descriptor_path(pf_input_descriptor(first), name) && pf_input_open(name, &second, NULL) == SLUICE_OK;
-    pf_input_close(first);
-    pf_input_close(second);
-    return can;
-}
-
-static sluice_status copy_source(const wk_source *source, pf_scratch **ret_copy, sluice_error *err)
-{
-    char block[32768];
-    PF_TRY(pf_scratch_open(ret_copy, err));
-    for (uint64_t at = 0; at < source->size; at += sizeof block) {
-        size_t length = source->size - at < sizeof block ? source->size - at : sizeof block;
-        PF_TRY(wk_source_read(source, at, block, length, err));
-        PF_TRY(pf_scratch_append(*ret_copy, block, length, err));
-    }
-    return SLUICE_OK;
-}
-
 /* Adds the directory that ends at `end` in the file's path, after its parents. */
 static sluice_status add_partition(wk_parquet *file, const char *end, sluice_error *err)
 {
-    const char *name = pf_path_name_before(file->path, end), *slash = pf_path_separator_before(file->path, name);
+    const char *name = pf_path_name_before(file->source->path, end),
+               *slash = pf_path_separator_before(file->source->path, name);
     const char *equals = memchr(name, '=', (size_t)(end - name));
 
     if (!equals || equals == name)
@@ -106,7 +79,7 @@ static sluice_status add_node(void *schema, const st_arrow_value *values, sluice
 /* Takes over the writer's Arrow schema in `written`. */
 static sluice_status make_layout(wk_parquet *file, wk_parquet_schema *written, sluice_error *err)
 {
-    wk_parquet_query query = {.files = (const wk_parquet *[]){file}, .file_count = 1};
+    wk_parquet_query query = {.files = (wk_parquet *[]){file}, .file_count = 1};
 
     PF_TRY(PF_NEW(file->layout, 1, err));
     wk_parquet_layout *layout = file->layout;
@@ -213,19 +186,18 @@ done:
 /* Rows are placed evenly over the file, since stated offsets need not ascend. */
 static uint64_t offset_of(const wk_parquet *file, uint64_t row)
 {
-    return row ? (uint64_t)((unsigned __int128)file->size * row / file->input.rows) : 0;
+    return row ? (uint64_t)((unsigned __int128)file->source->size * row / file->input.rows) : 0;
 }
 
 /* A page is decompressed whole, so a group has no more pieces than pages. */
-static sluice_status add_group(wk_parquet *file, const wk_source *source, const wk_parquet_group *group, uint64_t first,
-                               sluice_error *err)
+static sluice_status add_group(wk_parquet *file, const wk_parquet_group *group, uint64_t first, sluice_error *err)
 {
-    const uint64_t rows = (uint64_t)group->rows, chunk = wk_chunk_size(file->size);
+    const uint64_t rows = (uint64_t)group->rows, chunk = wk_chunk_size(file->source->size);
     const uint64_t bytes = offset_of(file, first + rows) - offset_of(file, first);
     uint64_t pieces = 1;
 
     if (bytes > 2 * chunk) {
-        PF_TRY(wk_parquet_count_pages(source, group, &pieces, err));
+        PF_TRY(wk_parquet_count_pages(file->source, group, &pieces, err));
         pieces = pieces < bytes / chunk * PIECES_PER_CHUNK ? pieces : bytes / chunk * PIECES_PER_CHUNK;
         pieces = pieces < rows ? pieces : rows;
     }
@@ -237,15 +209,14 @@ static sluice_status add_group(wk_parquet *file, const wk_source *source, const 
     return PF_ARRAY_PUSH(&file->group_ends, err, first + rows);
 }
 
-static sluice_status add_groups(wk_parquet *file, const wk_source *source, const wk_parquet_footer *footer,
-                                sluice_error *err)
+static sluice_status add_groups(wk_parquet *file, const wk_parquet_footer *footer, sluice_error *err)
 {
     uint64_t first = 0;
 
     for (size_t i = 0; i < footer->groups.count; i++)
         file->input.rows += (uint64_t)footer->groups.items[i].rows;
     for (size_t i = 0; i < footer->groups.count; first += (uint64_t)footer->groups.items[i++].rows)
-        PF_TRY(add_group(file, source, &footer->groups.items[i], first, err));
+        PF_TRY(add_group(file, &footer->groups.items[i], first, err));
     file->input.batches = file->batches.items;
     file->input.batch_count = (uint32_t)file->batches.count;
     return SLUICE_OK;
@@ -253,10 +224,10 @@ static sluice_status add_groups(wk_parquet *file, const wk_source *source, const
 
 /* ---- the file ---- */
 
-static sluice_status read_footer(wk_parquet *file, const wk_source *source, sluice_error *err)
+static sluice_status read_footer(wk_parquet *file, sluice_error *err)
 {
     wk_parquet_footer footer;
-    sluice_status status = wk_parquet_footer_read(source, &footer, err);
+    sluice_status status = wk_parquet_footer_read(file->source, &footer, err);
 
     if (status == SLUICE_INPUT_SYNTAX) { /* DuckDB says more exactly what is wrong */
         const sluice_status refusal = make_layout(file, &(wk_parquet_schema){0}, err);
@@ -265,7 +236,7 @@ static sluice_status read_footer(wk_parquet *file, const wk_source *source, slui
     if (status == SLUICE_OK)
         status = find_layout(file, &footer, err);
     if (status == SLUICE_OK)
-        status = add_groups(file, source, &footer, err);
+        status = add_groups(file, &footer, err);
     wk_parquet_footer_free(&footer);
     return status;
 }
@@ -277,17 +248,12 @@ sluice_status wk_parquet_open(const wk_source *source, wk_parquet **ret_file, st
     if (!file)
         return pf_fail_memory(err);
     PF_TRY(wk_parquet_database_use(err));
-    file->path = source->path;
-    file->size = source->size;
-    file->descriptor = source->descriptor;
-    if (!file->descriptor && !can_reopen(file->path)) {
-        PF_TRY(copy_source(source, &file->copy, err));
-        file->descriptor = pf_scratch_descriptor(file->copy);
-    }
-    const char *slash = file->path ? pf_path_separator_before(file->path, pf_path_name(file->path)) : NULL;
+    file->source = source;
+    const char *slash =
+        file->source->path ? pf_path_separator_before(file->source->path, pf_path_name(file->source->path)) : NULL;
     if (slash)
         PF_TRY(add_partition(file, slash, err));
-    PF_TRY(read_footer(file, source, err));
+    PF_TRY(read_footer(file, err));
     file->input.leaves = file->layout->leaves;
     file->input.leaf_count = file->layout->leaf_count;
     *ret_input = &file->input;

@@ -16,16 +16,17 @@
 #include "store/arrow/input.h"
 #include "worker/ingest/source.h"
 
-#define WK_PARQUET_FILES 32u /* that one query reads; it holds a descriptor for each */
+#define WK_PARQUET_FILES 128u /* that one query reads, at most */
 
 typedef struct wk_parquet wk_parquet;
-/* *ret_input has only leaves, batches, rows and pandas' metadata, and belongs to *ret_file, which is closed also on failure. */
+/* *ret_input has only leaves, batches, rows and pandas' metadata, and belongs to *ret_file, which is closed also on failure.
+ * The source must outlive the file. */
 sluice_status wk_parquet_open(const wk_source *source, wk_parquet **ret_file, st_arrow_input **ret_input,
                               sluice_error *err);
 void wk_parquet_close(wk_parquet *file); /* NULL allowed */
 
 typedef struct wk_parquet_reader {
-    const wk_parquet *files[WK_PARQUET_FILES]; /* the one to read, then those that will probably be read next */
+    wk_parquet *files[WK_PARQUET_FILES]; /* the one to read, then those that will probably be read next */
     uint32_t file_count;
     const bool *wanted;           /* per leaf: it is used */
     uint64_t first, end;          /* the rows to read */

@@ -69,8 +69,61 @@ void wk_parquet_query_close(wk_parquet_query *query)
     query->batches = NULL;
     for (uint32_t i = 0; i < query->file_count; i++) {
         pf_input_close(query->opened[i]);
+        pf_scratch_close(query->copies[i]);
         query->opened[i] = NULL;
+        query->copies[i] = NULL;
     }
+}
+
+static bool reopen(const char *path, pf_input **ret_input)
+{
+    pf_input *again = NULL;
+    char name[PF_SPILL_PATH];
+
+    /* A pool's worker has closed the descriptor that was given for a name, and may have reused its number. */
+    if (!path || pf_input_is_given(path) || pf_input_open(path, ret_input, NULL) != SLUICE_OK)
+        return false;
+    if (pf_descriptor_path(pf_input_descriptor(*ret_input), name) && pf_input_open(name, &again, NULL) == SLUICE_OK) {
+        pf_input_close(again);
+        return true;
+    }
+    pf_input_close(*ret_input);
+    *ret_input = NULL;
+    return false;
+}
+
+static sluice_status copy_source(const wk_source *source, pf_scratch **ret_copy, sluice_error *err)
+{
+    char block[32768];
+    PF_TRY(pf_scratch_open(ret_copy, err));
+    for (uint64_t at = 0; at < source->size; at += sizeof block) {
+        size_t length = source->size - at < sizeof block ? source->size - at : sizeof block;
+        PF_TRY(wk_source_read(source, at, block, length, err));
+        PF_TRY(pf_scratch_append(*ret_copy, block, length, err));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status find_descriptor(wk_parquet_query *query, uint32_t number, int *ret_descriptor, sluice_error *err)
+{
+    wk_parquet *file = query->files[number];
+    pf_scratch **copy = file->source->size > WK_PARQUET_SMALL ? &file->copy : &query->copies[number];
+
+    *ret_descriptor = file->source->descriptor;
+    if (*ret_descriptor)
+        return SLUICE_OK;
+    if (!*copy && reopen(file->source->path, &query->opened[number])) {
+        *ret_descriptor = pf_input_descriptor(query->opened[number]);
+        return SLUICE_OK;
+    }
+    const sluice_status status = *copy ? SLUICE_OK : copy_source(file->source, copy, err);
+    if (status == SLUICE_OK) {
+        *ret_descriptor = pf_scratch_descriptor(*copy);
+    } else {
+        pf_scratch_close(*copy);
+        *copy = NULL;
+    }
+    return status;
 }
 
 /* DuckDB gets the name of a descriptor: it would take a path for a pattern or a URL. */
@@ -79,11 +132,10 @@ static sluice_status put_files(wk_parquet_query *query, pf_buffer *sql, sluice_e
     char path[PF_SPILL_PATH];
 
     for (uint32_t i = 0; i < query->file_count; i++) {
-        const wk_parquet *file = query->files[i];
-        if (!file->descriptor)
-            PF_TRY(pf_input_open(file->path, &query->opened[i], err));
+        int descriptor = -1;
+        PF_TRY(find_descriptor(query, i, &descriptor, err));
         /* Not plain only for a copy, and then only by the temporary directory's name. */
-        (void)pf_descriptor_path(file->descriptor ? file->descriptor : pf_input_descriptor(query->opened[i]), path);
+        (void)pf_descriptor_path(descriptor, path);
         PF_TRY(pf_buffer_append_text(sql, i > 0 ? ", " : query->file_count > 1 ? "([" : "(", err));
         PF_TRY(pf_duck_quote(sql, '\'', path, err));
     }

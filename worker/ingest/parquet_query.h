@@ -11,10 +11,13 @@
 #include "worker/ingest/parquet.h"
 #include "worker/ingest/parquet_schema.h"
 
+#define WK_PARQUET_SMALL (UINT64_C(1) << 20) /* bytes of a file */
+
 typedef struct wk_parquet_query {
-    const wk_parquet *const *files; /* borrowed; they share one layout */
+    wk_parquet *const *files; /* borrowed; they share one layout */
     uint32_t file_count;
     pf_input *opened[WK_PARQUET_FILES];
+    pf_scratch *copies[WK_PARQUET_FILES]; /* of small files, which keep none: there may be more than descriptors */
     st_c_input *batches;
 } wk_parquet_query;
 
@@ -38,10 +41,8 @@ typedef struct wk_parquet_directory { /* COLUMN=VALUE in a file's path */
 struct wk_parquet {
     st_arrow_input input;
     wk_parquet_layout *layout;
-    const char *path;
-    uint64_t size;
-    int descriptor;   /* of the source's copy or of ours; 0: the path is opened */
-    pf_scratch *copy; /* of a source that DuckDB cannot open: a pipe, a compressed file, another user's file */
+    const wk_source *source;
+    pf_scratch *copy; /* of a large source that DuckDB cannot open: a pipe, a compressed file, another user's file */
     PF_ARRAY(wk_parquet_directory) partition; /* outermost first */
     PF_ARRAY(st_arrow_batch_place) batches;
     PF_ARRAY(uint64_t) group_ends; /* in rows */

@@ -9,18 +9,19 @@
  * only a failure of that.
  */
 #include "platform/check.h"
+#include "platform/volume/parking.h"
 #include "worker/ingest/arrow_rules.h"
 #include "worker/ingest/parquet_query.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#define SMALL_FILE     (UINT64_C(1) << 20)
-#define SKIPS_PER_READ 3u /* rows of a list column that DuckDB skips in the time in which it delivers one */
+#define DESCRIPTOR_SHARE 8u /* a scan holds a descriptor for each file, up to this part of the limit */
+#define SKIPS_PER_READ   3u /* rows of a list column that DuckDB skips in the time in which it delivers one */
 
 /* A position is the number of a row in the concatenation of the scan's files. */
 typedef struct wk_parquet_scan {
-    const wk_parquet *files[WK_PARQUET_FILES];
+    wk_parquet *files[WK_PARQUET_FILES];
     wk_parquet_query query;
     bool exact;   /* it was started for just the rows of its reader */
     bool *wanted; /* per leaf: checked for INT96 */
@@ -109,12 +110,13 @@ static void add_small_files(const wk_parquet_reader *reader, scan *s)
 {
     const wk_parquet *first = reader->files[0];
 
-    if (reader->first > 0 || reader->end < first->input.rows || first->size > SMALL_FILE ||
+    if (reader->first > 0 || reader->end < first->input.rows || first->source->size > WK_PARQUET_SMALL ||
         (first->layout->hides_file_index && first->partition.count > 0))
         return;
-    for (uint32_t i = 1; i < reader->file_count; i++) {
-        const wk_parquet *file = reader->files[i];
-        if (file->layout != first->layout || file->size > SMALL_FILE)
+    const uint64_t most = pf_descriptor_limit() / DESCRIPTOR_SHARE;
+    for (uint32_t i = 1; i < reader->file_count && i < most; i++) {
+        wk_parquet *file = reader->files[i];
+        if (file->layout != first->layout || file->source->size > WK_PARQUET_SMALL)
             break;
         s->files[s->query.file_count++] = file;
         s->end += file->input.rows;
@@ -140,7 +142,7 @@ static void add_rest_of_group(const wk_parquet *file, scan *s)
 
 static sluice_status start_scan(wk_parquet_reader *reader, bool ahead, sluice_error *err)
 {
-    const wk_parquet *file = reader->files[0];
+    wk_parquet *file = reader->files[0];
     char range[128] = "";
 
     PF_TRY(PF_NEW(reader->scan, 1, err));
