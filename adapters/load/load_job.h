@@ -30,7 +30,7 @@
 #include "worker/load/stage.h"
 
 typedef struct load_file { /* an input, once its chunks are known */
-    uint32_t chunks, first_task;
+    uint32_t chunks;
     pf_volume *volume; /* with the plain bytes of a spooled input, at: */
     char spool[WK_SPOOL_PATH];
     uint64_t spool_offset;

@@ -75,15 +75,13 @@ static bool shares_fragment(const load_job *job, uint32_t first, uint32_t input)
 sluice_status load_tasks_divide(load_job *job, sluice_error *err)
 {
     PF_TRY(divide(job, shares_fragment, &job->tasks, &job->chunk_count, err));
-    for (uint32_t t = job->chunk_count; t-- > 0;) {
-        const load_task *task = &job->tasks[t];
+    for (const load_task *task = job->tasks; task < job->tasks + job->chunk_count; task++) {
         load_file *files = &job->files[task->input];
         uint32_t records = 0;
         bool lists_absent = false;
         for (uint32_t i = 0; i < task->inputs; i++)
             lists_absent |= files[i].columns.lists_absent;
         for (uint32_t i = 0; i < task->inputs; i++) {
-            files[i].first_task = t;
             files[i].share = (load_share){i, records};
             files[i].columns.lists_absent = lists_absent; /* one list covers all rows of the item */
             files[i].input.next = i + 1 < task->inputs ? &files[i + 1].input : NULL;

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Tasks share a large row group or compressed batch, and one query reads several small Parquet files. Rows and errors are those
-of reading each file alone."""
+"""Tasks share a large row group or compressed batch, and one query reads several small Parquet files. Rows and errors
+are those of reading each file alone."""
 
 import datetime
 import gzip
@@ -16,8 +16,16 @@ import pyarrow.parquet as pq
 
 from support.program import ProgramTest, main, seed_of_run
 
-PROPERTIES = {"id": "int64", "n": "int32?", "text": "string?", "v": "vector<64>?", "at": "timestamp?", "doc": "json?",
-              "part": "string?", "file_index": "int64?"}
+PROPERTIES = {
+    "id": "int64",
+    "n": "int32?",
+    "text": "string?",
+    "v": "vector<64>?",
+    "at": "timestamp?",
+    "doc": "json?",
+    "part": "string?",
+    "file_index": "int64?",
+}
 SCHEMA = {"nodes": {"P": {"key": "id", "properties": PROPERTIES}}}
 
 
@@ -36,7 +44,9 @@ class Reads(ProgramTest):
         self.environment["SLUICE_TEST_TASK_INPUTS"] = "512"  # also in loads of a few
 
     def fragments(self, graph):
-        return sum(len(names) for folder, _, names in os.walk(self.path(graph + "/tables")) if folder.endswith("fragments"))
+        return sum(
+            len(names) for folder, _, names in os.walk(self.path(graph + "/tables")) if folder.endswith("fragments")
+        )
 
     def damage(self, name, offset, length):
         with open(self.path(name), "r+b") as file:
@@ -106,11 +116,16 @@ class SmallFiles(Reads):
     def test_files_keep_their_own_metadata(self):
         def indexed(start, count):
             index = {"kind": "range", "name": "id", "start": start, "stop": start + count, "step": 1}
-            return pa.table({"n": pa.array(range(count), pa.int64())}, metadata={"pandas": json.dumps({"index_columns": [index]})})
+            return pa.table(
+                {"n": pa.array(range(count), pa.int64())}, metadata={"pandas": json.dumps({"index_columns": [index]})}
+            )
 
         self.files([indexed(10 * i, i % 4) for i in range(40)])
         self.load("P=p")
-        self.assertEqual([(row["id"], row["n"]) for row in self.rows("P")], [(10 * i + k, k) for i in range(40) for k in range(i % 4)])
+        self.assertEqual(
+            [(row["id"], row["n"]) for row in self.rows("P")],
+            [(10 * i + k, k) for i in range(40) for k in range(i % 4)],
+        )
 
     def test_more_files_than_descriptors(self):
         self.files([pa.table({"id": [i]}) for i in range(180)])
@@ -118,11 +133,20 @@ class SmallFiles(Reads):
             with open(self.path("p/" + name), "rb") as file:
                 packed = gzip.compress(file.read())
             self.write("p/" + name, packed)
-        self.done("load", "G", "P=p", "--workers", "1", preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_NOFILE, (80, 80)))
+        self.done(
+            "load",
+            "G",
+            "P=p",
+            "--workers",
+            "1",
+            preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_NOFILE, (80, 80)),
+        )
         self.assertEqual(sorted(row["id"] for row in self.rows("P")), list(range(180)))
 
     def test_only_the_arrow_schema_differs(self):
-        self.files([pa.table({"id": [i], "n": pa.array([1], kind)}) for i, kind in enumerate((pa.int64(), pa.duration("s")))])
+        self.files(
+            [pa.table({"id": [i], "n": pa.array([1], kind)}) for i, kind in enumerate((pa.int64(), pa.duration("s")))]
+        )
         self.assertRegex(self.refused(4, "load", "G", "P=p").err, "01.parquet:1: column n: .*[dD]uration")
 
     def test_names_that_differ_by_case(self):
@@ -137,12 +161,19 @@ class SmallFiles(Reads):
 
     def test_an_inexact_int96_names_its_file(self):
         times = [[0, 1000], [2000, 3000], [4000, 5001], [6000, 7000]]
-        self.files([pa.table({"id": [2 * i, 2 * i + 1], "at": pa.array(at, pa.timestamp("ns"))}) for i, at in enumerate(times)],
-                   use_deprecated_int96_timestamps=True)
+        self.files(
+            [
+                pa.table({"id": [2 * i, 2 * i + 1], "at": pa.array(at, pa.timestamp("ns"))})
+                for i, at in enumerate(times)
+            ],
+            use_deprecated_int96_timestamps=True,
+        )
         self.assertIn("p/02.parquet:2: column at: the timestamp", self.refused(4, "load", "G", "P=p").err)
         os.remove(self.path("p/02.parquet"))
         self.load("P=p")
-        self.assertEqual([datetime.datetime.fromisoformat(row["at"]).microsecond for row in self.rows("P")], [0, 1, 2, 3, 6, 7])
+        self.assertEqual(
+            [datetime.datetime.fromisoformat(row["at"]).microsecond for row in self.rows("P")], [0, 1, 2, 3, 6, 7]
+        )
 
     def test_a_damaged_file_fails_as_it_does_alone(self):
         dice = random.Random(seed_of_run())

@@ -42,8 +42,10 @@ static sluice_status read_head(sample *s, const char *name, wk_packing packing, 
     sluice_error error = {0};
 
     s->taken = s->length = 0;
-    sluice_status status = packing == WK_PACKING_NONE && !encoding ? take(s, s->text, HEAD, &s->length, &error) : wk_tidy(packing, WK_FORMAT_CSV, &(wk_dialect){.encoding = encoding},
-                                   &(wk_flow){.context = s, .name = name, .take = take, .give = give}, &error);
+    sluice_status status = packing == WK_PACKING_NONE && !encoding
+                               ? take(s, s->text, HEAD, &s->length, &error)
+                               : wk_tidy(packing, WK_FORMAT_CSV, &(wk_dialect){.encoding = encoding},
+                                         &(wk_flow){.context = s, .name = name, .take = take, .give = give}, &error);
     s->text[s->length] = '\0';
     if (status == SLUICE_OK || status == SLUICE_CANCELLED || status == SLUICE_INPUT_SYNTAX ||
         status == SLUICE_UNSUPPORTED_FORMAT)
@@ -117,7 +119,7 @@ static reading try_delimiter(const char *text, const wk_dialect *d, char delimit
         uint32_t rows = 0, numbers = 0;
         for (row r = {.next = text}; *r.next && rows<ROWS; rows += r.filled> 0) {
             if (!counted && !widest && here.agreeing * 2 > ROWS)
- break;
+                break;
             r = read_row(r.next, d, delimiter);
             numbers += r.numbers;
             here.agreeing += r.filled && (r.fields == here.first.fields ||
@@ -230,7 +232,7 @@ static bool has_blank_row(const char *text, const wk_dialect *d)
 {
     const char *line = text;
 
-    while (*line && *line != d->delimiter && *line != ' ' && *line != '\t') /* as a blank row would start */
+    while (*line && *line != d->delimiter && !strchr(" \t\r", *line)) /* as a blank row would start */
         line = next_line(line);
     for (row r = {.next = text}; *line && *r.next;) {
         r = read_row(r.next, d, d->delimiter);

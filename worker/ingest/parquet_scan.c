@@ -238,6 +238,7 @@ sluice_status wk_parquet_read(wk_parquet_reader *reader, uint64_t row, const st_
     }
     *ret_first = reader->scan ? reader->scan->position - reader->scan->origin : row;
     if (status == SLUICE_OK) {
+        PF_ALWAYS(reader->scan);
         *ret_arrays = reader->scan->arrays;
         *ret_count = reader->scan->count;
         return SLUICE_OK;

@@ -1,5 +1,6 @@
-"""Loads whose input has another shape than one file of short rows: thousands of small files, UUIDs for keys, and documents with
-vectors in one Parquet row group. Sluice is timed as a command, and the peers from opening their database."""
+"""Loads whose input has another shape than one file of short rows: thousands of small files, UUIDs for keys, and
+documents with vectors in one Parquet row group. Sluice is timed as a command, and the peers from opening their
+database."""
 
 from __future__ import annotations
 
@@ -17,11 +18,24 @@ UUIDS["nodes"]["N"]["properties"]["id"] = "string"
 DOCUMENTS = {"nodes": {"D": {"key": "id", "properties": {"id": "int64", "text": "string", "v": "vector<768>"}}}}
 # work: the schema, Sluice's subjects with their arguments, the peers
 WORKS: dict[str, tuple[Any, dict[str, list[str]], tuple[str, ...]]] = {
-    "files": (SCHEMA, {"sluice, one CSV file": ["N=shapes/one.csv"], "sluice, CSV": ["N=shapes/csv"],
-                       "sluice, Parquet": ["N=shapes/parquet"]}, ("duckdb",)),
+    "files": (
+        SCHEMA,
+        {
+            "sluice, one CSV file": ["N=shapes/one.csv"],
+            "sluice, CSV": ["N=shapes/csv"],
+            "sluice, Parquet": ["N=shapes/parquet"],
+        },
+        ("duckdb",),
+    ),
     "uuids": (UUIDS, {"sluice": ["N=shapes/nodes.csv", "E=shapes/edges.csv"]}, ("duckdb", "ladybug")),
-    "documents": (DOCUMENTS, {"sluice": ["D=shapes/documents.parquet"],
-                              "sluice, 1 worker": ["D=shapes/documents.parquet", "--workers", "1"]}, ("duckdb", "ladybug", "pylance")),
+    "documents": (
+        DOCUMENTS,
+        {
+            "sluice": ["D=shapes/documents.parquet"],
+            "sluice, 1 worker": ["D=shapes/documents.parquet", "--workers", "1"],
+        },
+        ("duckdb", "ladybug", "pylance"),
+    ),
 }
 
 
@@ -33,8 +47,11 @@ def counts_of(sizes: Any) -> tuple[int, int]:
 
 def cases_of(sizes: Any) -> dict[str, str]:
     files, documents = counts_of(sizes)
-    return {"files": f"{files:,} files of 100 rows", "uuids": f"{sizes.graphs[0][0]} with UUID keys",
-            "documents": f"{documents:,} documents with vectors"}
+    return {
+        "files": f"{files:,} files of 100 rows",
+        "uuids": f"{sizes.graphs[0][0]} with UUID keys",
+        "documents": f"{documents:,} documents with vectors",
+    }
 
 
 def run(bench: Any) -> None:
@@ -42,7 +59,13 @@ def run(bench: Any) -> None:
 
     def by_sluice(work: str, subject: str, number: int) -> None:
         bench.new_graph("shapes/database", "shapes/schema.json")
-        bench.keep("shapes", cases[work], subject, number, bench.run(bench.program, "load", "shapes/database", *WORKS[work][1][subject]))
+        bench.keep(
+            "shapes",
+            cases[work],
+            subject,
+            number,
+            bench.run(bench.program, "load", "shapes/database", *WORKS[work][1][subject]),
+        )
 
     def by_peer(work: str, peer: str, number: int) -> None:
         bench.remove("shapes/database")
