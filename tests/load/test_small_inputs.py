@@ -150,7 +150,7 @@ class SmallInputs(ProgramTest):
     def test_a_killed_worker_repeats_all_inputs_of_its_task(self):
         self.files("p", "csv.gz", ["id", "age"], [[(i, 1)] for i in range(12)])
         for point in "load.while_spooling=kill@5", "load.after_task_result=kill@1":
-            trace = self.path(point + ".trace")
+            trace = self.path(self.write("trace", ""))
             env = {"SLUICE_FAILPOINT": point, "SLUICE_FAILPOINT_TRACE": trace}
             self.done("load", "G", "P=p", "--mode", "overwrite", "--workers", "2", env=env)
             self.assertIn(" kill", self.read(trace))

@@ -228,7 +228,7 @@ READERS_OF_WORDING = {
     "store/read/verify.c:file_of",
     "ops/import/questions.c:add_question",  # compares two errors with each other
     "ops/admin/verify.c:note_problem",  # compares a finding with the constant that it was made from
-    "worker/ingest/parquet.c:next_batch",  # removes our prefix from DuckDB's message
+    "worker/ingest/parquet_query.c:wk_parquet_next_batch",  # removes our prefix from DuckDB's message
 }
 
 
