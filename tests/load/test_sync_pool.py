@@ -32,8 +32,9 @@ class Pool(ProgramTest):
 
     def race(self, words: tuple[str, ...], rival: Row) -> Any:
         """`rival` commits after the first plan."""
-        process = self.start(*words, "--workers", "1", env={
-            "SLUICE_FAILPOINT": "load.after_edits=stop@1", "SLUICE_FAILPOINT_TRACE": self.path(self.write("trace", "")), **SMALL})
+        trace = self.path(self.write("trace", ""))
+        env = {"SLUICE_FAILPOINT": "load.after_edits=stop@1", "SLUICE_FAILPOINT_TRACE": trace, **SMALL}
+        process = self.start(*words, "--workers", "1", env=env)
         worker = self.stopped_worker(process)
         try:
             self.graph.mutate([rival])
