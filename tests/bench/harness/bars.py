@@ -157,6 +157,13 @@ def of_shapes(cases):
             yield Bar("load of " + cases[work], peer, key(work, "sluice"), key(work, peer), 1)
 
 
+def of_cluster(graph, modes):
+    for mode in modes:
+        for place, measure in (("in a directory", "CPU time"), ("on S3", "CPU time"), ("on S3", "downloads")):
+            case = "%s of %s %s" % (mode, graph, place)
+            yield Bar("distributed %s, with adjacency: the driver's %s" % (case, measure), "", ("cluster", case, "sluice", "driver's " + measure), None, 5, unit="%")
+
+
 def of_day(cases):
     return [Bar("a day in the life of %s: failed steps" % case, "", ("day", case, "all", "failures"), None, 0) for case in cases]
 
