@@ -16,6 +16,7 @@ import functools
 import json
 import os
 import threading
+from multiprocessing import AuthenticationError
 from multiprocessing.connection import Client, Connection, Listener, answer_challenge, deliver_challenge
 from typing import Any, Callable, Iterable, Iterator, Mapping, Sequence
 
@@ -77,29 +78,37 @@ def _for_spark(kind: pyarrow.DataType) -> pyarrow.DataType:
     return pyarrow.decimal128(20, 0) if kind == pyarrow.uint64() else kind
 
 
+def _scan_order(names: Iterable[str]) -> list[str]:
+    return sorted(names, key=lambda name: name != "_row_id")  # which must come first
+
+
 class _Reader(datasource.DataSourceReader):  # type: ignore[misc]
     """It has no `pushFilters`: Spark 4.3 keeps one reader for each frame, so a pushed filter would also apply to the
     frame's other queries."""
 
-    def __init__(self, options: Mapping[str, str]) -> None:
-        given = _parse(options, _READ)
+    def __init__(self, given: dict[str, Any], schema: types.StructType | None) -> None:
+        columns = given.get("columns") if schema is None else _scan_order(schema.names)
         self._type = given["type"]
         self._filter = {"where": given.get("where"), "parameters": given.get("parameters")}
         with Graph.open(given["path"], write=False) as graph:
             self._path = graph._local._path
             with graph.snapshot(given.get("branch"), given.get("at")) as snapshot:
                 self._splits = snapshot.splits(self._type, given.get("partitions"))
-                with snapshot.scan(self._type, split=self._splits[0], columns=given.get("columns"),
-                                   **self._filter) as rows:
+                with snapshot.scan(self._type, split=self._splits[0], columns=columns, **self._filter) as rows:
                     fields = [(field.name, _for_spark(field.type)) for field in rows.schema]
-        self.schema: types.StructType = from_arrow_schema(pyarrow.schema(fields))
+        stored = from_arrow_schema(pyarrow.schema(fields))
+        self.schema: types.StructType = stored if schema is None else schema
+        for field in self.schema:  # Arrow's casts would round floats and truncate timestamps without an error
+            wanted, found = field.dataType.simpleString(), stored[field.name].dataType.simpleString()
+            if wanted != found:
+                raise ValueError(f"column {field.name} is {found}, not {wanted}; read it as that, and then cast it")
 
     def partitions(self) -> Sequence[datasource.InputPartition]:
         return [datasource.InputPartition(split) for split in self._splits]
 
     def read(self, partition: datasource.InputPartition) -> Iterator[pyarrow.RecordBatch]:
         wanted = to_arrow_schema(self.schema, timezone="UTC")
-        columns = sorted(wanted.names, key=lambda name: name != "_row_id")  # which must come first
+        columns = _scan_order(wanted.names)
         with Graph.open(self._path, write=False) as graph, graph.snapshot() as snapshot:
             with snapshot.scan(self._type, split=partition.value, columns=columns, **self._filter) as rows:
                 for batch in batches(rows):
@@ -205,7 +214,7 @@ def load(graph: Graph, data: Mapping[str, DataFrame], **options: Any) -> Receipt
 
 class _Driver:
     """Owns the loads of a session's data source. Each request is a method's name and arguments, on a connection and a
-    thread of its own. Only a process of this user that has the key can send one."""
+    thread of its own. Requests are pickles, so none is read before the peer has proved that it has the key."""
 
     def __init__(self, spark: SparkSession) -> None:
         self._spark = spark
@@ -220,7 +229,7 @@ class _Driver:
             threading.Thread(target=self._serve, args=(self._listener.accept(),), daemon=True).start()
 
     def _serve(self, connection: Connection) -> None:
-        with connection:
+        with connection, contextlib.suppress(AuthenticationError, EOFError):  # the peer was refused, or has died
             deliver_challenge(connection, self.key)
             answer_challenge(connection, self.key)
             method, arguments = connection.recv()
@@ -228,6 +237,9 @@ class _Driver:
                 connection.send((getattr(self, method)(*arguments), None))
             except Exception as error:  # Spark's own exceptions cannot be pickled
                 connection.send((None, f"{type(error).__name__}: {error}"))
+
+    def locate(self, path: str) -> str:
+        return os.path.realpath(path)
 
     def begin(self, options: dict[str, Any], schema: types.StructType) -> _Stager:
         type = options.pop("type")
@@ -253,7 +265,7 @@ def _ask(driver: tuple[Any, bytes], method: str, *arguments: Any) -> Any:
         connection = Client(driver[0], authkey=driver[1])
     except OSError as error:
         raise refusal("USAGE", "the process that registered the data source is not on Spark's driver machine",
-                      "use sluice.spark.load") from error
+                      "write with sluice.spark.load, and read by an absolute path") from error
     with connection:
         connection.send((method, arguments))
         result, failure = connection.recv()
@@ -293,14 +305,18 @@ class _Source(datasource.DataSource):  # type: ignore[misc]
     def name(cls) -> str:
         return "sluice"
 
+    def _open(self, schema: types.StructType | None) -> _Reader:
+        given = _parse(self.options, _READ)
+        if "://" not in given["path"] and not os.path.isabs(given["path"]):  # this process has Spark's directory
+            given["path"] = _ask(self.driver, "locate", given["path"])
+        return _Reader(given, schema)
+
     def schema(self) -> types.StructType:
-        self._reader = _Reader(self.options)  # Spark keeps this object, so all queries of a frame read one commit
+        self._reader = self._open(None)  # Spark keeps this object, so all queries of a frame read one commit
         return self._reader.schema
 
     def reader(self, schema: types.StructType) -> _Reader:
-        reader = self._reader or _Reader(self.options)
-        reader.schema = schema
-        return reader
+        return self._reader or self._open(schema)
 
     def writer(self, schema: types.StructType, overwrite: bool) -> _Writer:
         options = _parse(self.options, _WRITE)

@@ -1,5 +1,6 @@
 """Spark, in local mode on loopback, reads and writes graphs; tasks that die or run twice change no result."""
 
+import contextlib
 import datetime
 import decimal
 import os
@@ -8,6 +9,7 @@ import shutil
 import signal
 import sys
 import tempfile
+from multiprocessing import AuthenticationError
 from pathlib import Path
 
 from support.program import SANITIZED, ProgramTest, main
@@ -124,10 +126,29 @@ class Spark(ProgramTest):
         self.assertEqual([frame.where("id = 8").count(), frame.count()], [1, 3000])  # Spark's pushdown gives 1 twice
         some = self.frame("P", at=4, columns="n", where="id in $ids", parameters='{"ids": [8, 2500]}')
         self.assertEqual([row.asDict() for row in some.collect()], [{"n": 1}, {"n": 1}])
-        given = self.spark.read.format("sluice").schema("n string, id int").option("type", "P").load(self.graph.path)
-        self.assertEqual([tuple(row) for row in given.collect()], [(None, -1)])
         self.graph.gc(keep=1)
         self.assertRaisesRegex(Exception, "READ_SET_CHANGED", frame.count)
+
+    def test_a_given_schema_chooses_columns_and_changes_no_value(self):
+        def read(schema):
+            return self.spark.read.format("sluice").schema(schema).option("type", "Wide").load(self.graph.path)
+
+        frame = read("float64 double, listuint64 array<decimal(20,0)>, id long")
+        self.graph.load({"Wide": [{"id": 1, "float64": 0.1}]})
+        self.assertEqual([tuple(row) for row in frame.collect()], [(0.1, None, 1)])
+        self.assertRaisesRegex(Exception, "float64 is double, not float", read("float64 float").collect)
+
+    def test_a_relative_path_starts_at_the_current_directory(self):
+        with contextlib.chdir(self.folder):
+            self.people(0, 3).write.format("sluice").mode("append").option("type", "P").save("g")
+            frame = self.spark.read.format("sluice").option("type", "P").load("g")
+        self.assertEqual(frame.count(), 3)
+
+    def test_the_socket_of_writes_needs_its_key(self):
+        driver = sluice.spark._Driver(self.spark)
+        self.assertEqual(Path(driver.address).parent.stat().st_mode & 0o077, 0)
+        self.assertRaises(AuthenticationError, sluice.spark._ask, (driver.address, bytes(32)), "locate", "/")
+        self.assertEqual(sluice.spark._ask((driver.address, driver.key), "locate", "/"), "/")
 
     def test_each_mode_makes_one_commit(self):
         before = len(self.graph.log())
@@ -143,7 +164,7 @@ class Spark(ProgramTest):
         self.save(self.people(9, 11, "2"), "P", "overwrite")
         self.assertEqual(self.stored(), {9: 2, 10: 2})
         rejects = []
-        sluice.spark.load(self.graph, {"P": self.people(10, 12, "3")}, on_error="skip", rejects=rejects)
+        sluice.spark.load(self.graph, {"P": self.people(10, 12, "3", tasks=4)}, on_error="skip", rejects=rejects)
         self.assertEqual((self.stored(), len(rejects)), ({9: 2, 10: 2, 11: 3}, 1))
         self.assertEqual(sluice.spark.load(self.graph, {"P": self.people(0, 5).limit(0)}, mode="overwrite").deleted, 3)
         self.assertEqual(len(self.graph.log()), before + 8)
