@@ -160,17 +160,19 @@ class Case:
             ended = time.monotonic()
             same, other = (json.loads(finish(writer)) for writer in writers)
             finish(load)
+        before = [each for each in other if each[1] <= began]  # a later one may have waited for the job
         self.failures.update(code for _, _, code in same + other if code)
         self.add(LIVE, "longest wait, same type", "ms", number, 1e3 * longest(same, began, ended))
         self.add(LIVE, "its share of the job's time", "", number, longest(same, began, ended) / (ended - began))
         self.add(LIVE, "longest wait, other type", "ms", number, 1e3 * longest(other, began, ended))
-        self.add(LIVE, "the same without the job", "ms", number, 1e3 * longest(other, quiet, began))
+        self.add(LIVE, "the same without the job", "ms", number, 1e3 * longest(before, quiet, began))
         self.add(LIVE, "updates", "/s", number, sum(began <= each[0] <= ended for each in same) / (ended - began))
 
     def run(self):
         self.bench.in_turns("jobs", self.name, {ALONE: self.alone, LIVE: self.live})
         if self.commits:  # over all runs, since a median would hide a failure
-            self.add(LIVE, "commits", "of 10", 0, 10 * sum(self.commits) / len(self.commits))
+            self.add(LIVE, "jobs", "", 0, len(self.commits))
+            self.add(LIVE, "failed jobs", "", 0, self.commits.count(0))
             self.add(LIVE, "failed updates", "", 0, sum(self.failures.values()))
         for code, count in self.failures.items():
             self.add(LIVE, code, "", 0, count)
