@@ -136,7 +136,7 @@ def of_job(case, alone, live):
     def key(measure, subject=live):
         return ("jobs", case, subject, measure)
     work = case + ", beside writers, --memory 256M: "
-    yield Bar(work + "commits", "", key("commits"), None, 10, least=True, unit=" of 10")
+    yield Bar(work + "failed jobs", "", key("failed jobs"), None, 0)
     for said, measure in (("CPU time", "cpu"), ("bytes written", "bytes written")):
         yield Bar(work + said, "a lone run", key(measure), key(measure, alone), 1.3)
     yield Bar(work + "peak memory", "", key("anonymous memory"), None, 256, unit=" MiB")
