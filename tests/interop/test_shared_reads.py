@@ -175,6 +175,15 @@ class SmallFiles(Reads):
             [datetime.datetime.fromisoformat(row["at"]).microsecond for row in self.rows("P")], [0, 1, 2, 3, 6, 7]
         )
 
+    def test_a_footer_that_lost_its_row_groups_is_not_an_empty_file(self):
+        self.files([pa.table({"id": [i]}) for i in range(3)], store_schema=False)
+        with open(self.path("p/01.parquet"), "rb") as file:
+            data = file.read()
+        rows_then_groups = b"\x16\x02\x19\x1c"  # in Thrift: one row; a list of one struct
+        self.assertEqual(data.count(rows_then_groups), 1)
+        self.write("p/01.parquet", data.replace(rows_then_groups, b"\x16\x02\x00\x1c"))
+        self.assertIn("01.parquet:1: not a valid Parquet file", self.refused(4, "load", "G", "P=p").err)
+
     def test_a_damaged_file_fails_as_it_does_alone(self):
         dice = random.Random(seed_of_run())
         tables = [pa.table({"id": [2 * i, 2 * i + 1], "text": ["a", "b"]}) for i in range(4)]

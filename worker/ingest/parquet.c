@@ -166,7 +166,9 @@ static sluice_status find_layout(wk_parquet *file, const wk_parquet_footer *foot
 
     PF_GOTO(status, done, read_metadata(file, footer, &written, &bytes, err));
     const pf_xxh128 key = pf_xxh128_of(bytes.data, bytes.length);
-    for (file->layout = layouts; file->layout; file->layout = file->layout->next)
+    /* No query reads a file without rows, so DuckDB must check a footer that may only have lost its row groups. */
+    const bool plausible = footer->rows >= 0 && (uint64_t)footer->rows == file->input.rows;
+    for (file->layout = plausible ? layouts : NULL; file->layout; file->layout = file->layout->next)
         if (memcmp(&file->layout->key, &key, sizeof key) == 0) {
             file->layout->users++;
             goto done;
@@ -234,9 +236,9 @@ static sluice_status read_footer(wk_parquet *file, sluice_error *err)
         status = refusal != SLUICE_OK ? refusal : status;
     }
     if (status == SLUICE_OK)
-        status = find_layout(file, &footer, err);
-    if (status == SLUICE_OK)
         status = add_groups(file, &footer, err);
+    if (status == SLUICE_OK)
+        status = find_layout(file, &footer, err);
     wk_parquet_footer_free(&footer);
     return status;
 }

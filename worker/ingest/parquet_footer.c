@@ -229,6 +229,8 @@ static sluice_status take_file_metadata(cursor *c, wk_parquet_footer *footer, sl
                 const wk_parquet_pair pair = take_key_value(c);
                 PF_TRY(PF_ARRAY_PUSH(&footer->pairs, err, pair));
             }
+        } else if (field == FIELD(3, T_I64)) {
+            footer->rows = take_integer(c);
         } else {
             skip(c, field & 15, 0);
         }
@@ -248,7 +250,7 @@ sluice_status wk_parquet_footer_read(const wk_source *source, wk_parquet_footer 
     uint8_t tail[TAIL];
     uint32_t length;
 
-    *ret_footer = (wk_parquet_footer){0};
+    *ret_footer = (wk_parquet_footer){.rows = -1};
     if (source->size < TAIL)
         return malformed(err);
     PF_TRY(wk_source_read(source, source->size - TAIL, tail, TAIL, err));

@@ -26,6 +26,7 @@ typedef struct wk_parquet_group {
 typedef struct wk_parquet_footer {
     uint8_t *bytes;         /* owns all texts */
     wk_parquet_text schema; /* encoded; equal bytes mean equal columns */
+    int64_t rows;           /* as stated for the whole file; -1: not stated */
     PF_ARRAY(wk_parquet_pair) pairs;
     PF_ARRAY(wk_parquet_group) groups;
 } wk_parquet_footer;
