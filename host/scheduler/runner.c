@@ -14,6 +14,7 @@
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/process/memory.h"
+#include "platform/process/span.h"
 #include "store/format/utf8.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -52,6 +53,7 @@ static _Noreturn void become_runner(host_server *host, const host_runner *runner
         pf_leave(1);
     pf_close_other_descriptors(keep, 1);
     pf_forbid_core();
+    pf_spans_disable(); /* a confined runner could not write the trace, and would refuse every job */
     pf_failpoints_pool((int)pf_parent_pid());
     const char *only = getenv("SLUICE_FAILPOINT_GRAPH"); /* a test's: the rules are for one graph */
     if (only && strcmp(only, runner->graph->config.name) != 0)

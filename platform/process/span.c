@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
+#include <unistd.h>
 
 static const char *trace_path(void)
 {
@@ -23,6 +24,11 @@ sluice_status pf_spans_check(sluice_error *err)
                     "SLUICE_TASK_TRACE: cannot write %s", path);
     pf_hint(err, "name a file in an existing directory, or unset the variable");
     return SLUICE_USAGE;
+}
+
+void pf_spans_disable(void)
+{
+    (void)unsetenv("SLUICE_TASK_TRACE"); /* fails only for an invalid name */
 }
 
 int64_t pf_span_begin(void)

@@ -12,6 +12,8 @@
 
 /* Creates the file, if one is named. USAGE if it cannot be written. */
 sluice_status pf_spans_check(sluice_error *err);
+/* Ends tracing in this process and its later children. */
+void pf_spans_disable(void);
 /* The value to pass to pf_span_end. */
 int64_t pf_span_begin(void);
 /* A line that cannot be written is lost: tracing must not change the outcome of a write. */
