@@ -3,6 +3,7 @@
 
 import json
 import os
+import pathlib
 import random
 import signal
 import sys
@@ -44,6 +45,9 @@ class SizeClasses(ProgramTest):
         self.done("gc", "G", "--keep", "1")
         return sorted((size // (100 * len(TEXT)) for size in self.files("fragments").values()), reverse=True)
 
+    def holders(self, value):
+        return sum(value in path.read_bytes() for path in pathlib.Path(self.path("G")).rglob("*") if path.is_file())
+
     def mutate(self, *records):
         self.write("m.jsonl", "".join(json.dumps(record) + "\n" for record in records))
         result = self.finish(self.start("mutate", "G", "m.jsonl"))
@@ -81,6 +85,16 @@ class SizeClasses(ProgramTest):
         self.mutate(*({"op": "delete", "node": "P", "key": key} for key in range(100)))
         self.done("optimize", "G")
         self.assertEqual(self.classes(), [4])
+
+    def test_a_purge_rewrites_a_fragment_of_any_class(self):
+        rows = "".join(f"{-2 - i},{TEXT}\n" for i in range(500))
+        self.load("P=" + self.write("p.csv", "id,text\n-1,secret\n" + rows))
+        self.add(100)
+        self.mutate({"op": "delete", "node": "P", "key": -1})
+        self.done("optimize", "G")
+        self.assertEqual((self.classes(), self.holders(b"secret")), ([5, 1], 1))
+        self.done("optimize", "G", "--purge")
+        self.assertEqual((self.classes(), self.holders(b"secret")), ([6], 0))
 
     def test_the_fragments_of_one_load_are_combined(self):
         self.environment["SLUICE_TEST_CHUNK"] = str(400 * len(TEXT))

@@ -1,9 +1,10 @@
 /*
  * Table state against a naive model: random groups of additions, deletions, updates, substitutions and replacements,
- * with folds riding along (fresh and stale ones); then the rows at every (generation, index) are compared, on the
- * handle that wrote them and on a new one.
+ * with folds riding along (fresh and stale ones, and those of a write's own substitution); then the rows at every
+ * (generation, index) are compared, on the handle that wrote them and on a new one.
  */
 #include "store/fragment/fragment.h"
+#include "store/state/folding.h"
 #include "tests/support/graph_fixture.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -44,6 +45,7 @@ typedef struct model {
     st_fold stale[TABLES]; /* a fold that was staged earlier */
     bool has_stale[TABLES];
     unsigned folds_applied, substitutions, replacements, deletions;
+    unsigned own_overtaken, own_dropped; /* folds of a write's own substitution */
 } model;
 
 static uint64_t below(model *m, uint64_t bound)
@@ -397,6 +399,27 @@ static void take_fold(model *m, st_delta *delta, const st_view *view, uint32_t t
     delta->folds[delta->fold_count++] = fold;
 }
 
+/* The earlier members of its group overtake it. */
+static void fold_own_substitution(model *m, st_delta *delta, const st_view *view)
+{
+    sluice_error err = {0};
+    char stem[40];
+    fixture_name(&m->fixture, "-own", stem, sizeof(stem));
+    delta->folds = calloc(1, sizeof(*delta->folds));
+    assert_non_null(delta->folds);
+    ASSERT_OK(
+        st_fold_stage_with(m->fixture.graph, view, &delta->edits[0].edit, &delta->commit.id, stem, delta->folds, &err));
+    delta->fold_count = 1;
+}
+
+static void count_own_fold(model *m, const st_delta *delta, const st_view *after)
+{
+    if (delta->fold_count == 0 || !delta->folds[0].substituted)
+        return;
+    m->own_overtaken += delta->folded > 0 && st_view_table(after, delta->folds[0].table)->edit_count > 0;
+    m->own_dropped += delta->folded == 0;
+}
+
 static void fill_delta(model *m, st_delta *delta, const model_table *bases, bool *substituted, bool *replaced)
 {
     sluice_error err = {0};
@@ -449,8 +472,12 @@ static void publish_group(model *m)
         deltas[i] = &members[i];
         fill_delta(m, &members[i], bases, substituted, replaced);
         note_place(m, view->generation + 1, i);
-        if (below(m, 4) == 0)
+        if (members[i].edits[0].edit.out_count > 0 && below(m, 4) > 0) {
+            fold_own_substitution(m, &members[i], view);
+            count = below(m, 2) ? i + 1 : count; /* a later edit of its table voids the fold */
+        } else if (below(m, 4) == 0) {
             take_fold(m, &members[i], view, (uint32_t)below(m, TABLES));
+        }
     }
     ASSERT_OK(fixture_publish(&m->fixture, deltas, count, &err));
     st_view_free(view);
@@ -460,9 +487,11 @@ static void publish_group(model *m)
         free(bases[t].items);
     }
     m->folds_applied += after < before + count && !replaced[0] && !replaced[1];
-    st_view_free(view);
-    for (uint32_t i = 0; i < count; i++)
+    for (uint32_t i = 0; i < count; i++) {
+        count_own_fold(m, &members[i], view);
         st_delta_free(&members[i]);
+    }
+    st_view_free(view);
 }
 
 static void run_model(uint64_t seed, unsigned groups)
@@ -476,6 +505,7 @@ static void run_model(uint64_t seed, unsigned groups)
     for (unsigned g = 0; g < groups; g++)
         publish_group(&m);
     assert_true(m.folds_applied > 0 && m.substitutions > 0 && m.deletions > 0);
+    assert_true(m.own_overtaken > 0 && m.own_dropped > 0);
     for (uint32_t i = 0; i < m.place_count; i++)
         compare_place(m.fixture.graph, m.fixture.log, &m.places[i]);
     st_graph *other = graph_fixture_open(&m.fixture, PF_READ);
@@ -500,7 +530,7 @@ static void rows_at_every_place_equal_the_models(void **state)
 {
     (void)state;
     for (uint64_t seed = 1; seed <= 3; seed++)
-        run_model(seed * UINT64_C(7919) + 5, 24);
+        run_model(seed * UINT64_C(7919) + 5, 48);
 }
 
 /* ---- substitutions that do not hold ---- */
