@@ -51,7 +51,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     const uint32_t tail[2] = {(uint32_t)size, 0x31524150}; /* "PAR1" */
     uint8_t *file = malloc(size + sizeof tail);
 
-    fuzz_demand(file != NULL);
+    if (!file)
+        abort();
     read_file(data, size);
     if (size > 0)
         memcpy(file, data, size);
