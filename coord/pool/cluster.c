@@ -1,10 +1,13 @@
 /*
  * Batches and their results (cluster.h). Both are JSON:
  *
- *   {"format":FORMAT,"release":"0.4.0","plan":ID,"base":ID,"body":BASE64,"digest":SHA-256 OF THE BODY}
+ *   {"format":FORMAT,"release":"0.4.0","plan":ID,"base":ID,"body":BASE64,"digest":SHA-256,"signature":SHA-256}
  *
  * A body is a sequence of items (result.h) that begins with a batch_head. In a batch, a reference to the list of shared
  * files follows. In a result, the error follows or is empty, and then the entries of the files that the batch wrote.
+ *
+ * The digest is of the body, and the signature of the secret and the digest. The secret ends with the attempt. A result
+ * that a worker could not sign therefore has only its head, as both texts of the summaries do.
  */
 #include "coord/pool/cluster.h"
 #include "coord/files/lease.h"
@@ -22,6 +25,7 @@ const co_input co_description_input = {.name = "description", .limit = CO_INPUTS
 typedef struct batch_head { /* without padding: heads are compared as bytes */
     pf_id graph, attempt;
     uint64_t round;       /* random */
+    uint64_t secret;      /* its number */
     uint64_t memory;      /* the driver's share, by which all processes size the tasks */
     uint64_t incarnation; /* of the branch, for SUMMARIES */
     uint32_t description, phase, first, count;
@@ -38,15 +42,29 @@ static const text_kind result_text = {"sluice-task-result/1", "this is not the r
 typedef struct message {
     batch_head head;
     pf_id plan, base;
+    pf_sha256 digest, signature; /* as decoded */
     pf_buffer body;
     co_result rest; /* of the body, after the head */
 } message;
 
-/* Appends the text of message->body, and a NUL that does not count. */
-static sluice_status encode(const text_kind *kind, const char *release, const message *sent, pf_buffer *text,
-                            sluice_error *err)
+/* The signed bytes have a fixed length, so a signature cannot be extended. */
+static pf_sha256 sign(const pf_sha256 *secret, const pf_sha256 *digest)
 {
-    const pf_sha256 digest = pf_sha256_of(sent->body.data, sent->body.length);
+    const pf_sha256 both[] = {*secret, *digest};
+    return pf_sha256_of(both, sizeof both);
+}
+
+static bool is_signed(const message *got, const pf_sha256 *secret)
+{
+    const pf_sha256 expected = sign(secret, &got->digest);
+    return pf_sha256_equal(&expected, &got->signature);
+}
+
+/* Appends the text of message->body, and a NUL that does not count. */
+static sluice_status encode(const text_kind *kind, const char *release, const message *sent, const pf_sha256 *secret,
+                            pf_buffer *text, sluice_error *err)
+{
+    const pf_sha256 digest = pf_sha256_of(sent->body.data, sent->body.length), signature = sign(secret, &digest);
     char *base64 = NULL;
     st_json json;
 
@@ -63,6 +81,8 @@ static sluice_status encode(const text_kind *kind, const char *release, const me
     st_json_bytes_text(&json, base64, st_format_base64(sent->body.data, sent->body.length, base64));
     st_json_name(&json, "digest");
     st_json_sha256(&json, &digest);
+    st_json_name(&json, "signature");
+    st_json_sha256(&json, &signature);
     st_json_object_end(&json);
     free(base64);
     PF_TRY(st_json_end(&json, false, err));
@@ -75,7 +95,7 @@ static sluice_status read_message(const text_kind *kind, const char *release, co
                                   sluice_error *err)
 {
     const char *sender = NULL, *base64 = NULL;
-    pf_sha256 digest;
+    const uint64_t head_length = sizeof got->head;
 
     PF_TRY(st_json_check_format(document, kind->format, err));
     PF_TRY(st_json_get_text(document, "release", &sender, err));
@@ -88,12 +108,14 @@ static sluice_status read_message(const text_kind *kind, const char *release, co
     PF_TRY(st_json_get_id(document, "plan", &got->plan, err));
     PF_TRY(st_json_get_id(document, "base", &got->base, err));
     PF_TRY(st_json_get_text(document, "body", &base64, err));
-    PF_TRY(st_json_get_sha256(document, "digest", &digest, err));
+    PF_TRY(st_json_get_sha256(document, "digest", &got->digest, err));
+    PF_TRY(st_json_get_sha256(document, "signature", &got->signature, err));
     PF_TRY(pf_buffer_reserve(&got->body, strlen(base64) + 1, err));
     if (st_parse_base64(base64, strlen(base64), got->body.data, &got->body.length) != ST_PARSE_OK)
         return SLUICE_CORRUPT;
     const pf_sha256 found = pf_sha256_of(got->body.data, got->body.length);
-    if (!pf_sha256_equal(&digest, &found) || got->body.length <= sizeof got->head)
+    if (!pf_sha256_equal(&got->digest, &found) || got->body.length < sizeof head_length + head_length ||
+        memcmp(got->body.data, &head_length, sizeof head_length) != 0)
         return SLUICE_CORRUPT;
     got->rest = (co_result){got->body.data, got->body.length};
     co_take_copy(&got->rest, &got->head, sizeof got->head);
@@ -112,6 +134,11 @@ static sluice_status decode(const text_kind *kind, const char *release, const ch
         status = read_message(kind, release, document, ret_message, err);
     st_json_free(document);
     return status == SLUICE_CORRUPT ? pf_fail(err, SLUICE_USAGE, "%s", kind->invalid) : status;
+}
+
+static sluice_status fail_ended(sluice_error *err)
+{
+    return pf_fail(err, SLUICE_FENCED, "the load of this ticket has ended");
 }
 
 static bool names_plan(const message *got, const pf_id *plan, const pf_id *base)
@@ -143,7 +170,7 @@ static sluice_status add_batch(batch_round *round, const batch_head *head, const
     batch->head = *head;
     PF_GOTO(status, done, co_put(&sent.body, head, sizeof *head, err));
     PF_GOTO(status, done, pf_buffer_append(&sent.body, files->data, files->length, err));
-    status = encode(&batch_text, round->cluster->scheduler.release, &sent, &batch->text, err);
+    status = encode(&batch_text, round->cluster->scheduler.release, &sent, &round->cluster->secret, &batch->text, err);
 done:
     pf_buffer_free(&sent.body);
     return status;
@@ -163,6 +190,10 @@ static sluice_status take_result(batch_round *round, message *got, sluice_error 
     if (round->batches[at].done)
         return SLUICE_OK;
     round->batches[at].done = true;
+    if (got->rest.length == 0)
+        return got->head.phase == SUMMARIES ? SLUICE_OK : fail_ended(err);
+    if (!is_signed(got, &round->cluster->secret)) /* invariant 4 */
+        return pf_fail(err, SLUICE_USAGE, "%s", result_text.invalid);
     const co_result failure = co_take(&got->rest);
     if (failure.length == 0)
         return co_exchange_take(&round->cluster->exchange, got->rest, err);
@@ -258,6 +289,7 @@ static sluice_status run_round(co_cluster *cluster, batch_head head, uint32_t ta
     head.graph = *st_graph_id(cluster->runner->graph);
     head.attempt = cluster->runner->attempt.id;
     head.round = pf_random_u64();
+    head.secret = cluster->secret_number;
     head.memory = pf_memory_part(1, 0, UINT64_MAX);
     head.description = name.description;
     for (uint64_t i = 0; i < batches; i++) {
@@ -276,12 +308,24 @@ done:
     return status;
 }
 
+static sluice_status make_secret(co_cluster *cluster, sluice_error *err)
+{
+    const uint64_t number = pf_random_u64() | 1;
+
+    pf_random_bytes(&cluster->secret, sizeof cluster->secret);
+    PF_TRY(co_secret_put(&cluster->runner->spool, number, &cluster->secret, err));
+    cluster->secret_number = number;
+    return SLUICE_OK;
+}
+
 static sluice_status run_phase(void *context, uint32_t phase, uint32_t count, sluice_error *err)
 {
     co_cluster *cluster = context;
     pf_buffer files = {0};
     sluice_status status;
 
+    if (cluster->secret_number == 0)
+        PF_TRY(make_secret(cluster, err));
     PF_GOTO(status, done, co_exchange_share(&cluster->exchange, err));
     PF_GOTO(status, done, co_exchange_put_list(&cluster->exchange, &files, err));
     PF_GOTO(status, done, run_round(cluster, (batch_head){.phase = phase & ~WK_PHASE_ANEW}, count, &files, err));
@@ -341,6 +385,7 @@ struct co_batch {
     message given;
     st_graph *graph;
     co_attempt attempt; /* the driver's; on an object store, one of its own for the spool */
+    pf_sha256 secret;   /* zeroed until it is read */
     co_exchange exchange;
     size_t taken; /* bytes of the exchange's list that came from the driver */
     const co_job *job;
@@ -365,7 +410,7 @@ sluice_status co_cluster_join(st_graph *graph, const pf_id *id, co_attempt *ret_
     } else {
         status = co_attempt_join(graph, id, ret_attempt, err);
     }
-    return status == SLUICE_NOT_FOUND ? pf_fail(err, SLUICE_FENCED, "the load of this ticket has ended") : status;
+    return status == SLUICE_NOT_FOUND ? fail_ended(err) : status;
 }
 
 static sluice_status run_tasks(void *context, void *answer, sluice_error *err)
@@ -407,6 +452,30 @@ sluice_status co_batch_run(co_batch *batch, co_job *job, co_adopt_fn *adopt, co_
     return status;
 }
 
+static wk_spool spool_of(const co_batch *batch)
+{
+    wk_spool spool = co_attempt_spool(batch->graph, &batch->attempt);
+    spool.attempt = batch->given.head.attempt;
+    return spool;
+}
+
+/* Joins the attempt, and checks invariant 4. *ret_open false: the load has ended. */
+static sluice_status admit(co_batch *batch, bool *ret_open, sluice_error *err)
+{
+    const sluice_status status = co_cluster_join(batch->graph, &batch->given.head.attempt, &batch->attempt, err);
+    const wk_spool spool = spool_of(batch);
+
+    *ret_open = false;
+    if (status == SLUICE_FENCED) {
+        pf_error_clear(err);
+        return SLUICE_OK;
+    }
+    PF_TRY(status);
+    PF_TRY(co_secret_get(&spool, batch->given.head.secret, &batch->secret, ret_open, err));
+    return *ret_open && !is_signed(&batch->given, &batch->secret) ? pf_fail(err, SLUICE_USAGE, "%s", batch_text.invalid)
+                                                                  : SLUICE_OK;
+}
+
 static sluice_status serve_phase(co_batch *batch, co_serve_fn *serve, void *context, sluice_error *err)
 {
     const batch_head *head = &batch->given.head;
@@ -416,11 +485,9 @@ static sluice_status serve_phase(co_batch *batch, co_serve_fn *serve, void *cont
 
     if (pf_memory_part(1, 0, UINT64_MAX) != head->memory)
         return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a worker has less memory than the driver planned its tasks for");
-    PF_TRY(co_cluster_join(batch->graph, &head->attempt, &batch->attempt, err));
     if (st_graph_in_bucket(batch->graph))
         PF_TRY(co_attempt_make(batch->graph, &batch->attempt, err));
-    wk_spool spool = co_attempt_spool(batch->graph, &batch->attempt);
-    spool.attempt = head->attempt;
+    const wk_spool spool = spool_of(batch);
     co_exchange_open(&batch->exchange, batch->graph, &spool, true);
     PF_GOTO(status, done, co_exchange_take_list(&batch->exchange, batch->given.rest, err));
     batch->taken = batch->exchange.list.length;
@@ -438,13 +505,17 @@ static sluice_status serve_batch(co_batch *batch, co_serve_fn *serve, void *cont
 {
     const batch_head *head = &batch->given.head;
     const pf_buffer *list = &batch->exchange.list;
-    const uint64_t advised = pf_memory_advise(head->memory);
     sluice_error failure = {0};
+    bool is_open = false;
 
     if (head->phase == SUMMARIES)
         co_summaries_update_branch(batch->graph, head->incarnation);
     else
-        failure.code = serve_phase(batch, serve, context, &failure);
+        PF_TRY(admit(batch, &is_open, err));
+    if (!is_open)
+        return SLUICE_OK;
+    const uint64_t advised = pf_memory_advise(head->memory);
+    failure.code = serve_phase(batch, serve, context, &failure);
     (void)pf_memory_advise(advised);
     sluice_status status = co_put(body, &failure, failure.code == SLUICE_OK ? 0 : sizeof failure, err);
     if (status == SLUICE_OK && failure.code == SLUICE_OK && list->length > batch->taken)
@@ -452,7 +523,6 @@ static sluice_status serve_batch(co_batch *batch, co_serve_fn *serve, void *cont
     co_exchange_close(&batch->exchange);
     if (batch->attempt.lock && st_graph_in_bucket(batch->graph))
         (void)co_attempt_finish(batch->graph, &batch->attempt, NULL); /* else this machine's next attempt does */
-    co_attempt_leave(&batch->attempt);
     return status;
 }
 
@@ -470,8 +540,9 @@ sluice_status co_cluster_serve(st_graph *graph, const char *release, const char 
     reply.base = batch.given.base;
     PF_GOTO(status, done, co_put(&reply.body, &batch.given.head, sizeof batch.given.head, err));
     PF_GOTO(status, done, serve_batch(&batch, serve, context, &reply.body, err));
-    status = encode(&result_text, release, &reply, result, err);
+    status = encode(&result_text, release, &reply, &batch.secret, result, err);
 done:
+    co_attempt_leave(&batch.attempt);
     pf_buffer_free(&reply.body);
     pf_buffer_free(&batch.given.body);
     return status;

@@ -11,6 +11,8 @@
  *   2. A result repeats its batch: the attempt, round, plan and base. The driver takes no other.
  *   3. Workers write only under the driver's attempt, whose lock or lease keeps their files from gc, and never to the log.
  *      The summaries after a commit are the exception: they have a lease of their own (coord/targets/summary.h).
+ *   4. Texts are outside input. Beyond its head, a text is read only if it is signed with the commit's secret, which is in
+ *      the graph's storage. So no count, struct or file name comes from a sender that has no access to the graph.
  *
  * In a directory, workers join the attempt as those of a pool do. On an object store its files travel (exchange.h).
  * Texts and files hold structs as they lie in memory, so all processes must be of one release.
@@ -50,6 +52,8 @@ typedef struct co_cluster {
     const co_runner *runner;
     wk_executor executor, *inner;
     co_exchange exchange;
+    uint64_t secret_number; /* 0 before the first round */
+    pf_sha256 secret;
 } co_cluster;
 
 /* Before co_job_run of a job without a pool: has the cluster run its tasks. Progress and cancellation stay the job's. */
@@ -67,7 +71,7 @@ typedef struct co_batch co_batch;
 /* Makes the job of this description, and calls co_batch_run. */
 typedef sluice_status co_serve_fn(void *context, co_batch *batch, co_result description, sluice_error *err);
 /* Runs a batch, and appends the text of its result. That also carries a task's failure to the driver, so this fails only
- * without memory, or for a text that is no batch of this graph and release. */
+ * without memory or the secret's storage, or for a text that is no batch of this graph and release. */
 sluice_status co_cluster_serve(st_graph *graph, const char *release, const char *text, co_serve_fn *serve,
                                void *context, pf_buffer *result, sluice_error *err);
 

@@ -42,10 +42,10 @@ typedef struct node { /* its name follows it */
     bool is_checked; /* its object */
 } node;
 
-static void object_key(const co_exchange *exchange, uint64_t number, const char *kind, char ret_key[KEY_BYTES])
+static void object_key(const wk_spool *spool, uint64_t number, const char *kind, char ret_key[KEY_BYTES])
 {
     char attempt[PF_ID_TEXT];
-    pf_id_text(&exchange->spool.attempt, attempt);
+    pf_id_text(&spool->attempt, attempt);
     (void)snprintf(ret_key, KEY_BYTES, FOLDER "%s-%016" PRIx64 ".%s", attempt, number, kind);
 }
 
@@ -123,7 +123,7 @@ static sluice_status upload(const co_exchange *exchange, co_result stored, entry
 
     head->object = pf_random_u64() | 1;
     head->checksum = pf_xxh64_of(stored.data, stored.length);
-    object_key(exchange, head->object, "spool", key);
+    object_key(&exchange->spool, head->object, "spool", key);
     PF_TRY(pf_create(exchange->spool.volume, key, &file, err));
     sluice_status status = pf_write(file, 0, stored.data, stored.length, err);
     if (status == SLUICE_OK)
@@ -215,7 +215,7 @@ static sluice_status map_object(const co_exchange *exchange, const entry_head *h
 {
     char key[KEY_BYTES];
 
-    object_key(exchange, head->object, "spool", key);
+    object_key(&exchange->spool, head->object, "spool", key);
     for (unsigned tries = 0; tries < 2; tries++) {
         PF_TRY(map_path(exchange->spool.volume, key, ret_map, err));
         if (pf_xxh64_of(ret_map->data, ret_map->length) == head->checksum)
@@ -299,7 +299,7 @@ static sluice_status open_remote(void *context, const char *path, pf_file **ret_
             PF_TRY(map_object(exchange, &entry.head, &map, err));
         pf_unmap(&map);
         found->is_checked = true;
-        object_key(exchange, entry.head.object, "spool", key);
+        object_key(&exchange->spool, entry.head.object, "spool", key);
         return open_existing(exchange->spool.volume, key, ret_file, err);
     }
     sluice_status status = read_entry(exchange, &entry, &plain, err);
@@ -340,7 +340,7 @@ static sluice_status reserve(void *context, const char *path, sluice_error *err)
 
     if (begins_with(path, FOLDER))
         return SLUICE_OK;
-    object_key(exchange, pf_xxh64_of(path, strlen(path)), "name", key);
+    object_key(&exchange->spool, pf_xxh64_of(path, strlen(path)), "name", key);
     sluice_status status = create_marker(st_bucket_objects(exchange->spool.volume), key, &stored, err);
     pf_buffer_free(&stored);
     PF_TRY(status);
@@ -365,4 +365,41 @@ void co_exchange_close(co_exchange *exchange)
     tdestroy(exchange->names, free);
     pf_buffer_free(&exchange->list);
     *exchange = (co_exchange){0};
+}
+
+/* ---- secrets: not in the list, which may be part of a batch's text ---- */
+
+static const char *secret_name(const wk_spool *spool, uint64_t number, char ret_name[KEY_BYTES])
+{
+    if (st_is_bucket(spool->volume))
+        object_key(spool, number, "secret", ret_name);
+    else
+        (void)snprintf(ret_name, KEY_BYTES, "secret-%016" PRIx64, number);
+    return ret_name;
+}
+
+sluice_status co_secret_put(const wk_spool *spool, uint64_t number, const pf_sha256 *secret, sluice_error *err)
+{
+    char name[KEY_BYTES];
+
+    secret_name(spool, number, name);
+    return st_is_bucket(spool->volume)
+               ? pf_objects_put(st_bucket_objects(spool->volume), name, secret, sizeof *secret, err)
+               : wk_spool_put(spool, name, secret, sizeof *secret, NULL, err);
+}
+
+sluice_status co_secret_get(const wk_spool *spool, uint64_t number, pf_sha256 *ret_secret, bool *ret_found,
+                            sluice_error *err)
+{
+    char name[KEY_BYTES];
+    pf_buffer stored = {0};
+    pf_object_request get = {PF_OBJECT_GET, secret_name(spool, number, name), .buffer = &stored};
+
+    sluice_status status = st_is_bucket(spool->volume) ? pf_objects_run(st_bucket_objects(spool->volume), &get, 1, err)
+                                                       : wk_spool_get(spool, name, &stored, ret_found, err);
+    *ret_found = status == SLUICE_OK && stored.length == sizeof *ret_secret;
+    if (*ret_found)
+        memcpy(ret_secret, stored.data, sizeof *ret_secret);
+    pf_buffer_free(&stored);
+    return status;
 }

@@ -12,7 +12,7 @@
  *      creating a marker object, and then requires the lease: gc removes markers only after the lease has ended, so a late
  *      try cannot take the name of a committed file.
  *
- * In a directory all processes have the same spool: the list is empty, and these functions do nothing.
+ * In a directory all processes have the same spool: the list is empty, and the co_exchange functions do nothing.
  */
 #ifndef COORD_POOL_EXCHANGE_H
 #define COORD_POOL_EXCHANGE_H
@@ -41,5 +41,11 @@ sluice_status co_exchange_share(co_exchange *exchange, sluice_error *err);
 /* Shares the list itself, and appends a short reference to it. */
 sluice_status co_exchange_put_list(co_exchange *exchange, pf_buffer *reference, sluice_error *err);
 sluice_status co_exchange_take_list(co_exchange *exchange, co_result reference, sluice_error *err);
+
+/* A secret that only processes with access to the graph's storage can read. It lasts as long as spool->attempt, and
+ * `number` tells that attempt's secrets apart. */
+sluice_status co_secret_put(const wk_spool *spool, uint64_t number, const pf_sha256 *secret, sluice_error *err);
+sluice_status co_secret_get(const wk_spool *spool, uint64_t number, pf_sha256 *ret_secret, bool *ret_found,
+                            sluice_error *err);
 
 #endif

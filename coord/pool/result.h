@@ -1,7 +1,7 @@
 /*
  * The bytes of a task's result or of a phase's input: a sequence of items, taken in the order in which they were put.
  *
- * Only the processes of one job read them, and these are forks of one program. So an item may be a struct as it lies in
+ * Only the processes of one job read them, and these are of one release. So an item may be a struct as it lies in
  * memory, and a sequence that ends early is a bug. Items are aligned to 8 bytes.
  */
 #ifndef COORD_POOL_RESULT_H

@@ -23,7 +23,7 @@ extern "C" {
 typedef struct sluice_parts sluice_parts;
 struct sluice_call_options;
 
-/* As the number of parts: the load has as many as its commit gets results. */
+/* As the number of parts: the load has as many as its commit gets results, so a missing last part is not detected. */
 #define SLUICE_PARTS_UNKNOWN UINT64_MAX
 
 /* Begins a load of `count` parts into a branch (NULL: main). `operation` is as in sluice_write_options. Until the handle
@@ -63,7 +63,7 @@ sluice_status sluice_parts_commit_with(sluice_parts *parts, const char *const *r
 /* Runs such a task. `graph` is as for sluice_parts_stage. `request` has no fields, and of `options` only `cancelled` is
  * used; both may be NULL. A task may run any number of times, also at once and after the load has ended, and its process
  * may die. If it fails, the result says so. Free *ret_result with sluice_free.
- * USAGE: it is no task of this graph. UNSUPPORTED_FORMAT: the driver is of another release. */
+ * USAGE: it is no task of this graph, or was altered. UNSUPPORTED_FORMAT: the driver is of another release. */
 sluice_status sluice_parts_run(sluice_graph *graph, const char *task, const char *request,
                                const struct sluice_call_options *options, char **ret_result, sluice_error *err);
 

@@ -221,8 +221,10 @@ static void run_worker(void *context)
         pf_buffer result = {0};
         sluice_error err = {0};
         run->call_of[fibers_current(run->fibers)] = ++run->calls;
-        ASSERT_OK(co_parts_run(graph, RELEASE, run->tasks.items[chosen].text, &(co_load_options){0}, &result, &err));
+        const sluice_status status =
+            co_parts_run(graph, RELEASE, run->tasks.items[chosen].text, &(co_load_options){0}, &result, &err);
         const bool died = sim_store_client_is_dead(st_bucket_objects(st_graph_volume(graph)));
+        REQUIRE(status == SLUICE_OK || died);
         seen.deaths += died;
         seen.late_calls += run->ended;
         if (died || run->tasks.items[chosen].result.length > 0)
