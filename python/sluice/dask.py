@@ -3,7 +3,11 @@
 from __future__ import annotations
 
 import ast
+import concurrent.futures
+import functools
 import json
+import logging
+import multiprocessing.pool
 import os
 import re
 from typing import Any, Callable, Iterator, Mapping, Sequence
@@ -103,6 +107,21 @@ def _stage(path: str, ticket: str, number: int, type: str, rows: Any, flags: dic
     return stage(path, ticket, number, {type: rows}, **flags)
 
 
+def _shares_threads(client: Any) -> bool:
+    """Whether tasks run in the caller's thread pool. Its threads may all be waiting to write through the graph."""
+    pool = client or _dask.config.get("scheduler", None)
+    if pool in (None, "threads", "threading"):
+        pool = _dask.config.get("pool", None)
+    return isinstance(pool, (concurrent.futures.ThreadPoolExecutor, multiprocessing.pool.ThreadPool))
+
+
+def _blames_workers(error: Exception, failures: list[Exception]) -> bool:
+    """Whether a commit in this process may still succeed: workers may have another release, or too little room."""
+    if isinstance(error, SluiceError):
+        return error.committed is False and error.code in ("UNSUPPORTED_FORMAT", "RESOURCE_LIMIT", "NO_SPACE", "IO")
+    return error in failures and not isinstance(error, concurrent.futures.CancelledError)
+
+
 def load(
     graph: Graph,
     data: Mapping[str, Any],
@@ -139,9 +158,15 @@ def load(
     if mode != "sync" and (where is not None or max_deleted is not None or keep):
         raise ValueError('where, max_deleted and keep require mode="sync"')
     flags.update(shared)
+    failures: list[Exception] = []  # of the scheduler
 
     def on_workers(function: Callable[[str], str], tasks: list[str]) -> Any:
-        return _dask.compute(*map(_dask.delayed(function, name="sluice-commit", pure=False), tasks), scheduler=client)
+        task = _dask.delayed(function, name="sluice-commit", pure=False)
+        try:
+            return _dask.compute(*map(task, tasks), scheduler=client)
+        except Exception as error:
+            failures.append(error)
+            raise
 
     parts = [(type, rows) for type, source in data.items()
              for rows in _without_repeats(type, _partitions(graph, branch, type, source))]
@@ -151,7 +176,8 @@ def load(
             for number, (type, rows) in enumerate(parts)
         ]
         results = _dask.compute(*tasks, scheduler=client)
-        return job.commit(
+        commit = functools.partial(
+            job.commit,
             results,
             index=index,
             message=message,
@@ -163,6 +189,12 @@ def load(
             max_deleted=max_deleted,
             keep=keep,
             emptied=emptied,
-            map=on_workers,
             **shared,
         )
+        try:
+            return commit(map=None if _shares_threads(client) else on_workers)
+        except Exception as error:
+            if not _blames_workers(error, failures):
+                raise
+            logging.getLogger("sluice.dask").warning("committing without the workers, which failed: %r", error)
+        return commit()
