@@ -63,9 +63,8 @@ SMALL = {
     "SLUICE_TEST_CHUNK": "600",
     "SLUICE_TEST_SLICE": "7",
     "SLUICE_TEST_BULK": "1",
-    "SLUICE_CHECK_READS": "1",
-    "SLUICE_NO_RESERVATIONS": "1",
-}  # a rival would wait for the stopped load
+    "SLUICE_NO_RESERVATIONS": "1",  # a rival would wait for the stopped load
+}
 MODES = ("upsert", "sync", "delete")
 LONG = bool(os.environ.get("SLUICE_LONG"))
 

@@ -584,6 +584,8 @@ static sluice_status check(checking *c, sluice_error *err)
     wk_side_set_spool(c->load, c->run->spool);
     wk_side_except(c->load, c->run->except);
     PF_TRY(wk_stream_open(c->load, probe->plan.use, probe->plan.unique, c->run->range, &c->stream, err));
+    if (!wk_stream_peek(c->stream, &(uint64_t){0})) /* such as the endpoints of a load that only updates edges */
+        return SLUICE_OK;
     if (probe->last_counts) {
         PF_ASSERT(probe->alone);
         PF_TRY(wk_stream_open(c->load, probe->plan.use, probe->plan.unique, c->run->range, &c->behind, err));
