@@ -105,6 +105,9 @@ sluice_status co_parts_begin(st_graph *graph, const char *branch, const pf_id *o
         put_u64(&json, "parts", part_count);
         st_json_name(&json, "schema");
         st_json_sha256(&json, &st_snapshot_view(snapshot)->schema_identity);
+        /* The commit reads shares (load_tasks.h). That of an older release would name the wrong input of a fault. */
+        st_json_name(&json, "shares");
+        st_json_bool(&json, true);
         st_json_object_end(&json);
         status = st_json_end(&json, false, err);
         if (status == SLUICE_OK)
@@ -294,6 +297,7 @@ static sluice_status stage_part(st_graph *graph, const load_parts *parts, co_loa
     for (uint32_t i = 0; i < spec->input_count; i++)
         spec->inputs[i].scratch = false; /* other machines read the rows */
     spec->parts = parts;
+    spec->inputs_apart = !cJSON_IsTrue(st_json_field(parts->document, "shares"));
     spec->first_number = pf_random_u64() >> (64 - NUMBER_BITS);
     spec->job.graph = graph;
     type.lead = lead_stage;
