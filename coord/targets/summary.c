@@ -22,6 +22,7 @@ typedef struct update {
     pf_id lease;      /* or nil */
     pf_buffer bytes;
     bool purges;    /* no tier may keep keys of a fragment that has left the list */
+    bool is_small;  /* the write only updated or deleted a few rows, so new shards are another writer's work */
     bool overtaken; /* another writer has replaced the summary */
 } update;
 
@@ -88,7 +89,9 @@ static sluice_status update_live(update *own, const st_view *view, const st_tabl
     if (own->purges && tiers && st_key_tiers_drop_stale(tiers))
         current = false;
     bool is_due = own->version ? !current : opens > 0 && has_large_compacted_fragment(&list);
-    status = requests > REQUESTS_MAX || is_due ? rewrite(own, entry, &list, tiers, err) : SLUICE_OK;
+    /* The writer that made shards necessary is merging them now. If it has died, the next incremental compaction does. */
+    bool is_left = own->is_small && tiers && st_key_tiers_need_shards(tiers);
+    status = (requests > REQUESTS_MAX || is_due) && !is_left ? rewrite(own, entry, &list, tiers, err) : SLUICE_OK;
 done:
     st_key_tiers_close(tiers);
     st_table_list_free(&list);
@@ -133,10 +136,10 @@ static void report(st_graph *graph, sluice_status status)
     pf_note_send(&event);
 }
 
-static void update_table(st_graph *graph, uint64_t incarnation, uint64_t table)
+static void update_table(st_graph *graph, uint64_t incarnation, uint64_t table, bool is_small)
 {
     for (unsigned tries = 0; tries < TRIES_MAX; tries++) {
-        update own = {.graph = graph, .incarnation = incarnation, .table = table};
+        update own = {.graph = graph, .incarnation = incarnation, .table = table, .is_small = is_small};
         sluice_status status = update_once(&own, NULL);
         report(graph, status);
         if (status != SLUICE_OK || !own.overtaken)
@@ -150,7 +153,7 @@ void co_summaries_update_branch(st_graph *graph, uint64_t incarnation)
 
     report(graph, load_head(graph, incarnation, &view, NULL));
     for (uint32_t i = 0; view && i < view->table_count; i++)
-        update_table(graph, incarnation, view->tables[i].id);
+        update_table(graph, incarnation, view->tables[i].id, false);
     st_view_free(view);
 }
 
@@ -191,13 +194,12 @@ void co_summaries_update_all(st_graph *graph)
     report(graph, st_ref_list(graph, update_named, graph, NULL));
 }
 
-/* Such an edit costs readers no object. */
-static bool only_attaches_rows(const st_edit *edit)
+static bool names_no_file(const st_edit *edit)
 {
     for (uint32_t i = 0; i < edit->add_count; i++)
         if (!edit->adds[i].fragment.attached)
             return false;
-    return !edit->deletes.present && edit->delete_count == 0 && edit->out_count == 0 && !edit->replace;
+    return !edit->deletes.present && edit->out_count == 0 && !edit->replace;
 }
 
 void co_summaries_follow(const co_write *write, uint64_t incarnation)
@@ -210,7 +212,10 @@ void co_summaries_follow(const co_write *write, uint64_t incarnation)
         co_summaries_update_branch(write->graph, incarnation);
         return;
     }
-    for (uint32_t i = 0; i < delta->edit_count; i++)
-        if (delta->fold_count > 0 || !only_attaches_rows(&delta->edits[i].edit))
-            update_table(write->graph, incarnation, delta->edits[i].edit.table);
+    for (uint32_t i = 0; i < delta->edit_count; i++) {
+        const st_edit *edit = &delta->edits[i].edit;
+        const bool is_small = delta->fold_count == 0 && names_no_file(edit);
+        if (!is_small || edit->delete_count > 0) /* else it costs readers no object */
+            update_table(write->graph, incarnation, edit->table, is_small);
+    }
 }
