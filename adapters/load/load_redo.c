@@ -211,6 +211,45 @@ done:
     return status;
 }
 
+/* ---- purges ---- */
+
+static sluice_status refuse_purge_in(st_log *log, uint64_t number, sluice_error *err)
+{
+    st_record record = {0};
+    st_generation generation = {0};
+    sluice_status status = st_log_read_lineage(log, number, &record, err);
+
+    if (status == SLUICE_NOT_FOUND)
+        return load_redo_give_up(err);
+    if (status == SLUICE_OK)
+        status = st_generation_decode(&record, &generation, err);
+    for (uint32_t i = 0; status == SLUICE_OK && i < generation.commit_count; i++)
+        if (strcmp(generation.commits[i].kind, "purge") == 0)
+            status = load_redo_give_up(err);
+    st_generation_free(&generation);
+    st_record_free(&record);
+    return status;
+}
+
+/* A killed update stays in its fragment, with the values that it copied from an earlier base. Publishing it after a purge
+ * would bring erased values back. */
+static sluice_status refuse_purge(const load_job *job, uint64_t after, sluice_error *err)
+{
+    const wk_catalogue *rows = &((const load_upsert_state *)job->plan.state)->rows;
+    const st_view *base = st_snapshot_view(job->plan.stored);
+    st_log *log = NULL;
+    bool stale = false;
+
+    for (uint32_t i = 0; i < rows->count; i++)
+        stale |= rows->items[i].updates && load_row_sets_count(rows->dead, i) > 0;
+    if (!stale)
+        return SLUICE_OK;
+    PF_TRY(st_graph_log(job->runner.graph, base->incarnation, &log, err));
+    for (uint64_t number = base->generation; number > after; number--)
+        PF_TRY(refuse_purge_in(log, number, err));
+    return SLUICE_OK;
+}
+
 /* ---- all steps ---- */
 
 /* The types of the input, the endpoints of its edges, and the edges of the nodes that it may remove. */
@@ -307,6 +346,8 @@ static sluice_status redo_from(load_job *job, const st_reach *earlier, sluice_er
     status = run_steps(&redo, stored, recast ? recast : stored, err);
     for (load_redo_type *of = redo.types; of < end_of(&redo); of++)
         close_type(of);
+    if (status == SLUICE_OK)
+        status = refuse_purge(job, earlier->generation, err);
 done:
     free(redo.types);
     pf_buffer_free(&redo.value.bytes);

@@ -6,6 +6,7 @@ The load stops after each plan. Other writers then commit, and a branch keeps th
 import glob
 import json
 import os
+import pathlib
 import random
 import re
 import signal
@@ -385,7 +386,8 @@ class Differential(Racing):
         model.fill()
         options = model.load(mode)
         files, workers = self.files(model.input), pick.choice((0, 1, 1, 2))
-        env = SMALL
+        # The check would flag the lookups for a row that a later rule skips, though no answer to them could save it.
+        env = SMALL | ({} if "on_error" in options else {"SLUICE_CHECK_READS": "1"})
         starts = [self.graph.log(limit=1)[0].commit]
 
         def rival() -> None:
@@ -568,6 +570,24 @@ class Costs(Counted):
         )
         self.assertEqual((raced.result["deleted"], raced.plans, raced.full), (1000, 3, 1))
         self.assertEqual((self.column("id"), self.column("m").count(1)), (list(range(3000)), 201))
+
+    def test_values_that_a_purge_erased_do_not_come_back(self) -> None:
+        def purge(key: int, **values: Any) -> None:
+            self.update(key, **values)()
+            self.graph.optimize(workers=0, purge=True)
+
+        def holders(secret: str) -> list[str]:
+            return [name for name in self.sizes() if secret.encode() in pathlib.Path(name).read_bytes()]
+
+        before_redo, after_redo = [lambda: purge(1, mail=None)], [self.update(2, mail=None), lambda: purge(100, m=1)]
+        for n, rivals in enumerate((before_redo, after_redo), 1):
+            self.update(n, mail="secret%d" % n)()
+            self.graph.optimize(workers=0)
+            self.assertTrue(holders("secret%d" % n))
+            rows = [{"id": i, "n": n} for i in range(self.ROWS)]
+            self.race(self.files({"P": rows}), {"mode": "upsert"}, rivals, 1, self.ENV)
+            self.graph.gc(keep=1)
+            self.assertEqual((holders("secret%d" % n), set(self.column("n"))), ([], {n}))
 
     def test_skipped_rows_stay_skipped_beside_updates(self) -> None:
         rows = [*self.people(1), {"id": 7, "mail": "m8"}, {"id": -1}]
