@@ -3,6 +3,7 @@
  */
 #include "adapters/load/load_redo.h"
 #include "adapters/common/deletes.h"
+#include "adapters/registry.h"
 #include "store/read/row_cursor.h"
 #include "store/read/touched.h"
 #include "worker/load/complete.h"
@@ -224,7 +225,7 @@ static sluice_status refuse_purge_in(st_log *log, uint64_t number, sluice_error 
     if (status == SLUICE_OK)
         status = st_generation_decode(&record, &generation, err);
     for (uint32_t i = 0; status == SLUICE_OK && i < generation.commit_count; i++)
-        if (strcmp(generation.commits[i].kind, "purge") == 0)
+        if (strcmp(generation.commits[i].kind, ad_purge.kind) == 0)
             status = load_redo_give_up(err);
     st_generation_free(&generation);
     st_record_free(&record);
@@ -232,17 +233,23 @@ static sluice_status refuse_purge_in(st_log *log, uint64_t number, sluice_error 
 }
 
 /* A killed update stays in its fragment, with the values that it copied from an earlier base. Publishing it after a purge
- * would bring erased values back. */
-static sluice_status refuse_purge(const load_job *job, uint64_t after, sluice_error *err)
+ * has begun would bring erased values back. */
+static bool has_stale_values(const load_job *job)
 {
     const wk_catalogue *rows = &((const load_upsert_state *)job->plan.state)->rows;
-    const st_view *base = st_snapshot_view(job->plan.stored);
-    st_log *log = NULL;
-    bool stale = false;
 
     for (uint32_t i = 0; i < rows->count; i++)
-        stale |= rows->items[i].updates && load_row_sets_count(rows->dead, i) > 0;
-    if (!stale)
+        if (rows->items[i].updates && load_row_sets_count(rows->dead, i) > 0)
+            return true;
+    return false;
+}
+
+static sluice_status refuse_purge(const load_job *job, uint64_t after, sluice_error *err)
+{
+    const st_view *base = st_snapshot_view(job->plan.stored);
+    st_log *log = NULL;
+
+    if (!has_stale_values(job))
         return SLUICE_OK;
     PF_TRY(st_graph_log(job->runner.graph, base->incarnation, &log, err));
     for (uint64_t number = base->generation; number > after; number--)
@@ -389,6 +396,11 @@ sluice_status load_redo_run(load_job *job, co_write *write, bool *ret_done, slui
         return status;
     }
     *ret_done = true;
+    if (has_stale_values(job)) { /* arbitration finds a purge that begins after this base */
+        write->reads.reads_head = true;
+        write->reads.head = st_snapshot_view(write->base)->head;
+        write->reads.moved_by = ad_purge.kind;
+    }
     PF_TRY(load_redo_write_dead(job, write, err));
     if (job->spec->options->skip_bad_rows)
         PF_TRY(renew_skipped(job, err));

@@ -4,6 +4,7 @@
  *   0          The operation id is looked up. An exact retry only completes what follows the commit of step 5.
  *   1 commit   Rows move out of log records, and dropped types are emptied. This voids any incremental compaction that
  *              was staged before the purge, which could otherwise bring in a fragment with deleted rows after step 2.
+ *              It commits even without a change, because a load with such rows restarts after it (load_redo.c).
  *   2 commit   optimize rewrites the fragments that store more than live values, with their runs and adjacency.
  *   3          The commit queue is removed and retired intents are zeroed: they hold requests and hashes of keys.
  *   4          The log continues in a new segment, since gc removes only entire segments.
@@ -96,7 +97,7 @@ static sluice_status plan(void *context, co_write *write, sluice_error *err)
         return pf_fail(err, SLUICE_READ_SET_CHANGED, "the branch was deleted and recreated");
     for (uint32_t i = 0; job->step != NOTHING && i < view->table_count; i++)
         PF_TRY(plan_table(job, write, &view->tables[i], err));
-    write->lineage = job->step == FOLD_ALL || write->delta.fold_count > 0;
+    write->lineage = job->step != NOTHING;
     return ad_gate_branch(write, err);
 }
 

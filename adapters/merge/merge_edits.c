@@ -9,6 +9,7 @@
 #include "adapters/common/deletes.h"
 #include "adapters/common/record_limits.h"
 #include "adapters/merge/merge_job.h"
+#include "adapters/registry.h"
 #include "platform/check.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -165,10 +166,11 @@ sluice_status mrg_put_reads(mrg_job *job, sluice_error *err)
     /* The source may have merged the target between the pin and its capture. */
     const bool is_stale = st_history_has(&job->source_history, &(st_reach){base->incarnation, base->generation + 1, 0});
     const bool is_conditional = reads->reads_head;
-    reads->only_merges = !is_conditional && !is_stale && !job->retyped && !st_delta_changes_schema(&job->write->delta);
+    if (!is_conditional && !is_stale && !job->retyped && !st_delta_changes_schema(&job->write->delta))
+        reads->moved_by = ad_merge.kind;
     reads->reads_head = true;
     reads->head = base->head;
-    for (uint32_t i = 0; i < job->table_count && reads->only_merges; i++)
+    for (uint32_t i = 0; i < job->table_count && reads->moved_by; i++)
         if (job->tables[i].source || job->tables[i].whole)
             PF_TRY(read_table(job, &job->tables[i], err));
     return SLUICE_OK;

@@ -7,6 +7,7 @@
 #include "coord/commit/arbitrate.h"
 #include "platform/check.h"
 #include "platform/sabotage.h"
+#include <string.h>
 
 /* A substitution relies on the fragments that it takes out: has this edit taken one of them away? */
 static sluice_status misses(const co_claim *claim, const st_judged *judged, uint32_t index, uint32_t at,
@@ -50,7 +51,7 @@ static sluice_status meets(const co_claim *claim, st_judged *judged, uint32_t in
 
 static bool moves_head(const co_read_set *reads, const st_commit *commit)
 {
-    return reads->reads_head && (!reads->only_merges || commit->merged_count > 0);
+    return reads->reads_head && (!reads->moved_by || strcmp(commit->kind, reads->moved_by) == 0);
 }
 
 /* Is this commit mine, or my operation's? CO_HOLDS: neither. */

@@ -35,7 +35,7 @@ bool co_read_set_misses_probe(const co_read_set *set, const st_snapshot *snapsho
                               st_run_use *ret_use)
 {
     const st_schema *schema = st_snapshot_view(snapshot)->schema;
-    for (uint32_t i = 0; i < schema->type_count && (!set->reads_head || set->only_merges); i++) {
+    for (uint32_t i = 0; i < schema->type_count && (!set->reads_head || set->moved_by); i++) {
         const st_type_def *type = &schema->types[i];
         unsigned probed = st_snapshot_probes(snapshot, type->table);
         for (unsigned use = ST_RUN_KEY; use <= ST_RUN_UNIQUE; use++) {

@@ -35,8 +35,8 @@ typedef struct co_read_set {
     uint64_t incarnation;      /* always a member */
     pf_sha256 schema_identity; /* always a member */
     bool reads_head;           /* --if-head, merge, revert */
-    bool
-        only_merges; /* with reads_head: of the commits since, only a merge moves the head. Not stored, so recovery is stricter */
+    /* With reads_head: only a commit of this kind counts as moving it; NULL: any. Static, and not stored, so recovery is stricter. */
+    const char *moved_by;
     pf_id head;
     co_read *reads;
     uint32_t count;

@@ -14,7 +14,7 @@
 
 /* ---- scopes: the table, the kind of change, and a bit for a change that the holder itself will make ---- */
 
-enum { KIND_EDIT = ST_SPACE_COUNT, KIND_SCHEMA, KIND_MERGE, KIND_COUNT }; /* after the conflict spaces */
+enum { KIND_EDIT = ST_SPACE_COUNT, KIND_SCHEMA, KIND_COMMIT, KIND_COUNT }; /* after the conflict spaces */
 #define ANY_TABLE   0u
 #define INTENDED    1u
 #define TABLE_SHIFT 5
@@ -25,9 +25,15 @@ static uint64_t scope_of(uint64_t table, unsigned kind)
     return table << TABLE_SHIFT | kind << 1;
 }
 
+/* For all commits of one kind, whose hash takes the place of the table. */
+static uint64_t scope_of_commits(const char *kind)
+{
+    return scope_of((uint32_t)pf_xxh64_of(kind, strlen(kind)), KIND_COMMIT);
+}
+
 uint64_t co_scope_table(uint64_t scope)
 {
-    return scope >> TABLE_SHIFT;
+    return (scope % (1u << TABLE_SHIFT)) >> 1 == KIND_COMMIT ? ANY_TABLE : scope >> TABLE_SHIFT;
 }
 
 bool co_scope_is_branch(uint64_t scope)
@@ -50,7 +56,7 @@ static sluice_status add(co_scopes *scopes, uint64_t scope, sluice_error *err)
 static sluice_status add_reads(co_scopes *scopes, const co_read_set *set, sluice_error *err)
 {
     if (set->reads_head)
-        PF_TRY(add(scopes, scope_of(ANY_TABLE, set->only_merges ? KIND_MERGE : KIND_EDIT), err));
+        PF_TRY(add(scopes, set->moved_by ? scope_of_commits(set->moved_by) : scope_of(ANY_TABLE, KIND_EDIT), err));
     for (const co_read *read = set->reads; read < set->reads + set->count; read++) {
         const unsigned spaces = co_read_kind_spaces(read->kind) | 1u << ST_SPACE_WHOLE_TABLE;
         for (unsigned space = 0; space < ST_SPACE_COUNT; space++)
@@ -70,8 +76,7 @@ static sluice_status add_changes(co_scopes *scopes, const st_delta *delta, sluic
     PF_TRY(add(scopes, scope_of(ANY_TABLE, KIND_EDIT), err));
     if (st_delta_changes_schema(delta))
         PF_TRY(add(scopes, scope_of(ANY_TABLE, KIND_SCHEMA), err));
-    if (delta->commit.merged_count > 0)
-        PF_TRY(add(scopes, scope_of(ANY_TABLE, KIND_MERGE), err));
+    PF_TRY(add(scopes, scope_of_commits(delta->commit.kind), err));
     for (uint32_t i = 0; i < delta->edit_count; i++)
         PF_TRY(add(scopes, scope_of(delta->edits[i].edit.table, KIND_EDIT), err));
     for (uint32_t i = 0; i < delta->changes.count; i++) {
@@ -108,7 +113,8 @@ sluice_status co_reservation_plan(co_run *run, sluice_error *err)
 {
     co_reservation *own = &run->reservation;
     /* A new schema makes it parse its input again. Only the next schema change need wait for that. */
-    const bool is_new_schema = run->finding == CO_MOVED && !run->write.reads.reads_head && run->adapter->payload;
+    const bool is_new_schema = run->finding == CO_MOVED && run->adapter->payload &&
+                               (!run->write.reads.reads_head || run->write.reads.moved_by);
     const int64_t now_ns = pf_monotonic_ns(),
                   pass_ns = now_ns - own->plan_began_ns + (is_new_schema ? own->payload_ns : 0);
     own->losses += own->at == CO_RESERVE_AT_BARRIER;

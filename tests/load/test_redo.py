@@ -580,7 +580,11 @@ class Costs(Counted):
             return [name for name in self.sizes() if secret.encode() in pathlib.Path(name).read_bytes()]
 
         before_redo, after_redo = [lambda: purge(1, mail=None)], [self.update(2, mail=None), lambda: purge(100, m=1)]
-        for n, rivals in enumerate((before_redo, after_redo), 1):
+        compacted = [
+            lambda: (self.update(3, mail=None)(), self.graph.optimize(workers=0)),
+            lambda: self.graph.optimize(workers=0, purge=True),  # which changes none of the load's rows
+        ]
+        for n, rivals in enumerate((before_redo, after_redo, compacted), 1):
             self.update(n, mail="secret%d" % n)()
             self.graph.optimize(workers=0)
             self.assertTrue(holders("secret%d" % n))
