@@ -333,7 +333,8 @@ sluice_status load_fault_of_part(const load_job *job, const wk_event *event, wk_
     *ret_fault = (wk_fault){.argument = origin.input, .record = origin.record, .rule = probe->rule};
     wk_fault_set(ret_fault, said.code, "row %" PRIu64 ": %s", row_number(job, item, origin), said.text);
     ret_fault->reason = said.reason;
-    wk_hint(ret_fault, "%s", probe->rule == WK_RULE_DELETE ? said.hint : "correct the input and stage that part again");
+    wk_hint(ret_fault, "%s",
+            probe->rule == WK_RULE_DELETE ? said.hint : "correct the input, then stage that part or repeat the load");
     return SLUICE_OK;
 }
 

@@ -52,8 +52,11 @@ sluice_status op_upload_open(op_call *call, op_upload *upload, sluice_error *err
         pf_hint(err, "usage: name each input as TYPE=FILE, or give --plan");
         return SLUICE_USAGE;
     }
-    if (count > OP_UPLOADS_MAX)
-        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a request to a host has at most %u inputs", OP_UPLOADS_MAX);
+    if (count > OP_UPLOADS_MAX) {
+        pf_fail(err, SLUICE_RESOURCE_LIMIT, "a request to a host has at most %u inputs", OP_UPLOADS_MAX);
+        pf_hint(err, "combine the files, or load them in several commands");
+        return SLUICE_RESOURCE_LIMIT;
+    }
     IMP_NEW(job, upload->files, count);
     for (size_t i = 0; i < count; i++)
         PF_TRY(open_file(upload, &inputs[i], err));
