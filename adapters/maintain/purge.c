@@ -4,7 +4,7 @@
  *   0          The operation id is looked up. An exact retry only completes what follows the commit of step 5.
  *   1 commit   Rows move out of log records, and dropped types are emptied. This voids any incremental compaction that
  *              was staged before the purge, which could otherwise bring in a fragment with deleted rows after step 2.
- *              It commits even without a change, because a load with such rows restarts after it (load_redo.c).
+ *              Beside another job it commits even without a change: a load with such rows then restarts (load_redo.c).
  *   2 commit   optimize rewrites the fragments that store more than live values, with their runs and adjacency.
  *   3          The commit queue is removed and retired intents are zeroed: they hold requests and hashes of keys.
  *   4          The log continues in a new segment, since gc removes only entire segments.
@@ -23,6 +23,7 @@
 #include "adapters/common/commit.h"
 #include "adapters/registry.h"
 #include "coord/commit/append.h"
+#include "coord/files/lease.h"
 #include "coord/pool/job.h"
 #include "coord/recovery/recovery.h"
 #include "coord/targets/summary.h"
@@ -89,6 +90,28 @@ static sluice_status plan_table(const purge *job, co_write *write, const st_tabl
     return folds ? add_fold(write, entry->id, err) : SLUICE_OK;
 }
 
+static sluice_status note_lease(void *found, const pf_id *attempt, int64_t taken_us, sluice_error *err)
+{
+    (void)attempt, (void)taken_us, (void)err;
+    *(bool *)found = true;
+    return SLUICE_OK;
+}
+
+static sluice_status note_directory(void *found, const char *name, pf_kind kind, sluice_error *err)
+{
+    (void)name, (void)err;
+    *(bool *)found |= kind == PF_KIND_FOLDER;
+    return SLUICE_OK;
+}
+
+/* Has any write staged files? A dead one counts until gc has removed them. */
+static sluice_status has_attempts(st_graph *graph, bool *ret_has, sluice_error *err)
+{
+    *ret_has = false;
+    return st_graph_in_bucket(graph) ? co_leases_list(graph, note_lease, ret_has, err)
+                                     : pf_list(st_graph_volume(graph), "attempts", note_directory, ret_has, err);
+}
+
 static sluice_status plan(void *context, co_write *write, sluice_error *err)
 {
     const purge *job = context;
@@ -97,7 +120,9 @@ static sluice_status plan(void *context, co_write *write, sluice_error *err)
         return pf_fail(err, SLUICE_READ_SET_CHANGED, "the branch was deleted and recreated");
     for (uint32_t i = 0; job->step != NOTHING && i < view->table_count; i++)
         PF_TRY(plan_table(job, write, &view->tables[i], err));
-    write->lineage = job->step != NOTHING;
+    write->lineage = job->step == FOLD_ALL || write->delta.fold_count > 0;
+    if (job->step == MOVE_ROWS && !write->lineage)
+        PF_TRY(has_attempts(write->graph, &write->lineage, err));
     return ad_gate_branch(write, err);
 }
 
