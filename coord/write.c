@@ -49,7 +49,7 @@ static sluice_status allow_restart(co_run *run, sluice_error *err)
 {
     const co_adapter *adapter = run->adapter;
     bool met = run->finding == CO_MET; /* else the head or the schema has moved */
-    if (met && co_read_kind_ends(run->found.kind) && !co_run_starts_over(run))
+    if (met && co_read_kind_ends(run->found.kind) && !co_run_starts_over(run, &run->found))
         return co_fail_terminal(&run->found, err);
     if (!met && !pf_id_is_nil(&run->request.if_head))
         return co_fail_other_head(err);
@@ -75,7 +75,7 @@ static sluice_status allow_restart(co_run *run, sluice_error *err)
 /* Reads whose change would have ended the write outlive their plan. Stage B checks them up to the next base. */
 static sluice_status keep_terminal_reads(co_run *run, sluice_error *err)
 {
-    if (!run->write.base || co_run_starts_over(run))
+    if (!run->write.base || co_run_starts_over(run, &run->found))
         return SLUICE_OK;
     run->left_from = st_snapshot_view(run->write.base)->generation;
     co_read_set_free(&run->left);
@@ -101,6 +101,7 @@ static void rejoin_queue(co_run *run)
 static sluice_status restart(co_run *run, sluice_error *err)
 {
     bool conflict = run->restart == CO_RESTART_CONFLICT;
+    run->found.presumed &= conflict; /* else it is of an earlier pass */
     if (run->armed)
         PF_TRY(co_run_give_up(run, err));
     co_run_resign(run);

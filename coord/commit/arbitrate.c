@@ -23,6 +23,16 @@ static sluice_status misses(const co_claim *claim, const st_judged *judged, uint
     return SLUICE_OK;
 }
 
+/* A merge that adopts fragments records the entire table, like an overwrite, which really replaces every row. */
+static bool is_imprecise(const st_commit *commit, const st_changes *changes, uint64_t table)
+{
+    for (const st_change *change = changes->items; change < changes->items + changes->count; change++)
+        if (change->table == table &&
+            (change->space == ST_SPACE_WHOLE_TABLE ? commit->merged_count > 0 : change->whole))
+            return true;
+    return false;
+}
+
 static sluice_status meets(const co_claim *claim, st_judged *judged, uint32_t index, bool *ret_meets, co_found *found,
                            sluice_error *err)
 {
@@ -46,7 +56,9 @@ static sluice_status meets(const co_claim *claim, st_judged *judged, uint32_t in
     if (claim->reads->count == 0)
         return SLUICE_OK;
     PF_TRY(st_judged_changes(claim->graph, judged, index, &changes, err));
-    return co_read_set_meets(claim->graph, claim->reads, changes, ret_meets, &found->kind, &found->table, err);
+    PF_TRY(co_read_set_meets(claim->graph, claim->reads, changes, ret_meets, &found->kind, &found->table, err));
+    found->presumed = *ret_meets && is_imprecise(commit, changes, found->table);
+    return SLUICE_OK;
 }
 
 static bool moves_head(const co_read_set *reads, const st_commit *commit)

@@ -45,6 +45,7 @@ typedef struct co_found { /* the commit that decided, and what met */
     uint64_t inserted, updated, deleted;
     co_read_kind kind;
     uint64_t table;
+    bool presumed; /* that commit does not say which rows of the table it changed */
 } co_found;
 
 /* Judges (verdict, end of the log as last refreshed]; `horizon` 0: no bound. */

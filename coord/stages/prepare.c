@@ -101,12 +101,15 @@ static sluice_status judge_left(co_run *run, sluice_error *err)
                       .any_schema = true, /* the next plan is made for the new one */
                       .verdict = run->left_from,
                       .seen = run->left_from};
-    if (co_run_starts_over(run))
-        co_read_set_free(&run->left);
     if (run->left.count == 0)
         return SLUICE_OK;
     PF_TRY(st_log_refresh(run->log, err));
     PF_TRY(co_arbitrate(&claim, 0, &finding, &found, err));
+    if (co_run_starts_over(run, &found)) {
+        run->found = found;
+        co_read_set_free(&run->left);
+        return SLUICE_OK;
+    }
     if (finding == CO_MET) {
         co_event_conflict(run->write.graph, &run->request, co_read_kind_name(found.kind));
         return co_fail_terminal(&found, err);
@@ -150,6 +153,11 @@ static sluice_status run_plan(co_run *run, sluice_error *err)
     PF_TRY(start_plan(run, err));
     run->write.row_records = run->adapter->plan_text && !run->write.arms && st_log_version(run->log) >= 2;
     sluice_status status = run->adapter->plan(run->context, &run->write, err);
+    if (status == SLUICE_NOT_FOUND && run->found.presumed && co_read_kind_ends(run->found.kind) &&
+        !run->adapter->reruns) {
+        pf_error_clear(err);
+        return co_fail_terminal(&run->found, err); /* the conflict was real */
+    }
     if (status == SLUICE_KEY_CONFLICT)
         co_outcome_hint_at_twin(run, err);
     PF_TRY(status);

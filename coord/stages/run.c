@@ -139,9 +139,9 @@ sluice_status co_write_need_attempt(co_write *write, sluice_error *err)
     return co_run_call(run, run->target.lease, err);
 }
 
-bool co_run_starts_over(const co_run *run)
+bool co_run_starts_over(const co_run *run, const co_found *found)
 {
-    return run->adapter->reruns || (run->reservation.deferred && !run->request.once);
+    return run->adapter->reruns || ((run->reservation.deferred || found->presumed) && !run->request.once);
 }
 
 bool co_run_request_known(const co_run *run)

@@ -222,8 +222,9 @@ co_stage_fn co_run_repair_log;
 co_stage_fn co_run_rely_on_log;
 /* A request that fits the commit queue, on a local graph. */
 bool co_run_is_small(const co_run *run);
-/* Is its next plan as good as a request that begins only now? Then no conflict is terminal. */
-bool co_run_starts_over(const co_run *run);
+/* Is its next plan as good as a request that begins only now? Then no conflict is terminal. That also holds after
+ * a conflict that is only presumed, which may be none. */
+bool co_run_starts_over(const co_run *run, const co_found *found);
 /* Some adapters learn the request's digest only in their payload step. */
 bool co_run_request_known(const co_run *run);
 /* Staged files may now be orphaned. */

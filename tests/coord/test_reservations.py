@@ -82,6 +82,16 @@ class InDirectory(ReservationCases, ProgramTest):
         self.must_wait("CREATE INDEX FOR (q:Q) ON (q.n)")
         self.assertEqual(self.result_of(load)["restarts"], 1)
 
+    def test_a_large_delete_fails_only_the_updates_of_its_own_rows(self):
+        keys = self.write("keys.csv", "id\n" + "".join(f"{key}\n" for key in range(10, 5000)))
+        self.command("load", "G", "P=" + keys)
+        kept, deleted = (self.planned(*self.mutation(update("P", key, 7)), env=ONCE) for key in (1, 10))
+        self.command("load", "G", "P=" + keys, "--mode", "delete")
+        self.assertEqual(self.result_of(kept)["restarts"], 1)
+        self.step(deleted)
+        self.assertEqual(self.finish(deleted).error["code"], "WRITE_CONFLICT")
+        self.assertEqual(self.values("P"), {0: 0, 1: 7, 2: 0})
+
     def merge_beside(self, theirs, *rival):
         self.command("branch", "create", "G", "side")
         self.change(theirs, branch="side")

@@ -153,9 +153,13 @@ static void end(scene *made)
 static void run_cells(bool deletes_are_listed)
 {
     for (size_t i = 0; i < sizeof cells / sizeof cells[0]; i++) {
-        const cell *want = &cells[i];
-        if (!deletes_are_listed && want->status == SLUICE_OK && strstr(want->rival, "\"delete\""))
-            continue;
+        cell wanted = cells[i];
+        const cell *want = &wanted;
+        if (!deletes_are_listed &&
+            strstr(want->rival, "\"delete\"")) { /* it is planned again, on the row that is there */
+            wanted.plans = 0;
+            wanted.status = strstr(want->name, "of what is replaced") ? SLUICE_OK : want->status;
+        }
         scene made = begin();
         rivalry other = {made.theirs, want->rival, 1};
         mutate_try try_ = {.text = want->mine, .after_plan = commit_rival, .context = &other};
