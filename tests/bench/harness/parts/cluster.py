@@ -16,6 +16,7 @@ from typing import Any
 
 from harness import measure
 from harness.bench import ROOT, SOURCES
+from harness.parts.jobs import PYTHON
 
 sys.path.insert(0, os.path.join(ROOT, "tests"))
 from support import s3, s3_proxy
@@ -30,7 +31,7 @@ def case_of(mode: str, graph: str, place: str) -> str:
 
 def script(bench: Any, *words: Any, **variables: str) -> Any:
     env = {"PYTHONPATH": os.path.join(ROOT, "python"), "SLUICE_LIBRARY": os.path.join(bench.builds, "libsluice.so")}
-    return bench.run(bench.python, os.path.join(SOURCES, "bench_cluster.py"), *words, env={**env, **variables})
+    return bench.run(PYTHON, os.path.join(SOURCES, "bench_cluster.py"), *words, env={**env, **variables})
 
 
 def once(bench: Any, server: Any, subject: str, number: int) -> None:
