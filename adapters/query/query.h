@@ -80,7 +80,7 @@ sluice_status co_transaction_begin(st_graph *graph, const char *branch, const pf
  * statements. A mark is what repeats a statement beside its text and parameters, and what shows that it was repeated. */
 #define CO_MARK_BYTES 49
 void co_query_mark(const co_transaction *transaction, const co_query_result *result, char ret_mark[CO_MARK_BYTES]);
-/* After co_transaction_begin_at failed with NOT_FOUND in `err` for a transaction that has a statement with this mark:
+/* After co_transaction_begin_at failed with NOT_FOUND in `err` for a transaction whose first statement has this mark, or NULL:
  * WRITE_CONFLICT if its branch was created again or its state was collected. Otherwise the error stays. */
 sluice_status co_transaction_explain_loss(st_graph *graph, const char *branch, const char *mark, sluice_error *err);
 /* As co_transaction_begin, at a commit of the branch; NULL: at its head. Its replays and its commit end at `deadline`. */

@@ -173,7 +173,8 @@ sluice_status co_transaction_explain_loss(st_graph *graph, const char *branch, c
     uint64_t incarnation = 0;
     if (st_ref_read(graph, branch ? branch : ST_MAIN_BRANCH, &incarnation, NULL) != SLUICE_OK)
         return SLUICE_NOT_FOUND;
-    PF_TRY(check_mark(mark, incarnation, err));
+    if (mark)
+        PF_TRY(check_mark(mark, incarnation, err));
     return pf_has_detail(err, "collected", "true") ? fail_lost("gc expired the state that the transaction reads", err)
                                                    : SLUICE_NOT_FOUND;
 }

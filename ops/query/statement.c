@@ -331,7 +331,7 @@ static sluice_status replay(op_call *call, const st_node *record, const st_node 
         call->graph, op_text(call, "branch"), at, &operation,
         statement->timeout_ms ? pf_deadline_in_ms(statement->timeout_ms) : PF_FOREVER, &statement->transaction, err);
     const char *first_mark = op_member_text(earlier->first, "mark");
-    PF_TRY(status == SLUICE_NOT_FOUND && first_mark
+    PF_TRY(status == SLUICE_NOT_FOUND
                ? co_transaction_explain_loss(call->graph, op_text(call, "branch"), first_mark, err)
                : status);
     statement->resumed = true;
