@@ -182,6 +182,7 @@ sluice_status co_run_compact(co_run *run, sluice_error *err)
 {
     st_delta *own = &run->write.delta;
     run->compaction.only_this_plan = false;
+    run->compaction.planned = own->fold_count;
     if (!run->group)
         return compact(run, own, err);
     co_ripening *ripening = &run->group->ripening;

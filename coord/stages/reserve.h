@@ -8,7 +8,7 @@
  * Invariants:
  *   1. A reservation costs time, and never decides an outcome. Every pass is arbitrated as if there were none, and a
  *      write that may have waited is judged as if it had begun afterwards (`deferred`).
- *   2. A write waits only while it holds no reservation, turn, gate or fold, and leads no commit queue. A holder therefore
+ *   2. A write waits only while it holds no reservation, turn, gate or lock of a fold, and leads no commit queue. A holder therefore
  *      ignores other reservations. It took its own only when neither holder could make the other lose.
  *   3. Every reservation expires, after a few times its owner's lost pass. A stopped or dead owner costs no more.
  */

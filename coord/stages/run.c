@@ -141,7 +141,8 @@ sluice_status co_write_need_attempt(co_write *write, sluice_error *err)
 
 bool co_run_starts_over(const co_run *run, const co_found *found)
 {
-    return run->adapter->reruns || ((run->reservation.deferred || found->presumed) && !run->request.once);
+    return run->adapter->reruns ||
+           ((run->reservation.deferred || (found->presumed && co_read_kind_ends(found->kind))) && !run->request.once);
 }
 
 bool co_run_request_known(const co_run *run)
@@ -178,7 +179,7 @@ void co_run_leave_turn(co_run *run)
 
 void co_run_drop_folds(co_run *run)
 {
-    while (run->write.delta.fold_count > 0)
+    while (run->write.delta.fold_count > run->compaction.planned)
         st_fold_free(&run->write.delta.folds[--run->write.delta.fold_count]);
     while (run->compaction.table_count > 0)
         lk_release(run->locks, LK_FOLDER + run->compaction.tables[--run->compaction.table_count]);

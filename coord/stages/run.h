@@ -77,6 +77,7 @@ typedef enum co_restart {
 typedef struct co_compaction {           /* coord/stages/compact.c */
     uint64_t tables[CO_COMPACTIONS_MAX]; /* whose compaction lock the plan holds */
     uint32_t table_count;
+    uint32_t planned;    /* folds of the adapter's own, which come first */
     uint32_t staged;     /* folds of this plan */
     co_attempt attempt;  /* an id to stage them under, if the write has no attempt; nil: none was needed */
     bool only_this_plan; /* has staged anything under that id */
@@ -233,7 +234,7 @@ void co_run_note_litter(co_run *run);
 void co_run_resign(co_run *run);
 void co_run_leave_admission(co_run *run); /* if it has it */
 void co_run_leave_turn(co_run *run);      /* likewise */
-/* Drops the plan's incremental compactions, and releases their locks. */
+/* Drops the folds that co_run_compact has added, and releases their locks. */
 void co_run_drop_folds(co_run *run);
 /* Frees the plan, closes its base and releases its gates. The payload stays. */
 void co_run_drop_plan(co_run *run);

@@ -164,10 +164,11 @@ static host_job *first_waiting(const host_graph *graph, bool low, host_lane lane
     bool serial = one_at_a_time(graph), blocked = serial && graph->writing > 0;
     uint32_t beside = graph->running - graph->in_lane[HOST_FOLLOW] - (serial ? graph->writing : 0);
     for (host_job *job = graph->queue; job; job = job->queued_next) {
-        if (job->low != low || host_group_held_until(job) > now)
+        if (job->low != low)
             continue;
         bool writer = serial && !job->reads;
-        if (job->lane == lane && (writer ? !blocked : lane == HOST_FOLLOW || beside < graph->config.max_jobs))
+        if (job->lane == lane && host_group_held_until(job) <= now &&
+            (writer ? !blocked : lane == HOST_FOLLOW || beside < graph->config.max_jobs))
             return job;
         blocked |= writer;
     }
@@ -569,9 +570,21 @@ void host_job_declined(host_server *host, host_job *job)
     host_job_return(host, job);
 }
 
+static void fail_shutdown(const host_job *job, sluice_error *error)
+{
+    (void)pf_fail(error, job->lane == HOST_FOLLOW ? SLUICE_CANCELLED : SLUICE_WRITER_BUSY, "the host is shutting down");
+    pf_details(error, "{\"shutdown\":true}");
+}
+
 void host_job_postpone(host_server *host, host_job *job)
 {
     const int64_t now = pf_monotonic_ns(), pause_ns = POSTPONE_LEAST_NS + (now - job->submitted_ns) / 8;
+    sluice_error error = {0};
+    if (host->draining) {
+        fail_shutdown(job, &error);
+        host_job_end(host, job, 0, &error);
+        return;
+    }
     job->postponed_until_ns = now + (pause_ns < POSTPONE_MOST_NS ? pause_ns : POSTPONE_MOST_NS);
     host_job_declined(host, job);
 }
@@ -635,12 +648,6 @@ static void fail_removed(sluice_error *error)
 {
     (void)pf_fail(error, SLUICE_CANCELLED, "the graph was removed");
     pf_hint(error, "ask the host's operator, who has removed it");
-}
-
-static void fail_shutdown(const host_job *job, sluice_error *error)
-{
-    (void)pf_fail(error, job->lane == HOST_FOLLOW ? SLUICE_CANCELLED : SLUICE_WRITER_BUSY, "the host is shutting down");
-    pf_details(error, "{\"shutdown\":true}");
 }
 
 void host_job_lost(host_server *host, host_job *job, bool crashed, const char *how)

@@ -92,6 +92,31 @@ class InDirectory(ReservationCases, ProgramTest):
         self.assertEqual(self.finish(deleted).error["code"], "WRITE_CONFLICT")
         self.assertEqual(self.values("P"), {0: 0, 1: 7, 2: 0})
 
+    def test_a_presumed_conflict_of_an_upsert_does_not_hide_a_real_one(self):
+        keys = self.write("keys.csv", "id\n" + "".join(f"{key}\n" for key in range(10, 5000)))
+        self.command("load", "G", "Q=" + keys)
+        upsert = {"op": "upsert", "node": "Q", "key": 1, "set": {"n": 1}}
+        mutation = self.planned(*self.mutation(upsert, update("P", 1, 7)), env=ONCE)
+        self.command("load", "G", "Q=" + keys, "--mode", "delete")
+        self.change(update("P", 1, 8))
+        self.step(mutation)
+        self.assertEqual(self.finish(mutation).error["code"], "WRITE_CONFLICT")
+
+    def test_an_optimize_that_has_waited_keeps_its_fold(self):
+        for key in (10, 11):
+            self.command("load", "G", "P=" + self.write("p.csv", f"id\n{key}\n"))
+            self.command("optimize", "G")
+        statement = self.planned("query", "G", ALL_OF_P)
+        self.command("load", "G", "P=" + self.write("p.csv", "id\n12\n"))
+        self.step(statement)
+        self.stopped_process(statement)
+        optimize = self.waiting("optimize", "G", "P", failpoint="prepare.after_plan")
+        self.must_wait("MATCH (p:P {id: 1}) SET p.n = 7")
+        statement.kill()
+        self.finish(statement)
+        self.assertIsNotNone(self.finish(optimize).document["commit"])
+        self.assertIsNone(self.command("optimize", "G", "P").document["commit"])
+
     def merge_beside(self, theirs, *rival):
         self.command("branch", "create", "G", "side")
         self.change(theirs, branch="side")

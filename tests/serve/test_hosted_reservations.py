@@ -26,7 +26,7 @@ class Postponed(ServeTest):
     def step(self, process):
         os.kill(self.stopped_process(process), signal.SIGCONT)
 
-    def test_other_types_and_reads_go_on(self):
+    def reserve(self, **options):
         self.init(SCHEMA)
         self.configure({"path": "G", "max_jobs": 1})
         rows = self.write("rows.csv", "id,n\n0,0\n1,0\n2,0\n3,0\n")
@@ -34,11 +34,26 @@ class Postponed(ServeTest):
         statement = self.start("query", "G", ALL_OF_P, env=STEPWISE)  # before the host, which would run it
         self.addCleanup(statement.kill)
         self.stopped_process(statement)
-        self.serve()
+        self.serve(**options)
         self.result(self.change(update("P", 0, 1)))
         self.step(statement)
         self.stopped_process(statement)
+        return statement
 
+    def test_one_that_is_postponed_during_a_shutdown_is_answered(self):
+        statement = self.reserve(env={"SLUICE_FAILPOINT": "prepare.after_plan=stop@2"})
+        waiter = self.change(update("P", 1, 7))
+        runner = self.stopped()
+        self.server.send_signal(signal.SIGTERM)
+        self.until("it drains", lambda: self.status()["state"] == "draining")
+        os.kill(runner, signal.SIGCONT)
+        error = waiter.receive()["error"]["data"]
+        self.assertEqual((error["code"], error["committed"]), ("WRITER_BUSY", False))
+        self.step(statement)
+        self.assertEqual(self.say(statement).code, 0)
+
+    def test_other_types_and_reads_go_on(self):
+        statement = self.reserve()
         clients = [(self.change(update("P", key, 7)), self.change(update("Q", key, 5))) for key in (1, 2, 3)]
         self.assertEqual([self.result(other)["updated"] for _, other in clients], [1, 1, 1])
         self.assertEqual(self.result(self.submit("count"))["P"], 4)
