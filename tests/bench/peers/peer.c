@@ -123,7 +123,9 @@ static void *write_commits(void *context)
     while (!__atomic_load_n(&me->shared->go, __ATOMIC_SEQ_CST))
         (void)usleep(100 + me->writers * me->writers / 10);
     uint32_t count = 0;
-    while (!__atomic_load_n(&me->shared->stop, __ATOMIC_RELAXED) && count < me->commits) {
+    /* On a busy machine, a short run may be over before any writer has woken. */
+    while (((count == 0 && me->seat == 0) || !__atomic_load_n(&me->shared->stop, __ATOMIC_RELAXED)) &&
+           count < me->commits) {
         double start = peer_now();
         if (me->nodes)
             the_peer.mixed(writer, count % 4, me->nodes + (int64_t)(count / 4) * me->writers + me->seat, me->nodes);
