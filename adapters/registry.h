@@ -6,6 +6,8 @@
 
 #include "coord/base/adapter.h"
 
+#define AD_PURGE_KIND "purge" /* which loads look for in the log */
+
 extern const co_adapter ad_load, ad_mutate, ad_merge, ad_schema, ad_revert, ad_optimize, ad_index, ad_query, ad_purge;
 extern const co_registry ad_registry;
 

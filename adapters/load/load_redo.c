@@ -225,7 +225,7 @@ static sluice_status refuse_purge_in(st_log *log, uint64_t number, sluice_error 
     if (status == SLUICE_OK)
         status = st_generation_decode(&record, &generation, err);
     for (uint32_t i = 0; status == SLUICE_OK && i < generation.commit_count; i++)
-        if (strcmp(generation.commits[i].kind, ad_purge.kind) == 0)
+        if (strcmp(generation.commits[i].kind, AD_PURGE_KIND) == 0)
             status = load_redo_give_up(err);
     st_generation_free(&generation);
     st_record_free(&record);
@@ -399,7 +399,7 @@ sluice_status load_redo_run(load_job *job, co_write *write, bool *ret_done, slui
     if (has_stale_values(job)) { /* arbitration finds a purge that begins after this base */
         write->reads.reads_head = true;
         write->reads.head = st_snapshot_view(write->base)->head;
-        write->reads.moved_by = ad_purge.kind;
+        write->reads.moved_by = AD_PURGE_KIND;
     }
     PF_TRY(load_redo_write_dead(job, write, err));
     if (job->spec->options->skip_bad_rows)

@@ -126,7 +126,7 @@ static sluice_status plan(void *context, co_write *write, sluice_error *err)
     return ad_gate_branch(write, err);
 }
 
-const co_adapter ad_purge = {.kind = "purge", .version = 1, .replays = true, .retry_budget = 16, .plan = plan};
+const co_adapter ad_purge = {.kind = AD_PURGE_KIND, .version = 1, .replays = true, .retry_budget = 16, .plan = plan};
 
 static sluice_status commit(purge *job, purge_step step, const pf_id *operation, const pf_id *if_head,
                             co_receipt *ret_receipt, sluice_error *err)
