@@ -1,5 +1,6 @@
 #include "platform/reason.h"
 #include <limits.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -39,14 +40,34 @@ pf_reason pf_reason_named(const char *name)
     return PF_REASON_NONE;
 }
 
-bool pf_has_detail(const sluice_error *error, const char *name, const char *value)
+const char *pf_detail(const sluice_error *error, const char *name, size_t *ret_length)
 {
     char member[64];
     (void)snprintf(member, sizeof member, "\"%s\":", name);
     const char *at = error ? strstr(error->details, member) : NULL;
-    if (!at || !value)
-        return at != NULL;
+    if (!at)
+        return NULL;
     at += strlen(member);
     at += *at == '"';
-    return strcspn(at, "\",}") == strlen(value) && strncmp(at, value, strlen(value)) == 0;
+    *ret_length = strcspn(at, "\",}");
+    return at;
+}
+
+bool pf_has_detail(const sluice_error *error, const char *name, const char *value)
+{
+    size_t length = 0;
+    const char *at = pf_detail(error, name, &length);
+    return at && (!value || (length == strlen(value) && strncmp(at, value, length) == 0));
+}
+
+void pf_blame_file(sluice_error *err, const char *path, const char *fmt, ...)
+{
+    char text[sizeof err->message];
+    va_list arguments;
+    va_start(arguments, fmt);
+    (void)vsnprintf(text, sizeof text, fmt, arguments);
+    va_end(arguments);
+    pf_fail(err, SLUICE_CORRUPT, "%s%s", path, text);
+    if (!strpbrk(path, "\"\\")) /* details have no escapes */
+        pf_details(err, "{\"file\":\"%s\"}", path);
 }

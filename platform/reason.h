@@ -79,5 +79,11 @@ pf_reason pf_reason_named(const char *name);
 /* Whether the details have the member `name` with `value`, which is given without quotes; NULL: any value. A fact that
  * the details state needs no reason. Details are flat, and have neither spaces nor escapes. `error` may be NULL. */
 bool pf_has_detail(const sluice_error *error, const char *name, const char *value);
+/* The value of such a member, without quotes and not terminated; NULL if there is none. */
+const char *pf_detail(const sluice_error *error, const char *name, size_t *ret_length);
+
+/* CORRUPT, with the detail "file". The message is `path`, which is relative to the graph, and then the text. */
+void pf_blame_file(sluice_error *err, const char *path, const char *fmt, ...) PF_PRINTF(3, 4);
+#define pf_fail_file(err, path, ...) (pf_blame_file((err), (path), __VA_ARGS__), SLUICE_CORRUPT)
 
 #endif

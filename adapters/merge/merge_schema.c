@@ -14,6 +14,7 @@
 #include "store/graph/transaction.h"
 #include "store/read/key_text.h"
 #include "store/schema/merge.h"
+#include "store/schema/parse.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -143,20 +144,6 @@ done:
     return status;
 }
 
-/* The type that a parser's message is about: it begins with a path such as nodes.T.checks.x. NULL if none. */
-static const char *type_in_path(const st_schema *schema, const char *path)
-{
-    const char *found = NULL, *rest = strchr(path, '.');
-    for (uint32_t i = 0; rest && i < schema->type_count; i++) {
-        const char *name = schema->types[i].name;
-        size_t length = strlen(name);
-        if (strncmp(rest + 1, name, length) == 0 && strchr(".:", rest[1 + length]) &&
-            (!found || length > strlen(found)))
-            found = name;
-    }
-    return found;
-}
-
 /* Parts that merge one by one may contradict each other, such as a default and a check. The parser of schema files has
  * all the rules, so the result goes through it. */
 static sluice_status check_rules(mrg_job *job, sluice_error *err)
@@ -164,16 +151,18 @@ static sluice_status check_rules(mrg_job *job, sluice_error *err)
     pf_buffer file = {0};
     st_schema *parsed = NULL;
     sluice_error cause = {0};
-    char text[sizeof cause.text + 64];
+    st_schema_flaw flaw = {0};
+    const st_schema_parser parser = {.file = "", .err = &cause, .flaw = &flaw};
+    char text[sizeof flaw.text + 64];
     sluice_status status;
     PF_GOTO(status, done, st_schema_format(job->schema, &file, err));
-    if (st_schema_parse((const char *)file.data, file.length, "", &parsed, &cause) == SLUICE_OK)
+    if (st_schema_parse_with(parser, (const char *)file.data, file.length, &parsed) == SLUICE_OK)
         goto done;
-    const char *reason = cause.text + strspn(cause.text, ":0123456789 "); /* skips the line number */
-    (void)snprintf(text, sizeof text, "the merged schema would be invalid: %s", reason);
+    (void)snprintf(text, sizeof text, "the merged schema would be invalid: %s",
+                   flaw.text[0] ? flaw.text : cause.message);
     status = pf_error_is(&cause, PF_REASON_NO_MEMORY)
                  ? pf_fail_memory(err)
-                 : mrg_schema_conflict(job, type_in_path(job->schema, reason), NULL, NULL, text, err);
+                 : mrg_schema_conflict(job, flaw.type[0] ? flaw.type : NULL, NULL, NULL, text, err);
 done:
     st_schema_free(parsed);
     pf_buffer_free(&file);

@@ -61,21 +61,33 @@ static void hint_at_repair(const verifying *state, sluice_error *err)
         pf_hint(err, "the damage is listed on standard output: restore a backup, or salvage the intact rows");
 }
 
-static sluice_status note_problem(void *context, const char *object, const char *type, const char *problem,
+static sluice_status list_problem(verifying *state, const char *object, const char *type, const char *problem,
                                   sluice_error *err)
 {
-    verifying *state = context;
     state->problems++;
-    state->ref |= strcmp(object, "refs") == 0;
-    if (strcmp(problem, ST_RUN_MISMATCH) == 0)
-        state->incomplete = true;
-    else if (type)
-        note_damaged(state, object, type);
     st_json *json = op_item_begin(state->call);
     op_put_text(json, "object", object);
     st_json_named_text(json, "type", type);
     op_put_text(json, "problem", problem);
     return op_item_end(state->call, err);
+}
+
+static sluice_status note_problem(void *context, const char *object, const char *type, const char *problem,
+                                  sluice_error *err)
+{
+    verifying *state = context;
+    state->ref |= strcmp(object, "refs") == 0;
+    if (type)
+        note_damaged(state, object, type);
+    return list_problem(state, object, type, problem, err);
+}
+
+static sluice_status note_mismatch(void *context, const char *object, const char *type, const char *problem,
+                                   sluice_error *err)
+{
+    verifying *state = context;
+    state->incomplete = true;
+    return list_problem(state, object, type, problem, err);
 }
 
 static sluice_status show_objects(void *context, uint64_t objects, sluice_error *err)
@@ -115,8 +127,8 @@ static sluice_status run_verify(op_call *call, sluice_error *err)
         status = op_verify_in_pool(call, state.count, &intact, &checked, err);
     pf_spill_allow(call->owns_process && op_given(call, "memory")); /* for decompressed columns */
     if (status == SLUICE_OK && !intact)
-        status =
-            st_graph_verify_watched(graph, op_given(call, "quick"), note_problem, show_objects, &state, &checked, err);
+        status = st_graph_verify_watched(graph, op_given(call, "quick"), note_problem, note_mismatch, show_objects,
+                                         &state, &checked, err);
     pf_spill_allow(false);
     if (status == SLUICE_OK)
         status = op_verify_indexes(call, graph, op_given(call, "quick"), note_problem, &state, &checked, &state.repairs,

@@ -363,7 +363,7 @@ static sluice_status take_space(pf_file *file, uint64_t end, sluice_error *err)
 
 static sluice_status fail_short(const pf_file *file, sluice_error *err)
 {
-    return pf_fail(err, SLUICE_CORRUPT, "%s is truncated", file->path);
+    return pf_fail_file(err, file->path, " is truncated");
 }
 
 sluice_status pf_read(pf_file *file, uint64_t offset, void *bytes, size_t length, size_t *ret_got, sluice_error *err)

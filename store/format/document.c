@@ -3,6 +3,7 @@
  * replace, so that a creation cut short leaves its temporary name or the target, never both (L-015).
  */
 #include "store/format/document.h"
+#include "platform/reason.h"
 
 #include "platform/check.h"
 #include "platform/ids.h"
@@ -23,7 +24,7 @@ sluice_status st_document_read(pf_volume *volume, const char *path, size_t max, 
     PF_TRY(pf_open(volume, path, PF_READ, &file, err));
     PF_GOTO(status, done, pf_file_stat(file, &stat, err));
     if (stat.size > max) {
-        status = pf_fail(err, SLUICE_CORRUPT, "%s has %" PRIu64 " bytes; the limit is %zu", path, stat.size, max);
+        status = pf_fail_file(err, path, " has %" PRIu64 " bytes; the limit is %zu", stat.size, max);
         goto done;
     }
     PF_GOTO(status, done, pf_buffer_reserve(ret_bytes, stat.size, err));

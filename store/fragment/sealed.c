@@ -7,6 +7,7 @@
  */
 #include "store/fragment/sealed.h"
 #include "platform/join.h"
+#include "platform/reason.h"
 
 #include "platform/check.h"
 #include "platform/sabotage.h"
@@ -35,8 +36,7 @@ sluice_status st_sealed_damaged(sluice_error *err, const char *path, const char 
     va_start(arguments, fmt);
     (void)vsnprintf(what, sizeof what, fmt, arguments);
     va_end(arguments);
-    sluice_status status = pf_fail(err, SLUICE_CORRUPT, "%s is damaged: %s", path, what);
-    pf_details(err, "{\"file\":\"%s\"}", path);
+    sluice_status status = pf_fail_file(err, path, " is damaged: %s", what);
     pf_hint(err, "other tables are not affected; `sluice verify GRAPH` shows all damage, sluice salvage "
                  "rebuilds this table from its intact data");
     return status;

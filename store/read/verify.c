@@ -14,7 +14,9 @@
 #include "store/read/verify.h"
 #include "platform/array.h"
 #include "platform/check.h"
+#include "platform/reason.h"
 #include "store/bucket/bucket.h"
+#include "store/fragment/sealed.h"
 #include "store/graph/boundary.h"
 #include "store/graph/cut.h"
 #include "store/graph/ref_check.h"
@@ -50,29 +52,50 @@ sluice_status st_verify_report(st_verify *verify, const char *object, sluice_err
     return verify->each(verify->context, object, type_of(verify, object), text, err);
 }
 
-/* The file below tables/ that a message begins with: whatever needs it meets the same damage. */
-static bool file_of(const char *message, char file[PATH_ROOM])
+/* Whatever needs a damaged file meets the same damage. */
+static sluice_status report_once(st_verify *verify, st_problem_fn *each, const char *file, const char *problem,
+                                 sluice_error *err)
 {
-    size_t length = strcspn(message, " :");
-    if (strncmp(message, "tables/", strlen("tables/")) != 0 || length >= PATH_ROOM)
+    bool first = true;
+    PF_TRY(st_path_set_add(&verify->reported, file, &first, err));
+    return first ? each(verify->context, file, type_of(verify, file), problem, err) : SLUICE_OK;
+}
+
+sluice_status st_verify_report_run(st_verify *verify, uint64_t table, const char *name, sluice_error *err)
+{
+    char file[ST_PATH_MAX];
+    PF_TRY(st_sealed_path(table, "keys", name, file, err));
+    return report_once(verify, verify->each_mismatch ? verify->each_mismatch : verify->each, file,
+                       "does not have the unique values of its fragment", err);
+}
+
+/* The error's file, if that is below tables/. */
+static bool file_of(const sluice_error *found, char file[PATH_ROOM])
+{
+    size_t length = 0;
+    const char *path = pf_detail(found, "file", &length);
+    if (!path || strncmp(path, "tables/", strlen("tables/")) != 0 || length >= PATH_ROOM)
         return false;
-    memcpy(file, message, length);
+    memcpy(file, path, length);
     file[length] = '\0';
     return true;
+}
+
+static const char *without_prefix(const char *text, const char *prefix)
+{
+    return strncmp(text, prefix, strlen(prefix)) == 0 ? text + strlen(prefix) : text;
 }
 
 sluice_status st_verify_judge(st_verify *verify, const char *object, sluice_status status, const sluice_error *found,
                               sluice_error *err)
 {
     char file[PATH_ROOM];
-    bool first = true;
     if (status == SLUICE_OK)
         return SLUICE_OK;
-    if (status == SLUICE_CORRUPT && file_of(found->message, file)) {
-        PF_TRY(st_path_set_add(&verify->reported, file, &first, err));
-        const char *what = found->message + strlen(file);
-        what += strncmp(what, DAMAGED, strlen(DAMAGED)) == 0 ? strlen(DAMAGED) : 1;
-        return first ? st_verify_report(verify, file, err, "%s", what) : SLUICE_OK;
+    if (status == SLUICE_CORRUPT && file_of(found, file)) {
+        const char *shown =
+            without_prefix(without_prefix(found->message, file), DAMAGED); /* the report names the file */
+        return report_once(verify, verify->each, file, shown + strspn(shown, ": "), err);
     }
     if (status == SLUICE_CORRUPT || status == SLUICE_NOT_FOUND || status == SLUICE_UNSUPPORTED_FORMAT ||
         status == SLUICE_IO || status == SLUICE_SUSPECT || status == SLUICE_WRITE_CONFLICT)
@@ -509,13 +532,19 @@ done:
 sluice_status st_graph_verify(st_graph *graph, bool quick, st_problem_fn *each, void *context, uint64_t *ret_checked,
                               sluice_error *err)
 {
-    return st_graph_verify_watched(graph, quick, each, NULL, context, ret_checked, err);
+    return st_graph_verify_watched(graph, quick, each, NULL, NULL, context, ret_checked, err);
 }
 
-sluice_status st_graph_verify_watched(st_graph *graph, bool quick, st_problem_fn *each, st_verify_watch_fn *watch,
-                                      void *context, uint64_t *ret_checked, sluice_error *err)
+sluice_status st_graph_verify_watched(st_graph *graph, bool quick, st_problem_fn *each, st_problem_fn *each_mismatch,
+                                      st_verify_watch_fn *watch, void *context, uint64_t *ret_checked,
+                                      sluice_error *err)
 {
-    st_verify verify = {.graph = graph, .quick = quick, .each = each, .watch = watch, .context = context};
+    st_verify verify = {.graph = graph,
+                        .quick = quick,
+                        .each = each,
+                        .each_mismatch = each_mismatch,
+                        .watch = watch,
+                        .context = context};
     st_bucket_distrust_cache(st_graph_volume(graph), true);
     sluice_status status = verify_all(&verify, true, ret_checked, err);
     st_bucket_distrust_cache(st_graph_volume(graph), false);

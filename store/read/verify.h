@@ -31,6 +31,7 @@ typedef struct st_verify {
     st_graph *graph;
     bool quick;
     st_problem_fn *each;
+    st_problem_fn *each_mismatch; /* takes its place for st_verify_report_run, unless NULL */
     void *context;
     uint64_t checked;
     st_verify_watch_fn *watch;                      /* objects below tables/ so far; NULL: nobody looks on */
@@ -68,16 +69,17 @@ sluice_status st_verify_list(st_verify *verify, uint64_t table, const st_list_re
                              sluice_error *err);
 void st_path_set_free(st_path_set *set);
 
-/* The problem of a run that `index` replaces by itself. */
-#define ST_RUN_MISMATCH "does not have the unique values of its fragment"
+/* Reports an intact run that does not match its fragment. `index` replaces such a run by itself. */
+sluice_status st_verify_report_run(st_verify *verify, uint64_t table, const char *name, sluice_error *err);
 
 /* Has the name stopped referring to this incarnation since the refs were listed? */
 bool st_verify_is_deleted(const st_verify *verify, const char *branch, uint64_t incarnation);
 /* The rows of a branch's head: totals; in full mode keys, unique tuples and ends too. */
 sluice_status st_verify_rows(st_verify *verify, const char *branch, uint64_t incarnation, sluice_error *err);
 
-/* st_graph_verify while somebody looks on; both functions get `context`. */
-sluice_status st_graph_verify_watched(st_graph *graph, bool quick, st_problem_fn *each, st_verify_watch_fn *watch,
-                                      void *context, uint64_t *ret_checked, sluice_error *err);
+/* st_graph_verify while somebody looks on; all functions get `context`. */
+sluice_status st_graph_verify_watched(st_graph *graph, bool quick, st_problem_fn *each, st_problem_fn *each_mismatch,
+                                      st_verify_watch_fn *watch, void *context, uint64_t *ret_checked,
+                                      sluice_error *err);
 
 #endif

@@ -3,6 +3,7 @@
  * as many entries of the fragment as that has rows, and the sums over their digests agree, so the edges do.
  */
 #include "platform/check.h"
+#include "platform/reason.h"
 #include "store/fragment/adjacency.h"
 #include "store/read/verify.h"
 #include <stdio.h>
@@ -30,7 +31,7 @@ static sluice_status add_batch(const st_edit_add *add, st_adjacency_direction di
     uint64_t rows = st_fragment_batch_rows(fragment, batch);
     for (int i = 0; i < 2; i++) {
         if (ends[i] < 0)
-            return pf_fail(err, SLUICE_CORRUPT, "%s covers a fragment that has no endpoints", path);
+            return pf_fail_file(err, path, " covers a fragment that has no endpoints");
         PF_TRY(st_fragment_column(fragment, batch, (uint32_t)ends[i], &columns[i], err));
     }
     uint64_t *hashes = malloc((2 * rows + 1) * sizeof(*hashes));
@@ -85,7 +86,7 @@ static sluice_status check_cover(st_verify *verify, uint64_t table, const st_edi
     sluice_status status = SLUICE_OK;
     if (ordinal >= count || strcmp(covers[ordinal].fragment, add->fragment.name) != 0 ||
         covers[ordinal].rows != add->fragment.rows)
-        return pf_fail(err, SLUICE_CORRUPT, "%s: covered fragment %u does not match the list", path, ordinal);
+        return pf_fail_file(err, path, ": covered fragment %u does not match the list", ordinal);
     PF_TRY(get_sums(verify, info, direction, adjacency, &sums, err));
     PF_TRY(st_fragment_open(st_graph_volume(verify->graph), table, &add->fragment, &fragment, err));
     for (uint32_t batch = 0; batch < st_fragment_batches(fragment) && status == SLUICE_OK; batch++) {
@@ -94,7 +95,7 @@ static sluice_status check_cover(st_verify *verify, uint64_t table, const st_edi
     }
     st_fragment_close(fragment);
     if (status == SLUICE_OK && sum != sums[ordinal])
-        status = pf_fail(err, SLUICE_CORRUPT, "%s does not have the edges of fragment %s", path, add->fragment.name);
+        status = pf_fail_file(err, path, " does not have the edges of fragment %s", add->fragment.name);
     return status;
 }
 

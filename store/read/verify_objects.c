@@ -2,6 +2,7 @@
  * Verify: objects below tables/ (verify.h). Each is checked once, however many generations name it.
  */
 #include "platform/check.h"
+#include "platform/reason.h"
 #include "store/fragment/adjacency.h"
 #include "store/read/verify.h"
 #include "store/state/list.h"
@@ -85,7 +86,7 @@ static sluice_status check_columns(const st_verify *verify, uint64_t table, cons
         int at = st_fragment_find_property(fragment, type->properties[i].id);
         st_type stored = at >= 0 ? st_fragment_spec(fragment, (uint32_t)at)->type : type->properties[i].type;
         if (!st_type_reads_as(stored, type->properties[i].type))
-            return pf_fail(err, SLUICE_CORRUPT, "%s: column %d does not match its property type", path, at);
+            return pf_fail_file(err, path, ": column %d does not match its property type", at);
     }
     return SLUICE_OK;
 }
@@ -109,7 +110,7 @@ static sluice_status check_run(const st_verify *verify, uint64_t table, const st
     PF_TRY(st_run_open(st_graph_volume(verify->graph), table, info, &run, err));
     sluice_status status = SLUICE_OK;
     if (st_run_entries(run) > rows)
-        status = pf_fail(err, SLUICE_CORRUPT, "%s has more entries than its fragment has rows", path);
+        status = pf_fail_file(err, path, " has more entries than its fragment has rows");
     if (status == SLUICE_OK && !verify->quick)
         status = st_run_verify(run, err);
     st_run_close(run);
@@ -127,7 +128,7 @@ static sluice_status check_shared_run(const st_edit_add *add, const st_run_ref *
         run->info.entries == add->fragment.rows && run->info.bytes == file->bytes &&
         pf_sha256_equal(&run->info.footer, &file->footer))
         return SLUICE_OK;
-    return pf_fail(err, SLUICE_CORRUPT, "%s is not the adjacency of fragment %s", path, add->fragment.name);
+    return pf_fail_file(err, path, " is not the adjacency of fragment %s", add->fragment.name);
 }
 
 static sluice_status check_dead(const st_verify *verify, uint64_t table, const st_dead_ref *ref, uint64_t rows,
@@ -137,7 +138,7 @@ static sluice_status check_dead(const st_verify *verify, uint64_t table, const s
     PF_TRY(st_deletion_read(st_graph_volume(verify->graph), table, ref, &set, err));
     bool fits = st_row_set_count(set) == ref->rows && st_row_set_count_range(set, 0, rows) == ref->rows;
     st_row_set_free(set);
-    return fits ? SLUICE_OK : pf_fail(err, SLUICE_CORRUPT, "%s refers to rows that do not exist", path);
+    return fits ? SLUICE_OK : pf_fail_file(err, path, " refers to rows that do not exist");
 }
 
 static sluice_status verify_dead(st_verify *verify, uint64_t table, const st_dead_ref *ref, uint64_t rows,

@@ -148,18 +148,15 @@ static sluice_status check_nodes(const rows_check *rows, const st_type_def *type
 
 /* A run names its tuple by an id, so only a schema shows whether it is the right one. */
 static sluice_status check_run(const rows_check *check, st_table_reader *reader, uint32_t i, const st_run_ref *named,
-                               sluice_error *err)
+                               bool *ret_same, sluice_error *err)
 {
     st_run *run = NULL;
-    bool suspect = false, same = true;
+    bool suspect = false;
     PF_TRY(st_run_may_omit_rows(reader, i, named, &suspect, err));
     if (check->verify->quick && !suspect)
         return SLUICE_OK;
     PF_TRY(st_run_open(st_graph_volume(reader->graph), reader->table, &named->info, &run, err));
-    sluice_status status = st_run_matches(reader, i, named, run, &same, err);
-    if (status == SLUICE_OK && !same)
-        status = pf_fail(err, SLUICE_CORRUPT, "tables/%" PRIu64 "/keys/%s %s", reader->table, named->info.name,
-                         ST_RUN_MISMATCH);
+    sluice_status status = st_run_matches(reader, i, named, run, ret_same, err);
     st_run_close(run);
     return status;
 }
@@ -172,11 +169,14 @@ static sluice_status check_runs(const rows_check *check, st_table_reader *reader
             const st_run_ref *named =
                 st_named_run(&reader->list.fragments[i], ST_RUN_UNIQUE, reader->type->uniques[k].id);
             sluice_error found = {0};
+            bool same = true;
             if (!named)
                 continue;
-            sluice_status status = check_run(check, reader, i, named, &found);
+            sluice_status status = check_run(check, reader, i, named, &same, &found);
             st_table_reader_replace(reader, i, NULL); /* frees what was unpacked */
             PF_TRY(st_verify_judge(check->verify, "tables", status, &found, err));
+            if (status == SLUICE_OK && !same)
+                PF_TRY(st_verify_report_run(check->verify, reader->table, named->info.name, err));
             PF_TRY(keep_watching(check->verify, 0, err));
         }
     }

@@ -15,6 +15,15 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* Types are the members of the root's members. */
+static const char *type_around(const st_node *at)
+{
+    const char *name = NULL;
+    for (; at->parent && at->parent->parent; at = at->parent)
+        name = at->name;
+    return name ? name : "";
+}
+
 sluice_status st_schema_fault(const st_schema_parser *parser, const st_node *at, sluice_status code, const char *fmt,
                               ...)
 {
@@ -24,6 +33,10 @@ sluice_status st_schema_fault(const st_schema_parser *parser, const st_node *at,
     (void)vsnprintf(text, sizeof(text), fmt, args);
     va_end(args);
     st_node_path(at, path, sizeof(path));
+    if (parser->flaw) {
+        (void)snprintf(parser->flaw->type, sizeof parser->flaw->type, "%s", type_around(at));
+        (void)snprintf(parser->flaw->text, sizeof parser->flaw->text, "%s%s%s", path, path[0] ? ": " : "", text);
+    }
     (void)snprintf(safe, sizeof(safe), "error in line %llu of the schema file", (unsigned long long)at->line);
     return pf_fail_private(parser->err, code, safe, "%s:%llu: %s%s%s", parser->file, (unsigned long long)at->line, path,
                            path[0] ? ": " : "", text);
@@ -477,7 +490,12 @@ static sluice_status parse_root(const st_schema_parser *parser, const st_node *r
 sluice_status st_schema_parse(const char *text, size_t length, const char *file_for_messages, st_schema **ret_schema,
                               sluice_error *err)
 {
-    st_schema_parser parser = {.file = file_for_messages, .err = err};
+    return st_schema_parse_with((st_schema_parser){.file = file_for_messages, .err = err}, text, length, ret_schema);
+}
+
+sluice_status st_schema_parse_with(st_schema_parser parser, const char *text, size_t length, st_schema **ret_schema)
+{
+    sluice_error *err = parser.err;
     st_tree *tree = NULL;
     st_schema *schema = NULL;
     const char *problem = NULL;
@@ -485,11 +503,11 @@ sluice_status st_schema_parse(const char *text, size_t length, const char *file_
     sluice_status status;
     if (length > ST_SCHEMA_FILE_MAX)
         return pf_fail_private(err, SLUICE_RESOURCE_LIMIT, "the schema file is too large", "%s: more than %u bytes",
-                               file_for_messages, (unsigned)ST_SCHEMA_FILE_MAX);
+                               parser.file, (unsigned)ST_SCHEMA_FILE_MAX);
     status = st_tree_parse(text, length, ST_SCHEMA_VALUES_MAX, &tree, &problem, &line, err);
     if (status != SLUICE_OK && problem)
         return pf_fail_private(err, status, "the schema file is not valid JSON", "%s:%llu: not valid JSON: %s",
-                               file_for_messages, (unsigned long long)line, problem);
+                               parser.file, (unsigned long long)line, problem);
     if (status != SLUICE_OK)
         return status;
     schema = calloc(1, sizeof(*schema));

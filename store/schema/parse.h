@@ -7,10 +7,18 @@
 #include "store/format/tree.h"
 #include "store/schema/schema.h"
 
+typedef struct st_schema_flaw {
+    char type[256];  /* "": it is in no type */
+    char text[1284]; /* its path and the broken rule */
+} st_schema_flaw;
+
 typedef struct st_schema_parser {
     const char *file; /* as messages name it */
     sluice_error *err;
+    st_schema_flaw *flaw; /* st_schema_fault fills it too, unless NULL */
 } st_schema_parser;
+
+sluice_status st_schema_parse_with(st_schema_parser parser, const char *text, size_t length, st_schema **ret_schema);
 
 /* Fills the error: FILE:LINE, the path of the node, then the text. Returns the code. */
 sluice_status st_schema_fault(const st_schema_parser *parser, const st_node *at, sluice_status code, const char *fmt,

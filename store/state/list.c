@@ -4,6 +4,7 @@
  */
 #include "store/state/list.h"
 #include "platform/check.h"
+#include "store/state/damage.h"
 #include "store/state/list_edit.h"
 #include <stdlib.h>
 #include <string.h>
@@ -121,8 +122,8 @@ sluice_status st_item_load_dead(const st_list *list, st_item *item, sluice_error
         PF_TRY(st_deletion_read(st_graph_volume(list->graph), list->table, &item->add.dead, &set, err));
         if (st_row_set_count_range(set, 0, item->add.fragment.rows) != item->add.dead.rows) {
             st_row_set_free(set);
-            return pf_fail(err, SLUICE_CORRUPT, "tables/%llu/deletions/%s names rows that the fragment does not have",
-                           (unsigned long long)list->table, item->add.dead.name);
+            return st_fail_table_file(err, list->table, "deletions", item->add.dead.name,
+                                      " names rows that the fragment does not have");
         }
         item->dead = set;
         item->dead_count = item->add.dead.rows;
@@ -224,8 +225,7 @@ sluice_status st_list_make_item(const st_list *list, const st_edit_add *add, con
     if (!add->fragment.explicit_ids && !add->first_row_given) {
         item.add.first_row = *next_row;
         if (item.add.first_row == 0 || !pf_add_u64(*next_row, add->fragment.rows, next_row))
-            status = pf_fail(err, SLUICE_CORRUPT, "tables/%llu/fragments/%s has no row ids",
-                             (unsigned long long)list->table, add->fragment.name);
+            status = st_fail_table_file(err, list->table, "fragments", add->fragment.name, " has no row ids");
     }
     if (status == SLUICE_OK)
         status = st_row_ids_bounds(st_graph_volume(list->graph), list->table, &item.add, &item.low, &item.high, err);

@@ -3,6 +3,7 @@
  * their SHA-256 by the page or the table entry above.
  */
 #include "platform/check.h"
+#include "platform/reason.h"
 #include "store/format/document.h"
 #include "store/fragment/sealed.h"
 #include "store/state/list.h"
@@ -50,14 +51,14 @@ static sluice_status read_checked(pf_volume *volume, const char *path, const pf_
     sluice_error probe = {0};
     sluice_status status = st_document_read(volume, path, STAGED_MAX, buffer, &probe);
     if (status == SLUICE_NOT_FOUND)
-        return pf_fail(err, SLUICE_CORRUPT, "%s is missing", path);
+        return pf_fail_file(err, path, " is missing");
     if (status != SLUICE_OK) {
         if (err)
             *err = probe;
         return status;
     }
     pf_sha256 found = pf_sha256_of(buffer->data, buffer->length);
-    return pf_sha256_equal(&found, digest) ? SLUICE_OK : pf_fail(err, SLUICE_CORRUPT, "%s is damaged", path);
+    return pf_sha256_equal(&found, digest) ? SLUICE_OK : pf_fail_file(err, path, " is damaged");
 }
 
 sluice_status st_list_file_read(pf_volume *volume, uint64_t table, const char *file, const pf_sha256 *digest,

@@ -3,13 +3,13 @@
  */
 #include "platform/check.h"
 #include "store/fragment/fragment_format.h"
+#include "store/state/damage.h"
 #include "store/state/list.h"
 #include <stdlib.h>
 
 static sluice_status damaged(const st_edit_add *add, uint64_t table, sluice_error *err)
 {
-    return pf_fail(err, SLUICE_CORRUPT, "tables/%llu/fragments/%s: its row ids are damaged", (unsigned long long)table,
-                   add->fragment.name);
+    return st_fail_table_file(err, table, "fragments", add->fragment.name, ": its row ids are damaged");
 }
 
 static sluice_status open_ids(pf_volume *volume, uint64_t table, const st_edit_add *add, st_fragment **ret_fragment,

@@ -167,7 +167,8 @@ static uint64_t verify_steps(sluice_graph *graph)
 {
     sluice_error err = {0};
     uint64_t steps = 0;
-    ASSERT_OK(st_graph_verify_watched(graph->graph, false, refuse_damage, count_step, &steps, &(uint64_t){0}, &err));
+    ASSERT_OK(
+        st_graph_verify_watched(graph->graph, false, refuse_damage, NULL, count_step, &steps, &(uint64_t){0}, &err));
     return steps;
 }
 

@@ -219,15 +219,13 @@ READERS_OF_WORDING = {
     "python/sluice/errors.py:batches",  # and an Arrow stream
     "ops/document.c:reason_from_old_host",  # and a host up to 0.3.0
     "python/sluice/errors.py:_reason_from_old_host",
-    "platform/reason.c:pf_has_detail",  # these two read and edit the JSON of the details
+    "platform/reason.c:pf_detail",  # these two read and edit the JSON of the details
     "query/error.c:qy_mark_compile_time",
-    "cli/error.c:fill_hint",  # the next five insert, remove or extract a path or an address
+    "cli/error.c:fill_hint",  # the next four insert or remove a path or an address
     "host/runner/files.c:host_hide_path",
     "host/runner/task.c:hide_store",
     "ops/write/import.c:name_target",
-    "store/read/verify.c:file_of",
     "ops/import/questions.c:add_question",  # compares two errors with each other
-    "ops/admin/verify.c:note_problem",  # compares a finding with the constant that it was made from
     "worker/ingest/parquet_query.c:wk_parquet_next_batch",  # removes our prefix from DuckDB's message
 }
 
