@@ -81,6 +81,13 @@ static sluice_status make_attempt(st_graph *graph, uint64_t since, co_attempt *r
     return status;
 }
 
+static sluice_status check_count(uint64_t count, sluice_error *err)
+{
+    return count >= 1 && count <= CO_PARTS_MAX
+               ? SLUICE_OK
+               : pf_fail(err, SLUICE_USAGE, "a load has from 1 to %u parts", CO_PARTS_MAX);
+}
+
 sluice_status co_parts_begin(st_graph *graph, const char *branch, const pf_id *operation, uint64_t part_count,
                              co_attempt *ret_attempt, pf_buffer *ticket, sluice_error *err)
 {
@@ -88,8 +95,8 @@ sluice_status co_parts_begin(st_graph *graph, const char *branch, const pf_id *o
     st_snapshot *snapshot = NULL;
     st_json json;
 
-    if (part_count < 1 || (part_count > CO_PARTS_MAX && part_count != CO_PARTS_UNKNOWN))
-        return pf_fail(err, SLUICE_USAGE, "a load has from 1 to %u parts", CO_PARTS_MAX);
+    if (part_count != CO_PARTS_UNKNOWN)
+        PF_TRY(check_count(part_count, err));
     uint64_t since = st_graph_in_bucket(graph) ? st_bucket_lock_count(st_graph_volume(graph)) : 0;
     PF_TRY(st_snapshot_open(graph, request.branch, NULL, &snapshot, err));
     sluice_status status = make_attempt(graph, since, ret_attempt, err);
@@ -342,10 +349,11 @@ static sluice_status take_result(load_parts *parts, cJSON **result, sluice_error
     if (!list->child)
         return SLUICE_CORRUPT;
     PF_TRY(st_json_get_array(*result, "chunks", &list, err));
-    if (!pf_id_equal(&attempt, &parts->attempt) || (part >= parts->count && !parts->is_open))
+    if (!pf_id_equal(&attempt, &parts->attempt))
         return pf_fail(err, SLUICE_USAGE, "a result is from another load");
-    if (part >= parts->count) /* so an earlier part has none, which the caller reports */
-        return SLUICE_OK;
+    if (part >= parts->count)
+        return pf_fail(err, SLUICE_USAGE, "a result is for part %" PRIu64 ", but the last part is %" PRIu64, part,
+                       parts->count - 1);
     if (parts->results[part])
         return pf_fail(err, SLUICE_USAGE, "part %" PRIu64 " has two results; give exactly one", part);
     parts->results[part] = *result;
@@ -353,10 +361,26 @@ static sluice_status take_result(load_parts *parts, cJSON **result, sluice_error
     return SLUICE_OK;
 }
 
+/* The results cannot show how many there should be, and a sync or an overwrite would delete the rows of a missing one. */
+static sluice_status settle_count(load_parts *parts, uint64_t stated, sluice_error *err)
+{
+    if (!parts->is_open)
+        return stated == CO_PARTS_UNKNOWN || stated == parts->count
+                   ? SLUICE_OK
+                   : pf_fail(err, SLUICE_USAGE, "the load began with %" PRIu64 " parts, not %" PRIu64, parts->count,
+                             stated);
+    if (stated == CO_PARTS_UNKNOWN) {
+        pf_fail(err, SLUICE_USAGE, "the load began without a number of parts, so its commit needs one");
+        pf_hint(err, "pass `parts`: count the parts that were sent to workers, not the results that came back");
+        return SLUICE_USAGE;
+    }
+    PF_TRY(check_count(stated, err));
+    parts->count = stated;
+    return SLUICE_OK;
+}
+
 static sluice_status read_results(load_parts *parts, const char *const *texts, uint64_t count, sluice_error *err)
 {
-    if (parts->is_open && count < parts->count)
-        parts->count = count ? count : 1;
     parts->results = calloc(parts->count, sizeof(void *));
     if (!parts->results)
         return pf_fail_memory(err);
@@ -608,8 +632,8 @@ typedef struct committing {
 } committing;
 
 /* Call close_commit also if this fails. */
-static sluice_status open_commit(st_graph *graph, const char *ticket, const char *const *results, uint64_t count,
-                                 pf_buffer *names, committing *commit, sluice_error *err)
+static sluice_status open_commit(st_graph *graph, const char *ticket, uint64_t part_count, const char *const *results,
+                                 uint64_t count, pf_buffer *names, committing *commit, sluice_error *err)
 {
     load_parts *parts = &commit->parts;
     load_spec *spec = &commit->spec;
@@ -620,6 +644,7 @@ static sluice_status open_commit(st_graph *graph, const char *ticket, const char
     spec->parts = parts;
     spec->payload = adopt_parts;
     spec->job.borrowed = &parts->attempt;
+    PF_TRY(settle_count(parts, part_count, err));
     PF_TRY(blame_caller(read_results(parts, results, count, err), INVALID_RESULT, err));
     PF_TRY(blame_caller(list_inputs(parts, names, &commit->given, spec, err), INVALID_RESULT, err));
     commit->options.inputs = commit->given;
@@ -723,12 +748,13 @@ static sluice_status serve(void *context, co_batch *batch, co_result description
     }
     const size_t ticket = 2 + (size_t)described.keep_count;
     PF_ALWAYS(ticket < texts.count);
-    commit.options.where = texts.items[0]; /* only the driver checks max_deleted */
+    const size_t count = texts.count - ticket - 1; /* the driver has checked it */
+    commit.options.where = texts.items[0];         /* only the driver checks max_deleted */
     commit.options.keep = texts.items + 2;
     commit.options.keep_count = described.keep_count;
-    PF_GOTO(status, done,
-            open_commit(worker->graph, texts.items[ticket], texts.items + ticket + 1, texts.count - ticket - 1, &names,
-                        &commit, err));
+    PF_GOTO(
+        status, done,
+        open_commit(worker->graph, texts.items[ticket], count, texts.items + ticket + 1, count, &names, &commit, err));
     PF_GOTO(status, done, find_described_types(worker->graph, &commit, err));
     status = co_batch_run(batch, &commit.spec.job, adopt_description, name_plan, err);
 done:
@@ -746,16 +772,16 @@ sluice_status co_parts_run(st_graph *graph, const char *release, const char *bat
 
 /* ---- the driver ---- */
 
-sluice_status co_parts_commit(st_graph *graph, const char *ticket, const char *const *results, uint64_t count,
-                              const co_load_options *options, const co_scheduler *scheduler, pf_buffer *names,
-                              co_load_result *ret_result, sluice_error *err)
+sluice_status co_parts_commit(st_graph *graph, const char *ticket, uint64_t part_count, const char *const *results,
+                              uint64_t count, const co_load_options *options, const co_scheduler *scheduler,
+                              pf_buffer *names, co_load_result *ret_result, sluice_error *err)
 {
     committing commit = {.options = *options};
     co_cluster cluster = {.scheduler = *scheduler, .name_plan = name_plan};
     pf_buffer description = {0};
     sluice_status status;
 
-    PF_GOTO(status, done, open_commit(graph, ticket, results, count, names, &commit, err));
+    PF_GOTO(status, done, open_commit(graph, ticket, part_count, results, count, names, &commit, err));
     if (strcmp(options->branch, commit.parts.branch) != 0)
         PF_GOTO(status, done, pf_fail(err, SLUICE_USAGE, "the load began on another branch"));
     if (scheduler->map) {

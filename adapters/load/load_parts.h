@@ -17,7 +17,7 @@
 #include "coord/pool/cluster.h"
 
 #define CO_PARTS_MAX     1000000u
-#define CO_PARTS_UNKNOWN UINT64_MAX /* as their number: there are as many as the commit gets results */
+#define CO_PARTS_UNKNOWN UINT64_MAX /* as their number, to the begin or to the commit, but not to both */
 
 /* `branch` NULL: main; `operation` nil: a new id. Appends the ticket. */
 sluice_status co_parts_begin(st_graph *graph, const char *branch, const pf_id *operation, uint64_t part_count,
@@ -27,9 +27,9 @@ sluice_status co_parts_stage(st_graph *graph, const char *ticket, uint64_t part,
                              pf_buffer *result, sluice_error *err);
 /* Uses the branch, mode and its options, skipping, index, commit fields and callbacks of `options`. The names in *ret_result point into `names`, an
  * empty buffer that the caller frees. Without scheduler->map, all tasks run in this process. */
-sluice_status co_parts_commit(st_graph *graph, const char *ticket, const char *const *results, uint64_t count,
-                              const co_load_options *options, const co_scheduler *scheduler, pf_buffer *names,
-                              co_load_result *ret_result, sluice_error *err);
+sluice_status co_parts_commit(st_graph *graph, const char *ticket, uint64_t part_count, const char *const *results,
+                              uint64_t count, const co_load_options *options, const co_scheduler *scheduler,
+                              pf_buffer *names, co_load_result *ret_result, sluice_error *err);
 /* co_cluster_serve. Uses the callbacks of `options`. */
 sluice_status co_parts_run(st_graph *graph, const char *release, const char *batch, const co_load_options *options,
                            pf_buffer *result, sluice_error *err);

@@ -23,7 +23,7 @@ extern "C" {
 typedef struct sluice_parts sluice_parts;
 struct sluice_call_options;
 
-/* As the number of parts: the load has as many as its commit gets results, so a missing last part is not detected. */
+/* As the number of parts: the request of the commit states it instead, as "parts". */
 #define SLUICE_PARTS_UNKNOWN UINT64_MAX
 
 /* Begins a load of `count` parts into a branch (NULL: main). `operation` is as in sluice_write_options. Until the handle

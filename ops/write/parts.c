@@ -82,6 +82,7 @@ static const op_field commit_fields[] = {
     {"ticket", 0, OP_TEXT, "TICKET", "of the load", OP_REQUIRED},
     OP_WRITE_BRANCH_FIELD,
     {"results", 0, OP_LIST, "RESULT", "one for each part", 0},
+    {"parts", 0, OP_NUMBER, "N", "the number of parts, if the load began without one", 0},
     MODE_FIELDS,
     OP_SYNC_FIELDS,
     {"detach", 0, OP_FLAG, NULL, "also delete the edges of the deleted nodes", 0},
@@ -112,7 +113,8 @@ static sluice_status run_commit(op_call *call, sluice_error *err)
     pf_buffer names = {0};
     PF_TRY(read_mode(call, &options, err));
     PF_TRY(op_load_sync_options(call, &options, err));
-    sluice_status status = co_parts_commit(call->graph, op_text(call, "ticket"), results->items, results->number,
+    const uint64_t parts = op_given(call, "parts") ? op_number(call, "parts") : CO_PARTS_UNKNOWN;
+    sluice_status status = co_parts_commit(call->graph, op_text(call, "ticket"), parts, results->items, results->number,
                                            &options, &((op_parts_call *)call)->scheduler, &names, &result, err);
     if (status == SLUICE_OK)
         status = op_load_report(call, &result, err);

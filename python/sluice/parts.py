@@ -72,7 +72,7 @@ def _map_callback(call: Call, map: Map, path: str) -> Any:
 class DistributedLoad:
     """A load of `parts` parts that others stage with its `ticket`. Closing it discards what it has not committed.
 
-    If `parts` is None, the load has as many as its commit gets results.
+    If `parts` is None, pass it to `commit` instead.
     """
 
     def __init__(
@@ -105,11 +105,13 @@ class DistributedLoad:
         keep: str | Sequence[str] | None = None,
         emptied: list[str] | None = None,
         map: Map | None = None,
+        parts: int | None = None,
     ) -> Receipt:
         """Checks the constraints over all parts and makes one commit. Takes one result for each part, in any order.
 
         `mode` and `on_error` are those of the parts. `rejects` also receives the rows that they skipped. The other
-        arguments are as for Graph.load.
+        arguments are as for Graph.load. A load that began without `parts` needs it here: count the parts that were
+        sent to workers, since counting the results would hide a missing one.
 
         With `map`, such as Executor.map, workers check, complete and index the rows instead of this process. It is
         called for each phase with a function and a list of tasks, which can be pickled, and returns the function's
@@ -120,6 +122,7 @@ class DistributedLoad:
             "index": bool(index),
             "message": message,
             "if_head": if_head,
+            "parts": parts,
             **mode_fields(mode, on_error, max_errors),
         }
         request.update(detach=bool(detach), compress=bool(compress), where=where, max_deleted=max_deleted,

@@ -190,7 +190,8 @@ class _Load:
                        to_arrow_schema(schema.toNullable(), timezone="UTC"), first)
 
     def commit(self, spark: SparkSession, results: Sequence[str]) -> Receipt:
-        return self.job.commit(results, map=functools.partial(_spread, spark), **self._commit_flags)
+        """Spark returns the result of every task, or fails the job."""
+        return self.job.commit(results, parts=len(results), map=functools.partial(_spread, spark), **self._commit_flags)
 
 
 def load(graph: Graph, data: Mapping[str, DataFrame], **options: Any) -> Receipt:

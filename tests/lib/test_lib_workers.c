@@ -58,16 +58,17 @@ static void a_commit_can_be_stopped_and_repeated(void **state)
     ASSERT_OK(sluice_parts_begin(fixture->graph, NULL, NULL, SLUICE_PARTS_UNKNOWN, &parts, &err));
     char *people = stage(fixture, parts, 0, "Person", "id\n1\n2\n");
     char *edges = stage(fixture, parts, 1, "KNOWS", "from,to\n1,2\n");
-    const char *const results[] = {people, edges};
-    ASSERT_FAILS(SLUICE_CANCELLED, sluice_parts_commit_with(parts, results, 2, map, &own, NULL, NULL, NULL, &err));
+    const char *const results[] = {people, edges}, *request = "{\"parts\":2,\"index\":true}";
+    ASSERT_FAILS(SLUICE_USAGE, sluice_parts_commit(parts, results, 1, NULL, NULL, NULL, &err));
+    ASSERT_FAILS(SLUICE_CANCELLED, sluice_parts_commit_with(parts, results, 2, map, &own, request, NULL, NULL, &err));
     own.cancels = true;
-    ASSERT_FAILS(SLUICE_CANCELLED, sluice_parts_commit_with(parts, results, 2, map, &own, NULL, NULL, NULL, &err));
+    ASSERT_FAILS(SLUICE_CANCELLED, sluice_parts_commit_with(parts, results, 2, map, &own, request, NULL, NULL, &err));
     assert_int_equal(err.committed, SLUICE_FALSE);
     assert_int_equal(own.calls, 3);
     assert_int_equal(lib_count(fixture->graph, "Person"), 0);
 
     own.cancels = false;
-    ASSERT_OK(sluice_parts_commit_with(parts, results, 2, map, &own, "{\"index\":true}", NULL, &report, &err));
+    ASSERT_OK(sluice_parts_commit_with(parts, results, 2, map, &own, request, NULL, &report, &err));
     assert_non_null(strstr(report, "\"rows\":{\"Person\":2,\"KNOWS\":1}"));
     sluice_parts_close(parts);
     ASSERT_OK(sluice_call(fixture->graph, "verify", NULL, NULL, NULL, NULL, &err));

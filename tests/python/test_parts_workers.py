@@ -265,9 +265,14 @@ class Local(Workers, ProgramTest):
             results = [
                 sluice.stage(self.graph.path, load.ticket, i, {"P": [{"id": 7 + i, "age": 1}]}) for i in range(3)
             ]
-            self.fails("USAGE", "part 1 of 2 has no result", load.commit, results[::2])
-            self.fails("USAGE", "part 0 of 1 has no result", load.commit, [])
-            self.assertEqual(load.commit(results[::-1], map=map).inserted, 3)
+            self.fails("USAGE", "its commit needs one", load.commit, results[:2])
+            self.fails("USAGE", "part 2 of 3 has no result", load.commit, results[:2], parts=3)
+            self.fails("USAGE", "part 1 of 3 has no result", load.commit, results[::2], parts=3)
+            self.fails("USAGE", "for part 2, but the last part is 1", load.commit, results, parts=2)
+            self.fails("USAGE", "from 1 to", load.commit, [], parts=0)
+            self.assertEqual(load.commit(results[::-1], map=map, parts=3).inserted, 3)
+        with sluice.DistributedLoad(self.graph, 3) as load:
+            self.fails("USAGE", "began with 3 parts, not 2", load.commit, [], parts=2)
 
 
 class OnS3(Workers, S3Test):

@@ -193,8 +193,8 @@ static void run_driver(void *context)
     options.index = true;
     for (sluice_status status = SLUICE_IO; status != SLUICE_OK; pf_buffer_free(&names)) {
         pf_error_clear(&err);
-        status =
-            co_parts_commit(graph, (const char *)ticket.data, results, 2, &options, &scheduler, &names, &result, &err);
+        status = co_parts_commit(graph, (const char *)ticket.data, 2, results, 2, &options, &scheduler, &names, &result,
+                                 &err);
         if (status != SLUICE_OK && (status != SLUICE_IO || err.committed != SLUICE_FALSE))
             fail_msg("seed %llu: %s", (unsigned long long)run->seed, err.text);
     }
