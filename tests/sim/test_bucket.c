@@ -10,19 +10,14 @@
 #include "adapters/maintain/maintain.h"
 #include "adapters/mutate/mutate.h"
 #include "adapters/query/query.h"
-#include "adapters/registry.h"
 #include "adapters/revert/revert.h"
 #include "coord/branch/branch.h"
 #include "coord/control/gc.h"
 #include "coord/files/objects.h"
-#include "fiber.h"
-#include "store.h"
+#include "site.h"
 #include "store/bucket/bucket.h"
 #include "store/read/key_text.h"
-#include "store/state/init.h"
 #include "store/state/summary.h"
-#include "tests/simdisk/sim.h"
-#include "tests/support/test.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -30,8 +25,6 @@
 #define WRITERS     3u
 #define WRITES      12u
 #define KEYS        4u
-#define CACHE_BYTES (256u * 1024u)
-#define MS          INT64_C(1000000)
 #define STAGED_TEXT 70000u /* too much for a log record */
 
 typedef struct outcome {
@@ -42,12 +35,9 @@ typedef struct outcome {
 } outcome;
 
 typedef struct history {
-    uint64_t seed;
+    sim_site site;
     uint32_t fault_one_in; /* 0: no faults */
-    pf_sim_disk *disk;
-    sim_store *store;
-    fibers *fibers;
-    unsigned writing, machines;
+    unsigned writing;
     outcome outcomes[WRITERS * WRITES];
 } history;
 
@@ -55,57 +45,16 @@ static struct {
     unsigned committed, unknown, fenced, images, segments, shards, sweeps;
 } seen; /* over all histories */
 
-#define REQUIRE(condition)                                                                                             \
-    do {                                                                                                               \
-        if (!(condition))                                                                                              \
-            fail_msg("seed %llu: %s", (unsigned long long)run->seed, #condition);                                      \
-    } while (0)
-
-static uint32_t below(uint32_t bound)
-{
-    return (uint32_t)(pf_random_u64() % bound);
-}
-
-static void on_sleep(void *context, int64_t until_ns)
-{
-    fibers_sleep(((history *)context)->fibers, until_ns);
-}
-
-static void on_clock(void *context)
-{
-    (void)context;
-}
-
 static sim_request_fate on_request(void *context, const pf_object_request *request)
 {
     history *run = context;
     bool swaps = request && request->if_match;
     seen.images += request && request->verb == PF_OBJECT_PUT && strncmp(request->key, ST_BUCKET_IMAGES, 4) == 0;
     seen.shards += request && request->verb == PF_OBJECT_GET && strstr(request->key, ST_SHARD_SUFFIX);
-    on_sleep(run, pf_sim_world_now() + (below(swaps ? 8 : 40) == 0 ? below(1500) : below(10)) * MS);
+    site_sleep(run, pf_sim_world_now() + (below(swaps ? 8 : 40) == 0 ? below(1500) : below(10)) * MS);
     if (run->fault_one_in == 0 || below(swaps ? run->fault_one_in : 4 * run->fault_one_in) > 0)
         return SIM_DELIVERED;
     return (sim_request_fate)(SIM_REQUEST_LOST + below(SIM_DEATH));
-}
-
-static sluice_status open_volume(history *run, sim_fate_fn *fate, pf_volume **ret_volume, sluice_error *err)
-{
-    char name[32];
-    pf_volume *cache = NULL;
-    (void)snprintf(name, sizeof name, "cache-%u", run->machines++);
-    PF_TRY(pf_sim_actor(run->disk, name, &cache, err));
-    return st_bucket_open_on(sim_store_client(run->store, fate, run), "sim", cache, CACHE_BYTES, PF_WRITE, ret_volume,
-                             err);
-}
-
-static st_graph *open_graph(history *run, sim_fate_fn *fate)
-{
-    pf_volume *volume = NULL;
-    st_graph *graph = NULL;
-    while (open_volume(run, fate, &volume, NULL) != SLUICE_OK ||
-           co_graph_open_on(volume, PF_WRITE, &ad_registry, &graph, NULL) != SLUICE_OK)
-        REQUIRE(fate);
-    return graph;
 }
 
 /* Judges a failure, and replaces a process that has died. True if it had. */
@@ -113,14 +62,14 @@ static bool after_call(history *run, st_graph **graph, sluice_status status, con
 {
     if (sim_store_client_is_dead(st_bucket_objects(st_graph_volume(*graph)))) {
         st_graph_close(*graph);
-        *graph = open_graph(run, on_request);
+        *graph = site_graph(&run->site, on_request);
         return true;
     }
     seen.fenced += status == SLUICE_FENCED;
     if (status == SLUICE_CORRUPT || status == SLUICE_INTERNAL || status == SLUICE_SUSPECT ||
         status == SLUICE_RECOVERY_REQUIRED ||
         ((status == SLUICE_IO || status == SLUICE_TIMEOUT) && run->fault_one_in == 0))
-        fail_msg("seed %llu: %s", (unsigned long long)run->seed, err->text);
+        fail_msg("seed %llu: %s", (unsigned long long)run->site.seed, err->text);
     return false;
 }
 
@@ -142,8 +91,8 @@ static void append_record(pf_buffer *text, uint32_t number, int key, uint32_t fi
 static void run_writer(void *context)
 {
     history *run = context;
-    uint32_t me = fibers_current(run->fibers);
-    st_graph *graph = open_graph(run, on_request);
+    uint32_t me = fibers_current(run->site.fibers);
+    st_graph *graph = site_graph(&run->site, on_request);
 
     for (uint32_t number = me * WRITES; number < (me + 1) * WRITES; number++) {
         outcome *write = &run->outcomes[number];
@@ -215,11 +164,11 @@ static sluice_status maintain_once(st_graph *graph, sluice_error *err)
 static void run_maintainer(void *context)
 {
     history *run = context;
-    st_graph *graph = open_graph(run, on_request);
+    st_graph *graph = site_graph(&run->site, on_request);
     while (run->writing > 0) {
         sluice_error err = {0};
         (void)after_call(run, &graph, maintain_once(graph, &err), &err);
-        on_sleep(run, pf_sim_world_now() + below(300) * MS);
+        site_sleep(run, pf_sim_world_now() + below(300) * MS);
     }
     st_graph_close(graph);
 }
@@ -229,7 +178,7 @@ static void run_sweeper(void *context)
 {
     static const char text[] = "MATCH (k:K) SET k.round = coalesce(k.round, 0) + 1";
     history *run = context;
-    st_graph *graph = open_graph(run, on_request);
+    st_graph *graph = site_graph(&run->site, on_request);
     while (run->writing > 0) {
         sluice_error err = {0};
         co_query_result *result = NULL;
@@ -238,7 +187,7 @@ static void run_sweeper(void *context)
         co_query_close(result);
         REQUIRE(status != SLUICE_REBASE_EXHAUSTED);
         (void)after_call(run, &graph, status, &err);
-        on_sleep(run, pf_sim_world_now() + below(8000) * MS);
+        site_sleep(run, pf_sim_world_now() + below(8000) * MS);
     }
     st_graph_close(graph);
 }
@@ -250,14 +199,6 @@ static sluice_status collect(st_graph *graph, uint64_t keep, bool evicts, sluice
     sluice_status status = co_gc_with(graph, &(co_gc_options){.keep = keep}, &report, err);
     seen.segments += (unsigned)report.segments;
     return status;
-}
-
-static sluice_status on_problem(void *context, const char *object, const char *type, const char *problem,
-                                sluice_error *err)
-{
-    (void)type, (void)err;
-    fail_msg("seed %llu: %s: %s", (unsigned long long)((history *)context)->seed, object, problem);
-    return SLUICE_CORRUPT;
 }
 
 static sluice_status open_shard(void *graph, const char *path, sluice_error *err)
@@ -276,9 +217,8 @@ static sluice_status check_shards(void *graph, uint64_t incarnation, sluice_erro
 static void verify(history *run)
 {
     sluice_error err = {0};
-    uint64_t checked = 0;
-    st_graph *graph = open_graph(run, NULL);
-    ASSERT_OK(st_graph_verify(graph, false, on_problem, run, &checked, &err));
+    st_graph *graph = site_graph(&run->site, NULL);
+    site_verify(&run->site, graph);
     ASSERT_OK(st_branch_list(graph, check_shards, graph, &err));
     st_graph_close(graph);
 }
@@ -286,13 +226,13 @@ static void verify(history *run)
 static void run_collector(void *context)
 {
     history *run = context;
-    st_graph *graph = open_graph(run, on_request);
+    st_graph *graph = site_graph(&run->site, on_request);
     while (run->writing > 0) {
         sluice_error err = {0};
         (void)after_call(run, &graph, collect(graph, below(4) ? 1 : 3, below(4) == 0, &err), &err);
         if (below(6) == 0)
             verify(run);
-        on_sleep(run, pf_sim_world_now() + below(1000) * MS);
+        site_sleep(run, pf_sim_world_now() + below(1000) * MS);
     }
     st_graph_close(graph);
 }
@@ -385,57 +325,31 @@ static void check_no_garbage(history *run, st_graph *graph)
     co_objects_free(&objects);
 }
 
-static void create_graph(history *run)
+static void run_history(uint64_t seed)
 {
-    static const char text[] =
+    static const char schema[] =
         "{\"nodes\":{\"Q\":{\"properties\":{\"n\":\"int64\",\"u\":\"int64?\",\"text\":\"string\"},"
         "\"unique\":[[\"u\"]]},\"K\":{\"key\":\"n\",\"properties\":{\"n\":\"int64\",\"text\":\"string\",\"round\":"
         "\"int64?\"}}}}";
-    sluice_error err = {0};
-    pf_volume *volume = NULL;
-    st_schema *schema = NULL;
-    ASSERT_OK(st_schema_parse(text, sizeof text - 1, "schema", &schema, &err));
-    ASSERT_OK(open_volume(run, NULL, &volume, &err));
-    ASSERT_OK(st_graph_init_in_bucket(volume, schema, pf_id_new(), &err));
-    pf_volume_close(volume);
-    st_schema_free(schema);
-}
+    history *run = &(history){.fault_one_in = (uint32_t)(seed % 4 * 3), .writing = WRITERS};
 
-static void run_history(uint64_t seed)
-{
-    sluice_error err = {0};
-    history *run = &(history){.seed = seed, .fault_one_in = (uint32_t)(seed % 4 * 3), .writing = WRITERS};
-    const pf_sim_sleeper sleeper = {.context = run, .look = on_clock, .sleep = on_sleep};
-
-    pf_sim_world_install(seed);
-    ASSERT_OK(pf_sim_disk_new(seed, &run->disk, &err));
-    run->store = sim_store_new();
-    create_graph(run);
-    run->fibers = fibers_new(seed, &(fiber_turns){.one_in = 1});
+    site_open(&run->site, seed, schema);
     for (uint32_t i = 0; i < WRITERS + 3; i++)
-        (void)fibers_add(run->fibers, i < WRITERS ? run_writer : i == WRITERS ? run_maintainer : run_collector, run);
+        (void)fibers_add(run->site.fibers,
+                         i < WRITERS    ? run_writer
+                         : i == WRITERS ? run_maintainer
+                                        : run_collector,
+                         run);
     if (seed % 2)
-        (void)fibers_add(run->fibers, run_sweeper, run);
-    pf_sim_world_set_sleeper(&sleeper);
-    REQUIRE(fibers_run(run->fibers, 1000000));
-    pf_sim_world_set_sleeper(NULL);
-    sim_store_deliver_all(run->store);
+        (void)fibers_add(run->site.fibers, run_sweeper, run);
+    site_run(&run->site);
     verify(run);
-    st_graph *graph = open_graph(run, NULL);
+    st_graph *graph = site_graph(&run->site, NULL);
     check_log(run, graph);
     check_no_garbage(run, graph);
     st_graph_close(graph);
     verify(run);
-    fibers_free(run->fibers);
-    sim_store_free(run->store);
-    pf_sim_disk_free(run->disk);
-    pf_sim_world_remove();
-}
-
-static uint64_t setting(const char *name, uint64_t otherwise)
-{
-    const char *text = getenv(name);
-    return text ? strtoull(text, NULL, 10) : otherwise;
+    site_close(&run->site);
 }
 
 static void every_answer_is_true_and_nothing_is_lost(void **state)
@@ -445,8 +359,8 @@ static void every_answer_is_true_and_nothing_is_lost(void **state)
 #else
     const uint64_t usual = 16;
 #endif
-    uint64_t first = setting("SLUICE_SIM_FIRST", 1);
-    uint64_t count = setting("SLUICE_SIM_HISTORIES", getenv("SLUICE_LONG") ? 2000 : usual);
+    uint64_t first = site_setting("SLUICE_SIM_FIRST", 1);
+    uint64_t count = site_setting("SLUICE_SIM_HISTORIES", getenv("SLUICE_LONG") ? 2000 : usual);
     (void)state;
     for (uint64_t seed = first; seed < first + count; seed++)
         run_history(seed);

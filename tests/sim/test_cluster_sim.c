@@ -7,23 +7,16 @@
  * SLUICE_SIM_FIRST and SLUICE_SIM_HISTORIES choose the seeds.
  */
 #include "adapters/load/load_parts.h"
-#include "adapters/registry.h"
 #include "coord/control/gc.h"
 #include "coord/files/objects.h"
-#include "fiber.h"
 #include "platform/array.h"
-#include "store.h"
+#include "site.h"
 #include "store/bucket/bucket.h"
-#include "store/state/init.h"
-#include "tests/simdisk/sim.h"
 #include "tests/support/folder.h"
-#include "tests/support/test.h"
 #include <stdio.h>
 
-#define WORKERS     3u
-#define CACHE_BYTES (256u * 1024u)
-#define MS          INT64_C(1000000)
-#define RELEASE     "1.0"
+#define WORKERS 3u
+#define RELEASE "1.0"
 
 enum { BASE, RIVAL, NODES, EDGES, FILES };
 static const char *const texts[FILES] = {"id,v,w\n1,1,1\n2,2,2\n3,3,3\n", "id,w\n2,20\n", "id,v\n2,0\n3,0\n4,0\n",
@@ -41,11 +34,8 @@ typedef struct upload {
 } upload;
 
 typedef struct history {
-    uint64_t seed;
-    pf_sim_disk *disk;
-    sim_store *store;
-    fibers *fibers;
-    uint32_t machines, calls, call_of[FIBERS_MAX];
+    sim_site site;
+    uint32_t calls, call_of[FIBERS_MAX];
     PF_ARRAY(task) tasks;
     size_t round; /* its first task */
     PF_ARRAY(upload) uploads;
@@ -56,30 +46,9 @@ static struct {
     unsigned deaths, taken_names, late_calls, restarts;
 } seen; /* over all histories */
 
-#define REQUIRE(condition)                                                                                             \
-    do {                                                                                                               \
-        if (!(condition))                                                                                              \
-            fail_msg("seed %llu: %s", (unsigned long long)run->seed, #condition);                                      \
-    } while (0)
-
-static uint32_t below(size_t bound)
-{
-    return (uint32_t)(pf_random_u64() % bound);
-}
-
-static void on_sleep(void *context, int64_t until_ns)
-{
-    fibers_sleep(((history *)context)->fibers, until_ns);
-}
-
 static void pause_up_to(history *run, uint32_t ms)
 {
-    on_sleep(run, pf_sim_world_now() + (1 + below(ms)) * MS);
-}
-
-static void on_clock(void *context)
-{
-    (void)context;
+    site_sleep(run, pf_sim_world_now() + (1 + below(ms)) * MS);
 }
 
 static sim_request_fate on_sound_request(void *context, const pf_object_request *request)
@@ -97,7 +66,7 @@ static sim_request_fate on_workers_request(void *context, const pf_object_reques
     pause_up_to(run, below(of_name ? 6 : 100) == 0 ? 5000 : 10); /* which may outlast the load and a collection */
     seen.taken_names += of_name && request->verb == PF_OBJECT_GET;
     if (request && request->verb == PF_OBJECT_PUT && !request->if_absent && strncmp(request->key, "tables/", 7) == 0) {
-        upload made = {.call = run->call_of[fibers_current(run->fibers)]};
+        upload made = {.call = run->call_of[fibers_current(run->site.fibers)]};
         (void)snprintf(made.key, sizeof made.key, "%s", request->key);
         for (size_t i = 0; i < run->uploads.count; i++)
             REQUIRE(strcmp(run->uploads.items[i].key, made.key) != 0 || run->uploads.items[i].call == made.call);
@@ -106,30 +75,10 @@ static sim_request_fate on_workers_request(void *context, const pf_object_reques
     return below(of_name ? 5 : 25) > 0 ? SIM_DELIVERED : (sim_request_fate)(SIM_REQUEST_LOST + below(SIM_DEATH));
 }
 
-static sluice_status open_volume(history *run, sim_fate_fn *fate, pf_volume **ret_volume, sluice_error *err)
-{
-    char name[32];
-    pf_volume *cache = NULL;
-    (void)snprintf(name, sizeof name, "cache-%u", run->machines++);
-    PF_TRY(pf_sim_actor(run->disk, name, &cache, err));
-    return st_bucket_open_on(sim_store_client(run->store, fate, run), "sim", cache, CACHE_BYTES, PF_WRITE, ret_volume,
-                             err);
-}
-
-static st_graph *open_graph(history *run, sim_fate_fn *fate)
-{
-    pf_volume *volume = NULL;
-    st_graph *graph = NULL;
-    while (open_volume(run, fate, &volume, NULL) != SLUICE_OK ||
-           co_graph_open_on(volume, PF_WRITE, &ad_registry, &graph, NULL) != SLUICE_OK)
-        REQUIRE(fate == on_workers_request);
-    return graph;
-}
-
 static co_receipt upsert(history *run, sim_fate_fn *fate, unsigned first, uint32_t count)
 {
     const co_load_options options = {.inputs = &inputs[first], .input_count = count, .mode = CO_LOAD_UPSERT};
-    st_graph *graph = open_graph(run, fate);
+    st_graph *graph = site_graph(&run->site, fate);
     sluice_error err = {0};
     co_load_result result;
 
@@ -157,7 +106,7 @@ static bool map(void *context, const char *const *batches, size_t count, const c
     run->round = run->tasks.count;
     for (size_t i = 0; i < count; i++)
         REQUIRE(PF_ARRAY_PUSH(&run->tasks, NULL, (task){.text = strdup(batches[i])}) == SLUICE_OK);
-    if (run->seed % 2 && !run->overtaken && below(2))
+    if (run->site.seed % 2 && !run->overtaken && below(2))
         run->overtaken = upsert(run, on_sound_request, RIVAL, 1).committed;
     for (unsigned waits = 0; found < count && waits < 200; waits++) {
         pause_up_to(run, 100);
@@ -174,7 +123,7 @@ static void run_driver(void *context)
     history *run = context;
     const co_scheduler scheduler = {RELEASE, map, run};
     co_load_options options = {.branch = "main", .mode = CO_LOAD_UPSERT, .input_count = 1, .max_errors = UINT64_MAX};
-    st_graph *graph = open_graph(run, on_sound_request);
+    st_graph *graph = site_graph(&run->site, on_sound_request);
     pf_buffer ticket = {0}, parts[2] = {{0}}, names = {0};
     sluice_error err = {0};
     co_attempt attempt;
@@ -183,7 +132,7 @@ static void run_driver(void *context)
     ASSERT_OK(co_parts_begin(graph, NULL, &(pf_id){0}, 2, &attempt, &ticket, &err));
     ASSERT_OK(pf_buffer_append(&ticket, "", 1, &err));
     for (unsigned i = 0; i < 2; i++) {
-        st_graph *stager = open_graph(run, on_sound_request);
+        st_graph *stager = site_graph(&run->site, on_sound_request);
         options.inputs = &inputs[NODES + i];
         ASSERT_OK(co_parts_stage(stager, (const char *)ticket.data, i, &options, &parts[i], &err));
         ASSERT_OK(pf_buffer_append(&parts[i], "", 1, &err));
@@ -196,7 +145,7 @@ static void run_driver(void *context)
         status = co_parts_commit(graph, (const char *)ticket.data, 2, results, 2, &options, &scheduler, &names, &result,
                                  &err);
         if (status != SLUICE_OK && (status != SLUICE_IO || err.committed != SLUICE_FALSE))
-            fail_msg("seed %llu: %s", (unsigned long long)run->seed, err.text);
+            fail_msg("seed %llu: %s", (unsigned long long)run->site.seed, err.text);
     }
     REQUIRE(result.receipt.inserted == 3 && result.receipt.updated == 2);
     seen.restarts += result.receipt.restarts;
@@ -217,10 +166,10 @@ static void run_worker(void *context)
         if (run->tasks.count == 0)
             continue;
         const size_t first = below(5) ? run->round : 0, chosen = first + below(run->tasks.count - first);
-        st_graph *graph = open_graph(run, on_workers_request);
+        st_graph *graph = site_graph(&run->site, on_workers_request);
         pf_buffer result = {0};
         sluice_error err = {0};
-        run->call_of[fibers_current(run->fibers)] = ++run->calls;
+        run->call_of[fibers_current(run->site.fibers)] = ++run->calls;
         const sluice_status status =
             co_parts_run(graph, RELEASE, run->tasks.items[chosen].text, &(co_load_options){0}, &result, &err);
         const bool died = sim_store_client_is_dead(st_bucket_objects(st_graph_volume(graph)));
@@ -238,7 +187,7 @@ static void run_worker(void *context)
 static void run_collector(void *context)
 {
     history *run = context;
-    st_graph *graph = open_graph(run, on_sound_request);
+    st_graph *graph = site_graph(&run->site, on_sound_request);
 
     do {
         pause_up_to(run, 1000);
@@ -250,22 +199,14 @@ static void run_collector(void *context)
 
 /* ---- the verdict ---- */
 
-static sluice_status on_problem(void *context, const char *object, const char *type, const char *problem,
-                                sluice_error *err)
-{
-    (void)type, (void)err;
-    fail_msg("seed %llu: %s: %s", (unsigned long long)((history *)context)->seed, object, problem);
-    return SLUICE_CORRUPT;
-}
-
 static void check_graph(history *run)
 {
-    st_graph *graph = open_graph(run, NULL);
+    st_graph *graph = site_graph(&run->site, NULL);
     sluice_error err = {0};
     co_objects objects = {0};
 
     collect(graph);
-    ASSERT_OK(st_graph_verify(graph, false, on_problem, run, &(uint64_t){0}, &err));
+    site_verify(&run->site, graph);
     ASSERT_OK(co_objects_list(graph, NULL, &objects, &err));
     for (size_t i = 0; i < objects.count; i++)
         REQUIRE(strncmp(objects.items[i].path, "tables/0/", 9) != 0);
@@ -275,39 +216,17 @@ static void check_graph(history *run)
     REQUIRE(upsert(run, NULL, RIVAL, 1).committed != run->overtaken);
 }
 
-static void create_graph(history *run)
-{
-    static const char text[] = "{\"nodes\":{\"P\":{\"key\":\"id\",\"properties\":{\"id\":\"int64\",\"v\":\"int64\","
-                               "\"w\":\"int64?\"}}},\"edges\":{\"K\":{\"from\":\"P\",\"to\":\"P\",\"key\":[]}}}";
-    sluice_error err = {0};
-    pf_volume *volume = NULL;
-    st_schema *schema = NULL;
-
-    ASSERT_OK(st_schema_parse(text, sizeof text - 1, "schema", &schema, &err));
-    ASSERT_OK(open_volume(run, NULL, &volume, &err));
-    ASSERT_OK(st_graph_init_in_bucket(volume, schema, pf_id_new(), &err));
-    pf_volume_close(volume);
-    st_schema_free(schema);
-    (void)upsert(run, NULL, BASE, 1);
-}
-
 static void run_history(uint64_t seed)
 {
-    sluice_error err = {0};
-    history *run = &(history){.seed = seed};
-    const pf_sim_sleeper sleeper = {.context = run, .look = on_clock, .sleep = on_sleep};
+    static const char schema[] = "{\"nodes\":{\"P\":{\"key\":\"id\",\"properties\":{\"id\":\"int64\",\"v\":\"int64\","
+                                 "\"w\":\"int64?\"}}},\"edges\":{\"K\":{\"from\":\"P\",\"to\":\"P\",\"key\":[]}}}";
+    history *run = &(history){0};
 
-    pf_sim_world_install(seed);
-    ASSERT_OK(pf_sim_disk_new(seed, &run->disk, &err));
-    run->store = sim_store_new();
-    create_graph(run);
-    run->fibers = fibers_new(seed, &(fiber_turns){.one_in = 1});
+    site_open(&run->site, seed, schema);
+    (void)upsert(run, NULL, BASE, 1);
     for (uint32_t i = 0; i < WORKERS + 2; i++)
-        (void)fibers_add(run->fibers, i < WORKERS ? run_worker : i == WORKERS ? run_driver : run_collector, run);
-    pf_sim_world_set_sleeper(&sleeper);
-    REQUIRE(fibers_run(run->fibers, 1000000));
-    pf_sim_world_set_sleeper(NULL);
-    sim_store_deliver_all(run->store);
+        (void)fibers_add(run->site.fibers, i < WORKERS ? run_worker : i == WORKERS ? run_driver : run_collector, run);
+    site_run(&run->site);
     check_graph(run);
     for (size_t i = 0; i < run->tasks.count; i++) {
         free(run->tasks.items[i].text);
@@ -315,22 +234,13 @@ static void run_history(uint64_t seed)
     }
     free(run->tasks.items);
     free(run->uploads.items);
-    fibers_free(run->fibers);
-    sim_store_free(run->store);
-    pf_sim_disk_free(run->disk);
-    pf_sim_world_remove();
-}
-
-static uint64_t setting(const char *name, uint64_t otherwise)
-{
-    const char *text = getenv(name);
-    return text ? strtoull(text, NULL, 10) : otherwise;
+    site_close(&run->site);
 }
 
 static void repeated_late_and_dying_tasks_change_no_result(void **state)
 {
-    const uint64_t first = setting("SLUICE_SIM_FIRST", 1);
-    const uint64_t count = setting("SLUICE_SIM_HISTORIES", getenv("SLUICE_LONG") ? 500 : 8);
+    const uint64_t first = site_setting("SLUICE_SIM_FIRST", 1);
+    const uint64_t count = site_setting("SLUICE_SIM_HISTORIES", getenv("SLUICE_LONG") ? 500 : 8);
     char *folder = test_folder_make(), *paths[FILES];
 
     (void)state;
