@@ -11,6 +11,7 @@
 #include "coord/branch/branch_impl.h"
 #include "coord/recovery/recovery.h"
 #include "platform/check.h"
+#include "store/bucket/heartbeat.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -292,10 +293,24 @@ static sluice_status check_options(const co_merge_options *options, sluice_error
     return SLUICE_OK;
 }
 
+typedef struct observers {
+    pf_volume *volume;
+    st_watch caller;
+} observers;
+
+static sluice_status report_step(void *context, uint64_t rows, sluice_error *err)
+{
+    const observers *to = context;
+    st_bucket_heartbeat(to->volume); /* keeps a reservation alive */
+    return st_watch_step(to->caller, rows, err);
+}
+
 sluice_status co_merge(st_graph *graph, const co_merge_options *options, wk_executor *executor,
                        co_merge_result *ret_result, sluice_error *err)
 {
-    mrg_job job = {.options = options, .result = ret_result, .graph = graph};
+    co_merge_options watched = *options;
+    watched.watch = (st_watch){report_step, &(observers){st_graph_volume(graph), options->watch}};
+    mrg_job job = {.options = &watched, .result = ret_result, .graph = graph};
     co_request request = {.branch = options->into,
                           .operation = options->operation,
                           .operation_given = !pf_id_is_nil(&options->operation),

@@ -4,6 +4,7 @@
 #include "adapters/query/statement.h"
 #include "platform/reason.h"
 #include "query/convert.h"
+#include "store/bucket/heartbeat.h"
 #include "store/format/tokens.h"
 
 static sluice_status encode_json(qy_context *cx, const qy_value *row, size_t count, pf_buffer *buffer)
@@ -82,6 +83,7 @@ sluice_status ad_limits_step(void *context, uint64_t rows, sluice_error *err)
 {
     const ad_limits *limits = context;
     const wk_executor *executor = limits->executor;
+    st_bucket_heartbeat(limits->volume);
     PF_TRY(st_watch_step(limits->watch, rows, err));
     if (executor && executor->cancelled && executor->cancelled(executor->context))
         return pf_fail(err, SLUICE_CANCELLED, "the query was cancelled");

@@ -20,6 +20,7 @@ typedef struct ad_limits {
     pf_deadline deadline;
     st_watch watch;
     const wk_executor *executor; /* NULL: none */
+    pf_volume *volume;           /* of a write, whose reservation each step keeps alive; or NULL */
 } ad_limits;
 
 typedef struct ad_outcome { /* of one run of a statement; zeroed at first */

@@ -90,7 +90,7 @@ static sluice_status add_changes(co_scopes *scopes, const st_delta *delta, sluic
 
 /* ---- the policy ---- */
 
-static int64_t test_switch(const char *name, int64_t otherwise)
+int64_t co_test_switch(const char *name, int64_t otherwise)
 {
     const char *text = SLUICE_FAILPOINTS ? getenv(name) : NULL;
     return text ? strtoll(text, NULL, 10) : otherwise;
@@ -118,7 +118,7 @@ sluice_status co_reservation_plan(co_run *run, sluice_error *err)
     const int64_t now_ns = pf_monotonic_ns(),
                   pass_ns = now_ns - own->plan_began_ns + (is_new_schema ? own->payload_ns : 0);
     own->losses += own->at == CO_RESERVE_AT_BARRIER;
-    own->is_long |= pass_ns / NS_PER_MS >= test_switch("SLUICE_TEST_LONG_PASS", LONG_PASS_MS);
+    own->is_long |= pass_ns / NS_PER_MS >= co_test_switch("SLUICE_TEST_LONG_PASS", LONG_PASS_MS);
     own->at = is_new_schema && own->is_long ? CO_RESERVE_AT_BARRIER : choose_stage(run, now_ns, pass_ns);
     own->lost_ns = pass_ns;
     if (own->at == CO_RESERVE_NEVER)
@@ -139,7 +139,22 @@ bool co_reservation_is_exhausted(const co_run *run)
 
 /* ---- waiting ---- */
 
-static sluice_status pause_once(co_run *run, unsigned attempt, pf_deadline deadline, sluice_error *err)
+static sluice_status fail_reserved(pf_id holder, sluice_error *err)
+{
+    char operation[PF_ID_TEXT] = "";
+    if (!pf_id_is_nil(&holder))
+        pf_id_text(&holder, operation);
+    pf_fail_for(err, SLUICE_LIVE_WRITER_CONTENTION, PF_REASON_RESERVED,
+                "timed out behind a large write that has reserved the same types%s%s",
+                operation[0] ? ": operation " : "", operation);
+    if (operation[0])
+        pf_details(err, "{\"holder_operation\":\"%s\"}", operation);
+    pf_hint(err, "try again when it has finished, or with a longer timeout or none");
+    return SLUICE_LIVE_WRITER_CONTENTION;
+}
+
+static sluice_status pause_once(co_run *run, const co_scopes *scopes, unsigned attempt, pf_deadline deadline,
+                                sluice_error *err)
 {
     PF_ASSERT(!run->reservation.held); /* invariant 2 */
     co_run_resign(run);
@@ -147,12 +162,10 @@ static sluice_status pause_once(co_run *run, unsigned attempt, pf_deadline deadl
     co_run_drop_folds(run);
     run->reservation.deferred = true;
     PF_TRY(co_run_check(run, err));
-    if (pf_deadline_passed(deadline) || run->write.executor->impatient) {
-        pf_fail_for(err, SLUICE_LIVE_WRITER_CONTENTION, PF_REASON_RESERVED,
-                    "timed out behind a large write that has reserved the same types");
-        pf_hint(err, "try again when it has finished, or with a longer timeout or none");
-        return SLUICE_LIVE_WRITER_CONTENTION;
-    }
+    if (run->write.executor->impatient) /* no user sees this error */
+        return fail_reserved((pf_id){0}, err);
+    if (pf_deadline_passed(deadline))
+        return fail_reserved(run->target.reservations->holder(run, scopes), err);
     const int64_t began_ns = pf_monotonic_ns();
     PF_TRY(run->target.reservations->pause(run, attempt, deadline, err));
     run->reservation.plan_began_ns += pf_monotonic_ns() - began_ns; /* no part of the pass's cost */
@@ -167,7 +180,7 @@ static sluice_status await_scopes(co_run *run, co_scopes *scopes, sluice_status 
     for (unsigned attempt = 0; status == SLUICE_OK && reserved; attempt++) {
         status = run->target.reservations->test(run, scopes, &reserved, err);
         if (status == SLUICE_OK && reserved)
-            status = pause_once(run, attempt, deadline, err);
+            status = pause_once(run, scopes, attempt, deadline, err);
     }
     PF_ARRAY_FREE(scopes);
     return status;
@@ -185,7 +198,7 @@ sluice_status co_reservation_blocks(co_run *run, const co_write *write, bool *re
     const co_reservations *store = run->target.reservations;
     co_scopes changes = {0};
     *ret_blocks = false;
-    if (!store || run->reservation.held || write->request->once || test_switch("SLUICE_NO_RESERVATIONS", 0))
+    if (!store || run->reservation.held || write->request->once || co_test_switch("SLUICE_NO_RESERVATIONS", 0))
         return SLUICE_OK;
     PF_TRY(store->test(run, NULL, ret_blocks, err));
     if (!*ret_blocks)
@@ -223,10 +236,11 @@ static sluice_status take(co_run *run, sluice_error *err)
 {
     co_reservation *own = &run->reservation;
     const pf_deadline deadline = co_run_callers_deadline(run);
-    const int64_t duration_ms = EXPIRY_PASSES * own->lost_ns / NS_PER_MS + test_switch("SLUICE_TEST_EXPIRY", EXPIRY_MS);
+    const int64_t duration_ms =
+        EXPIRY_PASSES * own->lost_ns / NS_PER_MS + co_test_switch("SLUICE_TEST_EXPIRY", EXPIRY_MS);
     co_scopes held = {0}, opposed = {0};
     sluice_status status;
-    if (!run->target.reservations || test_switch("SLUICE_NO_RESERVATIONS", 0))
+    if (!run->target.reservations || co_test_switch("SLUICE_NO_RESERVATIONS", 0))
         return SLUICE_OK;
     PF_GOTO(status, done, unite(&own->reads, &own->changes, &held, err));
     PF_GOTO(status, done, unite(&own->changes, &own->reads, &opposed, err));
@@ -234,7 +248,7 @@ static sluice_status take(co_run *run, sluice_error *err)
         PF_GOTO(status, done, run->target.reservations->take(run, &held, &opposed, duration_ms, &own->held, err));
         if (own->held)
             break;
-        PF_GOTO(status, done, pause_once(run, attempt, deadline, err));
+        PF_GOTO(status, done, pause_once(run, &opposed, attempt, deadline, err));
     }
     status = PF_FAILPOINT(RESERVATION_AFTER_TAKE, err);
 done:

@@ -24,10 +24,15 @@ typedef struct co_reservations {
     /* Ends the run's reservation, if it has one, and reserves `held` unless another write has one of `opposed`. */
     sluice_status (*take)(co_run *run, const co_scopes *held, const co_scopes *opposed, int64_t duration_ms,
                           bool *ret_taken, sluice_error *err);
+    /* For a message: the operation that has reserved one of the scopes; nil if it has just left, or cannot be found. */
+    pf_id (*holder)(co_run *run, const co_scopes *scopes);
     void (*release)(co_run *run); /* best effort */
     /* Between two tests; `attempt` counts from 0. */
     sluice_status (*pause)(co_run *run, unsigned attempt, pf_deadline deadline, sluice_error *err);
 } co_reservations;
+
+/* The number in an environment variable, in builds with failpoints. */
+int64_t co_test_switch(const char *name, int64_t otherwise);
 
 /* The table of a scope; 0 if it is about the entire branch. */
 uint64_t co_scope_table(uint64_t scope);

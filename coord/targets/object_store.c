@@ -12,6 +12,7 @@
 #include "coord/targets/targets.h"
 #include "platform/process/tally.h"
 #include "platform/sabotage.h"
+#include "store/bucket/heartbeat.h"
 #include "store/state/page.h"
 
 #define EXPIRIES_MAX 8u /* plans in a row whose base gc may expire */
@@ -24,6 +25,7 @@ typedef struct publishing {
 
 static sluice_status begin(co_run *run, sluice_error *err)
 {
+    st_bucket_heartbeat_reset(run->volume);
     run->lock_count = st_bucket_lock_count(run->volume);
     return st_bucket_refresh(run->volume, err);
 }

@@ -7,6 +7,10 @@
  *
  * A write tests and locks while it holds the *door*, an exclusive lock that expires in the same way.
  *
+ * Locks also name the holder, so the name ends with its owner. The last bytes of each range are *rows* of 256, in which a
+ * lock stands for its offset. A holder takes a free slot number, marks it in the first row of its scopes, and marks the
+ * bytes of its operation id in that slot's rows of the door.
+ *
  * Lock rule: these locks are only tried, so they are outside the lock order. Writers test them under their gates, and a
  * new holder passes those gates once. After that, no write that has missed the reservation is still on its way.
  */
@@ -14,7 +18,8 @@
 #include "platform/join.h"
 
 #define SECOND_BITS 32
-#define DOOR        31u /* no scope */
+#define DOOR        31u  /* no scope */
+#define ROW_BYTES   256u /* also the number of slots */
 #define DRAIN_MS    2000
 
 static uint64_t byte_of(uint64_t scope, int64_t wall_us)
@@ -42,6 +47,53 @@ static sluice_status test(co_run *run, const co_scopes *scopes, bool *ret_reserv
     return SLUICE_OK;
 }
 
+static uint64_t row_of(uint64_t scope, uint64_t row)
+{
+    return byte_of(scope, 0) + (UINT64_C(1) << SECOND_BITS) - (row + 1) * ROW_BYTES;
+}
+
+static bool read_mark(co_run *run, uint64_t row, uint8_t *ret_offset)
+{
+    bool marked = false;
+    if (test_range(run, row, ROW_BYTES, &marked, NULL) != SLUICE_OK || !marked)
+        return false;
+    for (unsigned offset = 0; offset < ROW_BYTES; offset++) {
+        *ret_offset = (uint8_t)offset;
+        if (test_range(run, row + offset, 1, &marked, NULL) == SLUICE_OK && marked)
+            return true;
+    }
+    return false;
+}
+
+static pf_id holder(co_run *run, const co_scopes *scopes)
+{
+    pf_id id = {0};
+    uint8_t slot = 0;
+    bool found = false;
+    for (size_t i = 0; i < scopes->count && !found; i++)
+        found = read_mark(run, row_of(scopes->items[i], 0), &slot);
+    for (size_t i = 0; i < sizeof id.bytes && found; i++)
+        found = read_mark(run, row_of(DOOR, slot * sizeof id.bytes + i), &id.bytes[i]);
+    return found ? id : (pf_id){0};
+}
+
+/* Requires the door. Without a free slot, the reservation has no name. */
+static sluice_status mark_name(co_run *run, const co_scopes *held, sluice_error *err)
+{
+    const pf_id *id = &run->request.operation;
+    pf_file *file = run->reservation.file;
+    unsigned slot = 0;
+    for (uint8_t mark; read_mark(run, row_of(DOOR, slot * sizeof id->bytes), &mark);)
+        if (++slot == ROW_BYTES)
+            return SLUICE_OK;
+    for (size_t i = 0; i < sizeof id->bytes; i++)
+        PF_TRY(pf_lock(file, row_of(DOOR, slot * sizeof id->bytes + i) + id->bytes[i], 1, PF_LOCK_SHARED, PF_AT_ONCE,
+                       err));
+    for (size_t i = 0; i < held->count; i++)
+        PF_TRY(pf_lock(file, row_of(held->items[i], 0) + slot, 1, PF_LOCK_SHARED, PF_AT_ONCE, err));
+    return SLUICE_OK;
+}
+
 static void release(co_run *run)
 {
     (void)pf_close(run->reservation.file, NULL); /* nothing was written through it */
@@ -65,6 +117,8 @@ static sluice_status lock_unless_opposed(co_run *run, const co_scopes *held, con
     if (status != SLUICE_OK)
         return *ret_busy ? SLUICE_OK : status;
     PF_TRY(test(run, opposed, ret_busy, err));
+    if (!*ret_busy && run->reservation.is_long) /* nobody times out behind a short pass, and many writes have one */
+        PF_TRY(mark_name(run, held, err));
     for (size_t i = 0; i < held->count && !*ret_busy; i++)
         PF_TRY(pf_lock(file, byte_of(held->items[i], now_us), (uint64_t)duration_ms / 1000 + 2, PF_LOCK_SHARED,
                        PF_AT_ONCE, err));
@@ -113,4 +167,4 @@ static sluice_status pause_briefly(co_run *run, unsigned attempt, pf_deadline de
 }
 
 const co_reservations co_reservations_in_locks = {
-    .test = test, .take = take, .release = release, .pause = pause_briefly};
+    .test = test, .take = take, .holder = holder, .release = release, .pause = pause_briefly};

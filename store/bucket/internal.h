@@ -86,6 +86,12 @@ typedef struct bk_listed {
     uint64_t size;
 } bk_listed;
 
+typedef struct bk_heartbeat { /* store/bucket/heartbeat.h; times are of the monotonic clock */
+    char path[128];
+    int64_t period_ms, due_ms, end_ms;
+    int64_t last_ms, longest_gap_ms;
+} bk_heartbeat;
+
 typedef struct bk_volume {
     pf_volume base; /* base.local is the cache directory */
     unsigned owners;
@@ -114,6 +120,7 @@ typedef struct bk_volume {
     size_t listed_count, listed_room;
     bool is_listed;
     const st_bucket_peers *peers; /* or NULL */
+    bk_heartbeat heartbeat;
 } bk_volume;
 
 static inline bk_volume *bk_of(pf_volume *volume)

@@ -7,6 +7,7 @@
 #include "platform/s3/cache_directory.h"
 #include "platform/s3/s3.h"
 #include "platform/volume/mappings.h"
+#include "store/bucket/heartbeat.h"
 #include "store/bucket/internal.h"
 #include "store/schema/scalar.h"
 #include <errno.h>
@@ -133,6 +134,7 @@ static sluice_status make_handle(bk_volume *bucket, const char *path, pf_access 
 static sluice_status create_file(pf_volume *volume, const char *path, pf_file **ret_file, sluice_error *err)
 {
     bk_node *node = NULL;
+    st_bucket_heartbeat(volume);
     if (is_scratch(path))
         return volume->local->ops->create(volume->local, path, ret_file, err);
     if (!is_object(path))
@@ -144,6 +146,7 @@ static sluice_status open_file(pf_volume *volume, const char *path, pf_access ac
                                sluice_error *err)
 {
     bk_node *node;
+    st_bucket_heartbeat(volume);
     if (access == PF_READ && is_remote(volume, path, &(uint64_t){0}))
         return bk_of(volume)->peers->open(bk_of(volume)->peers->context, path, ret_file, err);
     if (is_scratch(path))
@@ -359,6 +362,7 @@ static sluice_status zero_fill(pf_file *base, uint64_t size, uint64_t *ret_writt
 
 static sluice_status sync_file(pf_file *base, sluice_error *err)
 {
+    st_bucket_heartbeat(base->volume);
     bk_file *file = file_of(base);
     if (file->node || file->uploaded)
         return SLUICE_OK;

@@ -7,12 +7,13 @@ import json
 import os
 import signal
 import time
+import uuid
 
 from support.program import TIMEOUT
 
 NODE = {"key": "id", "properties": {"id": "int64", "n": "int64?"}}
 SCHEMA = {"nodes": {"P": NODE, "Q": NODE}, "edges": {"E": {"from": "P", "to": "P", "properties": {"w": "int64?"}}}}
-LASTING = {"SLUICE_TEST_LONG_PASS": "0", "SLUICE_TEST_EXPIRY": "600000"}
+LASTING = {"SLUICE_TEST_LONG_PASS": "0", "SLUICE_TEST_EXPIRY": "600000", "SLUICE_TEST_TERM": "600000"}
 STEPWISE = {**LASTING, "SLUICE_FAILPOINT": "prepare.after_plan=stop@*"}
 ALL_OF_P = "MATCH (p:P) SET p.n = p.n + 10"
 
@@ -71,6 +72,7 @@ class ReservationCases:
         result = self.finish(self.start("query", self.graph, statement, "--timeout", "1", "--json"))
         self.assertIn(result.error["code"], ("LIVE_WRITER_CONTENTION", "TIMEOUT"))
         self.assertIs(result.error["committed"], False)
+        return result.error
 
     def waiting(self, *words, failpoint="barrier.after"):
         """Starts a command, and returns when it has passed the failpoint."""
@@ -90,6 +92,33 @@ class ReservationCases:
         self.must_wait("MATCH (a:P {id: 1}), (b:P {id: 2}) CREATE (a)-[:E]->(b)")
         self.assertEqual(self.result_of(statement)["restarts"], 1)
         self.assertEqual((self.values("P"), self.values("Q")), ({0: 11, 1: 10, 2: 10}, {0: 0, 1: 5, 2: 0}))
+
+    def test_a_timeout_names_the_owner_of_its_type(self):
+        owners = {name: str(uuid.uuid4()) for name in "PQ"}
+        statements = [self.reserved("query", self.graph, f"MATCH (x:{name}) SET x.n = x.n + 1", "--op-id", operation,
+                                    rival=update(name, 0, 1)) for name, operation in owners.items()]
+        for name, operation in owners.items():
+            error = self.must_wait(f"MATCH (x:{name} {{id: 1}}) SET x.n = 7")
+            self.assertEqual(error["details"]["holder_operation"], operation)
+            self.assertIn(operation, error["message"])
+        self.assertEqual([self.result_of(statement)["restarts"] for statement in statements], [1, 1])
+
+    def test_an_upsert_catches_up_before_it_reserves(self):
+        rows = self.write("p.csv", "id,n\n0,8\n1,8\n2,8\n")
+        upsert = self.reserved("load", self.graph, "P=" + rows, "--mode", "upsert")
+        self.change(update("P", 1, 7))  # does not wait for the second plan
+        self.step(upsert)
+        self.assertEqual(self.result_of(upsert)["restarts"], 2)
+        self.assertEqual(self.values("P"), {0: 8, 1: 8, 2: 8})
+
+    def test_but_it_reserves_for_the_commit_of_that_plan(self):
+        stops = {**LASTING, "SLUICE_FAILPOINT": "prepare.after_plan=stop,reservation.after_take=stop",
+                 "SLUICE_FAILPOINT_TRACE": self.path(self.write("trace", ""))}
+        upsert = self.reserved("load", self.graph, "P=" + self.write("p.csv", "id,n\n0,8\n1,8\n"), "--mode", "upsert",
+                               env=stops)
+        self.assertIn("prepare.after_plan 2", self.read("trace"))
+        self.must_wait("MATCH (p:P {id: 1}) SET p.n = 7")
+        self.assertEqual(self.result_of(upsert)["restarts"], 1)
 
     def test_a_mutation_that_has_waited_commits_on_top(self):
         statement = self.reserved("query", self.graph, ALL_OF_P)

@@ -1,8 +1,10 @@
 """Reservations on an object store, where they are part of ROOT and no kernel frees them."""
 
+import signal
+import time
 import uuid
 
-from coord.reservations import ALL_OF_P, ReservationCases, update
+from coord.reservations import ALL_OF_P, LASTING, ReservationCases, update
 from support.program import main
 from support.s3 import S3Test
 
@@ -14,6 +16,17 @@ class OnObjectStore(ReservationCases, S3Test):
 
     def test_the_reservation_of_a_dead_owner_expires(self):
         self.kill_after_reserving("query", self.graph, ALL_OF_P, SLUICE_TEST_EXPIRY="200")
+        self.change(update("P", 1, 7))
+        self.assertEqual(self.values("P"), {0: 1, 1: 7, 2: 0})
+
+    def test_a_kill_in_a_renewal_costs_one_term(self):
+        failpoints = "prepare.after_plan=stop,reservation.after_take=stop,bucket.after_swap=killpool@2"
+        began = time.monotonic()
+        statement = self.reserved("query", self.graph, ALL_OF_P,
+                                  env={**LASTING, "SLUICE_TEST_TERM": "0", "SLUICE_FAILPOINT": failpoints})
+        time.sleep(time.monotonic() - began)  # longer than any gap so far, so the second swap is a renewal
+        self.step(statement)
+        self.assertEqual(self.finish(statement).code, -signal.SIGKILL)
         self.change(update("P", 1, 7))
         self.assertEqual(self.values("P"), {0: 1, 1: 7, 2: 0})
 
