@@ -23,6 +23,7 @@
 #include "host/runner/files.h"
 #include "host/socket/access.h"
 #include "host/socket/call.h"
+#include "host/socket/statement.h"
 #include "ops/document.h"
 #include "ops/remote/protocol.h"
 

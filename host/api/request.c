@@ -318,7 +318,7 @@ sluice_status api_negotiate(api_request *request)
                            op_member_name(field, name), field->help);
     }
     op_query_route(&request->call);
-    if (request->call.op->fields == op_query_def.fields && request->call.op->traits & OP_WRITES && !request->posted) {
+    if (host_is_statement(request->call.op) && request->call.op->traits & OP_WRITES && !request->posted) {
         request->allow = "POST";
         return api_refuse(request, MHD_HTTP_METHOD_NOT_ALLOWED, SLUICE_USAGE, "a statement that writes needs POST");
     }

@@ -6,6 +6,7 @@
 #include "host/explorer/explorer.h"
 #include "host/monitor/audit.h"
 #include "platform/check.h"
+#include "platform/net/connection.h"
 #include "platform/net/local_socket.h"
 #include "platform/process/watch.h"
 #include "store/schema/scalar.h"
@@ -311,8 +312,8 @@ static sluice_status start_daemon(const host_api_config *config, unsigned flags,
         config->key ? flags | MHD_USE_TLS : flags, 0, NULL, NULL, on_request, NULL, MHD_OPTION_CONNECTION_LIMIT,
         2 * config->connections + API_SPARE, MHD_OPTION_CONNECTION_TIMEOUT, config->idle_seconds,
         MHD_OPTION_CONNECTION_MEMORY_LIMIT, CONNECTION_BYTES, MHD_OPTION_NOTIFY_CONNECTION, on_connection, NULL,
-        MHD_OPTION_NOTIFY_COMPLETED, on_completed, NULL, MHD_OPTION_ARRAY, place, MHD_OPTION_ARRAY,
-        config->key ? tls : tls + 3, MHD_OPTION_END);
+        MHD_OPTION_NOTIFY_COMPLETED, on_completed, NULL, MHD_OPTION_THREAD_STACK_SIZE, PF_CONNECTION_STACK,
+        MHD_OPTION_ARRAY, place, MHD_OPTION_ARRAY, config->key ? tls : tls + 3, MHD_OPTION_END);
     if (server.daemon)
         return SLUICE_OK;
     if (!config->key)

@@ -220,7 +220,7 @@ static sluice_status await_job(connection *c, job *j, sluice_error *err)
         PF_TRY(ready[0] ? take_messages(c, j, err) : SLUICE_OK);
         if (!j->ended && !cancelled && (pf_deadline_passed(deadline) || bolt_session_sees_reset(session))) {
             cancelled = true;
-            PF_TRY(co_call_send(c->peer.link, "cancel", "{}", NULL, 0, err));
+            PF_TRY(co_call_notify(c->peer.link, "cancel", "{}", err));
         }
     }
     return SLUICE_OK;
@@ -243,6 +243,16 @@ static sluice_status submit(bolt_session *session, const char *params, const pf_
         drop_link(c);
     pf_buffer_free(&j.events);
     return status;
+}
+
+/* One attempt to connect, so that a stopped host delays no client. */
+static void notify(bolt_session *session, const char *params)
+{
+    connection *c = (connection *)session;
+    if (!c->peer.link && co_call_open(server.socket, false, &c->peer.link, NULL) != SLUICE_OK)
+        return;
+    if (co_call_notify(c->peer.link, "submit", params, NULL) != SLUICE_OK)
+        drop_link(c);
 }
 
 /* A token is named only once the supervisor has accepted it: anything else may be a mistyped secret. */
@@ -302,9 +312,9 @@ static bool take_turn(connection *c)
 
 static void close_connection(connection *c)
 {
+    bolt_session_free(&c->session); /* which may use the link */
     api_peer_remove(&c->peer);
     pf_descriptor_close(&c->peer.socket);
-    bolt_session_free(&c->session);
     bolt_tls_close(c->tls);
     pf_buffer_free(&c->cipher);
     free(c);
@@ -322,7 +332,7 @@ static void *serve_connection(void *context)
 
 static void accept_connection(void)
 {
-    static const bolt_port port = {log_on, check_token, submit, flush, record};
+    static const bolt_port port = {log_on, check_token, submit, notify, flush, record};
     int socket = -1;
     if (pf_connection_accept(server.listener, &socket, NULL) != SLUICE_OK) /* no descriptor is left */
         pf_sleep_until(pf_deadline_in_ms(TICK_MS).monotonic_ns);

@@ -31,7 +31,7 @@ static void send_failure(bolt_session *session)
     const char *code = session->code ? session->code : bolt_code_of(&session->error);
     const bool goes_on = (session->state == BOLT_READY || session->state == BOLT_FAILED) &&
                          strcmp(code, BOLT_INVALID) != 0 && strcmp(code, BOLT_UNAUTHORIZED) != 0;
-    bolt_transaction_end(&session->transaction);
+    bolt_transaction_end(session);
     if (session->state == BOLT_CLOSED)
         return;
     begin_reply(session);
@@ -75,7 +75,7 @@ static sluice_status log_off(bolt_session *session)
 
 static sluice_status reset(bolt_session *session)
 {
-    bolt_transaction_end(&session->transaction);
+    bolt_transaction_end(session);
     session->expired = false;
     session->state = BOLT_READY;
     return SLUICE_OK;
@@ -326,7 +326,7 @@ void bolt_session_expire(bolt_session *session)
 {
     session->state = is_receiving(session) ? BOLT_CLOSED : session->state;
     session->expired = true;
-    bolt_transaction_end(&session->transaction);
+    bolt_transaction_end(session);
 }
 
 void bolt_session_free(bolt_session *session)
@@ -335,6 +335,6 @@ void bolt_session_free(bolt_session *session)
                                   &session->packed};
     for (size_t i = 0; i < sizeof buffers / sizeof(pf_buffer *); i++)
         pf_buffer_free(buffers[i]);
-    bolt_transaction_end(&session->transaction);
+    bolt_transaction_end(session);
     pf_arena_free(&session->arena);
 }

@@ -9,7 +9,7 @@
  *   HANDSHAKE -> HELLO -> LOGON <-> READY <-> FAILED, until RESET
  *
  * A failure before READY, and one of the protocol or the token, closes the connection. Any other ends the transaction.
- * The host keeps nothing for a transaction: the session sends the earlier statements with each (docs/clients/http.md).
+ * A runner may keep a transaction, and may lose it at any time, so the session remembers its statements (docs/clients/http.md).
  */
 #ifndef HOST_BOLT_SESSION_H
 #define HOST_BOLT_SESSION_H
@@ -50,6 +50,7 @@ typedef struct bolt_transaction { /* also of a single statement; zeroed when the
     pf_deadline deadline;
     pf_id operation;
     char at[PF_ID_TEXT];  /* the commit that its first statement read; "": none yet */
+    char *kept;           /* the id under which a runner keeps it; or NULL */
     char *message;        /* for the commit; or NULL */
     pf_buffer statements; /* as JSON, between commas */
     char *definition[2];  /* the text and parameters of its statement, if that changes the schema */
@@ -69,6 +70,7 @@ typedef struct bolt_port { /* errors go to session->error */
     /* Calls `submit` and waits. It may append to `in`, and cancels at a RESET or at the transaction's deadline.
      * `bundle` is the job's input, or NULL. */
     sluice_status (*submit)(bolt_session *session, const char *params, const pf_scratch *bundle, bolt_result *result);
+    void (*notify)(bolt_session *session, const char *params);    /* `submit` without a reply; it may be lost */
     sluice_status (*flush)(bolt_session *session);                /* sends and empties `out` */
     void (*record)(bolt_session *session, const char *operation); /* a message has been answered */
 } bolt_port;
@@ -126,7 +128,7 @@ void bolt_put_database(bolt_session *session, const bolt_database *database);
 
 typedef sluice_status bolt_handler(bolt_session *session);
 bolt_handler bolt_begin, bolt_run, bolt_pull, bolt_discard, bolt_commit;
-void bolt_transaction_end(bolt_transaction *transaction);
+void bolt_transaction_end(bolt_session *session);
 
 const char *bolt_code_of(const sluice_error *error);
 void bolt_put_failure(st_json *json, const sluice_error *error, const char *code);

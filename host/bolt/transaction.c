@@ -8,25 +8,21 @@
 #include "host/bolt/session.h"
 #include "host/runner/files.h"
 #include "host/socket/access.h"
+#include "host/socket/statement.h"
 #include "ops/query/statement.h"
+#include "platform/reason.h"
 #include <stdio.h>
 
 #define INLINE_BYTES   ((size_t)128 << 10) /* more parameters and earlier statements go to the runner in a file */
 #define RECORD         0x71
 #define TIMEOUT_MS_MAX (INT64_C(1) << 40)
 
-typedef enum job_kind { ALONE, DRY_RUN, STEP, COMMIT } job_kind;
+typedef enum job_kind { ALONE, DRY_RUN, STEP, COMMIT, ROLLBACK } job_kind;
 
-void bolt_transaction_end(bolt_transaction *transaction)
-{
-    for (uint32_t i = 0; i < transaction->cursor_count; i++)
-        bolt_result_free(&transaction->cursors[i].result);
-    pf_buffer_free(&transaction->statements);
-    free(transaction->message);
-    free(transaction->definition[0]);
-    free(transaction->definition[1]);
-    *transaction = (bolt_transaction){0};
-}
+typedef struct bolt_statement {
+    const op_def *op;
+    const char *text, *parameters;
+} bolt_statement;
 
 uint64_t bolt_session_held(const bolt_session *session)
 {
@@ -84,18 +80,21 @@ static void put_request(st_json *json, const bolt_transaction *transaction, job_
     op_put_text(json, "format", "typed");
     if (transaction->database.branch[0])
         op_put_text(json, "branch", transaction->database.branch);
-    if (transaction->message && kind != STEP)
+    if (transaction->message && kind != STEP && kind != ROLLBACK)
         op_put_text(json, "message", transaction->message);
     if (kind == DRY_RUN)
         op_put_bool(json, "dry_run", true);
-    if (kind != STEP && kind != DRY_RUN && !pf_id_is_nil(&transaction->operation))
+    if ((kind == ALONE || kind == COMMIT) && !pf_id_is_nil(&transaction->operation))
         op_put_id(json, "op_id", &transaction->operation);
-    if (kind != STEP && kind != COMMIT)
+    if (kind == ALONE || kind == DRY_RUN)
         return;
     op_put_object(json, "transaction");
     op_put_text(json, "at", transaction->at[0] ? transaction->at : "head");
     op_put_id(json, "operation", &transaction->operation);
-    if (!bundled) {
+    op_put_bool(json, "keep", true);
+    if (transaction->kept) {
+        op_put_text(json, "resume", transaction->kept);
+    } else if (!bundled) {
         op_put_array(json, "statements");
         if (transaction->statements.length > 0)
             st_json_raw(json, (const char *)transaction->statements.data, transaction->statements.length);
@@ -104,21 +103,69 @@ static void put_request(st_json *json, const bolt_transaction *transaction, job_
     st_json_object_end(json);
 }
 
-/* The caller closes the file, also after a failure. */
-static sluice_status put_bundle(st_json *json, const pf_buffer *statements, const char *parameters,
+static sluice_status put_bundle(st_json *json, const bolt_transaction *transaction, const char *parameters,
                                 pf_scratch **ret_bundle, sluice_error *err)
 {
+    const pf_buffer *statements = &transaction->statements;
     const size_t length = strlen(parameters);
     const pf_input_part parts[] = {{OP_PARAMETERS_INPUT, 0, length},
                                    {OP_STATEMENTS_INPUT, length, statements->length + 2}};
     op_put_json(json, "inputs", "[\"" HOST_BUNDLE "\"]");
-    host_bundle_put(json, parts, 2);
+    host_bundle_put(json, parts, transaction->kept ? 1 : 2);
     PF_TRY(pf_scratch_open(ret_bundle, err));
     PF_TRY(pf_scratch_append(*ret_bundle, parameters, length, err));
+    if (transaction->kept)
+        return SLUICE_OK;
     PF_TRY(pf_scratch_append(*ret_bundle, "[", 1, err));
     if (statements->length > 0)
         PF_TRY(pf_scratch_append(*ret_bundle, statements->data, statements->length, err));
     return pf_scratch_append(*ret_bundle, "]", 1, err);
+}
+
+/* The caller closes the file, also after a failure. */
+static sluice_status encode_job(const bolt_session *session, job_kind kind, const bolt_statement *statement,
+                                pf_buffer *params, pf_scratch **ret_bundle, sluice_error *err)
+{
+    const bolt_transaction *transaction = &session->transaction;
+    st_json json;
+    st_json_begin(&json, params);
+    st_json_object(&json);
+    op_put_text(&json, "graph", transaction->database.graph);
+    op_put_text(&json, "token", session->token);
+    op_put_text(&json, "operation", "query");
+    host_put_effect(&json, statement->op);
+    op_put_bool(&json, kind == ROLLBACK ? "wait" : "stream", kind != ROLLBACK);
+    if ((transaction->kept ? 0 : transaction->statements.length) + strlen(statement->parameters) > INLINE_BYTES)
+        PF_TRY(put_bundle(&json, transaction, statement->parameters, ret_bundle, err));
+    op_put_object(&json, "request");
+    op_put_text(&json, "query", statement->text);
+    if (!*ret_bundle)
+        op_put_text(&json, "params", statement->parameters);
+    put_request(&json, transaction, kind, *ret_bundle != NULL);
+    st_json_object_end(&json);
+    st_json_object_end(&json);
+    PF_TRY(st_json_end(&json, false, err));
+    return pf_buffer_append(params, "", 1, err);
+}
+
+/* A lost ROLLBACK only leaves the transaction to expire in its runner. */
+void bolt_transaction_end(bolt_session *session)
+{
+    static const bolt_statement rollback = {&op_query_def, "ROLLBACK", "{}"};
+    bolt_transaction *transaction = &session->transaction;
+    pf_buffer params = {0};
+    if (transaction->kept &&
+        encode_job(session, ROLLBACK, &rollback, &params, &(pf_scratch *){NULL}, NULL) == SLUICE_OK)
+        session->port->notify(session, (const char *)params.data);
+    pf_buffer_free(&params);
+    for (uint32_t i = 0; i < transaction->cursor_count; i++)
+        bolt_result_free(&transaction->cursors[i].result);
+    pf_buffer_free(&transaction->statements);
+    free(transaction->kept);
+    free(transaction->message);
+    free(transaction->definition[0]);
+    free(transaction->definition[1]);
+    *transaction = (bolt_transaction){0};
 }
 
 static sluice_status check_deadline(bolt_session *session)
@@ -147,41 +194,41 @@ static sluice_status explain(bolt_session *session, job_kind kind)
                        "the token is not valid for a graph of this name");
 }
 
-/* The caller frees the result, also after a failure. */
-static sluice_status run_job(bolt_session *session, job_kind kind, const char *text, const char *parameters,
-                             bolt_result *result)
+static sluice_status submit(bolt_session *session, job_kind kind, const bolt_statement *statement, bolt_result *result)
 {
-    const pf_buffer *statements = &session->transaction.statements;
     pf_buffer params = {0};
     pf_scratch *bundle = NULL;
-    st_json json;
     sluice_status status;
     PF_TRY(check_deadline(session));
-    st_json_begin(&json, &params);
-    st_json_object(&json);
-    op_put_text(&json, "graph", session->transaction.database.graph);
-    op_put_text(&json, "token", session->token);
-    op_put_text(&json, "operation", "query");
-    op_put_number(&json, "workers", 1); /* by default a job takes all places of its graph */
-    op_put_bool(&json, "stream", true);
-    if (statements->length + strlen(parameters) > INLINE_BYTES)
-        PF_GOTO(status, done, put_bundle(&json, statements, parameters, &bundle, &session->error));
-    op_put_object(&json, "request");
-    op_put_text(&json, "query", text);
-    if (!bundle)
-        op_put_text(&json, "params", parameters);
-    put_request(&json, &session->transaction, kind, bundle != NULL);
-    st_json_object_end(&json);
-    st_json_object_end(&json);
-    PF_GOTO(status, done, st_json_end(&json, false, &session->error));
-    PF_GOTO(status, done, pf_buffer_append(&params, "", 1, &session->error));
-    status = session->port->submit(session, (const char *)params.data, bundle, result) == SLUICE_OK
-                 ? bolt_result_end(result, &session->error)
-                 : explain(session, kind);
-    session->vouched = status == SLUICE_OK;
+    PF_GOTO(status, done, encode_job(session, kind, statement, &params, &bundle, &session->error));
+    status = session->port->submit(session, (const char *)params.data, bundle, result);
+    /* With these errors the job may not have reached the runner, which then needs a ROLLBACK. */
+    if (status != SLUICE_QUEUE_FULL && status != SLUICE_PERMISSION && status != SLUICE_CANCELLED) {
+        free(session->transaction.kept);
+        session->transaction.kept = NULL;
+    }
 done:
     pf_scratch_close(bundle);
     pf_buffer_free(&params);
+    return status;
+}
+
+/* The caller frees the result, also after a failure. */
+static sluice_status run_job(bolt_session *session, job_kind kind, const bolt_statement *statement, bolt_result *result)
+{
+    sluice_error *error = &session->error;
+    const bool resumes = session->transaction.kept != NULL;
+    sluice_status status = submit(session, kind, statement, result);
+    if (resumes && status == SLUICE_NOT_FOUND && pf_has_detail(error, "kept", "false")) {
+        const bool in_doubt = kind == COMMIT && error->committed != SLUICE_FALSE; /* its runner died */
+        pf_error_clear(error);
+        bolt_result_free(result);
+        status = submit(session, kind, statement, result);
+        if (in_doubt && status != SLUICE_OK && status != SLUICE_WRITE_CONFLICT && error->committed == SLUICE_FALSE)
+            error->committed = error->acknowledged = SLUICE_UNKNOWN;
+    }
+    status = status == SLUICE_OK ? bolt_result_end(result, error) : explain(session, kind);
+    session->vouched = status == SLUICE_OK;
     return status;
 }
 
@@ -189,13 +236,15 @@ static sluice_status remember(bolt_session *session, job_kind kind, const char *
                               const st_node *summary)
 {
     bolt_transaction *transaction = &session->transaction;
-    const char *at = op_member_text(summary, "at");
+    const char *at = op_member_text(summary, "at"), *kept = op_member_text(summary, "kept");
     st_json json;
     if (kind == DRY_RUN) {
         transaction->definition[0] = strdup(text);
         transaction->definition[1] = strdup(parameters);
         return transaction->definition[0] && transaction->definition[1] ? SLUICE_OK : pf_fail_memory(&session->error);
     }
+    if (kept && !(transaction->kept = strdup(kept)))
+        return pf_fail_memory(&session->error);
     if (at)
         (void)snprintf(transaction->at, sizeof transaction->at, "%s", at);
     transaction->writes |= op_member(summary, "changes") != NULL;
@@ -242,7 +291,7 @@ static sluice_status run(bolt_session *session, const char *text, const char *pa
         transaction->operation = pf_id_new();
     bolt_cursor *cursor = &transaction->cursors[transaction->cursor_count++];
     *cursor = (bolt_cursor){.number = transaction->count};
-    PF_TRY(run_job(session, kind, text, parameters, &cursor->result));
+    PF_TRY(run_job(session, kind, &(bolt_statement){op, text, parameters}, &cursor->result));
     const st_node *summary = st_tree_root(cursor->result.summary);
     PF_TRY(kind == ALONE ? SLUICE_OK : remember(session, kind, text, parameters, summary));
     PF_TRY(bolt_result_next(&cursor->result, &columns, &length, &session->error));
@@ -282,14 +331,15 @@ sluice_status bolt_commit(bolt_session *session)
 {
     bolt_transaction *transaction = &session->transaction;
     bolt_result result = {0};
-    sluice_status status = transaction->definition[0] ? run_job(session, ALONE, transaction->definition[0],
-                                                                transaction->definition[1], &result)
-                           : transaction->writes      ? run_job(session, COMMIT, "COMMIT", "{}", &result)
-                                                      : check_deadline(session);
+    const bolt_statement definition = {&op_query_schema_def, transaction->definition[0], transaction->definition[1]};
+    const bolt_statement commit = {&op_query_write_def, "COMMIT", "{}"};
+    sluice_status status = definition.text       ? run_job(session, ALONE, &definition, &result)
+                           : transaction->writes ? run_job(session, COMMIT, &commit, &result)
+                                                 : check_deadline(session);
     if (result.summary)
         put_bookmark(&session->reply, st_tree_root(result.summary));
     bolt_result_free(&result);
-    bolt_transaction_end(transaction);
+    bolt_transaction_end(session);
     return status;
 }
 
@@ -374,7 +424,7 @@ static sluice_status fetch(bolt_session *session, bool sends)
     bolt_result_free(&cursor->result);
     *cursor = transaction->cursors[--transaction->cursor_count];
     if (!transaction->begun)
-        bolt_transaction_end(transaction);
+        bolt_transaction_end(session);
     return SLUICE_OK;
 }
 

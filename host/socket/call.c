@@ -223,6 +223,17 @@ sluice_status co_call_send(co_call *call, const char *method, const char *params
     return status;
 }
 
+sluice_status co_call_notify(co_call *call, const char *method, const char *params, sluice_error *err)
+{
+    pf_buffer line = {0};
+    sluice_status status =
+        pf_buffer_append_format(&line, err, "{\"jsonrpc\":\"2.0\",\"method\":\"%s\",\"params\":%s}\n", method, params);
+    if (status == SLUICE_OK)
+        status = send_line(call, &line, NULL, 0, err);
+    pf_buffer_free(&line);
+    return status;
+}
+
 static sluice_status await_line(co_call *call, st_tree **ret_tree, sluice_error *err)
 {
     for (;;) {
@@ -397,10 +408,8 @@ static sluice_status take_lines(co_call *call, call_listener *to, sluice_error *
 
 static sluice_status interrupt(co_call *call, unsigned times, sluice_error *err)
 {
-    static const char cancel[] = "{\"jsonrpc\":\"2.0\",\"method\":\"cancel\"}\n";
-    size_t done = 0;
     if (times == 1)
-        return pf_socket_send(call->fd, cancel, sizeof cancel - 1, NULL, 0, &done, err);
+        return co_call_notify(call, "cancel", "{}", err);
     (void)pf_fail(err, SLUICE_CANCELLED, "detached by a second signal; the supervisor continues the job");
     if (err)
         err->committed = err->acknowledged = SLUICE_UNKNOWN;

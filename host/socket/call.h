@@ -45,6 +45,7 @@ sluice_status co_call_ask(co_call *call, const char *method, const char *params,
 int co_call_descriptor(const co_call *call);
 sluice_status co_call_send(co_call *call, const char *method, const char *params, const int *descriptors,
                            uint32_t count, sluice_error *err);
+sluice_status co_call_notify(co_call *call, const char *method, const char *params, sluice_error *err); /* no reply */
 sluice_status co_call_receive(co_call *call, sluice_error *err);
 sluice_status co_call_next(co_call *call, st_tree **ret_tree, sluice_error *err);
 sluice_status co_call_error(const st_node *error, sluice_error *err); /* of a reply's member "error" */

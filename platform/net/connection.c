@@ -6,8 +6,6 @@
 #include <pthread.h>
 #include <sys/socket.h>
 
-#define STACK_BYTES ((size_t)1 << 20)
-
 sluice_status pf_connection_accept(int listener, int *ret_fd, sluice_error *err)
 {
     static const int options[][3] = {{IPPROTO_TCP, TCP_NODELAY, 1},
@@ -45,7 +43,7 @@ bool pf_connection_thread(void *(*serve)(void *context), void *context)
     pthread_t thread;
     if (pthread_attr_init(&attributes) != 0)
         return false;
-    const bool started = pthread_attr_setstacksize(&attributes, STACK_BYTES) == 0 &&
+    const bool started = pthread_attr_setstacksize(&attributes, PF_CONNECTION_STACK) == 0 &&
                          pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED) == 0 &&
                          pthread_create(&thread, &attributes, serve, context) == 0;
     (void)pthread_attr_destroy(&attributes);

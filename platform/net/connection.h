@@ -6,6 +6,8 @@
 
 #include "platform/net/local_socket.h"
 
+#define PF_CONNECTION_STACK ((size_t)4 << 20) /* of a connection's thread, which parses nested statements */
+
 /* As pf_socket_accept. The connection sends small messages at once, and breaks some minutes after its peer has vanished. */
 sluice_status pf_connection_accept(int listener, int *ret_fd, sluice_error *err);
 /* Sends all bytes. False if the peer is gone, or has taken nothing for `stall_ms`. */

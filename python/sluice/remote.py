@@ -268,29 +268,52 @@ class RemoteSnapshot(Snapshot):
 
 
 class RemoteTransaction(Transaction):
-    """The host keeps nothing: each request has the commit at which the transaction began, and all its statements."""
+    """A runner may keep it, and may lose it at any time. The next request then has all its statements."""
 
     def __init__(self, host: Host, branch: str | None, operation: str | None, message: str | None) -> None:
         self._host, self._branch, self._message = host, branch, message
         self._record: Document = {"at": RemoteSnapshot(host, branch, None).pin().commit,
-                                  "operation": new_operation_id() if operation is None else operation, "statements": []}
+                                  "operation": new_operation_id() if operation is None else operation, "keep": True}
+        self._statements: list[Document] = []
+        self._kept: str | None = None  # its id in a runner
         self._open, self._failed, self._must_commit = True, False, False
         self.receipt = None
 
-    def _request(self, text: str, parameters: Mapping[str, Any] | None, **fields: Any) -> Operation:
+    def _request(self, text: str, parameters: Mapping[str, Any] | None, **fields: Any) -> Document:
         self._open = self._open and not self._host.closed
         self._check_active()
         self._failed = True  # until the request has succeeded
-        record = json.dumps(self._record, ensure_ascii=False)
-        return Operation("query", query_request(text, parameters, branch=self._branch, transaction=record, **fields))
+        return query_request(text, parameters, branch=self._branch, **fields)
+
+    def _run(self, request: Document, **record: Any) -> Operation:
+        return self._host.run(Operation("query", {**request, "transaction": {**self._record, **record}}))
+
+    def _step(self, request: Document) -> Operation:
+        kept, self._kept, in_doubt = self._kept, None, False
+        if kept is not None:
+            try:
+                return self._run(request, resume=kept)
+            except SluiceError as error:
+                if error.code in ("QUEUE_FULL", "PERMISSION", "CANCELLED"):  # it may not have reached the runner
+                    self._kept = kept
+                if error.code != "NOT_FOUND" or error.details.get("kept") is not False:
+                    raise
+                in_doubt = request["query"] == "COMMIT" and error.committed is not False  # its runner died
+        try:
+            return self._run(request, statements=self._statements)
+        except SluiceError as error:
+            if in_doubt and error.code != "WRITE_CONFLICT" and not error.committed:
+                error.committed = error.acknowledged = None
+                error.operation_id = self._record["operation"]
+            raise
 
     def query(self, text: str, parameters: Mapping[str, Any] | None = None, *, memory: int | str | None = None,
               timeout: float | None = None) -> Result:
-        operation = self._request(text, parameters, memory=memory, timeout=timeout)
-        result = from_pieces(self._host.stream(operation))
+        request = self._request(text, parameters, memory=memory, timeout=timeout)
+        result = Result(self._step(request).output)
         summary = result._summarized()
-        self._record["statements"].append(
-            {"query": text, "params": operation.request.get("params"), "mark": summary["mark"]})
+        self._statements.append({"query": text, "params": request.get("params"), "mark": summary["mark"]})
+        self._kept = summary.get("kept")
         self._failed = False
         # Under a used operation id it reads an earlier state, and only COMMIT shows whether it is a retry.
         self._must_commit |= "changes" in summary or summary["at"] != self._record["at"]
@@ -299,15 +322,18 @@ class RemoteTransaction(Transaction):
     def commit(self) -> Receipt:
         operation_id = self._record["operation"]
         try:
-            operation = self._request("COMMIT", None, operation=operation_id, message=self._message)
-            self.receipt = (self._host.run(operation).receipt if self._must_commit else
+            request = self._request("COMMIT", None, operation=operation_id, message=self._message)
+            self.receipt = (self._step(request).receipt if self._must_commit else
                             Receipt(None, operation_id, 0, 0, from_microseconds(0), 0, 0, 0, 0, False, True, 0))
         finally:
             self.rollback()
         return self.receipt
 
     def rollback(self) -> None:
-        self._open = False
+        kept, self._kept, self._open = self._kept, None, False
+        if kept is not None and not self._host.closed:
+            with contextlib.suppress(SluiceError):  # it then expires in its runner
+                self._run(query_request("ROLLBACK", None, branch=self._branch), resume=kept)
 
 
 class RemoteFeed(Feed):

@@ -13,7 +13,8 @@ static sluice_status log_on(bolt_session *session)
 
 static sluice_status submit(bolt_session *session, const char *params, const pf_scratch *bundle, bolt_result *result)
 {
-    static const char summary[] = "\n{\"mark\":\"0\",\"changes\":{\"nodes_created\":1},\"warnings\":[\"w\"]}\n";
+    static const char summary[] =
+        "\n{\"mark\":\"0\",\"kept\":\"1\",\"changes\":{\"nodes_created\":1},\"warnings\":[\"w\"]}\n";
     st_tree *tree = NULL;
     const char *problem = NULL;
     uint64_t line = 0;
@@ -28,6 +29,11 @@ static sluice_status submit(bolt_session *session, const char *params, const pf_
     (void)bolt_session_sees_reset(session);
     st_tree_free(tree);
     return status;
+}
+
+static void notify(bolt_session *session, const char *params)
+{
+    fuzz_demand(session->transaction.begun && strstr(params, "\"resume\":\"1\""));
 }
 
 static uint64_t responses; /* a digest of their tags */
@@ -59,7 +65,7 @@ static void record(bolt_session *session, const char *operation)
 
 static uint64_t converse(const uint8_t *data, size_t size, size_t step)
 {
-    static const bolt_port port = {log_on, log_on, submit, flush, record};
+    static const bolt_port port = {log_on, log_on, submit, notify, flush, record};
     static char address[] = "127.0.0.1:1";
     bolt_session session = {.port = &port, .config = &(host_api_config){.listen = address, .server_agent = "S"}};
     responses = 0;
