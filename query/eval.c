@@ -69,8 +69,7 @@ static sluice_status eval_binary(qy_run *run, const qy_expr *e, qy_value *ret)
     qy_value left, right;
     PF_TRY(qy_eval(run, e->args.items[0], &left));
     PF_TRY(qy_eval(run, e->args.items[1], &right));
-    if (e->variant != QY_INDEX)
-        PF_TRY(qy_tick(run, qy_cost(left) + qy_cost(right)));
+    PF_TRY(qy_tick(run, (e->variant == QY_INDEX ? 0 : qy_cost(left)) + qy_cost(right)));
     return qy_apply(&run->cx, e->variant, left, right, ret);
 }
 
@@ -81,7 +80,6 @@ static sluice_status eval_chain(qy_run *run, const qy_expr *e, qy_value *ret)
     *ret = qy_boolean(true);
     for (size_t i = 1; i < e->args.count; i += 2, left = right) {
         PF_TRY(qy_eval(run, e->args.items[i + 1], &right));
-        PF_TRY(qy_tick(run, qy_cost(left)));
         PF_TRY(qy_apply(&run->cx, (qy_operator)e->args.items[i]->value.integer, left, right, &truth));
         if (!qy_is_true(truth))
             *ret = truth;
@@ -126,6 +124,7 @@ static sluice_status eval_projection(qy_run *run, const qy_expr *e, qy_value *re
         PF_TRY(
             qy_graph_properties(run->graph, qy_ref_of(subject), QY_READ_VALUES, run->cx.arena, &subject, run->cx.err));
     size_t count = (size_t)subject.length + listed.length;
+    PF_TRY(qy_tick(run, count));
     PF_TRY(PF_ARENA_NEW(run->cx.arena, entries, count, run->cx.err));
     for (size_t i = 0; i < count; i++)
         entries[i] = i < subject.length ? subject.entries[i] : listed.entries[i - subject.length];
@@ -139,9 +138,11 @@ static sluice_status eval_case(qy_run *run, const qy_expr *e, qy_value *ret)
     if (e->variant)
         PF_TRY(qy_eval(run, e->args.items[0], &subject));
     for (; i + 1 < e->args.count; i += 2) {
-        PF_TRY(qy_tick(run, 1 + qy_cost(subject)));
+        PF_TRY(qy_tick(run, 1));
         PF_TRY(e->variant ? qy_eval(run, e->args.items[i], &test) : qy_eval_condition(run, e->args.items[i], &test));
-        if (qy_is_true(e->variant ? qy_equals(subject, test) : test))
+        if (e->variant)
+            PF_TRY(qy_equals(&run->cx, subject, test, &test));
+        if (qy_is_true(test))
             return qy_eval(run, e->args.items[i + 1], ret);
     }
     return qy_eval(run, e->args.items[i], ret);
@@ -205,7 +206,7 @@ static sluice_status fold(qy_run *run, const qy_expr *e, qy_value list, pf_arena
         if (work->bytes > 4 * live + COMPACT_BYTES) {
             pf_arena old = *work;
             *work = (pf_arena){.limit = old.limit};
-            sluice_status status = qy_copy(work, *accumulator, accumulator, run->cx.err);
+            sluice_status status = qy_copy(run->graph, work, *accumulator, accumulator, run->cx.err);
             pf_arena_free(&old);
             PF_TRY(status);
             live = work->bytes;
@@ -222,7 +223,7 @@ static sluice_status reduce(qy_run *run, const qy_expr *e, qy_value list, qy_val
     sluice_status status = fold(run, e, list, &work, &accumulator);
     run->cx.arena = arena;
     if (status == SLUICE_OK)
-        status = qy_copy(arena, accumulator, ret, run->cx.err);
+        status = qy_copy(run->graph, arena, accumulator, ret, run->cx.err);
     arena->failed |= work.failed;
     pf_arena_free(&work);
     return status;
@@ -282,8 +283,7 @@ static sluice_status eval_subquery(qy_run *run, const qy_expr *e, qy_value *ret)
             break;
         if (e->variant == QY_S_COLLECT || e->variant == QY_S_FIRST) {
             qy_value item = run->frame[e->query->columns.items[0].slot];
-            PF_TRY(qy_tick(run, qy_cost(item)));
-            PF_TRY(qy_copy(arena, item, &item, run->cx.err));
+            PF_TRY(qy_copy(run->graph, arena, item, &item, run->cx.err));
             PF_TRY(QY_PUSH(&run->cx, &items, item));
         }
     }

@@ -21,7 +21,7 @@ static sluice_status keep_item(qy_context *cx, pf_arena *arena, qy_accumulator *
             memcpy(items, state->items, count * sizeof *items);
         state->items = items;
     }
-    return qy_copy(arena, value, &state->items[count], cx->err);
+    return qy_copy(cx->graph, arena, value, &state->items[count], cx->err);
 }
 
 static sluice_status add_to_sum(qy_context *cx, pf_arena *arena, bool average, qy_accumulator *state, qy_value value)
@@ -31,7 +31,7 @@ static sluice_status add_to_sum(qy_context *cx, pf_arena *arena, bool average, q
     if (state->count > 0)
         PF_TRY(qy_apply(cx, QY_ADD, state->value, value, &value));
     state->value = value;
-    return value.kind == QY_DURATION ? qy_copy(arena, value, &state->value, cx->err) : SLUICE_OK;
+    return value.kind == QY_DURATION ? qy_copy(cx->graph, arena, value, &state->value, cx->err) : SLUICE_OK;
 }
 
 sluice_status qy_aggregate_add(qy_context *cx, pf_arena *arena, const qy_function *function, qy_accumulator *state,
@@ -56,9 +56,11 @@ sluice_status qy_aggregate_add(qy_context *cx, pf_arena *arena, const qy_functio
         state->value = qy_float(mean + deviation / (double)(state->count + 1));
         state->squares += deviation * (qy_real(value) - state->value.real);
     } else if (variant >= MINIMUM) {
+        if (qy_cost(value))
+            PF_TRY(qy_spend(cx->graph, qy_order_cost(value), cx->err));
         if (state->count == 0 ||
             (variant == MINIMUM ? qy_order(value, state->value) : qy_order(state->value, value)) < 0)
-            PF_TRY(qy_copy(arena, value, &state->value, cx->err));
+            PF_TRY(qy_copy(cx->graph, arena, value, &state->value, cx->err));
     } else if (variant >= SUM) {
         PF_TRY(add_to_sum(cx, arena, variant == AVERAGE, state, value));
     }
@@ -66,15 +68,32 @@ sluice_status qy_aggregate_add(qy_context *cx, pf_arena *arena, const qy_functio
     return SLUICE_OK;
 }
 
-static int compare_values(const void *a, const void *b)
+/* A stable merge sort, which unlike qsort can be cancelled. `spare` has room for half of the items. */
+static sluice_status sort_numbers(qy_context *cx, qy_value *items, size_t count, qy_value *spare)
 {
-    return qy_order(*(const qy_value *)a, *(const qy_value *)b);
+    const size_t half = count / 2;
+    if (half == 0)
+        return SLUICE_OK;
+    PF_TRY(sort_numbers(cx, items, half, spare));
+    PF_TRY(sort_numbers(cx, items + half, count - half, spare));
+    memcpy(spare, items, half * sizeof *items);
+    for (size_t a = 0, b = half, out = 0; a < half; out++)
+        items[out] = b < count && qy_order(items[b], spare[a]) < 0 ? items[b++] : spare[a++];
+    return qy_spend(cx->graph, count, cx->err);
 }
 
-static qy_value percentile(qy_accumulator *state, bool discrete)
+static sluice_status sort_items(qy_context *cx, qy_accumulator *state)
+{
+    qy_value *spare;
+    PF_TRY(PF_NEW(spare, (size_t)state->count / 2 + 1, cx->err));
+    const sluice_status status = sort_numbers(cx, state->items, (size_t)state->count, spare);
+    free(spare);
+    return status;
+}
+
+static qy_value percentile(const qy_accumulator *state, bool discrete)
 {
     double fraction = qy_real(state->value), count = (double)state->count;
-    pf_items_sort(state->items, (size_t)state->count, sizeof *state->items, compare_values);
     double position = discrete ? fmax(ceil(fraction * count) - 1, 0) : fraction * (count - 1);
     const qy_value *below = &state->items[(size_t)position];
     if (discrete)
@@ -91,6 +110,8 @@ sluice_status qy_aggregate_result(qy_context *cx, const qy_function *function, q
         return qy_list(cx, state->items, (size_t)state->count, ret);
     if (variant == AVERAGE)
         return qy_apply(cx, QY_DIVIDE, state->value, qy_integer(state->count), ret);
+    if (variant >= CONTINUOUS)
+        PF_TRY(sort_items(cx, state));
     if (variant == COUNT || (variant == SUM && state->count == 0))
         *ret = qy_integer(state->count);
     else if ((variant == SAMPLE || variant == POPULATION) && state->count > 0)

@@ -71,8 +71,10 @@ static sluice_status cast_items(const qy_call *call, qy_value *ret)
 {
     qy_value list = call->arguments[0], *items;
     PF_TRY(PF_ARENA_NEW(call->cx->arena, items, list.length, call->cx->err));
-    for (size_t i = 0; i < list.length; i++)
+    for (size_t i = 0; i < list.length; i++) {
+        PF_TRY(qy_spend(call->cx->graph, 1 + qy_cost(list.items[i]), call->cx->err));
         PF_TRY(cast(call->cx, list.items[i], call->function->variant, true, &items[i]));
+    }
     return qy_list(call->cx, items, list.length, ret);
 }
 

@@ -13,7 +13,8 @@ static sluice_status coalesce(const qy_call *call, qy_value *ret)
 
 static sluice_status null_if(const qy_call *call, qy_value *ret)
 {
-    *ret = qy_is_true(qy_equals(call->arguments[0], call->arguments[1])) ? qy_null() : call->arguments[0];
+    PF_TRY(qy_equals(call->cx, call->arguments[0], call->arguments[1], ret));
+    *ret = qy_is_true(*ret) ? qy_null() : call->arguments[0];
     return SLUICE_OK;
 }
 

@@ -55,6 +55,8 @@ static sluice_status trim(const qy_call *call, qy_value *ret)
     for (size_t at = 0, step; at < string.length; at += step) {
         uint32_t c;
         step = st_utf8_get(string.text + at, string.length - at, &c);
+        if (call->count > 1)
+            PF_TRY(qy_visit(call->cx->graph, call->arguments[1], call->cx->err));
         if (call->count > 1 ? !memmem(call->arguments[1].text, call->arguments[1].length, string.text + at, step)
                             : !is_space(c))
             first = first < at ? first : at, end = at + step;
@@ -95,17 +97,24 @@ static sluice_status change_case(const qy_call *call, qy_value *ret)
     return SLUICE_OK;
 }
 
-/* Returns the number of pieces between the separators, and stores them unless `pieces` is NULL. An empty separator
+/* Counts the pieces between the separators, and stores them unless `pieces` is NULL. An empty separator
  * stands between any two characters. */
-static size_t cut(qy_value string, const qy_value *separators, size_t separator_count, qy_value *pieces)
+static sluice_status cut(qy_context *cx, qy_value string, const qy_value *separators, size_t separator_count,
+                         qy_value *pieces, size_t *ret_count)
 {
-    size_t count = 0, start = 0;
+    size_t count = 0, start = 0, compared = 0;
     for (size_t at = 0; at < string.length;) {
         const qy_value *found = NULL;
-        for (const qy_value *s = separators; s < separators + separator_count && !found; s++)
+        for (const qy_value *s = separators; s < separators + separator_count && !found; s++) {
+            compared += 1 + s->length / QY_STEP_BYTES;
+            if (compared >= 256) {
+                PF_TRY(qy_spend(cx->graph, compared / 16, cx->err));
+                compared = 0;
+            }
             if (s->length ? s->length <= string.length - at && memcmp(string.text + at, s->text, s->length) == 0
                           : at > start)
                 found = s;
+        }
         if (!found) {
             at += skip(rest(string, at), 1);
             continue;
@@ -116,7 +125,8 @@ static size_t cut(qy_value string, const qy_value *separators, size_t separator_
     }
     if (pieces)
         pieces[count] = rest(string, start);
-    return count + 1;
+    *ret_count = count + 1;
+    return SLUICE_OK;
 }
 
 static sluice_status split(const qy_call *call, qy_value *ret)
@@ -128,9 +138,12 @@ static sluice_status split(const qy_call *call, qy_value *ret)
         if (separators[i].kind != QY_STRING)
             return qy_fail(call->cx->err, QY_TYPE_ERROR, "InvalidArgumentValue",
                            "the separators of split() must be strings");
-    size_t count = cut(call->arguments[0], separators, separator_count, NULL);
+    size_t count = 0;
+    PF_TRY(qy_visit(call->cx->graph, given, call->cx->err));
+    PF_TRY(cut(call->cx, call->arguments[0], separators, separator_count, NULL, &count));
     PF_TRY(PF_ARENA_NEW(call->cx->arena, pieces, count, call->cx->err));
-    return qy_list(call->cx, pieces, cut(call->arguments[0], separators, separator_count, pieces), ret);
+    PF_TRY(cut(call->cx, call->arguments[0], separators, separator_count, pieces, &count));
+    return qy_list(call->cx, pieces, count, ret);
 }
 
 static sluice_status replace(const qy_call *call, qy_value *ret)

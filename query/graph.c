@@ -176,6 +176,11 @@ void qy_graph_watch(qy_graph *graph, st_watch watch)
     graph->watch = watch;
 }
 
+sluice_status qy_spend(qy_graph *graph, uint64_t steps, sluice_error *err)
+{
+    return graph ? st_watch_step(graph->watch, steps, err) : SLUICE_OK;
+}
+
 void qy_graph_set_caller(qy_graph *graph, qy_caller caller)
 {
     graph->caller = caller;

@@ -5,7 +5,6 @@
  * follows the writes. Each source only names candidates: every one is compared with what is sought.
  */
 #include "query/graph_impl.h"
-#include "store/fragment/mix.h"
 #include "store/read/key_text.h"
 
 #define INDEX_ROW_BYTES 96u
@@ -47,7 +46,8 @@ static sluice_status consider(qy_graph *graph, qy_ref row, void *context, bool *
     for (size_t i = 0; i < sought->properties->count && matches; i++) {
         qy_value value;
         PF_TRY(qy_row_property(graph, row, &sought->properties->items[i], &graph->scratch, &value, err));
-        matches = qy_is_true(qy_equals(value, sought->values[i]));
+        PF_TRY(qy_equals(&(qy_context){.graph = graph, .err = err}, value, sought->values[i], &value));
+        matches = qy_is_true(value);
     }
     if (matches)
         PF_TRY(qy_row_matches(graph, row, sought->labels, &matches, err));
@@ -129,11 +129,6 @@ static sluice_status probe(search *sought, const st_unique *unique, sluice_error
 
 /* ---- hash indexes ---- */
 
-static uint64_t combine(uint64_t hash, qy_value value)
-{
-    return st_mix(hash) + qy_hash(value);
-}
-
 static sluice_status enter(qy_graph *graph, qy_index *index, qy_ref row, bool pending, sluice_error *err)
 {
     uint64_t hash = 0, *last = pending ? qy_lookup_get(&index->hashes, row.id) : NULL;
@@ -144,7 +139,7 @@ static sluice_status enter(qy_graph *graph, qy_index *index, qy_ref row, bool pe
         PF_TRY(qy_row_property(graph, row, &index->properties.items[i], &graph->scratch, &value, err));
         if (value.kind == QY_NULL)
             return SLUICE_OK;
-        hash = combine(hash, value);
+        PF_TRY(qy_hash_all(graph, &value, 1, &hash, err));
     }
     if (last && *last == hash)
         return SLUICE_OK;
@@ -221,8 +216,7 @@ static sluice_status search_index(search *sought, const qy_index *index, sluice_
     qy_refs *nodes = sought->nodes;
     size_t first = nodes->count;
     uint64_t hash = 0;
-    for (size_t i = 0; i < sought->properties->count; i++)
-        hash = combine(hash, sought->values[i]);
+    PF_TRY(qy_hash_all(sought->graph, sought->values, sought->properties->count, &hash, err));
     for (const entry *at = qy_lookup_get(&index->entries, hash); at; at = at->previous) {
         PF_TRY(consider(sought->graph, qy_row(sought->table, at->id), sought, NULL, err));
         PF_TRY(qy_graph_step(sought->graph, err));
@@ -359,6 +353,7 @@ static sluice_status find_key(qy_graph *graph, qy_table *table, const st_key_val
 
 sluice_status qy_graph_find_element(qy_graph *graph, const char *id, size_t length, qy_refs *nodes, sluice_error *err)
 {
+    PF_TRY(qy_visit(graph, qy_string(id, length), err));
     const char *colon = memchr(id, ':', length);
     for (size_t i = 0; colon && i < graph->tables.count; i++) {
         qy_table *table = graph->tables.items[i];

@@ -145,6 +145,8 @@ static sluice_status stored_cell(qy_graph *graph, qy_table *table, qy_ref row, u
         *ret_value = qy_float((double)((const float *)column->values)[at]);
         return SLUICE_OK;
     }
+    if (st_type_is_nested(column->type))
+        PF_TRY(qy_spend(graph, datum.length / QY_STEP_BYTES, err));
     qy_context cx = {.arena = arena, .err = err};
     if ((int)property != table->extra_column)
         return (shown ? qy_show_datum : qy_from_datum)(&cx, column->type, datum, ret_value);
@@ -248,7 +250,7 @@ void qy_key_add(qy_key *key, st_type type, st_datum datum)
 sluice_status qy_key_add_value(qy_graph *graph, qy_key *key, st_type type, qy_value value, bool *ret_fits,
                                sluice_error *err)
 {
-    qy_context cx = {.arena = &graph->scratch, .err = err};
+    qy_context cx = {.arena = &graph->scratch, .graph = graph, .err = err};
     st_datum_room room = {0};
     st_datum datum = {0};
     qy_fit fit = QY_FIT_NONE;

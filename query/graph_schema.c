@@ -288,7 +288,7 @@ static sluice_status try_column(qy_graph *graph, const qy_table *table, int colu
                                 sluice_error *err)
 {
     const st_property *property = &table->type->properties[column];
-    qy_context cx = {.arena = &graph->scratch, .err = err};
+    qy_context cx = {.arena = &graph->scratch, .graph = graph, .err = err};
     st_datum_room room = {0};
     st_datum datum = {0};
     qy_fit fit = QY_FIT_NONE;
@@ -299,7 +299,7 @@ static sluice_status try_column(qy_graph *graph, const qy_table *table, int colu
     if (status == SLUICE_OK && *ret_fits && (fit != QY_FIT_EXACT || qy_holds_datetime(*value))) {
         status = qy_from_datum(&cx, property->type, datum, value);
         if (status == SLUICE_OK)
-            status = qy_copy(&graph->scratch, *value, value, err);
+            status = qy_copy(graph, &graph->scratch, *value, value, err);
     }
     pf_buffer_free(&room.buffer);
     return status;

@@ -45,6 +45,7 @@ static sluice_status convert(qy_graph *graph, st_type type, qy_value value, st_d
     bool fits = false;
     key.count = 0;
     *ret_datum = (st_datum){0};
+    PF_TRY(qy_spend(graph, 1 + qy_cost(value), err));
     PF_TRY(qy_key_add_value(graph, &key, type, value, &fits, err));
     if (!fits)
         return SLUICE_OK;

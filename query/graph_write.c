@@ -61,7 +61,7 @@ static sluice_status put_cell(qy_graph *graph, qy_ref ref, int column, qy_value 
         PF_TRY(PF_ARRAY_PUSH(&table->stale, err, row));
         row->stale = true;
     }
-    return qy_copy(&graph->arena, value, &row->cells[column], err);
+    return qy_copy(graph, &graph->arena, value, &row->cells[column], err);
 }
 
 static sluice_status put_default(qy_graph *graph, qy_ref ref, uint32_t column, sluice_error *err)
@@ -256,6 +256,7 @@ sluice_status qy_graph_set(qy_graph *graph, qy_ref element, qy_name *name, qy_va
 
 static sluice_status set_entry(qy_graph *graph, qy_ref element, qy_value key, qy_value value, sluice_error *err)
 {
+    PF_TRY(qy_graph_step(graph, err));
     return qy_graph_set(graph, element, &(qy_name){.text = key.text, .length = key.length}, value, err);
 }
 

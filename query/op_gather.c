@@ -70,6 +70,14 @@ static bool precedes(const qy_items *order, const qy_value *a, const qy_value *b
     return false;
 }
 
+static uint64_t keys_cost(const qy_items *order, const qy_value *keys)
+{
+    uint64_t steps = order->count / 4;
+    for (size_t i = 0; i < order->count; i++)
+        steps += qy_cost(keys[i]) ? qy_order_cost(keys[i]) : 0;
+    return steps;
+}
+
 /* A bottom-up merge sort, which unlike qsort can be cancelled. Sets s->numbers to the rows' offsets, in order. */
 static sluice_status sort_rows(qy_run *run, const qy_op *op, qy_state *s)
 {
@@ -78,14 +86,18 @@ static sluice_status sort_rows(qy_run *run, const qy_op *op, qy_state *s)
     PF_TRY(PF_ARRAY_RESERVE(&s->numbers, 2 * count + 1, run->cx.err));
     size_t *from = s->numbers.items, *to = from + count;
     const qy_value *rows = s->values.items;
-    for (size_t i = 0; i < count; i++)
+    uint64_t steps = 1; /* of the costliest comparison */
+    for (size_t i = 0; i < count; i++) {
         from[i] = i * row_width(op);
+        const uint64_t cost = keys_cost(&op->clause->order, rows + from[i]) / 16;
+        steps = cost > steps ? cost : steps;
+    }
     for (size_t size = 1; size < count; size *= 2) {
         for (size_t out = 0; out < count;) {
             size_t a = out, middle = a + size < count ? a + size : count;
             size_t b = middle, end = b + size < count ? b + size : count;
             for (; out < end; out++) {
-                PF_TRY(qy_tick(run, 1));
+                PF_TRY(qy_tick(run, steps));
                 bool right = a == middle || (b < end && precedes(&op->clause->order, rows + from[b], rows + from[a]));
                 to[out] = from[right ? b++ : a++];
             }
@@ -131,6 +143,7 @@ static sluice_status sort_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
     qy_value *keys = s->values.items + s->values.count;
     for (size_t i = 0; i < order->count; i++)
         PF_TRY(qy_eval(run, order->items[i].expr, &keys[i]));
+    PF_TRY(qy_tick(run, keys_cost(order, keys)));
     if (s->limit == 0 || (s->flag && !precedes(order, keys, s->values.items + (s->limit - 1) * row_width(op))))
         return SLUICE_OK;
     for (size_t i = 0; i < order->count; i++)
@@ -170,8 +183,8 @@ static sluice_status add_group(qy_run *run, const qy_op *op, qy_state *s)
 static sluice_status aggregate_start(qy_run *run, qy_op *op, qy_state *s)
 {
     size_t keys = op->clause->keys.count;
-    s->sets[0] = (qy_set){.arena = &s->kept, .width = (uint32_t)keys};
-    s->sets[1] = (qy_set){.arena = &s->kept, .width = 2};
+    s->sets[0] = (qy_set){.graph = run->graph, .arena = &s->kept, .width = (uint32_t)keys};
+    s->sets[1] = (qy_set){.graph = run->graph, .arena = &s->kept, .width = 2};
     s->count = s->accumulators.count = 0;
     return keys ? PF_ARRAY_RESERVE(&s->values, keys, run->cx.err) : add_group(run, op, s);
 }
@@ -181,7 +194,6 @@ static sluice_status accumulate(qy_run *run, qy_state *s, const qy_expr *e, size
     qy_value arguments[2] = {0};
     for (size_t i = 0; i < e->args.count; i++)
         PF_TRY(qy_eval(run, e->args.items[i], &arguments[i]));
-    PF_TRY(qy_tick(run, qy_cost(arguments[0])));
     if (e->variant) {
         uint32_t known = s->sets[1].count, number;
         PF_TRY(qy_set_add(&s->sets[1], (qy_value[]){qy_integer((int64_t)index), arguments[0]}, &number, run->cx.err));
@@ -206,10 +218,8 @@ static sluice_status aggregate_row(qy_run *run, qy_op *op, qy_state *s, bool *ke
     int64_t weight = op->input && op->input->counts ? (int64_t)run->weight : 1;
     uint32_t group = 0;
     (void)keep;
-    for (size_t i = 0; i < keys->count; i++) {
+    for (size_t i = 0; i < keys->count; i++)
         PF_TRY(qy_eval(run, keys->items[i].expr, &s->values.items[i]));
-        PF_TRY(qy_tick(run, qy_cost(s->values.items[i])));
-    }
     if (keys->count)
         PF_TRY(qy_set_add(&s->sets[0], s->values.items, &group, run->cx.err));
     if (group == s->count)

@@ -13,10 +13,11 @@ sluice_status qy_bound_node(qy_run *run, uint32_t slot, bool *is_node)
     return *is_node || value.kind == QY_NULL ? SLUICE_OK : qy_fail_kind(run, "a node in the pattern", value);
 }
 
-bool qy_is_used(const qy_run *run, const qy_op *op, qy_ref relationship)
+bool qy_is_used(qy_run *run, const qy_op *op, qy_ref relationship)
 {
     for (size_t i = 0; i < op->used.count; i++) {
         const qy_value *used = &run->frame[op->used.items[i]->slot];
+        run->steps += used->kind == QY_LIST ? used->length / 8 : 0;
         if (used->kind != QY_LIST && qy_is_element(*used, relationship))
             return true;
         for (size_t j = 0; used->kind == QY_LIST && j < used->length; j++)
@@ -118,7 +119,8 @@ static sluice_status seek_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
     for (size_t i = 0; *keep && i < op->values.count; i++) {
         PF_TRY(qy_eval(run, op->values.items[i], &s->values.items[i]));
         *keep = s->values.items[i].kind != QY_NULL;
-        by_datetime |= qy_holds_datetime(s->values.items[i]);
+        PF_TRY(qy_tick(run, qy_cost(s->values.items[i])));
+        by_datetime |= s->values.items[i].depth > 1 /* too costly to search */ || qy_holds_datetime(s->values.items[i]);
     }
     if (*keep)
         PF_TRY(qy_graph_find(run->graph, &op->labels, &op->keys, s->values.items, &s->nodes, run->cx.err));
@@ -198,6 +200,7 @@ static sluice_status expand_step(qy_run *run, qy_op *op, qy_state *s, bool *foun
     s->limit = 0;
     while (s->next < s->hops.count) {
         const qy_hop *hop = &s->hops.items[s->next++];
+        PF_TRY(qy_tick(run, 0));
         if (op->used.count && qy_is_used(run, op, hop->relationship))
             continue;
         run->weight++;

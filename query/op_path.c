@@ -355,6 +355,7 @@ static sluice_status shortest_step(qy_run *run, qy_op *op, qy_state *s, bool *fo
             i < a->depth ? &a->links.items[a->chosen[a->depth - 1 - i]] : &b->links.items[b->chosen[i - a->depth]];
         PF_TRY(PF_ARRAY_PUSH(&s->values, run->cx.err, qy_relationship(l->relationship)));
     }
+    PF_TRY(qy_tick(run, s->values.count / 8));
     return *found ? return_path(run, op, s) : SLUICE_OK;
 }
 

@@ -27,8 +27,10 @@ static sluice_status start_range(qy_run *run, const qy_expr *call, qy_state *s)
     qy_value step = call->args.count > 2 ? bounds[2] : qy_integer(1);
     s->flag = bounds[0].kind == QY_INTEGER && bounds[1].kind == QY_INTEGER && step.kind == QY_INTEGER &&
               step.integer > 0 && bounds[0].integer <= bounds[1].integer && bounds[0].integer > INT64_MIN;
-    if (!s->flag)
-        return qy_function_call(&run->cx, call->function, bounds, call->args.count, &s->value);
+    if (!s->flag) {
+        PF_TRY(qy_function_call(&run->cx, call->function, bounds, call->args.count, &s->value));
+        return qy_tick(run, qy_cost(s->value));
+    }
     s->value = bounds[0];
     s->skip = (uint64_t)step.integer;
     s->count = ((uint64_t)bounds[1].integer - (uint64_t)bounds[0].integer) / s->skip + 1;
@@ -63,7 +65,7 @@ const qy_op_type qy_op_unwind = {"Unwind", .row = unwind_row, .step = unwind_ste
 static sluice_status unwind_distinct_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
 {
     qy_value list;
-    qy_set items = {.arena = &s->row, .width = 1};
+    qy_set items = {.graph = run->graph, .arena = &s->row, .width = 1};
     s->sets[0] = items; /* for the seek that follows: the nodes that it has found */
     PF_TRY(qy_eval_as(run, op->values.items[0], QY_IS(QY_LIST), "a list after IN", &list));
     for (uint32_t i = 0, index; list.kind == QY_LIST && i < list.length; i++) {
@@ -82,17 +84,15 @@ const qy_op_type qy_op_unwind_distinct = {"UnwindDistinct", .row = unwind_distin
 
 static sluice_status distinct_start(qy_run *run, qy_op *op, qy_state *s)
 {
-    s->sets[0] = (qy_set){.arena = &s->kept, .width = (uint32_t)op->slots.count};
+    s->sets[0] = (qy_set){.graph = run->graph, .arena = &s->kept, .width = (uint32_t)op->slots.count};
     return PF_ARRAY_RESERVE(&s->values, op->slots.count, run->cx.err);
 }
 
 static sluice_status distinct_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
 {
     uint32_t known = s->sets[0].count, index;
-    for (size_t i = 0; i < op->slots.count; i++) {
+    for (size_t i = 0; i < op->slots.count; i++)
         s->values.items[i] = run->frame[op->slots.items[i]];
-        PF_TRY(qy_tick(run, qy_cost(s->values.items[i])));
-    }
     PF_TRY(qy_set_add(&s->sets[0], s->values.items, &index, run->cx.err));
     *keep = index == known;
     return SLUICE_OK;
@@ -158,7 +158,7 @@ static sluice_status procedure_row(qy_run *run, qy_op *op, qy_state *s, bool *ke
     PF_TRY(procedure->call(procedure, run->graph, arguments, &s->row, &s->value, run->cx.err));
     s->next = 0;
     s->count = procedure->output_count ? s->value.length : 1;
-    return SLUICE_OK;
+    return qy_tick(run, s->count);
 }
 
 static sluice_status procedure_step(qy_run *run, qy_op *op, qy_state *s, bool *found)

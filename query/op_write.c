@@ -33,11 +33,12 @@ static sluice_status initialize(qy_run *run, const qy_op *op, qy_ref made, qy_va
     for (size_t i = 0; op->type == &qy_op_merge && i < properties.length; i++) {
         const qy_entry *entry = &properties.entries[i];
         qy_name name = {.text = entry->key.text, .length = entry->key.length};
-        qy_value stored;
+        qy_value stored, equal;
         if (!qy_has_kind(entry->value, QY_IS(QY_FLOAT) | QY_IS(QY_LIST)))
             continue;
         PF_TRY(qy_graph_property(run->graph, made, &name, run->cx.arena, &stored, run->cx.err));
-        if (qy_order(stored, entry->value) == 0 || qy_is_true(qy_equals(stored, entry->value)))
+        PF_TRY(qy_equals(&run->cx, stored, entry->value, &equal));
+        if (qy_order(stored, entry->value) == 0 || qy_is_true(equal))
             continue;
         sluice_status status = qy_fail(run->cx.err, QY_TYPE_ERROR, "InvalidPropertyType",
                                        "the property `%.*s` would change this value, so MERGE could never match it",

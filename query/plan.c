@@ -11,8 +11,16 @@
 
 static sluice_status plan_query(qy_planner *p, const qy_query *query);
 
+sluice_status qy_plan_tick(qy_planner *p)
+{
+    if (p->stopped == SLUICE_OK)
+        p->stopped = qy_spend(p->graph, 1 + p->ast->length / 4096, p->err);
+    return p->stopped;
+}
+
 sluice_status qy_add_op(qy_planner *p, const qy_op_type *type)
 {
+    PF_TRY(qy_plan_tick(p));
     if (p->plan->op_count == QY_MAX_OPERATORS)
         return qy_fail_length(p->err);
     qy_op *op;
@@ -102,6 +110,7 @@ static sluice_status plan_projection(qy_planner *p, const qy_clause *clause, uin
     /* A column that is not needed to choose the rows is computed only for those that remain. */
     qy_items early = {0}, late = {0};
     QY_EACH (item, clause->items) {
+        PF_TRY(qy_plan_tick(p));
         bool deferred =
             clause->limit && !clause->distinct && !clause->aggregates.count && !sorts_by(clause, item->slot);
         if (item->expr->kind != QY_X_VARIABLE)

@@ -86,10 +86,11 @@ typedef struct qy_planner {
     pf_arena *arena;
     sluice_error *err;
     const qy_clause *clause;
-    qy_op *last;    /* of the chain being built */
-    double rows;    /* that it is estimated to return */
-    bool existence; /* only whether the query has a row matters */
-    bool distinct;  /* repeats of the clause's rows change no result */
+    qy_op *last;           /* of the chain being built */
+    double rows;           /* that it is estimated to return */
+    bool existence;        /* only whether the query has a row matters */
+    bool distinct;         /* repeats of the clause's rows change no result */
+    sluice_status stopped; /* the first failure of qy_plan_tick */
 } qy_planner;
 
 /* Fills a zeroed plan. After an error too, the caller frees its arena. */
@@ -97,6 +98,8 @@ sluice_status qy_make_plan(const qy_ast *ast, qy_graph *graph, qy_plan *plan, sl
 /* One line of text for each operator, as a list in cx->arena (explain.c). */
 sluice_status qy_explain(const qy_ast *ast, const qy_plan *plan, qy_context *cx, qy_value *ret_lines);
 
+/* Counts one pass over the statement. A failure repeats, so an estimate can just return early. */
+sluice_status qy_plan_tick(qy_planner *p);
 /* Appends an operator to the chain; it becomes p->last. */
 sluice_status qy_add_op(qy_planner *p, const qy_op_type *type);
 sluice_status qy_add_filter(qy_planner *p, qy_expr *condition);

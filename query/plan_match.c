@@ -158,6 +158,7 @@ static sluice_status add_implied_lookups(matcher *m, const qy_expr *alternatives
                 PF_TRY(add_implied_lookups(m, alternatives, part->args.items[i]));
     if (part->kind != QY_X_PROPERTY || !subject_vertex(m, part))
         return SLUICE_OK;
+    PF_TRY(qy_plan_tick(m->p));
     qy_expr *list;
     PF_TRY(qy_expr_new(m->arena, QY_X_LIST, NULL, NULL, &list, m->err));
     list->at = alternatives->at;
@@ -329,7 +330,7 @@ static const qy_name *limited_key(const matcher *m, const slot_set *bound, uint3
     static const qy_operator mirrored[] = {QY_EQUAL,         QY_NOT_EQUAL, QY_GREATER,
                                            QY_GREATER_EQUAL, QY_LESS,      QY_LESS_EQUAL};
     const bool compares = e->variant <= QY_GREATER_EQUAL && e->variant != QY_NOT_EQUAL;
-    if (!compares && e->variant != QY_IN && e->variant != QY_STARTS_WITH)
+    if ((!compares && e->variant != QY_IN && e->variant != QY_STARTS_WITH) || qy_plan_tick(m->p) != SLUICE_OK)
         return NULL;
     for (int side = 0; side < (compares ? 2 : 1); side++) {
         const qy_expr *subject = e->args.items[side];
@@ -355,6 +356,8 @@ static double choose_range(const matcher *m, const slot_set *bound, uint32_t slo
 {
     double least = 1;
     QY_EACH (e, m->comparisons) {
+        if (qy_plan_tick(m->p) != SLUICE_OK)
+            break;
         qy_range range = {.count = 1};
         const qy_name *key = limited_key(m, bound, slot, *e, &range.limits[0]);
         if (!key || !(range.index = index_name(m, relationships, names, *key)))
@@ -606,6 +609,7 @@ static sluice_status add_expansion(matcher *m, const slot_set *bound, const move
     op->step = (qy_step){.types = e->element->names, .direction = direction_from(e, side)};
     bool alone = true; /* no other part of the pattern can use its relationships */
     QY_EACH (other, m->edges) {
+        PF_TRY(qy_plan_tick(m->p));
         if (shortest || other == e || !may_share_type(&e->element->names, &other->element->names))
             continue;
         alone = false;
@@ -677,6 +681,7 @@ sluice_status qy_plan_match(qy_planner *p)
         PF_TRY(add_paths(&m, &bound));
         PF_TRY(add_conditions(&m, &bound));
         move step = first ? first_move(&m) : next_move(&m, &bound);
+        PF_TRY(qy_plan_tick(p));
         if (!step.to) /* the filters of later clauses must not change which paths are the shortest */
             return p->last && p->last->type == &qy_op_shortest_trails ? qy_add_op(p, &qy_op_filter) : SLUICE_OK;
         p->rows = fmin(p->rows * step.kept, MAX_ESTIMATE);

@@ -55,6 +55,7 @@ static sluice_status begin_table(call_state *call, qy_table *table)
 {
     sluice_error *err = call->cx.err;
     bool pending = false;
+    PF_TRY(qy_spend(call->cx.graph, table->pending.count, err));
     for (size_t i = 0; i < table->pending.count && !pending; i++)
         pending = changes_answer(table, table->pending.items[i], call->request.where != NULL);
     if (pending) {
@@ -121,6 +122,7 @@ static sluice_status take_string(call_state *call, const char *name, qy_value va
 {
     if (value.kind != QY_STRING)
         return BAD_ARGUMENT(call->cx.err, "%s must be a String, not %s", name, qy_kind_name(value.kind));
+    PF_TRY(qy_visit(call->cx.graph, value, call->cx.err));
     if (memchr(value.text, '\0', value.length))
         return BAD_ARGUMENT(call->cx.err, "%s contains U+0000", name);
     *ret_text = pf_arena_copy(call->cx.arena, value.text, value.length);
@@ -166,6 +168,7 @@ static sluice_status take_parameters(call_state *call)
         entries[count++] = own.entries[i];
     for (uint32_t i = 0; i < all_count; i++) {
         const qy_value name = all.entries[i].key;
+        PF_TRY(qy_spend(call->cx.graph, 1 + strlen(call->request.where) / QY_STEP_BYTES, call->cx.err));
         if (st_filter_mentions(call->request.where, name.text, name.length) && !(own_count && qy_map_find(own, name)))
             entries[count++] = all.entries[i];
     }
@@ -187,6 +190,7 @@ static sluice_status take_keys(call_state *call, const qy_table *table, qy_value
     const qy_kinds elements = QY_IS(QY_NODE) | QY_IS(QY_RELATIONSHIP);
     if (keys.kind != QY_LIST || (keys.length > 0 && !qy_has_kind(keys.items[0], elements)))
         return take_json(call, "keys", keys, QY_LIST, &call->request.keys);
+    PF_TRY(qy_visit(call->cx.graph, keys, call->cx.err));
     PF_TRY(st_row_set_new(&call->places, call->cx.err));
     call->request.places = call->places;
     for (const qy_value *item = keys.items; item < keys.items + keys.length; item++) {

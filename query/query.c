@@ -196,8 +196,11 @@ sluice_status qy_start(qy_statement *statement, qy_graph *graph, const qy_option
                        sluice_error *err)
 {
     *ret_run = NULL;
-    qy_graph_begin(graph, (st_watch){0});
-    PF_TRY(refresh_plan(statement, graph, options->plan_epoch, err));
+    qy_pacer planning = {.options = options};
+    qy_graph_begin(graph, (st_watch){qy_pace, &planning});
+    sluice_status status = refresh_plan(statement, graph, options->plan_epoch, err);
+    qy_graph_watch(graph, (st_watch){0});
+    PF_TRY(status);
     qy_plan *plan = statement->plan;
     size_t values = plan->slot_count + statement->description.column_count;
     qy_run *run = calloc(1, sizeof *run + plan->op_count * sizeof *run->states + values * sizeof *run->frame);
@@ -211,11 +214,11 @@ sluice_status qy_start(qy_statement *statement, qy_graph *graph, const qy_option
     run->ast = &statement->ast;
     run->plan = plan;
     run->options = *options;
+    run->printing.options = &run->options;
     plan->owners++;
     for (qy_state *s = run->states; s < run->states + plan->op_count; s++)
         s->row.limit = s->kept.limit = s->scratch.limit = options->memory_bytes;
-    sluice_status status =
-        run->ast->explain ? qy_explain(run->ast, plan, &run->cx, &run->explanation) : bind_parameters(run);
+    status = run->ast->explain ? qy_explain(run->ast, plan, &run->cx, &run->explanation) : bind_parameters(run);
     if (status == SLUICE_OK)
         *ret_run = run;
     else
@@ -248,7 +251,7 @@ sluice_status qy_next(qy_run *run, const qy_value **row, sluice_error *err)
     run->cx.err = err;
     qy_graph_watch(run->graph, (st_watch){watch_graph, run}); /* other runs may share the graph between calls */
     sluice_status status = next_row(run, &found);
-    qy_graph_watch(run->graph, (st_watch){0});
+    qy_graph_watch(run->graph, (st_watch){qy_pace, &run->printing});
     if (status == SLUICE_RESOURCE_LIMIT)
         qy_explain_memory(run);
     *row = status == SLUICE_OK && found ? run->row : NULL;
@@ -293,6 +296,7 @@ void qy_finish(qy_run *run)
         return;
     for (uint32_t i = 0; i < run->plan->op_count; i++)
         qy_state_free(&run->states[i]);
+    qy_graph_watch(run->graph, (st_watch){0});
     qy_context_free(&run->cx);
     pf_arena_free(&run->arena);
     release_plan(run->plan);

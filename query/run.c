@@ -7,6 +7,7 @@
 #include <inttypes.h>
 
 #define CHECK_STEPS 2048
+#define LONG_TEXT   32768 /* one step may evaluate the whole statement, so a longer one is checked more often */
 
 enum { FRESH, READING, STEPPING, DONE };
 
@@ -50,7 +51,7 @@ void qy_explain_memory(qy_run *run)
 sluice_status qy_check_limits(qy_run *run)
 {
     const qy_options *options = &run->options;
-    run->next_check = run->steps + CHECK_STEPS;
+    run->next_check = run->steps + CHECK_STEPS / (1 + run->ast->length / LONG_TEXT);
     if (options->max_steps && run->steps > options->max_steps)
         return pf_fail(run->cx.err, SLUICE_RESOURCE_LIMIT, "the statement takes more than %" PRIu64 " steps",
                        options->max_steps);
@@ -66,12 +67,20 @@ sluice_status qy_check_limits(qy_run *run)
     return options->check ? options->check(options->context, run->cx.err) : SLUICE_OK;
 }
 
+sluice_status qy_pace(void *context, uint64_t steps, sluice_error *err)
+{
+    qy_pacer *pacer = context;
+    pacer->steps += steps;
+    if (pacer->steps < CHECK_STEPS || !pacer->options->check)
+        return SLUICE_OK;
+    pacer->steps = 0;
+    return pacer->options->check(pacer->options->context, err);
+}
+
 sluice_status qy_keep(qy_run *run, qy_state *s, qy_value value)
 {
-    if (!qy_has_kind(value, QY_ENTITIES | QY_NUMBERS | QY_IS(QY_NULL))) {
-        PF_TRY(qy_tick(run, qy_cost(value)));
-        PF_TRY(qy_copy(&s->kept, value, &value, run->cx.err));
-    }
+    if (!qy_has_kind(value, QY_ENTITIES | QY_NUMBERS | QY_IS(QY_NULL)))
+        PF_TRY(qy_copy(run->graph, &s->kept, value, &value, run->cx.err));
     return PF_ARRAY_PUSH(&s->values, run->cx.err, value);
 }
 

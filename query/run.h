@@ -5,7 +5,8 @@
  * What a slot points to stays valid until the operator that wrote it is pulled again. An operator that needs a value for
  * longer copies it. So memory grows only with what is sorted, grouped or kept for a write.
  *
- * Every loop calls qy_tick, which enforces the limits on time, steps and memory.
+ * Every loop calls qy_tick, which enforces the limits on time, steps and memory. Code that has no run reaches it
+ * through qy_spend. Between two ticks, no more is done than a few passes over the statement or the memory of one value.
  */
 #ifndef QUERY_RUN_H
 #define QUERY_RUN_H
@@ -35,6 +36,12 @@ typedef struct qy_state {
     void *search; /* in `row` */
 } qy_state;
 
+/* Counts the steps of planning and of printing rows, to which only qy_options.check applies. */
+typedef struct qy_pacer {
+    const qy_options *options;
+    uint64_t steps; /* since the last check */
+} qy_pacer;
+
 struct qy_run {
     qy_context cx;
     qy_graph *graph;
@@ -45,6 +52,7 @@ struct qy_run {
     const qy_ast *ast;
     qy_plan *plan;
     qy_options options;
+    qy_pacer printing;
     const char *warning; /* the first of a procedure */
     pf_arena arena;
     qy_value *row;
@@ -73,6 +81,7 @@ void qy_rewind(qy_run *run, const qy_op *op);
 /* The operator returns no rows after the current one. */
 void qy_stop(qy_state *s);
 sluice_status qy_check_limits(qy_run *run);
+sluice_status qy_pace(void *pacer, uint64_t steps, sluice_error *err); /* the step of a st_watch */
 /* Gives a failed allocation the message of the memory limit, if that caused it. */
 void qy_explain_memory(qy_run *run);
 void qy_state_free(qy_state *s);
@@ -80,12 +89,6 @@ void qy_state_free(qy_state *s);
 static inline sluice_status qy_tick(qy_run *run, uint64_t steps)
 {
     return (run->steps += steps) < run->next_check ? SLUICE_OK : qy_check_limits(run);
-}
-
-/* The steps that it takes to copy or compare a value. */
-static inline uint64_t qy_cost(qy_value value)
-{
-    return value.kind == QY_STRING ? value.length / 64 : qy_has_kind(value, QY_CONTAINERS) ? value.length : 0;
 }
 
 /* Appends a copy in s->kept to s->values. */
@@ -122,8 +125,8 @@ sluice_status qy_start_inner(qy_run *run, qy_op *op, qy_state *s, bool *keep);
 
 /* Sets *is_node unless the slot is null. Any other value is a TypeError. */
 sluice_status qy_bound_node(qy_run *run, uint32_t slot, bool *is_node);
-/* Has an earlier part of the pattern used the relationship? */
-bool qy_is_used(const qy_run *run, const qy_op *op, qy_ref relationship);
+/* Has an earlier part of the pattern used the relationship? Its steps count at the next tick. */
+bool qy_is_used(qy_run *run, const qy_op *op, qy_ref relationship);
 
 static inline bool qy_is_element(qy_value value, qy_ref ref)
 {

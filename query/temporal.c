@@ -185,9 +185,10 @@ sluice_status qy_move_to_utc(qy_context *cx, qy_value value, bool all, qy_value 
 {
     qy_value *parts;
     *ret = value;
+    PF_TRY(qy_visit(cx->graph, value, cx->err));
     if (value.kind == QY_DATETIME && (all || value.offset == ZONELESS))
         return qy_instant(cx, qy_moment_at(QY_DATETIME, qy_temporal_nanos(value)), ret);
-    if (!qy_has_kind(value, QY_CONTAINERS) || !qy_holds_datetime(value))
+    if (!qy_has_kind(value, QY_CONTAINERS) || (value.depth == 1 && !qy_holds_datetime(value)))
         return SLUICE_OK;
     PF_TRY(PF_ARENA_NEW(cx->arena, parts, qy_part_count(value), cx->err));
     for (size_t i = 0; i < qy_part_count(value); i++)

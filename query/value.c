@@ -35,6 +35,11 @@ static uint64_t weight_of(qy_value value)
     return qy_has_kind(value, QY_IS(QY_STRING) | QY_IS(QY_BYTES) | QY_IS(QY_PATH)) ? 1 + value.length / 16 : 1;
 }
 
+uint64_t qy_order_cost(qy_value value)
+{
+    return weight_of(value) / 4;
+}
+
 /* `values` are a list's items, or a map's keys and values in turn. */
 static sluice_status contain(qy_context *cx, qy_kind kind, const qy_value *values, size_t count, qy_value *ret)
 {
@@ -125,14 +130,15 @@ sluice_status qy_string_copy(qy_context *cx, const void *text, size_t length, qy
     return SLUICE_OK;
 }
 
-sluice_status qy_copy(pf_arena *arena, qy_value value, qy_value *ret, sluice_error *err)
+sluice_status qy_copy(struct qy_graph *graph, pf_arena *arena, qy_value value, qy_value *ret, sluice_error *err)
 {
+    PF_TRY(qy_visit(graph, value, err));
     if (qy_has_kind(value, QY_CONTAINERS)) {
         size_t count = qy_part_count(value);
         qy_value *parts;
         PF_TRY(PF_ARENA_NEW(arena, parts, count, err));
         for (size_t i = 0; i < count; i++)
-            PF_TRY(qy_copy(arena, value.items[i], &parts[i], err));
+            PF_TRY(qy_copy(graph, arena, value.items[i], &parts[i], err));
         value.items = parts;
     } else if (qy_has_kind(value, QY_IS(QY_STRING) | QY_IS(QY_BYTES) | QY_TEMPORALS)) {
         bool temporal = qy_has_kind(value, QY_TEMPORALS);

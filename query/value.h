@@ -6,6 +6,8 @@
  *
  * Strings are valid UTF-8 and are not terminated. The entries of a map are sorted by the bytes of their distinct keys.
  * A value nests at most QY_DEPTH_MAX deep, so code may recurse over it: make lists and maps only with the functions here.
+ *
+ * Items can be shared, so a walk can take far longer than the value's memory suggests. It calls qy_visit at each value.
  */
 #ifndef QUERY_VALUE_H
 #define QUERY_VALUE_H
@@ -18,6 +20,7 @@
 #include <string.h>
 
 #define QY_DEPTH_MAX  100
+#define QY_STEP_BYTES 64                  /* of text that count as one step */
 #define QY_LENGTH_MAX ((size_t)INT32_MAX) /* bytes of a string, items of a list */
 
 /* In the order of ORDER BY, except that null sorts last and that integers and floats sort together. */
@@ -182,6 +185,26 @@ static inline size_t qy_part_count(qy_value container)
     return (size_t)container.length << (container.kind == QY_MAP);
 }
 
+/* The steps of one pass over a value, without the insides of its items. */
+static inline uint64_t qy_cost(qy_value value)
+{
+    return qy_has_kind(value, QY_IS(QY_STRING) | QY_IS(QY_BYTES)) ? value.length / QY_STEP_BYTES
+           : qy_has_kind(value, QY_CONTAINERS)                    ? value.length
+                                                                  : 0;
+}
+
+/* Counts steps against the statement that is running on `graph`, which may be NULL. Fails if it must stop (graph.c). */
+sluice_status qy_spend(struct qy_graph *graph, uint64_t steps, sluice_error *err);
+
+static inline sluice_status qy_visit(struct qy_graph *graph, qy_value value, sluice_error *err)
+{
+    const uint64_t steps = qy_cost(value);
+    return steps ? qy_spend(graph, steps, err) : SLUICE_OK;
+}
+
+/* The most steps that qy_order takes on this value. */
+uint64_t qy_order_cost(qy_value value);
+
 /* Borrows the items, which must be complete. RESOURCE_LIMIT if too long or too deep. */
 sluice_status qy_list(qy_context *cx, const qy_value *items, size_t count, qy_value *ret);
 /* Sorts the entries in place and borrows them. Of equal keys, the last one wins. */
@@ -190,7 +213,7 @@ sluice_status qy_map(qy_context *cx, qy_entry *entries, size_t count, qy_value *
 sluice_status qy_string_new(qy_context *cx, uint64_t length, char **ret_text, qy_value *ret);
 sluice_status qy_string_copy(qy_context *cx, const void *text, size_t length, qy_value *ret);
 /* A deep copy in `arena`, for a value that must outlive its memory. `ret` may point at the original. */
-sluice_status qy_copy(pf_arena *arena, qy_value value, qy_value *ret, sluice_error *err);
+sluice_status qy_copy(struct qy_graph *graph, pf_arena *arena, qy_value value, qy_value *ret, sluice_error *err);
 /* NULL if the map has no such key. */
 const qy_value *qy_map_find(qy_value map, qy_value key);
 const char *qy_kind_name(qy_kind kind); /* "Integer", "LocalDateTime" */
@@ -198,7 +221,7 @@ const char *qy_kind_name(qy_kind kind); /* "Integer", "LocalDateTime" */
 /* ---- comparing (value_compare.c) ---- */
 
 /* a = b: a boolean, or null. */
-qy_value qy_equals(qy_value a, qy_value b);
+sluice_status qy_equals(qy_context *cx, qy_value a, qy_value b, qy_value *ret);
 typedef enum qy_comparison {
     QY_UNORDERED = 0, /* NaN: every comparison is false */
     QY_BELOW = 1,
@@ -206,12 +229,16 @@ typedef enum qy_comparison {
     QY_ABOVE = 4,
     QY_INCOMPARABLE = 8 /* every comparison is null */
 } qy_comparison;
-qy_comparison qy_compare(qy_value a, qy_value b);
+sluice_status qy_compare(qy_context *cx, qy_value a, qy_value b, qy_comparison *ret);
 int qy_compare_text(qy_value a, qy_value b); /* of strings or byte arrays, like memcmp */
-/* The total order of ORDER BY: negative, zero or positive. Zero is the equivalence of DISTINCT and grouping. */
+/* The total order of ORDER BY: negative, zero or positive. Zero is the equivalence of DISTINCT and grouping.
+ * It cannot be interrupted, so one operand should be a copy, which shares no items. */
 int qy_order(qy_value a, qy_value b);
-/* Equal for equivalent values, and so for equal ones: 1 and 1.0 hash alike. */
+/* Equal for equivalent values, and so for equal ones: 1 and 1.0 hash alike. Not for containers. */
 uint64_t qy_hash(qy_value value);
+/* Mixes values of any kind into *hash. */
+sluice_status qy_hash_all(struct qy_graph *graph, const qy_value *values, size_t count, uint64_t *hash,
+                          sluice_error *err);
 
 /* A set of tuples of `width` values, by equivalence, numbered in order of insertion: for DISTINCT, grouping and hash
  * joins (value_set.c). Zero it, then set `arena` and `width`. Tuples are deep copies. All memory is the arena's. */
@@ -219,7 +246,8 @@ typedef struct qy_set {
     pf_arena *arena;
     uint32_t width, count, capacity;
     struct qy_slot *slots;
-    qy_value *tuples; /* tuple i starts at tuples[i * width]; they move when the set grows */
+    qy_value *tuples;       /* tuple i starts at tuples[i * width]; they move when the set grows */
+    struct qy_graph *graph; /* for qy_spend */
 } qy_set;
 #define QY_ABSENT UINT32_MAX
 /* The tuple is new if *ret_index is the previous `count`. */

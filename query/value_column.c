@@ -195,17 +195,16 @@ static qy_fit fit_scalar(st_type type, qy_value value, uint8_t fixed[16], st_dat
     return fit;
 }
 
-static bool is_plain_json(qy_value value)
+static sluice_status is_plain_json(qy_context *cx, qy_value value, bool *ret)
 {
-    if (value.kind == QY_STRING)
-        return !memchr(value.text, 0, value.length);
-    if (value.kind != QY_LIST && value.kind != QY_MAP)
-        return value.kind == QY_FLOAT ? isfinite(value.real)
-                                      : qy_has_kind(value, QY_IS(QY_NULL) | QY_IS(QY_BOOLEAN) | QY_IS(QY_INTEGER));
-    for (size_t i = 0; i < qy_part_count(value); i++)
-        if (!is_plain_json(value.items[i]))
-            return false;
-    return value.depth <= ST_JSON_VALUE_DEPTH;
+    const bool nested = value.kind == QY_LIST || value.kind == QY_MAP;
+    *ret = nested                    ? value.depth <= ST_JSON_VALUE_DEPTH
+           : value.kind == QY_STRING ? !memchr(value.text, 0, value.length)
+           : value.kind == QY_FLOAT  ? isfinite(value.real)
+                                     : qy_has_kind(value, QY_IS(QY_NULL) | QY_IS(QY_BOOLEAN) | QY_IS(QY_INTEGER));
+    for (size_t i = 0; nested && *ret && i < qy_part_count(value); i++)
+        PF_TRY(is_plain_json(cx, value.items[i], ret));
+    return qy_visit(cx->graph, value, cx->err);
 }
 
 static bool may_hold_items(st_type type, qy_value value)
@@ -221,12 +220,16 @@ sluice_status qy_to_datum(qy_context *cx, st_type type, qy_value value, st_datum
         *ret_fit = fit_scalar(type, value, room->fixed, ret_datum);
         return SLUICE_OK;
     }
-    qy_fit fit = (type == ST_JSON ? is_plain_json(value) : may_hold_items(type, value)) ? QY_FIT_EXACT : QY_FIT_NONE;
+    bool fits = type != ST_JSON && may_hold_items(type, value);
+    if (type == ST_JSON)
+        PF_TRY(is_plain_json(cx, value, &fits));
+    qy_fit fit = fits ? QY_FIT_EXACT : QY_FIT_NONE;
     room->buffer.length = 0;
     if (type == ST_JSON && fit != QY_FIT_NONE)
         PF_TRY(qy_to_json(cx, value, QY_JSON_PLAIN, &room->buffer));
     for (size_t i = 0; type != ST_JSON && fit != QY_FIT_NONE && i < value.length; i++) {
         st_datum item;
+        PF_TRY(qy_visit(cx->graph, value.items[i], cx->err));
         qy_fit item_fit = fit_scalar(st_type_item(type), value.items[i], room->fixed, &item);
         fit = st_vector_length(type) && !item.bytes ? QY_FIT_NONE : item_fit < fit ? item_fit : fit;
         if (fit != QY_FIT_NONE)

@@ -6,6 +6,7 @@
  *   comparison, <=    null            false         null
  *   order, DISTINCT   equivalent      equivalent    by kind
  */
+#include "platform/check.h"
 #include "query/temporal.h"
 #include "store/fragment/mix.h"
 #include <math.h>
@@ -92,26 +93,29 @@ static int compare_simple(qy_value a, qy_value b)
     return a.kind == QY_DATETIME && b.kind == QY_DATETIME ? qy_datetime_compare(a, b) : qy_order(a, b);
 }
 
-qy_value qy_equals(qy_value a, qy_value b)
+sluice_status qy_equals(qy_context *cx, qy_value a, qy_value b, qy_value *ret)
 {
-    if (a.kind == QY_NULL || b.kind == QY_NULL)
-        return qy_null();
-    if (a.kind == QY_STRING && b.kind == QY_STRING)
-        return qy_boolean(a.length == b.length && memcmp(a.text, b.text, a.length) == 0);
-    if (a.kind != b.kind || !qy_has_kind(a, QY_CONTAINERS))
-        return qy_boolean(compare_simple(a, b) == 0 && !is_nan(a));
-    qy_value result = qy_boolean(a.length == b.length);
-    for (size_t i = 0; i < qy_part_count(a) && a.length == b.length; i++) {
-        qy_value equal = qy_equals(a.items[i], b.items[i]);
-        if (equal.kind == QY_NULL)
-            result = equal;
-        else if (!equal.boolean)
-            return equal;
+    if (a.kind == b.kind && (a.kind == QY_STRING || a.kind == QY_BYTES)) {
+        *ret = qy_boolean(a.length == b.length && memcmp(a.text, b.text, a.length) == 0);
+        return a.length < QY_STEP_BYTES ? SLUICE_OK : qy_visit(cx->graph, a, cx->err);
     }
-    return result;
+    if (a.kind != b.kind || !qy_has_kind(a, QY_CONTAINERS)) {
+        *ret = a.kind == QY_NULL || b.kind == QY_NULL ? qy_null() : qy_boolean(compare_simple(a, b) == 0 && !is_nan(a));
+        return SLUICE_OK;
+    }
+    *ret = qy_boolean(a.length == b.length);
+    if (!ret->boolean)
+        return SLUICE_OK;
+    for (size_t i = 0; i < qy_part_count(a) && (ret->kind == QY_NULL || ret->boolean); i++) {
+        qy_value equal;
+        PF_TRY(qy_equals(cx, a.items[i], b.items[i], &equal));
+        if (!qy_is_true(equal))
+            *ret = equal;
+    }
+    return qy_visit(cx->graph, a, cx->err);
 }
 
-qy_comparison qy_compare(qy_value a, qy_value b)
+static qy_comparison compare_unnested(qy_value a, qy_value b)
 {
     if (a.kind == QY_NULL || rank(a) != rank(b))
         return QY_INCOMPARABLE;
@@ -119,17 +123,25 @@ qy_comparison qy_compare(qy_value a, qy_value b)
         return QY_UNORDERED;
     if (a.kind == QY_DURATION) /* a month has no fixed number of days */
         return qy_order(a, b) == 0 ? QY_SAME : QY_INCOMPARABLE;
-    if (a.kind != QY_LIST && a.kind != QY_MAP) {
-        int order = compare_simple(a, b);
-        return order < 0 ? QY_BELOW : order > 0 ? QY_ABOVE : QY_SAME;
+    int order = compare_simple(a, b);
+    return order < 0 ? QY_BELOW : order > 0 ? QY_ABOVE : QY_SAME;
+}
+
+sluice_status qy_compare(qy_context *cx, qy_value a, qy_value b, qy_comparison *ret)
+{
+    PF_TRY(qy_visit(cx->graph, a, cx->err));
+    if (a.kind != b.kind || (a.kind != QY_LIST && a.kind != QY_MAP)) {
+        *ret = compare_unnested(a, b);
+        return SLUICE_OK;
     }
     qy_comparison by_length = a.length < b.length ? QY_BELOW : a.length > b.length ? QY_ABOVE : QY_SAME;
     qy_comparison result = a.kind == QY_MAP ? by_length : QY_SAME;
     for (size_t i = 0; a.kind == QY_MAP && i < a.length && result == QY_SAME; i++)
-        result = qy_compare(a.entries[i].key, b.entries[i].key);
+        PF_TRY(qy_compare(cx, a.entries[i].key, b.entries[i].key, &result));
     for (size_t i = 0; i < qy_part_count(a) && i < qy_part_count(b) && result == QY_SAME; i++)
-        result = qy_compare(a.items[i], b.items[i]);
-    return result == QY_SAME ? by_length : result;
+        PF_TRY(qy_compare(cx, a.items[i], b.items[i], &result));
+    *ret = result == QY_SAME ? by_length : result;
+    return SLUICE_OK;
 }
 
 uint64_t qy_hash(qy_value value)
@@ -153,13 +165,23 @@ uint64_t qy_hash(qy_value value)
     case QY_NODE:
     case QY_RELATIONSHIP:
         return st_mix(value.id ^ (uint64_t)value.table << 47);
-    case QY_MAP:
-    case QY_LIST:
-    case QY_PATH:
-        for (size_t i = 0; i < qy_part_count(value); i++)
-            hash = st_mix(hash + 1) ^ qy_hash(value.items[i]);
-        return hash;
     default:
+        PF_ASSERT(qy_has_kind(value, QY_TEMPORALS));
         return st_mix((uint64_t)qy_temporal_nanos(value));
     }
+}
+
+sluice_status qy_hash_all(struct qy_graph *graph, const qy_value *values, size_t count, uint64_t *hash,
+                          sluice_error *err)
+{
+    for (size_t i = 0; i < count; i++) {
+        uint64_t part = values[i].kind;
+        PF_TRY(qy_visit(graph, values[i], err));
+        if (qy_has_kind(values[i], QY_CONTAINERS))
+            PF_TRY(qy_hash_all(graph, values[i].items, qy_part_count(values[i]), &part, err));
+        else
+            part = qy_hash(values[i]);
+        *hash = st_mix(*hash + 1) ^ part;
+    }
+    return SLUICE_OK;
 }

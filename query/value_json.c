@@ -70,6 +70,7 @@ static sluice_status put_entity(qy_context *cx, qy_value entity, qy_json_style s
 static sluice_status put_untagged(qy_context *cx, qy_value value, qy_json_style style, pf_buffer *buffer)
 {
     char text[QY_SCALAR_TEXT];
+    PF_TRY(qy_spend(cx->graph, 1 + qy_cost(value), cx->err));
     switch (value.kind) {
     case QY_STRING:
     case QY_BYTES:

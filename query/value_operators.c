@@ -134,11 +134,18 @@ static sluice_status arithmetic(qy_context *cx, qy_operator op, qy_value a, qy_v
                                  : qy_temporal_add(cx, b, a, 1, ret);
 }
 
+static sluice_status watch_match(void *graph, uint64_t rows, sluice_error *err)
+{
+    (void)rows;
+    return qy_spend(graph, ST_WATCH_ROWS, err);
+}
+
 static sluice_status matches(qy_context *cx, qy_value text, qy_value pattern, qy_value *ret)
 {
     if (memchr(pattern.text, 0, pattern.length))
         return qy_fail(cx->err, QY_ARGUMENT_ERROR, "InvalidArgumentValue", "write U+0000 in a pattern as \\x00");
     if (!cx->regex || qy_compare_text(qy_cstring(cx->regex_text), pattern) != 0) {
+        PF_TRY(qy_spend(cx->graph, pattern.length, cx->err));
         st_pattern_free(cx->regex);
         cx->regex = NULL;
         PF_TRY(PF_RESIZE(cx->regex_text, (size_t)pattern.length + 1, cx->err));
@@ -149,7 +156,9 @@ static sluice_status matches(qy_context *cx, qy_value text, qy_value pattern, qy
             return qy_fail(cx->err, QY_ARGUMENT_ERROR, "InvalidArgumentValue", "%s", cx->err->text);
         PF_TRY(status);
     }
-    st_match match = st_pattern_match(cx->regex, text.text, text.length);
+    st_match_watch watch = {watch_match, cx->graph, cx->err, SLUICE_OK};
+    st_match match = st_pattern_match(cx->regex, text.text, text.length, &watch);
+    PF_TRY(watch.status);
     if (match == ST_MATCH_LIMIT)
         return pf_fail(cx->err, SLUICE_RESOURCE_LIMIT, "a regular expression backtracks too much; simplify it");
     *ret = qy_boolean(match == ST_MATCH_YES);
@@ -165,15 +174,16 @@ static bool has_substring(qy_operator op, qy_value text, qy_value part)
     return memcmp(text.text + (op == QY_ENDS_WITH ? text.length - part.length : 0), part.text, part.length) == 0;
 }
 
-static qy_value membership(qy_value value, qy_value list)
+static sluice_status membership(qy_context *cx, qy_value value, qy_value list, qy_value *ret)
 {
-    qy_value result = qy_boolean(false);
-    for (size_t i = 0; i < list.length && !qy_is_true(result); i++) {
-        qy_value equal = qy_equals(value, list.items[i]);
+    *ret = qy_boolean(false);
+    for (size_t i = 0; i < list.length && !qy_is_true(*ret); i++) {
+        qy_value equal;
+        PF_TRY(qy_equals(cx, value, list.items[i], &equal));
         if (equal.kind == QY_NULL || equal.boolean)
-            result = equal;
+            *ret = equal;
     }
-    return result;
+    return SLUICE_OK;
 }
 
 static sluice_status element(qy_context *cx, qy_value a, qy_value b, qy_value *ret)
@@ -208,11 +218,13 @@ sluice_status qy_apply(qy_context *cx, qy_operator op, qy_value a, qy_value b, q
                                           : a.integer > b.integer ? QY_ABOVE
                                                                   : QY_SAME));
     } else if (op <= QY_NOT_EQUAL) {
-        qy_value equal = qy_equals(a, b);
+        qy_value equal;
+        PF_TRY(qy_equals(cx, a, b, &equal));
         if (equal.kind != QY_NULL)
             *ret = qy_boolean(equal.boolean == (op == QY_EQUAL));
     } else if (op <= QY_GREATER_EQUAL) {
-        qy_comparison comparison = qy_compare(a, b);
+        qy_comparison comparison = QY_INCOMPARABLE;
+        PF_TRY(qy_compare(cx, a, b, &comparison));
         if (comparison != QY_INCOMPARABLE)
             *ret = qy_boolean(accepted[op] & comparison);
     } else if (op <= QY_CONCATENATE) {
@@ -222,7 +234,7 @@ sluice_status qy_apply(qy_context *cx, qy_operator op, qy_value a, qy_value b, q
     } else if (op == QY_IN) {
         if (b.kind != QY_LIST)
             return mismatch(cx, op, a, b);
-        *ret = membership(a, b);
+        return membership(cx, a, b, ret);
     } else if (a.kind == QY_STRING && b.kind == QY_STRING) {
         if (op == QY_MATCHES)
             return matches(cx, a, b, ret);

@@ -2,19 +2,10 @@
  * A hash set of tuples (value.h), with linear probing. It has two slots for each tuple of its capacity.
  */
 #include "query/value.h"
-#include "store/fragment/mix.h"
 
 struct qy_slot {
     uint32_t hash, number; /* the tuple's index + 1; 0: free */
 };
-
-static uint32_t hash_tuple(const qy_set *set, const qy_value *tuple)
-{
-    uint64_t hash = 0;
-    for (size_t i = 0; i < set->width; i++)
-        hash = st_mix(hash + i) ^ qy_hash(tuple[i]);
-    return (uint32_t)hash;
-}
 
 /* The tuple's slot, or the free one where it belongs. */
 static struct qy_slot *probe(const qy_set *set, const qy_value *tuple, uint32_t hash)
@@ -61,12 +52,16 @@ sluice_status qy_set_add(qy_set *set, const qy_value *tuple, uint32_t *ret_index
 {
     if (set->count == set->capacity)
         PF_TRY(grow(set, err));
-    uint32_t hash = hash_tuple(set, tuple);
-    struct qy_slot *slot = probe(set, tuple, hash);
+    uint64_t hash = 0;
+    PF_TRY(qy_hash_all(set->graph, tuple, set->width, &hash, err));
+    struct qy_slot *slot = probe(set, tuple, (uint32_t)hash);
+    const uint64_t collisions = ((uint64_t)(slot - set->slots) - hash) & (2 * (uint64_t)set->capacity - 1);
+    if (collisions > 16)
+        PF_TRY(qy_spend(set->graph, collisions, err));
     if (slot->number == 0) {
         for (size_t i = 0; i < set->width; i++)
-            PF_TRY(qy_copy(set->arena, tuple[i], &set->tuples[(size_t)set->count * set->width + i], err));
-        *slot = (struct qy_slot){hash, ++set->count};
+            PF_TRY(qy_copy(set->graph, set->arena, tuple[i], &set->tuples[(size_t)set->count * set->width + i], err));
+        *slot = (struct qy_slot){(uint32_t)hash, ++set->count};
     }
     *ret_index = slot->number - 1;
     return SLUICE_OK;
@@ -74,6 +69,8 @@ sluice_status qy_set_add(qy_set *set, const qy_value *tuple, uint32_t *ret_index
 
 uint32_t qy_set_find(const qy_set *set, const qy_value *tuple)
 {
-    uint32_t number = set->count ? probe(set, tuple, hash_tuple(set, tuple))->number : 0;
+    uint64_t hash = 0;
+    (void)qy_hash_all(NULL, tuple, set->width, &hash, NULL); /* only a graph can stop it */
+    uint32_t number = set->count ? probe(set, tuple, (uint32_t)hash)->number : 0;
     return number ? number - 1 : QY_ABSENT;
 }

@@ -90,6 +90,7 @@ static sluice_status put_string(qy_context *cx, qy_value string, pf_buffer *buff
 
 static sluice_status put_name(qy_context *cx, qy_value name, pf_buffer *buffer)
 {
+    PF_TRY(qy_visit(cx->graph, name, cx->err));
     bool plain = name.length > 0;
     for (size_t i = 0; i < name.length; i++) {
         uint8_t byte = (uint8_t)name.text[i];
@@ -156,6 +157,7 @@ sluice_status qy_to_literal(qy_context *cx, qy_value value, pf_buffer *buffer)
 {
     char text[QY_SCALAR_TEXT];
     bool map = value.kind == QY_MAP;
+    PF_TRY(qy_spend(cx->graph, 1 + qy_cost(value), cx->err));
     switch (value.kind) {
     case QY_STRING:
         return put_string(cx, value, buffer);

@@ -10,7 +10,7 @@
 
 /* ---- values ---- */
 
-static void check_value(mut_job *job, const mut_object *object, uint32_t column)
+static void check_value(mut_job *job, const mut_object *object, uint32_t column, st_match_watch *watch)
 {
     const mut_type *type = object->type;
     const char *name = type->specs[column].name;
@@ -24,24 +24,31 @@ static void check_value(mut_job *job, const mut_object *object, uint32_t column)
                       "column %s: there is no value, and it may not be null", name);
         return;
     }
+    if (!type->checks[column].any)
+        return;
+    wk_check check = type->checks[column];
+    check.watch = watch;
     st_builder_view(type->pool[column], &view);
-    if (type->checks[column].any && !wk_check_value(&type->checks[column], name, &view, object->values[column], &fault))
+    if (!wk_check_value(&check, name, &view, object->values[column], &fault) && watch->status == SLUICE_OK)
         mut_fault(job, object->records[column], fault.code, "%s", fault.text);
 }
 
 /* What a record changed: nothing, when all values are as they were. */
-static void settle(mut_job *job, mut_object *object)
+static sluice_status settle(mut_job *job, mut_object *object, sluice_error *err)
 {
+    st_match_watch watch = {job->watch.step, job->watch.context, err, SLUICE_OK};
     const mut_type *type = object->type;
     for (uint32_t i = 0; i < type->count && object->exists; i++) {
         bool differs = !object->existed || mut_differs(object, i);
         object->changed = object->changed || (object->existed && differs);
         if (differs)
-            check_value(job, object, i);
+            check_value(job, object, i, &watch);
+        PF_TRY(watch.status);
     }
     job->inserted += object->exists && !object->existed;
     job->deleted += !object->exists && object->existed;
     job->updated += object->changed;
+    return SLUICE_OK;
 }
 
 /* ---- unique tuples ---- */
@@ -271,8 +278,11 @@ sluice_status mut_check(mut_job *job, sluice_error *err)
         PF_TRY(mut_check_ends(job, err)); /* first: it may meet more objects */
     for (uint32_t i = 0; i < job->type_count; i++) {
         mut_type *type = &job->types[i];
-        for (uint32_t k = 0; k < type->object_count; k++)
-            settle(job, type->objects[k]);
+        for (uint32_t k = 0; k < type->object_count; k++) {
+            PF_TRY(settle(job, type->objects[k], err));
+            if ((k + 1) % ST_WATCH_ROWS == 0)
+                PF_TRY(st_watch_step(job->watch, 0, err));
+        }
         for (uint32_t u = 0; u < type->def->unique_count && type->object_count > 0; u++)
             PF_TRY(check_unique(job, type, &type->def->uniques[u], err));
     }

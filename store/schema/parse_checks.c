@@ -181,7 +181,7 @@ static sluice_status check_default_pattern(const st_schema_parser *parser, const
 {
     st_pattern *pattern = NULL;
     PF_TRY(st_pattern_compile(property->pattern, &pattern, parser->err));
-    st_match match = st_pattern_match(pattern, property->default_value.bytes, property->default_value.length);
+    st_match match = st_pattern_match(pattern, property->default_value.bytes, property->default_value.length, NULL);
     st_pattern_free(pattern);
     if (match == ST_MATCH_YES)
         return SLUICE_OK;

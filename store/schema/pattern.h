@@ -16,10 +16,18 @@ typedef enum st_match {
     ST_MATCH_LIMIT /* given up: the pattern backtracks too much on this value */
 } st_match;
 
+/* A long match calls `step`, with no rows. If that fails, the result is ST_MATCH_LIMIT and `status` is the failure. */
+typedef struct st_match_watch {
+    sluice_status (*step)(void *context, uint64_t rows, sluice_error *err); /* as in st_watch; may be NULL */
+    void *context;
+    sluice_error *err;
+    sluice_status status;
+} st_match_watch;
+
 /* INPUT_SYNTAX with what is wrong and at which character. */
 sluice_status st_pattern_compile(const char *text, st_pattern **ret_pattern, sluice_error *err);
 void st_pattern_free(st_pattern *pattern); /* NULL allowed */
-/* `value` is valid UTF-8. Matches the whole of it. */
-st_match st_pattern_match(const st_pattern *pattern, const void *value, size_t length);
+/* `value` is valid UTF-8. Matches the whole of it. `watch` may be NULL. */
+st_match st_pattern_match(st_pattern *pattern, const void *value, size_t length, st_match_watch *watch);
 
 #endif

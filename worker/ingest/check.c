@@ -139,7 +139,7 @@ static bool check_property(const wk_check *check, const char *name, const st_val
         return false;
     if (check->pattern == NULL)
         return true;
-    switch (st_pattern_match(check->pattern, value->bytes, value->length)) {
+    switch (st_pattern_match(check->pattern, value->bytes, value->length, check->watch)) {
     case ST_MATCH_YES:
         return true;
     case ST_MATCH_LIMIT:

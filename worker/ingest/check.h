@@ -14,6 +14,7 @@ typedef struct wk_check {
     bool is_key;                 /* a member of a node's key, of an end or of an edge's key */
     bool any;                    /* false: nothing to check */
     st_pattern *pattern;
+    st_match_watch *watch;    /* of the pattern; NULL unless the caller sets it */
     const st_value **members; /* of the enumeration, sorted */
     const st_type_def *owner; /* of the hidden property _labels or _extra; else NULL */
 } wk_check;
