@@ -190,6 +190,7 @@ typedef struct qy_ast {
     const char *text;
     size_t length;
     qy_query *query;
+    qy_access access;
     bool explain;
     bool sorts; /* some clause has ORDER BY */
     PF_ARRAY(const char *) symbols, parameters;

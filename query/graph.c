@@ -196,6 +196,12 @@ size_t qy_graph_memory(const qy_graph *graph)
     return graph->arena.bytes + graph->unpacked - graph->baseline;
 }
 
+size_t qy_graph_footprint(const qy_graph *graph)
+{
+    return graph->arena.bytes + graph->unpacked + graph->cache.bytes + graph->link_bytes +
+           graph->probes.count * sizeof(qy_probe);
+}
+
 bool qy_graph_is_worth_keeping(const qy_graph *graph)
 {
     return graph->unpacked <= CACHE_BYTES;

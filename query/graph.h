@@ -64,6 +64,7 @@ void qy_graph_watch(qy_graph *graph, st_watch watch);
 sluice_status qy_graph_end(qy_graph *graph, qy_changes *ret_changes, sluice_error *err);
 /* Bytes of pending writes and of decompressed columns, to count towards the statement's memory limit. */
 size_t qy_graph_memory(const qy_graph *graph);
+size_t qy_graph_footprint(const qy_graph *graph); /* all that it holds, with its caches */
 /* Caches of keys, edges and indexes stop growing at this size; 0 or more than 256 MiB: at that. */
 void qy_graph_limit_caches(qy_graph *graph, uint64_t bytes);
 /* False once its decompressed columns take more memory than an idle handle should hold. */

@@ -2,6 +2,7 @@
 
 #include "query/query.h"
 #include "store/format/utf8.h"
+#include <strings.h>
 
 typedef struct lexer {
     const char *text;
@@ -162,6 +163,34 @@ sluice_status qy_tokenize(const char *text, size_t length, qy_tokens *tokens, sl
         }
     }
     return SLUICE_OK;
+}
+
+static bool may_be_literal(uint32_t kind, const char *token, size_t length)
+{
+    if (kind == QY_T_NAME)
+        return (length == 4 && strncasecmp(token, "true", 4) == 0) ||
+               (length == 5 && strncasecmp(token, "false", 5) == 0);
+    return kind >= QY_T_STRING && kind <= QY_T_UNTERMINATED;
+}
+
+void qy_mask(const char *text, size_t length, char *masked)
+{
+    lexer l = {text, length, 0};
+    for (size_t end = 0;; end = l.at) {
+        skip_blanks(&l);
+        const size_t at = l.at;
+        const uint32_t kind = next_token(&l);
+        if (kind == QY_T_END)
+            break;
+        if (end > 0 && at > end)
+            *masked++ = ' ';
+        if (may_be_literal(kind, text + at, l.at - at))
+            *masked++ = '?';
+        else
+            for (size_t i = at; i < l.at; i++) /* a quoted name may hold control characters */
+                *masked++ = (char)((unsigned char)text[i] < ' ' ? ' ' : text[i]);
+    }
+    *masked = '\0';
 }
 
 size_t qy_statement_length(const char *text, size_t length)

@@ -419,8 +419,8 @@ typedef struct clause_form {
     const char *words;
     sluice_status (*parse)(qy_parser *p, qy_clause *clause); /* NULL: refused */
     uint8_t kind;
-    bool writes;
-    bool command; /* must start the statement */
+    qy_access access; /* at least */
+    bool command;     /* must start the statement */
     const char *hint;
 } clause_form;
 
@@ -430,28 +430,28 @@ static const clause_form forms[] = {
     {"WITH", parse_projection, .kind = QY_C_WITH},
     {"OPTIONAL MATCH", parse_optional_match, .kind = QY_C_MATCH},
     {"UNWIND", parse_unwind, .kind = QY_C_UNWIND},
-    {"CREATE CONSTRAINT", parse_constraint, QY_C_UPDATE, .writes = true, .command = true},
-    {"CREATE INDEX", qy_parse_create_index, QY_C_UPDATE, .writes = true, .command = true},
-    {"CREATE RANGE INDEX", qy_parse_create_index, QY_C_UPDATE, .writes = true, .command = true},
-    {"CREATE TEXT INDEX", qy_parse_create_index, QY_C_UPDATE, .writes = true, .command = true},
-    {"CREATE FULLTEXT INDEX", qy_parse_create_index, QY_C_UPDATE, .writes = true, .command = true},
-    {"CREATE VECTOR INDEX", qy_parse_create_index, QY_C_UPDATE, .writes = true, .command = true},
+    {"CREATE CONSTRAINT", parse_constraint, QY_C_UPDATE, .access = QY_DEFINES, .command = true},
+    {"CREATE INDEX", qy_parse_create_index, QY_C_UPDATE, .access = QY_DEFINES, .command = true},
+    {"CREATE RANGE INDEX", qy_parse_create_index, QY_C_UPDATE, .access = QY_DEFINES, .command = true},
+    {"CREATE TEXT INDEX", qy_parse_create_index, QY_C_UPDATE, .access = QY_DEFINES, .command = true},
+    {"CREATE FULLTEXT INDEX", qy_parse_create_index, QY_C_UPDATE, .access = QY_DEFINES, .command = true},
+    {"CREATE VECTOR INDEX", qy_parse_create_index, QY_C_UPDATE, .access = QY_DEFINES, .command = true},
     {"CREATE NODE TABLE", .hint = "an open graph needs no declarations; for others, apply a schema"},
     {"CREATE REL TABLE", .hint = "an open graph needs no declarations; for others, apply a schema"},
-    {"CREATE", parse_create, QY_C_UPDATE, .writes = true},
-    {"MERGE", parse_merge, QY_C_MERGE, .writes = true},
-    {"SET", parse_set, QY_C_UPDATE, .writes = true},
-    {"REMOVE", parse_remove, QY_C_UPDATE, .writes = true},
-    {"DELETE", parse_delete, QY_C_UPDATE, .writes = true},
-    {"DETACH DELETE", parse_delete, QY_C_UPDATE, .writes = true},
-    {"FOREACH", parse_foreach, QY_C_SUBQUERY, .writes = true},
+    {"CREATE", parse_create, QY_C_UPDATE, .access = QY_WRITES},
+    {"MERGE", parse_merge, QY_C_MERGE, .access = QY_WRITES},
+    {"SET", parse_set, QY_C_UPDATE, .access = QY_WRITES},
+    {"REMOVE", parse_remove, QY_C_UPDATE, .access = QY_WRITES},
+    {"DELETE", parse_delete, QY_C_UPDATE, .access = QY_DELETES},
+    {"DETACH DELETE", parse_delete, QY_C_UPDATE, .access = QY_DELETES},
+    {"FOREACH", parse_foreach, QY_C_SUBQUERY, .access = QY_DELETES},
     {"CALL", parse_call, .kind = QY_C_PROCEDURE},
     {"SHOW CONSTRAINTS", parse_show_constraints, QY_C_PROCEDURE, .command = true},
     {"SHOW INDEXES", parse_show_indexes, QY_C_PROCEDURE, .command = true},
     {"SHOW INDEX", parse_show_indexes, QY_C_PROCEDURE, .command = true},
     {"SHOW", .hint = "only SHOW CONSTRAINTS and SHOW INDEXES are; see also CALL db.labels()"},
-    {"DROP CONSTRAINT", parse_drop_constraint, QY_C_UPDATE, .writes = true, .command = true},
-    {"DROP INDEX", qy_parse_drop_index, QY_C_UPDATE, .writes = true, .command = true},
+    {"DROP CONSTRAINT", parse_drop_constraint, QY_C_UPDATE, .access = QY_DEFINES, .command = true},
+    {"DROP INDEX", qy_parse_drop_index, QY_C_UPDATE, .access = QY_DEFINES, .command = true},
     {"DROP", .hint = "change the schema with `sluice schema apply GRAPH FILE`"},
     {"LOAD CSV", .hint = "use the command load, or pass the rows as a parameter to UNWIND"},
     {"OPTIONAL CALL", .hint = "use OPTIONAL MATCH inside the subquery"},
@@ -508,7 +508,9 @@ static sluice_status parse_clauses(qy_parser *p, qy_query **query)
             return QY_INVALID(p, p->token->at, "InvalidClauseComposition", "%s must start a statement", form->words);
         PF_TRY(qy_add_clause(p, query, form->kind, &clause));
         qy_accept_words(p, form->words);
-        clause->writes = form->writes;
+        clause->writes = form->access != QY_READS;
+        if (!p->ast->explain && form->access > p->ast->access)
+            p->ast->access = form->access;
         PF_TRY(form->parse(p, clause));
         clause->end = p->token[-1].end;
         (*query)->writes |= clause->writes;
@@ -522,7 +524,7 @@ static sluice_status parse_clauses(qy_parser *p, qy_query **query)
             last = clause;
             subqueries = before;
         }
-        if (form->command && form->writes)
+        if (form->access == QY_DEFINES)
             break;
     }
     p->depth--;

@@ -4,6 +4,7 @@
  */
 #include "query/run.h"
 
+#include "platform/reason.h"
 #include "store/format/utf8.h"
 
 #define CACHE_SETS    64
@@ -68,7 +69,7 @@ static sluice_status describe(qy_statement *statement, sluice_error *err)
     for (size_t i = 0; i < count; i++)
         columns[i] = ast->explain ? "plan" : ast->symbols.items[ast->query->columns.items[i].symbol];
     statement->description = (qy_description){
-        columns, count, ast->parameters.items, ast->parameters.count, ast->query->writes && !ast->explain, ast->sorts};
+        columns, count, ast->parameters.items, ast->parameters.count, ast->access != QY_READS, ast->sorts, ast->access};
     return SLUICE_OK;
 }
 
@@ -92,6 +93,18 @@ static sluice_status compile(qy_statement *statement, const qy_cache *cache, con
     PF_TRY(qy_parse(ast, cache ? cache->procedures : NULL, cache ? cache->procedure_count : 0, arena, err));
     PF_TRY(qy_bind(ast, arena, err));
     return describe(statement, err);
+}
+
+bool qy_classify(const char *text, size_t length, qy_access *access)
+{
+    PF_ERROR(error); /* qy_prepare reports it */
+    pf_arena arena = {.limit = COMPILE_BYTES};
+    qy_ast ast = {.text = text, .length = length};
+    const bool parses = length <= QY_MAX_TEXT_BYTES && st_utf8_is_valid(text, length);
+    const bool failed = parses && qy_parse(&ast, NULL, 0, &arena, &error) != SLUICE_OK;
+    pf_arena_free(&arena);
+    *access = ast.access;
+    return !failed || !pf_error_is(&error, PF_REASON_NO_MEMORY);
 }
 
 /* Puts the statement first in its set, in place of the one at `way`. */

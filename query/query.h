@@ -56,6 +56,13 @@ sluice_status qy_prepare(qy_cache *cache, const char *text, size_t length, qy_st
 /* After its runs are finished. NULL is allowed. */
 void qy_release(qy_statement *statement);
 
+/* The most that a statement can do, in rising order. EXPLAIN only reads. */
+typedef enum qy_access { QY_READS, QY_DELETES, QY_WRITES, QY_DEFINES } qy_access;
+/* Only parses the text, up to its first syntax error. False if memory ran out. */
+bool qy_classify(const char *text, size_t length, qy_access *access);
+/* Copies the text as one line, without comments and with ? for each literal. `masked` needs length + 1 bytes. */
+void qy_mask(const char *text, size_t length, char *masked);
+
 typedef struct qy_description {
     const char *const *columns; /* none without RETURN; EXPLAIN has the one column "plan" */
     size_t column_count;
@@ -63,6 +70,7 @@ typedef struct qy_description {
     size_t parameter_count;
     bool writes; /* it has an updating clause or is a schema command, and is no EXPLAIN */
     bool sorts;  /* it has an ORDER BY, so the order of its rows is part of its result */
+    qy_access access;
 } qy_description;
 /* Lives as long as the statement. */
 const qy_description *qy_describe(const qy_statement *statement);
