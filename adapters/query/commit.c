@@ -87,12 +87,14 @@ sluice_status ad_commit(st_graph *handle, ad_writer *writer, co_request *request
     request->if_head = options->if_head;
     request->dry_run = options->dry_run;
     request->admit_by = writer->limits->deadline;
+    request->unqueued |= options->unqueued;
     ad_session_release(handle);
     writer->limits->executor = executor;
     writer->limits->volume = st_graph_volume(handle);
     sluice_status status = digest_request(statements, request, err);
     if (status == SLUICE_OK)
-        status = co_write_run(handle, request, NULL, executor, &ad_query, writer, ret_receipt, err);
+        status = options->carrier ? options->carrier->carry(options->carrier, request, ret_receipt, err)
+                                  : co_write_run(handle, request, NULL, executor, &ad_query, writer, ret_receipt, err);
     writer->limits->executor = NULL;
     writer->limits->volume = NULL;
     return status;

@@ -4,11 +4,16 @@
  * The request's text is the statement's clock, followed by its text and parameters. A leader that runs it sends back a
  * note with the counts. An owner that needs more, or whose leader died after the commit, reproduces the outcome as a retry
  * does (repeat.c). It pins the history for that before it posts its offer.
+ *
+ * A small transaction is offered as its branch's incarnation, TRANSACTION, a part with the clock and digest of each statement,
+ * and their texts and parameters. The leader declines it unless each has that digest again. Its owner needs no note.
  */
 #include "adapters/query/statement.h"
 #include "platform/bytes.h"
 
 #define CLOCK_BYTES  8u
+#define TRANSACTION  UINT64_MAX /* no text has this length, so leaders of older releases decline it */
+#define PAIR_BYTES   16u
 #define GUEST_STEPS  4096u /* bounds of a statement that a leader runs for a member */
 #define GUEST_MS     20
 #define GUEST_MEMORY (UINT64_C(16) << 20)
@@ -36,7 +41,7 @@ static void take_request(ad_writer *writer, const co_request *request)
     writer->content = pf_xxh64_of(request->text + CLOCK_BYTES, request->text_length - CLOCK_BYTES);
 }
 
-static bool scans(const qy_effect *effect)
+bool ad_effect_scans(const qy_effect *effect)
 {
     for (size_t i = 0; i < effect->probes.count; i++)
         if (effect->probes.items[i].kind == QY_PROBE_TABLE)
@@ -59,6 +64,12 @@ static sluice_status forget_plan(ad_statement *statement, st_datum text, sluice_
 
 /* ---- the leader ---- */
 
+typedef struct offered {
+    co_query_result guest; /* first, for run_statement */
+    st_datum rest;
+    PF_ARRAY(ad_statement) earlier; /* pending writes may borrow their values */
+} offered;
+
 static bool take_part(st_datum *rest, st_datum *ret_part)
 {
     const uint8_t *bytes = rest->bytes;
@@ -69,28 +80,77 @@ static bool take_part(st_datum *rest, st_datum *ret_part)
     return true;
 }
 
-static sluice_status read_offer(const co_write *write, ad_statement *ret_statement, sluice_error *err)
+static sluice_status fail_truncated(sluice_error *err)
 {
-    const co_request *request = write->request;
-    st_datum rest = {request->text + CLOCK_BYTES, request->text_length - CLOCK_BYTES}, text, parameters;
-    if (request->text_length < CLOCK_BYTES || !take_part(&rest, &text) || !take_part(&rest, &parameters))
-        return pf_fail(err, SLUICE_CORRUPT, "an offered statement is truncated");
+    return pf_fail(err, SLUICE_CORRUPT, "an offered statement is truncated");
+}
+
+/* Replaces the guest's statement by the next one. */
+static sluice_status take_statement(offered *offer, st_datum *ret_text, sluice_error *err)
+{
+    ad_statement *statement = &offer->guest.statement;
+    st_datum parameters;
+    if (!take_part(&offer->rest, ret_text) || !take_part(&offer->rest, &parameters))
+        return fail_truncated(err);
     const co_query_options options = {.parameters = parameters.length > 0 ? parameters.bytes : NULL,
                                       .parameters_length = parameters.length,
                                       .memory = GUEST_MEMORY};
-    PF_TRY(ad_statement_make(write->graph, text.bytes, text.length, &options, ret_statement, err));
-    ret_statement->options.max_steps = GUEST_STEPS;
-    return forget_plan(ret_statement, text, err);
+    if (statement->compiled)
+        PF_TRY(PF_ARRAY_PUSH(&offer->earlier, err, *statement));
+    PF_TRY(ad_statement_make(offer->guest.handle, ret_text->bytes, ret_text->length, &options, statement, err));
+    statement->options.max_steps = GUEST_STEPS;
+    return SLUICE_OK;
 }
 
-static sluice_status plan_offer(co_write *write, co_query_result *guest, ad_writer *writer, sluice_error *err)
+static sluice_status run_transaction(ad_writer *writer, qy_graph *graph, const pf_id *seed, sluice_error *err)
 {
-    const co_query_summary *summary = &guest->outcome.summary;
-    PF_TRY(read_offer(write, &guest->statement, err));
+    offered *offer = writer->context;
+    co_query_result *guest = &offer->guest;
+    st_datum marks, text;
+    if (!take_part(&offer->rest, &marks))
+        return fail_truncated(err);
+    for (size_t i = 0; i < marks.length / PAIR_BYTES; i++) {
+        const uint8_t *mark = (const uint8_t *)marks.bytes + i * PAIR_BYTES;
+        PF_TRY(ad_limits_step(&guest->limits, 0, err));
+        PF_TRY(take_statement(offer, &text, err));
+        guest->statement.options.now_ns = (int64_t)pf_get_u64(mark);
+        guest->statement.options.seed = ad_chain(pf_get_u64(seed->bytes), i);
+        PF_TRY(ad_execute(&guest->statement, graph, &guest->limits, &guest->outcome, err));
+        if (guest->outcome.digest != pf_get_u64(mark + 8))
+            return pf_fail(err, SLUICE_WRITE_CONFLICT, "an offered transaction has another result");
+        writer->digest = ad_digest_add(writer->digest, guest->outcome.digest);
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status read_offer(const co_write *write, offered *offer, ad_writer *writer, sluice_error *err)
+{
+    const uint8_t *bytes = (const uint8_t *)write->request->text;
+    const size_t length = write->request->text_length;
+    st_datum text = {0};
+    if (length < PAIR_BYTES)
+        return fail_truncated(err);
+    if (pf_get_u64(bytes + 8) == TRANSACTION) {
+        offer->rest = (st_datum){bytes + PAIR_BYTES, length - PAIR_BYTES};
+        writer->run = run_transaction;
+        return pf_get_u64(bytes) == write->reads.incarnation
+                   ? SLUICE_OK
+                   : pf_fail(err, SLUICE_WRITE_CONFLICT, "an offered transaction has lost its branch");
+    }
+    offer->rest = (st_datum){bytes + CLOCK_BYTES, length - CLOCK_BYTES};
+    writer->run = run_statement;
     take_request(writer, write->request);
+    PF_TRY(take_statement(offer, &text, err));
+    return forget_plan(&offer->guest.statement, text, err);
+}
+
+static sluice_status plan_offer(co_write *write, offered *offer, ad_writer *writer, sluice_error *err)
+{
+    const co_query_summary *summary = &offer->guest.outcome.summary;
+    PF_TRY(read_offer(write, offer, writer, err));
     PF_TRY(ad_make_effect(writer, write, err));
     ad_stamp_commit(writer, write);
-    if (writer->effect.schema || scans(&writer->effect))
+    if (writer->effect.schema || ad_effect_scans(&writer->effect))
         return pf_fail(err, SLUICE_USAGE, "a queued statement may neither scan nor grow the schema");
     const note reply = {st_snapshot_view(write->base)->generation,
                         summary->column_count == 0 && summary->warning_count == 0, summary->changes};
@@ -102,16 +162,39 @@ static sluice_status plan_offer(co_write *write, co_query_result *guest, ad_writ
 sluice_status ad_query_plan_text(co_write *write, sluice_error *err)
 {
     PF_ERROR(unreported); /* the interpreter needs an error to fill */
-    co_query_result guest = {.limits.deadline = pf_deadline_in_ms(GUEST_MS)};
-    ad_writer writer = {.run = run_statement, .context = &guest, .limits = &guest.limits};
-    sluice_status status = plan_offer(write, &guest, &writer, err ? err : &unreported);
+    offered offer = {.guest = {.handle = write->graph, .limits.deadline = pf_deadline_in_ms(GUEST_MS)}};
+    ad_writer writer = {.context = &offer, .limits = &offer.guest.limits};
+    sluice_status status = plan_offer(write, &offer, &writer, err ? err : &unreported);
     qy_effect_free(&writer.effect);
-    ad_outcome_free(&guest.outcome);
-    ad_statement_free(&guest.statement);
+    ad_outcome_free(&offer.guest.outcome);
+    ad_statement_free(&offer.guest.statement);
+    for (size_t i = 0; i < offer.earlier.count; i++)
+        ad_statement_free(&offer.earlier.items[i]);
+    PF_ARRAY_FREE(&offer.earlier);
     return status;
 }
 
 /* ---- the owner ---- */
+
+static sluice_status put_word(pf_buffer *offer, uint64_t word, sluice_error *err)
+{
+    uint8_t bytes[8];
+    pf_put_u64(bytes, word);
+    return pf_buffer_append(offer, bytes, sizeof bytes, err);
+}
+
+sluice_status ad_offer_transaction(uint64_t incarnation, co_query_result *const *results, size_t count,
+                                   st_datum statements, pf_buffer *offer, sluice_error *err)
+{
+    PF_TRY(put_word(offer, incarnation, err));
+    PF_TRY(put_word(offer, TRANSACTION, err));
+    PF_TRY(put_word(offer, count * PAIR_BYTES, err));
+    for (size_t i = 0; i < count; i++) {
+        PF_TRY(put_word(offer, (uint64_t)results[i]->statement.options.now_ns, err));
+        PF_TRY(put_word(offer, results[i]->outcome.digest, err));
+    }
+    return pf_buffer_append(offer, statements.bytes, statements.length, err);
+}
 
 static sluice_status replay(ad_writer *writer, st_datum text, const co_receipt *receipt, const st_reach *place,
                             sluice_error *err)
@@ -178,7 +261,7 @@ static sluice_status commit_text(co_query_result *result, ad_writer *writer, co_
     request->unqueued = *slow == text_hash;
     PF_TRY(ad_commit(result->handle, writer, request,
                      (st_datum){request->text + CLOCK_BYTES, request->text_length - CLOCK_BYTES}, &receipt, err));
-    if (scans(&writer->effect))
+    if (ad_effect_scans(&writer->effect))
         *slow = text_hash;
     else if (*slow == text_hash)
         *slow = 0;
@@ -200,11 +283,10 @@ sluice_status ad_commit_statement(co_query_result *result, const char *text, siz
                           .operation = given ? options->commit.operation : st_graph_new_id(result->handle),
                           .operation_given = given,
                           .wait_ms = options->timeout_ms < CO_WAIT_MS ? options->timeout_ms : 0};
-    uint8_t clock[CLOCK_BYTES];
     pf_buffer offer = {0};
     sluice_status status;
-    pf_put_u64(clock, (uint64_t)pf_wall_us()); /* the commit's time, which must not precede that of its operation id */
-    PF_GOTO(status, done, pf_buffer_append(&offer, clock, sizeof clock, err));
+    /* The commit's time, which must not precede that of its operation id. */
+    PF_GOTO(status, done, put_word(&offer, (uint64_t)pf_wall_us(), err));
     PF_GOTO(status, done, ad_request_add(&offer, text, length, options, err));
     request.text = (const char *)offer.data;
     request.text_length = offer.length;

@@ -9,6 +9,7 @@
 #define ADAPTERS_QUERY_QUERY_H
 
 #include "coord/pool/fork.h"
+#include "coord/queue/companion.h"
 #include "platform/clock.h"
 #include "query/graph_index.h"
 #include "query/query.h"
@@ -29,6 +30,8 @@ typedef struct co_commit_options {
     const char *actor;     /* NULL: the default */
     wk_executor *executor; /* NULL: this process, which cannot be cancelled */
     co_caller pool;
+    co_carrier *carrier; /* NULL: it commits by itself */
+    bool unqueued;       /* it may be long, so it must not lead the commit queue */
 } co_commit_options;
 
 typedef struct co_query_options {
@@ -86,6 +89,9 @@ sluice_status co_transaction_explain_loss(st_graph *graph, const char *branch, c
 /* As co_transaction_begin, at a commit of the branch; NULL: at its head. Its replays and its commit end at `deadline`. */
 sluice_status co_transaction_begin_at(st_graph *graph, const char *branch, const char *at, const pf_id *operation,
                                       pf_deadline deadline, co_transaction **ret_transaction, sluice_error *err);
+void co_transaction_set_deadline(co_transaction *transaction, pf_deadline deadline);
+qy_access co_transaction_access(const co_transaction *transaction); /* the highest of its statements */
+size_t co_transaction_bytes(const co_transaction *transaction);     /* an estimate of its memory; 0 once it has ended */
 pf_id co_transaction_base(const co_transaction *transaction); /* the commit that it reads; it must not have ended */
 /* Runs an earlier statement again. WRITE_CONFLICT unless its outcome is the marked one. Its writes stay in memory, so
  * the handle may be read-only. `commits`: only further replays and the commit follow. */
@@ -93,7 +99,7 @@ sluice_status co_transaction_replay(co_transaction *transaction, const char *tex
                                     const co_query_options *options, sluice_error *err);
 /* Commits all its writes as one commit; `branch` and `operation` of the options are ignored. If the head has moved, the
  * statements run again there: WRITE_CONFLICT if one of them fails or gives another result. Afterwards it can only be
- * closed. */
+ * closed, unless its carrier has failed. */
 sluice_status co_transaction_commit(co_transaction *transaction, const co_commit_options *options,
                                     co_receipt *ret_receipt, sluice_error *err);
 /* Ends it as a failed statement does. */

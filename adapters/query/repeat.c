@@ -29,6 +29,12 @@ uint64_t ad_chain(uint64_t digest, uint64_t next)
     return pf_xxh64_of(words, sizeof words);
 }
 
+/* A transaction of one statement is the same request as that statement alone, so it has the same digest. */
+uint64_t ad_digest_add(uint64_t digest, uint64_t outcome)
+{
+    return outcome + (digest ? ad_chain(digest, 0) : 0);
+}
+
 void ad_checksum_put(pf_id *commit, uint64_t digest)
 {
     pf_put_u32(commit->bytes + CHECKSUM_AT, (uint32_t)digest);

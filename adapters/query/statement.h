@@ -4,7 +4,7 @@
  *   statement.c    compiling a statement and running it on a qy_graph
  *   query.c        results; reads, and what a handle keeps for them
  *   commit.c       writes: the plan, and the write that runs it
- *   offer.c        one statement that commits by itself, perhaps through the commit queue
+ *   offer.c        one statement that commits by itself; statements and transactions in the commit queue
  *   effect.c       an effect as a mutation, a new schema and a read set
  *   repeat.c       the outcome of statements that are already committed
  *   transaction.c  several statements in one commit
@@ -123,7 +123,8 @@ co_step_fn ad_query_plan; /* its context is an ad_writer */
 
 /* The origin of a write's hidden keys and random numbers. `content`: as in ad_writer. */
 pf_id ad_seed_of(st_graph *handle, uint64_t incarnation, const pf_id *operation, uint64_t content);
-uint64_t ad_chain(uint64_t digest, uint64_t next); /* a digest that depends on the order of its parts */
+uint64_t ad_chain(uint64_t digest, uint64_t next);         /* a digest that depends on the order of its parts */
+uint64_t ad_digest_add(uint64_t digest, uint64_t outcome); /* of a transaction, from 0 */
 void ad_checksum_put(pf_id *commit, uint64_t digest);
 bool ad_checksum_matches(const pf_id *commit, uint64_t digest);
 st_reach ad_place_before(const co_receipt *receipt);
@@ -139,6 +140,10 @@ sluice_status ad_fail_rows_lost(const co_receipt *receipt, sluice_error *err);
 
 sluice_status ad_commit_statement(co_query_result *result, const char *text, size_t length,
                                   const co_query_options *options, sluice_error *err);
+/* The text by which a leader can commit a transaction. `statements`: by ad_request_add. */
+sluice_status ad_offer_transaction(uint64_t incarnation, co_query_result *const *results, size_t count,
+                                   st_datum statements, pf_buffer *offer, sluice_error *err);
+bool ad_effect_scans(const qy_effect *effect); /* a leader declines such a write */
 sluice_status ad_query_plan_text(co_write *write, sluice_error *err);
 
 /* ---- effect.c ---- */

@@ -6,7 +6,7 @@
  * made on the new base, and its read set is that of all its statements there.
  *
  * In the single and queued modes the first write takes admission, and moves the transaction to the head in the same way.
- * The head then stays until the commit. A transaction that is rebuilt for each request can hold no lock.
+ * The head then stays until the commit. A host's transaction, which may be rebuilt at any request, holds no lock.
  *
  * A retry, whose operation has a commit, reads the state before that commit (repeat.c), or the head if gc has expired it.
  * Its own commit writes nothing, and succeeds only if the client has seen the rows that were committed.
@@ -18,13 +18,18 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#define OFFER_BYTES     8192u /* of a transaction that may go through the commit queue */
+#define COMPILED_FACTOR 16u   /* memory for a byte of text, roughly: equal texts share theirs */
+
 struct co_transaction {
     st_graph *handle;
     char *branch;
     uint64_t incarnation; /* of the branch; another one of its name is not the transaction's */
     pf_id operation;
     pf_id seed;
-    bool operation_given, writes, returns_rows;
+    bool operation_given, returns_rows;
+    qy_access access;
+    size_t bytes;           /* of its results */
     co_receipt earlier;     /* the commit that a retry found when it began */
     bool expired;           /* the state before that commit */
     uint64_t digest;        /* of all outcomes */
@@ -33,7 +38,7 @@ struct co_transaction {
     st_snapshot *snapshot;
     qy_graph *graph; /* NULL after a failure or the commit */
     PF_ARRAY(co_query_result *) results;
-    pf_buffer request;
+    pf_buffer request, offer;
     ad_limits limits; /* of the commit */
 };
 
@@ -61,6 +66,7 @@ void co_transaction_close(co_transaction *transaction)
         co_query_close(transaction->results.items[i]);
     PF_ARRAY_FREE(&transaction->results);
     pf_buffer_free(&transaction->request);
+    pf_buffer_free(&transaction->offer);
     free(transaction->branch);
     free(transaction);
 }
@@ -124,6 +130,24 @@ sluice_status co_transaction_begin_at(st_graph *graph, const char *branch, const
     else
         co_transaction_close(transaction);
     return status;
+}
+
+void co_transaction_set_deadline(co_transaction *transaction, pf_deadline deadline)
+{
+    transaction->limits.deadline = deadline;
+}
+
+qy_access co_transaction_access(const co_transaction *transaction)
+{
+    return transaction->access;
+}
+
+size_t co_transaction_bytes(const co_transaction *transaction)
+{
+    if (!transaction->graph)
+        return 0;
+    return sizeof *transaction + transaction->bytes + transaction->request.capacity +
+           qy_graph_footprint(transaction->graph);
 }
 
 pf_id co_transaction_base(const co_transaction *transaction)
@@ -238,10 +262,11 @@ static sluice_status record(co_transaction *transaction, co_query_result *result
     PF_TRY(ad_request_add(&transaction->request, text, length, options, err));
     PF_TRY(PF_ARRAY_PUSH(&transaction->results, err, result));
     result->shares++;
-    transaction->writes |= description->writes;
+    transaction->access = description->access > transaction->access ? description->access : transaction->access;
+    transaction->bytes +=
+        sizeof *result + result->statement.arena.bytes + result->outcome.arena.bytes + COMPILED_FACTOR * length;
     transaction->returns_rows |= description->column_count > 0;
-    /* A transaction of one statement is the same request as that statement alone, so it has the same digest. */
-    transaction->digest = result->outcome.digest + (transaction->digest ? ad_chain(transaction->digest, 0) : 0);
+    transaction->digest = ad_digest_add(transaction->digest, result->outcome.digest);
     return SLUICE_OK;
 }
 
@@ -261,7 +286,7 @@ sluice_status ad_transaction_run(co_transaction *transaction, co_query_result *r
 {
     PF_TRY(check_active(transaction, err));
     const bool writes = qy_describe(result->statement.compiled)->writes;
-    if (writes && !transaction->writes)
+    if (writes && transaction->access == QY_READS)
         PF_TRY(admit(transaction, &result->limits, options->commit.executor, err));
     result->statement.options.seed = ad_chain(pf_get_u64(transaction->seed.bytes), transaction->results.count);
     result->statement.options.plan_epoch = transaction->plan_epoch;
@@ -350,17 +375,26 @@ static sluice_status commit(co_transaction *transaction, ad_writer *writer, co_r
                           .admitted = transaction->admission != NULL};
     const bool is_retry = transaction->earlier.committed;
     *receipt = (co_receipt){.operation = transaction->operation, .acknowledged = true};
-    if (!transaction->writes && (!is_retry || transaction->expired)) /* it has only read, and not an old state */
+    if (transaction->access == QY_READS &&
+        (!is_retry || transaction->expired)) /* it has only read, and not an old state */
         return SLUICE_OK;
-    if (!is_retry) {
+    const st_datum statements = {transaction->request.data, transaction->request.length};
+    if (!is_retry && !writer->options->carrier) {
         writer->effect_base = qy_graph_view(transaction->graph)->digest;
         qy_graph_begin(transaction->graph, (st_watch){0});
         PF_TRY(qy_graph_effect(transaction->graph, &writer->effect, err));
+        request.unqueued = writer->effect.schema || ad_effect_scans(&writer->effect);
     }
-    close_base(transaction);
-    const sluice_status status =
-        ad_commit(transaction->handle, writer, &request,
-                  (st_datum){transaction->request.data, transaction->request.length}, receipt, err);
+    if (!is_retry && !request.admitted && statements.length <= OFFER_BYTES) {
+        transaction->offer.length = 0;
+        PF_TRY(ad_offer_transaction(transaction->incarnation, transaction->results.items, transaction->results.count,
+                                    statements, &transaction->offer, err));
+        request.text = (const char *)transaction->offer.data;
+        request.text_length = transaction->offer.length;
+    }
+    if (!writer->options->carrier)
+        close_base(transaction);
+    const sluice_status status = ad_commit(transaction->handle, writer, &request, statements, receipt, err);
     /* Other rows may have led the client to other statements. */
     if (status == SLUICE_IDEMPOTENCY_CONFLICT && transaction->expired && transaction->returns_rows)
         report_unknown_outcome(transaction, err);
@@ -380,7 +414,8 @@ sluice_status co_transaction_commit(co_transaction *transaction, const co_commit
                         .options = options};
     PF_TRY(check_active(transaction, err));
     const sluice_status status = commit(transaction, &writer, ret_receipt, err);
-    co_transaction_abort(transaction);
+    if (status == SLUICE_OK || !options->carrier)
+        co_transaction_abort(transaction);
     qy_effect_free(&writer.effect);
     return status;
 }

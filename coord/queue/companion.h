@@ -19,6 +19,12 @@ typedef struct co_companion {
     bool in_doubt;      /* its record may have been appended, but was not acknowledged */
 } co_companion;
 
+/* Commits a request as a companion, in place of co_write_run. After an error the caller runs it again, without a carrier. */
+typedef struct co_carrier {
+    sluice_status (*carry)(struct co_carrier *carrier, const co_request *request, co_receipt *ret_receipt,
+                           sluice_error *err);
+} co_carrier;
+
 /* For the handle's next write. `companions` is borrowed until the next call, with a count of 0 at the latest. */
 void co_combine_bring(st_graph *graph, co_companion *companions, uint32_t count);
 
