@@ -9,12 +9,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { JOBS_SOCKET, JOBS_OPTIONS };
+enum { JOBS_SOCKET, JOBS_SLOW, JOBS_OPTIONS }; /* the other commands have only the first */
 static const op_field jobs_options[JOBS_OPTIONS] = {
     [JOBS_SOCKET] = {"socket", 0, OP_TEXT, "PATH", "the supervisor's socket (default: SLUICE_SOCKET)", 0},
+    [JOBS_SLOW] = {"slow", 0, OP_FLAG, NULL, "list the last statements that took a second or more", 0},
 };
 
-static const char *const columns[] = {"job", "graph", "command", "state", "attempts", "waited_seconds", "seconds"};
+static const char *const columns[] = {"job",     "graph", "command",     "state",    "attempts", "waited_seconds",
+                                      "seconds", "actor", "fingerprint", "statement"};
 #define COLUMNS (sizeof columns / sizeof columns[0])
 
 static sluice_status print_job(cli_run *run, const st_node *job, sluice_error *err)
@@ -51,11 +53,11 @@ static sluice_status put_graph(pf_buffer *params, const char *graph, sluice_erro
 static sluice_status print_jobs(void *context, const st_node *result, sluice_error *err)
 {
     cli_run *run = context;
-    const st_node *jobs = op_member(result, "jobs");
+    const st_node *jobs = op_member(result, run->arguments.values[JOBS_SLOW].given ? "slow" : "jobs");
     if (!jobs || jobs->kind != ST_NODE_ARRAY)
         return pf_fail(err, SLUICE_IO, "the supervisor's reply is invalid");
     if (!run->arguments.json)
-        return cli_print_nodes(run, jobs, columns, COLUMNS, 4, err);
+        return cli_print_nodes(run, jobs, columns, COLUMNS, 4, 7, err);
     for (const st_node *job = jobs->first; job; job = job->next)
         PF_TRY(print_job(run, job, err));
     return SLUICE_OK;
@@ -145,7 +147,7 @@ const cli_command cli_reload = {.name = "reload",
                                 .summary =
                                     "Make a supervisor read its configuration again, and report whether it is healthy.",
                                 .options = jobs_options,
-                                .option_count = JOBS_OPTIONS,
+                                .option_count = JOBS_SLOW,
                                 .least = 0,
                                 .most = 0,
                                 .run = run_reload};
@@ -163,7 +165,7 @@ const cli_command cli_cancel = {.name = "cancel",
                                 .operands = "[GRAPH] JOB",
                                 .summary = "Cancel a hosted job that has not started to commit.",
                                 .options = jobs_options,
-                                .option_count = JOBS_OPTIONS,
+                                .option_count = JOBS_SLOW,
                                 .least = 1,
                                 .most = 2,
                                 .run = run_cancel};

@@ -127,7 +127,7 @@ static sluice_status print_processes(cli_run *run, const st_node *processes, slu
     if (busy == 0)
         return SLUICE_OK;
     PF_TRY(cli_print(run, err, "\n"));
-    return cli_print_nodes(run, processes, process_columns, PROCESS_COLUMNS, 4, err);
+    return cli_print_nodes(run, processes, process_columns, PROCESS_COLUMNS, 4, PROCESS_COLUMNS, err);
 }
 
 /* A line for each look. */

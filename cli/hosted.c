@@ -302,12 +302,12 @@ sluice_status cli_dispatch(cli_run *run, sluice_error *err)
 }
 
 sluice_status cli_print_nodes(cli_run *run, const st_node *list, const char *const *columns, uint32_t count,
-                              uint32_t right, sluice_error *err)
+                              uint32_t right, uint32_t right_end, sluice_error *err)
 {
     op_table table = {0};
     sluice_status status;
     PF_GOTO(status, done, op_table_begin(run->out, count, &table, err));
-    for (uint32_t i = right; i < count; i++)
+    for (uint32_t i = right; i < right_end; i++)
         op_table_right(&table, i);
     for (uint32_t i = 0; i < count; i++)
         PF_GOTO(status, done, op_table_text(&table, columns[i], err));

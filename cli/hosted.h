@@ -16,9 +16,9 @@ char *cli_find_socket(const char *graph, bool *ret_hinted);
 /* Connects for a command about a supervisor itself: at `socket`, else at the one of `graph` (NULL: SLUICE_SOCKET). */
 sluice_status cli_connect(const cli_run *run, const char *socket, const char *graph, co_call **ret_call,
                           sluice_error *err);
-/* A table of these members of each object of a list (NULL: empty); to the right from column `right` on. */
+/* A table of these members of each object of a list (NULL: empty); columns in [right, right_end) are right-aligned. */
 sluice_status cli_print_nodes(cli_run *run, const st_node *list, const char *const *columns, uint32_t count,
-                              uint32_t right, sluice_error *err);
+                              uint32_t right, uint32_t right_end, sluice_error *err);
 /* Runs run->call: through the graph's host if it has one, else in this process. */
 sluice_status cli_dispatch(cli_run *run, sluice_error *err);
 

@@ -92,6 +92,7 @@ static sluice_status reload(host_server *host, sluice_error *err)
     host->config.log_json = config.log_json;
     host_log_as(config.log_json);
     host->memory = pf_memory_available();
+    host->processors = pf_processors();
     host_status_forget(host);
     host_graphs_apply(host, &config);
     host_access_revoke(host);
@@ -218,6 +219,8 @@ static sluice_status turn(host_server *host, sluice_error *err)
 {
     pf_event event;
     int64_t wake_ns = host_next_start(host);
+    if (wake_ns > host_next_round(host))
+        wake_ns = host_next_round(host);
     if (wake_ns > host->next_tick_ns)
         wake_ns = host->next_tick_ns;
     if (wake_ns > host->http_due_ns)
@@ -229,6 +232,7 @@ static sluice_status turn(host_server *host, sluice_error *err)
     tick(host);
     if (pf_monotonic_ns() >= host->http_due_ns)
         host_http_run(host);
+    host_share_processors(host);
     host_dispatch(host);
     host_clients_flush(host);
     host_graphs_sweep(host);
@@ -269,6 +273,7 @@ static sluice_status open_host(host_server *host, sluice_error *err)
     PF_TRY(pf_watch_hangups(host->watch, err));
     host->descriptor_limit = pf_raise_descriptors();
     host->memory = pf_memory_available();
+    host->processors = pf_processors();
     PF_TRY(host_http_open(host, err));
     PF_TRY(host_catalog_open(host, err));
     host_graphs_apply(host, &host->config);

@@ -88,7 +88,8 @@ typedef struct host_client host_client;
 typedef struct host_waiter host_waiter;
 typedef struct host_change host_change;
 
-typedef enum host_lane { HOST_SMALL, HOST_POOL, HOST_FOLLOW, HOST_LANES } host_lane;
+/* No job waits in HOST_LONG: a running statement moves there from HOST_SMALL, and so frees its slot. */
+typedef enum host_lane { HOST_SMALL, HOST_POOL, HOST_FOLLOW, HOST_LONG, HOST_LANES } host_lane;
 
 typedef enum host_state { HOST_WAITING, HOST_RUNNING, HOST_ENDED } host_state;
 
@@ -96,16 +97,19 @@ typedef enum host_state { HOST_WAITING, HOST_RUNNING, HOST_ENDED } host_state;
 #define HOST_EXIT_DECLINED 256
 /* Likewise: the job would have to wait for a reservation, which it does in the queue, without a place or a runner. */
 #define HOST_EXIT_POSTPONED 257
+/* Likewise: a statement on trial has proved long. It runs again, alone and within its graph's max_jobs. */
+#define HOST_EXIT_LONG 258
 
 typedef struct host_answer { /* what a runner says when its job has ended */
     uint32_t exit, fate;
-    pf_id commit;      /* with its fate */
-    uint32_t code;     /* of a job that failed, */
-    char message[256]; /* and its error's message */
-    uint32_t of_store; /* the graph's object store caused that error */
-    uint32_t replies;  /* bytes that follow, for its companions */
+    pf_id commit;               /* with its fate */
+    uint32_t code;              /* of a job that failed, */
+    char message[256];          /* and its error's message */
+    uint32_t of_store;          /* the graph's object store caused that error */
+    uint32_t replies;           /* bytes that follow, for its companions */
+    uint32_t kept_kib, kept_ms; /* the memory of the runner's open transactions, and the time of their statements */
 } host_answer;
-_Static_assert(sizeof(host_answer) == 292, "no padding is sent");
+_Static_assert(sizeof(host_answer) == 300, "no padding is sent");
 
 struct host_waiter { /* a request that is answered when its job ends */
     host_waiter *next;
@@ -116,12 +120,43 @@ struct host_waiter { /* a request that is answered when its job ends */
     bool missed;  /* it began to stream after output had been dropped */
 };
 
+typedef struct host_statement { /* of a job of `query` or `sql`; else zero (host/scheduler/statement.c) */
+    bool timed;
+    int64_t deadline_ns; /* 0: its timeout begins when it starts */
+    bool may_try;        /* it can run on trial, and has not proved long */
+    bool beyond_max_jobs;
+    char *masked; /* the start of its text, without literals; NULL: not known */
+    uint64_t fingerprint;
+} host_statement;
+
+typedef enum host_step_kind {
+    HOST_NO_STEP,
+    HOST_FIRST_STEP,
+    HOST_NEXT_STEP,
+    HOST_COMMIT,
+    HOST_ROLLBACK
+} host_step_kind;
+
+typedef struct host_step { /* a job's part in a transaction (host/scheduler/transaction.c) */
+    host_step_kind kind;
+    pf_id transaction; /* its operation id */
+    uint64_t keys[2];  /* of a first step: hashes of its text, and of its text and parameters */
+    bool resumes, wants_turn;
+    host_runner *home; /* that keeps the transaction, while it has this pid; or NULL */
+    int64_t home_pid, home_until_ns;
+} host_step;
+
 struct host_job {
     host_job *next, *previous; /* all jobs, oldest first */
     host_job *queued_next;     /* of the graph's queue, or of its carrier's companions */
     host_job *companions;      /* group.c */
     uint64_t group;            /* jobs with the same one may be committed together; 0: it runs alone */
     bool carried;              /* it is a running companion */
+    host_statement statement;
+    host_step step;
+    uint64_t branch; /* a hash of its name */
+    bool commits;    /* it is a small job that makes a commit */
+    bool repeatable; /* a mutation or statement that its runner can return to the queue */
     pf_id id, operation;
     bool operation_given;
     const op_def *command;
@@ -239,7 +274,12 @@ struct host_graph {
     bool seat_taken[SHM_WORKERS_MAX];
     pf_id given_up[HOST_GIVEN_UP_MAX]; /* epochs of damaged regions, the newest */
     uint32_t given_up_count;
-    co_latch_watch latch;   /* of its gates */
+    co_latch_watch latch;                   /* of its gates */
+    struct host_transactions *transactions; /* NULL: it has had none since it became active */
+    uint32_t committing;                    /* running jobs of HOST_SMALL that commit */
+    double recent_cpu_ns;                   /* host/scheduler/share.c, as are these: */
+    bool outranked, throttled;
+    host_job *slow;         /* copies of its last slow statements, newest first, through `next` */
     host_job *queue;        /* waiting, first in first out */
     host_job *carrier;      /* the running job that others of its group wait for; or NULL */
     host_runner *last_idle; /* a hint: its caches are warm */
@@ -288,9 +328,11 @@ struct host_runner {
     uint32_t descriptor_count;
     bool sends;       /* the channel is watched for room */
     pf_buffer answer; /* as far as it has come */
-    bool stays, demoted;
-    const op_def *kept_for; /* it does not stay, but waits with its caches for the next such query; or NULL */
-    int64_t earlier_cpu_ns; /* of its earlier queries */
+    bool stays, paused;
+    uint32_t kept_kib, kept_ms;   /* from its last answer */
+    int64_t began_ns, resumed_ns; /* its job; when it was last given a processor */
+    const op_def *kept_for;       /* it does not stay, but waits with its caches for the next such query; or NULL */
+    int64_t charged_ns;           /* of its processor time */
     uint64_t jobs;
     int64_t idle_since_ns, stopped_since_ns, killed_ns;
     uint64_t memory_kills;
@@ -397,7 +439,10 @@ struct host_server {
     uint32_t stale_entries; /* graphs that kept their settings because their entry is invalid */
     pf_usage_walk *walk;    /* NULL: no graph is being measured */
     host_graph *walked;
-    uint32_t extra;        /* jobs that run beyond their lane's places */
+    uint32_t extra;   /* jobs that run beyond their lane's places */
+    int64_t round_ns; /* when the processors were last shared out */
+    uint32_t processors;
+    bool claimed;          /* a job wanted one then */
     int64_t dispatched_ns; /* when jobs were last chosen */
     int64_t next_start_ns; /* when a waiting job gets such a place */
     host_sample samples[HOST_SAMPLES];
@@ -434,6 +479,11 @@ struct host_server {
 static inline bool host_is_guest(const host_server *host)
 {
     return !host->config_file;
+}
+
+static inline uint32_t host_workers_busy(const host_server *host)
+{
+    return host->used[HOST_SMALL] + host->used[HOST_LONG] + host->used[HOST_POOL];
 }
 
 /* What descriptors in the watch are; the number in the low 16 bits. */

@@ -3,7 +3,7 @@
  *
  * The supervisor does no work of a graph. It listens, admits jobs, and hands each to a runner: a process that it forked
  * for one graph and that never serves another. A runner runs an operation (ops/op.h), the same code that the command
- * line runs by itself. Short operations (mutate) are run one after the
+ * line runs by itself. Short operations and statements are run one after the
  * other by runners that stay, with their graph open; others by a runner of their own, which has a pool of its own
  * (coord/pool/pool.h) and ends with them.
  */
@@ -11,7 +11,7 @@
 #define HOST_SERVE_H
 
 #include "host/runner/quota.h"
-#include "ops/op.h"
+#include "ops/hosting.h"
 
 struct host_config;
 
@@ -20,6 +20,7 @@ typedef enum co_host_fate { CO_FATE_UNKNOWN, CO_FATE_NOTHING, CO_FATE_COMMITTED 
 
 /* What a runner is asked to do. */
 typedef struct co_host_task {
+    const op_def *command;  /* as the supervisor has admitted it */
     const char *graph_path; /* as configured: what the words say about the place is not looked at */
     st_graph *graph;        /* open for writing, in runners that stay; else NULL */
     wk_executor *executor;  /* likewise */
@@ -37,6 +38,12 @@ typedef struct co_host_task {
     uint64_t memory;          /* that the job may have; 0: no bound */
     unsigned stopped_seconds; /* a process of a pool that stands still for longer is ended; 0: never */
     bool looks;               /* do not run: find the outcome of earlier attempts, and set these */
+    op_hosting hosting;
+    bool on_trial;        /* a statement gives up if it proves long before it has any output, */
+    bool proved_long;     /* and sets this */
+    int64_t trial_end_ns; /* in processor time; 0: it has not begun */
+    pf_output *out;
+    pf_buffer *events; /* of a companion; NULL: they go to standard error */
     co_host_fate fate;
     pf_id commit;
     sluice_error failure; /* set by whoever reports the job's error */
@@ -45,8 +52,8 @@ typedef struct co_host_task {
 
 /* Runs a call in a runner. The task, not the request, decides the graph, the limits and the default operation id. */
 sluice_status host_task_run(co_host_task *task, op_call *call, sluice_error *err);
-/* Runs the "request" of a task: its result goes to standard output, its events and error to standard error. */
-int host_task_serve(co_host_task *task, const op_def *op);
+/* Runs the "request" of a task, and returns its exit status. It closes task->out, which is standard output if it is NULL. */
+int host_task_serve(co_host_task *task);
 int host_exit_status(sluice_status status);
 
 /* Serves `submit` with `words` in a runner: parses them, calls host_task_run, prints, and returns the exit status. */

@@ -55,15 +55,16 @@ struct op_call {
 
     /* Where it runs */
     const char *path;
-    st_graph *graph;          /* NULL: opened from `path` for this call */
-    st_snapshot *snapshot;    /* NULL: pinned by the request's branch and place */
-    wk_executor *executor;    /* of a host's long-lived runner; NULL: made for this call */
-    pf_id epoch;              /* of the writes through `graph`; nil: a new one */
-    const char *actor;        /* NULL: "cli" */
-    bool owns_process;        /* may fork workers, handle signals and limit the process's memory */
-    bool hosted;              /* in a runner, which has a memory limit already */
-    bool rerun;               /* after an earlier runner of the job was lost */
-    unsigned stopped_seconds; /* coord/pool/pool.h */
+    st_graph *graph;            /* NULL: opened from `path` for this call */
+    st_snapshot *snapshot;      /* NULL: pinned by the request's branch and place */
+    wk_executor *executor;      /* of a host's long-lived runner; NULL: made for this call */
+    pf_id epoch;                /* of the writes through `graph`; nil: a new one */
+    const char *actor;          /* NULL: "cli" */
+    bool owns_process;          /* may fork workers, handle signals and limit the process's memory */
+    bool hosted;                /* in a runner, which has a memory limit already */
+    bool rerun;                 /* after an earlier runner of the job was lost */
+    unsigned stopped_seconds;   /* coord/pool/pool.h */
+    struct op_hosting *hosting; /* ops/hosting.h; NULL outside a runner */
 
     /* What it returns. Callbacks are optional. */
     pf_output *out;       /* rows, and documents as JSON Lines unless `each` takes them */

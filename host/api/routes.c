@@ -8,7 +8,10 @@
 #include <string.h>
 #include <strings.h>
 
+static const op_def all_jobs = {.name = "list_jobs", .fields = op_no_fields};
+
 static const api_route of_host[] = {
+    {&all_jobs, "list", "GET", HOST_OPERATOR, API_BODY_REQUEST, true, NULL},
     {&host_copy_def, "submit", "GET", HOST_READER, API_BODY_REQUEST, false, NULL},
     {&op_jobs_def, "list", "GET", HOST_READER, API_BODY_REQUEST, true, NULL},
     {&op_cancel_def, "cancel", "POST", HOST_READER, API_BODY_REQUEST, true, NULL},
@@ -69,7 +72,7 @@ bool api_route_at(uint32_t position, api_route *ret_route)
 
 const char *api_route_path(const api_route *route, char name[OP_NAME_BYTES])
 {
-    return route->management ? route->management->path : op_name(route->op, name);
+    return route->management ? route->management->path : route->op == &all_jobs ? "/v1/jobs" : op_name(route->op, name);
 }
 
 bool api_is_parameter(const op_field *field)

@@ -123,7 +123,8 @@ static sluice_status authorize(api_request *request, bool small)
     }
     PF_TRY(api_authorize(request, &role));
     request->accepted = true;
-    PF_TRY(host_check_role(role, request->route.role, &request->error));
+    if (request->route.op != &op_jobs_def && request->route.op != &op_cancel_def) /* which any role may call */
+        PF_TRY(host_check_role(role, request->route.role, &request->error));
     return take_share(request, role);
 }
 

@@ -160,6 +160,8 @@ static void deactivate(host_server *host, host_graph *graph)
     close_files(graph);
     host_region_free(graph);
     host_lineage_free(graph);
+    free(graph->transactions);
+    graph->transactions = NULL;
     free(graph->samples);
     graph->samples = NULL;
 }
@@ -410,6 +412,7 @@ static void free_graph(host_server *host, host_graph *graph)
     deactivate(host, graph);
     replace_shared(graph, NULL);
     host_usage_forget(host, graph);
+    host_slow_trim(graph, 0);
     host_change_free(graph->change);
     host_graph_config_free(&graph->config);
     host->graph_count--;

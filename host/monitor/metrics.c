@@ -376,8 +376,8 @@ static void put_supervisor(pf_buffer *page, const host_server *host)
     put_one(page, "sluice_draining", "gauge", "One while the supervisor is shutting down.", host->draining);
     put_one(page, "sluice_workers", "gauge", "Worker slots.", host->config.workers);
     put_head(page, "sluice_workers_busy", "gauge", "Busy worker slots, by lane.");
-    PUT("sluice_workers_busy{lane=\"small\"} %u\nsluice_workers_busy{lane=\"pool\"} %u\n", host->used[HOST_SMALL],
-        host->used[HOST_POOL]);
+    PUT("sluice_workers_busy{lane=\"small\"} %u\nsluice_workers_busy{lane=\"pool\"} %u\n",
+        host->used[HOST_SMALL] + host->used[HOST_LONG], host->used[HOST_POOL]);
     put_one(page, "sluice_graphs_open", "gauge", "Graphs that hold descriptors and memory.", host->active_count);
     put_one(page, "sluice_jobs_stuck", "gauge", "Jobs that make the health check fail.",
             host_jobs_stuck(host, pf_monotonic_ns()));

@@ -304,8 +304,7 @@ void host_page_put(pf_buffer *page, const host_server *host)
     PUT("<header><h1>Sluice <small>%s</small></h1>", SLUICE_VERSION);
     put_state(page, host);
     PUT("<p><b>%u</b> of <b>%u</b> workers busy</p><p><b>%u</b> clients</p><p><b>%llu</b> requests</p></header>\n",
-        host->used[HOST_SMALL] + host->used[HOST_POOL], host->config.workers, host->client_count,
-        (unsigned long long)host->requests);
+        host_workers_busy(host), host->config.workers, host->client_count, (unsigned long long)host->requests);
     put_plots(page, host, NULL);
     put_graphs(page, host);
     put_processes(page, host, NULL);

@@ -227,7 +227,7 @@ void host_status_put(st_json *json, const host_server *host, const host_client *
     put_text(json, "state", host->draining ? "draining" : "serving");
     put_seconds(json, "seconds", now - host->began_ns);
     put_number(json, "workers", host->config.workers);
-    put_number(json, "workers_busy", host->used[HOST_SMALL] + host->used[HOST_POOL]);
+    put_number(json, "workers_busy", host_workers_busy(host));
     put_number(json, "connections", host->client_count);
     st_json_name(json, "graphs");
     st_json_array(json);

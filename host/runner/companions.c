@@ -1,136 +1,130 @@
-/* See host/runner/companions.h. A companion that meets anything unusual is left out: it reports that when it runs alone. */
+/*
+ * See host/runner/companions.h. Each companion is an ordinary task, which stops where it would commit (co_carrier). From there
+ * the next one runs, and last the carrier, whose write takes all their requests along. They then return in reverse order, and
+ * print their results. One that meets anything unusual reports that when it runs alone.
+ */
 #include "host/runner/companions.h"
 #include "host/scheduler/scheduler.h"
 #include "ops/operation.h"
-#include "ops/table.h"
-#include "ops/write/mutate.h"
+#include "platform/check.h"
+#include "store/bucket/bucket.h"
 #include <errno.h>
-#include <stdlib.h>
-#include <string.h>
+
+#define OUTPUT_MAX (HOST_REPLIES_MAX / 2) /* of all together */
 
 typedef struct companion {
+    co_carrier carrier; /* first */
+    struct group *group;
     host_companion_order order;
-    st_tree *tree;
-    op_call call;
-    const co_companion *brought; /* NULL: left out */
+    host_companion_outcome outcome;
+    pf_buffer output[2];
 } companion;
 
-struct host_companions {
-    st_graph *graph;
-    uint32_t count;
-    co_companion *brought;
-    companion items[];
-};
+typedef struct group {
+    co_host_task *task; /* of the carrier; NULL once that has run */
+    int exit;
+    const char *next, *end; /* of the orders */
+    st_snapshot *history;   /* a statement computes its rows from the state before its commit */
+    size_t printed;
+    uint32_t count, brought_count;
+    companion items[HOST_COMPANIONS_MAX];
+    co_companion brought[HOST_COMPANIONS_MAX];
+} group;
 
-static bool prepare(const co_host_task *task, companion *own, const char *line, co_companion *ret_brought)
-{
-    op_call *call = &own->call;
-    const char *problem = NULL;
-    uint64_t number = 0;
-    if (st_tree_parse(line, own->order.length, HOST_NODES_MAX, &own->tree, &problem, &number, NULL) != SLUICE_OK)
-        return false;
-    const st_node *params = op_member(st_tree_root(own->tree), "params");
-    call->path = task->graph_path;
-    call->actor = own->order.actor[0] ? own->order.actor : "cli";
-    call->detail = op_member_bool(params, "detail");
-    call->progress = op_member_bool(params, "progress");
-    if (op_request_decode(call, op_member(params, "request"), NULL) != SLUICE_OK || !op_given(call, "text") ||
-        op_given(call, "memory") || op_given(call, "dry-run") || op_given(call, "if-head"))
-        return false;
-    if (!op_given(call, "op-id"))
-        op_set(call, "op-id")->id = own->order.operation;
-    if (pf_id_is_nil(&op_arg(call, "op-id")->id))
-        return false;
-    /* With "text" given, no records are read into storage. The carrier's admission replaces this one's allowance. */
-    return host_quota_admit(task->account, task->quota, call, NULL, NULL) == SLUICE_OK &&
-           op_mutate_prepare(call, ret_brought, NULL) == SLUICE_OK;
-}
+static void serve_rest(group *all);
 
-static uint32_t count_orders(const char *orders, size_t length)
+static sluice_status carry(co_carrier *carrier, const co_request *request, co_receipt *ret_receipt, sluice_error *err)
 {
-    host_companion_order order;
-    uint32_t count = 0;
-    for (size_t at = 0; at < length; at += sizeof order + order.length, count++)
-        memcpy(&order, orders + at, sizeof order);
-    return count;
-}
-
-host_companions *host_companions_begin(const co_host_task *task, const void *orders, size_t length)
-{
-    const char *at = orders;
-    uint32_t count = count_orders(at, length), brought = 0;
-    host_companions *all = calloc(1, sizeof *all + count * sizeof(companion));
-    if (!all || !(all->brought = calloc((size_t)count + 1, sizeof *all->brought))) {
-        free(all);
-        return NULL;
-    }
-    all->graph = task->graph;
-    all->count = count;
-    for (companion *own = all->items; own < all->items + count; own++) {
-        memcpy(&own->order, at, sizeof own->order);
-        own->call.op = &op_mutate_def;
-        if (all->graph && prepare(task, own, at + sizeof own->order, &all->brought[brought]))
-            own->brought = &all->brought[brought++];
-        at += sizeof own->order + own->order.length;
-    }
-    if (all->graph)
-        co_combine_bring(all->graph, all->brought, brought);
-    return all;
+    companion *own = (companion *)carrier;
+    group *all = own->group;
+    PF_ASSERT(all->task);
+    if (!request->text || request->unqueued || request->dry_run || !pf_id_is_nil(&request->if_head) ||
+        !request->operation_given || pf_id_is_nil(&request->operation))
+        return pf_fail(err, SLUICE_CANCELLED, "the write cannot join a group");
+    if (request->history && !all->history)
+        PF_TRY(st_snapshot_open(all->task->graph, request->branch, NULL, &all->history, err));
+    co_companion *brought = &all->brought[all->brought_count++];
+    *brought = (co_companion){.request = *request};
+    brought->request.actor = own->order.actor[0] ? own->order.actor : "cli";
+    serve_rest(all);
+    *ret_receipt = brought->receipt;
+    if (brought->receipt.committed || brought->in_doubt)
+        own->outcome = HOST_IN_DOUBT; /* until its result is complete */
+    return brought->receipt.committed ? SLUICE_OK
+                                      : pf_fail(err, SLUICE_CANCELLED, "its group did not commit the write");
 }
 
 static int put_output(void *context, const void *bytes, size_t length)
 {
-    return pf_buffer_append(context, bytes, length, NULL) == SLUICE_OK ? 0 : ENOMEM;
+    companion *own = context;
+    if (own->group->printed + length > OUTPUT_MAX)
+        return ENOMEM;
+    own->group->printed += length;
+    return pf_buffer_append(&own->output[0], bytes, length, NULL) == SLUICE_OK ? 0 : ENOMEM;
 }
 
-static void put_event(void *context, const char *json)
+static void serve_companion(companion *own, const char *line)
 {
-    (void)pf_buffer_append_format(context, NULL, "%s\n", json); /* put_reply notices that it is missing */
+    co_host_task task = *own->group->task;
+    st_tree *tree = NULL;
+    const char *problem = NULL;
+    uint64_t number = 0;
+    if (st_tree_parse(line, own->order.length, HOST_NODES_MAX, &tree, &problem, &number, NULL) != SLUICE_OK)
+        return;
+    task.params = op_member(st_tree_root(tree), "params");
+    task.operation = own->order.operation;
+    task.events = &own->output[1];
+    task.hosting.carrier = &own->carrier;
+    if (pf_output_open_sink(put_output, own, &task.out, NULL) == SLUICE_OK && host_task_serve(&task) == 0 &&
+        task.failure.code == SLUICE_OK && own->outcome == HOST_IN_DOUBT)
+        own->outcome = HOST_COMMITTED;
+    st_tree_free(tree);
 }
 
-static sluice_status put_reply(companion *own, pf_output *out, pf_buffer *replies)
+static void serve_rest(group *all)
 {
-    op_call *call = &own->call;
-    host_companion_reply reply = {.outcome = own->brought && own->brought->in_doubt ? HOST_IN_DOUBT : HOST_RETURNED};
-    size_t start = replies->length;
+    while (all->next < all->end) {
+        PF_ALWAYS(all->count < HOST_COMPANIONS_MAX);
+        companion *own = &all->items[all->count++];
+        *own = (companion){.carrier = {carry}, .group = all, .outcome = HOST_RETURNED};
+        memcpy(&own->order, all->next, sizeof own->order);
+        all->next += sizeof own->order + own->order.length;
+        if (all->task->graph && !st_is_bucket(st_graph_volume(all->task->graph))) /* which has no commit queue */
+            serve_companion(own, all->next - own->order.length);
+    }
+    co_host_task *task = all->task;
+    if (!task)
+        return;
+    all->task = NULL;
+    task->hosting.carries = all->brought_count > 0;
+    if (task->hosting.carries)
+        co_combine_bring(task->graph, all->brought, all->brought_count);
+    all->exit = host_task_serve(task);
+    if (task->hosting.carries)
+        co_combine_bring(task->graph, NULL, 0);
+}
+
+static sluice_status put_reply(const companion *own, pf_buffer *replies)
+{
+    host_companion_reply reply = {.outcome = own->outcome};
+    for (unsigned i = 0; i < 2 && own->outcome == HOST_COMMITTED; i++)
+        reply.lengths[i] = (uint32_t)own->output[i].length;
     PF_TRY(pf_buffer_append(replies, &reply, sizeof reply, NULL));
-    if (!own->brought || !own->brought->receipt.committed)
-        return SLUICE_OK;
-    call->receipt = own->brought->receipt;
-    call->out = out;
-    call->event = put_event;
-    call->context = replies;
-    PF_TRY(op_mutate_report(call, NULL));
-    PF_TRY(pf_output_flush(out, NULL));
-    size_t events = replies->length;
-    if (call->progress)
-        op_send_receipt(call);
-    if (call->progress && replies->length == events)
-        return SLUICE_RESOURCE_LIMIT;
-    reply = (host_companion_reply){HOST_COMMITTED,
-                                   {(uint32_t)(events - start - sizeof reply), (uint32_t)(replies->length - events)}};
-    memcpy(replies->data + start, &reply, sizeof reply);
+    for (unsigned i = 0; i < 2; i++)
+        PF_TRY(reply.lengths[i] ? pf_buffer_append(replies, own->output[i].data, reply.lengths[i], NULL) : SLUICE_OK);
     return SLUICE_OK;
 }
 
-void host_companions_end(host_companions *companions, pf_buffer *replies)
+int host_companions_serve(co_host_task *task, const char *orders, size_t length, pf_buffer *replies)
 {
-    pf_output *out = NULL;
-    if (!companions)
-        return;
-    if (companions->graph)
-        co_combine_bring(companions->graph, NULL, 0);
-    sluice_status status = pf_output_open_sink(put_output, replies, &out, NULL);
-    for (companion *own = companions->items; own < companions->items + companions->count; own++) {
-        size_t before = replies->length;
-        status = status == SLUICE_OK ? put_reply(own, out, replies) : status;
-        if (status != SLUICE_OK) /* those without a reply are in doubt */
-            replies->length = before;
-        pf_buffer_free(&own->call.document);
-        op_request_free(&own->call);
-        st_tree_free(own->tree);
+    group all = {.task = task, .next = orders, .end = orders + length};
+    sluice_status status = SLUICE_OK;
+    serve_rest(&all);
+    st_snapshot_close(all.history);
+    for (companion *own = all.items; own < all.items + all.count; own++) {
+        status = status == SLUICE_OK ? put_reply(own, replies) : status; /* those without a complete one are in doubt */
+        pf_buffer_free(&own->output[0]);
+        pf_buffer_free(&own->output[1]);
     }
-    pf_output_discard(out);
-    free(companions->brought);
-    free(companions);
+    return all.exit;
 }

@@ -6,12 +6,8 @@
 
 #include "host/serve.h"
 
-typedef struct host_companions host_companions;
-
-/* Brings them to the next write on task->graph. `orders` (host_companion_order, each before its request) and `task` must
- * outlive the result. NULL: no memory, and no companion is tried. */
-host_companions *host_companions_begin(const co_host_task *task, const void *orders, size_t length);
-/* Appends a host_companion_reply and its output for each, as far as memory allows, and frees them. NULL allowed. */
-void host_companions_end(host_companions *companions, pf_buffer *replies);
+/* As host_task_serve, but the task's write also commits the requests of `orders` (host_companion_order, each before its
+ * request). Appends a host_companion_reply and its output for each, as far as memory allows. */
+int host_companions_serve(co_host_task *task, const char *orders, size_t length, pf_buffer *replies);
 
 #endif

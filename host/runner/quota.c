@@ -20,7 +20,7 @@ static uint64_t measure(host_account *account, uint64_t quota, const op_call *ca
 {
     uint64_t used = __atomic_load_n(&account->used, __ATOMIC_RELAXED);
     int64_t began = pf_monotonic_ns();
-    if (call->op->traits & OP_SHORT && account->quota == quota && used < quota && began < account->valid_until_ns)
+    if (call->executor && account->quota == quota && used < quota && began < account->valid_until_ns)
         return used;
     used = pf_folder_bytes(call->path);
     __atomic_store_n(&account->used, used, __ATOMIC_RELAXED);
@@ -74,11 +74,10 @@ static bool may_replace_by_less(const op_call *call)
     return op_load_mode(call) == CO_LOAD_OVERWRITE || op_load_mode(call) == CO_LOAD_SYNC;
 }
 
-sluice_status host_quota_admit(host_account *account, uint64_t quota, op_call *call, pf_buffer *storage,
+sluice_status host_quota_admit(host_account *account, uint64_t quota, op_call *call, bool frees, pf_buffer *storage,
                                sluice_error *err)
 {
     const op_def *op = call->op;
-    pf_allowance_set(&(pf_allowance){.quota = quota}); /* counts nothing; `status` reports it */
     if (quota == 0 || !(op->traits & OP_COMMITS || op == &op_branch_create_def || op == &op_checkpoint_create_def))
         return SLUICE_OK;
     uint64_t used = measure(account, quota, call);
@@ -86,7 +85,7 @@ sluice_status host_quota_admit(host_account *account, uint64_t quota, op_call *c
         .used = &account->used, .limit = quota, .quota = quota, .folder = call->path, .limited = staged};
     if (op == &op_mutate_def && used + SMALL_BYTES >= quota)
         PF_TRY(op_read_content(call, op_text(call, "file"), OP_CONTENT_MAX, storage, err));
-    if (frees_space(call))
+    if (frees || frees_space(call))
         allowance.limit = account->ceiling;
     else if (may_replace_by_less(call) && used + SMALL_BYTES > quota && used < account->ceiling)
         allowance.limit = used + SMALL_BYTES;

@@ -18,8 +18,8 @@ typedef struct host_account { /* shared by a graph's runners; zero at first */
 } host_account;
 
 /* Limits this process for the call on call->path, or refuses it with QUOTA. `quota` 0: no limit. A mutation's records
- * may be read into `storage`, which must then outlive the call. */
-sluice_status host_quota_admit(host_account *account, uint64_t quota, op_call *call, pf_buffer *storage,
+ * may be read into `storage`, which must then outlive the call. `frees`: it is a statement that only deletes. */
+sluice_status host_quota_admit(host_account *account, uint64_t quota, op_call *call, bool frees, pf_buffer *storage,
                                sluice_error *err);
 
 #endif

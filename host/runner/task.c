@@ -3,14 +3,15 @@
  */
 #include "coord/stages/fate.h"
 #include "coord/stages/protect.h"
+#include "host/host.h"
 #include "host/runner/files.h"
 #include "host/serve.h"
-#include "host/socket/socket.h"
 #include "ops/document.h"
 #include "ops/operation.h"
 #include "ops/query/statement.h"
 #include "ops/table.h"
 #include "platform/failpoint.h"
+#include "platform/process/interruption.h"
 #include "platform/process/memory.h"
 #include "platform/reason.h"
 #include "platform/s3/s3.h"
@@ -21,6 +22,7 @@
 #include <string.h>
 
 #define ROW_PART           5u /* of a job's memory, as for a record of a load */
+#define TRIAL_NS           INT64_C(30000000)
 #define EXIT_INTERRUPTED   130
 #define QUERY_ENGINE_BYTES (UINT64_C(64) << 20)
 
@@ -38,7 +40,7 @@ static void apply_task(const co_host_task *task, op_call *call)
 {
     const st_node *text = op_member(task->params, "text");
     if (call->op == &op_query_def) /* from words: it may write only if the supervisor has admitted it as a write */
-        call->op = host_find_operation(call->op->name, task->params);
+        call->op = task->command;
     call->path = task->graph_path;
     call->graph = task->graph;
     co_set_default_actor(task->actor);
@@ -95,9 +97,9 @@ static sluice_status check_files(const co_host_task *task, const op_call *call, 
 }
 
 /* The retry of a write that has committed adds nothing, and must not be told that it failed. */
-static sluice_status check_quota(co_host_task *task, op_call *call, pf_buffer *storage, sluice_error *err)
+static sluice_status check_quota(co_host_task *task, op_call *call, bool frees, pf_buffer *storage, sluice_error *err)
 {
-    sluice_status status = host_quota_admit(task->account, task->quota, call, storage, err);
+    sluice_status status = host_quota_admit(task->account, task->quota, call, frees, storage, err);
     if (status != SLUICE_QUOTA)
         return status;
     find_fate(task, call);
@@ -106,6 +108,12 @@ static sluice_status check_quota(co_host_task *task, op_call *call, pf_buffer *s
     pf_error_clear(err);
     pf_allowance_set(NULL);
     return SLUICE_OK;
+}
+
+static sluice_status admit_statement(op_call *call, bool frees, sluice_error *err)
+{
+    co_host_task *task = (co_host_task *)((char *)call->hosting - offsetof(co_host_task, hosting));
+    return check_quota(task, call, frees, NULL, err);
 }
 
 /* The store and its keys are the operator's. A tenant learns no address, and is not blamed. */
@@ -138,8 +146,11 @@ sluice_status host_task_run(co_host_task *task, op_call *call, sluice_error *err
     if (call->op == &op_sql_def) /* DuckDB's own limit misses some allocations, such as one huge string */
         pf_memory_bound(2 * task->memory + QUERY_ENGINE_BYTES);
     sluice_status status = task->foreign ? check_files(task, call, err) : SLUICE_OK;
-    if (status == SLUICE_OK)
-        status = check_quota(task, call, &records, err);
+    pf_allowance_set(&(pf_allowance){.quota = task->quota}); /* counts nothing; `status` reports it */
+    task->hosting.admit = admit_statement;
+    call->hosting = &task->hosting;
+    if (status == SLUICE_OK && call->op->fields != op_query_def.fields)
+        status = check_quota(task, call, false, &records, err);
     if (status == SLUICE_OK)
         status = op_run(call, err);
     pf_buffer_free(&records);
@@ -166,21 +177,39 @@ sluice_status host_task_run(co_host_task *task, op_call *call, sluice_error *err
 
 static void relay_event(void *context, const char *json)
 {
-    (void)context;
+    co_host_task *task = context;
+    if (task->events) {
+        (void)pf_buffer_append_format(task->events, &task->failure, "%s\n", json);
+        return;
+    }
     (void)fprintf(stderr, "%s\n", json);
     (void)fflush(stderr);
 }
 
-int host_task_serve(co_host_task *task, const op_def *op)
+static bool ends_trial(void *context)
 {
+    co_host_task *task = context;
+    const int64_t used_ns = pf_child_cpu_ns(&(pf_child){.pid = 0});
+    task->trial_end_ns = task->trial_end_ns ? task->trial_end_ns : used_ns + TRIAL_NS;
+    task->proved_long = used_ns > task->trial_end_ns && pf_output_bytes(task->out) == 0;
+    return task->proved_long || pf_is_interrupted();
+}
+
+int host_task_serve(co_host_task *task)
+{
+    const op_def *op = task->command;
     op_call call = {.op = op,
                     .detail = op_member_bool(task->params, "detail"),
                     .progress = op_member_bool(task->params, "progress"),
-                    .event = relay_event};
+                    .out = task->out,
+                    .context = task,
+                    .event = relay_event,
+                    .cancelled = task->on_trial ? ends_trial : NULL};
     sluice_error error = {0};
     sluice_status status;
     PF_GOTO(status, done, pf_failpoints_init(&error));
-    PF_GOTO(status, done, pf_output_open("-", PF_OUTPUT_REPLACE, &call.out, &error));
+    PF_GOTO(status, done, call.out ? SLUICE_OK : pf_output_open("-", PF_OUTPUT_REPLACE, &call.out, &error));
+    task->out = call.out;
     PF_GOTO(status, done, op_request_decode(&call, op_member(task->params, "request"), &error));
     PF_GOTO(status, done, host_task_run(task, &call, &error));
     status = pf_output_flush(call.out, &error);
@@ -189,13 +218,14 @@ done:
         pf_error_clear(&error);
         status = pf_fail(&error, SLUICE_CANCELLED, "the client stopped reading the result");
     }
+    const bool too_long = status == SLUICE_CANCELLED && task->proved_long && pf_output_bytes(call.out) == 0;
     (void)pf_output_close(call.out, false, NULL); /* flushed already, unless the job has failed */
     const bool postponed = task->executor && task->executor->impatient && pf_error_is(&error, PF_REASON_RESERVED);
-    if (status != SLUICE_OK && !task->looks && !postponed) {
+    if (status != SLUICE_OK && !task->looks && !postponed && !too_long) {
         op_mark_committed(&call, &error);
         op_send_error(&call, &error);
         task->failure = error;
     }
     op_request_free(&call);
-    return postponed ? HOST_EXIT_POSTPONED : host_exit_status(status);
+    return too_long ? HOST_EXIT_LONG : postponed ? HOST_EXIT_POSTPONED : host_exit_status(status);
 }

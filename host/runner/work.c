@@ -10,6 +10,7 @@
 #include "host/catalog/catalog.h"
 #include "host/runner/companions.h"
 #include "host/runner/files.h"
+#include "ops/query/kept.h"
 #include "ops/table.h"
 #include "platform/check.h"
 #include "platform/duckdb.h"
@@ -29,11 +30,14 @@
 #include <string.h>
 
 #define HEAP_EVERY_MS 100
+#define TRIM_EVERY_MS 1000
+#define KEPT_PART     8u /* of a job's memory, for the open transactions of others */
 
 typedef struct work_state {
     const host_place *place;
     char *home; /* of a graph on an object store (host/catalog/bucket.h); else NULL */
     st_graph *graph;
+    op_kept kept; /* on `graph` */
     wk_executor executor;
     shm_gate_user gate_user;
     lk_gate_hooks gates;
@@ -77,6 +81,10 @@ static bool receive(work_state *worker, void *bytes, size_t length)
 
 static bool next_order(work_state *worker)
 {
+    const int channel[2] = {worker->place->channel, -1};
+    bool ready[2];
+    while (worker->kept.count > 0 && pf_await_input(channel, -1, TRIM_EVERY_MS, ready) && !ready[0])
+        op_kept_trim(&worker->kept, NULL, UINT64_MAX);
     if (!receive(worker, &worker->order, sizeof worker->order))
         return false;
     PF_ALWAYS(worker->order.length <= HOST_LINE_MAX);
@@ -114,7 +122,7 @@ static bool is_allowed(void *context)
 
 bool host_order_keeps_runner(const host_order *order)
 {
-    return (order->command == &op_sql_def || order->command == &op_query_def) && !order->looks;
+    return order->command == &op_sql_def && !order->looks;
 }
 
 /* The graph of a runner that stays or is kept. What is wrong with it the command says, when it opens it itself. */
@@ -172,7 +180,8 @@ static int run(work_state *worker, const st_node *params)
         char **words;
     } given = {.const_words = list};
     bool foreign = worker->order.foreign != 0;
-    co_host_task task = {.graph_path = worker->place->graph_path,
+    co_host_task task = {.command = op,
+                         .graph_path = worker->place->graph_path,
                          .graph = worker->graph,
                          .executor = worker->graph ? &worker->executor : NULL,
                          .params = params,
@@ -188,22 +197,25 @@ static int run(work_state *worker, const st_node *params)
                          .account = worker->place->account,
                          .quota = worker->order.quota,
                          .memory = worker->order.memory,
-                         .stopped_seconds = worker->order.stopped_seconds};
+                         .stopped_seconds = worker->order.stopped_seconds,
+                         .hosting = {.deadline = worker->order.deadline,
+                                     .kept = worker->graph ? &worker->kept : NULL,
+                                     .has_turn = worker->order.has_turn},
+                         .on_trial = worker->order.on_trial};
     int exit = 1;
-    worker->executor.impatient =
-        worker->place->stays && op == &op_mutate_def && !words && worker->descriptor_count == 0;
+    worker->executor.impatient = worker->order.impatient != 0;
     if (list) {
         if (is_true(params, "folder") && !foreign && !task.looks)
             (void)pf_working_folder_set(worker->descriptors[input_count], NULL); /* else the path is told to be wrong */
         if (is_true(params, "confirm") && !task.looks)
             pf_inputs_confirm_with(worker->descriptors[worker->descriptor_count - 1]);
-        host_companions *companions =
-            worker->order.companions
-                ? host_companions_begin(&task, worker->line + worker->order.length, worker->order.companions)
-                : NULL;
-        exit =
-            words ? worker->place->run_words(op->name, given.words, words->count, &task) : host_task_serve(&task, op);
-        host_companions_end(companions, &worker->replies);
+        if (words)
+            exit = worker->place->run_words(op->name, given.words, words->count, &task);
+        else if (worker->order.companions)
+            exit = host_companions_serve(&task, worker->line + worker->order.length, worker->order.companions,
+                                         &worker->replies);
+        else
+            exit = host_task_serve(&task);
         worker->answer.fate = (uint32_t)task.fate;
         worker->answer.commit = task.commit;
         note_failure(worker, task.cause.code != SLUICE_OK ? &task.cause : &task.failure);
@@ -213,14 +225,21 @@ static int run(work_state *worker, const st_node *params)
     return exit;
 }
 
+static void close_graph(work_state *worker)
+{
+    op_kept_trim(&worker->kept, NULL, 0);
+    st_graph_close(worker->graph);
+    worker->graph = NULL;
+}
+
 /* A command that failed by no fault of its request may have met what only opening again tells (moved, fenced, damaged).
  */
 static void doubt_graph(work_state *worker, int exit)
 {
-    if (exit != 1 && exit != 5 && exit != 6 && exit != 10)
+    if (worker->answer.code == SLUICE_TIMEOUT || worker->answer.code == SLUICE_QUOTA)
         return;
-    st_graph_close(worker->graph);
-    worker->graph = NULL;
+    if (exit == 1 || exit == 5 || exit == 6 || exit == 10)
+        close_graph(worker);
 }
 
 static bool may_need_duckdb(const work_state *worker)
@@ -302,6 +321,10 @@ static bool answer(work_state *worker, int exit)
 {
     size_t done = 0;
     worker->answer.exit = (uint32_t)exit;
+    for (uint32_t i = 0; i < worker->kept.count; i++) {
+        worker->answer.kept_kib += (uint32_t)(co_transaction_bytes(worker->kept.items[i].transaction) >> 10);
+        worker->answer.kept_ms += (uint32_t)(worker->kept.items[i].spent_ns / 1000000);
+    }
     worker->answer.replies = (uint32_t)(worker->replies.length - sizeof worker->answer);
     memcpy(worker->replies.data, &worker->answer, sizeof worker->answer);
     (void)fflush(NULL);
@@ -328,7 +351,6 @@ int host_work(const host_place *place)
 {
     static work_state worker; /* one per process */
     pf_volume *home = NULL;
-    bool bounded = false;
     worker = (work_state){.place = place};
     pf_memory_discount_inherited(); /* with thousands of graphs, the supervisor's heap exceeds a small job's limit */
     pf_hold_interrupts();
@@ -358,10 +380,8 @@ int host_work(const host_place *place)
         }
         worker.interrupted = false;
         pf_drop_interrupts();
-        if (place->stays && !bounded && worker.order.memory > 0)
-            pf_memory_bound(worker.order.memory);
-        bounded = true;
-        if (worker.order.command == &op_query_def && pf_memory_share() != worker.order.memory) {
+        op_kept_trim(&worker.kept, &worker.order.transaction, worker.order.memory / KEPT_PART);
+        if (place->stays && pf_memory_share() != worker.order.memory) {
             pf_memory_bound_again(PF_MEMORY_UNBOUND); /* not for each statement: that takes longer than a lookup */
             pf_memory_bound(worker.order.memory);
         }
@@ -382,7 +402,7 @@ int host_work(const host_place *place)
     pf_buffer_free(&worker.replies);
     free(worker.home);
     pf_volume_close(home);
-    st_graph_close(worker.graph);
+    close_graph(&worker);
     pf_watch_close(worker.watch);
     pf_s3_agent_stop();
     return 0;

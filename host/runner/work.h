@@ -12,15 +12,18 @@ typedef struct host_order {
     uint64_t companions; /* bytes of their orders, which follow those */
     uint64_t memory, quota;
     pf_id operation;
+    pf_id transaction;     /* the operation id of the one that it belongs to */
+    pf_deadline deadline;  /* of a statement */
     const op_def *command; /* a runner is a fork, so the address holds */
     uint32_t descriptors;
     uint32_t attempt, workers;
-    uint16_t foreign, admin;
+    bool foreign, admin, on_trial, has_turn;
     uint32_t stopped_seconds;
-    uint32_t looks; /* for what became of the job, instead of running it */
+    uint16_t impatient; /* it returns to the queue instead of waiting for a reservation */
+    uint16_t looks;     /* for what became of the job, instead of running it */
     char actor[HOST_ACTOR_BYTES];
 } host_order;
-_Static_assert(sizeof(host_order) == 144, "no padding is sent");
+_Static_assert(sizeof(host_order) == 168, "no padding is sent");
 
 typedef struct host_place {
     co_host_words_fn *run_words;
@@ -38,7 +41,7 @@ typedef struct host_place {
 /* The whole life of a runner; returns its exit status. */
 int host_work(const host_place *place);
 
-/* After a query that only reads, a runner keeps its graph, with its DuckDB or its plans, for more of the same kind. */
+/* After SQL, a runner keeps its graph and its DuckDB for more. */
 bool host_order_keeps_runner(const host_order *order);
 
 #endif

@@ -1,5 +1,5 @@
 /*
- * Groups of small mutations, in the supervisor (see host/host.h). host/runner/companions.c is the runner's side.
+ * Groups of small mutations or statements, in the supervisor (see host/host.h). host/runner/companions.c is the runner's side.
  *
  * One runner commits many mutations for less than several runners need to share a flush. So a mutation waits, briefly,
  * while another one of its branch is running. The next to start is the carrier, and takes those that wait behind it along
@@ -19,13 +19,12 @@
 uint64_t host_group_key(const host_job *job, const st_node *params)
 {
     const st_node *request = op_member(params, "request");
-    const char *branch = op_member_text(request, "branch");
-    if (job->command != &op_mutate_def || job->length > REQUEST_MAX || job->descriptor_count > 0 || job->once ||
-        op_member(params, "words") || op_member(params, "text") || !op_member(request, "text") ||
-        op_member_bool(request, "dry_run") || op_member_text(request, "if_head"))
+    if (!job->commits || job->length > REQUEST_MAX || job->descriptor_count > 0 || job->once ||
+        op_member(params, "words") || op_member(params, "text") ||
+        !op_member_text(request, job->command == &op_mutate_def ? "text" : "query") ||
+        op_member_bool(request, "dry_run") || op_member_text(request, "if_head") || op_member_text(request, "memory"))
         return 0;
-    branch = branch ? branch : ST_MAIN_BRANCH;
-    return pf_xxh64_of(branch, strlen(branch)) | 1;
+    return job->branch << 2 | (job->command == &op_mutate_def ? 1 : 2); /* a generation has one adapter */
 }
 
 /* Waiting here must not fill the queue. */
@@ -38,7 +37,7 @@ int64_t host_group_held_until(const host_job *job)
     return held ? carrier->started_ns + HOLD_NS : job->postponed_until_ns;
 }
 
-void host_group_gather(host_server *host, host_job *carrier)
+void host_group_gather(host_server *host, host_job *carrier, const host_runner *runner)
 {
     host_graph *graph = carrier->graph;
     host_job **end = &carrier->companions;
@@ -49,7 +48,8 @@ void host_group_gather(host_server *host, host_job *carrier)
     graph->carrier = carrier;
     for (host_job *job = graph->queue, *next; job && count < HOST_COMPANIONS_MAX && bytes < GROUP_BYTES; job = next) {
         next = job->queued_next;
-        if (job->group != carrier->group)
+        const host_runner *home = host_step_home(job);
+        if (job->group != carrier->group || (home && home != runner) || host_turn_held_until(job))
             continue;
         host_job_begin(host, job);
         job->carried = true;

@@ -5,10 +5,14 @@
  * pool has workers, which is at most its graph's share by weight. Within a lane the graph that has had least, by weight,
  * is next (stride scheduling); a graph that was idle begins where the others stand, so that nobody saves up turns.
  *
- * A running job cannot be preempted, and may wait for its client or compute for hours. So a graph with nothing running
+ * A running job keeps its place, and may wait for its client or compute for hours. So a graph with nothing running
  * in a full lane gets an extra place, unless as many graphs as there are workers started a job there within the last
  * slice: those are likely to end soon, and the weights should decide. No single tenant can therefore delay another by
  * more than a slice, or at all with several workers.
+ *
+ * A statement is a small job. If it runs long it leaves its place (share.c), but still counts towards its graph's max_jobs.
+ * When none of those jobs is small, one more statement may run *on trial*: it gives up as soon as it proves long. So does a
+ * statement that carries a group.
  *
  * Followers of a change feed sleep most of the time and never end, so their lane has no places, only a limit at admission.
  */
@@ -49,6 +53,8 @@ static void drop_request(host_job *job)
 {
     free(job->line);
     job->line = NULL;
+    free(job->statement.masked);
+    job->statement.masked = NULL;
     for (uint32_t i = 0; i < job->descriptor_count; i++)
         pf_descriptor_close(&job->descriptors[i]);
     job->descriptor_count = 0;
@@ -157,20 +163,34 @@ static bool has_memory(const host_server *host, const host_graph *graph)
     return host->memory_used == 0 || host->memory_used + memory_of(host, graph) <= host->memory / 4 * 3;
 }
 
+static int64_t held_until(const host_job *job)
+{
+    const host_runner *home = host_step_home(job);
+    const int64_t for_home = home && home->job ? job->step.home_until_ns : 0;
+    const int64_t for_turn = host_turn_held_until(job), for_group = host_group_held_until(job);
+    const int64_t later = for_home > for_turn ? for_home : for_turn;
+    return later > for_group ? later : for_group;
+}
+
+static uint32_t count_towards_max_jobs(const host_graph *graph)
+{
+    return graph->running - graph->in_lane[HOST_FOLLOW] - (one_at_a_time(graph) ? graph->writing : 0);
+}
+
 /* Of the graph's queue, in the order in which they came, the first that may begin beside what runs. Where writers come
  * one at a time, the first of them is next, whatever its lane. */
 static host_job *first_waiting(const host_graph *graph, bool low, host_lane lane, int64_t now)
 {
     bool serial = one_at_a_time(graph), blocked = serial && graph->writing > 0;
-    uint32_t beside = graph->running - graph->in_lane[HOST_FOLLOW] - (serial ? graph->writing : 0);
+    const uint32_t beside = count_towards_max_jobs(graph);
     for (host_job *job = graph->queue; job; job = job->queued_next) {
         if (job->low != low)
             continue;
-        bool writer = serial && !job->reads;
-        if (job->lane == lane && host_group_held_until(job) <= now &&
-            (writer ? !blocked : lane == HOST_FOLLOW || beside < graph->config.max_jobs))
+        bool writer = serial && !job->reads, may_try = job->statement.may_try && graph->in_lane[HOST_SMALL] == 0;
+        if (job->lane == lane && held_until(job) <= now &&
+            (writer ? !blocked : lane == HOST_FOLLOW || beside < graph->config.max_jobs + may_try))
             return job;
-        blocked |= writer;
+        blocked |= writer && !job->step.wants_turn;
     }
     return NULL;
 }
@@ -185,7 +205,8 @@ static bool is_patient(const host_job *job, int64_t now)
 static host_job *eligible(const host_server *host, const host_graph *graph, host_lane lane, int64_t now)
 {
     if (!graph->queue || graph->not_before_ns > now || !has_memory(host, graph) ||
-        (graph->change && graph->runners > 0) || (lane == HOST_SMALL && !host_runner_can_start(host, graph)))
+        (graph->change && graph->runners > 0) ||
+        (lane == HOST_SMALL && (graph->throttled || !host_runner_can_start(host, graph))))
         return NULL;
     host_job *job = first_waiting(graph, false, lane, now);
     return job ? job : first_waiting(graph, true, lane, now);
@@ -213,7 +234,8 @@ static int64_t extra_place_from(const host_server *host, host_lane lane, int64_t
 
 static bool may_take_extra_place(const host_server *host, const host_job *job)
 {
-    return !job->low && job->graph->in_lane[job->lane] == 0 && host->extra < host_open_limit(host) / 2 + 1;
+    return !job->low && !job->graph->outranked && job->graph->in_lane[job->lane] == 0 &&
+           host->extra < host_open_limit(host) / 2 + 1;
 }
 
 static host_job *choose(host_server *host, host_lane lane, int64_t now)
@@ -233,8 +255,9 @@ static host_job *choose(host_server *host, host_lane lane, int64_t now)
                 continue;
             }
         }
-        bool patient = is_patient(job, now), best_patient = best && is_patient(best, now);
-        if (!best || (patient == best_patient ? graph->pass[lane] < best->graph->pass[lane] : best_patient))
+        unsigned delay = 2u * is_patient(job, now) + graph->outranked;
+        unsigned best_delay = best ? 2u * is_patient(best, now) + best->graph->outranked : 0;
+        if (!best || (delay == best_delay ? graph->pass[lane] < best->graph->pass[lane] : delay < best_delay))
             best = job;
     }
     return best;
@@ -266,6 +289,8 @@ void host_job_begin(host_server *host, host_job *job)
     charge(host, job);
     job->state = HOST_RUNNING;
     job->attempts++;
+    if (job->statement.timed && job->statement.deadline_ns == 0)
+        job->statement.deadline_ns = pf_deadline_in_ms(OP_HOSTED_SECONDS * INT64_C(1000)).monotonic_ns;
     if (job->started_ns == 0) {
         job->started_ns = pf_monotonic_ns();
         if (!job->low)
@@ -273,19 +298,44 @@ void host_job_begin(host_server *host, host_job *job)
     }
 }
 
+static void enter_lane(host_server *host, const host_job *job)
+{
+    job->graph->in_lane[job->lane]++;
+    job->graph->committing += job->commits && job->lane == HOST_SMALL;
+    host->used[job->lane] += job->workers;
+}
+
+static void leave_lane(host_server *host, host_job *job)
+{
+    job->graph->in_lane[job->lane]--;
+    job->graph->committing -= job->commits && job->lane == HOST_SMALL;
+    host->used[job->lane] -= job->workers;
+    host->extra -= job->extra;
+    job->extra = false;
+}
+
+void host_job_lengthen(host_server *host, host_job *job)
+{
+    if (job->lane != HOST_SMALL || host->used[HOST_LONG] > host_open_limit(host) / 2) /* each costs descriptors */
+        return;
+    leave_lane(host, job);
+    job->lane = HOST_LONG;
+    enter_lane(host, job);
+}
+
 static void start(host_server *host, host_job *job)
 {
     sluice_error error = {0};
     host_job_begin(host, job);
-    host_group_gather(host, job);
     job->end_by_ns = job->graph->config.deadline_seconds
                          ? pf_monotonic_ns() + (int64_t)job->graph->config.deadline_seconds * 1000000000
                          : INT64_MAX;
     job->graph->running++;
     job->graph->writing += !job->reads;
-    job->graph->in_lane[job->lane]++;
+    job->statement.beyond_max_jobs =
+        (job->reads || !one_at_a_time(job->graph)) && count_towards_max_jobs(job->graph) > job->graph->config.max_jobs;
     job->graph->started_ns[job->lane] = pf_monotonic_ns();
-    host->used[job->lane] += job->workers;
+    enter_lane(host, job);
     job->extra = is_full(host, job->lane, 0);
     host->extra += job->extra;
     if (needs_reserve(job))
@@ -300,7 +350,9 @@ void host_dispatch(host_server *host)
 {
     host->next_start_ns = INT64_MAX;
     host->dispatched_ns = pf_monotonic_ns();
-    for (unsigned lane = 0; lane < HOST_LANES; lane++) {
+    for (host_graph *graph = host->active; graph; graph = graph->active_next)
+        host_turn_pass(graph, host->dispatched_ns);
+    for (unsigned lane = 0; lane < HOST_LONG; lane++) {
         host_job *job;
         while ((job = choose(host, (host_lane)lane, pf_monotonic_ns())))
             start(host, job);
@@ -315,7 +367,7 @@ int64_t host_next_start(const host_server *host)
         if (graph->queue && graph->not_before_ns > now && graph->not_before_ns < next)
             next = graph->not_before_ns;
         for (const host_job *job = graph->queue; job; job = job->queued_next) {
-            int64_t until_ns = host_group_held_until(job);
+            int64_t until_ns = held_until(job);
             next = until_ns > host->dispatched_ns && until_ns < next ? until_ns : next;
         }
     }
@@ -404,6 +456,7 @@ void host_job_add(host_server *host, host_job *job)
     unsigned enough = co_memory_workers(memory_of(host, job->graph));
     share = share < enough ? share : enough;
     job->workers = job->lane != HOST_POOL ? 1 : job->workers == 0 || job->workers > share ? share : job->workers;
+    host_step_admit(job);
     host_ledger_note(job);
     enqueue(job, false);
 }
@@ -467,14 +520,13 @@ host_job *host_job_make_own(host_graph *graph, const op_call *call)
 
 /* ---- ends ---- */
 
-static void give_back(host_server *host, const host_job *job)
+static void give_back(host_server *host, host_job *job)
 {
     job->graph->running--;
     job->graph->writing -= !job->reads;
-    host->used[job->lane] -= job->workers;
+    leave_lane(host, job);
+    job->lane = job->lane == HOST_LONG ? HOST_SMALL : job->lane;
     host->memory_used -= reserved_by(job);
-    host->extra -= job->extra;
-    job->graph->in_lane[job->lane]--;
     job->graph->idle_since_ns = pf_monotonic_ns();
     if (needs_reserve(job))
         host_reserve_return(host, job->graph);
@@ -513,7 +565,6 @@ void host_job_end(host_server *host, host_job *job, int exit, const sluice_error
         give_back(host, job);
     }
     job->state = HOST_ENDED;
-    job->runner = NULL;
     job->exit = exit;
     job->ended_ns = pf_monotonic_ns();
     if (failed) {
@@ -530,6 +581,9 @@ void host_job_end(host_server *host, host_job *job, int exit, const sluice_error
         job->of_store = pf_is_store_failure(failed);
         (void)snprintf(job->reason, sizeof job->reason, "%s", failed->message);
     }
+    host_step_ended(job);
+    job->runner = NULL;
+    host_slow_note(job);
     if (exit != 0 || failed)
         host_log(failed && !is_cancelled(job) ? "warn" : "info", is_cancelled(job) ? "job-cancelled" : "job-failed",
                  "graph=%u exit=%d attempts=%u code=%s by=%s", job->graph->number,
@@ -686,6 +740,8 @@ void host_job_lost(host_server *host, host_job *job, bool crashed, const char *h
         fail_shutdown(job, &error);
     else if (job->cancelled)
         (void)pf_fail(&error, SLUICE_CANCELLED, "the job was cancelled");
+    else if (job->late && pf_monotonic_ns() < job->end_by_ns)
+        host_fail_overdue(&error);
     else if (job->late)
         (void)pf_fail(&error, SLUICE_TIMEOUT, "the job ran longer than its graph's deadline of %llu s",
                       (unsigned long long)graph->config.deadline_seconds);
@@ -751,6 +807,9 @@ void host_jobs_tick(host_server *host, int64_t now)
         sluice_error error = {0};
         if (job->state == HOST_WAITING && job->attempts == 0 && now >= job->start_by_ns) {
             (void)pf_fail(&error, SLUICE_TIMEOUT, "the job did not begin before its deadline");
+            host_job_end(host, job, 0, &error);
+        } else if (job->state == HOST_WAITING && job->statement.deadline_ns && now >= job->statement.deadline_ns) {
+            host_fail_overdue(&error);
             host_job_end(host, job, 0, &error);
         } else if (job->state == HOST_RUNNING && now >= job->end_by_ns && job->runner) {
             job->late = true;

@@ -10,7 +10,6 @@
 #include "host/runner/work.h"
 #include "host/scheduler/scheduler.h"
 #include "host/socket/socket.h"
-#include "ops/table.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/process/memory.h"
@@ -21,9 +20,11 @@
 #include <string.h>
 #include <sys/wait.h>
 
-#define READ_STEP    65536u
-#define ANSWER_STEP  8192u
-#define QUERY_CPU_NS INT64_C(250000000) /* after which a query yields to other jobs; it holds no lock that they need */
+#define READ_STEP   65536u
+#define ANSWER_STEP 8192u
+#define COSTLY_KIB  1024u /* open transactions that other jobs avoid, by their memory */
+#define COSTLY_MS   50u   /* or by the time of their replay */
+#define KEPT_PART   8u    /* of the host's memory, for the open transactions in idle runners */
 
 static uint32_t number_of(const host_server *host, const host_runner *runner)
 {
@@ -126,15 +127,30 @@ static bool is_idle(const host_runner *runner, const host_graph *graph)
     return runner->state == HOST_RUNNER_IDLE && runner->graph == graph && runner->stays;
 }
 
+static bool is_costly(const host_runner *runner)
+{
+    return runner->kept_kib > COSTLY_KIB || runner->kept_ms > COSTLY_MS;
+}
+
+static bool has_free_seat(const host_graph *graph)
+{
+    for (uint32_t i = 0; i < graph->seats; i++) {
+        if (!graph->seat_taken[i])
+            return true;
+    }
+    return graph->seats == 0; /* the region is made with the first runner */
+}
+
+/* NULL also if a new runner is better. */
 static host_runner *find_idle(host_server *host, const host_graph *graph)
 {
-    if (graph->last_idle && is_idle(graph->last_idle, graph))
-        return graph->last_idle;
-    for (uint32_t i = 0; i < HOST_RUNNERS_MAX; i++) {
-        if (is_idle(&host->runners[i], graph))
-            return &host->runners[i];
+    host_runner *best = graph->last_idle && is_idle(graph->last_idle, graph) ? graph->last_idle : NULL;
+    for (host_runner *each = host->runners; each < host->runners + HOST_RUNNERS_MAX && (!best || is_costly(best));
+         each++) {
+        if (is_idle(each, graph) && (!best || !is_costly(each) || each->kept_ms < best->kept_ms))
+            best = each;
     }
-    return NULL;
+    return best && is_costly(best) && has_free_seat(graph) ? NULL : best;
 }
 
 static host_runner *find_kept(host_server *host, const host_job *job)
@@ -149,15 +165,10 @@ bool host_runner_can_start(const host_server *host, const host_graph *graph)
 {
     if (host_region_is_damaged(graph))
         return false;
-    for (uint32_t i = 0; i < graph->seats; i++) {
-        if (!graph->seat_taken[i])
-            return true;
-    }
-    for (uint32_t i = 0; graph->seats > 0 && i < HOST_RUNNERS_MAX; i++) {
-        if (is_idle(&host->runners[i], graph))
-            return true;
-    }
-    return graph->seats == 0; /* it is made with the first one */
+    bool can = has_free_seat(graph);
+    for (uint32_t i = 0; !can && i < HOST_RUNNERS_MAX; i++)
+        can = is_idle(&host->runners[i], graph);
+    return can;
 }
 
 static host_runner *find_free(host_server *host)
@@ -201,6 +212,21 @@ static void trim_idle(host_server *host)
         dismiss(host, &host->runners[number_of(host, oldest)]);
 }
 
+/* No job's memory limit covers what idle runners keep. Beyond the bound, the largest transactions are left to be replayed. */
+static void trim_transactions(host_server *host)
+{
+    host_runner *largest = NULL;
+    uint64_t kib = 0;
+    for (host_runner *runner = host->runners; runner < host->runners + HOST_RUNNERS_MAX; runner++) {
+        if (runner->state != HOST_RUNNER_IDLE)
+            continue;
+        kib += runner->kept_kib;
+        largest = !largest || runner->kept_kib > largest->kept_kib ? runner : largest;
+    }
+    if (largest && kib << 10 > host->memory / KEPT_PART)
+        dismiss(host, largest);
+}
+
 void host_runner_ahead(host_server *host, host_graph *graph)
 {
     const host_runner *oldest;
@@ -237,6 +263,10 @@ sluice_status host_runner_start(host_server *host, host_job *job, sluice_error *
                         .memory = job->memory,
                         .quota = job->graph->config.quota,
                         .operation = job->operation,
+                        .transaction = job->step.transaction,
+                        .deadline = {job->statement.deadline_ns},
+                        .has_turn = host_has_turn(job),
+                        .impatient = stays && job->repeatable,
                         .command = job->command,
                         .descriptors = job->fates > 0 ? 0 : job->descriptor_count,
                         .attempt = job->attempts,
@@ -247,13 +277,18 @@ sluice_status host_runner_start(host_server *host, host_job *job, sluice_error *
                         .looks = job->fates > 0};
     memcpy(order.actor, job->actor, sizeof order.actor);
     const bool keeps = host_order_keeps_runner(&order);
-    host_runner *runner = stays ? find_idle(host, job->graph) : keeps ? find_kept(host, job) : NULL;
+    host_runner *home = host_step_home(job);
+    host_runner *runner = stays   ? (home && !home->job ? home : find_idle(host, job->graph))
+                          : keeps ? find_kept(host, job)
+                                  : NULL;
     if (!runner) {
         runner = find_free(host);
         if (!runner)
             return pf_fail(err, SLUICE_RESOURCE_LIMIT, "%u processes are running", HOST_RUNNERS_MAX);
         PF_TRY(fork_runner(host, job->graph, stays, runner, err));
     }
+    host_group_gather(host, job, runner);
+    order.on_trial = job->statement.may_try && (job->statement.beyond_max_jobs || job->companions);
     runner->orders.length = 0;
     if (pf_buffer_append(&runner->orders, &order, sizeof order, NULL) != SLUICE_OK ||
         pf_buffer_append(&runner->orders, job->line, job->length, NULL) != SLUICE_OK ||
@@ -264,7 +299,7 @@ sluice_status host_runner_start(host_server *host, host_job *job, sluice_error *
     order.companions = runner->orders.length - sizeof order - job->length;
     memcpy(runner->orders.data, &order, sizeof order);
     runner->state = HOST_RUNNER_BUSY;
-    runner->earlier_cpu_ns = runner->kept_for ? pf_child_cpu_ns(&runner->child) : 0;
+    runner->began_ns = runner->resumed_ns = pf_monotonic_ns();
     runner->kept_for = keeps ? job->command : NULL;
     runner->job = job;
     job->runner = runner;
@@ -381,6 +416,9 @@ static void take_answer(host_server *host, host_runner *runner)
         runner->graph->crashes = 0;
     runner->job = NULL;
     runner->answer.length = 0;
+    runner->kept_kib = answer.kept_kib;
+    runner->kept_ms = answer.kept_ms;
+    host_runner_pause(runner, false);
     runner->graph->last_idle = runner->stays ? runner : runner->graph->last_idle;
     runner->state = HOST_RUNNER_IDLE;
     runner->idle_since_ns = pf_monotonic_ns();
@@ -389,11 +427,18 @@ static void take_answer(host_server *host, host_runner *runner)
         host_job_declined(host, job);
         return;
     }
-    runner->kept_for = answer.exit == 0 && !runner->demoted ? runner->kept_for : NULL;
+    runner->kept_for = answer.exit == 0 ? runner->kept_for : NULL;
     if ((!runner->stays && !runner->kept_for) || runner->killed_ns != 0 || runner->jobs >= HOST_RUNNER_JOBS ||
         runner->graph->leaving || host->draining)
         dismiss(host, runner);
     trim_idle(host);
+    if (answer.kept_kib > COSTLY_KIB)
+        trim_transactions(host);
+    if (answer.exit == HOST_EXIT_LONG) {
+        job->statement.may_try = false;
+        (host->draining ? host_job_postpone : host_job_declined)(host, job);
+        return;
+    }
     if (answer.exit == HOST_EXIT_POSTPONED) {
         host_job_postpone(host, job);
         return;
@@ -522,6 +567,13 @@ void host_runner_kill(host_runner *runner)
     pf_child_kill(&runner->child);
 }
 
+void host_runner_pause(host_runner *runner, bool paused)
+{
+    if (runner->paused != paused)
+        pf_child_pause(&runner->child, paused);
+    runner->paused = paused;
+}
+
 /* A process that stands still is ended. (A test may want to see what its fence is worth: then it is only fenced.) */
 static void end_stopped(host_runner *runner)
 {
@@ -543,10 +595,7 @@ void host_runners_tick(host_server *host, int64_t now)
             finish_death(host, runner);
         if (runner->state == HOST_RUNNER_NONE || runner->state == HOST_RUNNER_DEAD)
             continue;
-        if (runner->job && (runner->job->command == &op_sql_def || runner->job->command == &op_query_def) &&
-            !runner->demoted && pf_child_cpu_ns(&runner->child) - runner->earlier_cpu_ns > QUERY_CPU_NS)
-            runner->demoted = pf_child_demote(&runner->child);
-        if (!pf_child_is_stopped(&runner->child))
+        if (runner->paused || !pf_child_is_stopped(&runner->child))
             runner->stopped_since_ns = 0;
         else if (runner->stopped_since_ns == 0)
             runner->stopped_since_ns = now;

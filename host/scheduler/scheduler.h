@@ -19,6 +19,7 @@ void host_job_return(host_server *host, host_job *job); /* of a companion, to th
 /* Its runner has declined it. It waits again, and that attempt does not count. */
 void host_job_declined(host_server *host, host_job *job);
 void host_job_postpone(host_server *host, host_job *job); /* the same, with a pause that grows with its wait */
+void host_job_lengthen(host_server *host, host_job *job); /* moves it to HOST_LONG, if there is room */
 void host_job_output(host_server *host, host_job *job, unsigned stream, const uint8_t *bytes, size_t length);
 /* The end of a job, in any state: `failed` NULL for one that ended by itself. */
 void host_job_end(host_server *host, host_job *job, int exit, const sluice_error *failed);
@@ -42,6 +43,28 @@ void host_job_add_repeated(host_server *host, host_job *job); /* the same for on
 int64_t host_next_start(const host_server *host);             /* when a graph's pause ends; INT64_MAX: none */
 const char *host_state_name(const host_job *job);
 
+/* ---- statement.c ---- */
+
+/* Sets what the scheduler knows of a client's request, once the job has its command, lane and descriptors. */
+void host_job_describe(host_job *job, const st_node *params);
+void host_fail_overdue(sluice_error *error);
+void host_slow_note(const host_job *job); /* it has ended */
+void host_slow_trim(host_graph *graph, uint32_t count);
+
+/* ---- transaction.c ---- */
+
+void host_step_admit(host_job *job);
+host_runner *host_step_home(const host_job *job);    /* the live runner that keeps its transaction; or NULL */
+void host_step_ended(const host_job *job);           /* while it still has its runner */
+void host_turn_pass(host_graph *graph, int64_t now); /* before jobs are chosen */
+bool host_has_turn(const host_job *job);
+int64_t host_turn_held_until(const host_job *job); /* 0: it waits for no turn */
+
+/* ---- share.c ---- */
+
+void host_share_processors(host_server *host);    /* if a round is due */
+int64_t host_next_round(const host_server *host); /* INT64_MAX: none is needed */
+
 /* ---- group.c ---- */
 
 typedef struct host_companion_order { /* before its request */
@@ -57,7 +80,7 @@ typedef struct host_companion_reply { /* before its standard output and error */
 
 uint64_t host_group_key(const host_job *job, const st_node *params);
 int64_t host_group_held_until(const host_job *job); /* for a running job of its group, or postponed; 0: not at all */
-void host_group_gather(host_server *host, host_job *carrier); /* as it starts */
+void host_group_gather(host_server *host, host_job *carrier, const host_runner *runner); /* as it starts there */
 sluice_status host_group_put_orders(const host_job *carrier, pf_buffer *orders, sluice_error *err);
 /* Ends or returns each companion, once the carrier's runner has answered or is gone. Safe to repeat. */
 void host_group_end(host_server *host, host_job *carrier, const uint8_t *replies, size_t length);
@@ -107,6 +130,7 @@ void host_runners_tick(host_server *host, int64_t now);
 bool host_runners_left(const host_server *host);
 void host_runners_kill(host_server *host);
 void host_runner_kill(host_runner *runner);
+void host_runner_pause(host_runner *runner, bool paused);
 /* Listens to a job's output again, or not, as its clients keep up. */
 void host_runner_pace(host_server *host, host_job *job);
 

@@ -22,6 +22,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define SLOW_LISTED 1024u /* so that the reply fits */
+
 static bool is_owner(const host_client *client)
 {
     if (client->grant.token)
@@ -46,7 +48,7 @@ static bool may_write(const host_client *client, const host_graph *graph)
 bool host_may_use(const host_client *client, const host_graph *graph)
 {
     if (client->grant.token)
-        return client->grant.graph == graph;
+        return client->grant.graph == graph || is_owner(client); /* an operator's token submits nothing (access.c) */
     return may_write(client, graph) || is_among(&graph->config.readers, client->peer.user);
 }
 
@@ -97,7 +99,7 @@ static host_job *find_job(const rpc_request *request, sluice_error *err)
 /* What makes two requests of one operation the same one. */
 static sluice_status digest_of(const st_node *params, pf_sha256 *ret_digest, sluice_error *err)
 {
-    static const char *const parts[] = {"command", "words", "text", "operation", "request", "detail"};
+    static const char *const parts[] = {"command", "words", "text", "operation", "request", "detail", "effect"};
     pf_buffer text = {0};
     st_json json;
     st_json_begin(&json, &text);
@@ -142,11 +144,16 @@ static const op_def *find_command(const char *command, const st_node *first)
     return found;
 }
 
-/* Any word may be the statement, so the one that needs the highest role decides. */
+/* The gateways state the effect, so the supervisor parses no text from the network. The runner refuses a statement that needs more.
+ * Of a command line, any word may be the statement, so the one that needs the highest role decides. */
 static const op_def *find_statement(const st_node *params)
 {
     const st_node *request = op_member(params, "request");
-    const char *text = op_member_text(request, "query");
+    const char *text = op_member_text(request, "query"), *effect = op_member_text(params, "effect");
+    if (effect)
+        return strcmp(effect, "schema") == 0 ? &op_query_schema_def
+               : strcmp(effect, "rows") == 0 ? &op_query_write_def
+                                             : &op_query_def;
     const op_def *found = text && !op_member_text(request, "at") ? op_query_def_for(text) : &op_query_def;
     for (const st_node *word = op_member_first(params, "words"); word; word = word->next) {
         const op_def *def = op_query_def_for(word->text);
@@ -227,6 +234,8 @@ static void set_submitter(host_job *job, const host_client *client)
 
 static host_lane lane_of(const op_def *op, const st_node *params)
 {
+    if (op == &op_query_def || op == &op_query_write_def) /* a new index is built by a pool */
+        return HOST_SMALL;
     if (op != &op_changes_def)
         return op->traits & OP_SHORT ? HOST_SMALL : HOST_POOL;
     bool follows = op_member_bool(op_member(params, "request"), "follow");
@@ -262,9 +271,10 @@ static sluice_status make_job(const rpc_request *request, host_graph *graph, rpc
     host_ledger_describe(job, request->params);
     job->attached = request->id.length > 0 && host_rpc_is_true(request, "wait", true);
     job->once = host_rpc_is_true(request, "once", false) || host_rpc_is_true(request, "output", false);
-    job->group = host_group_key(job, request->params);
     uint64_t workers = host_rpc_number_of(request, "workers");
-    workers = workers ? workers : op_member_number(op_member(request->params, "request"), "workers");
+    workers = job->command == &op_query_schema_def ? 1
+              : workers                            ? workers
+                                                   : op_member_number(op_member(request->params, "request"), "workers");
     job->workers = workers < HOST_WORKERS_MAX ? (uint32_t)workers : HOST_WORKERS_MAX;
     uint64_t within = host_rpc_number_of(request, "start_within_ms");
     job->start_by_ns = within > 0 && within < 86400000 ? pf_monotonic_ns() + (int64_t)within * 1000000 : INT64_MAX;
@@ -272,6 +282,8 @@ static sluice_status make_job(const rpc_request *request, host_graph *graph, rpc
     memcpy(job->descriptors, order->descriptors, order->descriptor_count * sizeof(int));
     job->descriptor_count = order->descriptor_count;
     order->descriptor_count = 0;
+    host_job_describe(job, request->params);
+    job->group = host_group_key(job, request->params);
     *ret_job = job;
     return SLUICE_OK;
 }
@@ -333,7 +345,7 @@ static bool may_cancel(const host_client *client, const host_job *job)
 {
     const host_token *token = client->grant.token;
     if (token)
-        return (token->role == HOST_ADMIN && !host_token_is_limited(token)) ||
+        return is_owner(client) || (token->role == HOST_ADMIN && !host_token_is_limited(token)) ||
                pf_sha256_equal(&job->token, &token->digest);
     return is_owner(client) || job->user == client->peer.user;
 }
@@ -376,11 +388,33 @@ static void cancel(const rpc_request *request)
     host_rpc_end(request->host, request->client, &json);
 }
 
+/* Running the host gives no right to a tenant's statements. */
+static bool may_see_text(const host_client *client, const host_job *job)
+{
+    if (client->grant.token)
+        return !is_owner(client) && may_cancel(client, job);
+    return job->user == client->peer.user || is_among(&job->graph->config.users, client->peer.user);
+}
+
+static void put_listed(st_json *json, const host_client *client, const host_job *job)
+{
+    const char *masked = job->statement.masked;
+    st_json_object(json);
+    host_rpc_put_job(json, job);
+    if (masked && may_see_text(client, job)) {
+        st_json_name(json, "statement");
+        st_json_lossy_text(json, masked, strlen(masked));
+    }
+    st_json_object_end(json);
+}
+
 /* With a graph: of that one only. */
 static void list(const rpc_request *request)
 {
     st_json json;
-    bool one = host_rpc_member(request, "graph", ST_NODE_STRING) || host_rpc_number_of(request, "inode") != 0;
+    const st_node *name = host_rpc_member(request, "graph", ST_NODE_STRING);
+    bool one = (name && strcmp(name->text, "/") != 0) /* the gateway's name for the host */ ||
+               host_rpc_number_of(request, "inode") != 0;
     const host_graph *only = one ? find_graph(request) : NULL;
     sluice_error error = {0};
     if (request->id.length == 0)
@@ -396,11 +430,16 @@ static void list(const rpc_request *request)
     st_json_name(&json, "jobs");
     st_json_array(&json);
     for (const host_job *job = request->host->oldest; job; job = job->next) {
-        if (!job->graph || (only && job->graph != only) || !host_may_use(request->client, job->graph))
-            continue;
-        st_json_object(&json);
-        host_rpc_put_job(&json, job);
-        st_json_object_end(&json);
+        if (job->graph && (!only || job->graph == only) && host_may_use(request->client, job->graph))
+            put_listed(&json, request->client, job);
+    }
+    st_json_array_end(&json);
+    op_put_array(&json, "slow");
+    uint32_t left = SLOW_LISTED;
+    for (const host_graph *graph = request->host->graphs; graph; graph = graph->next) {
+        const bool listed = (!only || graph == only) && host_may_use(request->client, graph);
+        for (const host_job *job = graph->slow; listed && job && left > 0; job = job->next, left--)
+            put_listed(&json, request->client, job);
     }
     st_json_array_end(&json);
     st_json_object_end(&json);

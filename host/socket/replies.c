@@ -54,6 +54,11 @@ void host_rpc_put_job(st_json *json, const host_job *job)
         op_put_bool(json, "repeated", true);
     st_json_name(json, "command");
     st_json_text(json, job->command->name);
+    if (job->statement.fingerprint) {
+        char digits[17];
+        (void)snprintf(digits, sizeof digits, "%016llx", (unsigned long long)job->statement.fingerprint);
+        op_put_text(json, "fingerprint", digits);
+    }
     st_json_name(json, "state");
     st_json_text(json, host_state_name(job));
     if (job->code != SLUICE_OK) {

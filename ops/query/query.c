@@ -18,13 +18,12 @@ static const op_field fields[] = {
     {"at", 0, OP_TEXT, "PLACE", "read at a commit id, generation number, time or checkpoint", 0},
     OP_DRY_RUN_FIELD,
     OP_COMMIT_FIELDS,
-    {"transaction", 0, OP_TEXT, "JSON", "for clients of a host: the statements before this one", OP_OBJECT},
+    {"transaction", 0, OP_TEXT, "JSON", "for clients of a host: the transaction of this statement", OP_OBJECT},
     {0},
 };
 
-#define TYPED          4 /* among the choices */
-#define HOSTED_SECONDS 60u
-#define SECONDS_MAX    (UINT64_C(1) << 32)
+#define TYPED       4 /* among the choices */
+#define SECONDS_MAX (UINT64_C(1) << 32)
 
 static sluice_status print_typed(op_call *call, op_statement *statement, sluice_error *err)
 {
@@ -90,14 +89,34 @@ static sluice_status print_result(op_call *call, op_statement *statement, uint64
     return summary->writes ? report_write(call, statement, format, err) : SLUICE_OK;
 }
 
+static int64_t timeout_of(const op_call *call)
+{
+    const uint64_t seconds = op_number(call, "timeout");
+    const int64_t given_ms = (int64_t)(seconds < SECONDS_MAX ? seconds : SECONDS_MAX) * 1000;
+    if (!call->hosting)
+        return given_ms;
+    const int64_t left_ms = (call->hosting->deadline.monotonic_ns - pf_monotonic_ns()) / 1000000;
+    return given_ms > 0 && given_ms < left_ms ? given_ms : left_ms > 0 ? left_ms : 1;
+}
+
+static sluice_status read_long_text(op_call *call, pf_buffer *text, sluice_error *err)
+{
+    if (!call->hosted || !pf_input_is_given(OP_TEXT_INPUT))
+        return SLUICE_OK;
+    PF_TRY(pf_input_read_all(OP_TEXT_INPUT, OP_QUERY_INPUT_MAX, text, err));
+    PF_TRY(pf_buffer_append(text, "", 1, err));
+    if (strlen((const char *)text->data) != text->length - 1)
+        return pf_fail(err, SLUICE_USAGE, "a statement cannot hold U+0000");
+    op_set_text(call, "query", (const char *)text->data);
+    return SLUICE_OK;
+}
+
 static sluice_status run_query(op_call *call, sluice_error *err)
 {
     const uint64_t format = call->detail || op_given(call, "format") ? op_number(call, "format") : OP_FORMAT_JSONL;
-    const uint64_t most = call->hosted ? HOSTED_SECONDS : SECONDS_MAX;
-    const uint64_t seconds = op_given(call, "timeout") ? op_number(call, "timeout") : call->hosted ? most : 0;
     op_statement statement = {.encode = format == TYPED ? NULL : op_query_encoder(format),
-                              .timeout_ms = (int64_t)(seconds < most ? seconds : most) * 1000};
-    pf_buffer storage = {0};
+                              .timeout_ms = timeout_of(call)};
+    pf_buffer storage = {0}, text = {0};
     const char *parameters = NULL;
     sluice_status status;
     if (op_given(call, "spreadsheet") && format != OP_FORMAT_CSV)
@@ -107,6 +126,7 @@ static sluice_status run_query(op_call *call, sluice_error *err)
     PF_TRY(op_limit_memory(call, err));
     if (call->owns_process && !call->hosted && call->op->traits & OP_WRITES)
         pf_hold_interrupts();
+    PF_GOTO(status, done, read_long_text(call, &text, err));
     status = op_given(call, "transaction") ? op_transaction_resume(call, &statement, err) : SLUICE_OK;
     if (status != SLUICE_OK || statement.done)
         goto done;
@@ -116,6 +136,7 @@ static sluice_status run_query(op_call *call, sluice_error *err)
 done:
     op_statement_close(&statement);
     pf_buffer_free(&storage);
+    pf_buffer_free(&text);
     return op_hint_at_memory(status, "narrow the statement, or increase --memory", err);
 }
 

@@ -10,18 +10,25 @@
 #define OPS_QUERY_STATEMENT_H
 
 #include "adapters/query/query.h"
+#include "ops/hosting.h"
 #include "ops/operation.h"
+#include "ops/query/kept.h"
 #include "ops/table.h"
 
-/* Inputs of a hosted job, for what is too large for its request: the field "params", and the member "statements" of the
+/* Inputs of a hosted job, for what is too large for its request: the fields "query" and "params", and the member "statements" of the
  * field "transaction". */
+#define OP_TEXT_INPUT       "<query>"
 #define OP_PARAMETERS_INPUT "<params>"
 #define OP_STATEMENTS_INPUT "<statements>"
-#define OP_QUERY_INPUT_MAX  ((size_t)128 << 20)
+#define OP_QUERY_INPUT_MAX  ((size_t)4 << 30)
 
 extern const op_def op_query_write_def, op_query_schema_def;
 
-/* The definition that the text's keywords call for. It only scans, so a host's supervisor may call it. */
+/* The texts that end a transaction through a host. */
+#define OP_COMMIT_TEXT   "COMMIT"
+#define OP_ROLLBACK_TEXT "ROLLBACK"
+
+/* The definition that the parser finds necessary. Thread-safe. */
 const op_def *op_query_def_for(const char *text);
 /* The length of the first statement with its semicolon; 0 if there is none yet. */
 size_t op_query_length(const char *text);
@@ -40,7 +47,9 @@ typedef struct op_statement {
     pf_buffer text;    /* what op_statement_read last returned */
     pf_buffer summary; /* of a write: a JSON object and a newline */
     bool began, done;
-    bool resumed; /* it owns its transaction, and its summary has a mark and the commit that it read */
+    bool resumed;    /* it owns its transaction, and its summary has a mark and the commit that it read */
+    op_kept *keeper; /* takes that transaction at the end, as `kept`; or NULL */
+    op_kept_transaction kept;
 } op_statement;
 
 /* Starts the statement of a call with the fields of `query`; a write is committed when this returns. The statement
@@ -49,6 +58,8 @@ sluice_status op_statement_start(op_call *call, const char *parameters, op_state
 /* Puts the next lines of the format "typed" (docs/guides/cypher.md) into statement->text; none at the end. */
 sluice_status op_statement_read(op_statement *statement, sluice_error *err);
 void op_statement_close(op_statement *statement);
+st_watch op_statement_watch(const op_call *call, op_statement *statement); /* cancels it as the call does */
+void op_put_statement_receipt(op_call *call);
 
 uint64_t op_query_memory(const op_call *call); /* the field "memory", or its default */
 /* The field "params" or "param" as one JSON object in `storage`, or NULL. */
@@ -62,8 +73,8 @@ sluice_status op_transaction_begin(op_call *call, co_transaction **ret_transacti
 sluice_status op_transaction_commit(op_call *call, co_transaction *transaction, sluice_error *err);
 void op_transaction_abort(co_transaction *transaction);
 void op_transaction_close(co_transaction *transaction);
-/* Rebuilds the transaction of the field "transaction" for op_statement_start; `timeout_ms` must be set. If the text is
- * COMMIT, it commits instead, prints the receipt and sets statement->done. */
+/* Finds or rebuilds the transaction of the field "transaction" for op_statement_start; `timeout_ms` must be set. If the
+ * text is COMMIT or ROLLBACK, it does that instead, prints the result and sets statement->done. */
 sluice_status op_transaction_resume(op_call *call, op_statement *statement, sluice_error *err);
 
 #endif

@@ -1,8 +1,8 @@
 /*
  * mutate: inserts, updates, deletes and assertions, given as JSON Lines, as one commit.
  */
-#include "ops/write/mutate.h"
 #include "adapters/mutate/mutate_input.h"
+#include "ops/hosting.h"
 #include "ops/pool.h"
 #include "platform/files/spill.h"
 #include "platform/process/watch.h"
@@ -20,20 +20,7 @@ static const op_field fields[] = {
     {0},
 };
 
-sluice_status op_mutate_prepare(const op_call *call, co_companion *ret_companion, sluice_error *err)
-{
-    const op_value *text = op_arg(call, "text");
-    *ret_companion = (co_companion){.request = {.branch = op_text(call, "branch"),
-                                                .operation = op_arg(call, "op-id")->id,
-                                                .operation_given = true,
-                                                .actor = call->actor,
-                                                .message = op_text(call, "message"),
-                                                .text = text->text,
-                                                .text_length = text->number}};
-    return mut_request_digest(&(co_mutate_options){0}, text->text, text->number, &ret_companion->request.request, err);
-}
-
-sluice_status op_mutate_report(op_call *call, sluice_error *err)
+static sluice_status report(op_call *call, sluice_error *err)
 {
     st_json *json = op_begin(call);
     op_put_commit(call);
@@ -42,6 +29,23 @@ sluice_status op_mutate_report(op_call *call, sluice_error *err)
     op_put_bool(json, "dry_run", op_given(call, "dry-run"));
     op_put_operation(call);
     return op_end(call, err);
+}
+
+static sluice_status commit_as_companion(op_call *call, co_carrier *carrier, sluice_error *err)
+{
+    const op_value *text = op_arg(call, "text");
+    co_request request = {.branch = op_text(call, "branch"),
+                          .operation = op_arg(call, "op-id")->id,
+                          .operation_given = true,
+                          .if_head = op_arg(call, "if-head")->id,
+                          .dry_run = op_given(call, "dry-run"),
+                          .actor = call->actor,
+                          .message = op_text(call, "message"),
+                          .text = text->text,
+                          .text_length = text->number};
+    PF_TRY(mut_request_digest(&(co_mutate_options){0}, text->text, text->number, &request.request, err));
+    PF_TRY(carrier->carry(carrier, &request, &call->receipt, err));
+    return report(call, err);
 }
 
 static uint64_t count_lines(const char *text, size_t length)
@@ -78,6 +82,8 @@ static sluice_status run_mutate(op_call *call, sluice_error *err)
     const op_value *text = op_arg(call, "text");
     co_mutate_result result = {0};
     pf_buffer read = {0};
+    if (call->hosting && call->hosting->carrier)
+        return commit_as_companion(call, call->hosting->carrier, err);
     /* A host gives every job a limit, which a small mutation need not attend to. */
     bool spills = call->owns_process && (!call->hosted || !text->given || text->number >= PF_SPILL_LEAST);
     if (spills) {
@@ -100,7 +106,7 @@ static sluice_status run_mutate(op_call *call, sluice_error *err)
     call->skipped = result.skipped;
     if (!call->out && !call->each) /* sluice_commit reads only the receipt, and is a hot path */
         return SLUICE_OK;
-    return op_mutate_report(call, err);
+    return report(call, err);
 }
 
 const op_def op_mutate_def = {

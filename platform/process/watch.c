@@ -307,19 +307,21 @@ int64_t pf_child_cpu_ns(const pf_child *child)
     return used.tv_sec * INT64_C(1000000000) + used.tv_nsec;
 }
 
-/* A child leads its own session and process group. With autogroups, only the session's priority counts against other
- * processes, and the kernel lets unprivileged users change one in 100 ms. */
-bool pf_child_demote(const pf_child *child)
+bool pf_child_is_runnable(const pf_child *child)
 {
-    char path[64];
-    (void)setpriority(PRIO_PGRP, (id_t)child->pid, 19);
-    (void)snprintf(path, sizeof path, "/proc/%d/autogroup", (int)child->pid);
-    int fd = open(path, O_WRONLY | O_CLOEXEC);
+    char path[64], line[64] = "";
+    (void)snprintf(path, sizeof path, "/proc/%d/stat", (int)child->pid);
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0)
         return true;
-    bool later = write(fd, "19", 2) < 0 && errno == EAGAIN;
+    const char *name_end = read(fd, line, sizeof line - 3) > 0 ? strrchr(line, ')') : NULL;
     (void)close(fd);
-    return !later;
+    return !name_end || name_end[2] == 'R';
+}
+
+void pf_child_pause(const pf_child *child, bool paused)
+{
+    pf_signal(child->pidfd, child->pid, paused ? SIGSTOP : SIGCONT);
 }
 
 void pf_forbid_core(void)

@@ -76,10 +76,11 @@ uint64_t pf_raise_descriptors(void);
 void pf_forbid_core(void);
 /* Takes back interrupts that were held and that nobody has looked at. */
 void pf_drop_interrupts(void);
-/* Processor time of all its threads; 0 when it cannot be told. */
+/* Processor time of all its threads, or with the pid 0 of this process's; 0 when it cannot be told. */
 int64_t pf_child_cpu_ns(const pf_child *child);
-/* Gives all its threads the lowest ordinary priority. False: try again later. */
-bool pf_child_demote(const pf_child *child);
+/* Is its main thread on a processor, or waiting for one? True if that cannot be told. */
+bool pf_child_is_runnable(const pf_child *child);
+void pf_child_pause(const pf_child *child, bool paused); /* SIGSTOP or SIGCONT */
 /* SIGINT to a child, as its user would send it. */
 void pf_child_interrupt(const pf_child *child);
 /* Is the child stopped (SIGSTOP), now? */

@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from serve import prometheus
 from serve.serving import ServeTest, insert
-from support.program import main
+from support.program import main, process_state
 
 MIB = 1 << 20
 TENANT = 65531
@@ -100,8 +100,8 @@ class Sharing(ServeTest):
         self.assertEqual(answer["error"]["data"]["code"], "CANCELLED")
 
     def test_a_query_is_held_to_its_memory_and_yields_when_it_runs_long(self):
-        self.graphs("G")
-        self.configure({"path": "G", "memory": "64M"})
+        self.graphs("G", "H")
+        self.configure({"path": "G", "memory": "64M"}, "H", workers=1)
         self.serve()
         self.assertEqual(self.submit("G", "sql", query="SELECT count(*) FROM P"), "OK")
         for query in (
@@ -113,11 +113,12 @@ class Sharing(ServeTest):
             )
         ):
             self.assertEqual(self.submit("G", "sql", query=query), "RESOURCE_LIMIT", query)
-        self.client().submit("G", "sql", {"query": "SELECT sum(hash(range)) FROM range(1000000000000)"})
+        for graph in "GH":
+            self.client().submit(graph, "sql", {"query": "SELECT sum(hash(range)) FROM range(1000000000000)"})
         self.until(
             "it yields",
             lambda: any(
-                process["command"] == "sql" and os.getpriority(os.PRIO_PROCESS, process["pid"]) == 19
+                process["command"] == "sql" and process_state(process["pid"]) == "T"
                 for process in self.status(detail=True)["processes"]
             ),
         )

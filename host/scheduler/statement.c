@@ -1,0 +1,119 @@
+/*
+ * What the supervisor knows of a statement from its request, and its record of slow ones.
+ *
+ * A text is kept only without its literals and comments. Even so it names labels and properties, so the log gets only its hash.
+ */
+#include "ops/query/statement.h"
+#include "host/monitor/audit.h"
+#include "host/scheduler/scheduler.h"
+#include "platform/reason.h"
+#include <inttypes.h>
+#include <strings.h>
+
+#define SECOND_NS    INT64_C(1000000000)
+#define SLOW_NS      SECOND_NS
+#define SLOW_KEPT    16u   /* of each graph */
+#define MASKED_BYTES 1024u /* of a text */
+
+static uint64_t hash_after(uint64_t hash, const char *text)
+{
+    const uint64_t words[2] = {hash, text ? pf_xxh64_of(text, strlen(text)) : 0};
+    return pf_xxh64_of(words, sizeof words);
+}
+
+/* The runner reports a malformed record. */
+static void describe_step(host_job *job, const st_node *request, const char *text)
+{
+    const st_node *record = op_member(request, "transaction");
+    host_step *step = &job->step;
+    st_tree *tree = NULL;
+    const char *problem = NULL;
+    uint64_t line = 0;
+    if (record && record->kind == ST_NODE_STRING &&
+        st_tree_parse(record->text, record->length, HOST_NODES_MAX, &tree, &problem, &line, NULL) == SLUICE_OK)
+        record = st_tree_root(tree);
+    const char *operation = op_member_text(record, "operation"), *at = op_member_text(record, "at");
+    if (operation && at) {
+        step->transaction = op_id_of_text(operation);
+        step->resumes = op_member_text(record, "resume") != NULL;
+        step->kind = strcasecmp(text, OP_COMMIT_TEXT) == 0                       ? HOST_COMMIT
+                     : strcasecmp(text, OP_ROLLBACK_TEXT) == 0                   ? HOST_ROLLBACK
+                     : strcmp(at, "head") == 0 && op_member_bool(record, "keep") ? HOST_FIRST_STEP
+                                                                                 : HOST_NEXT_STEP;
+        step->keys[0] = hash_after(job->branch, text);
+        step->keys[1] = hash_after(step->keys[0], op_member_text(request, "params"));
+    }
+    st_tree_free(tree);
+}
+
+static void mask(host_statement *statement, const char *text)
+{
+    const size_t length = strnlen(text, MASKED_BYTES);
+    statement->masked = malloc(length + 1);
+    if (!statement->masked) /* the job is listed without it */
+        return;
+    qy_mask(text, length, statement->masked);
+    statement->fingerprint = hash_after(0, statement->masked);
+}
+
+void host_job_describe(host_job *job, const st_node *params)
+{
+    const st_node *request = op_member(params, "words") ? NULL : op_member(params, "request");
+    const char *branch = op_member_text(request, "branch"), *text = op_member_text(request, "query");
+    const bool is_cypher = job->command->fields == op_query_def.fields;
+    const uint64_t seconds = op_member_number(request, "timeout");
+    host_statement *statement = &job->statement;
+    job->branch = hash_after(0, branch ? branch : ST_MAIN_BRANCH);
+    statement->timed = is_cypher || job->command == &op_sql_def;
+    if (statement->timed && seconds > 0 && seconds <= OP_HOSTED_SECONDS)
+        statement->deadline_ns = pf_monotonic_ns() + (int64_t)seconds * SECOND_NS;
+    if (is_cypher && text) {
+        mask(statement, text);
+        describe_step(job, request, text);
+        statement->may_try = job->lane == HOST_SMALL && !op_member_bool(params, "once");
+    }
+    job->repeatable = statement->may_try ||
+                      (job->command == &op_mutate_def && !op_member(params, "words") && job->descriptor_count == 0);
+    job->commits =
+        job->lane == HOST_SMALL && !job->reads && (job->step.kind == HOST_NO_STEP || job->step.kind == HOST_COMMIT);
+}
+
+void host_fail_overdue(sluice_error *error)
+{
+    (void)pf_fail(error, SLUICE_TIMEOUT, "the query exceeded its time limit");
+    pf_hint(error, "narrow it, or raise --timeout, which includes the wait for a worker");
+    pf_set_reason(error, PF_REASON_TIME_LIMIT);
+}
+
+/* ---- slow statements ---- */
+
+void host_slow_trim(host_graph *graph, uint32_t count)
+{
+    host_job **at = &graph->slow;
+    for (; *at && count > 0; count--)
+        at = &(*at)->next;
+    while (*at) {
+        host_job *copy = *at;
+        *at = copy->next;
+        free(copy);
+    }
+}
+
+void host_slow_note(const host_job *job)
+{
+    const host_statement *statement = &job->statement;
+    if (!statement->timed || job->started_ns == 0 || job->ended_ns - job->submitted_ns < SLOW_NS)
+        return;
+    host_log("info", "slow-statement", "graph=%u command=%s fingerprint=%016" PRIx64 " ms=%" PRId64 " by=%s",
+             job->graph->number, job->command->name, statement->fingerprint,
+             (job->ended_ns - job->submitted_ns) / 1000000, host_job_caller(job).text);
+    const size_t size = statement->masked ? strlen(statement->masked) + 1 : 0;
+    host_job *copy = malloc(sizeof *copy + size); /* only to be listed: it owns nothing but the text that follows it */
+    if (!copy)
+        return;
+    *copy = *job;
+    copy->statement.masked = statement->masked ? memcpy(copy + 1, statement->masked, size) : NULL;
+    copy->next = job->graph->slow;
+    job->graph->slow = copy;
+    host_slow_trim(job->graph, SLOW_KEPT);
+}

@@ -1,0 +1,185 @@
+/*
+ * Open transactions, as the supervisor follows them. All of this costs only time if it is wrong or missing: the client can replay
+ * a transaction in any runner, and arbitration alone decides its commit.
+ *
+ * Homes. A request waits for the runner that keeps its transaction (ops/query/kept.h), about as long as a replay would take.
+ *
+ * Turns. Drivers pause for seconds after a conflict, and their retry is a new transaction. It is recognized by its first statement:
+ * one with the text and parameters of a recent loser's, or with a text whose transactions mostly lose. Such a transaction
+ * waits for the graph's turn before it reads. Other small commits of its branch then wait until it ends, or for TURN_NS.
+ */
+#include "host/scheduler/scheduler.h"
+
+#define MILLISECOND_NS INT64_C(1000000)
+#define OPEN_MAX       256u
+#define LOSERS_MAX     128u
+#define HOME_NS        (50 * MILLISECOND_NS)  /* outlasts a commit */
+#define GROUP_NS       (100 * MILLISECOND_NS) /* a commit may run its statements again, which would delay its group */
+#define TURN_NS        (2000 * MILLISECOND_NS)
+#define LOSS_NS        (4000 * MILLISECOND_NS) /* for which each loss is remembered */
+#define LOSSES_MAX     15u
+
+enum { BY_TEXT, BY_PARAMETERS };
+
+typedef struct open_transaction {
+    pf_id id;
+    uint64_t keys[2]; /* of its first step; 0: not seen */
+    host_runner *home;
+    int64_t home_pid, spent_ns;
+    int64_t used_ns; /* 0: the entry is free */
+} open_transaction;
+
+typedef struct loser {
+    uint64_t key;
+    uint32_t losses;
+    int64_t until_ns;
+} loser;
+
+struct host_transactions {
+    open_transaction open[OPEN_MAX];
+    loser losers[LOSERS_MAX];
+    pf_id holder; /* of the turn */
+    uint64_t branch;
+    int64_t until_ns; /* 0: the turn is free */
+};
+
+/* Cheap transactions end without notice, so a millisecond of work counts as much as a second of recency. */
+static int64_t value_of(const open_transaction *entry)
+{
+    return entry->used_ns + 1000 * entry->spent_ns;
+}
+
+/* A new entry replaces the least valuable. */
+static open_transaction *entry_of(struct host_transactions *all, const pf_id *id)
+{
+    open_transaction *oldest = all->open;
+    for (open_transaction *each = all->open; each < all->open + OPEN_MAX; each++) {
+        if (each->used_ns && pf_id_equal(&each->id, id))
+            return each;
+        oldest = value_of(each) < value_of(oldest) ? each : oldest;
+    }
+    *oldest = (open_transaction){.id = *id, .used_ns = pf_monotonic_ns()};
+    return oldest;
+}
+
+/* If the key has none, the entry that expires first. */
+static loser *find_loser(struct host_transactions *all, uint64_t key)
+{
+    loser *first = all->losers;
+    for (loser *each = all->losers; each < all->losers + LOSERS_MAX; each++) {
+        if (each->key == key)
+            return each;
+        first = each->until_ns < first->until_ns ? each : first;
+    }
+    return first;
+}
+
+static uint32_t losses_of(struct host_transactions *all, uint64_t key)
+{
+    const loser *found = find_loser(all, key);
+    return found->key == key && found->until_ns > pf_monotonic_ns() ? found->losses : 0;
+}
+
+static void add_loss(struct host_transactions *all, uint64_t key)
+{
+    const uint32_t earlier = losses_of(all, key), losses = earlier + (earlier < LOSSES_MAX);
+    *find_loser(all, key) = (loser){key, losses, pf_monotonic_ns() + losses * LOSS_NS};
+}
+
+void host_step_admit(host_job *job)
+{
+    host_graph *graph = job->graph;
+    host_step *step = &job->step;
+    if (step->kind == HOST_NO_STEP ||
+        (!graph->transactions && !(graph->transactions = calloc(1, sizeof *graph->transactions))))
+        return;
+    open_transaction *own = entry_of(graph->transactions, &step->transaction);
+    if (step->kind == HOST_FIRST_STEP) {
+        memcpy(own->keys, step->keys, sizeof own->keys);
+        step->wants_turn = graph->mode != HOST_SINGLE &&
+                           !host_has_turn(job) && /* there, waiting would get others refused */
+                           (losses_of(graph->transactions, step->keys[BY_PARAMETERS]) > 0 ||
+                            losses_of(graph->transactions, step->keys[BY_TEXT]) > 1);
+    }
+    step->home = step->resumes ? own->home : NULL;
+    step->home_pid = own->home_pid;
+    step->home_until_ns = job->submitted_ns + HOME_NS + 2 * own->spent_ns;
+    if (own->spent_ns > GROUP_NS)
+        job->group = 0;
+}
+
+host_runner *host_step_home(const host_job *job)
+{
+    host_runner *home = job->step.home;
+    const bool lives = home && home->graph == job->graph && home->stays && home->child.pid == job->step.home_pid &&
+                       (home->state == HOST_RUNNER_IDLE || home->state == HOST_RUNNER_BUSY);
+    return lives ? home : NULL;
+}
+
+void host_step_ended(const host_job *job)
+{
+    struct host_transactions *all = job->graph->transactions;
+    const host_step *step = &job->step;
+    if (step->kind == HOST_NO_STEP || !all)
+        return;
+    open_transaction *own = entry_of(all, &step->transaction);
+    if (job->code == SLUICE_NOT_FOUND && step->resumes) { /* its client replays it */
+        own->spent_ns = step->kind == HOST_COMMIT ? own->spent_ns : 0;
+        return;
+    }
+    if (job->code == SLUICE_OK && step->kind < HOST_COMMIT && job->runner) {
+        own->home = job->runner;
+        own->home_pid = job->runner->child.pid;
+        own->spent_ns += job->ended_ns - job->runner->began_ns;
+        own->used_ns = job->ended_ns;
+        return;
+    }
+    if (job->code == SLUICE_WRITE_CONFLICT && own->keys[BY_TEXT]) {
+        add_loss(all, own->keys[BY_TEXT]);
+        add_loss(all, own->keys[BY_PARAMETERS]);
+    } else if (!host_has_turn(job) && losses_of(all, own->keys[BY_TEXT]) > 0) {
+        find_loser(all, own->keys[BY_TEXT])->losses--;
+    }
+    all->until_ns = host_has_turn(job) ? 0 : all->until_ns;
+    *own = (open_transaction){0};
+}
+
+/* ---- the turn ---- */
+
+bool host_has_turn(const host_job *job)
+{
+    const struct host_transactions *all = job->graph->transactions;
+    return all && all->until_ns && job->step.kind != HOST_NO_STEP && pf_id_equal(&all->holder, &job->step.transaction);
+}
+
+/* In the order of the queue, so the commits that one turn has delayed go before the next. Waiting must not fill the queue. */
+void host_turn_pass(host_graph *graph, int64_t now)
+{
+    struct host_transactions *all = graph->transactions;
+    if (!all || (all->until_ns > now && graph->queued < graph->config.queue))
+        return;
+    all->until_ns = 0;
+    host_job *job = graph->queue;
+    while (job && !job->step.wants_turn && (!job->commits || job->started_ns))
+        job = job->queued_next;
+    if (!job || !job->step.wants_turn)
+        return;
+    job->step.wants_turn = false;
+    all->holder = job->step.transaction;
+    all->branch = job->branch;
+    all->until_ns = now + TURN_NS;
+}
+
+/* The queued mode promises commits in the order of their arrival, so there only transactions that want the turn wait for it. */
+int64_t host_turn_held_until(const host_job *job)
+{
+    const host_graph *graph = job->graph;
+    const struct host_transactions *all = graph->transactions;
+    if (!all)
+        return 0;
+    if (job->step.wants_turn)
+        return all->until_ns ? all->until_ns : INT64_MAX;
+    if (host_has_turn(job))
+        return job->step.kind == HOST_FIRST_STEP && graph->committing > 0 ? all->until_ns : 0;
+    return job->commits && job->branch == all->branch && graph->mode == HOST_OPTIMISTIC ? all->until_ns : 0;
+}

@@ -1,0 +1,22 @@
+/*
+ * What a host's runner gives to a mutation or a statement, beyond its request.
+ */
+#ifndef OPS_HOSTING_H
+#define OPS_HOSTING_H
+
+#include "coord/queue/companion.h"
+#include "ops/op.h"
+
+#define OP_HOSTED_SECONDS 60u /* the longest timeout */
+
+typedef struct op_hosting {
+    co_carrier *carrier;  /* of a companion; else NULL */
+    bool carries;         /* companions wait for this write */
+    pf_deadline deadline; /* of a statement, whose timeout includes its time in the queue */
+    struct op_kept *kept; /* the open transactions on call->graph (ops/query/kept.h); NULL: none are kept */
+    bool has_turn;        /* its transaction is kept however cheap it is, so that the client reports its end */
+    /* Applies the quota to a statement that writes. `frees`: it only deletes. */
+    sluice_status (*admit)(op_call *call, bool frees, sluice_error *err);
+} op_hosting;
+
+#endif

@@ -1,0 +1,60 @@
+#!/usr/bin/env python3
+"""A transaction stays open in its runner, within bounds, and gets a turn after it has lost."""
+
+import os
+import signal
+
+from stating import ENDLESS, Job, StatementTest, Transaction
+from support.program import main
+
+APPEND = "MATCH (p:P {id: 1}) SET p.v = p.v + 'x' RETURN p.v"
+
+
+class OpenTransactions(StatementTest):
+    def test_a_state_serves_one_request_of_its_branch_and_replay_replaces_a_lost_runner(self):
+        self.begin()
+        self.assertEqual(self.say(self.start("branch", "create", "G", "b")).code, 0)
+        one, other = Transaction(self), Transaction(self)
+        self.assertEqual([each.run(APPEND) for each in (one, other, one)], [[["x"]], [["x"]], [["xx"]]])
+        self.assertEqual(one.run(APPEND, branch="b"), "NOT_FOUND")
+        self.assertEqual([other.send(APPEND).wait() for _ in range(2)], [[["xx"]], "NOT_FOUND"])
+        self.assertEqual(self.query("MATCH (p:P) RETURN p.v"), [[""]])
+        for pid in self.runners():
+            os.kill(pid, signal.SIGKILL)
+        self.assertEqual(one.run(APPEND), "NOT_FOUND")
+        one.kept = None
+        self.assertEqual([one.run(APPEND), one.run("COMMIT")], [[["xxx"]], []])
+        self.assertEqual(self.query("MATCH (p:P) RETURN p.v"), [["xxx"]])
+        for end, outcome in (("ROLLBACK", []), ("RETURN 1 / 0", "CONSTRAINT_TYPE")):
+            ended = Transaction(self)
+            self.assertEqual([ended.run(APPEND), ended.run(end), ended.run("COMMIT")], [[["xxxx"]], outcome, "NOT_FOUND"])
+        self.end()
+
+    def test_other_jobs_avoid_a_large_one_until_they_need_its_memory(self):
+        self.begin(G={"max_jobs": 2, "memory": "64M"})
+        large = "UNWIND range(2, 10) AS i CREATE (:P {id: i, v: reduce(s = 'a', k IN range(1, 20) | s + s)})"
+        transactions = [Transaction(self) for _ in range(5)]  # one more than the graph can have runners
+        for each in transactions:
+            self.assertEqual(each.run(large), [])
+        Job(self, ENDLESS + "RETURN c")
+        counts = [each.send("MATCH (p:P) RETURN count(p)").wait() for each in transactions]
+        self.assertIn([[10]], counts)
+        self.assertGreaterEqual(counts.count("NOT_FOUND"), 2)
+        self.end(signal.SIGKILL, -9)
+
+    def test_a_loser_gets_a_turn_which_ends(self):
+        self.begin(G={}, H={})
+        loser, retry, abandoned = (Transaction(self) for _ in range(3))
+        self.assertEqual([loser.run(APPEND), self.query(APPEND), loser.run("COMMIT")], [[["x"]], [["x"]], "WRITE_CONFLICT"])
+        self.assertEqual(retry.run(APPEND), [["xx"]])
+        rival = Job(self, APPEND)
+        self.assertEqual(self.listed(rival)["state"], "queued")
+        self.assertEqual([self.query("MATCH (p:P) RETURN p.v"), self.query(APPEND, graph="H")], [[["x"]], [["x"]]])
+        self.assertEqual([retry.run("COMMIT"), rival.wait()], [[], [["xxx"]]])
+        self.assertEqual([abandoned.run(APPEND), self.query(APPEND)], [[["xxxx"]], [["xxxx"]]])
+        self.assertEqual(abandoned.run("COMMIT"), "WRITE_CONFLICT")
+        self.end()
+
+
+if __name__ == "__main__":
+    main()
