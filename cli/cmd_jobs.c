@@ -53,12 +53,13 @@ static sluice_status put_graph(pf_buffer *params, const char *graph, sluice_erro
 static sluice_status print_jobs(void *context, const st_node *result, sluice_error *err)
 {
     cli_run *run = context;
-    const st_node *jobs = op_member(result, run->arguments.values[JOBS_SLOW].given ? "slow" : "jobs");
+    const st_node *jobs = op_member(result, "jobs");
     if (!jobs || jobs->kind != ST_NODE_ARRAY)
         return pf_fail(err, SLUICE_IO, "the supervisor's reply is invalid");
+    jobs = run->arguments.values[JOBS_SLOW].given ? op_member(result, "slow") : jobs;
     if (!run->arguments.json)
         return cli_print_nodes(run, jobs, columns, COLUMNS, 4, 7, err);
-    for (const st_node *job = jobs->first; job; job = job->next)
+    for (const st_node *job = jobs ? jobs->first : NULL; job; job = job->next)
         PF_TRY(print_job(run, job, err));
     return SLUICE_OK;
 }

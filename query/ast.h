@@ -190,6 +190,7 @@ typedef struct qy_ast {
     const char *text;
     size_t length;
     qy_query *query;
+    st_watch watch; /* only while it is compiled */
     qy_access access;
     bool explain;
     bool sorts; /* some clause has ORDER BY */

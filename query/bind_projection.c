@@ -8,7 +8,8 @@
 #include "query/binder.h"
 #include <math.h>
 
-#define MAX_COLUMNS 2000 /* rewriting takes time in proportion to them */
+#define MAX_COLUMNS     2000 /* rewriting takes time in proportion to them */
+#define WATCHED_COLUMNS 64
 
 typedef struct rewriter {
     qy_binder *b;
@@ -95,6 +96,8 @@ static sluice_status rewrite(const rewriter *r, qy_expr **place)
     qy_expr *e = *place;
     if (e->kind == QY_X_LITERAL || e->kind == QY_X_PARAMETER)
         return SLUICE_OK;
+    if (clause->keys.count + clause->aggregates.count > WATCHED_COLUMNS)
+        PF_TRY(st_watch_step(b->ast->watch, 0, b->err));
     const qy_item *found = find_item(b, e->kind == QY_X_AGGREGATE ? &clause->aggregates : &clause->keys, e);
     if (found && r->aggregates && e->kind != QY_X_AGGREGATE && e->kind != QY_X_VARIABLE && e->kind != QY_X_PROPERTY &&
         !r->in_column && qy_expr_reads(e, b->scope.base, clause->first_slot))

@@ -25,6 +25,7 @@ struct qy_statement {
 struct qy_cache {
     const qy_procedure *procedures;
     size_t procedure_count;
+    st_watch watch;
     qy_statement *sets[CACHE_SETS][CACHE_WAYS]; /* by hash; in each set the most recently used comes first */
 };
 
@@ -51,6 +52,11 @@ sluice_status qy_cache_create(const qy_procedure *procedures, size_t count, qy_c
     (*cache)->procedures = procedures;
     (*cache)->procedure_count = count;
     return SLUICE_OK;
+}
+
+void qy_cache_watch(qy_cache *cache, st_watch watch)
+{
+    cache->watch = watch;
 }
 
 void qy_cache_free(qy_cache *cache)
@@ -91,6 +97,8 @@ static sluice_status compile(qy_statement *statement, const qy_cache *cache, con
     if (!ast->text)
         return pf_fail_memory(err);
     PF_TRY(qy_parse(ast, cache ? cache->procedures : NULL, cache ? cache->procedure_count : 0, arena, err));
+    if (cache)
+        ast->watch = cache->watch;
     PF_TRY(qy_bind(ast, arena, err));
     return describe(statement, err);
 }

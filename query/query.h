@@ -47,6 +47,8 @@ typedef struct qy_procedure {
 
 /* Keeps the most recently used statements, by text. `procedures` may be NULL; it must outlive the cache's statements. */
 sluice_status qy_cache_create(const qy_procedure *procedures, size_t count, qy_cache **cache, sluice_error *err);
+/* Lets `watch` interrupt qy_prepare, until it is replaced. */
+void qy_cache_watch(qy_cache *cache, st_watch watch);
 /* Statements that are still held stay valid. NULL is allowed. */
 void qy_cache_free(qy_cache *cache);
 

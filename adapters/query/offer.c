@@ -156,7 +156,7 @@ static sluice_status plan_offer(co_write *write, offered *offer, ad_writer *writ
                         summary->column_count == 0 && summary->warning_count == 0, summary->changes};
     write->note.length = sizeof reply;
     memcpy(write->note.bytes, &reply, sizeof reply);
-    return ad_plan_effect(write, &writer->effect, &(co_caller){0}, (st_watch){0}, err);
+    return ad_plan_effect(write, &writer->effect, &(co_caller){0}, (st_watch){ad_limits_step, writer->limits}, err);
 }
 
 sluice_status ad_query_plan_text(co_write *write, sluice_error *err)

@@ -62,7 +62,12 @@ sluice_status ad_statement_make(st_graph *handle, const char *text, size_t lengt
                                           .now_ns = pf_wall_us() * 1000,
                                           .seed = pf_xxh64_of(&session->seed, sizeof session->seed)};
     session->seed++;
-    PF_TRY(qy_prepare(session->statements, text, length, &ret_statement->compiled, err));
+    ad_limits limits = {.deadline = options->timeout_ms > 0 ? pf_deadline_in_ms(options->timeout_ms) : PF_FOREVER,
+                        .watch = options->watch};
+    qy_cache_watch(session->statements, (st_watch){ad_limits_step, &limits});
+    const sluice_status status = qy_prepare(session->statements, text, length, &ret_statement->compiled, err);
+    qy_cache_watch(session->statements, (st_watch){0});
+    PF_TRY(status);
     return options->parameters ? read_parameters(ret_statement, options, err) : SLUICE_OK;
 }
 

@@ -103,9 +103,10 @@ typedef struct ad_writer {
     uint64_t digest; /* of the outcomes */
     ad_limits *limits;
     const co_commit_options *options;
-    qy_effect effect;      /* the caller frees it */
-    pf_id planned;         /* the commit of the last plan */
-    pf_sha256 effect_base; /* the digest of a view on which `effect` was already made; zero: none */
+    qy_effect effect;            /* the caller frees it */
+    pf_id planned;               /* the commit of the last plan */
+    pf_sha256 effect_base;       /* the digest of a view on which `effect` was already made; zero: none */
+    uint64_t effect_incarnation; /* of that view: a branch that is created again can have the same digest */
 } ad_writer;
 /* Appends the text and the parameters of a statement, each after its length. */
 sluice_status ad_request_add(pf_buffer *request, const char *text, size_t length, const co_query_options *options,

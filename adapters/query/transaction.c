@@ -381,6 +381,7 @@ static sluice_status commit(co_transaction *transaction, ad_writer *writer, co_r
     const st_datum statements = {transaction->request.data, transaction->request.length};
     if (!is_retry && !writer->options->carrier) {
         writer->effect_base = qy_graph_view(transaction->graph)->digest;
+        writer->effect_incarnation = transaction->incarnation;
         qy_graph_begin(transaction->graph, (st_watch){0});
         PF_TRY(qy_graph_effect(transaction->graph, &writer->effect, err));
         request.unqueued = writer->effect.schema || ad_effect_scans(&writer->effect);

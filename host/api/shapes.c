@@ -136,7 +136,7 @@ static const struct {
      "{job:id,graph:?text,graph_id?:?id,restorable_until?:time,repeated?:bool,command:text,state:text,code?:text,"
      "reason?:?text,operation_id:id,user:?int,actor:?text,attempts:int,workers:int,maintenance:bool,"
      "waited_seconds:real,seconds:real,fingerprint?:text,statement?:text}", NULL},
-    {"Jobs", "jobs list_jobs ", "{jobs:[Job],slow:[Job]}", NULL},
+    {"Jobs", "jobs list_jobs ", "{jobs:[Job],slow?:[Job]}", NULL},
     {"Graphs", "list_graphs ", "{graphs:[{" USAGE "}],removed:[{graph:?text,entry:text,restorable_until:time}]}", NULL},
     {"Graph", "show_graph update_graph restore_graph ", "{" USAGE ",tokens:[Token],settings:?Object}", NULL},
     {"GraphChange", "create_graph remove_graph purge_graph ",

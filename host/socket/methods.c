@@ -434,14 +434,17 @@ static void list(const rpc_request *request)
             put_listed(&json, request->client, job);
     }
     st_json_array_end(&json);
-    op_put_array(&json, "slow");
     uint32_t left = SLOW_LISTED;
     for (const host_graph *graph = request->host->graphs; graph; graph = graph->next) {
         const bool listed = (!only || graph == only) && host_may_use(request->client, graph);
-        for (const host_job *job = graph->slow; listed && job && left > 0; job = job->next, left--)
+        for (const host_job *job = graph->slow; listed && job && left > 0; job = job->next, left--) {
+            if (left == SLOW_LISTED)
+                op_put_array(&json, "slow");
             put_listed(&json, request->client, job);
+        }
     }
-    st_json_array_end(&json);
+    if (left < SLOW_LISTED)
+        st_json_array_end(&json);
     st_json_object_end(&json);
     host_rpc_end(request->host, request->client, &json);
 }

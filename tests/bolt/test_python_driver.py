@@ -3,6 +3,8 @@
 import datetime
 import logging
 import math
+import os
+import signal
 import threading
 from typing import Any
 
@@ -288,6 +290,8 @@ class Driver(BoltTest):
         with driver.session() as session:
             tx = session.begin_transaction()
             tx.run("MATCH (n) RETURN count(n)").consume()
+            for runner in self.status(detail=True)["processes"]:  # one that keeps the transaction pins its state
+                os.kill(runner["pid"], signal.SIGKILL)
             for _ in range(2):
                 self.value(driver, create)
             self.command("gc", "G", "--keep", "1")

@@ -76,7 +76,8 @@ REQUESTS = [
     ("revoke_token", "name=t"),
     ("show_backup", ""),
 ]
-LAST = [("remove_graph", "keep=1h"), ("list_graphs", ""), ("restore_graph", ""), ("list_graphs", ""),
+LAST = [("list_jobs", ""),
+        ("remove_graph", "keep=1h"), ("list_graphs", ""), ("restore_graph", ""), ("list_graphs", ""),
         ("remove_graph", "keep=1h"), ("purge_graph", ""), ("start_backup", "")]
 PROGRAM = """
 import sys

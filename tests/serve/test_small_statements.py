@@ -128,7 +128,7 @@ class SmallStatements(StatementTest):
             for route, token in (("jobs", "G-read"), ("jobs", "operator"), ("/v1/jobs", "operator")):
                 [seen] = self.ask("GET", route, token=token).document[member]
                 self.assertEqual((seen["fingerprint"], seen.get("statement")), (job["fingerprint"], None))
-            self.assertEqual(self.ask("GET", "jobs", graph="H", token="H-admin").document[member], [])
+            self.assertEqual(self.ask("GET", "jobs", graph="H", token="H-admin").document, {"jobs": []})
             if member == "jobs":
                 self.assertEqual(self.ask("POST", "cancel", token="operator", job=job["job"]).status, 200)
                 self.assertIn(b"CANCELLED", request.getresponse().read())

@@ -80,6 +80,14 @@ static void planning_polls(void **state)
         ASSERT_OK(pf_buffer_append_text(&text, i < 100 ? ", ()" : i == 100 ? " WHERE 0" : " < n.id", &err));
     ASSERT_OK(pf_buffer_append_format(&text, &err, " RETURN 1%c", '\0'));
     expect_status((const char *)text.data, POLLS, SLUICE_CANCELLED);
+    text.length = 0;
+    ASSERT_OK(pf_buffer_append_text(&text, "WITH 1 AS x RETURN DISTINCT 0", &err));
+    for (int i = 1; i < 100; i++)
+        ASSERT_OK(pf_buffer_append_format(&text, &err, ", %d", i));
+    for (unsigned i = 0; i < 2 * POLLS; i++)
+        ASSERT_OK(pf_buffer_append_text(&text, i == 0 ? " ORDER BY " : "rand(), ", &err));
+    ASSERT_OK(pf_buffer_append_format(&text, &err, "x%c", '\0')); /* the binder stops before it finds this mistake */
+    expect_status((const char *)text.data, POLLS, SLUICE_CANCELLED);
     pf_buffer_free(&text);
 }
 
