@@ -92,10 +92,11 @@ static void drop_rows(mrg_job *job)
 
 static void drop_plan(mrg_job *job)
 {
+    mrg_keep_lost(job);
     drop_rows(job);
     mrg_conflicts_drop(job->result);
     job->result->inserted = job->result->updated = job->result->deleted = 0;
-    job->large = job->stages = false;
+    job->large = job->stages = job->is_reusable = false;
     job->fragments = job->attached_bytes = 0;
 }
 
@@ -189,14 +190,17 @@ static sluice_status plan_merge(mrg_job *job, co_write *write, const st_history 
 sluice_status mrg_plan(void *context, co_write *write, sluice_error *err)
 {
     mrg_job *job = context;
+    const st_view *view = st_snapshot_view(write->base);
     st_history target = {0};
     drop_plan(job);
     job->write = write;
     job->graph = write->graph;
-    job->target_generation = st_snapshot_view(write->base)->generation;
+    job->target = (st_reach){view->incarnation, view->generation, view->index};
+    job->target_schema = view->schema_identity;
     PF_TRY(capture_source(job, err));
-    PF_TRY(st_history_of(write->graph, st_snapshot_view(write->base), &target, err));
+    PF_TRY(st_history_of(write->graph, view, &target, err));
     sluice_status status = plan_merge(job, write, &target, err);
+    job->is_reusable = status == SLUICE_OK && job->large && job->base_count == 1 && !job->retyped;
     st_history_free(&target);
     return status;
 }
@@ -331,7 +335,7 @@ sluice_status co_merge(st_graph *graph, const co_merge_options *options, wk_exec
         ret_result->deleted = ret_result->receipt.deleted;
         if (ret_result->receipt.repeated)
             status = tell_repeated(graph, ret_result, err);
-        else if (ret_result->receipt.generation > job.target_generation + 1) /* the target has moved on meanwhile */
+        else if (ret_result->receipt.generation > job.target.generation + 1) /* the target has moved on meanwhile */
             ret_result->outcome = CO_MERGE_MERGED;
         if (status != SLUICE_OK)
             co_write_stands(&ret_result->receipt, err);
@@ -339,6 +343,7 @@ sluice_status co_merge(st_graph *graph, const co_merge_options *options, wk_exec
     if (status == SLUICE_OK && !options->dry_run)
         end_source(graph, options, ret_result);
     drop_rows(&job); /* the conflicts are the answer */
+    mrg_forget_lost(&job);
     close_side(&job.source);
     st_history_free(&job.source_history);
     return status;

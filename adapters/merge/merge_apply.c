@@ -233,6 +233,14 @@ static sluice_status copy_rows(mrg_job *job, mrg_block *block, uint32_t count, s
 
 /* ---- blocks and tables ---- */
 
+static sluice_status note_copy(mrg_table *table, const mrg_change *change, sluice_error *err)
+{
+    if (change->base != ST_NOWHERE)
+        PF_TRY(st_row_set_add(table->copied.from, change->base, err));
+    PF_TRY(st_row_set_add(table->copied.to, change->source, err));
+    return st_row_set_add(table->copied_ids, change->id, err);
+}
+
 /* Enters a change into the table's sets, and gives it the id of its merged row. */
 static sluice_status note_change(mrg_job *job, const mrg_block *block, mrg_change *change, bool adopted,
                                  sluice_error *err)
@@ -249,6 +257,8 @@ static sluice_status note_change(mrg_job *job, const mrg_block *block, mrg_chang
         PF_TRY(st_row_set_add(table->adopted, change->source, err));
     if (adopted || inserted)
         PF_TRY(st_place_row_id(table->source, change->source, &change->id, err));
+    if (!adopted)
+        PF_TRY(note_copy(table, change, err));
     if (inserted) {
         job->result->inserted++;
         return st_row_set_add(table->inserted, change->id, err);

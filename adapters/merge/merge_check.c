@@ -38,7 +38,7 @@ static sluice_status join(const mrg_job *job, st_join_side probe, st_join_side b
                           sluice_error *err)
 {
     PF_TRY(st_row_set_new(ret_matches, err));
-    return st_semi_join(probe, build, job->options->watch, *ret_matches, err);
+    return mrg_semi_join(job, probe, build, *ret_matches, err);
 }
 
 /* With the commits that last wrote the row's key on each side. */
@@ -124,7 +124,7 @@ static sluice_status find_suspect_edges(mrg_job *job, mrg_table *nodes, st_join_
     PF_TRY(st_row_set_new(&lost, err));
     sluice_status status = find_lost(job, nodes, &base, lost, err);
     if (status == SLUICE_OK)
-        status = st_semi_join(inserted, (st_join_side){base, lost, ST_RUN_KEY, 0}, job->options->watch, suspects, err);
+        status = mrg_semi_join(job, inserted, (st_join_side){base, lost, ST_RUN_KEY, 0}, suspects, err);
     st_row_set_free(lost);
     return status;
 }
@@ -169,7 +169,7 @@ static sluice_status check_deleted(mrg_job *job, mrg_table *nodes, st_join_side 
     PF_TRY(st_row_set_new(&attached, err));
     for (; side.use <= ST_RUN_TO && status == SLUICE_OK; side.use++)
         if (node_table(job, edges, side.use) == nodes)
-            status = st_semi_join(deleted, side, job->options->watch, attached, err);
+            status = mrg_semi_join(job, deleted, side, attached, err);
     (void)snprintf(before, sizeof before, "%s ", nodes->type->name);
     (void)snprintf(after, sizeof after, " still has edges of type %s", edges->type->name);
     deleted.rows = attached;

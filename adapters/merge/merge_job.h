@@ -10,6 +10,7 @@
  *   merge_schema.c    schemas that went apart
  *   merge_tables.c    all tables, in this process or in workers
  *   merge_rows.c      the source's changes of a table, a block at a time, and the target's rows with the same keys
+ *   merge_redo.c      after a conflict, the decisions that still hold
  *   merge_replaced.c  which tables without a key both sides have replaced
  *   merge_values.c    such a table, by the values of its rows
  *   merge_successors.c rows without a key that one side has replaced and the other has edited
@@ -74,7 +75,17 @@ typedef struct mrg_table {
     st_row_set *conceded;           /* those of them that become as in the source, present or absent */
     st_row_set *adopted;            /* places in the source */
     st_edit written;                /* its adds hold the copied rows */
+    st_diff_rows copied;            /* their places in the base and in the source */
+    st_row_set *copied_ids;
 } mrg_table;
+
+typedef struct mrg_lost { /* the previous plan */
+    mrg_table *tables;    /* of which only the sets and flags are valid; NULL: nothing is kept */
+    uint32_t table_count;
+    st_reach target;
+    pf_sha256 schema; /* the target's */
+    pf_id base;
+} mrg_lost;
 
 typedef struct mrg_job {
     st_graph *graph;
@@ -95,12 +106,15 @@ typedef struct mrg_job {
     uint64_t fragments, attached_bytes; /* written by this plan */
     bool takes_schema;                  /* the source's, with all tables */
     bool retyped;                       /* a side has changed a key or a property's type */
-    uint64_t target_generation;         /* of the plan's base */
-    st_schema *schema;                  /* of the merge, where it is not the target's */
-    st_snapshot *cast;                  /* the target under it; NULL: it has that */
-    st_snapshot *merged;                /* the target with each finished table's changes applied */
-    st_evolution changes;               /* of the target's schema */
-    bool *rewritten;                    /* per type: the source's table is taken as it is; the plan's arena owns it */
+    bool is_reusable;                   /* by the next plan */
+    st_reach target;                    /* the plan's base */
+    pf_sha256 target_schema;
+    st_schema *schema;    /* of the merge, where it is not the target's */
+    st_snapshot *cast;    /* the target under it; NULL: it has that */
+    st_snapshot *merged;  /* the target with each finished table's changes applied */
+    st_evolution changes; /* of the target's schema */
+    bool *rewritten;      /* per type: the source's table is taken as it is; the plan's arena owns it */
+    mrg_lost lost;
 } mrg_job;
 
 static inline st_snapshot *mrg_rows(const mrg_side *side)
@@ -192,10 +206,24 @@ sluice_status mrg_has_inserted(const mrg_job *job, st_snapshot *side, uint64_t t
 
 /* merge_tables.c: only this adopts fragments. */
 sluice_status mrg_merge_tables(mrg_job *job, sluice_error *err);
+uint64_t mrg_count_changes(const st_diff_rows *rows); /* at least */
+/* The sets that merge_apply.c fills, from 0; NULL after the last. Those of the copied rows come first. */
+st_row_set *mrg_set_of(const mrg_table *table, uint32_t number);
+#define MRG_FIRST_DECISIONS 3u
+
+/* merge_redo.c */
+void mrg_keep_lost(mrg_job *job); /* before a plan is dropped */
+void mrg_forget_lost(mrg_job *job);
+/* After mrg_settle_successors, and before mrg_merge_table. It may open the table. */
+sluice_status mrg_reuse_decisions(mrg_job *job, mrg_table *table, sluice_error *err);
 
 /* merge_rows.c */
+/* st_semi_join, which looks up the values of `build` instead if they are few. */
+sluice_status mrg_semi_join(const mrg_job *job, st_join_side probe, st_join_side build, st_row_set *matches,
+                            sluice_error *err);
 uint64_t mrg_many_rows(void); /* MRG_MANY_ROWS, but for tests */
 sluice_status mrg_open_tables(mrg_job *job, sluice_error *err);
+void mrg_free_tables(mrg_table *tables, uint32_t count);
 void mrg_drop_tables(mrg_job *job);
 sluice_status mrg_open_table(mrg_job *job, mrg_table *table, sluice_error *err); /* one that the source has changed */
 sluice_status mrg_find_theirs(mrg_job *job, mrg_table *table, uint32_t base, sluice_error *err);

@@ -41,10 +41,10 @@ sluice_status mrg_open_tables(mrg_job *job, sluice_error *err)
     return st_snapshot_recast(mrg_target(job), schema, &job->merged, err);
 }
 
-void mrg_drop_tables(mrg_job *job)
+void mrg_free_tables(mrg_table *tables, uint32_t count)
 {
-    for (uint32_t i = 0; i < job->table_count; i++) {
-        mrg_table *table = &job->tables[i];
+    for (uint32_t i = 0; i < count; i++) {
+        mrg_table *table = &tables[i];
         for (uint32_t k = 0; table->updated && k < table->count - table->ends; k++)
             st_row_set_free(table->updated[k]);
         free(table->updated);
@@ -54,12 +54,19 @@ void mrg_drop_tables(mrg_job *job)
         st_row_set_free(table->settled);
         st_row_set_free(table->conceded);
         st_row_set_free(table->adopted);
+        st_row_set_free(table->copied_ids);
+        st_diff_rows_free(&table->copied);
         st_diff_rows_free(&table->theirs);
         st_diff_rows_free(&table->ours);
         st_type_columns_free(table->specs, table->count);
         st_edit_free(&table->written);
     }
-    free(job->tables);
+    free(tables);
+}
+
+void mrg_drop_tables(mrg_job *job)
+{
+    mrg_free_tables(job->tables, job->table_count);
     st_snapshot_close(job->merged);
     job->tables = NULL;
     job->table_count = 0;
@@ -88,6 +95,9 @@ sluice_status mrg_open_table(mrg_job *job, mrg_table *table, sluice_error *err)
     PF_TRY(st_row_set_new(&table->deleted, err));
     PF_TRY(st_row_set_new(&table->gone, err));
     PF_TRY(st_row_set_new(&table->adopted, err));
+    PF_TRY(st_row_set_new(&table->copied.from, err));
+    PF_TRY(st_row_set_new(&table->copied.to, err));
+    PF_TRY(st_row_set_new(&table->copied_ids, err));
     PF_TRY(st_table_reader_get(mrg_rows(&job->source), type->table, &table->source, err));
     return st_table_reader_get(mrg_target(job), type->table, &table->target, err);
 }
@@ -101,6 +111,25 @@ sluice_status mrg_find_ours(mrg_job *job, mrg_table *table, sluice_error *err)
 }
 
 /* ---- the target's rows ---- */
+
+static sluice_status add_match(void *matches, uint32_t fragment, uint64_t position, bool *stop, sluice_error *err)
+{
+    (void)stop;
+    return st_row_set_add(matches, ST_PLACE(fragment, position), err);
+}
+
+sluice_status mrg_semi_join(const mrg_job *job, st_join_side probe, st_join_side build, st_row_set *matches,
+                            sluice_error *err)
+{
+    st_row_iterator rows = {.set = build.rows};
+    if (!build.rows || st_join_rows(&probe) <= st_join_rows(&build) || !st_join_looks_up(st_join_rows(&build), &probe))
+        return st_semi_join(probe, build, job->options->watch, matches, err);
+    for (uint64_t place, done = 0; st_row_next(&rows, &place); done++) {
+        PF_TRY(st_join_row(&build, place, &probe, add_match, matches, err));
+        PF_TRY(mrg_step(job, done, err));
+    }
+    return SLUICE_OK;
+}
 
 /* Decides the changes of rows that the target still has as the base had them. Their marks are those of the diff. */
 static sluice_status take_uncontested(mrg_block *block, sluice_error *err)
@@ -335,7 +364,7 @@ static sluice_status merge_changes(comparison *with, st_diff_rows *theirs, sluic
         PF_TRY(skip_settled(block, theirs, err));
     if (job->large && job->base_count == 1) {
         PF_TRY(mrg_find_ours(job, table, err));
-        if (table->may_adopt && old_rows <= new_rows / MOSTLY_INSERTS)
+        if (table->may_adopt && st_row_set_count(table->adopted) == 0 && old_rows <= new_rows / MOSTLY_INSERTS)
             PF_TRY(adopt_inserts(job, block, theirs, err));
     }
     return compare(with, mrg_rows(&job->bases[block->from]), theirs, err);

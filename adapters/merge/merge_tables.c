@@ -21,16 +21,16 @@ typedef struct changed_tables {
     uint32_t *indexes; /* per task */
 } changed_tables;
 
-static uint64_t count_changes(const mrg_table *table)
+uint64_t mrg_count_changes(const st_diff_rows *rows)
 {
-    uint64_t old_rows = st_row_set_count(table->theirs.from), new_rows = st_row_set_count(table->theirs.to);
+    uint64_t old_rows = st_row_set_count(rows->from), new_rows = st_row_set_count(rows->to);
     return old_rows > new_rows ? old_rows : new_rows;
 }
 
-/* The sets that merge_apply.c fills, from 0; NULL after the last. */
-static st_row_set *set_of(const mrg_table *table, uint32_t number)
+st_row_set *mrg_set_of(const mrg_table *table, uint32_t number)
 {
-    st_row_set *const fixed[] = {table->inserted, table->deleted, table->gone, table->adopted};
+    st_row_set *const fixed[] = {table->copied.from, table->copied.to, table->copied_ids, table->inserted,
+                                 table->deleted,     table->gone,      table->adopted};
     const uint32_t count = sizeof fixed / sizeof(st_row_set *);
     return number < count ? fixed[number] : table->updated[number - count];
 }
@@ -58,8 +58,8 @@ static sluice_status merge_alone(const mrg_job *owner, mrg_job *job, uint32_t in
     const co_merge_result *counts = job->result;
     const outcome done = {counts->conflicts_found, counts->inserted, counts->updated, counts->deleted, table->combines};
     PF_TRY(co_put(&task->result, &done, sizeof done, err));
-    for (uint32_t i = 0; set_of(table, i); i++)
-        PF_TRY(co_put_rows(&task->result, set_of(table, i), err));
+    for (uint32_t i = 0; mrg_set_of(table, i); i++)
+        PF_TRY(co_put_rows(&task->result, mrg_set_of(table, i), err));
     return co_put_adds(&task->result, &table->written, err);
 }
 
@@ -102,8 +102,8 @@ static sluice_status collect_table(void *context, uint32_t task, co_result *resu
     job->result->updated += done->updated;
     job->result->deleted += done->deleted;
     table->combines = done->combines;
-    for (uint32_t i = 0; set_of(table, i); i++)
-        PF_TRY(co_take_rows(result, set_of(table, i), err));
+    for (uint32_t i = 0; mrg_set_of(table, i); i++)
+        PF_TRY(co_take_rows(result, mrg_set_of(table, i), err));
     PF_TRY(co_take_adds(result, &table->written, err));
     if (table->written.add_count > 0)
         PF_TRY(mrg_begin_staging(job, err));
@@ -120,7 +120,7 @@ static sluice_status merge_in_pool(mrg_job *job, uint64_t work, sluice_error *er
     if (!changed.indexes)
         return pf_fail_memory(err);
     for (uint32_t i = 0; i < job->table_count; i++)
-        if (!job->tables[i].source && count_changes(&job->tables[i]) > 0)
+        if (!job->tables[i].source && mrg_count_changes(&job->tables[i].theirs) > 0)
             changed.indexes[tasks.count++] = i;
     sluice_status status =
         tasks.count > 0 ? co_write_tasks(job->write, &job->options->pool, job->options->watch, &tasks, err) : SLUICE_OK;
@@ -134,13 +134,14 @@ sluice_status mrg_merge_tables(mrg_job *job, sluice_error *err)
     unsigned workers = 1;
     for (mrg_table *table = job->tables; table < job->tables + job->table_count; table++) {
         PF_TRY(mrg_find_theirs(job, table, 0, err));
-        rows += count_changes(table);
-        largest = count_changes(table) > largest ? count_changes(table) : largest;
+        rows += mrg_count_changes(&table->theirs);
+        largest = mrg_count_changes(&table->theirs) > largest ? mrg_count_changes(&table->theirs) : largest;
     }
     job->large = rows > mrg_many_rows();
     for (mrg_table *table = job->tables; table < job->tables + job->table_count; table++) {
         PF_TRY(mrg_both_replaced(job, table->type, &table->by_value, err));
         PF_TRY(table->by_value ? mrg_merge_by_value(job, table, err) : mrg_settle_successors(job, table, err));
+        PF_TRY(mrg_reuse_decisions(job, table, err));
         if (table->source && !table->by_value)
             PF_TRY(mrg_merge_table(job, table, err));
     }
