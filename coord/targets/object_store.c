@@ -116,6 +116,14 @@ static sluice_status explain(co_run *run, sluice_status failed, sluice_error *er
     return expired ? fail_expired(err) : failed;
 }
 
+/* Writers that wait for the run's reservation would download all that it has written. They wait for the summaries' lists
+ * instead, so the reservation outlasts the commit. The driver of a cluster would have to download it all itself. */
+static bool lists_first(const co_run *run)
+{
+    return run->reservation.at != CO_RESERVE_NEVER && !run->request.creates && !run->write.executor->summarize &&
+           co_summaries_are_urgent(&run->write.delta);
+}
+
 static sluice_status publish_once(void *context, sluice_error *err)
 {
     publishing *state = context;
@@ -140,7 +148,8 @@ static sluice_status publish_once(void *context, sluice_error *err)
     if (state->expired)
         return fail_expired(err);
     co_run_follow_up(run);
-    PF_TRY(co_reservations_sweep(run, err));
+    if (!lists_first(run))
+        PF_TRY(co_reservations_sweep(run, err));
     return pf_remove_if_there(run->volume, CO_BACKUP_LEASE, err);
 }
 
@@ -164,6 +173,8 @@ static sluice_status publish(co_run *run, sluice_error *err)
 
     if (status == SLUICE_OK) {
         pf_tally_add(PF_TALLY_COMMITS, state.appended);
+        if (state.appended && lists_first(run))
+            co_summaries_update_lists(&run->write, run->incarnation);
         return SLUICE_OK;
     }
     const co_receipt tried = run->receipt;
@@ -194,7 +205,7 @@ static void update_summaries(co_run *run)
     const wk_executor *executor = run->write.executor;
 
     if (!executor->summarize || !executor->summarize(executor->context, incarnation))
-        co_summaries_follow(&run->write, incarnation);
+        co_summaries_follow(&run->write, incarnation, lists_first(run));
 }
 
 co_target co_in_object_store(const co_target *inner)

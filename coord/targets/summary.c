@@ -15,14 +15,21 @@
 #define REQUESTS_MAX 5u
 #define TRIES_MAX    3u
 
+typedef enum update_kind {
+    UPDATE_ALL,
+    UPDATE_SMALL, /* the write only updated or deleted a few rows, so new shards are another writer's work */
+    UPDATE_LIST,  /* the tiers stay as they are */
+    UPDATE_REST   /* after that */
+} update_kind;
+
 typedef struct update {
     st_graph *graph;
     uint64_t incarnation, table;
     uint64_t version; /* of the summary that was read */
     pf_id lease;      /* or nil */
     pf_buffer bytes;
+    update_kind kind;
     bool purges;    /* no tier may keep keys of a fragment that has left the list */
-    bool is_small;  /* the write only updated or deleted a few rows, so new shards are another writer's work */
     bool overtaken; /* another writer has replaced the summary */
 } update;
 
@@ -60,11 +67,21 @@ static sluice_status rewrite(update *own, const st_table_entry *entry, const st_
     return publish(own, err);
 }
 
-/* An edit does not state the range of a compacted fragment's row ids, so each reader would download it for that. */
-static bool has_large_compacted_fragment(const st_table_list *list)
+static sluice_status rewrite_list(update *own, const st_table_entry *entry, const st_table_list *list,
+                                  sluice_error *err)
 {
-    for (uint32_t i = 0; i < list->count; i++)
-        if (list->fragments[i].fragment.explicit_ids && list->fragments[i].fragment.bytes >= ST_PARTIAL_FROM_BYTES)
+    st_tiers kept = {0};
+    PF_TRY(st_summary_read_tiers(own->graph, own->incarnation, own->table, &kept, err));
+    const sluice_status status = st_summary_encode(entry, list, &kept, &own->bytes, err);
+    st_tiers_free(&kept);
+    return status == SLUICE_OK ? publish(own, err) : status;
+}
+
+/* An edit does not state the range of a compacted fragment's row ids, so each reader would download it for that. */
+static bool has_large_compacted_fragment(const st_edit_add *adds, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++)
+        if (adds[i].fragment.explicit_ids && adds[i].fragment.bytes >= ST_PARTIAL_FROM_BYTES)
             return true;
     return false;
 }
@@ -80,6 +97,10 @@ static sluice_status update_live(update *own, const st_view *view, const st_tabl
     sluice_status status;
 
     PF_TRY(st_table_materialise_checked(own->graph, view, own->table, &list, &current, err));
+    if (own->kind == UPDATE_LIST) {
+        status = rewrite_list(own, entry, &list, err);
+        goto done;
+    }
     const uint64_t opens = st_bucket_object_opens(volume) - opens_before;
     uint64_t requests = opens;
     if (!entry->edge) {
@@ -88,9 +109,11 @@ static sluice_status update_live(update *own, const st_view *view, const st_tabl
     }
     if (own->purges && tiers && st_key_tiers_drop_stale(tiers))
         current = false;
-    bool is_due = own->version ? !current : opens > 0 && has_large_compacted_fragment(&list);
+    bool is_due = own->version ? !current : opens > 0 && has_large_compacted_fragment(list.fragments, list.count);
+    const bool needs_shards = tiers && st_key_tiers_need_shards(tiers);
+    is_due |= own->kind == UPDATE_REST && needs_shards;
     /* The writer that made shards necessary is merging them now. If it has died, the next incremental compaction does. */
-    bool is_left = own->is_small && tiers && st_key_tiers_need_shards(tiers);
+    bool is_left = own->kind == UPDATE_SMALL && needs_shards;
     status = (requests > REQUESTS_MAX || is_due) && !is_left ? rewrite(own, entry, &list, tiers, err) : SLUICE_OK;
 done:
     st_key_tiers_close(tiers);
@@ -136,10 +159,10 @@ static void report(st_graph *graph, sluice_status status)
     pf_note_send(&event);
 }
 
-static void update_table(st_graph *graph, uint64_t incarnation, uint64_t table, bool is_small)
+static void update_table(st_graph *graph, uint64_t incarnation, uint64_t table, update_kind kind)
 {
     for (unsigned tries = 0; tries < TRIES_MAX; tries++) {
-        update own = {.graph = graph, .incarnation = incarnation, .table = table, .is_small = is_small};
+        update own = {.graph = graph, .incarnation = incarnation, .table = table, .kind = kind};
         sluice_status status = update_once(&own, NULL);
         report(graph, status);
         if (status != SLUICE_OK || !own.overtaken)
@@ -153,7 +176,7 @@ void co_summaries_update_branch(st_graph *graph, uint64_t incarnation)
 
     report(graph, load_head(graph, incarnation, &view, NULL));
     for (uint32_t i = 0; view && i < view->table_count; i++)
-        update_table(graph, incarnation, view->tables[i].id, false);
+        update_table(graph, incarnation, view->tables[i].id, UPDATE_ALL);
     st_view_free(view);
 }
 
@@ -202,7 +225,24 @@ static bool names_no_file(const st_edit *edit)
     return !edit->deletes.present && edit->out_count == 0 && !edit->replace;
 }
 
-void co_summaries_follow(const co_write *write, uint64_t incarnation)
+bool co_summaries_are_urgent(const st_delta *delta)
+{
+    for (uint32_t i = 0; i < delta->edit_count && !st_delta_changes_schema(delta); i++)
+        if (has_large_compacted_fragment(delta->edits[i].edit.adds, delta->edits[i].edit.add_count))
+            return true;
+    return false;
+}
+
+void co_summaries_update_lists(const co_write *write, uint64_t incarnation)
+{
+    for (uint32_t i = 0; i < write->delta.edit_count; i++) {
+        const st_edit *edit = &write->delta.edits[i].edit;
+        if (has_large_compacted_fragment(edit->adds, edit->add_count))
+            update_table(write->graph, incarnation, edit->table, UPDATE_LIST);
+    }
+}
+
+void co_summaries_follow(const co_write *write, uint64_t incarnation, bool has_lists)
 {
     const st_delta *delta = &write->delta;
 
@@ -216,6 +256,9 @@ void co_summaries_follow(const co_write *write, uint64_t incarnation)
         const st_edit *edit = &delta->edits[i].edit;
         const bool is_small = delta->fold_count == 0 && names_no_file(edit);
         if (!is_small || edit->delete_count > 0) /* else it costs readers no object */
-            update_table(write->graph, incarnation, edit->table, is_small);
+            update_table(write->graph, incarnation, edit->table,
+                         is_small    ? UPDATE_SMALL
+                         : has_lists ? UPDATE_REST
+                                     : UPDATE_ALL);
     }
 }

@@ -10,7 +10,11 @@
 #include "coord/stages/step.h"
 
 /* After a write has succeeded: for the tables that it changed, or for all if it was a job that changed none. */
-void co_summaries_follow(const co_write *write, uint64_t incarnation);
+void co_summaries_follow(const co_write *write, uint64_t incarnation, bool has_lists);
+/* Would each reader download this commit's large fragments, until the summaries' lists have them? */
+bool co_summaries_are_urgent(const st_delta *delta);
+/* Updates only those lists, which is quick. co_summaries_follow with `has_lists` does the rest. */
+void co_summaries_update_lists(const co_write *write, uint64_t incarnation);
 /* For all tables of a branch. */
 void co_summaries_update_branch(st_graph *graph, uint64_t incarnation);
 /* For all tables of all branches. */

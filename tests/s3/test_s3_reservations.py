@@ -30,6 +30,24 @@ class OnObjectStore(ReservationCases, S3Test):
         self.change(update("P", 1, 7))
         self.assertEqual(self.values("P"), {0: 1, 1: 7, 2: 0})
 
+    def test_the_next_writer_downloads_only_the_fragment_of_its_row(self):
+        """The owner dies after five swaps: its lease, reservation, commit, list and release."""
+        for value in (0, 8):
+            self.write(f"{value}.csv", "id,n\n" + "".join(f"{key},{value}\n" for key in range(60000)))
+        self.command("load", self.graph, "P=0.csv", "--mode", "overwrite")
+        proxy = self.use_proxy()
+        env = {**LASTING, "SLUICE_TEST_SLICE": "10000", "SLUICE_FAILPOINT":
+               "prepare.after_plan=stop,summary.before_publish=stop,bucket.after_swap=killpool@5"}
+        upsert = self.reserved("load", self.graph, "P=8.csv", "--mode", "upsert", env=env)
+        self.assertEqual(self.values("P")[0], 8)
+        self.must_wait("MATCH (p:P {id: 1}) SET p.n = 7")
+        self.step(upsert)
+        self.assertEqual(self.finish(upsert).code, -signal.SIGKILL)
+        proxy.requests.clear()
+        self.command(*self.mutation(update("P", 1, 7)), env={"SLUICE_CACHE_DIR": self.path("cold")})
+        self.assertEqual(sum(request.key.endswith(".arrow") for request in proxy.requests), 1)
+        self.clean(self.graph)
+
     def test_a_retry_takes_it_over(self):
         words = ("query", self.graph, ALL_OF_P, "--op-id", str(uuid.uuid4()))
         self.kill_after_reserving(*words)
