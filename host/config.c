@@ -454,6 +454,7 @@ static sluice_status read_bolt(const config_parser *parser, const st_node *objec
     *bolt = (host_api_config){.access_log = api->access_log,
                               .server_agent = "Sluice/" SLUICE_VERSION,
                               .max_body = api->max_body,
+                              .max_statement = api->max_statement,
                               .connections = api->connections,
                               .idle_seconds = api->idle_seconds};
     PF_TRY(expect_members(parser, object, names));
@@ -685,13 +686,20 @@ static sluice_status read_backup(const config_parser *parser, const st_node *obj
                                            : read_path(parser, destination, &backup->destination);
 }
 
+static sluice_status read_max_statement(const config_parser *parser, const st_node *root, uint64_t *size)
+{
+    *size = UINT64_C(64) << 20;
+    PF_TRY(read_size(parser, root, "max_statement", UINT64_C(1) << 20, size));
+    return *size <= UINT64_C(1) << 30 ? SLUICE_OK
+                                      : fault(parser, st_node_member(root, "max_statement"), "the largest size is 1G");
+}
+
 static sluice_status read_root(const config_parser *parser, const st_node *root)
 {
     static const char *const names[] = {
-        "socket",          "socket_mode",  "directory", "open_graphs", "stuck_seconds",
-        "http_graph_ids",  "http",         "workers",   "connections", "requests_per_second",
-        "stopped_seconds", "http_names",   "graphs",    "log",         "api",
-        "http_public",     "keep_removed", "backup",    "bolt",        NULL};
+        "socket",  "socket_mode", "directory",           "open_graphs",     "stuck_seconds", "http_graph_ids", "http",
+        "workers", "connections", "requests_per_second", "stopped_seconds", "http_names",    "graphs",         "log",
+        "api",     "http_public", "keep_removed",        "backup",          "bolt",          "max_statement",  NULL};
     host_config *config = parser->config;
     PF_TRY(expect_members(parser, root, names));
     const st_node *socket = st_node_member(root, "socket");
@@ -704,6 +712,7 @@ static sluice_status read_root(const config_parser *parser, const st_node *root)
     PF_TRY(read_flag(parser, root, "http_public", &config->http_public));
     PF_TRY(read_http(parser, root));
     PF_TRY(read_api(parser, st_node_member(root, "api"), &config->api));
+    PF_TRY(read_max_statement(parser, root, &config->api.max_statement));
     PF_TRY(read_bolt(parser, st_node_member(root, "bolt"), &config->api, &config->bolt));
     PF_TRY(read_flag(parser, root, "http_names", &config->http_names));
     PF_TRY(read_flag(parser, root, "http_graph_ids", &config->http_graph_ids));

@@ -96,8 +96,9 @@ typedef struct host_api_config {
     char *certificate, *key; /* PEM files; NULL: no TLS */
     char *origins;           /* of pages that may call it, each ending with a newline; "*": any; NULL: none */
     bool proxy, access_log;
-    char server_agent[64]; /* of Bolt */
-    uint64_t max_body;     /* of Bolt: "max_results" */
+    char server_agent[64];  /* of Bolt */
+    uint64_t max_body;      /* of Bolt: "max_results" */
+    uint64_t max_statement; /* the host's setting, also without `listen` */
     uint32_t connections, requests_per_second, idle_seconds;
     host_tokens operators;
     struct ui_session *session; /* of `sluice ui`, borrowed (host/explorer/explorer.h); else NULL */

@@ -33,7 +33,7 @@
 #define API_JSON_LINES "application/x-ndjson"
 #define API_BYTES      "application/octet-stream"
 #define API_INLINE_MAX (UINT32_C(128) << 10) /* of content that travels in the request to the supervisor */
-#define API_JSON_MAX   (UINT32_C(512) << 10) /* of a body that is a request */
+#define API_JSON_MAX   (UINT32_C(512) << 10) /* of a body that is a request, without a statement's large fields */
 
 /* ---- routes.c ---- */
 
@@ -121,6 +121,7 @@ typedef struct api_request {
     pf_input_part *parts; /* of `bundle`; their names are labels, which are never opened */
     char **words;         /* of each part: TYPE=NAME, or only the name */
     uint32_t part_count;
+    host_statement_inputs statement;
     bool has_plan;    /* among the parts */
     char charset[48]; /* of the text inputs so far; "": there is none */
 
@@ -161,6 +162,8 @@ sluice_status api_negotiate(api_request *request);                          /* o
 sluice_status api_body_begin(api_request *request);
 sluice_status api_body_add(api_request *request, const char *bytes, size_t length);
 sluice_status api_body_end(api_request *request);
+/* For a large statement, last of all: leaves only its small fields in memory, or none if the request has failed. */
+void api_body_shrink(api_request *request);
 void api_body_free(api_request *request);
 
 /* ---- manage.c ---- */

@@ -3,6 +3,7 @@
  * An input's name is never opened. It labels the input in errors and plans, and gives its format and inferred type.
  */
 #include "host/api/api.h"
+#include "ops/query/statement.h"
 #include "ops/table.h"
 #include "store/format/utf8.h"
 #include <stdio.h>
@@ -244,6 +245,13 @@ static sluice_status spill_content(api_request *request)
     return SLUICE_OK;
 }
 
+static sluice_status refuse_fields(api_request *request)
+{
+    pf_fail(&request->error, SLUICE_RESOURCE_LIMIT, "the parameters of this route have at most %u bytes", API_JSON_MAX);
+    pf_hint(&request->error, "split the request; only an openCypher statement and its \"params\" may be larger");
+    return SLUICE_RESOURCE_LIMIT;
+}
+
 sluice_status api_body_add(api_request *request, const char *bytes, size_t length)
 {
     if (request->multipart)
@@ -251,11 +259,12 @@ sluice_status api_body_add(api_request *request, const char *bytes, size_t lengt
     if (request->part_count > 0)
         return append_to_part(request, bytes, length);
     if (request->route.body == API_BODY_REQUEST && request->text.length + length > API_JSON_MAX)
-        return pf_fail(&request->error, SLUICE_RESOURCE_LIMIT, "this route takes a body of at most %u bytes",
-                       API_JSON_MAX);
+        return refuse_fields(request);
     PF_TRY(pf_buffer_append(&request->text, bytes, length, &request->error));
     PF_TRY(convert_tail(request, &request->text, length));
-    bool spills = request->route.body == API_BODY_CONTENT && request->text.length > API_INLINE_MAX;
+    bool spills = host_is_statement(request->route.op)
+                      ? request->text.length > HOST_FIELD_MAX
+                      : request->route.body == API_BODY_CONTENT && request->text.length > API_INLINE_MAX;
     return spills ? spill_content(request) : SLUICE_OK;
 }
 
@@ -309,8 +318,52 @@ static sluice_status end_request(api_request *request)
     return api_read_fields(request, st_tree_root(request->tree));
 }
 
+/* Its parameters bypass the tree, which takes a hundred bytes for each value. */
+static sluice_status read_statement(api_request *request)
+{
+    pf_buffer *text = &request->text;
+    PF_TRY(write_block(request));
+    const size_t size = pf_scratch_bytes(request->bundle);
+    PF_TRY(pf_buffer_reserve(text, size + 1, &request->error));
+    PF_TRY(pf_scratch_read_at(request->bundle, 0, text->data, size, &text->length, &request->error));
+    if (text->length < size)
+        return pf_fail(&request->error, SLUICE_IO, "a temporary file is truncated");
+    pf_scratch_close(request->bundle);
+    request->bundle = NULL;
+    return host_statement_move_member(&request->statement, OP_PARAMETERS_INPUT, text, "params", &request->error);
+}
+
+static sluice_status encode_small_fields(api_request *request, pf_buffer *fields)
+{
+    st_json json;
+    PF_TRY(host_statement_move_fields(&request->statement, &request->call, &request->error));
+    st_json_begin(&json, fields);
+    op_request_encode(&request->call, &json);
+    PF_TRY(st_json_end(&json, false, &request->error));
+    return fields->length > API_JSON_MAX ? refuse_fields(request) : SLUICE_OK;
+}
+
+/* The fields borrow from the body, so they are read again from a copy. */
+void api_body_shrink(api_request *request)
+{
+    pf_buffer fields = {0};
+    const bool good = request->error.code == SLUICE_OK && encode_small_fields(request, &fields) == SLUICE_OK;
+    op_request_free(&request->call);
+    memset(request->call.values, 0, sizeof request->call.values);
+    pf_buffer_free(&request->statement.record);
+    pf_buffer_free(&request->text);
+    st_tree_free(request->tree);
+    request->tree = NULL;
+    request->text = fields;
+    if (good)
+        (void)end_request(request);
+    pf_buffer_free(&request->text);
+}
+
 sluice_status api_body_end(api_request *request)
 {
+    if (request->route.body == API_BODY_REQUEST && request->bundle)
+        PF_TRY(read_statement(request));
     if (request->route.body == API_BODY_REQUEST)
         return end_request(request);
     PF_TRY(api_array_end(&request->array, &request->error));
@@ -320,6 +373,7 @@ sluice_status api_body_end(api_request *request)
 
 void api_body_free(api_request *request)
 {
+    host_statement_inputs_free(&request->statement);
     api_multipart_free(request->multipart);
     for (uint32_t i = 0; i < request->part_count; i++)
         free(request->words[i]);

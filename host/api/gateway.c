@@ -137,8 +137,9 @@ static bool is_same(const host_gateway *gateway, const host_api_config *old, con
     identify_tls(api, tls);
     const bool same_tls =
         api->key ? tls[0].size && tls[1].size && memcmp(tls, gateway->tls, sizeof tls) == 0 : !old->key;
-    return same_tls && api->max_body == old->max_body && api->connections == old->connections &&
-           api->idle_seconds == old->idle_seconds && strcmp(api->server_agent, old->server_agent) == 0 &&
+    return same_tls && api->max_body == old->max_body && api->max_statement == old->max_statement &&
+           api->connections == old->connections && api->idle_seconds == old->idle_seconds &&
+           strcmp(api->server_agent, old->server_agent) == 0 &&
            strcmp(api->origins ? api->origins : "", old->origins ? old->origins : "") == 0;
 }
 

@@ -66,6 +66,7 @@ void api_peer_add(api_peer *peer, int socket, uint32_t limit)
 
 void api_peer_remove(api_peer *peer)
 {
+    PF_ASSERT(!peer->converts);
     lock();
     *peer->place = peer->next;
     if (peer->next)
@@ -117,15 +118,38 @@ sluice_status api_peer_admit(api_peer *peer, const char *graph, uint32_t limit, 
     return fits ? SLUICE_OK : pf_fail(err, SLUICE_QUEUE_FULL, "the graph has %u connections already", own);
 }
 
-uint64_t api_peer_hold(api_peer *peer, uint64_t bytes)
+uint64_t api_peer_hold(api_peer *peer, api_holding kind, uint64_t bytes)
 {
     uint64_t total = 0;
     lock();
-    peer->held = bytes;
+    peer->held[kind] = bytes;
     for (const api_peer *each = peers; each && bytes > 0; each = each->next)
-        total += each->held > 0 && strcmp(each->graph, peer->graph) == 0 ? each->held : 0;
+        total += each->held[kind] > 0 && strcmp(each->graph, peer->graph) == 0 ? each->held[kind] : 0;
     unlock();
     return total;
+}
+
+static bool is_converting(const char *graph)
+{
+    for (const api_peer *each = peers; each; each = each->next)
+        if (each->converts && strcmp(each->graph, graph) == 0)
+            return true;
+    return false;
+}
+
+void api_peer_set_converting(api_peer *peer, bool converts)
+{
+    if (peer->converts == converts)
+        return;
+    PF_ASSERT(peer->graph[0]);
+    lock();
+    for (unsigned attempt = 0; converts && is_converting(peer->graph); attempt++) {
+        unlock();
+        pf_backoff(attempt, PF_FOREVER);
+        lock();
+    }
+    peer->converts = converts;
+    unlock();
 }
 
 bool api_peers_tick(void)

@@ -4,8 +4,11 @@
  * A connection is anonymous until it has shown a valid token, and only then counts against the limit. Anonymous ones
  * have a limit of the same size, at which a new one evicts an old one. So clients without a token cannot keep tenants out.
  *
- * One lock guards the list, and each peer's `anonymous_until_ns`, `graph` and `held`; only the peer's own thread writes
- * the last two. It is never held across a wait.
+ * One lock guards the list, and each peer's `anonymous_until_ns`, `graph`, `held` and `converts`; only the peer's own thread writes
+ * the last three. It is never held across a wait.
+ *
+ * A large statement is received into a file, and is in memory only while it is converted. A graph converts one at a
+ * time, which bounds its memory. A thread that converts waits for no client and no job.
  */
 #ifndef HOST_API_PEERS_H
 #define HOST_API_PEERS_H
@@ -15,14 +18,17 @@
 #define API_NAME_BYTES 256u
 #define API_SPARE      32u /* evicted connections whose threads have yet to exit */
 
+typedef enum api_holding { API_HOLDS_DATA, API_HOLDS_STATEMENTS, API_HOLDINGS } api_holding; /* limited separately */
+
 typedef struct api_peer {
     struct api_peer *next, **place;
     int socket;
-    uint64_t address;           /* pf_socket_origin */
-    int64_t anonymous_until_ns; /* INT64_MAX: it has shown a token; 0: it is being closed */
-    char graph[API_NAME_BYTES]; /* that it counts for; "": none yet */
-    uint64_t held;              /* bytes of temporary files */
-    co_call *link;              /* to the supervisor; NULL: none */
+    uint64_t address;            /* pf_socket_origin */
+    int64_t anonymous_until_ns;  /* INT64_MAX: it has shown a token; 0: it is being closed */
+    char graph[API_NAME_BYTES];  /* that it counts for; "": none yet */
+    uint64_t held[API_HOLDINGS]; /* bytes of temporary files */
+    bool converts;
+    co_call *link; /* to the supervisor; NULL: none */
 } api_peer;
 
 /* `peer` is zeroed, and must not move. The caller closes `socket`, after api_peer_remove. */
@@ -35,7 +41,9 @@ sluice_status api_explain_unsent(sluice_status status, sluice_error *err);
 /* Counts the peer for a graph. QUEUE_FULL beyond the graph's share, or with *ret_full beyond the limit. */
 sluice_status api_peer_admit(api_peer *peer, const char *graph, uint32_t limit, bool *ret_full, sluice_error *err);
 /* Sets peer->held, and returns the sum for its graph; 0 if `bytes` is. */
-uint64_t api_peer_hold(api_peer *peer, uint64_t bytes);
+uint64_t api_peer_hold(api_peer *peer, api_holding kind, uint64_t bytes);
+/* Setting it waits until no other peer of the graph converts. */
+void api_peer_set_converting(api_peer *peer, bool converts);
 /* Evicts those that have shown no token in time, however slowly they send. Are anonymous ones left? */
 bool api_peers_tick(void);
 

@@ -78,6 +78,7 @@ static void put_job(const api_request *request, st_json *json)
                     request->file ? "[\"" HOST_BUNDLE "\",\"" HOST_OUTPUT "\"]" : "[\"" HOST_BUNDLE "\"]");
         host_bundle_put(json, request->parts, request->part_count);
     }
+    host_statement_put_inputs(json, &request->statement);
     if (host_is_statement(call->op))
         host_put_effect(json, call->op);
     op_put_bool(json, "output", is_read(request));
@@ -103,8 +104,8 @@ sluice_status api_submit(api_request *request)
     else if (request->route.management)
         PF_GOTO(status, done, api_put_management(request, &json));
     PF_GOTO(status, done, end_params(&json, &request->error));
-    if (request->bundle)
-        descriptors[count++] = pf_scratch_descriptor(request->bundle);
+    if (request->bundle || request->statement.file)
+        descriptors[count++] = pf_scratch_descriptor(request->bundle ? request->bundle : request->statement.file);
     if (request->file)
         descriptors[count++] = pf_scratch_descriptor(request->file);
     if (is_read(request)) {

@@ -130,8 +130,12 @@ static sluice_status authorize(api_request *request, bool small)
 
 /* ---- requests ---- */
 
-static sluice_status refuse_size(api_request *request)
+static sluice_status check_size(api_request *request, uint64_t bytes)
 {
+    if (host_is_statement(request->route.op) && bytes > server.config->max_statement)
+        return host_refuse_statement_size(server.config->max_statement, &request->error);
+    if (bytes <= server.config->max_body)
+        return SLUICE_OK;
     pf_fail(&request->error, SLUICE_RESOURCE_LIMIT, "a body has at most %llu bytes",
             (unsigned long long)server.config->max_body);
     pf_hint(&request->error, "compress or split the input, or ask the host's operator to raise \"max_body\"");
@@ -142,10 +146,9 @@ static sluice_status refuse_size(api_request *request)
 static sluice_status count_body(api_request *request, size_t length)
 {
     request->received += length;
-    if (request->received > server.config->max_body)
-        return refuse_size(request);
+    PF_TRY(check_size(request, request->received));
     if (request->part_count == 0 ||
-        api_peer_hold(&request->connection->peer, request->received) <= server.config->max_body)
+        api_peer_hold(&request->connection->peer, API_HOLDS_DATA, request->received) <= server.config->max_body)
         return SLUICE_OK;
     return pf_fail(&request->error, SLUICE_QUEUE_FULL, "the uploads to this graph together exceed %llu bytes",
                    (unsigned long long)server.config->max_body);
@@ -170,8 +173,7 @@ static sluice_status begin_request(api_request *request, const char *verb, const
         return pf_buffer_append(&request->pending, server.openapi.data, server.openapi.length, &request->error);
     PF_TRY(api_find_route(request, verb, path));
     PF_TRY(authorize(request, announced <= API_INLINE_MAX));
-    if (announced != UINT64_MAX && announced > server.config->max_body)
-        return refuse_size(request);
+    PF_TRY(check_size(request, announced == UINT64_MAX ? 0 : announced));
     PF_TRY(api_read_query(request));
     return api_body_begin(request);
 }
@@ -229,6 +231,18 @@ static enum MHD_Result on_data(api_request *request, const char *bytes, size_t l
     return MHD_YES;
 }
 
+static sluice_status end_body(api_request *request)
+{
+    const bool is_large = host_is_statement(request->route.op) && request->bundle;
+    api_peer_set_converting(&request->connection->peer, is_large);
+    if (api_body_end(request) == SLUICE_OK)
+        (void)api_negotiate(request);
+    if (is_large)
+        api_body_shrink(request);
+    api_peer_set_converting(&request->connection->peer, false);
+    return request->error.code;
+}
+
 static enum MHD_Result on_request(void *context, struct MHD_Connection *http, const char *path, const char *verb,
                                   const char *version, const char *bytes, size_t *length, void **own)
 {
@@ -242,8 +256,7 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *http, co
         return on_head(http, path, verb, version, own);
     if (taken > 0)
         return on_data(request, bytes, taken);
-    if (request->route.op && request->error.code == SLUICE_OK && api_body_end(request) == SLUICE_OK &&
-        api_negotiate(request) == SLUICE_OK)
+    if (request->route.op && request->error.code == SLUICE_OK && end_body(request) == SLUICE_OK)
         (void)api_submit(request);
     return reply(request);
 }
@@ -279,7 +292,7 @@ static void on_completed(void *context, struct MHD_Connection *http, void **own,
     api_relay_free(request);
     api_body_free(request);
     op_request_free(&request->call);
-    (void)api_peer_hold(&request->connection->peer, 0);
+    (void)api_peer_hold(&request->connection->peer, API_HOLDS_DATA, 0);
     lock();
     server.request_count--;
     unlock();

@@ -1,6 +1,6 @@
 /*
  * Neo4j's codes for our errors (session.h). Drivers retry a TransientError, so only an error that has certainly
- * committed nothing may be one.
+ * committed nothing may be one, or one whose retry has the same operation id.
  */
 #include "host/bolt/session.h"
 #include "host/socket/access.h"
@@ -55,9 +55,9 @@ static const struct {
     {SLUICE_RESOURCE_LIMIT, .code = CLIENT("Transaction.TransactionValidationFailed")},
 };
 
-const char *bolt_code_of(const sluice_error *error)
+const char *bolt_code_of(const sluice_error *error, bool keyed)
 {
-    if (error->committed != SLUICE_FALSE)
+    if (error->committed != SLUICE_FALSE && !(keyed && error->code == SLUICE_WRITER_BUSY))
         return "Neo.DatabaseError.Transaction.TransactionCommitFailed";
     if (host_is_unauthenticated(error))
         return BOLT_UNAUTHORIZED;

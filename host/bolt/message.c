@@ -75,3 +75,28 @@ void bolt_put_database(bolt_session *session, const bolt_database *database)
     (void)snprintf(name, sizeof name, "%s%s%s", database->graph, database->branch[0] ? "/" : "", database->branch);
     op_put_text(&session->reply, "db", name);
 }
+
+/* All our notifications have the severity WARNING and the category UNRECOGNIZED. */
+bolt_mute bolt_read_mute(qy_value extra, bolt_mute defaults)
+{
+    const qy_value severity = bolt_member(extra, "notifications_minimum_severity", QY_STRING);
+    const qy_value categories = bolt_member(extra, "notifications_disabled_categories", QY_LIST);
+    bolt_mute mute = {severity.kind == QY_STRING ? qy_compare_text(severity, qy_cstring("OFF")) == 0
+                                                 : defaults.severity,
+                      categories.kind != QY_LIST && defaults.category};
+    for (uint32_t i = 0; i < categories.length; i++)
+        mute.category |= categories.items[i].kind == QY_STRING &&
+                         qy_compare_text(categories.items[i], qy_cstring("UNRECOGNIZED")) == 0;
+    return mute;
+}
+
+void bolt_release_message(bolt_session *session)
+{
+    qy_context_free(&session->cx);
+    session->cx = (qy_context){.arena = &session->arena, .err = &session->error};
+    session->fields = NULL;
+    session->received = 0;
+    pf_arena_reset(&session->arena);
+    bolt_spool_clear(&session->message);
+    session->port->set_converting(session, false);
+}

@@ -25,7 +25,8 @@ enum {
     BOLT_MAP = 0xD8
 };
 
-/* The fields of a message, as a list in cx->arena that borrows `bytes`. It takes at most 32 bytes for each of theirs.
+/* The fields of a message, as a list in cx->arena that borrows `bytes`. It takes at most 32 bytes for each of theirs,
+ * and beyond 256 MiB at most 4 (RESOURCE_LIMIT).
  * INPUT_SYNTAX if they are malformed. Without `temporal` that includes temporal values, whose zones are read from files. */
 sluice_status bolt_unpack(qy_context *cx, const uint8_t *bytes, size_t length, bool temporal, qy_value *ret_fields);
 

@@ -1,25 +1,9 @@
 #include "host/bolt/result.h"
 #include <string.h>
 
-#define STEP          ((size_t)64 << 10) /* more than any summary */
+#define STEP          BOLT_SPOOL_TAIL /* more than any summary */
 #define ROW_MIB       32u
 #define SUMMARY_NODES 4096u
-
-static sluice_status spill(bolt_result *result, size_t length, sluice_error *err)
-{
-    if (!result->file)
-        PF_TRY(pf_scratch_open(&result->file, err));
-    PF_TRY(pf_scratch_append(result->file, result->text.data, length, err));
-    result->text.length -= length;
-    memmove(result->text.data, result->text.data + length, result->text.length);
-    return SLUICE_OK;
-}
-
-sluice_status bolt_result_add(bolt_result *result, const char *bytes, size_t length, sluice_error *err)
-{
-    PF_TRY(pf_buffer_append(&result->text, bytes, length, err));
-    return result->text.length > 2 * STEP ? spill(result, result->text.length - STEP, err) : SLUICE_OK;
-}
 
 static sluice_status fail_incomplete(sluice_error *err)
 {
@@ -28,7 +12,7 @@ static sluice_status fail_incomplete(sluice_error *err)
 
 sluice_status bolt_result_end(bolt_result *result, sluice_error *err)
 {
-    pf_buffer *text = &result->text;
+    pf_buffer *text = &result->spool.tail;
     const char *problem = NULL;
     uint64_t line = 0;
     size_t start = text->length - (text->length > 0);
@@ -38,18 +22,19 @@ sluice_status bolt_result_end(bolt_result *result, sluice_error *err)
                                            &result->summary, &problem, &line, NULL) != SLUICE_OK)
         return fail_incomplete(err);
     text->length = start;
-    return result->file ? spill(result, start, err) : SLUICE_OK;
+    return result->spool.file ? bolt_spool_spill(&result->spool, start, err) : SLUICE_OK;
 }
 
 bool bolt_result_has_line(const bolt_result *result)
 {
-    return result->taken < result->text.length || (result->file && result->file_taken < pf_scratch_bytes(result->file));
+    return result->taken < result->spool.tail.length ||
+           (result->spool.file && result->file_taken < pf_scratch_bytes(result->spool.file));
 }
 
 /* Doubles what is left of the window, so that a long line is searched a bounded number of times. */
 static sluice_status read_more(bolt_result *result, sluice_error *err)
 {
-    pf_buffer *text = &result->text;
+    pf_buffer *text = &result->spool.tail;
     size_t got = 0;
     text->length -= result->taken;
     if (result->taken > 0)
@@ -63,8 +48,8 @@ static sluice_status read_more(bolt_result *result, sluice_error *err)
     const size_t most = ((size_t)ROW_MIB << 20) - text->length, wanted = text->length > STEP ? text->length : STEP;
     const size_t step = wanted < most ? wanted : most;
     PF_TRY(pf_buffer_reserve(text, step, err));
-    if (result->file)
-        PF_TRY(pf_scratch_read_at(result->file, result->file_taken, text->data + text->length, step, &got, err));
+    if (result->spool.file)
+        PF_TRY(pf_scratch_read_at(result->spool.file, result->file_taken, text->data + text->length, step, &got, err));
     result->file_taken += got;
     text->length += got;
     return got > 0 ? SLUICE_OK : fail_incomplete(err);
@@ -72,7 +57,7 @@ static sluice_status read_more(bolt_result *result, sluice_error *err)
 
 sluice_status bolt_result_next(bolt_result *result, const char **ret_line, size_t *ret_length, sluice_error *err)
 {
-    const pf_buffer *text = &result->text;
+    const pf_buffer *text = &result->spool.tail;
     const char *end = NULL;
     while (result->taken == text->length ||
            !(end = memchr(text->data + result->taken, '\n', text->length - result->taken)))
@@ -85,8 +70,7 @@ sluice_status bolt_result_next(bolt_result *result, const char **ret_line, size_
 
 void bolt_result_free(bolt_result *result)
 {
-    pf_buffer_free(&result->text);
-    pf_scratch_close(result->file);
+    bolt_spool_free(&result->spool);
     st_tree_free(result->summary);
     *result = (bolt_result){0};
 }

@@ -7,18 +7,16 @@
 #ifndef HOST_BOLT_RESULT_H
 #define HOST_BOLT_RESULT_H
 
-#include "platform/files/user_file.h"
+#include "host/bolt/spool.h"
 #include "store/format/tree.h"
 
 typedef struct bolt_result {
-    pf_buffer text; /* while it is received, what follows `file`; then a window on it */
-    size_t taken;   /* of `text` */
-    pf_scratch *file;
+    bolt_spool spool; /* once it is complete, the tail is a window on the file, if there is one */
+    size_t taken;     /* of the tail */
     uint64_t file_taken;
     st_tree *summary;
 } bolt_result;
 
-sluice_status bolt_result_add(bolt_result *result, const char *bytes, size_t length, sluice_error *err);
 sluice_status bolt_result_end(bolt_result *result, sluice_error *err); /* sets `summary` */
 bool bolt_result_has_line(const bolt_result *result);
 /* The next line, without its newline; valid until the next call. */

@@ -14,10 +14,12 @@
 #include "platform/net/connection.h"
 #include <stdio.h>
 
-#define READ_STEP 16384u
-#define AHEAD_MAX (UINT32_C(64) << 10) /* of input that is read while a job runs, and of the job's standard error */
-#define TICK_MS   200
-#define BUSY_MS   500 /* how often a connection with a transaction checks the time */
+#define READ_STEP    16384u
+#define AHEAD_MAX    (UINT32_C(64) << 10) /* of input that is read while a job runs, and of the job's standard error */
+#define TICK_MS      200
+#define BUSY_MS      500 /* how often a connection with a transaction checks the time */
+#define FETCH_FACTOR 20  /* times `idle_seconds` between fetches: a driver's caller first works through 1,000 rows */
+#define HELD_FACTOR  32u /* times `max_statement` in the temporary files of one graph */
 
 typedef struct connection {
     bolt_session session; /* first, so that the port finds the rest */
@@ -44,6 +46,7 @@ static struct {
     int stop[2]; /* [0] ends when the gateway stops */
     uint64_t accepted;
     _Atomic uint32_t threads;
+    _Atomic bool stopping;
 } server;
 
 /* ---- the client's socket ---- */
@@ -135,10 +138,12 @@ static sluice_status check_token(bolt_session *session)
 /* The unfetched results of one graph share `max_results`, which bounds its temporary files. */
 static sluice_status take_rows(connection *c, const job *j, const st_node *text, sluice_error *err)
 {
-    PF_TRY(bolt_result_add(j->result, text->text, text->length, err));
-    if (!j->result->file || api_peer_hold(&c->peer, bolt_session_held(&c->session)) <= server.config->max_body)
+    PF_TRY(bolt_spool_add(&j->result->spool, text->text, text->length, err));
+    if (!j->result->spool.file ||
+        api_peer_hold(&c->peer, API_HOLDS_DATA, bolt_session_held(&c->session)) <= server.config->max_body)
         return SLUICE_OK;
-    const sluice_status status = c->peer.held > server.config->max_body ? SLUICE_RESOURCE_LIMIT : SLUICE_QUEUE_FULL;
+    const sluice_status status =
+        c->peer.held[API_HOLDS_DATA] > server.config->max_body ? SLUICE_RESOURCE_LIMIT : SLUICE_QUEUE_FULL;
     pf_fail(err, status, "the unfetched results of this graph exceed %llu bytes",
             (unsigned long long)server.config->max_body);
     pf_hint(err, "return fewer rows at a time, or ask the host's operator to raise \"max_results\"");
@@ -235,8 +240,6 @@ static sluice_status submit(bolt_session *session, const char *params, const pf_
     PF_TRY(api_peer_link(&c->peer, server.socket, err));
     sluice_status status =
         api_explain_unsent(co_call_send(c->peer.link, "submit", params, &descriptor, bundle != NULL, err), err);
-    if (status == SLUICE_RESOURCE_LIMIT)
-        pf_hint(err, "pass large values as parameters, not in the statement's text");
     if (status == SLUICE_OK && (status = await_job(c, &j, err)) != SLUICE_OK && !j.ended)
         err->committed = err->acknowledged = SLUICE_UNKNOWN;
     if (!j.ended)
@@ -276,17 +279,39 @@ static void record(bolt_session *session, const char *operation)
                  (long long)((pf_monotonic_ns() - session->began_ns) / 1000000));
 }
 
+/* ---- large statements ---- */
+
+static uint64_t count_statements(connection *c)
+{
+    return api_peer_hold(&c->peer, API_HOLDS_STATEMENTS,
+                         c->session.transaction.bytes + bolt_spool_size(&c->session.message));
+}
+
+static sluice_status hold(bolt_session *session)
+{
+    const unsigned long long most = HELD_FACTOR * server.config->max_statement;
+    if (count_statements((connection *)session) <= most)
+        return SLUICE_OK;
+    return pf_fail(&session->error, SLUICE_QUEUE_FULL, "the open transactions of this graph together exceed %llu bytes",
+                   most);
+}
+
+static void set_converting(bolt_session *session, bool converts)
+{
+    api_peer_set_converting(&((connection *)session)->peer, converts);
+}
+
 /* ---- connections ---- */
 
-static bool is_over(int64_t since_ns)
+static bool is_over(int64_t since_ns, int64_t factor)
 {
-    return pf_monotonic_ns() - since_ns > server.config->idle_seconds * INT64_C(1000000000);
+    return pf_monotonic_ns() - since_ns > factor * server.config->idle_seconds * INT64_C(1000000000);
 }
 
 static bool is_revoked(connection *c)
 {
     PF_ERROR(error);
-    return c->peer.graph[0] && is_over(c->checked_ns) && authorize(c, &c->session.home, &error) == SLUICE_PERMISSION;
+    return c->peer.graph[0] && is_over(c->checked_ns, 1) && authorize(c, &c->session.home, &error) == SLUICE_PERMISSION;
 }
 
 /* Returns false when the connection is to be closed. */
@@ -300,13 +325,15 @@ static bool take_turn(connection *c)
         return false;
     if (!busy)
         session->active_ns = pf_monotonic_ns();
-    else if (is_over(session->active_ns))
+    else if (is_over(session->active_ns, bolt_session_awaits_fetch(session) && !server.stopping ? FETCH_FACTOR : 1))
         bolt_session_expire(session);
     if (ready[0] ? !receive(c) : ready[1])
         return false;
     bolt_session_serve(session);
-    if (c->peer.held > 0)
-        (void)api_peer_hold(&c->peer, bolt_session_held(session));
+    if (c->peer.held[API_HOLDS_DATA] > 0)
+        (void)api_peer_hold(&c->peer, API_HOLDS_DATA, bolt_session_held(session));
+    if (c->peer.held[API_HOLDS_STATEMENTS] > 0)
+        (void)count_statements(c);
     return session->state != BOLT_CLOSED && !is_revoked(c);
 }
 
@@ -332,7 +359,7 @@ static void *serve_connection(void *context)
 
 static void accept_connection(void)
 {
-    static const bolt_port port = {log_on, check_token, submit, notify, flush, record};
+    static const bolt_port port = {log_on, check_token, submit, notify, flush, record, hold, set_converting};
     int socket = -1;
     if (pf_connection_accept(server.listener, &socket, NULL) != SLUICE_OK) /* no descriptor is left */
         pf_sleep_until(pf_deadline_in_ms(TICK_MS).monotonic_ns);
@@ -373,6 +400,7 @@ void bolt_serve(void)
         if (event.kind == PF_EVENT_DESCRIPTOR && server.listener >= 0)
             accept_connection();
         if (event.kind == PF_EVENT_INTERRUPT && server.listener >= 0) {
+            server.stopping = true;
             pf_watch_descriptor_forget(server.watch, server.listener);
             pf_descriptor_close(&server.listener);
             pf_descriptor_close(&server.stop[1]);

@@ -8,7 +8,16 @@
 #define MINOR_MAX       4u
 #define ROUTE_SECONDS   300u
 
-enum { GOODBYE = 0x02, RESET = 0x0F, ROLLBACK = 0x13, SUCCESS = 0x70, IGNORED = 0x7E, FAILURE = 0x7F };
+enum {
+    GOODBYE = 0x02,
+    RESET = 0x0F,
+    RUN = 0x10,
+    ROLLBACK = 0x13,
+    LOGOFF = 0x6B,
+    SUCCESS = 0x70,
+    IGNORED = 0x7E,
+    FAILURE = 0x7F
+};
 
 /* ---- responses ---- */
 
@@ -28,7 +37,7 @@ static sluice_status send_reply(bolt_session *session, uint8_t tag)
 
 static void send_failure(bolt_session *session)
 {
-    const char *code = session->code ? session->code : bolt_code_of(&session->error);
+    const char *code = session->code ? session->code : bolt_code_of(&session->error, session->transaction.keyed);
     const bool goes_on = (session->state == BOLT_READY || session->state == BOLT_FAILED) &&
                          strcmp(code, BOLT_INVALID) != 0 && strcmp(code, BOLT_UNAUTHORIZED) != 0;
     bolt_transaction_end(session);
@@ -62,6 +71,7 @@ static sluice_status hello(bolt_session *session)
     (void)snprintf(id, sizeof id, "bolt-%" PRIu64, session->number);
     op_put_text(&session->reply, "server", session->config->server_agent);
     op_put_text(&session->reply, "connection_id", id);
+    session->mute = bolt_read_mute(session->fields[0], (bolt_mute){0});
     session->state = BOLT_LOGON;
     return session->minor == 0 ? log_on(session) : SLUICE_OK;
 }
@@ -130,7 +140,7 @@ static const struct request {
     bolt_handler *handle;
     const char *operation; /* for the log and the metrics; NULL: only if it fails */
 } requests[] = {
-    {0x10, AT_REST | BEGUN, "smm", bolt_run, "query"},
+    {RUN, AT_REST | BEGUN, "smm", bolt_run, "query"},
     {0x3F, BEGUN | FETCHING, "m", bolt_pull, NULL},
     {0x2F, BEGUN | FETCHING, "m", bolt_discard, NULL},
     {0x11, AT_REST, "m", bolt_begin, NULL},
@@ -139,7 +149,7 @@ static const struct request {
     {RESET, AT_REST | BEGUN | FETCHING | AT_FAILURE, "", reset, NULL},
     {0x01, AT_HELLO, "m", hello, NULL},
     {0x6A, AT_LOGON, "m", log_on, "logon"},
-    {0x6B, AT_REST, "", log_off, NULL},
+    {LOGOFF, AT_REST, "", log_off, NULL},
     {0x66, AT_REST, "m??", route, NULL},
     {0x54, AT_REST, "?", ignore, NULL}, /* TELEMETRY */
 };
@@ -151,25 +161,32 @@ static unsigned phase_of(const bolt_session *session)
     return session->transaction.begun ? BEGUN : session->transaction.cursor_count > 0 ? FETCHING : AT_REST;
 }
 
+static sluice_status unpack(bolt_session *session, qy_value *ret_fields)
+{
+    uint8_t *bytes = session->message.tail.data;
+    if (session->message.file) {
+        session->port->set_converting(session, true);
+        PF_TRY(PF_ARENA_NEW(&session->arena, bytes, session->received, &session->error));
+        PF_TRY(bolt_spool_read(&session->message, 0, bytes, session->received, &session->error));
+    }
+    return bolt_unpack(&session->cx, bytes, session->received, session->state == BOLT_READY, ret_fields);
+}
+
 static sluice_status handle(bolt_session *session, const struct request *request)
 {
     qy_value fields;
     if (session->expired && request && request->tag != RESET && request->tag != ROLLBACK) {
         pf_fail(&session->error, SLUICE_TIMEOUT,
-                "the transaction or result was unused for %u s, and has been discarded", session->config->idle_seconds);
+                "the transaction or result was unused for over %u s, and has been discarded",
+                session->config->idle_seconds);
         pf_hint(&session->error, "pause less, or ask the host's operator to raise \"idle_seconds\"");
         return SLUICE_TIMEOUT;
     }
     if (!request || !(session->expired || request->phases & phase_of(session)))
         return bolt_refuse(session, SLUICE_USAGE, BOLT_INVALID, "this message is unknown, or not allowed now");
-    if (session->oversized) {
-        pf_fail(&session->error, SLUICE_RESOURCE_LIMIT, "a message has at most %zu bytes",
-                session->state < BOLT_READY ? BOLT_ANONYMOUS_MAX : BOLT_MESSAGE_MAX);
-        pf_hint(&session->error, "send large parameters in several statements");
-        return SLUICE_RESOURCE_LIMIT;
-    }
-    sluice_status status = bolt_unpack(&session->cx, session->message.data, session->message.length,
-                                       session->state == BOLT_READY, &fields);
+    if (session->refused)
+        return session->error.code;
+    sluice_status status = unpack(session, &fields);
     session->code = status == SLUICE_INPUT_SYNTAX && !session->error.details[0] ? BOLT_INVALID : NULL;
     PF_TRY(status);
     bool fits = fields.length == strlen(request->fields);
@@ -179,37 +196,41 @@ static sluice_status handle(bolt_session *session, const struct request *request
         return bolt_refuse(session, SLUICE_USAGE, BOLT_INVALID, "the message has the wrong fields");
     session->fields = fields.items;
     begin_reply(session);
-    PF_TRY(request->handle(session));
-    return send_reply(session, SUCCESS);
+    return request->handle(session);
 }
 
 static void answer(bolt_session *session)
 {
-    const uint8_t tag = session->message.length >= 2 ? session->message.data[1] : 0;
+    const uint8_t tag = session->tag;
     const struct request *request = NULL;
     for (size_t i = 0; i < sizeof requests / sizeof *requests && !request; i++)
         request = requests[i].tag == tag ? &requests[i] : NULL;
     session->cx = (qy_context){.arena = &session->arena, .err = &session->error};
     session->code = NULL;
     session->began_ns = pf_monotonic_ns();
-    pf_error_clear(&session->error);
+    if (!session->refused)
+        pf_error_clear(&session->error);
+    /* A RESET overtakes earlier messages, but never leaves the connection with a token that it has given up. */
+    if (session->state == BOLT_READY && tag != LOGOFF && bolt_session_sees_reset(session))
+        session->state = BOLT_FAILED;
     if (tag == GOODBYE) {
         session->state = BOLT_CLOSED;
     } else if (session->state == BOLT_FAILED && tag != RESET) {
         session->state = bolt_send(session, IGNORED, NULL, 0) == SLUICE_OK ? BOLT_FAILED : BOLT_CLOSED;
     } else {
-        const bool failed = handle(session, request) != SLUICE_OK;
+        const sluice_status status = handle(session, request);
+        bolt_release_message(session);
+        const bool failed = status != SLUICE_OK || send_reply(session, SUCCESS) != SLUICE_OK;
         if (failed)
             send_failure(session);
         if (failed || request->operation)
             session->port->record(session, request && request->operation ? request->operation : "-");
     }
-    qy_context_free(&session->cx);
-    pf_arena_reset(&session->arena);
-    pf_buffer_reuse(&session->message);
+    bolt_release_message(session);
     pf_buffer_reuse(&session->packed);
     pf_buffer_reuse(&session->reply_text);
-    session->oversized = false;
+    session->refused = false;
+    session->tag = 0;
     session->active_ns = pf_monotonic_ns();
 }
 
@@ -260,6 +281,22 @@ static void shake_hands(bolt_session *session)
         session->state = BOLT_HELLO;
 }
 
+static sluice_status keep_input(bolt_session *session, const uint8_t *bytes, size_t size)
+{
+    const size_t most = session->state < BOLT_READY ? BOLT_ANONYMOUS_MAX : BOLT_MESSAGE_MAX;
+    if (session->state >= BOLT_READY && session->tag == RUN) {
+        if (session->transaction.bytes + session->received > session->config->max_statement)
+            return host_refuse_statement_size(session->config->max_statement, &session->error);
+    } else if (session->received > most) {
+        return pf_fail(&session->error, SLUICE_RESOURCE_LIMIT, "a message has at most %zu bytes", most);
+    }
+    PF_TRY(bolt_spool_add(&session->message, bytes, size, &session->error));
+    if (session->received / BOLT_SPOOL_TAIL > (session->received - size) / BOLT_SPOOL_TAIL)
+        session->active_ns = pf_monotonic_ns(); /* a slow upload is not idle, but a trickle is */
+    const bool spills = session->message.file || (session->tag == RUN && session->transaction.statements.file);
+    return spills ? session->port->hold(session) : SLUICE_OK;
+}
+
 /* Takes the size of a chunk, or its bytes. False if more input is needed. */
 static bool take_input(bolt_session *session)
 {
@@ -270,17 +307,18 @@ static bool take_input(bolt_session *session)
     if (session->chunk == 0) {
         session->taken += 2;
         session->chunk = (size_t)bytes[0] << 8 | bytes[1];
-        if (session->chunk == 0 && session->message.length > 0) /* alone, an empty chunk is a heartbeat */
+        if (session->chunk == 0 && session->received > 0) /* alone, an empty chunk is a heartbeat */
             answer(session);
         return true;
     }
     const size_t size = left < session->chunk ? left : session->chunk;
-    const size_t room = (session->state < BOLT_READY ? BOLT_ANONYMOUS_MAX : BOLT_MESSAGE_MAX) - session->message.length;
-    session->oversized |= size > room;
+    if (session->received < 2 && session->received + size >= 2)
+        session->tag = bytes[1 - session->received];
+    session->received += size;
     session->taken += size;
     session->chunk -= size;
-    if (pf_buffer_append(&session->message, bytes, size < room ? size : room, NULL) != SLUICE_OK)
-        session->state = BOLT_CLOSED;
+    if (!session->refused && (session->refused = keep_input(session, bytes, size) != SLUICE_OK))
+        bolt_spool_clear(&session->message);
     return true;
 }
 
@@ -314,12 +352,20 @@ bool bolt_session_sees_reset(const bolt_session *session)
 
 static bool is_receiving(const bolt_session *session)
 {
-    return session->in.length + session->chunk + session->message.length > 0;
+    return session->in.length + session->chunk + session->received > 0;
 }
 
 bool bolt_session_is_busy(const bolt_session *session)
 {
     return is_receiving(session) || session->transaction.begun || session->transaction.cursor_count > 0;
+}
+
+bool bolt_session_awaits_fetch(const bolt_session *session)
+{
+    for (uint32_t i = 0; i < session->transaction.cursor_count; i++)
+        if (bolt_result_has_line(&session->transaction.cursors[i].result))
+            return !is_receiving(session);
+    return false;
 }
 
 void bolt_session_expire(bolt_session *session)
@@ -331,10 +377,10 @@ void bolt_session_expire(bolt_session *session)
 
 void bolt_session_free(bolt_session *session)
 {
-    pf_buffer *const buffers[] = {&session->in, &session->out, &session->message, &session->reply_text,
-                                  &session->packed};
+    pf_buffer *const buffers[] = {&session->in, &session->out, &session->reply_text, &session->packed};
     for (size_t i = 0; i < sizeof buffers / sizeof(pf_buffer *); i++)
         pf_buffer_free(buffers[i]);
     bolt_transaction_end(session);
+    bolt_spool_free(&session->message);
     pf_arena_free(&session->arena);
 }

@@ -3,7 +3,8 @@
  *
  *   session.c      framing, the states, and the messages that concern the connection
  *   transaction.c  the messages that run statements and fetch their rows
- *   message.c      what both use
+ *   job.c          a statement as a job of the host
+ *   message.c      what they all use
  *   errors.c       Neo4j's codes for our errors
  *
  *   HANDSHAKE -> HELLO -> LOGON <-> READY <-> FAILED, until RESET
@@ -18,15 +19,15 @@
 #include "host/bolt/packstream.h"
 #include "host/bolt/result.h"
 #include "host/config.h"
+#include "host/socket/statement.h"
 #include "ops/document.h"
 #include "platform/clock.h"
 
-#define BOLT_ANONYMOUS_MAX   ((size_t)8 << 10) /* bytes of a message before READY */
-#define BOLT_MESSAGE_MAX     ((size_t)8 << 20)
-#define BOLT_TRANSACTION_MAX ((size_t)16 << 20) /* bytes of its statements and their parameters as JSON */
-#define BOLT_STATEMENTS_MAX  10000              /* of a transaction */
-#define BOLT_RESULTS_MAX     32u                /* with unfetched rows */
-#define BOLT_ANY_GRAPH       "neo4j"            /* what clients name by default */
+#define BOLT_ANONYMOUS_MAX  ((size_t)8 << 10) /* bytes of a message before READY */
+#define BOLT_MESSAGE_MAX    ((size_t)8 << 20) /* of any but RUN, which has "max_statement" */
+#define BOLT_STATEMENTS_MAX 10000             /* of a transaction */
+#define BOLT_RESULTS_MAX    32u               /* with unfetched rows */
+#define BOLT_ANY_GRAPH      "neo4j"           /* what clients name by default */
 
 #define BOLT_UNAUTHORIZED "Neo.ClientError.Security.Unauthorized"
 #define BOLT_INVALID      "Neo.ClientError.Request.Invalid"
@@ -43,19 +44,32 @@ typedef struct bolt_cursor {
     const char *type;
 } bolt_cursor;
 
+typedef struct bolt_statement { /* only its small parts are in memory */
+    const op_def *op;
+    char *text, *parameters; /* an excerpt, and NULL, if they are among the inputs */
+    host_statement_inputs inputs;
+} bolt_statement;
+
+typedef struct bolt_mute { /* the client's reasons to get no warnings */
+    bool severity, category;
+} bolt_mute;
+
 typedef struct bolt_transaction { /* also of a single statement; zeroed when there is none */
     bool begun;                   /* by BEGIN */
-    bool reads_only, writes, quiet;
+    bool reads_only, writes;
+    bool keyed; /* the client gave the operation id */
+    bolt_mute mute;
     bolt_database database;
     pf_deadline deadline;
     pf_id operation;
-    char at[PF_ID_TEXT];  /* the commit that its first statement read; "": none yet */
-    char *kept;           /* the id under which a runner keeps it; or NULL */
-    char *message;        /* for the commit; or NULL */
-    pf_buffer statements; /* as JSON, between commas */
-    char *definition[2];  /* the text and parameters of its statement, if that changes the schema */
+    char at[PF_ID_TEXT];      /* the commit that its first statement read; "": none yet */
+    char *kept;               /* the id under which a runner keeps it; or NULL */
+    char *message;            /* for the commit; or NULL */
+    bolt_statement statement; /* the latest */
+    bolt_spool statements;    /* as JSON, between commas; a running one still lacks its mark */
+    uint64_t finished;        /* bytes of `statements` without that one */
     int64_t count;
-    size_t bytes; /* towards BOLT_TRANSACTION_MAX */
+    uint64_t bytes; /* of its RUN messages */
     bolt_cursor cursors[BOLT_RESULTS_MAX];
     uint32_t cursor_count;
 } bolt_transaction;
@@ -73,6 +87,8 @@ typedef struct bolt_port { /* errors go to session->error */
     void (*notify)(bolt_session *session, const char *params);    /* `submit` without a reply; it may be lost */
     sluice_status (*flush)(bolt_session *session);                /* sends and empties `out` */
     void (*record)(bolt_session *session, const char *operation); /* a message has been answered */
+    sluice_status (*hold)(bolt_session *session); /* fails if the graph's statements take too much of TMPDIR */
+    void (*set_converting)(bolt_session *session, bool converts); /* as in host/api/peers.h */
 } bolt_port;
 
 struct bolt_session { /* zero it, then set the first three fields */
@@ -82,17 +98,20 @@ struct bolt_session { /* zero it, then set the first three fields */
 
     bolt_state state;
     unsigned minor;
-    pf_buffer in, out; /* plain bytes of the connection */
-    size_t taken;      /* of `in` */
-    size_t chunk;      /* bytes that the current chunk still has */
-    pf_buffer message; /* as far as it has come; then its response */
-    bool oversized;    /* `message` has only its start */
-    bool expired;      /* the transaction was ended for being idle, which the client has yet to learn */
-    bool vouched;      /* a job has just accepted the token, and nothing was fetched or awaited since */
-    int64_t active_ns; /* when the last message was answered, or the first after a rest began */
-    int64_t began_ns;  /* of the current one */
+    pf_buffer in, out;  /* plain bytes of the connection */
+    size_t taken;       /* of `in` */
+    size_t chunk;       /* bytes that the current chunk still has */
+    bolt_spool message; /* as far as it has come */
+    uint64_t received;  /* of it */
+    uint8_t tag;        /* its second byte */
+    bool refused;       /* it is being discarded, and `error` has the reason */
+    bool expired;       /* the transaction was ended for being idle, which the client has yet to learn */
+    bool vouched;       /* a job has just accepted the token, and nothing was fetched or awaited since */
+    int64_t active_ns;  /* when the last message was answered, or the first after a rest began */
+    int64_t began_ns;   /* of the current one */
     char token[PF_SHA256_TEXT];
     bolt_database home;
+    bolt_mute mute; /* from HELLO */
     bolt_transaction transaction;
 
     /* Of the current message */
@@ -109,9 +128,10 @@ struct bolt_session { /* zero it, then set the first three fields */
 void bolt_session_serve(bolt_session *session);
 /* Has it a transaction, unfetched rows or a part of a message? */
 bool bolt_session_is_busy(const bolt_session *session);
-void bolt_session_expire(bolt_session *session);           /* ends those */
-bool bolt_session_sees_reset(const bolt_session *session); /* among the messages that follow the current one */
-uint64_t bolt_session_held(const bolt_session *session);   /* bytes of temporary files */
+bool bolt_session_awaits_fetch(const bolt_session *session); /* has it unfetched rows, and no part of a message? */
+void bolt_session_expire(bolt_session *session);             /* ends those */
+bool bolt_session_sees_reset(const bolt_session *session);   /* among the messages that follow the current one */
+uint64_t bolt_session_held(const bolt_session *session);     /* bytes of results in temporary files */
 void bolt_session_free(bolt_session *session);
 
 /* ---- between its files ---- */
@@ -125,12 +145,24 @@ bool bolt_parse_database(qy_value name, bolt_database *database); /* parts that 
 /* By the members "db" and "imp_user"; the default is `home`. */
 sluice_status bolt_choose_database(bolt_session *session, qy_value extra, bolt_database *ret_database);
 void bolt_put_database(bolt_session *session, const bolt_database *database);
+bolt_mute bolt_read_mute(qy_value extra, bolt_mute defaults);
+/* Frees the current message and its fields. It must precede any wait, once the client has logged on. */
+void bolt_release_message(bolt_session *session);
+
+typedef enum bolt_job { BOLT_ALONE, BOLT_DRY_RUN, BOLT_STEP, BOLT_COMMIT, BOLT_ROLLBACK } bolt_job;
+/* Sets the transaction's statement. The first step of bolt_run_job with the same `kind`. */
+sluice_status bolt_prepare_job(bolt_session *session, bolt_job kind, const op_def *op, const char *text,
+                               const char *parameters);
+/* The caller frees the result, also after a failure. */
+sluice_status bolt_run_job(bolt_session *session, bolt_job kind, bolt_result *result);
+sluice_status bolt_explain_failure(bolt_session *session, bolt_job kind); /* completes session->error */
+sluice_status bolt_check_deadline(bolt_session *session);
 
 typedef sluice_status bolt_handler(bolt_session *session);
 bolt_handler bolt_begin, bolt_run, bolt_pull, bolt_discard, bolt_commit;
 void bolt_transaction_end(bolt_session *session);
 
-const char *bolt_code_of(const sluice_error *error);
+const char *bolt_code_of(const sluice_error *error, bool keyed);
 void bolt_put_failure(st_json *json, const sluice_error *error, const char *code);
 
 #endif

@@ -6,11 +6,13 @@
 #include "store/format/utf8.h"
 
 #define OFFSET_MAX (18 * INT64_C(3600))
+#define VALUES_MAX ((size_t)8 << 20) /* or one for each 8 bytes, which admits any list of floats */
 
 typedef struct reader {
     qy_context *cx;
     const uint8_t *at, *end;
     size_t unclaimed; /* each value has a byte, so containers together cannot announce more values than that */
+    bool capped;      /* `unclaimed` began below that, to bound memory */
     bool temporal;
 } reader;
 
@@ -45,6 +47,11 @@ static sluice_status read_container(reader *r, qy_kind kind, uint64_t length, un
 {
     const uint64_t count = length << (kind == QY_MAP);
     qy_value *parts;
+    if (count > r->unclaimed && r->capped) {
+        pf_fail(r->cx->err, SLUICE_RESOURCE_LIMIT, "the parameters have more than %zu values", VALUES_MAX);
+        pf_hint(r->cx->err, "send the rows in several statements");
+        return SLUICE_RESOURCE_LIMIT;
+    }
     if (count > r->unclaimed)
         return malformed(r, "the message is truncated");
     if (depth >= QY_DEPTH_MAX)
@@ -163,7 +170,9 @@ static sluice_status read_value(reader *r, unsigned depth, qy_value *ret)
 
 sluice_status bolt_unpack(qy_context *cx, const uint8_t *bytes, size_t length, bool temporal, qy_value *ret_fields)
 {
-    reader r = {.cx = cx, .unclaimed = length, .temporal = temporal};
+    reader r = {.cx = cx, .unclaimed = length, .capped = length > VALUES_MAX, .temporal = temporal};
+    if (r.capped)
+        r.unclaimed = length / 8 > VALUES_MAX ? length / 8 : VALUES_MAX;
     if (length < 2 || (bytes[0] & 0xF0) != BOLT_STRUCTURE)
         return malformed(&r, "a message must be a structure");
     r.at = bytes + 2, r.end = bytes + length;

@@ -4,6 +4,7 @@
 #include "host/socket/call.h"
 #include "host/host.h"
 #include "host/runner/files.h"
+#include "host/socket/statement.h"
 #include "ops/operation.h"
 #include "ops/remote/follow.h"
 #include "ops/remote/protocol.h"
@@ -118,6 +119,8 @@ static sluice_status encode(const co_call_job *job, pf_buffer *buffer, sluice_er
     op_put_text(&json, "operation", op_name(job->call->op, name));
     st_json_name(&json, "request");
     op_request_encode(job->call, &json);
+    if (host_is_statement(job->call->op))
+        host_put_effect(&json, job->call->op);
     if (job->input_count > 0)
         put_names(&json, "inputs", job->inputs, job->input_count);
     if (job->part_count > 0)
@@ -521,8 +524,32 @@ static sluice_status request_feed(op_call *call, op_follower *follower, sluice_e
     return run_job(connection->call, &connection->job, follower, &connection->hosted, err);
 }
 
+/* Restores the fields, because the caller may yet run the statement itself. */
+static sluice_status run_large_statement(co_call *call, co_call_job job, bool *ret_hosted, sluice_error *err)
+{
+    static const char *const names[] = {HOST_BUNDLE};
+    host_statement_inputs inputs = {0};
+    op_value values[OP_FIELDS_MAX];
+    memcpy(values, job.call->values, sizeof values);
+    *ret_hosted = true;
+    sluice_status status = host_statement_move_fields(&inputs, job.call, err);
+    const int descriptor = inputs.file ? pf_scratch_descriptor(inputs.file) : -1;
+    job.inputs = names;
+    job.descriptors = &descriptor;
+    job.input_count = inputs.file != NULL;
+    job.parts = inputs.parts;
+    job.part_count = inputs.count;
+    if (status == SLUICE_OK)
+        status = run_job(call, &job, NULL, ret_hosted, err);
+    memcpy(job.call->values, values, sizeof values);
+    host_statement_inputs_free(&inputs);
+    return status;
+}
+
 sluice_status co_call_run(co_call *call, const co_call_job *job, bool *ret_hosted, sluice_error *err)
 {
+    if (host_is_statement(job->call->op) && !co_call_fits(job))
+        return run_large_statement(call, *job, ret_hosted, err);
     if (!op_can_resume(job->call))
         return run_job(call, job, NULL, ret_hosted, err);
     feed_connection connection = {call, *job, true};

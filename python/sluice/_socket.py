@@ -24,6 +24,27 @@ _BUNDLE = "<bundle>"
 _CANCEL = b'{"jsonrpc":"2.0","method":"cancel","params":{}}\n'  # the job that the connection waits for
 
 
+def _bundle_statement(operation: Operation, params: Document, file: IO[bytes]) -> None:
+    """Moves the large fields of a statement to a bundle."""
+    request, parts = params["request"], {}
+    if "params" in request:
+        parts["<params>"] = request.pop("params")
+    if "statements" in request.get("transaction", ()):
+        request["transaction"] = dict(request["transaction"])
+        parts["<statements>"] = to_json(request["transaction"].pop("statements"))
+    if len(_line(params)) >= _LINE_BYTES - 256:  # with room for the bundle's list
+        parts["<query>"] = request["query"]
+        request["query"] = request["query"][:2048] + "\n(..."  # never parses: an older host would run it
+        params["effect"] = "rows" if operation.writes else "read"
+    params["inputs"] = [_BUNDLE]
+    params["bundle"] = [{"name": name, "bytes": file.write(text.encode())} for name, text in parts.items()]
+    file.flush()
+
+
+def _line(params: Document) -> bytes:
+    return (to_json({"jsonrpc": "2.0", "id": 1, "method": "submit", "params": params}) + "\n").encode()
+
+
 def _attach(operation: Operation, params: Document, files: contextlib.ExitStack) -> dict[str, IO[bytes]]:
     """Completes `params`, and returns the files to send by their labels."""
     request, sent = params["request"], {}
@@ -107,7 +128,10 @@ class SocketHost(Host):
         params = {"graph": self._graph, "operation": operation.name, "request": operation.fields, "stream": True,
                   "binary": True, "progress": True}
         descriptors = [file.fileno() for file in _attach(operation, params, files).values()]
-        line = (to_json({"jsonrpc": "2.0", "id": 1, "method": "submit", "params": params}) + "\n").encode()
+        line = _line(params)
+        if len(line) >= _LINE_BYTES and operation.name == "query":
+            _bundle_statement(operation, params, bundle := scratch_file(files))
+            line, descriptors = _line(params), [bundle.fileno()]
         if len(line) >= _LINE_BYTES:
             raise refusal("RESOURCE_LIMIT", f"a request has at most {_LINE_BYTES} bytes as JSON")
         connection = files.enter_context(socket.socket(socket.AF_UNIX))

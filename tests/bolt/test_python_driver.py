@@ -130,7 +130,7 @@ class Driver(BoltTest):
             ("RETURN 1\0", {}, "Statement.ArgumentError"),
             ("CALL apoc.help()", {}, "Procedure.ProcedureNotFound"),
             ("MATCH (a:A) DELETE a", {}, "Schema.ConstraintValidationFailed"),
-            ("RETURN 1" + " " * 2**20, {}, "Transaction.TransactionValidationFailed"),
+            ("RETURN 1" + " " * 2**22, {}, "Transaction.TransactionValidationFailed"),
         ):
             self.assertEqual(self.code(driver, text, **parameters), code, text)
         self.end()
@@ -253,7 +253,7 @@ class Driver(BoltTest):
         self.end()
 
     def test_large_parameters(self) -> None:
-        self.host("G")
+        self.host("G", host={"max_statement": "8M"})
         driver, quotes = self.driver(), '"' * (3 << 20)  # twice as large as JSON
         rows = [{"id": i, "name": f"person {i}"} for i in range(50000)]
         self.assertEqual(self.value(driver, "UNWIND $rows AS row RETURN sum(row.id)", rows=rows), 49999 * 25000)
@@ -264,7 +264,7 @@ class Driver(BoltTest):
                 self.assertEqual(tx.run("MATCH (n:N) SET n.n = n.n + $a RETURN n.n", a=1).single()[0], 600001)
             tx = session.begin_transaction()
             self.assertEqual(tx.run("RETURN size($a)", a=quotes * 2).single()[0], 6 << 20)
-            self.assertRaisesRegex(ClientError, "at most 16777216", tx.run, "RETURN 1", a=quotes)
+            self.assertRaisesRegex(ClientError, "at most 8388608", tx.run, "RETURN 1", a=quotes)
         self.assertEqual(self.value(driver, "MATCH (n:N) RETURN n.n"), 600001)
         self.end()
 

@@ -1,7 +1,7 @@
 /*
  * Any bytes from a Bolt client, and any output from a runner: the host here returns a statement's own text as its rows,
  * or else its parameters. A session's memory is bounded, it sends only whole messages, and its responses do not depend
- * on how the bytes arrive. PackStream that was read is written and read again as the same values.
+ * on how the bytes arrive, unless a RESET overtakes. PackStream that was read is written and read again as the same values.
  */
 #include "host/bolt/session.h"
 #include "support.h"
@@ -25,7 +25,7 @@ static sluice_status submit(bolt_session *session, const char *params, const pf_
     const char *const parts[] = {"[\"a\"]\n", rows, summary};
     sluice_status status = *text == '!' ? pf_fail(&session->error, SLUICE_WRITE_CONFLICT, "conflict") : SLUICE_OK;
     for (size_t i = 0; i < 3 && status == SLUICE_OK; i++)
-        status = bolt_result_add(result, parts[i], strlen(parts[i]), &session->error);
+        status = bolt_spool_add(&result->spool, parts[i], strlen(parts[i]), &session->error);
     (void)bolt_session_sees_reset(session);
     st_tree_free(tree);
     return status;
@@ -60,19 +60,25 @@ static sluice_status flush(bolt_session *session)
 
 static void record(bolt_session *session, const char *operation)
 {
-    fuzz_demand(*operation && session->arena.bytes <= 128 * session->message.length + ((size_t)256 << 10));
+    fuzz_demand(*operation && !session->fields);
+}
+
+static void set_converting(bolt_session *session, bool converts)
+{
+    fuzz_demand(converts ? session->state >= BOLT_READY : session->arena.bytes <= (size_t)256 << 10);
 }
 
 static uint64_t converse(const uint8_t *data, size_t size, size_t step)
 {
-    static const bolt_port port = {log_on, log_on, submit, notify, flush, record};
+    static const bolt_port port = {log_on, log_on, submit, notify, flush, record, log_on, set_converting};
     static char address[] = "127.0.0.1:1";
-    bolt_session session = {.port = &port, .config = &(host_api_config){.listen = address, .server_agent = "S"}};
+    bolt_session session = {
+        .port = &port, .config = &(host_api_config){.listen = address, .server_agent = "S", .max_statement = 1 << 20}};
     responses = 0;
     for (size_t at = 0; at < size && session.state != BOLT_CLOSED; at += step) {
         fuzz_demand(pf_buffer_append(&session.in, data + at, step, NULL) == SLUICE_OK);
         bolt_session_serve(&session);
-        fuzz_demand(session.state >= BOLT_READY || session.message.length <= BOLT_ANONYMOUS_MAX);
+        fuzz_demand(session.state >= BOLT_READY || bolt_spool_size(&session.message) <= BOLT_ANONYMOUS_MAX);
     }
     bolt_session_free(&session);
     return responses;
@@ -92,6 +98,7 @@ static void round_trip(const uint8_t *data, size_t size)
         fuzz_demand(bolt_unpack(&cx, packed.data, packed.length, true, &second) == SLUICE_OK);
         fuzz_demand(qy_order(first, second.items[0]) == 0);
     }
+    fuzz_demand(arena.bytes <= 256 * size + ((size_t)256 << 10));
     qy_context_free(&cx);
     pf_arena_free(&arena);
     pf_buffer_free(&json);
@@ -102,6 +109,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     round_trip(data, size);
     const uint64_t at_once = converse(data, size, size);
-    fuzz_demand(converse(data, size, 1) == at_once);
+    fuzz_demand(converse(data, size, 1) == at_once || memmem(data, size, "\xB0\x0F", 2));
     return 0;
 }

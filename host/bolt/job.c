@@ -1,0 +1,228 @@
+/*
+ * A statement as a job of the operation `query` (session.h), for which the supervisor checks the token.
+ *
+ * While a runner keeps the transaction, a job names it by its id. Otherwise the job has all earlier statements.
+ */
+#include "host/bolt/session.h"
+#include "host/socket/access.h"
+#include "ops/query/statement.h"
+#include "platform/reason.h"
+#include <stdio.h>
+
+/* ---- the earlier statements ---- */
+
+/* An entry is written in two halves, so that its large members need not wait in memory for the mark. */
+static sluice_status log_member(bolt_session *session, const char *prefix, const char *text)
+{
+    pf_buffer member = {0};
+    st_json json;
+    PF_TRY(pf_buffer_append_text(&member, prefix, &session->error));
+    st_json_begin(&json, &member);
+    st_json_text(&json, text);
+    sluice_status status = st_json_end(&json, false, &session->error);
+    if (status == SLUICE_OK)
+        status = bolt_spool_add(&session->transaction.statements, member.data, member.length, &session->error);
+    pf_buffer_free(&member);
+    return status;
+}
+
+static sluice_status finish_step(bolt_session *session, const st_node *summary)
+{
+    bolt_transaction *transaction = &session->transaction;
+    const char *at = op_member_text(summary, "at"), *kept = op_member_text(summary, "kept");
+    const char *mark = op_member_text(summary, "mark");
+    if (kept && !(transaction->kept = strdup(kept)))
+        return pf_fail_memory(&session->error);
+    if (!mark) /* the text was ROLLBACK */
+        return bolt_refuse(session, SLUICE_USAGE, NULL, "end a transaction with the driver's commit or rollback");
+    if (at)
+        (void)snprintf(transaction->at, sizeof transaction->at, "%s", at);
+    transaction->writes |= op_member(summary, "changes") != NULL;
+    PF_TRY(log_member(session, ",\"mark\":", mark));
+    PF_TRY(bolt_spool_add(&transaction->statements, "}", 1, &session->error));
+    transaction->finished = bolt_spool_size(&transaction->statements);
+    return SLUICE_OK;
+}
+
+static bool needs_statements_input(const bolt_transaction *transaction)
+{
+    return !transaction->kept && transaction->finished > (transaction->statements.file ? 0 : HOST_FIELD_MAX);
+}
+
+static sluice_status add_statements_input(bolt_transaction *transaction, sluice_error *err)
+{
+    host_statement_inputs *inputs = &transaction->statement.inputs;
+    char piece[32768];
+    PF_TRY(host_statement_add(inputs, OP_STATEMENTS_INPUT, "[", 1, err));
+    for (uint64_t at = 0, size; at < transaction->finished; at += size) {
+        size = transaction->finished - at < sizeof piece ? transaction->finished - at : sizeof piece;
+        PF_TRY(bolt_spool_read(&transaction->statements, at, piece, size, err));
+        PF_TRY(host_statement_add(inputs, OP_STATEMENTS_INPUT, piece, size, err));
+    }
+    return host_statement_add(inputs, OP_STATEMENTS_INPUT, "]", 1, err);
+}
+
+/* ---- jobs ---- */
+
+static void free_statement(bolt_statement *statement)
+{
+    free(statement->text);
+    free(statement->parameters);
+    host_statement_inputs_free(&statement->inputs);
+    *statement = (bolt_statement){0};
+}
+
+sluice_status bolt_prepare_job(bolt_session *session, bolt_job kind, const op_def *op, const char *text,
+                               const char *parameters)
+{
+    bolt_statement *statement = &session->transaction.statement;
+    const size_t length = strlen(parameters);
+    free_statement(statement);
+    statement->op = op;
+    if (kind == BOLT_STEP) {
+        PF_TRY(log_member(session, session->transaction.finished ? ",{\"query\":" : "{\"query\":", text));
+        PF_TRY(log_member(session, ",\"params\":", parameters));
+    }
+    PF_TRY(host_statement_move_text(&statement->inputs, &text, &session->error));
+    if (!(statement->text = strdup(text)))
+        return pf_fail_memory(&session->error);
+    if (length > HOST_FIELD_MAX)
+        return host_statement_add(&statement->inputs, OP_PARAMETERS_INPUT, parameters, length, &session->error);
+    return (statement->parameters = strdup(parameters)) ? SLUICE_OK : pf_fail_memory(&session->error);
+}
+
+static void put_request(st_json *json, const bolt_transaction *transaction, bolt_job kind)
+{
+    op_put_text(json, "format", "typed");
+    if (transaction->database.branch[0])
+        op_put_text(json, "branch", transaction->database.branch);
+    if (transaction->message && kind != BOLT_STEP && kind != BOLT_ROLLBACK)
+        op_put_text(json, "message", transaction->message);
+    if (kind == BOLT_DRY_RUN)
+        op_put_bool(json, "dry_run", true);
+    if ((kind == BOLT_ALONE || kind == BOLT_COMMIT || (kind == BOLT_DRY_RUN && transaction->keyed)) &&
+        !pf_id_is_nil(&transaction->operation))
+        op_put_id(json, "op_id", &transaction->operation);
+    if (kind == BOLT_ALONE || kind == BOLT_DRY_RUN)
+        return;
+    op_put_object(json, "transaction");
+    op_put_text(json, "at", transaction->at[0] ? transaction->at : "head");
+    op_put_id(json, "operation", &transaction->operation);
+    op_put_bool(json, "keep", true);
+    if (transaction->kept) {
+        op_put_text(json, "resume", transaction->kept);
+    } else if (!needs_statements_input(transaction)) {
+        op_put_array(json, "statements");
+        if (transaction->finished > 0)
+            st_json_raw(json, (const char *)transaction->statements.tail.data, transaction->finished);
+        st_json_array_end(json);
+    }
+    st_json_object_end(json);
+}
+
+static sluice_status encode_job(const bolt_session *session, bolt_job kind, const bolt_statement *statement,
+                                pf_buffer *params, sluice_error *err)
+{
+    const bolt_transaction *transaction = &session->transaction;
+    st_json json;
+    st_json_begin(&json, params);
+    st_json_object(&json);
+    op_put_text(&json, "graph", transaction->database.graph);
+    op_put_text(&json, "token", session->token);
+    op_put_text(&json, "operation", "query");
+    host_put_effect(&json, statement->op);
+    op_put_bool(&json, kind == BOLT_ROLLBACK ? "wait" : "stream", kind != BOLT_ROLLBACK);
+    host_statement_put_inputs(&json, &statement->inputs);
+    op_put_object(&json, "request");
+    op_put_text(&json, "query", statement->text);
+    if (statement->parameters)
+        op_put_text(&json, "params", statement->parameters);
+    put_request(&json, transaction, kind);
+    st_json_object_end(&json);
+    st_json_object_end(&json);
+    PF_TRY(st_json_end(&json, false, err));
+    return pf_buffer_append(params, "", 1, err);
+}
+
+/* A lost ROLLBACK only leaves the transaction to expire in its runner. */
+void bolt_transaction_end(bolt_session *session)
+{
+    const bolt_statement rollback = {.op = &op_query_def, .text = (char[]){OP_ROLLBACK_TEXT}};
+    bolt_transaction *transaction = &session->transaction;
+    pf_buffer params = {0};
+    if (transaction->kept && encode_job(session, BOLT_ROLLBACK, &rollback, &params, NULL) == SLUICE_OK)
+        session->port->notify(session, (const char *)params.data);
+    pf_buffer_free(&params);
+    for (uint32_t i = 0; i < transaction->cursor_count; i++)
+        bolt_result_free(&transaction->cursors[i].result);
+    bolt_spool_free(&transaction->statements);
+    free(transaction->kept);
+    free(transaction->message);
+    free_statement(&transaction->statement);
+    *transaction = (bolt_transaction){0};
+}
+
+sluice_status bolt_check_deadline(bolt_session *session)
+{
+    if (!pf_deadline_passed(session->transaction.deadline))
+        return SLUICE_OK;
+    pf_error_clear(&session->error);
+    return bolt_refuse(session, SLUICE_TIMEOUT, NULL, "the transaction exceeded its timeout");
+}
+
+sluice_status bolt_explain_failure(bolt_session *session, bolt_job kind)
+{
+    const bolt_transaction *transaction = &session->transaction;
+    sluice_error *error = &session->error;
+    /* Under the client's operation id, an earlier attempt may have committed. */
+    if (((kind == BOLT_STEP || kind == BOLT_DRY_RUN) && !transaction->keyed) || pf_id_is_nil(&transaction->operation))
+        error->committed = error->acknowledged = SLUICE_FALSE;
+    else
+        pf_id_text(&transaction->operation, error->operation_id);
+    if (error->code == SLUICE_CANCELLED && error->committed == SLUICE_FALSE)
+        PF_TRY(bolt_check_deadline(session));
+    if (!host_is_unauthenticated(error) || error->committed != SLUICE_FALSE ||
+        strcmp(transaction->database.graph, session->home.graph) == 0)
+        return error->code;
+    pf_error_clear(error);
+    return bolt_refuse(session, SLUICE_PERMISSION, "Neo.ClientError.Database.DatabaseNotFound",
+                       "the token is not valid for a graph of this name");
+}
+
+static sluice_status submit(bolt_session *session, bolt_job kind, bolt_result *result)
+{
+    pf_buffer params = {0};
+    const bolt_statement *statement = &session->transaction.statement;
+    sluice_status status;
+    PF_TRY(bolt_check_deadline(session));
+    if (needs_statements_input(&session->transaction))
+        PF_TRY(add_statements_input(&session->transaction, &session->error));
+    PF_GOTO(status, done, encode_job(session, kind, statement, &params, &session->error));
+    status = session->port->submit(session, (const char *)params.data, statement->inputs.file, result);
+    /* With these errors the job may not have reached the runner, which then needs a ROLLBACK. */
+    if (status != SLUICE_QUEUE_FULL && status != SLUICE_PERMISSION && status != SLUICE_CANCELLED) {
+        free(session->transaction.kept);
+        session->transaction.kept = NULL;
+    }
+done:
+    pf_buffer_free(&params);
+    return status;
+}
+
+sluice_status bolt_run_job(bolt_session *session, bolt_job kind, bolt_result *result)
+{
+    sluice_error *error = &session->error;
+    const bool resumes = session->transaction.kept != NULL;
+    sluice_status status = submit(session, kind, result);
+    if (resumes && status == SLUICE_NOT_FOUND && pf_has_detail(error, "kept", "false")) {
+        const bool in_doubt = kind == BOLT_COMMIT && error->committed != SLUICE_FALSE; /* its runner died */
+        pf_error_clear(error);
+        bolt_result_free(result);
+        status = submit(session, kind, result);
+        if (in_doubt && status != SLUICE_OK && status != SLUICE_WRITE_CONFLICT && error->committed == SLUICE_FALSE)
+            error->committed = error->acknowledged = SLUICE_UNKNOWN;
+    }
+    status = status == SLUICE_OK ? bolt_result_end(result, error) : bolt_explain_failure(session, kind);
+    session->vouched = status == SLUICE_OK;
+    return status == SLUICE_OK && kind == BOLT_STEP ? finish_step(session, st_tree_root(result->summary)) : status;
+}

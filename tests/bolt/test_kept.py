@@ -1,0 +1,61 @@
+"""Transactions that a runner keeps, and loses."""
+
+import os
+import re
+import signal
+
+from bolting import BEGIN, COMMIT, PULL, RECORD, RESET, RUN, SUCCESS, Bare, BoltTest
+from support.program import descendants, main
+
+ROLLBACK = 0x13
+
+
+class Kept(BoltTest):
+    def begin(self, text: str) -> Bare:
+        client = self.bare()
+        for request in ((BEGIN, {}), (RUN, text, {}, {}), (PULL, {"n": -1})):
+            self.assertEqual(client.ask(*request)[0], SUCCESS)
+        return client
+
+    def kill_runners(self) -> None:
+        gateway = int(re.findall(r"event=bolt-serving pid=(\d+)", self.read("log"))[-1])
+        for pid in set(descendants(self.server.pid)) - {gateway}:
+            os.kill(pid, signal.SIGKILL)
+            self.await_exit(pid)
+
+    def test_each_ending_releases_the_transaction(self) -> None:
+        self.host("G", idle_seconds=2)
+        for ending in (ROLLBACK, RESET, COMMIT, "close", "idle"):
+            client = self.begin("MATCH (n) RETURN n" if ending == COMMIT else "CREATE (:N)")
+            count = len(self.jobs()) + 2
+            self.assertEqual(client.ask(RUN, "MATCH (n:None) RETURN n", {}, {})[0], SUCCESS)
+            if isinstance(ending, int):
+                self.assertEqual(client.ask(ending)[0], SUCCESS)
+            elif ending == "close":
+                client.close()
+            self.until("it is rolled back", lambda n=count: [job["state"] for job in self.jobs()] == ["done"] * n)
+        self.assertEqual(self.command("query", "G", "MATCH (n) RETURN n"), [])
+        self.end()
+
+    def test_a_lost_transaction_is_replayed(self) -> None:
+        self.host("G")
+        client, text = (
+            self.begin("CREATE (:N {n: 0})"),
+            "CREATE (:N {n: size($a)}) WITH 1 AS x MATCH (n) RETURN count(n)",
+        )
+        sizes = (1, 70000, 300000, 1)  # the earlier statements move from the request to an input, and to a file
+        for count, size in enumerate(sizes, 2):
+            self.kill_runners()
+            self.assertEqual(client.ask(RUN, text, {"a": '"' * size}, {})[0], SUCCESS)
+            self.assertEqual(
+                [client.ask(PULL, {"n": -1}), client.receive()[0]], [(RECORD, bytes([0x91, count])), SUCCESS]
+            )
+        self.kill_runners()
+        self.assertEqual(client.ask(COMMIT)[0], SUCCESS)
+        self.assertEqual(sum(job["state"] == "failed" for job in self.jobs()), 5)
+        self.assertEqual(self.command("query", "G", "MATCH (n) RETURN sum(n.n) AS n"), [{"n": sum(sizes)}])
+        self.end()
+
+
+if __name__ == "__main__":
+    main()
