@@ -52,7 +52,7 @@ def main(action: str, url: str, token: str, *numbers: int) -> None:
             for half in [pool.submit(main, "read", url, token, numbers[0], numbers[1] // 2) for _ in range(2)]:
                 half.result()
         return
-    with neo4j.GraphDatabase.driver(url, auth=("neo4j", token), telemetry_disabled=True) as driver:
+    with neo4j.GraphDatabase.driver(url, auth=("G", token), telemetry_disabled=True) as driver:
         (fill if action == "fill" else read)(driver, *numbers)
 
 

@@ -85,6 +85,29 @@ def of_bolt():
     for style in ("session.run", "execute_query"):
         yield Bar("Bolt lookup by key, Python driver's " + style, "neo4j", ("bolt", "by key", "sluice", style), ("bolt", "by key", "neo4j", style), 1)
 
+    def write(measure, subject="sluice"):
+        return ("bolt", "writes", subject, measure)
+
+    def host(measure):
+        return ("bolt", "host", "sluice", measure)
+    for style in ("session.run", "execute_query"):
+        for clients in (1, 16):
+            name = "%s, %d at once" % (style, clients)
+            yield Bar("Bolt one-row write, " + name, "neo4j", write(name), write(name, "neo4j"), 1)
+            yield Bar("Bolt one-row write, %s: the host's processor time" % name, "mutate over HTTP", write(name + ": processor"),
+                      write("mutate, %d at once: processor" % clients), 2)
+    step = "statement in a transaction of %d"
+    for length in (10, 100, 1000):
+        yield Bar("Bolt transaction of %d statements" % length, "neo4j", write(step % length), write(step % length, "neo4j"), 1)
+    yield Bar("Bolt " + step % 1000, "in one of 100", write(step % 1000), write(step % 100), 1.25)
+    yield Bar("Bolt, 16 clients increment one property: rate", "neo4j", write("hot row"), write("hot row", "neo4j"), 0.5, least=True)
+    yield Bar("Bolt, 16 clients increment one property: failures", "", write("hot row: failures"), None, 0)
+    for name in ("lookup while its graph loads", "lookup beside endless statements"):
+        yield Bar("Bolt " + name, "on a quiet host", host(name), host("lookup on a quiet host"), 3)
+    for name in ("reads", "writes"):
+        yield Bar("Bolt %s of busy tenants: factor between their shares and the weights 10 and 1" % name, "",
+                  host(name + " at weights 10 and 1: deviation"), None, 1.5)
+
 
 EMBEDDINGS, GLOSSES, FASHION, DUPLICATES = "40,000 vectors", "WordNet glosses", "Fashion-MNIST", "near duplicates"
 MILLION = "a million vectors"

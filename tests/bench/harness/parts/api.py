@@ -16,8 +16,8 @@ ENVIRONMENT = {"SLUICE_TOKEN": TOKEN, "no_proxy": "*"}
 
 
 @contextlib.contextmanager
-def hosting(program, graph, workers, host=None, **settings):
-    """Serves a graph as G. Yields the control socket and the API's port."""
+def hosting(program, graph, workers, host=None, tenants=(), **settings):
+    """Serves a graph as G, and `tenants` with the same token. Yields the control socket and the API's port."""
     with socket.create_server(("127.0.0.1", 0)) as probe:
         port = probe.getsockname()[1]
     token = {"name": "bench", "role": "write", "sha256": hashlib.sha256(TOKEN.encode()).hexdigest()}
@@ -26,7 +26,7 @@ def hosting(program, graph, workers, host=None, **settings):
             "socket": short + "/socket",
             "workers": workers,
             "api": {"listen": "127.0.0.1:%d" % port, "requests_per_second": 1000000},
-            "graphs": [{"path": graph, "name": "G", "tokens": [token], **settings}],
+            "graphs": [{"tokens": [token], **each} for each in ({"path": graph, "name": "G", **settings}, *tenants)],
             **(host or {}),
         }
         with open(short + "/config.json", "w") as file:
