@@ -6,10 +6,12 @@
  * are put in order in place. Entries that came in order of position stay so among equal hashes, and a group of equal
  * hashes (one popular end of many edges) is recognised as sorted. What is neither short nor sorted goes to a heap sort,
  * so that no input, however contrived, costs more than n log n.
+ *
+ * Entries are dealt out in place, by blocks. A second array would cost a new worker a page fault for each of its pages.
  */
 #include "store/fragment/run.h"
 
-#include "platform/blocks.h"
+#include "platform/array.h"
 #include "platform/check.h"
 #include "store/fragment/heap.h"
 
@@ -20,6 +22,8 @@
 #define SHORT      24u   /* groups up to here are sorted by insertion */
 #define IN_CACHE   8192u /* entries: 128 KiB, twice, stay close to the processor */
 #define SPARE_BITS 2u    /* leading bits sorted beyond those that tell so many entries apart */
+#define BLOCK      64u   /* entries of one bucket that are moved together */
+#define TOP        (64u - DIGIT_BITS)
 
 static inline bool before(const st_run_entry *a, const st_run_entry *b)
 {
@@ -130,39 +134,101 @@ static void sort_bucket(st_run_entry *from, st_run_entry *to, uint64_t count, un
         insertion_sort(wanted, count);
 }
 
-/* Deals the entries out by their leading digit, then sorts each bucket. */
-static void sort_many(st_run_entry *entries, st_run_entry *other, uint64_t count)
-{
-    uint64_t ends[DIGITS] = {0}, first = 0;
-    const unsigned top = 64 - DIGIT_BITS;
+typedef struct buckets {
+    uint64_t counts[DIGITS];
+    st_run_entry rests[DIGITS][BLOCK]; /* the last counts[digit] % BLOCK entries of each */
+    uint64_t sources[];                /* per block of the array: the block that belongs there */
+} buckets;
 
-    for (uint64_t i = 0; i < count; i++)
-        ends[entries[i].hash >> top]++;
-    sum_up(ends);
-    for (uint64_t i = 0; i < count; i++)
-        other[ends[entries[i].hash >> top]++] = entries[i];
-    for (unsigned digit = 0; digit < DIGITS; digit++) {
-        sort_bucket(other + first, entries + first, ends[digit] - first, top);
-        first = ends[digit];
+/* Overwrites the entries that it has read with full blocks of one leading digit each. Returns their number. */
+static uint64_t fill_blocks(buckets *restrict b, st_run_entry *restrict entries, uint64_t count)
+{
+    uint64_t blocks = 0;
+
+    memset(b->counts, 0, sizeof b->counts);
+    for (uint64_t i = 0; i < count; i++) {
+        const uint64_t digit = entries[i].hash >> TOP, at = b->counts[digit]++ % BLOCK;
+        b->rests[digit][at] = entries[i];
+        if (at == BLOCK - 1)
+            memcpy(entries + blocks++ * BLOCK, b->rests[digit], sizeof *b->rests);
+    }
+    return blocks;
+}
+
+/* A stable sort of the blocks by digit, which follows the cycles of the permutation. */
+static void order_blocks(buckets *b, st_run_entry *entries, uint64_t blocks)
+{
+    uint64_t starts[DIGITS];
+    st_run_entry saved[BLOCK];
+
+    for (unsigned digit = 0; digit < DIGITS; digit++)
+        starts[digit] = b->counts[digit] / BLOCK;
+    sum_up(starts);
+    for (uint64_t i = 0; i < blocks; i++)
+        b->sources[starts[entries[i * BLOCK].hash >> TOP]++] = i;
+    for (uint64_t first = 0; first < blocks; first++) {
+        if (b->sources[first] != first)
+            memcpy(saved, entries + first * BLOCK, sizeof saved);
+        for (uint64_t to = first, from; (from = b->sources[to]) != to; to = from) {
+            const st_run_entry *ahead = entries + b->sources[b->sources[from]] * BLOCK;
+            for (unsigned i = 0; i < BLOCK; i += 64 / sizeof *entries)
+                __builtin_prefetch(ahead + i);
+            memcpy(entries + to * BLOCK, from == first ? saved : entries + from * BLOCK, sizeof saved);
+            b->sources[to] = to;
+        }
     }
 }
 
+/* From the last bucket to the first, since each moves up by the rests of those before it. */
+static sluice_status sort_buckets(const buckets *b, st_run_entry *entries, uint64_t count, uint64_t in_blocks,
+                                  sluice_error *err)
+{
+    st_run_entry *other = NULL;
+    uint64_t largest = 0;
+
+    for (unsigned digit = 0; digit < DIGITS; digit++)
+        largest = b->counts[digit] > largest ? b->counts[digit] : largest;
+    PF_TRY(PF_RESIZE(other, largest, err));
+    for (unsigned digit = DIGITS; digit-- > 0;) {
+        const uint64_t rest = b->counts[digit] % BLOCK, full = b->counts[digit] - rest;
+        in_blocks -= full;
+        count -= full + rest;
+        PF_ASSERT(in_blocks <= count);
+        memcpy(other, entries + in_blocks, full * sizeof *other);
+        memcpy(other + full, b->rests[digit], rest * sizeof *other);
+        sort_bucket(other, entries + count, full + rest, TOP);
+    }
+    free(other);
+    return SLUICE_OK;
+}
+
+static sluice_status sort_many(st_run_entry *entries, uint64_t count, sluice_error *err)
+{
+    buckets *b = malloc(sizeof *b + count / BLOCK * sizeof *b->sources);
+
+    if (!b)
+        return pf_fail_memory(err);
+    const uint64_t blocks = fill_blocks(b, entries, count);
+    order_blocks(b, entries, blocks);
+    sluice_status status = sort_buckets(b, entries, count, blocks * BLOCK, err);
+    free(b);
+    return status;
+}
+
+/* After an error, the array may have lost entries. */
 sluice_status st_run_sort(st_run_entry *entries, uint64_t count, sluice_error *err)
 {
+    st_run_entry *other = NULL;
+
+    if (count > IN_CACHE)
+        return sort_many(entries, count, err);
     if (count <= SHORT) {
         insertion_sort(entries, count);
         return SLUICE_OK;
     }
-    size_t bytes;
-    st_run_entry *other = pf_mul_size(count, sizeof *other, &bytes) ? pf_block_take(bytes) : NULL;
-    if (!other)
-        return pf_fail_memory(err);
-    if (count > IN_CACHE) {
-        sort_many(entries, other, count);
-    } else {
-        memcpy(other, entries, bytes);
-        sort_bucket(other, entries, count, 64);
-    }
-    pf_block_give(other, bytes);
+    PF_TRY(PF_RESIZE(other, count, err));
+    memcpy(other, entries, count * sizeof *other);
+    sort_bucket(other, entries, count, 64);
+    free(other);
     return SLUICE_OK;
 }

@@ -177,10 +177,12 @@ sluice_status st_sorter_add_entries(st_sorter *sorter, uint32_t which, const st_
 {
     gathered *run = &sorter->runs[which];
 
-    for (uint64_t i = 0; i < count; i++) {
+    for (uint64_t here; count > 0; entries += here, count -= here) {
         if (run->count == run->room)
             PF_TRY(make_room(sorter, run, err));
-        run->entries[run->count++] = entries[i];
+        here = run->room - run->count < count ? run->room - run->count : count;
+        memcpy(run->entries + run->count, entries, (size_t)here * sizeof *entries);
+        run->count += here;
     }
     return SLUICE_OK;
 }
