@@ -64,18 +64,23 @@ static sluice_status start_one(co_supervisor *supervisor, uint32_t number, bool 
     seat->started_ns = pf_monotonic_ns();
     seat->stopped_since_ns = 0;
     seat->finished_before = shm_tasks_finished(&supervisor->region);
-    seat->memory_kills = pf_memory_kills();
     shm_slot_started(&supervisor->region, number, seat->pid);
     return pf_watch_child(supervisor->watch, &seat->child, number, err);
 }
 
 sluice_status co_seats_start(co_supervisor *supervisor, bool *ret_in_child, wk_place *ret_place, sluice_error *err)
 {
+    uint64_t memory_kills = UINT64_MAX; /* read once for all: it costs a third of a fork */
+
     *ret_in_child = false;
     for (uint32_t i = 0; i < supervisor->seat_count && !*ret_in_child; i++) {
-        const co_seat *seat = &supervisor->seats[i];
-        if (seat->state == CO_SEAT_EMPTY && seat->start_at_ns <= pf_monotonic_ns())
-            PF_TRY(start_one(supervisor, i, ret_in_child, ret_place, err));
+        co_seat *seat = &supervisor->seats[i];
+        if (seat->state != CO_SEAT_EMPTY || seat->start_at_ns > pf_monotonic_ns())
+            continue;
+        if (memory_kills == UINT64_MAX)
+            memory_kills = pf_memory_kills();
+        seat->memory_kills = memory_kills;
+        PF_TRY(start_one(supervisor, i, ret_in_child, ret_place, err));
     }
     return SLUICE_OK;
 }
