@@ -12,47 +12,57 @@ typedef struct file_result {
     bool serves_as_runs;
 } file_result;
 
-/* As many as let all pieces run at once, counting a small file as a part of the largest. */
+typedef struct split {
+    uint32_t pieces, files; /* 0 pieces: the files are not split */
+} split;
+
+/* As many as let all tasks run at once, counting a small file as a part of the largest. */
 static uint32_t choose_pieces(unsigned workers, ad_cover_sizes sizes)
 {
-    uint64_t pieces = workers * sizes.largest / (2 * sizes.edges);
     const uint64_t most = sizes.largest / co_task_work(PIECE_EDGES);
+    if (most == 0)
+        return 0;
+    const unsigned idle = workers > sizes.earlier_tasks ? workers - sizes.earlier_tasks : 0;
+    uint64_t pieces = idle * sizes.largest / (2 * sizes.edges);
     pieces = pieces < most ? pieces : most;
+    if (pieces < 2)
+        return sizes.earlier_tasks > 0 && 2 * sizes.count < workers;
     return pieces < PIECES_MAX ? (uint32_t)pieces : PIECES_MAX;
 }
 
-/* 0: the files are not split. */
-static sluice_status count_pieces(const co_runner *runner, const ad_covering *covering, uint32_t *ret_pieces,
-                                  sluice_error *err)
+static sluice_status read_split(const co_runner *runner, const ad_covering *covering, split *ret_split,
+                                sluice_error *err)
 {
     bool found = false;
-    *ret_pieces = 0;
-    return co_note_get(&runner->spool, covering->pieces->name, co_result_scope(runner, covering->pieces), ret_pieces,
-                       sizeof *ret_pieces, &found, err);
+    *ret_split = (split){0};
+    return co_note_get(&runner->spool, covering->pieces->name, co_result_scope(runner, covering->pieces), ret_split,
+                       sizeof *ret_split, &found, err);
 }
 
 sluice_status ad_covers_run(const co_runner *runner, const ad_covering *covering, ad_cover_sizes sizes,
                             sluice_error *err)
 {
-    if (sizes.count == 0)
-        return SLUICE_OK;
-    PF_ASSERT(sizes.edges > 0 && covering->pieces->streams);
-    uint32_t pieces = choose_pieces(runner->executor->workers, sizes);
-    if (pieces > 1) {
-        PF_TRY(co_note_put(&runner->spool, covering->pieces->name, co_result_scope(runner, covering->pieces), &pieces,
-                           sizeof pieces, NULL, err));
-        PF_TRY(count_pieces(runner, covering, &pieces, err)); /* an earlier leader's counts */
-        PF_TRY(co_phase_run(runner, covering->pieces, 2 * sizes.count * pieces, err));
+    split chosen = {choose_pieces(runner->executor->workers, sizes), 2 * sizes.count};
+
+    PF_ASSERT(covering->pieces->streams);
+    if (chosen.pieces > 0) {
+        PF_TRY(co_note_put(&runner->spool, covering->pieces->name, co_result_scope(runner, covering->pieces), &chosen,
+                           sizeof chosen, NULL, err));
+        PF_TRY(read_split(runner, covering, &chosen, err)); /* an earlier leader's counts */
+        PF_TRY(co_phase_run(runner, covering->pieces, 2 * sizes.count * chosen.pieces + sizes.earlier_tasks, err));
+    } else if (covering->earlier) {
+        PF_TRY(co_phase_run(runner, covering->earlier, sizes.earlier_tasks, err));
     }
     return co_phase_run(runner, covering->files, 2 * sizes.count, err);
 }
 
-static sluice_status describe(const co_runner *runner, const ad_covering *covering, uint32_t file,
+static sluice_status describe(const co_runner *runner, const ad_covering *covering, uint32_t file, bool is_piece,
                               wk_neighbourhood *ret_work, sluice_error *err)
 {
     *ret_work = (wk_neighbourhood){.volume = runner->spool.volume,
                                    .graph_format = st_graph_format(runner->graph),
                                    .spool = &runner->spool,
+                                   .is_piece = is_piece,
                                    .direction = file % 2 ? ST_ADJACENCY_IN : ST_ADJACENCY_OUT};
     return covering->describe(runner->context, file, ret_work, err);
 }
@@ -61,16 +71,19 @@ sluice_status ad_cover_piece(const co_runner *runner, const ad_covering *coverin
 {
     char joined[WK_SPOOL_NAME];
     wk_neighbourhood work;
-    uint32_t pieces = 0;
+    split chosen;
     bool done = false;
 
-    PF_TRY(count_pieces(runner, covering, &pieces, err));
+    PF_TRY(read_split(runner, covering, &chosen, err));
+    const uint32_t pieces = chosen.pieces, all = chosen.files * pieces;
     PF_ALWAYS(pieces > 0);
+    if (covering->earlier && task->index >= all)
+        return co_task_run(runner, &(co_task){.phase = covering->earlier, .index = task->index - all}, err);
     co_result_name(runner, covering->files, task->index / pieces, joined);
     PF_TRY(wk_spool_has(&runner->spool, joined, &done, err));
     if (done) /* under an earlier plan or leader */
         return SLUICE_OK;
-    sluice_status status = describe(runner, covering, task->index / pieces, &work, err);
+    sluice_status status = describe(runner, covering, task->index / pieces, true, &work, err);
     if (status == SLUICE_OK)
         status = wk_neighbourhood_piece(&work, task->index % pieces, pieces, task->name, err);
     free(work.fragments);
@@ -91,10 +104,11 @@ static sluice_status write_file(const co_runner *runner, const ad_covering *cove
 {
     char name[WK_SPOOL_NAME], paths[PIECES_MAX][WK_SPOOL_PATH];
     pf_map maps[PIECES_MAX] = {0};
-    uint32_t pieces = 0;
+    split chosen;
     sluice_status status = SLUICE_OK;
 
-    PF_TRY(count_pieces(runner, covering, &pieces, err));
+    PF_TRY(read_split(runner, covering, &chosen, err));
+    const uint32_t pieces = chosen.pieces;
     PF_ALWAYS(pieces <= PIECES_MAX);
     for (uint32_t i = 0; i < pieces; i++) {
         co_result_name(runner, covering->pieces, file * pieces + i, name);
@@ -123,7 +137,7 @@ sluice_status ad_cover_file(const co_runner *runner, const ad_covering *covering
     sluice_status status;
 
     memset(&result, 0, sizeof result); /* its padding is stored */
-    PF_GOTO(status, done, describe(runner, covering, task->index, &work, err));
+    PF_GOTO(status, done, describe(runner, covering, task->index, false, &work, err));
     PF_GOTO(status, done, write_file(runner, covering, task->index, &work, &result.info, err));
     result.serves_as_runs = wk_neighbourhood_serves_as_runs(&work);
     status = co_put(&task->result, &result, sizeof result, err);

@@ -5,6 +5,9 @@
  * If a job has far fewer files than workers, a first phase sorts and packs each file in pieces, by ranges of the near
  * hash, and the second only joins them. The leader notes the number of pieces in the spool for the tasks.
  *
+ * A job may have an earlier phase that the files need and the pieces do not, as optimize writes the fragments. Its tasks
+ * then follow the pieces in the first phase, and a file has a piece as soon as there are fewer files than workers.
+ *
  * Invariant: a file has the same bytes for any number of pieces.
  *
  * Crash rule: pieces are only a cache. The task that joins them removes them, and one that misses a piece builds its file
@@ -22,10 +25,11 @@ typedef struct ad_covering {
     /* Any process: sets table, fragments and count, and the prefix, number and tries of the file's name. The caller frees
      * the array `fragments`, also on failure. */
     sluice_status (*describe)(void *context, uint32_t file, wk_neighbourhood *work, sluice_error *err);
+    const co_task_phase *earlier; /* with the same input; NULL: none */
 } ad_covering;
 
 typedef struct ad_cover_sizes {
-    uint32_t count;
+    uint32_t count, earlier_tasks;
     uint64_t edges, largest; /* of all covers, and of one */
 } ad_cover_sizes;
 
@@ -36,7 +40,7 @@ static inline void ad_cover_sizes_add(ad_cover_sizes *sizes, uint64_t edges)
     sizes->largest = edges > sizes->largest ? edges : sizes->largest;
 }
 
-/* The leader: builds all files. */
+/* The leader: runs the earlier tasks, and builds all files. */
 sluice_status ad_covers_run(const co_runner *runner, const ad_covering *covering, ad_cover_sizes sizes,
                             sluice_error *err);
 /* The tasks of the two phases. */

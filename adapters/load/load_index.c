@@ -75,7 +75,7 @@ static sluice_status describe_file(void *context, uint32_t file, wk_neighbourhoo
     return SLUICE_OK;
 }
 
-static const ad_covering covering = {&load_piece_phase, &load_index_phase, describe_file};
+static const ad_covering covering = {&load_piece_phase, &load_index_phase, describe_file, NULL};
 
 static sluice_status write_piece(void *context, co_task *task, sluice_error *err)
 {

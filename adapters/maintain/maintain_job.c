@@ -88,13 +88,19 @@ static sluice_status describe_file(void *context, uint32_t file, wk_neighbourhoo
     maintain_names(job, number, work->prefix, &work->number);
     if (item->no_ends && work->graph_format < 2) /* this handle is older than an upgrade that the leader has seen */
         work->graph_format = 2;
+    PF_TRY(maintain_item_reader(&job->work, item, &reader, err));
+    if (item->task == MAINTAIN_COMPACT && work->is_piece) {
+        work->compaction = optimize_compaction(job, item);
+        job->work.planned.fragment.rows = item->covered;
+        fragments[work->count++] = &job->work.planned;
+        return SLUICE_OK;
+    }
     if (item->task == MAINTAIN_COMPACT) {
         PF_TRY(read_edit(job, number, err));
         PF_ALWAYS(job->work.results[number].edit.add_count == 1);
         fragments[work->count++] = job->work.results[number].edit.adds;
         return SLUICE_OK;
     }
-    PF_TRY(maintain_item_reader(&job->work, item, &reader, err));
     for (; work->count < item->count; work->count++)
         fragments[work->count] =
             &st_table_reader_list(reader)->fragments[job->work.fragments.items[item->first + work->count]];
@@ -102,7 +108,7 @@ static sluice_status describe_file(void *context, uint32_t file, wk_neighbourhoo
 }
 
 static const co_task_phase piece_phase, file_phase;
-static const ad_covering covering = {&piece_phase, &file_phase, describe_file};
+static const ad_covering covering = {&piece_phase, &file_phase, describe_file, &item_phase};
 
 static sluice_status write_piece(void *context, co_task *task, sluice_error *err)
 {
@@ -127,9 +133,8 @@ const co_task_phase *const maintain_phases[] = {&item_phase, &piece_phase, &file
 static sluice_status run_work(maintain_job *job, sluice_error *err)
 {
     maintain_work *work = &job->work;
-    ad_cover_sizes sizes = {0};
+    ad_cover_sizes sizes = {.earlier_tasks = (uint32_t)work->tasks.count};
 
-    PF_TRY(co_phase_run(&job->runner, &item_phase, (uint32_t)work->tasks.count, err));
     for (uint32_t i = 0; i < work->covers.count; i++)
         ad_cover_sizes_add(&sizes, work->list.items[work->covers.items[i]].covered);
     PF_TRY(ad_covers_run(&job->runner, &covering, sizes, err));

@@ -56,6 +56,7 @@ typedef struct maintain_work {
     PF_ARRAY(uint32_t) tasks;     /* the items that have a task in the first phase */
     PF_ARRAY(uint32_t) covers;    /* the items that are covered */
     maintain_result *results;     /* per item. In a worker, only the edits that it has needed */
+    st_edit_add planned;          /* stands for the unwritten fragment of this process's piece */
 } maintain_work;
 
 typedef struct maintain_job {
@@ -103,6 +104,7 @@ sluice_status optimize_choose(maintain_job *job, st_snapshot *base, const st_typ
 sluice_status optimize_split(maintain_job *job, st_snapshot *base, sluice_error *err);
 /* Once the tasks have run: enforces options->disk_limit. */
 sluice_status optimize_check_disk(maintain_job *job, sluice_error *err);
+wk_compaction optimize_compaction(const maintain_job *job, const maintain_item *item); /* without names */
 sluice_status optimize_task(maintain_job *job, uint32_t number, pf_buffer *result, sluice_error *err);
 /* The substitution of a table, of those items [first, end) that hold at the write's base; nothing is left out of
  * *ret_edit but what does not. */

@@ -326,22 +326,27 @@ static sluice_status write_run(const wk_compaction *compaction, uint32_t number,
     return status == SLUICE_OK ? co_put(result, &run, sizeof run, err) : status;
 }
 
+wk_compaction optimize_compaction(const maintain_job *job, const maintain_item *item)
+{
+    const st_schema *schema = st_snapshot_view(job->work.base)->schema;
+    return (wk_compaction){.volume = job->runner.spool.volume,
+                           .graph_format = st_graph_format(job->runner.graph),
+                           .base = job->work.base,
+                           .type = st_schema_find_table(schema, item->table),
+                           .fragments = job->work.fragments.items + item->first,
+                           .count = item->count,
+                           .compress = job->spec->options->compress,
+                           .no_ends = item->no_ends,
+                           .no_runs = item->no_runs,
+                           .spool = &job->runner.spool,
+                           .advance = job->runner.executor->advance,
+                           .advance_context = job->runner.executor->context};
+}
+
 sluice_status optimize_task(maintain_job *job, uint32_t number, pf_buffer *result, sluice_error *err)
 {
     const maintain_item *item = &job->work.list.items[number];
-    const st_schema *schema = st_snapshot_view(job->work.base)->schema;
-    wk_compaction compaction = {.volume = job->runner.spool.volume,
-                                .graph_format = st_graph_format(job->runner.graph),
-                                .base = job->work.base,
-                                .type = st_schema_find_table(schema, item->table),
-                                .fragments = job->work.fragments.items + item->first,
-                                .count = item->count,
-                                .compress = job->spec->options->compress,
-                                .no_ends = item->no_ends,
-                                .no_runs = item->no_runs,
-                                .spool = &job->runner.spool,
-                                .advance = job->runner.executor->advance,
-                                .advance_context = job->runner.executor->context};
+    wk_compaction compaction = optimize_compaction(job, item);
     st_table_reader *reader = NULL;
     PF_TRY(maintain_item_reader(&job->work, item, &reader, err));
     maintain_names(job, number, compaction.prefix, &compaction.number);

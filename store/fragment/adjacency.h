@@ -30,19 +30,26 @@ typedef struct st_adjacency_cover { /* a covered fragment, by its number */
     uint64_t rows;
 } st_adjacency_cover;
 
-/* `near`: (hash of the near end's key, ordinal << 32 | position) of every edge, sorted; far[ordinal]: the
- * far hashes by position. Writes the newest version that a graph of this format may hold, exclusively, and syncs the
- * file, not the folder. */
+/* The far endpoints of all covered edges. If they are integers that span at most 32 bits, the sorted entries can carry
+ * them, which saves a cache miss and 8 bytes for each edge. An entry's `position` is then
+ * (ordinal << ST_CARRIED_POSITION_BITS | position) << 32 | the low half of the key. */
+typedef struct st_far_ends {
+    const uint64_t *const *hashes; /* by ordinal and position; NULL: they are carried */
+    int64_t least, greatest;       /* of the carried keys */
+} st_far_ends;
+#define ST_CARRIED_POSITION_BITS 22u
+
+/* `near`: (hash of the near end's key, ordinal << 32 | position) of every edge, sorted. Writes the newest version that a
+ * graph of this format may hold, exclusively, and syncs the file, not the folder. */
 sluice_status st_adjacency_write(pf_volume *volume, unsigned graph_format, uint64_t table, const char *name,
                                  st_adjacency_direction direction, const st_adjacency_cover *covers,
-                                 uint32_t cover_count, const st_run_source *near, uint64_t count,
-                                 const uint64_t *const *far, st_run_info *ret_info, sluice_error *err);
+                                 uint32_t cover_count, const st_run_source *near, uint64_t count, st_far_ends far,
+                                 st_run_info *ret_info, sluice_error *err);
 
 /* The same file in two steps. A piece has the edges of one range of near hashes, so `near` has only those, but `far` has
  * all. It is appended to `output`, which is flushed. Pieces are temporary: they have no version and no checksums. */
 sluice_status st_adjacency_write_piece(st_output *output, const st_adjacency_cover *covers, uint32_t cover_count,
-                                       const st_run_source *near, uint64_t count, const uint64_t *const *far,
-                                       sluice_error *err);
+                                       const st_run_source *near, uint64_t count, st_far_ends far, sluice_error *err);
 /* `pieces`: at least one, by ascending range, which together have all edges. CORRUPT if their sizes do not fit. */
 sluice_status st_adjacency_join(pf_volume *volume, unsigned graph_format, uint64_t table, const char *name,
                                 st_adjacency_direction direction, const st_adjacency_cover *covers,

@@ -60,13 +60,14 @@ static void choose_bits(word_range range, uint8_t *ret_bits, uint64_t *ret_least
     *ret_least = *ret_bits < 64 ? (uint64_t)range.least : 0;
 }
 
-static st_adjacency_packing choose_packing(const st_adjacency_cover *covers, uint32_t count, const uint64_t *const *far)
+static st_adjacency_packing choose_packing(const st_adjacency_cover *covers, uint32_t count, st_far_ends far)
 {
-    word_range range = NO_WORDS;
+    word_range range = far.hashes ? NO_WORDS : (word_range){far.least, far.greatest};
     uint64_t last = 1; /* position; an entry has a bit at least */
 
     for (uint32_t ordinal = 0; ordinal < count; ordinal++) {
-        take_words(&range, far[ordinal], covers[ordinal].rows);
+        if (far.hashes)
+            take_words(&range, far.hashes[ordinal], covers[ordinal].rows);
         last = covers[ordinal].rows > last ? covers[ordinal].rows - 1 : last;
     }
     st_adjacency_packing packing = {.ordinal_bits = (uint8_t)st_width_of(count > 0 ? count - 1 : 0),
@@ -76,14 +77,28 @@ static st_adjacency_packing choose_packing(const st_adjacency_cover *covers, uin
     return packing;
 }
 
+typedef struct piece_trailer {
+    uint64_t edges, nodes;
+    word_range near;
+    st_adjacency_packing packing;
+} piece_trailer;
+
+/* The nodes of a piece, or of a file that has none. */
+typedef struct node_list {
+    const uint64_t *hashes;
+    const uint32_t *firsts; /* among its own edges */
+    uint64_t count, edges;
+} node_list;
+
 typedef struct writing {
     st_output *output;
     st_adjacency_footer layout;
     const st_run_source *near; /* the entries come from these two ... */
-    const uint64_t *const *far;
+    st_far_ends far;
     const pf_map *pieces; /* ... or from these */
-    uint32_t piece_count;
-    uint64_t *nodes; /* near hashes */
+    uint32_t piece_count; /* 1 without pieces */
+    word_range near_words;
+    uint64_t *nodes; /* near hashes; pieces have their own */
     uint32_t *firsts;
     uint64_t noted, entries; /* nodes and entries so far */
     st_bit_writer bits;      /* holds what does not fill a word yet */
@@ -95,6 +110,28 @@ static void digest_blocks(void *context, const uint8_t *bytes, size_t length)
 {
     writing *w = context;
     w->blocks += st_blocks_digest(bytes, length, w->digests + ST_BLOCK_DIGEST * w->blocks);
+}
+
+static st_bit_writer resume_bits(const writing *w, uint8_t *bytes)
+{
+    return (st_bit_writer){.at = bytes, .word = w->bits.word, .used = w->bits.used};
+}
+
+/* Appends the full words that were put into `bytes`, and keeps the other bits. */
+static sluice_status append_bits(writing *w, st_bit_writer bits, const uint8_t *bytes, sluice_error *err)
+{
+    w->bits = (st_bit_writer){.word = bits.word, .used = bits.used};
+    return st_output_append(w->output, bytes, (size_t)(bits.at - bytes), err);
+}
+
+static sluice_status end_bits(writing *w, uint64_t alignment, sluice_error *err)
+{
+    uint8_t bytes[8];
+    st_bit_writer bits = resume_bits(w, bytes);
+
+    st_end_bits(&bits);
+    PF_TRY(append_bits(w, bits, bytes, err));
+    return st_output_align(w->output, alignment, err);
 }
 
 static sluice_status count_nodes(const st_run_source *near, uint64_t *ret_nodes, sluice_error *err)
@@ -130,24 +167,27 @@ static void note_nodes(writing *w, const st_run_entry *near, uint64_t count)
 
 static sluice_status pack_entries(writing *w, const st_run_entry *near, uint64_t count, sluice_error *err)
 {
-    const uint64_t *const *far = w->far;
+    const uint64_t *const *far = w->far.hashes;
     const st_adjacency_packing packing = w->layout.packing;
     uint64_t hashes[BATCH];
     uint8_t bytes[(BATCH + 1) * 16];
-    st_bit_writer bits = {.at = bytes, .word = w->bits.word, .used = w->bits.used};
+    st_bit_writer bits = resume_bits(w, bytes);
 
-    for (uint64_t i = 0; i < count; i++) /* by themselves, so that misses of the cache overlap */
+    for (uint64_t i = 0; !far && i < count; i++) {
+        const uint64_t row = near[i].position >> 32, position = row & ((1u << ST_CARRIED_POSITION_BITS) - 1);
+        const uint64_t place = row >> ST_CARRIED_POSITION_BITS | position << packing.ordinal_bits;
+        st_put_bits(&bits, (uint32_t)(near[i].position - packing.least) | place << packing.far_bits,
+                    st_adjacency_entry_bits(&packing));
+    }
+    for (uint64_t i = 0; far && i < count; i++) /* by themselves, so that misses of the cache overlap */
         hashes[i] = far[near[i].position >> 32][(uint32_t)near[i].position];
-    for (uint64_t i = 0; i < count; i++) {
+    for (uint64_t i = 0; far && i < count; i++) {
         st_put_bits(&bits, packing.far_bits < 64 ? st_unmix(hashes[i]) - packing.least : hashes[i], packing.far_bits);
         st_put_bits(&bits, near[i].position >> 32 | (near[i].position & UINT32_MAX) << packing.ordinal_bits,
                     (unsigned)(packing.ordinal_bits + packing.position_bits));
     }
     note_nodes(w, near, count);
-    if (w->entries == w->layout.edges)
-        st_end_bits(&bits);
-    w->bits = (st_bit_writer){.word = bits.word, .used = bits.used};
-    return st_output_append(w->output, bytes, (size_t)(bits.at - bytes), err);
+    return append_bits(w, bits, bytes, err);
 }
 
 static sluice_status write_entries(writing *w, sluice_error *err)
@@ -156,21 +196,21 @@ static sluice_status write_entries(writing *w, sluice_error *err)
     const st_run_entry *block = NULL;
     uint64_t count = 0;
 
+    PF_TRY(PF_RESIZE(w->nodes, w->layout.nodes + 1, err));
+    PF_TRY(PF_RESIZE(w->firsts, w->layout.nodes + 1, err));
     PF_TRY(near->rewind(near->context, err));
     do {
         PF_TRY(near->next(near->context, &block, &count, err));
         for (uint64_t at = 0; at < count; at += BATCH)
             PF_TRY(pack_entries(w, block + at, count - at < BATCH ? count - at : BATCH, err));
     } while (count > 0);
+    PF_ALWAYS(w->noted == w->layout.nodes && w->entries == w->layout.edges);
+    w->near_words = NO_WORDS;
+    take_words(&w->near_words, w->nodes, w->noted);
     return SLUICE_OK;
 }
 
 /* ---- pieces ---- */
-
-typedef struct piece_trailer {
-    uint64_t edges, nodes;
-    st_adjacency_packing packing;
-} piece_trailer;
 
 static uint64_t entry_words(const piece_trailer *piece)
 {
@@ -185,78 +225,97 @@ static piece_trailer trailer_of(const pf_map *piece)
     return trailer;
 }
 
+static node_list nodes_of(const writing *w, uint32_t piece)
+{
+    if (!w->pieces)
+        return (node_list){w->nodes, w->firsts, w->noted, w->entries};
+    const piece_trailer trailer = trailer_of(&w->pieces[piece]);
+    const uint64_t *hashes = (const uint64_t *)(const void *)w->pieces[piece].data + entry_words(&trailer);
+    return (node_list){hashes, (const uint32_t *)(hashes + trailer.nodes), trailer.nodes, trailer.edges};
+}
+
 static sluice_status copy_entries(writing *w, const uint8_t *from, uint64_t bit_count, sluice_error *err)
 {
-    uint8_t bytes[BATCH * 8];
+    const unsigned used = w->bits.used;
+    uint64_t words[BATCH];
 
-    for (uint64_t done = 0; done < bit_count;) {
-        st_bit_writer bits = {.at = bytes, .word = w->bits.word, .used = w->bits.used};
-        for (unsigned i = 0; i < BATCH && done < bit_count; i++, done += 64)
-            st_put_bits(&bits, pf_get_u64(from + done / 8), bit_count - done < 64 ? (unsigned)(bit_count - done) : 64);
-        w->bits = (st_bit_writer){.word = bits.word, .used = bits.used};
-        PF_TRY(st_output_append(w->output, bytes, (size_t)(bits.at - bytes), err));
+    for (uint64_t left = bit_count / 64, count; left > 0; left -= count, from += 8 * count) {
+        count = left < BATCH ? left : BATCH;
+        words[0] = pf_get_u64(from) << used | w->bits.word;
+        for (uint64_t i = 1; i < count; i++) /* two shifts, since one by 64 is undefined */
+            words[i] = pf_get_u64(from + 8 * i) << used | pf_get_u64(from + 8 * (i - 1)) >> 1 >> (63 - used);
+        w->bits.word = pf_get_u64(from + 8 * (count - 1)) >> 1 >> (63 - used);
+        PF_TRY(st_output_append(w->output, words, 8 * count, err));
     }
-    return SLUICE_OK;
+    st_bit_writer bits = resume_bits(w, (uint8_t *)words);
+    if (bit_count % 64)
+        st_put_bits(&bits, pf_get_u64(from), bit_count % 64);
+    return append_bits(w, bits, (uint8_t *)words, err);
 }
 
 static sluice_status join_entries(writing *w, sluice_error *err)
 {
-    uint8_t rest[8];
+    word_range *all = &w->near_words;
 
+    *all = NO_WORDS;
     for (const pf_map *piece = w->pieces; piece < w->pieces + w->piece_count; piece++) {
         const piece_trailer trailer = trailer_of(piece);
-        const uint8_t *nodes = piece->data + 8 * entry_words(&trailer), *firsts = nodes + 8 * trailer.nodes;
         PF_TRY(copy_entries(w, piece->data, trailer.edges * st_adjacency_entry_bits(&trailer.packing), err));
-        memcpy(w->nodes + w->noted, nodes, 8 * trailer.nodes);
-        for (uint64_t i = 0; i < trailer.nodes; i++) {
-            const uint32_t first = pf_get_u32(firsts + 4 * i);
-            if (first >= trailer.edges)
-                return pf_fail(err, SLUICE_CORRUPT, "a temporary piece of an adjacency file is damaged");
-            w->firsts[w->noted++] = (uint32_t)w->entries + first;
-        }
-        w->entries += trailer.edges;
+        all->least = trailer.near.least < all->least ? trailer.near.least : all->least;
+        all->greatest = trailer.near.greatest > all->greatest ? trailer.near.greatest : all->greatest;
     }
-    st_bit_writer bits = {.at = rest, .word = w->bits.word, .used = w->bits.used};
-    st_end_bits(&bits);
-    return st_output_append(w->output, rest, (size_t)(bits.at - rest), err);
+    return SLUICE_OK;
 }
 
 /* ---- the file ---- */
 
-static sluice_status write_nodes(writing *w, sluice_error *err)
+static sluice_status write_nodes(writing *w, node_list nodes, sluice_error *err)
 {
-    st_adjacency_packing *packing = &w->layout.packing;
+    const unsigned width = w->layout.packing.near_bits;
+    const uint64_t least = w->layout.packing.near_least;
     uint8_t bytes[(BATCH + 1) * 8];
 
-    if (st_adjacency_is_marked(&w->layout)) {
-        word_range range = NO_WORDS;
-        take_words(&range, w->nodes, w->layout.nodes);
-        choose_bits(range, &packing->near_bits, &packing->near_least);
-        st_adjacency_lay_out(&w->layout);
+    for (uint64_t at = 0; at < nodes.count; at += BATCH) {
+        st_bit_writer bits = resume_bits(w, bytes);
+        for (uint64_t i = at; i < at + BATCH && i < nodes.count; i++)
+            st_put_bits(&bits, width < 64 ? st_unmix(nodes.hashes[i]) - least : nodes.hashes[i], width);
+        PF_TRY(append_bits(w, bits, bytes, err));
     }
-    for (uint64_t at = 0; at < w->layout.nodes; at += BATCH) { /* a full batch ends with a byte */
-        st_bit_writer bits = {.at = bytes};
-        for (uint64_t i = at; i < at + BATCH && i < w->layout.nodes; i++)
-            st_put_bits(&bits, packing->near_bits < 64 ? st_unmix(w->nodes[i]) - packing->near_least : w->nodes[i],
-                        packing->near_bits);
-        st_end_bits(&bits);
-        PF_TRY(st_output_append(w->output, bytes, (size_t)(bits.at - bytes), err));
+    return SLUICE_OK;
+}
+
+/* The first entry of every `step`th node. */
+static sluice_status write_firsts(writing *w, uint64_t step, sluice_error *err)
+{
+    uint64_t at = 0, before = 0;
+
+    for (uint32_t piece = 0; piece < w->piece_count; piece++) {
+        const node_list nodes = nodes_of(w, piece);
+        for (; at < nodes.count; at += step) {
+            const uint32_t first = (uint32_t)before + nodes.firsts[at];
+            PF_TRY(st_output_append(w->output, &first, sizeof first, err));
+        }
+        at -= nodes.count;
+        before += nodes.edges;
     }
     return SLUICE_OK;
 }
 
 static sluice_status write_marks(writing *w, sluice_error *err)
 {
-    size_t length = w->layout.edges / 8 + 1;
+    const size_t length = w->layout.edges / 8 + 1;
+    uint8_t *marks = NULL;
+    uint64_t before = 0;
 
-    for (uint64_t node = 0; node < w->layout.nodes; node += ST_ADJACENCY_SAMPLE)
-        PF_TRY(st_output_append(w->output, &w->firsts[node], 4, err));
     PF_TRY(st_output_align(w->output, 64, err));
-    uint8_t *marks = calloc(length, 1);
-    if (!marks)
-        return pf_fail_memory(err);
-    for (uint64_t node = 0; node <= w->layout.nodes; node++)
-        st_bit_set(marks, w->firsts[node]);
+    PF_TRY(PF_NEW(marks, length, err));
+    for (uint32_t piece = 0; piece < w->piece_count; piece++) {
+        const node_list nodes = nodes_of(w, piece);
+        for (uint64_t i = 0; i < nodes.count; i++)
+            st_bit_set(marks, before + nodes.firsts[i]);
+        before += nodes.edges;
+    }
+    st_bit_set(marks, before);
     sluice_status status = st_output_append(w->output, marks, length, err);
     free(marks);
     return status;
@@ -265,7 +324,9 @@ static sluice_status write_marks(writing *w, sluice_error *err)
 static sluice_status write_blocks(writing *w, sluice_error *err)
 {
     uint8_t header[ST_ADJACENCY_HEADER] = {0};
-    const st_adjacency_footer *layout = &w->layout;
+    st_adjacency_footer *layout = &w->layout;
+    const uint32_t end = (uint32_t)layout->edges;
+    const bool marked = st_adjacency_is_marked(layout);
     memcpy(header, st_adjacency_magic, 8);
     pf_put_u32(header + 8, layout->version);
     pf_put_u32(header + 12, layout->direction);
@@ -274,13 +335,16 @@ static sluice_status write_blocks(writing *w, sluice_error *err)
     pf_put_u64(header + 32, layout->nodes);
     PF_TRY(st_output_append(w->output, header, sizeof header, err));
     PF_TRY(w->pieces ? join_entries(w, err) : write_entries(w, err));
-    PF_ALWAYS(w->noted == layout->nodes && w->entries == layout->edges);
-    w->firsts[w->noted] = (uint32_t)w->entries;
-    PF_TRY(st_output_align(w->output, 64, err));
-    PF_TRY(write_nodes(w, err));
-    PF_TRY(st_output_align(w->output, 64, err));
-    PF_TRY(st_adjacency_is_marked(layout) ? write_marks(w, err)
-                                          : st_output_append(w->output, w->firsts, (layout->nodes + 1) * 4, err));
+    PF_TRY(end_bits(w, 64, err));
+    if (marked) {
+        choose_bits(w->near_words, &layout->packing.near_bits, &layout->packing.near_least);
+        st_adjacency_lay_out(layout);
+    }
+    for (uint32_t piece = 0; piece < w->piece_count; piece++)
+        PF_TRY(write_nodes(w, nodes_of(w, piece), err));
+    PF_TRY(end_bits(w, 64, err));
+    PF_TRY(write_firsts(w, marked ? ST_ADJACENCY_SAMPLE : 1, err));
+    PF_TRY(marked ? write_marks(w, err) : st_output_append(w->output, &end, sizeof end, err));
     PF_TRY(st_output_align(w->output, 64, err));
     return st_output_flush(w->output, err);
 }
@@ -297,9 +361,12 @@ static sluice_status write_footer(writing *w, const st_adjacency_cover *covers, 
     PF_GOTO(status, done, pf_buffer_append(&bytes, &stored, st_adjacency_footer_size(&stored), err));
     PF_GOTO(status, done, pf_buffer_append(&bytes, w->digests, ST_BLOCK_DIGEST * w->layout.blocks, err));
     PF_GOTO(status, done, pf_buffer_append(&bytes, covers, w->layout.covers * sizeof *covers, err));
-    for (uint64_t i = 0; i < w->layout.fences; i++) {
-        pf_put_u64(word, w->nodes[i * ST_ADJACENCY_STRETCH]);
-        PF_GOTO(status, done, pf_buffer_append(&bytes, word, sizeof word, err));
+    uint64_t fence = 0;
+    for (uint32_t piece = 0; piece < w->piece_count; piece++) {
+        const node_list nodes = nodes_of(w, piece);
+        for (; fence < nodes.count; fence += ST_ADJACENCY_STRETCH)
+            PF_GOTO(status, done, pf_buffer_append(&bytes, &nodes.hashes[fence], 8, err));
+        fence -= nodes.count;
     }
     pf_put_u64(word, bytes.length + ST_ADJACENCY_TAIL);
     PF_GOTO(status, done, pf_buffer_append(&bytes, word, sizeof word, err));
@@ -309,13 +376,6 @@ static sluice_status write_footer(writing *w, const st_adjacency_cover *covers, 
 done:
     pf_buffer_free(&bytes);
     return status;
-}
-
-static sluice_status make_node_lists(writing *w, sluice_error *err)
-{
-    w->nodes = malloc(w->layout.nodes * 8 + 8);
-    w->firsts = malloc((w->layout.nodes + 1) * 4);
-    return w->nodes && w->firsts ? SLUICE_OK : pf_fail_memory(err);
 }
 
 /* `w` has the source of the entries, and their packing and counts. */
@@ -335,7 +395,6 @@ static sluice_status write_file(writing *w, pf_volume *volume, unsigned graph_fo
     w->layout.version = graph_format > 1 ? ST_ADJACENCY_VERSION : ST_ADJACENCY_UNMARKED;
     st_adjacency_lay_out(&w->layout); /* at its largest, until the nodes are packed */
     w->output = &output;
-    PF_GOTO(status, done, make_node_lists(w, err));
     PF_GOTO(status, done, PF_NEW(w->digests, ST_BLOCK_DIGEST * w->layout.blocks, err));
     PF_GOTO(status, done, st_output_create(volume, path, &output, err));
     output.see = digest_blocks;
@@ -358,10 +417,11 @@ done:
 
 sluice_status st_adjacency_write(pf_volume *volume, unsigned graph_format, uint64_t table, const char *name,
                                  st_adjacency_direction direction, const st_adjacency_cover *covers,
-                                 uint32_t cover_count, const st_run_source *near, uint64_t count,
-                                 const uint64_t *const *far, st_run_info *ret_info, sluice_error *err)
+                                 uint32_t cover_count, const st_run_source *near, uint64_t count, st_far_ends far,
+                                 st_run_info *ret_info, sluice_error *err)
 {
     writing w = {.near = near,
+                 .piece_count = 1,
                  .far = far,
                  .layout = {.direction = (uint32_t)direction,
                             .covers = cover_count,
@@ -373,8 +433,7 @@ sluice_status st_adjacency_write(pf_volume *volume, unsigned graph_format, uint6
 }
 
 sluice_status st_adjacency_write_piece(st_output *output, const st_adjacency_cover *covers, uint32_t cover_count,
-                                       const st_run_source *near, uint64_t count, const uint64_t *const *far,
-                                       sluice_error *err)
+                                       const st_run_source *near, uint64_t count, st_far_ends far, sluice_error *err)
 {
     piece_trailer trailer = {.edges = count, .packing = choose_packing(covers, cover_count, far)};
     sluice_status status;
@@ -384,10 +443,9 @@ sluice_status st_adjacency_write_piece(st_output *output, const st_adjacency_cov
                  .near = near,
                  .far = far,
                  .layout = {.edges = count, .nodes = trailer.nodes, .packing = trailer.packing}};
-    PF_GOTO(status, done, make_node_lists(&w, err));
     PF_GOTO(status, done, write_entries(&w, err));
-    PF_ALWAYS(w.noted == trailer.nodes && w.entries == count);
-    PF_GOTO(status, done, st_output_align(output, 8, err));
+    trailer.near = w.near_words;
+    PF_GOTO(status, done, end_bits(&w, 8, err));
     PF_GOTO(status, done, st_output_append(output, w.nodes, 8 * trailer.nodes, err));
     PF_GOTO(status, done, st_output_append(output, w.firsts, 4 * trailer.nodes, err));
     PF_GOTO(status, done, st_output_align(output, 8, err));
@@ -397,6 +455,14 @@ done:
     free(w.nodes);
     free(w.firsts);
     return status;
+}
+
+static bool has_valid_firsts(node_list nodes)
+{
+    uint32_t outside = 0;
+    for (uint64_t i = 0; i < nodes.count; i++)
+        outside |= nodes.firsts[i] >= (uint32_t)nodes.edges;
+    return !outside;
 }
 
 sluice_status st_adjacency_join(pf_volume *volume, unsigned graph_format, uint64_t table, const char *name,
@@ -419,7 +485,8 @@ sluice_status st_adjacency_join(pf_volume *volume, unsigned graph_format, uint64
         const piece_trailer piece = trailer_of(&pieces[i]);
         fit = piece.edges <= ST_ADJACENCY_EDGES_MAX && piece.nodes <= piece.edges &&
               memcmp(&piece.packing, &w.layout.packing, sizeof piece.packing) == 0 &&
-              pieces[i].length == 8 * (entry_words(&piece) + piece.nodes + (piece.nodes + 1) / 2) + sizeof piece;
+              pieces[i].length == 8 * (entry_words(&piece) + piece.nodes + (piece.nodes + 1) / 2) + sizeof piece &&
+              has_valid_firsts(nodes_of(&w, i));
         w.layout.edges += piece.edges;
         w.layout.nodes += piece.nodes;
     }

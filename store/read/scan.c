@@ -347,10 +347,13 @@ static sluice_status fill_row_ids(st_scan *scan, uint32_t batch, const living *r
         PF_TRY(st_fragment_column(scan->fragment, batch, (uint32_t)at, &column, err));
         ids = column.values;
     }
-    for (uint64_t row = 0, live = 0; live < rows->live; row++) {
-        row = rows->picks ? rows->picks[live] : row;
-        scan->row_ids[live] = ids ? ids[row] : add->first_row + rows->first + row;
-        live += rows->keep ? rows->keep[row] : 1u;
+    const living local = *rows; /* which no store can change, so the loop is vectorized */
+    const uint64_t first = add->first_row + rows->first;
+    uint64_t *to = scan->row_ids;
+    for (uint64_t row = 0, live = 0; live < local.live; row++) {
+        row = local.picks ? local.picks[live] : row;
+        to[live] = ids ? ids[row] : first + row;
+        live += local.keep ? local.keep[row] : 1u;
     }
     return SLUICE_OK;
 }
@@ -371,10 +374,13 @@ static sluice_status fill_commits(st_scan *scan, uint32_t batch, const living *r
                            (unsigned long long)scan->type->table);
         commits = column.values;
     }
-    for (uint64_t row = 0, live = 0; live < rows->live; row++) {
-        row = rows->picks ? rows->picks[live] : row;
-        scan->commits[live] = commits && !pf_id_is_nil(&commits[row]) ? commits[row] : add->commit;
-        live += rows->keep ? rows->keep[row] : 1u;
+    const living local = *rows;
+    const pf_id listed = add->commit, nil = {0};
+    pf_id *to = scan->commits;
+    for (uint64_t row = 0, live = 0; live < local.live; row++) {
+        row = local.picks ? local.picks[live] : row;
+        to[live] = commits && memcmp(&commits[row], &nil, sizeof nil) != 0 ? commits[row] : listed;
+        live += local.keep ? local.keep[row] : 1u;
     }
     return SLUICE_OK;
 }

@@ -69,7 +69,7 @@ static sluice_status graph_write(const graph *g, pf_volume *volume, const char *
     st_run_source sorted = st_run_source_of(&array);
     assert_int_equal(st_run_sort(near, g->count, err), SLUICE_OK);
     sluice_status status = st_adjacency_write(volume, graph_format, TABLE, name, ST_ADJACENCY_OUT, covers, COVERS,
-                                              &sorted, g->count, far, ret_info, err);
+                                              &sorted, g->count, (st_far_ends){.hashes = far}, ret_info, err);
     free(near);
     return status;
 }

@@ -64,7 +64,8 @@ static st_run_info write_adjacency(pf_volume *volume, unsigned graph_format)
     st_run_source sorted = st_run_source_of(&array);
     ASSERT_OK(st_run_sort(near, ENTRIES, &err));
     ASSERT_OK(st_adjacency_write(volume, graph_format, TABLE, graph_format > 1 ? "adjacency-3.out" : "adjacency-2.out",
-                                 ST_ADJACENCY_OUT, covers, 2, &sorted, ENTRIES, far, &info, &err));
+                                 ST_ADJACENCY_OUT, covers, 2, &sorted, ENTRIES, (st_far_ends){.hashes = far}, &info,
+                                 &err));
     return info;
 }
 

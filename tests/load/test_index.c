@@ -161,7 +161,7 @@ static sluice_status plan(void *context, co_write *write, sluice_error *err)
     st_run_source sorted = st_run_source_of(&array);
     PF_TRY(st_run_sort(near, 4, err));
     PF_TRY(st_adjacency_write(in.volume, in.graph_format, type->table, name, ST_ADJACENCY_OUT, &cover, 1, &sorted, 4,
-                              fars, &edit.adds[0].index.out, err));
+                              (st_far_ends){.hashes = fars}, &edit.adds[0].index.out, err));
     (void)snprintf(folder, sizeof folder, "tables/%llu/indexes", (unsigned long long)type->table);
     PF_TRY(pf_sync_dir(in.volume, folder, err));
     return st_delta_add_edit(in.volume, &write->delta, &edit, "lie", err);

@@ -103,7 +103,8 @@ class Split(ProgramTest):
 
     def test_optimize_with_adjacency(self):
         self.done("index", "base", env=SMALL_IS_LARGE)
-        self.check(["optimize"], {"item": 2, "index": 2}, {"item": 5, "piece": 10, "index": 2})
+        kills = ["maintain.after_task_result=kill@1", "load.after_fragment_sync=kill@2"]
+        self.check(["optimize"], {"item": 2, "index": 2}, {"piece": 4 + 5, "index": 2}, kills)  # five are items
 
     def test_a_forked_phase_has_more_than_16_workers(self):
         self.copy()

@@ -31,10 +31,13 @@ typedef struct merge {
     st_column_spec *layout;
     uint32_t layout_count;
     st_column_spec *specs; /* those of the layout or the run, then _row_id and _commit, unless the list says them */
+    uint32_t *columns;     /* the first value_count of them, as indexes into the layout */
     uint32_t value_count, count_all;
     st_column_builder **builders;
     st_column *views;
     wk_sink *sink;
+    wk_ends_fn *each; /* instead of the sink */
+    void *context;
     uint64_t pending; /* rows in the builders */
     uint64_t last;    /* row id written last; 0: none */
     bool bound;       /* one stretch of row ids from `first` on, all of `commit` */
@@ -96,8 +99,9 @@ static sluice_status next_batch(source *from, bool *ret_any, sluice_error *err)
 static sluice_status open_source(const merge *m, source *from, bool *ret_any, sluice_error *err)
 {
     const wk_compaction *compaction = m->compaction;
-    PF_TRY(st_scan_open_fragment(compaction->base, compaction->type, m->run ? m->run->columns : NULL,
-                                 m->run ? m->run->count : 0, from->fragment, &from->scan, err));
+    const bool all = !m->run && (!m->bound || compaction->conversion.append); /* only then a scan lists commits */
+    PF_TRY(st_scan_open_fragment(compaction->base, compaction->type, all ? NULL : m->columns, m->value_count,
+                                 from->fragment, &from->scan, err));
     return next_batch(from, ret_any, err);
 }
 
@@ -177,7 +181,8 @@ static sluice_status flush(merge *m, sluice_error *err)
         bytes += built_bytes(m->builders[i]);
         st_builder_view(m->builders[i], &m->views[i]);
     }
-    PF_TRY(wk_sink_write(m->sink, m->views, rows, err));
+    if (rows > 0)
+        PF_TRY(m->each ? m->each(m->context, m->views, err) : wk_sink_write(m->sink, m->views, rows, err));
     for (uint32_t i = 0; i < m->count_all; i++)
         st_builder_truncate(m->builders[i], 0);
     m->pending = 0;
@@ -283,8 +288,11 @@ static sluice_status make_columns(merge *m, sluice_error *err)
     PF_TRY(st_type_columns(m->schema, m->type, &m->layout, &m->layout_count, err));
     m->value_count = m->run ? m->run->count : m->layout_count;
     PF_TRY(PF_NEW(m->specs, (size_t)m->value_count + 2, err));
-    for (uint32_t i = 0; i < m->value_count; i++)
-        m->specs[i] = m->layout[m->run ? m->run->columns[i] : i];
+    PF_TRY(PF_NEW(m->columns, (size_t)m->value_count + 1, err));
+    for (uint32_t i = 0; i < m->value_count; i++) {
+        m->columns[i] = m->run ? m->run->columns[i] : i;
+        m->specs[i] = m->layout[m->columns[i]];
+    }
     m->specs[m->value_count] = (st_column_spec){.name = row_id, .type = ST_ROW_ID};
     m->specs[m->value_count + 1] = (st_column_spec){.name = commit, .type = ST_COMMIT_ID};
     m->count_all = m->value_count + (m->bound || m->run ? 0 : 2);
@@ -308,6 +316,7 @@ static void free_merge(merge *m)
     free(m->sources);
     wk_sink_close(m->sink);
     free(m->specs);
+    free(m->columns);
     st_type_columns_free(m->layout, m->layout_count);
 }
 
@@ -345,11 +354,14 @@ static sluice_status merge_rows(merge *m, st_edit *edit, bool *ret_tried, sluice
     PF_TRY(make_columns(m, err));
     setup.specs = m->specs;
     setup.count = m->count_all;
-    PF_TRY(wk_sink_open(&setup, &m->sink, err));
+    if (!m->each)
+        PF_TRY(wk_sink_open(&setup, &m->sink, err));
     PF_TRY(begin_sources(m, err));
     while (m->count > 0)
         PF_TRY(step(m, err));
     PF_TRY(flush(m, err));
+    if (m->each)
+        return SLUICE_OK;
     *ret_tried |= wk_sink_tries(m->sink) > 0;
     if (wk_sink_rows(m->sink) == 0)
         return SLUICE_OK;
@@ -427,6 +439,20 @@ sluice_status wk_compact(const wk_compaction *compaction, st_edit *ret_edit, boo
     edit = (st_edit){0};
 done:
     st_edit_free(&edit);
+    free_merge(&m);
+    return status;
+}
+
+sluice_status wk_compact_ends(const wk_compaction *compaction, wk_ends_fn *each, void *context, sluice_error *err)
+{
+    merge m = {.compaction = compaction,
+               .schema = st_snapshot_view(compaction->base)->schema,
+               .type = compaction->type,
+               .run = &(wk_run_plan){.columns = {0, 1}, .count = 2},
+               .each = each,
+               .context = context};
+    PF_ASSERT(compaction->type->edge && !compaction->conversion.append);
+    sluice_status status = merge_rows(&m, &(st_edit){0}, &(bool){false}, err);
     free_merge(&m);
     return status;
 }

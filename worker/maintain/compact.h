@@ -45,5 +45,8 @@ sluice_status wk_compact(const wk_compaction *compaction, st_edit *ret_edit, boo
  * a living row and no conversion. */
 sluice_status wk_compact_run(const wk_compaction *compaction, const wk_run_plan *plan, st_run_ref *ret_run,
                              sluice_error *err);
+/* The columns `from` and `to` of that fragment, batch by batch. Writes nothing, and requires no conversion. */
+typedef sluice_status wk_ends_fn(void *context, const st_column ends[2], sluice_error *err);
+sluice_status wk_compact_ends(const wk_compaction *compaction, wk_ends_fn *each, void *context, sluice_error *err);
 
 #endif

@@ -1,6 +1,7 @@
 #include "worker/maintain/neighbourhood.h"
 
 #include "platform/array.h"
+#include "platform/bytes.h"
 #include "platform/check.h"
 #include "platform/process/memory.h"
 #include "store/fragment/fragment.h"
@@ -24,8 +25,12 @@ typedef struct building {
     const wk_neighbourhood *work;
     st_adjacency_cover *covers;
     st_sorter *near;
-    uint64_t **far; /* per fragment, by position */
+    pf_buffer batch;   /* of near hashes */
+    uint64_t **hashes; /* of the far endpoints, per fragment, by position; NULL while they are carried */
+    st_far_ends far;
+    bool too_wide; /* to be carried */
     uint64_t edges;
+    uint64_t ordinal, position; /* of the next edge */
     uint32_t piece, piece_count;
     const pf_map *pieces; /* to be joined */
     st_run_info *info;
@@ -41,60 +46,94 @@ static sluice_status end_column(st_fragment *fragment, uint32_t batch, const cha
     return st_fragment_column(fragment, batch, (uint32_t)at, ret_column, err);
 }
 
-/* Gives the sorter the hashes in the piece's range. Without a branch, since the outcomes are random. */
-static sluice_status add_near(building *b, const uint64_t *hashes, uint64_t rows, uint64_t position, sluice_error *err)
+/* Widens the range of the carried keys. False: these cannot be carried. */
+static bool admit_keys(st_far_ends *far, const st_column *keys)
 {
-    st_run_entry chosen[CHOICE_ROWS];
+    int64_t least = far->least, greatest = far->greatest;
 
-    if (b->piece_count == 1)
-        return st_sorter_add(b->near, 0, hashes, rows, position, err);
-    for (uint64_t row = 0; row < rows;) {
-        const uint64_t end = rows - row < CHOICE_ROWS ? rows : row + CHOICE_ROWS;
+    if (keys->validity || keys->type == ST_STRUCT || keys->type == ST_BOOL || !st_key_hash_is_exact(&keys, 1))
+        return false;
+    const bool narrow = st_type_width(keys->type) == 4;
+    for (uint64_t i = 0; i < keys->length; i++) {
+        const int64_t key = narrow ? ((const int32_t *)keys->values)[i] : ((const int64_t *)keys->values)[i];
+        least = key < least ? key : least;
+        greatest = key > greatest ? key : greatest;
+    }
+    far->least = least;
+    far->greatest = greatest;
+    return (uint64_t)greatest - (uint64_t)least <= UINT32_MAX;
+}
+
+/* Gives the sorter the edges in the piece's range. They are chosen without a branch, since the outcomes are random. */
+static sluice_status add_near(building *b, const uint64_t *hashes, const st_column *far, sluice_error *err)
+{
+    const uint64_t width = UINT64_MAX / b->piece_count, low = b->piece * (width + 1);
+    const uint64_t span = width < ~low ? width : ~low, key_bytes = st_type_width(far->type);
+    const uint64_t place = b->ordinal << (b->hashes ? 32 : ST_CARRIED_POSITION_BITS) | b->position;
+    const uint8_t *keys = far->values;
+    st_run_entry entries[CHOICE_ROWS];
+    uint32_t chosen[CHOICE_ROWS];
+
+    for (uint64_t row = 0; row < far->length;) {
+        const uint64_t end = far->length - row < CHOICE_ROWS ? far->length : row + CHOICE_ROWS;
         uint64_t count = 0;
         for (; row < end; row++) {
-            chosen[count] = (st_run_entry){.hash = hashes[row], .position = position + row};
-            count += (hashes[row] >> 32) * b->piece_count >> 32 == b->piece;
+            chosen[count] = (uint32_t)row;
+            count += hashes[row] - low <= span;
         }
-        PF_TRY(st_sorter_add_entries(b->near, 0, chosen, count, err));
+        for (uint64_t i = 0; i < count; i++) {
+            const uint64_t at = chosen[i];
+            entries[i].hash = hashes[at];
+            entries[i].position = b->hashes ? place + at : (place + at) << 32 | pf_get_u32(keys + at * key_bytes);
+        }
+        PF_TRY(st_sorter_add_entries(b->near, 0, entries, count, err));
     }
     return SLUICE_OK;
 }
 
-static sluice_status hash_batch(building *b, st_fragment *fragment, uint32_t batch, uint32_t ordinal, uint64_t first,
-                                sluice_error *err)
+/* If the edges are too wide, returns CANCELLED without setting `err`. */
+static sluice_status hash_batch(void *context, const st_column ends[2], sluice_error *err)
 {
-    const wk_neighbourhood *work = b->work;
-    bool out = work->direction == ST_ADJACENCY_OUT;
-    uint64_t rows = st_fragment_batch_rows(fragment, batch);
-    st_column near, far;
-    const st_column *key[1] = {&near};
-    PF_TRY(end_column(fragment, batch, out ? "from" : "to", work->table, &near, err));
-    PF_TRY(end_column(fragment, batch, out ? "to" : "from", work->table, &far, err));
-    uint64_t *hashes = b->far[ordinal] + first;
-    st_key_hash_rows(key, 1, rows, hashes);
-    PF_TRY(add_near(b, hashes, rows, (uint64_t)ordinal << 32 | first, err));
-    key[0] = &far;
-    st_key_hash_rows(key, 1, rows, hashes);
+    building *b = context;
+    const bool out = b->work->direction == ST_ADJACENCY_OUT;
+    const st_column *near = &ends[!out], *far = &ends[out];
+
+    PF_ALWAYS(far->length <= b->covers[b->ordinal].rows - b->position);
+    if (b->hashes)
+        st_key_hash_rows(&far, 1, far->length, b->hashes[b->ordinal] + b->position);
+    else if ((b->too_wide = !admit_keys(&b->far, far)))
+        return SLUICE_CANCELLED;
+    PF_TRY(pf_buffer_reserve(&b->batch, near->length * sizeof(uint64_t), err));
+    uint64_t *hashes = (void *)b->batch.data;
+    st_key_hash_rows(&near, 1, near->length, hashes);
+    PF_TRY(add_near(b, hashes, far, err));
+    b->position += far->length;
     return SLUICE_OK;
 }
 
-static sluice_status hash_fragment(building *b, uint32_t ordinal, sluice_error *err)
+static sluice_status hash_fragment(building *b, sluice_error *err)
 {
     const wk_neighbourhood *work = b->work;
-    const st_fragment_info *info = &work->fragments[ordinal]->fragment;
+    const st_fragment_info *info = &work->fragments[b->ordinal]->fragment;
     st_fragment *fragment = NULL;
-    uint64_t first = 0;
+    st_column ends[2];
     sluice_status status = SLUICE_OK;
-    b->far[ordinal] = malloc((info->rows + 1) * sizeof(uint64_t));
-    if (!b->far[ordinal])
-        return pf_fail_memory(err);
-    pf_memory_to_fill(b->far[ordinal], info->rows * sizeof(uint64_t));
+
+    b->position = 0;
+    if (b->hashes) {
+        PF_TRY(PF_RESIZE(b->hashes[b->ordinal], info->rows + 1, err));
+        pf_memory_to_fill(b->hashes[b->ordinal], info->rows * sizeof(uint64_t));
+    }
+    if (work->compaction.count > 0)
+        return wk_compact_ends(&work->compaction, hash_batch, b, err);
     PF_TRY(st_fragment_open(work->volume, work->table, info, &fragment, err));
-    for (uint32_t batch = 0; batch < st_fragment_batches(fragment) && status == SLUICE_OK; batch++) {
-        status = hash_batch(b, fragment, batch, ordinal, first, err);
-        first += st_fragment_batch_rows(fragment, batch);
+    for (uint32_t batch = 0; batch < st_fragment_batches(fragment); batch++) {
+        PF_GOTO(status, done, end_column(fragment, batch, "from", work->table, &ends[0], err));
+        PF_GOTO(status, done, end_column(fragment, batch, "to", work->table, &ends[1], err));
+        PF_GOTO(status, done, hash_batch(b, ends, err));
         st_fragment_drop_unpacked(fragment);
     }
+done:
     st_fragment_close(fragment);
     return status;
 }
@@ -130,7 +169,7 @@ static sluice_status write_file(void *context, const st_run_source *near, uint64
                                        work->count, b->pieces, b->piece_count, b->info, &error);
         else
             status = st_adjacency_write(work->volume, format_of(work), work->table, name, work->direction, b->covers,
-                                        work->count, near, edges, (const uint64_t *const *)b->far, b->info, &error);
+                                        work->count, near, edges, b->far, b->info, &error);
     }
     if (status == SLUICE_ALREADY_EXISTS)
         return pf_fail(err, SLUICE_INTERNAL, "an adjacency file was tried %u times without success", work->tries);
@@ -148,8 +187,7 @@ static sluice_status write_piece(void *context, const st_run_source *near, uint6
     PF_TRY(wk_spool_begin(b->work->spool, b->name, &file, err));
     sluice_status status = st_output_borrow(file.file, &output, err);
     if (status == SLUICE_OK)
-        status = st_adjacency_write_piece(&output, b->covers, b->work->count, near, edges,
-                                          (const uint64_t *const *)b->far, err);
+        status = st_adjacency_write_piece(&output, b->covers, b->work->count, near, edges, b->far, err);
     st_output_abandon(&output);
     if (status == SLUICE_OK)
         return wk_spool_end(&file, NULL, err);
@@ -166,29 +204,46 @@ static sluice_status list_covers(building *b, sluice_error *err)
             return pf_fail(err, SLUICE_RESOURCE_LIMIT, "adjacency of too many edges");
         (void)snprintf(b->covers[i].fragment, sizeof b->covers[i].fragment, "%s", info->name);
         b->covers[i].rows = info->rows;
+        b->too_wide |= info->rows > 1u << ST_CARRIED_POSITION_BITS || i >> (32 - ST_CARRIED_POSITION_BITS);
     }
     return SLUICE_OK;
 }
 
-/* Hashes and sorts the edges of b->piece for `use`. */
-static sluice_status build(building *b, st_sorted_fn *use, sluice_error *err)
+/* Fills a new sorter, unless the edges prove too wide. */
+static sluice_status hash_cover(building *b, sluice_error *err)
 {
     const wk_neighbourhood *work = b->work;
+    /* Nodes of high degree make ranges unequal. Room that is not used is not touched. */
+    const uint64_t expected = b->piece_count > 1 ? b->edges / b->piece_count * 2 : b->edges;
+
+    st_sorter_close(b->near);
+    b->near = NULL;
+    b->far = (st_far_ends){(const uint64_t *const *)b->hashes, INT64_MAX, INT64_MIN};
+    PF_TRY(st_sorter_open(work->volume, work->spool ? work->spool->folder : NULL, 1, expected, &b->near, err));
+    sluice_status status = SLUICE_OK;
+    for (b->ordinal = 0; b->ordinal < work->count && status == SLUICE_OK && !b->too_wide; b->ordinal++)
+        status = hash_fragment(b, err);
+    return b->too_wide ? SLUICE_OK : status;
+}
+
+/* Hashes and sorts the edges of b->piece for `use`. Keys that cannot be carried mostly show it in their first batch. */
+static sluice_status build(building *b, st_sorted_fn *use, sluice_error *err)
+{
     sluice_status status;
 
     PF_GOTO(status, done, list_covers(b, err));
-    PF_GOTO(status, done, PF_NEW(b->far, (size_t)work->count + 1, err));
-    /* Nodes of high degree make ranges unequal. Room that is not used is not touched. */
-    const uint64_t expected = b->piece_count > 1 ? b->edges / b->piece_count * 2 : b->edges;
-    PF_GOTO(status, done,
-            st_sorter_open(work->volume, work->spool ? work->spool->folder : NULL, 1, expected, &b->near, err));
-    for (uint32_t i = 0; i < work->count; i++)
-        PF_GOTO(status, done, hash_fragment(b, i, err));
+    PF_GOTO(status, done, hash_cover(b, err));
+    if (b->too_wide) {
+        b->too_wide = false;
+        PF_GOTO(status, done, PF_NEW(b->hashes, b->work->count, err));
+        PF_GOTO(status, done, hash_cover(b, err));
+    }
     status = st_sorter_read(b->near, 0, use, b, err);
 done:
-    for (uint32_t i = 0; b->far && i < work->count; i++)
-        free(b->far[i]);
-    free(b->far);
+    for (uint32_t i = 0; b->hashes && i < b->work->count; i++)
+        free(b->hashes[i]);
+    free(b->hashes);
+    pf_buffer_free(&b->batch);
     free(b->covers);
     st_sorter_close(b->near);
     return status;

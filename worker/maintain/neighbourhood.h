@@ -1,13 +1,14 @@
 /*
  * Building the adjacency of some fragments of an edge table for one direction: both ends of every edge are hashed, the
- * near ones sorted. Memory: the sorter's part, 8 bytes an edge, 12 a node, and one batch of a fragment at a time.
+ * near ones sorted. Memory: the sorter's part, 12 bytes a node, one batch of a fragment at a time, and 8 bytes an edge
+ * unless the far endpoints are carried (st_far_ends).
  */
 #ifndef WORKER_MAINTAIN_NEIGHBOURHOOD_H
 #define WORKER_MAINTAIN_NEIGHBOURHOOD_H
 
 #include "store/fragment/adjacency.h"
 #include "store/state/state.h"
-#include "worker/sink/spool.h"
+#include "worker/maintain/compact.h"
 
 #define WK_EDGE_BYTES  40u /* that are set aside for an edge: twice what it takes when each has a node of its own */
 #define WK_COVER_EDGES (UINT64_C(4) << 20) /* of one file; fewer where there is less memory to make it */
@@ -23,6 +24,9 @@ typedef struct wk_neighbourhood {
     char prefix[48]; /* of the file's name */
     uint64_t number;
     uint32_t tries; /* how many numbers it may use */
+    bool is_piece;
+    /* If it has sources, a piece reads those. Its one fragment need not exist yet, and gives only the number of rows. */
+    wk_compaction compaction;
 } wk_neighbourhood;
 
 typedef struct wk_cover { /* the two files that cover a fragment */
