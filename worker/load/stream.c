@@ -313,6 +313,13 @@ static uint64_t estimate(const source *sources, uint32_t count, wk_range range)
     return entries / (parts ? parts : 1);
 }
 
+/* Of probing for one hash, in entries walked. An endpoint may be in every run. A key or unique tuple lives in one at
+ * most, and the filters of the others answer for about as much as one entry costs. */
+static uint64_t probe_cost(st_run_use use, uint64_t runs)
+{
+    return use == ST_RUN_FROM || use == ST_RUN_TO ? WK_PROBE_COST * runs : WK_PROBE_COST - 1 + runs;
+}
+
 sluice_status wk_lookup_open(wk_side *side, st_run_use use, uint32_t unique, wk_range range, uint64_t expected,
                              wk_lookup **ret_lookup, sluice_error *err)
 {
@@ -324,7 +331,7 @@ sluice_status wk_lookup_open(wk_side *side, st_run_use use, uint32_t unique, wk_
     lookup->side = side;
     status = open_sources(side, use, unique, &lookup->sources, &lookup->count, err);
     if (status == SLUICE_OK &&
-        expected * WK_PROBE_COST * lookup->count >= estimate(lookup->sources, lookup->count, range)) {
+        expected * probe_cost(use, lookup->count) >= estimate(lookup->sources, lookup->count, range)) {
         source *sources = lookup->sources;
         lookup->sources = NULL;
         status = make_stream(side, sources, lookup->count, range, &lookup->stream, err);
