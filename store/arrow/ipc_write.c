@@ -4,6 +4,10 @@
  * A batch is laid out first (nodes, buffers and what their bytes are), because its message precedes its body. Plain
  * buffers are put from where they are; validity, bool bits and compressed buffers go through scratch memory of the
  * writer, which is kept from batch to batch.
+ *
+ * Commit ids repeat, and few readers need them. So a plain fragment of narrow rows compresses that column alone, and its
+ * other buffers are still read in place. Its first batch stays plain: by that one, every release decides whether a
+ * fragment is compressed.
  */
 #include "store/arrow/ipc.h"
 #include "store/arrow/list.h"
@@ -15,9 +19,11 @@
 #define CONTINUATION 0xFFFFFFFFu
 #define PLAIN_MARK   UINT64_MAX /* "length" of a buffer that would not shrink: -1 */
 
-#define ZSTD_LEVEL 1
+#define ZSTD_LEVEL    1
+#define COMMITS_SHARE 10u    /* commit ids are compressed alone from this part of a batch on, */
+#define COMMITS_BYTES 65536u /* and from this size */
 
-typedef enum content { NUMBERS, FLOATS, TEXT, OFFSETS } content;
+typedef enum content { NUMBERS, FLOATS, TEXT, OFFSETS, COMMITS, DECIMALS } content;
 
 /* zstd's search for each kind of buffer. Numbers of eight bytes have many short matches, far apart, so their table
  * covers a whole batch; zstd makes it no larger than a buffer needs. An offset shares three bytes with the one before,
@@ -25,10 +31,8 @@ typedef enum content { NUMBERS, FLOATS, TEXT, OFFSETS } content;
 static const struct search {
     int strategy, match, hash_log;
 } searches[] = {
-    [NUMBERS] = {ZSTD_fast, 4, 18},
-    [FLOATS] = {ZSTD_fast, 4, 20},
-    [TEXT] = {ZSTD_fast, 5, 18},
-    [OFFSETS] = {ZSTD_btopt, 3, 12},
+    [NUMBERS] = {ZSTD_fast, 4, 18},  [FLOATS] = {ZSTD_fast, 4, 20},  [TEXT] = {ZSTD_fast, 5, 18},
+    [OFFSETS] = {ZSTD_btopt, 3, 12}, [COMMITS] = {ZSTD_fast, 4, 18}, [DECIMALS] = {ZSTD_fast, 4, 18},
 };
 #define SEARCH_BYTES 4096u /* a shorter buffer has too little to gain: it is searched as NUMBERS */
 
@@ -38,6 +42,7 @@ typedef struct piece {
     size_t length;
     size_t scratch;
     bool in_scratch;
+    bool marked; /* it is stored after PLAIN_MARK */
     content content;
 } piece;
 
@@ -139,11 +144,7 @@ static sluice_status allocate(st_ipc_writer *writer, sluice_error *err)
         return pf_fail_memory(err);
     if (!writer->options.packed && !(writer->unpacked = calloc(writer->nodes + 1, sizeof(st_column_builder *))))
         return pf_fail_memory(err);
-    if (!writer->options.compress)
-        return SLUICE_OK;
-    writer->batch.codec = ST_ARROW_ZSTD;
-    writer->zstd = ZSTD_createCCtx();
-    return writer->zstd ? SLUICE_OK : pf_fail_memory(err);
+    return SLUICE_OK;
 }
 
 sluice_status st_ipc_restart(st_ipc_writer *writer, sluice_error *err)
@@ -299,7 +300,10 @@ static sluice_status lay_out_column(st_ipc_writer *writer, layout *at, const st_
         writer->pieces[at->piece - 1].content = TEXT;
     } else if (column.type != ST_STRUCT) {
         add_bytes(writer, at, column.values, rows.count * st_type_width(column.type));
-        writer->pieces[at->piece - 1].content = column.type == ST_FLOAT64 ? FLOATS : NUMBERS;
+        writer->pieces[at->piece - 1].content = column.type == ST_FLOAT64                 ? FLOATS
+                                                : column.type == ST_COMMIT_ID             ? COMMITS
+                                                : st_type_kind(column.type) == ST_DECIMAL ? DECIMALS
+                                                                                          : NUMBERS;
     }
     for (uint32_t m = 0; m < spec->child_count; m++)
         PF_TRY(lay_out_column(writer, at, &from->children[m], &spec->children[m], rows, err));
@@ -346,7 +350,9 @@ static sluice_status compress_piece(st_ipc_writer *writer, piece *part, sluice_e
 
     if (!part->length)
         return SLUICE_OK;
-    PF_TRY(pf_buffer_reserve(&writer->scratch, 8 + (bound > part->length ? bound : part->length), err));
+    if (!writer->zstd && !(writer->zstd = ZSTD_createCCtx()))
+        return pf_fail_memory(err);
+    PF_TRY(pf_buffer_reserve(&writer->scratch, 8 + bound, err));
     const uint8_t *bytes = piece_bytes(writer, part);
     uint8_t *to = writer->scratch.data + from;
     PF_TRY(choose_search(writer->zstd, part, err));
@@ -355,11 +361,9 @@ static sluice_status compress_piece(st_ipc_writer *writer, piece *part, sluice_e
         return pf_fail_memory(err);
     if (ZSTD_isError(size))
         return pf_fail(err, SLUICE_INTERNAL, "compressing a buffer failed: %s", ZSTD_getErrorName(size));
-    if (size >= part->length) {
-        mark = PLAIN_MARK;
-        size = part->length;
-        memcpy(to + 8, bytes, size);
-    }
+    part->marked = size >= part->length;
+    if (part->marked)
+        return SLUICE_OK;
     memcpy(to, &mark, sizeof mark);
     writer->scratch.length += 8 + size;
     part->scratch = from;
@@ -368,13 +372,39 @@ static sluice_status compress_piece(st_ipc_writer *writer, piece *part, sluice_e
     return SLUICE_OK;
 }
 
+static size_t stored_length(const piece *part)
+{
+    return part->length + (part->marked ? 8 : 0);
+}
+
+static bool compresses_commits(const st_ipc_writer *writer)
+{
+    uint64_t all = 0, commits = 0;
+
+    for (const piece *part = writer->pieces; part < writer->pieces + writer->buffers; part++) {
+        if (part->content == DECIMALS) /* a mark would end their alignment to 16 bytes */
+            return false;
+        all += part->length;
+        commits += part->content == COMMITS ? part->length : 0;
+    }
+    return writer->options.packed && writer->block_count > 0 && commits >= COMMITS_BYTES &&
+           commits >= all / COMMITS_SHARE;
+}
+
 static sluice_status put_body(st_ipc_writer *writer, sluice_error *err)
 {
     for (uint32_t i = 0; i < writer->buffers; i++) {
         const piece *part = &writer->pieces[i];
         const uint8_t *bytes = piece_bytes(writer, part);
-        PF_TRY(see(writer, ST_IPC_BUFFER, bytes, part->length, err));
-        PF_TRY(put(writer, bytes, part->length, err));
+        if (part->marked) { /* `see` takes it in one piece */
+            PF_TRY(pf_buffer_reserve(&writer->scratch, stored_length(part), err));
+            uint8_t *copy = writer->scratch.data + writer->scratch.length;
+            memcpy(copy, &(uint64_t){PLAIN_MARK}, 8);
+            memcpy(copy + 8, piece_bytes(writer, part), part->length);
+            bytes = copy;
+        }
+        PF_TRY(see(writer, ST_IPC_BUFFER, bytes, stored_length(part), err));
+        PF_TRY(put(writer, bytes, stored_length(part), err));
         PF_TRY(put_zeros_to(writer, ST_IPC_ALIGNMENT, err));
     }
     return SLUICE_OK;
@@ -399,11 +429,16 @@ static sluice_status write_batch(st_ipc_writer *writer, const st_column *columns
     st_arrow_block block = {.offset = writer->offset};
 
     PF_TRY(lay_out(writer, columns, rows, err));
+    const bool has_codec = writer->options.compress || compresses_commits(writer);
+    writer->batch.codec = has_codec ? ST_ARROW_ZSTD : ST_ARROW_PLAIN;
     for (uint32_t i = 0; i < writer->buffers; i++) {
-        if (writer->zstd)
-            PF_TRY(compress_piece(writer, &writer->pieces[i], err));
-        writer->batch.buffers[i] = (st_arrow_buffer){block.body_length, writer->pieces[i].length};
-        block.body_length += (writer->pieces[i].length + ST_IPC_ALIGNMENT - 1) & ~(uint64_t)(ST_IPC_ALIGNMENT - 1);
+        piece *part = &writer->pieces[i];
+        if (writer->options.compress || (has_codec && part->content == COMMITS))
+            PF_TRY(compress_piece(writer, part, err));
+        else
+            part->marked = has_codec && part->length > 0;
+        writer->batch.buffers[i] = (st_arrow_buffer){block.body_length, stored_length(part)};
+        block.body_length += (stored_length(part) + ST_IPC_ALIGNMENT - 1) & ~(uint64_t)(ST_IPC_ALIGNMENT - 1);
     }
     PF_TRY(begin_message(writer, err));
     PF_TRY(st_arrow_encode_batch(&writer->batch, block.body_length, &writer->message, err));
