@@ -2,6 +2,7 @@
  * Detects the compression and format of a file, and the encoding, line ends, delimiter and preamble of text (tidy.h),
  * from its first 64 KiB.
  */
+#include "platform/bytes.h"
 #include "worker/ingest/foreign.h"
 #include "worker/ingest/tidy.h"
 #include <stdlib.h>
@@ -93,6 +94,32 @@ static row read_row(const char *at, const wk_dialect *d, char delimiter)
     return r;
 }
 
+static bool may_start_blank_row(char byte, char delimiter)
+{
+    return byte == delimiter || byte == ' ' || byte == '\t' || byte == '\r';
+}
+
+/* As read_row, but only `next`, `fields` and whether any is filled. A load of many small files reads a third of its rows
+ * here, before it has workers, so a row without quotes and escapes is counted by words. */
+static row count_fields(const char *at, const wk_dialect *d, char delimiter)
+{
+    const uint64_t ones = UINT64_MAX / 255, low_bits = ones * 0x7F;
+    const char *end = strchr(at, '\n');
+
+    if (!end || end == at || delimiter == ' ' || d->escape || may_start_blank_row(*at, delimiter) ||
+        memchr(at, d->quote, (size_t)(end - at)))
+        return read_row(at, d, delimiter);
+    row r = {.next = end + 1, .fields = 1, .filled = 1};
+    for (; end - at >= 8; at += 8) {
+        const uint64_t word = pf_get_u64((const uint8_t *)at) ^ ones * (uint8_t)delimiter;
+        const uint64_t zeros = ~(((word & low_bits) + low_bits) | word) >> 7 & ones; /* 1 in each byte that is 0 */
+        r.fields += (uint32_t)(zeros * ones >> 56);
+    }
+    for (; at < end; at++)
+        r.fields += *at == delimiter;
+    return r;
+}
+
 static const char *next_line(const char *at)
 {
     const char *end = strchr(at, '\n');
@@ -120,7 +147,7 @@ static reading try_delimiter(const char *text, const wk_dialect *d, char delimit
         for (row r = {.next = text}; *r.next && rows<ROWS; rows += r.filled> 0) {
             if (!counted && !widest && here.agreeing * 2 > ROWS)
                 break;
-            r = read_row(r.next, d, delimiter);
+            r = (widest ? read_row : count_fields)(r.next, d, delimiter); /* numbers count only below a title */
             numbers += r.numbers;
             here.agreeing += r.filled && (r.fields == here.first.fields ||
                                           (d->short_rows && r.fields > 1 && r.fields < here.first.fields));
@@ -232,7 +259,7 @@ static bool has_blank_row(const char *text, const wk_dialect *d)
 {
     const char *line = text;
 
-    while (*line && *line != d->delimiter && !strchr(" \t\r", *line)) /* as a blank row would start */
+    while (*line && !may_start_blank_row(*line, d->delimiter))
         line = next_line(line);
     for (row r = {.next = text}; *line && *r.next;) {
         r = read_row(r.next, d, d->delimiter);
@@ -274,7 +301,8 @@ static sluice_status detect_rows(sample *s, const char *name, bool seekable, wk_
     const char *top = text, *cr = strchr(text, '\r');
     reading best;
 
-    PF_TRY(wk_detect_foreign(name, text, d, err)); /* again, for UTF-16 */
+    if (d->encoding) /* again, now that it is decoded */
+        PF_TRY(wk_detect_foreign(name, text, d, err));
     if (wk_is_graph_format(d->format))
         return SLUICE_OK;
     d->cr_lines = cr && cr[1] && !d->escape && !strchr(text, '\n');

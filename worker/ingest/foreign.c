@@ -159,9 +159,10 @@ sluice_status wk_detect_foreign(const char *name, const char *head, wk_dialect *
 {
     head += strncmp(head, "\xEF\xBB\xBF", 3) == 0 ? 3 : 0;
     for (const struct foreign *f = formats; f->title && !dialect->delimiter_given; f++) {
+        if (!(dialect->format_assumed || (f->format && dialect->infers)))
+            continue;
         bool named = has_extension(name, f->extensions), content = f->has_content && f->has_content(head);
-        if (!(f->needs_both ? named && content : named || content) ||
-            !(dialect->format_assumed || (f->format && dialect->infers)))
+        if (!(f->needs_both ? named && content : named || content))
             continue;
         if (f->format) {
             dialect->format = f->format;

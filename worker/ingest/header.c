@@ -676,7 +676,7 @@ sluice_status wk_header_read(const wk_lexer *lexer, const wk_source *source, uin
                              sluice_error *err)
 {
     wk_csv_start start = {
-        .offset = offset, .line = 1, .piece = 65536, .fields = WK_FIELDS_MAX, .record_max = HEADER_MAX};
+        .offset = offset, .line = 1, .piece = 1024, .fields = WK_FIELDS_MAX, .record_max = HEADER_MAX};
     wk_csv *csv = NULL;
     wk_record *record = NULL;
     const char **texts = NULL;
