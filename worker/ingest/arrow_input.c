@@ -133,6 +133,24 @@ bool wk_arrow_is_content(sluice_status status, sluice_error *error)
     return status == SLUICE_INPUT_SYNTAX || status == SLUICE_UNSUPPORTED_FORMAT || status == SLUICE_RESOURCE_LIMIT;
 }
 
+/* Content decides between Arrow and Parquet. If it is neither, the advice is for the format that the user meant. */
+static sluice_status open_arrow(const wk_input *input, const st_arrow_source *source, const char magic[4],
+                                st_arrow_input **ret_input, sluice_error *err)
+{
+    sluice_status status = st_arrow_input_open(source, ret_input, err);
+
+    if (status != SLUICE_UNSUPPORTED_FORMAT || memcmp(magic, "ARRO", 4) == 0 ||
+        memcmp(magic, "\xFF\xFF\xFF\xFF", 4) == 0)
+        return status;
+    if (source->size == 0) {
+        pf_hint(err, "its writer may have failed: write it again, or leave it out");
+    } else if (strcmp(input->dialect->format, "parquet") == 0) {
+        (void)pf_fail(err, status, "this is not a Parquet file, or it is encrypted");
+        pf_hint(err, "write it again as plain Parquet, or name its format with --format");
+    }
+    return status;
+}
+
 sluice_status wk_arrow_state_get(const wk_input *input, wk_arrow_state **ret_state, sluice_error *err)
 {
     wk_arrow_state *state = *input->state;
@@ -153,7 +171,7 @@ sluice_status wk_arrow_state_get(const wk_input *input, wk_arrow_state **ret_sta
     if (status == SLUICE_OK)
         status = memcmp(magic, "PAR1", sizeof magic) == 0
                      ? wk_parquet_open(&state->source, &state->parquet, &state->input, &error)
-                     : st_arrow_input_open(&source, &state->input, &error);
+                     : open_arrow(input, &source, magic, &state->input, &error);
     if (status == SLUICE_OK)
         status = find_columns(state, &error);
     if (status != SLUICE_OK && (state->input || !wk_arrow_is_content(status, &error))) {
