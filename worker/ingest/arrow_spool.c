@@ -15,6 +15,7 @@ typedef struct spooler {
     st_column_spec *specs;
     st_column_builder **builders;
     st_column *views;
+    wk_native *native;
     uint32_t count;
     st_ipc_writer *writer;
     st_datum_room room;
@@ -28,6 +29,7 @@ static void end(spooler *s)
     free(s->specs); /* names are the input's */
     free(s->builders);
     free(s->views);
+    free(s->native);
     st_ipc_writer_free(s->writer);
     pf_buffer_free(&s->room.buffer);
     st_c_input_close(s->input);
@@ -66,7 +68,8 @@ static sluice_status begin(spooler *s, const st_ipc_options *options, sluice_err
     s->specs = calloc((size_t)count + 1, sizeof *s->specs);
     s->builders = calloc((size_t)count + 1, sizeof(st_column_builder *));
     s->views = calloc((size_t)count + 1, sizeof *s->views);
-    if (!s->specs || !s->builders || !s->views)
+    s->native = calloc((size_t)count + 1, sizeof *s->native);
+    if (!s->specs || !s->builders || !s->views || !s->native)
         return pf_fail_memory(err);
     for (uint32_t i = 0; i < count; i++)
         PF_TRY(add_column(s, i, err));
@@ -93,6 +96,8 @@ static sluice_status add_row(spooler *s, const st_arrow_array *arrays, uint64_t 
     sluice_error error;
 
     for (uint32_t i = 0; i < s->count; i++) {
+        if (wk_native_append(s->native[i], row, s->builders[i]))
+            continue;
         st_datum datum;
         sluice_status status = st_arrow_get(&arrays[i], row, &value, &error);
         if (status == SLUICE_OK)
@@ -130,6 +135,8 @@ sluice_status wk_arrow_spool(struct ArrowArrayStream *stream, wk_arrow_put_fn *p
     do {
         uint64_t count = 0;
         PF_GOTO(status, done, st_c_input_next(s.input, &arrays, &count, err));
+        for (uint32_t i = 0; arrays && i < s.count; i++)
+            s.native[i] = wk_arrow_native(&arrays[i], s.specs[i].type);
         for (uint64_t row = 0; arrays && row < count; row++)
             PF_GOTO(status, done, add_row(&s, arrays, row, err));
     } while (arrays);

@@ -13,14 +13,16 @@
 #define DIGITS_MAX   40 /* of 128 bits */
 #define DECIMAL_ROOM (2 * DIGITS_MAX + 8)
 
-bool wk_arrow_is_native(const st_arrow_field *field, st_type type)
+wk_native wk_arrow_native(const st_arrow_array *array, st_type type)
 {
-    st_arrow_class class = st_arrow_field_class(field);
+    const st_arrow_class class = st_arrow_field_class(array->field);
+    const uint64_t width = st_arrow_field_width(array->field);
+    const bool fits = class == ST_CLASS_SIGNED ? (type == ST_INT64 || type == ST_INT32) && (width == 4 || width == 8)
+                                               : class == ST_CLASS_FLOATING && type == ST_FLOAT64 && width == 8;
 
-    if (field->has_dictionary || st_arrow_field_width(field) != st_type_width(type))
-        return false;
-    return class == ST_CLASS_SIGNED ? type == ST_INT64 || type == ST_INT32
-                                    : class == ST_CLASS_FLOATING && type == ST_FLOAT64;
+    if (!fits || !array->values || array->validity || array->parent || array->field->has_dictionary)
+        return (wk_native){0};
+    return (wk_native){array->values + array->offset * width, width == 4};
 }
 
 /* ---- text ---- */

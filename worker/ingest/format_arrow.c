@@ -32,8 +32,8 @@ typedef struct arrow_reader {
     uint64_t first, count; /* of the arrays' rows in the input */
     uint64_t row;          /* of the record in the arrays */
     pf_buffer text;
-    const uint8_t **native; /* per column of the input: the values of its array, where they need only be copied */
-    bool native_known;      /* for these arrays */
+    wk_native *native; /* per column of the input */
+    bool native_known; /* for these arrays */
 } arrow_reader;
 
 #define NO_SLOT    UINT32_MAX
@@ -549,32 +549,12 @@ static void find_native(const wk_rows *rows, arrow_reader *r)
 {
     for (uint32_t i = 0; i < r->mapping->field_count; i++) {
         const wk_target *target = &r->mapping->targets[i];
-        r->native[i] = NULL;
+        r->native[i] = (wk_native){0};
         if (target->kind != WK_TARGET_COLUMN || !rows->quick[target->column].builder || r->slots[i] == RANGE_SLOT)
             continue;
-        const st_arrow_array *array = &r->arrays[r->slots[i]];
-        st_type type = rows->quick[target->column].type;
-        if (!array->validity && !array->parent && wk_arrow_is_native(array->field, type))
-            r->native[i] = array->values + array->offset * st_type_width(type);
+        r->native[i] = wk_arrow_native(&r->arrays[r->slots[i]], rows->quick[target->column].type);
     }
     r->native_known = true;
-}
-
-static sluice_status copy_value(const wk_quick *to, const uint8_t *values, uint64_t row, sluice_error *err)
-{
-    union {
-        int32_t i32;
-        int64_t i64;
-        double f64;
-    } value;
-
-    if (to->type == ST_INT32) {
-        memcpy(&value.i32, values + row * sizeof value.i32, sizeof value.i32);
-        return st_append_i32(to->builder, value.i32, err);
-    }
-    memcpy(&value, values + row * sizeof value, sizeof value);
-    return to->type == ST_INT64 ? st_append_i64(to->builder, value.i64, err)
-                                : st_append_f64(to->builder, value.f64, err);
 }
 
 static sluice_status add(wk_rows *rows, wk_record *record, wk_fault *fault, sluice_error *err)
@@ -585,12 +565,11 @@ static sluice_status add(wk_rows *rows, wk_record *record, wk_fault *fault, slui
     if (!r->native_known)
         find_native(rows, r);
     for (uint32_t i = 0; i < record->kept && !fault->present; i++) {
-        if (r->native[i]) {
-            PF_TRY(copy_value(&rows->quick[r->mapping->targets[i].column], r->native[i], r->row, err));
+        if (r->native[i].values &&
+            wk_native_append(r->native[i], r->row, rows->quick[r->mapping->targets[i].column].builder))
             bytes += WK_ARROW_VALUE_BYTES;
-        } else {
+        else
             PF_TRY(add_field(rows, r, i, &bytes, fault, err));
-        }
     }
     record->length = bytes; /* what batches are measured by */
     return SLUICE_OK;
