@@ -7,6 +7,9 @@
  * add and delete; else the list is read anew, and what stands in both keeps what was opened. An answer is the same with
  * none.
  *
+ * Snapshots that are open at once, as a host's transactions are, each need a reader. So a few earlier readers of a table stay as
+ * spares, while they are in use.
+ *
  * What is kept is bounded: fragments that are unpacked in memory are closed, as are those beyond MAPPED_MAX, and
  * readers go by their last use when all have too many fragments, hashes or bytes of records. A kept run or fragment
  * stays mapped when collection removes its file.
@@ -23,6 +26,8 @@
 #define ATTACHED_MAX  (UINT64_C(16) << 20) /* bytes of the rows of records in their lists */
 #define MAPPED_MAX    (UINT64_C(4) << 30)  /* bytes of the fragments that they keep mapped; a million vectors fit */
 #define WINDOW        256u                 /* how far off a fragment is sought in the other list */
+#define SPARES_MAX    7u
+#define SPARE_IDLE    64u /* later readers of its table, after which a spare goes */
 
 typedef struct budget {
     uint64_t fragments, entries, attached, mapped;
@@ -37,6 +42,7 @@ typedef struct kept_reader {
     uint32_t page_count;
     st_edit_place *edits;
     uint32_t edit_count;
+    uint32_t passed; /* by later readers of its table */
     budget takes;
 } kept_reader;
 
@@ -91,10 +97,20 @@ static bool fits(budget taken, const budget *more)
            taken.attached + more->attached <= ATTACHED_MAX;
 }
 
-/* Those that were used longest ago go. False: it is too large by itself. */
-static bool make_room(kept_readers *all, st_table_reader *reader, budget *ret_takes)
+static void trim_spares(kept_readers *all, const kept_reader *now)
 {
-    kept_reader *before = find(all, reader->table);
+    for (uint32_t i = all->count, spares = 0; i-- > 0;) {
+        kept_reader *kept = &all->items[i];
+        if (kept->table == now->table &&
+            (kept->incarnation != now->incarnation || !pf_sha256_equal(&kept->schema_identity, &now->schema_identity) ||
+             ++kept->passed > SPARE_IDLE || ++spares > SPARES_MAX || all->taken.mapped > MAPPED_MAX / SPARES_MAX))
+            forget(all, kept);
+    }
+}
+
+/* Those that were used longest ago go. False: it is too large by itself. */
+static bool make_room(kept_readers *all, st_table_reader *reader, kept_reader *now)
+{
     for (; reader->counted < reader->list.count; reader->counted++) {
         const st_fragment_info *info = &reader->list.fragments[reader->counted].fragment;
         if (info->attached)
@@ -102,13 +118,12 @@ static bool make_room(kept_readers *all, st_table_reader *reader, budget *ret_ta
         else
             reader->staged_end = reader->counted + 1;
     }
-    *ret_takes = (budget){
+    now->takes = (budget){
         .fragments = (uint64_t)reader->list.count + 1, .entries = reader->entries, .attached = reader->attached_bytes};
-    if (!fits((budget){0}, ret_takes))
+    if (!fits((budget){0}, &now->takes))
         return false;
-    if (before)
-        forget(all, before);
-    while (!fits(all->taken, ret_takes))
+    trim_spares(all, now);
+    while (!fits(all->taken, &now->takes))
         forget(all, &all->items[0]);
     if (all->count < all->room)
         return true;
@@ -150,7 +165,7 @@ void st_reader_keep(st_snapshot *snapshot, st_table_reader *reader)
     const st_table_entry *entry = all ? st_view_table(view, reader->table) : NULL;
     kept_reader now = {
         .table = reader->table, .incarnation = view->incarnation, .schema_identity = view->schema_identity};
-    if (entry && make_room(all, reader, &now.takes)) {
+    if (entry && make_room(all, reader, &now)) {
         now.pages = malloc(((size_t)entry->page_count + 1) * sizeof(*now.pages));
         now.edits = malloc(((size_t)entry->edit_count + 1) * sizeof(*now.edits));
     }

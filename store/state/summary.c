@@ -287,6 +287,10 @@ static sluice_status read_dead(reading *from, uint64_t count, st_item *item, slu
         return damaged(err);
     PF_TRY(take_bytes(from, count * sizeof(uint32_t), &gaps, err));
     PF_TRY(st_row_set_new(&item->dead, err));
+    if (count == item->add.fragment.rows) { /* as after an upsert of all rows: the gaps can only be zero */
+        PF_TRY(st_row_set_add_range(item->dead, 0, count, err));
+        item->dead_count = count;
+    }
     while (item->dead_count < count) {
         uint32_t held = 0;
         for (; held < ST_ROW_WINDOW && item->dead_count < count; item->dead_count++) {
