@@ -27,6 +27,7 @@
 #include "platform/net/local_socket.h"
 #include "platform/process/tally.h"
 #include "platform/process/watch.h"
+#include "platform/test_switch.h"
 #include "platform/volume/disk_usage.h"
 #include "store/format/json.h"
 #include "store/format/tree.h"
@@ -99,6 +100,8 @@ typedef enum host_state { HOST_WAITING, HOST_RUNNING, HOST_ENDED } host_state;
 #define HOST_EXIT_POSTPONED 257
 /* Likewise: a statement on trial has proved long. It runs again, alone and within its graph's max_jobs. */
 #define HOST_EXIT_LONG 258
+/* Likewise: it ran out of memory beside what earlier jobs have left. It runs once more, in a new runner. */
+#define HOST_EXIT_CROWDED 259
 
 typedef struct host_answer { /* what a runner says when its job has ended */
     uint32_t exit, fate;
@@ -121,7 +124,7 @@ struct host_waiter { /* a request that is answered when its job ends */
 };
 
 typedef struct host_statement { /* of a job of `query` or `sql`; else zero (host/scheduler/statement.c) */
-    bool timed;
+    bool timed, timeout_given;
     int64_t deadline_ns; /* 0: its timeout begins when it starts */
     bool may_try;        /* it can run on trial, and has not proved long */
     bool beyond_max_jobs;
@@ -140,8 +143,8 @@ typedef enum host_step_kind {
 typedef struct host_step { /* a job's part in a transaction (host/scheduler/transaction.c) */
     host_step_kind kind;
     pf_id transaction; /* its operation id */
-    uint64_t keys[2];  /* of a first step: hashes of its text, and of its text and parameters */
-    bool resumes, wants_turn;
+    uint64_t keys[2];  /* of a first step: a hash of its actor, branch and text; one with its parameters too */
+    bool resumes, at_head, wants_turn;
     host_runner *home; /* that keeps the transaction, while it has this pid; or NULL */
     int64_t home_pid, home_until_ns;
 } host_step;
@@ -156,6 +159,7 @@ struct host_job {
     host_step step;
     uint64_t branch; /* a hash of its name */
     bool commits;    /* it is a small job that makes a commit */
+    bool needs_new_runner;
     bool repeatable; /* a mutation or statement that its runner can return to the queue */
     pf_id id, operation;
     bool operation_given;
@@ -479,6 +483,12 @@ struct host_server {
 static inline bool host_is_guest(const host_server *host)
 {
     return !host->config_file;
+}
+
+/* A time within which short work is expected to end. Tests stretch it, so that a slow machine takes the same path. */
+static inline int64_t host_stretch(int64_t ns)
+{
+    return ns * pf_test_switch("SLUICE_TEST_SLOWNESS", 1);
 }
 
 static inline uint32_t host_workers_busy(const host_server *host)

@@ -10,6 +10,7 @@
  */
 #include "adapters/query/statement.h"
 #include "platform/bytes.h"
+#include "platform/test_switch.h"
 
 #define CLOCK_BYTES  8u
 #define TRANSACTION  UINT64_MAX /* no text has this length, so leaders of older releases decline it */
@@ -162,7 +163,9 @@ static sluice_status plan_offer(co_write *write, offered *offer, ad_writer *writ
 sluice_status ad_query_plan_text(co_write *write, sluice_error *err)
 {
     PF_ERROR(unreported); /* the interpreter needs an error to fill */
-    offered offer = {.guest = {.handle = write->graph, .limits.deadline = pf_deadline_in_ms(GUEST_MS)}};
+    offered offer = {
+        .guest = {.handle = write->graph,
+                  .limits.deadline = pf_deadline_in_ms(GUEST_MS * pf_test_switch("SLUICE_TEST_SLOWNESS", 1))}};
     ad_writer writer = {.context = &offer, .limits = &offer.guest.limits};
     sluice_status status = plan_offer(write, &offer, &writer, err ? err : &unreported);
     qy_effect_free(&writer.effect);
@@ -291,6 +294,8 @@ sluice_status ad_commit_statement(co_query_result *result, const char *text, siz
     request.text = (const char *)offer.data;
     request.text_length = offer.length;
     take_request(&writer, &request);
+    if (options->commit.carrier)
+        PF_GOTO(status, done, st_snapshot_open(result->handle, request.branch, NULL, &history, err));
     status = commit_text(result, &writer, &request, (st_datum){text, length}, err);
 done:
     qy_effect_free(&writer.effect);

@@ -67,6 +67,7 @@ static sluice_status take_head(co_query_result *result, const char *branch, slui
 
 static sluice_status start_read(co_query_result *result, const co_query_options *options, sluice_error *err)
 {
+    result->unstreamed = options->unstreamed;
     result->at_head = !options->snapshot && !options->at;
     if (result->at_head)
         PF_TRY(take_head(result, options->commit.branch, err));
@@ -151,7 +152,7 @@ sluice_status co_query_fetch(co_query_result *result, size_t bytes, pf_buffer *b
         pf_buffer_free(held);
         return SLUICE_OK;
     }
-    sluice_status status = ad_run_fetch(&result->run, bytes, buffer, ret_done, err);
+    sluice_status status = ad_run_fetch(&result->run, result->unstreamed ? SIZE_MAX : bytes, buffer, ret_done, err);
     if (status != SLUICE_OK || *ret_done)
         end_read(result, status != SLUICE_OK);
     return status;

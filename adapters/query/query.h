@@ -41,6 +41,7 @@ typedef struct co_query_options {
     uint64_t memory;     /* bytes; 0: no limit */
     int64_t timeout_ms;  /* from the start, for all attempts; 0: none */
     st_watch watch;      /* may cancel; must outlive the result */
+    bool unstreamed;     /* the first fetch of a read returns all its rows */
     bool read_only;      /* a statement that writes is refused with PERMISSION */
     bool no_constraints; /* and likewise one that adds or drops a constraint */
     /* At most one of these; without any, the head of commit.branch. The first two cannot be written to. */

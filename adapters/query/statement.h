@@ -54,7 +54,7 @@ struct co_query_result {
     ad_outcome outcome;
     ad_run run;            /* of a read that streams; it owns its graph */
     st_snapshot *snapshot; /* under that graph; NULL if it is the caller's */
-    bool at_head;
+    bool at_head, unstreamed;
     unsigned shares; /* owners beyond the first: a transaction */
 };
 
@@ -86,6 +86,7 @@ typedef struct ad_session { /* kept with a handle */
     /* Of the last read at a head; suspended. NULL: none. */
     st_snapshot *snapshot;
     qy_graph *graph;
+    struct ad_base *base; /* of the newest transaction, while one reads it; else NULL */
 } ad_session;
 sluice_status ad_session_of(st_graph *handle, ad_session **ret_session, sluice_error *err);
 /* Gives the table readers of the last read back to the handle, for another snapshot. */

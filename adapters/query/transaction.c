@@ -21,6 +21,11 @@
 #define OFFER_BYTES     8192u /* of a transaction that may go through the commit queue */
 #define COMPILED_FACTOR 16u   /* memory for a byte of text, roughly: equal texts share theirs */
 
+typedef struct ad_base { /* transactions that read one state share its snapshot, and so its table readers */
+    st_snapshot *snapshot;
+    unsigned users;
+} ad_base;
+
 struct co_transaction {
     st_graph *handle;
     char *branch;
@@ -36,6 +41,7 @@ struct co_transaction {
     lk_lockfile *admission; /* NULL: not held */
     uint64_t plan_epoch;    /* of one that is rebuilt for each request; else 0 */
     st_snapshot *snapshot;
+    ad_base *shared; /* owns that snapshot; NULL: the transaction does */
     qy_graph *graph; /* NULL after a failure or the commit */
     PF_ARRAY(co_query_result *) results;
     pf_buffer request, offer;
@@ -44,8 +50,16 @@ struct co_transaction {
 
 static void close_base(co_transaction *transaction)
 {
+    ad_session *session = st_graph_kept(transaction->handle, ST_KEPT_QUERIES)->data;
+    ad_base *shared = transaction->shared;
     qy_graph_close(transaction->graph);
-    st_snapshot_close(transaction->snapshot);
+    if (!shared || --shared->users == 0) {
+        if (shared && session->base == shared)
+            session->base = NULL;
+        st_snapshot_close(transaction->snapshot);
+        free(shared);
+    }
+    transaction->shared = NULL;
     transaction->graph = NULL;
     transaction->snapshot = NULL;
 }
@@ -86,13 +100,32 @@ static sluice_status choose_base(co_transaction *transaction, const char *at, sl
             pf_error_clear(err);
         else
             PF_TRY(status);
-    } else if (at) {
+    } else if (at && strcmp(at, "head") != 0) {
         PF_TRY(st_snapshot_open(handle, transaction->branch, at, &base, err));
     }
     if (base) {
         st_snapshot_close(transaction->snapshot);
         transaction->snapshot = base;
     }
+    return SLUICE_OK;
+}
+
+static sluice_status share_base(co_transaction *transaction, sluice_error *err)
+{
+    ad_session *session = NULL;
+    PF_TRY(ad_session_of(transaction->handle, &session, err));
+    const st_view *own = st_snapshot_view(transaction->snapshot);
+    const st_view *other = session->base ? st_snapshot_view(session->base->snapshot) : NULL;
+    if (other && other->incarnation == own->incarnation && pf_id_equal(&other->head, &own->head) &&
+        pf_sha256_equal(&other->digest, &own->digest)) {
+        st_snapshot_close(transaction->snapshot);
+        transaction->snapshot = session->base->snapshot;
+    } else {
+        PF_TRY(PF_NEW(session->base, 1, err));
+        session->base->snapshot = transaction->snapshot;
+    }
+    transaction->shared = session->base;
+    transaction->shared->users++;
     return SLUICE_OK;
 }
 
@@ -105,6 +138,7 @@ static sluice_status begin(co_transaction *transaction, const char *branch, cons
     transaction->incarnation = st_snapshot_view(transaction->snapshot)->incarnation;
     transaction->seed = ad_seed_of(transaction->handle, transaction->incarnation, &transaction->operation, 0);
     PF_TRY(choose_base(transaction, at, err));
+    PF_TRY(share_base(transaction, err));
     return qy_graph_open(transaction->snapshot, &transaction->seed, &transaction->graph, err);
 }
 

@@ -3,6 +3,7 @@
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/reason.h"
+#include "platform/test_switch.h"
 
 #define NS_PER_MS      INT64_C(1000000)
 #define LONG_PASS_MS   50 /* for a shorter one, the turn may stop the entire branch */
@@ -90,12 +91,6 @@ static sluice_status add_changes(co_scopes *scopes, const st_delta *delta, sluic
 
 /* ---- the policy ---- */
 
-int64_t co_test_switch(const char *name, int64_t otherwise)
-{
-    const char *text = SLUICE_FAILPOINTS ? getenv(name) : NULL;
-    return text ? strtoll(text, NULL, 10) : otherwise;
-}
-
 /* An incremental write catches up while others go on, as long as that at least halves what they would wait for. It still
  * reserves for each commit that it tries, or a writer of its rows could lose to it without having been deferred. */
 static co_reserve_at choose_stage(const co_run *run, int64_t now_ns, int64_t pass_ns)
@@ -118,7 +113,7 @@ sluice_status co_reservation_plan(co_run *run, sluice_error *err)
     const int64_t now_ns = pf_monotonic_ns(),
                   pass_ns = now_ns - own->plan_began_ns + (is_new_schema ? own->payload_ns : 0);
     own->losses += own->at == CO_RESERVE_AT_BARRIER;
-    own->is_long |= pass_ns / NS_PER_MS >= co_test_switch("SLUICE_TEST_LONG_PASS", LONG_PASS_MS);
+    own->is_long |= pass_ns / NS_PER_MS >= pf_test_switch("SLUICE_TEST_LONG_PASS", LONG_PASS_MS);
     own->at = is_new_schema && own->is_long ? CO_RESERVE_AT_BARRIER : choose_stage(run, now_ns, pass_ns);
     own->lost_ns = pass_ns;
     if (own->at == CO_RESERVE_NEVER)
@@ -198,7 +193,7 @@ sluice_status co_reservation_blocks(co_run *run, const co_write *write, bool *re
     const co_reservations *store = run->target.reservations;
     co_scopes changes = {0};
     *ret_blocks = false;
-    if (!store || run->reservation.held || write->request->once || co_test_switch("SLUICE_NO_RESERVATIONS", 0))
+    if (!store || run->reservation.held || write->request->once || pf_test_switch("SLUICE_NO_RESERVATIONS", 0))
         return SLUICE_OK;
     PF_TRY(store->test(run, NULL, ret_blocks, err));
     if (!*ret_blocks)
@@ -237,10 +232,10 @@ static sluice_status take(co_run *run, sluice_error *err)
     co_reservation *own = &run->reservation;
     const pf_deadline deadline = co_run_callers_deadline(run);
     const int64_t duration_ms =
-        EXPIRY_PASSES * own->lost_ns / NS_PER_MS + co_test_switch("SLUICE_TEST_EXPIRY", EXPIRY_MS);
+        EXPIRY_PASSES * own->lost_ns / NS_PER_MS + pf_test_switch("SLUICE_TEST_EXPIRY", EXPIRY_MS);
     co_scopes held = {0}, opposed = {0};
     sluice_status status;
-    if (!run->target.reservations || co_test_switch("SLUICE_NO_RESERVATIONS", 0))
+    if (!run->target.reservations || pf_test_switch("SLUICE_NO_RESERVATIONS", 0))
         return SLUICE_OK;
     PF_GOTO(status, done, unite(&own->reads, &own->changes, &held, err));
     PF_GOTO(status, done, unite(&own->changes, &own->reads, &opposed, err));

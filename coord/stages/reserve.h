@@ -31,9 +31,6 @@ typedef struct co_reservations {
     sluice_status (*pause)(co_run *run, unsigned attempt, pf_deadline deadline, sluice_error *err);
 } co_reservations;
 
-/* The number in an environment variable, in builds with failpoints. */
-int64_t co_test_switch(const char *name, int64_t otherwise);
-
 /* The table of a scope; 0 if it is about the entire branch. */
 uint64_t co_scope_table(uint64_t scope);
 /* Do all writes wait for this scope? */

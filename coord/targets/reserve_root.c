@@ -11,6 +11,7 @@
  */
 #include "coord/targets/targets.h"
 #include "platform/bytes.h"
+#include "platform/test_switch.h"
 #include "store/bucket/heartbeat.h"
 #include "store/format/document.h"
 #include "store/graph/transaction.h"
@@ -140,7 +141,7 @@ static sluice_status take_once(void *context, sluice_error *err)
 
 static int64_t choose_term(co_run *run, int64_t duration_ms)
 {
-    const int64_t usual_ms = co_test_switch("SLUICE_TEST_TERM", TERM_MS);
+    const int64_t usual_ms = pf_test_switch("SLUICE_TEST_TERM", TERM_MS);
     const int64_t needed_ms = TERM_PERIODS * st_bucket_longest_gap_ms(run->volume);
     const int64_t term_ms = needed_ms > usual_ms ? needed_ms : usual_ms;
     return term_ms < duration_ms ? term_ms : duration_ms;

@@ -24,7 +24,6 @@ typedef struct group {
     co_host_task *task; /* of the carrier; NULL once that has run */
     int exit;
     const char *next, *end; /* of the orders */
-    st_snapshot *history;   /* a statement computes its rows from the state before its commit */
     size_t printed;
     uint32_t count, brought_count;
     companion items[HOST_COMPANIONS_MAX];
@@ -41,8 +40,6 @@ static sluice_status carry(co_carrier *carrier, const co_request *request, co_re
     if (!request->text || request->unqueued || request->dry_run || !pf_id_is_nil(&request->if_head) ||
         !request->operation_given || pf_id_is_nil(&request->operation))
         return pf_fail(err, SLUICE_CANCELLED, "the write cannot join a group");
-    if (request->history && !all->history)
-        PF_TRY(st_snapshot_open(all->task->graph, request->branch, NULL, &all->history, err));
     co_companion *brought = &all->brought[all->brought_count++];
     *brought = (co_companion){.request = *request};
     brought->request.actor = own->order.actor[0] ? own->order.actor : "cli";
@@ -120,7 +117,6 @@ int host_companions_serve(co_host_task *task, const char *orders, size_t length,
     group all = {.task = task, .next = orders, .end = orders + length};
     sluice_status status = SLUICE_OK;
     serve_rest(&all);
-    st_snapshot_close(all.history);
     for (companion *own = all.items; own < all.items + all.count; own++) {
         status = status == SLUICE_OK ? put_reply(own, replies) : status; /* those without a complete one are in doubt */
         pf_buffer_free(&own->output[0]);

@@ -190,9 +190,23 @@ static bool ends_trial(void *context)
 {
     co_host_task *task = context;
     const int64_t used_ns = pf_child_cpu_ns(&(pf_child){.pid = 0});
-    task->trial_end_ns = task->trial_end_ns ? task->trial_end_ns : used_ns + TRIAL_NS;
+    task->trial_end_ns = task->trial_end_ns ? task->trial_end_ns : used_ns + host_stretch(TRIAL_NS);
     task->proved_long = used_ns > task->trial_end_ns && pf_output_bytes(task->out) == 0;
     return task->proved_long || pf_is_interrupted();
+}
+
+/* The exit status with which a job that has failed returns to the queue; 0 if its error is final. */
+static int return_of(const co_host_task *task, const op_call *call, const sluice_error *error)
+{
+    if (task->executor && task->executor->impatient && pf_error_is(error, PF_REASON_RESERVED))
+        return HOST_EXIT_POSTPONED;
+    if (!call->out || pf_output_bytes(call->out) > 0)
+        return 0;
+    if (error->code == SLUICE_CANCELLED && task->proved_long)
+        return HOST_EXIT_LONG;
+    const bool lacks_memory = pf_error_is(error, PF_REASON_NO_MEMORY) || pf_error_is(error, PF_REASON_MEMORY_LIMIT) ||
+                              pf_error_is(error, PF_REASON_HOST_MEMORY_LIMIT);
+    return task->crowded && lacks_memory && error->committed == SLUICE_FALSE ? HOST_EXIT_CROWDED : 0;
 }
 
 int host_task_serve(co_host_task *task)
@@ -204,7 +218,7 @@ int host_task_serve(co_host_task *task)
                     .out = task->out,
                     .context = task,
                     .event = relay_event,
-                    .cancelled = task->on_trial ? ends_trial : NULL};
+                    .cancelled = task->hosting.on_trial ? ends_trial : NULL};
     sluice_error error = {0};
     sluice_status status;
     PF_GOTO(status, done, pf_failpoints_init(&error));
@@ -218,14 +232,13 @@ done:
         pf_error_clear(&error);
         status = pf_fail(&error, SLUICE_CANCELLED, "the client stopped reading the result");
     }
-    const bool too_long = status == SLUICE_CANCELLED && task->proved_long && pf_output_bytes(call.out) == 0;
+    const int returns = status == SLUICE_OK ? 0 : return_of(task, &call, &error);
     (void)pf_output_close(call.out, false, NULL); /* flushed already, unless the job has failed */
-    const bool postponed = task->executor && task->executor->impatient && pf_error_is(&error, PF_REASON_RESERVED);
-    if (status != SLUICE_OK && !task->looks && !postponed && !too_long) {
+    if (status != SLUICE_OK && !task->looks && !returns) {
         op_mark_committed(&call, &error);
         op_send_error(&call, &error);
         task->failure = error;
     }
     op_request_free(&call);
-    return too_long ? HOST_EXIT_LONG : postponed ? HOST_EXIT_POSTPONED : host_exit_status(status);
+    return returns ? returns : host_exit_status(status);
 }

@@ -200,8 +200,9 @@ static int run(work_state *worker, const st_node *params)
                          .stopped_seconds = worker->order.stopped_seconds,
                          .hosting = {.deadline = worker->order.deadline,
                                      .kept = worker->graph ? &worker->kept : NULL,
-                                     .has_turn = worker->order.has_turn},
-                         .on_trial = worker->order.on_trial};
+                                     .has_turn = worker->order.has_turn,
+                                     .on_trial = worker->order.on_trial},
+                         .crowded = worker->order.crowded};
     int exit = 1;
     worker->executor.impatient = worker->order.impatient != 0;
     if (list) {

@@ -20,7 +20,8 @@ typedef struct host_order {
     bool foreign, admin, on_trial, has_turn;
     uint32_t stopped_seconds;
     uint16_t impatient; /* it returns to the queue instead of waiting for a reservation */
-    uint16_t looks;     /* for what became of the job, instead of running it */
+    bool crowded;
+    bool looks; /* for what became of the job, instead of running it */
     char actor[HOST_ACTOR_BYTES];
 } host_order;
 _Static_assert(sizeof(host_order) == 168, "no padding is sent");

@@ -49,7 +49,8 @@ void host_group_gather(host_server *host, host_job *carrier, const host_runner *
     for (host_job *job = graph->queue, *next; job && count < HOST_COMPANIONS_MAX && bytes < GROUP_BYTES; job = next) {
         next = job->queued_next;
         const host_runner *home = host_step_home(job);
-        if (job->group != carrier->group || (home && home != runner) || host_turn_held_until(job))
+        if (job->group != carrier->group || (home && home != runner) || host_turn_held_until(job) ||
+            (job->statement.deadline_ns && job->statement.deadline_ns < carrier->statement.deadline_ns))
             continue;
         host_job_begin(host, job);
         job->carried = true;

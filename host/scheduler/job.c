@@ -11,8 +11,8 @@
  * more than a slice, or at all with several workers.
  *
  * A statement is a small job. If it runs long it leaves its place (share.c), but still counts towards its graph's max_jobs.
- * When none of those jobs is small, one more statement may run *on trial*: it gives up as soon as it proves long. So does a
- * statement that carries a group.
+ * When none of those jobs is small, one more small job may run. A statement then runs *on trial*: it gives up as soon as it
+ * proves long. So does one that carries a group.
  *
  * Followers of a change feed sleep most of the time and never end, so their lane has no places, only a limit at admission.
  */
@@ -177,6 +177,30 @@ static uint32_t count_towards_max_jobs(const host_graph *graph)
     return graph->running - graph->in_lane[HOST_FOLLOW] - (one_at_a_time(graph) ? graph->writing : 0);
 }
 
+/* Waits for others so long; then it has its turn among them. */
+static bool is_patient(const host_job *job, int64_t now)
+{
+    return job->low && now - job->submitted_ns < HOST_PATIENCE_MS * INT64_C(1000000);
+}
+
+static bool is_full(const host_server *host, host_lane lane, uint32_t more)
+{
+    return lane != HOST_FOLLOW && host->used[lane] + more > host->config.workers;
+}
+
+static bool may_take_extra_place(const host_server *host, const host_job *job)
+{
+    return !job->low && !job->graph->outranked && job->graph->in_lane[job->lane] == 0 &&
+           host->extra < host_open_limit(host) / 2 + 1;
+}
+
+static bool may_exceed_max_jobs(const host_job *job)
+{
+    const uint32_t *running = job->graph->in_lane;
+    return job->lane == HOST_SMALL && running[HOST_SMALL] == 0 &&
+           (job->statement.timed ? job->statement.may_try : running[HOST_LONG] > 0);
+}
+
 /* Of the graph's queue, in the order in which they came, the first that may begin beside what runs. Where writers come
  * one at a time, the first of them is next, whatever its lane. */
 static host_job *first_waiting(const host_graph *graph, bool low, host_lane lane, int64_t now)
@@ -186,19 +210,19 @@ static host_job *first_waiting(const host_graph *graph, bool low, host_lane lane
     for (host_job *job = graph->queue; job; job = job->queued_next) {
         if (job->low != low)
             continue;
-        bool writer = serial && !job->reads, may_try = job->statement.may_try && graph->in_lane[HOST_SMALL] == 0;
+        bool writer = serial && !job->reads;
         if (job->lane == lane && held_until(job) <= now &&
-            (writer ? !blocked : lane == HOST_FOLLOW || beside < graph->config.max_jobs + may_try))
+            (writer ? !blocked : lane == HOST_FOLLOW || beside < graph->config.max_jobs + may_exceed_max_jobs(job)))
             return job;
         blocked |= writer && !job->step.wants_turn;
     }
     return NULL;
 }
 
-/* Waits for others so long; then it has its turn among them. */
-static bool is_patient(const host_job *job, int64_t now)
+static host_job *first_of_lane(const host_graph *graph, host_lane lane, int64_t now)
 {
-    return job->low && now - job->submitted_ns < HOST_PATIENCE_MS * INT64_C(1000000);
+    host_job *job = first_waiting(graph, false, lane, now);
+    return job ? job : first_waiting(graph, true, lane, now);
 }
 
 /* The first waiting job of this lane that its graph lets start now. */
@@ -208,13 +232,13 @@ static host_job *eligible(const host_server *host, const host_graph *graph, host
         (graph->change && graph->runners > 0) ||
         (lane == HOST_SMALL && (graph->throttled || !host_runner_can_start(host, graph))))
         return NULL;
-    host_job *job = first_waiting(graph, false, lane, now);
-    return job ? job : first_waiting(graph, true, lane, now);
-}
-
-static bool is_full(const host_server *host, host_lane lane, uint32_t more)
-{
-    return lane != HOST_FOLLOW && host->used[lane] + more > host->config.workers;
+    host_job *job = first_of_lane(graph, lane, now);
+    const host_job *large = job && lane == HOST_SMALL ? first_of_lane(graph, HOST_POOL, now) : NULL;
+    /* Or a stream of small jobs would take each of max_jobs as it becomes free. */
+    const bool yields = large && large->submitted_ns < job->submitted_ns && !is_patient(large, now) &&
+                        count_towards_max_jobs(graph) + 1 == graph->config.max_jobs &&
+                        (!is_full(host, HOST_POOL, large->workers) || may_take_extra_place(host, large));
+    return yields ? NULL : job;
 }
 
 /* From when a full lane gives extra places. */
@@ -230,12 +254,6 @@ static int64_t extra_place_from(const host_server *host, host_lane lane, int64_t
         first_old_ns = old_ns < first_old_ns ? old_ns : first_old_ns;
     }
     return young < host->config.workers ? now : first_old_ns;
-}
-
-static bool may_take_extra_place(const host_server *host, const host_job *job)
-{
-    return !job->low && !job->graph->outranked && job->graph->in_lane[job->lane] == 0 &&
-           host->extra < host_open_limit(host) / 2 + 1;
 }
 
 static host_job *choose(host_server *host, host_lane lane, int64_t now)
@@ -611,6 +629,8 @@ void host_job_end(host_server *host, host_job *job, int exit, const sluice_error
 void host_job_return(host_server *host, host_job *job)
 {
     job->carried = false;
+    if (!job->statement.timeout_given && job->postponed_until_ns == 0)
+        job->statement.deadline_ns = 0;
     enqueue(job, true);
     if (job->cancelled)
         (void)host_job_cancel(host, job, NULL); /* never refused for a waiting job */

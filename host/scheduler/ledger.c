@@ -64,7 +64,7 @@ static sluice_status put_record(const host_job *job, const st_node *params, pf_b
 
 void host_ledger_describe(host_job *job, const st_node *params)
 {
-    if (job->reads)
+    if (job->reads || (job->lane == HOST_SMALL && !job->commits))
         return;
     sluice_status status = put_record(job, params, &job->record);
     if (status == SLUICE_OK && job->record.length > LEDGER_SLOT) { /* reported, its outcome unknown */

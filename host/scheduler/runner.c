@@ -281,13 +281,14 @@ sluice_status host_runner_start(host_server *host, host_job *job, sluice_error *
     host_runner *runner = stays   ? (home && !home->job ? home : find_idle(host, job->graph))
                           : keeps ? find_kept(host, job)
                                   : NULL;
-    if (!runner) {
+    if (!runner || (stays && job->needs_new_runner && has_free_seat(job->graph))) {
         runner = find_free(host);
         if (!runner)
             return pf_fail(err, SLUICE_RESOURCE_LIMIT, "%u processes are running", HOST_RUNNERS_MAX);
         PF_TRY(fork_runner(host, job->graph, stays, runner, err));
     }
     host_group_gather(host, job, runner);
+    order.crowded = job->repeatable && !job->needs_new_runner && runner->jobs > 0;
     order.on_trial = job->statement.may_try && (job->statement.beyond_max_jobs || job->companions);
     runner->orders.length = 0;
     if (pf_buffer_append(&runner->orders, &order, sizeof order, NULL) != SLUICE_OK ||
@@ -429,12 +430,13 @@ static void take_answer(host_server *host, host_runner *runner)
     }
     runner->kept_for = answer.exit == 0 ? runner->kept_for : NULL;
     if ((!runner->stays && !runner->kept_for) || runner->killed_ns != 0 || runner->jobs >= HOST_RUNNER_JOBS ||
-        runner->graph->leaving || host->draining)
+        runner->graph->leaving || host->draining || answer.exit == HOST_EXIT_CROWDED)
         dismiss(host, runner);
     trim_idle(host);
     if (answer.kept_kib > COSTLY_KIB)
         trim_transactions(host);
-    if (answer.exit == HOST_EXIT_LONG) {
+    if (answer.exit == HOST_EXIT_LONG || answer.exit == HOST_EXIT_CROWDED) {
+        job->needs_new_runner |= answer.exit == HOST_EXIT_CROWDED;
         job->statement.may_try = false;
         (host->draining ? host_job_postpone : host_job_declined)(host, job);
         return;

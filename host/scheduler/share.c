@@ -10,12 +10,14 @@
  *
  * Neither applies to a graph that has had less than its share. The workers of a pool are bounded by their number instead.
  *
- * Lock rule: a write is paused only while it prepares. If it has passed its gates meanwhile, it continues in the next round.
+ * Lock rules: a write is paused only before its gates. If it has passed them meanwhile, it continues in the next round. It may hold
+ * admission or a reservation, so no pause exceeds PAUSE_NS. A job with companions leads a commit queue, and is never paused.
  */
 #include "host/scheduler/scheduler.h"
 
 #define ROUND_NS INT64_C(20000000)
-#define DECAY_NS 1e9                 /* the time constant of recent processor time */
+#define DECAY_NS 1e9 /* the time constant of recent processor time */
+#define PAUSE_NS INT64_C(2000000000)
 #define GRACE_NS INT64_C(1000000000) /* for a statement to notice its timeout */
 
 typedef struct claim {
@@ -40,13 +42,13 @@ static int compare_claims(const void *left, const void *right)
     return a->graph->number < b->graph->number ? -1 : 1;
 }
 
-/* Is it before any commit, in a single process? */
+/* Is it outside any commit, in a single process? */
 static bool is_computing(const host_server *host, const host_runner *runner)
 {
     const host_job *job = runner->job;
     if (job->fates > 0 || !runner->stays)
         return job->fates == 0 && job->reads;
-    return !job->commits || job->graph->shared->tallies.places[runner - host->runners] == SLUICE_PHASE_PREPARE;
+    return !job->commits || job->graph->shared->tallies.places[runner - host->runners] <= SLUICE_PHASE_PREPARE;
 }
 
 static bool is_overdue(const host_job *job, int64_t at_ns)
@@ -107,8 +109,9 @@ void host_share_processors(host_server *host)
         host_runner *runner = claims[i].runner;
         host_job *job = runner->job;
         const bool computes = is_computing(host, runner);
-        host_runner_pause(runner, given >= processors && claims[i].is_long && computes && !job->cancelled &&
-                                      !is_overdue(job, now));
+        const bool may_pause =
+            claims[i].is_long && computes && !job->companions && !job->cancelled && !is_overdue(job, now);
+        host_runner_pause(runner, given >= processors && may_pause && now - runner->resumed_ns < PAUSE_NS);
         runner->resumed_ns = runner->paused ? runner->resumed_ns : now;
         given += claims[i].processors;
         if (computes && is_overdue(job, now - GRACE_NS)) {

@@ -36,11 +36,14 @@ static void describe_step(host_job *job, const st_node *request, const char *tex
     if (operation && at) {
         step->transaction = op_id_of_text(operation);
         step->resumes = op_member_text(record, "resume") != NULL;
-        step->kind = strcasecmp(text, OP_COMMIT_TEXT) == 0                       ? HOST_COMMIT
-                     : strcasecmp(text, OP_ROLLBACK_TEXT) == 0                   ? HOST_ROLLBACK
-                     : strcmp(at, "head") == 0 && op_member_bool(record, "keep") ? HOST_FIRST_STEP
-                                                                                 : HOST_NEXT_STEP;
-        step->keys[0] = hash_after(job->branch, text);
+        const bool is_first =
+            op_member_bool(record, "keep") && !step->resumes && !op_member_first(record, "statements");
+        step->at_head = strcmp(at, "head") == 0;
+        step->kind = strcasecmp(text, OP_COMMIT_TEXT) == 0                            ? HOST_COMMIT
+                     : strcasecmp(text, OP_ROLLBACK_TEXT) == 0                        ? HOST_ROLLBACK
+                     : is_first && (step->at_head || op_member(record, "statements")) ? HOST_FIRST_STEP
+                                                                                      : HOST_NEXT_STEP;
+        step->keys[0] = hash_after(hash_after(job->branch, job->actor), text);
         step->keys[1] = hash_after(step->keys[0], op_member_text(request, "params"));
     }
     st_tree_free(tree);
@@ -65,7 +68,8 @@ void host_job_describe(host_job *job, const st_node *params)
     host_statement *statement = &job->statement;
     job->branch = hash_after(0, branch ? branch : ST_MAIN_BRANCH);
     statement->timed = is_cypher || job->command == &op_sql_def;
-    if (statement->timed && seconds > 0 && seconds <= OP_HOSTED_SECONDS)
+    statement->timeout_given = statement->timed && seconds > 0 && seconds <= OP_HOSTED_SECONDS;
+    if (statement->timeout_given)
         statement->deadline_ns = pf_monotonic_ns() + (int64_t)seconds * SECOND_NS;
     if (is_cypher && text) {
         mask(statement, text);

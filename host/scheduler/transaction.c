@@ -83,7 +83,7 @@ static uint32_t losses_of(struct host_transactions *all, uint64_t key)
 static void add_loss(struct host_transactions *all, uint64_t key)
 {
     const uint32_t earlier = losses_of(all, key), losses = earlier + (earlier < LOSSES_MAX);
-    *find_loser(all, key) = (loser){key, losses, pf_monotonic_ns() + losses * LOSS_NS};
+    *find_loser(all, key) = (loser){key, losses, pf_monotonic_ns() + losses * host_stretch(LOSS_NS)};
 }
 
 void host_step_admit(host_job *job)
@@ -96,15 +96,15 @@ void host_step_admit(host_job *job)
     open_transaction *own = entry_of(graph->transactions, &step->transaction);
     if (step->kind == HOST_FIRST_STEP) {
         memcpy(own->keys, step->keys, sizeof own->keys);
-        step->wants_turn = graph->mode != HOST_SINGLE &&
-                           !host_has_turn(job) && /* there, waiting would get others refused */
+        step->wants_turn = step->at_head && graph->mode != HOST_SINGLE &&
+                           !host_has_turn(job) && /* in that mode, waiting would get others refused */
                            (losses_of(graph->transactions, step->keys[BY_PARAMETERS]) > 0 ||
                             losses_of(graph->transactions, step->keys[BY_TEXT]) > 1);
     }
     step->home = step->resumes ? own->home : NULL;
     step->home_pid = own->home_pid;
-    step->home_until_ns = job->submitted_ns + HOME_NS + 2 * own->spent_ns;
-    if (own->spent_ns > GROUP_NS)
+    step->home_until_ns = job->submitted_ns + host_stretch(HOME_NS) + 2 * own->spent_ns;
+    if (own->spent_ns > host_stretch(GROUP_NS))
         job->group = 0;
 }
 
@@ -134,7 +134,7 @@ void host_step_ended(const host_job *job)
         own->used_ns = job->ended_ns;
         return;
     }
-    if (job->code == SLUICE_WRITE_CONFLICT && own->keys[BY_TEXT]) {
+    if (step->kind == HOST_COMMIT && job->code == SLUICE_WRITE_CONFLICT && own->keys[BY_TEXT]) {
         add_loss(all, own->keys[BY_TEXT]);
         add_loss(all, own->keys[BY_PARAMETERS]);
     } else if (!host_has_turn(job) && losses_of(all, own->keys[BY_TEXT]) > 0) {
@@ -167,7 +167,7 @@ void host_turn_pass(host_graph *graph, int64_t now)
     job->step.wants_turn = false;
     all->holder = job->step.transaction;
     all->branch = job->branch;
-    all->until_ns = now + TURN_NS;
+    all->until_ns = now + host_stretch(TURN_NS);
 }
 
 /* The queued mode promises commits in the order of their arrival, so there only transactions that want the turn wait for it. */

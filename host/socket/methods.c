@@ -268,7 +268,6 @@ static sluice_status make_job(const rpc_request *request, host_graph *graph, rpc
     job->graph = graph;
     set_submitter(job, request->client);
     job->inputs = order->descriptor_count > 0;
-    host_ledger_describe(job, request->params);
     job->attached = request->id.length > 0 && host_rpc_is_true(request, "wait", true);
     job->once = host_rpc_is_true(request, "once", false) || host_rpc_is_true(request, "output", false);
     uint64_t workers = host_rpc_number_of(request, "workers");
@@ -283,6 +282,7 @@ static sluice_status make_job(const rpc_request *request, host_graph *graph, rpc
     job->descriptor_count = order->descriptor_count;
     order->descriptor_count = 0;
     host_job_describe(job, request->params);
+    host_ledger_describe(job, request->params);
     job->group = host_group_key(job, request->params);
     *ret_job = job;
     return SLUICE_OK;

@@ -2,6 +2,7 @@
  * Transactions through a host (docs/clients/http.md). The client sends a record with each request. That names a state which
  * the runner has kept (kept.h), or lists the earlier statements, which then run again.
  */
+#include "coord/write.h"
 #include "ops/query/statement.h"
 #include <strings.h>
 
@@ -80,11 +81,15 @@ static sluice_status rebuild(op_call *call, const st_node *record, op_statement 
     return status;
 }
 
-static sluice_status fail_not_kept(sluice_error *err)
+static sluice_status fail_not_kept(op_call *call, const pf_id *operation, sluice_error *err)
 {
+    const co_request request = {.branch = op_text(call, "branch"), .operation = *operation, .operation_given = true};
+    PF_TRY(is_commit(call) ? op_open(call, PF_WRITE, err) : SLUICE_OK);
     pf_fail(err, SLUICE_NOT_FOUND, "the host no longer keeps the transaction open");
     pf_details(err, "{\"kept\":false}");
     pf_hint(err, "send the request again, with \"statements\" in place of \"resume\"");
+    if (is_commit(call)) /* an earlier COMMIT may have ended it */
+        co_write_not_begun(call->graph, &request, err);
     return SLUICE_NOT_FOUND;
 }
 
@@ -113,7 +118,7 @@ static sluice_status resume(op_call *call, const st_node *record, op_statement *
         return pf_fail(err, SLUICE_USAGE, "COMMIT needs the transaction's operation id as its own");
     statement->resumed = keeper && id && pf_id_parse(id, &kept->id) && op_kept_take(keeper, kept);
     statement->transaction = kept->transaction;
-    if (strcasecmp(op_text(call, "query"), OP_ROLLBACK_TEXT) == 0) {
+    if (id && strcasecmp(op_text(call, "query"), OP_ROLLBACK_TEXT) == 0) {
         statement->done = true;
         op_begin(call);
         return op_end(call, err);
@@ -121,7 +126,7 @@ static sluice_status resume(op_call *call, const st_node *record, op_statement *
     if (statement->resumed)
         co_transaction_set_deadline(statement->transaction, deadline_of(statement));
     else
-        PF_TRY(id ? fail_not_kept(err) : rebuild(call, record, statement, err));
+        PF_TRY(id ? fail_not_kept(call, &kept->operation, err) : rebuild(call, record, statement, err));
     /* A COMMIT that its carrier returns runs again, and then finds the same state. */
     statement->keeper = (is_commit(call) ? id != NULL : op_member_bool(record, "keep")) ? keeper : NULL;
     return is_commit(call) ? commit(call, statement, err) : SLUICE_OK;

@@ -184,6 +184,7 @@ sluice_status op_statement_start(op_call *call, const char *parameters, op_state
                                       .memory = op_query_memory(call),
                                       .timeout_ms = statement->timeout_ms,
                                       .watch = op_statement_watch(call, statement),
+                                      .unstreamed = call->hosting && call->hosting->on_trial,
                                       .read_only = !writes && !pinned, /* those have their own refusal */
                                       .no_constraints = call->op == &op_query_write_def,
                                       .at = op_text(call, "at"),

@@ -54,7 +54,7 @@ class Transaction:
 
 
 class StatementTest(ApiTest):
-    def begin(self, env=None, workers=2, **graphs):
+    def begin(self, env=None, workers=2, slowness=10, **graphs):
         """Hosts graphs with these settings. Each has the node P 1."""
         graphs = graphs or {"G": {}}
         self.graphs("G")
@@ -66,7 +66,7 @@ class StatementTest(ApiTest):
         ]
         api = {"listen": f"127.0.0.1:{self.port}", "tokens": [entry("operator", "operator")]}
         self.configure(*entries, api=api, workers=workers)
-        self.serve(env=env)
+        self.serve(env={"SLUICE_TEST_SLOWNESS": str(slowness), **(env or {})})
 
     def query(self, text, **request):
         return Job(self, text, **request).wait()

@@ -24,6 +24,9 @@ class OpenTransactions(StatementTest):
         self.assertEqual(one.run(APPEND), "NOT_FOUND")
         one.kept = None
         self.assertEqual([one.run(APPEND), one.run("COMMIT")], [[["xxx"]], []])
+        again = one.send("COMMIT", message="so that the socket does not join the first job")
+        self.assertEqual(again.wait(), "NOT_FOUND")
+        self.assertIn('"committed":null', again.reply(1)["result"]["stderr"])
         self.assertEqual(self.query("MATCH (p:P) RETURN p.v"), [["xxx"]])
         for end, outcome in (("ROLLBACK", []), ("RETURN 1 / 0", "CONSTRAINT_TYPE")):
             ended = Transaction(self)
@@ -31,7 +34,7 @@ class OpenTransactions(StatementTest):
         self.end()
 
     def test_other_jobs_avoid_a_large_one_until_they_need_its_memory(self):
-        self.begin(G={"max_jobs": 2, "memory": "64M"})
+        self.begin(slowness=1, G={"max_jobs": 2, "memory": "64M"})
         large = "UNWIND range(2, 10) AS i CREATE (:P {id: i, v: reduce(s = 'a', k IN range(1, 20) | s + s)})"
         transactions = [Transaction(self) for _ in range(5)]  # one more than the graph can have runners
         for each in transactions:
@@ -42,17 +45,23 @@ class OpenTransactions(StatementTest):
         self.assertGreaterEqual(counts.count("NOT_FOUND"), 2)
         self.end(signal.SIGKILL, -9)
 
-    def test_a_loser_gets_a_turn_which_ends(self):
+    def test_a_loser_gets_a_turn(self):
         self.begin(G={}, H={})
-        loser, retry, abandoned = (Transaction(self) for _ in range(3))
+        loser, retry = Transaction(self), Transaction(self)
         self.assertEqual([loser.run(APPEND), self.query(APPEND), loser.run("COMMIT")], [[["x"]], [["x"]], "WRITE_CONFLICT"])
         self.assertEqual(retry.run(APPEND), [["xx"]])
         rival = Job(self, APPEND)
         self.assertEqual(self.listed(rival)["state"], "queued")
         self.assertEqual([self.query("MATCH (p:P) RETURN p.v"), self.query(APPEND, graph="H")], [[["x"]], [["x"]]])
         self.assertEqual([retry.run("COMMIT"), rival.wait()], [[], [["xxx"]]])
-        self.assertEqual([abandoned.run(APPEND), self.query(APPEND)], [[["xxxx"]], [["xxxx"]]])
-        self.assertEqual(abandoned.run("COMMIT"), "WRITE_CONFLICT")
+        self.end()
+
+    def test_an_abandoned_turn_ends(self):
+        self.begin(slowness=1)
+        for value in ("x", "xx"):
+            loser = Transaction(self)
+            self.assertEqual([loser.run(APPEND), self.query(APPEND)], [[[value]], [[value]]])
+            self.assertEqual(loser.run("COMMIT"), "WRITE_CONFLICT")
         self.end()
 
 

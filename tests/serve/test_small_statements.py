@@ -30,10 +30,12 @@ class SmallStatements(StatementTest):
 
     def test_short_ones_pass_long_ones_and_a_timeout_ends_a_waiting_one(self):
         self.begin(G={"max_jobs": 2, "memory": "64M"})
-        jobs = [Job(self, ENDLESS + end) for end in ("RETURN c", "CREATE (:P {id: c})", "RETURN c")]
+        jobs = [Job(self, ENDLESS + end) for end in ("RETURN c", "CREATE (:P {id: c})")]
+        jobs.append(Job(self, f"UNWIND range(1, 15000) AS c RETURN c UNION ALL {ENDLESS} RETURN c"))  # has early rows
         late = Job(self, ENDLESS + "CREATE (:P {id: c})", timeout=1)
         self.assertEqual(self.query("CREATE (p:P {id: 2}) RETURN p.id"), [[2]])
         self.assertEqual(late.wait(), "TIMEOUT")
+        self.ok("POST", "mutate", '{"op": "delete", "node": "P", "key": 2}')
         self.assertEqual([self.listed(job)["state"] for job in jobs], ["running", "running", "queued"])
         self.assertEqual(self.status()["workers_busy"], 2)
         jobs[0].client.close()
@@ -42,15 +44,16 @@ class SmallStatements(StatementTest):
 
     def test_processor_time_follows_the_weights(self):
         self.begin(workers=1, G={"weight": 10}, H={})
-        jobs = [Job(self, ENDLESS + "RETURN c"), *(Job(self, ENDLESS + "CREATE (:P {id: c})", "H") for _ in range(2))]
+        jobs = [Job(self, ENDLESS + "RETURN c"), Job(self, ENDLESS + "CREATE (:P {id: c})", "H")]
         self.until("all run", lambda: all(self.listed(job)["state"] == "running" for job in jobs))
         clocks = {name: [~pid << 3 | 2 for pid in self.runners(name)] for name in "GH"}
 
         def used(name):
             return sum(map(time.clock_gettime, clocks[name]))
 
+        self.until("both have begun", lambda: used("G") > 0.3)
         before = {name: used(name) for name in clocks}
-        self.until("the light one gets its part", lambda: used("H") > before["H"] + 0.08)
+        self.until("both go on", lambda: used("G") > before["G"] + 1 and used("H") > before["H"] + 0.02)
         self.assertGreater((used("G") - before["G"]) / (used("H") - before["H"]), 3)
         self.end(signal.SIGKILL, -9)
 
@@ -101,6 +104,21 @@ class SmallStatements(StatementTest):
         self.assertEqual(jobs[1].wait(), [])
         self.assertEqual(self.listed(jobs[0])["state"], "running")
         self.end(signal.SIGKILL, -9)
+
+    def test_small_jobs_do_not_starve_an_older_large_one(self):
+        _, runner = self.hold()
+        index, endless = Job(self, "CREATE INDEX FOR (p:P) ON (p.v)"), Job(self, ENDLESS + "RETURN c")
+        os.kill(runner, signal.SIGCONT)
+        self.assertEqual(index.wait(), [])
+        self.assertNotIn("code", self.listed(endless))
+        self.end(signal.SIGKILL, -9)
+
+    def test_the_caches_of_earlier_statements_cause_no_failure(self):
+        self.begin()
+        for first in range(150):
+            self.ok("POST", "query", query="RETURN size([$p, %s])" % ",".join([str(first)] * 1000), params='{"p":1}')
+        self.assertEqual(self.query("UNWIND range(2, 5000) AS i CREATE (:P {id: i})", memory="20M"), [])
+        self.end()
 
     def test_only_deletes_run_at_the_quota(self):
         self.begin(G={"quota": "8M"})
