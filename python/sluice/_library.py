@@ -41,7 +41,8 @@ def _load() -> tuple[Any, Any]:
     try:
         from .interface import ffi
 
-        library = ffi.dlopen(_name)
+        # Arrow arrays can outlive this module at exit, and their release callbacks are in the library.
+        library = ffi.dlopen(_name, getattr(ffi, "RTLD_NODELETE", 0))
     except (ImportError, OSError) as error:
         raise ImportError(f"without its C library, sluice can only use a host, with sluice.connect: {remedy} "
                           f"({error})") from None
