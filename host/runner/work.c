@@ -380,7 +380,6 @@ int host_work(const host_place *place)
             break;
         }
         worker.interrupted = false;
-        pf_drop_interrupts();
         op_kept_trim(&worker.kept, &worker.order.transaction, worker.order.memory / KEPT_PART);
         if (place->stays && pf_memory_share() != worker.order.memory) {
             pf_memory_bound_again(PF_MEMORY_UNBOUND); /* not for each statement: that takes longer than a lookup */
@@ -394,6 +393,7 @@ int host_work(const host_place *place)
         pf_memory_bound_again(share);
         drop_order(&worker);
         tell_heap(&worker);
+        pf_drop_interrupts(); /* not after the next order, whose own may have arrived by then */
         bool told = answer(&worker, exit);
         doubt_graph(&worker, exit);
         if (!told || (place->stays ? !is_allowed(&worker) : !host_order_keeps_runner(&worker.order)))

@@ -429,8 +429,9 @@ static void take_answer(host_server *host, host_runner *runner)
         return;
     }
     runner->kept_for = answer.exit == 0 ? runner->kept_for : NULL;
-    if ((!runner->stays && !runner->kept_for) || runner->killed_ns != 0 || runner->jobs >= HOST_RUNNER_JOBS ||
-        runner->graph->leaving || host->draining || answer.exit == HOST_EXIT_CROWDED)
+    if ((!runner->stays && !runner->kept_for) || runner->killed_ns != 0 ||
+        job->cancelled /* its signal may be pending */ || runner->jobs >= HOST_RUNNER_JOBS || runner->graph->leaving ||
+        host->draining || answer.exit == HOST_EXIT_CROWDED)
         dismiss(host, runner);
     trim_idle(host);
     if (answer.kept_kib > COSTLY_KIB)

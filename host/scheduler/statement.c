@@ -6,6 +6,7 @@
 #include "ops/query/statement.h"
 #include "host/monitor/audit.h"
 #include "host/scheduler/scheduler.h"
+#include "host/socket/statement.h"
 #include "platform/reason.h"
 #include <inttypes.h>
 #include <strings.h>
@@ -63,7 +64,7 @@ void host_job_describe(host_job *job, const st_node *params)
 {
     const st_node *request = op_member(params, "words") ? NULL : op_member(params, "request");
     const char *branch = op_member_text(request, "branch"), *text = op_member_text(request, "query");
-    const bool is_cypher = job->command->fields == op_query_def.fields;
+    const bool is_cypher = host_is_statement(job->command);
     const uint64_t seconds = op_member_number(request, "timeout");
     host_statement *statement = &job->statement;
     job->branch = hash_after(0, branch ? branch : ST_MAIN_BRANCH);

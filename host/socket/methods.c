@@ -14,6 +14,7 @@
 #include "host/scheduler/scheduler.h"
 #include "host/socket/access.h"
 #include "host/socket/rpc.h"
+#include "host/socket/statement.h"
 #include "ops/query/statement.h"
 #include "ops/table.h"
 #include "platform/check.h"
@@ -299,6 +300,9 @@ static sluice_status find_or_admit(const rpc_request *request, rpc_order *order,
         PF_TRY(host_access_check(token, order->command, request->params, err));
     else if (!may_write(request->client, graph) && order->command->traits & OP_WRITES)
         return read_only(err);
+    if (!token && host_is_statement(order->command)) /* a gateway has checked its own */
+        PF_TRY(
+            host_check_statement_size(request->params, request->length, request->host->config.api.max_statement, err));
     /* A twin is found by its request alone. A token's retry runs, so that the log compares the uploaded data too. */
     bool may_join = order->has_operation && !token && !host_rpc_is_true(request, "output", false);
     if (may_join)

@@ -272,7 +272,9 @@ class RemoteTransaction(Transaction):
 
     def __init__(self, host: Host, branch: str | None, operation: str | None, message: str | None) -> None:
         self._host, self._branch, self._message = host, branch, message
-        self._record: Document = {"at": RemoteSnapshot(host, branch, None).pin().commit,
+        # A retry reads the head only at its first statement, for which the host gives it a turn.
+        is_retry, host.lost = host.lost and operation is None, False
+        self._record: Document = {"at": "head" if is_retry else RemoteSnapshot(host, branch, None).pin().commit,
                                   "operation": new_operation_id() if operation is None else operation, "keep": True}
         self._statements: list[Document] = []
         self._kept: str | None = None  # its id in a runner
@@ -310,8 +312,12 @@ class RemoteTransaction(Transaction):
     def query(self, text: str, parameters: Mapping[str, Any] | None = None, *, memory: int | str | None = None,
               timeout: float | None = None) -> Result:
         request = self._request(text, parameters, memory=memory, timeout=timeout)
+        if text.upper() == "ROLLBACK":
+            raise refusal("INPUT_SYNTAX", "ROLLBACK is not a statement: call rollback()")
         result = Result(self._step(request).output)
         summary = result._summarized()
+        if self._record["at"] == "head":
+            self._record["at"] = summary["at"]
         self._statements.append({"query": text, "params": request.get("params"), "mark": summary["mark"]})
         self._kept = summary.get("kept")
         self._failed = False
@@ -325,6 +331,9 @@ class RemoteTransaction(Transaction):
             request = self._request("COMMIT", None, operation=operation_id, message=self._message)
             self.receipt = (self._step(request).receipt if self._must_commit else
                             Receipt(None, operation_id, 0, 0, from_microseconds(0), 0, 0, 0, 0, False, True, 0))
+        except SluiceError as error:
+            self._host.lost = error.code == "WRITE_CONFLICT"
+            raise
         finally:
             self.rollback()
         return self.receipt

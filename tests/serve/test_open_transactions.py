@@ -4,6 +4,8 @@
 import os
 import signal
 
+import support.package  # noqa: F401
+import sluice  # isort: skip
 from stating import ENDLESS, Job, StatementTest, Transaction
 from support.program import main
 
@@ -54,6 +56,18 @@ class OpenTransactions(StatementTest):
         self.assertEqual(self.listed(rival)["state"], "queued")
         self.assertEqual([self.query("MATCH (p:P) RETURN p.v"), self.query(APPEND, graph="H")], [[["x"]], [["x"]]])
         self.assertEqual([retry.run("COMMIT"), rival.wait()], [[], [["xxx"]]])
+        self.end()
+
+    def test_a_retry_from_python_gets_a_turn(self):
+        self.begin()
+        with sluice.connect(self.url(), token="G-write") as graph:
+            with self.assertRaisesRegex(sluice.SluiceError, "WRITE_CONFLICT"), graph.transaction() as transaction:
+                transaction.query(APPEND)
+                self.query(APPEND)
+            with graph.transaction() as transaction:
+                transaction.query(APPEND)
+                rival = Job(self, APPEND)
+        self.assertEqual(rival.wait(), [["xxx"]])
         self.end()
 
     def test_an_abandoned_turn_ends(self):

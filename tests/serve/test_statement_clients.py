@@ -31,9 +31,9 @@ class Clients(ApiTest):
                         tx.query("CREATE (:N {n: size($a)})", {"a": "x" * MIB})
                         self.assertEqual(tx.query("MATCH (n:N) RETURN sum(n.n)").single()[0], count * MIB)
                 self.assertEqual(graph.query("MATCH (n:N) DELETE n RETURN count(*)").single()[0], 2)
-            with self.assertRaisesRegex(sluice.SluiceError, "3145728 bytes.*max_statement") as caught:
-                web.query("CREATE (:N)", {"a": "x" * 20 * MIB})
-            self.assertIs(caught.exception.committed, False)
+                with self.assertRaisesRegex(sluice.SluiceError, "3145728 bytes.*max_statement") as caught:
+                    graph.query("CREATE (:N)", {"a": "x" * 20 * MIB})
+                self.assertIs(caught.exception.committed, False)
         self.end()
 
     def test_statements_are_sent_again_only_after_a_loss(self) -> None:
