@@ -109,10 +109,11 @@ typedef struct host_answer { /* what a runner says when its job has ended */
     uint32_t code;              /* of a job that failed, */
     char message[256];          /* and its error's message */
     uint32_t of_store;          /* the graph's object store caused that error */
-    uint32_t replies;           /* bytes that follow, for its companions */
+    uint32_t output;            /* bytes that follow: a short standard output */
+    uint32_t replies;           /* and after those, for its companions */
     uint32_t kept_kib, kept_ms; /* the memory of the runner's open transactions, and the time of their statements */
 } host_answer;
-_Static_assert(sizeof(host_answer) == 300, "no padding is sent");
+_Static_assert(sizeof(host_answer) == 304, "no padding is sent");
 
 struct host_waiter { /* a request that is answered when its job ends */
     host_waiter *next;

@@ -25,6 +25,7 @@
 #include "platform/s3/store_failure.h"
 #include "shm/gate_table.h"
 #include "store/index/analyzer.h"
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -50,6 +51,7 @@ typedef struct work_state {
     char *line;        /* and after it the orders of its companions */
     host_files files;
     bool confined;
+    bool prints; /* the job's output has proved too long for its answer */
     int descriptors[PF_SOCKET_DESCRIPTORS_MAX];
     uint32_t descriptor_count;
 } work_state;
@@ -167,6 +169,24 @@ static void note_failure(work_state *worker, const sluice_error *error)
     (void)snprintf(worker->answer.message, sizeof worker->answer.message, "%s", error->message);
 }
 
+/* A short result travels with the answer, so the supervisor and the client each wake up once. */
+static int put_output(void *context, const void *bytes, size_t length)
+{
+    work_state *worker = context;
+    const size_t held = worker->answer.output;
+    if (!worker->prints && held + length <= HOST_SHORT_OUTPUT &&
+        pf_buffer_append(&worker->replies, bytes, length, NULL) == SLUICE_OK) {
+        worker->answer.output += (uint32_t)length;
+        return 0;
+    }
+    worker->prints = true;
+    worker->answer.output = 0;
+    worker->replies.length -= held;
+    const bool written = fwrite(worker->replies.data + worker->replies.length, 1, held, stdout) == held &&
+                         fwrite(bytes, 1, length, stdout) == length && fflush(stdout) == 0;
+    return written ? 0 : EPIPE;
+}
+
 /* The supervisor has looked at all of it before. */
 static int run(work_state *worker, const st_node *params)
 {
@@ -210,6 +230,11 @@ static int run(work_state *worker, const st_node *params)
             (void)pf_working_folder_set(worker->descriptors[input_count], NULL); /* else the path is told to be wrong */
         if (is_true(params, "confirm") && !task.looks)
             pf_inputs_confirm_with(worker->descriptors[worker->descriptor_count - 1]);
+        const char *format = op_member_text(op_member(params, "request"), "format");
+        worker->prints = false;
+        if (!words && !is_true(params, "output") && format &&
+            strcmp(format, "typed") == 0)                                   /* no notes lie between its rows */
+            (void)pf_output_open_sink(put_output, worker, &task.out, NULL); /* or else it opens standard output */
         if (words)
             exit = worker->place->run_words(op->name, given.words, words->count, &task);
         else if (worker->order.companions)
@@ -326,7 +351,7 @@ static bool answer(work_state *worker, int exit)
         worker->answer.kept_kib += (uint32_t)(co_transaction_bytes(worker->kept.items[i].transaction) >> 10);
         worker->answer.kept_ms += (uint32_t)(worker->kept.items[i].spent_ns / 1000000);
     }
-    worker->answer.replies = (uint32_t)(worker->replies.length - sizeof worker->answer);
+    worker->answer.replies = (uint32_t)(worker->replies.length - sizeof worker->answer) - worker->answer.output;
     memcpy(worker->replies.data, &worker->answer, sizeof worker->answer);
     (void)fflush(NULL);
     return pf_socket_send(worker->place->channel, worker->replies.data, worker->replies.length, NULL, 0, &done, NULL) ==

@@ -6,6 +6,8 @@
 
 #include "host/host.h"
 
+#define HOST_SHORT_OUTPUT 4096u /* bytes that can travel with an answer */
+
 /* What goes to a runner ahead of a request's parameters. */
 typedef struct host_order {
     uint64_t length;     /* of the parameters */

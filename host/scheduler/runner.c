@@ -409,9 +409,11 @@ static void take_answer(host_server *host, host_runner *runner)
     if (!job || runner->answer.length < sizeof answer)
         return;
     memcpy(&answer, runner->answer.data, sizeof answer);
-    if (runner->answer.length - sizeof answer < answer.replies)
+    if (runner->answer.length - sizeof answer < (uint64_t)answer.output + answer.replies)
         return;
-    host_group_end(host, job, runner->answer.data + sizeof answer, answer.replies);
+    host_group_end(host, job, runner->answer.data + sizeof answer + answer.output, answer.replies);
+    if (answer.output > 0 && answer.output <= HOST_SHORT_OUTPUT)
+        host_job_output(host, job, 0, runner->answer.data + sizeof answer, answer.output);
     drain(host, runner);
     if (job->fates == 0)
         runner->graph->crashes = 0;
