@@ -42,6 +42,12 @@ class SmallStatements(StatementTest):
         self.until("the third one runs", lambda: self.listed(jobs[2])["state"] == "running")
         self.end(signal.SIGKILL, -9)
 
+    def test_a_step_that_cannot_be_interrupted_is_killed_after_its_timeout(self):
+        self.begin()
+        text = "SELECT levenshtein(repeat('a', 1000000 + range), repeat('b', 1000000)) FROM range(1)"
+        self.assertEqual(self.ask("GET", "sql", query=text, timeout=1).document["error"]["code"], "TIMEOUT")
+        self.end()
+
     def test_processor_time_follows_the_weights(self):
         self.begin(workers=1, G={"weight": 10}, H={})
         jobs = [Job(self, ENDLESS + "RETURN c"), Job(self, ENDLESS + "CREATE (:P {id: c})", "H")]
