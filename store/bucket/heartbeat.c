@@ -20,7 +20,7 @@ static sluice_status store_time(void *context, sluice_error *err)
     return bk_node_write(node, 0, now, sizeof now, err);
 }
 
-static void renew(const bk_volume *bucket)
+static void renew(bk_volume *bucket)
 {
     const pf_volume *base = &bucket->base;
     bk_volume twin = {.base = {.ops = base->ops,
@@ -38,6 +38,10 @@ static void renew(const bk_volume *bucket)
     if (bk_pull(&twin, NULL) == SLUICE_OK)
         (void)st_bucket_transact(&twin.base, &transaction, NULL); /* invariant 2 */
     st_bucket_release_copies(&twin.base);
+    if (twin.cache_index != bucket->cache_index) { /* it has restored a deleted cache, and closed the old index */
+        st_bucket_release_copies(&bucket->base);
+        bucket->cache_index = twin.cache_index;
+    }
     bk_tree_free(&twin.tree);
     pf_buffer_free(&twin.root.body);
 }
