@@ -3,7 +3,7 @@
  */
 #include "cli/hosted.h"
 #include "cli/output.h"
-#include "host/socket/call.h"
+#include "host/request/call.h"
 #include "ops/remote/remote.h"
 #include "platform/net/local_socket.h"
 #include <stdlib.h>

@@ -1,10 +1,10 @@
 /*
- * tenant: an operator's methods (host/catalog/manage.h), over the control socket or the HTTP API.
+ * tenant: an operator's methods (host/manage/manage.h), over the control socket or the HTTP API.
  */
 #include "cli/hosted.h"
 #include "cli/render.h"
-#include "host/catalog/manage.h"
-#include "host/socket/access.h"
+#include "host/access/access.h"
+#include "host/manage/manage.h"
 #include "ops/remote/remote.h"
 #include "platform/net/http_client.h"
 #include "platform/reason.h"

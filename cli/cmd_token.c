@@ -3,7 +3,7 @@
  */
 #include "cli/command.h"
 #include "cli/output.h"
-#include "host/socket/access.h"
+#include "host/access/access.h"
 #include "ops/document.h"
 #include <string.h>
 

@@ -4,7 +4,7 @@
 #include "cli/hosted.h"
 #include "cli/output.h"
 #include "cli/plot.h"
-#include "host/socket/call.h"
+#include "host/request/call.h"
 #include "platform/clock.h"
 #include "platform/process/terminal.h"
 #include <stdlib.h>

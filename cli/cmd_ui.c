@@ -4,7 +4,7 @@
 #include "cli/error.h"
 #include "cli/output.h"
 #include "cli/words.h"
-#include "host/explorer/explorer.h"
+#include "host/serve.h"
 #include <stdlib.h>
 
 enum { UI_PORT, UI_WRITE, UI_OPTIONS };

@@ -4,8 +4,8 @@
  */
 #include "cli/hosted.h"
 #include "cli/output.h"
-#include "host/runner/copy.h"
-#include "host/runner/files.h"
+#include "host/request/copy.h"
+#include "host/request/files.h"
 #include "ops/remote/remote.h"
 #include "ops/remote/upload.h"
 #include "ops/table.h"

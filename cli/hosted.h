@@ -6,8 +6,8 @@
 #define CLI_HOSTED_H
 
 #include "cli/command.h"
+#include "host/request/call.h"
 #include "host/serve.h"
-#include "host/socket/call.h"
 #include "store/format/json.h"
 
 /* The supervisor that may be asked: SLUICE_SOCKET, else the hint in the graph's folder (*ret_hinted). Malloc'd; NULL:

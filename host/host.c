@@ -1,27 +1,26 @@
 /*
- * The main loop of the supervisor: events, signals, time (see host/host.h).
+ * The main loop of the supervisor: events, signals, time (see host/base/host.h).
  *
  * A turn takes one event and then does what follows from it: starts jobs, sends answers, lets graphs go. So nothing is
  * freed in the middle of a turn that something else of the turn still looks at.
  */
-#include "host/api/gateway.h"
 #include "host/api/server.h"
 #include "host/backup/backup.h"
+#include "host/base/audit.h"
 #include "host/bolt/tls.h"
-#include "host/catalog/bucket.h"
 #include "host/catalog/catalog.h"
-#include "host/monitor/audit.h"
+#include "host/control/control.h"
+#include "host/disk/bucket.h"
+#include "host/disk/usage.h"
 #include "host/monitor/monitor.h"
 #include "host/scheduler/scheduler.h"
+#include "host/serve.h"
 #include "host/socket/socket.h"
-#include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/files/user_file.h"
 #include "platform/process/memory.h"
 #include <signal.h>
-#include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #define LAST_READS_MS 3000 /* nobody else is served meanwhile, so reads get no longer to finish */
 #define LAST_WORDS_MS 1000 /* for the answers that are still to be sent at the end */
@@ -47,74 +46,6 @@ static void drain(host_server *host)
         host_maintenance_stop(host, graph);
     host_runners_dismiss(host, NULL);
     host_gateway_stop(host);
-}
-
-static void report_not_reloaded(const host_server *host, const char *event, const sluice_error *error)
-{
-    host_log("error", event, "code=%s message=\"%s\"", sluice_status_name(error->code), error->message);
-    if (!host->config.log_json) /* for whoever sent the signal; it is the operator's own file */
-        (void)fprintf(stderr, "sluice: %s (%s)\n", error->text[0] ? error->text : error->message,
-                      sluice_status_name(error->code));
-}
-
-static bool differ(const char *one, const char *other)
-{
-    return strcmp(one ? one : "", other ? other : "") != 0;
-}
-
-static bool needs_restart(const host_config *old, const host_config *config)
-{
-    return differ(old->socket, config->socket) || differ(old->http, config->http) ||
-           differ(old->directory, config->directory) || old->socket_mode != config->socket_mode ||
-           old->connections != config->connections || old->http_public != config->http_public;
-}
-
-static sluice_status reload(host_server *host, sluice_error *err)
-{
-    host_config config;
-    char reloading[64];
-    (void)snprintf(reloading, sizeof reloading, "RELOADING=1\nMONOTONIC_USEC=%lld",
-                   (long long)(pf_monotonic_ns() / 1000));
-    pf_notify_manager(reloading);
-    if (host_config_read(host->config_file, &config, err) != SLUICE_OK) {
-        report_not_reloaded(host, "not-reloaded", err);
-        return err->code;
-    }
-    if (needs_restart(&host->config, &config))
-        host_log("warn", "restart-needed", "settings=socket,socket_mode,connections,directory,http,http_public");
-    host->config.workers = config.workers;
-    host->config.requests_per_second = config.requests_per_second;
-    host->config.stopped_seconds = config.stopped_seconds;
-    host->config.stuck_seconds = config.stuck_seconds;
-    host->config.open_graphs = config.open_graphs;
-    host->config.http_graph_ids = config.http_graph_ids;
-    host->config.http_names = config.http_names;
-    host->config.log_json = config.log_json;
-    host_log_as(config.log_json);
-    host->memory = pf_memory_available();
-    host->processors = pf_processors();
-    host_status_forget(host);
-    host_graphs_apply(host, &config);
-    host_access_revoke(host);
-    if (host_gateway_apply(host, HOST_HTTP, &config.api, err) != SLUICE_OK)
-        report_not_reloaded(host, "api-not-reloaded", err);
-    sluice_error second = {0}, *bolt_error = err->code == SLUICE_OK ? err : &second;
-    if (host_gateway_apply(host, HOST_BOLT, &config.bolt, bolt_error) != SLUICE_OK)
-        report_not_reloaded(host, "bolt-not-reloaded", bolt_error);
-    host_config_free(&config);
-    host_log("info", "reloaded", "workers=%u", host->config.workers);
-    return err->code;
-}
-
-sluice_status host_reload(host_server *host, sluice_error *err)
-{
-    if (host->draining)
-        return pf_fail(err, SLUICE_WRITER_BUSY, "the supervisor is shutting down");
-    if (host_is_guest(host))
-        return pf_fail(err, SLUICE_USAGE, "this supervisor has no configuration file");
-    host->reload_failed = reload(host, err) != SLUICE_OK;
-    pf_notify_manager("READY=1"); /* with the old configuration, if the new one is none */
-    return err->code;
 }
 
 static void take_signal(host_server *host, uint32_t number)
@@ -241,20 +172,6 @@ static sluice_status turn(host_server *host, sluice_error *err)
 
 /* ---- the whole ---- */
 
-sluice_status host_listen(const host_server *host, const char *place, bool tcp, uint32_t mode, int *ret_listener,
-                          sluice_error *err)
-{
-    pf_deadline deadline = host->listener < 0 ? pf_deadline_in_ms(HOST_TAKEOVER_MS) : PF_AT_ONCE;
-    for (unsigned attempt = 0;; attempt++) {
-        sluice_status status =
-            tcp ? pf_socket_listen_local(place, ret_listener, err) : pf_socket_listen(place, mode, ret_listener, err);
-        if (status != SLUICE_ALREADY_EXISTS || pf_deadline_passed(deadline))
-            return status;
-        pf_error_clear(err);
-        pf_backoff(attempt, deadline);
-    }
-}
-
 static sluice_status open_gateway(host_server *host, host_protocol protocol, host_api_config *config, sluice_error *err)
 {
     host_api_config api = *config;
@@ -327,6 +244,7 @@ static void close_host(host_server *host)
     }
     host_gateway_close(host);
     host_graphs_close(host);
+    host_backups_stop(host);
     host_catalog_close(host);
     while (host->oldest) {
         host_job *job = host->oldest;

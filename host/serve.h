@@ -10,54 +10,7 @@
 #ifndef HOST_SERVE_H
 #define HOST_SERVE_H
 
-#include "host/runner/quota.h"
-#include "ops/hosting.h"
-
-struct host_config;
-
-/* What became of a job whose process died, found by the next one. */
-typedef enum co_host_fate { CO_FATE_UNKNOWN, CO_FATE_NOTHING, CO_FATE_COMMITTED } co_host_fate;
-
-/* What a runner is asked to do. */
-typedef struct co_host_task {
-    const op_def *command;  /* as the supervisor has admitted it */
-    const char *graph_path; /* as configured: what the words say about the place is not looked at */
-    st_graph *graph;        /* open for writing, in runners that stay; else NULL */
-    wk_executor *executor;  /* likewise */
-    const st_node *params;  /* of the submit request */
-    bool terminal;          /* the client's standard error is one */
-    bool foreign;           /* the client is another user than the supervisor: no path is opened for it */
-    bool admin;             /* the client may remove or weaken constraints */
-    int output;             /* the descriptor HOST_OUTPUT (host/runner/files.h); -1: none */
-    const char *actor;      /* for its commits; NULL: the default */
-    pf_id operation;        /* for a job that brought none: the same one at each attempt */
-    unsigned attempt;       /* from 1 */
-    unsigned workers;       /* that a pool may have */
-    host_account *account;
-    uint64_t quota;           /* 0: none */
-    uint64_t memory;          /* that the job may have; 0: no bound */
-    unsigned stopped_seconds; /* a process of a pool that stands still for longer is ended; 0: never */
-    bool looks;               /* do not run: find the outcome of earlier attempts, and set these */
-    op_hosting hosting;
-    bool crowded;         /* earlier jobs have left caches, so a lack of memory may not be its own fault */
-    bool proved_long;     /* on trial */
-    int64_t trial_end_ns; /* in processor time; 0: it has not begun */
-    pf_output *out;
-    pf_buffer *events; /* of a companion; NULL: they go to standard error */
-    co_host_fate fate;
-    pf_id commit;
-    sluice_error failure; /* set by whoever reports the job's error */
-    sluice_error cause;   /* code OK, or what a tenant was not told */
-} co_host_task;
-
-/* Runs a call in a runner. The task, not the request, decides the graph, the limits and the default operation id. */
-sluice_status host_task_run(co_host_task *task, op_call *call, sluice_error *err);
-/* Runs the "request" of a task, and returns its exit status. It closes task->out, which is standard output if it is NULL. */
-int host_task_serve(co_host_task *task);
-int host_exit_status(sluice_status status);
-
-/* Serves `submit` with `words` in a runner: parses them, calls host_task_run, prints, and returns the exit status. */
-typedef int co_host_words_fn(const char *command, char *const *words, uint32_t count, co_host_task *task);
+#include "host/runner/task.h"
 
 /* Serves until SIGTERM or SIGINT: the first drains, the second ends at once. `check`: reads the configuration only. */
 sluice_status co_serve(const char *config_file, co_host_words_fn *run_words, sluice_error *err);
@@ -68,7 +21,20 @@ sluice_status co_serve_guest(struct host_config *config, co_host_words_fn *run_w
                              sluice_error *err);
 /* Is the configuration in order? *ret_graphs: how many it names. Folders that are not there yet are no fault of it, and
  * are told to `missing`. */
-typedef void co_missing_fn(const char *what, const char *path);
 sluice_status co_serve_check(const char *config_file, co_missing_fn *missing, uint32_t *ret_graphs, sluice_error *err);
+
+/* ---- sluice ui ---- */
+
+typedef struct ui_options {
+    const char *graph; /* a directory, or an s3:// address */
+    uint16_t port;     /* 0: any */
+    bool writes;
+    co_host_words_fn *run_words;
+    sluice_status (*announce)(void *context, const char *link, sluice_error *err); /* once the link works */
+    void *context;
+} ui_options;
+
+/* Serves until SIGINT, SIGTERM or SIGHUP. */
+sluice_status ui_serve(const ui_options *options, sluice_error *err);
 
 #endif

@@ -15,15 +15,15 @@
 #ifndef HOST_API_API_H
 #define HOST_API_API_H
 
+#include "host/access/access.h"
 #include "host/api/array.h"
 #include "host/api/multipart.h"
 #include "host/api/peers.h"
-#include "host/catalog/manage.h"
-#include "host/mhd.h"
-#include "host/runner/files.h"
-#include "host/socket/access.h"
-#include "host/socket/call.h"
-#include "host/socket/statement.h"
+#include "host/base/mhd.h"
+#include "host/manage/manage.h"
+#include "host/request/call.h"
+#include "host/request/files.h"
+#include "host/request/statement.h"
 #include "ops/document.h"
 #include "ops/remote/protocol.h"
 
@@ -94,11 +94,12 @@ typedef struct api_request {
     int socket;
     api_route route;
     char graph[API_NAME_BYTES], token[PF_SHA256_TEXT];
-    op_call call;        /* only its fields, `detail` and `progress` */
-    const char *type;    /* of a single input */
-    const char *media;   /* of the response */
-    const char *allow;   /* for a 405 */
-    const char *origins; /* that are configured, as in host_api_config */
+    op_call call;          /* only its fields, `detail` and `progress` */
+    const char *type;      /* of a single input */
+    const char *media;     /* of the response */
+    const char *allow;     /* for a 405 */
+    const char *origins;   /* that are configured, as in host_api_config */
+    uint32_t idle_seconds; /* likewise */
     bool preflight;
     bool posted;
     bool framed, chunks;   /* the client accepts OP_EVENTS_TYPE; and chunked encoding */
@@ -142,15 +143,10 @@ typedef struct api_request {
     size_t sent;       /* of `pending` */
 } api_request;
 
-/* Sets request->error and the HTTP status, and returns `code`. */
-sluice_status api_refuse(api_request *request, unsigned status, sluice_status code, const char *fmt, ...)
-    PF_PRINTF(4, 5);
-
 /* These leave their error in request->error. */
 
 /* ---- request.c ---- */
 
-const char *api_header(const api_request *request, const char *name); /* NULL: absent */
 sluice_status api_find_route(api_request *request, const char *verb, const char *path);
 sluice_status api_read_token(api_request *request);
 sluice_status api_read_query(api_request *request);
@@ -199,17 +195,21 @@ enum MHD_Result api_add_cors(const api_request *request, struct MHD_Response *re
 
 /* ---- reply.c ---- */
 
-void api_spell_error(api_request *request); /* its flags, as the client writes them */
-/* Adds those of the name and value pairs that have a value. */
-enum MHD_Result api_add_headers(struct MHD_Response *response, const char *const headers[][2], size_t count);
-
 /* Responds with the error or the result of a request, streaming it if the job is still running. */
 enum MHD_Result api_reply(api_request *request);
 
-/* ---- server.c ---- */
+/* ---- http.c ---- */
 
+const char *api_header(const api_request *request, const char *name); /* NULL: absent */
+/* Adds those of the name and value pairs that have a value. */
+enum MHD_Result api_add_headers(struct MHD_Response *response, const char *const headers[][2], size_t count);
+/* Sets request->error and the HTTP status, and returns `code`. */
+sluice_status api_refuse(api_request *request, unsigned status, sluice_status code, const char *fmt, ...)
+    PF_PRINTF(4, 5);
+void api_spell_error(api_request *request); /* its flags, as the client writes them */
 /* The idle timeout is off while the client waits for us. */
 void api_count_idle(const api_request *request, bool counts);
-uint32_t api_heartbeat_seconds(void); /* after which a silent response shows a proxy that it is alive */
+uint32_t
+api_heartbeat_seconds(const api_request *request); /* after which a silent response shows a proxy that it is alive */
 
 #endif

@@ -1,5 +1,5 @@
 /*
- * An operator's routes (host/catalog/manage.h) as calls to the supervisor. A new token's secret is made here, and only
+ * An operator's routes (host/manage/manage.h) as calls to the supervisor. A new token's secret is made here, and only
  * its digest goes on.
  */
 #include "host/api/api.h"

@@ -13,7 +13,7 @@
 #ifndef HOST_API_PEERS_H
 #define HOST_API_PEERS_H
 
-#include "host/socket/call.h"
+#include "host/request/call.h"
 
 #define API_NAME_BYTES 256u
 #define API_SPARE      32u /* evicted connections whose threads have yet to exit */

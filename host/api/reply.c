@@ -3,10 +3,7 @@
  * error drops the connection before the last chunk, which every HTTP/1.1 client reports.
  */
 #include "host/api/api.h"
-#include "host/serve.h"
-#include "platform/reason.h"
 #include "platform/s3/store_failure.h"
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -14,17 +11,6 @@
 #define DOCUMENT_BYTES (UINT32_C(4) << 20)  /* a client cannot use the start of a document, so more of it is held */
 #define BLOCK_BYTES    (UINT32_C(16) << 10) /* unused for chunks, which go straight into the connection's buffer */
 #define HELD_MS        250                  /* for a client that waits for events or changes */
-
-sluice_status api_refuse(api_request *request, unsigned status, sluice_status code, const char *fmt, ...)
-{
-    char text[256];
-    va_list args;
-    va_start(args, fmt);
-    (void)vsnprintf(text, sizeof text, fmt, args);
-    va_end(args);
-    request->status = status;
-    return pf_fail(&request->error, code, "%s", text);
-}
 
 static unsigned status_of(const api_request *request)
 {
@@ -60,15 +46,6 @@ static bool is_live(const api_request *request)
     return follows || (request->framed && request->chunks);
 }
 
-enum MHD_Result api_add_headers(struct MHD_Response *response, const char *const headers[][2], size_t count)
-{
-    enum MHD_Result result = MHD_YES;
-    for (size_t i = 0; i < count && result == MHD_YES; i++)
-        if (headers[i][1])
-            result = mhd.add_response_header(response, headers[i][0], headers[i][1]);
-    return result;
-}
-
 static enum MHD_Result queue(api_request *request, struct MHD_Response *response)
 {
     unsigned status = status_of(request);
@@ -94,20 +71,6 @@ static enum MHD_Result queue(api_request *request, struct MHD_Response *response
         result = mhd.queue_response(request->http, status, response);
     mhd.destroy_response(response);
     return result;
-}
-
-void api_spell_error(api_request *request)
-{
-    const char *accept = api_header(request, "Accept");
-    if (request->array.state == API_ARRAY_CLOSED && pf_error_is(&request->error, PF_REASON_NOT_JSON_LINES))
-        pf_hint(&request->error, "each element of the array must be one object");
-    else if (pf_error_is(&request->error, PF_REASON_NOT_JSON_LINES) &&
-             api_type_is(api_header(request, "Content-Type"), API_JSON))
-        pf_hint(&request->error, "send an array of objects, even for one; or one complete object on each line");
-    if (!api_type_is(accept, OP_EVENTS_TYPE))
-        op_spell_error(&request->error, SLUICE_SPELL_JSON);
-    else if (strstr(accept, "spelling=python"))
-        op_spell_error(&request->error, SLUICE_SPELL_PYTHON);
 }
 
 /* Replaces the output with the error, and keeps a document that explains it as "result". */
@@ -136,7 +99,7 @@ static sluice_status put_envelope(api_request *request)
 /* The heartbeat among events is an output of no bytes. A feed without events has heartbeats in its own format. */
 static void await_output(api_request *request)
 {
-    int pause_ms = request->framed ? (int)api_heartbeat_seconds() * 1000 : -1;
+    int pause_ms = request->framed ? (int)api_heartbeat_seconds(request) * 1000 : -1;
     pf_deadline beat = request->framed ? pf_deadline_in_ms(pause_ms) : PF_FOREVER;
     while (request->running && request->pending.length == 0) {
         api_relay(request, pause_ms);

@@ -14,11 +14,6 @@
 
 #define KEY_MAX 255u
 
-const char *api_header(const api_request *request, const char *name)
-{
-    return mhd.lookup_connection_value(request->http, MHD_HEADER_KIND, name);
-}
-
 /* ---- the path ---- */
 
 static sluice_status refuse_path(api_request *request)
@@ -333,7 +328,7 @@ sluice_status api_negotiate(api_request *request)
     }
     bool follows = request->call.op == &op_changes_def && op_given(&request->call, "follow");
     if (follows && !op_given(&request->call, "heartbeat"))
-        op_set_number(&request->call, "heartbeat", api_heartbeat_seconds());
+        op_set_number(&request->call, "heartbeat", api_heartbeat_seconds(request));
     request->media = api_default_type(&request->route);
     accept = request->document.wanted ? API_JSON : accept && *accept ? accept : "*/*";
     if (format)

@@ -2,7 +2,7 @@
  * The route table: every hosted operation, and the requests to the host itself.
  */
 #include "host/api/api.h"
-#include "host/runner/copy.h"
+#include "host/request/copy.h"
 #include "ops/operation.h"
 #include "ops/table.h"
 #include <string.h>

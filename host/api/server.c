@@ -3,8 +3,8 @@
  */
 #include "host/api/server.h"
 #include "host/api/api.h"
+#include "host/base/audit.h"
 #include "host/explorer/explorer.h"
-#include "host/monitor/audit.h"
 #include "platform/check.h"
 #include "platform/net/connection.h"
 #include "platform/net/local_socket.h"
@@ -14,12 +14,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define CONNECTION_BYTES  ((size_t)160 << 10) /* for the head of a request, and each piece of a body */
-#define DISCARD_BYTES     (UINT64_C(1) << 20) /* a refused body up to this size is read, so the client sees the reply */
-#define DISCARD_NS        INT64_C(2000000000) /* or one of unknown size, for so long */
-#define HEARTBEAT_SECONDS 15u
-#define TICK_MS           200
-#define PEM_MAX           (UINT32_C(1) << 20)
+#define CONNECTION_BYTES ((size_t)160 << 10) /* for the head of a request, and each piece of a body */
+#define DISCARD_BYTES    (UINT64_C(1) << 20) /* a refused body up to this size is read, so the client sees the reply */
+#define DISCARD_NS       INT64_C(2000000000) /* or one of unknown size, for so long */
+#define TICK_MS          200
+#define PEM_MAX          (UINT32_C(1) << 20)
 
 typedef struct api_connection {
     api_peer peer;
@@ -76,19 +75,6 @@ static void on_connection(void *context, struct MHD_Connection *http, void **own
         *own = add_connection(http);
     else if (*own)
         remove_connection(*own);
-}
-
-void api_count_idle(const api_request *request, bool counts)
-{
-    /* Turning the timeout on restarts it. */
-    (void)mhd.set_connection_option(request->http, MHD_CONNECTION_OPTION_TIMEOUT,
-                                    counts ? server.config->idle_seconds : 0u);
-}
-
-uint32_t api_heartbeat_seconds(void)
-{
-    uint32_t half = (server.config->idle_seconds + 1) / 2;
-    return half < HEARTBEAT_SECONDS ? half : HEARTBEAT_SECONDS;
 }
 
 static sluice_status take_share(api_request *request, host_role role)
@@ -200,6 +186,7 @@ static enum MHD_Result on_head(struct MHD_Connection *http, const char *path, co
     request->socket = connection->peer.socket;
     request->stream = -1;
     request->media = API_JSON;
+    request->idle_seconds = server.config->idle_seconds;
     request->origins = server.config->origins;
     request->chunks = strcmp(version, MHD_HTTP_VERSION_1_0) != 0;
     lock();

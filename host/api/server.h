@@ -8,14 +8,8 @@
 #ifndef HOST_API_SERVER_H
 #define HOST_API_SERVER_H
 
-#include "host/config.h"
-
-#define API_STATUSES 600u
-
-typedef struct api_shared { /* by the supervisor, which sets the flags, and its gateways, which count */
-    _Atomic bool log_json, access_log;
-    _Atomic uint64_t responses[API_STATUSES];
-} api_shared;
+#include "host/base/config.h"
+#include "host/base/host.h"
 
 /* Once per process. The arguments must stay valid. */
 sluice_status api_start(const host_api_config *config, const char *socket, int listener, api_shared *shared,

@@ -1,6 +1,6 @@
 /* See host/backup/archive.h. */
 #include "host/backup/archive.h"
-#include "host/catalog/entry.h"
+#include "host/disk/entry.h"
 #include "platform/failpoint.h"
 #include "platform/files/user_tree.h"
 #include "platform/s3/s3.h"

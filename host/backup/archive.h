@@ -17,7 +17,7 @@
 #define HOST_BACKUP_ARCHIVE_H
 
 #include "host/backup/backup.h"
-#include "host/catalog/document.h"
+#include "host/disk/document.h"
 #include "platform/s3/objects.h"
 
 typedef struct host_archive {

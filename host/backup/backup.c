@@ -3,8 +3,8 @@
  * A graph that is gone without a recorded removal is lost: its copy stays, and the backup fails.
  */
 #include "host/backup/archive.h"
-#include "host/catalog/document.h"
-#include "host/catalog/entry.h"
+#include "host/disk/document.h"
+#include "host/disk/entry.h"
 #include "platform/failpoint.h"
 #include <stdio.h>
 #include <stdlib.h>

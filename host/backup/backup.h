@@ -11,7 +11,7 @@
 #ifndef HOST_BACKUP_BACKUP_H
 #define HOST_BACKUP_BACKUP_H
 
-#include "host/host.h"
+#include "host/base/host.h"
 
 typedef struct host_backup_call {
     const char *config_file;

@@ -2,7 +2,6 @@
  * Lists and verifies the copies in the backup of a host (host/backup/backup.h). It changes nothing and takes no lock.
  */
 #include "host/backup/archive.h"
-#include "host/catalog/manage.h"
 #include "ops/table.h"
 #include <stdlib.h>
 

@@ -5,7 +5,7 @@
  * SOCKET.backup, and is replaced atomically. It only feeds the health check, so a file that cannot be read counts as absent.
  */
 #include "host/backup/backup.h"
-#include "host/socket/call.h"
+#include "host/request/call.h"
 #include "platform/files/user_file.h"
 #include <stdio.h>
 #include <stdlib.h>

@@ -8,9 +8,9 @@
  * The host's own records outrank the backup: a removed graph returns only by name, and a revoked token does not return.
  */
 #include "host/backup/archive.h"
-#include "host/catalog/ancestry.h"
-#include "host/catalog/document.h"
-#include "host/catalog/entry.h"
+#include "host/disk/ancestry.h"
+#include "host/disk/document.h"
+#include "host/disk/entry.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/files/user_tree.h"

@@ -4,15 +4,15 @@
  * A revocation leaves no record but the token's absence. So a token of the backup is restored only if the host's latest state
  * of that graph has it, and then with the role, expiry and limits that it has there. The latest state is the first of:
  *
- *   1. the graph's entry, under the backup's id or one that an earlier restore derived (host/catalog/ancestry.h)
+ *   1. the graph's entry, under the backup's id or one that an earlier restore derived (host/disk/ancestry.h)
  *   2. the memory of the running host, if that entry is lost or invalid
  *   3. the last of those entries that was removed
  *
  * Without any of them, the backup is the latest state.
  */
 #include "host/backup/archive.h"
-#include "host/catalog/ancestry.h"
-#include "host/catalog/entry.h"
+#include "host/disk/ancestry.h"
+#include "host/disk/entry.h"
 #include <string.h>
 
 typedef struct latest_state {

@@ -2,10 +2,9 @@
  * What a backup and a restore of a host have in common (host/backup/archive.h).
  */
 #include "host/backup/archive.h"
-#include "host/catalog/entry.h"
-#include "host/catalog/manage.h"
-#include "host/runner/files.h"
-#include "host/socket/call.h"
+#include "host/disk/entry.h"
+#include "host/request/call.h"
+#include "host/request/files.h"
 #include "ops/admin/backup.h"
 #include "platform/s3/s3.h"
 #include <stdlib.h>

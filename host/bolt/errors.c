@@ -2,8 +2,8 @@
  * Neo4j's codes for our errors (session.h). Drivers retry a TransientError, so only an error that has certainly
  * committed nothing may be one, or one whose retry has the same operation id.
  */
+#include "host/access/access.h"
 #include "host/bolt/session.h"
-#include "host/socket/access.h"
 #include "platform/reason.h"
 #include <stdio.h>
 

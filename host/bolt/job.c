@@ -3,8 +3,8 @@
  *
  * While a runner keeps the transaction, a job names it by its id. Otherwise the job has all earlier statements.
  */
+#include "host/access/access.h"
 #include "host/bolt/session.h"
-#include "host/socket/access.h"
 #include "ops/query/statement.h"
 #include "platform/reason.h"
 #include <stdio.h>

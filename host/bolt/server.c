@@ -5,10 +5,10 @@
  * Instead its token is checked again every `idle_seconds`, and TCP's keepalive finds a client that has vanished.
  */
 #include "host/bolt/server.h"
+#include "host/access/access.h"
+#include "host/base/audit.h"
 #include "host/bolt/session.h"
 #include "host/bolt/tls.h"
-#include "host/monitor/audit.h"
-#include "host/socket/access.h"
 #include "ops/remote/protocol.h"
 #include "platform/check.h"
 #include "platform/net/connection.h"

@@ -1,5 +1,5 @@
 #include "host/bolt/session.h"
-#include "host/socket/access.h"
+#include "host/access/access.h"
 #include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>

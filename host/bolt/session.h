@@ -16,10 +16,10 @@
 #define HOST_BOLT_SESSION_H
 
 #include "host/api/peers.h"
+#include "host/base/config.h"
 #include "host/bolt/packstream.h"
 #include "host/bolt/result.h"
-#include "host/config.h"
-#include "host/socket/statement.h"
+#include "host/request/statement.h"
 #include "ops/document.h"
 #include "platform/clock.h"
 

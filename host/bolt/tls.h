@@ -4,7 +4,7 @@
 #ifndef HOST_BOLT_TLS_H
 #define HOST_BOLT_TLS_H
 
-#include "host/config.h"
+#include "host/base/config.h"
 
 typedef struct ssl_st bolt_tls; /* of one connection, and one thread */
 

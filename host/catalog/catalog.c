@@ -1,7 +1,7 @@
 /*
- * The catalog: graphs that are created and removed while the host runs (see host/host.h).
+ * The catalog: graphs that are created and removed while the host runs (see host/base/host.h).
  *
- * It is the configuration's "directory". Besides the graphs and their entries (host/catalog/entry.h) it holds:
+ * It is the configuration's "directory". Besides the graphs and their entries (host/disk/entry.h) it holds:
  *
  *   lock       held by the supervisor
  *   reserve    lent to the graph that runs gc or recover, since these graphs have none of their own
@@ -10,38 +10,15 @@
  * Creating and removing are jobs, because they wait for the disk.
  */
 #include "host/catalog/catalog.h"
-#include "host/backup/backup.h"
-#include "host/catalog/document.h"
-#include "host/catalog/entry.h"
-#include "host/monitor/monitor.h"
+#include "host/disk/change.h"
+#include "host/disk/document.h"
+#include "host/disk/entry.h"
 #include "host/scheduler/scheduler.h"
-#include "platform/failpoint.h"
-#include "store/graph/internal.h"
-#include "store/state/init.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define LOCK_FILE "lock"
-
-struct host_change {
-    st_schema *schema; /* NULL: a removal */
-    pf_buffer entry;
-    uint64_t keep_until; /* of a removal; 0: the files are deleted */
-};
-
-static const op_def create_def = {.name = "create_graph", .traits = OP_WRITES};
-static const op_def remove_def = {.name = "remove_graph", .traits = OP_WRITES};
-
-const char *host_catalog_id(const host_graph *graph)
-{
-    return strrchr(graph->config.path, '/') + 1;
-}
-
-static const char *name_of(const host_graph *graph, const char *suffix, host_entry_name name)
-{
-    return host_entry_file(host_catalog_id(graph), suffix, name);
-}
 
 static char *path_of(const char *directory, const char *id, const char *suffix)
 {
@@ -55,70 +32,15 @@ static void note_purge(host_server *host, uint64_t until)
         host->next_purge = until;
 }
 
-void host_change_free(host_change *change)
-{
-    if (!change)
-        return;
-    st_schema_free(change->schema);
-    pf_buffer_free(&change->entry);
-    free(change);
-}
-
-/* ---- in the runner ---- */
-
-static sluice_status init_graph(const void *context, sluice_error *err)
-{
-    const host_graph *graph = context;
-    return st_graph_init_compact(graph->config.path, graph->change->schema, graph->id, err);
-}
-
-sluice_status host_change_run(const char *directory, const host_graph *graph, sluice_error *err)
-{
-    pf_volume *catalog = NULL;
-    const host_change *change = graph->change;
-    const char *id = host_catalog_id(graph);
-    host_entry_name removed;
-    PF_TRY(pf_failpoints_init(err));
-    PF_TRY(pf_volume_open(directory, PF_WRITE, &catalog, err));
-    sluice_status status = change->schema       ? host_entry_create(catalog, id, &change->entry, init_graph, graph, err)
-                           : change->keep_until ? host_entry_move(catalog, id, HOST_LIVE,
-                                                                  host_removed_suffix(change->keep_until, removed), err)
-                                                : host_entry_remove(catalog, id, err);
-    pf_volume_close(catalog);
-    return status;
-}
-
 /* ---- jobs ---- */
 
-bool host_is_change(const op_def *op)
-{
-    return op == &create_def || op == &remove_def;
-}
-
-/* Takes `change` over. The graph is leaving, or not ready. */
-static sluice_status begin_change(host_server *host, host_graph *graph, host_change *change, host_job **ret_job,
-                                  sluice_error *err)
-{
-    host_job *job = change && host_graph_activate(host, graph, HOST_ALWAYS, NULL) == SLUICE_OK
-                        ? host_job_make(graph, change->schema ? &create_def : &remove_def)
-                        : NULL;
-    if (!job) {
-        host_change_free(change);
-        return pf_fail_memory(err);
-    }
-    graph->change = change;
-    job->keep_until = change->keep_until;
-    *ret_job = job;
-    host_job_add(host, job);
-    return SLUICE_OK;
-}
-
-void host_change_ended(host_server *host, host_job *job)
+static void change_ended(host_server *host, host_job *job)
 {
     host_graph *graph = job->graph;
     bool creates = graph->change->schema != NULL, exists = false;
     host_entry_name entry;
-    bool known = pf_is_there(host->catalog, name_of(graph, HOST_LIVE, entry), &exists, NULL) == SLUICE_OK;
+    bool known = pf_is_there(host->catalog, host_entry_file(host_catalog_id(graph), HOST_LIVE, entry), &exists, NULL) ==
+                 SLUICE_OK;
     if (job->failed.code == SLUICE_OK && job->exit != 0)
         pf_fail(&job->failed, job->code, "%s", job->reason);
     if (job->failed.code != SLUICE_OK) {
@@ -132,6 +54,25 @@ void host_change_ended(host_server *host, host_job *job)
     if (exists && !graph->ready)
         host_graph_open(host, graph);
     host_status_forget(host);
+}
+
+/* Takes `change` over. The graph is leaving, or not ready. */
+static sluice_status begin_change(host_server *host, host_graph *graph, host_change *change, host_job **ret_job,
+                                  sluice_error *err)
+{
+    host_job *job = change && host_graph_activate(host, graph, HOST_ALWAYS, NULL) == SLUICE_OK
+                        ? host_job_make(graph, change->schema ? &host_create_def : &host_remove_def)
+                        : NULL;
+    if (!job) {
+        host_change_free(change);
+        return pf_fail_memory(err);
+    }
+    graph->change = change;
+    job->tell_maker = change_ended;
+    job->keep_until = change->keep_until;
+    *ret_job = job;
+    host_job_add(host, job);
+    return SLUICE_OK;
 }
 
 /* ---- entries ---- */
@@ -393,27 +334,8 @@ sluice_status host_catalog_require(const host_server *host, sluice_error *err)
 
 void host_catalog_close(host_server *host)
 {
-    host_backups_stop(host);
     (void)pf_close(host->catalog_lock, NULL); /* only locked */
     pf_volume_close(host->catalog);
-}
-
-/* ---- the reserve ---- */
-
-void host_reserve_lend(const host_server *host, const host_graph *graph)
-{
-    host_entry_name own;
-    if (graph->created) /* another graph may have it */
-        (void)pf_publish(host->catalog, ST_RESERVE_FILE, name_of(graph, "/" ST_RESERVE_FILE, own), NULL);
-}
-
-/* gc rebuilds a reserve that it has used, or did not get. */
-void host_reserve_return(const host_server *host, const host_graph *graph)
-{
-    host_entry_name own;
-    if (graph->created && pf_publish(host->catalog, name_of(graph, "/" ST_RESERVE_FILE, own), ST_RESERVE_FILE, NULL) ==
-                              SLUICE_ALREADY_EXISTS)
-        (void)pf_remove(host->catalog, own, NULL);
 }
 
 /* ---- requests ---- */
@@ -505,7 +427,7 @@ static sluice_status repeat_creation(host_server *host, host_graph *graph, const
         !pf_id_equal(&id, &graph->id))
         return pf_fail(err, SLUICE_ALREADY_EXISTS, "a graph of this name exists");
     PF_TRY(pf_sync_dir(host->catalog, "", err)); /* the first attempt may have failed there */
-    *ret_job = host_job_make(graph, &create_def);
+    *ret_job = host_job_make(graph, &host_create_def);
     if (!*ret_job)
         return pf_fail_memory(err);
     host_job_add_repeated(host, *ret_job);

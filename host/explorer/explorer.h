@@ -8,9 +8,8 @@
 #ifndef HOST_EXPLORER_EXPLORER_H
 #define HOST_EXPLORER_EXPLORER_H
 
-#include "host/mhd.h"
-#include "host/serve.h"
-#include "host/socket/access.h"
+#include "host/access/access.h"
+#include "host/base/mhd.h"
 
 #define UI_PATH  "/v1/ui/"
 #define UI_GRAPH "graph" /* its name in the routes of `sluice ui` */
@@ -28,19 +27,5 @@ typedef struct ui_session { /* in shared memory, so that a restarted gateway kno
 /* Is this request not one for the API? Then ui_respond answers it, without reading a body. */
 bool ui_intercepts(const ui_session *session, struct MHD_Connection *http, const char *path);
 enum MHD_Result ui_respond(ui_session *session, struct MHD_Connection *http, const char *verb, const char *path);
-
-/* ---- sluice ui ---- */
-
-typedef struct ui_options {
-    const char *graph; /* a directory, or an s3:// address */
-    uint16_t port;     /* 0: any */
-    bool writes;
-    co_host_words_fn *run_words;
-    sluice_status (*announce)(void *context, const char *link, sluice_error *err); /* once the link works */
-    void *context;
-} ui_options;
-
-/* Serves until SIGINT, SIGTERM or SIGHUP. */
-sluice_status ui_serve(const ui_options *options, sluice_error *err);
 
 #endif

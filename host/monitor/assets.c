@@ -1,6 +1,6 @@
 /*
  * What of the status page does not change: its style, its icon, and a script that does nothing but fetch the page again
- * (see host/host.h). They are served from beside the page, so that its policy allows nothing from elsewhere and
+ * (see host/base/host.h). They are served from beside the page, so that its policy allows nothing from elsewhere and
  * nothing inline.
  */
 #include "host/monitor/monitor.h"

@@ -1,5 +1,5 @@
 /*
- * Drawings of the status page as inline SVG (see host/host.h): plots of the last minutes, and the commit graph of
+ * Drawings of the status page as inline SVG (see host/base/host.h): plots of the last minutes, and the commit graph of
  * a branch. Numbers and words of ours only, and whatever else is said goes through host_put_escaped.
  */
 #include "host/monitor/monitor.h"

@@ -6,16 +6,11 @@
  * tenants' jobs, the supervisor counts the rows of each graph on a store now and then, one graph at a time. That probe
  * is a valid request, so any failure of it counts, unless the host was busy.
  */
-#include "host/catalog/bucket.h"
-#include "host/catalog/catalog.h"
 #include "host/monitor/monitor.h"
 #include "host/scheduler/scheduler.h"
 #include "ops/table.h"
 #include "platform/s3/s3.h"
 #include <stdio.h>
-
-#define PROBE_MS        60000
-#define PROBE_FAILED_MS 2000
 
 const char *const host_fault_names[HOST_FAULTS] = {"graph",  "settings",  "store", "reload",
                                                    "backup", "directory", "entry"};
@@ -61,29 +56,6 @@ bool host_is_degraded(const host_server *host, char text[HOST_FAULTS_TEXT])
     return length > 0;
 }
 
-void host_store_note(host_server *host, const host_job *job)
-{
-    bool busy = job->code == SLUICE_WRITER_BUSY || job->code == SLUICE_QUEUE_FULL || job->code == SLUICE_CANCELLED;
-    bool failed = job->of_store || (job == host->probe && job->code != SLUICE_OK && !busy);
-    int64_t soon_ns = pf_deadline_in_ms(PROBE_FAILED_MS).monotonic_ns;
-    host_graph *graph = job->graph;
-    if (job == host->probe && graph->volume)
-        host_home_read_id(graph->volume, &graph->id);
-    if (job == host->probe)
-        host->probe = NULL;
-    if (!pf_is_s3_url(graph->config.path))
-        return;
-    if (!failed && job->code != SLUICE_OK) { /* only a probe tells a wrong request from a missing graph */
-        graph->probe_due_ns = graph->probe_due_ns < soon_ns ? graph->probe_due_ns : soon_ns;
-        return;
-    }
-    if (graph->store_failed != failed)
-        host_log(failed ? "error" : "info", failed ? "store-failed" : "store-recovered", "graph=%u message=\"%s\"",
-                 graph->number, job->reason);
-    graph->store_failed = failed;
-    graph->probe_due_ns = pf_deadline_in_ms(failed ? PROBE_FAILED_MS : PROBE_MS).monotonic_ns;
-}
-
 void host_stores_tick(host_server *host, int64_t now)
 {
     host_graph *due = NULL;
@@ -93,7 +65,7 @@ void host_stores_tick(host_server *host, int64_t now)
             due = graph;
     if (!due)
         return;
-    due->probe_due_ns = pf_deadline_in_ms(PROBE_MS).monotonic_ns;
+    due->probe_due_ns = pf_deadline_in_ms(HOST_PROBE_MS).monotonic_ns;
     if (host_graph_activate(host, due, HOST_IF_ROOM, NULL) == SLUICE_OK)
         host->probe = host_job_make_own(due, &(op_call){.op = &op_count_def});
     if (host->probe)

@@ -1,5 +1,5 @@
 /*
- * Metrics, health and the status page of a supervisor over HTTP (see host/host.h), for loopback or a Unix socket.
+ * Metrics, health and the status page of a supervisor over HTTP (see host/base/host.h), for loopback or a Unix socket.
  *
  * libmicrohttpd with its own epoll set inside ours: it never has a thread, and runs when its set says so. Whoever can
  * connect may read, so nothing here names a graph, a branch or a user unless the configuration allows it: graphs have
@@ -9,7 +9,7 @@
  * Everything is made when it is asked for, from counters; a request for commits that have to be read first is held back
  * for a moment.
  */
-#include "host/mhd.h"
+#include "host/base/mhd.h"
 #include "host/monitor/monitor.h"
 #include "host/scheduler/scheduler.h"
 #include <stdlib.h>
@@ -53,9 +53,10 @@ static void resume(host_server *host, const host_graph *graph, int64_t until_ns)
         host_http_run(host);
 }
 
-void host_http_wake(host_server *host, const host_graph *graph)
+static void take_lineage(host_server *host, host_job *job)
 {
-    resume(host, graph, INT64_MAX);
+    host_lineage_ended(job->graph, job);
+    resume(host, job->graph, INT64_MAX);
 }
 
 void host_http_tick(host_server *host, int64_t now)
@@ -140,7 +141,7 @@ static enum MHD_Result answer_graph(host_server *host, struct MHD_Connection *co
     if (!graph)
         return respond_text(connection, MHD_HTTP_NOT_FOUND, "there is no such graph\n");
     if (!held && !host_lineage_is_known(graph, branch)) {
-        host_lineage_ask(host, graph, branch);
+        host_lineage_ask(host, graph, branch, take_lineage);
         if (graph->lineage.job && hold(host, connection, graph))
             return MHD_YES;
     }

@@ -40,11 +40,3 @@ const pf_buffer *host_status_kept(host_server *host, const host_client *client, 
     host->renderings++;
     return kept->made ? &kept->text : NULL;
 }
-
-void host_status_forget(host_server *host)
-{
-    for (unsigned i = 0; i < HOST_KEPT; i++) {
-        pf_buffer_free(&host->kept[i].text);
-        host->kept[i] = (host_kept){0};
-    }
-}

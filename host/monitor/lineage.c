@@ -1,9 +1,8 @@
 /*
- * The newest commits of a branch, for the page (see host/host.h). The supervisor reads no graph itself: it asks
+ * The newest commits of a branch, for the page (see host/base/host.h). The supervisor reads no graph itself: it asks
  * by a job of its own, `log`, when somebody looks at the page and what is known is older than the graph's last commit
  * or than a while, and keeps what the job said.
  */
-#include "host/catalog/catalog.h"
 #include "host/monitor/monitor.h"
 #include "host/scheduler/scheduler.h"
 #include "ops/table.h"
@@ -21,7 +20,7 @@ bool host_lineage_is_known(const host_graph *graph, const char *branch)
            pf_monotonic_ns() - known->asked_ns < GOOD_FOR_MS * INT64_C(1000000);
 }
 
-void host_lineage_ask(host_server *host, host_graph *graph, const char *branch)
+void host_lineage_ask(host_server *host, host_graph *graph, const char *branch, host_ended_fn *ended)
 {
     host_lineage *known = &graph->lineage;
     op_call call = {.op = &op_log_def};
@@ -45,10 +44,11 @@ void host_lineage_ask(host_server *host, host_graph *graph, const char *branch)
     known->commits = graph->shared->tallies.counts[PF_TALLY_COMMITS];
     known->asked_ns = pf_monotonic_ns();
     known->job = job;
+    job->tell_maker = ended;
     host_job_add(host, job);
 }
 
-void host_lineage_ended(host_server *host, host_graph *graph, const host_job *job)
+void host_lineage_ended(host_graph *graph, const host_job *job)
 {
     host_lineage *known = &graph->lineage;
     known->job = NULL;
@@ -56,12 +56,4 @@ void host_lineage_ended(host_server *host, host_graph *graph, const host_job *jo
     known->text.length = 0;
     if (!known->failed)
         (void)pf_buffer_append(&known->text, job->output[0].data, job->output[0].length, NULL); /* else it is shorter */
-    host_http_wake(host, graph);
-}
-
-void host_lineage_free(host_graph *graph)
-{
-    pf_buffer_free(&graph->lineage.text);
-    free(graph->lineage.branch);
-    graph->lineage = (host_lineage){0};
 }

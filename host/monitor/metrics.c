@@ -1,5 +1,5 @@
 /*
- * The metrics of a supervisor as Prometheus text (see host/host.h, docs/guides/monitoring.md).
+ * The metrics of a supervisor as Prometheus text (see host/base/host.h, docs/guides/monitoring.md).
  *
  * What a graph's processes did comes from its tallies (platform/process/tally.h), which they add to when it happens; what the
  * supervisor did itself from its own counters. Labels are numbers, ids and words of ours: no name, path, key or value.
@@ -7,25 +7,11 @@
  * A histogram's count is the sum of its cells as they
  * were read, so a line that is read in the middle of an event still agrees with the others.
  */
-#include "host/api/server.h"
-#include "host/catalog/catalog.h"
 #include "host/monitor/monitor.h"
 #include "host/scheduler/scheduler.h"
 #include "platform/process/memory.h"
 #include "shm/gate_table.h"
 #include <stdio.h>
-
-const double host_seconds_bounds[HOST_SECONDS_BUCKETS] = {0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1,
-                                                          0.25,  0.5,    1,     2.5,  10,    60,   600};
-
-void host_count_seconds(host_histogram *histogram, int64_t nanoseconds)
-{
-    double seconds = (double)nanoseconds / 1e9;
-    histogram->sum += seconds;
-    histogram->count++;
-    for (unsigned i = 0; i < HOST_SECONDS_BUCKETS; i++)
-        histogram->buckets[i] += seconds <= host_seconds_bounds[i];
-}
 
 #define PUT(...) (void)pf_buffer_append_format(page, NULL, __VA_ARGS__) /* out of memory: the page is shorter */
 

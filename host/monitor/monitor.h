@@ -4,7 +4,7 @@
 #ifndef HOST_MONITOR_MONITOR_H
 #define HOST_MONITOR_MONITOR_H
 
-#include "host/host.h"
+#include "host/base/host.h"
 
 /* ---- status.c ---- */
 
@@ -22,14 +22,12 @@ typedef struct host_runner_view {
 void host_status_put(st_json *json, const host_server *host, const host_client *client, bool detail);
 bool host_runner_look(const host_server *host, uint32_t number, int64_t now, host_runner_view *ret_view);
 const char *host_graph_state(const host_graph *graph, int64_t now);
-uint64_t host_graph_conflicts(const host_graph *graph);
 
 /* ---- kept.c ---- */
 
 /* The answer to `status` for this client: one that was made lately, unless the client was told since of what is newer.
  * NULL: no memory. Until the next call. */
 const pf_buffer *host_status_kept(host_server *host, const host_client *client, bool detail);
-void host_status_forget(host_server *host); /* users may see something else from now on */
 
 /* ---- health.c ---- */
 
@@ -49,7 +47,6 @@ extern const char *const host_fault_names[HOST_FAULTS];
 
 uint32_t host_faults(const host_server *host, uint32_t counts[HOST_FAULTS]); /* returns the number of graphs */
 bool host_is_degraded(const host_server *host, char text[HOST_FAULTS_TEXT]); /* the text names no graph */
-void host_store_note(host_server *host, const host_job *job);                /* which has ended */
 void host_stores_tick(host_server *host, int64_t now);
 
 /* ---- http.c ---- */
@@ -57,32 +54,18 @@ void host_stores_tick(host_server *host, int64_t now);
 sluice_status host_http_open(host_server *host, sluice_error *err); /* where the configuration wants it */
 void host_http_run(host_server *host);
 void host_http_tick(host_server *host, int64_t now);
-void host_http_wake(host_server *host, const host_graph *graph); /* who waits for its lineage; NULL: for any */
 void host_http_close(host_server *host);
 
 /* ---- metrics.c ---- */
 
-extern const double host_seconds_bounds[HOST_SECONDS_BUCKETS];
-void host_count_seconds(host_histogram *histogram, int64_t nanoseconds);
 void host_metrics_put(pf_buffer *page, const host_server *host);
-
-/* ---- samples.c ---- */
-
-void host_samples_tick(host_server *host, int64_t now);
-void host_samples_take(host_server *host, host_graph *graph); /* what it did since its last sample */
-/* The sum of the graphs (`only` NULL: all) over `count` steps from `number` of HOST_SAMPLES on, 0 the oldest. */
-void host_sample_get(const host_server *host, const host_graph *only, uint32_t number, uint32_t count,
-                     host_sample *ret_sample);
-/* How long that share of its jobs took at most, about; 0 without any. */
-double host_sample_seconds(const host_sample *sample, double share);
 
 /* ---- lineage.c ---- */
 
-/* Asks for the newest commits of the branch, unless what is known is new enough. */
-void host_lineage_ask(host_server *host, host_graph *graph, const char *branch);
+/* Asks for the newest commits of the branch, unless what is known is new enough. `ended` must call host_lineage_ended. */
+void host_lineage_ask(host_server *host, host_graph *graph, const char *branch, host_ended_fn *ended);
 bool host_lineage_is_known(const host_graph *graph, const char *branch); /* lately */
-void host_lineage_ended(host_server *host, host_graph *graph, const host_job *job);
-void host_lineage_free(host_graph *graph);
+void host_lineage_ended(host_graph *graph, const host_job *job);
 
 /* ---- draw.c, page.c ---- */
 

@@ -1,9 +1,8 @@
 /*
- * The status page (see host/host.h), made anew for each request: tables that are whole without any script, and
+ * The status page (see host/base/host.h), made anew for each request: tables that are whole without any script, and
  * drawings of the last minutes. It says numbers of graphs, and their names only where the configuration says that
  * whoever can connect may know them (`http_names`).
  */
-#include "host/catalog/catalog.h"
 #include "host/monitor/monitor.h"
 #include "host/scheduler/scheduler.h"
 #include "platform/process/memory.h"

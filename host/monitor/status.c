@@ -1,10 +1,10 @@
 /*
  * What a supervisor says of itself to a client: its graphs, their processes and gates, as far as the client may know of
- * them (see host/host.h). A look, not a promise: what is counted elsewhere may have moved on.
+ * them (see host/base/host.h). A look, not a promise: what is counted elsewhere may have moved on.
  */
+#include "host/access/access.h"
 #include "host/monitor/monitor.h"
 #include "host/scheduler/scheduler.h"
-#include "host/socket/socket.h"
 #include "platform/process/memory.h"
 #include "shm/gate_table.h"
 #include <string.h>
@@ -38,14 +38,6 @@ const char *host_graph_state(const host_graph *graph, int64_t now)
            : graph->not_before_ns > now         ? "backing-off"
            : graph->running > 0                 ? "working"
                                                 : "idle";
-}
-
-uint64_t host_graph_conflicts(const host_graph *graph)
-{
-    uint64_t count = 0;
-    for (unsigned code = 0; code < PF_TALLY_CODES; code++)
-        count += sluice_status_exit((sluice_status)code) == 3 ? graph->shared->tallies.failures[code] : 0;
-    return count;
 }
 
 /* ---- graphs ---- */

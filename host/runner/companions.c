@@ -4,7 +4,7 @@
  * print their results. One that meets anything unusual reports that when it runs alone.
  */
 #include "host/runner/companions.h"
-#include "host/scheduler/scheduler.h"
+#include "host/runner/work.h"
 #include "ops/operation.h"
 #include "platform/check.h"
 #include "store/bucket/bucket.h"

@@ -4,7 +4,7 @@
 #ifndef HOST_RUNNER_COMPANIONS_H
 #define HOST_RUNNER_COMPANIONS_H
 
-#include "host/serve.h"
+#include "host/runner/task.h"
 
 /* As host_task_serve, but the task's write also commits the requests of `orders` (host_companion_order, each before its
  * request). Appends a host_companion_reply and its output for each, as far as memory allows. */

@@ -9,13 +9,8 @@
 #ifndef HOST_RUNNER_QUOTA_H
 #define HOST_RUNNER_QUOTA_H
 
+#include "host/base/host.h"
 #include "ops/op.h"
-
-typedef struct host_account { /* shared by a graph's runners; zero at first */
-    uint64_t used;            /* measured, plus what they wrote since (platform/volume/allowance.h) */
-    _Atomic uint64_t quota, ceiling;
-    _Atomic int64_t valid_until_ns; /* of the measurement */
-} host_account;
 
 /* Limits this process for the call on call->path, or refuses it with QUOTA. `quota` 0: no limit. A mutation's records
  * may be read into `storage`, which must then outlive the call. `frees`: it is a statement that only deletes. */

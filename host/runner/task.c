@@ -1,11 +1,12 @@
 /*
  * An operation in a runner: the checks and limits of a tenant, the run itself, and the outcome of a lost attempt.
  */
+#include "host/runner/task.h"
 #include "coord/stages/fate.h"
 #include "coord/stages/protect.h"
-#include "host/host.h"
-#include "host/runner/files.h"
-#include "host/serve.h"
+#include "host/base/host.h"
+#include "host/request/files.h"
+#include "host/runner/quota.h"
 #include "ops/document.h"
 #include "ops/operation.h"
 #include "ops/query/statement.h"

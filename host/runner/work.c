@@ -1,15 +1,15 @@
 /*
- * Inside a runner: orders in, an operation, its exit status out (see host/host.h).
+ * Inside a runner: orders in, an operation, its exit status out (see host/base/host.h).
  *
  * The runner belongs to one graph for its whole life. One that stays opens it before the first order and keeps it open;
  * what a command does is the command's own. It ends when its channel does; the kernel ends it with the supervisor.
  */
 #include "host/runner/work.h"
 #include "adapters/registry.h"
-#include "host/catalog/bucket.h"
-#include "host/catalog/catalog.h"
+#include "host/disk/bucket.h"
+#include "host/disk/change.h"
+#include "host/request/files.h"
 #include "host/runner/companions.h"
-#include "host/runner/files.h"
 #include "ops/query/kept.h"
 #include "ops/table.h"
 #include "platform/check.h"
@@ -36,7 +36,7 @@
 
 typedef struct work_state {
     const host_place *place;
-    char *home; /* of a graph on an object store (host/catalog/bucket.h); else NULL */
+    char *home; /* of a graph on an object store (host/disk/bucket.h); else NULL */
     st_graph *graph;
     op_kept kept; /* on `graph` */
     wk_executor executor;

@@ -4,7 +4,7 @@
 #ifndef HOST_RUNNER_WORK_H
 #define HOST_RUNNER_WORK_H
 
-#include "host/host.h"
+#include "host/base/host.h"
 
 #define HOST_SHORT_OUTPUT 4096u /* bytes that can travel with an answer */
 
@@ -27,6 +27,17 @@ typedef struct host_order {
     char actor[HOST_ACTOR_BYTES];
 } host_order;
 _Static_assert(sizeof(host_order) == 168, "no padding is sent");
+
+typedef struct host_companion_order { /* before its request */
+    uint64_t length;
+    pf_id operation;
+    char actor[HOST_ACTOR_BYTES];
+} host_companion_order;
+
+typedef enum host_companion_outcome { HOST_RETURNED, HOST_IN_DOUBT, HOST_COMMITTED } host_companion_outcome;
+typedef struct host_companion_reply { /* before its standard output and error */
+    uint32_t outcome, lengths[2];
+} host_companion_reply;
 
 typedef struct host_place {
     co_host_words_fn *run_words;

@@ -1,5 +1,5 @@
 /*
- * Groups of small mutations or statements, in the supervisor (see host/host.h). host/runner/companions.c is the runner's side.
+ * Groups of small mutations or statements, in the supervisor (see host/base/host.h). host/runner/companions.c is the runner's side.
  *
  * One runner commits many mutations for less than several runners need to share a flush. So a mutation waits, briefly,
  * while another one of its branch is running. The next to start is the carrier, and takes those that wait behind it along
@@ -8,6 +8,7 @@
  * A companion's only result is an acknowledged commit. Otherwise, and when the runner dies, it returns to the queue and runs
  * alone, so errors, retries and the outcome of a lost attempt have one path. Its operation id makes that safe.
  */
+#include "host/runner/work.h"
 #include "host/scheduler/scheduler.h"
 #include "ops/table.h"
 #include <string.h>
@@ -70,53 +71,4 @@ sluice_status host_group_put_orders(const host_job *carrier, pf_buffer *orders, 
         PF_TRY(pf_buffer_append(orders, job->line, job->length, err));
     }
     return SLUICE_OK;
-}
-
-/* Consumes the next reply. One that is missing or malformed leaves its companion in doubt. */
-static host_companion_outcome take_reply(host_server *host, host_job *job, const uint8_t **at, size_t *left)
-{
-    host_companion_reply reply;
-    if (*left < sizeof reply)
-        return HOST_IN_DOUBT;
-    memcpy(&reply, *at, sizeof reply);
-    const uint8_t *output = *at + sizeof reply;
-    uint64_t length = sizeof reply + (uint64_t)reply.lengths[0] + reply.lengths[1];
-    if (length > *left) {
-        *left = 0;
-        return HOST_IN_DOUBT;
-    }
-    *at += length;
-    *left -= length;
-    if (reply.outcome != HOST_COMMITTED)
-        return reply.outcome == HOST_RETURNED ? HOST_RETURNED : HOST_IN_DOUBT;
-    host_job_output(host, job, 0, output, reply.lengths[0]);
-    host_job_output(host, job, 1, output + reply.lengths[0], reply.lengths[1]);
-    return HOST_COMMITTED;
-}
-
-void host_group_end(host_server *host, host_job *carrier, const uint8_t *replies, size_t length)
-{
-    host_job *returned = NULL; /* in reverse */
-    if (carrier->graph->carrier == carrier)
-        carrier->graph->carrier = NULL;
-    carrier->group = 0;
-    while (carrier->companions) {
-        host_job *job = carrier->companions;
-        carrier->companions = job->queued_next;
-        job->group = 0;
-        host_companion_outcome outcome = take_reply(host, job, &replies, &length);
-        if (outcome == HOST_COMMITTED) {
-            host_job_end(host, job, 0, NULL);
-            continue;
-        }
-        job->in_doubt = outcome == HOST_IN_DOUBT;
-        job->attempts -= !job->in_doubt;
-        job->queued_next = returned;
-        returned = job;
-    }
-    while (returned) {
-        host_job *job = returned;
-        returned = job->queued_next;
-        host_job_return(host, job);
-    }
 }

@@ -1,5 +1,5 @@
 /*
- * Looking after graphs: optimize and gc at intervals, where the configuration asks for them (see host/host.h).
+ * Looking after graphs: optimize and gc at intervals, where the configuration asks for them (see host/base/host.h).
  *
  * A round is one job after the other: optimize of each branch, then gc. Each is the very command that a person would
  * run, with its thresholds as conditions (`--if-fragments`, `--if-frees`, …), so whether there is anything to do is
@@ -8,13 +8,10 @@
  * than one for a graph, and none beside a user's own optimize or gc. One that fails ends the round, and the pause
  * before the next is doubled with each failure in a row. When the next one is due is kept (schedule.c): it is no later
  * for a start in between. */
-#include "host/catalog/catalog.h"
 #include "host/scheduler/scheduler.h"
 #include "ops/table.h"
 #include "platform/check.h"
 #include <string.h>
-
-#define PAUSE_MAX_S 86400u /* of failures; never less than the configured one */
 
 const char *const host_task_names[HOST_TASKS] = {[HOST_OPTIMIZE] = "optimize", [HOST_GC] = "gc"};
 const char *const host_outcome_names[HOST_OUTCOMES] = {
@@ -60,14 +57,6 @@ static host_task next_task(const host_maintenance_config *wanted, host_task task
     return task <= HOST_GC && wanted->gc ? HOST_GC : HOST_TASKS;
 }
 
-uint64_t host_maintenance_pause(const host_graph *graph)
-{
-    uint64_t pause = graph->config.maintenance.every_seconds;
-    for (unsigned i = 0; i < graph->maintenance.failures && pause < PAUSE_MAX_S; i++)
-        pause = pause * 2 < PAUSE_MAX_S ? pause * 2 : PAUSE_MAX_S;
-    return pause;
-}
-
 static void end_round(host_graph *graph)
 {
     host_maintenance *own = &graph->maintenance;
@@ -105,8 +94,10 @@ static bool did_something(const host_job *job)
     return did;
 }
 
-void host_maintenance_ended(host_graph *graph, const host_job *job)
+static void job_ended(host_server *host, host_job *job)
 {
+    (void)host;
+    host_graph *graph = job->graph;
     host_maintenance *own = &graph->maintenance;
     host_task task = own->task;
     PF_ASSERT(own->job == job);
@@ -190,6 +181,7 @@ static void look_after(host_server *host, host_graph *graph, int64_t now)
         return;
     }
     host_log("debug", "maintenance-started", "graph=%u task=%s", graph->number, host_task_names[own->task]);
+    own->job->tell_maker = job_ended;
     host_job_add(host, own->job);
 }
 

@@ -1,5 +1,5 @@
 /*
- * The shared region of a graph's standing runners (see host/host.h): their owner tokens and gates.
+ * The shared region of a graph's standing runners (see host/base/host.h): their owner tokens and gates.
  * Each graph has its own, which no runner of another
  * graph has mapped.
  *

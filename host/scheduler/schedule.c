@@ -1,5 +1,5 @@
 /*
- * When a graph is looked after next, kept over the end of the supervisor (see host/host.h).
+ * When a graph is looked after next, kept over the end of the supervisor (see host/base/host.h).
  *
  * cache/maintenance says by the wall clock when the next round is due, and how many rounds in a row have failed, so
  * that neither a pause nor a back-off begins anew with each start. It is a hint like all of cache/: one that is
@@ -12,6 +12,7 @@
 #define SCHEDULE_FORMAT "sluice-maintenance/1"
 #define SCHEDULE_MAX    4096u
 #define FAILURES_MAX    64u
+#define PAUSE_MAX_S     86400u /* of failures; never less than the configured one */
 
 void host_schedule_keep(host_graph *graph)
 {
@@ -76,4 +77,12 @@ bool host_schedule_read(host_graph *graph)
     uint64_t left_us = due_us <= now_us ? 0 : due_us - now_us < pause_us ? due_us - now_us : pause_us;
     own->next_ns = pf_monotonic_ns() + (int64_t)left_us * 1000;
     return true;
+}
+
+uint64_t host_maintenance_pause(const host_graph *graph)
+{
+    uint64_t pause = graph->config.maintenance.every_seconds;
+    for (unsigned i = 0; i < graph->maintenance.failures && pause < PAUSE_MAX_S; i++)
+        pause = pause * 2 < PAUSE_MAX_S ? pause * 2 : PAUSE_MAX_S;
+    return pause;
 }

@@ -1,47 +1,27 @@
 /*
  * Jobs, from their admission to their end, and the runner processes that they are given to.
+ * A file calls only those that are listed before it.
  */
 #ifndef HOST_SCHEDULER_SCHEDULER_H
 #define HOST_SCHEDULER_SCHEDULER_H
 
-#include "host/host.h"
+#include "host/base/host.h"
 
 /* ---- job.c ---- */
 
-/* Admits a job: takes `job` over, also when it is refused. */
-sluice_status host_job_admit(host_server *host, host_job *job, sluice_error *err);
 host_job *host_job_find(host_server *host, const pf_id *id);
 void host_job_free(host_job *job);
-/* The end of a turn: starts what can be started, and forgets jobs that ended long ago. */
-void host_dispatch(host_server *host);
-void host_job_begin(host_server *host, host_job *job);  /* from waiting to running, without a place */
-void host_job_return(host_server *host, host_job *job); /* of a companion, to the front of the queue */
-/* Its runner has declined it. It waits again, and that attempt does not count. */
-void host_job_declined(host_server *host, host_job *job);
-void host_job_postpone(host_server *host, host_job *job); /* the same, with a pause that grows with its wait */
-void host_job_lengthen(host_server *host, host_job *job); /* moves it to HOST_LONG, if there is room */
-void host_job_output(host_server *host, host_job *job, unsigned stream, const uint8_t *bytes, size_t length);
-/* The end of a job, in any state: `failed` NULL for one that ended by itself. */
-void host_job_end(host_server *host, host_job *job, int exit, const sluice_error *failed);
-/* A runner has found out what became of a job that failed: its end. */
-void host_job_fate(host_server *host, host_job *job, const host_answer *answer);
-/* Its runner died: once more, or the end. */
-void host_job_lost(host_server *host, host_job *job, bool crashed, const char *how);
-/* WRITER_BUSY: it runs, in queued mode. */
-sluice_status host_job_cancel(host_server *host, host_job *job, sluice_error *err);
-/* Call after removing a waiter. A read that has lost all its clients is cancelled; a write continues. */
-void host_job_waiter_left(host_server *host, host_job *job);
-/* Ends the graph's waiting jobs, and kills its running ones. */
-void host_jobs_abort(host_server *host, const host_graph *graph);
 /* Jobs that could not start, or whose process has been stopped or dying, for stuck_seconds. */
 uint32_t host_jobs_stuck(const host_server *host, int64_t now);
 host_job *host_job_make(host_graph *graph, const op_def *op); /* without a request; NULL: no memory */
-void host_jobs_tick(host_server *host, int64_t now);
-/* One of the supervisor's own, for an active graph. Takes `job` over. */
-void host_job_add(host_server *host, host_job *job);
-void host_job_add_repeated(host_server *host, host_job *job); /* the same for one that is done without running */
-int64_t host_next_start(const host_server *host);             /* when a graph's pause ends; INT64_MAX: none */
+void host_job_add_repeated(host_server *host, host_job *job); /* takes over one that is done without running */
 const char *host_state_name(const host_job *job);
+/* A job that the supervisor makes for itself: the request is what a client would have sent. NULL: no memory. */
+host_job *host_job_make_own(host_graph *graph, const op_call *call);
+void host_job_drop_request(host_job *job);
+void host_job_link(host_server *host, host_job *job);
+void host_jobs_trim(host_server *host); /* frees the oldest ended ones beyond HOST_ENDED_KEPT */
+bool host_job_is_cancelled(const host_job *job);
 
 /* ---- statement.c ---- */
 
@@ -60,80 +40,6 @@ void host_turn_pass(host_graph *graph, int64_t now); /* before jobs are chosen *
 bool host_has_turn(const host_job *job);
 int64_t host_turn_held_until(const host_job *job); /* 0: it waits for no turn */
 
-/* ---- share.c ---- */
-
-void host_share_processors(host_server *host);    /* if a round is due */
-int64_t host_next_round(const host_server *host); /* INT64_MAX: none is needed */
-
-/* ---- group.c ---- */
-
-typedef struct host_companion_order { /* before its request */
-    uint64_t length;
-    pf_id operation;
-    char actor[HOST_ACTOR_BYTES];
-} host_companion_order;
-
-typedef enum host_companion_outcome { HOST_RETURNED, HOST_IN_DOUBT, HOST_COMMITTED } host_companion_outcome;
-typedef struct host_companion_reply { /* before its standard output and error */
-    uint32_t outcome, lengths[2];
-} host_companion_reply;
-
-uint64_t host_group_key(const host_job *job, const st_node *params);
-int64_t host_group_held_until(const host_job *job); /* for a running job of its group, or postponed; 0: not at all */
-void host_group_gather(host_server *host, host_job *carrier, const host_runner *runner); /* as it starts there */
-sluice_status host_group_put_orders(const host_job *carrier, pf_buffer *orders, sluice_error *err);
-/* Ends or returns each companion, once the carrier's runner has answered or is gone. Safe to repeat. */
-void host_group_end(host_server *host, host_job *carrier, const uint8_t *replies, size_t length);
-
-/* ---- maintain.c ---- */
-
-void host_maintenance_tick(host_server *host, int64_t now);
-/* A job that the supervisor makes for itself: the request is what a client would have sent. NULL: no memory. */
-host_job *host_job_make_own(host_graph *graph, const op_call *call);
-void host_maintenance_ended(host_graph *graph, const host_job *job); /* its job has */
-void host_maintenance_stop(host_server *host, host_graph *graph);    /* takes its job back, if there is one */
-/* "off", "idle", "waiting", "running", "backing-off". */
-const char *host_maintenance_state(const host_graph *graph, int64_t now);
-uint64_t host_maintenance_pause(const host_graph *graph); /* in seconds, with what failures add */
-extern const char *const host_task_names[HOST_TASKS];
-extern const char *const host_outcome_names[HOST_OUTCOMES];
-
-/* ---- ledger.c ---- */
-
-/* What there is to keep of a job; `params` of its request. */
-void host_ledger_describe(host_job *job, const st_node *params);
-void host_ledger_note(host_job *job); /* it was admitted */
-void host_ledger_drop(host_job *job); /* it has ended */
-/* Of a graph that was taken in: jobs that a killed supervisor left are added, to be looked for. */
-void host_ledger_open(host_server *host, host_graph *graph);
-void host_ledger_close(host_graph *graph);
-
-/* ---- schedule.c ---- */
-
-void host_schedule_keep(host_graph *graph);
-void host_schedule_forget(const host_graph *graph);
-bool host_schedule_read(host_graph *graph); /* false: nothing that could be believed was kept */
-
-/* ---- runner.c ---- */
-
-/* Gives the job to a runner. RESOURCE_LIMIT or what fork says when there is none. */
-sluice_status host_runner_start(host_server *host, host_job *job, sluice_error *err);
-/* Is there a standing runner of the graph that waits, or a place for another? */
-bool host_runner_can_start(const host_server *host, const host_graph *graph);
-/* A runner ahead of need. */
-void host_runner_ahead(host_server *host, host_graph *graph);
-void host_runner_channel(host_server *host, uint32_t number, bool readable, bool writable);
-void host_runner_output(host_server *host, uint32_t number, unsigned stream);
-void host_runner_ended(host_server *host, uint32_t number);
-void host_runners_dismiss(host_server *host, const host_graph *graph); /* the idle ones; NULL: of all graphs */
-void host_runners_tick(host_server *host, int64_t now);
-bool host_runners_left(const host_server *host);
-void host_runners_kill(host_server *host);
-void host_runner_kill(host_runner *runner);
-void host_runner_pause(host_runner *runner, bool paused);
-/* Listens to a job's output again, or not, as its clients keep up. */
-void host_runner_pace(host_server *host, host_job *job);
-
 /* ---- region.c ---- */
 
 /* Gives a runner that is about to be forked its place, making the region when there is none. */
@@ -146,5 +52,171 @@ void host_region_free(host_graph *graph);
 void host_regions_tick(host_server *host, int64_t now);
 /* In a forked runner: gives up what is shared with other graphs' runners; also its own region unless it is seated. */
 void host_regions_leave(host_server *host, const host_graph *own, bool seated);
+
+/* ---- ledger.c ---- */
+
+#define HOST_SLOT_BYTES 1024u
+
+/* What there is to keep of a job; `params` of its request. */
+void host_ledger_describe(host_job *job, const st_node *params);
+void host_ledger_note(host_job *job); /* it was admitted */
+void host_ledger_drop(host_job *job); /* it has ended */
+void host_ledger_close(host_graph *graph);
+/* Starts an empty ledger, and reads the old one into `kept`. */
+void host_ledger_open(host_graph *graph, pf_buffer *kept);
+
+/* ---- place.c ---- */
+
+void host_job_lengthen(host_server *host, host_job *job); /* moves it to HOST_LONG, if there is room */
+/* One writer at a time; readers beside it. */
+bool host_is_serial(const host_graph *graph);
+/* Of one job: as configured, else its graph's share of half of what there is. Most graphs of a large host are idle,
+ * so a share is never less than one part in SHARES_MAX; dispatch.c bounds the sum. */
+uint64_t host_job_memory(const host_server *host, const host_graph *graph);
+uint32_t host_jobs_counted(const host_graph *graph); /* running, towards its max_jobs */
+bool host_lane_is_full(const host_server *host, host_lane lane, uint32_t more);
+void host_place_take(host_server *host, host_job *job);
+void host_place_release(host_server *host, host_job *job);
+
+/* ---- queue.c ---- */
+
+/* One of the supervisor's own, for an active graph. Takes `job` over. */
+void host_job_add(host_server *host, host_job *job);
+void host_job_begin(host_server *host, host_job *job); /* from waiting to running, without a place */
+void host_job_enqueue(host_job *job, bool first);
+void host_job_dequeue(host_job *job);
+
+/* ---- interrupted.c ---- */
+
+/* Of a graph that was taken in: jobs that a killed supervisor left are added, to be looked for. */
+void host_ledger_recover(host_server *host, host_graph *graph);
+
+/* ---- active.c ---- */
+
+extern host_shared host_no_shared; /* of graphs that never had a runner; never written */
+/* How many graphs may be active afterwards: the limit, twice the limit, any number. */
+typedef enum host_need { HOST_IF_ROOM, HOST_FOR_USER, HOST_ALWAYS } host_need;
+sluice_status host_graph_share(host_graph *graph, sluice_error *err); /* before a runner is forked */
+/* Before the graph gets a job. QUEUE_FULL: too many others have one. */
+sluice_status host_graph_activate(host_server *host, host_graph *graph, host_need need, sluice_error *err);
+/* The configured mode wins over the graph's own. A graph.json that cannot be read is for jobs to report. */
+void host_graph_read_info(host_graph *graph);
+sluice_status host_graph_open_home(host_graph *graph, sluice_error *err);
+void host_graph_replace_shared(host_graph *graph, host_shared *shared);
+bool host_graph_is_in_use(const host_graph *graph);
+void host_graph_deactivate(host_server *host, host_graph *graph);
+/* Until at most `count` are active, or all that remain are in use. */
+void host_graphs_evict(host_server *host, uint32_t count);
+
+/* ---- admit.c ---- */
+
+/* Admits a job: takes `job` over, also when it is refused. */
+sluice_status host_job_admit(host_server *host, host_job *job, sluice_error *err);
+
+/* ---- group.c ---- */
+
+uint64_t host_group_key(const host_job *job, const st_node *params);
+int64_t host_group_held_until(const host_job *job); /* for a running job of its group, or postponed; 0: not at all */
+void host_group_gather(host_server *host, host_job *carrier, const host_runner *runner); /* as it starts there */
+sluice_status host_group_put_orders(const host_job *carrier, pf_buffer *orders, sluice_error *err);
+
+/* ---- process.c ---- */
+
+void host_runners_dismiss(host_server *host, const host_graph *graph); /* the idle ones; NULL: of all graphs */
+void host_runner_kill(host_runner *runner);
+void host_runners_kill(host_server *host);
+void host_runner_pause(host_runner *runner, bool paused);
+bool host_runners_left(const host_server *host);
+/* Listens to a job's output again, or not, as its clients keep up. */
+void host_runner_pace(host_server *host, host_job *job);
+uint32_t host_runner_number(const host_server *host, const host_runner *runner);
+/* An idle runner leaves when its channel is closed. */
+void host_runner_dismiss(host_server *host, host_runner *runner);
+void host_runner_listen(host_server *host, host_runner *runner, unsigned stream, bool reads);
+/* False: it has not ended yet, and is watched again. */
+bool host_runner_reap(host_server *host, host_runner *runner);
+/* Closes the channel of a reaped runner, which is then HOST_RUNNER_DEAD. */
+void host_runner_close(host_server *host, host_runner *runner);
+/* Frees the number and the seat of a dead runner; false: not yet. */
+bool host_runner_release(host_server *host, host_runner *runner);
+
+/* ---- end.c ---- */
+
+void host_job_output(host_server *host, host_job *job, unsigned stream, const uint8_t *bytes, size_t length);
+/* The end of a job, in any state: `failed` NULL for one that ended by itself. */
+void host_job_end(host_server *host, host_job *job, int exit, const sluice_error *failed);
+void host_job_return(host_server *host, host_job *job); /* of a companion, to the front of the queue */
+/* Ends or returns each companion, once the carrier's runner has answered or is gone. Safe to repeat. */
+void host_group_end(host_server *host, host_job *carrier, const uint8_t *replies, size_t length);
+/* WRITER_BUSY: it runs, in queued mode. */
+sluice_status host_job_cancel(host_server *host, host_job *job, sluice_error *err);
+/* Ends the graph's waiting jobs, and kills its running ones. */
+void host_jobs_abort(host_server *host, const host_graph *graph);
+/* Call after removing a waiter. A read that has lost all its clients is cancelled; a write continues. */
+void host_job_waiter_left(host_server *host, host_job *job);
+void host_jobs_tick(host_server *host, int64_t now);
+void host_fail_removed(sluice_error *error);
+
+/* ---- runner.c ---- */
+
+/* Gives the job to a runner. RESOURCE_LIMIT or what fork says when there is none. */
+sluice_status host_runner_start(host_server *host, host_job *job, sluice_error *err);
+/* Is there a standing runner of the graph that waits, or a place for another? */
+bool host_runner_can_start(const host_server *host, const host_graph *graph);
+/* A runner ahead of need. */
+void host_runner_ahead(host_server *host, host_graph *graph);
+/* Bounds the idle runners, after this one has answered. */
+void host_runners_trim(host_server *host, const host_runner *runner);
+void host_runner_send_orders(host_server *host, host_runner *runner);
+
+/* ---- retry.c ---- */
+
+/* Its runner has declined it. It waits again, and that attempt does not count. */
+void host_job_declined(host_server *host, host_job *job);
+void host_job_postpone(host_server *host, host_job *job); /* the same, with a pause that grows with its wait */
+/* A runner has found out what became of a job that failed: its end. */
+void host_job_fate(host_server *host, host_job *job, const host_answer *answer);
+/* Its runner died: once more, or the end. */
+void host_job_lost(host_server *host, host_job *job, bool crashed, const char *how);
+
+/* ---- answer.c ---- */
+
+void host_runner_channel(host_server *host, uint32_t number, bool readable, bool writable);
+void host_runner_output(host_server *host, uint32_t number, unsigned stream);
+void host_runner_ended(host_server *host, uint32_t number);
+void host_runners_tick(host_server *host, int64_t now);
+
+/* ---- dispatch.c ---- */
+
+/* The end of a turn: starts what can be started, and forgets jobs that ended long ago. */
+void host_dispatch(host_server *host);
+int64_t host_next_start(const host_server *host); /* when a graph's pause ends; INT64_MAX: none */
+
+/* ---- share.c ---- */
+
+void host_share_processors(host_server *host);    /* if a round is due */
+int64_t host_next_round(const host_server *host); /* INT64_MAX: none is needed */
+
+/* ---- revoke.c ---- */
+
+/* After tokens have changed: cancels the jobs that their tokens no longer allow. */
+void host_access_revoke(host_server *host);
+void host_access_tick(host_server *host); /* the same for tokens that have expired */
+
+/* ---- schedule.c ---- */
+
+void host_schedule_keep(host_graph *graph);
+void host_schedule_forget(const host_graph *graph);
+bool host_schedule_read(host_graph *graph);               /* false: nothing that could be believed was kept */
+uint64_t host_maintenance_pause(const host_graph *graph); /* in seconds, with what failures add */
+
+/* ---- maintain.c ---- */
+
+void host_maintenance_tick(host_server *host, int64_t now);
+void host_maintenance_stop(host_server *host, host_graph *graph); /* takes its job back, if there is one */
+/* "off", "idle", "waiting", "running", "backing-off". */
+const char *host_maintenance_state(const host_graph *graph, int64_t now);
+extern const char *const host_task_names[HOST_TASKS];
+extern const char *const host_outcome_names[HOST_OUTCOMES];
 
 #endif

@@ -4,9 +4,9 @@
  * A text is kept only without its literals and comments. Even so it names labels and properties, so the log gets only its hash.
  */
 #include "ops/query/statement.h"
-#include "host/monitor/audit.h"
+#include "host/base/audit.h"
+#include "host/request/statement.h"
 #include "host/scheduler/scheduler.h"
-#include "host/socket/statement.h"
 #include "platform/reason.h"
 #include <inttypes.h>
 #include <strings.h>

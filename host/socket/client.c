@@ -1,5 +1,5 @@
 /*
- * Connections to the control socket (see host/host.h).
+ * Connections to the control socket (see host/base/host.h).
  *
  * A client is closed when it has closed its own side and everything is answered, and at once when it breaks a rule. Its
  * writes go on; reads that it waited for are cancelled.
@@ -7,7 +7,6 @@
  */
 #include "host/scheduler/scheduler.h"
 #include "host/socket/socket.h"
-#include "platform/check.h"
 #include "platform/net/connection.h"
 #include <stdlib.h>
 #include <string.h>
@@ -21,11 +20,6 @@ static uint32_t tag_of(const host_client *client)
     return HOST_TAG(HOST_TAG_CLIENT, client->slot);
 }
 
-bool host_client_is_slow(const host_client *client)
-{
-    return client->out.length - client->sent > HOST_UNSENT_SLOW;
-}
-
 static void listen_to(host_server *host, host_client *client)
 {
     bool writes = client->out.length > client->sent;
@@ -35,14 +29,6 @@ static void listen_to(host_server *host, host_client *client)
     client->reads = reads;
     client->writes = writes;
     pf_watch_descriptor_change(host->watch, client->fd, tag_of(client), reads, writes);
-}
-
-void host_client_touch(host_server *host, host_client *client)
-{
-    if (client->dirty)
-        return;
-    client->dirty = true;
-    host->dirty[host->dirty_count++] = client;
 }
 
 /* Whoever is no operator gets at most half of the places that others leave: however many one takes, or several of them

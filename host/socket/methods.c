@@ -1,57 +1,28 @@
 /*
  * The methods of the control socket, and who may call them.
  *
- * Which graphs a user may use is asked in one place (may_use), whether it may change them in another (may_write); a
+ * Which graphs a user may use is asked in one place (host_may_use), whether it may change them in another (host_may_write); a
  * graph or a job of a graph that a user may not use is not there for it, in every method. A job is cancelled by its own
  * user. Nothing of a request but its bytes is believed: who sent it comes from the kernel.
- * A request with a token has that token's rights instead of its user's (access.c).
+ * A request with a token has that token's rights instead of its user's (host/socket/grant.c).
  */
-#include "host/catalog/catalog.h"
-#include "host/catalog/manage.h"
-#include "host/monitor/audit.h"
+#include "host/access/access.h"
+#include "host/base/audit.h"
+#include "host/control/control.h"
+#include "host/manage/manage.h"
 #include "host/monitor/monitor.h"
-#include "host/runner/copy.h"
+#include "host/request/operation.h"
+#include "host/request/statement.h"
 #include "host/scheduler/scheduler.h"
-#include "host/socket/access.h"
 #include "host/socket/rpc.h"
-#include "host/socket/statement.h"
 #include "ops/query/statement.h"
 #include "ops/table.h"
-#include "platform/check.h"
 #include "platform/reason.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define SLOW_LISTED 1024u /* so that the reply fits */
-
-static bool is_owner(const host_client *client)
-{
-    if (client->grant.token)
-        return client->grant.token->role == HOST_OPERATOR;
-    return client->peer.user == 0 || client->peer.user == pf_user();
-}
-
-static bool is_among(const host_users *users, uint32_t user)
-{
-    for (uint32_t i = 0; i < users->count; i++) {
-        if (users->uids[i] == user)
-            return true;
-    }
-    return false;
-}
-
-static bool may_write(const host_client *client, const host_graph *graph)
-{
-    return is_owner(client) || is_among(&graph->config.users, client->peer.user);
-}
-
-bool host_may_use(const host_client *client, const host_graph *graph)
-{
-    if (client->grant.token)
-        return client->grant.graph == graph || is_owner(client); /* an operator's token submits nothing (access.c) */
-    return may_write(client, graph) || is_among(&graph->config.readers, client->peer.user);
-}
 
 /* The graph by its name, or by the identity of its folder; NULL: there is none for this user. */
 static host_graph *find_graph(const rpc_request *request)
@@ -120,63 +91,6 @@ static sluice_status digest_of(const st_node *params, pf_sha256 *ret_digest, slu
     return status;
 }
 
-static bool words_are_good(const st_node *words)
-{
-    if (words->kind != ST_NODE_ARRAY || words->count > HOST_WORDS_MAX)
-        return false;
-    for (const st_node *word = words->first; word; word = word->next) {
-        if (word->kind != ST_NODE_STRING || strlen(word->text) != word->length)
-            return false;
-    }
-    return true;
-}
-
-/* Unless the first word is a verb, a command with verbs counts as one of its writes. */
-static const op_def *find_command(const char *command, const st_node *first)
-{
-    const op_def *found = NULL;
-    for (const op_def *const *op = op_all; *op; op++) {
-        if (strcmp((*op)->name, command) != 0)
-            continue;
-        if (!(*op)->verb || (first && strcmp((*op)->verb, first->text) == 0))
-            return *op;
-        found = (*op)->traits & OP_WRITES ? *op : found;
-    }
-    return found;
-}
-
-/* The gateways state the effect, so the supervisor parses no text from the network. The runner refuses a statement that needs more.
- * Of a command line, any word may be the statement, so the one that needs the highest role decides. */
-static const op_def *find_statement(const st_node *params)
-{
-    const st_node *request = op_member(params, "request");
-    const char *text = op_member_text(request, "query"), *effect = op_member_text(params, "effect");
-    if (effect)
-        return strcmp(effect, "schema") == 0 ? &op_query_schema_def
-               : strcmp(effect, "rows") == 0 ? &op_query_write_def
-                                             : &op_query_def;
-    const op_def *found = text && !op_member_text(request, "at") ? op_query_def_for(text) : &op_query_def;
-    for (const st_node *word = op_member_first(params, "words"); word; word = word->next) {
-        const op_def *def = op_query_def_for(word->text);
-        found = host_role_of(def) > host_role_of(found) ? def : found;
-    }
-    return found;
-}
-
-const op_def *host_find_operation(const char *command, const st_node *params)
-{
-    const st_node *words = op_member(params, "words");
-    const char *name = words ? command : op_member_text(params, "operation");
-    if (!name || (words && !words_are_good(words)))
-        return NULL;
-    if (!words && strcmp(name, host_copy_def.name) == 0)
-        return &host_copy_def;
-    const op_def *op = words ? find_command(name, words->first) : op_find(name);
-    if (op == &op_query_def)
-        return find_statement(params);
-    return op && !(op->traits & OP_LOCAL) ? op : NULL;
-}
-
 static host_job *find_twin(const rpc_request *request, const host_graph *graph, const pf_id *operation,
                            const pf_sha256 *digest)
 {
@@ -218,7 +132,7 @@ static bool read_order(const rpc_request *request, rpc_order *order)
     order->has_operation = given != NULL;
     if (given)
         order->operation = op_id_of_text(given);
-    return enough && order->command && (!inputs || words_are_good(inputs)) && (!given || *given);
+    return enough && order->command && (!inputs || host_words_are_good(inputs)) && (!given || *given);
 }
 
 static void set_submitter(host_job *job, const host_client *client)
@@ -298,7 +212,7 @@ static sluice_status find_or_admit(const rpc_request *request, rpc_order *order,
     const host_token *token = request->client->grant.token;
     if (token)
         PF_TRY(host_access_check(token, order->command, request->params, err));
-    else if (!may_write(request->client, graph) && order->command->traits & OP_WRITES)
+    else if (!host_may_write(request->client, graph) && order->command->traits & OP_WRITES)
         return read_only(err);
     if (!token && host_is_statement(order->command)) /* a gateway has checked its own */
         PF_TRY(
@@ -349,9 +263,9 @@ static bool may_cancel(const host_client *client, const host_job *job)
 {
     const host_token *token = client->grant.token;
     if (token)
-        return is_owner(client) || (token->role == HOST_ADMIN && !host_token_is_limited(token)) ||
+        return host_is_owner(client) || (token->role == HOST_ADMIN && !host_token_is_limited(token)) ||
                pf_sha256_equal(&job->token, &token->digest);
-    return is_owner(client) || job->user == client->peer.user;
+    return host_is_owner(client) || job->user == client->peer.user;
 }
 
 /* Without a job: whatever this connection waits for. */
@@ -396,8 +310,8 @@ static void cancel(const rpc_request *request)
 static bool may_see_text(const host_client *client, const host_job *job)
 {
     if (client->grant.token)
-        return !is_owner(client) && may_cancel(client, job);
-    return job->user == client->peer.user || is_among(&job->graph->config.users, client->peer.user);
+        return !host_is_owner(client) && may_cancel(client, job);
+    return job->user == client->peer.user || host_is_among(&job->graph->config.users, client->peer.user);
 }
 
 static void put_listed(st_json *json, const host_client *client, const host_job *job)
@@ -506,7 +420,7 @@ static void manage(const rpc_request *request, const host_management *method)
     pf_buffer result = {0};
     sluice_error error = {0};
     st_json json;
-    sluice_status status = is_owner(request->client)
+    sluice_status status = host_is_owner(request->client)
                                ? host_manage(method, &managing, &result, &error)
                                : pf_fail(&error, SLUICE_PERMISSION, "only the host's operator manages graphs");
     if (status == SLUICE_OK && managing.job)
@@ -527,7 +441,7 @@ static void reload(const rpc_request *request)
     sluice_error error = {0};
     char faults[HOST_FAULTS_TEXT];
     st_json json;
-    if (!is_owner(request->client)) {
+    if (!host_is_owner(request->client)) {
         (void)pf_fail(&error, SLUICE_PERMISSION, "only the host's operator reloads it");
     } else {
         host_caller caller = host_client_caller(request->client);
@@ -573,7 +487,7 @@ static void call_with_token(rpc_request *request, const char *method)
 {
     host_client *client = request->client;
     sluice_error error = {0};
-    sluice_status status = is_owner(client)
+    sluice_status status = host_is_owner(client)
                                ? host_access_grant(request->host, method, request->params, &client->grant, &error)
                                : pf_fail(&error, SLUICE_PERMISSION, "tokens are for the HTTP API");
     if (status == SLUICE_OK)

@@ -1,8 +1,7 @@
 /*
  * What a client learns of a job: its description, its output as it comes, and the reply when it has ended.
  */
-#include "host/catalog/catalog.h"
-#include "host/catalog/manage.h"
+#include "host/disk/change.h"
 #include "host/scheduler/scheduler.h"
 #include "host/socket/rpc.h"
 #include "platform/check.h"
@@ -148,7 +147,8 @@ static void answer_waiter(host_server *host, const host_job *job, host_waiter **
     free(waiter);
 }
 
-void host_rpc_ended(host_server *host, host_job *job)
+/* The answer of a job that has ended, to everyone who waits for it; they are its waiters no more. */
+static void answer_waiters(host_server *host, host_job *job)
 {
     while (job->waiters)
         answer_waiter(host, job, &job->waiters);
@@ -178,10 +178,9 @@ static void put_notification(host_server *host, const host_waiter *waiter, host_
     host_rpc_end(host, client, &json);
 }
 
-void host_rpc_output(host_server *host, host_job *job, unsigned stream, const uint8_t *bytes, size_t length)
+/* Sends output to the waiters that stream. The others get an error once a read's result exceeds what is kept. */
+static void send_to_waiters(host_server *host, host_job *job, unsigned stream, const uint8_t *bytes, size_t length)
 {
-    /* Text may hold a NUL (in a string) or invalid UTF-8 (in a path); Arrow and Parquet hold both. */
-    job->binary |= stream == 0 && memchr(bytes, 0, length) && !st_utf8_is_valid(bytes, length);
     for (host_waiter **link = &job->waiters; *link;) {
         if ((!(*link)->streams && host_rpc_result_is_lost(job)) || (job->binary && !(*link)->binary)) {
             answer_waiter(host, job, link);
@@ -219,6 +218,8 @@ sluice_status host_rpc_wait_for(const rpc_request *request, host_job *job, bool 
     waiter->missed = streams && is_truncated(job);
     waiter->next = job->waiters;
     job->waiters = waiter;
+    job->answer_waiters = answer_waiters;
+    job->send_to_waiters = send_to_waiters;
     client->waits++;
     for (unsigned stream = 0; streams && stream < 2; stream++) { /* what was said before */
         if (job->output[stream].length > 0)

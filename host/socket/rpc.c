@@ -1,10 +1,8 @@
 /*
- * JSON-RPC 2.0 over the control socket, one document a line (docs/clients/control-socket.md).
+ * Parameters and replies of JSON-RPC 2.0 over the control socket, one document a line (docs/clients/control-socket.md).
  */
 #include "host/socket/rpc.h"
-#include "host/catalog/catalog.h"
-#include "host/monitor/audit.h"
-#include "store/schema/scalar.h"
+#include "host/base/audit.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -101,61 +99,4 @@ uint64_t host_rpc_number_of(const rpc_request *request, const char *name)
     char *rest = NULL;
     unsigned long long value = node && node->text[0] != '-' ? strtoull(node->text, &rest, 10) : 0;
     return rest && *rest == '\0' && node->length < 20 ? value : 0;
-}
-
-static sluice_status read_id(const st_node *id, pf_buffer *ret_id, sluice_error *err)
-{
-    st_json json;
-    if (!id)
-        return SLUICE_OK;
-    st_json_begin(&json, ret_id);
-    if (id->kind == ST_NODE_STRING)
-        st_json_bytes_text(&json, id->text, id->length);
-    else if (id->kind == ST_NODE_NUMBER)
-        st_json_raw(&json, id->text, id->length);
-    else
-        st_json_null(&json);
-    return st_json_end(&json, false, err);
-}
-
-void host_rpc(host_server *host, host_client *client, const char *line, size_t length)
-{
-    rpc_request request = {.host = host, .client = client, .line = line, .length = length};
-    st_tree *tree = NULL;
-    const char *problem = NULL;
-    uint64_t number = 0;
-    if (st_tree_parse(line, length, HOST_NODES_MAX, &tree, &problem, &number, NULL) != SLUICE_OK) {
-        host_rpc_answer_protocol(host, client, NULL, CODE_SYNTAX, problem ? problem : "the request is too large");
-        return;
-    }
-    const st_node *root = st_tree_root(tree);
-    bool object = root->kind == ST_NODE_OBJECT;
-    const st_node *version = object ? st_node_member(root, "jsonrpc") : NULL;
-    const st_node *method = object ? st_node_member(root, "method") : NULL;
-    const st_node *params = object ? st_node_member(root, "params") : NULL;
-    const st_node *id = object ? st_node_member(root, "id") : NULL;
-    bool valid_id = !id || id->kind == ST_NODE_NULL ||
-                    ((id->kind == ST_NODE_STRING || id->kind == ST_NODE_NUMBER) && id->length <= 256);
-    if (params && params->kind == ST_NODE_ARRAY && params->count == 0) /* how many clients spell "no parameters" */
-        params = NULL;
-    bool valid = version && version->kind == ST_NODE_STRING && strcmp(version->text, "2.0") == 0 && method &&
-                 method->kind == ST_NODE_STRING && (!params || params->kind == ST_NODE_OBJECT);
-    if (root->kind == ST_NODE_ARRAY) {
-        host_rpc_answer_protocol(host, client, NULL, CODE_REQUEST,
-                                 "batches are not supported: send one request per line");
-    } else if (!valid_id) {
-        host_rpc_answer_protocol(host, client, NULL, CODE_REQUEST,
-                                 "an id is a string or a number of at most 256 bytes");
-    } else if (read_id(id, &request.id, NULL) != SLUICE_OK) {
-        client->broken = true;
-    } else if (!valid) {
-        host_rpc_answer_protocol(host, client, &request.id, CODE_REQUEST,
-                                 "a request must be a JSON-RPC 2.0 object with named parameters");
-    } else {
-        request.params = params;
-        host_rpc_call(&request, method->text);
-    }
-    pf_buffer_free(&request.id);
-    st_tree_free(tree);
-    host_client_touch(host, client);
 }

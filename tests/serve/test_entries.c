@@ -1,11 +1,11 @@
 /*
- * Creating and removing a hosted graph on the simulated disk (host/catalog/entry.h). The power fails or the runner dies at each
+ * Creating and removing a hosted graph on the simulated disk (host/disk/entry.h). The power fails or the runner dies at each
  * call that changes something. Afterwards the graph exists intact or not at all, an answered change holds, and the next
  * host leaves no garbage.
  */
 #include "tests/support/test.h"
 
-#include "host/catalog/entry.h"
+#include "host/disk/entry.h"
 #include "store/format/document.h"
 #include "store/graph/internal.h"
 #include "store/state/init.h"

@@ -1,10 +1,10 @@
 /*
- * Replacing and moving an entry on the simulated disk (host/catalog/entry.h). The power fails or the process dies at each
+ * Replacing and moving an entry on the simulated disk (host/disk/entry.h). The power fails or the process dies at each
  * call that changes something. Afterwards the catalog lists exactly one entry, old or new, and an answered change holds.
  */
 #include "tests/support/test.h"
 
-#include "host/catalog/entry.h"
+#include "host/disk/entry.h"
 #include "tests/simdisk/sim.h"
 #include <string.h>
 

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 
 from tree.test_symbols import uses
 
-ACYCLIC = ("coord/", "adapters/load/", "adapters/maintain/")
+ACYCLIC = ("coord/", "adapters/load/", "adapters/maintain/", "host/")
 
 
 def find_cycle(references: Iterable[tuple[str, str, str]], directory: str) -> list[str]:

@@ -222,7 +222,7 @@ READERS_OF_WORDING = {
     "platform/reason.c:pf_detail",  # these two read and edit the JSON of the details
     "query/error.c:qy_mark_compile_time",
     "cli/error.c:fill_hint",  # the next four insert or remove a path or an address
-    "host/runner/files.c:host_hide_path",
+    "host/request/files.c:host_hide_path",
     "host/runner/task.c:hide_store",
     "ops/write/import.c:name_target",
     "ops/import/questions.c:add_question",  # compares two errors with each other

@@ -57,7 +57,7 @@ class Layers(unittest.TestCase):
     def test_upward_and_sideways_uses_are_refused(self):
         for user, used in (
             ("coord/write.c", "adapters/registry.h"),
-            ("lib/graph.c", "host/host.h"),
+            ("lib/graph.c", "host/base/host.h"),
             ("store/graph/open.c", "store/state/state.h"),
             ("adapters/load/load.c", "adapters/merge/merge.h"),
             ("adapters/common/deletes.h", "adapters/mutate/mutate.h"),

@@ -1,0 +1,101 @@
+/*
+ * Applies a configuration to a running host. One that cannot be read leaves the old one in force.
+ */
+#include "host/backup/backup.h"
+#include "host/catalog/catalog.h"
+#include "host/control/control.h"
+#include "host/scheduler/scheduler.h"
+#include "platform/process/memory.h"
+#include <stdio.h>
+#include <string.h>
+
+void host_graphs_apply(host_server *host, host_config *config)
+{
+    host->config.keep_removed = config->keep_removed;
+    host_backups_apply(host, &config->backup);
+    host_graphs_check(host);
+    for (host_graph *graph = host->graphs; graph; graph = graph->next)
+        graph->listed = graph->change != NULL;
+    for (uint32_t i = 0; i < config->graph_count; i++) {
+        host_graph *graph = host_graph_at(host, config->graphs[i].path);
+        if (!graph || !graph->change)
+            graph = host_graph_list(host, &config->graphs[i]);
+        if (graph && !graph->change)
+            graph->created = false;
+    }
+    host_catalog_read(host);
+    for (host_graph *graph = host->graphs; graph; graph = graph->next) {
+        if (!graph->listed)
+            host_graph_set_leaving(host, graph, true);
+        else if (graph->volume && !graph->leaving)
+            host_runner_ahead(host, graph);
+    }
+}
+
+static void report_not_reloaded(const host_server *host, const char *event, const sluice_error *error)
+{
+    host_log("error", event, "code=%s message=\"%s\"", sluice_status_name(error->code), error->message);
+    if (!host->config.log_json) /* for whoever sent the signal; it is the operator's own file */
+        (void)fprintf(stderr, "sluice: %s (%s)\n", error->text[0] ? error->text : error->message,
+                      sluice_status_name(error->code));
+}
+
+static bool differ(const char *one, const char *other)
+{
+    return strcmp(one ? one : "", other ? other : "") != 0;
+}
+
+static bool needs_restart(const host_config *old, const host_config *config)
+{
+    return differ(old->socket, config->socket) || differ(old->http, config->http) ||
+           differ(old->directory, config->directory) || old->socket_mode != config->socket_mode ||
+           old->connections != config->connections || old->http_public != config->http_public;
+}
+
+static sluice_status reload(host_server *host, sluice_error *err)
+{
+    host_config config;
+    char reloading[64];
+    (void)snprintf(reloading, sizeof reloading, "RELOADING=1\nMONOTONIC_USEC=%lld",
+                   (long long)(pf_monotonic_ns() / 1000));
+    pf_notify_manager(reloading);
+    if (host_config_read(host->config_file, &config, err) != SLUICE_OK) {
+        report_not_reloaded(host, "not-reloaded", err);
+        return err->code;
+    }
+    if (needs_restart(&host->config, &config))
+        host_log("warn", "restart-needed", "settings=socket,socket_mode,connections,directory,http,http_public");
+    host->config.workers = config.workers;
+    host->config.requests_per_second = config.requests_per_second;
+    host->config.stopped_seconds = config.stopped_seconds;
+    host->config.stuck_seconds = config.stuck_seconds;
+    host->config.open_graphs = config.open_graphs;
+    host->config.http_graph_ids = config.http_graph_ids;
+    host->config.http_names = config.http_names;
+    host->config.log_json = config.log_json;
+    host_log_as(config.log_json);
+    host->memory = pf_memory_available();
+    host->processors = pf_processors();
+    host_status_forget(host);
+    host_graphs_apply(host, &config);
+    host_access_revoke(host);
+    if (host_gateway_apply(host, HOST_HTTP, &config.api, err) != SLUICE_OK)
+        report_not_reloaded(host, "api-not-reloaded", err);
+    sluice_error second = {0}, *bolt_error = err->code == SLUICE_OK ? err : &second;
+    if (host_gateway_apply(host, HOST_BOLT, &config.bolt, bolt_error) != SLUICE_OK)
+        report_not_reloaded(host, "bolt-not-reloaded", bolt_error);
+    host_config_free(&config);
+    host_log("info", "reloaded", "workers=%u", host->config.workers);
+    return err->code;
+}
+
+sluice_status host_reload(host_server *host, sluice_error *err)
+{
+    if (host->draining)
+        return pf_fail(err, SLUICE_WRITER_BUSY, "the supervisor is shutting down");
+    if (host_is_guest(host))
+        return pf_fail(err, SLUICE_USAGE, "this supervisor has no configuration file");
+    host->reload_failed = reload(host, err) != SLUICE_OK;
+    pf_notify_manager("READY=1"); /* with the old configuration, if the new one is none */
+    return err->code;
+}

@@ -1,0 +1,112 @@
+/* See host/disk/document.h. */
+#include "host/disk/document.h"
+#include "host/base/host.h"
+#include "host/disk/entry.h"
+#include "store/format/document.h"
+#include <stdio.h>
+#include <string.h>
+
+#define FORMAT_1 "sluice-hosted-graph/1"
+#define FORMAT_2 "sluice-hosted-graph/2" /* tokens have "expires", "branches" and "write_branches" */
+
+static bool is_object(const st_node *node)
+{
+    return node && node->kind == ST_NODE_OBJECT;
+}
+
+static const char *format_for(const st_node *tokens)
+{
+    for (const st_node *token = tokens ? tokens->first : NULL; token; token = token->next)
+        if (op_member(token, "expires") || op_member(token, "branches") || op_member(token, "write_branches"))
+            return FORMAT_2;
+    return FORMAT_1;
+}
+
+/* The depth is that of the request, which the parser bounds. */
+static void put_patched(st_json *json, const st_node *base, const st_node *patch) /* NOLINT(misc-no-recursion) */
+{
+    if (!is_object(patch)) {
+        op_put_node(json, patch ? patch : base);
+        return;
+    }
+    st_json_object(json);
+    for (const st_node *member = is_object(base) ? base->first : NULL; member; member = member->next) {
+        if (st_node_member(patch, member->name))
+            continue;
+        st_json_name(json, member->name);
+        op_put_node(json, member);
+    }
+    for (const st_node *member = patch->first; member && json->status == SLUICE_OK; member = member->next) {
+        if (member->kind == ST_NODE_NULL)
+            continue;
+        st_json_name(json, member->name);
+        put_patched(json, op_member(base, member->name), member);
+    }
+    st_json_object_end(json);
+}
+
+sluice_status host_document_encode(const char *name, const st_node *settings, const st_node *patch, pf_buffer *entry,
+                                   sluice_error *err)
+{
+    const st_node *tokens = is_object(patch) ? st_node_member(patch, "tokens") : NULL;
+    st_json json;
+    st_json_begin(&json, entry);
+    st_json_object(&json);
+    op_put_text(&json, "format", format_for(tokens ? tokens : op_member(settings, "tokens")));
+    op_put_text(&json, "name", name);
+    if (settings || patch) {
+        st_json_name(&json, "settings");
+        put_patched(&json, settings, patch);
+    }
+    st_json_object_end(&json);
+    PF_TRY(st_json_end(&json, true, err));
+    if (entry->length > HOST_ENTRY_MAX)
+        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "the settings of a graph have at most %u bytes", HOST_ENTRY_MAX);
+    return SLUICE_OK;
+}
+
+sluice_status host_document_parse(const char *file, const pf_buffer *text, host_document *ret_document,
+                                  sluice_error *err)
+{
+    const char *problem = NULL;
+    uint64_t line = 0;
+    *ret_document = (host_document){0};
+    sluice_status status = st_tree_parse(text->data ? (const char *)text->data : "", text->length, HOST_NODES_MAX,
+                                         &ret_document->tree, &problem, &line, err);
+    if (status == SLUICE_INPUT_SYNTAX)
+        pf_fail_private(err, status, "the graph's entry is not JSON", "%s:%llu: %s", file, (unsigned long long)line,
+                        problem);
+    PF_TRY(status);
+    const st_node *root = st_tree_root(ret_document->tree);
+    const char *format = op_member_text(root, "format");
+    ret_document->settings = op_member(root, "settings");
+    if (!format || (strcmp(format, FORMAT_1) != 0 && strcmp(format, FORMAT_2) != 0) || !op_member(root, "name"))
+        return pf_fail_private(err, SLUICE_UNSUPPORTED_FORMAT, "the graph's entry has an unknown format",
+                               "%s: unknown \"format\", or no \"name\"", file);
+    if (root->count > (ret_document->settings ? 3u : 2u))
+        return pf_fail_private(err, SLUICE_INPUT_SYNTAX, "the graph's entry has an unknown member",
+                               "%s: an entry has only \"format\", \"name\" and \"settings\"", file);
+    return host_settings_read(file, op_member(root, "name"), ret_document->settings, &ret_document->config, err);
+}
+
+sluice_status host_document_read(pf_volume *catalog, const char *id, const char *suffix, host_document *ret_document,
+                                 sluice_error *err)
+{
+    host_entry_name file;
+    pf_buffer text = {0};
+    *ret_document = (host_document){0};
+    (void)host_entry_file(id, suffix ? suffix : HOST_LIVE, file);
+    sluice_status status = suffix ? st_document_read(catalog, file, HOST_ENTRY_MAX, &text, err)
+                                  : host_entry_read(catalog, id, HOST_ENTRY_MAX, &text, err);
+    if (status == SLUICE_OK)
+        status = host_document_parse(file, &text, ret_document, err);
+    pf_buffer_free(&text);
+    return status;
+}
+
+void host_document_free(host_document *document)
+{
+    st_tree_free(document->tree);
+    host_graph_config_free(&document->config);
+    *document = (host_document){0};
+}

@@ -1,0 +1,30 @@
+/*
+ * The content of a graph's entry (host/disk/entry.h): {"format", "name", "settings"}.
+ *
+ * An entry is written in the oldest format that can express it. So release 0.2.0 still serves the graphs that use nothing
+ * newer, and refuses those whose tokens have limits that it would not enforce.
+ */
+#ifndef HOST_DISK_DOCUMENT_H
+#define HOST_DISK_DOCUMENT_H
+
+#include "host/base/config.h"
+#include "platform/volume/volume.h"
+
+typedef struct host_document {
+    st_tree *tree;
+    const st_node *settings;  /* of `tree`; NULL: none */
+    host_graph_config config; /* without a path */
+} host_document;
+
+/* Appends an entry whose settings are `settings` after the JSON merge patch (RFC 7396) `patch`. Either may be NULL. */
+sluice_status host_document_encode(const char *name, const st_node *settings, const st_node *patch, pf_buffer *entry,
+                                   sluice_error *err);
+/* Both check the entry, and the caller frees *ret_document, also on failure. `file` names the text in messages. */
+sluice_status host_document_parse(const char *file, const pf_buffer *text, host_document *ret_document,
+                                  sluice_error *err);
+/* `suffix`: of the entry's file; NULL for that of a graph that exists. */
+sluice_status host_document_read(pf_volume *catalog, const char *id, const char *suffix, host_document *ret_document,
+                                 sluice_error *err);
+void host_document_free(host_document *document); /* safe on a zeroed one */
+
+#endif

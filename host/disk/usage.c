@@ -1,0 +1,56 @@
+/*
+ * The disk use that metrics, `status` and the page show (see host/base/host.h). The supervisor measures one graph at a
+ * time, a few directory entries at each tick: soon after a write, and otherwise rarely, for writers that bypass it.
+ * Quotas do not depend on it (host/runner/quota.c).
+ */
+#include "host/disk/usage.h"
+
+#define AFTER_WRITE_NS INT64_C(1000000000)   /* at least, between two measurements */
+#define QUIET_NS       INT64_C(300000000000) /* at most */
+#define ENTRIES_BUSY   256u                  /* per tick, while jobs keep coming */
+#define ENTRIES_IDLE   4096u
+#define ENTRIES_LEAST  128u /* to begin with: a small graph is finished within its tick */
+
+static host_graph *most_overdue(const host_server *host, int64_t now)
+{
+    host_graph *found = NULL;
+    for (host_graph *graph = host->graphs; graph; graph = graph->next) {
+        if (graph->disk_due_ns <= now && graph->ready && (!found || graph->disk_due_ns < found->disk_due_ns))
+            found = graph;
+    }
+    return found;
+}
+
+void host_usage_tick(host_server *host, int64_t now)
+{
+    bool busy = host->newest && now - host->newest->submitted_ns < AFTER_WRITE_NS;
+    uint64_t budget = busy ? ENTRIES_BUSY : ENTRIES_IDLE;
+    while (budget >= ENTRIES_LEAST) {
+        if (!host->walk) {
+            host->walked = most_overdue(host, now);
+            if (!host->walked)
+                return;
+            host->walked->disk_measured_ns = now;
+            host->walked->disk_due_ns = now + QUIET_NS;
+            host->walk = pf_usage_open(host->walked->config.path);
+        }
+        if (host->walk && !pf_usage_step(host->walk, &budget))
+            return;
+        host->walked->disk_bytes = pf_usage_close(host->walk);
+        host->walk = NULL;
+    }
+}
+
+void host_usage_changed(host_graph *graph)
+{
+    graph->disk_due_ns = graph->disk_measured_ns + AFTER_WRITE_NS;
+}
+
+void host_usage_forget(host_server *host, const host_graph *graph)
+{
+    if (host->walked != graph)
+        return;
+    (void)pf_usage_close(host->walk);
+    host->walk = NULL;
+    host->walked = NULL;
+}

@@ -1,0 +1,374 @@
+/*
+ * The operator's methods (host/manage/manage.h), and those of them that list graphs or restore removed ones.
+ */
+#include "host/manage/manage.h"
+#include "host/backup/backup.h"
+#include "host/base/audit.h"
+#include "host/catalog/catalog.h"
+#include "host/disk/document.h"
+#include "host/disk/entry.h"
+#include "host/monitor/monitor.h"
+#include "ops/operation.h"
+#include <string.h>
+
+/* ---- graphs ---- */
+
+static void put_size(st_json *json, const char *name, uint64_t bytes)
+{
+    if (bytes > 0)
+        op_put_number(json, name, bytes);
+    else
+        op_put_json(json, name, NULL);
+}
+
+static void put_graph(st_json *json, const host_graph *graph)
+{
+    op_put_text(json, "graph", graph->config.name);
+    op_put_id(json, "graph_id", &graph->id);
+    op_put_text(json, "entry", graph->created ? host_catalog_id(graph) : NULL);
+    op_put_text(json, "state", host_graph_state(graph, pf_monotonic_ns()));
+    put_size(json, "disk_bytes", graph->disk_bytes);
+    put_size(json, "quota_bytes", graph->config.quota);
+    op_put_number(json, "queued", graph->queued);
+    op_put_number(json, "running", graph->running);
+    op_put_number(json, "done", graph->done);
+    op_put_number(json, "failed", graph->failed);
+    op_put_number(json, "refused", graph->refused);
+    op_put_number(json, "commits", graph->shared->tallies.counts[PF_TALLY_COMMITS]);
+    op_put_number(json, "job_milliseconds", (uint64_t)(graph->took.sum * 1000));
+}
+
+static sluice_status show_graph(host_managing *request, sluice_error *err)
+{
+    host_document entry = {0};
+    PF_TRY(host_managed_graph(request, false, err));
+    const host_graph *graph = request->graph;
+    put_graph(&request->json, graph);
+    host_put_tokens(&request->json, graph);
+    /* A restore needs the tokens of a graph whose entry is lost or invalid. */
+    if (!graph->created || graph->change || op_member_bool(request->params, "restoring")) {
+        op_put_json(&request->json, "settings", NULL);
+        return SLUICE_OK;
+    }
+    sluice_status status = host_document_read(request->host->catalog, host_catalog_id(graph), NULL, &entry, err);
+    op_put_object(&request->json, "settings");
+    for (const st_node *member = status == SLUICE_OK && entry.settings ? entry.settings->first : NULL; member;
+         member = member->next) {
+        if (strcmp(member->name, "tokens") == 0)
+            continue;
+        st_json_name(&request->json, member->name);
+        op_put_node(&request->json, member);
+    }
+    st_json_object_end(&request->json);
+    host_document_free(&entry);
+    return status;
+}
+
+static sluice_status update_graph(host_managing *request, sluice_error *err)
+{
+    PF_TRY(host_update_settings(request, err));
+    return show_graph(request, err);
+}
+
+static sluice_status create_graph(host_managing *request, sluice_error *err)
+{
+    return host_catalog_create(request->host, request->params, &request->job, err);
+}
+
+static sluice_status remove_graph(host_managing *request, sluice_error *err)
+{
+    const char *given = op_text(&request->call, "keep");
+    uint64_t keep = request->host->config.keep_removed;
+    if (given && !host_parse_duration(given, &keep))
+        return pf_fail(err, SLUICE_USAGE, "--keep must be a duration: a number and s, m, h, d or w, like 30d");
+    PF_TRY(host_catalog_admit(request->host, request->name, err));
+    PF_TRY(host_managed_graph(request, true, err));
+    return host_catalog_remove(request->host, request->graph, keep, &request->job, err);
+}
+
+/* ---- removed graphs ---- */
+
+typedef struct removed_walk {
+    host_managing *request;
+    host_entry found; /* the last that matches */
+    uint32_t count;
+} removed_walk;
+
+static bool is_restorable(const host_entry *entry)
+{
+    return !entry->live && entry->removed_until > (uint64_t)(pf_wall_us() / 1000000);
+}
+
+/* Like a graph that exists, one whose entry is invalid goes by its id. */
+static const char *read_name(pf_volume *catalog, const host_entry *entry, host_document *ret_document)
+{
+    host_entry_name suffix;
+    (void)host_removed_suffix(entry->removed_until, suffix);
+    bool valid = host_document_read(catalog, entry->id, suffix, ret_document, NULL) == SLUICE_OK;
+    return valid ? ret_document->config.name : entry->id;
+}
+
+static sluice_status put_removed(void *context, const host_entry *entry, sluice_error *err)
+{
+    host_managing *request = context;
+    host_document document;
+    (void)err;
+    if (!is_restorable(entry))
+        return SLUICE_OK;
+    st_json_object(&request->json);
+    op_put_text(&request->json, "graph", read_name(request->host->catalog, entry, &document));
+    op_put_text(&request->json, "entry", entry->id);
+    host_put_time(&request->json, "restorable_until", (int64_t)entry->removed_until * 1000000);
+    st_json_object_end(&request->json);
+    host_document_free(&document);
+    return SLUICE_OK;
+}
+
+static sluice_status list_graphs(host_managing *request, sluice_error *err)
+{
+    op_put_array(&request->json, "graphs");
+    for (const host_graph *graph = request->host->graphs; graph; graph = graph->next) {
+        if (graph->leaving)
+            continue;
+        st_json_object(&request->json);
+        put_graph(&request->json, graph);
+        st_json_object_end(&request->json);
+    }
+    st_json_array_end(&request->json);
+    op_put_array(&request->json, "removed");
+    if (request->host->catalog)
+        PF_TRY(host_entries_each(request->host->catalog, put_removed, request, err));
+    st_json_array_end(&request->json);
+    return SLUICE_OK;
+}
+
+static sluice_status match_removed(void *context, const host_entry *entry, sluice_error *err)
+{
+    removed_walk *walk = context;
+    const op_value *wanted = op_arg(&walk->request->call, "entry");
+    host_document document;
+    pf_id id;
+    (void)err;
+    if (!is_restorable(entry) || (wanted->given && !(pf_id_parse(entry->id, &id) && pf_id_equal(&id, &wanted->id))))
+        return SLUICE_OK;
+    if (strcmp(read_name(walk->request->host->catalog, entry, &document), walk->request->name) == 0) {
+        walk->found = *entry;
+        walk->count++;
+    }
+    host_document_free(&document);
+    return SLUICE_OK;
+}
+
+/* After an error the rename may have happened. */
+static sluice_status move_removed(host_managing *request, const char *to, host_entry *ret_entry, sluice_error *err)
+{
+    removed_walk walk = {.request = request};
+    host_entry_name from;
+    PF_TRY(host_catalog_admit(request->host, request->name, err));
+    PF_TRY(host_entries_each(request->host->catalog, match_removed, &walk, err));
+    if (walk.count == 0)
+        return pf_fail(err, SLUICE_NOT_FOUND, "no removed graph of this name is kept here");
+    if (walk.count > 1) {
+        pf_fail(err, SLUICE_USAGE, "%u removed graphs have this name", walk.count);
+        pf_hint(err, "choose one with --entry; the list of graphs shows them");
+        return SLUICE_USAGE;
+    }
+    *ret_entry = walk.found;
+    sluice_status status = host_entry_move(request->host->catalog, walk.found.id,
+                                           host_removed_suffix(walk.found.removed_until, from), to, err);
+    if (status != SLUICE_OK)
+        err->committed = SLUICE_UNKNOWN;
+    return status;
+}
+
+static sluice_status restore_graph(host_managing *request, sluice_error *err)
+{
+    host_entry entry = {0};
+    host_entry_name live;
+    bool exists = false;
+    if (host_graph_named(request->host, request->name)) {
+        pf_fail(err, SLUICE_ALREADY_EXISTS, "a graph of this name exists");
+        pf_hint(err, "remove that one first");
+        return SLUICE_ALREADY_EXISTS;
+    }
+    sluice_error unused = {0};
+    sluice_status status = move_removed(request, HOST_LIVE, &entry, err);
+    if (status != SLUICE_OK) {
+        if (entry.id[0] &&
+            pf_is_there(request->host->catalog, host_entry_file(entry.id, HOST_LIVE, live), &exists, NULL) ==
+                SLUICE_OK &&
+            exists)
+            (void)host_catalog_adopt(request->host, entry.id, &request->graph, &unused); /* the first error counts */
+        return status;
+    }
+    status = host_catalog_adopt(request->host, entry.id, &request->graph, err);
+    if (status != SLUICE_OK)
+        err->committed = SLUICE_TRUE;
+    return status == SLUICE_OK ? show_graph(request, err) : status;
+}
+
+/* Its time is over from here on, and the next tick deletes it. */
+static sluice_status purge_graph(host_managing *request, sluice_error *err)
+{
+    host_entry entry = {0};
+    host_entry_name over;
+    sluice_status status = move_removed(request, host_removed_suffix(1, over), &entry, err);
+    if (entry.id[0])
+        request->host->next_purge = 1;
+    op_put_text(&request->json, "graph", request->name);
+    op_put_text(&request->json, "entry", entry.id);
+    return status;
+}
+
+/* `sluice host restore` has written a graph: with "entry" into the directory, else to its path in the configuration. */
+static sluice_status adopt_graph(host_managing *request, sluice_error *err)
+{
+    char id[PF_ID_TEXT];
+    host_graphs_check(request->host);
+    if (op_given(&request->call, "entry") && request->host->catalog) {
+        pf_id_text(&op_arg(&request->call, "entry")->id, id);
+        PF_TRY(host_catalog_reopen(request->host, err));
+        return host_catalog_adopt(request->host, id, &request->graph, err);
+    }
+    PF_TRY(host_managed_graph(request, false, err));
+    if (!request->graph->ready && !request->graph->created)
+        host_graph_open(request->host, request->graph);
+    return SLUICE_OK;
+}
+
+static sluice_status show_backup(host_managing *request, sluice_error *err)
+{
+    (void)err;
+    host_backups_refresh(request->host);
+    host_backups_put(&request->json, request->host);
+    return SLUICE_OK;
+}
+
+static sluice_status start_backup(host_managing *request, sluice_error *err)
+{
+    PF_TRY(host_backups_request(request->host, err));
+    return show_backup(request, err);
+}
+
+/* ---- the table ---- */
+
+#define TOKEN_FIELD                                                                                                    \
+    {                                                                                                                  \
+        "name", 0, OP_TEXT, "NAME", "a token's id, or the name of all tokens that are meant", OP_REQUIRED              \
+    }
+#define EXPIRES_FIELD(traits)                                                                                          \
+    {                                                                                                                  \
+        "expires", 0, OP_TEXT, "TIME", "a time such as 2027-01-31T12:00:00Z, or a duration from now such as 30d",      \
+            traits                                                                                                     \
+    }
+
+static const op_field create_fields[] = {
+    {"op-id", 0, OP_ID, "ID", "the operation id, which makes a retry safe", OP_DERIVED}, {0}};
+static const op_field remove_fields[] = {
+    {"keep", 0, OP_TEXT, "DURATION", "how long it can be restored (default: the host's keep_removed)", 0}, {0}};
+static const op_field entry_fields[] = {{"entry", 0, OP_ID, "ID", "which of several removed graphs of this name", 0},
+                                        {0}};
+static const op_field token_fields[] = {
+    {"name", 0, OP_TEXT, "NAME", "the actor of the token's commits", OP_REQUIRED},
+    {"role", 0, OP_CHOICE, "read|write|admin", "what the token may do (default: read)", 0},
+    EXPIRES_FIELD(0),
+    {"branches", 0, OP_LIST, "PATTERN", "the token reads and writes only these branches; * is any text", 0},
+    {"write-branches", 0, OP_LIST, "PATTERN", "the token writes only these branches", 0},
+    {"sha256", 0, OP_TEXT, "HEX", "the digest of a token that the client has made, which makes a retry safe", 0},
+    {0}};
+static const op_field expire_fields[] = {TOKEN_FIELD, EXPIRES_FIELD(OP_REQUIRED), {0}};
+static const op_field revoke_fields[] = {TOKEN_FIELD, {0}};
+
+#define READ(method, list)                                                                                             \
+    {                                                                                                                  \
+        .name = (method), .fields = (list)                                                                             \
+    }
+#define WRITE(method, list)                                                                                            \
+    {                                                                                                                  \
+        .name = (method), .traits = OP_WRITES, .fields = (list)                                                        \
+    }
+
+/* Rows with one path are adjacent. A GET also answers POST, so a POST of the same path comes first. */
+const host_management host_managements[] = {
+    {READ("list_graphs", op_no_fields), "list", "GET", "/v1/graphs", false, list_graphs},
+    {READ("show_graph", op_no_fields), "show", "GET", "", false, show_graph},
+    {WRITE("create_graph", create_fields), "create", "PUT", "", true, create_graph},
+    {WRITE("update_graph", op_no_fields), "set", "PATCH", "", true, update_graph},
+    {WRITE("remove_graph", remove_fields), "remove", "DELETE", "", false, remove_graph},
+    {WRITE("restore_graph", entry_fields), "restore", "POST", "restore", false, restore_graph},
+    {WRITE("purge_graph", entry_fields), "purge", "POST", "purge", false, purge_graph},
+    {WRITE("create_token", token_fields), "grant", "POST", "token_create", false, host_create_token},
+    {WRITE("expire_token", expire_fields), "expire", "POST", "token_expire", false, host_expire_token},
+    {WRITE("revoke_token", revoke_fields), "revoke", "POST", "token_revoke", false, host_revoke_token},
+    {WRITE("start_backup", op_no_fields), NULL, "POST", "/v1/backup", false, start_backup},
+    {READ("show_backup", op_no_fields), NULL, "GET", "/v1/backup", false, show_backup},
+    {WRITE("adopt_graph", entry_fields), NULL, NULL, "", false, adopt_graph},
+};
+
+const host_management *host_management_find(const char *method)
+{
+    for (uint32_t i = 0; i < HOST_MANAGEMENTS; i++)
+        if (strcmp(host_managements[i].op.name, method) == 0)
+            return &host_managements[i];
+    return NULL;
+}
+
+sluice_status host_check_lists(const st_node *request, sluice_error *err)
+{
+    for (const st_node *member = request ? request->first : NULL; member; member = member->next)
+        if (member->kind == ST_NODE_ARRAY && member->count == 0)
+            return pf_fail(err, SLUICE_USAGE, "a list of patterns cannot be empty");
+    return SLUICE_OK;
+}
+
+static sluice_status read_request(const host_management *method, host_managing *request, sluice_error *err)
+{
+    const st_node *name = op_member(request->params, "graph"), *fields = op_member(request->params, "request");
+    if (method->path[0] != '/' && (!name || name->kind != ST_NODE_STRING || strlen(name->text) != name->length))
+        return pf_fail(err, SLUICE_USAGE, "\"graph\" must be the graph's name");
+    request->name = name ? name->text : NULL;
+    PF_TRY(host_check_lists(fields, err));
+    PF_TRY(op_request_decode(&request->call, fields, err));
+    for (uint32_t i = 0; method->op.fields[i].name; i++)
+        if (method->op.fields[i].traits & OP_REQUIRED && !request->call.values[i].given)
+            return pf_fail(err, SLUICE_USAGE, "--%s is missing: %s", method->op.fields[i].name,
+                           method->op.fields[i].help);
+    return SLUICE_OK;
+}
+
+sluice_status host_manage(const host_management *method, host_managing *request, pf_buffer *result, sluice_error *err)
+{
+    static const pf_sha256 none;
+    request->call.op = &method->op;
+    st_json_begin(&request->json, result);
+    st_json_object(&request->json);
+    sluice_status status = read_request(method, request, err);
+    if (status == SLUICE_OK)
+        status = method->run(request, err);
+    op_request_free(&request->call);
+    if (method->op.traits & OP_WRITES && !request->job) { /* a job is logged when it ends */
+        host_audit(host_client_caller(request->client), method->op.name, request->graph,
+                   pf_sha256_equal(&request->subject, &none) ? NULL : &request->subject, status);
+        host_status_forget(request->host);
+    }
+    PF_TRY(status);
+    st_json_object_end(&request->json);
+    return st_json_end(&request->json, false, err);
+}
+
+void host_put_managed(st_json *json, const st_node *result, const char *graph, const char *secret)
+{
+    bool of_job = op_member(result, "job") != NULL;
+    st_json_object(json);
+    if (of_job)
+        op_put_text(json, "graph", graph);
+    if (secret[0])
+        op_put_text(json, "token", secret);
+    for (const st_node *member = result->first; member; member = member->next) {
+        if (of_job && strcmp(member->name, "repeated") != 0 && strcmp(member->name, "restorable_until") != 0)
+            continue;
+        st_json_name(json, member->name);
+        op_put_node(json, member);
+    }
+    st_json_object_end(json);
+}

@@ -1,0 +1,58 @@
+/*
+ * What an operator does to a running host. One table defines the methods of the control socket, the routes of the HTTP
+ * API and the verbs of `sluice tenant`.
+ *
+ * The parameters of a method are "graph", the name, and "request", with its fields. Those that take settings have
+ * "settings" instead of "request". A method answers once its change is durable and in force.
+ */
+#ifndef HOST_MANAGE_MANAGE_H
+#define HOST_MANAGE_MANAGE_H
+
+#include "host/base/host.h"
+
+typedef struct host_managing {
+    host_server *host;
+    const host_client *client;
+    const st_node *params;
+
+    /* Set by host_manage */
+    const char *name; /* of the graph */
+    op_call call;     /* only its fields */
+    st_json json;     /* the result, an open object */
+
+    /* Set by the method */
+    host_job *job;     /* whose end is the result; NULL: `json` is */
+    host_graph *graph; /* for the log, */
+    pf_sha256 subject; /* and the token; zero: none */
+} host_managing;
+
+typedef sluice_status host_manage_fn(host_managing *request, sluice_error *err);
+
+typedef struct host_management {
+    op_def op;           /* the method's name and fields; OP_WRITES: it is logged */
+    const char *command; /* the verb of `sluice tenant`; NULL: none */
+    const char *verb;    /* of HTTP; NULL: only on the control socket */
+    const char *path;    /* absolute if it concerns the whole host; else what follows the graph's URL */
+    bool settings;
+    host_manage_fn *run;
+} host_management;
+
+#define HOST_MANAGEMENTS 13u
+extern const host_management host_managements[HOST_MANAGEMENTS];
+const host_management *host_management_find(const char *method); /* NULL: unknown */
+
+/* In the supervisor, for a client that is its operator. Appends the result unless it sets request->job. */
+sluice_status host_manage(const host_management *method, host_managing *request, pf_buffer *result, sluice_error *err);
+/* USAGE for an empty list in a request (NULL allowed). Decoding would take it for an absent one, which is no limit. */
+sluice_status host_check_lists(const st_node *request, sluice_error *err);
+/* What a user sees of a method's result. `secret` is that of a new token, or "". */
+void host_put_managed(st_json *json, const st_node *result, const char *graph, const char *secret);
+
+/* ---- settings.c ---- */
+
+/* Sets request->graph. With `created`, USAGE for a graph of the configuration. */
+sluice_status host_managed_graph(host_managing *request, bool created, sluice_error *err);
+void host_put_tokens(st_json *json, const host_graph *graph); /* the member "tokens" */
+host_manage_fn host_update_settings, host_create_token, host_expire_token, host_revoke_token;
+
+#endif

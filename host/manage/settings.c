@@ -1,0 +1,282 @@
+/*
+ * Changes to the settings and tokens of a created graph (host/manage/manage.h).
+ *
+ * Each is a merge patch of the entry as it is on disk. The supervisor writes the entry itself, between two events, so
+ * changes cannot interleave and no request is authorized by a token that is durably revoked. Other clients wait for
+ * three flushes. Whatever the write returns, the graph then gets the settings that are on disk.
+ */
+#include "host/base/audit.h"
+#include "host/catalog/catalog.h"
+#include "host/disk/document.h"
+#include "host/disk/entry.h"
+#include "host/manage/manage.h"
+#include "host/scheduler/scheduler.h"
+#include "store/schema/scalar.h"
+#include <string.h>
+
+sluice_status host_managed_graph(host_managing *request, bool created, sluice_error *err)
+{
+    request->graph = host_graph_named(request->host, request->name);
+    if (!request->graph)
+        return pf_fail(err, SLUICE_NOT_FOUND, "no graph of this name is hosted here");
+    if (!created)
+        return SLUICE_OK;
+    if (request->graph->change)
+        return pf_fail(err, SLUICE_WRITER_BUSY, "a graph of this name is being created or removed");
+    if (request->graph->created)
+        return SLUICE_OK;
+    pf_fail(err, SLUICE_USAGE, "the graph is listed in the supervisor's configuration");
+    pf_hint(err, "change or remove it there, and reload; its files stay");
+    return SLUICE_USAGE;
+}
+
+/* ---- the entry ---- */
+
+/* The caller frees *ret_entry, also on failure. */
+static sluice_status read_entry(host_managing *request, host_document *ret_entry, sluice_error *err)
+{
+    *ret_entry = (host_document){0};
+    PF_TRY(host_managed_graph(request, true, err));
+    PF_TRY(host_catalog_require(request->host, err));
+    PF_TRY(host_document_read(request->host->catalog, host_catalog_id(request->graph), NULL, ret_entry, err));
+    if (strcmp(ret_entry->config.name, request->name) == 0)
+        return SLUICE_OK;
+    pf_fail(err, SLUICE_USAGE, "the graph's entry was edited and has another name");
+    pf_hint(err, "reload the host first");
+    return SLUICE_USAGE;
+}
+
+static sluice_status write_entry(host_managing *request, const host_document *old, const st_node *patch,
+                                 sluice_error *err)
+{
+    host_server *host = request->host;
+    host_document checked = {0};
+    host_entry_name id;
+    pf_buffer text = {0};
+    sluice_error unhosted = {0};
+    sluice_status status;
+    (void)host_entry_file(host_catalog_id(request->graph), "", id); /* the graph's path is about to be replaced */
+    PF_GOTO(status, done, host_document_encode(request->name, old->settings, patch, &text, err));
+    PF_GOTO(status, done, host_document_parse("request", &text, &checked, err));
+    checked.config.path = strdup(request->graph->config.path);
+    PF_GOTO(status, done, checked.config.path ? SLUICE_OK : pf_fail_memory(err));
+    status = host_entry_write(host->catalog, id, &text, err);
+    if (status == SLUICE_OK) {
+        (void)host_graph_list(host, &checked.config); /* it finds the graph, so it allocates nothing */
+    } else {
+        err->committed = SLUICE_UNKNOWN;
+        pf_hint(err, "the graph has its old or its new settings: repeat the request");
+        (void)host_catalog_adopt(host, id, &request->graph, &unhosted); /* the first error counts */
+    }
+    host_access_revoke(host);
+done:
+    host_document_free(&checked);
+    pf_buffer_free(&text);
+    return status;
+}
+
+sluice_status host_update_settings(host_managing *request, sluice_error *err)
+{
+    const st_node *patch = op_member(request->params, "settings");
+    host_document entry;
+    if (!patch || patch->kind != ST_NODE_OBJECT)
+        return pf_fail(err, SLUICE_USAGE, "\"settings\" must be an object");
+    sluice_status status = read_entry(request, &entry, err);
+    if (status == SLUICE_OK)
+        status = write_entry(request, &entry, patch, err);
+    host_document_free(&entry);
+    return status;
+}
+
+/* ---- tokens ---- */
+
+static void put_patterns(st_json *json, const char *name, const char *patterns)
+{
+    if (!patterns)
+        return;
+    op_put_array(json, name);
+    for (; *patterns; patterns = strchr(patterns, '\n') + 1)
+        st_json_bytes_text(json, patterns, strcspn(patterns, "\n"));
+    st_json_array_end(json);
+}
+
+/* As in an entry, or for a user, who gets the start of the digest as its id. */
+static void put_token(st_json *json, const host_token *token, bool stored)
+{
+    char digest[PF_SHA256_TEXT];
+    pf_sha256_text(&token->digest, digest);
+    if (!stored)
+        digest[HOST_TOKEN_ID_DIGITS] = '\0';
+    op_put_text(json, "name", token->name);
+    op_put_text(json, "role", host_role_names[token->role]);
+    op_put_text(json, stored ? "sha256" : "id", digest);
+    if (token->expires_us != INT64_MAX)
+        host_put_time(json, "expires", token->expires_us);
+    put_patterns(json, "branches", token->branches);
+    put_patterns(json, "write_branches", token->write_branches);
+}
+
+static void put_item(st_json *json, const host_token *token, bool stored)
+{
+    st_json_object(json);
+    put_token(json, token, stored);
+    st_json_object_end(json);
+}
+
+void host_put_tokens(st_json *json, const host_graph *graph)
+{
+    op_put_array(json, "tokens");
+    for (uint32_t i = 0; i < graph->config.tokens.count; i++)
+        put_item(json, &graph->config.tokens.items[i], false);
+    st_json_array_end(json);
+}
+
+static sluice_status read_expiry(const op_call *call, int64_t *ret_us, sluice_error *err)
+{
+    const char *text = op_text(call, "expires");
+    uint64_t seconds = 0;
+    *ret_us = INT64_MAX;
+    if (text && host_parse_duration(text, &seconds))
+        *ret_us = pf_wall_us() + (int64_t)seconds * 1000000;
+    else if (text && st_parse_timestamp(text, strlen(text), ret_us) != ST_PARSE_OK)
+        return pf_fail(err, SLUICE_USAGE,
+                       "--expires must be a time such as 2027-01-31T12:00:00Z, or a duration such as 30d");
+    return SLUICE_OK;
+}
+
+typedef struct token_change {
+    host_managing *request;
+    host_document entry;
+    st_json patch; /* its list of tokens is open */
+} token_change;
+
+typedef sluice_status token_edit_fn(token_change *change, sluice_error *err);
+
+static sluice_status apply_patch(void *context, const st_node *patch, sluice_error *err)
+{
+    token_change *change = context;
+    return write_entry(change->request, &change->entry, patch, err);
+}
+
+/* `edit` writes the new list. */
+static sluice_status change_tokens(host_managing *request, token_edit_fn *edit, sluice_error *err)
+{
+    token_change change = {.request = request};
+    pf_buffer patch = {0};
+    sluice_status status;
+    st_json_begin(&change.patch, &patch);
+    st_json_object(&change.patch);
+    op_put_array(&change.patch, "tokens");
+    PF_GOTO(status, done, read_entry(request, &change.entry, err));
+    PF_GOTO(status, done, edit(&change, err));
+    st_json_array_end(&change.patch);
+    st_json_object_end(&change.patch);
+    PF_GOTO(status, done, st_json_end(&change.patch, false, err));
+    status = op_with_document(patch.data, patch.length, apply_patch, &change, err);
+done:
+    host_document_free(&change.entry);
+    pf_buffer_free(&patch);
+    return status;
+}
+
+static void put_list(st_json *json, const char *name, const op_value *list)
+{
+    if (!list->given)
+        return;
+    op_put_array(json, name);
+    for (uint64_t i = 0; i < list->number; i++)
+        st_json_text(json, list->items[i]);
+    st_json_array_end(json);
+}
+
+/* Drops expired tokens, and an earlier entry of the same token, so that a retry succeeds. */
+static sluice_status add_token(token_change *change, sluice_error *err)
+{
+    const op_call *call = &change->request->call;
+    const host_tokens *tokens = &change->entry.config.tokens;
+    const char *digest = op_text(call, "sha256");
+    int64_t expires_us;
+    PF_TRY(read_expiry(call, &expires_us, err));
+    if (expires_us <= pf_wall_us())
+        return pf_fail(err, SLUICE_USAGE, "--expires must be in the future");
+    if (!digest || !pf_sha256_parse(digest, &change->request->subject))
+        return pf_fail(err, SLUICE_USAGE, "--sha256 must be the token's SHA-256, as 64 lower-case hex digits");
+    for (const host_token *token = tokens->items; token && token < tokens->items + tokens->count; token++)
+        if (token->expires_us > pf_wall_us() && !pf_sha256_equal(&token->digest, &change->request->subject))
+            put_item(&change->patch, token, true);
+    st_json_object(&change->patch);
+    op_put_text(&change->patch, "name", op_text(call, "name"));
+    op_put_text(&change->patch, "role", host_role_names[op_number(call, "role")]);
+    op_put_text(&change->patch, "sha256", digest);
+    if (expires_us != INT64_MAX)
+        host_put_time(&change->patch, "expires", expires_us);
+    put_list(&change->patch, "branches", op_arg(call, "branches"));
+    put_list(&change->patch, "write_branches", op_arg(call, "write-branches"));
+    st_json_object_end(&change->patch);
+    return SLUICE_OK;
+}
+
+sluice_status host_create_token(host_managing *request, sluice_error *err)
+{
+    PF_TRY(change_tokens(request, add_token, err));
+    const host_tokens *tokens = &request->graph->config.tokens;
+    for (uint32_t i = 0; i < tokens->count; i++)
+        if (pf_sha256_equal(&tokens->items[i].digest, &request->subject))
+            put_token(&request->json, &tokens->items[i], false);
+    return SLUICE_OK;
+}
+
+static bool is_meant(const host_token *token, const char *text)
+{
+    char digest[PF_SHA256_TEXT];
+    pf_sha256_text(&token->digest, digest);
+    digest[HOST_TOKEN_ID_DIGITS] = '\0';
+    return strcmp(token->name, text) == 0 || strcmp(digest, text) == 0;
+}
+
+/* Gives the tokens that are meant their new expiry, or with `keeps` false drops them. They are the result. */
+static sluice_status limit_tokens(token_change *change, bool keeps, sluice_error *err)
+{
+    host_managing *request = change->request;
+    const host_tokens *tokens = &change->entry.config.tokens;
+    int64_t expires_us = 0;
+    bool found = false;
+    if (keeps)
+        PF_TRY(read_expiry(&request->call, &expires_us, err));
+    op_put_array(&request->json, "tokens");
+    for (uint32_t i = 0; i < tokens->count; i++) {
+        host_token token = tokens->items[i];
+        bool meant = is_meant(&token, op_text(&request->call, "name"));
+        if (meant && keeps && token.expires_us > pf_wall_us()) /* one that has expired stays so */
+            token.expires_us = expires_us;
+        if (keeps || !meant)
+            put_item(&change->patch, &token, true);
+        if (!meant)
+            continue;
+        put_item(&request->json, &token, false);
+        request->subject = token.digest;
+        found = true;
+    }
+    st_json_array_end(&request->json);
+    return found ? SLUICE_OK : pf_fail(err, SLUICE_NOT_FOUND, "the graph has no token with this name or id");
+}
+
+static sluice_status expire_tokens(token_change *change, sluice_error *err)
+{
+    return limit_tokens(change, true, err);
+}
+
+static sluice_status drop_tokens(token_change *change, sluice_error *err)
+{
+    return limit_tokens(change, false, err);
+}
+
+sluice_status host_expire_token(host_managing *request, sluice_error *err)
+{
+    return change_tokens(request, expire_tokens, err);
+}
+
+sluice_status host_revoke_token(host_managing *request, sluice_error *err)
+{
+    return change_tokens(request, drop_tokens, err);
+}

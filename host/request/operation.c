@@ -1,0 +1,66 @@
+/*
+ * Finds the operation of a request or a command line, without decoding its fields.
+ */
+#include "host/request/operation.h"
+#include "host/access/access.h"
+#include "host/request/copy.h"
+#include "ops/query/statement.h"
+#include "ops/table.h"
+#include <string.h>
+
+bool host_words_are_good(const st_node *words)
+{
+    if (words->kind != ST_NODE_ARRAY || words->count > HOST_WORDS_MAX)
+        return false;
+    for (const st_node *word = words->first; word; word = word->next) {
+        if (word->kind != ST_NODE_STRING || strlen(word->text) != word->length)
+            return false;
+    }
+    return true;
+}
+
+/* Unless the first word is a verb, a command with verbs counts as one of its writes. */
+static const op_def *find_command(const char *command, const st_node *first)
+{
+    const op_def *found = NULL;
+    for (const op_def *const *op = op_all; *op; op++) {
+        if (strcmp((*op)->name, command) != 0)
+            continue;
+        if (!(*op)->verb || (first && strcmp((*op)->verb, first->text) == 0))
+            return *op;
+        found = (*op)->traits & OP_WRITES ? *op : found;
+    }
+    return found;
+}
+
+/* The gateways state the effect, so the supervisor parses no text from the network. The runner refuses a statement that needs more.
+ * Of a command line, any word may be the statement, so the one that needs the highest role decides. */
+static const op_def *find_statement(const st_node *params)
+{
+    const st_node *request = op_member(params, "request");
+    const char *text = op_member_text(request, "query"), *effect = op_member_text(params, "effect");
+    if (effect)
+        return strcmp(effect, "schema") == 0 ? &op_query_schema_def
+               : strcmp(effect, "rows") == 0 ? &op_query_write_def
+                                             : &op_query_def;
+    const op_def *found = text && !op_member_text(request, "at") ? op_query_def_for(text) : &op_query_def;
+    for (const st_node *word = op_member_first(params, "words"); word; word = word->next) {
+        const op_def *def = op_query_def_for(word->text);
+        found = host_role_of(def) > host_role_of(found) ? def : found;
+    }
+    return found;
+}
+
+const op_def *host_find_operation(const char *command, const st_node *params)
+{
+    const st_node *words = op_member(params, "words");
+    const char *name = words ? command : op_member_text(params, "operation");
+    if (!name || (words && !host_words_are_good(words)))
+        return NULL;
+    if (!words && strcmp(name, host_copy_def.name) == 0)
+        return &host_copy_def;
+    const op_def *op = words ? find_command(name, words->first) : op_find(name);
+    if (op == &op_query_def)
+        return find_statement(params);
+    return op && !(op->traits & OP_LOCAL) ? op : NULL;
+}

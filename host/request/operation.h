@@ -1,0 +1,13 @@
+/*
+ * The operation that a `submit` asks for.
+ */
+#ifndef HOST_REQUEST_OPERATION_H
+#define HOST_REQUEST_OPERATION_H
+
+#include "host/base/host.h"
+
+/* The hosted operation that the parameters of `submit` ask for, by "operation" or by `command` and "words"; or NULL. */
+const op_def *host_find_operation(const char *command, const st_node *params);
+bool host_words_are_good(const st_node *words);
+
+#endif

@@ -1,0 +1,90 @@
+/*
+ * Bearer tokens. The supervisor looks a token up at every request, so revocation and expiry apply at once. It sees only digests
+ * of random secrets, so the time of a comparison reveals nothing. An unknown graph and a wrong token get the same error.
+ */
+#include "host/access/access.h"
+#include "host/disk/ancestry.h"
+#include "host/manage/manage.h"
+#include "host/socket/socket.h"
+#include <string.h>
+
+#define SECOND_NS INT64_C(1000000000)
+
+/* Among graphs with one id, an original ranks before the copies that were restored from it. */
+static unsigned rank_of(const host_graph *graph)
+{
+    pf_id entry;
+    if (!graph->created || (pf_id_parse(host_catalog_id(graph), &entry) && pf_id_equal(&entry, &graph->id)))
+        return 0;
+    return 1 + host_entry_depth(host_catalog_id(graph));
+}
+
+/* Sets nothing if no graph has the token. An expired entry counts only if there is no valid one. */
+static sluice_status find_only_graph(const host_server *host, const pf_sha256 *digest, const host_graph **ret_graph,
+                                     host_token **ret_token, sluice_error *err)
+{
+    const host_graph *best = NULL;
+    bool tied = false, unrelated = false;
+    for (const host_graph *graph = host->graphs; graph; graph = graph->next) {
+        host_token *token = graph->leaving ? NULL : host_token_find(&graph->config.tokens, digest);
+        if (!token || (best && host_token_has_expired(token)))
+            continue;
+        unrelated |= best && !pf_id_equal(&best->id, &graph->id);
+        if (best && rank_of(graph) >= rank_of(best)) {
+            tied |= rank_of(graph) == rank_of(best);
+            continue;
+        }
+        *ret_graph = graph;
+        *ret_token = token;
+        best = host_token_has_expired(token) ? NULL : graph;
+        tied = false;
+    }
+    if (tied || unrelated)
+        return host_fail_unauthenticated("the token is valid for several graphs, and the user names none", err);
+    return SLUICE_OK;
+}
+
+/* A token bucket that holds one second's requests. */
+static sluice_status check_rate(host_token *token, uint32_t per_second, bool charges, sluice_error *err)
+{
+    int64_t now = pf_monotonic_ns();
+    int64_t spent = (token->spent_ns > now - SECOND_NS ? token->spent_ns : now - SECOND_NS) + SECOND_NS / per_second;
+    if (spent > now)
+        return pf_fail(err, SLUICE_QUEUE_FULL, "this token has exceeded %u requests per second", per_second);
+    if (charges)
+        token->spent_ns = spent;
+    return SLUICE_OK;
+}
+
+static sluice_status check_method(const host_token *token, const char *method, sluice_error *err)
+{
+    if (strcmp(method, "authorize") == 0 || strcmp(method, "list") == 0 || strcmp(method, "cancel") == 0)
+        return SLUICE_OK;
+    if (host_management_find(method))
+        return host_check_role(token->role, HOST_OPERATOR, err);
+    if (strcmp(method, "submit") == 0)
+        return host_check_role(token->role, HOST_READER, err);
+    return pf_fail(err, SLUICE_PERMISSION, "this method takes no token");
+}
+
+sluice_status host_access_grant(host_server *host, const char *method, const st_node *params, host_grant *ret_grant,
+                                sluice_error *err)
+{
+    const char *name = op_member_text(params, "graph"), *text = op_member_text(params, "token");
+    pf_sha256 digest;
+    if (!name || !text || !pf_sha256_parse(text, &digest) || !(host->config.api.listen || host->config.bolt.listen))
+        return host_fail_unauthenticated("the token is not valid for this graph", err);
+    const host_graph *graph = host_graph_named(host, name);
+    host_token *token = graph ? host_token_find(&graph->config.tokens, &digest) : NULL;
+    if (!token && strcmp(method, "authorize") == 0 && op_member_bool(params, "any_graph"))
+        PF_TRY(find_only_graph(host, &digest, &graph, &token, err));
+    if (!token) {
+        graph = NULL;
+        token = host_token_find(&host->config.api.operators, &digest);
+    }
+    PF_TRY(host_token_check_valid(token, err));
+    PF_TRY(check_rate(token, host->config.api.requests_per_second, strcmp(method, "authorize") != 0, err));
+    PF_TRY(check_method(token, method, err));
+    *ret_grant = (host_grant){token, graph};
+    return SLUICE_OK;
+}
