@@ -17,7 +17,9 @@ print("libsluice" in open("/proc/self/maps").read())
 
 class Unloading(unittest.TestCase):
     def test_the_library_stays(self):
-        self.assertEqual(subprocess.check_output([sys.executable, "-c", PROGRAM], cwd=support.package.SOURCE), b"True\n")
+        self.assertEqual(
+            subprocess.check_output([sys.executable, "-c", PROGRAM], cwd=support.package.SOURCE), b"True\n"
+        )
 
 
 if __name__ == "__main__":

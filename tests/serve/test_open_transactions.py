@@ -32,7 +32,9 @@ class OpenTransactions(StatementTest):
         self.assertEqual(self.query("MATCH (p:P) RETURN p.v"), [["xxx"]])
         for end, outcome in (("ROLLBACK", []), ("RETURN 1 / 0", "CONSTRAINT_TYPE")):
             ended = Transaction(self)
-            self.assertEqual([ended.run(APPEND), ended.run(end), ended.run("COMMIT")], [[["xxxx"]], outcome, "NOT_FOUND"])
+            self.assertEqual(
+                [ended.run(APPEND), ended.run(end), ended.run("COMMIT")], [[["xxxx"]], outcome, "NOT_FOUND"]
+            )
         self.end()
 
     def test_other_jobs_avoid_a_large_one_until_they_need_its_memory(self):
@@ -50,7 +52,9 @@ class OpenTransactions(StatementTest):
     def test_a_loser_gets_a_turn(self):
         self.begin(G={}, H={})
         loser, retry = Transaction(self), Transaction(self)
-        self.assertEqual([loser.run(APPEND), self.query(APPEND), loser.run("COMMIT")], [[["x"]], [["x"]], "WRITE_CONFLICT"])
+        self.assertEqual(
+            [loser.run(APPEND), self.query(APPEND), loser.run("COMMIT")], [[["x"]], [["x"]], "WRITE_CONFLICT"]
+        )
         self.assertEqual(retry.run(APPEND), [["xx"]])
         rival = Job(self, APPEND)
         self.assertEqual(self.listed(rival)["state"], "queued")

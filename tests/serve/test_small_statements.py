@@ -158,7 +158,9 @@ class SmallStatements(StatementTest):
                 self.assertIn(b"CANCELLED", request.getresponse().read())
         self.assertEqual(self.ask("GET", "/v1/jobs").status, 401)
         self.assertEqual(self.ask("GET", "query", token="operator", query="RETURN 1").status, 403)
-        self.assertIn(masked[:30], self.say(self.start("jobs", self.url(), "--slow", env={"SLUICE_TOKEN": "G-admin"})).out)
+        self.assertIn(
+            masked[:30], self.say(self.start("jobs", self.url(), "--slow", env={"SLUICE_TOKEN": "G-admin"})).out
+        )
         self.assertIn("fingerprint=" + job["fingerprint"], self.read("log"))
         self.assertNotRegex(self.read("log"), "secret|marker")
         self.end()
