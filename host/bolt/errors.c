@@ -52,6 +52,7 @@ static const struct {
     {SLUICE_TIMEOUT, .code = CLIENT("Transaction.TransactionTimedOut")},
     {SLUICE_CANCELLED, .code = CLIENT("Transaction.Terminated")},
     {SLUICE_QUOTA, .code = CLIENT("Transaction.TransactionValidationFailed")},
+    {SLUICE_IDEMPOTENCY_CONFLICT, .code = CLIENT("Transaction.TransactionValidationFailed")},
     {SLUICE_RESOURCE_LIMIT, .code = CLIENT("Transaction.TransactionValidationFailed")},
 };
 

@@ -98,6 +98,9 @@ static void put_request(st_json *json, const bolt_transaction *transaction, bolt
         op_put_text(json, "branch", transaction->database.branch);
     if (transaction->message && kind != BOLT_STEP && kind != BOLT_ROLLBACK)
         op_put_text(json, "message", transaction->message);
+    const int64_t seconds = (transaction->deadline.monotonic_ns - pf_monotonic_ns()) / 1000000000 + 1;
+    if (seconds > 0 && seconds <= OP_HOSTED_SECONDS) /* the queued mode refuses to cancel a running write */
+        op_put_number(json, "timeout", (uint64_t)seconds);
     if (kind == BOLT_DRY_RUN)
         op_put_bool(json, "dry_run", true);
     if ((kind == BOLT_ALONE || kind == BOLT_COMMIT || (kind == BOLT_DRY_RUN && transaction->keyed)) &&

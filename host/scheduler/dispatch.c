@@ -66,7 +66,8 @@ static host_job *first_waiting(const host_graph *graph, bool low, host_lane lane
             continue;
         bool writer = serial && !job->reads;
         if (job->lane == lane && held_until(job) <= now &&
-            (writer ? !blocked : lane == HOST_FOLLOW || beside < graph->config.max_jobs + may_exceed_max_jobs(job)))
+            (writer ? !blocked || (graph->writing == 0 && host_has_turn(job))
+                    : lane == HOST_FOLLOW || beside < graph->config.max_jobs + may_exceed_max_jobs(job)))
             return job;
         blocked |= writer && !job->step.wants_turn;
     }

@@ -7,6 +7,7 @@
  * Turns. Drivers pause for seconds after a conflict, and their retry is a new transaction. It is recognized by its first statement:
  * one with the text and parameters of a recent loser's, or with a text whose transactions mostly lose. Such a transaction
  * waits for the graph's turn before it reads. Other small commits of its branch then wait until it ends, or for TURN_NS.
+ * In the queued mode, the turn is thus its place in the order of writers.
  */
 #include "host/scheduler/scheduler.h"
 
@@ -41,6 +42,7 @@ struct host_transactions {
     pf_id holder; /* of the turn */
     uint64_t branch;
     int64_t until_ns; /* 0: the turn is free */
+    int64_t held_ns;  /* when it was last seen taken */
 };
 
 /* Cheap transactions end without notice, so a millisecond of work counts as much as a second of recency. */
@@ -152,17 +154,32 @@ bool host_has_turn(const host_job *job)
     return all && all->until_ns && job->step.kind != HOST_NO_STEP && pf_id_equal(&all->holder, &job->step.transaction);
 }
 
-/* In the order of the queue, so the commits that one turn has delayed go before the next. Waiting must not fill the queue. */
+/* Do writes go before the turn of `next`? Those that the last turn has delayed do, so none waits for two turns. */
+static bool has_earlier_write(const host_graph *graph, const host_job *next)
+{
+    const bool queued = graph->mode == HOST_QUEUED;
+    for (const host_job *job = graph->queue; job; job = job->queued_next) {
+        const bool writes =
+            queued ? !job->reads && !job->low && !job->step.wants_turn : job->commits && !job->started_ns;
+        if (writes && (job->submitted_ns < next->submitted_ns || job->submitted_ns < graph->transactions->held_ns))
+            return true;
+    }
+    return queued && graph->writing > 0;
+}
+
+/* Waiting must not fill the queue. */
 void host_turn_pass(host_graph *graph, int64_t now)
 {
     struct host_transactions *all = graph->transactions;
+    if (all && all->until_ns)
+        all->held_ns = now;
     if (!all || (all->until_ns > now && graph->queued < graph->config.queue))
         return;
     all->until_ns = 0;
     host_job *job = graph->queue;
-    while (job && !job->step.wants_turn && (!job->commits || job->started_ns))
+    while (job && !job->step.wants_turn)
         job = job->queued_next;
-    if (!job || !job->step.wants_turn)
+    if (!job || has_earlier_write(graph, job))
         return;
     job->step.wants_turn = false;
     all->holder = job->step.transaction;
@@ -170,7 +187,6 @@ void host_turn_pass(host_graph *graph, int64_t now)
     all->until_ns = now + host_stretch(TURN_NS);
 }
 
-/* The queued mode promises commits in the order of their arrival, so there only transactions that want the turn wait for it. */
 int64_t host_turn_held_until(const host_job *job)
 {
     const host_graph *graph = job->graph;
@@ -181,5 +197,5 @@ int64_t host_turn_held_until(const host_job *job)
         return all->until_ns ? all->until_ns : INT64_MAX;
     if (host_has_turn(job))
         return job->step.kind == HOST_FIRST_STEP && graph->committing > 0 ? all->until_ns : 0;
-    return job->commits && job->branch == all->branch && graph->mode == HOST_OPTIMISTIC ? all->until_ns : 0;
+    return job->commits && job->branch == all->branch ? all->until_ns : 0;
 }

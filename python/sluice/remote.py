@@ -273,12 +273,12 @@ class RemoteTransaction(Transaction):
     def __init__(self, host: Host, branch: str | None, operation: str | None, message: str | None) -> None:
         self._host, self._branch, self._message = host, branch, message
         # A retry reads the head only at its first statement, for which the host gives it a turn.
-        is_retry, host.lost = host.lost and operation is None, False
+        is_retry, host.lost = host.lost, False
         self._record: Document = {"at": "head" if is_retry else RemoteSnapshot(host, branch, None).pin().commit,
                                   "operation": new_operation_id() if operation is None else operation, "keep": True}
         self._statements: list[Document] = []
         self._kept: str | None = None  # its id in a runner
-        self._open, self._failed, self._must_commit = True, False, False
+        self._open, self._failed, self._must_commit = True, False, is_retry and operation is not None
         self.receipt = None
 
     def _request(self, text: str, parameters: Mapping[str, Any] | None, **fields: Any) -> Document:

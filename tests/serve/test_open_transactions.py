@@ -56,19 +56,21 @@ class OpenTransactions(StatementTest):
             [loser.run(APPEND), self.query(APPEND), loser.run("COMMIT")], [[["x"]], [["x"]], "WRITE_CONFLICT"]
         )
         self.assertEqual(retry.run(APPEND), [["xx"]])
+        following = Transaction(self).send(APPEND)
         rival = Job(self, APPEND)
         self.assertEqual(self.listed(rival)["state"], "queued")
         self.assertEqual([self.query("MATCH (p:P) RETURN p.v"), self.query(APPEND, graph="H")], [[["x"]], [["x"]]])
         self.assertEqual([retry.run("COMMIT"), rival.wait()], [[], [["xxx"]]])
+        self.assertEqual(following.wait(), [["xxxx"]])  # the rival has not waited for a second turn
         self.end()
 
-    def test_a_retry_from_python_gets_a_turn(self):
-        self.begin()
+    def test_a_retry_from_python_gets_a_turn_in_the_queued_mode(self):
+        self.begin(G={"mode": "queued"})
         with sluice.connect(self.url(), token="G-write") as graph:
             with self.assertRaisesRegex(sluice.SluiceError, "WRITE_CONFLICT"), graph.transaction() as transaction:
                 transaction.query(APPEND)
                 self.query(APPEND)
-            with graph.transaction() as transaction:
+            with graph.transaction(operation="retry") as transaction:
                 transaction.query(APPEND)
                 rival = Job(self, APPEND)
         self.assertEqual(rival.wait(), [["xxx"]])
