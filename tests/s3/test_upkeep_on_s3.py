@@ -54,7 +54,7 @@ class Upkeep(S3Test):
         for _ in range(2):
             self.done("load", self.graph, "K=k.csv", "--index", "--workers", "4", env=env)
         self.done("optimize", self.graph, "--workers", "4", env=env)
-        self.assertEqual(self.read("trace").count(" task piece "), 3 * 4)
+        self.assertEqual(self.read("trace").count(" task piece "), 3 * 4 + 1)  # optimize copies its rows in that phase
         self.assertEqual([self.stored(suffix) for suffix in (".out", ".in", ".from.run")], [1, 1, 1])
         self.clean(self.graph)
 
