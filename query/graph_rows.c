@@ -10,7 +10,6 @@
 
 typedef struct qy_fragment {
     st_fragment *file;
-    uint64_t unpacked;
     const st_column *columns[]; /* by batch and layout column; NULL until it is read */
 } qy_fragment;
 
@@ -89,10 +88,9 @@ static sluice_status open_column(qy_graph *graph, qy_table *table, qy_fragment *
 {
     st_column *opened;
     PF_TRY(PF_ARENA_NEW(&graph->cache, opened, 1, err));
+    const uint64_t before = st_fragment_unpacked(fragment->file); /* others may share the snapshot */
     PF_TRY(st_table_reader_column(table->reader, fragment->file, batch, column, opened, err));
-    uint64_t unpacked = st_fragment_unpacked(fragment->file);
-    graph->unpacked += unpacked - fragment->unpacked;
-    fragment->unpacked = unpacked;
+    graph->unpacked += st_fragment_unpacked(fragment->file) - before;
     *ret_column = opened;
     return SLUICE_OK;
 }

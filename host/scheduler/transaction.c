@@ -155,12 +155,12 @@ bool host_has_turn(const host_job *job)
 }
 
 /* Do writes go before the turn of `next`? Those that the last turn has delayed do, so none waits for two turns. */
-static bool has_earlier_write(const host_graph *graph, const host_job *next)
+static bool has_earlier_write(const host_graph *graph, const host_job *next, int64_t now)
 {
     const bool queued = graph->mode == HOST_QUEUED;
     for (const host_job *job = graph->queue; job; job = job->queued_next) {
         const bool writes =
-            queued ? !job->reads && !job->low && !job->step.wants_turn : job->commits && !job->started_ns;
+            queued ? !job->reads && !job->low && !job->step.wants_turn : job->commits && job->postponed_until_ns <= now;
         if (writes && (job->submitted_ns < next->submitted_ns || job->submitted_ns < graph->transactions->held_ns))
             return true;
     }
@@ -179,7 +179,7 @@ void host_turn_pass(host_graph *graph, int64_t now)
     host_job *job = graph->queue;
     while (job && !job->step.wants_turn)
         job = job->queued_next;
-    if (!job || has_earlier_write(graph, job))
+    if (!job || has_earlier_write(graph, job, now))
         return;
     job->step.wants_turn = false;
     all->holder = job->step.transaction;
@@ -197,5 +197,6 @@ int64_t host_turn_held_until(const host_job *job)
         return all->until_ns ? all->until_ns : INT64_MAX;
     if (host_has_turn(job))
         return job->step.kind == HOST_FIRST_STEP && graph->committing > 0 ? all->until_ns : 0;
-    return job->commits && job->branch == all->branch ? all->until_ns : 0;
+    const bool is_queued_load = graph->mode == HOST_QUEUED && !job->reads && job->lane == HOST_POOL;
+    return is_queued_load || (job->commits && job->branch == all->branch) ? all->until_ns : 0;
 }

@@ -66,7 +66,6 @@ class Host(abc.ABC):
     def __init__(self, environment: dict[str, str]) -> None:
         self.environment = environment  # with which the command reaches the same host
         self.closed = False
-        self.lost = False  # its last transaction, to a conflict
 
     def close(self) -> None:
         self.closed = True

@@ -233,10 +233,11 @@ class Graph:
             "operation": operation, "if_head": if_head, "dry_run": bool(dry_run)})
 
     def transaction(self, *, branch: str | None = None, message: str | None = None, actor: str | None = None,
-                    operation: str | None = None) -> Transaction:
+                    operation: str | None = None, retry: bool = False) -> Transaction:
         """Starts a transaction, whose statements commit together.
 
         In the single and queued modes it is the branch's one writer from its first write on.
+        Pass `retry` after a conflict: a host then gives it a turn, and takes its snapshot at its first statement.
         """
         return Transaction(self._sessions, branch, operation, message=message, actor=actor)
 

@@ -155,8 +155,8 @@ class RemoteGraph(Graph):
         return RemoteSnapshot(self._open_host(), branch, at)._sql(request)
 
     def transaction(self, *, branch: str | None = None, message: str | None = None, actor: str | None = None,
-                    operation: str | None = None) -> Transaction:
-        return RemoteTransaction(self._open_host(), branch, operation, message)
+                    operation: str | None = None, retry: bool = False) -> Transaction:
+        return RemoteTransaction(self._open_host(), branch, operation, message, retry)
 
     def snapshot(self, branch: str | None = None, at: Place | None = None) -> Snapshot:
         return RemoteSnapshot(self._open_host(), branch, at).pin()
@@ -270,15 +270,14 @@ class RemoteSnapshot(Snapshot):
 class RemoteTransaction(Transaction):
     """A runner may keep it, and may lose it at any time. The next request then has all its statements."""
 
-    def __init__(self, host: Host, branch: str | None, operation: str | None, message: str | None) -> None:
+    def __init__(self, host: Host, branch: str | None, operation: str | None, message: str | None, retry: bool) -> None:
         self._host, self._branch, self._message = host, branch, message
         # A retry reads the head only at its first statement, for which the host gives it a turn.
-        is_retry, host.lost = host.lost, False
-        self._record: Document = {"at": "head" if is_retry else RemoteSnapshot(host, branch, None).pin().commit,
+        self._record: Document = {"at": "head" if retry else RemoteSnapshot(host, branch, None).pin().commit,
                                   "operation": new_operation_id() if operation is None else operation, "keep": True}
         self._statements: list[Document] = []
         self._kept: str | None = None  # its id in a runner
-        self._open, self._failed, self._must_commit = True, False, is_retry and operation is not None
+        self._open, self._failed, self._must_commit = True, False, retry and operation is not None
         self.receipt = None
 
     def _request(self, text: str, parameters: Mapping[str, Any] | None, **fields: Any) -> Document:
@@ -331,9 +330,6 @@ class RemoteTransaction(Transaction):
             request = self._request("COMMIT", None, operation=operation_id, message=self._message)
             self.receipt = (self._step(request).receipt if self._must_commit else
                             Receipt(None, operation_id, 0, 0, from_microseconds(0), 0, 0, 0, 0, False, True, 0))
-        except SluiceError as error:
-            self._host.lost = error.code == "WRITE_CONFLICT"
-            raise
         finally:
             self.rollback()
         return self.receipt

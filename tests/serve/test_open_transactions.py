@@ -70,7 +70,7 @@ class OpenTransactions(StatementTest):
             with self.assertRaisesRegex(sluice.SluiceError, "WRITE_CONFLICT"), graph.transaction() as transaction:
                 transaction.query(APPEND)
                 self.query(APPEND)
-            with graph.transaction(operation="retry") as transaction:
+            with graph.transaction(operation="append", retry=True) as transaction:
                 transaction.query(APPEND)
                 rival = Job(self, APPEND)
         self.assertEqual(rival.wait(), [["xxx"]])
