@@ -23,6 +23,8 @@ clang_tests() { # scripts spend their time outside the compiled code
   CC=clang build clang && run_tests clang -R "$(any_of "$tests")" -E "$(any_of "${slow[@]}")"
 }
 
+sampled_tests() { test_only asan "${sampled[@]}"; }
+
 ceph_tests() { scripts/setup --long && SLUICE_TEST_S3=ceph at_once=$jobs test_only dev s3; }
 
 newest_tests() { build_for dev python interop && scripts/test-newest; }
