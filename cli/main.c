@@ -4,6 +4,8 @@
 #include "cli/delegate.h"
 #include "cli/words.h"
 #include "platform/process/terminal.h"
+#include "platform/process/thread.h"
+#include "platform/process/watch.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -24,7 +26,15 @@ int main(int argc, char **argv)
         return sluice_status_exit(SLUICE_RESOURCE_LIMIT);
     }
     free(first);
-    if (argc > 1 && strcmp(argv[1], "--delegate") == 0)
-        return cli_delegate(argv + 2, (uint32_t)(argc - 2));
-    return cli_run_words(argc > 1 ? argv[1] : NULL, argv + 2, argc > 2 ? (uint32_t)(argc - 2) : 0, NULL);
+    const int status =
+        argc > 1 && strcmp(argv[1], "--delegate") == 0
+            ? cli_delegate(argv + 2, (uint32_t)(argc - 2))
+            : cli_run_words(argc > 1 ? argv[1] : NULL, argv + 2, argc > 2 ? (uint32_t)(argc - 2) : 0, NULL);
+#ifndef _WIN32                      /* which ends all threads first */
+    if (pf_abandoned_count() > 0) { /* DuckDB's destructors must not run while a thread uses it */
+        (void)fflush(NULL);
+        pf_leave(status);
+    }
+#endif
+    return status;
 }

@@ -1,6 +1,7 @@
 /* See indexes.h. */
 #include "ops/indexes.h"
 #include "adapters/maintain/index_files.h"
+#include "platform/process/thread.h"
 #include "store/bucket/bucket.h"
 #include <stdio.h>
 
@@ -23,9 +24,9 @@ static sluice_status check_cancelled(void *context, uint64_t done, sluice_error 
 
 sluice_status op_build_indexes(op_call *call, bool repairs, uint64_t *ret_built, sluice_error *err)
 {
+    const bool forks = call->owns_process && pf_abandoned_count() == 0; /* the shell may have run SQL before */
     const co_index_options options = {.graph_path = call->path,
-                                      .caller = {call->owns_process ? call->path : NULL,
-                                                 (unsigned)optional(call, "workers")->number,
+                                      .caller = {forks ? call->path : NULL, (unsigned)optional(call, "workers")->number,
                                                  optional(call, "memory")->number, call->stopped_seconds},
                                       .types = optional(call, "types")->items,
                                       .type_count = (uint32_t)optional(call, "types")->number,

@@ -44,6 +44,7 @@ sluice_status sql_session_begin(op_call *call, uint64_t memory, bool shared, sql
                              .shared = shared,
                              .ready_ns = pf_monotonic_ns()};
     PF_TRY(PF_NEW(session->tables, view->schema->type_count, err));
+    session->table_count = view->schema->type_count;
     return db.database ? pf_duck_connect(&session->db, err) : SLUICE_OK;
 }
 
@@ -104,15 +105,14 @@ void sql_session_end(sql_session *session, const char *text)
 {
     if (!session)
         return;
-    const op_call *call = session->call;
-    st_kept *kept = st_graph_kept(call->graph, ST_KEPT_SQL);
+    st_kept *kept = text ? st_graph_kept(session->call->graph, ST_KEPT_SQL) : NULL;
     pf_duck_disconnect(&session->db);
-    for (uint32_t i = 0; session->tables && i < st_snapshot_view(call->snapshot)->schema->type_count; i++)
+    for (uint32_t i = 0; i < session->table_count; i++)
         st_filter_free(session->tables[i].filter);
     free(session->tables);
     session->tables = NULL;
     session->call = NULL;
-    if (session->shared && !kept->data && text && only_reads(text) &&
+    if (session->shared && kept && !kept->data && only_reads(text) &&
         pf_monotonic_ns() - session->ready_ns < LONG_CALL_NS)
         *kept = (st_kept){session, close_session};
     else

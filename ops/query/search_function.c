@@ -149,7 +149,7 @@ static void bind_search(void *info)
     sluice_error error = {0};
     op_found found = {0};
     sql_lock(session);
-    sluice_status status = declare(info, session, &found, &error);
+    sluice_status status = SQL_WITH_CALL(session, declare(info, session, &found, &error), &error);
     sql_unlock(session);
     op_found_free(&found);
     if (status != SLUICE_OK)
@@ -181,7 +181,7 @@ static void begin_search(void *info)
     const bound_search *bound = duck.init_get_bind_data(info);
     sluice_error error = {0};
     sql_lock(bound->session);
-    sluice_status status = search(info, bound, &error);
+    sluice_status status = SQL_WITH_CALL(bound->session, search(info, bound, &error), &error);
     sql_unlock(bound->session);
     if (status != SLUICE_OK)
         duck.init_set_error(info, sql_note_failure(bound->session, &error));

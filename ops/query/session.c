@@ -3,6 +3,18 @@
 #include "ops/table.h"
 #include "store/read/filter.h"
 
+sluice_status sql_enter(sql_session *session, sluice_error *err)
+{
+    session->entered++; /* first: either sql_detach sees this, or this thread sees `stopped` */
+    return session->stopped ? pf_fail(err, SLUICE_CANCELLED, "the query was cancelled") : SLUICE_OK;
+}
+
+sluice_status sql_leave(sql_session *session, sluice_status status)
+{
+    session->entered--;
+    return status;
+}
+
 void sql_lock(sql_session *session)
 {
     PF_ALWAYS(pthread_mutex_lock(&session->lock) == 0);

@@ -10,7 +10,8 @@
  *   traversal.c  neighbors and path as table functions
  *
  * Table functions run on DuckDB's threads. The snapshot is single-threaded, so they hold `lock` whenever they use it.
- * They outlive a call, so they read `call` only while they bind or run.
+ * Those threads may outlive the call (sql.c), so they use `call`, its snapshot and its schema only between sql_enter and
+ * sql_leave. What DuckDB destroys later borrows nothing from them, except the scans, which sql_detach closes.
  */
 #ifndef OPS_QUERY_SESSION_H
 #define OPS_QUERY_SESSION_H
@@ -29,17 +30,29 @@ typedef struct sql_table { /* a type, in the current query */
 } sql_table;
 
 typedef struct sql_session {
-    op_call *call;
+    op_call *call; /* NULL once it is detached */
     pf_duck db;
     pthread_mutex_t lock;
     sluice_error failure; /* the first of a table function; DuckDB would keep only its text */
     sql_table *tables;    /* per type */
-    atomic_bool stopped;  /* cancelled or timed out */
-    pf_sha256 schema;     /* the database is for this schema, */
-    uint64_t memory;      /* and this limit */
-    bool shared;          /* it may be kept */
-    int64_t ready_ns;     /* when the query could begin: a slow start is a reason to keep the database */
+    uint32_t table_count;
+    struct thread_scan *scans; /* a list, under `lock` */
+    atomic_uint entered;       /* threads */
+    atomic_bool stopped;       /* cancelled or timed out */
+    pf_sha256 schema;          /* the database is for this schema, */
+    uint64_t memory;           /* and this limit */
+    bool shared;               /* it may be kept */
+    int64_t ready_ns;          /* when the query could begin: a slow start is a reason to keep the database */
 } sql_session;
+
+/* CANCELLED once the session is stopped. Call sql_leave also then. */
+sluice_status sql_enter(sql_session *session, sluice_error *err);
+sluice_status sql_leave(sql_session *session, sluice_status status); /* returns `status` */
+/* The status of `work`, an expression that uses the call; it is not evaluated once the session is stopped. */
+#define SQL_WITH_CALL(session, work, err)                                                                              \
+    sql_leave(session, sql_enter(session, err) == SLUICE_OK ? (work) : SLUICE_CANCELLED)
+/* Makes a stopped session independent of its call. False: a thread still uses the call. */
+bool sql_detach(sql_session *session);
 
 void sql_lock(sql_session *session);
 void sql_unlock(sql_session *session);

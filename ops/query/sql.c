@@ -2,8 +2,11 @@
  * sql: one SELECT over a snapshot, run by DuckDB.
  *
  * DuckDB's calls that may block run on
- * a watched thread, so that the caller's thread can cancel them and remains the only one that runs callbacks. All
- * threads have ended when the operation returns.
+ * a watched thread, so that the caller's thread can cancel them and remains the only one that runs callbacks.
+ *
+ * DuckDB cannot interrupt a function call. A query that does not stop within GRACE_TICKS is therefore *abandoned*: it is
+ * detached from the call, which returns, and is freed when the function ends. Otherwise all threads have ended when the
+ * operation returns. A host abandons nothing, since it kills the runner.
  */
 #include "ops/query/sql.h"
 #include "ops/output/rows.h"
@@ -21,6 +24,7 @@
 #include "platform/process/thread.h"
 #include "platform/process/watch.h"
 #include "platform/reason.h"
+#include "platform/test_switch.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
@@ -41,7 +45,14 @@ static const op_field fields[] = {
 #define HOSTED_SECONDS 60u
 #define FETCH_CHUNKS   16u
 #define FETCH_BYTES    (UINT64_C(8) << 20) /* of one column */
+#define GRACE_TICKS    10u
+#define ABANDONED_MAX  4u /* in a process; then a query with a timeout waits, and no other is abandoned */
 #define COLUMNS_MAX    ST_SCHEMA_PROPERTIES_MAX
+
+typedef struct outcome {
+    bool timed_out;
+    bool abandoned; /* the query belongs to another thread */
+} outcome;
 
 typedef struct query {
     sql_session *session;
@@ -51,14 +62,15 @@ typedef struct query {
     unsigned fallbacks;       /* sql_fallback */
     uint64_t memory, seconds; /* 0: the default */
     pf_watch *watch;
-    bool timed_out;
+    unsigned stopped_ticks;
+    struct outcome *outcome;                /* the caller's, so only until it is detached */
     pf_scratch *parquet;                    /* DuckDB writes only to paths; NULL: the result is read */
     pf_buffer parquet_path;                 /* as an SQL string */
     const sql_parquet_names *parquet_names; /* of an export */
     pf_buffer sql;
     void *statement;
     duck_result result;
-    bool is_plan, at_end;
+    bool is_plan, at_end, succeeded;
     uint32_t count; /* of the result's columns, below */
     pf_arena arena;
     sql_layout *layouts;
@@ -109,30 +121,33 @@ static const st_type_def *find_hidden_type(const st_schema *schema, const char *
     return *ret_twin ? found : NULL;
 }
 
+static sluice_status fail_preparing(const query *q, const char *text, sluice_error *err)
+{
+    const char *problem = duck.prepare_error(q->statement);
+    const st_type_def *twin = NULL;
+    const st_type_def *hidden = find_hidden_type(st_snapshot_view(q->session->call->snapshot)->schema, problem, &twin);
+    if (hidden) {
+        pf_fail_private(err, SLUICE_USAGE, "the names of two types differ only by case",
+                        "the types %s and %s differ only by case, which SQL ignores in table names", hidden->name,
+                        twin->name);
+        pf_hint(err, "write FROM scan('%s')", hidden->name);
+        return SLUICE_USAGE;
+    }
+    sluice_status status = pf_duck_fail(problem, SLUICE_USAGE, err);
+    if (pf_duck_error_is(problem, PF_DUCK_BARE_ENDPOINT))
+        pf_hint(err, "the endpoints of edges need double quotes: \"from\" and \"to\"");
+    else if (begins_with(text, "MATCH OPTIONAL UNWIND RETURN"))
+        pf_hint(err, "this looks like openCypher: run it with query instead of sql");
+    return status;
+}
+
 static sluice_status prepare(query *q, const char *text, sluice_error *err)
 {
     duck.destroy_result(&q->result);
     duck.destroy_prepare(&q->statement);
     sql_begin_binding(q->session, true);
-    if (duck.prepare(q->session->db.connection, text, &q->statement)) {
-        const char *problem = duck.prepare_error(q->statement);
-        const st_type_def *twin = NULL;
-        const st_type_def *hidden =
-            find_hidden_type(st_snapshot_view(q->session->call->snapshot)->schema, problem, &twin);
-        if (hidden) {
-            pf_fail_private(err, SLUICE_USAGE, "the names of two types differ only by case",
-                            "the types %s and %s differ only by case, which SQL ignores in table names", hidden->name,
-                            twin->name);
-            pf_hint(err, "write FROM scan('%s')", hidden->name);
-            return SLUICE_USAGE;
-        }
-        sluice_status status = pf_duck_fail(problem, SLUICE_USAGE, err);
-        if (pf_duck_error_is(problem, PF_DUCK_BARE_ENDPOINT))
-            pf_hint(err, "the endpoints of edges need double quotes: \"from\" and \"to\"");
-        else if (begins_with(text, "MATCH OPTIONAL UNWIND RETURN"))
-            pf_hint(err, "this looks like openCypher: run it with query instead of sql");
-        return status;
-    }
+    if (duck.prepare(q->session->db.connection, text, &q->statement))
+        return SQL_WITH_CALL(q->session, fail_preparing(q, text, err), err);
     return sql_bind(q->statement, q->text, &q->parameters, q->fallbacks, err);
 }
 
@@ -327,7 +342,7 @@ static sluice_status start(query *q, sluice_error *err)
     /* Only for the message: DuckDB's would be about views. The statement's type decides, below. */
     if (begins_with(q->text, "INSERT UPDATE DELETE"))
         return refuse_statement(q, err);
-    PF_TRY(sql_push_down(q->session, q->text, &q->parameters, err));
+    PF_TRY(SQL_WITH_CALL(q->session, sql_push_down(q->session, q->text, &q->parameters, err), err));
     PF_TRY(prepare(q, q->text, err));
     int kind = duck.prepared_statement_type(q->statement);
     q->is_plan = kind == DUCK_EXPLAIN;
@@ -349,44 +364,109 @@ static sluice_status start(query *q, sluice_error *err)
 
 /* ---- cancelling ---- */
 
-static void check_stop(void *context)
+/* Waits for DuckDB's other threads. */
+static sluice_status close_statement(void *context, sluice_error *err)
+{
+    query *q = context;
+    (void)err;
+    if (q->statement) {
+        duck.interrupt(q->session->db.connection);
+        duck.destroy_result(&q->result);
+        duck.destroy_prepare(&q->statement);
+        pf_duck_disconnect(&q->session->db); /* no other thread uses the snapshot from here on */
+    }
+    return SLUICE_OK;
+}
+
+static void free_query(void *context)
+{
+    query *q = context;
+    (void)close_statement(q, NULL);
+    sql_session_end(q->session, q->succeeded ? q->text : NULL);
+    for (uint32_t i = 0; q->builders && i < q->count; i++)
+        st_column_builder_free(q->builders[i]);
+    pf_arena_free(&q->arena);
+    pf_scratch_close(q->parquet);
+    pf_buffer_free(&q->parquet_path);
+    pf_buffer_free(&q->sql);
+    free(q);
+}
+
+static bool may_abandon_more(void)
+{
+    return pf_abandoned_count() < pf_test_switch("SLUICE_TEST_ABANDONED", ABANDONED_MAX);
+}
+
+static sluice_status await_abandoned(void *context, sluice_error *err)
+{
+    const query *q = context;
+    (void)err;
+    while (!may_abandon_more() && !q->session->stopped)
+        pf_sleep_until(pf_deadline_in_ms(10).monotonic_ns);
+    return SLUICE_OK;
+}
+
+/* A tick that never abandons. */
+static bool check_stop(void *context)
 {
     query *q = context;
     const op_call *call = q->session->call;
     pf_event event = {0};
-    q->timed_out = q->seconds && (uint64_t)(pf_monotonic_ns() - call->began_ns) / 1000000000 >= q->seconds;
-    if (q->timed_out || op_check_cancelled(call, NULL) != SLUICE_OK ||
+    if (!call)
+        return false;
+    q->outcome->timed_out = q->seconds && (uint64_t)(pf_monotonic_ns() - call->began_ns) / 1000000000 >= q->seconds;
+    if (q->outcome->timed_out || op_check_cancelled(call, NULL) != SLUICE_OK ||
         (q->watch && pf_watch_next(q->watch, PF_AT_ONCE, &event, NULL) == SLUICE_OK &&
          event.kind == PF_EVENT_INTERRUPT))
         q->session->stopped = true;
+    return false;
+}
+
+/* A tick of a stopped query. */
+static bool try_detach(void *context)
+{
+    query *q = context;
+    const op_call *call = q->session->call;
+    return !call || (!call->hosted && ++q->stopped_ticks > GRACE_TICKS && (q->seconds || may_abandon_more()) &&
+                     sql_detach(q->session));
 }
 
 /* A query that lasts until a tick is worth more threads. */
-static void steer(void *context)
+static bool steer(void *context)
 {
     query *q = context;
-    check_stop(q);
-    if (q->session->stopped)
-        duck.interrupt(q->session->db.connection); /* at each tick: a statement that starts clears the flag */
-    else
+    (void)check_stop(q);
+    if (!q->session->stopped) {
         pf_duck_parallelize(&q->session->db);
+        return false;
+    }
+    duck.interrupt(q->session->db.connection); /* at each tick: a statement that starts clears the flag */
+    return try_detach(q);
 }
 
-static sluice_status watched(query *q, sluice_status (*work)(void *, sluice_error *), sluice_error *err)
+/* After a failure, `q` may have been abandoned. */
+static sluice_status watched(query *q, sluice_status (*work)(void *, sluice_error *), bool (*tick)(void *),
+                             sluice_error *err)
 {
+    outcome *end = q->outcome;
+    const uint64_t seconds = q->seconds;
+    pf_watch *watch = NULL;
     if (q->session->call->owns_process)
-        PF_TRY(pf_watch_open(&q->watch, err));
-    sluice_status status = pf_run_watched(work, q->session->db.connection ? steer : check_stop, q, err);
-    check_stop(q);
-    pf_watch_close(q->watch);
-    q->watch = NULL;
-    if (q->timed_out) {
-        pf_fail(err, SLUICE_TIMEOUT, "the query took longer than %llu s", (unsigned long long)q->seconds);
-        pf_hint(err, "narrow the query, or increase --timeout");
+        PF_TRY(pf_watch_open(&watch, err));
+    q->watch = watch;
+    sluice_status status = pf_run_watched((pf_watched){work, tick, free_query, q}, &end->abandoned, err);
+    if (!end->abandoned)
+        (void)check_stop(q);
+    pf_watch_close(watch);
+    if (end->timed_out) {
+        pf_fail(err, SLUICE_TIMEOUT, "the query took longer than %llu s", (unsigned long long)seconds);
+        pf_hint(err, work == await_abandoned ? "it waited for function calls of earlier queries, which cannot be "
+                                               "interrupted: try later, or restart the program"
+                                             : "narrow the query, or increase --timeout");
         pf_set_reason(err, PF_REASON_TIME_LIMIT);
         return SLUICE_TIMEOUT;
     }
-    if (q->session->stopped) {
+    if (end->abandoned || q->session->stopped) {
         pf_fail(err, SLUICE_CANCELLED, "the query was cancelled");
         pf_hint(err, "any rows that it printed are incomplete");
         return SLUICE_CANCELLED;
@@ -460,7 +540,7 @@ static sluice_status print_plan(query *q, op_table *table, sluice_error *err)
 {
     st_column plans;
     while (!q->at_end)
-        PF_TRY(watched(q, fetch, err));
+        PF_TRY(watched(q, fetch, steer, err));
     st_builder_view(q->builders[q->count - 1], &plans);
     PF_TRY(op_table_begin(q->session->call->out, 1, table, err));
     PF_TRY(op_table_text(table, "plan", err));
@@ -495,7 +575,7 @@ static sluice_status print_rows(query *q, op_format format, op_rows *rows, op_cs
             return op_rows_end(rows, err);
         for (uint32_t i = 0; i < q->count; i++)
             st_builder_truncate(q->builders[i], 0);
-        PF_TRY(watched(q, fetch, err));
+        PF_TRY(watched(q, fetch, steer, err));
     }
 }
 
@@ -511,20 +591,36 @@ static sluice_status warn_of_scanned(const sql_session *session, sluice_error *e
     return SLUICE_OK;
 }
 
+/* An abandoned query outlives its request. */
+static sluice_status copy_request(query *q, sluice_error *err)
+{
+    const op_value given = q->parameters;
+    PF_TRY(PF_ARENA_NEW(&q->arena, q->parameters.items, given.number, err));
+    for (uint64_t i = 0; i < given.number; i++)
+        q->parameters.items[i] = pf_arena_copy(&q->arena, given.items[i], strlen(given.items[i]));
+    q->text = pf_arena_copy(&q->arena, q->text, strlen(q->text));
+    return q->arena.failed ? pf_fail_memory(err) : SLUICE_OK;
+}
+
 /* Takes `q` over. */
 static sluice_status run_query(op_call *call, query *q, op_csv *csv, pf_output *out, sluice_error *err)
 {
     op_rows rows = {0};
     op_table plan = {0};
+    outcome end = {0};
     sluice_status status;
     /* A database that may write a file is for one call, and so is one whose limit makes it likely to spill. */
     const bool shared = q->format != PARQUET && (!q->memory || call->hosted);
+    q->outcome = &end; // cppcheck-suppress autoVariables
+    PF_GOTO(status, done, copy_request(q, err));
     PF_GOTO(status, done, sql_session_begin(call, q->memory, shared, &q->session, err));
     if (q->format == PARQUET)
         PF_GOTO(status, done, pf_scratch_open_for_library(&q->parquet, err));
+    if (q->seconds && !may_abandon_more())
+        PF_GOTO(status, done, watched(q, await_abandoned, check_stop, err));
     if (!q->session->db.database)
-        PF_GOTO(status, done, watched(q, open_database, err));
-    PF_GOTO(status, done, watched(q, start_and_fetch, err));
+        PF_GOTO(status, done, watched(q, open_database, check_stop, err));
+    PF_GOTO(status, done, watched(q, start_and_fetch, steer, err));
     if (q->parquet)
         status = sql_parquet_copy(q->parquet, q->parquet_names, out, err);
     else if (q->is_plan && q->format == OP_FORMAT_TABLE)
@@ -532,24 +628,19 @@ static sluice_status run_query(op_call *call, query *q, op_csv *csv, pf_output *
     else
         status = print_rows(q, (op_format)q->format, &rows, csv, err);
 done:
-    if (q->statement) {
-        duck.interrupt(q->session->db.connection);
-        duck.destroy_result(&q->result);
-        duck.destroy_prepare(&q->statement);
-        pf_duck_disconnect(&q->session->db); /* no other thread uses the snapshot from here on */
+    if (status == SLUICE_OK) {
+        (void)close_statement(q, NULL);
+        status = q->parquet_names ? SLUICE_OK : warn_of_scanned(q->session, err);
+        q->succeeded = status == SLUICE_OK;
+    } else if (!end.abandoned && q->statement) { /* another thread may be in a function call */
+        q->session->stopped = true;
+        /* Without a thread, free_query closes it. */
+        (void)pf_run_watched((pf_watched){close_statement, try_detach, free_query, q}, &end.abandoned, NULL);
     }
-    if (status == SLUICE_OK && !q->parquet_names)
-        status = warn_of_scanned(q->session, err);
-    sql_session_end(q->session, status == SLUICE_OK ? q->text : NULL);
     op_rows_free(&rows);
     op_table_free(&plan);
-    for (uint32_t i = 0; q->builders && i < q->count; i++)
-        st_column_builder_free(q->builders[i]);
-    pf_arena_free(&q->arena);
-    pf_scratch_close(q->parquet);
-    pf_buffer_free(&q->parquet_path);
-    pf_buffer_free(&q->sql);
-    free(q);
+    if (!end.abandoned)
+        free_query(q);
     return status;
 }
 

@@ -32,6 +32,7 @@ typedef struct table_scan {
 
 typedef struct thread_scan {
     sql_session *session;
+    struct thread_scan *next;
     st_scan *scan;
     const st_batch *batch;
     uint64_t row;
@@ -73,7 +74,7 @@ static void free_table(void *data)
 
 void sql_begin_binding(sql_session *session, bool push_down)
 {
-    for (uint32_t i = 0; i < st_snapshot_view(session->call->snapshot)->schema->type_count; i++) {
+    for (uint32_t i = 0; i < session->table_count; i++) {
         session->tables[i].binds = 0;
         session->tables[i].references = push_down ? session->tables[i].references : 0;
     }
@@ -134,7 +135,8 @@ static void bind_scan(void *info)
     char *parameters = sql_take_text(duck.bind_get_named_parameter(info, "params"));
     sluice_error error = {0};
     sql_lock(session);
-    sluice_status status = bind_type(info, session, name ? name : "", where, parameters, &error);
+    sluice_status status =
+        SQL_WITH_CALL(session, bind_type(info, session, name ? name : "", where, parameters, &error), &error);
     sql_unlock(session);
     duck.free(name);
     duck.free(where);
@@ -179,7 +181,7 @@ static void begin_scan(void *info)
     const table *bound = duck.init_get_bind_data(info);
     sluice_error error = {0};
     sql_lock(bound->session);
-    sluice_status status = plan_scan(info, bound, &error);
+    sluice_status status = SQL_WITH_CALL(bound->session, plan_scan(info, bound, &error), &error);
     sql_unlock(bound->session);
     if (status != SLUICE_OK)
         duck.init_set_error(info, sql_note_failure(bound->session, &error));
@@ -189,9 +191,28 @@ static void end_thread(void *data)
 {
     thread_scan *own = data;
     sql_lock(own->session);
+    thread_scan **link = &own->session->scans;
+    while (*link != own)
+        link = &(*link)->next;
+    *link = own->next;
     st_scan_close(own->scan);
     sql_unlock(own->session);
     free(own);
+}
+
+bool sql_detach(sql_session *session)
+{
+    PF_ASSERT(session->stopped);
+    if (session->entered > 0)
+        return false;
+    sql_lock(session);
+    for (thread_scan *each = session->scans; each; each = each->next) {
+        st_scan_close(each->scan);
+        each->scan = NULL;
+    }
+    session->call = NULL;
+    sql_unlock(session);
+    return true;
 }
 
 static void begin_thread(void *info)
@@ -203,6 +224,10 @@ static void begin_thread(void *info)
         return;
     }
     own->session = bound->session;
+    sql_lock(own->session);
+    own->next = own->session->scans;
+    own->session->scans = own;
+    sql_unlock(own->session);
     duck.init_set_init_data(info, own, end_thread);
 }
 
@@ -280,7 +305,8 @@ static void next_chunk(void *info, void *chunk)
 {
     thread_scan *own = duck.function_get_local_init_data(info);
     sluice_error error = {0};
-    if (fill_chunk(duck.function_get_init_data(info), own, chunk, &error) != SLUICE_OK)
+    if (SQL_WITH_CALL(own->session, fill_chunk(duck.function_get_init_data(info), own, chunk, &error), &error) !=
+        SLUICE_OK)
         duck.function_set_error(info, sql_note_failure(own->session, &error));
 }
 

@@ -102,7 +102,8 @@ static void bind_traversal(void *info, const op_def *op, uint32_t count)
         if (take_argument(value, op->fields[i].kind == OP_LIST, &bound->arguments[i], &error) != SLUICE_OK)
             duck.bind_set_error(info, sql_note_failure(bound->session, &error));
     }
-    if (sql_default_parameters(bound->session, op, bound->arguments, &error) != SLUICE_OK)
+    if (SQL_WITH_CALL(bound->session, sql_default_parameters(bound->session, op, bound->arguments, &error), &error) !=
+        SLUICE_OK)
         duck.bind_set_error(info, sql_note_failure(bound->session, &error));
     for (uint32_t i = 0; i < count; i++)
         sql_add_column(info, columns[i].name, &(st_column_spec){.type = columns[i].type});
@@ -190,7 +191,7 @@ static void begin_traversal(void *info)
     const traversal *bound = duck.init_get_bind_data(info);
     sluice_error error = {0};
     sql_lock(bound->session);
-    sluice_status status = traverse(info, bound, &error);
+    sluice_status status = SQL_WITH_CALL(bound->session, traverse(info, bound, &error), &error);
     sql_unlock(bound->session);
     if (status != SLUICE_OK)
         duck.init_set_error(info, sql_note_failure(bound->session, &error));

@@ -12,6 +12,7 @@
 #include "platform/check.h"
 #include "platform/linux/cgroup.h"
 #include "platform/linux/kernel.h"
+#include "platform/process/thread.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/futex.h>
@@ -74,6 +75,7 @@ sluice_status pf_fork(pf_child *ret_child, bool *ret_in_child, sluice_error *err
 {
     sigset_t all;
     sigset_t before;
+    PF_ASSERT(pf_abandoned_count() == 0);
     pid_t parent = getpid();
     int release = eventfd(0, EFD_CLOEXEC);
     if (release < 0)

@@ -12,6 +12,7 @@
 #include "platform/clock.h"
 #include "platform/failpoint.h"
 #include "platform/process/process.h"
+#include "platform/process/thread.h"
 #include "platform/volume/preflight_impl.h"
 #include "platform/volume/volume_posix.h"
 
@@ -387,7 +388,7 @@ done:
 /* A child that somebody kills holds no locks either: only what happens each time is said of the file system. */
 static sluice_status check_locks(probe *p)
 {
-    if (__atomic_load_n(&without_children, __ATOMIC_RELAXED))
+    if (__atomic_load_n(&without_children, __ATOMIC_RELAXED) || pf_abandoned_count() > 0)
         return lock_against_self(p);
     for (unsigned child = 1;; child++) {
         bool held = false;
