@@ -6,8 +6,11 @@
  *
  * Turns. Drivers pause for seconds after a conflict, and their retry is a new transaction. It is recognized by its first statement:
  * one with the text and parameters of a recent loser's, or with a text whose transactions mostly lose. Such a transaction
- * waits for the graph's turn before it reads. Other small commits of its branch then wait until it ends, or for TURN_NS.
+ * waits for the graph's turn before it reads. Other small commits of its branch then wait until it ends, or its turn does.
  * In the queued mode, the turn is thus its place in the order of writers.
+ *
+ * A turn has two limits: on its duration, and on each pause between its client's requests. Each is TURN_MS plus twice what the
+ * loser took, up to a maximum. So a slow transaction gets its time, and a client that has vanished is not waited for as long.
  */
 #include "host/scheduler/scheduler.h"
 
@@ -16,23 +19,33 @@
 #define LOSERS_MAX     128u
 #define HOME_NS        (50 * MILLISECOND_NS)  /* outlasts a commit */
 #define GROUP_NS       (100 * MILLISECOND_NS) /* a commit may run its statements again, which would delay its group */
-#define TURN_NS        (2000 * MILLISECOND_NS)
+#define TURN_MS        2000
+#define TURN_MAX       15                      /* times TURN_MS: half the longest timeout of the statements that wait */
+#define PAUSE_MAX      5                       /* times TURN_MS */
 #define LOSS_NS        (4000 * MILLISECOND_NS) /* for which each loss is remembered */
 #define LOSSES_MAX     15u
 
 enum { BY_TEXT, BY_PARAMETERS };
+
+typedef struct pace {
+    int64_t total_ns; /* from the start of the first step */
+    int64_t pause_ns; /* the longest between two steps */
+} pace;
 
 typedef struct open_transaction {
     pf_id id;
     uint64_t keys[2]; /* of its first step; 0: not seen */
     host_runner *home;
     int64_t home_pid, spent_ns;
-    int64_t used_ns; /* 0: the entry is free */
+    int64_t began_ns, pause_ns; /* for its own pace */
+    pace expected;              /* of the loser, which may be forgotten before the turn begins */
+    int64_t used_ns;            /* 0: the entry is free */
 } open_transaction;
 
 typedef struct loser {
     uint64_t key;
     uint32_t losses;
+    pace slowest;
     int64_t until_ns;
 } loser;
 
@@ -41,8 +54,9 @@ struct host_transactions {
     loser losers[LOSERS_MAX];
     pf_id holder; /* of the turn */
     uint64_t branch;
-    int64_t until_ns; /* 0: the turn is free */
-    int64_t held_ns;  /* when it was last seen taken */
+    int64_t until_ns;         /* 0: the turn is free */
+    int64_t end_ns, pause_ns; /* its limits */
+    int64_t held_ns;          /* when it was last seen taken */
 };
 
 /* Cheap transactions end without notice, so a millisecond of work counts as much as a second of recency. */
@@ -82,10 +96,35 @@ static uint32_t losses_of(struct host_transactions *all, uint64_t key)
     return found->key == key && found->until_ns > pf_monotonic_ns() ? found->losses : 0;
 }
 
-static void add_loss(struct host_transactions *all, uint64_t key)
+static int64_t longer(int64_t a, int64_t b)
+{
+    return a > b ? a : b;
+}
+
+static int64_t shorter(int64_t a, int64_t b)
+{
+    return a < b ? a : b;
+}
+
+static pace pace_of(struct host_transactions *all, uint64_t key)
+{
+    return losses_of(all, key) > 0 ? find_loser(all, key)->slowest : (pace){0};
+}
+
+static int64_t turn_limit(int64_t taken_ns, int64_t most)
+{
+    const int64_t least_ns = host_stretch(pf_test_switch("SLUICE_TEST_TURN", TURN_MS) * MILLISECOND_NS);
+    return shorter(least_ns + 2 * taken_ns, most * least_ns);
+}
+
+/* It is remembered until an equally slow retry has lost too. */
+static void add_loss(struct host_transactions *all, uint64_t key, pace taken)
 {
     const uint32_t earlier = losses_of(all, key), losses = earlier + (earlier < LOSSES_MAX);
-    *find_loser(all, key) = (loser){key, losses, pf_monotonic_ns() + losses * host_stretch(LOSS_NS)};
+    const pace known = pace_of(all, key);
+    const pace slowest = {longer(known.total_ns, taken.total_ns), longer(known.pause_ns, taken.pause_ns)};
+    *find_loser(all, key) =
+        (loser){key, losses, slowest, pf_monotonic_ns() + losses * host_stretch(LOSS_NS) + taken.total_ns};
 }
 
 void host_step_admit(host_job *job)
@@ -96,8 +135,14 @@ void host_step_admit(host_job *job)
         (!graph->transactions && !(graph->transactions = calloc(1, sizeof *graph->transactions))))
         return;
     open_transaction *own = entry_of(graph->transactions, &step->transaction);
+    own->pause_ns = longer(own->pause_ns, job->submitted_ns - own->used_ns);
+    if (host_has_turn(job))
+        graph->transactions->until_ns = graph->transactions->end_ns;
     if (step->kind == HOST_FIRST_STEP) {
         memcpy(own->keys, step->keys, sizeof own->keys);
+        own->expected = pace_of(graph->transactions, step->keys[BY_PARAMETERS]);
+        if (own->expected.total_ns == 0)
+            own->expected = pace_of(graph->transactions, step->keys[BY_TEXT]);
         step->wants_turn = step->at_head && graph->mode != HOST_SINGLE &&
                            !host_has_turn(job) && /* in that mode, waiting would get others refused */
                            (losses_of(graph->transactions, step->keys[BY_PARAMETERS]) > 0 ||
@@ -125,6 +170,10 @@ void host_step_ended(const host_job *job)
     if (step->kind == HOST_NO_STEP || !all)
         return;
     open_transaction *own = entry_of(all, &step->transaction);
+    own->began_ns = own->began_ns ? own->began_ns : job->started_ns;
+    own->used_ns = job->ended_ns;
+    if (host_has_turn(job))
+        all->until_ns = shorter(all->end_ns, job->ended_ns + all->pause_ns);
     if (job->code == SLUICE_NOT_FOUND && step->resumes) { /* its client replays it */
         own->spent_ns = step->kind == HOST_COMMIT ? own->spent_ns : 0;
         return;
@@ -133,12 +182,12 @@ void host_step_ended(const host_job *job)
         own->home = job->runner;
         own->home_pid = job->runner->child.pid;
         own->spent_ns += job->ended_ns - job->runner->began_ns;
-        own->used_ns = job->ended_ns;
         return;
     }
     if (step->kind == HOST_COMMIT && job->code == SLUICE_WRITE_CONFLICT && own->keys[BY_TEXT]) {
-        add_loss(all, own->keys[BY_TEXT]);
-        add_loss(all, own->keys[BY_PARAMETERS]);
+        const pace taken = {job->ended_ns - own->began_ns, own->pause_ns};
+        add_loss(all, own->keys[BY_TEXT], taken);
+        add_loss(all, own->keys[BY_PARAMETERS], taken);
     } else if (!host_has_turn(job) && losses_of(all, own->keys[BY_TEXT]) > 0) {
         find_loser(all, own->keys[BY_TEXT])->losses--;
     }
@@ -184,7 +233,9 @@ void host_turn_pass(host_graph *graph, int64_t now)
     job->step.wants_turn = false;
     all->holder = job->step.transaction;
     all->branch = job->branch;
-    all->until_ns = now + host_stretch(TURN_NS);
+    const pace expected = entry_of(all, &all->holder)->expected;
+    all->pause_ns = turn_limit(expected.pause_ns, PAUSE_MAX);
+    all->until_ns = all->end_ns = now + turn_limit(expected.total_ns, TURN_MAX);
 }
 
 int64_t host_turn_held_until(const host_job *job)
