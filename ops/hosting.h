@@ -13,6 +13,7 @@ typedef struct op_hosting {
     co_carrier *carrier;  /* of a companion; else NULL */
     bool carries;         /* companions wait for this write */
     bool on_trial;        /* the statement may return to the queue, so it prints nothing before its end */
+    bool crowded;         /* earlier jobs have left caches, so a lack of memory may not be its own fault */
     pf_deadline deadline; /* of a statement, whose timeout includes its time in the queue */
     struct op_kept *kept; /* the open transactions on call->graph (ops/query/kept.h); NULL: none are kept */
     bool has_turn;        /* its transaction is kept however cheap it is, so that the client reports its end */

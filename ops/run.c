@@ -3,6 +3,7 @@
  */
 #include "adapters/registry.h"
 #include "coord/pool/pool.h"
+#include "ops/hosting.h"
 #include "ops/indexes.h"
 #include "ops/remote/remote.h"
 #include "platform/check.h"
@@ -82,7 +83,9 @@ sluice_status op_limit_memory(const op_call *call, sluice_error *err)
     uint64_t bytes = op_number(call, "memory");
     if (bytes > 0 && bytes < (uint64_t)LEAST_MIB << 20)
         return pf_fail(err, SLUICE_USAGE, "--memory must be at least %dM", LEAST_MIB);
-    if (call->owns_process && (bytes > 0 || !call->hosted))
+    if (bytes > 0 && call->hosting && call->hosting->crowded && pf_memory_bound_growth(bytes))
+        call->hosting->crowded = false;
+    else if (call->owns_process && (bytes > 0 || !call->hosted))
         pf_memory_bound(bytes > 0 ? bytes : pf_memory_available() / 2);
     return SLUICE_OK;
 }

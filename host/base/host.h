@@ -204,7 +204,9 @@ struct host_job {
     bool binary;         /* its standard output is not text */
     bool streamed;       /* a client has received part of its standard output */
     bool attached;       /* its submitter waits for it */
-    bool in_doubt;       /* a runner died and may have committed it; nobody has checked the log since */
+    pf_id commit;
+    bool found_commit; /* a runner has found that one for its operation id */
+    bool in_doubt;     /* a runner died and may have committed it; nobody has checked the log since */
     int exit;
     sluice_error failed;       /* code OK: it ended by itself, with `exit` */
     sluice_status code;        /* of either kind of failure, */

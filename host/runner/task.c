@@ -207,7 +207,7 @@ static int return_of(const co_host_task *task, const op_call *call, const sluice
         return HOST_EXIT_LONG;
     const bool lacks_memory = pf_error_is(error, PF_REASON_NO_MEMORY) || pf_error_is(error, PF_REASON_MEMORY_LIMIT) ||
                               pf_error_is(error, PF_REASON_HOST_MEMORY_LIMIT);
-    return task->crowded && lacks_memory && error->committed == SLUICE_FALSE ? HOST_EXIT_CROWDED : 0;
+    return task->hosting.crowded && lacks_memory && error->committed == SLUICE_FALSE ? HOST_EXIT_CROWDED : 0;
 }
 
 int host_task_serve(co_host_task *task)
@@ -233,10 +233,16 @@ done:
         pf_error_clear(&error);
         status = pf_fail(&error, SLUICE_CANCELLED, "the client stopped reading the result");
     }
+    if (status != SLUICE_OK)
+        op_mark_committed(&call, &error);
     const int returns = status == SLUICE_OK ? 0 : return_of(task, &call, &error);
+    if (returns == HOST_EXIT_LONG) /* a retry may have found its commit, and been computing its rows again */
+        task->fate = error.committed == SLUICE_FALSE ? CO_FATE_NOTHING
+                     : error.acknowledged == SLUICE_TRUE && pf_id_parse(error.commit_id, &task->commit)
+                         ? CO_FATE_COMMITTED
+                         : CO_FATE_UNKNOWN;
     (void)pf_output_close(call.out, false, NULL); /* flushed already, unless the job has failed */
     if (status != SLUICE_OK && !task->looks && !returns) {
-        op_mark_committed(&call, &error);
         op_send_error(&call, &error);
         task->failure = error;
     }

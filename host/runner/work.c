@@ -221,8 +221,8 @@ static int run(work_state *worker, const st_node *params)
                          .hosting = {.deadline = worker->order.deadline,
                                      .kept = worker->graph ? &worker->kept : NULL,
                                      .has_turn = worker->order.has_turn,
-                                     .on_trial = worker->order.on_trial},
-                         .crowded = worker->order.crowded};
+                                     .on_trial = worker->order.on_trial,
+                                     .crowded = worker->order.crowded}};
     int exit = 1;
     worker->executor.impatient = worker->order.impatient != 0;
     if (list) {

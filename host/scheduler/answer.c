@@ -3,6 +3,7 @@
  * written before the answer is read before the answer is believed. A runner that ends without an answer has died over its
  * job.
  */
+#include "host/runner/task.h"
 #include "host/runner/work.h"
 #include "host/scheduler/scheduler.h"
 #include <stdio.h>
@@ -100,6 +101,11 @@ static void take_answer(host_server *host, host_runner *runner)
         host->draining || answer.exit == HOST_EXIT_CROWDED)
         host_runner_dismiss(host, runner);
     host_runners_trim(host, runner);
+    if (answer.exit == HOST_EXIT_LONG && !job->reads) {
+        job->in_doubt |= answer.fate == CO_FATE_UNKNOWN;
+        job->found_commit = answer.fate == CO_FATE_COMMITTED;
+        job->commit = answer.commit;
+    }
     if (answer.exit == HOST_EXIT_LONG || answer.exit == HOST_EXIT_CROWDED) {
         job->needs_new_runner |= answer.exit == HOST_EXIT_CROWDED;
         job->statement.may_try = false;

@@ -86,7 +86,13 @@ void host_job_end(host_server *host, host_job *job, int exit, const sluice_error
     job->ended_ns = pf_monotonic_ns();
     if (failed) {
         job->failed = *failed;
-        if (job->in_doubt) {
+        if (job->found_commit) {
+            job->failed.committed = job->failed.acknowledged = SLUICE_TRUE;
+            job->failed.hint[0] = '\0';
+            pf_id_text(&job->commit, job->failed.commit_id);
+            pf_hint(&job->failed,
+                    "it was committed before that; the same request with this operation id gets its result");
+        } else if (job->in_doubt) {
             job->failed.committed = job->failed.acknowledged = SLUICE_UNKNOWN;
             pf_hint(&job->failed, "retry with this operation id to learn the outcome");
         }

@@ -74,10 +74,8 @@ void host_job_fate(host_server *host, host_job *job, const host_answer *answer)
         error->committed = error->acknowledged = SLUICE_FALSE;
         error->hint[0] = '\0';
     } else if (answer->fate == CO_FATE_COMMITTED) {
-        error->committed = error->acknowledged = SLUICE_TRUE;
-        error->hint[0] = '\0';
-        pf_id_text(&answer->commit, error->commit_id);
-        pf_hint(error, "it was committed before that; the same request with this operation id gets its result");
+        job->found_commit = true;
+        job->commit = answer->commit;
     }
     end_as_failed(host, job);
 }

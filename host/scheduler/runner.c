@@ -198,7 +198,7 @@ static void trim_transactions(host_server *host)
         kib += runner->kept_kib;
         largest = !largest || runner->kept_kib > largest->kept_kib ? runner : largest;
     }
-    if (largest && kib << 10 > host->memory / KEPT_PART)
+    if (largest && kib << 10 > (uint64_t)pf_test_switch("SLUICE_TEST_KEPT_BYTES", (int64_t)(host->memory / KEPT_PART)))
         host_runner_dismiss(host, largest);
 }
 

@@ -1,7 +1,8 @@
 /* See ops/query/kept.h. */
 #include "ops/query/kept.h"
+#include "platform/test_switch.h"
 
-#define IDLE_NS INT64_C(30000000000) /* bounds how long an abandoned one keeps history from gc */
+#define IDLE_MS 30000 /* bounds how long an abandoned one keeps history from gc */
 
 static op_kept_transaction remove_at(op_kept *kept, uint32_t index)
 {
@@ -37,12 +38,13 @@ bool op_kept_take(op_kept *kept, op_kept_transaction *item)
 
 void op_kept_trim(op_kept *kept, const pf_id *spared, uint64_t bytes)
 {
+    const int64_t idle_ns = pf_test_switch("SLUICE_TEST_KEPT_IDLE", IDLE_MS) * 1000000;
     for (uint32_t i = kept->count; i-- > 0;) {
         const op_kept_transaction *each = &kept->items[i];
         const size_t size = co_transaction_bytes(each->transaction);
         if (spared && pf_id_equal(&each->operation, spared))
             spared = NULL; /* an older one is of an earlier attempt */
-        else if (size > bytes || pf_monotonic_ns() - each->used_ns > IDLE_NS)
+        else if (size > bytes || pf_monotonic_ns() - each->used_ns > idle_ns)
             co_transaction_close(remove_at(kept, i).transaction);
         else
             bytes -= size;

@@ -212,7 +212,8 @@ static sluice_status append_cell(printer *p, uint32_t column, st_type type, st_d
     return st_append_datum(p->builders[column], value, err);
 }
 
-static sluice_status choose_types(printer *p, pf_arena *arena, sluice_error *err)
+/* By the rows that begin within `bytes`. */
+static sluice_status choose_types(printer *p, size_t bytes, pf_arena *arena, sluice_error *err)
 {
     st_datum value;
     for (uint32_t i = 0; i < p->count; i++) {
@@ -221,7 +222,8 @@ static sluice_status choose_types(printer *p, pf_arena *arena, sluice_error *err
         if (!p->specs[i].name)
             return pf_fail_memory(err);
     }
-    for (size_t at = 0, column = 0; at < p->cells.length; column = column + 1 < p->count ? column + 1 : 0)
+    for (size_t at = 0, column = 0; at < p->cells.length && (at < bytes || column > 0);
+         column = column + 1 < p->count ? column + 1 : 0)
         p->specs[column].type = common_type(p->specs[column].type, take_cell(&p->cells, &at, &value));
     for (uint32_t i = 0; i < p->count; i++) {
         st_type *type = &p->specs[i].type;
@@ -237,14 +239,17 @@ static sluice_status print_arrow(printer *p, co_query_result *result, pf_arena *
     const st_column **view_list;
     st_column *views;
     const uint64_t share = op_query_memory(p->call) / 16;
+    const size_t held = share < HELD_BYTES ? (size_t)share : HELD_BYTES;
+    /* On trial, a read that would stream gets all its rows at once. That must not change its types. */
+    const bool tried = p->call->hosting && p->call->hosting->on_trial && !op_given(p->call, "transaction");
     bool done = false;
-    PF_TRY(co_query_fetch(result, share < HELD_BYTES ? (size_t)share : HELD_BYTES, &p->cells, &done, err));
+    PF_TRY(co_query_fetch(result, held, &p->cells, &done, err));
     PF_TRY(PF_ARENA_NEW(arena, p->specs, p->count, err));
     PF_TRY(PF_ARENA_NEW(arena, p->builders, p->count, err));
     PF_TRY(PF_ARENA_NEW(arena, spec_list, p->count, err));
     PF_TRY(PF_ARENA_NEW(arena, view_list, p->count, err));
     PF_TRY(PF_ARENA_NEW(arena, views, p->count, err));
-    PF_TRY(choose_types(p, arena, err));
+    PF_TRY(choose_types(p, tried ? held : SIZE_MAX, arena, err));
     for (uint32_t i = 0; i < p->count; i++) {
         spec_list[i] = &p->specs[i];
         view_list[i] = &views[i];

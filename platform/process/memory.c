@@ -167,6 +167,20 @@ void pf_memory_bound(uint64_t bytes)
     set_limit(bytes);
 }
 
+bool pf_memory_bound_growth(uint64_t bytes)
+{
+    if (bytes >= share)
+        return false;
+    if (bytes < PROMPT_BELOW)
+        give_back_promptly();
+    const uint64_t used = pf_memory_of(getpid()), own = used > discount ? used - discount : 0;
+    if (used == 0 || own >= share - bytes)
+        return false;
+    pf_memory_bound(bytes);
+    set_limit(bytes + own);
+    return true;
+}
+
 void pf_memory_bound_again(uint64_t before)
 {
     if (before == share)

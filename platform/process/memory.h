@@ -21,6 +21,8 @@ uint64_t pf_memory_limit(void);
 void pf_memory_bound(uint64_t bytes);
 /* but for a process that goes on after a job which had a bound of its own: back to the share that it had before. */
 void pf_memory_bound_again(uint64_t before);
+/* Like pf_memory_bound, but what the process has now does not count. False, and no change, if that lowers nothing. */
+bool pf_memory_bound_growth(uint64_t bytes);
 /* In a forked child: the memory that it has inherited does not count against later bounds, its own or its children's. */
 void pf_memory_discount_inherited(void);
 /* The bound of this process; PF_MEMORY_UNBOUND when it has none. */
