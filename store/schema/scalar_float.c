@@ -263,6 +263,32 @@ static size_t take_few_digits(double value, char ret_digits[20], int *ret_expone
     return count;
 }
 
+/* The digits that format_float's loop finds for a positive double, in exact integer arithmetic; 0 outside the range in which
+ * 128 bits suffice. value * 10^power = mantissa * 5^power / 2^shift, so the next double is 5^power units of 2^-shift away. */
+static size_t take_many_digits(double value, char ret_digits[20], int *ret_exponent)
+{
+    int binary = 0, power = 0;
+    if (value < 1e-14 || value >= 1e14)
+        return 0;
+    const uint64_t mantissa = (uint64_t)(frexp(value, &binary) * 0x1p53);
+    for (unsigned __int128 gap = 1;; gap *= 5, power++) {
+        const int shift = DBL_MANT_DIG - binary - power;
+        const unsigned __int128 scaled = mantissa * gap, one = (unsigned __int128)1 << shift, rest = scaled & (one - 1);
+        const uint64_t digits = (uint64_t)(scaled >> shift);
+        if (digits < UINT64_C(100000000000000)) /* fewer than DBL_DIG */
+            continue;
+        const bool up = 2 * rest + (digits & 1) > one;                 /* ties to even */
+        const unsigned closer = mantissa == UINT64_C(1) << 52 ? 2 : 1; /* the double below a power of two */
+        if (2 * (up ? one - rest : closer * rest) > gap) /* it would be read as another; never with 17 digits */
+            continue;
+        size_t count = st_format_u64(digits + up, ret_digits);
+        *ret_exponent = (int)count - 1 - power;
+        while (ret_digits[count - 1] == '0')
+            count--;
+        return count;
+    }
+}
+
 static size_t format_float(double value, int least, int most, bool narrow, char *ret_text)
 {
     char digits[20];
@@ -273,6 +299,8 @@ static size_t format_float(double value, int least, int most, bool narrow, char 
     if (value < 0)
         ret_text[at++] = '-';
     count = narrow ? 0 : take_few_digits(fabs(value), digits, &exponent);
+    if (count == 0 && !narrow)
+        count = take_many_digits(fabs(value), digits, &exponent);
     if (count > 0)
         return lay_out(digits, count, exponent, ret_text + at) + at;
     for (int precision = least; precision <= most; precision++) {
