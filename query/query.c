@@ -2,7 +2,7 @@
  * Statements, their cache and their runs (query.h). A statement is shared by the cache and its users, and a plan by
  * its statement and its runs; the last owner frees each.
  */
-#include "query/run.h"
+#include "query/run/run.h"
 
 #include "platform/reason.h"
 #include "store/format/utf8.h"

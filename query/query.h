@@ -12,8 +12,8 @@
 #define QUERY_QUERY_H
 
 #include "platform/buffer.h"
-#include "query/graph.h"
-#include "query/value.h"
+#include "query/graph/graph.h"
+#include "query/value/value.h"
 
 #define QY_MAX_TEXT_BYTES ((size_t)4 << 20)
 #define QY_MAX_NESTING    400  /* of expressions, subqueries and FOREACH */

@@ -1,5 +1,5 @@
 /*
- * Statements keep all nodes with a constrained label in the type that has the constraint (query/graph_schema.c). A branch
+ * Statements keep all nodes with a constrained label in the type that has the constraint (query/graph/graph_schema.c). A branch
  * without the constraint may have given the label to nodes of other types, which would escape it in the merge.
  */
 #include "adapters/merge/merge_job.h"

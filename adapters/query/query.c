@@ -6,7 +6,7 @@
  */
 #include "adapters/query/statement.h"
 #include "platform/reason.h"
-#include "query/test_procedures.h"
+#include "query/run/test_procedures.h"
 
 /* ---- the session ---- */
 

@@ -11,7 +11,7 @@
 #include "coord/pool/fork.h"
 #include "coord/queue/companion.h"
 #include "platform/clock.h"
-#include "query/graph_index.h"
+#include "query/graph/graph_index.h"
 #include "query/query.h"
 
 typedef struct co_query_result co_query_result;
@@ -35,7 +35,7 @@ typedef struct co_commit_options {
 } co_commit_options;
 
 typedef struct co_query_options {
-    const char *parameters; /* a tagged JSON object (query/convert.h); NULL: none */
+    const char *parameters; /* a tagged JSON object (query/value/convert.h); NULL: none */
     size_t parameters_length;
     co_row_fn *encode;   /* NULL: a tagged JSON array and a newline */
     uint64_t memory;     /* bytes; 0: no limit */

@@ -3,7 +3,7 @@
  */
 #include "adapters/query/statement.h"
 #include "platform/reason.h"
-#include "query/convert.h"
+#include "query/value/convert.h"
 #include "store/bucket/heartbeat.h"
 #include "store/format/tokens.h"
 

@@ -14,7 +14,7 @@
 
 #include "adapters/query/query.h"
 #include "platform/clock.h"
-#include "query/effect.h"
+#include "query/graph/effect.h"
 
 typedef struct ad_limits {
     pf_deadline deadline;

@@ -1,13 +1,13 @@
 /*
  * PackStream, the encoding of Bolt's messages, with the structures of Bolt 5. The rest of the host speaks tagged JSON
- * (query/convert.h), so messages are read into values, which convert to it, and are written from it.
+ * (query/value/convert.h), so messages are read into values, which convert to it, and are written from it.
  *
  * Both directions take any bytes. Errors go to cx->err.
  */
 #ifndef HOST_BOLT_PACKSTREAM_H
 #define HOST_BOLT_PACKSTREAM_H
 
-#include "query/convert.h"
+#include "query/value/convert.h"
 
 enum {
     BOLT_TINY_STRING = 0x80, /* these four hold a count below 16 */

@@ -2,7 +2,7 @@
  * Reading PackStream (packstream.h).
  */
 #include "host/bolt/packstream.h"
-#include "query/temporal.h"
+#include "query/value/temporal.h"
 #include "store/format/utf8.h"
 
 #define OFFSET_MAX (18 * INT64_C(3600))

@@ -1,8 +1,8 @@
 /*
- * The parameters of a statement: from NAME=VALUE and NAME:TYPE=VALUE to one object of tagged JSON (query/convert.h).
+ * The parameters of a statement: from NAME=VALUE and NAME:TYPE=VALUE to one object of tagged JSON (query/value/convert.h).
  */
 #include "ops/query/statement.h"
-#include "query/convert.h"
+#include "query/value/convert.h"
 #include <stdio.h>
 
 #define NODES_MAX (UINT32_C(1) << 24)

@@ -9,7 +9,7 @@
  */
 #include "ops/output/rows.h"
 #include "ops/query/statement.h"
-#include "query/convert.h"
+#include "query/value/convert.h"
 
 #define FETCH_BYTES ((size_t)64 << 10)
 #define HELD_BYTES  ((size_t)64 << 20)

@@ -213,7 +213,7 @@ static sluice_status add_literal(parser *p, filter_node *node, sluice_error *err
     return SLUICE_USAGE;
 }
 
-/* The text in {"$date": "2020-01-31"} and the like, as statements have them (query/convert.h). */
+/* The text in {"$date": "2020-01-31"} and the like, as statements have them (query/value/convert.h). */
 static const st_node *untagged(const st_node *json)
 {
     bool tagged = json->kind == ST_NODE_OBJECT && json->count == 1 && json->first->name[0] == '$' &&

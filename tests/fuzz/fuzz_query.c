@@ -2,8 +2,8 @@
  * A statement of any bytes, run on a small open graph without a commit: it gives rows, or is refused for a reason.
  */
 #include "adapters/registry.h"
-#include "query/convert.h"
 #include "query/query.h"
+#include "query/value/convert.h"
 #include "store/state/init.h"
 #include "support.h"
 

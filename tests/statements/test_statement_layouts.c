@@ -5,7 +5,7 @@
  */
 #include "adapters/maintain/maintain.h"
 #include "adapters/query/statement.h"
-#include "query/graph_impl.h"
+#include "query/graph/graph_impl.h"
 #include "statement_fixture.h"
 #include "tests/support/graph_fixture.h"
 #include <stdio.h>

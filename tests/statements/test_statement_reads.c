@@ -2,7 +2,7 @@
  * The read set of a statement is complete and precise. Each kind of probe meets each kind of write: the statement has run
  * on its base, a rival commits, and the statement's result must be the one that it has after the rival.
  */
-#include "query/convert.h"
+#include "query/value/convert.h"
 #include "statement_fixture.h"
 #include <stdio.h>
 

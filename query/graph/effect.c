@@ -1,0 +1,131 @@
+/*
+ * Turning pending rows into an effect (query/graph/effect.h).
+ */
+#include "platform/check.h"
+#include "query/graph/graph_impl.h"
+
+typedef struct gathering {
+    qy_graph *graph;
+    qy_effect *effect;
+    st_datum_room room;
+    sluice_error *err;
+} gathering;
+
+static sluice_status keep(gathering *all, st_datum *datum)
+{
+    if (datum->bytes && !(datum->bytes = pf_arena_copy(&all->effect->arena, datum->bytes, datum->length)))
+        return pf_fail_memory(all->err);
+    return SLUICE_OK;
+}
+
+static sluice_status encode_cell(gathering *all, const qy_table *table, uint32_t column, qy_value value,
+                                 qy_field *field)
+{
+    qy_context cx = {.arena = &all->graph->scratch, .err = all->err};
+    qy_fit fit = QY_FIT_EXACT;
+    field->property = column;
+    if (value.kind == QY_NULL)
+        return SLUICE_OK;
+    if ((int)column == table->extra_column) {
+        all->room.buffer.length = 0;
+        PF_TRY(qy_to_json(&cx, value, QY_JSON_TAGGED, &all->room.buffer));
+        field->value = (st_datum){all->room.buffer.data, all->room.buffer.length};
+    } else {
+        PF_TRY(qy_to_datum(&cx, table->type->properties[column].type, value, &all->room, &field->value, &fit));
+    }
+    if (fit == QY_FIT_NONE)
+        return pf_fail(all->err, SLUICE_INTERNAL, "a pending value does not fit its column");
+    return keep(all, &field->value);
+}
+
+/* The last members of `key`, which are the key of `type`. Old fragments may hold them in narrower types. */
+static sluice_status keep_key(gathering *all, const qy_key *key, const st_type_def *type, const st_datum **ret_members)
+{
+    const uint32_t count = type->key_count > 0 ? type->key_count : qy_is_keyless(type) && key->count > 0;
+    st_datum *members;
+    PF_TRY(PF_ARENA_NEW(&all->effect->arena, members, count, all->err));
+    for (uint32_t i = 0; i < count; i++) {
+        const st_column *member = key->columns[key->count - count + i];
+        const bool narrow = type->key_count > 0 && member->type != type->properties[type->key[i]].type;
+        const int64_t integer = member->type == ST_INT32 ? *(const int32_t *)member->values : 0;
+        const double real = member->type == ST_FLOAT32 ? (double)*(const float *)member->values : 0;
+        members[i] = !narrow ? st_column_datum(member, 0)
+                             : (st_datum){member->type == ST_INT32 ? (const void *)&integer : &real, sizeof real};
+        PF_TRY(keep(all, &members[i]));
+    }
+    *ret_members = count > 0 ? members : NULL;
+    return SLUICE_OK;
+}
+
+static sluice_status add_write(gathering *all, const qy_table *table, const qy_pending *row, qy_write_kind kind)
+{
+    qy_write write = {.kind = kind, .type = (uint32_t)(table->type - all->graph->schema->types)};
+    const uint32_t width = kind == QY_WRITE_DELETE ? 0 : row->width;
+    uint32_t written = 0;
+    qy_field *fields;
+    qy_key key;
+    pf_arena_reset(&all->graph->scratch);
+    for (uint32_t i = 0; i < width; i++)
+        written += row->cells[i].kind != QY_KINDS;
+    PF_TRY(PF_ARENA_NEW(&all->effect->arena, fields, written, all->err));
+    for (uint32_t i = 0; i < width; i++)
+        if (row->cells[i].kind != QY_KINDS && !st_type_key_has(table->type, i))
+            PF_TRY(encode_cell(all, table, i, row->cells[i], &fields[write.field_count++]));
+    write.fields = fields;
+    for (uint32_t end = 0; end < 2 && table->type->edge; end++) {
+        key.count = 0;
+        PF_TRY(qy_key_add_end(all->graph, &key, row->ref, end, all->err));
+        PF_TRY(keep_key(all, &key, table->ends[end].nodes->type, &write.ends[end]));
+    }
+    key.count = 0;
+    PF_TRY(qy_key_add_row(all->graph, &key, row->ref, all->err));
+    PF_TRY(keep_key(all, &key, table->type, &write.key));
+    return PF_ARRAY_PUSH(&all->effect->writes, all->err, write);
+}
+
+static sluice_status add_writes(gathering *all, bool deleted, bool edges)
+{
+    for (size_t t = 0; t < all->graph->tables.count; t++) {
+        const qy_table *table = all->graph->tables.items[t];
+        for (size_t i = 0; table->type->edge == edges && i < table->pending.count; i++) {
+            const qy_pending *row = table->pending.items[i];
+            bool is_new = row->ref.id & QY_NEW_ROW;
+            if (row->deleted == deleted && !(deleted && is_new))
+                PF_TRY(add_write(all, table, row,
+                                 deleted  ? QY_WRITE_DELETE
+                                 : is_new ? QY_WRITE_INSERT
+                                          : QY_WRITE_UPDATE));
+            PF_TRY(qy_graph_step(all->graph, all->err));
+        }
+    }
+    return SLUICE_OK;
+}
+
+sluice_status qy_graph_effect(qy_graph *graph, qy_effect *ret_effect, sluice_error *err)
+{
+    gathering all = {.graph = graph, .effect = ret_effect, .err = err};
+    sluice_status status;
+    PF_ASSERT(graph->writable);
+    *ret_effect = (qy_effect){0};
+    PF_GOTO(status, done, add_writes(&all, true, true));
+    PF_GOTO(status, done, add_writes(&all, true, false));
+    PF_GOTO(status, done, add_writes(&all, false, false));
+    PF_GOTO(status, done, add_writes(&all, false, true));
+    PF_GOTO(status, done, PF_ARRAY_EXTEND(&ret_effect->probes, graph->probes.items, graph->probes.count, err));
+    graph->probes.count = 0; /* their hashes have moved */
+    ret_effect->schema = graph->grown ? st_schema_share(graph->grown) : NULL;
+done:
+    pf_buffer_free(&all.room.buffer);
+    return status;
+}
+
+void qy_effect_free(qy_effect *effect)
+{
+    for (size_t i = 0; i < effect->probes.count; i++)
+        PF_ARRAY_FREE(&effect->probes.items[i].hashes);
+    PF_ARRAY_FREE(&effect->probes);
+    PF_ARRAY_FREE(&effect->writes);
+    pf_arena_free(&effect->arena);
+    st_schema_free(effect->schema);
+    *effect = (qy_effect){0};
+}

@@ -1,0 +1,55 @@
+/*
+ * What a writable graph has to commit: the net effect of its writes, the schema that they need, and every probe of the
+ * snapshot that they and the results depend on. An effect owns all its memory, so it outlives the graph.
+ */
+#ifndef QUERY_GRAPH_EFFECT_H
+#define QUERY_GRAPH_EFFECT_H
+
+#include "query/graph/graph.h"
+
+typedef enum qy_probe_kind {
+    QY_PROBE_TABLE,   /* all rows; no hashes */
+    QY_PROBE_ABSENT,  /* keys that were not found */
+    QY_PROBE_PRESENT, /* keys that were */
+    QY_PROBE_ROW,     /* keys of rows whose values were read */
+    QY_PROBE_EDGES,   /* keys of nodes whose edges were listed; each edge is also PRESENT */
+    QY_PROBE_UNIQUE,  /* tuples of a unique constraint; a row that has one is also a ROW */
+    QY_PROBE_KINDS
+} qy_probe_kind;
+
+typedef struct qy_probe {
+    qy_probe_kind kind;
+    uint64_t table;
+    uint32_t unique;
+    bool whole;                /* too many to list */
+    PF_ARRAY(uint64_t) hashes; /* in any order, with repetitions */
+} qy_probe;
+
+typedef enum qy_write_kind { QY_WRITE_DELETE, QY_WRITE_UPDATE, QY_WRITE_INSERT } qy_write_kind;
+
+typedef struct qy_field {
+    uint32_t property;
+    st_datum value;
+} qy_field;
+
+typedef struct qy_write { /* every datum has the type of its column */
+    qy_write_kind kind;
+    uint32_t type;           /* index into the types of the effect's schema */
+    const st_datum *key;     /* the members of the type's own key; without one, the row id, or NULL for any */
+    const st_datum *ends[2]; /* of an edge: the members of each endpoint's key */
+    const qy_field *fields;  /* the other properties that are written */
+    uint32_t field_count;
+} qy_write;
+
+typedef struct qy_effect {
+    st_schema *schema;         /* NULL: the snapshot's */
+    PF_ARRAY(qy_write) writes; /* deletions first, and nodes before edges */
+    PF_ARRAY(qy_probe) probes;
+    pf_arena arena;
+} qy_effect;
+
+/* Afterwards the graph can only be closed. The caller frees the effect, also after a failure. */
+sluice_status qy_graph_effect(qy_graph *graph, qy_effect *ret_effect, sluice_error *err);
+void qy_effect_free(qy_effect *effect); /* leaves it zeroed */
+
+#endif

@@ -1,0 +1,459 @@
+/*
+ * A graph's tables, scans over them, and what the planner asks about them (query/graph/graph_impl.h).
+ */
+#include "query/graph/graph_impl.h"
+#include "store/fragment/mix.h"
+#include <stdatomic.h>
+
+#define CACHE_BYTES ((size_t)256 << 20)
+
+/* ---- hash tables: linear probing, at most half full ---- */
+
+static struct qy_lookup_slot *find_slot(const qy_lookup *lookup, uint64_t key)
+{
+    size_t at = st_mix(key) & lookup->mask;
+    while (lookup->slots[at].item && lookup->slots[at].key != key)
+        at = (at + 1) & lookup->mask;
+    return &lookup->slots[at];
+}
+
+void *qy_lookup_get(const qy_lookup *lookup, uint64_t key)
+{
+    return lookup->slots ? find_slot(lookup, key)->item : NULL;
+}
+
+sluice_status qy_lookup_put(qy_lookup *lookup, pf_arena *arena, uint64_t key, void *item, sluice_error *err)
+{
+    if (2 * lookup->count >= lookup->mask) {
+        qy_lookup larger = {.count = lookup->count, .mask = lookup->slots ? 2 * lookup->mask + 1 : 7};
+        PF_TRY(PF_ARENA_NEW(arena, larger.slots, larger.mask + 1, err));
+        for (size_t i = 0; lookup->slots && i <= lookup->mask; i++)
+            if (lookup->slots[i].item)
+                *find_slot(&larger, lookup->slots[i].key) = lookup->slots[i];
+        *lookup = larger;
+    }
+    struct qy_lookup_slot *slot = find_slot(lookup, key);
+    lookup->count += slot->item == NULL;
+    *slot = (struct qy_lookup_slot){key, item};
+    return SLUICE_OK;
+}
+
+/* ---- tables ---- */
+
+void qy_table_bind(qy_table *table, const st_type_def *type)
+{
+    static atomic_uint_fast64_t stamps;
+    table->type = type;
+    table->stamp = atomic_fetch_add_explicit(&stamps, 1, memory_order_relaxed) + 1;
+    table->labels_column = table->extra_column = -1;
+    for (uint32_t i = 0; i < type->property_count; i++) {
+        if (!st_property_is_hidden(&type->properties[i]))
+            continue;
+        if (strcmp(type->properties[i].name, ST_PROPERTY_LABELS) == 0)
+            table->labels_column = (int)i;
+        if (strcmp(type->properties[i].name, ST_PROPERTY_EXTRA) == 0)
+            table->extra_column = (int)i;
+    }
+}
+
+static qy_table *table_of_type(const qy_graph *graph, uint32_t index)
+{
+    size_t at = graph->grown ? 0 : index;
+    while (graph->tables.items[at]->id != graph->schema->types[index].table)
+        at++;
+    return graph->tables.items[at];
+}
+
+sluice_status qy_table_add(qy_graph *graph, const st_type_def *type, qy_table **ret_table, sluice_error *err)
+{
+    qy_context cx = {.arena = &graph->arena, .err = err};
+    qy_table *table;
+    qy_value *labels;
+    PF_TRY(PF_ARENA_NEW(&graph->arena, table, 1, err));
+    PF_TRY(PF_ARENA_NEW(&graph->arena, labels, st_type_label_count(type), err));
+    for (uint32_t i = 0; i < st_type_label_count(type); i++)
+        labels[i] = qy_cstring(st_type_label(type, i));
+    PF_TRY(qy_list(&cx, labels, st_type_label_count(type), &table->labels));
+    table->id = type->table;
+    table->index = (uint16_t)graph->tables.count;
+    table->noted = QY_NO_ROW;
+    qy_table_bind(table, type);
+    for (uint32_t end = 0; end < 2 && type->edge; end++) {
+        qy_table *nodes = table_of_type(graph, end == 0 ? type->from : type->to), **last = &nodes->edges[end];
+        while (*last)
+            last = &(*last)->ends[end].next;
+        *last = table;
+        table->ends[end].nodes = nodes;
+    }
+    *ret_table = table;
+    return PF_ARRAY_PUSH(&graph->tables, err, table);
+}
+
+int qy_table_column(const qy_table *table, qy_name *name)
+{
+    if (name->stamp_ == table->stamp || name->stamp_ == QY_NAME_FIXED)
+        return name->meaning_;
+    name->stamp_ = table->stamp;
+    name->meaning_ = -1;
+    for (uint32_t i = 0; i < table->type->property_count && name->meaning_ < 0; i++) {
+        const st_property *property = &table->type->properties[i];
+        if (!st_property_is_hidden(property) && qy_name_is(name, qy_cstring(property->name)))
+            name->meaning_ = (int32_t)i;
+    }
+    return name->meaning_;
+}
+
+/* ---- life cycle ---- */
+
+sluice_status qy_graph_open(st_snapshot *snapshot, const pf_id *seed, qy_graph **ret_graph, sluice_error *err)
+{
+    qy_graph *graph;
+    sluice_status status = SLUICE_OK;
+    PF_TRY(PF_NEW(graph, 1, err));
+    graph->snapshot = snapshot;
+    graph->schema = st_snapshot_view(snapshot)->schema;
+    graph->writable = seed != NULL;
+    graph->cache_limit = CACHE_BYTES;
+    graph->next_id = seed ? pf_xxh64_of(seed->bytes, sizeof seed->bytes) : 0;
+    for (uint32_t i = 0; i < graph->schema->type_count && status == SLUICE_OK; i++) {
+        qy_table *table = NULL;
+        status = qy_table_add(graph, &graph->schema->types[i], &table, err);
+        if (status == SLUICE_OK) {
+            table->stored = table->type;
+            status = st_snapshot_count(snapshot, table->type, &table->rows, err);
+        }
+    }
+    if (status == SLUICE_OK)
+        *ret_graph = graph;
+    else
+        qy_graph_close(graph);
+    return status;
+}
+
+void qy_graph_close(qy_graph *graph)
+{
+    if (!graph)
+        return;
+    for (size_t i = 0; i < graph->tables.count; i++) {
+        qy_table *table = graph->tables.items[i];
+        for (uint32_t end = 0; end < 2; end++) {
+            st_nearby_close(table->ends[end].adjacency);
+            free(table->ends[end].sparse.links);
+        }
+        PF_ARRAY_FREE(&table->pending);
+        PF_ARRAY_FREE(&table->stale);
+    }
+    for (size_t i = 0; i < graph->probes.count; i++)
+        PF_ARRAY_FREE(&graph->probes.items[i].hashes);
+    PF_ARRAY_FREE(&graph->probes);
+    PF_ARRAY_FREE(&graph->tables);
+    PF_ARRAY_FREE(&graph->undetached);
+    PF_ARRAY_FREE(&graph->links);
+    PF_ARRAY_FREE(&graph->hops);
+    free(graph->adjacent.items);
+    pf_buffer_free(&graph->text);
+    pf_arena_free(&graph->arena);
+    pf_arena_free(&graph->cache);
+    pf_arena_free(&graph->scratch);
+    st_schema_free(graph->grown);
+    free(graph);
+}
+
+const st_view *qy_graph_view(const qy_graph *graph)
+{
+    return st_snapshot_view(graph->snapshot);
+}
+
+void qy_graph_begin(qy_graph *graph, st_watch watch)
+{
+    graph->watch = watch;
+    graph->statement++;
+    graph->baseline = graph->writable ? 0 : graph->arena.bytes + graph->unpacked;
+}
+
+void qy_graph_watch(qy_graph *graph, st_watch watch)
+{
+    graph->watch = watch;
+}
+
+sluice_status qy_spend(qy_graph *graph, uint64_t steps, sluice_error *err)
+{
+    return graph ? st_watch_step(graph->watch, steps, err) : SLUICE_OK;
+}
+
+void qy_graph_set_caller(qy_graph *graph, qy_caller caller)
+{
+    graph->caller = caller;
+}
+
+void qy_graph_limit_caches(qy_graph *graph, uint64_t bytes)
+{
+    graph->cache_limit = bytes > 0 && bytes < CACHE_BYTES ? (size_t)bytes : CACHE_BYTES;
+}
+
+size_t qy_graph_memory(const qy_graph *graph)
+{
+    return graph->arena.bytes + graph->unpacked - graph->baseline;
+}
+
+size_t qy_graph_footprint(const qy_graph *graph)
+{
+    return graph->arena.bytes + graph->unpacked + graph->cache.bytes + graph->link_bytes +
+           graph->probes.count * sizeof(qy_probe);
+}
+
+bool qy_graph_is_worth_keeping(const qy_graph *graph)
+{
+    return graph->unpacked <= CACHE_BYTES;
+}
+
+/* ---- labels ---- */
+
+static bool list_has(qy_value list, const qy_name *name)
+{
+    for (uint32_t i = 0; i < list.length; i++)
+        if (list.items[i].kind == QY_STRING && qy_name_is(name, list.items[i]))
+            return true;
+    return false;
+}
+
+static bool may_have(const qy_table *table, const qy_name *label)
+{
+    for (uint32_t i = 0; i < table->type->other_labels.count; i++)
+        if (qy_name_is(label, qy_cstring(table->type->other_labels.names[i])))
+            return true;
+    return list_has(table->labels, label);
+}
+
+bool qy_table_may_match(const qy_table *table, const qy_names *labels)
+{
+    bool any = table->type->edge;
+    for (size_t i = 0; labels && i < labels->count; i++)
+        if (may_have(table, &labels->items[i]) == any)
+            return any;
+    return !any || !labels || labels->count == 0;
+}
+
+sluice_status qy_row_matches(qy_graph *graph, qy_ref row, const qy_names *labels, bool *ret_matches, sluice_error *err)
+{
+    const qy_table *table = qy_table_of(graph, row);
+    qy_value own;
+    *ret_matches = true;
+    if (!labels || labels->count == 0 || table->labels_column < 0)
+        return SLUICE_OK;
+    pf_arena_reset(&graph->scratch);
+    PF_TRY(qy_row_labels(graph, row, &graph->scratch, &own, err));
+    for (size_t i = 0; i < labels->count; i++)
+        *ret_matches = *ret_matches && list_has(own, &labels->items[i]);
+    return SLUICE_OK;
+}
+
+static bool may_hold_nodes(const qy_table *table, const qy_names *labels)
+{
+    return !table->type->edge && qy_table_may_match(table, labels);
+}
+
+/* ---- scans ---- */
+
+sluice_status qy_table_next_rows(qy_graph *graph, qy_table *table, qy_scan *scan, size_t limit, qy_refs *rows,
+                                 bool *ret_done, sluice_error *err)
+{
+    PF_TRY(qy_note_scan(graph, table, err));
+    if (table->rows > 0)
+        PF_TRY(qy_table_open(graph, table, err));
+    const st_table_list *list = table->rows > 0 ? st_table_reader_list(table->reader) : NULL;
+    bool stored = list && scan->fragment_ < list->count;
+    uint64_t count = stored ? list->fragments[scan->fragment_].fragment.rows : table->pending.count;
+    uint64_t end = count - scan->position_ > limit ? scan->position_ + limit : count;
+    const st_row_set *dead = stored && list->dead_count[scan->fragment_] > 0 ? list->dead[scan->fragment_] : NULL;
+    PF_TRY(PF_ARRAY_RESERVE(rows, end - scan->position_, err));
+    for (uint64_t at = scan->position_; at < end; at++) {
+        uint64_t id = stored ? (uint64_t)scan->fragment_ << 32 | at : table->pending.items[at]->ref.id;
+        bool live = stored ? !dead || !st_row_set_contains(dead, at) : id & QY_NEW_ROW;
+        if (live && !qy_row_is_deleted(table, id))
+            rows->items[rows->count++] = qy_row(table, id);
+    }
+    *ret_done = !stored && end == count;
+    scan->position_ = end < count ? end : 0;
+    scan->fragment_ = *ret_done ? 0 : scan->fragment_ + (end == count);
+    return SLUICE_OK;
+}
+
+sluice_status qy_graph_scan(qy_graph *graph, const qy_names *labels, qy_scan *scan, size_t limit, qy_refs *nodes,
+                            sluice_error *err)
+{
+    size_t kept = nodes->count;
+    bool finished = false, matches = false;
+    while (scan->table_ < graph->tables.count && !may_hold_nodes(graph->tables.items[scan->table_], labels))
+        scan->table_++;
+    scan->done = scan->table_ == graph->tables.count;
+    if (scan->done)
+        return SLUICE_OK;
+    qy_table *table = graph->tables.items[scan->table_];
+    PF_TRY(qy_table_next_rows(graph, table, scan, limit, nodes, &finished, err));
+    scan->table_ += finished;
+    if (table->labels_column < 0)
+        return SLUICE_OK;
+    for (size_t i = kept; i < nodes->count; i++) {
+        PF_TRY(qy_row_matches(graph, nodes->items[i], labels, &matches, err));
+        PF_TRY(qy_graph_step(graph, err));
+        if (matches)
+            nodes->items[kept++] = nodes->items[i];
+    }
+    nodes->count = kept;
+    return SLUICE_OK;
+}
+
+sluice_status qy_table_each(qy_graph *graph, qy_table *table, qy_row_fn *each, void *context, sluice_error *err)
+{
+    qy_scan scan = {0};
+    qy_refs rows = {0};
+    sluice_status status = SLUICE_OK;
+    for (bool finished = false, stop = false; !finished && !stop; rows.count = 0) {
+        PF_GOTO(status, done, qy_table_next_rows(graph, table, &scan, ST_WATCH_ROWS, &rows, &finished, err));
+        for (size_t i = 0; i < rows.count && !stop; i++) {
+            PF_GOTO(status, done, each(graph, rows.items[i], context, &stop, err));
+            PF_GOTO(status, done, qy_graph_step(graph, err));
+        }
+    }
+done:
+    PF_ARRAY_FREE(&rows);
+    return status;
+}
+
+typedef struct counting {
+    const qy_names *labels;
+    uint64_t count;
+} counting;
+
+static sluice_status count_row(qy_graph *graph, qy_ref row, void *context, bool *stop, sluice_error *err)
+{
+    counting *so_far = context;
+    bool matches = false;
+    (void)stop;
+    PF_TRY(qy_row_matches(graph, row, so_far->labels, &matches, err));
+    so_far->count += matches;
+    return SLUICE_OK;
+}
+
+sluice_status qy_graph_count_nodes(qy_graph *graph, const qy_names *labels, uint64_t *ret_count, sluice_error *err)
+{
+    counting so_far = {labels, 0};
+    for (size_t i = 0; i < graph->tables.count; i++) {
+        qy_table *table = graph->tables.items[i];
+        if (!may_hold_nodes(table, labels))
+            continue;
+        PF_TRY(qy_note_scan(graph, table, err));
+        if (table->pending.count > 0 || (table->labels_column >= 0 && labels && labels->count > 0))
+            PF_TRY(qy_table_each(graph, table, count_row, &so_far, err));
+        else
+            so_far.count += table->rows;
+    }
+    *ret_count = so_far.count;
+    return SLUICE_OK;
+}
+
+/* ---- names ---- */
+
+static sluice_status add_labels(qy_graph *graph, qy_ref row, void *names, bool *stop, sluice_error *err)
+{
+    qy_value labels;
+    uint32_t index = 0;
+    pf_arena_reset(&graph->scratch);
+    PF_TRY(qy_row_labels(graph, row, &graph->scratch, &labels, err));
+    for (uint32_t i = 0; i < labels.length; i++)
+        PF_TRY(qy_set_add(names, &labels.items[i], &index, err));
+    *stop = qy_table_of(graph, row)->labels_column < 0;
+    return SLUICE_OK;
+}
+
+static sluice_status add_extra_names(qy_graph *graph, qy_ref row, void *names, bool *stop, sluice_error *err)
+{
+    qy_value extra;
+    uint32_t index = 0;
+    (void)stop;
+    pf_arena_reset(&graph->scratch);
+    PF_TRY(qy_cell(graph, row, qy_table_of(graph, row)->extra_column, &graph->scratch, &extra, err));
+    for (uint32_t i = 0; extra.kind == QY_MAP && i < extra.length; i++)
+        PF_TRY(qy_set_add(names, &extra.entries[i].key, &index, err));
+    return SLUICE_OK;
+}
+
+static sluice_status add_property_names(qy_graph *graph, qy_table *table, qy_set *names, sluice_error *err)
+{
+    uint32_t index = 0;
+    for (uint32_t i = 0; i < table->type->property_count; i++) {
+        const qy_value name = qy_cstring(table->type->properties[i].name);
+        if (!st_property_is_hidden(&table->type->properties[i]))
+            PF_TRY(qy_set_add(names, &name, &index, err));
+    }
+    return table->extra_column >= 0 ? qy_table_each(graph, table, add_extra_names, names, err) : SLUICE_OK;
+}
+
+int qy_compare_values(const void *a, const void *b)
+{
+    return qy_order(*(const qy_value *)a, *(const qy_value *)b);
+}
+
+sluice_status qy_graph_names(qy_graph *graph, qy_name_kind kind, pf_arena *arena, qy_value *ret_list, sluice_error *err)
+{
+    qy_set names = {.arena = arena, .width = 1};
+    for (size_t i = 0; i < graph->tables.count; i++) {
+        qy_table *table = graph->tables.items[i];
+        if (kind == QY_NAME_PROPERTY)
+            PF_TRY(add_property_names(graph, table, &names, err));
+        else if (table->type->edge == (kind == QY_NAME_TYPE))
+            PF_TRY(qy_table_each(graph, table, add_labels, &names, err));
+    }
+    pf_items_sort(names.tuples, names.count, sizeof *names.tuples, qy_compare_values);
+    return qy_list(&(qy_context){.arena = arena, .err = err}, names.tuples, names.count, ret_list);
+}
+
+/* ---- statistics ---- */
+
+bool qy_graph_knows(qy_graph *graph, qy_name_kind kind, qy_name *name)
+{
+    if (kind == QY_NAME_CONSTRAINT)
+        return qy_knows_constraint(graph, name);
+    for (size_t i = 0; i < graph->tables.count; i++) {
+        const qy_table *table = graph->tables.items[i];
+        if (kind == QY_NAME_PROPERTY ? table->extra_column >= 0 || qy_table_column(table, name) >= 0
+                                     : table->type->edge == (kind == QY_NAME_TYPE) && may_have(table, name))
+            return true;
+    }
+    return false;
+}
+
+static double estimate_rows(const qy_table *table)
+{
+    return (double)(table->rows + table->pending.count - table->changed.count);
+}
+
+double qy_graph_estimate_nodes(qy_graph *graph, const qy_names *labels)
+{
+    double nodes = 0;
+    for (size_t i = 0; i < graph->tables.count; i++)
+        if (may_hold_nodes(graph->tables.items[i], labels))
+            nodes += estimate_rows(graph->tables.items[i]);
+    return nodes;
+}
+
+double qy_graph_estimate_degree(qy_graph *graph, const qy_names *labels, const qy_names *types, st_direction direction,
+                                const qy_names *far_labels)
+{
+    double edges = 0, nodes = 0;
+    for (size_t i = 0; i < graph->tables.count; i++) {
+        const qy_table *near = graph->tables.items[i];
+        const double before = edges;
+        if (near->type->edge || !qy_table_may_match(near, labels))
+            continue;
+        for (uint32_t end = 0; end < 2; end++)
+            for (const qy_table *table = near->edges[end]; table; table = table->ends[end].next)
+                if (qy_follows(direction, end) && qy_table_may_match(table, types) &&
+                    qy_table_may_match(table->ends[!end].nodes, far_labels))
+                    edges += estimate_rows(table);
+        if (edges > before || (labels && labels->count > 0)) /* else the pattern is hardly about this type */
+            nodes += estimate_rows(near);
+    }
+    return nodes > 0 ? edges / nodes : 0;
+}

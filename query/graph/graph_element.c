@@ -1,0 +1,141 @@
+/*
+ * Reading one node or relationship: its properties, labels, endpoints and ids (query/graph/graph.h).
+ */
+#include "query/graph/graph_impl.h"
+#include "store/read/key_text.h"
+
+bool qy_graph_is_deleted(qy_graph *graph, qy_ref element)
+{
+    return qy_row_is_deleted(qy_table_of(graph, element), element.id);
+}
+
+sluice_status qy_check_not_deleted(qy_graph *graph, qy_ref row, sluice_error *err)
+{
+    if (!qy_graph_is_deleted(graph, row))
+        return SLUICE_OK;
+    return qy_fail(err, QY_ENTITY_NOT_FOUND, "DeletedEntityAccess", "the %s has been deleted",
+                   qy_table_of(graph, row)->type->edge ? "relationship" : "node");
+}
+
+/* ---- properties ---- */
+
+sluice_status qy_row_property(qy_graph *graph, qy_ref row, qy_name *name, pf_arena *arena, qy_value *ret_value,
+                              sluice_error *err)
+{
+    const qy_table *table = qy_table_of(graph, row);
+    qy_value extra;
+    PF_TRY(qy_cell(graph, row, qy_table_column(table, name), arena, ret_value, err));
+    if (ret_value->kind != QY_NULL || table->extra_column < 0)
+        return SLUICE_OK;
+    PF_TRY(qy_cell(graph, row, table->extra_column, arena, &extra, err));
+    const qy_value *found = extra.kind == QY_MAP ? qy_map_find(extra, qy_string(name->text, name->length)) : NULL;
+    *ret_value = found ? *found : qy_null();
+    return SLUICE_OK;
+}
+
+sluice_status qy_graph_property(qy_graph *graph, qy_ref element, qy_name *name, pf_arena *arena, qy_value *ret_value,
+                                sluice_error *err)
+{
+    PF_TRY(qy_check_not_deleted(graph, element, err));
+    return qy_row_property(graph, element, name, arena, ret_value, err);
+}
+
+sluice_status qy_graph_properties(qy_graph *graph, qy_ref element, qy_reading reading, pf_arena *arena,
+                                  qy_value *ret_map, sluice_error *err)
+{
+    const qy_table *table = qy_table_of(graph, element);
+    const bool strings = reading == QY_READ_STRINGS;
+    qy_value extra;
+    qy_entry *entries;
+    size_t count = 0;
+    PF_TRY(qy_check_not_deleted(graph, element, err));
+    PF_TRY(qy_cell(graph, element, table->extra_column, arena, &extra, err));
+    const uint32_t extra_count = extra.kind == QY_MAP ? extra.length : 0;
+    PF_TRY(PF_ARENA_NEW(arena, entries, (size_t)table->type->property_count + extra_count, err));
+    for (uint32_t i = 0; i < extra_count; i++) /* first, so that a column with a value wins */
+        if (strings ? extra.entries[i].value.kind == QY_STRING : extra.entries[i].value.kind != QY_NULL)
+            entries[count++] = extra.entries[i];
+    for (uint32_t i = 0; i < table->type->property_count; i++) {
+        const st_property *property = &table->type->properties[i];
+        if (st_property_is_hidden(property) || (strings && property->type != ST_STRING))
+            continue;
+        entries[count].key = qy_cstring(property->name);
+        PF_TRY(qy_read_cell(graph, element, (int)i, reading == QY_READ_SHOWN, arena, &entries[count].value, err));
+        count += entries[count].value.kind != QY_NULL;
+    }
+    return qy_map(&(qy_context){.arena = arena, .err = err}, entries, count, ret_map);
+}
+
+/* ---- labels ---- */
+
+sluice_status qy_row_labels(qy_graph *graph, qy_ref row, pf_arena *arena, qy_value *ret_list, sluice_error *err)
+{
+    const qy_table *table = qy_table_of(graph, row);
+    PF_TRY(qy_cell(graph, row, table->labels_column, arena, ret_list, err));
+    if (ret_list->kind == QY_NULL)
+        *ret_list = table->labels;
+    return SLUICE_OK;
+}
+
+sluice_status qy_graph_labels(qy_graph *graph, qy_ref node, pf_arena *arena, qy_value *ret_list, sluice_error *err)
+{
+    PF_TRY(qy_check_not_deleted(graph, node, err));
+    return qy_row_labels(graph, node, arena, ret_list, err);
+}
+
+sluice_status qy_graph_has_labels(qy_graph *graph, qy_ref node, const qy_names *labels, bool *ret_has,
+                                  sluice_error *err)
+{
+    PF_TRY(qy_check_not_deleted(graph, node, err));
+    *ret_has = qy_table_may_match(qy_table_of(graph, node), labels);
+    return *ret_has ? qy_row_matches(graph, node, labels, ret_has, err) : SLUICE_OK;
+}
+
+qy_value qy_graph_type(qy_graph *graph, qy_ref relationship)
+{
+    return qy_table_of(graph, relationship)->labels.items[0];
+}
+
+sluice_status qy_graph_endpoints(qy_graph *graph, qy_ref relationship, qy_ref *ret_from, qy_ref *ret_to,
+                                 sluice_error *err)
+{
+    const qy_table *table = qy_table_of(graph, relationship);
+    qy_ref *const ends[2] = {ret_from, ret_to};
+    for (uint32_t end = 0; end < 2; end++) {
+        *ends[end] = qy_row(table->ends[end].nodes, 0);
+        if (relationship.id & QY_NEW_ROW)
+            *ends[end] = qy_pending_of(table, relationship.id)->ends[end];
+        else
+            PF_TRY(qy_locate_end(graph, relationship, end, NULL, &ends[end]->id, err));
+    }
+    return SLUICE_OK;
+}
+
+/* ---- ids: the type's name, a colon, and the key or the row id as JSON ---- */
+
+static sluice_status format_id(qy_graph *graph, qy_ref element, pf_buffer *text, sluice_error *err)
+{
+    qy_table *table = qy_table_of(graph, element);
+    qy_key key;
+    key.count = 0;
+    table->ids_shown |= (element.id & QY_NEW_ROW) != 0;
+    PF_TRY(qy_key_add_row(graph, &key, element, err));
+    PF_TRY(pf_buffer_append_text(text, table->type->name, err));
+    PF_TRY(pf_buffer_append(text, ":", 1, err));
+    return st_key_to_json(key.columns, key.count, 0, text, err);
+}
+
+sluice_status qy_graph_element_id(qy_graph *graph, qy_ref element, pf_arena *arena, qy_value *ret_id, sluice_error *err)
+{
+    graph->text.length = 0;
+    PF_TRY(format_id(graph, element, &graph->text, err));
+    return qy_string_copy(&(qy_context){.arena = arena, .err = err}, graph->text.data, graph->text.length, ret_id);
+}
+
+sluice_status qy_graph_id(qy_graph *graph, qy_ref element, int64_t *ret_id, sluice_error *err)
+{
+    graph->text.length = 0;
+    PF_TRY(format_id(graph, element, &graph->text, err));
+    *ret_id = (int64_t)(pf_xxh64_of(graph->text.data, graph->text.length) >> 1);
+    return SLUICE_OK;
+}

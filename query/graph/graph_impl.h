@@ -1,0 +1,315 @@
+/*
+ * The inside of a qy_graph (query/graph/graph.h).
+ *
+ *   graph.c          tables, scans, statistics
+ *   graph_rows.c     cells and keys of rows; the record of probes
+ *   graph_element.c  properties, labels and ids
+ *   graph_find.c     nodes by their properties
+ *   graph_seek.c     nodes and relationships through sorted indexes
+ *   graph_expand.c   relationships by their nodes
+ *   graph_links.c    the same for a whole table, in memory
+ *   graph_write.c    pending writes
+ *   graph_schema.c   which type and column a write goes to; schema growth; constraints
+ *   graph_index.c    definitions of indexes
+ *   effect.c         the net effect, for a commit
+ *
+ * A reference's `table` is an index into the graph's tables, which are the snapshot's types followed by those that
+ * writes have added. Its `id` is a stored row's place (fragment << 32 | position), or QY_NEW_ROW and an index into the
+ * table's pending rows. A "cell" is the value of one property of the type, hidden ones included.
+ */
+#ifndef QUERY_GRAPH_GRAPH_IMPL_H
+#define QUERY_GRAPH_GRAPH_IMPL_H
+
+#include "query/graph/effect.h"
+#include "query/graph/graph_index.h"
+#include "query/run/procedures.h"
+#include "query/value/convert.h"
+#include "store/fragment/key.h"
+#include "store/read/nearby.h"
+#include "store/schema/labels.h"
+
+#define QY_NEW_ROW    (UINT64_C(1) << 63)
+#define QY_NO_ROW     UINT64_MAX
+#define QY_NAME_FIXED UINT64_MAX /* as the stamp of a name: its meaning is a column, which may be hidden */
+
+/* Reverses the items of an array from index `first` on. */
+#define QY_REVERSE(array, first)                                                                                       \
+    for (size_t low_ = (first), high_ = (array)->count; low_ + 1 < high_; low_++) {                                    \
+        const __typeof__(*(array)->items) item_ = (array)->items[low_];                                                \
+        (array)->items[low_] = (array)->items[--high_];                                                                \
+        (array)->items[high_] = item_;                                                                                 \
+    }
+
+typedef struct qy_lookup { /* a hash table from words to items that are not NULL; in an arena */
+    struct qy_lookup_slot {
+        uint64_t key;
+        void *item;
+    } * slots;
+    size_t count, mask;
+} qy_lookup;
+
+typedef struct qy_pending { /* a row that is new, changed or deleted */
+    qy_ref ref;
+    bool deleted;
+    bool stale; /* it is in its table's list of rows that the indexes have yet to see */
+    uint32_t width;
+    qy_value *cells; /* those beyond `width`, and those of kind QY_KINDS, were not written */
+    uint64_t visit;  /* the last search that returned it */
+    /* Of a new relationship, by endpoint: the node, the node's previous new one, and the length of that list. */
+    qy_ref ends[2];
+    struct qy_pending *previous[2];
+    uint64_t degree[2];
+} qy_pending;
+typedef PF_ARRAY(qy_pending *) qy_pending_rows;
+
+typedef struct qy_link { /* places */
+    uint64_t edge, far;
+} qy_link;
+
+typedef struct qy_sparse { /* the stored edges of a table, by their node at one end */
+    uint32_t *firsts;      /* by fragment of the nodes: the number of its first row */
+    uint32_t *starts;      /* by that number, and one more: the node's first link. NULL: not built */
+    qy_link *links;        /* on the heap */
+} qy_sparse;
+
+typedef struct qy_end { /* of an edge table: 0 is `from`, 1 is `to` */
+    struct qy_table *nodes;
+    struct qy_table *next; /* edge table with the same nodes at this end */
+    st_nearby *adjacency;
+    bool covered; /* by adjacency, entirely */
+    uint64_t probes;
+    uint64_t listed, statement; /* the nodes and edges that the probes of that statement have listed */
+    qy_sparse sparse;
+    qy_lookup stored, added; /* by page of nodes: their cached edges; by node: its last new edge */
+} qy_end;
+
+typedef struct qy_table {
+    const st_type_def *type;   /* in the current schema */
+    const st_type_def *stored; /* in the snapshot's; NULL if a write has added it */
+    uint64_t id, rows;         /* stored live rows */
+    uint64_t stamp;            /* for qy_name; unique in the process, and new whenever the properties change */
+    uint16_t index;
+    qy_value labels;                 /* the type's own, as a list */
+    int labels_column, extra_column; /* -1: none */
+    struct qy_table *edges[2];       /* of nodes: the first edge table at each end */
+    qy_end ends[2];
+    st_table_reader *reader;
+    struct qy_fragment **fragments;
+    qy_lookup places; /* by key hash, where that is exact */
+    qy_pending_rows pending, stale;
+    qy_lookup changed; /* pending rows by place */
+    struct qy_index *indexes;
+    bool scanned;   /* recorded as read entirely */
+    uint64_t noted; /* the row that was last recorded as read */
+    /* Without a key, a new row's id is `first_id` plus its index in `pending`. If no such id was shown, the commit assigns
+     * its own instead, which take less space. */
+    uint64_t first_id;
+    bool ids_shown;
+} qy_table;
+
+struct qy_graph {
+    st_snapshot *snapshot;
+    const st_schema *schema; /* the snapshot's, or `grown` */
+    st_schema *grown;
+    PF_ARRAY(qy_table *) tables;
+    bool writable;
+    st_watch watch;
+    qy_caller caller; /* valid while a procedure runs */
+    uint32_t steps;
+    pf_arena arena;                 /* tables and pending writes */
+    pf_arena cache;                 /* what only saves time; optional entries stop at cache_limit */
+    pf_arena scratch;               /* within one step of a call */
+    size_t cache_limit, link_bytes; /* those of qy_sparse count towards it */
+    size_t unpacked, baseline;      /* bytes of decompressed columns; memory that earlier reads have left */
+    PF_ARRAY(qy_probe) probes;
+    uint64_t next_id, visit, statement;
+    qy_changes changes;
+    qy_index_changes index_changes;
+    qy_refs undetached; /* nodes that this statement has deleted without their relationships */
+    /* Reused from call to call: */
+    PF_ARRAY(qy_link) links;
+    st_nearby_edges adjacent;
+    qy_hops hops;
+    pf_buffer text;
+};
+
+typedef struct qy_key { /* one row of key columns. Set `count` to 0 to start; do not copy it. */
+    uint32_t count;
+    const st_column *columns[ST_KEY_LEAVES_MAX];
+    st_column members[ST_KEY_LEAVES_MAX];
+    union {
+        _Alignas(16) uint8_t fixed[16];
+        int32_t offsets[2];
+    } cells[ST_KEY_LEAVES_MAX];
+} qy_key;
+
+static inline qy_table *qy_table_of(const qy_graph *graph, qy_ref ref)
+{
+    return graph->tables.items[ref.table];
+}
+
+static inline qy_ref qy_row(const qy_table *table, uint64_t id)
+{
+    return (qy_ref){.id = id, .table = table->index};
+}
+
+static inline bool qy_name_is(const qy_name *name, qy_value text)
+{
+    return name->length == text.length && memcmp(name->text, text.text, text.length) == 0;
+}
+
+static inline bool qy_is_keyless(const st_type_def *type)
+{
+    return type->edge ? type->identity == ST_EDGE_PARALLEL : type->key_count == 0;
+}
+
+static inline bool qy_has_hidden_key(const st_type_def *type)
+{
+    return type->key_count > 0 && st_property_is_hidden(&type->properties[type->key[0]]);
+}
+
+/* Does a step in this direction start at this end of an edge? */
+static inline bool qy_follows(st_direction direction, uint32_t end)
+{
+    return direction != (end == 0 ? ST_IN : ST_OUT);
+}
+
+/* ---- graph.c ---- */
+
+pf_compare_fn qy_compare_values;
+void *qy_lookup_get(const qy_lookup *lookup, uint64_t key);
+sluice_status qy_lookup_put(qy_lookup *lookup, pf_arena *arena, uint64_t key, void *item, sluice_error *err);
+sluice_status qy_table_add(qy_graph *graph, const st_type_def *type, qy_table **ret_table, sluice_error *err);
+/* After the type's definition has changed or moved. */
+void qy_table_bind(qy_table *table, const st_type_def *type);
+/* The index of a visible property; -1 if the type has none of that name. */
+int qy_table_column(const qy_table *table, qy_name *name);
+/* False if no row of the table can have all the labels, or one of the relationship types. */
+bool qy_table_may_match(const qy_table *table, const qy_names *labels);
+/* For a row of a table that may match. */
+sluice_status qy_row_matches(qy_graph *graph, qy_ref row, const qy_names *labels, bool *ret_matches, sluice_error *err);
+/* Appends the live ones of the table's next `limit` rows. The pending rows count as one more fragment. */
+sluice_status qy_table_next_rows(qy_graph *graph, qy_table *table, qy_scan *scan, size_t limit, qy_refs *rows,
+                                 bool *ret_done, sluice_error *err);
+/* Live rows, stored ones first, until `each` sets *stop. */
+typedef sluice_status qy_row_fn(qy_graph *graph, qy_ref row, void *context, bool *stop, sluice_error *err);
+sluice_status qy_table_each(qy_graph *graph, qy_table *table, qy_row_fn *each, void *context, sluice_error *err);
+
+static inline sluice_status qy_graph_step(qy_graph *graph, sluice_error *err)
+{
+    return ++graph->steps % ST_WATCH_ROWS == 0 ? st_watch_step(graph->watch, ST_WATCH_ROWS, err) : SLUICE_OK;
+}
+
+static inline bool qy_may_cache(const qy_graph *graph, uint64_t bytes)
+{
+    return graph->cache.bytes + graph->link_bytes + bytes <= graph->cache_limit;
+}
+
+/* NULL for a stored row that no write has touched. */
+static inline qy_pending *qy_pending_of(const qy_table *table, uint64_t id)
+{
+    if (table->pending.count == 0)
+        return NULL;
+    return id & QY_NEW_ROW ? table->pending.items[id & ~QY_NEW_ROW] : qy_lookup_get(&table->changed, id);
+}
+
+static inline bool qy_row_is_deleted(const qy_table *table, uint64_t id)
+{
+    const qy_pending *pending = qy_pending_of(table, id);
+    return pending && pending->deleted;
+}
+
+/* ---- graph_rows.c ---- */
+
+/* Only for a table with stored rows. */
+sluice_status qy_table_open(qy_graph *graph, qy_table *table, sluice_error *err);
+/* `column` may be -1, whose cells are null. `_extra` reads as a map. `shown`: by qy_show_datum. */
+sluice_status qy_read_cell(qy_graph *graph, qy_ref row, int column, bool shown, pf_arena *arena, qy_value *ret_value,
+                           sluice_error *err);
+
+static inline sluice_status qy_cell(qy_graph *graph, qy_ref row, int column, pf_arena *arena, qy_value *ret_value,
+                                    sluice_error *err)
+{
+    return qy_read_cell(graph, row, column, false, arena, ret_value, err);
+}
+
+/* Appends a member, which is not null. A string stays borrowed. */
+void qy_key_add(qy_key *key, st_type type, st_datum datum);
+/* Appends a value as a member; false, and nothing, unless the type holds an equal one. */
+sluice_status qy_key_add_value(qy_graph *graph, qy_key *key, st_type type, qy_value value, bool *ret_fits,
+                               sluice_error *err);
+/* Appends the members of an endpoint of a relationship. */
+sluice_status qy_key_add_end(qy_graph *graph, qy_key *key, qy_ref edge, uint32_t end, sluice_error *err);
+/* Appends what identifies a row: an edge's endpoints and then its key; without a key, the row id. Of a new row without
+ * a key, nothing unless the table's ids were shown. */
+sluice_status qy_key_add_row(qy_graph *graph, qy_key *key, qy_ref row, sluice_error *err);
+static inline uint64_t qy_key_hash(const qy_key *key)
+{
+    return st_key_hash_row(key->columns, key->count, 0);
+}
+/* The place of the stored node with this key, or QY_NO_ROW. */
+sluice_status qy_locate_key(qy_graph *graph, qy_table *table, const qy_key *key, uint64_t *ret_place,
+                            sluice_error *err);
+/* The place of the node at an end of a stored edge. `hash`: of its key, if the caller knows it. */
+sluice_status qy_locate_end(qy_graph *graph, qy_ref edge, uint32_t end, const uint64_t *hash, uint64_t *ret_place,
+                            sluice_error *err);
+/* The hash of that node's key. */
+sluice_status qy_hash_end(qy_graph *graph, qy_ref edge, uint32_t end, uint64_t *ret_hash, sluice_error *err);
+sluice_status qy_fail_endpoint(const qy_table *edges, sluice_error *err);
+
+/* These record a probe of the snapshot, if the graph is writable. */
+sluice_status qy_note(qy_graph *graph, const qy_table *table, qy_probe_kind kind, uint32_t unique, const uint64_t *hash,
+                      sluice_error *err);
+sluice_status qy_note_row(qy_graph *graph, qy_ref row, qy_probe_kind kind, sluice_error *err);
+sluice_status qy_note_scan(qy_graph *graph, qy_table *table, sluice_error *err);
+
+/* ---- graph_seek.c ---- */
+
+/* The sorted index that covers the property in all stored rows, or NULL. */
+const struct st_index_def *qy_table_index(const qy_table *table, qy_name *property);
+/* Like qy_table_next_rows, for the stored rows that no write has touched and that may be within the bounds. */
+sluice_status qy_table_next_candidates(qy_graph *graph, qy_table *table, const qy_seek *seek, qy_scan *scan,
+                                       size_t limit, qy_refs *rows, bool *ret_done, sluice_error *err);
+
+/* ---- graph_links.c ---- */
+
+/* Sets `sparse` of the end, unless it would exceed the cache or two nodes have the same hash. For read-only graphs. */
+sluice_status qy_sparse_build(qy_graph *graph, qy_table *edges, uint32_t end, sluice_error *err);
+
+static inline uint32_t qy_sparse_number(const qy_sparse *sparse, uint64_t place)
+{
+    return sparse->firsts[place >> 32] + (uint32_t)place;
+}
+
+/* ---- graph_element.c ---- */
+
+/* Like qy_graph_property and qy_graph_labels, also for a deleted row. */
+sluice_status qy_row_property(qy_graph *graph, qy_ref row, qy_name *name, pf_arena *arena, qy_value *ret_value,
+                              sluice_error *err);
+sluice_status qy_row_labels(qy_graph *graph, qy_ref row, pf_arena *arena, qy_value *ret_list, sluice_error *err);
+sluice_status qy_check_not_deleted(qy_graph *graph, qy_ref row, sluice_error *err);
+
+/* ---- graph_schema.c; each adds to an open schema what is missing, and fails for a closed one ---- */
+
+sluice_status qy_node_table(qy_graph *graph, qy_value labels, qy_table **ret_table, sluice_error *err);
+sluice_status qy_edge_table(qy_graph *graph, qy_table *from, const qy_name *label, qy_table *to, qy_table **ret_table,
+                            sluice_error *err);
+/* Prepares the table for a row whose `_labels` are these. */
+sluice_status qy_allow_labels(qy_graph *graph, qy_table *table, qy_value labels, sluice_error *err);
+/* The column for a value that is not null: the property's own, or `_extra`. *value becomes what will be read back. */
+sluice_status qy_place_value(qy_graph *graph, qy_ref row, qy_name *name, qy_value *value, int *ret_column,
+                             sluice_error *err);
+/* The column of a property. One that is added has this type. */
+sluice_status qy_need_column(qy_graph *graph, qy_table *table, qy_name *name, st_type type, uint32_t *ret_column,
+                             sluice_error *err);
+/* The table's type in the schema that the commit publishes, for a change that leaves its properties alone. */
+sluice_status qy_change_type(qy_graph *graph, const qy_table *table, st_type_def **ret_type, sluice_error *err);
+/* Is there a constraint of this name, or has the running statement dropped it? */
+bool qy_knows_constraint(const qy_graph *graph, const qy_name *name);
+
+/* ---- graph_write.c ---- */
+
+sluice_status qy_check_writable(const qy_graph *graph, sluice_error *err);
+sluice_status qy_fail_null(const st_type_def *type, uint32_t column, sluice_error *err);
+
+#endif

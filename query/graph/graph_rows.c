@@ -1,0 +1,365 @@
+/*
+ * Cells and keys of rows, and the record of what was read (query/graph/graph_impl.h).
+ *
+ * Values borrow the bytes of columns, so a fragment that was read stays open as long as the graph.
+ */
+#include "platform/check.h"
+#include "query/graph/graph_impl.h"
+
+#define LISTED_MAX ((size_t)1 << 18) /* hashes of one probe */
+
+typedef struct qy_fragment {
+    st_fragment *file;
+    const st_column *columns[]; /* by batch and layout column; NULL until it is read */
+} qy_fragment;
+
+/* ---- probes ---- */
+
+/* A scan covers every other probe of its table, but not a commit that declares an entire edge table as changed: that
+ * names no endpoints, and meets only a probe of edges. After a scan such a probe needs no keys. */
+sluice_status qy_note(qy_graph *graph, const qy_table *table, qy_probe_kind kind, uint32_t unique, const uint64_t *hash,
+                      sluice_error *err)
+{
+    size_t at = 0;
+    if (!graph->writable || !table->stored || (table->scanned && kind != QY_PROBE_EDGES))
+        return SLUICE_OK;
+    for (; at < graph->probes.count; at++) {
+        const qy_probe *probe = &graph->probes.items[at];
+        if (probe->table == table->id && probe->kind == kind && probe->unique == unique)
+            break;
+    }
+    if (at == graph->probes.count)
+        PF_TRY(PF_ARRAY_PUSH(&graph->probes, err, (qy_probe){.kind = kind, .table = table->id, .unique = unique}));
+    qy_probe *probe = &graph->probes.items[at];
+    probe->whole = probe->hashes.count == LISTED_MAX;
+    return hash && !probe->whole && !table->scanned ? PF_ARRAY_PUSH(&probe->hashes, err, *hash) : SLUICE_OK;
+}
+
+sluice_status qy_note_row(qy_graph *graph, qy_ref row, qy_probe_kind kind, sluice_error *err)
+{
+    const qy_table *table = qy_table_of(graph, row);
+    qy_key key;
+    if (!graph->writable || table->scanned)
+        return qy_note(graph, table, kind, 0, NULL, err);
+    key.count = 0;
+    PF_TRY(qy_key_add_row(graph, &key, row, err));
+    const uint64_t hash = qy_key_hash(&key);
+    return qy_note(graph, table, kind, 0, &hash, err);
+}
+
+sluice_status qy_note_scan(qy_graph *graph, qy_table *table, sluice_error *err)
+{
+    PF_TRY(qy_note(graph, table, QY_PROBE_TABLE, 0, NULL, err));
+    table->scanned = true;
+    return SLUICE_OK;
+}
+
+/* ---- stored columns ---- */
+
+sluice_status qy_table_open(qy_graph *graph, qy_table *table, sluice_error *err)
+{
+    if (table->fragments)
+        return SLUICE_OK;
+    PF_TRY(st_table_reader_get(graph->snapshot, table->id, &table->reader, err));
+    return PF_ARENA_NEW(&graph->cache, table->fragments, st_table_reader_fragments(table->reader), err);
+}
+
+static uint32_t first_property(const qy_table *table)
+{
+    return table->type->edge ? 2 : 0;
+}
+
+static sluice_status open_fragment(qy_graph *graph, qy_table *table, uint32_t number, size_t width, sluice_error *err)
+{
+    st_fragment *file = NULL;
+    PF_TRY(st_table_reader_fragment(table->reader, number, &file, err));
+    (void)st_table_reader_pin(table->reader, number);
+    qy_fragment *fragment =
+        pf_arena_alloc(&graph->cache, 1, sizeof *fragment + st_fragment_batches(file) * width * sizeof(st_column *));
+    if (!fragment)
+        return pf_fail_memory(err);
+    fragment->file = file;
+    table->fragments[number] = fragment;
+    return SLUICE_OK;
+}
+
+static sluice_status open_column(qy_graph *graph, qy_table *table, qy_fragment *fragment, uint32_t batch,
+                                 uint32_t column, const st_column **ret_column, sluice_error *err)
+{
+    st_column *opened;
+    PF_TRY(PF_ARENA_NEW(&graph->cache, opened, 1, err));
+    const uint64_t before = st_fragment_unpacked(fragment->file); /* others may share the snapshot */
+    PF_TRY(st_table_reader_column(table->reader, fragment->file, batch, column, opened, err));
+    graph->unpacked += st_fragment_unpacked(fragment->file) - before;
+    *ret_column = opened;
+    return SLUICE_OK;
+}
+
+/* `column`: in the stored type's layout. */
+static inline sluice_status stored_column(qy_graph *graph, qy_table *table, uint64_t place, uint32_t column,
+                                          const st_column **ret_column, uint64_t *ret_row, sluice_error *err)
+{
+    const size_t width = first_property(table) + table->stored->property_count;
+    uint32_t number = (uint32_t)(place >> 32), batch = 0;
+    if (!table->fragments[number])
+        PF_TRY(open_fragment(graph, table, number, width, err));
+    qy_fragment *fragment = table->fragments[number];
+    st_fragment_locate(fragment->file, (uint32_t)place, &batch, ret_row);
+    if (batch == UINT32_MAX)
+        return pf_fail(err, SLUICE_CORRUPT, "an index of table %llu names a row that its fragment does not have",
+                       (unsigned long long)table->id);
+    const st_column **cached = &fragment->columns[batch * width + column];
+    if (!*cached)
+        PF_TRY(open_column(graph, table, fragment, batch, column, cached, err));
+    *ret_column = *cached;
+    return SLUICE_OK;
+}
+
+/* ---- cells ---- */
+
+static sluice_status stored_cell(qy_graph *graph, qy_table *table, qy_ref row, uint32_t property, bool shown,
+                                 pf_arena *arena, qy_value *ret_value, sluice_error *err)
+{
+    const st_column *column = NULL;
+    uint64_t at = 0;
+    if (graph->writable && table->noted != row.id && !st_type_key_has(table->type, property)) {
+        PF_TRY(qy_note_row(graph, row, QY_PROBE_ROW, err));
+        table->noted = row.id;
+    }
+    PF_TRY(stored_column(graph, table, row.id, first_property(table) + property, &column, &at, err));
+    if (st_column_is_null(column, at))
+        return SLUICE_OK;
+    const st_datum datum = st_column_datum(column, at);
+    if (column->type == ST_INT64) {
+        *ret_value = qy_integer(((const int64_t *)column->values)[at]);
+        return SLUICE_OK;
+    }
+    if (column->type == ST_STRING) {
+        *ret_value = qy_string(datum.bytes, datum.length);
+        return SLUICE_OK;
+    }
+    if (column->type == ST_FLOAT32 && table->stored->properties[property].type == ST_FLOAT64) {
+        /* Widening is exact, as in the runs, indexes and rewritten fragments that hold this value. */
+        *ret_value = qy_float((double)((const float *)column->values)[at]);
+        return SLUICE_OK;
+    }
+    if (st_type_is_nested(column->type))
+        PF_TRY(qy_spend(graph, datum.length / QY_STEP_BYTES, err));
+    qy_context cx = {.arena = arena, .err = err};
+    if ((int)property != table->extra_column)
+        return (shown ? qy_show_datum : qy_from_datum)(&cx, column->type, datum, ret_value);
+    const sluice_status status = qy_from_json(&cx, datum.bytes, datum.length, QY_JSON_EXTRA, ret_value);
+    qy_context_free(&cx); /* a datetime without an offset has loaded its zone */
+    return status;
+}
+
+sluice_status qy_read_cell(qy_graph *graph, qy_ref row, int column, bool shown, pf_arena *arena, qy_value *ret_value,
+                           sluice_error *err)
+{
+    qy_table *table = qy_table_of(graph, row);
+    const qy_pending *pending = qy_pending_of(table, row.id);
+    const uint32_t property = (uint32_t)column; /* -1 is beyond every width */
+    *ret_value = qy_null();
+    if (pending && property < pending->width && pending->cells[property].kind != QY_KINDS)
+        *ret_value = pending->cells[property];
+    else if (!(row.id & QY_NEW_ROW) && property < table->stored->property_count)
+        return stored_cell(graph, table, row, property, shown, arena, ret_value, err);
+    return SLUICE_OK;
+}
+
+/* ---- filters ---- */
+
+/* The signs of a comparison's result that satisfy an operator: bits for less, equal and greater. */
+static const uint8_t accepted_signs[] = {
+    [QY_EQUAL] = 2, [QY_NOT_EQUAL] = 5, [QY_LESS] = 1, [QY_LESS_EQUAL] = 3, [QY_GREATER] = 4, [QY_GREATER_EQUAL] = 6};
+
+/* Filters the elements from *at on for as long as they lie in one batch of an integer column; possibly none. */
+static sluice_status filter_integers(qy_graph *graph, qy_name *name, unsigned signs, int64_t constant,
+                                     qy_refs *elements, size_t *at, size_t *kept, sluice_error *err)
+{
+    qy_ref *items = elements->items;
+    qy_table *table = qy_table_of(graph, items[*at]);
+    const uint32_t property = (uint32_t)qy_table_column(table, name);
+    const st_column *column = NULL;
+    uint64_t row = 0, ignored = 0;
+    uint32_t batch = 0;
+    if (table->pending.count > 0 || table->extra_column >= 0 || (graph->writable && !table->scanned) ||
+        property >= table->stored->property_count ||
+        (table->type->properties[property].type != ST_INT64 && table->type->properties[property].type != ST_INT32))
+        return SLUICE_OK;
+    PF_TRY(stored_column(graph, table, items[*at].id, first_property(table) + property, &column, &row, err));
+    const st_fragment *file = table->fragments[items[*at].id >> 32]->file;
+    st_fragment_locate(file, (uint32_t)items[*at].id, &batch, &ignored);
+    const uint64_t first = items[*at].id - row, rows = st_fragment_batch_rows(file, batch);
+    size_t i = *at, count = *kept;
+    for (; i < elements->count && items[i].table == table->index && (row = items[i].id - first) < rows; i++) {
+        const int64_t value =
+            column->type == ST_INT64 ? ((const int64_t *)column->values)[row] : ((const int32_t *)column->values)[row];
+        items[count] = items[i];
+        count += st_column_is_null(column, row) ? 0 : signs >> ((value > constant) + (value >= constant)) & 1;
+    }
+    *at = i;
+    *kept = count;
+    return SLUICE_OK;
+}
+
+sluice_status qy_graph_filter(qy_graph *graph, qy_name *name, qy_operator op, qy_value constant, qy_refs *elements,
+                              sluice_error *err)
+{
+    qy_context cx = {.arena = &graph->scratch, .graph = graph, .err = err};
+    size_t kept = 0;
+    PF_ASSERT(op <= QY_GREATER_EQUAL);
+    for (size_t at = 0; at < elements->count;) {
+        const size_t before = at;
+        qy_value value;
+        if (constant.kind == QY_INTEGER)
+            PF_TRY(filter_integers(graph, name, accepted_signs[op], constant.integer, elements, &at, &kept, err));
+        if (at > before)
+            continue;
+        pf_arena_reset(&graph->scratch);
+        PF_TRY(qy_graph_property(graph, elements->items[at], name, &graph->scratch, &value, err));
+        PF_TRY(qy_apply(&cx, op, value, constant, &value));
+        elements->items[kept] = elements->items[at++];
+        kept += qy_is_true(value);
+    }
+    elements->count = kept;
+    return SLUICE_OK;
+}
+
+/* ---- keys ---- */
+
+void qy_key_add(qy_key *key, st_type type, st_datum datum)
+{
+    PF_ALWAYS(key->count < ST_KEY_LEAVES_MAX);
+    const uint32_t at = key->count++;
+    st_column *member = &key->members[at];
+    *member = (st_column){.type = type, .length = 1};
+    key->columns[at] = member;
+    if (st_type_has_offsets(type)) {
+        key->cells[at].offsets[0] = 0;
+        key->cells[at].offsets[1] = (int32_t)datum.length;
+        member->offsets = key->cells[at].offsets;
+        member->data = datum.bytes;
+    } else {
+        member->values = memcpy(key->cells[at].fixed, datum.bytes, datum.length);
+    }
+}
+
+sluice_status qy_key_add_value(qy_graph *graph, qy_key *key, st_type type, qy_value value, bool *ret_fits,
+                               sluice_error *err)
+{
+    qy_context cx = {.arena = &graph->scratch, .graph = graph, .err = err};
+    st_datum_room room = {0};
+    st_datum datum = {0};
+    qy_fit fit = QY_FIT_NONE;
+    sluice_status status = qy_to_datum(&cx, type, value, &room, &datum, &fit);
+    *ret_fits = status == SLUICE_OK && fit >= QY_FIT_EQUAL && datum.bytes;
+    if (*ret_fits && room.buffer.data && !(datum.bytes = pf_arena_copy(&graph->scratch, datum.bytes, datum.length)))
+        status = pf_fail_memory(err);
+    else if (*ret_fits)
+        qy_key_add(key, type, datum);
+    pf_buffer_free(&room.buffer);
+    return status;
+}
+
+static sluice_status add_stored(qy_graph *graph, qy_key *key, qy_ref row, uint32_t layout_column, sluice_error *err)
+{
+    const st_column *column = NULL;
+    uint64_t at = 0;
+    PF_TRY(stored_column(graph, qy_table_of(graph, row), row.id, layout_column, &column, &at, err));
+    const bool composite = column->type == ST_STRUCT;
+    for (uint32_t i = 0; i < (composite ? column->child_count : 1); i++) {
+        const st_column *member = composite ? &column->children[i] : column;
+        qy_key_add(key, member->type, st_column_datum(member, at));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status add_pending(qy_graph *graph, qy_key *key, qy_ref row, uint32_t column, sluice_error *err)
+{
+    const st_type_def *type = qy_table_of(graph, row)->type;
+    qy_value value;
+    bool fits = false;
+    PF_TRY(qy_cell(graph, row, (int)column, &graph->scratch, &value, err));
+    PF_TRY(qy_key_add_value(graph, key, type->properties[column].type, value, &fits, err));
+    return fits ? SLUICE_OK : qy_fail_null(type, column, err);
+}
+
+sluice_status qy_key_add_end(qy_graph *graph, qy_key *key, qy_ref edge, uint32_t end, sluice_error *err)
+{
+    if (edge.id & QY_NEW_ROW)
+        return qy_key_add_row(graph, key, qy_pending_of(qy_table_of(graph, edge), edge.id)->ends[end], err);
+    return add_stored(graph, key, edge, end, err);
+}
+
+sluice_status qy_key_add_row(qy_graph *graph, qy_key *key, qy_ref row, sluice_error *err)
+{
+    const qy_table *table = qy_table_of(graph, row);
+    const st_type_def *type = table->type;
+    const bool is_new = row.id & QY_NEW_ROW;
+    if (qy_is_keyless(type) && (!is_new || table->ids_shown)) {
+        uint64_t id = table->first_id + (row.id & ~QY_NEW_ROW);
+        if (!is_new)
+            PF_TRY(st_reader_row_id(table->reader, (uint32_t)(row.id >> 32), (uint32_t)row.id, &id, err));
+        qy_key_add(key, ST_ROW_ID, (st_datum){&id, sizeof id});
+    }
+    for (uint32_t end = 0; end < first_property(table) && !qy_is_keyless(type); end++)
+        PF_TRY(qy_key_add_end(graph, key, row, end, err));
+    for (uint32_t i = 0; i < type->key_count; i++)
+        PF_TRY(is_new ? add_pending(graph, key, row, type->key[i], err)
+                      : add_stored(graph, key, row, first_property(table) + type->key[i], err));
+    return SLUICE_OK;
+}
+
+sluice_status qy_locate_key(qy_graph *graph, qy_table *table, const qy_key *key, uint64_t *ret_place, sluice_error *err)
+{
+    const uint64_t hash = qy_key_hash(key);
+    uint64_t *known = qy_lookup_get(&table->places, hash), position = 0;
+    uint32_t fragment = 0;
+    bool found = false;
+    if (known) {
+        *ret_place = *known;
+        return SLUICE_OK;
+    }
+    if (table->rows > 0) {
+        PF_TRY(qy_table_open(graph, table, err));
+        PF_TRY(st_table_find_key(table->reader, key->columns, key->count, 0, &found, &fragment, &position, err));
+    }
+    *ret_place = found ? (uint64_t)fragment << 32 | position : QY_NO_ROW;
+    if (found && st_key_hash_is_exact(key->columns, key->count) && qy_may_cache(graph, 0)) {
+        PF_TRY(PF_ARENA_NEW(&graph->cache, known, 1, err));
+        *known = *ret_place;
+        PF_TRY(qy_lookup_put(&table->places, &graph->cache, hash, known, err));
+    }
+    return qy_note(graph, table, found ? QY_PROBE_PRESENT : QY_PROBE_ABSENT, 0, &hash, err);
+}
+
+sluice_status qy_locate_end(qy_graph *graph, qy_ref edge, uint32_t end, const uint64_t *hash, uint64_t *ret_place,
+                            sluice_error *err)
+{
+    qy_table *table = qy_table_of(graph, edge), *nodes = table->ends[end].nodes;
+    const uint64_t *known = hash ? qy_lookup_get(&nodes->places, *hash) : NULL;
+    qy_key key;
+    if (known) {
+        *ret_place = *known;
+        return SLUICE_OK;
+    }
+    key.count = 0;
+    PF_TRY(add_stored(graph, &key, edge, end, err));
+    PF_TRY(qy_locate_key(graph, nodes, &key, ret_place, err));
+    return *ret_place == QY_NO_ROW ? qy_fail_endpoint(table, err) : SLUICE_OK;
+}
+
+sluice_status qy_hash_end(qy_graph *graph, qy_ref edge, uint32_t end, uint64_t *ret_hash, sluice_error *err)
+{
+    const st_column *column = NULL;
+    uint64_t at = 0;
+    PF_TRY(stored_column(graph, qy_table_of(graph, edge), edge.id, end, &column, &at, err));
+    *ret_hash = st_key_hash_row(&column, 1, at);
+    return SLUICE_OK;
+}
+
+sluice_status qy_fail_endpoint(const qy_table *edges, sluice_error *err)
+{
+    return pf_fail(err, SLUICE_CORRUPT, "an edge of table %llu has no endpoint", (unsigned long long)edges->id);
+}

@@ -1,0 +1,322 @@
+/*
+ * Pending writes (query/graph/graph.h). A pending cell holds the value that will be read back after the commit. Rules on
+ * several rows, such as unique values, are left to the commit, which checks them on the net effect.
+ */
+#include "query/graph/graph_impl.h"
+#include "store/fragment/mix.h"
+
+/* The first id for the new rows of a table, if the statement shows their ids before a commit can assign any. It lies in
+ * the upper half of a late block, which commits reach only after 2^39 rows, and below 2^53, so that JSON readers keep it
+ * exact. The commit refuses an id that is in use. */
+static uint64_t choose_row_id(uint64_t random)
+{
+    const uint64_t blocks = (UINT64_C(1) << 52) / ST_ROW_BLOCK, half = ST_ROW_BLOCK / 2;
+    return (blocks + random % blocks) * ST_ROW_BLOCK + half + random / blocks % (half - UINT32_MAX);
+}
+
+sluice_status qy_check_writable(const qy_graph *graph, sluice_error *err)
+{
+    return graph->writable ? SLUICE_OK : pf_fail(err, SLUICE_PERMISSION, "this query may only read");
+}
+
+sluice_status qy_fail_null(const st_type_def *type, uint32_t column, sluice_error *err)
+{
+    return pf_fail_private(err, SLUICE_CONSTRAINT_NULL, "a required property has no value", "%s.%s needs a value",
+                           type->name, type->properties[column].name);
+}
+
+/* ---- rows and cells ---- */
+
+static sluice_status add_row(qy_graph *graph, qy_table *table, uint64_t id, qy_pending **ret_row, sluice_error *err)
+{
+    PF_TRY(PF_ARENA_NEW(&graph->arena, *ret_row, 1, err));
+    (*ret_row)->ref = qy_row(table, id);
+    if (!(id & QY_NEW_ROW))
+        PF_TRY(qy_lookup_put(&table->changed, &graph->arena, id, *ret_row, err));
+    return PF_ARRAY_PUSH(&table->pending, err, *ret_row);
+}
+
+static sluice_status touch(qy_graph *graph, qy_ref ref, qy_pending **ret_row, sluice_error *err)
+{
+    qy_table *table = qy_table_of(graph, ref);
+    *ret_row = qy_pending_of(table, ref.id);
+    return *ret_row ? SLUICE_OK : add_row(graph, table, ref.id, ret_row, err);
+}
+
+static sluice_status put_cell(qy_graph *graph, qy_ref ref, int column, qy_value value, sluice_error *err)
+{
+    qy_table *table = qy_table_of(graph, ref);
+    qy_pending *row = NULL;
+    PF_TRY(touch(graph, ref, &row, err));
+    if ((uint32_t)column >= row->width) {
+        qy_value *cells;
+        const uint32_t width = table->type->property_count + row->width; /* room for a type that is growing */
+        PF_TRY(PF_ARENA_NEW(&graph->arena, cells, width, err));
+        for (uint32_t i = 0; i < width; i++)
+            cells[i] = i < row->width ? row->cells[i] : (qy_value){.kind = QY_KINDS};
+        row->cells = cells;
+        row->width = width;
+    }
+    if (table->indexes && !row->stale) {
+        PF_TRY(PF_ARRAY_PUSH(&table->stale, err, row));
+        row->stale = true;
+    }
+    return qy_copy(graph, &graph->arena, value, &row->cells[column], err);
+}
+
+static sluice_status put_default(qy_graph *graph, qy_ref ref, uint32_t column, sluice_error *err)
+{
+    const st_property *property = &qy_table_of(graph, ref)->type->properties[column];
+    const st_column_spec spec = {.name = property->name, .type = property->type, .nullable = true};
+    st_column_builder *builder = NULL;
+    st_column view;
+    qy_value value;
+    sluice_status status;
+    PF_TRY(st_column_builder_new(&spec, &builder, err));
+    PF_GOTO(status, done, st_value_append(&property->default_value, builder, err));
+    st_builder_view(builder, &view);
+    PF_GOTO(status, done, qy_from_column(&(qy_context){.arena = &graph->scratch, .err = err}, &view, 0, &value));
+    status = put_cell(graph, ref, (int)column, value, err);
+done:
+    st_column_builder_free(builder);
+    return status;
+}
+
+static sluice_status create(qy_graph *graph, qy_table *table, qy_pending **ret_row, sluice_error *err)
+{
+    const st_type_def *type = table->type;
+    PF_TRY(add_row(graph, table, QY_NEW_ROW | table->pending.count, ret_row, err));
+    const qy_ref ref = (*ret_row)->ref;
+    for (uint32_t i = 0; i < type->property_count; i++)
+        if (type->properties[i].default_value.present)
+            PF_TRY(put_default(graph, ref, i, err));
+    if (qy_is_keyless(type) && table->first_id == 0)
+        table->first_id = choose_row_id(st_mix(graph->next_id ^ st_mix(table->id)));
+    if (qy_has_hidden_key(type))
+        PF_TRY(put_cell(graph, ref, (int)type->key[0], qy_integer((int64_t)(graph->next_id++ & INT64_MAX)), err));
+    return SLUICE_OK;
+}
+
+/* ---- labels ---- */
+
+/* Sorts the labels and drops repeated ones. */
+static sluice_status label_set(qy_value *labels, size_t count, qy_value *ret_list, sluice_error *err)
+{
+    size_t kept = 0;
+    pf_items_sort(labels, count, sizeof *labels, qy_compare_values);
+    for (size_t i = 0; i < count; i++)
+        if (kept == 0 || qy_order(labels[kept - 1], labels[i]) != 0)
+            labels[kept++] = labels[i];
+    return qy_list(&(qy_context){.err = err}, labels, kept, ret_list);
+}
+
+static sluice_status put_labels(qy_graph *graph, qy_ref node, qy_value labels, sluice_error *err)
+{
+    qy_table *table = qy_table_of(graph, node);
+    if (qy_order(labels, table->labels) == 0)
+        return table->labels_column < 0 ? SLUICE_OK : put_cell(graph, node, table->labels_column, qy_null(), err);
+    PF_TRY(qy_allow_labels(graph, table, labels, err));
+    return put_cell(graph, node, table->labels_column, labels, err);
+}
+
+sluice_status qy_graph_set_label(qy_graph *graph, qy_ref node, qy_name *label, bool present, sluice_error *err)
+{
+    qy_value old, new, *labels;
+    size_t count = 0;
+    PF_TRY(qy_check_writable(graph, err));
+    pf_arena_reset(&graph->scratch);
+    PF_TRY(qy_graph_labels(graph, node, &graph->scratch, &old, err));
+    PF_TRY(PF_ARENA_NEW(&graph->scratch, labels, old.length + 1, err));
+    for (uint32_t i = 0; i < old.length; i++)
+        if (old.items[i].kind == QY_STRING && !qy_name_is(label, old.items[i]))
+            labels[count++] = old.items[i];
+    if ((count < old.length) == present)
+        return SLUICE_OK;
+    if (present)
+        labels[count++] = qy_string(label->text, label->length);
+    *(present ? &graph->changes.labels_added : &graph->changes.labels_removed) += 1;
+    PF_TRY(label_set(labels, count, &new, err));
+    return put_labels(graph, node, new, err);
+}
+
+/* ---- creating ---- */
+
+sluice_status qy_graph_create_node(qy_graph *graph, const qy_names *labels, qy_ref *ret_node, sluice_error *err)
+{
+    const size_t count = labels ? labels->count : 0;
+    qy_table *table = NULL;
+    qy_pending *row = NULL;
+    qy_value set, *items;
+    PF_TRY(qy_check_writable(graph, err));
+    pf_arena_reset(&graph->scratch);
+    PF_TRY(PF_ARENA_NEW(&graph->scratch, items, count, err));
+    for (size_t i = 0; i < count; i++)
+        items[i] = qy_string(labels->items[i].text, labels->items[i].length);
+    PF_TRY(label_set(items, count, &set, err));
+    PF_TRY(qy_node_table(graph, set, &table, err));
+    PF_TRY(create(graph, table, &row, err));
+    graph->changes.nodes_created++;
+    graph->changes.labels_added += set.length;
+    *ret_node = row->ref;
+    return put_labels(graph, row->ref, set, err);
+}
+
+static sluice_status check_endpoint(qy_graph *graph, qy_ref node, sluice_error *err)
+{
+    const st_type_def *type = qy_table_of(graph, node)->type;
+    if (!(node.id & QY_NEW_ROW) || !qy_is_keyless(type))
+        return qy_check_not_deleted(graph, node, err);
+    sluice_status status = qy_fail(err, QY_UNSUPPORTED, "NewNodeWithoutKey",
+                                   "%s has no key, so a new node cannot have relationships yet", type->name);
+    pf_hint(err, "commit the node first, or give the type a key");
+    return status;
+}
+
+sluice_status qy_graph_create_relationship(qy_graph *graph, qy_ref from, qy_name *type, qy_ref to,
+                                           qy_ref *ret_relationship, sluice_error *err)
+{
+    qy_table *table = NULL;
+    qy_pending *row = NULL;
+    PF_TRY(qy_check_writable(graph, err));
+    PF_TRY(check_endpoint(graph, from, err));
+    PF_TRY(check_endpoint(graph, to, err));
+    pf_arena_reset(&graph->scratch);
+    PF_TRY(qy_edge_table(graph, qy_table_of(graph, from), type, qy_table_of(graph, to), &table, err));
+    PF_TRY(create(graph, table, &row, err));
+    for (uint32_t end = 0; end < 2; end++) {
+        qy_lookup *added = &table->ends[end].added;
+        row->ends[end] = end == 0 ? from : to;
+        row->previous[end] = qy_lookup_get(added, row->ends[end].id);
+        row->degree[end] = row->previous[end] ? row->previous[end]->degree[end] + 1 : 1;
+        PF_TRY(qy_lookup_put(added, &graph->arena, row->ends[end].id, row, err));
+    }
+    graph->changes.relationships_created++;
+    *ret_relationship = row->ref;
+    return SLUICE_OK;
+}
+
+/* ---- properties ---- */
+
+/* Null removes the entry. */
+static sluice_status put_extra(qy_graph *graph, qy_ref ref, const qy_name *name, qy_value value, sluice_error *err)
+{
+    const int column = qy_table_of(graph, ref)->extra_column;
+    qy_value extra;
+    qy_entry *entries;
+    size_t count = 0;
+    PF_TRY(qy_cell(graph, ref, column, &graph->scratch, &extra, err));
+    const uint32_t before = extra.kind == QY_MAP ? extra.length : 0;
+    if (before == 0 && value.kind == QY_NULL)
+        return SLUICE_OK;
+    PF_TRY(PF_ARENA_NEW(&graph->scratch, entries, before + 1, err));
+    for (uint32_t i = 0; i < before; i++)
+        if (!qy_name_is(name, extra.entries[i].key))
+            entries[count++] = extra.entries[i];
+    if (count == before && value.kind == QY_NULL)
+        return SLUICE_OK;
+    if (value.kind != QY_NULL)
+        entries[count++] = (qy_entry){qy_string(name->text, name->length), value};
+    PF_TRY(qy_map(&(qy_context){.arena = &graph->scratch, .err = err}, entries, count, &extra));
+    return put_cell(graph, ref, column, count > 0 ? extra : qy_null(), err);
+}
+
+static sluice_status check_same_key(qy_graph *graph, qy_ref ref, int column, qy_value value, sluice_error *err)
+{
+    const st_type_def *type = qy_table_of(graph, ref)->type;
+    qy_value old;
+    PF_TRY(qy_cell(graph, ref, column, &graph->scratch, &old, err));
+    if (qy_order(old, value) == 0)
+        return SLUICE_OK;
+    sluice_status status = pf_fail_private(err, SLUICE_CONSTRAINT_CHECK, "a key cannot be changed",
+                                           "%s.%s: a key cannot be changed", type->name, type->properties[column].name);
+    pf_hint(err, "delete the %s and create another", type->edge ? "relationship" : "node");
+    return status;
+}
+
+sluice_status qy_graph_set(qy_graph *graph, qy_ref element, qy_name *name, qy_value value, sluice_error *err)
+{
+    qy_table *table = qy_table_of(graph, element);
+    qy_value old = value;
+    int target = -1;
+    PF_TRY(qy_check_writable(graph, err));
+    PF_TRY(qy_check_not_deleted(graph, element, err));
+    pf_arena_reset(&graph->scratch);
+    PF_TRY(value.kind == QY_NULL ? qy_row_property(graph, element, name, &graph->scratch, &old, err)
+                                 : qy_place_value(graph, element, name, &value, &target, err));
+    if (old.kind == QY_NULL)
+        return SLUICE_OK;
+    graph->changes.properties_set++;
+    const int column = qy_table_column(table, name);
+    if (column >= 0 && !(element.id & QY_NEW_ROW) && st_type_key_has(table->type, (uint32_t)column))
+        return check_same_key(graph, element, column, value, err);
+    if (column >= 0)
+        PF_TRY(put_cell(graph, element, column, target == column ? value : qy_null(), err));
+    return put_extra(graph, element, name, target == column ? qy_null() : value, err);
+}
+
+static sluice_status set_entry(qy_graph *graph, qy_ref element, qy_value key, qy_value value, sluice_error *err)
+{
+    PF_TRY(qy_graph_step(graph, err));
+    return qy_graph_set(graph, element, &(qy_name){.text = key.text, .length = key.length}, value, err);
+}
+
+sluice_status qy_graph_set_all(qy_graph *graph, qy_ref element, qy_value map, bool replace, sluice_error *err)
+{
+    pf_arena arena = {0};
+    qy_value old = {0};
+    sluice_status status = replace ? qy_graph_properties(graph, element, QY_READ_VALUES, &arena, &old, err) : SLUICE_OK;
+    for (uint32_t i = 0; i < old.length && status == SLUICE_OK; i++)
+        if (!qy_map_find(map, old.entries[i].key))
+            status = set_entry(graph, element, old.entries[i].key, qy_null(), err);
+    for (uint32_t i = 0; i < map.length && status == SLUICE_OK; i++)
+        status = set_entry(graph, element, map.entries[i].key, map.entries[i].value, err);
+    pf_arena_free(&arena);
+    return status;
+}
+
+/* ---- deleting ---- */
+
+static sluice_status delete_relationships(qy_graph *graph, qy_ref node, sluice_error *err)
+{
+    qy_step any_step = {.direction = ST_BOTH};
+    qy_hops hops = {0};
+    sluice_status status = qy_graph_expand(graph, node, &any_step, NULL, &hops, err);
+    for (size_t i = 0; i < hops.count && status == SLUICE_OK; i++)
+        status = qy_graph_delete(graph, hops.items[i].relationship, false, err);
+    PF_ARRAY_FREE(&hops);
+    return status;
+}
+
+sluice_status qy_graph_delete(qy_graph *graph, qy_ref element, bool detach, sluice_error *err)
+{
+    const bool edge = qy_table_of(graph, element)->type->edge;
+    qy_pending *row = NULL;
+    PF_TRY(qy_check_writable(graph, err));
+    if (!edge && detach)
+        PF_TRY(delete_relationships(graph, element, err));
+    PF_TRY(touch(graph, element, &row, err));
+    if (row->deleted)
+        return SLUICE_OK;
+    row->deleted = true;
+    *(edge ? &graph->changes.relationships_deleted : &graph->changes.nodes_deleted) += 1;
+    if (!edge && !detach)
+        PF_TRY(PF_ARRAY_PUSH(&graph->undetached, err, element));
+    return qy_graph_step(graph, err);
+}
+
+sluice_status qy_graph_end(qy_graph *graph, qy_changes *ret_changes, sluice_error *err)
+{
+    qy_step any_step = {.direction = ST_BOTH};
+    uint64_t left = 0;
+    while (graph->undetached.count > 0 && left == 0)
+        PF_TRY(qy_graph_degree(graph, graph->undetached.items[--graph->undetached.count], &any_step, &left, err));
+    *ret_changes = graph->changes;
+    graph->changes = (qy_changes){0};
+    graph->index_changes = (qy_index_changes){0};
+    if (left == 0)
+        return SLUICE_OK;
+    sluice_status status =
+        qy_fail(err, QY_CONSTRAINT_FAILED, "DeleteConnectedNode", "a deleted node still has relationships");
+    pf_hint(err, "DETACH DELETE deletes them with it");
+    return status;
+}

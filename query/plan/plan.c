@@ -1,0 +1,279 @@
+/*
+ * Clauses to operators.
+ *
+ * Each clause must behave as if it ran for all rows before the next one starts. An Eager operator, which reads its whole
+ * input first, therefore separates a write from whatever reads or writes the graph before or after it.
+ */
+#include "query/plan/plan.h"
+
+#define SUBQUERY_RUNS 100 /* assumed for a subquery in an expression */
+#define LIST_ITEMS    10
+
+static sluice_status plan_query(qy_planner *p, const qy_query *query);
+
+sluice_status qy_plan_tick(qy_planner *p)
+{
+    if (p->stopped == SLUICE_OK)
+        p->stopped = qy_spend(p->graph, 1 + p->ast->length / 4096, p->err);
+    return p->stopped;
+}
+
+sluice_status qy_add_op(qy_planner *p, const qy_op_type *type)
+{
+    PF_TRY(qy_plan_tick(p));
+    if (p->plan->op_count == QY_MAX_OPERATORS)
+        return qy_fail_length(p->err);
+    qy_op *op;
+    PF_TRY(QY_NEW(p, op));
+    *op = (qy_op){.type = type, .input = p->last, .id = p->plan->op_count++, .clause = p->clause, .rows = p->rows};
+    p->last = op;
+    return SLUICE_OK;
+}
+
+sluice_status qy_add_filter(qy_planner *p, qy_expr *condition)
+{
+    if (!p->last)
+        PF_TRY(qy_add_op(p, &qy_op_filter));
+    return QY_PUSH(p, &p->last->filters, condition);
+}
+
+/* Adds the slots in [first, end) that a clause at `time` or later reads. */
+static sluice_status keep_live(qy_planner *p, uint32_t first, uint32_t end, uint32_t time)
+{
+    for (uint32_t slot = first; slot < end; slot++)
+        if (p->ast->variables.items[slot].last_read >= time)
+            PF_TRY(QY_PUSH(p, &p->last->slots, slot));
+    return SLUICE_OK;
+}
+
+static sluice_status keep_items(qy_planner *p, const qy_items *items, uint32_t first)
+{
+    QY_EACH (item, *items)
+        if (item->slot >= first)
+            PF_TRY(QY_PUSH(p, &p->last->slots, item->slot));
+    return SLUICE_OK;
+}
+
+/* ---- WITH and RETURN ---- */
+
+static sluice_status project(qy_planner *p, const qy_items *items)
+{
+    if (!items->count)
+        return SLUICE_OK;
+    PF_TRY(qy_add_op(p, &qy_op_project));
+    p->last->items = *items;
+    return SLUICE_OK;
+}
+
+static bool reads_found(const qy_op *op, const qy_expr *e)
+{
+    return (!op->into && qy_expr_reads(e, op->slot, op->slot + 1)) ||
+           (op->relationship && qy_expr_reads(e, op->relationship->slot, op->relationship->slot + 1));
+}
+
+/* Can the operator count what it finds instead of returning it? */
+static bool can_count(const qy_op *op, const qy_clause *clause)
+{
+    if (!op || op->filters.count ||
+        (op->type != &qy_op_scan && op->type != &qy_op_index_scan && op->type != &qy_op_expand))
+        return false;
+    QY_EACH (key, clause->keys)
+        if (reads_found(op, key->expr) || (key->expr->flags & QY_HAS_RANDOM))
+            return false;
+    QY_EACH (aggregate, clause->aggregates) {
+        const qy_expr *e = aggregate->expr;
+        if (!qy_expr_calls(e, "count") || e->variant)
+            return false;
+        if (e->args.count && (e->args.items[0]->kind != QY_X_VARIABLE || !reads_found(op, e->args.items[0])))
+            return false;
+    }
+    return true;
+}
+
+static bool sorts_by(const qy_clause *clause, uint32_t slot)
+{
+    QY_EACH (key, clause->order)
+        if (qy_expr_reads(key->expr, slot, slot + 1))
+            return true;
+    return false;
+}
+
+static sluice_status plan_projection(qy_planner *p, const qy_clause *clause, uint32_t base)
+{
+    if (clause->aggregates.count) {
+        if (can_count(p->last, clause))
+            p->last->counts = true;
+        p->rows = clause->keys.count ? 1 + p->rows / LIST_ITEMS : 1;
+        PF_TRY(qy_add_op(p, &qy_op_aggregate));
+        p->last->base = base;
+    }
+    /* A column that is not needed to choose the rows is computed only for those that remain. */
+    qy_items early = {0}, late = {0};
+    QY_EACH (item, clause->items) {
+        PF_TRY(qy_plan_tick(p));
+        bool deferred =
+            clause->limit && !clause->distinct && !clause->aggregates.count && !sorts_by(clause, item->slot);
+        if (item->expr->kind != QY_X_VARIABLE)
+            PF_TRY(QY_PUSH(p, deferred ? &late : &early, *item));
+    }
+    PF_TRY(project(p, &early));
+    if (clause->distinct) {
+        PF_TRY(qy_add_op(p, &qy_op_distinct));
+        PF_TRY(keep_items(p, &clause->items, 0));
+    }
+    if (clause->limit && clause->limit->kind == QY_X_LITERAL && (double)clause->limit->value.integer < p->rows)
+        p->rows = (double)clause->limit->value.integer;
+    if (clause->order.count) {
+        PF_TRY(qy_add_op(p, &qy_op_sort));
+        PF_TRY(keep_items(p, clause->aggregates.count ? &clause->items : &early, base));
+        if (!clause->aggregates.count)
+            PF_TRY(keep_live(p, base, clause->first_slot, clause->time));
+    } else if (clause->skip || clause->limit) {
+        PF_TRY(qy_add_op(p, &qy_op_slice));
+    }
+    PF_TRY(project(p, &late));
+    return clause->where ? qy_add_filter(p, clause->where) : SLUICE_OK;
+}
+
+/* ---- other clauses ---- */
+
+/* Adds an operator whose inner chain is the one that `inner` has built. */
+static sluice_status add_outer(qy_planner *p, const qy_op_type *type, qy_planner *inner)
+{
+    if (!inner->last)
+        PF_TRY(qy_add_op(inner, &qy_op_filter));
+    if (inner->rows > p->rows && type != &qy_op_for_each)
+        p->rows = inner->rows;
+    PF_TRY(qy_add_op(p, type));
+    return QY_PUSH(p, &p->last->inner, inner->last);
+}
+
+static sluice_status plan_clause(qy_planner *p, const qy_clause *clause, uint32_t base)
+{
+    qy_planner inner = *p;
+    inner.last = NULL;
+    inner.existence = false;
+    switch (clause->kind) {
+    case QY_C_MATCH:
+        if (!clause->optional)
+            return qy_plan_match(p);
+        PF_TRY(qy_plan_match(&inner));
+        return add_outer(p, &qy_op_optional, &inner);
+    case QY_C_MERGE:
+        PF_TRY(qy_plan_match(&inner));
+        if (clause->on_match.count && inner.last->type != &qy_op_seek) { /* a seek finds all of its nodes at once */
+            PF_TRY(qy_add_op(&inner, &qy_op_eager));
+            PF_TRY(keep_live(&inner, clause->first_slot, clause->pattern_end, clause->time));
+        }
+        return add_outer(p, &qy_op_merge, &inner);
+    case QY_C_SUBQUERY:
+        PF_TRY(plan_query(&inner, clause->query));
+        return add_outer(p, clause->query->columns.count ? &qy_op_apply : &qy_op_for_each, &inner);
+    case QY_C_UNWIND:
+        p->rows *= LIST_ITEMS;
+        PF_TRY(qy_add_op(p, &qy_op_unwind));
+        p->last->slot = clause->items.items[0].slot;
+        p->last->unwinds_range = qy_expr_calls(clause->items.items[0].expr, "range");
+        return QY_PUSH(p, &p->last->values, clause->items.items[0].expr);
+    case QY_C_UPDATE:
+        return qy_add_op(p, &qy_op_update);
+    case QY_C_PROCEDURE:
+        PF_TRY(qy_add_op(p, &qy_op_procedure));
+        return clause->where ? qy_add_filter(p, clause->where) : SLUICE_OK;
+    default:
+        return plan_projection(p, clause, base);
+    }
+}
+
+static bool may_read_graph(const qy_clause *clause)
+{
+    const qy_expr *list = clause->kind == QY_C_UNWIND ? clause->items.items[0].expr : NULL;
+    return !list || (list->flags & QY_HAS_SUBQUERY) || qy_expr_reads(list, 0, clause->first_slot);
+}
+
+/* Would the clauses after `clause` give the same result if its rows had no repeats? */
+static bool ignores_repeats(const qy_planner *p, const qy_branch *branch, qy_clause *const *clause)
+{
+    qy_clause *const *end = branch->clauses.items + branch->clauses.count;
+    for (; clause < end && (*clause)->kind == QY_C_MATCH; clause++)
+        QY_EACH (condition, (*clause)->conditions)
+            if ((*condition)->flags & QY_HAS_RANDOM)
+                return false;
+    if (clause == end)
+        return p->existence;
+    QY_EACH (key, (*clause)->keys)
+        if (key->expr->flags & QY_HAS_RANDOM)
+            return false;
+    QY_EACH (aggregate, (*clause)->aggregates)
+        if (!aggregate->expr->variant && !qy_expr_calls(aggregate->expr, "min") &&
+            !qy_expr_calls(aggregate->expr, "max"))
+            return false;
+    return (*clause)->distinct || (*clause)->aggregates.count;
+}
+
+static sluice_status plan_branch(qy_planner *p, const qy_branch *branch)
+{
+    uint32_t base = branch->clauses.items[0]->first_slot;
+    bool reads = false, writes = false; /* since the last Eager */
+    QY_EACH (each, branch->clauses) {
+        const qy_clause *clause = p->clause = *each;
+        if (p->last && (writes || (reads && clause->writes))) {
+            PF_TRY(qy_add_op(p, &qy_op_eager));
+            PF_TRY(keep_live(p, base, clause->first_slot, clause->time));
+            reads = false;
+        }
+        p->distinct = clause->kind == QY_C_MATCH && ignores_repeats(p, branch, each);
+        PF_TRY(plan_clause(p, clause, base));
+        reads = reads || may_read_graph(clause);
+        writes = clause->writes;
+    }
+    return p->last ? SLUICE_OK : qy_add_op(p, &qy_op_filter);
+}
+
+static sluice_status plan_query(qy_planner *p, const qy_query *query)
+{
+    if (query->branches.count == 1)
+        return plan_branch(p, query->branches.items);
+    p->clause = query->branches.items[0].clauses.items[0];
+    PF_TRY(qy_add_op(p, &qy_op_union));
+    QY_EACH (branch, query->branches) {
+        qy_planner inner = *p;
+        qy_items copies = {0};
+        inner.last = NULL;
+        PF_TRY(plan_branch(&inner, branch));
+        for (size_t i = 0; i < query->columns.count; i++) {
+            qy_item copy = query->columns.items[i];
+            PF_TRY(qy_expr_new(p->arena, QY_X_VARIABLE, NULL, NULL, &copy.expr, p->err));
+            copy.expr->slot = qy_branch_return(branch)->items.items[i].slot;
+            PF_TRY(QY_PUSH(p, &copies, copy));
+        }
+        PF_TRY(project(&inner, &copies));
+        PF_TRY(QY_PUSH(p, &p->last->inner, inner.last));
+    }
+    if (query->distinct) {
+        PF_TRY(qy_add_op(p, &qy_op_distinct));
+        PF_TRY(keep_items(p, &query->columns, 0));
+    }
+    if (!query->writes)
+        return SLUICE_OK;
+    PF_TRY(qy_add_op(p, &qy_op_eager));
+    return keep_items(p, &query->columns, 0);
+}
+
+sluice_status qy_make_plan(const qy_ast *ast, qy_graph *graph, qy_plan *plan, sluice_error *err)
+{
+    const qy_planner start = {.ast = ast, .plan = plan, .graph = graph, .arena = &plan->arena, .err = err, .rows = 1};
+    qy_planner p = start;
+    plan->slot_count = (uint32_t)ast->variables.count;
+    PF_TRY(plan_query(&p, ast->query));
+    plan->root = p.last;
+    PF_TRY(PF_ARENA_NEW(p.arena, plan->subqueries, ast->subqueries.count, err));
+    for (size_t i = 0; i < ast->subqueries.count; i++) {
+        p = start;
+        p.rows = SUBQUERY_RUNS;
+        p.existence = ast->subqueries.items[i]->variant <= QY_S_PATTERN;
+        PF_TRY(plan_query(&p, ast->subqueries.items[i]->query));
+        plan->subqueries[i] = p.last;
+    }
+    return SLUICE_OK;
+}

@@ -1,0 +1,244 @@
+/*
+ * The operators that write. A change to null does nothing.
+ */
+#include "query/graph/graph_index.h"
+#include "query/run/run.h"
+
+#define AN_ELEMENT "a node or relationship"
+
+static sluice_status eval_properties(qy_run *run, const qy_op *op, const qy_element *element, qy_value *ret)
+{
+    *ret = qy_null();
+    if (element->properties)
+        PF_TRY(qy_eval_as(run, element->properties, QY_IS(QY_MAP), "a map of properties", ret));
+    for (size_t i = 0; op->type == &qy_op_merge && ret->kind == QY_MAP && i < ret->length; i++) {
+        const qy_entry *entry = &ret->entries[i];
+        if (entry->value.kind != QY_NULL)
+            continue;
+        sluice_status status =
+            qy_fail(run->cx.err, QY_SEMANTIC_ERROR, "MergeReadOwnWrites",
+                    "MERGE cannot match or create the null property `%.*s`", (int)entry->key.length, entry->key.text);
+        pf_hint(run->cx.err, "merge on the identifying properties only, and SET the others");
+        return status;
+    }
+    return SLUICE_OK;
+}
+
+/* MERGE must be able to match what it creates, but a float32 rounds a value. */
+static sluice_status initialize(qy_run *run, const qy_op *op, qy_ref made, qy_value properties)
+{
+    if (properties.kind != QY_MAP)
+        return SLUICE_OK;
+    PF_TRY(qy_graph_set_all(run->graph, made, properties, false, run->cx.err));
+    for (size_t i = 0; op->type == &qy_op_merge && i < properties.length; i++) {
+        const qy_entry *entry = &properties.entries[i];
+        qy_name name = {.text = entry->key.text, .length = entry->key.length};
+        qy_value stored, equal;
+        if (!qy_has_kind(entry->value, QY_IS(QY_FLOAT) | QY_IS(QY_LIST)))
+            continue;
+        PF_TRY(qy_graph_property(run->graph, made, &name, run->cx.arena, &stored, run->cx.err));
+        PF_TRY(qy_equals(&run->cx, stored, entry->value, &equal));
+        if (qy_order(stored, entry->value) == 0 || qy_is_true(equal))
+            continue;
+        sluice_status status = qy_fail(run->cx.err, QY_TYPE_ERROR, "InvalidPropertyType",
+                                       "the property `%.*s` would change this value, so MERGE could never match it",
+                                       (int)name.length, name.text);
+        pf_hint(run->cx.err, "a float32 is rounded; give the value as it is stored, or SET it");
+        return status;
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status create_node(qy_run *run, const qy_op *op, const qy_element *element)
+{
+    qy_value *slot = &run->frame[element->slot], properties;
+    qy_ref node;
+    if (!element->declares)
+        return slot->kind == QY_NODE ? SLUICE_OK
+                                     : qy_fail_kind(run, "a node at the end of the new relationship", *slot);
+    PF_TRY(eval_properties(run, op, element, &properties));
+    PF_TRY(qy_graph_create_node(run->graph, &element->names, &node, run->cx.err));
+    *slot = qy_node(node);
+    return initialize(run, op, node, properties);
+}
+
+static sluice_status create_relationship(qy_run *run, const qy_op *op, const qy_element *element)
+{
+    int ahead = element->direction == ST_IN ? -1 : 1;
+    qy_value properties;
+    qy_ref made;
+    PF_TRY(eval_properties(run, op, element, &properties));
+    PF_TRY(qy_graph_create_relationship(run->graph, qy_ref_of(run->frame[element[-ahead].slot]), element->names.items,
+                                        qy_ref_of(run->frame[element[ahead].slot]), &made, run->cx.err));
+    run->frame[element->slot] = qy_relationship(made);
+    return initialize(run, op, made, properties);
+}
+
+static sluice_status create(qy_run *run, const qy_op *op, const qy_pattern *pattern)
+{
+    for (size_t i = 0; i < pattern->elements.count; i += 2) {
+        PF_TRY(qy_tick(run, 1));
+        PF_TRY(create_node(run, op, &pattern->elements.items[i]));
+        if (i > 0)
+            PF_TRY(create_relationship(run, op, &pattern->elements.items[i - 1]));
+    }
+    return pattern->symbol ? qy_eval(run, pattern->path, &run->frame[pattern->slot]) : SLUICE_OK;
+}
+
+static sluice_status locate_failure(qy_run *run, const qy_update *update, sluice_status status)
+{
+    if (status != SLUICE_OK && (update->target || update->pattern))
+        qy_locate(run->cx.err, run->ast->text, run->ast->length,
+                  update->target ? update->target->at : update->pattern->at);
+    return status;
+}
+
+typedef struct assignment {
+    qy_value element, value;
+    qy_name computed, *name; /* NULL if the element is null */
+} assignment;
+
+static sluice_status eval_assignment(qy_run *run, const qy_update *update, assignment *ret)
+{
+    qy_expr *target = update->target;
+    qy_value key;
+    PF_TRY(qy_eval_as(run, target->args.items[0], QY_ENTITIES, AN_ELEMENT, &ret->element));
+    if (ret->element.kind == QY_NULL)
+        return SLUICE_OK;
+    ret->name = &target->name;
+    if (target->kind != QY_X_PROPERTY) {
+        PF_TRY(qy_eval(run, target->args.items[1], &key));
+        if (key.kind != QY_STRING)
+            return qy_fail_kind(run, "the name of a property", key);
+        ret->computed = (qy_name){.text = key.text, .length = key.length};
+        ret->name = &ret->computed;
+    }
+    return qy_eval(run, update->value, &ret->value);
+}
+
+/* All values are computed before the first is stored, so `SET n.a = n.b, n.b = n.a` swaps. */
+static sluice_status assign(qy_run *run, const qy_update *updates, size_t count)
+{
+    assignment only = {0}, *all = &only;
+    if (count > 1)
+        PF_TRY(PF_ARENA_NEW(run->cx.arena, all, count, run->cx.err));
+    for (size_t i = 0; i < count; i++)
+        PF_TRY(locate_failure(run, &updates[i], eval_assignment(run, &updates[i], &all[i])));
+    for (size_t i = 0; i < count; i++) {
+        const assignment *a = &all[i];
+        if (a->name)
+            PF_TRY(locate_failure(run, &updates[i],
+                                  qy_graph_set(run->graph, qy_ref_of(a->element), a->name, a->value, run->cx.err)));
+        PF_TRY(qy_tick(run, 1));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status set_properties(qy_run *run, const qy_update *update)
+{
+    qy_value element, map;
+    PF_TRY(qy_eval_as(run, update->target, QY_ENTITIES, AN_ELEMENT, &element));
+    if (element.kind == QY_NULL)
+        return SLUICE_OK;
+    PF_TRY(qy_eval(run, update->value, &map));
+    if (qy_has_kind(map, QY_ENTITIES))
+        PF_TRY(qy_graph_properties(run->graph, qy_ref_of(map), QY_READ_VALUES, run->cx.arena, &map, run->cx.err));
+    if (map.kind != QY_MAP)
+        return qy_fail_kind(run, "a map of properties", map);
+    return qy_graph_set_all(run->graph, qy_ref_of(element), map, update->kind == QY_U_REPLACE, run->cx.err);
+}
+
+static sluice_status set_labels(qy_run *run, const qy_update *update)
+{
+    qy_value node;
+    PF_TRY(qy_eval_as(run, update->target, QY_IS(QY_NODE), "a node", &node));
+    if (node.kind == QY_NODE)
+        QY_EACH (label, update->names)
+            PF_TRY(
+                qy_graph_set_label(run->graph, qy_ref_of(node), label, update->kind == QY_U_ADD_LABELS, run->cx.err));
+    return SLUICE_OK;
+}
+
+static sluice_status delete_value(qy_run *run, qy_value value, bool detach)
+{
+    PF_TRY(qy_tick(run, 1));
+    if (qy_has_kind(value, QY_ENTITIES))
+        return qy_graph_delete(run->graph, qy_ref_of(value), detach, run->cx.err);
+    if (value.kind != QY_PATH && value.kind != QY_LIST)
+        return value.kind == QY_NULL ? SLUICE_OK : qy_fail_kind(run, "a node, relationship or path to delete", value);
+    for (size_t i = 0; i < value.length; i++)
+        PF_TRY(delete_value(run, value.items[i], detach));
+    return SLUICE_OK;
+}
+
+static sluice_status apply_update(qy_run *run, const qy_op *op, const qy_update *update)
+{
+    qy_value value;
+    switch (update->kind) {
+    case QY_U_CREATE:
+        return create(run, op, update->pattern);
+    case QY_U_REPLACE:
+    case QY_U_EXTEND:
+        return set_properties(run, update);
+    case QY_U_ADD_LABELS:
+    case QY_U_REMOVE_LABELS:
+        return set_labels(run, update);
+    case QY_U_DELETE:
+    case QY_U_DETACH_DELETE:
+        PF_TRY(qy_eval(run, update->target, &value));
+        return delete_value(run, value, update->kind == QY_U_DETACH_DELETE);
+    case QY_U_CREATE_INDEX:
+        value = qy_null();
+        if (update->value)
+            PF_TRY(qy_eval(run, update->value, &value));
+        return qy_graph_create_index(run->graph, update->index, value, run->cx.err);
+    case QY_U_DROP_INDEX:
+        return qy_graph_drop_index(run->graph, update->index, run->cx.err);
+    case QY_U_DROP_CONSTRAINT:
+    case QY_U_DROP_CONSTRAINT_IF_PRESENT:
+        return qy_graph_drop_constraint(run->graph, update->names.items,
+                                        update->kind == QY_U_DROP_CONSTRAINT_IF_PRESENT, run->cx.err);
+    default:
+        return qy_graph_add_constraint(run->graph, update->names.items,
+                                       &(qy_names){update->names.items + 1, update->names.count - 1},
+                                       update->kind == QY_U_CONSTRAINT_IF_ABSENT, run->cx.err);
+    }
+}
+
+static sluice_status apply_updates(qy_run *run, const qy_op *op, const qy_updates *updates)
+{
+    for (size_t first = 0, end = 1; first < updates->count; first = end++) {
+        const qy_update *update = &updates->items[first];
+        while (end < updates->count && updates->items[end].continues)
+            end++;
+        if (update->kind == QY_U_SET_PROPERTY) {
+            PF_TRY(assign(run, update, end - first));
+        } else {
+            PF_TRY(locate_failure(run, update, apply_update(run, op, update)));
+            PF_TRY(qy_tick(run, 1));
+        }
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status update_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
+{
+    (void)s, (void)keep;
+    return apply_updates(run, op, &op->clause->updates);
+}
+
+const qy_op_type qy_op_update = {"Update", .row = update_row};
+
+/* Each input row is matched against the graph as the earlier rows have left it. */
+static sluice_status merge_step(qy_run *run, qy_op *op, qy_state *s, bool *found)
+{
+    PF_TRY(qy_pull(run, op->inner.items[0], found));
+    run->cx.arena = &s->row;
+    if (s->count++ > 0 && !*found)
+        return SLUICE_OK;
+    const qy_updates *updates = *found ? &op->clause->on_match : &op->clause->updates;
+    *found = true;
+    return apply_updates(run, op, updates);
+}
+
+const qy_op_type qy_op_merge = {"Merge", .row = qy_start_inner, .step = merge_step};

@@ -1,0 +1,126 @@
+/*
+ * dbms.functions() and dbms.procedures() (procedure_listing.h). A signature is derived from the members that calls are
+ * checked against, so the two cannot disagree:
+ *
+ *   ltrim(text :: STRING [, characters :: STRING]) :: STRING
+ *   db.labels() :: (label :: STRING)
+ */
+#include "query/run/procedure_listing.h"
+#include "platform/buffer.h"
+#include "platform/check.h"
+#include "query/run/procedures.h"
+#include "query/value/functions.h"
+
+const qy_procedure_field qy_listing_fields[QY_FUNCTION_FIELDS] = {{"name", "STRING"},
+                                                                  {"signature", "STRING"},
+                                                                  {"description", "STRING"},
+                                                                  {"example", "STRING"},
+                                                                  {"category", "STRING"}};
+
+static sluice_status append_kinds(pf_buffer *text, qy_kinds kinds, sluice_error *err)
+{
+    if (kinds == QY_ANY)
+        return pf_buffer_append_text(text, " :: ANY", err);
+    const char *separator = " :: ";
+    for (qy_kind kind = QY_MAP; kind < QY_KINDS; kind++) {
+        if (!(kinds & QY_IS(kind)))
+            continue;
+        PF_TRY(pf_buffer_append_text(text, separator, err));
+        for (const char *letter = qy_kind_name(kind); *letter; letter++)
+            PF_TRY(pf_buffer_append_format(text, err, "%c", *letter >= 'a' ? *letter - 'a' + 'A' : *letter));
+        separator = " | ";
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status function_signature(pf_buffer *text, const qy_function *function, sluice_error *err)
+{
+    const bool variadic = function->most == QY_ARGUMENTS_MAX;
+    const size_t named = variadic ? function->least : function->most;
+    PF_ASSERT(named <= sizeof function->argument_names / sizeof *function->argument_names);
+    PF_TRY(pf_buffer_append_format(text, err, "%s(", function->name));
+    for (size_t i = 0; i < named; i++) {
+        const char *before = i < function->least ? (i ? ", " : "") : (i ? " [, " : "[");
+        PF_ASSERT(function->argument_names[i]);
+        PF_TRY(pf_buffer_append_format(text, err, "%s%s", before, function->argument_names[i]));
+        PF_TRY(append_kinds(text, qy_argument_kinds(function, i), err));
+    }
+    for (size_t i = function->least; i < named; i++)
+        PF_TRY(pf_buffer_append_text(text, "]", err));
+    PF_TRY(pf_buffer_append_text(text, variadic ? ", ...)" : ")", err));
+    return append_kinds(text, function->result, err);
+}
+
+static sluice_status append_fields(pf_buffer *text, const char *before, const qy_procedure_field *fields, size_t count,
+                                   sluice_error *err)
+{
+    PF_TRY(pf_buffer_append_format(text, err, "%s(", before));
+    for (size_t i = 0; i < count; i++)
+        PF_TRY(pf_buffer_append_format(text, err, "%s%s :: %s", i ? ", " : "", fields[i].name, fields[i].type));
+    return pf_buffer_append_text(text, ")", err);
+}
+
+/* The texts are static, and in the order of qy_listing_fields. The signature is copied into its place among them. */
+static sluice_status make_row(qy_context *cx, const char *const *texts, size_t count, const pf_buffer *signature,
+                              qy_value *ret)
+{
+    qy_value *values;
+    PF_TRY(PF_ARENA_NEW(cx->arena, values, count, cx->err));
+    for (size_t i = 0; i < count; i++)
+        values[i] = texts[i] ? qy_cstring(texts[i]) : qy_null();
+    PF_TRY(qy_string_copy(cx, signature->data, signature->length, &values[1]));
+    return qy_list(cx, values, count, ret);
+}
+
+typedef sluice_status row_maker(qy_context *cx, size_t index, pf_buffer *signature, qy_value *ret);
+
+static sluice_status function_row(qy_context *cx, size_t index, pf_buffer *signature, qy_value *ret)
+{
+    const qy_function *function = qy_function_at(index);
+    const char *texts[] = {function->name, NULL, function->description, function->example,
+                           qy_function_category(function)};
+    PF_TRY(function_signature(signature, function, cx->err));
+    return make_row(cx, texts, QY_FUNCTION_FIELDS, signature, ret);
+}
+
+static sluice_status procedure_row(qy_context *cx, size_t index, pf_buffer *signature, qy_value *ret)
+{
+    const qy_procedure *procedure = qy_procedure_at(index);
+    const char *texts[] = {procedure->name, NULL, procedure->description, procedure->example};
+    PF_TRY(append_fields(signature, procedure->name, procedure->inputs, procedure->input_count, cx->err));
+    PF_TRY(append_fields(signature, " :: ", procedure->outputs, procedure->output_count, cx->err));
+    return make_row(cx, texts, QY_PROCEDURE_FIELDS, signature, ret);
+}
+
+static sluice_status make_rows(qy_context *cx, row_maker *make, size_t count, qy_value *ret)
+{
+    qy_value *rows;
+    PF_TRY(PF_ARENA_NEW(cx->arena, rows, count, cx->err));
+    for (size_t i = 0; i < count; i++) {
+        pf_buffer signature = {0};
+        sluice_status status = make(cx, i, &signature, &rows[i]);
+        pf_buffer_free(&signature);
+        PF_TRY(status);
+    }
+    return qy_list(cx, rows, count, ret);
+}
+
+sluice_status qy_describe_functions(const qy_procedure *self, qy_graph *graph, const qy_value *arguments,
+                                    pf_arena *arena, qy_value *rows, sluice_error *err)
+{
+    size_t count = 0;
+    (void)self, (void)graph, (void)arguments;
+    while (qy_function_at(count))
+        count++;
+    return make_rows(&(qy_context){.arena = arena, .err = err}, function_row, count, rows);
+}
+
+sluice_status qy_describe_procedures(const qy_procedure *self, qy_graph *graph, const qy_value *arguments,
+                                     pf_arena *arena, qy_value *rows, sluice_error *err)
+{
+    size_t count = 0;
+    (void)self, (void)graph, (void)arguments;
+    while (qy_procedure_at(count))
+        count++;
+    return make_rows(&(qy_context){.arena = arena, .err = err}, procedure_row, count, rows);
+}

@@ -1,0 +1,173 @@
+/*
+ * The loop that drives every operator, and the limits of a run.
+ */
+#include "query/run/run.h"
+#include "platform/reason.h"
+
+#include <inttypes.h>
+
+#define CHECK_STEPS 2048
+#define LONG_TEXT   32768 /* one step may evaluate the whole statement, so a longer one is checked more often */
+
+enum { FRESH, READING, STEPPING, DONE };
+
+static size_t state_bytes(const qy_state *s)
+{
+#define BYTES(array) ((array).capacity * sizeof *(array).items)
+    return s->row.bytes + s->kept.bytes + s->scratch.bytes + BYTES(s->values) + BYTES(s->nodes) + BYTES(s->hops) +
+           BYTES(s->numbers) + BYTES(s->accumulators);
+#undef BYTES
+}
+
+void qy_state_free(qy_state *s)
+{
+    pf_arena *arenas[] = {&s->row, &s->kept, &s->scratch};
+    void *arrays[] = {s->values.items, s->nodes.items, s->hops.items, s->numbers.items, s->accumulators.items};
+    for (size_t i = 0; i < sizeof arenas / sizeof *arenas; i++)
+        if (arenas[i]->block)
+            pf_arena_free(arenas[i]);
+    for (size_t i = 0; i < sizeof arrays / sizeof *arrays; i++)
+        if (arrays[i])
+            free(arrays[i]);
+}
+
+static sluice_status fail_memory(qy_run *run)
+{
+    pf_error_clear(run->cx.err);
+    pf_fail(run->cx.err, SLUICE_RESOURCE_LIMIT,
+            "the statement needs more than its limit of %" PRIu64 " bytes of memory", run->options.memory_bytes);
+    pf_hint(run->cx.err, "narrow the pattern, add LIMIT, or raise --memory");
+    pf_set_reason(run->cx.err, PF_REASON_MEMORY_LIMIT);
+    return SLUICE_RESOURCE_LIMIT;
+}
+
+void qy_explain_memory(qy_run *run)
+{
+    for (const qy_state *s = run->states; s < run->states + run->plan->op_count; s++)
+        if (run->options.memory_bytes && (s->row.failed || s->kept.failed || s->scratch.failed))
+            fail_memory(run);
+}
+
+sluice_status qy_check_limits(qy_run *run)
+{
+    const qy_options *options = &run->options;
+    run->next_check = run->steps + CHECK_STEPS / (1 + run->ast->length / LONG_TEXT);
+    if (options->max_steps && run->steps > options->max_steps)
+        return pf_fail(run->cx.err, SLUICE_RESOURCE_LIMIT, "the statement takes more than %" PRIu64 " steps",
+                       options->max_steps);
+    if (options->max_steps && run->next_check > options->max_steps)
+        run->next_check = options->max_steps + 1;
+    if (options->memory_bytes) {
+        size_t bytes = qy_graph_memory(run->graph);
+        for (uint32_t i = 0; i < run->plan->op_count; i++)
+            bytes += state_bytes(&run->states[i]);
+        if (bytes > options->memory_bytes)
+            return fail_memory(run);
+    }
+    return options->check ? options->check(options->context, run->cx.err) : SLUICE_OK;
+}
+
+sluice_status qy_pace(void *context, uint64_t steps, sluice_error *err)
+{
+    qy_pacer *pacer = context;
+    pacer->steps += steps;
+    if (pacer->steps < CHECK_STEPS || !pacer->options->check)
+        return SLUICE_OK;
+    pacer->steps = 0;
+    return pacer->options->check(pacer->options->context, err);
+}
+
+sluice_status qy_keep(qy_run *run, qy_state *s, qy_value value)
+{
+    if (!qy_has_kind(value, QY_ENTITIES | QY_NUMBERS | QY_IS(QY_NULL)))
+        PF_TRY(qy_copy(run->graph, &s->kept, value, &value, run->cx.err));
+    return PF_ARRAY_PUSH(&s->values, run->cx.err, value);
+}
+
+void qy_rewind(qy_run *run, const qy_op *op)
+{
+    for (; op; op = op->input)
+        run->states[op->id].phase = FRESH;
+}
+
+void qy_stop(qy_state *s)
+{
+    s->phase = DONE;
+}
+
+static void reset(pf_arena *arena)
+{
+    if (arena->used)
+        pf_arena_reset(arena);
+}
+
+static sluice_status apply_filters(qy_run *run, const qy_op *op, qy_state *s, bool *passes)
+{
+    reset(&s->scratch);
+    run->cx.arena = &s->scratch;
+    for (size_t i = 0; *passes && i < op->filters.count; i++) {
+        qy_value truth;
+        PF_TRY(qy_eval_condition(run, op->filters.items[i], &truth));
+        *passes = qy_is_true(truth);
+    }
+    return SLUICE_OK;
+}
+
+/* Takes one input row. Sets *found if that is also a row of the operator's. */
+static sluice_status read_input(qy_run *run, qy_op *op, qy_state *s, bool *found)
+{
+    const qy_op_type *type = op->type;
+    *found = s->phase == FRESH; /* the one row of an operator without input */
+    if (s->phase == FRESH) {
+        s->phase = READING;
+        if (type->start) {
+            reset(&s->kept);
+            run->cx.arena = &s->row;
+            PF_TRY(type->start(run, op, s));
+        }
+    }
+    if (op->input)
+        PF_TRY(qy_pull(run, op->input, found));
+    reset(&s->row);
+    run->cx.arena = &s->row;
+    if (!*found) {
+        s->phase = type->finish ? STEPPING : DONE;
+        return type->finish ? type->finish(run, op, s) : SLUICE_OK;
+    }
+    if (type->row)
+        PF_TRY(type->row(run, op, s, found));
+    if (type->step) {
+        s->phase = *found && !type->finish ? STEPPING : READING;
+        *found = false;
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status pull(qy_run *run, qy_op *op, bool *found)
+{
+    qy_state *s = &run->states[op->id];
+    for (*found = false; !*found && s->phase != DONE;) {
+        PF_TRY(qy_tick(run, 1));
+        if (s->phase == STEPPING) {
+            *found = true;
+            run->cx.arena = &s->row;
+            PF_TRY(op->type->step(run, op, s, found));
+            if (!*found)
+                s->phase = op->type->finish ? DONE : READING;
+        } else {
+            PF_TRY(read_input(run, op, s, found));
+        }
+        if (*found && op->filters.count)
+            PF_TRY(apply_filters(run, op, s, found));
+    }
+    s->returned += *found;
+    return SLUICE_OK;
+}
+
+sluice_status qy_pull(qy_run *run, qy_op *op, bool *found)
+{
+    sluice_status status = pull(run, op, found);
+    if (status != SLUICE_OK)
+        qy_locate(run->cx.err, run->ast->text, run->ast->length, op->clause->at);
+    return status;
+}

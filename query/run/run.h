@@ -1,0 +1,136 @@
+/*
+ * Running a plan: the state of a run, and the protocol of operators.
+ *
+ * Rows are pulled one at a time. A row is the run's frame: an operator writes its own slots and leaves the others.
+ * What a slot points to stays valid until the operator that wrote it is pulled again. An operator that needs a value for
+ * longer copies it. So memory grows only with what is sorted, grouped or kept for a write.
+ *
+ * Every loop calls qy_tick, which enforces the limits on time, steps and memory. Code that has no run reaches it
+ * through qy_spend. Between two ticks, no more is done than a few passes over the statement or the memory of one value.
+ */
+#ifndef QUERY_RUN_RUN_H
+#define QUERY_RUN_RUN_H
+
+#include "query/plan/plan.h"
+
+typedef PF_ARRAY(qy_value) qy_values;
+
+/* Of one operator in one run. Arrays keep their memory until the run ends. */
+typedef struct qy_state {
+    uint8_t phase;
+    bool flag;
+    size_t next, count; /* the operator's position */
+    uint64_t returned;  /* rows that passed its filters */
+    uint64_t skip, limit;
+    qy_value value;
+    pf_arena row;     /* reset for each input row */
+    pf_arena kept;    /* reset when the operator starts again */
+    pf_arena scratch; /* of its filters */
+    qy_values values;
+    qy_refs nodes;
+    qy_hops hops;
+    PF_ARRAY(size_t) numbers;
+    PF_ARRAY(qy_accumulator) accumulators;
+    qy_set sets[2];
+    qy_scan scan;
+    void *search; /* in `row` */
+} qy_state;
+
+/* Counts the steps of planning and of printing rows, to which only qy_options.check applies. */
+typedef struct qy_pacer {
+    const qy_options *options;
+    uint64_t steps; /* since the last check */
+} qy_pacer;
+
+struct qy_run {
+    qy_context cx;
+    qy_graph *graph;
+    qy_value *frame;
+    qy_state *states; /* by operator */
+    uint64_t steps, next_check;
+    uint64_t weight; /* see qy_op.counts */
+    const qy_ast *ast;
+    qy_plan *plan;
+    qy_options options;
+    qy_pacer printing;
+    const char *warning; /* the first of a procedure */
+    pf_arena arena;
+    qy_value *row;
+    qy_value explanation; /* the lines not yet returned */
+};
+
+/*
+ * `start` runs before the first input row, and `row` for each. Without `step`, the row is returned unless `row` clears
+ * *keep. With it, `step` is called until it clears *found: after each row that is kept or, if there is a `finish`, only
+ * once the input has ended and `finish` has run. cx.arena is the state's `row`. Each function may be NULL.
+ */
+struct qy_op_type {
+    const char *name;
+    sluice_status (*start)(qy_run *run, qy_op *op, qy_state *s);
+    sluice_status (*row)(qy_run *run, qy_op *op, qy_state *s, bool *keep);
+    sluice_status (*finish)(qy_run *run, qy_op *op, qy_state *s);
+    sluice_status (*step)(qy_run *run, qy_op *op, qy_state *s, bool *found);
+};
+
+/* ---- run.c ---- */
+
+/* The next row of a chain. It changes cx.arena. */
+sluice_status qy_pull(qy_run *run, qy_op *op, bool *found);
+/* Makes the chain start again. */
+void qy_rewind(qy_run *run, const qy_op *op);
+/* The operator returns no rows after the current one. */
+void qy_stop(qy_state *s);
+sluice_status qy_check_limits(qy_run *run);
+sluice_status qy_pace(void *pacer, uint64_t steps, sluice_error *err); /* the step of a st_watch */
+/* Gives a failed allocation the message of the memory limit, if that caused it. */
+void qy_explain_memory(qy_run *run);
+void qy_state_free(qy_state *s);
+
+static inline sluice_status qy_tick(qy_run *run, uint64_t steps)
+{
+    return (run->steps += steps) < run->next_check ? SLUICE_OK : qy_check_limits(run);
+}
+
+/* Appends a copy in s->kept to s->values. */
+sluice_status qy_keep(qy_run *run, qy_state *s, qy_value value);
+
+/* ---- eval.c ---- */
+
+sluice_status qy_evaluate(qy_run *run, qy_expr *e, qy_value *ret);
+
+/* The result is in cx.arena, or shares memory with the frame, the plan or the graph. */
+static inline sluice_status qy_eval(qy_run *run, qy_expr *e, qy_value *ret)
+{
+    if (e->kind > QY_X_VARIABLE)
+        return qy_evaluate(run, e, ret);
+    *ret = e->kind == QY_X_LITERAL ? e->value : run->frame[e->slot];
+    return SLUICE_OK;
+}
+
+/* A value of these kinds, or null. Anything else is a TypeError, which says what was `expected`. */
+sluice_status qy_eval_as(qy_run *run, qy_expr *e, qy_kinds kinds, const char *expected, qy_value *ret);
+sluice_status qy_eval_condition(qy_run *run, qy_expr *e, qy_value *ret);
+/* Into a new array in cx.arena. */
+sluice_status qy_eval_all(qy_run *run, const qy_exprs *exprs, qy_value **ret);
+sluice_status qy_fail_kind(qy_run *run, const char *expected, qy_value found);
+
+/* ---- op_rows.c ---- */
+
+/* The clause's SKIP and LIMIT select the rows from s->skip up to s->limit. */
+sluice_status qy_start_slice(qy_run *run, qy_op *op, qy_state *s);
+/* Rewinds the inner chains, and zeroes s->next and s->count. */
+sluice_status qy_start_inner(qy_run *run, qy_op *op, qy_state *s, bool *keep);
+
+/* ---- op_match.c ---- */
+
+/* Sets *is_node unless the slot is null. Any other value is a TypeError. */
+sluice_status qy_bound_node(qy_run *run, uint32_t slot, bool *is_node);
+/* Has an earlier part of the pattern used the relationship? Its steps count at the next tick. */
+bool qy_is_used(qy_run *run, const qy_op *op, qy_ref relationship);
+
+static inline bool qy_is_element(qy_value value, qy_ref ref)
+{
+    return value.id == ref.id && value.table == ref.table;
+}
+
+#endif

@@ -1,0 +1,75 @@
+/*
+ * The binder gives each variable its slot, infers kinds, and reports the errors that need no graph.
+ *
+ * The scope is a stack of bindings. Those below `floor` are hidden: WITH raises it. A subquery's imports stay visible
+ * in all of its clauses, so each WITH pushes them again.
+ */
+#ifndef QUERY_SYNTAX_BINDER_H
+#define QUERY_SYNTAX_BINDER_H
+
+#include "query/syntax/ast.h"
+
+typedef struct qy_binding {
+    uint32_t symbol, slot;
+    uint32_t level;    /* of the query that declared it */
+    uint32_t shadowed; /* the previous `newest` of its symbol */
+} qy_binding;
+
+typedef struct qy_scope {
+    uint32_t floor;
+    uint32_t imports, imports_end; /* a range of bindings */
+    uint32_t level;                /* of nested queries */
+    uint32_t base;                 /* the slots below it are constant while this query runs */
+    uint32_t self;                 /* the slot of the node whose label expression is being bound */
+    bool may_aggregate, in_aggregate;
+} qy_scope;
+
+typedef struct qy_binder {
+    qy_ast *ast;
+    pf_arena *arena;
+    sluice_error *err;
+    PF_ARRAY(qy_binding) bindings;
+    uint32_t *newest; /* by symbol: 1 + the index of its last binding, or 0 */
+    qy_scope scope;
+    uint32_t time, depth;
+} qy_binder;
+
+/* ---- scopes and expressions (bind_expression.c) ---- */
+
+static inline uint32_t qy_slot_count(const qy_binder *b)
+{
+    return (uint32_t)b->ast->variables.count;
+}
+
+static inline const char *qy_symbol_name(const qy_binder *b, uint32_t symbol)
+{
+    return b->ast->symbols.items[symbol];
+}
+
+/* The slot of a visible variable, or QY_ABSENT. */
+uint32_t qy_lookup(const qy_binder *b, uint32_t symbol);
+sluice_status qy_push_binding(qy_binder *b, uint32_t symbol, uint32_t slot, uint32_t level);
+void qy_pop_bindings(qy_binder *b, size_t remaining);
+/* A new slot. qy_declare also makes it visible, unless the symbol is 0. */
+sluice_status qy_add_slot(qy_binder *b, uint32_t symbol, qy_kinds kinds, qy_kinds item_kinds, uint32_t *ret_slot);
+sluice_status qy_declare(qy_binder *b, uint32_t symbol, qy_kinds kinds, qy_kinds item_kinds, uint32_t *ret_slot);
+sluice_status qy_fail_declared(qy_binder *b, uint32_t at, uint32_t symbol);
+/* A bound expression that reads the slot. */
+sluice_status qy_read_slot(qy_binder *b, uint32_t slot, uint32_t at, uint32_t end, qy_expr **ret);
+sluice_status qy_mention_names(qy_binder *b, qy_name_kind kind, qy_name *names, size_t count);
+
+sluice_status qy_bind_expression(qy_binder *b, qy_expr *e);
+sluice_status qy_bind_condition(qy_binder *b, qy_expr *e);
+/* Binds it, and fails if it can only be of other kinds. `user` names what needs the value. */
+sluice_status qy_bind_typed(qy_binder *b, qy_expr *e, qy_kinds wanted, const char *user);
+
+/* ---- clauses (bind_clause.c, bind_pattern.c, bind_projection.c) ---- */
+
+/* `must_conclude`: it has to end with RETURN or a write. */
+sluice_status qy_bind_query(qy_binder *b, qy_query *query, uint8_t imports, const qy_exprs *listed, bool must_conclude);
+/* The patterns and WHERE of MATCH or MERGE. */
+sluice_status qy_bind_match(qy_binder *b, qy_clause *clause);
+sluice_status qy_bind_create(qy_binder *b, qy_pattern *pattern);
+sluice_status qy_bind_projection(qy_binder *b, qy_clause *clause);
+
+#endif

@@ -1,0 +1,80 @@
+/*
+ * Finding and calling functions (functions.h).
+ */
+#include "query/value/function_impl.h"
+#include "store/format/utf8.h"
+#include "store/fragment/mix.h"
+#include <stdio.h>
+
+static const struct table {
+    const char *category;
+    const qy_function *rows;
+} tables[] = {{"Aggregating", qy_aggregate_functions}, {"Graph", qy_graph_functions},
+              {"List and null", qy_list_functions},    {"Conversion", qy_cast_functions},
+              {"String", qy_string_functions},         {"Numeric", qy_number_functions},
+              {"Temporal", qy_temporal_functions},     {0}};
+
+const qy_function *qy_function_find(const char *name, size_t length)
+{
+    for (const struct table *table = tables; table->rows; table++)
+        for (const qy_function *function = table->rows; function->name; function++)
+            if (st_ascii_is(name, length, function->name))
+                return function;
+    return NULL;
+}
+
+const qy_function *qy_function_at(size_t index)
+{
+    for (const struct table *table = tables; table->rows; table++)
+        for (const qy_function *function = table->rows; function->name; function++)
+            if (index-- == 0)
+                return function;
+    return NULL;
+}
+
+const char *qy_function_category(const qy_function *function)
+{
+    for (const struct table *table = tables; table->rows; table++)
+        for (const qy_function *row = table->rows; row->name; row++)
+            if (row == function)
+                return table->category;
+    return NULL;
+}
+
+sluice_status qy_check_argument(qy_context *cx, const qy_function *function, size_t index, qy_value argument)
+{
+    qy_kinds kinds = qy_argument_kinds(function, index);
+    if (qy_has_kind(argument, kinds | T(NULL)))
+        return SLUICE_OK;
+    char expected[256] = "";
+    size_t length = 0;
+    for (qy_kind kind = QY_MAP; kind < QY_KINDS; kind++)
+        if (kinds & QY_IS(kind))
+            length += (size_t)snprintf(expected + length, sizeof expected - length, "%s%s",
+                                       length == 0          ? ""
+                                       : kinds >> kind == 1 ? " or "
+                                                            : ", ",
+                                       qy_kind_name(kind));
+    return qy_fail(cx->err, QY_TYPE_ERROR, "InvalidArgumentValue", "argument %zu of %s() must be %s, not %s", index + 1,
+                   function->name, expected, qy_kind_name(argument.kind));
+}
+
+sluice_status qy_function_call(qy_context *cx, const qy_function *function, const qy_value *arguments, size_t count,
+                               qy_value *ret)
+{
+    qy_value result = qy_null(); /* `ret` may be among the arguments */
+    bool has_null = false;
+    for (size_t i = 0; i < count; i++) {
+        PF_TRY(qy_check_argument(cx, function, i, arguments[i]));
+        has_null |= arguments[i].kind == QY_NULL;
+    }
+    if (!has_null || function->flags & QY_TAKES_NULL)
+        PF_TRY(function->call(&(qy_call){cx, function, arguments, count}, &result));
+    *ret = result;
+    return SLUICE_OK;
+}
+
+uint64_t qy_random(qy_context *cx)
+{
+    return st_mix(cx->random += 0x9E3779B97F4A7C15u); /* splitmix64 */
+}
