@@ -47,7 +47,7 @@ static sluice_status eager_step(qy_run *run, qy_op *op, qy_state *s, bool *found
     return SLUICE_OK;
 }
 
-const qy_op_type qy_op_eager = {"Eager", eager_start, eager_row, start_returning, eager_step};
+const qy_op_type qy_op_eager = {"Eager", eager_start, eager_row, start_returning, .step = eager_step};
 
 /* ---- ORDER BY, with its SKIP and LIMIT ----
  * A row in s->values is its keys, then its slots. The sort is stable. With a limit, the rows are cut down to it whenever
@@ -166,7 +166,7 @@ static sluice_status sort_step(qy_run *run, qy_op *op, qy_state *s, bool *found)
     return SLUICE_OK;
 }
 
-const qy_op_type qy_op_sort = {"Sort", sort_start, sort_row, sort_finish, sort_step};
+const qy_op_type qy_op_sort = {"Sort", sort_start, sort_row, sort_finish, .step = sort_step};
 
 /* ---- grouping ----
  * s->sets[0] numbers the groups by their keys; s->count is their number. s->sets[1] has the pairs of an accumulator and
@@ -253,4 +253,4 @@ static sluice_status aggregate_step(qy_run *run, qy_op *op, qy_state *s, bool *f
     return SLUICE_OK;
 }
 
-const qy_op_type qy_op_aggregate = {"Aggregate", aggregate_start, aggregate_row, start_returning, aggregate_step};
+const qy_op_type qy_op_aggregate = {"Aggregate", aggregate_start, aggregate_row, start_returning, .step = aggregate_step};

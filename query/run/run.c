@@ -15,7 +15,7 @@ static size_t state_bytes(const qy_state *s)
 {
 #define BYTES(array) ((array).capacity * sizeof *(array).items)
     return s->row.bytes + s->kept.bytes + s->scratch.bytes + BYTES(s->values) + BYTES(s->nodes) + BYTES(s->hops) +
-           BYTES(s->numbers) + BYTES(s->accumulators);
+           BYTES(s->numbers) + BYTES(s->accumulators) + (s->own && s->type->own_bytes ? s->type->own_bytes(s->own) : 0);
 #undef BYTES
 }
 
@@ -23,6 +23,9 @@ void qy_state_free(qy_state *s)
 {
     pf_arena *arenas[] = {&s->row, &s->kept, &s->scratch};
     void *arrays[] = {s->values.items, s->nodes.items, s->hops.items, s->numbers.items, s->accumulators.items};
+    if (s->own && s->type->own_free)
+        s->type->own_free(s->own);
+    free(s->own);
     for (size_t i = 0; i < sizeof arenas / sizeof *arenas; i++)
         if (arenas[i]->block)
             pf_arena_free(arenas[i]);
@@ -120,6 +123,9 @@ static sluice_status read_input(qy_run *run, qy_op *op, qy_state *s, bool *found
     *found = s->phase == FRESH; /* the one row of an operator without input */
     if (s->phase == FRESH) {
         s->phase = READING;
+        s->type = type;
+        if (type->own_size && !s->own && !(s->own = calloc(1, type->own_size)))
+            return pf_fail_memory(run->cx.err);
         if (type->start) {
             reset(&s->kept);
             run->cx.arena = &s->row;

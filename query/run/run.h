@@ -17,10 +17,12 @@ typedef PF_ARRAY(qy_value) qy_values;
 
 /* Of one operator in one run. Arrays keep their memory until the run ends. */
 typedef struct qy_state {
+    const qy_op_type *type; /* set with `own` */
     uint8_t phase;
     bool flag;
     size_t next, count; /* the operator's position */
     uint64_t returned;  /* rows that passed its filters */
+    void *own;          /* the state that its type defines: zeroed before its first start, and kept until the run ends */
     uint64_t skip, limit;
     qy_value value;
     pf_arena row;     /* reset for each input row */
@@ -70,6 +72,9 @@ struct qy_op_type {
     sluice_status (*row)(qy_run *run, qy_op *op, qy_state *s, bool *keep);
     sluice_status (*finish)(qy_run *run, qy_op *op, qy_state *s);
     sluice_status (*step)(qy_run *run, qy_op *op, qy_state *s, bool *found);
+    size_t own_size;
+    size_t (*own_bytes)(const void *own); /* that it holds outside the state's arenas */
+    void (*own_free)(void *own);          /* frees those */
 };
 
 /* ---- run.c ---- */
