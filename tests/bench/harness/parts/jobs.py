@@ -169,7 +169,7 @@ class Case:
         self.add(LIVE, "updates", "/s", number, sum(began <= each[0] <= ended for each in same) / (ended - began))
 
     def run(self):
-        self.bench.in_turns("jobs", self.name, {ALONE: self.alone, LIVE: self.live})
+        self.bench.in_turns("jobs", self.name, {ALONE: self.alone, LIVE: self.live}, slow=(ALONE,))
         if self.commits:  # over all runs, since a median would hide a failure
             self.add(LIVE, "jobs", "", 0, len(self.commits))
             self.add(LIVE, "failed jobs", "", 0, self.commits.count(0))
