@@ -216,6 +216,14 @@ bool ad_changes_have_table(const st_changes *changes, uint64_t table)
     return false;
 }
 
+bool ad_changes_have_tuples(const st_changes *changes)
+{
+    for (uint32_t i = 0; i < changes->count; i++)
+        if (changes->items[i].space == ST_SPACE_UNIQUE_SET || changes->items[i].space == ST_SPACE_UNIQUE_FREED)
+            return true;
+    return false;
+}
+
 sluice_status ad_commit_change_table(co_write *write, uint64_t table, sluice_error *err)
 {
     return st_changes_add_whole(&write->delta.changes, table, err);

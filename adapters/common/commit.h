@@ -55,6 +55,7 @@ sluice_status ad_commit_change_table(co_write *write, uint64_t table, sluice_err
 /* Is this a set that ad_commit_change makes of such keys, for any property? Their rows are not read. */
 bool ad_change_is(const co_write *write, const st_change *set, ad_verb verb, const ad_keys *keys);
 bool ad_changes_have_table(const st_changes *changes, uint64_t table); /* by ad_commit_change_table */
+bool ad_changes_have_tuples(const st_changes *changes);                /* that are set or freed */
 void ad_sort_hashes(st_change *set);                                   /* and removes repeated ones */
 
 /* ---- edits ---- */

@@ -198,7 +198,7 @@ static sluice_status decide_by(load_redo *redo, load_redo_type *of, const wk_pro
         PF_TRY(wk_finder_read(&of->old, stored, place, &redo->value, err));
         PF_TRY(wk_finder_find(&of->base, stored, &redo->value, err));
         if (of->base.found.count == 0) /* the key is now refused */
-            return load_redo_give_up(err);
+            return ad_redo_give_up(err);
     }
     for (uint64_t place; st_row_next(&after, &place);) {
         PF_TRY(wk_finder_read(&of->base, stored, place, &redo->value, err));

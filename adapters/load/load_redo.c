@@ -3,7 +3,6 @@
  */
 #include "adapters/load/load_redo.h"
 #include "adapters/common/deletes.h"
-#include "adapters/registry.h"
 #include "store/read/row_cursor.h"
 #include "store/read/touched.h"
 #include "worker/load/complete.h"
@@ -65,7 +64,7 @@ static sluice_status find_touched(const load_job *job, st_snapshot *old, load_re
         return SLUICE_OK;
     st_row_set *ids = st_touched_rows(old, base, table, UINT64_MAX);
     if (!ids || st_row_set_count(ids) > *budget) {
-        status = load_redo_give_up(err);
+        status = ad_redo_give_up(err);
         goto done;
     }
     *budget -= st_row_set_count(ids);
@@ -203,7 +202,7 @@ static sluice_status detach(load_redo *redo, load_redo_type *edge, sluice_error 
     PF_GOTO(status, done, st_row_set_new(&detached, err));
     PF_GOTO(status, done, review_edges(redo, edge, review, detached, err));
     if (st_row_set_count(detached) > 0 && !redo->job->spec->options->detach)
-        status = load_redo_give_up(err);
+        status = ad_redo_give_up(err);
     else if (mode->check_detached)
         status = mode->check_detached(redo, edge, detached, err);
 done:
@@ -214,26 +213,6 @@ done:
 
 /* ---- purges ---- */
 
-static sluice_status refuse_purge_in(st_log *log, uint64_t number, sluice_error *err)
-{
-    st_record record = {0};
-    st_generation generation = {0};
-    sluice_status status = st_log_read_lineage(log, number, &record, err);
-
-    if (status == SLUICE_NOT_FOUND)
-        return load_redo_give_up(err);
-    if (status == SLUICE_OK)
-        status = st_generation_decode(&record, &generation, err);
-    for (uint32_t i = 0; status == SLUICE_OK && i < generation.commit_count; i++)
-        if (strcmp(generation.commits[i].kind, AD_PURGE_KIND) == 0)
-            status = load_redo_give_up(err);
-    st_generation_free(&generation);
-    st_record_free(&record);
-    return status;
-}
-
-/* A killed update stays in its fragment, with the values that it copied from an earlier base. Publishing it after a purge
- * has begun would bring erased values back. */
 static bool has_stale_values(const load_job *job)
 {
     const wk_catalogue *rows = &((const load_upsert_state *)job->plan.state)->rows;
@@ -242,19 +221,6 @@ static bool has_stale_values(const load_job *job)
         if (rows->items[i].updates && load_row_sets_count(rows->dead, i) > 0)
             return true;
     return false;
-}
-
-static sluice_status refuse_purge(const load_job *job, uint64_t after, sluice_error *err)
-{
-    const st_view *base = st_snapshot_view(job->plan.stored);
-    st_log *log = NULL;
-
-    if (!has_stale_values(job))
-        return SLUICE_OK;
-    PF_TRY(st_graph_log(job->runner.graph, base->incarnation, &log, err));
-    for (uint64_t number = base->generation; number > after; number--)
-        PF_TRY(refuse_purge_in(log, number, err));
-    return SLUICE_OK;
 }
 
 /* ---- all steps ---- */
@@ -346,15 +312,15 @@ static sluice_status redo_from(load_job *job, const st_reach *earlier, sluice_er
 
     sluice_status status = st_snapshot_open_commit(job->runner.graph, earlier, &stored, err);
     if (status != SLUICE_OK)
-        return status == SLUICE_NOT_FOUND ? load_redo_give_up(err) : status;
+        return status == SLUICE_NOT_FOUND ? ad_redo_give_up(err) : status;
     if (job->spec->options->evolved)
         PF_GOTO(status, done, st_snapshot_recast(stored, job->payload.schema, &recast, err));
     PF_GOTO(status, done, PF_NEW(redo.types, job->payload.schema->type_count, err));
     status = run_steps(&redo, stored, recast ? recast : stored, err);
     for (load_redo_type *of = redo.types; of < end_of(&redo); of++)
         close_type(of);
-    if (status == SLUICE_OK)
-        status = refuse_purge(job, earlier->generation, err);
+    if (status == SLUICE_OK && has_stale_values(job))
+        status = ad_redo_refuse_purge(job->plan.stored, earlier->generation, err);
 done:
     free(redo.types);
     pf_buffer_free(&redo.value.bytes);
@@ -396,11 +362,8 @@ sluice_status load_redo_run(load_job *job, co_write *write, bool *ret_done, slui
         return status;
     }
     *ret_done = true;
-    if (has_stale_values(job)) { /* arbitration finds a purge that begins after this base */
-        write->reads.reads_head = true;
-        write->reads.head = st_snapshot_view(write->base)->head;
-        write->reads.moved_by = AD_PURGE_KIND;
-    }
+    if (has_stale_values(job))
+        ad_redo_read_purges(write);
     PF_TRY(load_redo_write_dead(job, write, err));
     if (job->spec->options->skip_bad_rows)
         PF_TRY(renew_skipped(job, err));

@@ -26,6 +26,7 @@
 #ifndef ADAPTERS_LOAD_LOAD_REDO_H
 #define ADAPTERS_LOAD_LOAD_REDO_H
 
+#include "adapters/common/redo.h"
 #include "adapters/load/load_upsert.h"
 #include "worker/load/finder.h"
 
@@ -90,8 +91,6 @@ sluice_status load_discard_note(load_job *job, const co_write *write, sluice_err
 
 /* ---- for the modes: load_redo_rows.c ---- */
 
-/* Ends the redo in favour of a full pass. */
-sluice_status load_redo_give_up(sluice_error *err);
 /* Takes a row, or the rows with this key, out of those that the outcome adds. */
 sluice_status load_redo_kill(load_redo *redo, load_redo_type *of, uint64_t row, sluice_error *err);
 sluice_status load_redo_kill_key(load_redo *redo, load_redo_type *of, const wk_value *key, sluice_error *err);

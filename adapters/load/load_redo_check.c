@@ -65,7 +65,7 @@ static sluice_status check_value(load_redo *redo, load_redo_type *of, const wk_r
     if (node && inserted)
         PF_TRY(node_exists(node, &redo->value, &exists, err));
     if (!exists)
-        return load_redo_give_up(err);
+        return ad_redo_give_up(err);
     if (limit == ST_NO_LIMIT)
         return SLUICE_OK;
     PF_TRY(wk_finder_find(&of->added, plan, &redo->value, err));
@@ -73,7 +73,7 @@ static sluice_status check_value(load_redo *redo, load_redo_type *of, const wk_r
     if (node ? !found_insert(redo, of) : count == 0)
         return SLUICE_OK;
     PF_TRY(count_staying(of, plan, &redo->value, &count, err));
-    return count > limit ? load_redo_give_up(err) : SLUICE_OK;
+    return count > limit ? ad_redo_give_up(err) : SLUICE_OK;
 }
 
 static sluice_status check_rows(load_redo *redo, load_redo_type *of, wk_finder *side, const st_row_set *set,
@@ -108,7 +108,7 @@ static sluice_status check_nodes(load_redo *redo, load_redo_type *edge, const wk
             continue;
         PF_TRY(wk_finder_find(&edge->added, end, &redo->value, err));
         if (edge->added.found.count > 0)
-            return load_redo_give_up(err);
+            return ad_redo_give_up(err);
     }
     return SLUICE_OK;
 }
@@ -183,7 +183,7 @@ static sluice_status meet_skipped(load_redo *redo, const wk_probe *probe, wk_fin
                            position = (uint32_t)checked->found.items[i];
             if (load_row_sets_has(job->catalogue.dead, item, position) &&
                 !load_row_sets_has(job->plan.superseded, item, position))
-                return load_redo_give_up(err);
+                return ad_redo_give_up(err);
         }
     }
     return SLUICE_OK;

@@ -139,7 +139,7 @@ sluice_status load_redo_write(load_redo *redo, load_redo_type *of, sluice_error 
     wk_finder_close(&of->added);
     PF_TRY(complete_picks(job, of, err));
     if (rows->items[first].least.present)
-        return load_redo_give_up(err);
+        return ad_redo_give_up(err);
     for (uint32_t item = first; item < rows->count; item++)
         PF_TRY(st_row_set_add_range(of->rewritten, wk_row_code(item, 0), rows->items[item].add.fragment.rows, err));
     PF_TRY(load_sync_folders(job, &(wk_catalogue){.items = rows->items + first, .count = 2}, err));

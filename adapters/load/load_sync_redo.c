@@ -217,7 +217,7 @@ static sluice_status decide(load_redo *redo, load_redo_type *of, sluice_error *e
     deciding d = {.redo = redo, .of = of, .sync = load_sync_of(redo->job, of->type)};
 
     if (d.sync->diff.buckets == 0) /* the type was empty, so there are no fingerprints */
-        return load_redo_give_up(err);
+        return ad_redo_give_up(err);
     sluice_status status = list_identities(&d, err);
     if (status == SLUICE_OK)
         status = wk_type_has_key(of->type) ? decide_keys(&d, err) : balance(&d, err);
@@ -233,7 +233,7 @@ static sluice_status check_detached(load_redo *redo, load_redo_type *of, const s
     uint64_t place = WK_DIFF_NO_ROW;
 
     PF_TRY(load_sync_find_in_input(load_sync_of(redo->job, of->type), edges, &place, err));
-    return place == WK_DIFF_NO_ROW ? SLUICE_OK : load_redo_give_up(err);
+    return place == WK_DIFF_NO_ROW ? SLUICE_OK : ad_redo_give_up(err);
 }
 
 const load_redo_mode load_sync_redo = {true, open_type, decide, check_detached, load_sync_guard};

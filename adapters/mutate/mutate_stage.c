@@ -133,10 +133,9 @@ static void columns_free(row_columns *columns)
 
 /* Rows [first, end) of the objects. */
 static sluice_status columns_fill(const table_edit *table, mut_object *const *objects, uint32_t first, uint32_t end,
-                                  row_columns *columns, sluice_error *err)
+                                  const pf_id *commit, row_columns *columns, sluice_error *err)
 {
     const mut_type *type = table->type;
-    const pf_id *commit = &table->job->write->delta.commit.id;
     for (uint32_t c = 0; c < columns->count; c++) {
         st_column pool = {0};
         st_builder_truncate(columns->builders[c], 0);
@@ -185,7 +184,7 @@ static sluice_status attach(table_edit *table, mut_object *const *objects, uint3
     if (count == 0)
         return SLUICE_OK;
     PF_GOTO(status, done, columns_make(table->type, ids, &columns, err));
-    PF_GOTO(status, done, columns_fill(table, objects, 0, count, &columns, err));
+    PF_GOTO(status, done, columns_fill(table, objects, 0, count, &table->job->write->delta.commit.id, &columns, err));
     PF_GOTO(status, done, attach_rows(table, count, &columns, &table->edit.adds[table->edit.add_count], err));
     table->edit.add_count++;
 done:
@@ -223,9 +222,11 @@ static sluice_status sync_folder(const mut_job *job, uint64_t table, const char 
 static sluice_status write_rows(table_edit *table, mut_object *const *objects, uint32_t count, row_columns *columns,
                                 wk_sink *sink, sluice_error *err)
 {
+    static const pf_id of_the_list; /* a later plan of a statement may commit the rows, under another commit id */
+    const pf_id *commit = table->job->text->typed ? &of_the_list : &table->job->write->delta.commit.id;
     for (uint32_t first = 0; first < count;) {
         uint32_t end = count - first < WK_SINK_ROWS ? count : first + WK_SINK_ROWS;
-        PF_TRY(columns_fill(table, objects, first, end, columns, err));
+        PF_TRY(columns_fill(table, objects, first, end, commit, columns, err));
         PF_TRY(wk_sink_write(sink, columns->views, end - first, err));
         first = end;
     }

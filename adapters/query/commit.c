@@ -64,7 +64,12 @@ void ad_stamp_commit(ad_writer *writer, co_write *write)
 sluice_status ad_query_plan(void *context, co_write *write, sluice_error *err)
 {
     ad_writer *writer = context;
+    bool redone = false;
     PF_TRY(ad_limits_step(writer->limits, 0, err));
+    if (writer->lost)
+        PF_TRY(ad_redo_plan(writer, write, &redone, err));
+    if (redone)
+        return SLUICE_OK;
     if (writer->clock_us && pf_id_is_nil(&writer->planned) && st_graph_mode(write->graph) == ST_MODE_QUEUED)
         writer->clock_us = write->delta.commit.minted_us; /* or its commit would be dated before a long wait */
     if (!pf_sha256_equal(&writer->effect_base, &st_snapshot_view(write->base)->digest) ||
@@ -72,8 +77,9 @@ sluice_status ad_query_plan(void *context, co_write *write, sluice_error *err)
         PF_TRY(ad_make_effect(writer, write, err));
     writer->effect_base = (pf_sha256){0};
     ad_stamp_commit(writer, write);
-    return ad_plan_effect(write, &writer->effect, &writer->options->pool, (st_watch){ad_limits_step, writer->limits},
-                          err);
+    PF_TRY(ad_plan_effect(write, &writer->effect, &writer->options->pool, (st_watch){ad_limits_step, writer->limits},
+                          err));
+    return ad_redo_note(writer, write, err);
 }
 
 sluice_status ad_commit(st_graph *handle, ad_writer *writer, co_request *request, st_datum statements,
@@ -96,6 +102,7 @@ sluice_status ad_commit(st_graph *handle, ad_writer *writer, co_request *request
     if (status == SLUICE_OK)
         status = options->carrier ? options->carrier->carry(options->carrier, request, ret_receipt, err)
                                   : co_write_run(handle, request, NULL, executor, &ad_query, writer, ret_receipt, err);
+    ad_redo_forget(writer);
     writer->limits->executor = NULL;
     writer->limits->volume = NULL;
     return status;

@@ -277,8 +277,11 @@ static sluice_status commit_text(co_query_result *result, ad_writer *writer, co_
 sluice_status ad_commit_statement(co_query_result *result, const char *text, size_t length,
                                   const co_query_options *options, sluice_error *err)
 {
-    ad_writer writer = {
-        .run = run_statement, .context = result, .limits = &result->limits, .options = &options->commit};
+    ad_writer writer = {.run = run_statement,
+                        .context = result,
+                        .lone = result,
+                        .limits = &result->limits,
+                        .options = &options->commit};
     const bool given = !pf_id_is_nil(&options->commit.operation);
     st_snapshot *history = NULL;
     co_request request = {.branch = options->commit.branch,

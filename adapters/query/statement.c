@@ -3,6 +3,7 @@
  */
 #include "adapters/query/statement.h"
 #include "platform/reason.h"
+#include "query/run/row_local.h"
 #include "query/value/convert.h"
 #include "store/bucket/heartbeat.h"
 #include "store/format/tokens.h"
@@ -117,7 +118,7 @@ sluice_status ad_run_begin(ad_run *run, ad_limits *limits, sluice_error *err)
     return qy_start(run->statement->compiled, run->graph, &options, &run->run, err);
 }
 
-static sluice_status summarize(ad_run *run, sluice_error *err)
+sluice_status ad_run_summarize(ad_run *run, sluice_error *err)
 {
     co_query_summary *summary = &run->outcome->summary;
     size_t count = 0;
@@ -127,6 +128,7 @@ static sluice_status summarize(ad_run *run, sluice_error *err)
     for (size_t i = 0; i < count; i++)
         if (!(copies[i] = pf_arena_copy(&run->outcome->arena, warnings[i], strlen(warnings[i]))))
             return pf_fail_memory(err);
+    run->outcome->is_row_local = summary->writes && qy_is_row_local(run->run);
     summary->warnings = copies;
     summary->warning_count = count;
     summary->indexes = qy_graph_index_changes(run->graph);
@@ -143,6 +145,7 @@ static sluice_status summarize(ad_run *run, sluice_error *err)
 static sluice_status digest_row(ad_run *run, qy_context *cx, const qy_value *row, st_datum encoded)
 {
     uint64_t *digest = &run->outcome->digest;
+    run->outcome->matches = row->kind == QY_INTEGER ? (uint64_t)row->integer : 0;
     if (run->statement->encode != encode_json) {
         run->json.length = 0;
         PF_TRY(encode_json(cx, row, run->outcome->summary.column_count, &run->json));
@@ -176,7 +179,15 @@ sluice_status ad_run_fetch(ad_run *run, size_t bytes, pf_buffer *buffer, bool *r
             PF_TRY(encode_row(run, row, buffer, err));
     } while (row && buffer->length < bytes);
     *ret_done = !row;
-    return row ? SLUICE_OK : summarize(run, err);
+    return row ? SLUICE_OK : ad_run_summarize(run, err);
+}
+
+sluice_status ad_run_return_matches(ad_run *run, sluice_error *err)
+{
+    ad_outcome *outcome = run->outcome;
+    const qy_value matches = qy_integer((int64_t)outcome->matches);
+    outcome->digest = pf_xxh64_of(&outcome->summary.changes, sizeof outcome->summary.changes);
+    return outcome->summary.column_count > 0 ? encode_row(run, &matches, &outcome->rows, err) : SLUICE_OK;
 }
 
 void ad_run_end(ad_run *run)

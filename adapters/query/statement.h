@@ -6,6 +6,7 @@
  *   commit.c       writes: the plan, and the write that runs it
  *   offer.c        one statement that commits by itself; statements and transactions in the commit queue
  *   effect.c       an effect as a mutation, a new schema and a read set
+ *   redo.c         after a conflict, a plan that repeats only the changed rows
  *   repeat.c       the outcome of statements that are already committed
  *   transaction.c  several statements in one commit
  */
@@ -26,8 +27,10 @@ typedef struct ad_limits {
 typedef struct ad_outcome { /* of one run of a statement; zeroed at first */
     co_query_summary summary;
     pf_buffer rows;
-    uint64_t digest; /* of held rows and the counts, in any format; of the rows' order only with ORDER BY */
-    pf_arena arena;  /* warnings */
+    uint64_t digest;   /* of held rows and the counts, in any format; of the rows' order only with ORDER BY */
+    pf_arena arena;    /* warnings */
+    bool is_row_local; /* query/run/row_local.h */
+    uint64_t matches;  /* of such a statement, if it returns their number */
 } ad_outcome;
 
 typedef struct ad_statement { /* all that decides an outcome, beside the graph */
@@ -76,6 +79,11 @@ void ad_run_end(ad_run *run);
 sluice_status ad_execute(const ad_statement *statement, qy_graph *graph, ad_limits *limits, ad_outcome *outcome,
                          sluice_error *err);
 
+/* In place of ad_run_fetch, after qy_row_local_apply: the first sets the summary, and the second the rows and the digest
+ * from the outcome's counts and `matches`. */
+sluice_status ad_run_summarize(ad_run *run, sluice_error *err);
+sluice_status ad_run_return_matches(ad_run *run, sluice_error *err);
+
 /* ---- query.c ---- */
 
 typedef struct ad_session { /* kept with a handle */
@@ -108,6 +116,8 @@ typedef struct ad_writer {
     pf_id planned;               /* the commit of the last plan */
     pf_sha256 effect_base;       /* the digest of a view on which `effect` was already made; zero: none */
     uint64_t effect_incarnation; /* of that view: a branch that is created again can have the same digest */
+    co_query_result *lone;       /* the statement, if it commits by itself */
+    struct ad_lost *lost;        /* its last full pass, if a redo can use it */
 } ad_writer;
 /* Appends the text and the parameters of a statement, each after its length. */
 sluice_status ad_request_add(pf_buffer *request, const char *text, size_t length, const co_query_options *options,
@@ -120,6 +130,13 @@ sluice_status ad_make_effect(ad_writer *writer, co_write *write, sluice_error *e
 /* Gives the commit what repeat.c needs. It changes the commit's id, so it comes before anything is staged. */
 void ad_stamp_commit(ad_writer *writer, co_write *write);
 co_step_fn ad_query_plan; /* its context is an ad_writer */
+
+/* ---- redo.c ---- */
+
+sluice_status ad_redo_note(ad_writer *writer, const co_write *write, sluice_error *err); /* after a full pass */
+/* Needs writer->lost. *ret_done false: it has forgotten that, and the plan needs a full pass. */
+sluice_status ad_redo_plan(ad_writer *writer, co_write *write, bool *ret_done, sluice_error *err);
+void ad_redo_forget(ad_writer *writer);
 
 /* ---- repeat.c ---- */
 

@@ -32,9 +32,19 @@ static sluice_status add_stored_ids(const search *s, const st_edit_add *add)
     return status;
 }
 
-static sluice_status add_edit(const search *s, const st_edit *edit, uint64_t next_id)
+sluice_status st_deleted_rows(st_graph *graph, const st_edit *edit, st_row_set *ids, sluice_error *err)
 {
     st_row_set *deleted = NULL;
+    if (!edit->deletes.present)
+        return st_row_set_add_many(ids, edit->delete_rows, edit->delete_count, err);
+    PF_TRY(st_deletion_read(st_graph_volume(graph), edit->table, &edit->deletes, &deleted, err));
+    sluice_status status = st_row_set_add_set(ids, deleted, err);
+    st_row_set_free(deleted);
+    return status;
+}
+
+static sluice_status add_edit(const search *s, const st_edit *edit, uint64_t next_id)
+{
     if (edit->replace)
         return SLUICE_NOT_FOUND;
     for (const st_edit_add *add = edit->adds; edit->out_count == 0 && add < edit->adds + edit->add_count; add++) {
@@ -46,12 +56,7 @@ static sluice_status add_edit(const search *s, const st_edit *edit, uint64_t nex
                    : st_row_set_add_range(s->ids, bound ? next_id : add->first_row, add->fragment.rows, NULL));
         next_id += bound ? add->fragment.rows : 0;
     }
-    if (!edit->deletes.present)
-        return st_row_set_add_many(s->ids, edit->delete_rows, edit->delete_count, NULL);
-    PF_TRY(st_deletion_read(st_graph_volume(s->graph), s->table, &edit->deletes, &deleted, NULL));
-    sluice_status status = st_row_set_add_set(s->ids, deleted, NULL);
-    st_row_set_free(deleted);
-    return status;
+    return st_deleted_rows(s->graph, edit, s->ids, NULL);
 }
 
 static sluice_status add_commit(const search *s, const st_record *record, const st_commit *commit)

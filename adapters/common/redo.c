@@ -1,0 +1,46 @@
+/* See redo.h. */
+#include "adapters/common/redo.h"
+#include "adapters/registry.h"
+#include "store/read/reader.h"
+#include <string.h>
+
+sluice_status ad_redo_give_up(sluice_error *err)
+{
+    return pf_fail(err, SLUICE_READ_SET_CHANGED, "the earlier plan cannot be reused");
+}
+
+static sluice_status refuse_purge_in(st_log *log, uint64_t number, sluice_error *err)
+{
+    st_record record = {0};
+    st_generation generation = {0};
+    sluice_status status = st_log_read_lineage(log, number, &record, err);
+
+    if (status == SLUICE_NOT_FOUND)
+        return ad_redo_give_up(err);
+    if (status == SLUICE_OK)
+        status = st_generation_decode(&record, &generation, err);
+    for (uint32_t i = 0; status == SLUICE_OK && i < generation.commit_count; i++)
+        if (strcmp(generation.commits[i].kind, AD_PURGE_KIND) == 0)
+            status = ad_redo_give_up(err);
+    st_generation_free(&generation);
+    st_record_free(&record);
+    return status;
+}
+
+sluice_status ad_redo_refuse_purge(st_snapshot *base, uint64_t after, sluice_error *err)
+{
+    st_log *log = NULL;
+
+    PF_TRY(st_graph_log(base->graph, base->view->incarnation, &log, err));
+    for (uint64_t number = base->view->generation; number > after; number--)
+        PF_TRY(refuse_purge_in(log, number, err));
+    return SLUICE_OK;
+}
+
+void ad_redo_read_purges(co_write *write)
+{
+    write->reads.reads_head = true;
+    write->reads.head = st_snapshot_view(write->base)->head;
+    if (pf_id_is_nil(&write->request->if_head))
+        write->reads.moved_by = AD_PURGE_KIND;
+}
