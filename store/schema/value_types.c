@@ -151,7 +151,8 @@ static sluice_status decode_json(st_type type, st_text_style style, const char *
 #define NUMBER      .json = ST_NODE_NUMBER
 #define TEXT        .json = ST_NODE_STRING, .quoted = true
 #define FLOAT_HINT                                                                                                     \
-    "write a number with a decimal point and no thousands separators, such as -1.5 or 2e10 (or NaN, Infinity)"
+    "write a number with a decimal point and no spaces or thousands separators, such as -1.5 or 2e10 (or NaN, "        \
+    "Infinity)"
 
 static const type_ops table[ST_KINDS] = {
     [ST_BOOL] = {FIXED(boolean), .json = ST_NODE_BOOL, .hint = "write true or false"},
