@@ -13,7 +13,8 @@
 
 #define KEYWORDS                                                                                                       \
     "AND ASCENDING CALL CASE CONSTRAINT CONTAINS CREATE DELETE DESCENDING DETACH DISTINCT ELSE END ENDS EXISTS "       \
-    "EXPLAIN FOREACH FROM GROUP INDEX JOIN LIMIT MATCH MERGE NOT NULL OPTIONAL ORDER REMOVE REQUIRE RETURN SELECT "    \
+    "EXPLAIN FOREACH FROM GROUP INDEX JOIN LIMIT MATCH MERGE NOT NULL OPTIONAL ORDER PROFILE REMOVE REQUIRE RETURN "   \
+    "SELECT "                                                                                                          \
     "SET SHOW SKIP STARTS THEN UNION UNIQUE UNWIND WHEN WHERE WITH YIELD"
 
 typedef struct completion {

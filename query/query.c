@@ -74,8 +74,9 @@ static sluice_status describe(qy_statement *statement, sluice_error *err)
     PF_TRY(PF_ARENA_NEW(&statement->arena, columns, count, err));
     for (size_t i = 0; i < count; i++)
         columns[i] = ast->explain ? "plan" : ast->symbols.items[ast->query->columns.items[i].symbol];
-    statement->description = (qy_description){
-        columns, count, ast->parameters.items, ast->parameters.count, ast->access != QY_READS, ast->sorts, ast->access};
+    statement->description =
+        (qy_description){columns,    count,       ast->parameters.items, ast->parameters.count, ast->access != QY_READS,
+                         ast->sorts, ast->access, ast->explain};
     return SLUICE_OK;
 }
 
@@ -229,6 +230,7 @@ sluice_status qy_start(qy_statement *statement, qy_graph *graph, const qy_option
         return pf_fail_memory(err);
     run->cx = (qy_context){&run->arena, graph, err, options->now_ns / 1000, .random = options->seed};
     run->graph = graph;
+    run->reads = qy_graph_reads(graph);
     run->states = (qy_state *)(run + 1);
     run->frame = (qy_value *)(run->states + plan->op_count);
     run->row = run->frame + plan->slot_count;
@@ -239,7 +241,7 @@ sluice_status qy_start(qy_statement *statement, qy_graph *graph, const qy_option
     plan->owners++;
     for (qy_state *s = run->states; s < run->states + plan->op_count; s++)
         s->row.limit = s->kept.limit = s->scratch.limit = options->memory_bytes;
-    status = run->ast->explain ? qy_explain(run->ast, plan, &run->cx, &run->explanation) : bind_parameters(run);
+    status = run->ast->explain && !run->ast->profile ? SLUICE_OK : bind_parameters(run);
     if (status == SLUICE_OK)
         *ret_run = run;
     else
@@ -250,6 +252,11 @@ sluice_status qy_start(qy_statement *statement, qy_graph *graph, const qy_option
 static sluice_status next_row(qy_run *run, bool *found)
 {
     const qy_items *columns = &run->ast->query->columns;
+    if (run->ast->explain && run->explanation.kind == QY_NULL) {
+        for (*found = run->ast->profile; *found;)
+            PF_TRY(qy_pull(run, run->plan->root, found));
+        PF_TRY(qy_explain(run, &run->explanation));
+    }
     if (run->ast->explain) {
         *found = run->explanation.length > 0;
         if (*found) {

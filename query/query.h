@@ -66,13 +66,14 @@ bool qy_classify(const char *text, size_t length, qy_access *access);
 void qy_mask(const char *text, size_t length, char *masked);
 
 typedef struct qy_description {
-    const char *const *columns; /* none without RETURN; EXPLAIN has the one column "plan" */
+    const char *const *columns; /* none without RETURN; EXPLAIN and PROFILE have the one column "plan" */
     size_t column_count;
     const char *const *parameters; /* the names that the text uses */
     size_t parameter_count;
     bool writes; /* it has an updating clause or is a schema command, and is no EXPLAIN */
     bool sorts;  /* it has an ORDER BY, so the order of its rows is part of its result */
     qy_access access;
+    bool is_plan; /* its rows may differ between runs on one snapshot */
 } qy_description;
 /* Lives as long as the statement. */
 const qy_description *qy_describe(const qy_statement *statement);

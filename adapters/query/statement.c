@@ -161,7 +161,7 @@ static sluice_status encode_row(ad_run *run, const qy_value *row, pf_buffer *buf
     qy_context cx = {.arena = &run->arena, .graph = run->graph, .err = err};
     const size_t start = buffer->length;
     sluice_status status = run->statement->encode(&cx, row, run->outcome->summary.column_count, buffer);
-    if (status == SLUICE_OK && buffer == &run->outcome->rows)
+    if (status == SLUICE_OK && buffer == &run->outcome->rows && !qy_describe(run->statement->compiled)->is_plan)
         status = digest_row(run, &cx, row, (st_datum){buffer->data + start, buffer->length - start});
     qy_context_free(&cx);
     pf_arena_reset(&run->arena);

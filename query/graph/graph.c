@@ -181,6 +181,11 @@ sluice_status qy_spend(qy_graph *graph, uint64_t steps, sluice_error *err)
     return graph ? st_watch_step(graph->watch, steps, err) : SLUICE_OK;
 }
 
+uint64_t *qy_graph_reads(qy_graph *graph)
+{
+    return &graph->reads;
+}
+
 void qy_graph_set_caller(qy_graph *graph, qy_caller caller)
 {
     graph->caller = caller;
@@ -273,6 +278,7 @@ sluice_status qy_table_next_rows(qy_graph *graph, qy_table *table, qy_scan *scan
         if (live && !qy_row_is_deleted(table, id))
             rows->items[rows->count++] = qy_row(table, id);
     }
+    graph->reads += end - scan->position_;
     *ret_done = !stored && end == count;
     scan->position_ = end < count ? end : 0;
     scan->fragment_ = *ret_done ? 0 : scan->fragment_ + (end == count);

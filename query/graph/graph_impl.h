@@ -116,6 +116,7 @@ struct qy_graph {
     st_watch watch;
     qy_caller caller; /* valid while a procedure runs */
     uint32_t steps;
+    uint64_t reads;                 /* qy_graph_reads */
     pf_arena arena;                 /* tables and pending writes */
     pf_arena cache;                 /* what only saves time; optional entries stop at cache_limit */
     pf_arena scratch;               /* within one step of a call */

@@ -120,6 +120,7 @@ sluice_status qy_table_next_candidates(qy_graph *graph, qy_table *table, const q
             found.narrowed ? PF_ARRAY_RESERVE(rows, found.count, err)
                            : qy_table_next_rows(graph, table, scan, limit, rows, ret_done, err));
     scan->fragment_ += found.narrowed;
+    graph->reads += found.count;
     for (size_t i = 0; i < found.count; i++)
         if (!st_table_reader_row_is_dead(table->reader, fragment, found.items[i]))
             rows->items[rows->count++] = qy_row(table, (uint64_t)fragment << 32 | found.items[i]);

@@ -4,10 +4,13 @@
  */
 #include "query/run/run.h"
 
+#include <inttypes.h>
+
 #define SHOWN_BYTES 80
 
 typedef struct printer {
     const qy_ast *ast;
+    const qy_state *states;
     pf_arena *arena;
     sluice_error *err;
     pf_buffer line;
@@ -123,7 +126,11 @@ static sluice_status print_chain(printer *x, const qy_op *op, int indent)
     for (size_t i = 0, first = op->comparisons.count; i < first + op->filters.count; i++)
         PF_TRY(print_expr(x, i ? " and " : " where ",
                           i < first ? op->comparisons.items[i] : op->filters.items[i - first]));
-    PRINT(x, "  (~%.0f rows)", op->rows < 1 ? 1 : op->rows);
+    PRINT(x, "  (~%.0f rows", op->rows < 1 ? 1 : op->rows);
+    if (x->ast->profile)
+        PRINT(x, "; read %" PRIu64 ", returned %" PRIu64, x->states[op->id].profile.read,
+              x->states[op->id].profile.returned);
+    PRINT(x, ")");
     PF_TRY(end_line(x));
     QY_EACH (chain, op->inner)
         PF_TRY(print_chain(x, *chain, indent + 2));
@@ -141,10 +148,10 @@ static sluice_status print_plan(printer *x, const qy_plan *plan)
     return SLUICE_OK;
 }
 
-sluice_status qy_explain(const qy_ast *ast, const qy_plan *plan, qy_context *cx, qy_value *ret_lines)
+sluice_status qy_explain(qy_run *run, qy_value *ret_lines)
 {
-    printer x = {.ast = ast, .arena = cx->arena, .err = cx->err};
-    sluice_status status = print_plan(&x, plan);
+    printer x = {.ast = run->ast, .states = run->states, .arena = &run->arena, .err = run->cx.err};
+    sluice_status status = print_plan(&x, run->plan);
     pf_buffer_free(&x.line);
-    return status == SLUICE_OK ? qy_list(cx, x.lines.items, x.lines.count, ret_lines) : status;
+    return status == SLUICE_OK ? qy_list(&run->cx, x.lines.items, x.lines.count, ret_lines) : status;
 }

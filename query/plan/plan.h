@@ -95,8 +95,8 @@ typedef struct qy_planner {
 
 /* Fills a zeroed plan. After an error too, the caller frees its arena. */
 sluice_status qy_make_plan(const qy_ast *ast, qy_graph *graph, qy_plan *plan, sluice_error *err);
-/* One line of text for each operator, as a list in cx->arena (explain.c). */
-sluice_status qy_explain(const qy_ast *ast, const qy_plan *plan, qy_context *cx, qy_value *ret_lines);
+/* One line of text for each operator, as a list that lives as long as the run (explain.c). */
+sluice_status qy_explain(qy_run *run, qy_value *ret_lines);
 
 /* Counts one pass over the statement. A failure repeats, so an estimate can just return early. */
 sluice_status qy_plan_tick(qy_planner *p);

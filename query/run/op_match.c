@@ -122,8 +122,11 @@ static sluice_status seek_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
         PF_TRY(qy_tick(run, qy_cost(s->values.items[i])));
         by_datetime |= s->values.items[i].depth > 1 /* too costly to search */ || qy_holds_datetime(s->values.items[i]);
     }
+    const uint64_t reads = *run->reads;
     if (*keep)
         PF_TRY(qy_graph_find(run->graph, &op->labels, &op->keys, s->values.items, &s->nodes, run->cx.err));
+    if (*run->reads == reads) /* it has probed a key */
+        *run->reads += s->nodes.count;
     return by_datetime ? drop_repeated_nodes(run, op, &s->nodes) : SLUICE_OK;
 }
 
@@ -191,6 +194,7 @@ static sluice_status expand_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
     PF_TRY(qy_graph_expand(run->graph, qy_ref_of(run->frame[op->from]), &op->step, op->into ? &far : NULL, &s->hops,
                            run->cx.err));
     *keep = s->hops.count > 0;
+    *run->reads += s->hops.count;
     return qy_tick(run, s->hops.count);
 }
 

@@ -19,6 +19,7 @@ static sluice_status satisfies(qy_run *run, const qy_exprs *quantifiers, qy_valu
 
 static sluice_status may_take(qy_run *run, const qy_op *op, qy_state *s, qy_hop hop, bool *passes)
 {
+    ++*run->reads;
     *passes = !qy_is_used(run, op, hop.relationship);
     if (!op->each_relationship.count && !op->each_node.count)
         return SLUICE_OK;
@@ -190,6 +191,7 @@ static sluice_status reach_further(qy_run *run, qy_op *op, qy_state *s)
             s->value = s->sets[0].tuples[0];
         }
     }
+    *run->reads += s->hops.count;
     return qy_tick(run, 1 + s->hops.count);
 }
 

@@ -70,7 +70,7 @@ static bool returns_count(const qy_run *run, const qy_clause *clause)
 bool qy_is_row_local(const qy_run *run)
 {
     qy_clause *const *clauses = branch_of(run)->clauses.items;
-    bool local = run->ast->query->branches.count == 1 && is_local_match(run, clauses[0]);
+    bool local = !run->ast->profile && run->ast->query->branches.count == 1 && is_local_match(run, clauses[0]);
     for (size_t i = 1; local && i < branch_of(run)->clauses.count; i++)
         local = is_local_update(run, clauses[i]) || returns_count(run, clauses[i]);
     return local;

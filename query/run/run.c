@@ -172,7 +172,13 @@ static sluice_status pull(qy_run *run, qy_op *op, bool *found)
 
 sluice_status qy_pull(qy_run *run, qy_op *op, bool *found)
 {
+    const uint64_t reads = *run->reads;
     sluice_status status = pull(run, op, found);
+    if (run->ast->profile) {
+        run->states[op->id].profile.read += *run->reads - reads;
+        run->states[op->id].profile.returned += *found;
+        *run->reads = reads; /* so that the calling operator counts only its own */
+    }
     if (status != SLUICE_OK)
         qy_locate(run->cx.err, run->ast->text, run->ast->length, op->clause->at);
     return status;

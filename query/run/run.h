@@ -22,7 +22,10 @@ typedef struct qy_state {
     bool flag;
     size_t next, count; /* the operator's position */
     uint64_t returned;  /* rows that passed its filters */
-    void *own;          /* the state that its type defines: zeroed before its first start, and kept until the run ends */
+    void *own; /* the state that its type defines: zeroed before its first start, and kept until the run ends */
+    struct {
+        uint64_t read, returned;
+    } profile; /* over all of its starts */
     uint64_t skip, limit;
     qy_value value;
     pf_arena row;     /* reset for each input row */
@@ -51,6 +54,7 @@ struct qy_run {
     qy_state *states; /* by operator */
     uint64_t steps, next_check;
     uint64_t weight; /* see qy_op.counts */
+    uint64_t *reads; /* qy_graph_reads; an operator adds the relationships that it lists */
     const qy_ast *ast;
     qy_plan *plan;
     qy_options options;

@@ -192,8 +192,8 @@ typedef struct qy_ast {
     qy_query *query;
     st_watch watch; /* only while it is compiled */
     qy_access access;
-    bool explain;
-    bool sorts; /* some clause has ORDER BY */
+    bool explain, profile; /* the result is the plan; with PROFILE, after the statement has run */
+    bool sorts;            /* some clause has ORDER BY */
     PF_ARRAY(const char *) symbols, parameters;
     qy_slots parameter_places;       /* where the text first uses each */
     PF_ARRAY(qy_variable) variables; /* bound: by slot */

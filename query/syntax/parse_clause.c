@@ -455,7 +455,6 @@ static const clause_form forms[] = {
     {"DROP", .hint = "change the schema with `sluice schema apply GRAPH FILE`"},
     {"LOAD CSV", .hint = "use the command load, or pass the rows as a parameter to UNWIND"},
     {"OPTIONAL CALL", .hint = "use OPTIONAL MATCH inside the subquery"},
-    {"PROFILE", .hint = "EXPLAIN shows the plan"},
     {"USING", .hint = "leave out the planner hint"},
     {"USE", .hint = "a statement runs on the graph and branch that it is sent to"},
 };
@@ -509,7 +508,7 @@ static sluice_status parse_clauses(qy_parser *p, qy_query **query)
         PF_TRY(qy_add_clause(p, query, form->kind, &clause));
         qy_accept_words(p, form->words);
         clause->writes = form->access != QY_READS;
-        if (!p->ast->explain && form->access > p->ast->access)
+        if ((!p->ast->explain || p->ast->profile) && form->access > p->ast->access)
             p->ast->access = form->access;
         PF_TRY(form->parse(p, clause));
         clause->end = p->token[-1].end;
@@ -550,7 +549,8 @@ static sluice_status parse_statement(qy_parser *p)
 {
     uint32_t none;
     PF_TRY(qy_intern(p, "", 0, &none));
-    p->ast->explain = qy_accept_words(p, "EXPLAIN");
+    p->ast->profile = qy_accept_words(p, "PROFILE");
+    p->ast->explain = p->ast->profile || qy_accept_words(p, "EXPLAIN");
     PF_TRY(qy_parse_query(p, &p->ast->query));
     const qy_clause *first = p->ast->query->branches.items[0].clauses.items[0];
     if (first->kind == QY_C_PROCEDURE && first->items.count && first->end == p->token[-1].end) {

@@ -6,6 +6,7 @@
     given {name: 1}       its parameters
     => 1, 'a'             one of its rows, in order and in the TCK's notation; without such a line, it has no rows
     plan Scan Expand      instead of rows: the operators that EXPLAIN lists
+    reads<=20             a read: its operators read at most so many rows, as PROFILE counts them on committed rows
     error KIND[: WORDS]   it fails with this code or detail, has the words in its text or hint, and commits nothing
     warning TEXT          one of its warnings; if any is listed, all must be
     changes {name: 1}     some of its counts of changes; {} if it commits nothing
@@ -37,7 +38,7 @@ MODES = (
     "in a transaction",  # consecutive statements share one, and so read pending rows
     "after optimize",  # the rows are in compacted files, with adjacency and indexes
 )
-KEYWORDS = ("given", "=>", "plan", "error", "warning", "changes", "undo", "commit")
+KEYWORDS = ("given", "=>", "plan", "reads<=", "error", "warning", "changes", "undo", "commit")
 MARK = re.compile(r"\^(?! )")
 os.environ.update(SLUICE_CHECK_READS="1", SLUICE_TEST_INDEX_PART="20000")  # even a small fragment gets index files
 
@@ -54,7 +55,7 @@ def read(name: str, content: str) -> list[tuple[Any, list[Case]]]:
     graphs: list[tuple[Any, list[Case]]] = []
     for match in re.finditer(r"^[^#\n].*(?:\n .*)*", content, re.MULTILINE):
         line, number = re.sub(r"\n +", " ", match[0]), content.count("\n", 0, match.start()) + 1
-        keyword, _, rest = line.partition(" ")
+        keyword, _, rest = re.sub("^reads<=", "reads<= ", line).partition(" ")
         if keyword == "graph":
             graphs.append((json.loads(rest or "null"), []))
         elif graphs and re.match(r"\^?[A-Z]", line):
@@ -104,6 +105,9 @@ class Run(contextlib.ExitStack):
     def execute(self, case: Case) -> sluice.Result:
         text = "\n" + (MARK.sub("", case.text) if "error" in case.lines else case.text)
         parameters, undo = parse(*case.lines.get("given", ["{}"])), "undo" in case.lines
+        for most in case.lines.get("reads<=", []) if self.mode != "in a transaction" else []:
+            plan = "\n".join(row[0] for row in self.graph.query("PROFILE" + text, parameters))
+            assert sum(map(int, re.findall(r"; read (\d+), returned", plan))) <= int(most), f"it reads more:\n{plan}"
         if self.mode != "in a transaction":
             result = self.graph.query(text, parameters, dry_run=undo)
             if self.mode == "after optimize" and result.receipt and result.receipt.commit:
@@ -171,6 +175,7 @@ def check_runner() -> None:
         "MATCH (n:A) RETURN n\nwarning another",
         "CREATE ()\nchanges {nodes_created: 2}",
         "CREATE ()\nchanges {}",
+        "MATCH (n) WHERE id(n) < 0 RETURN n\nreads<=1",
     )
     places = [each.split(": ")[0] for each in failures("wrong", "\n".join(("graph", *wrong)))]
     expect("reported", places, [f"wrong:{2 + 2 * i}" for i in range(len(wrong))])
