@@ -6,6 +6,8 @@
  *   1. A selection only narrows. It returns each element for which the condition is true, and may return others, so the
  *      caller tests the condition. No value makes it fail.
  *   2. Elements come once each and in the order of a scan, whichever indexes exist.
+ *   3. A writable graph records the whole table as read. So equalities and IN on a key or a unique tuple belong to
+ *      qy_graph_find, which records only its probes, and which is also faster for one equality after another.
  */
 #ifndef QUERY_GRAPH_GRAPH_SELECT_H
 #define QUERY_GRAPH_GRAPH_SELECT_H
@@ -27,14 +29,15 @@ typedef struct qy_selection {
     const qy_predicate *predicate; /* NULL: all of them */
 } qy_selection;
 
-typedef struct qy_access {
+typedef struct qy_access_path {
     enum { QY_BY_SCAN, QY_BY_RANGE, QY_BY_VALUE, QY_BY_KEY } by; /* a range and a value are in a sorted index */
     const char *index; /* the name of one such index, in the schema; NULL for a scan, a key or a unique tuple */
     double rows;       /* an estimate of the elements that this path reads */
-} qy_access;
+} qy_access_path;
 /* The worst path among the types that can match. It depends on the schema and the row counts alone, records nothing and
  * ignores the predicate's values, which may be unset. */
-sluice_status qy_graph_access(qy_graph *graph, const qy_selection *selection, qy_access *ret_access, sluice_error *err);
+sluice_status qy_graph_access(qy_graph *graph, const qy_selection *selection, qy_access_path *ret_path,
+                              sluice_error *err);
 
 typedef struct qy_cursor { /* zero it before its first use */
     bool done;
