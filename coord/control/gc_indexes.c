@@ -10,7 +10,7 @@
 #include "coord/control/gc_job.h"
 #include "store/bucket/bucket.h"
 #include "store/format/document.h"
-#include "store/index/files.h"
+#include "store/read/topology.h"
 #include <stdio.h>
 
 typedef struct collection {
@@ -39,15 +39,20 @@ static sluice_status mark_branch(void *context, const char *name, uint64_t incar
         return SLUICE_OK;
     PF_TRY(st_graph_log(graph, incarnation, &log, err));
     PF_TRY(st_view_load(graph, log, true, &head, err));
-    for (uint32_t t = 0; t < head->schema->type_count; t++) {
+    sluice_status status = SLUICE_OK;
+    for (uint32_t t = 0; t < head->schema->type_count && status == SLUICE_OK; t++) {
         const st_type_def *type = &head->schema->types[t];
+        const st_index_entry *topology = NULL;
+        status = st_topology_current_file(graph, head, type, &all->files, &topology, err);
+        if (topology)
+            all->declared[topology - all->files.items] = true;
         for (uint32_t i = 0; i < type->index_count; i++) {
             const st_index index = st_index_of(graph, type, &type->indexes[i]);
             mark_definition(all, &index);
         }
     }
     st_view_free(head);
-    return SLUICE_OK;
+    return status;
 }
 
 static int by_path(const void *path, const void *object)

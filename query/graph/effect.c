@@ -111,6 +111,7 @@ sluice_status qy_graph_effect(qy_graph *graph, qy_effect *ret_effect, sluice_err
     PF_GOTO(status, done, add_writes(&all, true, false));
     PF_GOTO(status, done, add_writes(&all, false, false));
     PF_GOTO(status, done, add_writes(&all, false, true));
+    PF_GOTO(status, done, qy_links_record(graph, err));
     PF_GOTO(status, done, PF_ARRAY_EXTEND(&ret_effect->probes, graph->probes.items, graph->probes.count, err));
     graph->probes.count = 0; /* their hashes have moved */
     ret_effect->schema = graph->grown ? st_schema_share(graph->grown) : NULL;

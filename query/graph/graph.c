@@ -137,8 +137,8 @@ void qy_graph_close(qy_graph *graph)
     for (size_t i = 0; i < graph->tables.count; i++) {
         qy_table *table = graph->tables.items[i];
         for (uint32_t end = 0; end < 2; end++) {
-            st_nearby_close(table->ends[end].adjacency);
-            free(table->ends[end].sparse.links);
+            st_links_close(table->ends[end].adjacency);
+            st_row_set_free(table->ends[end].unrecorded);
         }
         PF_ARRAY_FREE(&table->pending);
         PF_ARRAY_FREE(&table->stale);
@@ -150,7 +150,6 @@ void qy_graph_close(qy_graph *graph)
     PF_ARRAY_FREE(&graph->undetached);
     PF_ARRAY_FREE(&graph->links);
     PF_ARRAY_FREE(&graph->hops);
-    free(graph->adjacent.items);
     pf_buffer_free(&graph->text);
     pf_arena_free(&graph->arena);
     pf_arena_free(&graph->cache);
@@ -203,8 +202,7 @@ size_t qy_graph_memory(const qy_graph *graph)
 
 size_t qy_graph_footprint(const qy_graph *graph)
 {
-    return graph->arena.bytes + graph->unpacked + graph->cache.bytes + graph->link_bytes +
-           graph->probes.count * sizeof(qy_probe);
+    return graph->arena.bytes + graph->unpacked + graph->cache.bytes + graph->probes.count * sizeof(qy_probe);
 }
 
 bool qy_graph_is_worth_keeping(const qy_graph *graph)

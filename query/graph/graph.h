@@ -131,6 +131,15 @@ typedef struct qy_step {
  * graph then picks the side to probe. */
 sluice_status qy_graph_expand(qy_graph *graph, qy_ref node, qy_step *step, const qy_ref *far, qy_hops *hops,
                               sluice_error *err);
+typedef struct qy_expansion { /* zero it to start; it owns nothing */
+    struct qy_table *edges_;
+    uint64_t next_;
+    uint32_t end_;
+    bool done;
+} qy_expansion;
+/* The same in parts of about `limit`, possibly empty. Call again until cursor->done. */
+sluice_status qy_graph_expand_next(qy_graph *graph, qy_ref node, qy_step *step, qy_expansion *cursor, size_t limit,
+                                   qy_hops *hops, sluice_error *err);
 
 /* Keeps the elements for which `element.name op constant` is true. `op` is one of the six comparisons. */
 sluice_status qy_graph_filter(qy_graph *graph, qy_name *name, qy_operator op, qy_value constant, qy_refs *elements,

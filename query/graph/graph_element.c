@@ -106,7 +106,7 @@ sluice_status qy_graph_endpoints(qy_graph *graph, qy_ref relationship, qy_ref *r
         if (relationship.id & QY_NEW_ROW)
             *ends[end] = qy_pending_of(table, relationship.id)->ends[end];
         else
-            PF_TRY(qy_locate_end(graph, relationship, end, NULL, &ends[end]->id, err));
+            PF_TRY(qy_links_endpoint(graph, relationship, end, &ends[end]->id, err));
     }
     return SLUICE_OK;
 }

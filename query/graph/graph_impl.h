@@ -7,7 +7,7 @@
  *   graph_find.c     nodes by their properties
  *   graph_seek.c     nodes and relationships through sorted indexes
  *   graph_expand.c   relationships by their nodes
- *   graph_links.c    the same for a whole table, in memory
+ *   graph_links.c    the stored edges of one table at a node
  *   graph_write.c    pending writes
  *   graph_schema.c   which type and column a write goes to; schema growth; constraints
  *   graph_index.c    definitions of indexes
@@ -25,7 +25,8 @@
 #include "query/run/procedures.h"
 #include "query/value/convert.h"
 #include "store/fragment/key.h"
-#include "store/read/nearby.h"
+#include "store/read/links.h"
+#include "store/read/topology.h"
 #include "store/schema/labels.h"
 
 #define QY_NEW_ROW    (UINT64_C(1) << 63)
@@ -62,24 +63,12 @@ typedef struct qy_pending { /* a row that is new, changed or deleted */
 } qy_pending;
 typedef PF_ARRAY(qy_pending *) qy_pending_rows;
 
-typedef struct qy_link { /* places */
-    uint64_t edge, far;
-} qy_link;
-
-typedef struct qy_sparse { /* the stored edges of a table, by their node at one end */
-    uint32_t *firsts;      /* by fragment of the nodes: the number of its first row */
-    uint32_t *starts;      /* by that number, and one more: the node's first link. NULL: not built */
-    qy_link *links;        /* on the heap */
-} qy_sparse;
-
 typedef struct qy_end { /* of an edge table: 0 is `from`, 1 is `to` */
     struct qy_table *nodes;
     struct qy_table *next; /* edge table with the same nodes at this end */
-    st_nearby *adjacency;
-    bool covered; /* by adjacency, entirely */
+    st_links *adjacency;
     uint64_t probes;
-    uint64_t listed, statement; /* the nodes and edges that the probes of that statement have listed */
-    qy_sparse sparse;
+    st_row_set *unrecorded;  /* nodes whose edges the topology has listed, until the read set is needed */
     qy_lookup stored, added; /* by page of nodes: their cached edges; by node: its last new edge */
 } qy_end;
 
@@ -93,6 +82,8 @@ typedef struct qy_table {
     int labels_column, extra_column; /* -1: none */
     struct qy_table *edges[2];       /* of nodes: the first edge table at each end */
     qy_end ends[2];
+    st_topology topology;
+    uint64_t lookups, statement; /* by key, which the topology would have saved that statement */
     st_table_reader *reader;
     struct qy_fragment **fragments;
     qy_lookup places; /* by key hash, where that is exact */
@@ -116,20 +107,19 @@ struct qy_graph {
     st_watch watch;
     qy_caller caller; /* valid while a procedure runs */
     uint32_t steps;
-    uint64_t reads;                 /* qy_graph_reads */
-    pf_arena arena;                 /* tables and pending writes */
-    pf_arena cache;                 /* what only saves time; optional entries stop at cache_limit */
-    pf_arena scratch;               /* within one step of a call */
-    size_t cache_limit, link_bytes; /* those of qy_sparse count towards it */
-    size_t unpacked, baseline;      /* bytes of decompressed columns; memory that earlier reads have left */
+    uint64_t reads;   /* qy_graph_reads */
+    pf_arena arena;   /* tables and pending writes */
+    pf_arena cache;   /* what only saves time; optional entries stop at cache_limit */
+    pf_arena scratch; /* within one step of a call */
+    size_t cache_limit;
+    size_t unpacked, baseline; /* bytes of decompressed columns; memory that earlier reads have left */
     PF_ARRAY(qy_probe) probes;
     uint64_t next_id, visit, statement;
     qy_changes changes;
     qy_index_changes index_changes;
     qy_refs undetached; /* nodes that this statement has deleted without their relationships */
     /* Reused from call to call: */
-    PF_ARRAY(qy_link) links;
-    st_nearby_edges adjacent;
+    st_link_array links;
     qy_hops hops;
     pf_buffer text;
 };
@@ -203,7 +193,7 @@ static inline sluice_status qy_graph_step(qy_graph *graph, sluice_error *err)
 
 static inline bool qy_may_cache(const qy_graph *graph, uint64_t bytes)
 {
-    return graph->cache.bytes + graph->link_bytes + bytes <= graph->cache_limit;
+    return graph->cache.bytes + bytes <= graph->cache_limit;
 }
 
 /* NULL for a stored row that no write has touched. */
@@ -274,13 +264,16 @@ sluice_status qy_table_next_candidates(qy_graph *graph, qy_table *table, const q
 
 /* ---- graph_links.c ---- */
 
-/* Sets `sparse` of the end, unless it would exceed the cache or two nodes have the same hash. For read-only graphs. */
-sluice_status qy_sparse_build(qy_graph *graph, qy_table *edges, uint32_t end, sluice_error *err);
+/* These are for a table with stored rows, and ignore pending writes. */
 
-static inline uint32_t qy_sparse_number(const qy_sparse *sparse, uint64_t place)
-{
-    return sparse->firsts[place >> 32] + (uint32_t)place;
-}
+/* Sets graph->links as st_topology_list would, and records that the node's edges were read. */
+sluice_status qy_links_list(qy_graph *graph, qy_table *edges, const st_link_range *range, sluice_error *err);
+/* As st_topology_degree. Only a count within the limit is recorded as read. */
+sluice_status qy_links_count(qy_graph *graph, qy_table *edges, uint32_t end, uint64_t node, uint64_t limit,
+                             uint64_t *ret_count, sluice_error *err);
+sluice_status qy_links_endpoint(qy_graph *graph, qy_ref edge, uint32_t end, uint64_t *ret_place, sluice_error *err);
+/* Completes graph->probes. */
+sluice_status qy_links_record(qy_graph *graph, sluice_error *err);
 
 /* ---- graph_element.c ---- */
 

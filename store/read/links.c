@@ -1,12 +1,14 @@
 #include "store/read/links.h"
 
 #include "platform/check.h"
+#include "store/read/attached_index.h"
 #include <stdlib.h>
 #include <string.h>
 
 struct st_links {
     const st_type_def *edge, *ends[2]; /* near, far */
     bool in, words_only;
+    bool covered; /* entirely, by adjacency that has not turned out to be damaged */
     st_table_reader *reader;
     st_nearby *nearby;
     uint32_t fragments;
@@ -47,8 +49,11 @@ sluice_status st_links_open(st_snapshot *snapshot, const st_type_def *edge, st_d
         status = pf_fail_memory(err);
         goto failed;
     }
-    for (uint32_t i = 0; i < links->fragments; i++)
+    links->covered = true;
+    for (uint32_t i = 0; i < links->fragments; i++) {
         links->far_columns[i] = -1;
+        links->covered &= st_nearby_covers(links->nearby, i);
+    }
     *ret_links = links;
     return SLUICE_OK;
 failed:
@@ -127,13 +132,18 @@ static sluice_status take_key(void *context, uint32_t fragment, uint64_t positio
 }
 
 /* The edges of fragments that no adjacency covers. */
-static sluice_status match_the_rest(st_links *links, const st_column *near, st_match_fn *take, sluice_error *err)
+static sluice_status match_the_rest(st_links *links, const st_column *near, st_match_fn *take, void *context,
+                                    sluice_error *err)
 {
     st_run_use use = links->in ? ST_RUN_TO : ST_RUN_FROM;
     bool stop = false;
-    for (uint32_t i = 0; i < links->fragments; i++)
+    st_candidates candidates;
+    if (links->covered)
+        return SLUICE_OK;
+    PF_TRY(st_candidates_open(links->reader, use, 0, st_key_hash_row(&near, 1, 0), &candidates, err));
+    for (uint32_t i = 0; st_candidates_next(&candidates, &i);)
         if (!st_nearby_covers(links->nearby, i))
-            PF_TRY(st_table_match_in(links->reader, i, use, 0, &near, 1, 0, take, links, &stop, err));
+            PF_TRY(st_table_match_in(links->reader, i, use, 0, &near, 1, 0, take, context, &stop, err));
     return SLUICE_OK;
 }
 
@@ -151,8 +161,9 @@ sluice_status st_links_words(st_links *links, const st_column *near, const uint6
     while (!all) { /* once more without an index that turns out to be damaged */
         links->words.count = 0;
         PF_TRY(st_nearby_far_words(links->nearby, direction_of(links), hash, &links->words, &all, err));
+        links->covered &= all;
     }
-    PF_TRY(match_the_rest(links, near, take_word, err));
+    PF_TRY(match_the_rest(links, near, take_word, links, err));
     *ret_words = links->words.items;
     *ret_count = links->words.count;
     return SLUICE_OK;
@@ -177,25 +188,32 @@ static sluice_status is_near(st_links *links, const st_nearby_edge *edge, const 
     return SLUICE_OK;
 }
 
-sluice_status st_links_each(st_links *links, const st_column *near, st_link_fn *each, void *context, sluice_error *err)
+sluice_status st_links_match(st_links *links, const st_column *near, st_match_fn *each, void *context,
+                             sluice_error *err)
 {
     bool all = false, stop = false;
     uint64_t hash = st_key_hash_row(&near, 1, 0);
-    links->each = each;
-    links->context = context;
     while (!all) {
         links->edges.count = 0;
         PF_TRY(st_nearby_gather(links->nearby, direction_of(links), &hash, 1, &links->edges, &all, err));
+        links->covered &= all;
         if (!all && links->edges.count >= ST_NEARBY_EDGES_MAX)
-            return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a node has more than %llu edges",
-                           (unsigned long long)ST_NEARBY_EDGES_MAX);
+            return st_table_each_match(links->reader, links->in ? ST_RUN_TO : ST_RUN_FROM, 0, &near, 1, 0, each,
+                                       context, err);
     }
     for (uint64_t i = 0; i < links->edges.count; i++) {
         const st_nearby_edge *edge = &links->edges.items[i];
         bool same = false;
         PF_TRY(is_near(links, edge, near, &same, err));
         if (same)
-            PF_TRY(take_key(links, edge->fragment, edge->position, &stop, err));
+            PF_TRY(each(context, edge->fragment, edge->position, &stop, err));
     }
-    return match_the_rest(links, near, take_key, err);
+    return match_the_rest(links, near, each, context, err);
+}
+
+sluice_status st_links_each(st_links *links, const st_column *near, st_link_fn *each, void *context, sluice_error *err)
+{
+    links->each = each;
+    links->context = context;
+    return st_links_match(links, near, take_key, links, err);
 }

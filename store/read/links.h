@@ -24,5 +24,8 @@ sluice_status st_links_words(st_links *links, const st_column *near, const uint6
 typedef sluice_status st_link_fn(void *context, const st_column *members, uint32_t count, uint64_t row,
                                  sluice_error *err);
 sluice_status st_links_each(st_links *links, const st_column *near, st_link_fn *each, void *context, sluice_error *err);
+/* The same edges by their positions, in any order. `each` cannot stop it. */
+sluice_status st_links_match(st_links *links, const st_column *near, st_match_fn *each, void *context,
+                             sluice_error *err);
 
 #endif

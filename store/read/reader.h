@@ -41,6 +41,7 @@ typedef struct st_attached_index st_attached_index; /* attached_index.h */
 
 struct st_table_reader {
     st_graph *graph;
+    uint64_t serial;   /* unique in the process */
     uint64_t unpacked; /* the sum of what is opened */
     uint64_t entries;  /* and of what is rebuilt */
     const st_schema *schema;

@@ -13,6 +13,7 @@
 #include "store/fragment/attached.h"
 #include "store/read/attached_index.h"
 #include "store/read/key_tiers.h"
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -109,7 +110,9 @@ static sluice_status reader_new(st_snapshot *snapshot, uint64_t table, st_table_
     st_table_reader *reader = calloc(1, sizeof(*reader));
     if (!reader)
         return pf_fail_memory(err);
+    static atomic_uint_fast64_t serials;
     *reader = (st_table_reader){.graph = snapshot->graph,
+                                .serial = ++serials,
                                 .schema = snapshot->view->schema,
                                 .type = type,
                                 .incarnation = snapshot->view->incarnation,

@@ -1,0 +1,230 @@
+/*
+ * When a topology is made, and reading it (topology_impl.h).
+ */
+#include "platform/check.h"
+#include "platform/test_switch.h"
+#include "store/read/topology_impl.h"
+
+#define LOOKUP_ROWS     32u        /* that are built in the time of one lookup by key */
+#define FILE_GAIN       16u        /* edges of a file that are checked in the time of building one */
+#define LEAST_ROWS      8192       /* the fixed cost */
+#define UNNOTICED_ROWS  (1u << 19) /* any statement may wait for so many, */
+#define STATEMENT_SHARE 8u         /* and for this many times its own lookups */
+#define IDLE_NS         INT64_C(600000000000)
+
+/* ---- life cycle ---- */
+
+static void release(void *data)
+{
+    tp_handle *handle = data;
+    for (tp_kept *kept = handle->first, *next; kept; kept = next) {
+        next = kept->next;
+        tp_discard(kept);
+        free(kept);
+    }
+    free(handle);
+}
+
+static uint64_t rows_of(const st_table_reader *reader)
+{
+    uint64_t rows = 0;
+    for (uint32_t i = 0; i < reader->list.count; i++)
+        rows += reader->list.fragments[i].fragment.rows;
+    return rows;
+}
+
+sluice_status st_topology_open(st_snapshot *snapshot, const st_type_def *edge, st_topology *ret_topology,
+                               sluice_error *err)
+{
+    const st_type_def *types = snapshot->view->schema->types;
+    const int64_t now = pf_monotonic_ns();
+    st_topology topology = {0};
+    tp_handle *handle = st_graph_keep(snapshot->graph, ST_KEPT_TOPOLOGIES, sizeof *handle, release);
+    if (!handle)
+        return pf_fail_memory(err);
+    PF_TRY(st_table_reader_get(snapshot, edge->table, &topology.edges, err));
+    PF_TRY(st_table_reader_get(snapshot, types[edge->from].table, &topology.nodes[0], err));
+    PF_TRY(st_table_reader_get(snapshot, types[edge->to].table, &topology.nodes[1], err));
+    for (tp_kept *kept = handle->first; kept; kept = kept->next) {
+        if (kept->table == edge->table)
+            topology.kept = kept;
+        else if (kept->base.header && now - kept->used_ns > IDLE_NS)
+            tp_discard(kept);
+    }
+    if (!topology.kept) {
+        PF_TRY(PF_NEW(topology.kept, 1, err));
+        *topology.kept = (tp_kept){.next = handle->first, .handle = handle, .table = edge->table};
+        handle->first = topology.kept;
+    }
+    topology.kept->used_ns = now;
+    topology.serial = ++handle->serial;
+    topology.user = pf_test_without("topology") ? NULL : &topology.kept->user;
+    *ret_topology = topology;
+    return SLUICE_OK;
+}
+
+static bool pays(const tp_kept *kept, const st_topology_demand *demand, uint64_t rows)
+{
+    return pf_test_switch("SLUICE_TEST_TOPOLOGY", 0) ||
+           (kept->lookups * LOOKUP_ROWS >= LEAST_ROWS + rows &&
+            rows <= UNNOTICED_ROWS + demand->statement_lookups * LOOKUP_ROWS * STATEMENT_SHARE);
+}
+
+sluice_status st_topology_prepare(st_topology *topology, const st_topology_demand *demand, sluice_error *err)
+{
+    tp_kept *kept = topology->kept;
+    if (!topology->user)
+        return SLUICE_OK;
+    if (kept->base.header)
+        return tp_show(topology, TP_KEPT, demand, err);
+    if (topology->edge_rows == 0) {
+        topology->edge_rows = rows_of(topology->edges);
+        topology->node_rows =
+            rows_of(topology->nodes[0]) + (topology->nodes[1] == topology->nodes[0] ? 0 : rows_of(topology->nodes[1]));
+    }
+    if (topology->edge_rows == 0 || topology->edge_rows + topology->node_rows >= TP_ROWS_MAX)
+        return SLUICE_OK;
+    const uint64_t lookups = kept->lookups += demand->lookups;
+    const bool builds = pays(kept, demand, topology->node_rows + topology->edge_rows);
+    if (builds || (!kept->sought_file && pays(kept, demand, topology->node_rows + topology->edge_rows / FILE_GAIN))) {
+        PF_TRY(tp_show(topology, TP_FILE, demand, err));
+        kept->sought_file = true;
+        kept->lookups = lookups; /* a missing file does not start the count again, as any other discard does */
+    }
+    return builds && !kept->base.header ? tp_show(topology, TP_FRAGMENTS, demand, err) : SLUICE_OK;
+}
+
+/* ---- reading ---- */
+
+static inline bool is_dead(const st_table_reader *reader, uint64_t place)
+{
+    return reader->list.dead_count[place >> 32] > 0 &&
+           st_row_set_contains(reader->list.dead[place >> 32], (uint32_t)place);
+}
+
+static inline uint32_t number_of(const tp_nodes *nodes, uint64_t place)
+{
+    return nodes->numbers[tp_row_number(&nodes->list, place)];
+}
+
+/* One of the versions is live, so the first one needs no test. */
+static inline uint64_t node_place(const tp_nodes *nodes, const st_table_reader *reader, uint32_t number)
+{
+    for (uint64_t version = nodes->last[number];;) {
+        const uint64_t place = (version & ~TP_HAS_EARLIER) - 1;
+        if (!(version & TP_HAS_EARLIER) || !is_dead(reader, place))
+            return place;
+        version = nodes->earlier[tp_row_number(&nodes->list, place)];
+    }
+}
+
+static inline uint64_t edge_place(const tp_kept *kept, uint32_t row)
+{
+    const tp_fragment *fragments = kept->edges.fragments.items;
+    uint64_t i = kept->pages[row / TP_PAGE_ROWS];
+    while (i + 1 < kept->edges.fragments.count && fragments[i + 1].first <= row)
+        i++;
+    return i << 32 | (row - fragments[i].first);
+}
+
+static int by_edge(const void *row, const void *link)
+{
+    return pf_compare_u32(row, &((const tp_link *)link)->edge);
+}
+
+typedef struct node_edges {
+    const tp_link *next, *end; /* in the base */
+    bool has_dead;             /* among those */
+    uint32_t added;
+} node_edges;
+
+static const tp_link *first_from(const node_edges *edges, uint32_t row)
+{
+    return edges->next +
+           pf_items_lower_bound(edges->next, (size_t)(edges->end - edges->next), sizeof(tp_link), &row, by_edge);
+}
+
+static inline node_edges edges_of(const st_topology *topology, uint32_t end, uint64_t node)
+{
+    PF_ASSERT(st_topology_is_ready(topology));
+    const tp_kept *kept = topology->kept;
+    const tp_base *base = &kept->base;
+    const uint32_t number = number_of(kept->nodes[end], node);
+    const uint32_t head = kept->has_marks || kept->added_count > 0 ? kept->heads[end][number] : 0;
+    node_edges edges = {base->links[end], base->links[end], kept->marks_all || head & TP_HAS_DEAD, head & ~TP_HAS_DEAD};
+    if (number < base->header->nodes[end]) {
+        edges.next += base->starts[end][number];
+        edges.end += base->starts[end][number + 1];
+    }
+    if (kept->cut < base->header->edges && edges.next < edges.end && edges.end[-1].edge >= kept->cut)
+        edges.end = first_from(&edges, kept->cut);
+    return edges;
+}
+
+uint64_t st_topology_degree(const st_topology *topology, uint32_t end, uint64_t node, uint64_t limit)
+{
+    const tp_kept *kept = topology->kept;
+    node_edges edges = edges_of(topology, end, node);
+    uint64_t count = edges.has_dead ? 0 : (uint64_t)(edges.end - edges.next);
+    for (; edges.has_dead && edges.next < edges.end && count <= limit; edges.next++)
+        count += !is_dead(topology->edges, edge_place(kept, edges.next->edge));
+    for (uint32_t i = edges.added; i > 0 && count <= limit; i = kept->added[i - 1].previous[end])
+        count += !is_dead(topology->edges, kept->added[i - 1].place);
+    return count;
+}
+
+static sluice_status list_added(const st_topology *topology, const st_link_range *range, uint32_t last, uint32_t far,
+                                st_link_array *links, sluice_error *err)
+{
+    size_t low = links->count;
+    for (const tp_added *edge; last > 0 && (edge = &topology->kept->added[last - 1])->place >= range->first;
+         last = edge->previous[range->end])
+        if ((far == UINT32_MAX || edge->nodes[!range->end] == far) && !is_dead(topology->edges, edge->place))
+            PF_TRY(PF_ARRAY_PUSH(links, err, (st_link){edge->place, edge->nodes[!range->end]}));
+    for (size_t high = links->count; low + 1 < high; low++) {
+        const st_link link = links->items[low];
+        links->items[low] = links->items[--high];
+        links->items[high] = link;
+    }
+    return SLUICE_OK;
+}
+
+sluice_status st_topology_list(const st_topology *topology, const st_link_range *range, st_link_array *links,
+                               sluice_error *err)
+{
+    const tp_kept *kept = topology->kept;
+    const tp_nodes *far_nodes = kept->nodes[!range->end];
+    const uint32_t far = range->far == ST_NO_PLACE ? UINT32_MAX : number_of(far_nodes, range->far);
+    const size_t first = links->count;
+    node_edges edges = edges_of(topology, range->end, range->node);
+    if (range->first > 0)
+        edges.next = first_from(&edges, tp_row_number(&kept->edges, range->first));
+    const uint64_t most =
+        (uint64_t)(edges.end - edges.next) < range->limit ? (uint64_t)(edges.end - edges.next) : range->limit;
+    PF_TRY(PF_ARRAY_RESERVE(links, most, err));
+    size_t count = first;
+    for (; edges.next < edges.end && count - first < most; edges.next++) {
+        if (far != UINT32_MAX && edges.next->far != far)
+            continue;
+        const uint64_t place = edge_place(kept, edges.next->edge);
+        links->items[count] = (st_link){place, edges.next->far};
+        count += !edges.has_dead || !is_dead(topology->edges, place);
+    }
+    links->count = count;
+    if (edges.added > 0 && count - first < range->limit)
+        PF_TRY(list_added(topology, range, edges.added, far, links, err));
+    for (size_t i = first; i < links->count; i++) { /* by itself, so that its cache misses overlap */
+        links->items[i].far = node_place(far_nodes, topology->nodes[!range->end], (uint32_t)links->items[i].far);
+        if (links->items[i].far == ST_NO_PLACE)
+            return pf_fail(err, SLUICE_CORRUPT, "an edge of table %llu has no endpoint",
+                           (unsigned long long)kept->table);
+    }
+    return SLUICE_OK;
+}
+
+uint64_t st_topology_endpoint(const st_topology *topology, uint32_t end, uint64_t hash)
+{
+    PF_ASSERT(st_topology_is_ready(topology));
+    const uint32_t slot = *tp_slot(topology->kept->nodes[end], hash);
+    return slot ? node_place(topology->kept->nodes[end], topology->nodes[end], slot - 1) : ST_NO_PLACE;
+}

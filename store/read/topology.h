@@ -1,0 +1,72 @@
+/*
+ * The topology of an edge table: the edges at each node, by row number, so that following one needs no key lookup.
+ *
+ * A handle keeps one for each table, and all its snapshots share it. It is made once lookups by key have cost as much, and
+ * then follows the commits at the cost of their rows. It may be absent at any time; the caller then looks up by key.
+ *
+ * A *place* is a row's position in a snapshot: fragment << 32 | position. End 0 is `from`, and end 1 is `to`.
+ * Everything here belongs to the thread that uses the handle.
+ */
+#ifndef STORE_READ_TOPOLOGY_H
+#define STORE_READ_TOPOLOGY_H
+
+#include "platform/array.h"
+#include "store/index/files.h"
+#include "store/read/snapshot.h"
+#include "store/read/watch.h"
+
+#define ST_NO_PLACE UINT64_MAX
+
+typedef struct st_link { /* places */
+    uint64_t edge, far;
+} st_link;
+typedef PF_ARRAY(st_link) st_link_array;
+
+typedef struct
+    st_topology { /* as one snapshot sees it. It owns nothing, and is valid as long as the snapshot's readers */
+    struct tp_kept *kept;
+    st_table_reader *edges, *nodes[2];
+    const uint64_t *user; /* equals `serial` while the kept topology shows this snapshot */
+    uint64_t serial;
+    uint64_t edge_rows, node_rows; /* dead ones too */
+} st_topology;
+
+sluice_status st_topology_open(st_snapshot *snapshot, const st_type_def *edge, st_topology *ret_topology,
+                               sluice_error *err);
+
+typedef struct st_topology_demand {
+    uint64_t lookups;           /* by key, since the last call */
+    uint64_t statement_lookups; /* of the running statement: a short one does not wait for a long build */
+    uint64_t memory;            /* for all of the handle's topologies; the rest goes to temporary files */
+    st_watch watch;
+} st_topology_demand;
+/* Makes it ready if it exists or is worth making. A lack of room is no error. */
+sluice_status st_topology_prepare(st_topology *topology, const st_topology_demand *demand, sluice_error *err);
+
+/* True until another snapshot prepares it. The functions below require that, and places of live rows. */
+static inline bool st_topology_is_ready(const st_topology *topology)
+{
+    return topology->user && *topology->user == topology->serial;
+}
+
+typedef struct st_link_range {
+    uint32_t end;
+    uint64_t node;
+    uint64_t far;   /* only the edges to this node; ST_NO_PLACE: all */
+    uint64_t first; /* the least place of an edge */
+    uint64_t limit; /* may be exceeded by edges that are newer than the topology */
+} st_link_range;
+/* Appends live edges in the order of their places. More can follow only if there are exactly `limit`. */
+sluice_status st_topology_list(const st_topology *topology, const st_link_range *range, st_link_array *links,
+                               sluice_error *err);
+/* The number of live edges, or any number above `limit` if there are more. */
+uint64_t st_topology_degree(const st_topology *topology, uint32_t end, uint64_t node, uint64_t limit);
+/* The node for the hash of a live edge's endpoint. ST_NO_PLACE if the table is damaged. */
+uint64_t st_topology_endpoint(const st_topology *topology, uint32_t end, uint64_t hash);
+
+/* For gc: sets *ret_file to the listed file of this table, if the view has all fragments that it was made from; else to NULL. */
+sluice_status st_topology_current_file(st_graph *graph, const st_view *view, const st_type_def *edge,
+                                       const st_index_listing *files, const st_index_entry **ret_file,
+                                       sluice_error *err);
+
+#endif
