@@ -5,6 +5,7 @@
 #include "adapters/query/statement.h"
 #include "adapters/registry.h"
 #include "platform/bytes.h"
+#include "platform/test_switch.h"
 
 #define REQUEST_FORMAT "sluice-query-request/1"
 
@@ -59,6 +60,7 @@ void ad_stamp_commit(ad_writer *writer, co_write *write)
         commit->minted_us = writer->clock_us;
     ad_checksum_put(&commit->id, writer->digest);
     writer->planned = commit->id;
+    write->delta.compacts = !pf_test_without("compaction");
 }
 
 sluice_status ad_query_plan(void *context, co_write *write, sluice_error *err)

@@ -194,7 +194,8 @@ sluice_status co_run_compact(co_run *run, sluice_error *err)
             co_ripening_drop(ripening);
         return status;
     }
-    st_delta all = {.edit_count = own->edit_count, .in_rows = own->in_rows}; /* with shallow copies of the edits */
+    /* With shallow copies of the edits. */
+    st_delta all = {.edit_count = own->edit_count, .in_rows = own->in_rows, .compacts = own->compacts};
     for (uint32_t i = 0; i < run->group->guest_count; i++)
         all.edit_count += run->group->guests[i]->write.delta.edit_count;
     PF_TRY(PF_ARENA_NEW(&run->write.arena, all.edits, all.edit_count, err));

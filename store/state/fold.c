@@ -13,7 +13,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define FEW_EDITS 4u
+#define FEW_EDITS   4u
+#define BATCH_EDITS 8u /* after which a writer that compacts folds, if it adds a small file */
+#define BATCH_ROWS  16384u
 
 void st_fold_free(st_fold *fold)
 {
@@ -40,7 +42,7 @@ struct st_folding {
     st_list list;
     st_schema *schema;
     pf_sha256 schema_identity;
-    bool merge;
+    st_merging merge;
     char stem[64];
     uint32_t place, generation; /* the next to apply; the second counts within a range */
     st_row_mover *mover;
@@ -74,7 +76,7 @@ sluice_status st_folding_new(st_graph *graph, const st_view *view, uint64_t tabl
                                      .edit_count = entry->edit_count},
                             .schema = st_schema_share(view->schema),
                             .schema_identity = view->schema_identity,
-                            .merge = merge};
+                            .merge = merge ? ST_MERGE_WITH_ATTACHED : ST_MERGE_NONE};
     PF_ASSERT(strlen(stem) < sizeof folding->stem);
     (void)snprintf(folding->stem, sizeof folding->stem, "%s", stem);
     sluice_status status = folding->fold.base && folding->fold.edits
@@ -257,6 +259,12 @@ static bool is_bulky(const st_edit *edit)
     return false;
 }
 
+static bool is_batch(const st_delta *delta, const st_edit *edit)
+{
+    return delta->compacts && edit->add_count == 1 && !edit->adds[0].fragment.attached && is_bulky(edit) &&
+           edit->adds[0].fragment.rows <= BATCH_ROWS;
+}
+
 /* Does this write fold the table of its edit i? Whoever has the table's folder does (*ret_mine), and beyond a bound
  * everybody. */
 static st_fold_need need_of(st_graph *graph, const st_view *view, const st_delta *delta, uint32_t i,
@@ -273,8 +281,9 @@ static st_fold_need need_of(st_graph *graph, const st_view *view, const st_delta
     }
     fold_tail tail = entry && !edit->replace ? measure_tail(entry) : (fold_tail){0};
     /* Every process that opens the table would check all of such a record again. One that stays has it at hand. */
-    if (tail.edits > 0 && delta->edit_count <= FEW_EDITS && st_records_published(graph) == 0 &&
-        st_entry_needs_wide_record(graph, entry)) {
+    if ((tail.edits > 0 && delta->edit_count <= FEW_EDITS && st_records_published(graph) == 0 &&
+         st_entry_needs_wide_record(graph, entry)) ||
+        (tail.edits >= BATCH_EDITS && tail.edits < ST_FOLD_AT && is_batch(delta, edit))) {
         *ret_mine = may_merge && may_merge(context, edit->table);
         return !may_merge || *ret_mine ? ST_FOLD_NOW : ST_FOLD_NOT_DUE;
     }
@@ -324,8 +333,11 @@ sluice_status st_delta_add_folds(st_graph *graph, const st_view *view, st_delta 
         if (need_of(graph, view, delta, i, may_merge, context, &mine) == ST_FOLD_NOT_DUE)
             continue;
         PF_TRY(PF_RESIZE(delta->folds, (size_t)delta->fold_count + 1, err));
-        PF_TRY(
-            st_fold_stage(graph, view, edit->table, merges(edit, mine), stem, &delta->folds[delta->fold_count], err));
+        st_folding *folding = NULL;
+        PF_TRY(st_folding_new(graph, view, edit->table, merges(edit, mine), stem, &folding, err));
+        if (merges(edit, mine) && delta->compacts)
+            folding->merge = ST_MERGE_BATCHES;
+        PF_TRY(stage_at_once(folding, &delta->folds[delta->fold_count], err));
         delta->fold_count++;
     }
     return SLUICE_OK;

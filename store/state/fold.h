@@ -12,8 +12,13 @@ sluice_status st_list_apply_places(st_list *list, const st_edit_place *places, u
  * takes their place at the end of the list (fold_rows.c). The mover borrows its arguments until it is freed, and fills
  * made, bytes and merged of the fold. *ret_mover is NULL if nothing has to move. */
 typedef struct st_row_mover st_row_mover;
-sluice_status st_row_mover_new(st_list *list, const st_schema *schema, bool merge, const char *stem, st_fold *fold,
-                               st_row_mover **ret_mover, sluice_error *err);
+typedef enum st_merging {
+    ST_MERGE_NONE,
+    ST_MERGE_WITH_ATTACHED, /* the fragments that the attached rows outweigh */
+    ST_MERGE_BATCHES        /* also fragments of about equal size */
+} st_merging;
+sluice_status st_row_mover_new(st_list *list, const st_schema *schema, st_merging merge, const char *stem,
+                               st_fold *fold, st_row_mover **ret_mover, sluice_error *err);
 /* Works for about `effort` (store/state/folding.h). After an error the mover can only be freed. */
 sluice_status st_row_mover_advance(st_row_mover *mover, uint64_t effort, bool *ret_done, sluice_error *err);
 void st_row_mover_free(st_row_mover *mover); /* NULL allowed */

@@ -2,8 +2,8 @@
  * Folds move rows: those of attached fragments, which a folded list cannot name, and those of small fragments at the
  * end of the list, so that many small writes do not leave many small fragments.
  *
- * Merging goes in levels, like a log-structured tree: a fragment at the end joins when it has at most twice the rows of
- * what comes behind it, up to a bound. So a row is written again a logarithmic number of times, and a fold never costs
+ * Merging goes in levels, like a log-structured tree: fragments at the end merge if the largest has at most twice the
+ * rows of the others, up to a bound. So a row is written again a logarithmic number of times, and a fold never costs
  * more than the bound. The new fragment has _row_id and _commit columns, ascending by row id, and stands at the end.
  */
 #include "platform/array.h"
@@ -82,9 +82,12 @@ static sluice_status choose_attached(fold_rows *fold, sluice_error *err)
     return SLUICE_OK;
 }
 
-static sluice_status choose_small(fold_rows *fold, sluice_error *err)
+/* Goes back from the end. *ret_count of the candidates are worth merging. */
+static sluice_status list_small(fold_rows *fold, st_merging merge, uint32_t *ret_count, sluice_error *err)
 {
     st_list_node *root = &fold->list->root;
+    uint64_t largest = 0;
+    *ret_count = fold->count;
     for (uint32_t i = root->count; i-- > 0 && root->children[i].level == 0;) {
         st_list_node *leaf = &root->children[i];
         PF_TRY(st_list_node_load(fold->list, leaf, err));
@@ -93,12 +96,30 @@ static sluice_status choose_small(fold_rows *fold, sluice_error *err)
             if (item->add.fragment.attached)
                 continue;
             PF_TRY(st_item_load_dead(fold->list, item, err));
-            uint64_t live = item->add.fragment.rows - item->dead_count;
-            if (live > 2 * fold->live || fold->live + live > MERGE_ROWS ||
+            const uint64_t live = item->add.fragment.rows - item->dead_count;
+            const bool may_wait =
+                merge == ST_MERGE_BATCHES && !item->add.index.present; /* for earlier ones of its size */
+            if ((live > 2 * fold->live && !may_wait) || fold->live + live > MERGE_ROWS ||
                 fold->bytes + item->add.fragment.bytes > MERGE_BYTES)
                 return SLUICE_OK;
             PF_TRY(choose(fold, item, err));
+            largest = live > largest ? live : largest;
+            if (largest <= 2 * (fold->live - largest))
+                *ret_count = fold->count;
         }
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status choose_small(fold_rows *fold, st_merging merge, sluice_error *err)
+{
+    uint32_t count = 0;
+    PF_TRY(list_small(fold, merge, &count, err));
+    while (fold->count > count) {
+        st_item *item = fold->items[--fold->count].item;
+        item->moves = false;
+        fold->live -= item->add.fragment.rows - item->dead_count;
+        fold->bytes -= item->add.fragment.bytes;
     }
     return SLUICE_OK;
 }
@@ -450,8 +471,8 @@ void st_row_mover_free(st_row_mover *mover)
     free(mover);
 }
 
-sluice_status st_row_mover_new(st_list *list, const st_schema *schema, bool merge, const char *stem, st_fold *fold,
-                               st_row_mover **ret_mover, sluice_error *err)
+sluice_status st_row_mover_new(st_list *list, const st_schema *schema, st_merging merge, const char *stem,
+                               st_fold *fold, st_row_mover **ret_mover, sluice_error *err)
 {
     const st_type_def *type = st_schema_find_table(schema, list->table);
     *ret_mover = NULL;
@@ -463,8 +484,8 @@ sluice_status st_row_mover_new(st_list *list, const st_schema *schema, bool merg
     *mover = (st_row_mover){.result = fold, .list = list, .schema = schema, .stem = stem, .type = type};
     sluice_status status = choose_attached(mover, err);
     const bool attached = mover->count > 0;
-    if (status == SLUICE_OK && merge)
-        status = choose_small(mover, err);
+    if (status == SLUICE_OK && merge != ST_MERGE_NONE)
+        status = choose_small(mover, merge, err);
     if (status == SLUICE_OK && (attached || mover->count > 1))
         *ret_mover = mover;
     else
