@@ -120,6 +120,10 @@ sluice_test(load test_load_crash_early ${CMAKE_CURRENT_BINARY_DIR}/test_load_cra
 set_tests_properties(load.test_load_crash_early PROPERTIES
   ENVIRONMENT "SLUICE_TEST_ADJACENCY_RUNS=1;SLUICE_TEST=a_load_that_dies_at_any_call_is_old_or_new")
 
+# The same conflicts, when edges come from a topology.
+sluice_test(statements test_topology_reads ${CMAKE_CURRENT_BINARY_DIR}/test_statement_reads)
+set_tests_properties(statements.test_topology_reads PROPERTIES ENVIRONMENT SLUICE_TEST_TOPOLOGY=1)
+
 set_tests_properties(lib.test_lib_parquet_cost PROPERTIES ENVIRONMENT SLUICE_DUCKDB=${PROJECT_BINARY_DIR}/libduckdb.so)
 
 # These open graphs by the million. Without the option, jemalloc clears each large block by giving its pages back: a fifth of the time.

@@ -20,6 +20,7 @@ UNNAMED = {
     "matrix": "matrix_(driver|library)",
     "measure.test_bench": "bench_(commits|kinds|gate|statements)",
     "sabotage.test_sabotage": "sabotage_test_.*",
+    "statements.test_topology_reads": "area_statements",
 }
 
 

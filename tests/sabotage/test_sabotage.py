@@ -97,6 +97,9 @@ OUTSIDE["fold_not_ripened"] = "its writers do not use the commit queue"
 for name in ("lease_not_checked", "leases_ignored"):
     DEFECTS[name] = ("bucket", "every_answer_is_true_and_nothing_is_lost")
     OUTSIDE[name] = "its graph is not on an object store"
+DEFECTS["stale_topology"] = ("topology", "it_follows_every_snapshot")
+DEFECTS["expansion_not_recorded"] = ("topology", "a_transaction_conflicts_with_a_change_of_the_edges_that_it_listed")
+OUTSIDE.update(dict.fromkeys(("stale_topology", "expansion_not_recorded"), "its writers run no statements"))
 SMALL = ("verdict_not_renewed", "ref_believed", "effects_not_undone")  # and the minimiser makes small what these spoil
 
 

@@ -152,10 +152,8 @@ static void expect_large(st_graph *graph)
         const qy_table *table = session->graph->tables.items[i];
         if (!table->type->edge)
             continue;
-        const qy_end *from = &table->ends[0];
-        assert_true(st_table_reader_fragments(table->reader) > 1 && !from->covered && from->stored.count > 0);
-        assert_true(getenv("SLUICE_NO_INDEXES") || st_nearby_covers(from->adjacency, 0));
-        assert_true(getenv("SLUICE_TEST_EQUAL_HASHES") || from->sparse.starts);
+        assert_true(st_table_reader_fragments(table->reader) > 1);
+        assert_true(getenv("SLUICE_TEST_EQUAL_HASHES") || st_topology_is_ready(&table->topology));
     }
 }
 

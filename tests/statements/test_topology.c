@@ -1,0 +1,157 @@
+/*
+ * A topology gives the edges that lookups by key give, in the same order: after any commit, at any past state, from its
+ * file, and after a crash while that is stored.
+ */
+#include "statement_fixture.h"
+#include "store/index/files.h"
+#include <stdio.h>
+
+#define NODES(key) "{" key "\"properties\":{\"n\":\"int64\",\"s\":\"string\",\"v\":\"int64?\"}}"
+#define SCHEMA(p, q)                                                                                                   \
+    "{\"nodes\":{\"P\":" NODES(p) ",\"Q\":" NODES(                                                                     \
+        q) "},\"edges\":{"                                                                                             \
+           "\"E\":{\"from\":\"P\",\"to\":\"P\",\"properties\":{\"w\":\"int64\"}},"                                     \
+           "\"F\":{\"from\":\"P\",\"to\":\"Q\",\"properties\":{\"w\":\"int64\"}}}}"
+#define LINK(count)                                                                                                    \
+    "UNWIND range($r, $r + " count ") AS i MATCH (a:P {n: i * i % 31}), (b:P {n: i % 37}), (c:Q {n: i % 40}) "         \
+    "CREATE (a)-[:E {w: i}]->(b), (b)-[:F {w: i}]->(c)"
+
+static const char *const schemas[] = {SCHEMA("\"key\":\"n\",", "\"key\":\"s\","), SCHEMA("\"key\":[\"s\",\"n\"],", "")};
+static const char all_nodes[] =
+    "UNWIND range(0, 39) AS n MERGE (:P {n: n, s: toString(n)}) MERGE (:Q {n: n, s: toString(n)})";
+static const char *const writes[] = {
+    all_nodes,
+    LINK("0"),
+    LINK("9"),
+    "MATCH (a {n: $r % 40}) SET a.v = $r",
+    "MATCH (a) WHERE a.n % 3 = $r % 3 SET a.v = $r",
+    "MATCH (a {n: $r % 40}) DETACH DELETE a",
+    "MATCH ()-[e]->() WHERE e.w % 100 = $r % 100 DELETE e",
+    "MATCH ()-[e]->() WHERE e.w % 100 = $r % 100 SET e.w = $r",
+};
+static const char everything[] =
+    "MATCH (a) WITH a ORDER BY a.n LIMIT 100 MATCH (a)-[e]-(b) "
+    "WITH collect(a.n + 3 * e.w + 5 * b.n + coalesce(endNode(e).v, 0) + coalesce(b.v, 0) + COUNT { (b)-->(a) }) AS "
+    "hops "
+    "MATCH (:P)-->(:P)-[:F]->() WITH hops, count(*) AS paths "
+    "RETURN paths, size(hops), reduce(digest = 0, hop IN hops | (31 * digest + hop) % 1000000007)";
+
+static void write_with(st_graph *graph, const char *text, uint64_t number)
+{
+    char parameters[32];
+    const int length = snprintf(parameters, sizeof parameters, "{\"r\":%u}", (unsigned)(number % 1000));
+    (void)expect_rows(graph, text, &(co_query_options){.parameters = parameters, .parameters_length = (size_t)length},
+                      "");
+}
+
+static answer read_anew(pf_sim_disk *disk, const char *without, const char *at, const char *rows)
+{
+    assert_int_equal(setenv("SLUICE_TEST_WITHOUT", without, 1), 0);
+    st_graph *graph = statement_open(disk);
+    const answer got = expect_rows(graph, everything, &(co_query_options){.at = at}, rows);
+    st_graph_close(graph);
+    assert_int_equal(unsetenv("SLUICE_TEST_WITHOUT"), 0);
+    return got;
+}
+
+static pf_sim_disk *linked_disk(const char *schema)
+{
+    assert_int_equal(setenv("SLUICE_NO_ATTACH", "1", 1), 0);
+    pf_sim_disk *disk = statement_disk(schema, all_nodes);
+    st_graph *graph = statement_open(disk);
+    write_with(graph, LINK("299"), 0);
+    st_graph_close(graph);
+    assert_int_equal(unsetenv("SLUICE_NO_ATTACH"), 0);
+    return disk;
+}
+
+static size_t stored_files(st_graph *graph)
+{
+    sluice_error err = {0};
+    st_index_listing files = {0};
+    ASSERT_OK(st_index_list(graph, &files, &err));
+    free(files.items);
+    return files.count;
+}
+
+static void it_follows_every_snapshot(void **state)
+{
+    const char *seed = getenv("SLUICE_SEED");
+    uint64_t random[2] = {seed ? strtoull(seed, NULL, 10) : 0};
+    (void)state;
+    for (size_t i = 0; i < sizeof schemas / sizeof *schemas; i++) {
+        pf_sim_disk *disk = linked_disk(schemas[i]);
+        st_graph *graph = statement_open(disk);
+        for (unsigned step = 0; step < 150; step++, random[1]++) { /* enough for each table to be compacted */
+            const uint64_t draw = pf_xxh64_of(random, sizeof random);
+            char past[16];
+            (void)snprintf(past, sizeof past, "%u", 3 + (unsigned)(draw >> 40) % (step / 4 + 1));
+            write_with(graph, writes[draw % (sizeof writes / sizeof *writes)], draw >> 8);
+            if (step % 3 > 0)
+                continue;
+            const char *at = step % 15 == 0 ? past : NULL;
+            const answer by_key = read_anew(disk, "topology", at, NULL);
+            (void)expect_rows(graph, everything, &(co_query_options){.at = at}, by_key.rows);
+            if (step % 12 == 0)
+                (void)read_anew(disk, "", at, by_key.rows);
+        }
+        assert_true(stored_files(graph) >= 2);
+        st_graph_close(graph);
+        pf_sim_disk_free(disk);
+    }
+}
+
+static void a_power_loss_while_it_is_stored_changes_no_answer(void **state)
+{
+    pf_sim_disk *origin = linked_disk(schemas[0]);
+    const answer by_key = read_anew(origin, "topology", NULL, NULL);
+    bool struck = true;
+    (void)state;
+    for (uint64_t call = 1; struck; call++) {
+        sluice_error err = {0};
+        pf_sim_disk *disk = NULL;
+        ASSERT_OK(pf_sim_disk_clone(origin, call, &disk, &err));
+        st_graph *graph = statement_open(disk);
+        pf_sim_crash_at(st_graph_volume(graph), call, false, PF_SIM_POWER_LOSS, PF_SIM_RANDOM);
+        (void)attempt_statement(graph, "MATCH (:P {n: 1})-[:E]->(b) RETURN max(b.n)", NULL);
+        struck = pf_sim_is_dead(st_graph_volume(graph));
+        st_graph_close(graph);
+        graph = statement_open(disk);
+        assert_true(struck || stored_files(graph) == 1);
+        (void)expect_rows(graph, everything, NULL, by_key.rows);
+        st_graph_close(graph);
+        pf_sim_disk_free(disk);
+    }
+    pf_sim_disk_free(origin);
+}
+
+static void a_transaction_conflicts_with_a_change_of_the_edges_that_it_listed(void **state)
+{
+    sluice_error err = {0};
+    co_query_options options = {0};
+    co_receipt receipt;
+    pf_sim_disk *disk = linked_disk(schemas[0]);
+    st_graph *graph = statement_open(disk);
+    (void)state;
+    ASSERT_OK(co_transaction_begin(graph, NULL, NULL, &options.transaction, &err));
+    (void)expect_rows(graph, "MATCH (:P {n: 1})-[:E]->() WITH count(*) AS c CREATE (:Q {n: c, s: ''}) RETURN c",
+                      &options, "[19]");
+    write_with(graph, LINK("0"), 1);
+    (void)expect_rows(graph, "MATCH (:P {n: 1})-[:E]->() RETURN count(*)", NULL, "[20]");
+    (void)expect_rows(graph, "MATCH (:P {n: 1})-[:E]->() RETURN count(*)", &options, "[19]");
+    assert_int_equal(co_transaction_commit(options.transaction, &(co_commit_options){0}, &receipt, &err),
+                     SLUICE_WRITE_CONFLICT);
+    co_transaction_close(options.transaction);
+    st_graph_close(graph);
+    pf_sim_disk_free(disk);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(it_follows_every_snapshot),
+        cmocka_unit_test(a_power_loss_while_it_is_stored_changes_no_answer),
+        cmocka_unit_test(a_transaction_conflicts_with_a_change_of_the_edges_that_it_listed),
+    };
+    return setenv("SLUICE_TEST_TOPOLOGY", "2", 1) || cmocka_run_group_tests(tests, NULL, NULL);
+}
