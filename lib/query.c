@@ -5,7 +5,7 @@
  * with that operation's fields, which gives it the same validation, guard and errors.
  */
 #include "lib/call.h"
-#include "ops/query/statement.h"
+#include "ops/query/statement_columns.h"
 #include <stdlib.h>
 
 struct sluice_result {
@@ -115,21 +115,48 @@ sluice_status sluice_query(sluice_graph *graph, const char *text, const char *pa
     return status;
 }
 
+/* Into `stream`, or without one into the statement's text. */
+static sluice_status read_rows(sluice_result *result, struct ArrowArrayStream *stream, sluice_error *err)
+{
+    PF_TRY(lib_check(result->graph, err));
+    LIB_GUARD(entered, &result->graph->guard, true, err);
+    if (result->failed)
+        return pf_fail(err, SLUICE_USAGE, "the statement has failed, so its result can only be closed");
+    op_statement *statement = &result->statement;
+    sluice_status status =
+        stream ? op_statement_read_columns(statement, stream, err) : op_statement_read(statement, err);
+    result->failed = status != SLUICE_OK;
+    return status;
+}
+
 sluice_status sluice_result_read(sluice_result *result, const char **ret_lines, size_t *ret_length, sluice_error *err)
 {
     PF_TRY(lib_need(result, "the result", err));
     PF_TRY(lib_need(ret_lines, "ret_lines", err));
     PF_TRY(lib_need(ret_length, "ret_length", err));
+    *ret_lines = "";
     *ret_length = 0;
-    PF_TRY(lib_check(result->graph, err));
-    LIB_GUARD(entered, &result->graph->guard, true, err);
-    if (result->failed)
-        return pf_fail(err, SLUICE_USAGE, "the statement has failed, so its result can only be closed");
-    sluice_status status = op_statement_read(&result->statement, err);
-    result->failed = status != SLUICE_OK;
+    PF_TRY(read_rows(result, NULL, err));
     *ret_lines = (const char *)result->statement.text.data;
-    *ret_length = result->failed ? 0 : result->statement.text.length;
-    return status;
+    *ret_length = result->statement.text.length;
+    return SLUICE_OK;
+}
+
+sluice_status sluice_result_read_columns(sluice_result *result, struct ArrowArrayStream *ret_stream, sluice_error *err)
+{
+    PF_TRY(lib_need(ret_stream, "ret_stream", err));
+    *ret_stream = (struct ArrowArrayStream){0};
+    PF_TRY(lib_need(result, "the result", err));
+    return read_rows(result, ret_stream, err);
+}
+
+sluice_status sluice_lines_to_columns(const char *lines, size_t length, uint32_t columns,
+                                      struct ArrowArrayStream *ret_stream, sluice_error *err)
+{
+    PF_TRY(lib_need(ret_stream, "ret_stream", err));
+    *ret_stream = (struct ArrowArrayStream){0};
+    PF_TRY(lib_need(lines, "the text", err));
+    return op_lines_to_columns(lines, length, columns, ret_stream, err);
 }
 
 void sluice_result_receipt(const sluice_result *result, sluice_receipt *ret_receipt)

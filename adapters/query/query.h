@@ -72,6 +72,8 @@ sluice_status co_query_start(st_graph *graph, const char *text, size_t length, c
  * only co_query_close may follow. */
 sluice_status co_query_fetch(co_query_result *result, size_t bytes, pf_buffer *buffer, bool *ret_done,
                              sluice_error *err);
+/* Replaces `encode` for the remaining rows of a read that streams. False, without effect, if they are already encoded. */
+bool co_query_set_encoder(co_query_result *result, co_row_fn *encode);
 const co_query_summary *co_query_summary_of(const co_query_result *result); /* lives as long as the result */
 void co_query_close(co_query_result *result);                               /* at any time; NULL allowed */
 

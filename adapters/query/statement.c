@@ -19,6 +19,13 @@ static sluice_status encode_json(qy_context *cx, const qy_value *row, size_t cou
     return pf_buffer_append(buffer, "]\n", 2, cx->err);
 }
 
+bool co_query_set_encoder(co_query_result *result, co_row_fn *encode)
+{
+    if (result->run.run)
+        result->statement.encode = encode ? encode : encode_json;
+    return result->run.run != NULL;
+}
+
 /* Drivers and the Python package write the JSON themselves, so a line of it would mean nothing to their users. */
 static sluice_status blame_parameter(const char *text, size_t length, sluice_error *err)
 {

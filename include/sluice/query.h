@@ -42,6 +42,15 @@ sluice_status sluice_query(sluice_graph *graph, const char *text, const char *pa
  * then an object with the summary. *ret_length is 0 at the end. The text is not terminated, and is valid until the next
  * call. After an error the result can only be closed. */
 sluice_status sluice_result_read(sluice_result *result, const char **ret_lines, size_t *ret_length, sluice_error *err);
+/* The next rows as a stream of one batch, or of none after the last row; sluice_result_read still returns the names and
+ * the summary. The caller releases the stream, which may outlive the result. Its columns have no names, and their types
+ * hold for this batch only: bool, int64, float64 or string if all values but nulls are of that kind, and otherwise
+ * binary, with each value as tagged JSON. */
+sluice_status sluice_result_read_columns(sluice_result *result, struct ArrowArrayStream *ret_stream, sluice_error *err);
+/* The same for rows that were read as text, also from a host: complete lines with `columns` values each, or
+ * INPUT_SYNTAX. Values that stay JSON are not validated. */
+sluice_status sluice_lines_to_columns(const char *lines, size_t length, uint32_t columns,
+                                      struct ArrowArrayStream *ret_stream, sluice_error *err);
 /* What the statement committed; all zero for a read or within a transaction. */
 void sluice_result_receipt(const sluice_result *result, sluice_receipt *ret_receipt);
 void sluice_result_close(sluice_result *result); /* at any time; NULL allowed */

@@ -11,15 +11,16 @@ import functools
 import re
 import threading
 import weakref
-from typing import Any, Callable, Generator, Mapping
+from typing import Any, Callable, Mapping
 
 from ._call import Call, Handle, Pool, c_text
 from ._cancel import requested
+from ._columns import take_batches
 from ._library import ffi, lib, string
 from ._values import from_microseconds
 from .elements import parameters_text
 from .errors import from_c, refusal
-from .result import Result
+from .result import Pieces, Result
 from .results import Receipt
 
 _query, _read, _close = lib.sluice_query, lib.sluice_result_read, lib.sluice_result_close
@@ -116,14 +117,23 @@ class Session:
                 if pool is not None:
                     pool.put(self)
 
-    def _rest(self, result: Any, pool: Sessions | None) -> Generator[bytes, None, None]:
+    def _read_columns(self, result: Any) -> list[Any]:
+        stream = ffi.new("struct ArrowArrayStream *")
+        status = lib.sluice_result_read_columns(result, stream, self._err)
+        batches = [] if status else take_batches(stream)
+        self.check(status)
+        return batches
+
+    def _rest(self, result: Any, pool: Sessions | None) -> Pieces:
         try:
-            yield b""
+            as_columns = yield b""
             while True:
+                while as_columns and (batches := self._read_columns(result)):
+                    as_columns = yield batches[0]
                 self.check(_read(result, self._lines, self._length, self._err))
                 if not self._length[0]:
                     return
-                yield _unpack(self._lines[0], self._length[0])
+                as_columns = yield _unpack(self._lines[0], self._length[0])
         finally:
             _close(result)
             if pool is not None:
@@ -192,8 +202,7 @@ class Transaction:
             options = self._session.options([], memory=memory, timeout=timeout)
             options.transaction = transaction
             result = self._session.run(text, parameters, options, None)
-            result.all()  # so that it outlives this use of the session
-            if "changes" in result._summarized():
+            if "changes" in result._summarized():  # which reads all rows, so they outlive this use of the session
                 _thread.writing.add(self._handle)
             return result
         except BaseException:  # also one that the library has not seen, such as a parameter's TypeError

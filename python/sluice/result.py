@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
-import contextlib
-import datetime
 import functools
 import itertools
 import json
-from typing import TYPE_CHECKING, Any, Generator, Iterator, Mapping, NamedTuple, Sequence
+from typing import TYPE_CHECKING, Any, Generator, Iterator, Mapping, NamedTuple, Optional, Sequence
 
+from . import _library
+from ._columns import ArrowColumn, batches_of, chunks_of, in_groups, series
 from ._values import Document, from_microseconds
 from .display import ROWS, Preview
-from .elements import Temporal, parse_lines, plain
+from .elements import parse_lines
 from .results import Receipt
 
 if TYPE_CHECKING:
@@ -20,6 +20,11 @@ if TYPE_CHECKING:
     import pyarrow
 
 _CONSUMED = "a loop has consumed these rows; to use them again, call all() first"
+_SHORT_BYTES = 2048  # a shorter result becomes rows at once
+_FEW_ROWS = 128  # a smaller batch is made faster from rows
+
+# Yields complete lines. If it is sent True, it may yield a batch of columns instead.
+Pieces = Generator[Any, Optional[bool], None]
 
 
 class Changes(NamedTuple):
@@ -78,47 +83,6 @@ def _row(columns: tuple[str, ...], values: tuple[Any, ...]) -> Row:
     return _row_class(*columns)(values)
 
 
-def _typed_column(values: Sequence[Any]) -> pyarrow.Array | None:
-    """None if the values share no Arrow type."""
-    import pyarrow
-
-    kinds = {(type(value), getattr(value, "kind", None)) for value in values if value is not None}
-    if any(issubclass(kind, Temporal) or name == "time" for kind, name in kinds) and len(kinds) == 1:
-        return pyarrow.array([None if value is None else str(value) for value in values])
-    if len(kinds) <= 1 or kinds == {(int, None), (float, None)}:
-        try:
-            if {name for _, name in kinds} == {"datetime"}:
-                return pyarrow.array(values, pyarrow.timestamp("us", "UTC"))
-            return pyarrow.array(values)
-        except (pyarrow.ArrowException, OverflowError):
-            pass  # nodes, or lists of mixed values
-    return None
-
-
-class _ArrowColumn:
-    """Converts the values of a column, batch by batch. Unless its type is given, the first batch sets it."""
-
-    def __init__(self, name: str, type: pyarrow.DataType | None = None) -> None:
-        self._name, self._type, self._json = name, type, False
-
-    def convert(self, values: Sequence[Any]) -> pyarrow.Array:
-        import pyarrow
-
-        array = None if self._json else _typed_column(values)
-        if self._type is None:
-            self._type, self._json = (pyarrow.string(), True) if array is None else (array.type, False)
-        if self._json:
-            return pyarrow.array([None if value is None else json.dumps(value, default=plain, ensure_ascii=False)
-                                  for value in values], self._type)
-        if array is not None:
-            with contextlib.suppress(pyarrow.ArrowException):  # a cast alone would also parse text and drop members
-                schemas = [pyarrow.schema([("", type)]) for type in (self._type, array.type)]
-                if pyarrow.unify_schemas(schemas, promote_options="permissive") == schemas[0]:
-                    return array if array.type == self._type else pyarrow.array(values, self._type)
-        raise ValueError(f"column {self._name!r} has values that do not fit its type {self._type}; name a wider one "
-                         "in `types`, or convert the values in the statement")
-
-
 class Result:
     """The rows of a statement. A context manager.
 
@@ -126,63 +90,113 @@ class Result:
     other methods first read all rows, and keep them.
     """
 
-    __slots__ = ("_class", "_rows", "_pieces", "_summary", "_streamed")
+    # Rows that were read wait in _held, as lines or batches, until the caller wants rows or columns. Once _rows has
+    # any, _held stays empty.
+    __slots__ = ("_class", "_rows", "_held", "_pieces", "_summary", "_streamed")
 
-    def __init__(self, first: bytes, pieces: Generator[bytes, None, None] | None = None) -> None:
+    def __init__(self, first: bytes, pieces: Pieces | None = None) -> None:
         """`first` and each of `pieces` are complete lines. Without pieces, `first` is the whole result."""
         names, _, rest = first.partition(b"\n")
-        lines = parse_lines(rest)
         self._class = row = _row_class_of_line(names)
         self._pieces = pieces
         self._streamed = False
-        self._summary: Document | None = None if pieces else lines.pop()
-        self._rows = self._take(lines) if pieces else [*map(row, lines)]
+        self._held: list[Any] = []
+        if pieces or len(rest) > _SHORT_BYTES:
+            self._summary: Document | None = None
+            self._rows: list[Row] = []
+            self._take(rest)
+        else:
+            lines = parse_lines(rest)
+            self._summary = lines.pop()
+            self._rows = [*map(row, lines)]
 
     @property
     def columns(self) -> list[str]:
         """The names of the columns."""
         return list(self._class._fields)
 
-    def _take(self, lines: list[Any]) -> list[Row]:
-        if lines and type(lines[-1]) is dict:
-            self._summary = lines.pop()
-            if self._pieces:
-                next(self._pieces, None)  # to its end, which releases what it holds
-        return list(map(self._class, lines))
+    def _rows_of(self, piece: Any) -> Iterator[Row]:
+        is_text = type(piece) is bytes
+        return map(self._class, parse_lines(piece) if is_text else zip(*(each.values() for each in chunks_of([piece]))))
 
-    def _read(self) -> list[Row]:
-        lines = next(self._pieces, None) if self._pieces else None
-        if lines is None:
+    def _take(self, piece: Any) -> None:
+        summary = None
+        if type(piece) is bytes and piece.endswith(b"}\n"):
+            start = piece.rfind(b"\n", 0, -1) + 1
+            piece, (summary,) = piece[:start], parse_lines(piece[start:])
+        if self._rows:
+            self._rows += self._rows_of(piece)
+        elif len(piece):
+            self._held.append(piece)
+        self._summary = summary
+        if summary is not None and self._pieces:
+            next(self._pieces, None)  # to its end, which releases what it holds
+
+    def _read(self, as_columns: bool = False) -> None:
+        try:
+            piece = self._pieces.send(as_columns) if self._pieces else None
+        except StopIteration:
+            piece = None
+        if piece is None:
             raise ValueError("the result is closed, or its statement has failed")
-        return self._take(parse_lines(lines))
+        self._take(piece)
+
+    def _read_all(self, as_columns: bool = False) -> None:
+        if self._streamed:
+            raise ValueError(_CONSUMED)
+        while self._summary is None:
+            self._read(as_columns)
+
+    def _make_rows(self) -> list[Row]:
+        if held := self._held:
+            self._rows = [*itertools.chain.from_iterable(map(self._rows_of, held))]
+            self._held = []
+        return self._rows
+
+    def _count(self) -> int:
+        return sum(each.count(b"\n") if type(each) is bytes else len(each) for each in self._held) or len(self._rows)
 
     def __iter__(self) -> Iterator[Row]:
         if self._streamed:
             raise ValueError(_CONSUMED)
-        return iter(self._rows) if self._summary is not None else self._stream()
+        if self._summary is None:
+            return self._stream()
+        return iter(self._make_rows() if self._held else self._rows)
 
     def _stream(self) -> Iterator[Row]:
         if self._summary is not None:  # list() asks for the length after it has the iterator
-            yield from self._rows
+            yield from self._make_rows()
             return
         self._streamed, rows, self._rows = True, self._rows, []
         yield from rows
-        while self._summary is None:
-            yield from self._read()
+        for piece in self._consume(as_columns=False):
+            yield from self._rows_of(piece)
+
+    def _consume(self, as_columns: bool) -> Iterator[Any]:
+        self._streamed = True
+        while self._held or self._summary is None:
+            if self._held:
+                yield self._held.pop(0)
+            else:
+                self._read(as_columns)
 
     def all(self) -> list[Row]:
         """All rows."""
         if self._streamed:
             raise ValueError(_CONSUMED)
         while self._summary is None:
-            self._rows += self._read()
-        return self._rows
+            self._make_rows()
+            self._read()
+        return self._make_rows() if self._held else self._rows
 
     def __len__(self) -> int:
-        return len(self.all())
+        if self._held or self._streamed or self._summary is None:
+            self._read_all()
+            return self._count()
+        return len(self._rows)
 
     def __bool__(self) -> bool:
-        return bool(self._rows) or self._streamed or bool(self.all())
+        return bool(self._held or self._rows or self._streamed or len(self))
 
     def __getitem__(self, position: int) -> Row:
         return self.all()[position]
@@ -205,13 +219,13 @@ class Result:
         self.close()
 
     def __repr__(self) -> str:
-        rows = f"{len(self._rows)} rows" if self._summary is not None and not self._streamed else "streaming"
+        rows = f"{self._count()} rows" if self._summary is not None and not self._streamed else "streaming"
         return f"<Result {self.columns}, {rows}>"
 
     def _read_ahead(self, limit: int) -> None:
         """Consumes no row."""
-        while len(self._rows) <= limit and self._summary is None and not self._streamed:
-            self._rows += self._read()
+        while not self._streamed and len(self._make_rows()) <= limit and self._summary is None:
+            self._read()
 
     def _preview(self, limit: int) -> Preview:
         self._read_ahead(limit)
@@ -229,7 +243,7 @@ class Result:
 
     def _summarized(self) -> Document:
         if self._summary is None:
-            self.all()
+            self._read_all()
         assert self._summary is not None
         return self._summary
 
@@ -254,14 +268,28 @@ class Result:
                        from_microseconds(summary["time_us"]), summary["inserted"], summary["updated"],
                        summary["deleted"], 0, summary["repeated"], summary["acknowledged"], summary["restarts"])
 
-    def _by_column(self) -> dict[str, list[Any]]:
-        return dict(zip(self.columns, map(list, zip(*self.all()) if self.all() else [()] * len(self.columns))))
+    def _by_column(self) -> dict[str, Sequence[Any]]:
+        names = self.columns
+        self._read_all(as_columns=not self._rows)
+        if (held := self._held) and not _library.missing:
+            return dict(zip(names, chunks_of(batches_of(held, len(names)))))
+        return dict(zip(names, zip(*self.all()) if self.all() else [()] * len(names)))
+
+    def _in_groups(self, rows: int) -> Iterator[Sequence[Sequence[Any]]]:
+        """Streams the columns of `rows` rows at a time."""
+        if self._rows or rows < _FEW_ROWS or _library.missing:
+            remaining = iter(self)
+            while group := list(itertools.islice(remaining, rows)):
+                yield list(zip(*group))
+        else:
+            pieces = self._consume(as_columns=True) if self._summary is None else self._held
+            yield from map(chunks_of, in_groups(batches_of(pieces, len(self.columns)), rows))
 
     def to_arrow(self) -> pyarrow.Table:
         """The rows as a table. Nodes, relationships, paths and mixed values become JSON text."""
         import pyarrow
 
-        return pyarrow.table({name: _ArrowColumn(name).convert(values) for name, values in self._by_column().items()})
+        return pyarrow.table({name: ArrowColumn(name).convert(values) for name, values in self._by_column().items()})
 
     def batches(self, rows: int = 65536,
                 types: Mapping[str, pyarrow.DataType] | None = None) -> Iterator[pyarrow.RecordBatch]:
@@ -272,12 +300,14 @@ class Result:
         """
         import pyarrow
 
-        names, types, remaining = self.columns, types or {}, iter(self)
+        names, types = self.columns, types or {}
+        if self._streamed:
+            raise ValueError(_CONSUMED)
         if rows < 1 or types.keys() - set(names):
             raise ValueError(f"`rows` must be positive, and `types` can name only the columns {names}")
-        columns = [_ArrowColumn(name, types.get(name)) for name in names]
-        return (pyarrow.record_batch([column.convert(values) for column, values in zip(columns, zip(*batch))], names)
-                for batch in iter(lambda: list(itertools.islice(remaining, rows)), []))
+        columns = [ArrowColumn(name, types.get(name)) for name in names]
+        return (pyarrow.record_batch([column.convert(values) for column, values in zip(columns, group)], names)
+                for group in self._in_groups(rows))
 
     def to_polars(self) -> polars.DataFrame:
         """The rows as a polars frame, with the columns of to_arrow."""
@@ -289,20 +319,12 @@ class Result:
         """The rows as a pandas frame with nullable integers and booleans. Nodes and the like stay objects."""
         import pandas
 
-        def series(values: list[Any]) -> Any:
-            kinds = {type(value) for value in values if value is not None}
-            kind = kinds.pop() if len(kinds) == 1 else object
-            if issubclass(kind, datetime.datetime) and len({value.kind for value in values if value}) == 1:
-                return pandas.Series(pandas.to_datetime(values, utc=any(value and value.tzinfo for value in values)))
-            dtypes: dict[type, Any] = {int: "Int64", bool: "boolean", float: "float64", str: None}
-            return pandas.Series(values, dtype=dtypes.get(kind, object))
-
         return pandas.DataFrame({name: series(values) for name, values in self._by_column().items()})
 
 
 def from_pieces(pieces: Generator[bytes, None, None]) -> Result:
     """The result of output that is split anywhere."""
-    def lines() -> Generator[bytes, None, None]:
+    def lines() -> Pieces:
         held: list[bytes] = []
         try:
             for piece in pieces:
