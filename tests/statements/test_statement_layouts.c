@@ -157,7 +157,7 @@ static void expect_large(st_graph *graph)
     }
 }
 
-/* A read of a few hundred edges joins their table. A transaction probes each node, and so is the reference. */
+/* A read of a few hundred edges joins their table. A transaction without topologies is the reference. */
 static void expect_join_like_probes(st_graph *graph)
 {
     static const char *const patterns[] = {"(a:P) WITH a LIMIT 999 MATCH (a)-[e]->(b)",
@@ -169,7 +169,9 @@ static void expect_join_like_probes(st_graph *graph)
     ASSERT_OK(co_transaction_begin(graph, NULL, NULL, &probing.transaction, &err));
     for (size_t i = 0; i < sizeof patterns / sizeof *patterns; i++) {
         (void)snprintf(text, sizeof text, "MATCH %s RETURN count(*), sum(e.w * (1000 * a.n + b.n))", patterns[i]);
+        assert_int_equal(setenv("SLUICE_TEST_WITHOUT", "topology", 1), 0);
         const answer probed = expect_rows(graph, text, &probing, NULL);
+        assert_int_equal(unsetenv("SLUICE_TEST_WITHOUT"), 0);
         assert_int_not_equal(probed.rows[1], '0');
         (void)expect_rows(graph, text, NULL, probed.rows);
     }

@@ -55,6 +55,7 @@ class TopologyFiles(ProgramTest):
         self.assertEqual(len(self.files()), 1)
         self.graph.close()
         self.done("optimize", "G", "--purge")
+        self.done("gc", "G", "--keep", "1")
         self.assertEqual(self.files(), [])
         self.read()
 
