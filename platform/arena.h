@@ -1,7 +1,8 @@
 /*
  * An arena: many small allocations that are released together. A zeroed one is empty. One thread uses it at a time.
  *
- * Blocks that grow with the number of rows belong on the heap (platform/array.h), where they can be freed early.
+ * Blocks that grow with the number of rows belong on the heap (platform/array.h), where they can be freed early,
+ * unless they are to spill: arenas with a budget continue in mapped temporary files once they have used its heap.
  * Under AddressSanitizer the bytes around each allocation, and all released bytes, are poisoned.
  */
 #ifndef PLATFORM_ARENA_H
@@ -11,12 +12,20 @@
 #include <stdarg.h>
 #include <stddef.h>
 
+/* Shared by arenas of one thread. Zero it, then set the limits. A block that cannot have a file comes from the heap. */
+typedef struct pf_arena_budget {
+    size_t heap_limit, mapped_limit;
+    size_t heap, mapped; /* bytes in use */
+    bool refused;        /* a file was needed, but exceeded the limit or could not be made */
+} pf_arena_budget;
+
 typedef struct pf_arena {
     struct pf_arena_block *block; /* the newest */
     size_t used;                  /* bytes of that block */
     size_t bytes;                 /* taken from the heap, in all blocks */
     size_t limit;                 /* of `bytes`; 0: none */
     bool failed;                  /* an allocation has returned NULL since the last reset */
+    pf_arena_budget *budget;      /* may be NULL; set it while the arena is empty */
 } pf_arena;
 
 /* `count` zeroed items, aligned for any type. NULL on overflow, at the limit or without memory; never because `count`
@@ -30,9 +39,21 @@ char *pf_arena_vformat(pf_arena *arena, const char *fmt, va_list args) PF_PRINTF
 #define PF_ARENA_NEW(arena, pointer, count, err)                                                                       \
     (((pointer) = pf_arena_alloc((arena), (count), sizeof(__typeof__(*(pointer))))) ? SLUICE_OK : pf_fail_memory(err))
 
+/* PF_ARRAY_RESERVE for an array whose items only this macro allocates. They are not zeroed. The memory that a large array
+ * outgrows is released at once. */
+#define PF_ARENA_RESERVE(arena, array, more, err)                                                                      \
+    ((size_t)(more) <= (array)->capacity - (array)->count ||                                                           \
+             pf_arena_grow((arena), &(array)->items, &(array)->capacity, (array)->count, (more),                       \
+                           sizeof *(array)->items)                                                                     \
+         ? SLUICE_OK                                                                                                   \
+         : pf_fail_memory(err))
+bool pf_arena_grow(pf_arena *arena, void *items, size_t *capacity, size_t count, size_t more, size_t size);
+/* Releases the items of such an array early, if they are large. `bytes`: of its capacity. */
+void pf_arena_drop(pf_arena *arena, void *items, size_t bytes);
+
 /* Releases all allocations, but keeps one small block for the next ones. */
 void pf_arena_reset(pf_arena *arena);
-/* Releases everything. The arena keeps its limit and may be used again. */
+/* Releases everything. The arena keeps its limit and budget, and may be used again. */
 void pf_arena_free(pf_arena *arena);
 
 #endif

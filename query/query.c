@@ -239,8 +239,7 @@ sluice_status qy_start(qy_statement *statement, qy_graph *graph, const qy_option
     run->options = *options;
     run->printing.options = &run->options;
     plan->owners++;
-    for (qy_state *s = run->states; s < run->states + plan->op_count; s++)
-        s->row.limit = s->kept.limit = s->scratch.limit = options->memory_bytes;
+    qy_limit_memory(run);
     status = run->ast->explain && !run->ast->profile ? SLUICE_OK : bind_parameters(run);
     if (status == SLUICE_OK)
         *ret_run = run;

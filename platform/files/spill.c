@@ -9,6 +9,9 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/mman.h>
+#ifndef _WIN32
+#include <sys/vfs.h>
+#endif
 
 #define BLOCKS_MAX  4096u
 #define PAGE        4096u
@@ -47,21 +50,54 @@ static bool heap_has_room(size_t bytes)
     return probe != MAP_FAILED && munmap(probe, wanted) == 0;
 }
 
-void *pf_spill_take(size_t bytes)
+static bool disk_has_room(int fd, uint64_t bytes)
+{
+#ifdef _WIN32
+    (void)fd, (void)bytes;
+    return true;
+#else
+    struct statfs disk;
+    return fstatfs(fd, &disk) != 0 || disk.f_blocks == 0 || disk.f_bavail * (uint64_t)disk.f_bsize >= bytes;
+#endif
+}
+
+/* `room`: the free bytes that the disk must have. */
+static void *map_file(size_t bytes, uint64_t room)
 {
     pf_scratch *file = NULL;
     void *data = MAP_FAILED;
-    if (!spills || bytes > INT64_MAX || pf_spilled_blocks == BLOCKS_MAX || heap_has_room(bytes) ||
-        !pf_allowance_reserve(bytes))
+    if (!pf_allowance_reserve(bytes))
         return NULL;
-    if (pf_scratch_open(&file, NULL) == SLUICE_OK && posix_fallocate(pf_scratch_descriptor(file), 0, (off_t)bytes) == 0)
+    if (pf_scratch_open(&file, NULL) == SLUICE_OK && disk_has_room(pf_scratch_descriptor(file), room) &&
+        posix_fallocate(pf_scratch_descriptor(file), 0, (off_t)bytes) == 0)
         data = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_SHARED, pf_scratch_descriptor(file), 0);
     pf_scratch_close(file);
-    if (data == MAP_FAILED) {
-        pf_allowance_release(bytes);
+    if (data != MAP_FAILED)
+        return data;
+    pf_allowance_release(bytes);
+    return NULL;
+}
+
+/* The allowance of a hosted read counts nothing, so the quota is checked here too. */
+void *pf_spill_block(size_t bytes, size_t held)
+{
+    const uint64_t quota = pf_allowance_quota();
+    return quota && held + bytes > quota ? NULL : map_file(bytes, held + 2 * bytes);
+}
+
+void pf_spill_block_free(void *block, size_t bytes)
+{
+    (void)munmap(block, bytes);
+    pf_allowance_release(bytes);
+}
+
+void *pf_spill_take(size_t bytes)
+{
+    if (!spills || bytes > INT64_MAX || pf_spilled_blocks == BLOCKS_MAX || heap_has_room(bytes))
         return NULL;
-    }
-    blocks[pf_spilled_blocks++] = (struct spilled){data, bytes};
+    void *data = map_file(bytes, 0);
+    if (data)
+        blocks[pf_spilled_blocks++] = (struct spilled){data, bytes};
     return data;
 }
 
@@ -84,8 +120,7 @@ bool pf_spill_free(void *block)
     struct spilled *found = find(block);
     if (!found)
         return false;
-    (void)munmap(found->data, found->bytes);
-    pf_allowance_release(found->bytes);
+    pf_spill_block_free(found->data, found->bytes);
     *found = blocks[--pf_spilled_blocks];
     return true;
 }

@@ -69,6 +69,8 @@ static sluice_status eval_binary(qy_run *run, const qy_expr *e, qy_value *ret)
     qy_value left, right;
     PF_TRY(qy_eval(run, e->args.items[0], &left));
     PF_TRY(qy_eval(run, e->args.items[1], &right));
+    if (e->variant == QY_IN)
+        return qy_in_list(run, e, 0, left, right, ret);
     PF_TRY(qy_tick(run, (e->variant == QY_INDEX ? 0 : qy_cost(left)) + qy_cost(right)));
     return qy_apply(&run->cx, e->variant, left, right, ret);
 }

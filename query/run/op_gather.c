@@ -1,20 +1,61 @@
 /*
  * The operators that read their whole input before they return a row.
+ *
+ * All that grows with the input is in s->kept, and so spills to temporary files (run.h). The exception is an aggregate
+ * without keys: its result is one value, which must fit in memory like any other.
  */
-#include "query/run/run.h"
+#include "query/run/gather.h"
 
-static sluice_status keep_slots(qy_run *run, const qy_op *op, qy_state *s)
+#include "platform/check.h"
+
+/* Vectors of one row, through which a row of the frame takes the path of many. */
+typedef struct single_row {
+    qy_value *values;
+    qy_vector *vectors;
+} single_row;
+
+static sluice_status single_row_new(qy_run *run, pf_arena *arena, size_t width, single_row *row)
 {
-    QY_EACH (slot, op->slots)
-        PF_TRY(qy_keep(run, s, run->frame[*slot]));
-    s->count++;
+    PF_TRY(PF_ARENA_NEW(arena, row->values, width, run->cx.err));
+    PF_TRY(PF_ARENA_NEW(arena, row->vectors, width, run->cx.err));
+    for (size_t i = 0; i < width; i++)
+        row->vectors[i].values = &row->values[i];
     return SLUICE_OK;
 }
 
-static void restore_slots(qy_run *run, const qy_op *op, const qy_state *s, size_t first)
+typedef struct kept_rows {
+    qy_values values;
+    size_t count, next;
+} kept_rows;
+
+static sluice_status keep_value(qy_run *run, qy_state *s, kept_rows *rows, qy_value value)
 {
+    if (!qy_has_kind(value, QY_ENTITIES | QY_NUMBERS | QY_IS(QY_NULL)))
+        PF_TRY(qy_copy(run->graph, &s->kept, value, &value, run->cx.err));
+    PF_TRY(PF_ARENA_RESERVE(&s->kept, &rows->values, 1, run->cx.err));
+    rows->values.items[rows->values.count++] = value;
+    return SLUICE_OK;
+}
+
+static sluice_status keep_slots(qy_run *run, const qy_op *op, qy_state *s, kept_rows *rows)
+{
+    QY_EACH (slot, op->slots)
+        PF_TRY(keep_value(run, s, rows, run->frame[*slot]));
+    rows->count++;
+    return SLUICE_OK;
+}
+
+static void restore_slots(qy_run *run, const qy_op *op, const kept_rows *rows, size_t first)
+{
+    PF_ASSERT(first + op->slots.count <= rows->values.count);
     for (size_t i = 0; i < op->slots.count; i++)
-        run->frame[op->slots.items[i]] = s->values.items[first + i];
+        run->frame[op->slots.items[i]] = rows->values.items[first + i];
+}
+
+static sluice_status start_returning(qy_run *run, qy_op *op, qy_state *s)
+{
+    (void)run, (void)op, (void)s;
+    return SLUICE_OK;
 }
 
 /* ---- Eager ---- */
@@ -22,52 +63,58 @@ static void restore_slots(qy_run *run, const qy_op *op, const qy_state *s, size_
 static sluice_status eager_start(qy_run *run, qy_op *op, qy_state *s)
 {
     (void)run, (void)op;
-    s->count = s->values.count = 0;
+    *(kept_rows *)s->own = (kept_rows){0};
     return SLUICE_OK;
 }
 
 static sluice_status eager_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
 {
     (void)keep;
-    return keep_slots(run, op, s);
-}
-
-static sluice_status start_returning(qy_run *run, qy_op *op, qy_state *s)
-{
-    (void)run, (void)op;
-    s->next = 0;
-    return SLUICE_OK;
+    return keep_slots(run, op, s, s->own);
 }
 
 static sluice_status eager_step(qy_run *run, qy_op *op, qy_state *s, bool *found)
 {
-    *found = s->next < s->count;
+    kept_rows *rows = s->own;
+    *found = rows->next < rows->count;
     if (*found)
-        restore_slots(run, op, s, s->next++ * op->slots.count);
+        restore_slots(run, op, rows, rows->next++ * op->slots.count);
     return SLUICE_OK;
 }
 
-const qy_op_type qy_op_eager = {"Eager", eager_start, eager_row, start_returning, .step = eager_step};
+const qy_op_type qy_op_eager = {"Eager",         eager_start, eager_row,
+                                start_returning, eager_step,  .own_size = sizeof(kept_rows)};
 
 /* ---- ORDER BY, with its SKIP and LIMIT ----
- * A row in s->values is its keys, then its slots. The sort is stable. With a limit, the rows are cut down to it whenever
- * there are twice as many. s->flag then says that row s->limit - 1 is a bound which later rows must precede. */
+ * The sort is stable. With a limit, the rows are cut down to it whenever there are twice as many. */
 
 #define LEAST_BATCH 16
+
+typedef struct sort_state {
+    kept_rows rows; /* each has its keys, then its slots */
+    size_t *order;  /* the rows' offsets, once they are sorted */
+    bool bounded;   /* later rows must precede row s->limit - 1 */
+    single_row keys;
+} sort_state;
 
 static size_t row_width(const qy_op *op)
 {
     return op->clause->order.count + op->slots.count;
 }
 
+static inline int compare_key(const qy_item *key, const qy_value *a, const qy_value *b)
+{
+    const bool integers = a->kind == QY_INTEGER && b->kind == QY_INTEGER;
+    const int sign = integers ? (a->integer > b->integer) - (a->integer < b->integer) : qy_order(*a, *b);
+    return key->descending ? (sign < 0) - (sign > 0) : sign;
+}
+
 static bool precedes(const qy_items *order, const qy_value *a, const qy_value *b)
 {
-    for (size_t i = 0; i < order->count; i++) {
-        int sign = qy_order(a[i], b[i]);
-        if (sign)
-            return (sign < 0) != order->items[i].descending;
-    }
-    return false;
+    int sign = 0;
+    for (size_t i = 0; i < order->count && !sign; i++)
+        sign = compare_key(&order->items[i], &a[i], &b[i]);
+    return sign < 0;
 }
 
 static uint64_t keys_cost(const qy_items *order, const qy_value *keys)
@@ -78,179 +125,258 @@ static uint64_t keys_cost(const qy_items *order, const qy_value *keys)
     return steps;
 }
 
-/* A bottom-up merge sort, which unlike qsort can be cancelled. Sets s->numbers to the rows' offsets, in order. */
+typedef struct sorter {
+    qy_run *run;
+    const qy_items *keys;
+    const qy_value *rows;
+    size_t *spare;  /* for half of the offsets */
+    uint64_t steps; /* of the costliest comparison */
+} sorter;
+
+/* Unlike qsort it can be cancelled. It finishes each half first, so that only the last merges touch many pages. */
+static sluice_status merge_sort(const sorter *x, size_t *offsets, size_t count)
+{
+    const size_t half = count / 2;
+    if (half == 0)
+        return SLUICE_OK;
+    PF_TRY(merge_sort(x, offsets, half));
+    PF_TRY(merge_sort(x, offsets + half, count - half));
+    memcpy(x->spare, offsets, half * sizeof *offsets);
+    for (size_t a = 0, b = half, out = 0; a < half; out++) {
+        PF_TRY(qy_tick(x->run, x->steps));
+        const bool right = b < count && precedes(x->keys, x->rows + offsets[b], x->rows + x->spare[a]);
+        offsets[out] = right ? offsets[b++] : x->spare[a++];
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status sort_rows(qy_run *run, const qy_op *op, qy_state *s)
 {
-    size_t count = s->count;
-    s->numbers.count = 0;
-    PF_TRY(PF_ARRAY_RESERVE(&s->numbers, 2 * count + 1, run->cx.err));
-    size_t *from = s->numbers.items, *to = from + count;
-    const qy_value *rows = s->values.items;
-    uint64_t steps = 1; /* of the costliest comparison */
+    sort_state *sort = s->own;
+    const size_t count = sort->rows.count;
+    PF_TRY(PF_ARENA_NEW(&s->kept, sort->order, count + count / 2, run->cx.err));
+    sorter x = {run, &op->clause->order, sort->rows.values.items, sort->order + count, 1};
     for (size_t i = 0; i < count; i++) {
-        from[i] = i * row_width(op);
-        const uint64_t cost = keys_cost(&op->clause->order, rows + from[i]) / 16;
-        steps = cost > steps ? cost : steps;
+        sort->order[i] = i * row_width(op);
+        const uint64_t cost = keys_cost(x.keys, x.rows + sort->order[i]) / 16;
+        x.steps = cost > x.steps ? cost : x.steps;
     }
-    for (size_t size = 1; size < count; size *= 2) {
-        for (size_t out = 0; out < count;) {
-            size_t a = out, middle = a + size < count ? a + size : count;
-            size_t b = middle, end = b + size < count ? b + size : count;
-            for (; out < end; out++) {
-                PF_TRY(qy_tick(run, steps));
-                bool right = a == middle || (b < end && precedes(&op->clause->order, rows + from[b], rows + from[a]));
-                to[out] = from[right ? b++ : a++];
-            }
-        }
-        size_t *sorted = to;
-        to = from;
-        from = sorted;
-    }
-    memmove(s->numbers.items, from, count * sizeof *from);
-    return SLUICE_OK;
+    return merge_sort(&x, sort->order, count);
 }
 
 static sluice_status cut_to_limit(qy_run *run, const qy_op *op, qy_state *s)
 {
+    sort_state *sort = s->own;
     PF_TRY(sort_rows(run, op, s));
-    qy_values rows = s->values;
+    const sort_state old = *sort;
+    const size_t width = row_width(op);
     pf_arena memory = s->kept;
-    size_t width = row_width(op);
-    s->values = (qy_values){0};
-    s->kept = (pf_arena){.limit = memory.limit};
-    s->count = s->limit;
-    s->flag = true;
-    sluice_status status = PF_ARRAY_RESERVE(&s->values, rows.count, run->cx.err);
-    for (size_t i = 0; status == SLUICE_OK && i < s->count * width; i++)
-        status = qy_keep(run, s, rows.items[s->numbers.items[i / width] + i % width]);
-    PF_ARRAY_FREE(&rows);
+    s->kept = (pf_arena){.limit = memory.limit, .budget = memory.budget};
+    *sort = (sort_state){.rows.count = s->limit, .bounded = true};
+    sluice_status status = PF_ARENA_RESERVE(&s->kept, &sort->rows.values, old.rows.values.count, run->cx.err);
+    for (size_t i = 0; status == SLUICE_OK && i < s->limit * width; i++)
+        status = keep_value(run, s, &sort->rows, old.rows.values.items[old.order[i / width] + i % width]);
     pf_arena_free(&memory);
     return status;
 }
 
+bool qy_sort_wants(qy_run *run, const qy_op *op, const qy_vector *keys, size_t row)
+{
+    const qy_state *s = &run->states[op->id];
+    const sort_state *sort = s->own;
+    if (!sort->bounded)
+        return s->limit > 0;
+    const qy_value *bound = sort->rows.values.items + (s->limit - 1) * row_width(op);
+    int sign = 0;
+    for (size_t i = 0; i < op->clause->order.count && !sign; i++) {
+        run->steps += qy_cost(bound[i]) ? qy_order_cost(bound[i]) : 0;
+        sign = compare_key(&op->clause->order.items[i], qy_at(keys[i], row), &bound[i]);
+    }
+    return sign < 0;
+}
+
+sluice_status qy_sort_add(qy_run *run, const qy_op *op, const qy_vector *keys, size_t row)
+{
+    qy_state *s = &run->states[op->id];
+    kept_rows *rows = &((sort_state *)s->own)->rows;
+    PF_ASSERT(op->type == &qy_op_sort && s->limit > 0);
+    for (size_t i = 0; i < op->clause->order.count; i++)
+        PF_TRY(keep_value(run, s, rows, *qy_at(keys[i], row)));
+    PF_TRY(keep_slots(run, op, s, rows));
+    return rows->count >= LEAST_BATCH && rows->count / 2 >= s->limit ? cut_to_limit(run, op, s) : SLUICE_OK;
+}
+
 static sluice_status sort_start(qy_run *run, qy_op *op, qy_state *s)
 {
-    s->count = s->values.count = 0;
-    s->flag = false;
+    *(sort_state *)s->own = (sort_state){0};
     return qy_start_slice(run, op, s);
 }
 
 static sluice_status sort_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
 {
     const qy_items *order = &op->clause->order;
+    single_row *keys = &((sort_state *)s->own)->keys;
     (void)keep;
-    PF_TRY(PF_ARRAY_RESERVE(&s->values, order->count, run->cx.err));
-    qy_value *keys = s->values.items + s->values.count;
+    if (!keys->values)
+        PF_TRY(single_row_new(run, &s->kept, order->count, keys));
     for (size_t i = 0; i < order->count; i++)
-        PF_TRY(qy_eval(run, order->items[i].expr, &keys[i]));
-    PF_TRY(qy_tick(run, keys_cost(order, keys)));
-    if (s->limit == 0 || (s->flag && !precedes(order, keys, s->values.items + (s->limit - 1) * row_width(op))))
-        return SLUICE_OK;
-    for (size_t i = 0; i < order->count; i++)
-        PF_TRY(qy_keep(run, s, keys[i]));
-    PF_TRY(keep_slots(run, op, s));
-    return s->count >= LEAST_BATCH && s->count / 2 >= s->limit ? cut_to_limit(run, op, s) : SLUICE_OK;
+        PF_TRY(qy_eval(run, order->items[i].expr, &keys->values[i]));
+    PF_TRY(qy_tick(run, order->count / 4));
+    return qy_sort_wants(run, op, keys->vectors, 0) ? qy_sort_add(run, op, keys->vectors, 0) : SLUICE_OK;
 }
 
 static sluice_status sort_finish(qy_run *run, qy_op *op, qy_state *s)
 {
-    s->next = s->skip;
+    ((sort_state *)s->own)->rows.next = s->skip;
     return sort_rows(run, op, s);
 }
 
 static sluice_status sort_step(qy_run *run, qy_op *op, qy_state *s, bool *found)
 {
-    *found = s->next < s->count && s->next < s->limit;
+    sort_state *sort = s->own;
+    *found = sort->rows.next < sort->rows.count && sort->rows.next < s->limit;
     if (*found)
-        restore_slots(run, op, s, s->numbers.items[s->next++] + op->clause->order.count);
+        restore_slots(run, op, &sort->rows, sort->order[sort->rows.next++] + op->clause->order.count);
     return SLUICE_OK;
 }
 
-const qy_op_type qy_op_sort = {"Sort", sort_start, sort_row, sort_finish, .step = sort_step};
+const qy_op_type qy_op_sort = {"Sort", sort_start, sort_row, sort_finish, sort_step, .own_size = sizeof(sort_state)};
 
-/* ---- grouping ----
- * s->sets[0] numbers the groups by their keys; s->count is their number. s->sets[1] has the pairs of an accumulator and
- * a value that it has seen, for DISTINCT. */
+/* ---- grouping ---- */
+
+typedef struct aggregate_state {
+    qy_set groups;                         /* numbers them by their keys */
+    qy_set seen;                           /* for DISTINCT: pairs of an accumulator and a value */
+    PF_ARRAY(qy_accumulator) accumulators; /* by group, then by aggregate */
+    pf_arena ungrouped;                    /* the values of the accumulators if there are no keys */
+    single_row operands;
+    size_t next; /* group to return */
+} aggregate_state;
 
 static sluice_status add_group(qy_run *run, const qy_op *op, qy_state *s)
 {
+    aggregate_state *own = s->own;
+    PF_TRY(PF_ARENA_RESERVE(&s->kept, &own->accumulators, op->clause->aggregates.count, run->cx.err));
     for (size_t i = 0; i < op->clause->aggregates.count; i++)
-        PF_TRY(PF_ARRAY_PUSH(&s->accumulators, run->cx.err, (qy_accumulator){0}));
-    s->count++;
+        own->accumulators.items[own->accumulators.count++] = (qy_accumulator){0};
     return SLUICE_OK;
 }
 
 static sluice_status aggregate_start(qy_run *run, qy_op *op, qy_state *s)
 {
-    size_t keys = op->clause->keys.count;
-    s->sets[0] = (qy_set){.graph = run->graph, .arena = &s->kept, .width = (uint32_t)keys};
-    s->sets[1] = (qy_set){.graph = run->graph, .arena = &s->kept, .width = 2};
-    s->count = s->accumulators.count = 0;
-    return keys ? PF_ARRAY_RESERVE(&s->values, keys, run->cx.err) : add_group(run, op, s);
+    aggregate_state *own = s->own;
+    const size_t keys = op->clause->keys.count;
+    PF_ASSERT(op->clause->aggregates.count > 0);
+    pf_arena_free(&own->ungrouped);
+    *own = (aggregate_state){.groups = {.graph = run->graph, .arena = &s->kept, .width = (uint32_t)keys},
+                             .seen = {.graph = run->graph, .arena = &s->kept, .width = 2},
+                             .ungrouped.limit = s->kept.limit};
+    PF_TRY(single_row_new(run, &s->kept, keys + 2 * op->clause->aggregates.count, &own->operands));
+    return keys ? SLUICE_OK : add_group(run, op, s);
 }
 
-static sluice_status accumulate(qy_run *run, qy_state *s, const qy_expr *e, size_t index)
+static inline sluice_status accumulate(qy_run *run, qy_state *s, const qy_expr *e, size_t index,
+                                       const qy_vector *operands, size_t row, uint64_t weight)
 {
-    qy_value arguments[2] = {0};
-    for (size_t i = 0; i < e->args.count; i++)
-        PF_TRY(qy_eval(run, e->args.items[i], &arguments[i]));
+    aggregate_state *own = s->own;
+    qy_accumulator *accumulator = &own->accumulators.items[index];
+    if (e->args.count && qy_at(operands[0], row)->kind == QY_NULL)
+        return SLUICE_OK;
     if (e->variant) {
-        uint32_t known = s->sets[1].count, number;
-        PF_TRY(qy_set_add(&s->sets[1], (qy_value[]){qy_integer((int64_t)index), arguments[0]}, &number, run->cx.err));
+        const qy_value pair[] = {qy_integer((int64_t)index), *qy_at(operands[0], row)};
+        uint32_t known = own->seen.count, number;
+        PF_TRY(qy_set_add(&own->seen, pair, &number, run->cx.err));
         if (number < known)
             return SLUICE_OK;
     }
-    sluice_status status = qy_aggregate_add(&run->cx, &s->kept, e->function, &s->accumulators.items[index], arguments);
-    if (status != SLUICE_OK)
-        qy_locate(run->cx.err, run->ast->text, run->ast->length, e->at);
-    return status;
+    if (e->function->variant == QY_COUNT_VARIANT)
+        return __builtin_add_overflow(accumulator->count, e->variant ? 1 : weight, &accumulator->count)
+                   ? qy_fail(run->cx.err, QY_ARITHMETIC_ERROR, "IntegerOverflow",
+                             "the count does not fit a 64-bit integer")
+                   : SLUICE_OK;
+    const qy_value arguments[] = {*qy_at(operands[0], row), *qy_at(operands[e->args.count - 1], row)};
+    return qy_aggregate_add(&run->cx, own->groups.width ? &s->kept : &own->ungrouped, e->function, accumulator,
+                            arguments);
 }
 
-/* Does the aggregate only count rows? It then needs no function. */
-static bool counts_rows(const qy_op *op, const qy_expr *aggregate)
+sluice_status qy_aggregate_rows(qy_run *run, const qy_op *op, const qy_vector *operands, qy_rows rows,
+                                const uint64_t *weights)
 {
-    return !aggregate->args.count || (op->input && op->input->counts);
+    qy_state *s = &run->states[op->id];
+    aggregate_state *own = s->own;
+    const qy_item *aggregates = op->clause->aggregates.items;
+    const size_t keys = op->clause->keys.count, count = op->clause->aggregates.count;
+    PF_ASSERT(op->type == &qy_op_aggregate && own);
+    for (const uint16_t *row = rows.at; row < rows.at + rows.count; row++) {
+        const qy_vector *operand = operands;
+        uint32_t group = 0;
+        for (size_t i = 0; i < keys; i++)
+            own->operands.values[i] = *qy_at(*operand++, *row);
+        if (keys)
+            PF_TRY(qy_set_add(&own->groups, own->operands.values, &group, run->cx.err));
+        if (group * count == own->accumulators.count)
+            PF_TRY(add_group(run, op, s));
+        for (size_t i = 0; i < count; operand += aggregates[i++].expr->args.count) {
+            const sluice_status status =
+                accumulate(run, s, aggregates[i].expr, group * count + i, operand, *row, weights ? weights[*row] : 1);
+            if (status == SLUICE_OK)
+                continue;
+            s->kept.failed |= own->ungrouped.failed; /* for qy_explain_memory */
+            qy_locate(run->cx.err, run->ast->text, run->ast->length, aggregates[i].expr->at);
+            return status;
+        }
+    }
+    return SLUICE_OK;
 }
 
 static sluice_status aggregate_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
 {
-    const qy_items *keys = &op->clause->keys, *aggregates = &op->clause->aggregates;
-    int64_t weight = op->input && op->input->counts ? (int64_t)run->weight : 1;
-    uint32_t group = 0;
+    const single_row *operands = &((aggregate_state *)s->own)->operands;
+    qy_value *next = operands->values;
+    const bool counts = op->input && op->input->counts;
     (void)keep;
-    for (size_t i = 0; i < keys->count; i++)
-        PF_TRY(qy_eval(run, keys->items[i].expr, &s->values.items[i]));
-    if (keys->count)
-        PF_TRY(qy_set_add(&s->sets[0], s->values.items, &group, run->cx.err));
-    if (group == s->count)
-        PF_TRY(add_group(run, op, s));
-    for (size_t i = 0, index = group * aggregates->count; i < aggregates->count; i++, index++) {
-        if (counts_rows(op, aggregates->items[i].expr))
-            s->accumulators.items[index].count += weight;
-        else
-            PF_TRY(accumulate(run, s, aggregates->items[i].expr, index));
-    }
-    return SLUICE_OK;
+    QY_EACH (key, op->clause->keys)
+        PF_TRY(qy_eval(run, key->expr, next++));
+    QY_EACH (aggregate, op->clause->aggregates)
+        QY_EACH (argument, aggregate->expr->args)
+            if (counts)
+                *next++ = qy_boolean(true);
+            else
+                PF_TRY(qy_eval(run, *argument, next++));
+    return qy_aggregate_rows(run, op, operands->vectors, (qy_rows){&(uint16_t){0}, 1}, counts ? &run->weight : NULL);
 }
 
 static sluice_status aggregate_step(qy_run *run, qy_op *op, qy_state *s, bool *found)
 {
+    aggregate_state *own = s->own;
     const qy_items *keys = &op->clause->keys, *aggregates = &op->clause->aggregates;
-    *found = s->next < s->count;
+    *found = own->next * aggregates->count < own->accumulators.count;
     if (!*found)
         return SLUICE_OK;
     for (size_t i = 0; i < keys->count; i++)
         if (keys->items[i].slot >= op->base)
-            run->frame[keys->items[i].slot] = s->sets[0].tuples[s->next * keys->count + i];
-    qy_accumulator *accumulator = &s->accumulators.items[s->next++ * aggregates->count];
-    QY_EACH (item, *aggregates) {
-        if (counts_rows(op, item->expr))
-            run->frame[item->slot] = qy_integer(accumulator->count);
-        else
-            PF_TRY(qy_aggregate_result(&run->cx, item->expr->function, accumulator, &run->frame[item->slot]));
-        accumulator++;
-    }
+            run->frame[keys->items[i].slot] = own->groups.tuples[own->next * keys->count + i];
+    qy_accumulator *accumulator = &own->accumulators.items[own->next++ * aggregates->count];
+    QY_EACH (item, *aggregates)
+        PF_TRY(qy_aggregate_result(&run->cx, item->expr->function, accumulator++, &run->frame[item->slot]));
     return SLUICE_OK;
 }
 
-const qy_op_type qy_op_aggregate = {"Aggregate", aggregate_start, aggregate_row, start_returning, .step = aggregate_step};
+static size_t aggregate_bytes(const void *own)
+{
+    return ((const aggregate_state *)own)->ungrouped.bytes;
+}
+
+static void aggregate_free(void *own)
+{
+    pf_arena_free(&((aggregate_state *)own)->ungrouped);
+}
+
+const qy_op_type qy_op_aggregate = {"Aggregate",
+                                    aggregate_start,
+                                    aggregate_row,
+                                    start_returning,
+                                    aggregate_step,
+                                    .own_size = sizeof(aggregate_state),
+                                    .own_bytes = aggregate_bytes,
+                                    .own_free = aggregate_free};

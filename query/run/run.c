@@ -6,8 +6,9 @@
 
 #include <inttypes.h>
 
-#define CHECK_STEPS 2048
-#define LONG_TEXT   32768 /* one step may evaluate the whole statement, so a longer one is checked more often */
+#define CHECK_STEPS  2048
+#define LONG_TEXT    32768 /* one step may evaluate the whole statement, so a longer one is checked more often */
+#define SPILL_FACTOR 64    /* temporary files may take so many times the memory */
 
 enum { FRESH, READING, STEPPING, DONE };
 
@@ -15,14 +16,14 @@ static size_t state_bytes(const qy_state *s)
 {
 #define BYTES(array) ((array).capacity * sizeof *(array).items)
     return s->row.bytes + s->kept.bytes + s->scratch.bytes + BYTES(s->values) + BYTES(s->nodes) + BYTES(s->hops) +
-           BYTES(s->numbers) + BYTES(s->accumulators) + (s->own && s->type->own_bytes ? s->type->own_bytes(s->own) : 0);
+           BYTES(s->numbers) + (s->own && s->type->own_bytes ? s->type->own_bytes(s->own) : 0);
 #undef BYTES
 }
 
 void qy_state_free(qy_state *s)
 {
     pf_arena *arenas[] = {&s->row, &s->kept, &s->scratch};
-    void *arrays[] = {s->values.items, s->nodes.items, s->hops.items, s->numbers.items, s->accumulators.items};
+    void *arrays[] = {s->values.items, s->nodes.items, s->hops.items, s->numbers.items};
     if (s->own && s->type->own_free)
         s->type->own_free(s->own);
     free(s->own);
@@ -39,7 +40,13 @@ static sluice_status fail_memory(qy_run *run)
     pf_error_clear(run->cx.err);
     pf_fail(run->cx.err, SLUICE_RESOURCE_LIMIT,
             "the statement needs more than its limit of %" PRIu64 " bytes of memory", run->options.memory_bytes);
-    pf_hint(run->cx.err, "narrow the pattern, add LIMIT, or raise --memory");
+    if (run->budget.refused)
+        pf_hint(run->cx.err,
+                "narrow the pattern, add LIMIT, or raise --memory; temporary files are limited to %d times that, "
+                "to half of the free space in TMPDIR, and to a hosted graph's quota",
+                SPILL_FACTOR);
+    else
+        pf_hint(run->cx.err, "narrow the pattern, add LIMIT, or raise --memory");
     pf_set_reason(run->cx.err, PF_REASON_MEMORY_LIMIT);
     return SLUICE_RESOURCE_LIMIT;
 }
@@ -80,11 +87,16 @@ sluice_status qy_pace(void *context, uint64_t steps, sluice_error *err)
     return pacer->options->check(pacer->options->context, err);
 }
 
-sluice_status qy_keep(qy_run *run, qy_state *s, qy_value value)
+/* A run with a limit on its steps is meant to be small, so it makes no files. */
+void qy_limit_memory(qy_run *run)
 {
-    if (!qy_has_kind(value, QY_ENTITIES | QY_NUMBERS | QY_IS(QY_NULL)))
-        PF_TRY(qy_copy(run->graph, &s->kept, value, &value, run->cx.err));
-    return PF_ARRAY_PUSH(&s->values, run->cx.err, value);
+    const size_t bytes = run->options.memory_bytes;
+    const bool spills = bytes > 0 && bytes < SIZE_MAX / SPILL_FACTOR && !run->options.max_steps;
+    run->budget = (pf_arena_budget){.heap_limit = bytes / 2, .mapped_limit = bytes * SPILL_FACTOR};
+    for (qy_state *s = run->states; s < run->states + run->plan->op_count; s++) {
+        s->row.limit = s->kept.limit = s->scratch.limit = bytes;
+        s->kept.budget = spills ? &run->budget : NULL;
+    }
 }
 
 void qy_rewind(qy_run *run, const qy_op *op)

@@ -4,6 +4,7 @@
  * Rows are pulled one at a time. A row is the run's frame: an operator writes its own slots and leaves the others.
  * What a slot points to stays valid until the operator that wrote it is pulled again. An operator that needs a value for
  * longer copies it. So memory grows only with what is sorted, grouped or kept for a write.
+ * That belongs in a state's `kept`, which spills to temporary files; grow its arrays with PF_ARENA_RESERVE.
  *
  * Every loop calls qy_tick, which enforces the limits on time, steps and memory. Code that has no run reaches it
  * through qy_spend. Between two ticks, no more is done than a few passes over the statement or the memory of one value.
@@ -35,7 +36,6 @@ typedef struct qy_state {
     qy_refs nodes;
     qy_hops hops;
     PF_ARRAY(size_t) numbers;
-    PF_ARRAY(qy_accumulator) accumulators;
     qy_set sets[2];
     qy_scan scan;
     void *search; /* in `row` */
@@ -61,6 +61,8 @@ struct qy_run {
     qy_pacer printing;
     const char *warning; /* the first of a procedure */
     pf_arena arena;
+    pf_arena_budget budget; /* of every `kept` */
+    struct qy_list_index *list_indexes;
     qy_value *row;
     qy_value explanation; /* the lines not yet returned */
 };
@@ -100,8 +102,13 @@ static inline sluice_status qy_tick(qy_run *run, uint64_t steps)
     return (run->steps += steps) < run->next_check ? SLUICE_OK : qy_check_limits(run);
 }
 
-/* Appends a copy in s->kept to s->values. */
-sluice_status qy_keep(qy_run *run, qy_state *s, qy_value value);
+/* Applies qy_options.memory_bytes to the arenas of a new run. */
+void qy_limit_memory(qy_run *run);
+
+/* ---- in_list.c ---- */
+
+/* The result of `e`, which is `value IN list`. Calls with the same `scope`, unless it is 0, promise the same list. */
+sluice_status qy_in_list(qy_run *run, const qy_expr *e, uint64_t scope, qy_value value, qy_value list, qy_value *ret);
 
 /* ---- eval.c ---- */
 

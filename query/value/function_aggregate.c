@@ -9,7 +9,7 @@
 #include "query/value/function_impl.h"
 #include <math.h>
 
-enum { COUNT, SUM, AVERAGE, MINIMUM, MAXIMUM, SAMPLE, POPULATION, COLLECT, CONTINUOUS, DISCRETE };
+enum { COUNT = QY_COUNT_VARIANT, SUM, AVERAGE, MINIMUM, MAXIMUM, SAMPLE, POPULATION, COLLECT, CONTINUOUS, DISCRETE };
 
 static sluice_status keep_item(qy_context *cx, pf_arena *arena, qy_accumulator *state, qy_value value)
 {
@@ -34,8 +34,8 @@ static sluice_status add_to_sum(qy_context *cx, pf_arena *arena, bool average, q
     return value.kind == QY_DURATION ? qy_copy(cx->graph, arena, value, &state->value, cx->err) : SLUICE_OK;
 }
 
-sluice_status qy_aggregate_add(qy_context *cx, pf_arena *arena, const qy_function *function, qy_accumulator *state,
-                               const qy_value *arguments)
+static __attribute__((noinline)) sluice_status add_any(qy_context *cx, pf_arena *arena, const qy_function *function,
+                                                       qy_accumulator *state, const qy_value *arguments)
 {
     qy_value value = arguments[0];
     unsigned variant = function->variant;
@@ -64,6 +64,32 @@ sluice_status qy_aggregate_add(qy_context *cx, pf_arena *arena, const qy_functio
     } else if (variant >= SUM) {
         PF_TRY(add_to_sum(cx, arena, variant == AVERAGE, state, value));
     }
+    state->count++;
+    return SLUICE_OK;
+}
+
+/* The common cases of add_any. False, and no change, for any other. */
+static bool add_number(unsigned variant, qy_value *so_far, const qy_value *value)
+{
+    const bool integers = so_far->kind == QY_INTEGER && value->kind == QY_INTEGER;
+    int64_t sum;
+    if (integers && variant == SUM && !__builtin_add_overflow(so_far->integer, value->integer, &sum))
+        so_far->integer = sum;
+    else if (integers && (variant == MINIMUM || variant == MAXIMUM))
+        so_far->integer = (value->integer < so_far->integer) == (variant == MINIMUM) ? value->integer : so_far->integer;
+    else if (so_far->kind == QY_FLOAT && qy_has_kind(*value, QY_NUMBERS) && (variant == SUM || variant == AVERAGE))
+        so_far->real += qy_real(*value);
+    else
+        return so_far->kind == QY_FLOAT && value->kind == QY_FLOAT &&
+               (variant == MINIMUM ? value->real >= so_far->real : variant == MAXIMUM && value->real <= so_far->real);
+    return true;
+}
+
+sluice_status qy_aggregate_add(qy_context *cx, pf_arena *arena, const qy_function *function, qy_accumulator *state,
+                               const qy_value *arguments)
+{
+    if (!add_number(function->variant, &state->value, arguments))
+        return add_any(cx, arena, function, state, arguments);
     state->count++;
     return SLUICE_OK;
 }

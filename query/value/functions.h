@@ -52,6 +52,8 @@ static inline qy_kinds qy_argument_kinds(const qy_function *function, size_t ind
 sluice_status qy_function_call(qy_context *cx, const qy_function *function, const qy_value *arguments, size_t count,
                                qy_value *ret);
 
+#define QY_COUNT_VARIANT 0 /* of count(), whose caller may add to the accumulator's count itself */
+
 /* The state of one aggregate in one group. A zeroed one is empty. It needs no freeing, and may be moved. */
 struct qy_accumulator {
     int64_t count;

@@ -81,7 +81,7 @@ class Limits(unittest.TestCase):
             "RETURN reduce(s = 'a', x IN range(1, 40) | s + s)",
         ):
             with self.subTest(text):
-                error = self.failure(text, memory=4 << 20)
+                error = self.failure(text, memory=256 << 10)
                 self.assertEqual((error.code, "add LIMIT" in error.hint), ("RESOURCE_LIMIT", True), error)
         for text in (
             "MATCH ()-[*]-(:Missing) RETURN 1 UNION MATCH ()-[*1000]-() RETURN 1",

@@ -1,0 +1,34 @@
+/*
+ * How many rows at once enter an Aggregate or a Sort (op_gather.c). The operator must have started.
+ */
+#ifndef QUERY_RUN_GATHER_H
+#define QUERY_RUN_GATHER_H
+
+#include "query/run/run.h"
+
+/* The values of one expression, by row number. */
+typedef struct qy_vector {
+    const qy_value *values;
+    size_t mask; /* SIZE_MAX; 0 if all rows have the first value */
+} qy_vector;
+
+typedef struct qy_rows { /* ascending row numbers */
+    const uint16_t *at;
+    size_t count;
+} qy_rows;
+
+static inline const qy_value *qy_at(qy_vector vector, size_t row)
+{
+    return &vector.values[row & vector.mask];
+}
+
+/* `operands` are the keys, then the arguments of each aggregate. With `weights`, a row stands for so many equal ones;
+ * each aggregate must then be count() or ignore repeats. */
+sluice_status qy_aggregate_rows(qy_run *run, const qy_op *op, const qy_vector *operands, qy_rows rows,
+                                const uint64_t *weights);
+/* Can a row with these keys be within the LIMIT? */
+bool qy_sort_wants(qy_run *run, const qy_op *op, const qy_vector *keys, size_t row);
+/* Adds such a row, whose slots are in the frame. */
+sluice_status qy_sort_add(qy_run *run, const qy_op *op, const qy_vector *keys, size_t row);
+
+#endif
