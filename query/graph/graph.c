@@ -151,6 +151,7 @@ void qy_graph_close(qy_graph *graph)
     PF_ARRAY_FREE(&graph->links);
     PF_ARRAY_FREE(&graph->hops);
     pf_buffer_free(&graph->text);
+    PF_ARRAY_FREE(&graph->candidates);
     pf_arena_free(&graph->arena);
     pf_arena_free(&graph->cache);
     pf_arena_free(&graph->scratch);

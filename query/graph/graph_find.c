@@ -1,14 +1,15 @@
 /*
  * Finding nodes by their properties or their element id (query/graph/graph.h).
  *
- * Stored rows come from a key, a unique tuple, a sorted index, a scan or a hash index in memory. Pending rows come from that index, which
- * follows the writes. Each source only names candidates: every one is compared with what is sought.
+ * Stored rows come from a key or a unique tuple, or else from store/read/memos.h. A hash index of values, which follows the
+ * writes, has the pending rows and the "irregular" stored ones, whose values no plain column holds. Each source only names
+ * candidates: every one is compared with what is sought, in the order of a scan.
  */
+#include "platform/test_switch.h"
 #include "query/graph/graph_impl.h"
 #include "store/read/key_text.h"
 
 #define INDEX_ROW_BYTES 96u
-#define SEEK_ROWS       16u /* that are read in the time of one search of an index file */
 
 typedef struct entry {
     uint64_t id;
@@ -17,8 +18,8 @@ typedef struct entry {
 
 typedef struct qy_index {
     qy_names properties;
-    bool has_stored_rows;
-    uint64_t spent;    /* by searches without it, in rows */
+    bool uses_columns; /* else all stored rows are irregular */
+    bool was_searched, has_irregular_rows;
     qy_lookup entries; /* the last of each hash; those of a row's earlier values stay */
     qy_lookup hashes;  /* by pending row: under which it was last entered */
     struct qy_index *next;
@@ -35,13 +36,10 @@ typedef struct search {
 static sluice_status consider(qy_graph *graph, qy_ref row, void *context, bool *stop, sluice_error *err)
 {
     const search *sought = context;
-    qy_pending *pending = qy_pending_of(sought->table, row.id);
     bool matches = true;
     (void)stop;
-    if (pending && (pending->deleted || pending->visit == graph->visit))
+    if (qy_row_is_deleted(sought->table, row.id))
         return SLUICE_OK;
-    if (pending)
-        pending->visit = graph->visit;
     pf_arena_reset(&graph->scratch);
     for (size_t i = 0; i < sought->properties->count && matches; i++) {
         qy_value value;
@@ -64,25 +62,27 @@ static size_t position_of(const qy_table *table, const qy_names *properties, uin
     return at;
 }
 
-static bool includes(const qy_table *table, const qy_names *properties, const uint32_t *columns, uint32_t count)
+static bool is_sought(const void *context, uint32_t column)
 {
-    for (uint32_t i = 0; i < count; i++)
-        if (position_of(table, properties, columns[i]) == properties->count)
-            return false;
-    return count > 0;
+    const search *sought = context;
+    return position_of(sought->table, sought->properties, column) < sought->properties->count;
 }
 
-/* Is there a key (*ret_unique NULL) or a unique tuple to probe the stored rows with? */
-static bool choose_probe(const qy_table *table, const qy_names *properties, const st_unique **ret_unique)
+static st_access choose_run(const search *sought)
 {
-    const st_type_def *type = table->stored;
-    *ret_unique = NULL;
-    if (!type || includes(table, properties, type->key, type->key_count))
-        return type != NULL;
-    for (uint32_t i = 0; i < type->unique_count && !*ret_unique; i++)
-        if (includes(table, properties, type->uniques[i].properties, type->uniques[i].count))
-            *ret_unique = &type->uniques[i];
-    return *ret_unique != NULL;
+    return sought->table->stored ? st_choose_run(sought->table->stored, is_sought, sought) : (st_access){0};
+}
+
+/* *ret_fits is false if a column cannot hold its value. */
+static sluice_status make_key(const search *sought, const uint32_t *columns, uint32_t count, qy_key *key, bool *ret_fits,
+                              sluice_error *err)
+{
+    *ret_fits = true;
+    key->count = 0;
+    for (uint32_t i = 0; i < count && *ret_fits; i++)
+        PF_TRY(qy_key_add_value(sought->graph, key, sought->table->stored->properties[columns[i]].type,
+                                sought->values[position_of(sought->table, sought->properties, columns[i])], ret_fits, err));
+    return SLUICE_OK;
 }
 
 static sluice_status take_place(void *place, uint32_t fragment, uint64_t position, bool *stop, sluice_error *err)
@@ -93,38 +93,32 @@ static sluice_status take_place(void *place, uint32_t fragment, uint64_t positio
     return SLUICE_OK;
 }
 
-static sluice_status locate_unique(search *sought, const st_unique *unique, const qy_key *key, uint64_t *ret_place,
+static sluice_status locate_unique(search *sought, uint32_t unique, const qy_key *key, uint64_t *ret_place,
                                    sluice_error *err)
 {
     qy_table *table = sought->table;
     const uint64_t hash = qy_key_hash(key);
-    PF_TRY(qy_note(sought->graph, table, QY_PROBE_UNIQUE, unique->id, &hash, err));
+    PF_TRY(qy_note(sought->graph, table, QY_PROBE_UNIQUE, unique, &hash, err));
     if (table->rows == 0)
         return SLUICE_OK;
     PF_TRY(qy_table_open(sought->graph, table, err));
-    PF_TRY(st_table_each_match(table->reader, ST_RUN_UNIQUE, unique->id, key->columns, key->count, 0, take_place,
+    PF_TRY(st_table_each_match(table->reader, ST_RUN_UNIQUE, unique, key->columns, key->count, 0, take_place,
                                ret_place, err));
     return *ret_place == QY_NO_ROW ? SLUICE_OK
                                    : qy_note_row(sought->graph, qy_row(table, *ret_place), QY_PROBE_ROW, err);
 }
 
-static sluice_status probe(search *sought, const st_unique *unique, sluice_error *err)
+static sluice_status probe(search *sought, st_access run, sluice_error *err)
 {
-    const st_type_def *type = sought->table->stored;
-    const uint32_t *columns = unique ? unique->properties : type->key;
+    uint32_t columns[ST_RUN_COLUMNS_MAX];
     uint64_t place = QY_NO_ROW;
+    bool fits = false;
     qy_key key;
-    key.count = 0;
-    for (uint32_t i = 0; i < (unique ? unique->count : type->key_count); i++) {
-        bool fits = false;
-        const qy_value value = sought->values[position_of(sought->table, sought->properties, columns[i])];
-        PF_TRY(qy_key_add_value(sought->graph, &key, type->properties[columns[i]].type, value, &fits, err));
-        if (!fits)
-            return SLUICE_OK;
-    }
-    PF_TRY(unique ? locate_unique(sought, unique, &key, &place, err)
-                  : qy_locate_key(sought->graph, sought->table, &key, &place, err));
-    return place == QY_NO_ROW ? SLUICE_OK : consider(sought->graph, qy_row(sought->table, place), sought, NULL, err);
+    PF_TRY(make_key(sought, columns, st_run_columns(sought->table->stored, run.use, run.unique, columns), &key, &fits, err));
+    if (fits)
+        PF_TRY(run.use == ST_RUN_UNIQUE ? locate_unique(sought, run.unique, &key, &place, err)
+                                        : qy_locate_key(sought->graph, sought->table, &key, &place, err));
+    return place == QY_NO_ROW ? SLUICE_OK : PF_ARRAY_PUSH(&sought->graph->candidates, err, place);
 }
 
 /* ---- hash indexes ---- */
@@ -192,6 +186,10 @@ static sluice_status make_index(search *sought, qy_index **ret_index, sluice_err
             return pf_fail_memory(err);
     }
     *index = (qy_index){.properties = {names, sought->properties->count}, .next = sought->table->indexes};
+    for (size_t i = 0; i < sought->properties->count && !pf_test_without("memos"); i++) {
+        const int column = qy_stored_column(sought->table, &names[i]);
+        index->uses_columns |= column < 0 || !st_type_is_nested(sought->table->stored->properties[column].type);
+    }
     *ret_index = sought->table->indexes = index;
     return enter_rows(sought->graph, index, &sought->table->pending, err);
 }
@@ -213,15 +211,12 @@ static sluice_status get_index(search *sought, qy_index **ret_index, sluice_erro
 
 static sluice_status search_index(search *sought, const qy_index *index, sluice_error *err)
 {
-    qy_refs *nodes = sought->nodes;
-    size_t first = nodes->count;
     uint64_t hash = 0;
+    if (index->entries.count == 0)
+        return SLUICE_OK;
     PF_TRY(qy_hash_all(sought->graph, sought->values, sought->properties->count, &hash, err));
-    for (const entry *at = qy_lookup_get(&index->entries, hash); at; at = at->previous) {
-        PF_TRY(consider(sought->graph, qy_row(sought->table, at->id), sought, NULL, err));
-        PF_TRY(qy_graph_step(sought->graph, err));
-    }
-    QY_REVERSE(nodes, first); /* into the order of a scan */
+    for (const entry *at = qy_lookup_get(&index->entries, hash); at; at = at->previous)
+        PF_TRY(PF_ARRAY_PUSH(&sought->graph->candidates, err, at->id));
     return SLUICE_OK;
 }
 
@@ -239,65 +234,95 @@ static bool may_have_properties(const qy_table *table, const qy_names *labels, c
 
 bool qy_graph_is_indexed(qy_graph *graph, const qy_names *labels, const qy_names *properties)
 {
-    const st_unique *unique = NULL;
     for (size_t i = 0; i < graph->tables.count; i++) {
-        const qy_table *table = graph->tables.items[i];
-        if (may_have_properties(table, labels, properties) && !choose_probe(table, properties, &unique))
+        const search sought = {.table = graph->tables.items[i], .properties = properties};
+        if (may_have_properties(sought.table, labels, properties) && choose_run(&sought).by != ST_BY_RUN)
             return false;
     }
     return true;
 }
 
-/* The stored rows, through a sorted index on the property at this position. */
-static sluice_status search_sorted(search *sought, size_t at, uint64_t *spent, sluice_error *err)
+/* The rows that have a sought property in `_extra` are candidates, until a second search enters them into the index. */
+static sluice_status search_extra(search *sought, qy_index *index, sluice_error *err)
 {
-    const qy_seek seek = {
-        .property = &sought->properties->items[at], .bounds = {{QY_EQUAL, sought->values[at]}}, .count = 1};
-    qy_scan scan = {0};
-    qy_refs rows = {0};
-    sluice_status status = SLUICE_OK;
-    for (bool finished = false; !finished; rows.count = 0) {
-        PF_GOTO(
-            status, done,
-            qy_table_next_candidates(sought->graph, sought->table, &seek, &scan, ST_WATCH_ROWS, &rows, &finished, err));
-        *spent += SEEK_ROWS + rows.count;
-        for (size_t i = 0; i < rows.count; i++) {
-            PF_GOTO(status, done, consider(sought->graph, rows.items[i], sought, NULL, err));
-            PF_GOTO(status, done, qy_graph_step(sought->graph, err));
-        }
+    qy_graph *graph = sought->graph;
+    st_row_places *rows = &graph->candidates;
+    PF_ASSERT(rows->count == 0);
+    for (size_t i = 0; i < sought->properties->count; i++)
+        PF_TRY(qy_table_extra_rows(graph, sought->table, &sought->properties->items[i], rows, err));
+    if (rows->count > 0 && (!index->was_searched || !qy_may_cache(graph, rows->count * INDEX_ROW_BYTES)))
+        return SLUICE_OK;
+    while (rows->count > 0) {
+        PF_TRY(enter_stored(graph, qy_row(sought->table, rows->items[--rows->count]), index, NULL, err));
+        PF_TRY(qy_graph_step(graph, err));
     }
-done:
-    PF_ARRAY_FREE(&rows);
+    index->has_irregular_rows = true;
+    return SLUICE_OK;
+}
+
+static sluice_status search_columns(search *sought, sluice_error *err)
+{
+    qy_graph *graph = sought->graph;
+    uint32_t columns[ST_RUN_COLUMNS_MAX], count = 0;
+    st_effort effort = {.watch = graph->watch};
+    bool fits = false;
+    qy_key key;
+    for (size_t i = 0; i < sought->properties->count && count < ST_RUN_COLUMNS_MAX; i++) {
+        const int column = qy_stored_column(sought->table, &sought->properties->items[i]);
+        if (column < 0)
+            return SLUICE_OK;
+        if (!st_type_is_nested(sought->table->stored->properties[column].type))
+            columns[count++] = (uint32_t)column;
+    }
+    PF_TRY(make_key(sought, columns, count, &key, &fits, err));
+    const st_equality equality = {columns, key.columns, count, graph->cache_limit};
+    const sluice_status status = fits ? st_select_equal(sought->table->reader, &equality, &effort, &graph->candidates, err) : SLUICE_OK;
+    graph->unpacked += effort.unpacked;
+    graph->reads += effort.examined;
     return status;
+}
+
+/* Without a run. *ret_all: every row is a candidate. */
+static sluice_status search_stored(search *sought, qy_index *index, bool *ret_all, sluice_error *err)
+{
+    qy_graph *graph = sought->graph;
+    qy_table *table = sought->table;
+    PF_TRY(qy_note_scan(graph, table, err));
+    if (table->rows == 0)
+        return SLUICE_OK;
+    PF_TRY(qy_table_open(graph, table, err));
+    if (index->uses_columns) {
+        PF_TRY(index->has_irregular_rows ? SLUICE_OK : search_extra(sought, index, err));
+        PF_TRY(search_columns(sought, err));
+    } else if (!index->has_irregular_rows) {
+        *ret_all = !index->was_searched || !qy_may_cache(graph, table->rows * INDEX_ROW_BYTES);
+        PF_TRY(*ret_all ? SLUICE_OK : qy_table_each(graph, table, enter_stored, index, err));
+        index->has_irregular_rows = !*ret_all;
+    }
+    index->was_searched = true;
+    return SLUICE_OK;
 }
 
 static sluice_status search_table(search *sought, sluice_error *err)
 {
     qy_graph *graph = sought->graph;
-    qy_table *table = sought->table;
-    const st_unique *unique = NULL;
+    const st_access run = choose_run(sought);
     qy_index *index = NULL;
-    const bool probes = choose_probe(table, sought->properties, &unique);
-    graph->visit++;
-    if (probes)
-        PF_TRY(probe(sought, unique, err));
-    if (probes && table->pending.count == 0)
-        return SLUICE_OK;
-    PF_TRY(get_index(sought, &index, err));
-    if (!probes && !index->has_stored_rows) {
-        if (table->rows > 0 && (index->spent < table->rows || !qy_may_cache(graph, table->rows * INDEX_ROW_BYTES))) {
-            for (size_t i = 0; i < sought->properties->count; i++)
-                if (qy_table_index(table, &sought->properties->items[i])) {
-                    PF_TRY(search_sorted(sought, i, &index->spent, err));
-                    return search_index(sought, index, err);
-                }
-            index->spent += table->rows;
-            return qy_table_each(graph, table, consider, sought, err);
-        }
-        PF_TRY(qy_table_each(graph, table, enter_stored, index, err));
-        index->has_stored_rows = true;
+    bool all = false;
+    graph->candidates.count = 0;
+    if (run.by != ST_BY_RUN || sought->table->pending.count > 0)
+        PF_TRY(get_index(sought, &index, err));
+    PF_TRY(run.by == ST_BY_RUN ? probe(sought, run, err) : search_stored(sought, index, &all, err));
+    if (all)
+        return qy_table_each(graph, sought->table, consider, sought, err);
+    if (index)
+        PF_TRY(search_index(sought, index, err));
+    qy_order_rows(&graph->candidates);
+    for (size_t i = 0; i < graph->candidates.count; i++) {
+        PF_TRY(consider(graph, qy_row(sought->table, graph->candidates.items[i]), sought, NULL, err));
+        PF_TRY(qy_graph_step(graph, err));
     }
-    return search_index(sought, index, err);
+    return SLUICE_OK;
 }
 
 sluice_status qy_graph_find(qy_graph *graph, const qy_names *labels, const qy_names *properties, const qy_value *values,
@@ -337,7 +362,6 @@ static sluice_status find_key(qy_graph *graph, qy_table *table, const st_key_val
         return search_table(&sought, err);
     /* A row id, or a key that no value holds and that only a stored row can have. */
     sought.properties = &(qy_names){0};
-    graph->visit++;
     key.count = 0;
     if (table->type->key_count == 0) {
         const uint64_t index = *(const uint64_t *)parsed->columns[0]->values - table->first_id;

@@ -5,7 +5,7 @@
  *   graph_rows.c     cells and keys of rows; the record of probes
  *   graph_element.c  properties, labels and ids
  *   graph_find.c     nodes by their properties
- *   graph_seek.c     nodes and relationships through sorted indexes
+ *   graph_select.c   nodes and relationships by a tree of comparisons
  *   graph_expand.c   relationships by their nodes
  *   graph_links.c    the stored edges of one table at a node
  *   graph_write.c    pending writes
@@ -27,6 +27,7 @@
 #include "store/fragment/key.h"
 #include "store/read/links.h"
 #include "store/read/topology.h"
+#include "store/read/memos.h"
 #include "store/schema/labels.h"
 
 #define QY_NEW_ROW    (UINT64_C(1) << 63)
@@ -55,7 +56,6 @@ typedef struct qy_pending { /* a row that is new, changed or deleted */
     bool stale; /* it is in its table's list of rows that the indexes have yet to see */
     uint32_t width;
     qy_value *cells; /* those beyond `width`, and those of kind QY_KINDS, were not written */
-    uint64_t visit;  /* the last search that returned it */
     /* Of a new relationship, by endpoint: the node, the node's previous new one, and the length of that list. */
     qy_ref ends[2];
     struct qy_pending *previous[2];
@@ -114,7 +114,7 @@ struct qy_graph {
     size_t cache_limit;
     size_t unpacked, baseline; /* bytes of decompressed columns; memory that earlier reads have left */
     PF_ARRAY(qy_probe) probes;
-    uint64_t next_id, visit, statement;
+    uint64_t next_id, statement;
     qy_changes changes;
     qy_index_changes index_changes;
     qy_refs undetached; /* nodes that this statement has deleted without their relationships */
@@ -122,6 +122,7 @@ struct qy_graph {
     st_link_array links;
     qy_hops hops;
     pf_buffer text;
+    st_row_places candidates;
 };
 
 typedef struct qy_key { /* one row of key columns. Set `count` to 0 to start; do not copy it. */
@@ -254,13 +255,14 @@ sluice_status qy_note(qy_graph *graph, const qy_table *table, qy_probe_kind kind
 sluice_status qy_note_row(qy_graph *graph, qy_ref row, qy_probe_kind kind, sluice_error *err);
 sluice_status qy_note_scan(qy_graph *graph, qy_table *table, sluice_error *err);
 
-/* ---- graph_seek.c ---- */
+/* ---- graph_select.c ---- */
 
-/* The sorted index that covers the property in all stored rows, or NULL. */
-const struct st_index_def *qy_table_index(const qy_table *table, qy_name *property);
-/* Like qy_table_next_rows, for the stored rows that no write has touched and that may be within the bounds. */
-sluice_status qy_table_next_candidates(qy_graph *graph, qy_table *table, const qy_seek *seek, qy_scan *scan,
-                                       size_t limit, qy_refs *rows, bool *ret_done, sluice_error *err);
+/* Like qy_table_column, in the snapshot's type. */
+int qy_stored_column(const qy_table *table, qy_name *name);
+/* Appends the stored rows of an open table that may have the property in `_extra`. */
+sluice_status qy_table_extra_rows(qy_graph *graph, qy_table *table, qy_name *name, st_row_places *rows, sluice_error *err);
+/* Puts the ids of rows into the order of a scan, each once. */
+void qy_order_rows(st_row_places *rows);
 
 /* ---- graph_links.c ---- */
 

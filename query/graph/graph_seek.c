@@ -11,7 +11,7 @@
 typedef PF_ARRAY(st_sorted_range) sorted_ranges;
 
 /* A value in `_extra` is in no index, and that of a list has its items. */
-const st_index_def *qy_table_index(const qy_table *table, qy_name *property)
+static const st_index_def *qy_table_index(const qy_table *table, qy_name *property)
 {
     const int column = qy_table_column(table, property);
     const st_type_def *type = table->stored;
@@ -101,7 +101,7 @@ static sluice_status find_candidates(qy_graph *graph, const qy_table *table, con
     return status;
 }
 
-sluice_status qy_table_next_candidates(qy_graph *graph, qy_table *table, const qy_seek *seek, qy_scan *scan,
+static sluice_status qy_table_next_candidates(qy_graph *graph, qy_table *table, const qy_seek *seek, qy_scan *scan,
                                        size_t limit, qy_refs *rows, bool *ret_done, sluice_error *err)
 {
     const uint32_t fragment = scan->fragment_;

@@ -41,7 +41,6 @@ sluice_status qy_graph_access(qy_graph *graph, const qy_selection *selection, qy
 
 typedef struct qy_cursor { /* zero it before its first use */
     bool done;
-    uint64_t read; /* rows examined, over all its selections */
     struct qy_cursor_state *state_;
 } qy_cursor;
 /* Appends at most `limit` elements, possibly none. Call again, with the same selection and values, until cursor->done. */

@@ -101,17 +101,25 @@ static sluice_status want_message(fetch *one, uint32_t batch, sluice_error *err)
     return status;
 }
 
+static bool wants_batch(const fetch *one, uint32_t batch)
+{
+    return !one->choice->wants_batch || one->choice->wants_batch(one->choice->context, one->fragment, batch);
+}
+
 static sluice_status want_messages(fetch *one, sluice_error *err)
 {
     bool wants_any = false;
+    uint64_t last = 0; /* the offset of a message, which batches may share */
 
     PF_TRY(st_fragment_open_partial(&one->map, one->path, one->table, one->info, &one->fragment, err));
     for (uint32_t column = 0; column < st_fragment_columns(one->fragment); column++)
         wants_any |= one->choice->wants(one->choice->context, one->fragment, column);
-    for (uint32_t batch = 0; wants_any && batch < st_fragment_batches(one->fragment); batch++)
-        if (batch == 0 || st_fragment_message_range(one->fragment, batch).offset !=
-                              st_fragment_message_range(one->fragment, 0).offset)
-            PF_TRY(want_message(one, batch, err));
+    for (uint32_t batch = 0; wants_any && batch < st_fragment_batches(one->fragment); batch++) {
+        if (!wants_batch(one, batch) || st_fragment_message_range(one->fragment, batch).offset == last)
+            continue;
+        last = st_fragment_message_range(one->fragment, batch).offset;
+        PF_TRY(want_message(one, batch, err));
+    }
     return SLUICE_OK;
 }
 
@@ -121,6 +129,8 @@ static sluice_status want_buffers(fetch *one, sluice_error *err)
         bool wanted = one->choice->wants(one->choice->context, one->fragment, column);
         for (uint32_t batch = 0; wanted && batch < st_fragment_batches(one->fragment); batch++) {
             st_byte_range buffers;
+            if (!wants_batch(one, batch))
+                continue;
             PF_TRY(st_fragment_column_range(one->fragment, batch, column, &buffers, err));
             st_partial_want(one->partial, buffers.offset, buffers.length);
         }

@@ -10,6 +10,7 @@
 #include "platform/bytes.h"
 #include "store/arrow/ipc.h"
 #include "store/fragment/attached.h"
+#include "store/fragment/bounds.h"
 #include "store/fragment/fragment_columns.h"
 #include "store/fragment/fragment_format.h"
 #include "store/fragment/row_block.h"
@@ -52,6 +53,7 @@ struct st_fragment {
     pf_xxh128 *messages;  /* of the schema, then of each batch */
     pf_xxh128 *checksums; /* of each buffer of each batch */
     st_column *cache;     /* of each column of each batch, where it is ready */
+    st_bounds *bounds; /* of the same; NULL: the footer has none */
     column_state *states;
     st_ipc_owned owned, spilled;
     char path[ST_PATH_MAX];
@@ -208,6 +210,19 @@ static sluice_status take_batches(st_fragment *fragment, const st_arrow_footer *
     return SLUICE_OK;
 }
 
+static sluice_status take_bounds(st_fragment *fragment, const st_arrow_footer *footer, sluice_error *err)
+{
+    uint32_t length;
+    const char *text = st_arrow_pairs_find(&footer->metadata, ST_BOUNDS_KEY, &length);
+    const uint64_t count = (uint64_t)footer->batch_count * fragment->columns;
+
+    if (text && count <= length && !(fragment->bounds = calloc(count + 1, sizeof *fragment->bounds)))
+        return pf_fail_memory(err);
+    if (text && (count > length || !st_bounds_parse(text, length, fragment->bounds, count)))
+        return st_sealed_damaged(err, fragment->path, "the bounds of its batches are malformed");
+    return SLUICE_OK;
+}
+
 static bool is_row_block(const st_fragment *fragment)
 {
     return fragment->copy && fragment->map.length > 0 && fragment->copy[0] == ST_ROW_BLOCK_TAG;
@@ -260,6 +275,7 @@ static sluice_status open_mapped(st_fragment *fragment, uint64_t table, const st
     PF_GOTO(status, done,
             take_checksums(fragment, &footer.metadata, ST_FRAGMENT_KEY_SUMS,
                            (uint64_t)footer.batch_count * fragment->buffers_per_batch, &fragment->checksums, err));
+    PF_GOTO(status, done, take_bounds(fragment, &footer, err));
     status = take_batches(fragment, &footer, err);
 done:
     st_arrow_footer_free(&footer);
@@ -483,6 +499,7 @@ void st_fragment_close(st_fragment *fragment)
     free(fragment->batches);
     free(fragment->messages);
     free(fragment->checksums);
+    free(fragment->bounds);
     free(fragment->cache);
     free(fragment->states);
     st_ipc_owned_free(&fragment->owned);
@@ -506,6 +523,12 @@ uint64_t st_fragment_batch_rows(const st_fragment *fragment, uint32_t batch)
 {
     PF_ASSERT(batch < fragment->batch_count);
     return fragment->batches[batch].rows;
+}
+
+st_bounds st_fragment_bounds(const st_fragment *fragment, uint32_t batch, uint32_t column)
+{
+    PF_ASSERT(batch < fragment->batch_count && column < fragment->columns);
+    return fragment->bounds ? fragment->bounds[(size_t)batch * fragment->columns + column] : (st_bounds){0, ST_RANK_MAX};
 }
 
 uint32_t st_fragment_columns(const st_fragment *fragment)
@@ -678,7 +701,7 @@ sluice_status st_fragment_is_compressed(st_fragment *fragment, bool *ret_compres
 
 uint64_t st_fragment_memory(const st_fragment *fragment)
 {
-    uint64_t column = sizeof(st_column) + sizeof(column_state),
+    uint64_t column = sizeof(st_column) + sizeof(column_state) + sizeof(st_bounds),
              buffer = sizeof(pf_xxh128) + 2 * sizeof(st_arrow_buffer);
     uint64_t batch = sizeof(stored_batch) + fragment->columns * column + fragment->buffers_per_batch * buffer;
 
@@ -774,6 +797,8 @@ static sluice_status verify_batch(st_fragment *fragment, uint32_t number, sluice
         st_ipc_owned owned = {0}; /* of this column only, so that verify needs little memory */
         st_column column;
         sluice_status status = read_column(fragment, number, i, &owned, &column, err);
+        if (status == SLUICE_OK && !st_bounds_hold(st_fragment_bounds(fragment, number, i), &column))
+            status = st_sealed_damaged(err, fragment->path, "batch %u has a value outside its bounds", number);
         st_ipc_owned_free(&owned);
         PF_TRY(status);
     }

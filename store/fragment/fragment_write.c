@@ -6,6 +6,7 @@
  */
 #include "store/arrow/ipc.h"
 #include "store/fragment/attached.h"
+#include "store/fragment/bounds.h"
 #include "store/fragment/fragment_format.h"
 #include "store/fragment/sealed.h"
 
@@ -20,6 +21,8 @@ struct st_fragment_writer {
     pf_buffer checksums, messages; /* hexadecimal */
     pf_buffer rows;                /* of the batches */
     pf_buffer type;                /* as st_fragment_describe said */
+    pf_buffer bounds;
+    pf_buffer bounded; /* for each column of a file: is it a property? */
     st_fragment_info info;
     sluice_status failed;
 };
@@ -55,6 +58,8 @@ static void writer_free(st_fragment_writer *writer)
     pf_buffer_free(&writer->messages);
     pf_buffer_free(&writer->rows);
     pf_buffer_free(&writer->type);
+    pf_buffer_free(&writer->bounds);
+    pf_buffer_free(&writer->bounded);
     free(writer);
 }
 
@@ -103,6 +108,8 @@ static sluice_status create(pf_volume *volume, const char *path, uint64_t table,
     writer->info.explicit_ids =
         has_column(specs, count, ST_FRAGMENT_ROW_ID) && has_column(specs, count, ST_FRAGMENT_COMMIT);
     writer->info.attached = volume == NULL;
+    for (uint32_t i = 0; volume && i < count; i++)
+        PF_GOTO(status, failed, pf_buffer_append(&writer->bounded, &(uint8_t){specs[i].property != 0}, 1, err));
     if (volume)
         PF_GOTO(status, failed, st_output_create(volume, path, &writer->output, err));
     PF_GOTO(status, failed, begin(writer, table, specs, count, compress, err));
@@ -146,6 +153,8 @@ sluice_status st_fragment_write(st_fragment_writer *writer, const st_column *col
     writer->failed = st_ipc_write(writer->ipc, columns, rows, err);
     if (writer->failed == SLUICE_OK)
         writer->failed = note_rows(writer, rows, err);
+    for (size_t i = 0; i < writer->bounded.length && writer->failed == SLUICE_OK; i++)
+        writer->failed = st_bounds_append(writer->bounded.data[i] ? &columns[i] : NULL, rows, &writer->bounds, err);
     writer->info.rows += rows;
     return writer->failed;
 }
@@ -165,14 +174,18 @@ static st_arrow_pair pair_of(char *key, const pf_buffer *text)
 static sluice_status put_footer(st_fragment_writer *writer, sluice_error *err)
 {
     static char rows[] = ST_FRAGMENT_KEY_ROWS, heads[] = ST_FRAGMENT_KEY_HEADS, sums[] = ST_FRAGMENT_KEY_SUMS,
-                type[] = ST_FRAGMENT_KEY_TYPE;
+                type[] = ST_FRAGMENT_KEY_TYPE, bounds[] = ST_BOUNDS_KEY;
     if (writer->failed != SLUICE_OK)
         return pf_fail(err, writer->failed, "an earlier batch of this fragment failed");
-    if (writer->rows.length + writer->messages.length + writer->checksums.length >= UINT32_MAX)
+    if (writer->rows.length + writer->messages.length + writer->checksums.length + writer->bounds.length >= UINT32_MAX)
         return pf_fail(err, SLUICE_RESOURCE_LIMIT, "the footer of a file would be too large");
-    st_arrow_pair pairs[] = {pair_of(rows, &writer->rows), pair_of(heads, &writer->messages),
-                             pair_of(sums, &writer->checksums), pair_of(type, &writer->type)};
-    return st_ipc_finish(writer->ipc, &(st_arrow_pairs){pairs, writer->type.length > 0 ? 4 : 3}, err);
+    st_arrow_pair pairs[5] = {pair_of(rows, &writer->rows), pair_of(heads, &writer->messages), pair_of(sums, &writer->checksums)};
+    uint32_t count = 3;
+    if (writer->type.length > 0)
+        pairs[count++] = pair_of(type, &writer->type);
+    if (writer->bounds.length > 0 && writer->info.rows >= ST_BOUNDS_ROWS)
+        pairs[count++] = pair_of(bounds, &writer->bounds);
+    return st_ipc_finish(writer->ipc, &(st_arrow_pairs){pairs, count}, err);
 }
 
 static sluice_status finish(st_fragment_writer *writer, st_fragment_info *ret_info, sluice_error *err)

@@ -15,9 +15,9 @@
 #ifndef STORE_INDEX_DICTIONARY_H
 #define STORE_INDEX_DICTIONARY_H
 
+#include "store/fragment/sorted_term.h"
 #include "store/index/index.h"
 
-#define ST_TERM_MAX    256u /* bytes */
 #define ST_POSTING_MAX 10u  /* bytes */
 
 static inline uint8_t *st_varint_put(uint8_t *to, uint32_t value)

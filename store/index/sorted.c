@@ -1,7 +1,7 @@
 /* See sorted.h. */
 #include "store/index/sorted.h"
 #include "platform/array.h"
-#include "store/index/sorted_term.h"
+#include "store/index/dictionary.h"
 
 #define SCAN_SHARE     8u  /* of the rows, above which scanning is faster */
 #define RANGES_FEW     16u /* so many are always sought ... */

@@ -7,7 +7,7 @@
  */
 #include "platform/array.h"
 #include "store/arrow/list.h"
-#include "store/index/sorted_term.h"
+#include "store/index/dictionary.h"
 
 #define KEY_BYTES      7u
 #define INSERTION_MAX  24u

@@ -14,19 +14,11 @@ typedef struct parser {
     const st_column_spec *specs;
     uint32_t spec_count, comparisons, depth;
     const st_node *parameters; /* NULL: none */
-    pf_arena *arena;
+    st_filter *filter;
     pf_buffer word; /* the last name or literal, with a zero byte */
     bool quoted;
     st_datum_room room;
-    PF_ARRAY(st_datum) values; /* of the current comparison */
 } parser;
-
-void st_filter_free(st_filter *filter)
-{
-    if (filter)
-        pf_arena_free(&filter->arena);
-    free(filter);
-}
 
 /* ---- words ---- */
 
@@ -171,17 +163,12 @@ static sluice_status check_bare(const char *text, st_type type, sluice_error *er
 /* `value` is borrowed; without bytes it is null. */
 static sluice_status add_value(parser *p, filter_node *node, st_datum value, sluice_error *err)
 {
-    if (!value.bytes) {
-        node->null = node->kind == FILTER_EQUAL;
-        return node->kind <= FILTER_NOT_EQUAL ? SLUICE_OK
-                                              : pf_fail(err, SLUICE_USAGE, "filter: null compares only by = and !=");
-    }
-    if (node->kind == FILTER_EQUAL && st_datum_compare(node->type, value, value) == ST_UNORDERED)
-        return SLUICE_OK;
-    if (p->values.count == ST_FILTER_VALUES_MAX)
+    if (!value.bytes && node->kind > FILTER_NOT_EQUAL)
+        return pf_fail(err, SLUICE_USAGE, "filter: null compares only by = and !=");
+    if (value.bytes && node->count++ == ST_FILTER_VALUES_MAX)
         return pf_fail(err, SLUICE_USAGE, "filter: a list has more than %u values", ST_FILTER_VALUES_MAX);
-    value.bytes = value.length ? pf_arena_copy(p->arena, value.bytes, value.length) : "";
-    return value.bytes ? PF_ARRAY_PUSH(&p->values, err, value) : pf_fail_memory(err);
+    st_filter_push(p->filter, value);
+    return SLUICE_OK;
 }
 
 static sluice_status check_comparable(const filter_node *node, sluice_error *err)
@@ -288,11 +275,6 @@ static sluice_status take_list(parser *p, filter_node *node, sluice_error *err)
     return SLUICE_OK;
 }
 
-static int compare_values(const void *a, const void *b, void *type)
-{
-    return st_datum_compare(*(const st_type *)type, *(const st_datum *)a, *(const st_datum *)b);
-}
-
 /* ---- conditions ---- */
 
 static sluice_status take_column(parser *p, uint32_t *ret_column, sluice_error *err)
@@ -354,29 +336,23 @@ static sluice_status take_operator(parser *p, filter_node *node, sluice_error *e
     return fail_operator(spec->name, p->at, err);
 }
 
-static sluice_status take_comparison(parser *p, filter_node *node, sluice_error *err)
+static sluice_status take_comparison(parser *p, st_condition **ret_condition, sluice_error *err)
 {
+    filter_node *node = &(filter_node){.kind = FILTER_EQUAL};
     if (++p->comparisons > ST_FILTER_COMPARISONS_MAX) {
         pf_fail(err, SLUICE_USAGE, "filter: more than %u comparisons", ST_FILTER_COMPARISONS_MAX);
         pf_hint(err, "a list counts as one: id in (1, 2, 3)");
         return SLUICE_USAGE;
     }
     PF_TRY(take_column(p, &node->column, err));
-    node->kind = FILTER_EQUAL;
     node->type = p->specs[node->column].type;
     bool listed = take_keyword(p, "in");
     if (!listed)
         PF_TRY(take_operator(p, node, err));
     if (st_type_kind(node->type) == ST_DECIMAL) /* a bound may have more digits than any value */
         node->type = ST_DECIMAL_OF(ST_DECIMAL_DIGITS_MAX, st_decimal_scale(node->type));
-    p->values.count = 0;
     PF_TRY(listed ? take_list(p, node, err) : take_value(p, node, false, err));
-    node->count = p->values.count;
-    if (node->count == 0)
-        return SLUICE_OK;
-    PF_TRY(PF_ARENA_NEW(p->arena, node->values, node->count, err));
-    memcpy(node->values, p->values.items, node->count * sizeof *node->values);
-    qsort_r(node->values, node->count, sizeof *node->values, compare_values, &node->type);
+    *ret_condition = st_filter_compare(p->filter, node->column, node->type, node->kind);
     return SLUICE_OK;
 }
 
@@ -390,9 +366,9 @@ static bool opens_group(const parser *p)
     return *p->at == '(';
 }
 
-static sluice_status take_any(parser *p, filter_node *any, sluice_error *err);
+static sluice_status take_any(parser *p, st_condition **any, sluice_error *err);
 
-static sluice_status take_group(parser *p, filter_node *any, sluice_error *err)
+static sluice_status take_group(parser *p, st_condition **any, sluice_error *err)
 {
     if (++p->depth > ST_FILTER_DEPTH_MAX)
         return pf_fail(err, SLUICE_USAGE, "filter: more than %u levels of parentheses", ST_FILTER_DEPTH_MAX);
@@ -402,29 +378,18 @@ static sluice_status take_group(parser *p, filter_node *any, sluice_error *err)
     return take_sign(p, ")") ? SLUICE_OK : fail_at(p->at, "AND, OR or )", err);
 }
 
-static sluice_status take_all(parser *p, filter_node *all, sluice_error *err)
+static sluice_status take_any(parser *p, st_condition **any, sluice_error *err)
 {
-    filter_node **end = &all->first;
-    all->kind = FILTER_ALL;
+    *any = st_filter_never(p->filter);
     do {
-        PF_TRY(PF_ARENA_NEW(p->arena, *end, 1, err));
-        p->at = skip_blanks(p->at);
-        PF_TRY(opens_group(p) ? take_group(p, *end, err) : take_comparison(p, *end, err));
-        if ((*end)->kind == FILTER_ANY && !(*end)->first->next) /* so that one lookup can use all the terms */
-            *end = (*end)->first->first;
-        while (*end)
-            end = &(*end)->next;
-    } while (take_keyword(p, "and"));
-    return SLUICE_OK;
-}
-
-static sluice_status take_any(parser *p, filter_node *any, sluice_error *err)
-{
-    any->kind = FILTER_ANY;
-    for (filter_node **end = &any->first; end == &any->first || take_keyword(p, "or"); end = &(*end)->next) {
-        PF_TRY(PF_ARENA_NEW(p->arena, *end, 1, err));
-        PF_TRY(take_all(p, *end, err));
-    }
+        st_condition *all = NULL, *term = NULL;
+        do {
+            p->at = skip_blanks(p->at);
+            PF_TRY(opens_group(p) ? take_group(p, &term, err) : take_comparison(p, &term, err));
+            all = st_filter_and(p->filter, all, term);
+        } while (take_keyword(p, "and"));
+        *any = st_filter_or(*any, all);
+    } while (take_keyword(p, "or"));
     return SLUICE_OK;
 }
 
@@ -443,25 +408,23 @@ sluice_status st_filter_parse_with(const char *text, const char *parameters, con
 {
     st_tree *tree = NULL;
     sluice_status status;
-    st_filter *filter = calloc(1, sizeof *filter);
-    if (!filter)
-        return pf_fail_memory(err);
-    parser p = {.at = text, .specs = specs, .spec_count = count, .arena = &filter->arena};
+    st_condition *root = NULL;
+    parser p = {.at = text, .specs = specs, .spec_count = count};
+    PF_TRY(st_filter_new(&p.filter, err));
     if (parameters) {
         PF_GOTO(status, done, parse_parameters(parameters, &tree, err));
         p.parameters = st_tree_root(tree);
     }
-    PF_GOTO(status, done, PF_ARENA_NEW(p.arena, filter->root, 1, err));
-    PF_GOTO(status, done, take_any(&p, filter->root, err));
+    PF_GOTO(status, done, take_any(&p, &root, err));
     PF_GOTO(status, done, *skip_blanks(p.at) ? fail_at(p.at, "AND or OR", err) : SLUICE_OK);
-    *ret_filter = filter;
-    filter = NULL;
+    PF_GOTO(status, done, st_filter_finish(&p.filter, root, err));
+    *ret_filter = p.filter;
+    p.filter = NULL;
 done:
-    st_filter_free(filter);
+    st_filter_free(p.filter);
     st_tree_free(tree);
     pf_buffer_free(&p.word);
     pf_buffer_free(&p.room.buffer);
-    free(p.values.items);
     return status;
 }
 

@@ -177,7 +177,7 @@ static void test(const filter_node *node, const st_column *const *columns, uint6
 {
     if (node->kind < FILTER_ALL) {
         test_comparison(node, columns[node->column], first, count, keep);
-    } else if (node->kind == FILTER_ALL || !node->first->next) {
+    } else if (node->kind == FILTER_ALL || (node->first && !node->first->next)) {
         for (const filter_node *term = node->first; term && memchr(keep, 1, count); term = term->next)
             test(term, columns, first, count, keep);
     } else {

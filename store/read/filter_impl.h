@@ -1,26 +1,15 @@
 /*
- * A parsed filter: filter.c builds it, filter_apply.c evaluates it, and selection.c finds its lookups.
+ * A filter: filter_build.c builds it, filter_apply.c evaluates it, and selection.c finds its lookups.
  *
- * The root is an ANY. The children of an ANY are ALLs, and those of an ALL are comparisons and ANYs.
+ * The root is an ANY. The children of an ANY are ALLs, and those of an ALL are comparisons and ANYs. Only the root may have
+ * no children, and then no row passes.
  */
 #ifndef STORE_READ_FILTER_IMPL_H
 #define STORE_READ_FILTER_IMPL_H
 
 #include "platform/arena.h"
-#include "store/read/filter.h"
-
-typedef enum filter_kind {
-    FILTER_EQUAL, /* to one of the values */
-    FILTER_NOT_EQUAL,
-    FILTER_LESS,
-    FILTER_LESS_EQUAL,
-    FILTER_GREATER,
-    FILTER_GREATER_EQUAL,
-    FILTER_STARTS_WITH,
-    FILTER_CONTAINS,
-    FILTER_ALL,
-    FILTER_ANY
-} filter_kind;
+#include "platform/array.h"
+#include "store/read/filter_build.h"
 
 typedef struct filter_node {
     filter_kind kind;
@@ -29,12 +18,13 @@ typedef struct filter_node {
     st_datum *values; /* EQUAL: any number, ascending and not NaN. `!= null`: none. Otherwise one. */
     size_t count;
     bool null; /* a null passes; only in EQUAL */
-    struct filter_node *first, *next;
+    struct filter_node *first, *last, *next;
 } filter_node;
 
 struct st_filter {
     pf_arena arena; /* holds the nodes and their values */
     filter_node *root;
+    PF_ARRAY(st_datum) pushed;
 };
 
 #endif

@@ -32,6 +32,7 @@ typedef struct st_opened_run { /* a run of one fragment, as it is at hand */
 typedef struct st_opened { /* one fragment of the table */
     st_fragment *fragment; /* NULL: not opened yet */
     st_opened_run *runs;
+    struct st_memo *memos;
     uint64_t unpacked; /* of the fragment, when that was counted last */
     uint64_t used;     /* the reader's clock when it was last asked for */
     bool stands_in;    /* it is a copy */
@@ -60,6 +61,7 @@ struct st_table_reader {
     /* Fragments that were opened beyond the budget for mappings. The least recently used makes room for the next. */
     uint32_t transient[ST_READER_KEPT + 1], transient_count;
     uint64_t clock;
+    struct st_memo *memos; /* of the rows in the log */
     st_read_ahead ahead; /* of the detached scans */
 };
 

@@ -13,6 +13,7 @@
 #include "store/fragment/fragment_format.h"
 #include "store/read/reader.h"
 #include "store/read/selection.h"
+#include "store/read/skipping.h"
 #include "store/read/split.h"
 #include <stdlib.h>
 #include <string.h>
@@ -87,10 +88,16 @@ static bool reads_column(const void *context, const st_fragment *fragment, uint3
     return false;
 }
 
-/* NULL if it reads all columns. */
+static bool reads_batch(const void *context, const st_fragment *fragment, uint32_t batch)
+{
+    const st_scan *scan = context;
+    return st_batch_may_pass(scan->filter, scan->type, fragment, batch);
+}
+
+/* NULL if it reads all columns of all batches. */
 static const st_column_choice *choice_of(const st_scan *scan)
 {
-    return !scan->with_commits && memchr(scan->needed, 0, scan->layout_count) ? &scan->choice : NULL;
+    return !scan->with_commits && (scan->choice.wants_batch || memchr(scan->needed, 0, scan->layout_count)) ? &scan->choice : NULL;
 }
 
 static sluice_status choose_columns(st_scan *scan, const uint32_t *columns, uint32_t count, sluice_error *err)
@@ -101,7 +108,7 @@ static sluice_status choose_columns(st_scan *scan, const uint32_t *columns, uint
     scan->specs = calloc((size_t)scan->count + 1, sizeof(*scan->specs));
     scan->borrowed = calloc((size_t)scan->count + 1, sizeof(*scan->borrowed));
     scan->needed = calloc((size_t)scan->layout_count + 1, sizeof(*scan->needed));
-    scan->choice = (st_column_choice){reads_column, scan};
+    scan->choice = (st_column_choice){reads_column, scan, NULL};
     if (!scan->columns || !scan->views || !scan->specs || !scan->borrowed || !scan->needed)
         return pf_fail_memory(err);
     for (uint32_t i = 0; i < scan->count; i++) {
@@ -212,6 +219,8 @@ sluice_status st_scan_narrow(st_scan *scan, const st_filter *filter, sluice_erro
     PF_ASSERT(scan->list->count == reader->list.count);
     scan->list = &reader->list;
     scan->filter = filter;
+    if (st_filter_can_skip(filter, scan->type) && st_filter_access(filter, scan->type).by != ST_BY_RUN)
+        scan->choice.wants_batch = reads_batch;
     st_filter_mark(filter, scan->needed);
     return st_selector_open(reader, filter, &scan->selector, err);
 }
@@ -225,7 +234,12 @@ static sluice_status open_fragment(st_scan *scan, uint32_t i, sluice_error *err)
 {
     st_opened *kept = scan->keeper ? &scan->keeper->opened[i] : NULL;
     bool compressed = false;
-    if (kept && kept->fragment) {
+    /* The keeper may have opened it only for its bounds. */
+    if (kept && kept->fragment && st_fragment_is_partial(kept->fragment))
+        kept = NULL;
+    if (kept && kept->fragment && st_fragment_unpacked(kept->fragment) == 0)
+        PF_TRY(st_fragment_is_compressed(kept->fragment, &compressed, err));
+    if (kept && kept->fragment && !compressed) {
         scan->fragment = kept->fragment;
         st_fragment_hold(scan->fragment);
         return SLUICE_OK;

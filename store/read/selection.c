@@ -9,6 +9,7 @@
 #include "store/index/sorted.h"
 #include "store/read/filter_impl.h"
 #include "store/read/reader.h"
+#include "store/read/skipping.h"
 
 #define PROBE_ROWS     64u /* that a scan checks in the time of one probe of a run */
 #define FEW_CANDIDATES 64u /* which are checked faster than another index is searched */
@@ -24,7 +25,12 @@ struct st_selector {
     const st_filter *filter;
     PF_ARRAY(tested_column) tested;
     const st_column **by_layout;
+    bool looks_up, skips;
+    st_read_ahead ahead;
     uint32_t fragment;
+    uint32_t batch; /* the next one of st_selector_next */
+    uint64_t first, end; /* its position, and that at which it stops */
+    uint64_t examined; /* by the last pick */
     st_candidates candidates; /* live ones */
     PF_ARRAY(uint32_t) picks;
     PF_ARRAY(uint8_t) keep;
@@ -55,29 +61,46 @@ typedef struct run_lookup {
     double probes;                                /* one for each combination of their values */
 } run_lookup;
 
-static bool fixes_run(const filter_node *all, const st_type_def *type, st_run_use use, uint32_t unique, run_lookup *run)
+st_access st_choose_run(const st_type_def *type, st_fixed_fn *is_fixed, const void *context)
 {
     uint32_t columns[ST_RUN_COLUMNS_MAX];
-    *run = (run_lookup){use, unique, st_run_columns(type, use, unique, columns), .probes = 1};
-    for (uint32_t i = 0; i < run->count; i++) {
-        const filter_node *term = all->first;
-        while (term && (term->kind != FILTER_EQUAL || term->column != columns[i] || term->null))
-            term = term->next;
-        if (!term)
-            return false;
-        run->terms[i] = term;
-        run->probes *= (double)term->count;
+    for (uint32_t i = 0; i <= type->unique_count + (type->edge ? 2 : 0); i++) {
+        st_access run = {ST_BY_RUN, .use = i == 0 ? ST_RUN_KEY : i == type->unique_count + 1 ? ST_RUN_FROM : ST_RUN_TO};
+        if (i > 0 && i <= type->unique_count)
+            run = (st_access){ST_BY_RUN, ST_RUN_UNIQUE, .unique = type->uniques[i - 1].id};
+        for (uint32_t left = st_run_columns(type, run.use, run.unique, columns); left > 0 && is_fixed(context, columns[left - 1]);)
+            if (--left == 0)
+                return run;
     }
-    return run->count > 0;
+    return (st_access){0};
+}
+
+static const filter_node *find_equality(const filter_node *all, uint32_t column)
+{
+    const filter_node *term = all->first;
+    while (term && (term->kind != FILTER_EQUAL || term->column != column || term->null))
+        term = term->next;
+    return term;
+}
+
+static bool has_equality(const void *all, uint32_t column)
+{
+    return find_equality(all, column) != NULL;
 }
 
 static bool find_run(const filter_node *all, const st_type_def *type, run_lookup *run)
 {
-    bool found = fixes_run(all, type, ST_RUN_KEY, 0, run);
-    for (uint32_t i = 0; i < type->unique_count && !found; i++)
-        found = fixes_run(all, type, ST_RUN_UNIQUE, type->uniques[i].id, run);
-    return found ||
-           (type->edge && (fixes_run(all, type, ST_RUN_FROM, 0, run) || fixes_run(all, type, ST_RUN_TO, 0, run)));
+    const st_access access = st_choose_run(type, has_equality, all);
+    uint32_t columns[ST_RUN_COLUMNS_MAX];
+    if (access.by != ST_BY_RUN)
+        return false;
+    *run = (run_lookup){access.use, access.unique, st_run_columns(type, access.use, access.unique, columns), .probes = 1};
+    for (uint32_t i = 0; i < run->count; i++) {
+        run->terms[i] = find_equality(all, columns[i]);
+        PF_ALWAYS(run->terms[i]);
+        run->probes *= (double)run->terms[i]->count;
+    }
+    return true;
 }
 
 /* The index that serves a comparison, or NULL. That of a list has the items, not the lists. */
@@ -94,12 +117,10 @@ static st_access access_of(const filter_node *any, const st_type_def *type)
 {
     st_access worst = {.by = ST_BY_RUN};
     for (const filter_node *all = any->first; all; all = all->next) {
-        run_lookup run;
-        st_access best = find_run(all, type, &run) ? (st_access){ST_BY_RUN, run.use, run.unique} : (st_access){0};
+        st_access best = st_choose_run(type, has_equality, all);
         for (const filter_node *term = all->first; term; term = term->next) {
-            st_access own = {.by = !find_index(term, type)      ? ST_BY_SCAN
-                                   : term->kind == FILTER_EQUAL ? ST_BY_VALUE
-                                                                : ST_BY_RANGE};
+            st_access own = {.index = find_index(term, type)};
+            own.by = !own.index ? ST_BY_SCAN : term->kind == FILTER_EQUAL ? ST_BY_VALUE : ST_BY_RANGE;
             own = term->kind == FILTER_ANY ? access_of(term, type) : own;
             best = own.by > best.by ? own : best;
         }
@@ -230,14 +251,19 @@ static sluice_status find_any(const st_selector *selector, const filter_node *an
     return status;
 }
 
-sluice_status st_selector_seek(st_selector *selector, uint32_t i, bool *ret_any, sluice_error *err)
+static sluice_status seek(st_selector *selector, uint32_t i, st_read_ahead *ahead, bool *ret_any, sluice_error *err)
 {
     st_candidates *found = &selector->candidates;
     size_t ordered = 1, live = 0;
+    uint64_t reach = 1;
     selector->fragment = i;
     found->count = 0;
-    PF_TRY(find_any(selector, selector->filter->root, found, err));
-    *ret_any = !found->narrowed;
+    found->narrowed = false;
+    if (selector->looks_up && !selector->reader->list.fragments[i].fragment.attached)
+        PF_TRY(find_any(selector, selector->filter->root, found, err));
+    if (selector->skips && !found->narrowed)
+        PF_TRY(st_fragment_reach(selector->reader, selector->filter, i, ahead, &reach, err));
+    *ret_any = reach > 0;
     if (!found->narrowed)
         return SLUICE_OK;
     while (ordered < found->count && found->items[ordered - 1] <= found->items[ordered])
@@ -251,6 +277,11 @@ sluice_status st_selector_seek(st_selector *selector, uint32_t i, bool *ret_any,
     found->count = live;
     *ret_any = live > 0;
     return SLUICE_OK;
+}
+
+sluice_status st_selector_seek(st_selector *selector, uint32_t i, bool *ret_any, sluice_error *err)
+{
+    return seek(selector, i, NULL, ret_any, err);
 }
 
 /* ---- checking rows ---- */
@@ -292,7 +323,7 @@ sluice_status st_selector_open(st_table_reader *reader, const st_filter *filter,
     bool *needed = NULL;
     sluice_status status;
     PF_TRY(PF_NEW(selector, 1, err));
-    *selector = (st_selector){.reader = reader, .filter = filter};
+    *selector = (st_selector){.reader = reader, .filter = filter, .looks_up = st_filter_access(filter, reader->type).by != ST_BY_SCAN, .skips = st_filter_can_skip(filter, reader->type)};
     PF_GOTO(status, done, st_type_columns(reader->schema, reader->type, &specs, &count, err));
     PF_GOTO(status, done, PF_NEW(needed, count, err));
     PF_GOTO(status, done, add_tested(selector, specs, count, needed, err));
@@ -359,8 +390,10 @@ sluice_status st_selector_pick(st_selector *selector, st_fragment *fragment, uin
     const size_t start = candidates->narrowed ? PF_ARRAY_LOWER_BOUND(candidates, &first, pf_compare_u64) : 0;
     const uint64_t count = candidates->narrowed ? PF_ARRAY_LOWER_BOUND(candidates, &end, pf_compare_u64) - start : rows;
     *ret_picks = (st_picks){0};
-    if (count == 0)
+    selector->examined = 0;
+    if (count == 0 || (selector->skips && !st_batch_may_pass(selector->filter, selector->reader->type, fragment, batch)))
         return SLUICE_OK;
+    selector->examined = count;
     PF_TRY(PF_ARRAY_RESERVE(&selector->picks, count, err));
     PF_TRY(PF_ARRAY_RESERVE(&selector->keep, count, err));
     uint32_t *picks = selector->picks.items;
@@ -389,6 +422,34 @@ sluice_status st_selector_pick(st_selector *selector, st_fragment *fragment, uin
     return SLUICE_OK;
 }
 
+sluice_status st_selector_enter(st_selector *selector, uint32_t i, sluice_error *err)
+{
+    const uint64_t rows = selector->reader->list.fragments[i].fragment.rows;
+    bool any = false;
+    if (selector->reader->list.dead_count[i] < rows)
+        PF_TRY(seek(selector, i, &selector->ahead, &any, err));
+    selector->first = selector->batch = 0;
+    selector->end = any ? rows : 0;
+    return any && selector->skips ? st_fetch_reach(selector->reader, selector->filter, i, err) : SLUICE_OK;
+}
+
+sluice_status st_selector_next(st_selector *selector, st_effort *effort, uint64_t *ret_first, st_picks *ret_picks,
+                               sluice_error *err)
+{
+    for (*ret_picks = (st_picks){0}; ret_picks->count == 0 && selector->first < selector->end;) {
+        st_fragment *fragment = NULL;
+        PF_TRY(st_table_reader_fragment(selector->reader, selector->fragment, &fragment, err));
+        const uint64_t unpacked = st_fragment_unpacked(fragment);
+        PF_TRY(st_selector_pick(selector, fragment, selector->batch, selector->first, ret_picks, err));
+        *ret_first = selector->first;
+        selector->first += st_fragment_batch_rows(fragment, selector->batch++);
+        effort->unpacked += st_fragment_unpacked(fragment) - unpacked;
+        effort->examined += selector->examined;
+        PF_TRY(st_watch_step(effort->watch, selector->examined, err));
+    }
+    return SLUICE_OK;
+}
+
 /* ---- bitmaps ---- */
 
 static void mark_live(const st_row_set *dead, uint64_t rows, uint64_t *bits)
@@ -414,20 +475,15 @@ static void mark_live(const st_row_set *dead, uint64_t rows, uint64_t *bits)
 static sluice_status mark_selected(st_selector *selector, uint32_t i, uint64_t *bits, uint64_t *count,
                                    sluice_error *err)
 {
-    st_fragment *fragment = NULL;
-    bool any = false;
+    st_picks picks;
     uint64_t first = 0;
-    PF_TRY(st_selector_seek(selector, i, &any, err));
-    if (any)
-        PF_TRY(st_table_reader_fragment(selector->reader, i, &fragment, err));
-    for (uint32_t batch = 0; any && batch < st_fragment_batches(fragment); batch++) {
-        st_picks picks;
-        PF_TRY(st_selector_pick(selector, fragment, batch, first, &picks, err));
+    PF_TRY(st_selector_enter(selector, i, err));
+    do {
+        PF_TRY(st_selector_next(selector, &(st_effort){0}, &first, &picks, err));
         for (uint64_t k = 0; k < picks.count; k++)
             bits[(first + picks.rows[k]) / 64] |= UINT64_C(1) << (first + picks.rows[k]) % 64;
         *count += picks.count;
-        first += st_fragment_batch_rows(fragment, batch);
-    }
+    } while (picks.count > 0);
     return SLUICE_OK;
 }
 

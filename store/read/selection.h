@@ -2,7 +2,7 @@
  * Selections: the live rows of one fragment that pass a filter.
  *
  * Runs (keys, unique tuples, endpoints) and sorted indexes only name candidates, which the filter then checks. They are
- * derived data: without a usable one, the filter checks every row.
+ * derived data: without a usable one, the filter checks every row of the batches that it cannot skip (skipping.h).
  */
 #ifndef STORE_READ_SELECTION_H
 #define STORE_READ_SELECTION_H
@@ -19,8 +19,12 @@ typedef struct st_access {                                       /* how the rows
     enum { ST_BY_SCAN, ST_BY_RANGE, ST_BY_VALUE, ST_BY_RUN } by; /* a range and a value are in a sorted index */
     st_run_use use;                                              /* ST_BY_RUN: one of the runs */
     uint32_t unique;
+    const st_index_def *index; /* ST_BY_RANGE, ST_BY_VALUE: one of the indexes */
 } st_access;
 st_access st_filter_access(const st_filter *filter, const st_type_def *type);
+/* The run to probe if `is_fixed` tells which columns of the layout have given values; ST_BY_SCAN if there is none. */
+typedef bool st_fixed_fn(const void *context, uint32_t column);
+st_access st_choose_run(const st_type_def *type, st_fixed_fn *is_fixed, const void *context);
 
 st_index st_reader_index(const st_table_reader *reader, const st_index_def *def); /* one of its type */
 
@@ -52,6 +56,18 @@ sluice_status st_selector_seek(st_selector *selector, uint32_t i, bool *ret_any,
  * nothing in the reader, so it may run on another thread. */
 sluice_status st_selector_pick(st_selector *selector, st_fragment *fragment, uint32_t batch, uint64_t first,
                                st_picks *ret_picks, sluice_error *err);
+
+typedef struct st_effort {
+    st_watch watch;
+    uint64_t examined; /* rows */
+    uint64_t unpacked; /* bytes of decompressed columns that the reader has gained */
+} st_effort;
+/* The same two in the reader's own fragments. The second gives the next batch in which rows pass, and its first position;
+ * no rows at the end of the fragment, or before one is entered. */
+sluice_status st_selector_enter(st_selector *selector, uint32_t i, sluice_error *err);
+sluice_status st_selector_next(st_selector *selector, st_effort *effort, uint64_t *ret_first, st_picks *ret_picks,
+                               sluice_error *err);
+
 /* Appends those rows of a column whose type is the builder's, or widens to it. */
 sluice_status st_append_picks(st_column_builder *builder, const st_column *from, st_picks picks, sluice_error *err);
 

@@ -13,6 +13,7 @@
 #include "store/fragment/attached.h"
 #include "store/read/attached_index.h"
 #include "store/read/key_tiers.h"
+#include "store/read/memos.h"
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -91,6 +92,7 @@ void st_table_reader_free(st_table_reader *reader)
             free(run);
         }
     }
+    st_memos_free(reader);
     free(reader->opened);
     st_attached_indexes_free(reader);
     st_key_tiers_close(reader->tiers);
@@ -219,7 +221,7 @@ void st_table_reader_replace(st_table_reader *reader, uint32_t i, st_fragment *c
     st_opened *opened = &reader->opened[i];
     st_fragment_close(opened->fragment);
     reader->unpacked -= opened->unpacked;
-    *opened = (st_opened){.fragment = copy, .runs = opened->runs, .used = opened->used, .stands_in = copy != NULL};
+    *opened = (st_opened){.fragment = copy, .runs = opened->runs, .memos = opened->memos, .used = opened->used, .stands_in = copy != NULL};
     (void)st_table_reader_pin(reader, i);
     if (copy && pf_mappings_over_budget())
         add_transient(reader, i);

@@ -1,18 +1,19 @@
 /*
- * The terms of a sorted index: bytes that compare as their values do, and that widening a type does not change.
+ * The terms of sorted indexes and bounds: bytes that compare as their values do, and that widening a type does not change.
  *
  *   bool, integers, date, timestamp   8 bytes, big-endian, with the sign bit of signed types inverted
  *   floats                            the bits of the float64, inverted if negative, else with the sign bit set
  *   decimal                           16 bytes, like a signed integer
  *   string, bytes                     the first ST_TERM_MAX bytes
  */
-#ifndef STORE_INDEX_SORTED_TERM_H
-#define STORE_INDEX_SORTED_TERM_H
+#ifndef STORE_FRAGMENT_SORTED_TERM_H
+#define STORE_FRAGMENT_SORTED_TERM_H
 
 #include "platform/bytes.h"
-#include "store/index/dictionary.h"
+#include "store/arrow/column.h"
 #include <math.h>
 
+#define ST_TERM_MAX 256u /* bytes */
 #define ST_SIGN_BIT (UINT64_C(1) << 63)
 
 static inline st_type st_sorted_type(st_type property)

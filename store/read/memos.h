@@ -1,0 +1,37 @@
+/*
+ * Memos: indexes in memory that a table reader makes for the lookups that it gets, whether or not an index is declared.
+ *
+ * A memo describes one fragment, with its deleted rows, so it stays valid while the handle keeps that fragment's reader
+ * (kept_readers.c). One more covers all rows in the log, and follows the reader's list. So a commit costs only its own
+ * rows, and a lookup one probe for each fragment that is a file.
+ */
+#ifndef STORE_READ_MEMOS_H
+#define STORE_READ_MEMOS_H
+
+#include "platform/array.h"
+#include "store/read/selection.h"
+
+typedef struct st_equality {
+    const uint32_t *columns;        /* of the layout; at most ST_RUN_COLUMNS_MAX, and none is nested or an endpoint */
+    const st_column *const *values; /* one row for each, of its type and not null */
+    uint32_t count;
+    uint64_t memory; /* up to which the reader may have hash tables, of about 5 bytes a row */
+} st_equality;
+
+typedef PF_ARRAY(uint64_t) st_row_places; /* fragment << 32 | position */
+
+/* Appends the live rows that have the values, and rarely others, in any order. A fragment is searched by a selector until
+ * that has cost as much as reading it, and then gets a hash table. */
+sluice_status st_select_equal(st_table_reader *reader, const st_equality *equality, st_effort *effort,
+                              st_row_places *places, sluice_error *err);
+/* Appends the live rows whose `_extra` has a member of this name, and rarely others, in order. */
+sluice_status st_select_extra(st_table_reader *reader, const char *name, size_t length, st_effort *effort,
+                              st_row_places *places, sluice_error *err);
+
+/* ---- for the reader ---- */
+
+void st_memos_free(st_table_reader *reader);
+/* For a reader that becomes idle: frees them if those of all the process's readers take too much. */
+void st_memos_trim(st_table_reader *reader);
+
+#endif
