@@ -2,7 +2,7 @@
  * Pushing conditions down (see ops/query/pushdown.h).
  *
  * It reads each FROM clause that is a list of tables, subqueries and plain joins, with its WHERE, and with its ONs if all
- * joins are inner. It translates comparisons of a column with constants, joined by AND and OR, into the text of a filter.
+ * joins are inner. It translates comparisons of a column with constants, joined by AND and OR, into a filter.
  * `a = b` lets a condition on one column also restrict the other. Every translated comparison rejects null, so it also
  * rejects the rows that an outer join would add in place of those that the filter removes.
  */
@@ -11,7 +11,9 @@
 #include "ops/query/sql_text.h"
 #include "platform/array.h"
 #include "store/arrow/list.h"
+#include "store/read/filter_build.h"
 #include "store/read/selection.h"
+#include "store/read/skipping.h"
 #include "store/schema/scalar.h"
 #include <math.h>
 #include <stdio.h>
@@ -20,6 +22,7 @@
 #define SOURCES_MAX 16u
 #define EQUALS_MAX  32u
 #define DEPTH_MAX   8u
+#define DATE_LENGTH 10u
 #define DIGITS_MAX  30u /* DuckDB reads a much longer number as a DOUBLE */
 
 /* With these, removing a row changes others, or a name may not mean a table's column. */
@@ -76,7 +79,8 @@ typedef struct reader {
     /* The current translation: */
     const source *target;
     const condition *scope;
-    pf_buffer *out;
+    st_filter *filter;
+    uint32_t comparisons;
 } reader;
 
 /* ---- tokens ---- */
@@ -251,17 +255,12 @@ static bool succeeds(reader *r, sluice_status status)
     return status == SLUICE_OK;
 }
 
-static bool put(reader *r, const char *text)
-{
-    return succeeds(r, pf_buffer_append_text(r->out, text, NULL));
-}
-
 static bool is_float(st_type type)
 {
     return type == ST_FLOAT32 || type == ST_FLOAT64;
 }
 
-/* Appends r->value, the text of a constant of type `given`, if DuckDB compares it with the column as a filter does.
+/* Pushes r->value, the text of a constant of type `given`, if DuckDB compares it with the column as a filter does.
  * It rounds differently to a float, so such a value moves a little towards `slack`, which is -1 or 1. */
 static bool put_value(reader *r, st_type type, st_type given, int slack)
 {
@@ -286,8 +285,11 @@ static bool put_value(reader *r, st_type type, st_type given, int slack)
         moved[st_format_f64(number + slack * (fabs(number) * 1e-6 + 1e-37), moved)] = '\0';
         text = moved;
     }
-    return succeeds(r, st_datum_parse(type, (st_text_style){0}, text, strlen(text), &r->room, &datum, NULL)) &&
-           succeeds(r, pf_duck_quote(r->out, '\'', text, NULL));
+    if (!succeeds(r, st_datum_parse(type, (st_text_style){0}, text, strlen(text), &r->room, &datum, NULL)) ||
+        !datum.bytes)
+        return false;
+    st_filter_push(r->filter, datum);
+    return true;
 }
 
 static bool put_datum(reader *r, st_type type, st_type given, st_datum datum, int slack)
@@ -296,7 +298,7 @@ static bool put_datum(reader *r, st_type type, st_type given, st_datum datum, in
     return datum.bytes && succeeds(r, st_datum_text(given, datum, &r->value, NULL)) && put_value(r, type, given, slack);
 }
 
-/* `listed`: the parameter is a list, whose items are appended with commas. */
+/* `listed`: the parameter is a list, whose items are all pushed. */
 static bool put_parameter(reader *r, const token *t, st_type type, bool listed, int slack)
 {
     char name[SQL_NAME_BYTES];
@@ -305,9 +307,8 @@ static bool put_parameter(reader *r, const token *t, st_type type, bool listed, 
     bool known = sql_compared_value(r->parameters, name, &value) && listed == (st_type_kind(value.type) == ST_LIST);
     if (known && !listed)
         known = put_datum(r, type, value.type, value.datum, slack);
-    const char *comma = "";
-    for (st_datum item; known && listed && st_items_next(value.type, &value.datum, &item); comma = ",")
-        known = put(r, comma) && put_datum(r, type, st_type_item(value.type), item, slack);
+    for (st_datum item; known && listed && st_items_next(value.type, &value.datum, &item);)
+        known = put_datum(r, type, st_type_item(value.type), item, slack);
     sql_value_free(&value);
     return known;
 }
@@ -322,96 +323,102 @@ static bool put_constant(reader *r, span s, st_type type, int slack)
     if (s.at == last && sql_is_parameter(last->is))
         return put_parameter(r, last, type, false, slack);
     if (s.at == last && type == ST_BOOL && is(last, "TRUE FALSE"))
-        return put(r, is(last, "TRUE") ? "true" : "false");
+        return put_datum(r, type, type, (st_datum){is(last, "TRUE") ? "\1" : "", 1}, slack);
     if (length <= DIGITS_MAX && strspn(s.at->is.text, "-.0123456789") >= length)
         return succeeds(r, pf_buffer_append(&r->value, s.at->is.text, length, NULL)) &&
                put_value(r, type, ST_DECIMAL, slack);
     const bool timed = type == ST_DATE || type == ST_TIMESTAMP;
-    s.at += timed && is(s.at, type == ST_DATE ? "DATE" : "TIMESTAMPTZ");
+    const sql_token text = unquoted(last);
+    /* The session's zone is UTC, so a date or a time without a zone is the same instant under each type that holds it. */
+    const bool zoneless =
+        text.length >= DATE_LENGTH && strspn(text.text + DATE_LENGTH, " T:.0123456789") == text.length - DATE_LENGTH;
+    s.at += timed && is(s.at, type == ST_DATE             ? "DATE"
+                              : !zoneless                 ? "TIMESTAMPTZ"
+                              : text.length > DATE_LENGTH ? "TIMESTAMPTZ TIMESTAMP"
+                                                          : "TIMESTAMPTZ TIMESTAMP DATE");
     if (s.at != last || *last->is.text != '\'' || (type != ST_STRING && !timed))
         return false;
-    const sql_token text = unquoted(last);
     for (size_t i = 0; i < text.length; i += text.text[i] == '\'' ? 2 : 1)
         if (!succeeds(r, pf_buffer_append(&r->value, text.text + i, 1, NULL)))
             return false;
     return put_value(r, type, type, slack);
 }
 
-/* ---- conditions; each function appends a filter that the condition implies, or returns false ---- */
+/* ---- conditions; each function returns one that the text implies ---- */
 
-static bool put_test(reader *r, const st_column_spec *spec, const char *sign)
+/* `known`: all its values were pushed. */
+static st_condition *compare(reader *r, const st_column_spec *spec, filter_kind kind, bool known)
 {
-    return succeeds(r, pf_duck_quote(r->out, '"', spec->name, NULL)) && put(r, sign);
+    if (known && ++r->comparisons <= ST_FILTER_COMPARISONS_MAX)
+        return st_filter_compare(r->filter, (uint32_t)(spec - r->target->specs), spec->type, kind);
+    st_filter_drop_pushed(r->filter);
+    return NULL;
 }
 
-static bool put_range(reader *r, const st_column_spec *spec, span low, span high)
+static st_condition *read_range(reader *r, const st_column_spec *spec, span low, span high)
 {
-    return put_test(r, spec, ">=") && put_constant(r, low, spec->type, -1) && put(r, " and ") &&
-           put_test(r, spec, "<=") && put_constant(r, high, spec->type, 1);
+    st_condition *lower = compare(r, spec, FILTER_GREATER_EQUAL, put_constant(r, low, spec->type, -1));
+    st_condition *upper = compare(r, spec, FILTER_LESS_EQUAL, put_constant(r, high, spec->type, 1));
+    return lower && upper ? st_filter_and(r->filter, lower, upper) : NULL;
 }
 
 static bool put_list(reader *r, const st_column_spec *spec, span list)
 {
-    bool known = put_test(r, spec, " in (");
     if (list.end - list.at == 1 && sql_is_parameter(list.at->is))
-        return known && put_parameter(r, list.at, spec->type, true, 0) && put(r, ")");
-    known = known && is_bracket(list);
+        return put_parameter(r, list.at, spec->type, true, 0);
+    bool known = is_bracket(list);
     for (span rest = {list.at + 1, list.end - 1}; known && rest.at <= rest.end;)
-        known = put_constant(r, split(&rest, ","), spec->type, 0) && put(r, rest.at <= rest.end ? "," : ")");
+        known = put_constant(r, split(&rest, ","), spec->type, 0);
     return known;
 }
 
-static bool put_comparison(reader *r, span s)
+/* In SQL, NaN is the greatest float. So a lower bound of a float counts only if another term rejects NaN. With `others`,
+ * which are those terms, nothing but such a bound is read. */
+static st_condition *read_comparison(reader *r, span s, const st_condition *others)
 {
     const token *sign = find(s, "= == < <= > >= IN BETWEEN");
-    if (sign == s.end)
-        return false;
+    if (sign == s.end || (others && !is(sign, "< <= > >=")))
+        return NULL;
     span left = {s.at, sign}, right = {sign + 1, s.end};
     const st_column_spec *spec = target_column(r, left);
     if (is(sign, "IN"))
-        return spec && put_list(r, spec, right);
+        return spec ? compare(r, spec, FILTER_EQUAL, put_list(r, spec, right)) : NULL;
     if (is(sign, "BETWEEN")) {
         const span low = split(&right, "AND");
-        return spec && put_range(r, spec, low, right);
+        return spec ? read_range(r, spec, low, right) : NULL;
     }
     const span constant = spec ? right : left;
     const bool upper = (*sign->is.text == '<') == (spec != NULL), closed = sign->is.length == 2;
     if (!spec && !(spec = target_column(r, right)))
-        return false;
+        return NULL;
     if (*sign->is.text == '=')
-        return is_float(spec->type) ? put_range(r, spec, constant, constant)
-                                    : put_test(r, spec, "=") && put_constant(r, constant, spec->type, 0);
-    if (is_float(spec->type) && !upper) /* in SQL, NaN is the greatest float */
-        return false;
-    return put_test(r, spec, upper ? "<" : ">") && put(r, closed ? "=" : "") &&
-           put_constant(r, constant, spec->type, 1);
+        return is_float(spec->type) ? read_range(r, spec, constant, constant)
+                                    : compare(r, spec, FILTER_EQUAL, put_constant(r, constant, spec->type, 0));
+    if (is_float(spec->type) && !upper ? !st_condition_compares(others, (uint32_t)(spec - r->target->specs))
+                                       : others != NULL)
+        return NULL;
+    return upper ? compare(r, spec, closed ? FILTER_LESS_EQUAL : FILTER_LESS, put_constant(r, constant, spec->type, 1))
+                 : compare(r, spec, closed ? FILTER_GREATER_EQUAL : FILTER_GREATER,
+                           put_constant(r, constant, spec->type, -1));
 }
 
-static bool put_any(reader *r, span s, unsigned depth);
-
-/* *any: a term of this conjunction has been appended. */
-static void put_terms(reader *r, span s, unsigned depth, bool *any)
+static st_condition *read_any(reader *r, span s, unsigned depth)
 {
-    while (s.at <= s.end) {
-        const span term = split(&s, "AND");
-        const size_t before = r->out->length;
-        const bool known =
-            put(r, *any ? " and " : "") &&
-            (is_bracket(term) ? put_any(r, (span){term.at + 1, term.end - 1}, depth + 1) : put_comparison(r, term));
-        r->out->length = known ? r->out->length : before;
-        *any |= known;
+    st_condition *any = depth < DEPTH_MAX && find(s, NO_CONDITION) == s.end ? st_filter_never(r->filter) : NULL;
+    while (any && s.at <= s.end) {
+        const span terms = split(&s, "OR");
+        st_condition *all = NULL;
+        for (span rest = terms; rest.at <= rest.end;) {
+            const span term = split(&rest, "AND");
+            all = st_filter_and(r->filter, all,
+                                is_bracket(term) ? read_any(r, (span){term.at + 1, term.end - 1}, depth + 1)
+                                                 : read_comparison(r, term, NULL));
+        }
+        for (span rest = terms; all && rest.at <= rest.end;)
+            all = st_filter_and(r->filter, all, read_comparison(r, split(&rest, "AND"), all));
+        any = st_filter_or(any, all);
     }
-}
-
-static bool put_any(reader *r, span s, unsigned depth)
-{
-    bool known = depth < DEPTH_MAX && find(s, NO_CONDITION) == s.end && put(r, "(");
-    while (known && s.at <= s.end) {
-        known = false;
-        put_terms(r, split(&s, "OR"), depth, &known);
-        known = known && put(r, s.at <= s.end ? " or " : ")");
-    }
-    return known;
+    return any;
 }
 
 /* ---- FROM clauses ---- */
@@ -484,7 +491,7 @@ static bool read_from(reader *r, const token *t)
 }
 
 /* Adds each reference of the clause that has a filter to that of its type, as an alternative. */
-static void translate_from(reader *r, sql_table *tables, pf_buffer *filters)
+static void translate_from(reader *r, sql_table *tables, st_condition **filters)
 {
     for (r->scope = r->conditions; r->scope < r->conditions + r->condition_count; r->scope++)
         note_equalities(r, r->scope->text);
@@ -492,16 +499,16 @@ static void translate_from(reader *r, sql_table *tables, pf_buffer *filters)
         if (!r->target->type)
             continue;
         const ptrdiff_t type = r->target->type - r->schema->types;
-        bool any = false;
-        r->out = &filters[type];
-        for (r->scope = r->conditions; r->scope < r->conditions + r->condition_count; r->scope++) {
-            const size_t before = r->out->length;
-            const bool known = put(r, any ? " and " : before ? " or " : "") && put_any(r, r->scope->text, 0);
-            r->out->length = known ? r->out->length : before;
-            any |= known;
-        }
-        tables[type].references += any;
-        r->tokens.items[r->target->table - r->tokens.items].read = any;
+        st_condition *all = NULL;
+        if (!tables[type].filter && !succeeds(r, st_filter_new(&tables[type].filter, NULL)))
+            return;
+        r->filter = tables[type].filter;
+        r->comparisons = 0;
+        for (r->scope = r->conditions; r->scope < r->conditions + r->condition_count; r->scope++)
+            all = st_filter_and(r->filter, all, read_any(r, r->scope->text, 0));
+        if (all)
+            filters[type] = tables[type].references++ > 0 ? st_filter_or(filters[type], all) : all;
+        r->tokens.items[r->target->table - r->tokens.items].read = all != NULL;
     }
 }
 
@@ -529,7 +536,7 @@ static const st_type_def *find_counted(const reader *r)
     return is(t, "FROM") && is_name(t + 1) && is_end(t + 2, ";") ? find_type(r, t + 1) : NULL;
 }
 
-static void read_query(reader *r, sql_session *session, pf_buffer *filters)
+static void read_query(reader *r, sql_session *session, st_condition **filters)
 {
     const st_type_def *counted = find_counted(r);
     if (counted)
@@ -547,25 +554,22 @@ static void read_query(reader *r, sql_session *session, pf_buffer *filters)
     for (uint32_t i = 0; i < r->schema->type_count && r->status == SLUICE_OK; i++) {
         sql_table *table = &session->tables[i];
         const st_type_def *type = &r->schema->types[i];
-        /* It fails beyond the limits of a filter. Without a lookup, DuckDB's own test is as fast. */
-        if (table->references > 0 && succeeds(r, pf_buffer_append(&filters[i], "", 1, NULL)) &&
-            succeeds(r, st_filter_open(session->call->snapshot, type, (const char *)filters[i].data, NULL,
-                                       &table->filter, NULL)) &&
-            st_filter_access(table->filter, type).by != ST_BY_SCAN)
-            continue;
-        table->references = 0;
+        if (table->filter)
+            r->status = st_filter_finish(&table->filter, filters[i], NULL);
+        /* Without a lookup or skipped batches, DuckDB's own test is as fast. */
+        if (!table->filter ||
+            (st_filter_access(table->filter, type).by == ST_BY_SCAN && !st_filter_can_skip(table->filter, type)))
+            table->references = 0;
     }
 }
 
 sluice_status sql_push_down(sql_session *session, const char *text, const op_value *parameters, sluice_error *err)
 {
     reader r = {.schema = st_snapshot_view(session->call->snapshot)->schema, .parameters = parameters};
-    pf_buffer *filters = NULL;
+    st_condition **filters = NULL;
     PF_TRY(PF_NEW(filters, r.schema->type_count, err));
     if (read_tokens(&r, text))
         read_query(&r, session, filters);
-    for (uint32_t i = 0; i < r.schema->type_count; i++)
-        pf_buffer_free(&filters[i]);
     free(filters);
     free(r.tokens.items);
     pf_buffer_free(&r.value);

@@ -6,6 +6,7 @@
 #include "ops/output/rows.h"
 #include "ops/query/session.h"
 #include "store/read/selection.h"
+#include "store/read/skipping.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
@@ -145,6 +146,21 @@ static void bind_scan(void *info)
         duck.bind_set_error(info, sql_note_failure(session, &error));
 }
 
+/* A filter that leaves few batches is read like a lookup. A pushed one that leaves most is dropped, since copying the rows
+ * that pass costs more than DuckDB's test. */
+static sluice_status weigh_filter(table_scan *scan, st_table_reader *reader, sluice_error *err)
+{
+    const table *bound = &scan->table;
+    const st_access access = st_filter_access(scan->filter, bound->type);
+    uint64_t reach = UINT64_MAX;
+    if (access.by == ST_BY_SCAN && st_filter_can_skip(scan->filter, bound->type))
+        PF_TRY(st_table_reach(reader, scan->filter, bound->rows / 2, &reach, err));
+    scan->lookup = access.by >= ST_BY_VALUE || (reach <= bound->rows / 2 && reach < PARALLEL_ROWS);
+    if (access.by == ST_BY_SCAN && reach > bound->rows / 2 && !bound->own)
+        scan->filter = NULL;
+    return SLUICE_OK;
+}
+
 static sluice_status plan_scan(void *info, const table *bound, sluice_error *err)
 {
     uint32_t outputs = (uint32_t)duck.init_get_column_count(info), ahead = op_has_row_id(bound->type);
@@ -166,13 +182,14 @@ static sluice_status plan_scan(void *info, const table *bound, sluice_error *err
         else
             scan->columns[scan->count++] = column - ahead;
     }
-    scan->lookup = scan->filter && st_filter_access(scan->filter, bound->type).by >= ST_BY_VALUE;
+    duck.init_set_init_data(info, scan, release);
+    if (scan->filter)
+        PF_TRY(weigh_filter(scan, reader, err));
     if (scan->lookup || bound->use->counted)
         scan->fragments = 1;
     else if (estimate_rows(bound) >= PARALLEL_ROWS)
         pf_duck_parallelize(&bound->session->db);
     duck.init_set_max_threads(info, scan->fragments ? scan->fragments : 1);
-    duck.init_set_init_data(info, scan, release);
     return SLUICE_OK;
 }
 

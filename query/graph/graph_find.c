@@ -74,14 +74,15 @@ static st_access choose_run(const search *sought)
 }
 
 /* *ret_fits is false if a column cannot hold its value. */
-static sluice_status make_key(const search *sought, const uint32_t *columns, uint32_t count, qy_key *key, bool *ret_fits,
-                              sluice_error *err)
+static sluice_status make_key(const search *sought, const uint32_t *columns, uint32_t count, qy_key *key,
+                              bool *ret_fits, sluice_error *err)
 {
     *ret_fits = true;
     key->count = 0;
     for (uint32_t i = 0; i < count && *ret_fits; i++)
         PF_TRY(qy_key_add_value(sought->graph, key, sought->table->stored->properties[columns[i]].type,
-                                sought->values[position_of(sought->table, sought->properties, columns[i])], ret_fits, err));
+                                sought->values[position_of(sought->table, sought->properties, columns[i])], ret_fits,
+                                err));
     return SLUICE_OK;
 }
 
@@ -102,8 +103,8 @@ static sluice_status locate_unique(search *sought, uint32_t unique, const qy_key
     if (table->rows == 0)
         return SLUICE_OK;
     PF_TRY(qy_table_open(sought->graph, table, err));
-    PF_TRY(st_table_each_match(table->reader, ST_RUN_UNIQUE, unique, key->columns, key->count, 0, take_place,
-                               ret_place, err));
+    PF_TRY(st_table_each_match(table->reader, ST_RUN_UNIQUE, unique, key->columns, key->count, 0, take_place, ret_place,
+                               err));
     return *ret_place == QY_NO_ROW ? SLUICE_OK
                                    : qy_note_row(sought->graph, qy_row(table, *ret_place), QY_PROBE_ROW, err);
 }
@@ -114,7 +115,8 @@ static sluice_status probe(search *sought, st_access run, sluice_error *err)
     uint64_t place = QY_NO_ROW;
     bool fits = false;
     qy_key key;
-    PF_TRY(make_key(sought, columns, st_run_columns(sought->table->stored, run.use, run.unique, columns), &key, &fits, err));
+    PF_TRY(make_key(sought, columns, st_run_columns(sought->table->stored, run.use, run.unique, columns), &key, &fits,
+                    err));
     if (fits)
         PF_TRY(run.use == ST_RUN_UNIQUE ? locate_unique(sought, run.unique, &key, &place, err)
                                         : qy_locate_key(sought->graph, sought->table, &key, &place, err));
@@ -276,7 +278,8 @@ static sluice_status search_columns(search *sought, sluice_error *err)
     }
     PF_TRY(make_key(sought, columns, count, &key, &fits, err));
     const st_equality equality = {columns, key.columns, count, graph->cache_limit};
-    const sluice_status status = fits ? st_select_equal(sought->table->reader, &equality, &effort, &graph->candidates, err) : SLUICE_OK;
+    const sluice_status status =
+        fits ? st_select_equal(sought->table->reader, &equality, &effort, &graph->candidates, err) : SLUICE_OK;
     graph->unpacked += effort.unpacked;
     graph->reads += effort.examined;
     return status;

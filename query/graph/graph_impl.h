@@ -26,8 +26,8 @@
 #include "query/value/convert.h"
 #include "store/fragment/key.h"
 #include "store/read/links.h"
-#include "store/read/topology.h"
 #include "store/read/memos.h"
+#include "store/read/topology.h"
 #include "store/schema/labels.h"
 
 #define QY_NEW_ROW    (UINT64_C(1) << 63)
@@ -260,7 +260,8 @@ sluice_status qy_note_scan(qy_graph *graph, qy_table *table, sluice_error *err);
 /* Like qy_table_column, in the snapshot's type. */
 int qy_stored_column(const qy_table *table, qy_name *name);
 /* Appends the stored rows of an open table that may have the property in `_extra`. */
-sluice_status qy_table_extra_rows(qy_graph *graph, qy_table *table, qy_name *name, st_row_places *rows, sluice_error *err);
+sluice_status qy_table_extra_rows(qy_graph *graph, qy_table *table, qy_name *name, st_row_places *rows,
+                                  sluice_error *err);
 /* Puts the ids of rows into the order of a scan, each once. */
 void qy_order_rows(st_row_places *rows);
 

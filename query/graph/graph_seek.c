@@ -102,7 +102,7 @@ static sluice_status find_candidates(qy_graph *graph, const qy_table *table, con
 }
 
 static sluice_status qy_table_next_candidates(qy_graph *graph, qy_table *table, const qy_seek *seek, qy_scan *scan,
-                                       size_t limit, qy_refs *rows, bool *ret_done, sluice_error *err)
+                                              size_t limit, qy_refs *rows, bool *ret_done, sluice_error *err)
 {
     const uint32_t fragment = scan->fragment_;
     st_candidates found = {0};

@@ -29,7 +29,8 @@ int qy_stored_column(const qy_table *table, qy_name *name)
     return table->stored && (uint32_t)column < table->stored->property_count ? column : -1;
 }
 
-sluice_status qy_table_extra_rows(qy_graph *graph, qy_table *table, qy_name *name, st_row_places *rows, sluice_error *err)
+sluice_status qy_table_extra_rows(qy_graph *graph, qy_table *table, qy_name *name, st_row_places *rows,
+                                  sluice_error *err)
 {
     const int column = qy_stored_column(table, name);
     if (table->extra_column < 0 || (column >= 0 && !table->stored->properties[column].nullable))
@@ -62,10 +63,14 @@ typedef struct translation {
 
 static filter_kind kind_of(qy_operator op)
 {
-    static const filter_kind kinds[QY_OPERATORS] = {
-        [QY_EQUAL] = FILTER_EQUAL, [QY_IN] = FILTER_EQUAL, [QY_NOT_EQUAL] = FILTER_NOT_EQUAL, [QY_LESS] = FILTER_LESS,
-        [QY_LESS_EQUAL] = FILTER_LESS_EQUAL, [QY_GREATER] = FILTER_GREATER, [QY_GREATER_EQUAL] = FILTER_GREATER_EQUAL,
-        [QY_STARTS_WITH] = FILTER_STARTS_WITH};
+    static const filter_kind kinds[QY_OPERATORS] = {[QY_EQUAL] = FILTER_EQUAL,
+                                                    [QY_IN] = FILTER_EQUAL,
+                                                    [QY_NOT_EQUAL] = FILTER_NOT_EQUAL,
+                                                    [QY_LESS] = FILTER_LESS,
+                                                    [QY_LESS_EQUAL] = FILTER_LESS_EQUAL,
+                                                    [QY_GREATER] = FILTER_GREATER,
+                                                    [QY_GREATER_EQUAL] = FILTER_GREATER_EQUAL,
+                                                    [QY_STARTS_WITH] = FILTER_STARTS_WITH};
     PF_ASSERT(op <= QY_GREATER_EQUAL || op == QY_IN || op == QY_STARTS_WITH);
     return kinds[op];
 }
@@ -120,7 +125,8 @@ static sluice_status translate_test(translation *t, const qy_predicate *test, st
     const st_type type = t->table->stored->properties[column].type;
     const qy_value *values = listed ? test->value.items : &test->value;
     const size_t count = t->without_values ? 0 : listed ? test->value.length : 1;
-    if (st_type_is_nested(type) || (kind == FILTER_STARTS_WITH && type != ST_STRING) || !compares_alike(type, values, count))
+    if (st_type_is_nested(type) || (kind == FILTER_STARTS_WITH && type != ST_STRING) ||
+        !compares_alike(type, values, count))
         return SLUICE_OK;
     if (t->without_values)
         st_filter_push(t->filter, (st_datum){zeros, type == ST_BOOL ? 1 : st_type_width(type)});
@@ -131,7 +137,8 @@ static sluice_status translate_test(translation *t, const qy_predicate *test, st
     return SLUICE_OK;
 }
 
-static sluice_status translate(translation *t, const qy_predicate *predicate, unsigned depth, st_condition **ret_condition)
+static sluice_status translate(translation *t, const qy_predicate *predicate, unsigned depth,
+                               st_condition **ret_condition)
 {
     const bool any = predicate->kind == QY_PREDICATE_ANY;
     *ret_condition = NULL;
@@ -184,11 +191,13 @@ static qy_access_path path_of(const qy_table *table, const qy_predicate *predica
         return (qy_access_path){QY_BY_KEY, NULL, fmin(rows, lookups)};
     if (!access.index)
         return (qy_access_path){QY_BY_SCAN, NULL, rows};
-    return access.by == ST_BY_VALUE ? (qy_access_path){QY_BY_VALUE, access.index->name, fmin(rows, lookups * sqrt(rows) / 4)}
-                                    : (qy_access_path){QY_BY_RANGE, access.index->name, rows / 8};
+    return access.by == ST_BY_VALUE
+               ? (qy_access_path){QY_BY_VALUE, access.index->name, fmin(rows, lookups * sqrt(rows) / 4)}
+               : (qy_access_path){QY_BY_RANGE, access.index->name, rows / 8};
 }
 
-sluice_status qy_graph_access(qy_graph *graph, const qy_selection *selection, qy_access_path *ret_path, sluice_error *err)
+sluice_status qy_graph_access(qy_graph *graph, const qy_selection *selection, qy_access_path *ret_path,
+                              sluice_error *err)
 {
     bool first = true;
     *ret_path = (qy_access_path){0};
@@ -229,8 +238,8 @@ void qy_cursor_reset(qy_cursor *cursor)
     *cursor = (qy_cursor){0};
 }
 
-static sluice_status add_extra_rows(qy_graph *graph, qy_table *table, const qy_predicate *predicate, st_row_places *rows,
-                                    sluice_error *err)
+static sluice_status add_extra_rows(qy_graph *graph, qy_table *table, const qy_predicate *predicate,
+                                    st_row_places *rows, sluice_error *err)
 {
     if (predicate->kind == QY_PREDICATE_TEST)
         return qy_table_extra_rows(graph, table, predicate->property, rows, err);
@@ -242,8 +251,8 @@ static sluice_status add_extra_rows(qy_graph *graph, qy_table *table, const qy_p
     return SLUICE_OK;
 }
 
-static sluice_status begin_table(qy_graph *graph, qy_table *table, const qy_predicate *predicate, qy_cursor_state *state,
-                                 sluice_error *err)
+static sluice_status begin_table(qy_graph *graph, qy_table *table, const qy_predicate *predicate,
+                                 qy_cursor_state *state, sluice_error *err)
 {
     state->began = true;
     if (table->rows == 0 || !predicate)
@@ -273,8 +282,8 @@ static sluice_status refill(const qy_table *table, qy_cursor_state *state, st_ef
     }
 }
 
-static sluice_status next_selected(qy_graph *graph, const qy_table *table, qy_cursor_state *state, size_t limit, qy_refs *rows,
-                                   bool *ret_done, sluice_error *err)
+static sluice_status next_selected(qy_graph *graph, const qy_table *table, qy_cursor_state *state, size_t limit,
+                                   qy_refs *rows, bool *ret_done, sluice_error *err)
 {
     st_effort effort = {.watch = graph->watch};
     const sluice_status status = state->picks.count > 0 ? SLUICE_OK : refill(table, state, &effort, err);

@@ -16,7 +16,8 @@ typedef struct st_column_choice {
     /* Which columns will be read? It may ask the fragment only for its columns' names and properties. */
     bool (*wants)(const void *context, const st_fragment *fragment, uint32_t column);
     const void *context;
-    bool (*wants_batch)(const void *context, const st_fragment *fragment, uint32_t batch); /* by its bounds; NULL: all */
+    bool (*wants_batch)(const void *context, const st_fragment *fragment,
+                        uint32_t batch); /* by its bounds; NULL: all */
 } st_column_choice;
 
 sluice_status st_fragment_open_columns(pf_volume *volume, uint64_t table, const st_fragment_info *info,

@@ -53,7 +53,7 @@ struct st_fragment {
     pf_xxh128 *messages;  /* of the schema, then of each batch */
     pf_xxh128 *checksums; /* of each buffer of each batch */
     st_column *cache;     /* of each column of each batch, where it is ready */
-    st_bounds *bounds; /* of the same; NULL: the footer has none */
+    st_bounds *bounds;    /* of the same; NULL: the footer has none */
     column_state *states;
     st_ipc_owned owned, spilled;
     char path[ST_PATH_MAX];
@@ -528,7 +528,8 @@ uint64_t st_fragment_batch_rows(const st_fragment *fragment, uint32_t batch)
 st_bounds st_fragment_bounds(const st_fragment *fragment, uint32_t batch, uint32_t column)
 {
     PF_ASSERT(batch < fragment->batch_count && column < fragment->columns);
-    return fragment->bounds ? fragment->bounds[(size_t)batch * fragment->columns + column] : (st_bounds){0, ST_RANK_MAX};
+    return fragment->bounds ? fragment->bounds[(size_t)batch * fragment->columns + column]
+                            : (st_bounds){0, ST_RANK_MAX};
 }
 
 uint32_t st_fragment_columns(const st_fragment *fragment)

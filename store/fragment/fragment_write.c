@@ -179,7 +179,8 @@ static sluice_status put_footer(st_fragment_writer *writer, sluice_error *err)
         return pf_fail(err, writer->failed, "an earlier batch of this fragment failed");
     if (writer->rows.length + writer->messages.length + writer->checksums.length + writer->bounds.length >= UINT32_MAX)
         return pf_fail(err, SLUICE_RESOURCE_LIMIT, "the footer of a file would be too large");
-    st_arrow_pair pairs[5] = {pair_of(rows, &writer->rows), pair_of(heads, &writer->messages), pair_of(sums, &writer->checksums)};
+    st_arrow_pair pairs[5] = {pair_of(rows, &writer->rows), pair_of(heads, &writer->messages),
+                              pair_of(sums, &writer->checksums)};
     uint32_t count = 3;
     if (writer->type.length > 0)
         pairs[count++] = pair_of(type, &writer->type);

@@ -18,7 +18,7 @@
 #include "store/fragment/sorted_term.h"
 #include "store/index/index.h"
 
-#define ST_POSTING_MAX 10u  /* bytes */
+#define ST_POSTING_MAX 10u /* bytes */
 
 static inline uint8_t *st_varint_put(uint8_t *to, uint32_t value)
 {

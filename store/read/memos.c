@@ -91,9 +91,9 @@ typedef struct search {
     st_equality sought;
     st_effort *effort;
     st_row_places *places;
-    st_memo *memo;                 /* being made */
-    st_datum name;                 /* in `_extra` */
-    PF_ARRAY(uint64_t) hashes;     /* by position, of the fragment that was hashed last */
+    st_memo *memo;             /* being made */
+    st_datum name;             /* in `_extra` */
+    PF_ARRAY(uint64_t) hashes; /* by position, of the fragment that was hashed last */
     st_filter *filter;
     st_selector *selector;
 } search;
@@ -234,7 +234,8 @@ static sluice_status hash_file(search *s, uint32_t i, st_memo *memo, sluice_erro
     for (uint32_t bucket = 0; bucket < memo->buckets; bucket++)
         starts[bucket + 1] += starts[bucket];
     for (size_t row = s->hashes.count; row-- > 0;)
-        entries[--starts[bucket_of(memo, s->hashes.items[row])]] = ((uint32_t)s->hashes.items[row] & ~mask) | (uint32_t)row;
+        entries[--starts[bucket_of(memo, s->hashes.items[row])]] =
+            ((uint32_t)s->hashes.items[row] & ~mask) | (uint32_t)row;
     complete(memo);
     return SLUICE_OK;
 }
@@ -249,7 +250,8 @@ static sluice_status select_in_file(search *s, uint32_t i, sluice_error *err)
         for (uint32_t k = 0; k < s->sought.count; k++) {
             const st_column *value = s->sought.values[k];
             st_filter_push(s->filter, st_column_datum(value, 0));
-            all = st_filter_and(s->filter, all, st_filter_compare(s->filter, s->sought.columns[k], value->type, FILTER_EQUAL));
+            all = st_filter_and(s->filter, all,
+                                st_filter_compare(s->filter, s->sought.columns[k], value->type, FILTER_EQUAL));
         }
         PF_TRY(st_filter_finish(&s->filter, all, err));
         PF_TRY(st_selector_open(s->reader, s->filter, &s->selector, err));

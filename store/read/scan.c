@@ -97,7 +97,9 @@ static bool reads_batch(const void *context, const st_fragment *fragment, uint32
 /* NULL if it reads all columns of all batches. */
 static const st_column_choice *choice_of(const st_scan *scan)
 {
-    return !scan->with_commits && (scan->choice.wants_batch || memchr(scan->needed, 0, scan->layout_count)) ? &scan->choice : NULL;
+    return !scan->with_commits && (scan->choice.wants_batch || memchr(scan->needed, 0, scan->layout_count))
+               ? &scan->choice
+               : NULL;
 }
 
 static sluice_status choose_columns(st_scan *scan, const uint32_t *columns, uint32_t count, sluice_error *err)

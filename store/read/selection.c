@@ -28,9 +28,9 @@ struct st_selector {
     bool looks_up, skips;
     st_read_ahead ahead;
     uint32_t fragment;
-    uint32_t batch; /* the next one of st_selector_next */
-    uint64_t first, end; /* its position, and that at which it stops */
-    uint64_t examined; /* by the last pick */
+    uint32_t batch;           /* the next one of st_selector_next */
+    uint64_t first, end;      /* its position, and that at which it stops */
+    uint64_t examined;        /* by the last pick */
     st_candidates candidates; /* live ones */
     PF_ARRAY(uint32_t) picks;
     PF_ARRAY(uint8_t) keep;
@@ -68,7 +68,8 @@ st_access st_choose_run(const st_type_def *type, st_fixed_fn *is_fixed, const vo
         st_access run = {ST_BY_RUN, .use = i == 0 ? ST_RUN_KEY : i == type->unique_count + 1 ? ST_RUN_FROM : ST_RUN_TO};
         if (i > 0 && i <= type->unique_count)
             run = (st_access){ST_BY_RUN, ST_RUN_UNIQUE, .unique = type->uniques[i - 1].id};
-        for (uint32_t left = st_run_columns(type, run.use, run.unique, columns); left > 0 && is_fixed(context, columns[left - 1]);)
+        for (uint32_t left = st_run_columns(type, run.use, run.unique, columns);
+             left > 0 && is_fixed(context, columns[left - 1]);)
             if (--left == 0)
                 return run;
     }
@@ -94,7 +95,8 @@ static bool find_run(const filter_node *all, const st_type_def *type, run_lookup
     uint32_t columns[ST_RUN_COLUMNS_MAX];
     if (access.by != ST_BY_RUN)
         return false;
-    *run = (run_lookup){access.use, access.unique, st_run_columns(type, access.use, access.unique, columns), .probes = 1};
+    *run =
+        (run_lookup){access.use, access.unique, st_run_columns(type, access.use, access.unique, columns), .probes = 1};
     for (uint32_t i = 0; i < run->count; i++) {
         run->terms[i] = find_equality(all, columns[i]);
         PF_ALWAYS(run->terms[i]);
@@ -323,7 +325,10 @@ sluice_status st_selector_open(st_table_reader *reader, const st_filter *filter,
     bool *needed = NULL;
     sluice_status status;
     PF_TRY(PF_NEW(selector, 1, err));
-    *selector = (st_selector){.reader = reader, .filter = filter, .looks_up = st_filter_access(filter, reader->type).by != ST_BY_SCAN, .skips = st_filter_can_skip(filter, reader->type)};
+    *selector = (st_selector){.reader = reader,
+                              .filter = filter,
+                              .looks_up = st_filter_access(filter, reader->type).by != ST_BY_SCAN,
+                              .skips = st_filter_can_skip(filter, reader->type)};
     PF_GOTO(status, done, st_type_columns(reader->schema, reader->type, &specs, &count, err));
     PF_GOTO(status, done, PF_NEW(needed, count, err));
     PF_GOTO(status, done, add_tested(selector, specs, count, needed, err));
@@ -391,7 +396,8 @@ sluice_status st_selector_pick(st_selector *selector, st_fragment *fragment, uin
     const uint64_t count = candidates->narrowed ? PF_ARRAY_LOWER_BOUND(candidates, &end, pf_compare_u64) - start : rows;
     *ret_picks = (st_picks){0};
     selector->examined = 0;
-    if (count == 0 || (selector->skips && !st_batch_may_pass(selector->filter, selector->reader->type, fragment, batch)))
+    if (count == 0 ||
+        (selector->skips && !st_batch_may_pass(selector->filter, selector->reader->type, fragment, batch)))
         return SLUICE_OK;
     selector->examined = count;
     PF_TRY(PF_ARRAY_RESERVE(&selector->picks, count, err));

@@ -221,7 +221,11 @@ void st_table_reader_replace(st_table_reader *reader, uint32_t i, st_fragment *c
     st_opened *opened = &reader->opened[i];
     st_fragment_close(opened->fragment);
     reader->unpacked -= opened->unpacked;
-    *opened = (st_opened){.fragment = copy, .runs = opened->runs, .memos = opened->memos, .used = opened->used, .stands_in = copy != NULL};
+    *opened = (st_opened){.fragment = copy,
+                          .runs = opened->runs,
+                          .memos = opened->memos,
+                          .used = opened->used,
+                          .stands_in = copy != NULL};
     (void)st_table_reader_pin(reader, i);
     if (copy && pf_mappings_over_budget())
         add_transient(reader, i);
