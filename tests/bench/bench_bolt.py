@@ -37,7 +37,8 @@ def read(driver: Any, nodes: int, count: int) -> None:
         }
         for name, look_up in styles.items():
             times = []
-            for key in dice.choices(range(nodes), k=count):
+            driver.execute_query("MATCH (p:Person {id: 0}) SET p.age = p.age + 1")  # no lookup reads this node
+            for key in dice.choices(range(1, nodes), k=count):
                 began = time.perf_counter()
                 row = look_up(key)
                 times.append(time.perf_counter() - began)

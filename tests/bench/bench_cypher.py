@@ -1,26 +1,30 @@
 """openCypher from Python, for the part "cypher" of scripts/bench.
 
-bench_cypher.py create DATABASE NODES.csv EDGES.csv   makes Ladybug's database
 bench_cypher.py read ENGINE DATABASE NODES            measures reads, and prints checksums of their answers
-bench_cypher.py write HOW GRAPH WRITERS SECONDS ROWS  measures upserts into Sluice by "query" or by "mutate"
+bench_cypher.py write HOW GRAPH WRITERS SECONDS ROWS  measures upserts by "sluice, query" or by "sluice, mutate"
 """
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import importlib
 import itertools
-import json
 import multiprocessing
 import statistics
 import sys
 import time
-from typing import Any, Callable, Iterable
+from typing import Any, Callable
 
+from bench_reads import Engine, checksum, measure, timed
 from peers.python_peer import show, some_ids
 
-Run = Callable[..., list[Any]]
-
+# One row of each type, as in bench_statements.c. They are updates because Ladybug 0.22 miscounts these patterns once it
+# is reopened after inserts of edges.
+COMMITS = (
+    "MATCH (a:Person {id: 0}) SET a.age = 1 - a.age",
+    "MATCH (:Person {id: 0})-[k:KNOWS]->() SET k.since = k.since + 1",
+)
 TURNS = 4  # of each lookup; the first warms up
 LOOKUPS = {  # bench_statements.c has the same
     "by key": "MATCH (a:Person {id: $k}) RETURN a.name, a.age",
@@ -46,70 +50,41 @@ SCANS = {  # the graph has no loops, so the rule that a pattern uses an edge onc
 }
 
 
-def timed(work: Callable[[], Any]) -> tuple[float, Any]:
-    began = time.perf_counter()
-    answer = work()
-    return time.perf_counter() - began, answer
-
-
-def create(database: str, nodes: str, edges: str) -> None:
-    ladybug = importlib.import_module("ladybug")
-    ladybug.Connection(ladybug.Database(database)).execute(f"""
-        CREATE NODE TABLE Person(id INT64 PRIMARY KEY, name STRING, age INT64);
-        CREATE REL TABLE KNOWS(FROM Person TO Person, since INT64);
-        COPY Person FROM '{nodes}' (HEADER=true); COPY KNOWS FROM '{edges}' (HEADER=true); CHECKPOINT""")
-
-
-def runner(engine: str, database: str) -> Run:
-    module = importlib.import_module("ladybug" if engine == "ladybug" else "sluice")
-    if engine == "ladybug":
-        connection = module.Connection(module.Database(database, read_only=True))
-        return lambda *statement: connection.execute(*statement).get_all()
-    graph = module.Graph.open(database, write=False)
-    if engine == "sql":
-        return lambda text: [list(row.values()) for row in graph.sql(text).to_pylist()]
-    return lambda *statement: graph.query(*statement).all()
-
-
-def checksum(rows: Iterable[Any]) -> int:
-    """Of the values of all rows, in any order. bench_statements.c computes the same."""
-    lines = (json.dumps(list(row), separators=(",", ":")).encode() for row in rows)
-    return sum(int.from_bytes(line, "big") % 1000000007 for line in lines)
-
-
-def look_up(run: Run, nodes: int) -> None:
-    """No key is used twice, so that neither a statement with a literal nor the first node is cached."""
+def look_up(engine: Engine, nodes: int) -> None:
+    """Each turn follows a commit. No key is used twice, so that neither a literal nor the first node is cached."""
     most = min(nodes // (6 * TURNS), 1000)
     keys = (7 * number + 3 for number in some_ids(6 * TURNS * most, nodes))
     for style, (name, text) in itertools.product(("parameters", "literals"), LOOKUPS.items()):
         times, answer, count = [], 0, most if style == "parameters" else most // 8
         for _ in range(TURNS):
             took = 0.0
+            engine.commit(COMMITS)
             for key in itertools.islice(keys, count):
                 statement = (text, {"k": key}) if style == "parameters" else (text.replace("$k", str(key)),)
                 began = time.perf_counter()
-                rows = run(*statement)
+                rows = engine.run(*statement)
                 took += time.perf_counter() - began
                 answer += checksum(rows)
             times.append(took)
         show(f"{name}, {style}", "µs", statistics.median(times[1:]) * 1e6 / count)
         show(f"answer of {name}, {style}", "", answer)
+    for name, text in LOOKUPS.items():  # each of these follows a commit
+        values = [{"k": key} for key in itertools.islice(keys, most // 20 + 1)]
+        measure(engine, name + ", single", text, COMMITS, values, states=True)
 
 
-def read(engine: str, database: str, nodes: str) -> None:
-    if engine != "sql":
-        look_up(runner(engine, database), int(nodes))
+def read(subject: str, database: str, nodes: str) -> None:
+    is_sql = subject == "sluice, SQL"
+    if not is_sql:
+        with contextlib.closing(Engine(subject, database)) as engine:
+            look_up(engine, int(nodes))
     for name, texts in SCANS.items():
-        scan = functools.partial(runner(engine, database), texts[engine == "sql"])  # on a new handle
-        took, rows = timed(scan)
-        show(name + ", first", "ms", took * 1e3)
-        show("answer of " + name, "", checksum(rows))
-        if engine != "ladybug" or name != "triangles":  # no target needs that, and it takes the longest
-            show(name, "ms", statistics.median(timed(scan)[0] for _ in range(9 if took < 0.1 else 1)) * 1e3)
+        with contextlib.closing(Engine(subject, database)) as engine:
+            measure(engine, name, texts[is_sql], COMMITS, states=True)
 
 
 def upsert(graph: Any, how: str, ids: range) -> None:
-    if how == "mutate":
+    if how == "sluice, mutate":
         graph.mutate([{"op": "upsert", "node": "Person", "key": key, "set": {"name": "new", "age": 1}} for key in ids])
     elif len(ids) == 1:
         graph.query(
@@ -152,5 +127,5 @@ def write(how: str, path: str, writers: str, seconds: str, rows: str) -> None:
 
 
 if __name__ == "__main__":
-    commands: dict[str, Callable[..., None]] = {"create": create, "read": read, "write": write}
+    commands: dict[str, Callable[..., None]] = {"read": read, "write": write}
     commands[sys.argv[1]](*sys.argv[2:])

@@ -2,7 +2,7 @@
  * Short openCypher statements through the library: the C side of bench_cypher.py.
  *
  * bench_statements GRAPH NODES: microseconds per lookup and a checksum of the answers, as JSON Lines. The keys, the
- * turns and the checksum are those of bench_cypher.py.
+ * turns, the commits and the checksum are those of bench_cypher.py.
  */
 #include "platform/check.h"
 #include "platform/clock.h"
@@ -49,6 +49,13 @@ static int64_t look_up(sluice_graph *graph, const char *text, unsigned long long
     return took;
 }
 
+static void commit(sluice_graph *graph)
+{
+    unsigned long long no_rows = 0;
+    look_up(graph, "MATCH (a:Person {id: 0}) SET a.age = 1 - a.age", 0, &no_rows);
+    look_up(graph, "MATCH (:Person {id: 0})-[k:KNOWS]->() SET k.since = k.since + 1", 0, &no_rows);
+}
+
 int main(int count, char **words)
 {
     static const char *const statements[][2] = {
@@ -63,11 +70,13 @@ int main(int count, char **words)
         (void)fputs("usage: bench_statements GRAPH NODES\n", stderr);
         return 2;
     }
-    demand(sluice_open(words[1], SLUICE_READ, &graph, &err), &err);
+    demand(sluice_open(words[1], SLUICE_WRITE, &graph, &err), &err);
     for (size_t s = 0; s < sizeof statements / sizeof *statements; s++) {
         unsigned long long checksum = 0;
         int64_t took = 0;
         for (unsigned long long i = 0; i < TURNS * lookups; i++) {
+            if (i % lookups == 0)
+                commit(graph);
             took = i == lookups ? 0 : took;
             took += look_up(graph, statements[s][1], ++number * 2654435761u % nodes * 7 + 3, &checksum);
         }

@@ -76,6 +76,9 @@ def of_cypher():
     for work in ("grouped edges", "two-hop count", "triangles"):
         yield Bar("openCypher " + work, "SQL", read("sluice", work), read("sluice, SQL", work), 2)
     yield Bar("openCypher filtered count", "ladybug", read("sluice", "filtered count"), read("ladybug", "filtered count"), 5)
+    for work in ("by key, single", "1 hop, single", "2 hops, single", "filtered count", "grouped edges", "two-hop count", "triangles"):
+        for state, subject in (("after a commit", "sluice"), ("in a transaction", "sluice, in a transaction")):
+            yield Bar("openCypher %s, %s" % (work, state), "repeated", read(subject, work), read("sluice, repeated", work), 1.5)
     for case, measure, limit in (("one row, 1 writing", "commits", 0.8), ("one row, 16 writing", "commits", 0.8), ("one batch", "batch", 2)):
         yield Bar("MERGE by key, " + case, "mutate", ("cypher", case, "sluice, query", measure), ("cypher", case, "sluice, mutate", measure),
                   limit, least=measure == "commits")

@@ -15,7 +15,8 @@ from typing import Any
 from harness import measure
 from harness.bench import ROOT, TINY
 from harness.parts import api
-from harness.parts.cypher import PYTHON, SCHEMA
+from harness.parts.cypher import SCHEMA
+from harness.statements import PYTHON
 
 CLIENT = (PYTHON, os.path.join(ROOT, "tests/bench/bench_bolt.py"))
 WORK = (PYTHON, "-B", os.path.join(ROOT, "tests/bench/bench_bolt_work.py"))

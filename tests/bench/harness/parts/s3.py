@@ -195,12 +195,18 @@ class Part:
             proxy.close()
 
 
-def run(bench):
+def start_server(bench):
+    """None if there is none."""
     if not s3.MINIO.exists() and not shutil.which("radosgw"):
         return bench.results.leave_out("an S3 server", "scripts/setup installs one")
     for name in [name for name in os.environ if name.startswith("AWS_")]:  # no program may see the user's account
         del os.environ[name]
-    server = (s3.Minio if s3.MINIO.exists() else s3.Ceph)(bench.folder)
+    return (s3.Minio if s3.MINIO.exists() else s3.Ceph)(bench.folder)
+
+
+def run(bench):
+    if not (server := start_server(bench)):
+        return
     try:
         part = Part(bench, server)
         part.load()
