@@ -12,6 +12,8 @@
 #define CACHED_BYTES  ((size_t)256 << 10) /* a statement that needs more memory is not kept */
 #define COMPILE_BYTES ((size_t)512 << 20)
 #define MAX_WARNINGS  10
+#define OVERRUN_STEPS 10000  /* beyond four times the estimate */
+#define LONG_STEPS    500000 /* beside which planning for each set of parameters costs little */
 
 struct qy_statement {
     pf_arena arena;
@@ -167,18 +169,27 @@ const qy_description *qy_describe(const qy_statement *statement)
 
 /* ---- runs ---- */
 
-/* A plan is made again for another schema, or when the graph has doubled or halved. */
-static sluice_status refresh_plan(qy_statement *statement, qy_graph *graph, uint64_t epoch, sluice_error *err)
+/* A plan is made again for another schema, when the graph has doubled or halved, or after it has overrun. Within an
+ * epoch, no plan depends on the parameters or the duration of an earlier run. */
+static sluice_status refresh_plan(qy_statement *statement, qy_graph *graph, const qy_options *options,
+                                  sluice_error *err)
 {
+    const uint64_t epoch = options->plan_epoch;
     const pf_sha256 *schema = &qy_graph_view(graph)->schema_identity;
     double nodes = qy_graph_estimate_nodes(graph, NULL) + 16;
     qy_plan *plan = statement->plan;
     if (plan && memcmp(&plan->schema, schema, sizeof *schema) == 0 && nodes < 2 * plan->nodes &&
-        plan->nodes < 2 * nodes && (epoch == 0 || plan->epoch == epoch))
+        plan->nodes < 2 * nodes && (epoch ? plan->epoch == epoch && !plan->sampled : !plan->stale))
         return SLUICE_OK;
+    const bool sampled = plan && plan->stale && !epoch;
     PF_TRY(PF_NEW(plan, 1, err));
-    *plan = (qy_plan){.arena.limit = COMPILE_BYTES, .owners = 1, .schema = *schema, .nodes = nodes, .epoch = epoch};
-    sluice_status status = qy_make_plan(&statement->ast, graph, plan, err);
+    *plan = (qy_plan){.arena.limit = COMPILE_BYTES,
+                      .owners = 1,
+                      .schema = *schema,
+                      .nodes = nodes,
+                      .epoch = epoch,
+                      .sampled = sampled};
+    sluice_status status = qy_make_plan(&statement->ast, graph, options, plan, err);
     release_plan(status == SLUICE_OK ? statement->plan : plan);
     if (status == SLUICE_OK)
         statement->plan = plan;
@@ -204,23 +215,13 @@ static sluice_status bind_parameters(qy_run *run)
     return SLUICE_OK;
 }
 
-static sluice_status watch_graph(void *context, uint64_t rows, sluice_error *err)
-{
-    qy_run *run = context;
-    sluice_error *own = run->cx.err;
-    run->cx.err = err;
-    sluice_status status = qy_tick(run, rows);
-    run->cx.err = own;
-    return status;
-}
-
 sluice_status qy_start(qy_statement *statement, qy_graph *graph, const qy_options *options, qy_run **ret_run,
                        sluice_error *err)
 {
     *ret_run = NULL;
     qy_pacer planning = {.options = options};
     qy_graph_begin(graph, (st_watch){qy_pace, &planning});
-    sluice_status status = refresh_plan(statement, graph, options->plan_epoch, err);
+    sluice_status status = refresh_plan(statement, graph, options, err);
     qy_graph_watch(graph, (st_watch){0});
     PF_TRY(status);
     qy_plan *plan = statement->plan;
@@ -276,7 +277,7 @@ sluice_status qy_next(qy_run *run, const qy_value **row, sluice_error *err)
 {
     bool found = false;
     run->cx.err = err;
-    qy_graph_watch(run->graph, (st_watch){watch_graph, run}); /* other runs may share the graph between calls */
+    qy_graph_watch(run->graph, (st_watch){qy_watch_run, run}); /* other runs may share the graph between calls */
     sluice_status status = next_row(run, &found);
     qy_graph_watch(run->graph, (st_watch){qy_pace, &run->printing});
     if (status == SLUICE_RESOURCE_LIMIT)
@@ -321,6 +322,8 @@ void qy_finish(qy_run *run)
 {
     if (!run)
         return;
+    run->plan->stale |= run->plan->has_guesses && ((double)run->steps > 4 * run->plan->cost + OVERRUN_STEPS ||
+                                                   (run->ast->parameters.count && run->steps > LONG_STEPS));
     for (uint32_t i = 0; i < run->plan->op_count; i++)
         qy_state_free(&run->states[i]);
     qy_graph_watch(run->graph, (st_watch){0});

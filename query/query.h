@@ -92,7 +92,7 @@ typedef struct qy_options {
     void *context;
 } qy_options;
 
-/* Plans the statement for the graph, or reuses its last plan. Reads no rows. `graph` must outlive the run, which
+/* Plans the statement for the graph, or reuses its last plan. It may sample rows. `graph` must outlive the run, which
  * calls qy_graph_begin. The caller calls qy_graph_end. */
 sluice_status qy_start(qy_statement *statement, qy_graph *graph, const qy_options *options, qy_run **run,
                        sluice_error *err);

@@ -284,31 +284,6 @@ sluice_status qy_table_next_rows(qy_graph *graph, qy_table *table, qy_scan *scan
     return SLUICE_OK;
 }
 
-sluice_status qy_graph_scan(qy_graph *graph, const qy_names *labels, qy_scan *scan, size_t limit, qy_refs *nodes,
-                            sluice_error *err)
-{
-    size_t kept = nodes->count;
-    bool finished = false, matches = false;
-    while (scan->table_ < graph->tables.count && !may_hold_nodes(graph->tables.items[scan->table_], labels))
-        scan->table_++;
-    scan->done = scan->table_ == graph->tables.count;
-    if (scan->done)
-        return SLUICE_OK;
-    qy_table *table = graph->tables.items[scan->table_];
-    PF_TRY(qy_table_next_rows(graph, table, scan, limit, nodes, &finished, err));
-    scan->table_ += finished;
-    if (table->labels_column < 0)
-        return SLUICE_OK;
-    for (size_t i = kept; i < nodes->count; i++) {
-        PF_TRY(qy_row_matches(graph, nodes->items[i], labels, &matches, err));
-        PF_TRY(qy_graph_step(graph, err));
-        if (matches)
-            nodes->items[kept++] = nodes->items[i];
-    }
-    nodes->count = kept;
-    return SLUICE_OK;
-}
-
 sluice_status qy_table_each(qy_graph *graph, qy_table *table, qy_row_fn *each, void *context, sluice_error *err)
 {
     qy_scan scan = {0};

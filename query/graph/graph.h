@@ -91,32 +91,11 @@ typedef struct qy_scan { /* zero it to start; it owns nothing */
     uint64_t position_;
     bool done;
 } qy_scan;
-/* Appends about `limit` nodes or fewer, possibly none. Call again until scan->done. */
-sluice_status qy_graph_scan(qy_graph *graph, const qy_names *labels, qy_scan *scan, size_t limit, qy_refs *nodes,
-                            sluice_error *err);
 /* Exactly the nodes with the labels whose properties equal the values, by the language's `=`. It uses a key or a unique
  * tuple where it can. Otherwise it uses a sorted index or scans, until such calls have cost as much as a scan, and
  * then a hash index that it builds. So it also serves for joins and for MERGE. properties->count > 0. */
 sluice_status qy_graph_find(qy_graph *graph, const qy_names *labels, const qy_names *properties, const qy_value *values,
                             qy_refs *nodes, sluice_error *err);
-
-typedef struct qy_bound { /* `property op value` */
-    qy_operator op;
-    qy_value value;
-} qy_bound;
-typedef struct qy_seek {
-    bool relationships;    /* or else nodes */
-    const qy_names *names; /* their types or labels */
-    qy_name *property;
-    qy_bound bounds[2]; /* one =, IN or STARTS WITH; or a lower bound, an upper bound or both */
-    size_t count;
-} qy_seek;
-/* The name of a sorted index, if each type that the seek can find has one on the property; else NULL. */
-const char *qy_graph_index_name(qy_graph *graph, const qy_seek *seek);
-/* Like qy_graph_scan, but leaves out elements of which a sorted index shows that they are outside the bounds. The caller
- * tests the others. One call may append an eighth of a fragment. */
-sluice_status qy_graph_seek(qy_graph *graph, const qy_seek *seek, qy_scan *scan, size_t limit, qy_refs *elements,
-                            sluice_error *err);
 
 /* The node with this elementId, if any. */
 sluice_status qy_graph_find_element(qy_graph *graph, const char *id, size_t length, qy_refs *nodes, sluice_error *err);

@@ -70,11 +70,14 @@ static sluice_status print_match(printer *x, const qy_op *op)
     for (size_t i = 0; i < op->values.count; i++) {
         PRINT(x, "%s", i ? " and" : " by");
         if (op->keys.count)
-            PRINT(x, " %.*s =", (int)op->keys.items[i].length, op->keys.items[i].text);
+            PRINT(x, " %.*s %s", (int)op->keys.items[i].length, op->keys.items[i].text,
+                  op->in_list && i + 1 == op->values.count ? "IN" : "=");
         PF_TRY(print_expr(x, " ", op->values.items[i]));
     }
-    if (op->range.index)
-        PRINT(x, " using index %s", op->range.index);
+    if (op->index)
+        PRINT(x, " using index %s", op->index);
+    else if (op->type == &qy_op_hash_join)
+        PRINT(x, " without an index");
     return SLUICE_OK;
 }
 
@@ -91,7 +94,7 @@ static sluice_status print_details(printer *x, const qy_op *op)
 {
     const qy_op_type *type = op->type;
     const qy_clause *clause = op->clause;
-    if (type == &qy_op_unwind || type == &qy_op_unwind_distinct)
+    if (type == &qy_op_unwind)
         return print_expr(x, " ", op->values.items[0]);
     if (type == &qy_op_scan || type == &qy_op_index_scan || op->values.count || op->relationship)
         return print_match(x, op);
@@ -126,6 +129,8 @@ static sluice_status print_chain(printer *x, const qy_op *op, int indent)
     for (size_t i = 0, first = op->comparisons.count; i < first + op->filters.count; i++)
         PF_TRY(print_expr(x, i ? " and " : " where ",
                           i < first ? op->comparisons.items[i] : op->filters.items[i - first]));
+    for (size_t i = 0; op->relationship && i < op->enforced.count; i++)
+        PF_TRY(print_expr(x, i ? " and " : " at each step ", op->enforced.items[i]));
     PRINT(x, "  (~%.0f rows", op->rows < 1 ? 1 : op->rows);
     if (x->ast->profile)
         PRINT(x, "; read %" PRIu64 ", returned %" PRIu64, x->states[op->id].profile.read,
@@ -141,6 +146,8 @@ static sluice_status print_plan(printer *x, const qy_plan *plan)
 {
     PF_TRY(print_chain(x, plan->root, 0));
     for (size_t i = 0; i < x->ast->subqueries.count; i++) {
+        if (plan->joined[i])
+            continue;
         PF_TRY(print_expr(x, "Subquery ", x->ast->subqueries.items[i]));
         PF_TRY(end_line(x));
         PF_TRY(print_chain(x, plan->subqueries[i], 2));

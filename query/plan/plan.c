@@ -6,8 +6,13 @@
  */
 #include "query/plan/plan.h"
 
+#include "platform/test_switch.h"
+
+#include <math.h>
+
 #define SUBQUERY_RUNS 100 /* assumed for a subquery in an expression */
 #define LIST_ITEMS    10
+#define COSTLY        1000 /* steps, beside which a sample is cheap */
 
 static sluice_status plan_query(qy_planner *p, const qy_query *query);
 
@@ -35,6 +40,19 @@ sluice_status qy_add_filter(qy_planner *p, qy_expr *condition)
     if (!p->last)
         PF_TRY(qy_add_op(p, &qy_op_filter));
     return QY_PUSH(p, &p->last->filters, condition);
+}
+
+double qy_estimate_items(qy_planner *p, const qy_expr *list)
+{
+    qy_value value = list->kind == QY_X_LITERAL ? list->value : qy_null();
+    if (list->kind == QY_X_PARAMETER && p->frame)
+        value = p->frame[list->slot];
+    /* The plan may be used again with a longer parameter. */
+    const double least = list->kind == QY_X_PARAMETER ? LIST_ITEMS : 1;
+    return fmax(value.kind == QY_LIST     ? value.length
+                : list->kind == QY_X_LIST ? (double)list->args.count
+                                          : LIST_ITEMS,
+                least);
 }
 
 /* Adds the slots in [first, end) that a clause at `time` or later reads. */
@@ -148,20 +166,23 @@ static sluice_status add_outer(qy_planner *p, const qy_op_type *type, qy_planner
     return QY_PUSH(p, &p->last->inner, inner->last);
 }
 
-static sluice_status plan_clause(qy_planner *p, const qy_clause *clause, uint32_t base)
+/* Moves *each to the last clause that it has planned. */
+static sluice_status plan_clause(qy_planner *p, qy_clause *const **each, qy_clause *const *end, uint32_t base)
 {
+    const qy_clause *clause = **each;
     qy_planner inner = *p;
     inner.last = NULL;
-    inner.existence = false;
+    inner.existence &= clause->kind == QY_C_MATCH;
+    inner.writing |= clause->writes;
     switch (clause->kind) {
     case QY_C_MATCH:
         if (!clause->optional)
-            return qy_plan_match(p);
-        PF_TRY(qy_plan_match(&inner));
+            return qy_plan_match(p, each, end);
+        PF_TRY(qy_plan_match(&inner, each, end));
         return add_outer(p, &qy_op_optional, &inner);
     case QY_C_MERGE:
-        PF_TRY(qy_plan_match(&inner));
-        if (clause->on_match.count && inner.last->type != &qy_op_seek) { /* a seek finds all of its nodes at once */
+        PF_TRY(qy_plan_match(&inner, each, end));
+        if (clause->on_match.count && !(inner.last->keys.count && inner.last->strict)) { /* a seek finds all at once */
             PF_TRY(qy_add_op(&inner, &qy_op_eager));
             PF_TRY(keep_live(&inner, clause->first_slot, clause->pattern_end, clause->time));
         }
@@ -170,7 +191,7 @@ static sluice_status plan_clause(qy_planner *p, const qy_clause *clause, uint32_
         PF_TRY(plan_query(&inner, clause->query));
         return add_outer(p, clause->query->columns.count ? &qy_op_apply : &qy_op_for_each, &inner);
     case QY_C_UNWIND:
-        p->rows *= LIST_ITEMS;
+        p->rows = fmin(p->rows * qy_estimate_items(p, clause->items.items[0].expr), QY_MAX_ESTIMATE);
         PF_TRY(qy_add_op(p, &qy_op_unwind));
         p->last->slot = clause->items.items[0].slot;
         p->last->unwinds_range = qy_expr_calls(clause->items.items[0].expr, "range");
@@ -178,6 +199,7 @@ static sluice_status plan_clause(qy_planner *p, const qy_clause *clause, uint32_
     case QY_C_UPDATE:
         return qy_add_op(p, &qy_op_update);
     case QY_C_PROCEDURE:
+        p->rows = fmin(p->rows * LIST_ITEMS, QY_MAX_ESTIMATE);
         PF_TRY(qy_add_op(p, &qy_op_procedure));
         return clause->where ? qy_add_filter(p, clause->where) : SLUICE_OK;
     default:
@@ -191,39 +213,19 @@ static bool may_read_graph(const qy_clause *clause)
     return !list || (list->flags & QY_HAS_SUBQUERY) || qy_expr_reads(list, 0, clause->first_slot);
 }
 
-/* Would the clauses after `clause` give the same result if its rows had no repeats? */
-static bool ignores_repeats(const qy_planner *p, const qy_branch *branch, qy_clause *const *clause)
-{
-    qy_clause *const *end = branch->clauses.items + branch->clauses.count;
-    for (; clause < end && (*clause)->kind == QY_C_MATCH; clause++)
-        QY_EACH (condition, (*clause)->conditions)
-            if ((*condition)->flags & QY_HAS_RANDOM)
-                return false;
-    if (clause == end)
-        return p->existence;
-    QY_EACH (key, (*clause)->keys)
-        if (key->expr->flags & QY_HAS_RANDOM)
-            return false;
-    QY_EACH (aggregate, (*clause)->aggregates)
-        if (!aggregate->expr->variant && !qy_expr_calls(aggregate->expr, "min") &&
-            !qy_expr_calls(aggregate->expr, "max"))
-            return false;
-    return (*clause)->distinct || (*clause)->aggregates.count;
-}
-
 static sluice_status plan_branch(qy_planner *p, const qy_branch *branch)
 {
     uint32_t base = branch->clauses.items[0]->first_slot;
     bool reads = false, writes = false; /* since the last Eager */
-    QY_EACH (each, branch->clauses) {
+    qy_clause *const *end = branch->clauses.items + branch->clauses.count;
+    for (qy_clause *const *each = branch->clauses.items; each < end; each++) {
         const qy_clause *clause = p->clause = *each;
         if (p->last && (writes || (reads && clause->writes))) {
             PF_TRY(qy_add_op(p, &qy_op_eager));
             PF_TRY(keep_live(p, base, clause->first_slot, clause->time));
             reads = false;
         }
-        p->distinct = clause->kind == QY_C_MATCH && ignores_repeats(p, branch, each);
-        PF_TRY(plan_clause(p, clause, base));
+        PF_TRY(plan_clause(p, &each, end, base));
         reads = reads || may_read_graph(clause);
         writes = clause->writes;
     }
@@ -260,20 +262,59 @@ static sluice_status plan_query(qy_planner *p, const qy_query *query)
     return keep_items(p, &query->columns, 0);
 }
 
-sluice_status qy_make_plan(const qy_ast *ast, qy_graph *graph, qy_plan *plan, sluice_error *err)
+static sluice_status plan_statement(qy_planner start)
 {
-    const qy_planner start = {.ast = ast, .plan = plan, .graph = graph, .arena = &plan->arena, .err = err, .rows = 1};
+    const qy_ast *ast = start.ast;
+    qy_plan *plan = start.plan;
+    sluice_error *err = start.err;
     qy_planner p = start;
     plan->slot_count = (uint32_t)ast->variables.count;
+    PF_TRY(PF_ARENA_NEW(p.arena, plan->joined, ast->subqueries.count, err));
     PF_TRY(plan_query(&p, ast->query));
     plan->root = p.last;
     PF_TRY(PF_ARENA_NEW(p.arena, plan->subqueries, ast->subqueries.count, err));
     for (size_t i = 0; i < ast->subqueries.count; i++) {
         p = start;
         p.rows = SUBQUERY_RUNS;
+        p.writing = ast->query->writes;
         p.existence = ast->subqueries.items[i]->variant <= QY_S_PATTERN;
         PF_TRY(plan_query(&p, ast->subqueries.items[i]->query));
         plan->subqueries[i] = p.last;
     }
     return SLUICE_OK;
+}
+
+/* Leaves p->frame NULL if a parameter is missing, as EXPLAIN allows. */
+static sluice_status prepare_samples(qy_planner *p)
+{
+    const qy_value given = p->options->parameters;
+    PF_TRY(PF_ARENA_NEW(p->arena, p->frame, p->ast->variables.count, p->err));
+    for (size_t i = 0; p->frame && i < p->ast->parameters.count; i++) {
+        const qy_value *value =
+            given.kind == QY_MAP ? qy_map_find(given, qy_cstring(p->ast->parameters.items[i])) : NULL;
+        if (value)
+            p->frame[i] = *value;
+        else
+            p->frame = NULL;
+    }
+    p->plan->sampled = p->frame != NULL;
+    return SLUICE_OK;
+}
+
+sluice_status qy_make_plan(const qy_ast *ast, qy_graph *graph, const qy_options *options, qy_plan *plan,
+                           sluice_error *err)
+{
+    qy_planner p = {ast, plan, graph, options, .arena = &plan->arena, .err = err, .rows = 1};
+    const qy_plan empty = *plan;
+    if (pf_test_without("samples"))
+        return plan_statement(p);
+    if (!plan->sampled) {
+        PF_TRY(plan_statement(p));
+        if (!plan->has_guesses || plan->cost < COSTLY)
+            return SLUICE_OK;
+        pf_arena_free(&plan->arena);
+        *plan = empty;
+    }
+    PF_TRY(prepare_samples(&p));
+    return plan_statement(p);
 }

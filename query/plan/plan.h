@@ -6,35 +6,29 @@
 #ifndef QUERY_PLAN_PLAN_H
 #define QUERY_PLAN_PLAN_H
 
+#include "query/graph/graph_select.h"
 #include "query/syntax/ast.h"
+
+#define QY_MAX_ESTIMATE 1e30
+#define QY_MAX_KEYS     8 /* of one seek */
 
 typedef struct qy_op_type qy_op_type;
 typedef struct qy_op qy_op;
 
+/* op_anchor.c */
+extern const qy_op_type qy_op_scan, qy_op_index_scan, qy_op_scan_relationships, qy_op_index_expand, qy_op_seek,
+    qy_op_hash_join, qy_op_seek_element, qy_op_seek_value;
 /* op_match.c */
-extern const qy_op_type qy_op_scan, qy_op_seek, qy_op_seek_element, qy_op_seek_value, qy_op_expand, qy_op_expand_into,
-    qy_op_index_scan, qy_op_index_expand;
+extern const qy_op_type qy_op_expand, qy_op_expand_into, qy_op_choose, qy_op_semi_join;
 /* op_path.c */
 extern const qy_op_type qy_op_trails, qy_op_reach, qy_op_shortest, qy_op_shortest_trails;
 /* op_rows.c */
-extern const qy_op_type qy_op_filter, qy_op_project, qy_op_unwind, qy_op_unwind_distinct, qy_op_distinct, qy_op_slice,
-    qy_op_procedure, qy_op_apply, qy_op_optional, qy_op_for_each, qy_op_union;
+extern const qy_op_type qy_op_filter, qy_op_project, qy_op_unwind, qy_op_distinct, qy_op_slice, qy_op_procedure,
+    qy_op_apply, qy_op_optional, qy_op_for_each, qy_op_union;
 /* op_gather.c */
 extern const qy_op_type qy_op_eager, qy_op_sort, qy_op_aggregate;
 /* op_write.c */
 extern const qy_op_type qy_op_update, qy_op_merge;
-
-typedef struct qy_limit { /* `key op value` */
-    qy_operator op;
-    qy_expr *value;
-} qy_limit;
-
-typedef struct qy_range { /* what a sorted index is searched for; the conditions are tested all the same */
-    const char *index;    /* its name; NULL: there is none */
-    qy_name key;
-    qy_limit limits[2]; /* as in qy_seek */
-    size_t count;
-} qy_range;
 
 struct qy_op {
     const qy_op_type *type;
@@ -51,10 +45,22 @@ struct qy_op {
     qy_slots slots;  /* to keep or compare */
     uint32_t base;   /* the slots below it belong to an enclosing query */
     qy_names labels, keys;
-    qy_exprs comparisons; /* of a scan: `node.key op value`, tested for many nodes at once */
-    qy_range range;
     bool unwinds_range; /* its value is a call of range() */
     bool counts;        /* nothing reads what it finds, so a row stands for run->weight of them */
+
+    /* Parts of a pattern; run.h describes deferred errors. */
+    size_t pattern_filters; /* so many of the first filters are its conditions */
+    qy_exprs enforced;      /* further conditions, which a seek or the steps of a path satisfy */
+    bool completes;         /* it is the last operator of the pattern */
+    double bias;            /* of a choice: relationships of the second chain that cost as much as one of the first */
+
+    /* Anchors. */
+    qy_expr *narrowing;   /* AND and OR over `x.key op value`, which the conditions imply; may be NULL */
+    qy_exprs comparisons; /* conditions of that form, tested for many elements at once */
+    const char *index;    /* the name of a sorted index that it uses, or NULL */
+    bool in_list;         /* the last of its values is a list of values to seek */
+    bool strict;          /* nothing can guard its values, so their errors are not deferred */
+    bool may_hash;        /* the graph does not change between its first row and its last */
 
     /* Expansions. */
     const qy_pattern *pattern;
@@ -66,35 +72,45 @@ struct qy_op {
     bool reversed;                         /* it goes from right to left in the pattern */
     bool into;                             /* `slot` is bound already */
     qy_exprs each_relationship, each_node; /* quantifiers whose conditions prune a path */
+    bool binds_path;                       /* something reads the path or its relationships */
+    bool prunes;                           /* trails, by their distance from the bound end */
 };
 
 typedef struct qy_plan {
     pf_arena arena;
     qy_op *root;
     qy_op **subqueries; /* by their index */
+    bool *joined;       /* by the same index: a semi-join replaces it */
     uint32_t op_count, slot_count;
     uint32_t owners;
     pf_sha256 schema; /* it was made for this schema, */
     double nodes;     /* and about so many nodes */
     uint64_t epoch;   /* qy_options.plan_epoch */
+    double cost;      /* an estimate, in steps */
+    bool has_guesses; /* a sample or the parameters can improve its estimates */
+    bool sampled;     /* they did */
+    bool stale;       /* a run has taken so long that the next one samples again */
 } qy_plan;
 
 typedef struct qy_planner {
     const qy_ast *ast;
     qy_plan *plan;
     qy_graph *graph;
+    const qy_options *options;
+    qy_value *frame; /* with the parameters, for samples; NULL unless plan->sampled */
     pf_arena *arena;
     sluice_error *err;
     const qy_clause *clause;
     qy_op *last;           /* of the chain being built */
     double rows;           /* that it is estimated to return */
     bool existence;        /* only whether the query has a row matters */
-    bool distinct;         /* repeats of the clause's rows change no result */
+    bool writing;          /* writes may happen between the rows of the clause */
     sluice_status stopped; /* the first failure of qy_plan_tick */
 } qy_planner;
 
-/* Fills a zeroed plan. After an error too, the caller frees its arena. */
-sluice_status qy_make_plan(const qy_ast *ast, qy_graph *graph, qy_plan *plan, sluice_error *err);
+/* Fills a zeroed plan, from samples if it is costly or plan->sampled is set. After an error too, the caller frees its arena. */
+sluice_status qy_make_plan(const qy_ast *ast, qy_graph *graph, const qy_options *options, qy_plan *plan,
+                           sluice_error *err);
 /* One line of text for each operator, as a list that lives as long as the run (explain.c). */
 sluice_status qy_explain(qy_run *run, qy_value *ret_lines);
 
@@ -103,7 +119,16 @@ sluice_status qy_plan_tick(qy_planner *p);
 /* Appends an operator to the chain; it becomes p->last. */
 sluice_status qy_add_op(qy_planner *p, const qy_op_type *type);
 sluice_status qy_add_filter(qy_planner *p, qy_expr *condition);
-/* The patterns and conditions of p->clause (plan_match.c). */
-sluice_status qy_plan_match(qy_planner *p);
+/* The likely length of a list; at least 1. */
+double qy_estimate_items(qy_planner *p, const qy_expr *list);
+/* The patterns and conditions of a clause, and of those that merge with it. Moves *clause to the last (plan_match.c). */
+sluice_status qy_plan_match(qy_planner *p, qy_clause *const **clause, qy_clause *const *end);
+/* Converts a qy_op.narrowing, or a part of one. Without a run, the values are unset (op_anchor.c). */
+sluice_status qy_make_predicate(qy_run *run, qy_expr *e, pf_arena *arena, qy_predicate **ret, sluice_error *err);
+
+static inline bool qy_narrows(qy_operator op)
+{
+    return op <= QY_GREATER_EQUAL || op == QY_IN || op == QY_STARTS_WITH;
+}
 
 #endif

@@ -1,10 +1,13 @@
 /*
- * The operators that find nodes, and single relationships.
+ * The operators that follow single relationships, and those that match a part of a pattern in an inner chain.
  */
+#include "platform/check.h"
+#include "query/graph/graph_statistics.h"
 #include "query/run/run.h"
-#include "query/value/convert.h"
 
-#define SCAN_ROWS 1024
+#define FIRST_HOPS   64 /* that are listed at once; each further part is twice as long */
+#define MOST_HOPS    4096
+#define SMALL_DEGREE 16
 
 sluice_status qy_bound_node(qy_run *run, uint32_t slot, bool *is_node)
 {
@@ -27,141 +30,11 @@ bool qy_is_used(qy_run *run, const qy_op *op, qy_ref relationship)
     return false;
 }
 
-/* ---- nodes ---- */
-
-static sluice_status next_node(qy_run *run, qy_op *op, qy_state *s, bool *found)
+sluice_status qy_bound_ends(qy_run *run, const qy_op *op, bool *are_nodes)
 {
-    *found = s->next < s->nodes.count;
-    if (*found)
-        run->frame[op->slot] = qy_node(s->nodes.items[s->next++]);
-    return SLUICE_OK;
+    PF_TRY(qy_bound_node(run, op->from, are_nodes));
+    return *are_nodes && op->into ? qy_bound_node(run, op->slot, are_nodes) : SLUICE_OK;
 }
-
-static sluice_status scan_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
-{
-    (void)keep;
-    s->scan = (qy_scan){0};
-    s->next = s->nodes.count = 0;
-    PF_TRY(PF_ARRAY_RESERVE(&s->values, op->range.count, run->cx.err));
-    for (size_t i = 0; i < op->range.count; i++)
-        PF_TRY(qy_eval(run, op->range.limits[i].value, &s->values.items[i]));
-    return SLUICE_OK;
-}
-
-/* The next elements of a scan, or of a search of op->range. A search keeps its values in s->values. */
-static sluice_status read_elements(qy_run *run, qy_op *op, qy_state *s)
-{
-    qy_seek seek = {op->relationship != NULL, op->relationship ? &op->step.types : &op->labels, &op->range.key,
-                    .count = op->range.count};
-    s->next = s->nodes.count = 0;
-    PF_TRY(qy_tick(run, 1));
-    if (!op->range.index)
-        return qy_graph_scan(run->graph, &op->labels, &s->scan, SCAN_ROWS, &s->nodes, run->cx.err);
-    for (size_t i = 0; i < op->range.count; i++)
-        seek.bounds[i] = (qy_bound){op->range.limits[i].op, s->values.items[i]};
-    return qy_graph_seek(run->graph, &seek, &s->scan, SCAN_ROWS, &s->nodes, run->cx.err);
-}
-
-static sluice_status scan_step(qy_run *run, qy_op *op, qy_state *s, bool *found)
-{
-    if (op->counts && !op->comparisons.count) {
-        run->weight = 0;
-        if (!s->scan.done)
-            PF_TRY(qy_graph_count_nodes(run->graph, &op->labels, &run->weight, run->cx.err));
-        s->scan.done = true;
-        *found = run->weight > 0;
-        return SLUICE_OK;
-    }
-    while (s->next == s->nodes.count && !s->scan.done) {
-        PF_TRY(read_elements(run, op, s));
-        for (size_t i = 0; i < op->comparisons.count && s->nodes.count; i++) {
-            const qy_expr *e = op->comparisons.items[i];
-            qy_value value;
-            PF_TRY(qy_eval(run, e->args.items[1], &value));
-            PF_TRY(qy_graph_filter(run->graph, &e->args.items[0]->name, e->variant, value, &s->nodes, run->cx.err));
-        }
-    }
-    if (!op->counts)
-        return next_node(run, op, s, found);
-    run->weight = s->nodes.count - s->next;
-    s->next = s->nodes.count;
-    *found = run->weight > 0;
-    return SLUICE_OK;
-}
-
-const qy_op_type qy_op_scan = {"Scan", .row = scan_row, .step = scan_step};
-const qy_op_type qy_op_index_scan = {"IndexScan", .row = scan_row, .step = scan_step};
-
-/* Datetimes in different zones are distinct items of an IN list, yet can equal one timestamp. */
-static sluice_status drop_repeated_nodes(qy_run *run, const qy_op *op, qy_refs *nodes)
-{
-    size_t kept = 0;
-    while (op->input && op->input->type == &qy_op_unwind_distinct)
-        op = op->input;
-    if (op->type != &qy_op_unwind_distinct)
-        return SLUICE_OK;
-    qy_set *found = &run->states[op->id].sets[0];
-    for (size_t i = 0; i < nodes->count; i++) {
-        uint32_t known = found->count, index = 0;
-        PF_TRY(qy_set_add(found, (qy_value[]){qy_node(nodes->items[i])}, &index, run->cx.err));
-        if (index == known)
-            nodes->items[kept++] = nodes->items[i];
-    }
-    nodes->count = kept;
-    return SLUICE_OK;
-}
-
-static sluice_status seek_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
-{
-    bool by_datetime = false;
-    s->next = s->nodes.count = s->values.count = 0;
-    PF_TRY(PF_ARRAY_RESERVE(&s->values, op->values.count, run->cx.err));
-    for (size_t i = 0; *keep && i < op->values.count; i++) {
-        PF_TRY(qy_eval(run, op->values.items[i], &s->values.items[i]));
-        *keep = s->values.items[i].kind != QY_NULL;
-        PF_TRY(qy_tick(run, qy_cost(s->values.items[i])));
-        by_datetime |= s->values.items[i].depth > 1 /* too costly to search */ || qy_holds_datetime(s->values.items[i]);
-    }
-    const uint64_t reads = *run->reads;
-    if (*keep)
-        PF_TRY(qy_graph_find(run->graph, &op->labels, &op->keys, s->values.items, &s->nodes, run->cx.err));
-    if (*run->reads == reads) /* it has probed a key */
-        *run->reads += s->nodes.count;
-    return by_datetime ? drop_repeated_nodes(run, op, &s->nodes) : SLUICE_OK;
-}
-
-const qy_op_type qy_op_seek = {"Seek", .row = seek_row, .step = next_node};
-
-static sluice_status accept_node(qy_run *run, uint32_t slot, const qy_names *labels, qy_ref node, bool *keep)
-{
-    run->frame[slot] = qy_node(node);
-    *keep = !qy_graph_is_deleted(run->graph, node);
-    return *keep ? qy_graph_has_labels(run->graph, node, labels, keep, run->cx.err) : SLUICE_OK;
-}
-
-static sluice_status seek_element_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
-{
-    qy_value id;
-    s->nodes.count = 0;
-    PF_TRY(qy_eval(run, op->values.items[0], &id));
-    if (id.kind == QY_STRING)
-        PF_TRY(qy_graph_find_element(run->graph, id.text, id.length, &s->nodes, run->cx.err));
-    *keep = s->nodes.count > 0;
-    return *keep ? accept_node(run, op->slot, &op->labels, s->nodes.items[0], keep) : SLUICE_OK;
-}
-
-const qy_op_type qy_op_seek_element = {"SeekElementId", .row = seek_element_row};
-
-static sluice_status seek_value_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
-{
-    qy_value node;
-    (void)s;
-    PF_TRY(qy_eval(run, op->values.items[0], &node));
-    *keep = node.kind == QY_NODE;
-    return *keep ? accept_node(run, op->slot, &op->labels, qy_ref_of(node), keep) : SLUICE_OK;
-}
-
-const qy_op_type qy_op_seek_value = {"SeekNode", .row = seek_value_row};
 
 /* ---- relationships ---- */
 
@@ -180,30 +53,63 @@ static bool may_repeat(const qy_run *run, const qy_op *op)
     return false;
 }
 
+typedef struct expand_state {
+    qy_expansion cursor;
+    qy_hops hops;
+    size_t next, part; /* in `hops`; the length of the next part */
+    uint64_t counted;  /* without being listed */
+} expand_state;
+
+static size_t expand_bytes(const void *own)
+{
+    return ((const expand_state *)own)->hops.capacity * sizeof(qy_hop);
+}
+
+static void expand_free(void *own)
+{
+    free(((expand_state *)own)->hops.items);
+}
+
+static sluice_status list_hops(qy_run *run, qy_op *op, expand_state *x)
+{
+    const qy_ref from = qy_ref_of(run->frame[op->from]), far = qy_ref_of(run->frame[op->slot]);
+    x->next = x->hops.count = 0;
+    PF_TRY(op->into ? qy_graph_expand(run->graph, from, &op->step, &far, &x->hops, run->cx.err)
+                    : qy_graph_expand_next(run->graph, from, &op->step, &x->cursor, x->part, &x->hops, run->cx.err));
+    x->cursor.done |= op->into;
+    x->part *= x->part < MOST_HOPS ? 2 : 1;
+    *run->reads += x->hops.count;
+    return qy_tick(run, x->cursor.done ? x->hops.count : x->part);
+}
+
 static sluice_status expand_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
 {
-    PF_TRY(qy_bound_node(run, op->from, keep));
-    if (*keep && op->into)
-        PF_TRY(qy_bound_node(run, op->slot, keep));
+    expand_state *x = s->own;
+    PF_ASSERT(!op->relationship->variable_length && !(op->counts && op->into));
+    PF_TRY(qy_bound_ends(run, op, keep));
     if (!*keep)
         return SLUICE_OK;
-    qy_ref far = qy_ref_of(run->frame[op->slot]);
-    s->next = s->hops.count = s->limit = 0;
-    if (op->counts && !may_repeat(run, op))
-        return qy_graph_degree(run->graph, qy_ref_of(run->frame[op->from]), &op->step, &s->limit, run->cx.err);
-    PF_TRY(qy_graph_expand(run->graph, qy_ref_of(run->frame[op->from]), &op->step, op->into ? &far : NULL, &s->hops,
-                           run->cx.err));
-    *keep = s->hops.count > 0;
-    *run->reads += s->hops.count;
-    return qy_tick(run, s->hops.count);
+    x->cursor = (qy_expansion){.done = op->counts && !may_repeat(run, op)};
+    x->next = x->hops.count = x->counted = 0;
+    x->part = FIRST_HOPS;
+    if (x->cursor.done)
+        return qy_graph_degree(run->graph, qy_ref_of(run->frame[op->from]), &op->step, &x->counted, run->cx.err);
+    PF_TRY(list_hops(run, op, x));
+    *keep = x->hops.count > 0 || !x->cursor.done;
+    return SLUICE_OK;
 }
 
 static sluice_status expand_step(qy_run *run, qy_op *op, qy_state *s, bool *found)
 {
-    run->weight = s->limit; /* counted without hops */
-    s->limit = 0;
-    while (s->next < s->hops.count) {
-        const qy_hop *hop = &s->hops.items[s->next++];
+    expand_state *x = s->own;
+    run->weight = x->counted;
+    x->counted = 0;
+    while (x->next < x->hops.count || !x->cursor.done) {
+        if (x->next == x->hops.count) {
+            PF_TRY(list_hops(run, op, x));
+            continue;
+        }
+        const qy_hop *hop = &x->hops.items[x->next++];
         PF_TRY(qy_tick(run, 0));
         if (op->used.count && qy_is_used(run, op, hop->relationship))
             continue;
@@ -219,35 +125,37 @@ static sluice_status expand_step(qy_run *run, qy_op *op, qy_state *s, bool *foun
     return SLUICE_OK;
 }
 
-/* s->next counts two for each relationship in s->nodes: from its start node, and from its end node. */
-static sluice_status index_expand_step(qy_run *run, qy_op *op, qy_state *s, bool *found)
+#define EXPAND .row = expand_row, .step = expand_step, sizeof(expand_state), expand_bytes, expand_free
+
+const qy_op_type qy_op_expand = {"Expand", EXPAND};
+const qy_op_type qy_op_expand_into = {"ExpandInto", EXPAND};
+
+/* ---- inner chains ---- */
+
+/* Two chains match the same rows, and each begins with an expansion. The limit on their degrees rises until one fits. */
+static sluice_status choose_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
 {
-    for (*found = false; !*found && (s->next < 2 * s->nodes.count || !s->scan.done);) {
-        if (s->next == 2 * s->nodes.count) {
-            PF_TRY(read_elements(run, op, s));
-            for (size_t i = 0; i < op->range.count && op->range.limits[i].op <= QY_GREATER_EQUAL;
-                 i++) /* before any node is sought */
-                PF_TRY(qy_graph_filter(run->graph, &op->range.key, op->range.limits[i].op, s->values.items[i],
-                                       &s->nodes, run->cx.err));
-            continue;
-        }
-        const qy_ref relationship = s->nodes.items[s->next / 2];
-        const size_t near = s->next++ % 2;
-        qy_ref ends[2];
-        if (op->step.direction == (near == 0 ? ST_IN : ST_OUT) || qy_is_used(run, op, relationship))
-            continue;
-        PF_TRY(qy_tick(run, 1));
-        PF_TRY(qy_graph_endpoints(run->graph, relationship, &ends[0], &ends[1], run->cx.err));
-        if (near == 1 && op->step.direction == ST_BOTH && qy_is_element(qy_node(ends[0]), ends[1]))
-            continue; /* a loop matches once */
-        run->frame[op->relationship->slot] = qy_relationship(relationship);
-        PF_TRY(accept_node(run, op->from, &op->from_labels, ends[near], found));
-        if (*found)
-            PF_TRY(accept_node(run, op->slot, &op->labels, ends[!near], found));
+    bool exceeds = op->inner.count == 2;
+    s->chosen = op->inner.items[0];
+    for (uint64_t i = 0, limit = SMALL_DEGREE; exceeds && *keep; limit *= i ? 4 : 1, i = !i) {
+        const qy_op *first = s->chosen = op->inner.items[i];
+        while (first->input)
+            first = first->input;
+        PF_ASSERT(first->type == &qy_op_expand);
+        PF_TRY(qy_bound_node(run, first->from, keep));
+        if (*keep)
+            PF_TRY(qy_graph_degree_exceeds(run->graph, qy_ref_of(run->frame[first->from]), &first->step,
+                                           i ? (uint64_t)((double)limit * op->bias) : limit, &exceeds, run->cx.err));
     }
+    qy_rewind(run, s->chosen);
     return SLUICE_OK;
 }
 
-const qy_op_type qy_op_index_expand = {"IndexScan", .row = scan_row, .step = index_expand_step};
-const qy_op_type qy_op_expand = {"Expand", .row = expand_row, .step = expand_step};
-const qy_op_type qy_op_expand_into = {"ExpandInto", .row = expand_row, .step = expand_step};
+static sluice_status chosen_step(qy_run *run, qy_op *op, qy_state *s, bool *found)
+{
+    (void)op;
+    return qy_pull(run, s->chosen, found);
+}
+
+const qy_op_type qy_op_choose = {"ChooseByDegree", .row = choose_row, .step = chosen_step};
+const qy_op_type qy_op_semi_join = {"SemiJoin", .row = choose_row, .step = chosen_step};

@@ -1,67 +1,142 @@
 /*
  * Relationship patterns of variable length. A trail is a path that uses no relationship twice.
- * Neither search recurses, so a path may be as long as memory allows.
+ *
+ * One operator lists trails depth first. The other searches breadth first, for shortest paths and wherever one shortest
+ * trail to each node is enough. Both test all() and none() at each step. Neither recurses, so a path may be as long as
+ * memory allows.
  */
+#include "platform/check.h"
 #include "query/run/run.h"
+#include "store/fragment/mix.h"
+
+#define NONE        UINT32_MAX
+#define LEAST_SLOTS 64
+#define HEAD_START  32 /* hops that trails take before the search from their far end begins */
+
+typedef struct visit {
+    uint64_t id;
+    uint32_t depth, link; /* its distance from the root, and its first link */
+    uint32_t branch;      /* its ancestor at depth 1 */
+    uint16_t table;
+} visit;
+
+typedef struct parent_link {
+    qy_ref relationship;
+    uint32_t parent; /* a visit one level nearer to the root */
+    uint32_t next;   /* another link of the same visit */
+} parent_link;
+
+typedef struct search { /* breadth first, from one root */
+    qy_step step;
+    PF_ARRAY(visit) visits; /* in order of distance */
+    PF_ARRAY(parent_link) links;
+    qy_slots slots;    /* a hash table of visits, with linear probing and at most half full */
+    uint32_t expanded; /* so many visits */
+    uint32_t end;      /* the visit on the current path that is farthest from the root, */
+    qy_slots chosen;   /* and the links from there to the root */
+} search;
+
+typedef struct path_state {
+    qy_values path;     /* node, relationship, node..., from op->from on */
+    qy_values bindings; /* what the frame points to */
+    search sides[2];    /* from op->from, and from op->slot */
+    qy_hops hops;
+
+    /* Breadth first. */
+    bool all;       /* shortest paths to a node, not just one */
+    bool two_sided; /* else the first side searches alone */
+    bool met, on_path;
+    int last;           /* the side that was extended last, */
+    uint32_t candidate; /* and its next visit to try as the end or the middle of a path */
+    struct {
+        bool wanted;
+        uint64_t length; /* of the shortest one so far; 0: none */
+        uint32_t from, to;
+        qy_ref relationship;
+    } cycle; /* through the root, which then ends a trail too */
+
+    /* Depth first. */
+    qy_hops untried;
+    PF_ARRAY(size_t) heights; /* of `untried`, on arrival at each node of the trail */
+    uint64_t least, most;     /* lengths to return */
+    bool arrived;             /* the last node of the trail is new */
+    bool truncated;           /* a greater length may find more */
+    int64_t credit;           /* hops tried, less those of the second side */
+} path_state;
+
+#define SEARCH_ARRAYS(X, side) X((side).visits) X((side).links) X((side).slots) X((side).chosen)
+#define ARRAYS(X, x)                                                                                                   \
+    X((x)->path)                                                                                                       \
+    X((x)->bindings) X((x)->hops) X((x)->untried) X((x)->heights) SEARCH_ARRAYS(X, (x)->sides[0])                      \
+        SEARCH_ARRAYS(X, (x)->sides[1])
+#define ADD_BYTES(array) bytes += (array).capacity * sizeof *(array).items;
+#define FREE(array)      free((array).items);
+
+static size_t path_bytes(const void *own)
+{
+    size_t bytes = 0;
+    ARRAYS(ADD_BYTES, (const path_state *)own)
+    return bytes;
+}
+
+static void path_free(void *own)
+{
+    ARRAYS(FREE, (path_state *)own)
+}
+
+#define PATH_STATE sizeof(path_state), path_bytes, path_free
+
+/* ---- steps and paths ---- */
 
 /* Does the item satisfy each all() or none() in the list? */
-static sluice_status satisfies(qy_run *run, const qy_exprs *quantifiers, qy_value item, bool *passes)
+static sluice_status satisfies(qy_run *run, qy_state *s, const qy_exprs *quantifiers, qy_value item, bool *passes)
 {
     for (size_t i = 0; *passes && i < quantifiers->count; i++) {
         const qy_expr *e = quantifiers->items[i];
-        qy_value truth;
+        qy_value truth = qy_null();
+        if (s->scratch.used)
+            pf_arena_reset(&s->scratch);
+        run->cx.arena = &s->scratch;
         run->frame[e->args.items[0]->slot] = item;
-        PF_TRY(qy_eval_condition(run, e->args.items[2], &truth));
-        *passes = truth.kind == QY_BOOLEAN && truth.boolean == (e->variant == QY_ALL_OF);
+        const sluice_status status = qy_eval_condition(run, e->args.items[2], &truth);
+        PF_TRY(qy_defer(run, status, &s->unchecked));
+        *passes = status != SLUICE_OK || (truth.kind == QY_BOOLEAN && truth.boolean == (e->variant == QY_ALL_OF));
     }
     return SLUICE_OK;
 }
 
-static sluice_status may_take(qy_run *run, const qy_op *op, qy_state *s, qy_hop hop, bool *passes)
+static inline sluice_status may_take(qy_run *run, const qy_op *op, qy_state *s, const qy_hop *hop, bool *passes)
 {
-    ++*run->reads;
-    *passes = !qy_is_used(run, op, hop.relationship);
-    if (!op->each_relationship.count && !op->each_node.count)
-        return SLUICE_OK;
-    pf_arena_reset(&s->scratch);
-    run->cx.arena = &s->scratch;
-    PF_TRY(satisfies(run, &op->each_relationship, qy_relationship(hop.relationship), passes));
-    return satisfies(run, &op->each_node, qy_node(hop.node), passes);
+    *passes = !op->used.count || !qy_is_used(run, op, hop->relationship);
+    if (op->each_relationship.count)
+        PF_TRY(satisfies(run, s, &op->each_relationship, qy_relationship(hop->relationship), passes));
+    return op->each_node.count ? satisfies(run, s, &op->each_node, qy_node(hop->node), passes) : SLUICE_OK;
 }
 
-/* Binds the pattern's list to the relationships in s->values, and the variable of a shortest path. */
-static sluice_status return_path(qy_run *run, const qy_op *op, qy_state *s)
+static sluice_status extend_path(qy_run *run, path_state *x, qy_ref relationship, qy_ref node)
 {
-    qy_value *items = s->values.items;
-    size_t length = s->values.count;
-    bool named = op->pattern->symbol && op->pattern->selector != QY_EVERY_PATH;
-    if (op->reversed || named)
-        pf_arena_reset(&s->kept);
-    run->cx.arena = &s->kept;
-    if (op->reversed) {
-        PF_TRY(PF_ARENA_NEW(&s->kept, items, length, run->cx.err));
-        for (size_t i = 0; i < length; i++)
-            items[i] = s->values.items[length - 1 - i];
-    }
-    PF_TRY(qy_list(&run->cx, items, length, &run->frame[op->relationship->slot]));
-    return named ? qy_eval(run, op->pattern->path, &run->frame[op->pattern->slot]) : SLUICE_OK;
+    PF_TRY(PF_ARRAY_PUSH(&x->path, run->cx.err, qy_relationship(relationship)));
+    return PF_ARRAY_PUSH(&x->path, run->cx.err, qy_node(node));
 }
 
-static sluice_status check_ends(qy_run *run, const qy_op *op, bool *keep)
+/* Binds the pattern's list of relationships, and its path if the pattern has no other part. */
+static sluice_status bind_path(qy_run *run, const qy_op *op, path_state *x)
 {
-    PF_TRY(qy_bound_node(run, op->from, keep));
-    if (*keep && op->into)
-        PF_TRY(qy_bound_node(run, op->slot, keep));
-    if (!*keep || op->pattern->selector == QY_EVERY_PATH || op->relationship->least == 0 ||
-        !qy_is_element(run->frame[op->from], qy_ref_of(run->frame[op->slot])))
-        return SLUICE_OK;
-    sluice_status status = qy_fail(run->cx.err, QY_ARGUMENT_ERROR, "InvalidArgumentValue",
-                                   "a shortest path cannot start and end at the same node");
-    pf_hint(run->cx.err, "add WHERE a <> b, or allow the empty path with *0..");
-    return status;
+    const size_t count = x->path.count, length = count / 2;
+    PF_ASSERT(count % 2 == 1);
+    PF_TRY(qy_tick(run, length / 8));
+    PF_TRY(PF_ARRAY_RESERVE(&x->bindings, length + (op->reversed ? count : 1), run->cx.err));
+    qy_value *list = x->bindings.items, *path = op->reversed ? list + length : x->path.items;
+    for (size_t i = 0; op->reversed && i < count; i++)
+        path[i] = x->path.items[count - 1 - i];
+    for (size_t i = 0; i < length; i++)
+        list[i] = path[2 * i + 1];
+    if (op->pattern->symbol && op->pattern->elements.count == 3)
+        run->frame[op->pattern->slot] = qy_path(path, count);
+    return qy_list(&run->cx, list, length, &run->frame[op->relationship->slot]);
 }
 
-static sluice_status accept_end(qy_run *run, qy_op *op, qy_ref node, bool *found)
+static sluice_status accept_end(qy_run *run, const qy_op *op, qy_ref node, bool *found)
 {
     if (!op->into)
         run->frame[op->slot] = qy_node(node);
@@ -69,296 +144,384 @@ static sluice_status accept_end(qy_run *run, qy_op *op, qy_ref node, bool *found
     return op->labels.count ? qy_graph_has_labels(run->graph, node, &op->labels, found, run->cx.err) : SLUICE_OK;
 }
 
-/* ---- all trails, depth first ----
- * s->values is the trail. s->hops is a stack of the hops not yet tried, and s->numbers has its height on arrival at
- * each node of the trail. s->value is the node just reached, or null. Lengths from s->skip to s->limit are returned. */
-
-static void restart_trails(qy_run *run, const qy_op *op, qy_state *s)
+/* With a free end, the operator's filters are the conditions on that end. */
+static sluice_status refuse_same_ends(qy_run *run, const qy_op *op, qy_state *s)
 {
-    s->values.count = s->hops.count = s->numbers.count = 0;
-    s->value = run->frame[op->from];
-    s->flag = false; /* a trail has reached s->limit */
+    bool same = false;
+    PF_TRY(accept_end(run, op, qy_ref_of(run->frame[op->from]), &same));
+    if (same && !op->into)
+        PF_TRY(qy_test_pattern(run, op, s, &same));
+    if (!same)
+        return SLUICE_OK;
+    sluice_status status = qy_fail(run->cx.err, QY_ARGUMENT_ERROR, "InvalidArgumentValue",
+                                   "a shortest path cannot start and end at the same node");
+    pf_hint(run->cx.err, "add WHERE a <> b, or allow the empty path with *0..");
+    return status;
+}
+
+/* ---- one breadth-first search ---- */
+
+static qy_ref node_of(const search *side, uint32_t index)
+{
+    return (qy_ref){side->visits.items[index].id, side->visits.items[index].table};
+}
+
+/* The slot with the node's visit, or the one with NONE where that belongs. */
+static inline uint32_t *slot_of(const search *side, qy_ref node)
+{
+    for (size_t at = st_mix(node.id ^ (uint64_t)node.table << 47);; at++) {
+        uint32_t *slot = &side->slots.items[at & (side->slots.count - 1)];
+        if (*slot == NONE || (side->visits.items[*slot].id == node.id && side->visits.items[*slot].table == node.table))
+            return slot;
+    }
+}
+
+static sluice_status rehash(qy_run *run, search *side, size_t slots)
+{
+    side->slots.count = 0;
+    PF_TRY(PF_ARRAY_RESERVE(&side->slots, slots, run->cx.err));
+    side->slots.count = slots;
+    memset(side->slots.items, 0xFF, slots * sizeof *side->slots.items);
+    for (uint32_t i = 0; i < side->visits.count; i++)
+        *slot_of(side, node_of(side, i)) = i;
+    return SLUICE_OK;
+}
+
+static sluice_status start_search(qy_run *run, const qy_op *op, path_state *x, int which)
+{
+    search *side = &x->sides[which];
+    const qy_value root = run->frame[which ? op->slot : op->from];
+    side->step.types = op->step.types;
+    side->step.direction = op->step.direction;
+    if (which && op->step.direction != ST_BOTH)
+        side->step.direction = op->step.direction == ST_OUT ? ST_IN : ST_OUT;
+    side->visits.count = side->links.count = side->expanded = 0;
+    PF_TRY(PF_ARRAY_PUSH(&side->visits, run->cx.err, (visit){root.id, .link = NONE, .table = root.table}));
+    return rehash(run, side, LEAST_SLOTS);
+}
+
+/* Each node up to this distance has been visited, by all of its shortest paths. NONE once the search is complete. */
+static uint64_t radius(const search *side)
+{
+    return side->expanded < side->visits.count ? side->visits.items[side->expanded].depth : NONE;
+}
+
+/* A hop closes a cycle if it returns to the root by another relationship or, without a direction, joins two branches. */
+static sluice_status note_cycle(qy_run *run, const qy_op *op, qy_state *s, const qy_hop *hop, uint32_t from,
+                                uint32_t to)
+{
+    path_state *x = s->own;
+    const visit *near = &x->sides[0].visits.items[from], *far = &x->sides[0].visits.items[to];
+    const uint64_t length = (uint64_t)near->depth + 1 + far->depth;
+    bool closes = to ? op->step.direction == ST_BOTH && near->branch != far->branch
+                     : !from || !qy_is_element(qy_relationship(hop->relationship),
+                                               x->sides[0].links.items[near->link].relationship);
+    if (!closes || length > op->relationship->most || (x->cycle.length && length >= x->cycle.length))
+        return SLUICE_OK;
+    PF_TRY(may_take(run, op, s, hop, &closes));
+    if (closes)
+        x->cycle = (__typeof__(x->cycle)){true, length, from, to, hop->relationship};
+    return SLUICE_OK;
+}
+
+static sluice_status expand_visit(qy_run *run, const qy_op *op, qy_state *s, int which)
+{
+    path_state *x = s->own;
+    search *side = &x->sides[which];
+    PF_ASSERT(side->expanded < side->visits.count);
+    const uint32_t from = side->expanded++, depth = side->visits.items[from].depth + 1;
+    x->hops.count = 0;
+    PF_TRY(qy_graph_expand(run->graph, node_of(side, from), &side->step, NULL, &x->hops, run->cx.err));
+    if (side->links.count + x->hops.count > INT32_MAX)
+        return pf_fail(run->cx.err, SLUICE_RESOURCE_LIMIT, "a search for paths follows more than 2^31 relationships");
+    *run->reads += x->hops.count;
+    QY_EACH (hop, x->hops) {
+        uint32_t *slot = slot_of(side, hop->node);
+        bool passes = *slot == NONE || (x->all && side->visits.items[*slot].depth == depth);
+        PF_TRY(qy_tick(run, 1));
+        if (passes)
+            PF_TRY(may_take(run, op, s, hop, &passes));
+        else if (x->cycle.wanted)
+            PF_TRY(note_cycle(run, op, s, hop, from, *slot));
+        if (!passes)
+            continue;
+        if (*slot == NONE) {
+            const uint32_t index = (uint32_t)side->visits.count,
+                           branch = from ? side->visits.items[from].branch : index;
+            PF_TRY(
+                PF_ARRAY_PUSH(&side->visits, run->cx.err, (visit){hop->node.id, depth, NONE, branch, hop->node.table}));
+            *slot = index;
+            x->met |= x->two_sided && *slot_of(&x->sides[!which], hop->node) != NONE;
+        }
+        visit *to = &side->visits.items[*slot];
+        PF_TRY(PF_ARRAY_PUSH(&side->links, run->cx.err, (parent_link){hop->relationship, from, to->link}));
+        to->link = (uint32_t)side->links.count - 1;
+        if (2 * side->visits.count > side->slots.count)
+            PF_TRY(rehash(run, side, 4 * side->slots.count));
+    }
+    return qy_tick(run, 1);
+}
+
+/* Chooses the first link of each visit, from position `at` to the root. */
+static void choose_first(search *side, size_t at)
+{
+    for (uint32_t *chosen = side->chosen.items; at < side->chosen.count; at++)
+        chosen[at] = side->visits.items[at ? side->links.items[chosen[at - 1]].parent : side->end].link;
+}
+
+static sluice_status choose_end(qy_run *run, search *side, uint32_t end)
+{
+    side->end = end;
+    side->chosen.count = 0;
+    PF_TRY(PF_ARRAY_RESERVE(&side->chosen, side->visits.items[end].depth, run->cx.err));
+    side->chosen.count = side->visits.items[end].depth;
+    choose_first(side, 0);
+    return SLUICE_OK;
+}
+
+/* Advances like an odometer. After the last choice it returns false and starts again. */
+static bool choose_next(search *side)
+{
+    size_t at = side->chosen.count;
+    while (at > 0 && side->links.items[side->chosen.items[at - 1]].next == NONE)
+        at--;
+    if (at > 0)
+        side->chosen.items[at - 1] = side->links.items[side->chosen.items[at - 1]].next;
+    choose_first(side, at);
+    return at > 0;
+}
+
+/* Starts the path with the chosen links of the first side. */
+static sluice_status walk_from_root(qy_run *run, path_state *x)
+{
+    const search *side = &x->sides[0];
+    x->path.count = 1;
+    for (size_t i = side->chosen.count; i-- > 0;)
+        PF_TRY(extend_path(run, x, side->links.items[side->chosen.items[i]].relationship,
+                           node_of(side, i ? side->links.items[side->chosen.items[i - 1]].parent : side->end)));
+    return SLUICE_OK;
+}
+
+static sluice_status walk_to_root(qy_run *run, path_state *x, const search *side)
+{
+    QY_EACH (link, side->chosen)
+        PF_TRY(
+            extend_path(run, x, side->links.items[*link].relationship, node_of(side, side->links.items[*link].parent)));
+    return SLUICE_OK;
+}
+
+static sluice_status start_paths(qy_run *run, const qy_op *op, qy_state *s, bool *keep)
+{
+    path_state *x = s->own;
+    PF_ASSERT(op->relationship->variable_length && !(op->into && op->labels.count));
+    s->returned = x->path.count = 0;
+    s->unchecked = false;
+    *keep = op->relationship->least <= op->relationship->most;
+    if (*keep)
+        PF_TRY(qy_bound_ends(run, op, keep));
+    if (*keep && op->pattern->selector != QY_EVERY_PATH && op->relationship->least > 0)
+        PF_TRY(refuse_same_ends(run, op, s));
+    PF_TRY(satisfies(run, s, &op->each_node, run->frame[op->from], keep));
+    if (*keep && op->into) {
+        PF_TRY(satisfies(run, s, &op->each_node, run->frame[op->slot], keep));
+        PF_TRY(start_search(run, op, x, 1));
+    }
+    return PF_ARRAY_PUSH(&x->path, run->cx.err, run->frame[op->from]);
+}
+
+/* ---- shortest trails, breadth first ---- */
+
+/* Each round extends the smaller frontier by one level. The first level that touches the other side holds the middle
+ * node of every shortest path. */
+static sluice_status meet(qy_run *run, const qy_op *op, qy_state *s)
+{
+    path_state *x = s->own;
+    const search *a = &x->sides[0], *b = &x->sides[1];
+    while (!x->met && radius(a) + radius(b) < op->relationship->most) {
+        x->last = b->visits.count - b->expanded < a->visits.count - a->expanded;
+        x->candidate = (uint32_t)x->sides[x->last].visits.count;
+        while (x->sides[x->last].expanded < x->candidate && (x->all || !x->met))
+            PF_TRY(expand_visit(run, op, s, x->last));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status search_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
+{
+    path_state *x = s->own;
+    PF_ASSERT(op->relationship->least <= 1 && !op->used.count);
+    PF_TRY(start_paths(run, op, s, keep));
+    if (!*keep)
+        return SLUICE_OK;
+    PF_TRY(start_search(run, op, x, 0));
+    x->all = op->pattern->selector == QY_ALL_SHORTEST_PATHS;
+    x->met = op->into && qy_is_element(run->frame[op->slot], node_of(&x->sides[0], 0));
+    x->two_sided = op->into && !(x->met && op->relationship->least > 0);
+    x->candidate = x->two_sided ? 0 : op->relationship->least;
+    x->cycle.wanted = x->candidate > 0 && op->pattern->selector == QY_EVERY_PATH;
+    x->cycle.length = x->sides[1].chosen.count = 0;
+    x->last = 0;
+    x->on_path = false;
+    if (x->two_sided)
+        PF_TRY(meet(run, op, s));
+    *keep = x->met || !x->two_sided;
+    return SLUICE_OK;
+}
+
+static sluice_status bind_cycle(qy_run *run, const qy_op *op, path_state *x)
+{
+    search *side = &x->sides[0];
+    PF_TRY(choose_end(run, side, x->cycle.from));
+    PF_TRY(walk_from_root(run, x));
+    PF_TRY(extend_path(run, x, x->cycle.relationship, node_of(side, x->cycle.to)));
+    PF_TRY(choose_end(run, side, x->cycle.to));
+    PF_TRY(walk_to_root(run, x, side));
+    return bind_path(run, op, x);
+}
+
+static sluice_status try_candidate(qy_run *run, const qy_op *op, qy_state *s, bool *found)
+{
+    path_state *x = s->own;
+    const uint32_t index = x->candidate++;
+    const qy_ref node = node_of(&x->sides[x->last], index);
+    const uint32_t other = x->two_sided ? *slot_of(&x->sides[!x->last], node) : NONE;
+    *found = other != NONE;
+    if (*found)
+        PF_TRY(choose_end(run, &x->sides[!x->last], other));
+    if (!x->two_sided)
+        PF_TRY(accept_end(run, op, node, found));
+    return *found && (op->binds_path || s->unchecked) ? choose_end(run, &x->sides[x->last], index) : SLUICE_OK;
+}
+
+static sluice_status search_step(qy_run *run, qy_op *op, qy_state *s, bool *found)
+{
+    path_state *x = s->own;
+    const search *side = &x->sides[x->last];
+    PF_ASSERT(op->binds_path || !x->all);
+    *found = x->on_path && x->all && (choose_next(&x->sides[0]) || choose_next(&x->sides[1]));
+    while (!*found && !(op->into && x->on_path && !x->all)) {
+        PF_TRY(qy_tick(run, 1));
+        if (x->cycle.wanted && x->cycle.length && x->cycle.length <= 2 * radius(side) + 1) { /* none can be shorter */
+            x->cycle.wanted = false;
+            PF_TRY(accept_end(run, op, node_of(side, 0), found));
+            if ((x->on_path = *found))
+                return bind_cycle(run, op, x);
+        } else if (x->candidate < side->visits.count &&
+                   (!x->all || side->visits.items[x->candidate].depth <= radius(side))) {
+            PF_TRY(try_candidate(run, op, s, found));
+        } else if (!x->two_sided && radius(side) < op->relationship->most) {
+            PF_TRY(expand_visit(run, op, s, 0));
+        } else {
+            break;
+        }
+    }
+    x->on_path = *found;
+    if (!*found || (!op->binds_path && !s->unchecked))
+        return SLUICE_OK;
+    PF_TRY(walk_from_root(run, x));
+    PF_TRY(walk_to_root(run, x, &x->sides[1]));
+    return bind_path(run, op, x);
+}
+
+const qy_op_type qy_op_reach = {"ExpandReachable", .row = search_row, .step = search_step, PATH_STATE};
+const qy_op_type qy_op_shortest = {"ShortestPaths", .row = search_row, .step = search_step, PATH_STATE};
+
+/* ---- all trails, depth first ---- */
+
+static void restart_trails(path_state *x)
+{
+    x->untried.count = x->heights.count = 0;
+    x->path.count = 1;
+    x->arrived = true;
+    x->truncated = false;
 }
 
 static sluice_status trails_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
 {
-    s->skip = op->relationship->least;
-    s->limit = op->type == &qy_op_trails ? op->relationship->most : s->skip;
-    s->returned = 0;
-    restart_trails(run, op, s);
-    *keep = s->skip <= op->relationship->most;
-    return *keep ? check_ends(run, op, keep) : SLUICE_OK;
+    path_state *x = s->own;
+    PF_TRY(start_paths(run, op, s, keep));
+    x->least = op->relationship->least;
+    x->most = op->type == &qy_op_trails ? op->relationship->most : x->least;
+    x->credit = -HEAD_START;
+    restart_trails(x);
+    return SLUICE_OK;
 }
 
 static sluice_status arrive(qy_run *run, qy_op *op, qy_state *s, bool *found)
 {
-    qy_ref node = qy_ref_of(s->value);
-    s->value = qy_null();
-    PF_TRY(PF_ARRAY_PUSH(&s->numbers, run->cx.err, s->hops.count));
-    if (s->values.count < s->limit)
-        PF_TRY(qy_graph_expand(run->graph, node, &op->step, NULL, &s->hops, run->cx.err));
-    else
-        s->flag = true;
-    if (s->values.count >= s->skip)
+    path_state *x = s->own;
+    const qy_ref node = qy_ref_of(x->path.items[x->path.count - 1]);
+    const size_t length = x->path.count / 2;
+    x->arrived = false;
+    x->truncated |= length == x->most;
+    if (length < x->most) {
+        PF_TRY(PF_ARRAY_PUSH(&x->heights, run->cx.err, x->untried.count));
+        PF_TRY(qy_graph_expand(run->graph, node, &op->step, NULL, &x->untried, run->cx.err));
+        *run->reads += x->untried.count - x->heights.items[length];
+    }
+    if (length >= x->least)
         PF_TRY(accept_end(run, op, node, found));
-    return *found ? return_path(run, op, s) : SLUICE_OK;
+    return *found && (op->binds_path || s->unchecked) ? bind_path(run, op, x) : SLUICE_OK;
+}
+
+/* Can a trail through this node still reach the bound end? The search from there works only as much as the trails have. */
+static sluice_status is_near_end(qy_run *run, const qy_op *op, qy_state *s, qy_ref node, bool *passes)
+{
+    path_state *x = s->own;
+    const search *side = &x->sides[1];
+    if (++x->credit > 0 && radius(side) + 1 < x->most) {
+        PF_TRY(expand_visit(run, op, s, 1));
+        x->credit -= (int64_t)x->hops.count;
+    }
+    const uint32_t index = *slot_of(side, node);
+    const uint64_t distance = index != NONE ? side->visits.items[index].depth : radius(side) + 1;
+    *passes = x->heights.count + distance <= x->most;
+    x->truncated |= !*passes && distance < NONE;
+    return SLUICE_OK;
 }
 
 static sluice_status trails_step(qy_run *run, qy_op *op, qy_state *s, bool *found)
 {
-    for (*found = false; !*found && (s->value.kind == QY_NODE || s->numbers.count);) {
-        PF_TRY(qy_tick(run, 1 + s->values.count / 8));
-        if (s->value.kind == QY_NODE) {
+    path_state *x = s->own;
+    for (*found = false; !*found && (x->arrived || x->heights.count);) {
+        PF_TRY(qy_tick(run, 1 + x->heights.count / 8));
+        if (x->arrived) {
             PF_TRY(arrive(run, op, s, found));
-        } else if (s->hops.count == s->numbers.items[s->numbers.count - 1]) {
-            s->numbers.count--;
+        } else if (x->untried.count == x->heights.items[x->heights.count - 1]) {
+            x->heights.count--;
         } else {
-            qy_hop hop = s->hops.items[--s->hops.count];
-            bool passes;
-            s->values.count = s->numbers.count - 1;
-            PF_TRY(may_take(run, op, s, hop, &passes));
-            for (size_t i = 0; passes && i < s->values.count; i++)
-                passes = !qy_is_element(s->values.items[i], hop.relationship);
-            if (passes) {
-                PF_TRY(PF_ARRAY_PUSH(&s->values, run->cx.err, qy_relationship(hop.relationship)));
-                s->value = qy_node(hop.node);
-            }
+            const qy_hop hop = x->untried.items[--x->untried.count];
+            x->path.count = 2 * x->heights.count - 1;
+            PF_TRY(may_take(run, op, s, &hop, &x->arrived));
+            for (size_t i = 1; x->arrived && i < x->path.count; i += 2)
+                x->arrived = !qy_is_element(x->path.items[i], hop.relationship);
+            if (x->arrived && op->prunes)
+                PF_TRY(is_near_end(run, op, s, hop.node, &x->arrived));
+            if (x->arrived)
+                PF_TRY(extend_path(run, x, hop.relationship, hop.node));
         }
     }
     return SLUICE_OK;
 }
 
-const qy_op_type qy_op_trails = {"ExpandTrails", .row = trails_row, .step = trails_step};
+const qy_op_type qy_op_trails = {"ExpandTrails", .row = trails_row, .step = trails_step, PATH_STATE};
 
 /* The shortest trails that pass the operator's filters, by iterative deepening. */
 static sluice_status shortest_trails_step(qy_run *run, qy_op *op, qy_state *s, bool *found)
 {
+    path_state *x = s->own;
+    PF_ASSERT(op->into);
     *found = false;
     if (s->returned && op->pattern->selector == QY_SHORTEST_PATH)
         return SLUICE_OK;
     for (;;) {
         PF_TRY(trails_step(run, op, s, found));
-        if (*found || s->returned || !s->flag || s->limit == op->relationship->most)
+        if (*found || s->returned || !x->truncated || x->most == op->relationship->most)
             return SLUICE_OK;
-        s->skip = ++s->limit;
-        restart_trails(run, op, s);
+        x->least = ++x->most;
+        restart_trails(x);
     }
 }
 
-const qy_op_type qy_op_shortest_trails = {"ShortestTrails", .row = trails_row, .step = shortest_trails_step};
-
-/* ---- the ends of trails, each once, breadth first ----
- * s->sets[0] has the nodes in order of distance, s->numbers their distances, and s->nodes the first relationship on the
- * way to each. s->next is the next to return and s->count the next to expand. The start ends a trail if the length may
- * be 0, or if it lies on a cycle; s->flag says that this is not known yet, s->value that it is still to be returned. */
-
-static sluice_status reach_node(qy_run *run, qy_state *s, qy_ref node, size_t distance, qy_ref first, uint32_t *index)
-{
-    PF_TRY(qy_set_add(&s->sets[0], (qy_value[]){qy_node(node)}, index, run->cx.err));
-    if (*index < s->numbers.count)
-        return SLUICE_OK;
-    PF_TRY(PF_ARRAY_PUSH(&s->numbers, run->cx.err, distance));
-    return PF_ARRAY_PUSH(&s->nodes, run->cx.err, first);
-}
-
-static sluice_status reach_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
-{
-    uint32_t index;
-    PF_TRY(check_ends(run, op, keep));
-    s->sets[0] = (qy_set){.arena = &s->row, .width = 1};
-    s->numbers.count = s->nodes.count = s->count = s->returned = 0;
-    s->next = 1;
-    s->flag = op->relationship->least > 0;
-    s->value = s->flag ? qy_null() : run->frame[op->from];
-    return *keep ? reach_node(run, s, qy_ref_of(run->frame[op->from]), 0, (qy_ref){0}, &index) : SLUICE_OK;
-}
-
-static sluice_status reach_further(qy_run *run, qy_op *op, qy_state *s)
-{
-    size_t from = s->count++, distance = s->numbers.items[from] + 1;
-    s->hops.count = 0;
-    PF_TRY(qy_graph_expand(run->graph, qy_ref_of(s->sets[0].tuples[from]), &op->step, NULL, &s->hops, run->cx.err));
-    QY_EACH (hop, s->hops) {
-        qy_ref first = from ? s->nodes.items[from] : hop->relationship;
-        uint32_t to;
-        PF_TRY(reach_node(run, s, hop->node, distance, first, &to));
-        if (!s->flag || (to && op->step.direction != ST_BOTH))
-            continue;
-        /* Two ways that leave the start by different relationships and meet form a cycle. */
-        bool differ = !qy_is_element(qy_relationship(first), to ? s->nodes.items[to] : hop->relationship);
-        if ((differ || (!from && !to)) && distance + s->numbers.items[to] <= op->relationship->most) {
-            s->flag = false;
-            s->value = s->sets[0].tuples[0];
-        }
-    }
-    *run->reads += s->hops.count;
-    return qy_tick(run, 1 + s->hops.count);
-}
-
-static sluice_status reach_step(qy_run *run, qy_op *op, qy_state *s, bool *found)
-{
-    for (*found = false; !*found && !(op->into && s->returned);) {
-        qy_value node = s->value;
-        s->value = qy_null();
-        if (node.kind == QY_NULL && s->next < s->numbers.count)
-            node = s->sets[0].tuples[s->next++];
-        if (node.kind == QY_NODE)
-            PF_TRY(accept_end(run, op, qy_ref_of(node), found));
-        else if (s->count < s->numbers.count && s->numbers.items[s->count] < op->relationship->most)
-            PF_TRY(reach_further(run, op, s));
-        else
-            break;
-    }
-    return SLUICE_OK;
-}
-
-const qy_op_type qy_op_reach = {"ExpandReachable", .row = reach_row, .step = reach_step};
-
-/* ---- shortest paths, breadth first from both ends ----
- * Each round extends the smaller frontier by one level. The first level that touches the other side holds the middle
- * node of every shortest path. */
-
-#define NO_LINK UINT32_MAX
-
-typedef struct parent_link {
-    qy_ref relationship;
-    uint32_t parent; /* a node one level nearer to this side's end */
-    uint32_t next;   /* another link of the same node */
-} parent_link;
-
-typedef struct side {
-    qy_step step;
-    qy_set nodes;         /* in order of distance */
-    qy_slots first_links; /* by node */
-    PF_ARRAY(parent_link) links;
-    uint32_t frontier, depth; /* the first node of the last level, and its distance */
-    uint32_t *chosen;         /* the links of the current path, from the middle node outwards */
-} side;
-
-typedef struct search {
-    pf_arena *arena;
-    sluice_error *err;
-    side sides[2];
-    int last;         /* the side that was extended last */
-    uint32_t middle;  /* in that side's frontier: the next node to try */
-    uint32_t ends[2]; /* the current middle node, as each side numbers it */
-    bool on_path;
-} search;
-
-static sluice_status visit(search *x, side *own, qy_hop hop, uint32_t parent, uint32_t level, bool all)
-{
-    qy_value node = qy_node(hop.node);
-    uint32_t index;
-    PF_TRY(qy_set_add(&own->nodes, &node, &index, x->err));
-    if (index == own->first_links.count)
-        PF_TRY(QY_PUSH(x, &own->first_links, NO_LINK));
-    else if (!all || index < level)
-        return SLUICE_OK;
-    PF_TRY(QY_PUSH(x, &own->links, (parent_link){hop.relationship, parent, own->first_links.items[index]}));
-    own->first_links.items[index] = (uint32_t)own->links.count - 1;
-    return SLUICE_OK;
-}
-
-static sluice_status extend(qy_run *run, const qy_op *op, qy_state *s, bool *met)
-{
-    search *x = s->search;
-    side *own = &x->sides[x->last], *other = &x->sides[!x->last];
-    bool all = op->pattern->selector == QY_ALL_SHORTEST_PATHS;
-    uint32_t level = own->nodes.count;
-    for (uint32_t parent = own->frontier; parent < level && (all || !*met); parent++) {
-        s->hops.count = 0;
-        PF_TRY(qy_graph_expand(run->graph, qy_ref_of(own->nodes.tuples[parent]), &own->step, NULL, &s->hops, x->err));
-        QY_EACH (hop, s->hops) {
-            qy_value node = qy_node(hop->node);
-            bool passes;
-            PF_TRY(qy_tick(run, 1));
-            PF_TRY(may_take(run, op, s, *hop, &passes));
-            if (passes)
-                PF_TRY(visit(x, own, *hop, parent, level, all));
-            *met = *met || (passes && qy_set_find(&other->nodes, &node) != QY_ABSENT);
-        }
-    }
-    x->middle = own->frontier = level;
-    own->depth++;
-    return SLUICE_OK;
-}
-
-static uint32_t frontier_size(const side *own)
-{
-    return own->nodes.count - own->frontier;
-}
-
-static sluice_status shortest_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
-{
-    PF_TRY(check_ends(run, op, keep));
-    if (!*keep || !(*keep = op->relationship->least <= op->relationship->most))
-        return SLUICE_OK;
-    search *x;
-    PF_TRY(QY_NEW(&run->cx, x));
-    *x = (search){.arena = &s->row, .err = run->cx.err};
-    s->search = x;
-    s->returned = 0;
-    for (int i = 0; i < 2; i++) {
-        side *own = &x->sides[i];
-        *own = (side){.step = op->step, .nodes = {.arena = x->arena, .width = 1}};
-        PF_TRY(visit(x, own, (qy_hop){.node = qy_ref_of(run->frame[i ? op->slot : op->from])}, 0, 0, false));
-    }
-    side *a = &x->sides[0], *b = &x->sides[1];
-    if (op->step.direction != ST_BOTH)
-        b->step.direction = op->step.direction == ST_OUT ? ST_IN : ST_OUT;
-    *keep = qy_set_find(&a->nodes, b->nodes.tuples) != QY_ABSENT;
-    while (!*keep && frontier_size(a) && frontier_size(b) && a->depth + b->depth < op->relationship->most) {
-        x->last = frontier_size(b) < frontier_size(a);
-        PF_TRY(extend(run, op, s, keep));
-    }
-    PF_TRY(PF_ARENA_NEW(x->arena, a->chosen, a->depth, x->err));
-    return PF_ARENA_NEW(x->arena, b->chosen, b->depth, x->err);
-}
-
-/* Chooses the first link of each node, from position `at` outwards. */
-static void choose_first(side *own, uint32_t middle, uint32_t at)
-{
-    for (; at < own->depth; at++)
-        own->chosen[at] = own->first_links.items[at ? own->links.items[own->chosen[at - 1]].parent : middle];
-}
-
-/* Advances like an odometer. After the last choice it returns false and starts again. */
-static bool choose_next(side *own, uint32_t middle)
-{
-    uint32_t at = own->depth;
-    while (at > 0 && own->links.items[own->chosen[at - 1]].next == NO_LINK)
-        at--;
-    if (at > 0)
-        own->chosen[at - 1] = own->links.items[own->chosen[at - 1]].next;
-    choose_first(own, middle, at);
-    return at > 0;
-}
-
-static sluice_status shortest_step(qy_run *run, qy_op *op, qy_state *s, bool *found)
-{
-    search *x = s->search;
-    side *a = &x->sides[0], *b = &x->sides[1];
-    const qy_set *last = &x->sides[x->last].nodes;
-    *found = !x->on_path || op->pattern->selector == QY_ALL_SHORTEST_PATHS;
-    if (!*found)
-        return SLUICE_OK;
-    x->on_path = x->on_path && (choose_next(a, x->ends[0]) || choose_next(b, x->ends[1]));
-    while (!x->on_path && x->middle < last->count) {
-        x->ends[x->last] = x->middle;
-        x->ends[!x->last] = qy_set_find(&x->sides[!x->last].nodes, &last->tuples[x->middle++]);
-        x->on_path = x->ends[!x->last] != QY_ABSENT;
-        for (int i = 0; x->on_path && i < 2; i++)
-            choose_first(&x->sides[i], x->ends[i], 0);
-    }
-    *found = x->on_path;
-    s->values.count = 0;
-    for (uint32_t i = 0; *found && i < a->depth + b->depth; i++) {
-        const parent_link *l =
-            i < a->depth ? &a->links.items[a->chosen[a->depth - 1 - i]] : &b->links.items[b->chosen[i - a->depth]];
-        PF_TRY(PF_ARRAY_PUSH(&s->values, run->cx.err, qy_relationship(l->relationship)));
-    }
-    PF_TRY(qy_tick(run, s->values.count / 8));
-    return *found ? return_path(run, op, s) : SLUICE_OK;
-}
-
-const qy_op_type qy_op_shortest = {"ShortestPaths", .row = shortest_row, .step = shortest_step};
+const qy_op_type qy_op_shortest_trails = {"ShortestTrails", .row = trails_row, .step = shortest_trails_step,
+                                          PATH_STATE};

@@ -62,24 +62,6 @@ static sluice_status unwind_step(qy_run *run, qy_op *op, qy_state *s, bool *foun
 
 const qy_op_type qy_op_unwind = {"Unwind", .row = unwind_row, .step = unwind_step};
 
-static sluice_status unwind_distinct_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
-{
-    qy_value list;
-    qy_set items = {.graph = run->graph, .arena = &s->row, .width = 1};
-    s->sets[0] = items; /* for the seek that follows: the nodes that it has found */
-    PF_TRY(qy_eval_as(run, op->values.items[0], QY_IS(QY_LIST), "a list after IN", &list));
-    for (uint32_t i = 0, index; list.kind == QY_LIST && i < list.length; i++) {
-        PF_TRY(qy_tick(run, 1));
-        PF_TRY(qy_set_add(&items, &list.items[i], &index, run->cx.err));
-    }
-    s->next = 0;
-    s->count = items.count;
-    *keep = items.count > 0;
-    return qy_list(&run->cx, items.tuples, items.count, &s->value);
-}
-
-const qy_op_type qy_op_unwind_distinct = {"UnwindDistinct", .row = unwind_distinct_row, .step = unwind_step};
-
 /* ---- DISTINCT, SKIP and LIMIT ---- */
 
 static sluice_status distinct_start(qy_run *run, qy_op *op, qy_state *s)

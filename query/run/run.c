@@ -77,6 +77,16 @@ sluice_status qy_check_limits(qy_run *run)
     return options->check ? options->check(options->context, run->cx.err) : SLUICE_OK;
 }
 
+sluice_status qy_watch_run(void *context, uint64_t rows, sluice_error *err)
+{
+    qy_run *run = context;
+    sluice_error *own = run->cx.err;
+    run->cx.err = err;
+    sluice_status status = qy_tick(run, rows);
+    run->cx.err = own;
+    return status;
+}
+
 sluice_status qy_pace(void *context, uint64_t steps, sluice_error *err)
 {
     qy_pacer *pacer = context;
@@ -116,11 +126,50 @@ static void reset(pf_arena *arena)
         pf_arena_reset(arena);
 }
 
+/* A random condition might not fail again, so its error is not deferred. */
+static sluice_status test_conditions(qy_run *run, qy_state *s, const qy_exprs *conditions, size_t count, bool *passes)
+{
+    for (size_t i = 0; *passes && i < count; i++) {
+        qy_expr *e = conditions->items[i];
+        qy_value truth = qy_null();
+        bool failed = false;
+        run->cx.arena = &s->scratch;
+        const sluice_status status = qy_eval_condition(run, e, &truth);
+        PF_TRY(e->flags & QY_HAS_RANDOM ? status : qy_defer(run, status, &failed));
+        if (failed && !e->repeated && !s->failed)
+            s->failed = e;
+        *passes = failed || qy_is_true(truth);
+    }
+    return SLUICE_OK;
+}
+
+sluice_status qy_test_pattern(qy_run *run, const qy_op *op, qy_state *s, bool *passes)
+{
+    qy_value truth;
+    reset(&s->scratch);
+    if (run->deferring) {
+        s->failed = op->input ? run->states[op->input->id].failed : NULL;
+        if (!s->failed && s->chosen)
+            s->failed = run->states[s->chosen->id].failed;
+        PF_TRY(test_conditions(run, s, &op->enforced, s->unchecked ? op->enforced.count : 0, passes));
+        PF_TRY(test_conditions(run, s, &op->comparisons, s->unchecked ? op->comparisons.count : 0, passes));
+    }
+    PF_TRY(test_conditions(run, s, &op->filters, op->pattern_filters, passes));
+    run->cx.arena = &s->scratch;
+    if (!s->failed || !op->completes)
+        return SLUICE_OK;
+    qy_expr *failed = s->failed;
+    s->failed = NULL;
+    if (!*passes)
+        return SLUICE_OK;
+    PF_TRY(qy_eval_condition(run, failed, &truth));
+    return pf_fail(run->cx.err, SLUICE_INTERNAL, "a condition failed only once on the same row");
+}
+
 static sluice_status apply_filters(qy_run *run, const qy_op *op, qy_state *s, bool *passes)
 {
-    reset(&s->scratch);
-    run->cx.arena = &s->scratch;
-    for (size_t i = 0; *passes && i < op->filters.count; i++) {
+    PF_TRY(qy_test_pattern(run, op, s, passes));
+    for (size_t i = op->pattern_filters; *passes && i < op->filters.count; i++) {
         qy_value truth;
         PF_TRY(qy_eval_condition(run, op->filters.items[i], &truth));
         *passes = qy_is_true(truth);
@@ -175,7 +224,7 @@ static sluice_status pull(qy_run *run, qy_op *op, bool *found)
         } else {
             PF_TRY(read_input(run, op, s, found));
         }
-        if (*found && op->filters.count)
+        if (*found && (op->filters.count || run->deferring))
             PF_TRY(apply_filters(run, op, s, found));
     }
     s->returned += *found;

@@ -8,6 +8,10 @@
  *
  * Every loop calls qy_tick, which enforces the limits on time, steps and memory. Code that has no run reaches it
  * through qy_spend. Between two ticks, no more is done than a few passes over the statement or the memory of one value.
+ *
+ * The planner may test a pattern's conditions in any order, so one that fails on a value must not end the run while
+ * another can still reject the row. Its error is *deferred*: the row passes and carries the condition, which the pattern's
+ * last operator evaluates again. So a statement fails only on a complete match that no condition rejects.
  */
 #ifndef QUERY_RUN_RUN_H
 #define QUERY_RUN_RUN_H
@@ -37,8 +41,9 @@ typedef struct qy_state {
     qy_hops hops;
     PF_ARRAY(size_t) numbers;
     qy_set sets[2];
-    qy_scan scan;
-    void *search; /* in `row` */
+    qy_expr *failed; /* the condition whose error the current row carries, or NULL */
+    bool unchecked;  /* after an error, its rows are yet to be tested against `enforced` and `comparisons` */
+    qy_op *chosen;   /* the inner chain that has matched a part of its pattern, or NULL */
 } qy_state;
 
 /* Counts the steps of planning and of printing rows, to which only qy_options.check applies. */
@@ -55,6 +60,7 @@ struct qy_run {
     uint64_t steps, next_check;
     uint64_t weight; /* see qy_op.counts */
     uint64_t *reads; /* qy_graph_reads; an operator adds the relationships that it lists */
+    bool deferring;  /* an error has been deferred */
     const qy_ast *ast;
     qy_plan *plan;
     qy_options options;
@@ -92,7 +98,10 @@ void qy_rewind(qy_run *run, const qy_op *op);
 /* The operator returns no rows after the current one. */
 void qy_stop(qy_state *s);
 sluice_status qy_check_limits(qy_run *run);
-sluice_status qy_pace(void *pacer, uint64_t steps, sluice_error *err); /* the step of a st_watch */
+sluice_status qy_pace(void *pacer, uint64_t steps, sluice_error *err);   /* the step of a st_watch */
+sluice_status qy_watch_run(void *run, uint64_t rows, sluice_error *err); /* likewise, for qy_tick */
+/* Tests the operator's part of its pattern's conditions on the current row. */
+sluice_status qy_test_pattern(qy_run *run, const qy_op *op, qy_state *s, bool *passes);
 /* Gives a failed allocation the message of the memory limit, if that caused it. */
 void qy_explain_memory(qy_run *run);
 void qy_state_free(qy_state *s);
@@ -104,6 +113,22 @@ static inline sluice_status qy_tick(qy_run *run, uint64_t steps)
 
 /* Applies qy_options.memory_bytes to the arenas of a new run. */
 void qy_limit_memory(qy_run *run);
+
+/* A TypeError, ArgumentError, ArithmeticError or EntityNotFound. */
+static inline bool qy_is_value_error(sluice_status status)
+{
+    return status == SLUICE_CONSTRAINT_TYPE || status == SLUICE_NOT_FOUND;
+}
+
+/* Clears such an error and sets *failed; the caller must see to it that the condition is tested later. */
+static inline sluice_status qy_defer(qy_run *run, sluice_status status, bool *failed)
+{
+    if (!qy_is_value_error(status))
+        return status;
+    pf_error_clear(run->cx.err);
+    run->deferring = *failed = true;
+    return SLUICE_OK;
+}
 
 /* ---- in_list.c ---- */
 
@@ -137,10 +162,17 @@ sluice_status qy_start_slice(qy_run *run, qy_op *op, qy_state *s);
 /* Rewinds the inner chains, and zeroes s->next and s->count. */
 sluice_status qy_start_inner(qy_run *run, qy_op *op, qy_state *s, bool *keep);
 
+/* ---- op_anchor.c ---- */
+
+/* The selection of a scan for the current row, in cx.arena. */
+sluice_status qy_start_selection(qy_run *run, const qy_op *op, qy_selection *ret);
+
 /* ---- op_match.c ---- */
 
 /* Sets *is_node unless the slot is null. Any other value is a TypeError. */
 sluice_status qy_bound_node(qy_run *run, uint32_t slot, bool *is_node);
+/* The same for the bound ends of an expansion. */
+sluice_status qy_bound_ends(qy_run *run, const qy_op *op, bool *are_nodes);
 /* Has an earlier part of the pattern used the relationship? Its steps count at the next tick. */
 bool qy_is_used(qy_run *run, const qy_op *op, qy_ref relationship);
 

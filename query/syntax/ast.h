@@ -63,6 +63,7 @@ enum { QY_HAS_AGGREGATE = 1, QY_HAS_RANDOM = 2, QY_HAS_SUBQUERY = 4 };    /* of 
 
 struct qy_expr {
     uint8_t kind, variant, flags;
+    bool repeated;    /* the planner's copy of a condition that a later clause tests, and whose errors that reports */
     uint32_t at, end; /* its text */
     uint32_t symbol;
     uint32_t slot;              /* bound: of a variable or parameter; a subquery's index in the statement */

@@ -50,6 +50,10 @@ def shortest(candidates: list[Trail]) -> list[Trail]:
     return [(a, b, used) for a, b, used in candidates if a != b and len(used) == least[a, b]]
 
 
+def avoiding(candidates: list[Trail], *edges: int) -> list[Trail]:
+    return [each for each in candidates if set(edges).isdisjoint(each[2])]
+
+
 class Patterns(unittest.TestCase):
     graph: sluice.Graph
 
@@ -70,13 +74,22 @@ class Patterns(unittest.TestCase):
         pairs = list({(a, b) for a, b, _ in found})
         self.check(f"{bind} MATCH {pattern} RETURN DISTINCT a.id, b.id", pairs)
         self.check(f"{bind} MATCH (a), (b) WHERE EXISTS {{ {pattern} }} RETURN a.id, b.id", pairs)
+        for condition, passing in (("true", found), ("all(x IN r WHERE x.id > 1)", avoiding(found, 0, 1))):
+            least = {(a, b): len(used) for a, b, used in sorted(passing, key=lambda each: -len(each[2]))}
+            for ends in ("", "MATCH (a), (b) WITH DISTINCT a, b"):
+                self.check(
+                    f"{bind} {ends} MATCH p = {pattern} WHERE {condition} RETURN a.id, b.id, min(length(p))",
+                    [(*pair, length) for pair, length in least.items()],
+                )
+        self.check(f"{bind} MATCH (a), (b) WITH DISTINCT a, b MATCH {pattern} {columns}", found)
         for condition, passing in (
             ("true", found),
-            ("none(x IN r WHERE x.id = 0)", [each for each in found if 0 not in each[2]]),
+            ("none(x IN r WHERE x.id = 0)", avoiding(found, 0)),
             ("length(p) % 2 = 0", [each for each in found if len(each[2]) % 2 == 0]),
         ):
             where = f"WHERE a <> b AND {condition}"
-            self.check(f"{bind} MATCH p = allShortestPaths({pattern}) {where} {columns}", shortest(passing))
+            for ends in ("", "MATCH (b) WITH DISTINCT *", "MATCH (a), (b) WITH DISTINCT a, b"):
+                self.check(f"{bind} {ends} MATCH p = allShortestPaths({pattern}) {where} {columns}", shortest(passing))
             self.check(
                 f"{bind} MATCH p = shortestPath({pattern}) {where} RETURN a.id, b.id, length(p)",
                 list({(a, b, len(used)) for a, b, used in shortest(passing)}),
@@ -90,6 +103,15 @@ class Patterns(unittest.TestCase):
             self.check(f"MATCH (a){hops}(b) RETURN a.id, b.id, [{edges}]", found)
             self.check(
                 f"MATCH (a){hops}(a) RETURN a.id, a.id AS b, [{edges}]", [each for each in found if each[0] == each[1]]
+            )
+            self.check(
+                f"UNWIND range(0, 6) AS i MATCH (a){hops}(b) WHERE r0.id = i RETURN a.id, b.id, [{edges}]",
+                [each for each in found if each[2][0] < 7],
+            )
+            self.check(
+                f"MATCH (a), (b) WHERE a.id < 7 > b.id WITH a, b LIMIT 49 "
+                f"MATCH (a){hops}(b) RETURN a.id, b.id, [{edges}]",
+                [each for each in found if each[0] < 7],
             )
             self.check(f"MATCH ()-[r0]->() WITH r0 MATCH (a){hops}(b) RETURN a.id, b.id, [{edges}]", found)
             self.check(

@@ -1,0 +1,81 @@
+/* See query/graph/graph_statistics.h. */
+#include "query/graph/graph_statistics.h"
+#include "platform/check.h"
+#include "query/graph/graph_impl.h"
+#include "store/fragment/mix.h"
+
+#define RANGES     16u
+#define RANGE_ROWS 4096u
+
+static uint64_t most_rows(const qy_table *table, bool relationships, const qy_names *names)
+{
+    const bool matches = table->type->edge == relationships && qy_table_may_match(table, names);
+    return matches ? table->rows + table->pending.count - table->changed.count : 0;
+}
+
+uint64_t qy_graph_most_elements(qy_graph *graph, bool relationships, const qy_names *names)
+{
+    uint64_t count = 0;
+    for (size_t i = 0; i < graph->tables.count; i++)
+        count += most_rows(graph->tables.items[i], relationships, names);
+    return count;
+}
+
+sluice_status qy_graph_open_stored(qy_graph *graph, qy_graph **ret_graph, sluice_error *err)
+{
+    return qy_graph_open(graph->snapshot, NULL, ret_graph, err);
+}
+
+/* A place near that of the live row with this number; QY_NO_ROW if the row there is dead. */
+static uint64_t place_near(const qy_table *table, uint64_t number)
+{
+    const st_table_list *list = st_table_reader_list(table->reader);
+    for (uint32_t i = 0; i < list->count; i++) {
+        const uint64_t rows = list->fragments[i].fragment.rows, live = rows - list->dead_count[i];
+        if (number < live) {
+            const uint64_t position = number * rows / live;
+            return st_table_reader_row_is_dead(table->reader, i, position) ? QY_NO_ROW : (uint64_t)i << 32 | position;
+        }
+        number -= live;
+    }
+    return QY_NO_ROW;
+}
+
+sluice_status qy_graph_sample(qy_graph *graph, bool relationships, const qy_names *names,
+                              qy_ref ret_rows[QY_SAMPLE_ROWS], size_t *ret_count, sluice_error *err)
+{
+    const uint64_t stride = qy_graph_most_elements(graph, relationships, names) / RANGES;
+    const uint64_t width = stride < RANGE_ROWS ? stride : RANGE_ROWS;
+    PF_ASSERT(!graph->writable);
+    *ret_count = 0;
+    for (uint64_t i = 0; width > 0 && i < QY_SAMPLE_ROWS; i++) {
+        uint64_t number = i % RANGES * stride + (stride - width) / 2 + st_mix(i + 1) % width;
+        qy_table **table = graph->tables.items;
+        for (uint64_t rows; number >= (rows = most_rows(*table, relationships, names)); table++)
+            number -= rows;
+        PF_TRY(qy_table_open(graph, *table, err));
+        const qy_ref row = qy_row(*table, place_near(*table, number));
+        bool matches = row.id != QY_NO_ROW;
+        if (matches && !relationships)
+            PF_TRY(qy_row_matches(graph, row, names, &matches, err));
+        if (matches)
+            ret_rows[(*ret_count)++] = row;
+    }
+    return SLUICE_OK;
+}
+
+sluice_status qy_graph_degree_exceeds(qy_graph *graph, qy_ref node, const qy_step *step, uint64_t limit,
+                                      bool *ret_exceeds, sluice_error *err)
+{
+    uint64_t total = 0;
+    for (uint32_t end = 0; end < 2 && !(node.id & QY_NEW_ROW); end++)
+        for (qy_table *edges = qy_table_of(graph, node)->edges[end]; edges; edges = edges->ends[end].next) {
+            uint64_t count = 0;
+            if (edges->rows > 0 && qy_follows(step->direction, end) && qy_table_may_match(edges, &step->types) &&
+                qy_table_may_match(edges->ends[!end].nodes, &step->far_labels))
+                PF_TRY(qy_links_count(graph, edges, end, node.id, limit, &count, err));
+            total += count;
+        }
+    *ret_exceeds = total > limit;
+    return SLUICE_OK;
+}

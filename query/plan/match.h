@@ -1,0 +1,189 @@
+/*
+ * The inside of pattern planning.
+ *
+ *   match_clauses.c  the clauses that are planned as one pattern, and what later clauses need of it
+ *   match_study.c    the access paths that its conditions offer, and their selectivities
+ *   match_sample.c   selectivities from sampled rows
+ *   match_order.c    the cheapest order of moves
+ *   plan_match.c     moves to operators
+ *
+ * A *move* binds more of the pattern: it *anchors* a node or a relationship by a seek, a scan or a semi-join, or expands
+ * a relationship from a bound node. A condition is tested as soon as its variables are bound. That is safe in any
+ * order, because its error is deferred until the match is complete (run.h).
+ */
+#ifndef QUERY_PLAN_MATCH_H
+#define QUERY_PLAN_MATCH_H
+
+#include "query/plan/plan.h"
+
+#define MAX_SEARCHED 32 /* elements, or eight conditions for each; a larger pattern is ordered greedily */
+#define MAX_TERMS    64 /* of one element */
+
+typedef struct matcher matcher;
+
+typedef struct slot_set { /* by matcher.bits */
+    uint64_t words[QY_MAX_PATTERN / 64];
+} slot_set;
+
+typedef struct condition {
+    qy_expr *expr;
+    bool moved; /* from a later clause or a subquery */
+    bool planned;
+    bool measured; /* its share comes from a key or a sample */
+    slot_set needs;
+    double share; /* of the rows, for which it is true */
+} condition;
+
+/* A condition of the form `subject = value` or `subject IN value`, where the subject is n, n.key or elementId(n). */
+typedef struct lookup {
+    qy_expr *subject, *value;
+    bool in_list;
+    bool implied; /* by its source, which must still be tested */
+    condition *source;
+    slot_set needs;
+    qy_access_path path;
+    double values, rows; /* that it seeks, and that it finds in all */
+} lookup;
+
+typedef struct term { /* a part of qy_op.narrowing */
+    qy_expr *expr;
+    qy_predicate *predicate;
+    const condition *source;
+    slot_set needs;
+} term;
+
+typedef struct semi_join { /* an EXISTS whose pattern can find the node that it tests */
+    matcher *inner;
+    condition *source;
+    double cost, rows;
+} semi_join;
+
+typedef struct element { /* a node, or a relationship of fixed length */
+    uint32_t slot;
+    bool relationship;
+    qy_names names;         /* labels or types */
+    const qy_names *likely; /* the names to assume in estimates */
+    double count;           /* of elements with those */
+    double correlation;     /* the joint share of its sampled conditions, over the product of their shares */
+    PF_ARRAY(lookup) lookups;
+    PF_ARRAY(term) terms;
+    uint64_t priced;     /* a set of terms, */
+    qy_access_path path; /* and their access path */
+    semi_join join;
+    uint32_t bound_by; /* 1 + the id of its operator; 0 for an earlier clause */
+    bool expanded;     /* that operator binds a relationship too */
+} element;
+
+typedef struct edge {
+    const qy_clause *clause; /* within which relationships are unique */
+    const qy_pattern *pattern;
+    const qy_element *syntax;
+    element self, *ends[2];
+    double degree[2]; /* rows for each node at that end */
+} edge;
+
+struct matcher {
+    qy_planner *p;
+    pf_arena *arena;
+    sluice_error *err;
+    qy_clause *const *clauses, *const *rest, *const *end; /* its own; the later ones; the end of the branch */
+    qy_clause *const *consumer; /* the clause, or `end`, whose result repeated rows do not change; NULL: none */
+    const element *joined;      /* of a semi-join: the outer node, which this pattern binds too */
+    uint32_t first_slot, end_slot;
+    uint16_t *bits, bit_count; /* by slot from the first: 1 + its bit; 0 if the pattern does not bind it */
+    uint32_t first_op;         /* operators with a lower id are not its own */
+    PF_ARRAY(const qy_pattern *) patterns;
+    PF_ARRAY(element) vertices;
+    PF_ARRAY(edge) edges;
+    PF_ARRAY(condition) conditions;
+};
+
+typedef struct move {
+    enum { NO_MOVE, SCAN, SEEK, SEMI_JOIN, EXPAND } kind;
+    element *to;
+    edge *edge;
+    int side; /* of the edge, at which it starts */
+    const lookup *lookups[QY_MAX_KEYS];
+    size_t lookup_count;
+    qy_access_path path;
+    double work, found, kept; /* for each input row: its cost, and its rows before and after the conditions */
+    double setup;             /* a cost that arises only once */
+} move;
+
+static inline uint32_t bit_of(const matcher *m, uint32_t slot)
+{
+    return slot >= m->first_slot && slot < m->end_slot ? m->bits[slot - m->first_slot] : 0;
+}
+
+static inline void add_slot(const matcher *m, slot_set *set, uint32_t slot)
+{
+    const uint32_t bit = bit_of(m, slot);
+    if (bit)
+        set->words[(bit - 1) / 64] |= (uint64_t)1 << (bit - 1) % 64;
+}
+
+/* The variables of earlier clauses are in every set. */
+static inline bool has_slot(const matcher *m, const slot_set *set, uint32_t slot)
+{
+    const uint32_t bit = bit_of(m, slot);
+    return !bit || (set->words[(bit - 1) / 64] >> (bit - 1) % 64 & 1);
+}
+
+static inline bool includes(const slot_set *set, const slot_set *part)
+{
+    for (size_t i = 0; i < QY_MAX_PATTERN / 64; i++)
+        if (part->words[i] & ~set->words[i])
+            return false;
+    return true;
+}
+
+static inline bool is_variable(const qy_expr *e, uint32_t slot)
+{
+    return e->kind == QY_X_VARIABLE && e->slot == slot;
+}
+
+static inline bool is_shortest(const edge *e)
+{
+    return e->pattern->selector != QY_EVERY_PATH;
+}
+
+static inline st_direction direction_from(const edge *e, int side)
+{
+    st_direction direction = e->syntax->direction;
+    return side == 0 || direction == ST_BOTH ? direction : direction == ST_OUT ? ST_IN : ST_OUT;
+}
+
+/* ---- match_clauses.c ---- */
+
+/* From m->clauses and m->end, sets the other clauses, the slots, the patterns and the conditions. */
+sluice_status qy_match_gather(matcher *m);
+/* The only MATCH of an EXISTS that may become a semi-join, or NULL. */
+qy_clause *const *qy_match_joinable(const qy_ast *ast, const qy_expr *e);
+typedef enum path_use { PATH_UNUSED, PATH_LEAST_LENGTH, PATH_USED } path_use;
+/* What the later clauses, up to m->consumer, need of the path or list in the slot. */
+path_use qy_match_later_use(const matcher *m, uint32_t slot);
+
+/* ---- match_study.c ---- */
+
+sluice_status qy_match_study(matcher *m);
+void qy_match_needs(const matcher *m, slot_set *set, const qy_expr *e);
+typedef enum path_test { NOT_ON_PATH, ON_EACH_RELATIONSHIP, ON_EACH_NODE, ON_WHOLE_PATH } path_test;
+/* How the condition restricts an edge of variable length. all() and none() can be tested at each step. */
+path_test qy_match_path_test(const matcher *m, const slot_set *bound, const edge *e, const condition *c);
+
+/* ---- match_sample.c ---- */
+
+/* Measures the shares of the conditions on this element alone, or notes in the plan that they are guesses. */
+sluice_status qy_match_sample(matcher *m, element *x);
+
+/* ---- match_order.c; an interruption shows at the next qy_plan_tick ---- */
+
+slot_set qy_match_after(const matcher *m, slot_set bound, const move *step);
+/* *searched starts as false. */
+move qy_match_next(const matcher *m, const slot_set *bound, bool *searched);
+/* Of all moves from `first` on, for p->rows input rows. */
+double qy_match_cost(const matcher *m, slot_set bound, move first, bool searched, double *ret_rows);
+/* An expansion from another bound node into the same part of the pattern, if actual degrees should decide. */
+move qy_match_alternative(const matcher *m, const slot_set *bound, const move *step);
+
+#endif

@@ -1,0 +1,224 @@
+/*
+ * Planning across clauses (match.h).
+ *
+ * Adjacent MATCH clauses, and each WITH among or after them that only renames, are one pattern. Beyond those, simple
+ * comparisons are copied from later clauses, but never across a write, a call, SKIP or LIMIT. A variable that is visible
+ * after grouping is a key, so its conditions remove entire groups. A random condition stays with its clause, and no
+ * later condition joins a shortest path, whose own conditions decide which path is the shortest.
+ */
+#include "platform/check.h"
+#include "platform/test_switch.h"
+#include "query/plan/match.h"
+
+#define LOOKAHEAD 16 /* clauses from which comparisons are copied */
+
+static bool is_random(const qy_clause *clause)
+{
+    unsigned flags = clause->where ? clause->where->flags : 0;
+    QY_EACH (e, clause->conditions)
+        flags |= (*e)->flags;
+    QY_EACH (key, clause->keys)
+        flags |= key->expr->flags;
+    return flags & QY_HAS_RANDOM;
+}
+
+static bool is_required_match(const qy_clause *clause)
+{
+    return clause->kind == QY_C_MATCH && !clause->optional && !is_random(clause);
+}
+
+static bool has_shortest_path(const qy_clause *clause)
+{
+    QY_EACH (pattern, clause->patterns)
+        if (pattern->selector != QY_EVERY_PATH)
+            return true;
+    return false;
+}
+
+/* Does it treat each row by itself? */
+static bool is_plain_projection(const qy_clause *clause)
+{
+    return (clause->kind == QY_C_WITH || clause->kind == QY_C_RETURN) && !clause->distinct &&
+           !clause->aggregates.count && !clause->order.count && !clause->skip && !clause->limit && !is_random(clause);
+}
+
+static size_t size_of(const qy_clause *clause)
+{
+    size_t size = clause->conditions.count / 8;
+    QY_EACH (pattern, clause->patterns) {
+        size += pattern->symbol != 0;
+        QY_EACH (x, pattern->elements)
+            size += x->declares || (x - pattern->elements.items) % 2;
+    }
+    return size;
+}
+
+/* ---- merging ---- */
+
+/* A variable that may hold no node fails an expansion, so the clauses before it must filter first. */
+static bool may_merge(const qy_ast *ast, const qy_clause *clause)
+{
+    bool may = is_required_match(clause) || (clause->kind == QY_C_WITH && is_plain_projection(clause));
+    QY_EACH (item, clause->items)
+        may = may && item->expr->kind == QY_X_VARIABLE;
+    QY_EACH (pattern, clause->patterns)
+        for (size_t i = 0; may && i < pattern->elements.count; i += 2)
+            may = !(ast->variables.items[pattern->elements.items[i].slot].kinds & ~(QY_IS(QY_NODE) | QY_IS(QY_NULL)));
+    return may;
+}
+
+static sluice_status add_conjuncts(matcher *m, qy_expr *e, bool moved)
+{
+    if (e->kind != QY_X_AND || m->conditions.count + e->args.count > QY_MAX_CONDITIONS)
+        return QY_PUSH(m, &m->conditions, (condition){.expr = e, .moved = moved});
+    QY_EACH (arg, e->args)
+        PF_TRY(add_conjuncts(m, *arg, moved));
+    return SLUICE_OK;
+}
+
+static sluice_status add_clause(matcher *m, const qy_clause *clause)
+{
+    if (clause->kind == QY_C_WITH)
+        return clause->where ? add_conjuncts(m, clause->where, true) : SLUICE_OK;
+    for (uint32_t slot = clause->first_slot; slot < clause->pattern_end; slot++)
+        m->bits[slot - m->first_slot] = ++m->bit_count;
+    PF_ALWAYS(m->bit_count <= QY_MAX_PATTERN);
+    QY_EACH (pattern, clause->patterns)
+        PF_TRY(QY_PUSH(m, &m->patterns, pattern));
+    QY_EACH (e, clause->conditions)
+        PF_TRY(add_conjuncts(m, *e, m->joined || clause != *m->clauses));
+    return SLUICE_OK;
+}
+
+/* ---- comparisons of later clauses ---- */
+
+/* The operand in terms of the variables that are bound at the end of the pattern, or NULL. */
+static qy_expr *early_operand(const matcher *m, qy_clause *const *clause, qy_expr *e)
+{
+    for (; clause >= m->rest; clause--)
+        QY_EACH (key, (*clause)->keys)
+            if (is_variable(e, key->slot))
+                e = key->expr;
+    const qy_expr *subject = e->kind == QY_X_PROPERTY ? e->args.items[0] : e;
+    return subject->kind < QY_X_VARIABLE || (subject->kind == QY_X_VARIABLE && subject->slot < m->end_slot) ? e : NULL;
+}
+
+static sluice_status copy_comparisons(matcher *m, qy_clause *const *clause, const qy_expr *e)
+{
+    for (size_t i = 0; e->kind == QY_X_AND && i < e->args.count; i++)
+        PF_TRY(copy_comparisons(m, clause, e->args.items[i]));
+    if (e->kind != QY_X_BINARY || !qy_narrows(e->variant) || m->conditions.count >= MAX_TERMS)
+        return SLUICE_OK;
+    PF_TRY(qy_plan_tick(m->p));
+    qy_expr *left = early_operand(m, clause, e->args.items[0]), *right = early_operand(m, clause, e->args.items[1]);
+    qy_expr *copy;
+    if (!left || !right)
+        return SLUICE_OK;
+    PF_TRY(qy_expr_new(m->arena, QY_X_BINARY, left, right, &copy, m->err));
+    copy->variant = e->variant;
+    copy->at = e->at;
+    copy->end = e->end;
+    copy->repeated = true;
+    return qy_expr_reads(copy, m->first_slot, m->end_slot) ? add_conjuncts(m, copy, true) : SLUICE_OK;
+}
+
+static sluice_status look_ahead(matcher *m)
+{
+    for (qy_clause *const *each = m->rest; each < m->end && each - m->rest < LOOKAHEAD; each++) {
+        const qy_clause *clause = *each;
+        if (clause->kind > QY_C_WITH || clause->skip || clause->limit)
+            break;
+        if (clause->kind == QY_C_WITH && clause->where)
+            PF_TRY(copy_comparisons(m, each, clause->where));
+        for (size_t i = 0; !clause->optional && i < clause->conditions.count; i++)
+            PF_TRY(copy_comparisons(m, each, clause->conditions.items[i]));
+    }
+    return SLUICE_OK;
+}
+
+/* ---- what the later clauses need ---- */
+
+static qy_clause *const *find_consumer(const matcher *m)
+{
+    qy_clause *const *each = m->clauses;
+    while (each < m->end && ((*each)->kind == QY_C_MATCH ? !is_random(*each) : is_plain_projection(*each)))
+        each++;
+    if (each == m->end)
+        return m->p->existence || m->joined ? each : NULL;
+    QY_EACH (aggregate, (*each)->aggregates)
+        if (!aggregate->expr->variant && !qy_expr_calls(aggregate->expr, "min") &&
+            !qy_expr_calls(aggregate->expr, "max"))
+            return NULL;
+    return ((*each)->distinct || (*each)->aggregates.count) && !is_random(*each) ? each : NULL;
+}
+
+static bool is_length_of(const qy_expr *e, uint32_t slot)
+{
+    if (!qy_expr_calls(e, "length") && !qy_expr_calls(e, "size"))
+        return false;
+    e = e->args.items[0];
+    return is_variable(qy_expr_calls(e, "nodes") || qy_expr_calls(e, "relationships") ? e->args.items[0] : e, slot);
+}
+
+/* `is_length`: the slot holds the length of the path. */
+static path_use later_use(const matcher *m, uint32_t slot, bool is_length)
+{
+    bool least = false, used = qy_plan_tick(m->p) != SLUICE_OK;
+    for (qy_clause *const *each = m->rest; !used && each < m->end && each <= m->consumer; each++) {
+        used = (*each)->where && qy_expr_reads((*each)->where, slot, slot + 1);
+        QY_EACH (e, (*each)->conditions)
+            used |= qy_expr_reads(*e, slot, slot + 1);
+        QY_EACH (key, (*each)->keys) {
+            if (each < m->consumer && !is_length && is_length_of(key->expr, slot) &&
+                later_use(m, key->slot, true) != PATH_USED)
+                least = true;
+            else if (each == m->consumer || key->expr->kind != QY_X_VARIABLE)
+                used |= qy_expr_reads(key->expr, slot, slot + 1);
+        }
+        QY_EACH (aggregate, (*each)->aggregates) {
+            const qy_expr *e = aggregate->expr;
+            if (qy_expr_calls(e, "min") && (is_length ? is_variable : is_length_of)(e->args.items[0], slot))
+                least = true;
+            else
+                used |= qy_expr_reads(e, slot, slot + 1);
+        }
+    }
+    return used ? PATH_USED : least ? PATH_LEAST_LENGTH : PATH_UNUSED;
+}
+
+path_use qy_match_later_use(const matcher *m, uint32_t slot)
+{
+    return m->consumer ? later_use(m, slot, false) : PATH_USED;
+}
+
+qy_clause *const *qy_match_joinable(const qy_ast *ast, const qy_expr *e)
+{
+    if (e->kind != QY_X_SUBQUERY || e->variant > QY_S_PATTERN || e->query->branches.count > 1)
+        return NULL;
+    const qy_branch *branch = e->query->branches.items;
+    qy_clause *const *first = branch->clauses.items;
+    const bool alone =
+        branch->clauses.count == 1 || (branch->clauses.count == 2 && is_plain_projection(first[1]) && !first[1]->where);
+    return alone && (*first)->kind == QY_C_MATCH && may_merge(ast, *first) && !has_shortest_path(*first) &&
+                   size_of(*first) < MAX_SEARCHED
+               ? first
+               : NULL;
+}
+
+sluice_status qy_match_gather(matcher *m)
+{
+    const bool merges = is_required_match(*m->clauses) && !pf_test_without("across_clauses");
+    size_t size = size_of(*m->clauses);
+    for (m->rest = m->clauses + 1; merges && m->rest < m->end && !has_shortest_path(m->rest[-1]); m->rest++)
+        if ((size += 1 + size_of(*m->rest)) > MAX_SEARCHED || !may_merge(m->p->ast, *m->rest))
+            break;
+    m->consumer = find_consumer(m);
+    m->first_slot = m->joined ? m->joined->slot : (*m->clauses)->first_slot;
+    m->end_slot = m->rest[-1]->end_slot;
+    PF_TRY(PF_ARENA_NEW(m->arena, m->bits, m->end_slot - m->first_slot, m->err));
+    if (m->joined)
+        m->bits[0] = ++m->bit_count;
+    for (qy_clause *const *each = m->clauses; each < m->rest; each++)
+        PF_TRY(add_clause(m, *each));
+    return merges && !has_shortest_path(m->rest[-1]) ? look_ahead(m) : SLUICE_OK;
+}

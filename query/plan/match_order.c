@@ -1,0 +1,332 @@
+/*
+ * The order in which a pattern is matched (match.h).
+ *
+ * A key matches one row, so nodes with a known key come first. Each possible next move is then tried, followed always by
+ * the move that leaves the fewest rows, and the cheapest sequence wins. The unit of cost is one row through one operator.
+ */
+#include "platform/test_switch.h"
+#include "query/plan/match.h"
+
+#include <math.h>
+
+#define START_COST    2
+#define COLUMN_COST   0.05 /* of testing one value of a column */
+#define ENDPOINT_COST 4    /* of finding both nodes of a relationship */
+#define HASH_COST     4    /* of entering a row into a hash table */
+#define SUBQUERY_COST 8
+#define COMMON_SHARE  0.02 /* of the rows; a scan finds so many faster than a seek */
+#define FEW_ROWS      1000 /* for which it pays to compare degrees */
+
+slot_set qy_match_after(const matcher *m, slot_set bound, const move *step)
+{
+    add_slot(m, &bound, step->to->slot);
+    if (step->edge) {
+        add_slot(m, &bound, step->edge->self.slot);
+        add_slot(m, &bound, step->edge->ends[0]->slot);
+        add_slot(m, &bound, step->edge->ends[1]->slot);
+    }
+    return bound;
+}
+
+/* `rows`: that the move would return without any condition. */
+static move estimate(const matcher *m, const slot_set *bound, move step, double rows)
+{
+    const slot_set after = qy_match_after(m, *bound, &step);
+    const element *elements[] = {step.edge ? &step.edge->self : step.to, step.edge ? step.edge->ends[0] : NULL,
+                                 step.edge ? step.edge->ends[1] : NULL};
+    for (size_t i = 0; i < 3; i++)
+        if (elements[i] && !has_slot(m, bound, elements[i]->slot))
+            rows *= elements[i]->correlation;
+    for (int costly = 0; costly < 2; costly++)
+        QY_EACH (c, m->conditions)
+            if (!c->planned && costly == !!(c->expr->flags & QY_HAS_SUBQUERY) && includes(&after, &c->needs) &&
+                !includes(bound, &c->needs)) {
+                step.work += costly * SUBQUERY_COST * fmin(rows, step.found);
+                rows *= c->share;
+            }
+    step.kept = fmin(step.kind == EXPAND ? rows : fmax(rows, 1), step.found);
+    return step;
+}
+
+/* ---- anchors ---- */
+
+static move scan(const matcher *m, const slot_set *bound, element *x)
+{
+    qy_predicate all = {.kind = QY_PREDICATE_ALL}, **last = &all.first;
+    uint64_t usable = 0;
+    double rows = x->count;
+    bool measured = true;
+    QY_EACH (t, x->terms)
+        if (qy_plan_tick(m->p) == SLUICE_OK && includes(bound, &t->needs)) {
+            usable |= (uint64_t)1 << (t - x->terms.items);
+            rows *= t == x->terms.items || t[-1].source != t->source ? t->source->share : 1;
+            measured &= t->source->measured;
+            *last = t->predicate;
+            last = &t->predicate->next;
+        }
+    *last = NULL;
+    if (!usable || m->p->stopped != SLUICE_OK)
+        return (move){SCAN, x, .work = x->count, .found = x->count};
+    if (usable != x->priced)
+        m->p->stopped =
+            qy_graph_access(m->p->graph, &(qy_selection){x->relationship, &x->names, &all}, &x->path, m->err);
+    x->priced = usable;
+    rows = fmax(fmin(rows * x->correlation, measured ? x->count : x->path.rows), 1);
+    /* The number of input rows is a rough guess, so a scan for each of them gets no discount. */
+    const double tests = x->path.by != QY_BY_SCAN ? 0 : x->count * (m->p->rows <= 1 ? COLUMN_COST : 1);
+    return (move){SCAN, x, .path = x->path, .work = rows + tests, .found = rows};
+}
+
+static void offer_seek(const matcher *m, move step, move *best)
+{
+    qy_name keys[QY_MAX_KEYS];
+    const lookup *last = step.lookups[step.lookup_count - 1];
+    step.found = step.to->count;
+    for (size_t i = 0; i < step.lookup_count; i++) {
+        const lookup *l = step.lookups[i];
+        keys[i] = l->subject->name;
+        step.found = fmin(step.found, l->rows * (l == last ? 1 : last->values));
+        step.path = l->path.by > step.path.by ? l->path : step.path;
+    }
+    if (step.lookup_count > 1 && !step.to->relationship &&
+        qy_graph_is_indexed(m->p->graph, &step.to->names, &(qy_names){keys, step.lookup_count})) {
+        step.path = (qy_access_path){.by = QY_BY_KEY};
+        step.found = last->values;
+    }
+    step.work = step.found;
+    if (step.path.by == QY_BY_SCAN)
+        step.setup = step.to->count * (m->p->rows * last->values <= 1 ? 1 : HASH_COST);
+    if (!best->kind || step.work + step.setup < best->work + best->setup)
+        *best = step;
+}
+
+/* A seek uses all equalities on properties and at most one list, which comes last; or else one other lookup. */
+static move seek(const matcher *m, const slot_set *bound, element *x)
+{
+    move best = {0}, equalities = {SEEK, .to = x};
+    QY_EACH (l, x->lookups) {
+        bool usable = l->subject->kind == QY_X_PROPERTY && !l->in_list && includes(bound, &l->needs);
+        for (size_t i = 0; i < equalities.lookup_count; i++)
+            usable = usable && !qy_name_equal(&equalities.lookups[i]->subject->name, &l->subject->name);
+        if (usable && equalities.lookup_count < QY_MAX_KEYS - 1)
+            equalities.lookups[equalities.lookup_count++] = l;
+    }
+    if (equalities.lookup_count)
+        offer_seek(m, equalities, &best);
+    QY_EACH (l, x->lookups) {
+        bool property = l->subject->kind == QY_X_PROPERTY;
+        move step = property ? equalities : (move){SEEK, .to = x};
+        step.lookups[step.lookup_count++] = l;
+        if ((l->in_list || !property) && !x->relationship && includes(bound, &l->needs))
+            offer_seek(m, step, &best);
+    }
+    return best;
+}
+
+static move anchor(const matcher *m, const slot_set *bound, element *x)
+{
+    move sought = seek(m, bound, x);
+    if (sought.path.by == QY_BY_KEY && !x->relationship)
+        return sought;
+    const move scanned = scan(m, bound, x);
+    bool constant = true, measured = true;
+    for (size_t i = 0; i < sought.lookup_count; i++) {
+        constant &= !qy_expr_reads(sought.lookups[i]->value, 0, UINT32_MAX);
+        measured &= sought.lookups[i]->source->measured;
+    }
+    if (!sought.kind || (x->relationship && (constant || scanned.path.by >= QY_BY_VALUE)))
+        return scanned;
+    if (m->p->rows > 1 || m->p->clause->kind == QY_C_MERGE || !constant)
+        return sought;
+    if ((sought.setup > 0 && scanned.path.by != QY_BY_SCAN) || (measured && sought.found > COMMON_SHARE * x->count))
+        return scanned;
+    sought.setup = fmin(sought.setup, scanned.work);
+    return sought;
+}
+
+static move anchor_node(const matcher *m, const slot_set *bound, element *v)
+{
+    if (has_slot(m, bound, v->slot) || qy_plan_tick(m->p) != SLUICE_OK)
+        return (move){0};
+    const move best = estimate(m, bound, anchor(m, bound, v), v->count);
+    if (!v->join.inner || best.path.by == QY_BY_KEY || (best.kind == SEEK && best.work < v->join.cost))
+        return best;
+    const move join = estimate(m, bound, (move){SEMI_JOIN, v, .work = v->join.cost, .found = v->join.rows}, v->count);
+    return join.work < best.work ? join : best;
+}
+
+static move anchor_edge(const matcher *m, const slot_set *bound, edge *e)
+{
+    if (!e->self.terms.count || has_slot(m, bound, e->ends[0]->slot) || has_slot(m, bound, e->ends[1]->slot) ||
+        e->ends[0] == e->ends[1])
+        return (move){0};
+    move step = anchor(m, bound, &e->self);
+    step.edge = e;
+    step.found *= e->syntax->direction == ST_BOTH ? 2 : 1;
+    step.work += step.path.by == QY_BY_SCAN ? ENDPOINT_COST * step.found : 0;
+    return estimate(m, bound, step, e->ends[0]->count * e->degree[0]);
+}
+
+/* ---- expansions ---- */
+
+static move expansion(const matcher *m, const slot_set *bound, edge *e, int side)
+{
+    if (has_slot(m, bound, e->self.slot) || !has_slot(m, bound, e->ends[side]->slot) || is_shortest(e))
+        return (move){0};
+    move step = {EXPAND, e->ends[!side], e, side, .work = e->degree[side], .found = e->degree[side]};
+    if (has_slot(m, bound, step.to->slot))
+        step.found = fmin(step.found / step.to->count, 0.9);
+    return estimate(m, bound, step, step.found);
+}
+
+/* A search from both ends visits about the square root of what one from a single end does. */
+static move shortest_between(edge *e)
+{
+    return (move){EXPAND, e->ends[1], e, .work = 4 * sqrt(fmin(e->degree[0], e->self.count)), .found = 1, .kept = 1};
+}
+
+/* One search for all ends, if it completes the pattern and costs less than a search for each node that `far` finds. */
+static move shortest_to_all(const matcher *m, const slot_set *bound, edge *e, const move *far)
+{
+    const int side = far->to == e->ends[0];
+    bool possible = far->to == e->ends[!side] && e->ends[0] != e->ends[1] && e->syntax->least <= 1;
+    QY_EACH (v, m->vertices)
+        possible = possible && (v == far->to || has_slot(m, bound, v->slot));
+    QY_EACH (other, m->edges)
+        possible = possible && (other == e || has_slot(m, bound, other->self.slot));
+    QY_EACH (c, m->conditions)
+        possible = possible && qy_match_path_test(m, bound, e, c) != ON_WHOLE_PATH;
+    const double work = e->syntax->most > e->syntax->least + 4 ? e->self.count : fmin(e->degree[side], e->self.count);
+    if (!possible || work > far->work + far->kept * (START_COST + shortest_between(e).work) ||
+        pf_test_without("breadth_first"))
+        return *far;
+    const double found = fmin(work, far->to->count);
+    return estimate(m, bound, (move){EXPAND, far->to, e, side, .work = work, .found = found}, found);
+}
+
+/* ---- sequences of moves ---- */
+
+static void prefer(move *best, move other)
+{
+    if (other.kind && (!best->kind || other.kept < best->kept || (other.kept == best->kept && other.work < best->work)))
+        *best = other;
+}
+
+static move key_seek(const matcher *m, const slot_set *bound)
+{
+    QY_EACH (v, m->vertices) {
+        if (!v->lookups.count || has_slot(m, bound, v->slot))
+            continue;
+        const move step = seek(m, bound, v);
+        if (step.path.by == QY_BY_KEY && step.found <= 1)
+            return estimate(m, bound, step, v->count);
+    }
+    return (move){0};
+}
+
+static move anchor_or_search(const matcher *m, const slot_set *bound, element *v)
+{
+    const move step = anchor_node(m, bound, v);
+    QY_EACH (e, m->edges)
+        if (step.kind && is_shortest(e))
+            return shortest_to_all(m, bound, e, &step);
+    return step;
+}
+
+/* Shortest paths come last, when all that their conditions read is bound. */
+static move greedy_move(const matcher *m, const slot_set *bound)
+{
+    move best = {0};
+    QY_EACH (e, m->edges)
+        for (int side = 0; side < 2; side++)
+            prefer(&best, expansion(m, bound, e, side));
+    if (best.kind)
+        return best;
+    QY_EACH (v, m->vertices)
+        prefer(&best, anchor_or_search(m, bound, v));
+    QY_EACH (e, m->edges)
+        prefer(&best, anchor_edge(m, bound, e));
+    QY_EACH (e, m->edges)
+        if (!best.kind && !has_slot(m, bound, e->self.slot))
+            best = shortest_between(e);
+    return best;
+}
+
+double qy_match_cost(const matcher *m, slot_set bound, move first, bool searched, double *ret_rows)
+{
+    const double input = m->p->rows;
+    double cost = 0;
+    m->p->rows = fmax(input, 1);
+    for (move step = first; step.kind; step = qy_match_next(m, &bound, &searched)) {
+        cost += step.setup + m->p->rows * (START_COST + step.work);
+        m->p->rows = fmin(m->p->rows * step.kept, QY_MAX_ESTIMATE);
+        bound = qy_match_after(m, bound, &step);
+    }
+    if (ret_rows)
+        *ret_rows = m->p->rows;
+    m->p->rows = input;
+    return cost;
+}
+
+static void try_first(const matcher *m, const slot_set *bound, move first, move *best, double *least)
+{
+    const double cost = qy_match_cost(m, *bound, first, true, NULL);
+    if (first.kind && (!best->kind || cost < *least)) {
+        *best = first;
+        *least = cost;
+    }
+}
+
+static bool is_searchable(const matcher *m)
+{
+    return m->vertices.count > 1 && m->vertices.count + m->edges.count + m->conditions.count / 8 <= MAX_SEARCHED;
+}
+
+move qy_match_next(const matcher *m, const slot_set *bound, bool *searched)
+{
+    move best = key_seek(m, bound);
+    double least = 0;
+    if (!best.kind && !*searched && is_searchable(m)) {
+        *searched = true;
+        QY_EACH (e, m->edges)
+            for (int side = 0; side < 2; side++)
+                try_first(m, bound, expansion(m, bound, e, side), &best, &least);
+        QY_EACH (v, m->vertices)
+            try_first(m, bound, anchor_or_search(m, bound, v), &best, &least);
+        QY_EACH (e, m->edges)
+            try_first(m, bound, anchor_edge(m, bound, e), &best, &least);
+    }
+    return best.kind ? best : greedy_move(m, bound);
+}
+
+static bool leaves_anchor(const matcher *m, const slot_set *bound, const move *step)
+{
+    return step->kind == EXPAND && !step->edge->syntax->variable_length && !step->edge->ends[step->side]->expanded &&
+           !has_slot(m, bound, step->to->slot);
+}
+
+move qy_match_alternative(const matcher *m, const slot_set *bound, const move *step)
+{
+    slot_set reached = {0}; /* from the step's end, through unbound nodes */
+    move best = {0};
+    if (m->p->rows > FEW_ROWS || m->p->plan->op_count > QY_MAX_OPERATORS / 8 || !is_searchable(m) ||
+        !leaves_anchor(m, bound, step) || pf_test_without("actual_degrees"))
+        return best;
+    QY_EACH (v, m->vertices)
+        if (v->join.inner && !has_slot(m, bound, v->slot)) /* its pattern can be planned only once */
+            return best;
+    add_slot(m, &reached, step->to->slot);
+    for (size_t round = 0; round < m->edges.count; round++)
+        QY_EACH (e, m->edges)
+            for (int side = 0; side < 2; side++)
+                if (!has_slot(m, bound, e->ends[side]->slot) && has_slot(m, &reached, e->ends[side]->slot))
+                    add_slot(m, &reached, e->ends[!side]->slot);
+    QY_EACH (e, m->edges)
+        for (int side = 0; side < 2; side++) {
+            const move other = expansion(m, bound, e, side);
+            if (leaves_anchor(m, bound, &other) && has_slot(m, &reached, other.to->slot) &&
+                e->ends[side] != step->edge->ends[step->side])
+                prefer(&best, other);
+        }
+    return best;
+}

@@ -1,0 +1,321 @@
+/*
+ * The elements of a pattern, the access paths that its conditions offer for each, and their selectivities (match.h).
+ */
+#include "platform/test_switch.h"
+#include "query/graph/graph_statistics.h"
+#include "query/plan/match.h"
+
+#include <math.h>
+
+#define JOINED_SHARE                                                                                                   \
+    0.25 /* of the nodes; an EXISTS with more matches is tested for each node, and stops at its first */
+
+void qy_match_needs(const matcher *m, slot_set *set, const qy_expr *e)
+{
+    if (e->kind == QY_X_VARIABLE)
+        add_slot(m, set, e->slot);
+    QY_EACH (arg, e->args)
+        qy_match_needs(m, set, *arg);
+}
+
+static element *find_element(const matcher *m, uint32_t slot)
+{
+    QY_EACH (v, m->vertices)
+        if (v->slot == slot)
+            return v;
+    QY_EACH (e, m->edges)
+        if (e->self.slot == slot && !e->syntax->variable_length)
+            return &e->self;
+    return NULL;
+}
+
+/* ---- lookups ---- */
+
+/* The new element that a lookup with this subject finds, or NULL. */
+static element *subject_element(const matcher *m, const qy_expr *subject)
+{
+    if (subject->kind == QY_X_PROPERTY || qy_expr_calls(subject, "elementId"))
+        subject = subject->args.items[0];
+    return subject->kind == QY_X_VARIABLE && bit_of(m, subject->slot) ? find_element(m, subject->slot) : NULL;
+}
+
+static sluice_status add_lookup(matcher *m, lookup found)
+{
+    element *x = subject_element(m, found.subject);
+    if (!x || (found.value->flags & QY_HAS_RANDOM))
+        return SLUICE_OK;
+    qy_match_needs(m, &found.needs, found.value);
+    return has_slot(m, &found.needs, x->slot) ? SLUICE_OK : QY_PUSH(m, &x->lookups, found);
+}
+
+/* The value that a conjunction requires of the property of a variable, or NULL. */
+static qy_expr *required_value(const qy_expr *e, const qy_expr *property)
+{
+    for (size_t i = 0; i < e->args.count; i++) {
+        const qy_expr *arg = e->args.items[i];
+        qy_expr *value = e->kind == QY_X_AND ? required_value(arg, property) : NULL;
+        if (value)
+            return value;
+        if (e->kind == QY_X_BINARY && e->variant == QY_EQUAL && arg->kind == QY_X_PROPERTY &&
+            arg->args.items[0]->kind == QY_X_VARIABLE && arg->args.items[0]->slot == property->args.items[0]->slot &&
+            qy_name_equal(&arg->name, &property->name))
+            return e->args.items[1 - i];
+    }
+    return NULL;
+}
+
+/* (n.a = 1 AND ...) OR (n.a = 2 AND ...) implies n.a IN [1, 2]. `part` is in the first alternative. */
+static sluice_status add_implied_lookups(matcher *m, condition *c, qy_expr *part)
+{
+    const qy_expr *alternatives = c->expr;
+    if (part->kind == QY_X_AND || (part->kind == QY_X_BINARY && part->variant == QY_EQUAL))
+        for (size_t i = 0; i < part->args.count && i < QY_MAX_KEYS; i++)
+            if (part->kind != QY_X_AND || part->args.items[i]->kind != QY_X_AND)
+                PF_TRY(add_implied_lookups(m, c, part->args.items[i]));
+    if (part->kind != QY_X_PROPERTY || !subject_element(m, part))
+        return SLUICE_OK;
+    PF_TRY(qy_plan_tick(m->p));
+    qy_expr *list;
+    PF_TRY(qy_expr_new(m->arena, QY_X_LIST, NULL, NULL, &list, m->err));
+    list->at = alternatives->at;
+    list->end = alternatives->end;
+    QY_EACH (alternative, alternatives->args) {
+        qy_expr *value = required_value(*alternative, part);
+        if (!value)
+            return SLUICE_OK;
+        list->flags |= value->flags;
+        PF_TRY(QY_PUSH(m, &list->args, value));
+    }
+    return add_lookup(m, (lookup){.subject = part, .value = list, .in_list = true, .implied = true, .source = c});
+}
+
+static sluice_status study_condition(matcher *m, condition *c)
+{
+    const qy_expr *e = c->expr;
+    qy_expr **args = e->args.items;
+    c->share = e->kind != QY_X_BINARY ? 0.5 : e->variant == QY_EQUAL ? 0.1 : e->variant == QY_NOT_EQUAL ? 0.9 : 0.5;
+    qy_match_needs(m, &c->needs, e);
+    for (uint32_t slot = m->first_slot; (e->flags & QY_HAS_RANDOM) && bit_of(m, slot); slot++)
+        if (m->p->ast->variables.items[slot].kinds != QY_IS(QY_PATH))
+            add_slot(m, &c->needs, slot); /* it is drawn for each complete match */
+    element *x = e->kind == QY_X_HAS_LABELS && args[0]->kind == QY_X_VARIABLE ? subject_element(m, args[0]) : NULL;
+    if (x && !x->relationship && x->names.count + e->labels.count <= QY_MAX_NAMES) {
+        c->planned = true;
+        QY_EACH (label, e->labels)
+            PF_TRY(qy_names_add(m->arena, &x->names, *label, m->err));
+    } else if (e->kind == QY_X_OR) {
+        return add_implied_lookups(m, c, args[0]);
+    } else if (e->kind == QY_X_BINARY && (e->variant == QY_EQUAL || e->variant == QY_IN)) {
+        PF_TRY(add_lookup(m, (lookup){args[0], args[1], e->variant == QY_IN, .source = c}));
+        if (e->variant == QY_EQUAL)
+            return add_lookup(m, (lookup){args[1], args[0], .source = c});
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status price_lookup(matcher *m, const element *x, lookup *l)
+{
+    const qy_predicate test = {QY_PREDICATE_TEST, &l->subject->name, .op = QY_EQUAL};
+    l->path.by = QY_BY_KEY;
+    if (l->subject->kind == QY_X_PROPERTY &&
+        (x->relationship || !qy_graph_is_indexed(m->p->graph, &x->names, &(qy_names){test.property, 1})))
+        PF_TRY(qy_graph_access(m->p->graph, &(qy_selection){x->relationship, &x->names, &test}, &l->path, m->err));
+    l->values = l->in_list ? qy_estimate_items(m->p, l->value) : 1;
+    l->rows = l->values * (l->path.by == QY_BY_KEY ? 1 : fmax(sqrt(x->count) / 4, 1.5));
+    l->source->share = fmin(l->source->share, l->rows / x->count);
+    l->source->measured |= l->path.by == QY_BY_KEY;
+    return SLUICE_OK;
+}
+
+/* ---- terms ---- */
+
+/* Appends `slot.key op value` to the arguments of `parent`, if the comparison can be written so. */
+static sluice_status add_test(matcher *m, uint32_t slot, qy_expr *left, uint8_t op, qy_expr *right, qy_expr *parent)
+{
+    static const uint8_t mirrored[] = {QY_EQUAL, QY_NOT_EQUAL, QY_GREATER, QY_GREATER_EQUAL, QY_LESS, QY_LESS_EQUAL};
+    for (int side = 0; side < (op <= QY_GREATER_EQUAL ? 2 : qy_narrows(op)); side++) {
+        qy_expr *subject = side ? right : left, *value = side ? left : right, *test;
+        if (subject->kind != QY_X_PROPERTY || !is_variable(subject->args.items[0], slot) || value->flags ||
+            qy_expr_reads(value, slot, slot + 1))
+            continue;
+        PF_TRY(qy_expr_new(m->arena, QY_X_BINARY, subject, value, &test, m->err));
+        test->variant = side ? mirrored[op] : op;
+        return QY_PUSH(m, &parent->args, test);
+    }
+    return SLUICE_OK;
+}
+
+/* Appends to the conjunction `all` what the condition implies for the properties of the slot. */
+static sluice_status add_implied_tests(matcher *m, uint32_t slot, const qy_expr *e, qy_expr *all)
+{
+    qy_expr **args = e->args.items, *any, *alternative;
+    if (e->kind == QY_X_BINARY)
+        return add_test(m, slot, args[0], e->variant, args[1], all);
+    for (size_t i = 1; e->kind == QY_X_CHAIN && i < e->args.count; i += 2)
+        PF_TRY(add_test(m, slot, args[i - 1], (uint8_t)args[i]->value.integer, args[i + 1], all));
+    for (size_t i = 0; e->kind == QY_X_AND && i < e->args.count; i++)
+        PF_TRY(add_implied_tests(m, slot, args[i], all));
+    if (e->kind != QY_X_OR)
+        return SLUICE_OK;
+    PF_TRY(qy_expr_new(m->arena, QY_X_OR, NULL, NULL, &any, m->err));
+    QY_EACH (arg, e->args) {
+        PF_TRY(qy_expr_new(m->arena, QY_X_AND, NULL, NULL, &alternative, m->err));
+        PF_TRY(add_implied_tests(m, slot, *arg, alternative));
+        if (!alternative->args.count)
+            return SLUICE_OK;
+        PF_TRY(QY_PUSH(m, &any->args, alternative->args.count == 1 ? alternative->args.items[0] : alternative));
+    }
+    return QY_PUSH(m, &all->args, any);
+}
+
+static sluice_status add_terms(matcher *m, element *x, const condition *c)
+{
+    qy_expr all = {.kind = QY_X_AND};
+    PF_TRY(add_implied_tests(m, x->slot, c->expr, &all));
+    for (size_t i = 0; i < all.args.count && x->terms.count < MAX_TERMS; i++) {
+        const uint32_t bit = bit_of(m, x->slot) - 1;
+        term t = {all.args.items[i], .source = c};
+        qy_match_needs(m, &t.needs, t.expr);
+        t.needs.words[bit / 64] &= ~((uint64_t)1 << bit % 64);
+        PF_TRY(qy_make_predicate(NULL, t.expr, m->arena, &t.predicate, m->err));
+        PF_TRY(QY_PUSH(m, &x->terms, t));
+    }
+    return SLUICE_OK;
+}
+
+/* ---- semi-joins and paths ---- */
+
+static sluice_status offer_semi_join(matcher *m, element *v, condition *c)
+{
+    qy_clause *const *clause = qy_match_joinable(m->p->ast, c->expr);
+    slot_set own = {0}, none = {0};
+    semi_join join = {.source = c};
+    bool searched = false;
+    add_slot(m, &own, v->slot);
+    if (!clause || m->joined || v->relationship || !includes(&own, &c->needs) || pf_test_without("semi_join"))
+        return SLUICE_OK;
+    PF_TRY(QY_NEW(m, join.inner));
+    *join.inner = (matcher){m->p, m->arena, m->err, clause, .end = clause + 1, .joined = v};
+    PF_TRY(qy_match_study(join.inner));
+    const move first = qy_match_next(join.inner, &none, &searched);
+    join.cost = qy_match_cost(join.inner, none, first, searched, &join.rows) / fmax(m->p->rows, 1);
+    join.rows = fmax(join.rows / fmax(m->p->rows, 1), 1);
+    c->share = fmin(c->share, join.rows / v->count);
+    if (c->share < JOINED_SHARE && (!v->join.inner || join.cost < v->join.cost))
+        v->join = join;
+    return SLUICE_OK;
+}
+
+path_test qy_match_path_test(const matcher *m, const slot_set *bound, const edge *e, const condition *c)
+{
+    const qy_expr *test = c->expr;
+    slot_set needs = {0};
+    if (!has_slot(m, &c->needs, e->self.slot) && !(e->pattern->symbol && has_slot(m, &c->needs, e->pattern->slot)))
+        return NOT_ON_PATH;
+    if (test->kind != QY_X_QUANTIFIER || (test->variant != QY_ALL_OF && test->variant != QY_NONE_OF) ||
+        (test->flags & QY_HAS_RANDOM))
+        return ON_WHOLE_PATH;
+    qy_match_needs(m, &needs, test->args.items[2]);
+    const qy_expr *list = test->args.items[1];
+    const bool nodes = qy_expr_calls(list, "nodes");
+    const bool of_path = (nodes || qy_expr_calls(list, "relationships")) && e->pattern->symbol &&
+                         is_variable(list->args.items[0], e->pattern->slot);
+    if (!includes(bound, &needs) || (!of_path && !is_variable(list, e->self.slot)))
+        return ON_WHOLE_PATH;
+    return nodes ? ON_EACH_NODE : ON_EACH_RELATIONSHIP;
+}
+
+/* ---- elements ---- */
+
+static double estimate_degree(const matcher *m, const edge *e, int side)
+{
+    const qy_element *syntax = e->syntax;
+    const qy_names *near = e->ends[side]->likely, *far = &e->ends[!side]->names;
+    double degree = qy_graph_estimate_degree(m->p->graph, near, &syntax->names, direction_from(e, side),
+                                             syntax->variable_length ? NULL : far);
+    double total = 0;
+    for (uint64_t length = syntax->least; length <= syntax->most && length <= (uint64_t)syntax->least + 4; length++)
+        total += pow(degree, (double)length);
+    return fmin(fmax(total, 0.01), QY_MAX_ESTIMATE);
+}
+
+/* Its own, or those of its earlier pattern, or those of a variable that it is compared with. May be NULL. */
+static const qy_names *likely_labels(const matcher *m, const element *v)
+{
+    uint32_t slot = v->slot;
+    QY_EACH (l, v->lookups) {
+        const qy_expr *value = l->value->kind == QY_X_LIST ? l->value->args.items[0] : l->value;
+        if (l->subject->kind == QY_X_VARIABLE && value->kind == QY_X_VARIABLE)
+            slot = value->slot;
+    }
+    return v->names.count ? &v->names : m->p->ast->variables.items[slot].labels;
+}
+
+static sluice_status study_element(matcher *m, element *x)
+{
+    const bool narrows = !pf_test_without("scan_conditions");
+    bool has_key = false;
+    x->likely = x->relationship ? &x->names : likely_labels(m, x);
+    x->count = fmax((double)qy_graph_most_elements(m->p->graph, x->relationship, x->likely), 2);
+    x->correlation = 1;
+    if (!bit_of(m, x->slot) || find_element(m, x->slot) != x)
+        return SLUICE_OK;
+    PF_TRY(qy_plan_tick(m->p));
+    QY_EACH (l, x->lookups) {
+        PF_TRY(price_lookup(m, x, l));
+        has_key |= !x->relationship && l->path.by == QY_BY_KEY && includes(&(slot_set){0}, &l->needs);
+    }
+    if (has_key)
+        return SLUICE_OK;
+    QY_EACH (c, m->conditions) {
+        if (c->planned || !has_slot(m, &c->needs, x->slot))
+            continue;
+        PF_TRY(narrows ? add_terms(m, x, c) : SLUICE_OK);
+        PF_TRY(offer_semi_join(m, x, c));
+    }
+    const bool may_scan = x->lookups.count && m->p->rows <= 1 && m->p->clause->kind != QY_C_MERGE;
+    if (m->vertices.count > 1 || may_scan || x->join.inner) /* else there is nothing to choose */
+        PF_TRY(qy_match_sample(m, x));
+    QY_EACH (l, x->lookups)
+        if (l->source->measured && l->path.by != QY_BY_KEY && !l->implied && includes(&(slot_set){0}, &l->needs))
+            l->rows = fmax(l->source->share * x->count, 1.5);
+    return SLUICE_OK;
+}
+
+static sluice_status add_elements(matcher *m)
+{
+    if (m->joined) {
+        PF_TRY(QY_PUSH(m, &m->vertices, (element){.slot = m->joined->slot}));
+        QY_EACH (label, m->joined->names)
+            PF_TRY(qy_names_add(m->arena, &m->vertices.items->names, *label, m->err));
+    }
+    QY_EACH (pattern, m->patterns)
+        for (size_t i = 0; i < (*pattern)->elements.count; i += 2)
+            if (!find_element(m, (*pattern)->elements.items[i].slot))
+                PF_TRY(QY_PUSH(m, &m->vertices, (element){.slot = (*pattern)->elements.items[i].slot}));
+    for (qy_clause *const *clause = m->clauses; clause < m->rest; clause++)
+        QY_EACH (pattern, (*clause)->patterns)
+            for (size_t i = 1; i < pattern->elements.count; i += 2) {
+                const qy_element *syntax = &pattern->elements.items[i];
+                const edge e = {*clause, pattern, syntax, .self = {syntax->slot, true, .names = syntax->names},
+                                .ends = {find_element(m, syntax[-1].slot), find_element(m, syntax[1].slot)}};
+                PF_TRY(QY_PUSH(m, &m->edges, e));
+            }
+    return SLUICE_OK;
+}
+
+sluice_status qy_match_study(matcher *m)
+{
+    PF_TRY(qy_match_gather(m));
+    PF_TRY(add_elements(m));
+    QY_EACH (c, m->conditions)
+        PF_TRY(study_condition(m, c));
+    QY_EACH (v, m->vertices)
+        PF_TRY(study_element(m, v));
+    QY_EACH (e, m->edges) {
+        PF_TRY(study_element(m, &e->self));
+        for (int side = 0; side < 2; side++)
+            e->degree[side] = estimate_degree(m, e, side);
+    }
+    return SLUICE_OK;
+}

@@ -1,0 +1,379 @@
+/*
+ * The operators that find nodes or relationships by their properties: scans, seeks and hash joins.
+ *
+ * A scan reads a selection, and a seek asks the graph for each of its values. Once a join has read its table a few times
+ * in vain, it builds a hash table in s->kept, which lasts for the run. All three sources give the elements of one value
+ * in the order of a scan, so the moment of that change affects no result.
+ */
+#include "platform/check.h"
+#include "query/graph/graph_statistics.h"
+#include "query/run/run.h"
+#include "query/value/convert.h"
+
+#define BATCH       1024
+#define JOIN_PASSES 8 /* over a column, that cost about as much as a hash table */
+
+typedef struct entry {
+    uint64_t id;
+    uint32_t next; /* 1 + the next entry of its bucket, or 0; until the buckets are linked, its own bucket */
+    uint16_t table, tag;
+} entry;
+
+typedef struct anchor_state {
+    qy_refs batch, spare;
+    size_t next; /* in the batch; a relationship counts twice: from its start node, and from its end node */
+    qy_selection selection;
+    qy_cursor cursor;
+    bool scanning;
+
+    qy_value values[QY_MAX_KEYS];
+    qy_set items, returned; /* of an IN list: its distinct items, and the nodes that its datetimes have found */
+    uint32_t sought, seeks;
+
+    uint64_t wasted; /* rows read and not returned */
+    bool build_tried;
+    entry *entries;
+    uint32_t *buckets, mask; /* NULL without a hash table */
+    uint32_t probe;          /* 1 + the next entry to compare, or 0 */
+    uint16_t tag;
+} anchor_state;
+
+static size_t anchor_bytes(const void *own)
+{
+    const anchor_state *a = own;
+    return (a->batch.capacity + a->spare.capacity) * sizeof(qy_ref);
+}
+
+static void anchor_free(void *own)
+{
+    anchor_state *a = own;
+    PF_ARRAY_FREE(&a->batch);
+    PF_ARRAY_FREE(&a->spare);
+    qy_cursor_reset(&a->cursor);
+}
+
+/* ---- scans ---- */
+
+sluice_status qy_make_predicate(qy_run *run, qy_expr *e, pf_arena *arena, qy_predicate **ret, sluice_error *err)
+{
+    PF_TRY(PF_ARENA_NEW(arena, *ret, 1, err));
+    if (e->kind == QY_X_BINARY) {
+        **ret = (qy_predicate){QY_PREDICATE_TEST, &e->args.items[0]->name, .op = e->variant};
+        return run ? qy_eval(run, e->args.items[1], &(*ret)->value) : SLUICE_OK;
+    }
+    PF_ASSERT(e->kind == QY_X_AND || e->kind == QY_X_OR);
+    (*ret)->kind = e->kind == QY_X_AND ? QY_PREDICATE_ALL : QY_PREDICATE_ANY;
+    qy_predicate **last = &(*ret)->first;
+    QY_EACH (arg, e->args) {
+        PF_TRY(qy_make_predicate(run, *arg, arena, last, err));
+        last = &(*last)->next;
+    }
+    return SLUICE_OK;
+}
+
+static qy_selection whole_table(const qy_op *op)
+{
+    return (qy_selection){op->relationship != NULL, op->relationship ? &op->step.types : &op->labels, NULL};
+}
+
+sluice_status qy_start_selection(qy_run *run, const qy_op *op, qy_selection *ret)
+{
+    qy_predicate *predicate = NULL;
+    bool failed = false;
+    if (op->narrowing)
+        PF_TRY(qy_defer(run, qy_make_predicate(run, op->narrowing, run->cx.arena, &predicate, run->cx.err), &failed));
+    *ret = whole_table(op);
+    ret->predicate = failed ? NULL : predicate;
+    return SLUICE_OK;
+}
+
+static sluice_status start_scan(qy_run *run, const qy_op *op, anchor_state *a)
+{
+    qy_cursor_reset(&a->cursor);
+    a->scanning = true;
+    a->batch.count = a->probe = a->seeks = 0;
+    return qy_start_selection(run, op, &a->selection);
+}
+
+static sluice_status compare(qy_run *run, const qy_op *op, qy_refs *elements)
+{
+    for (size_t i = 0; i < op->comparisons.count && elements->count; i++) {
+        const qy_expr *e = op->comparisons.items[i];
+        qy_value value;
+        PF_TRY(qy_eval(run, e->args.items[1], &value));
+        PF_TRY(qy_graph_filter(run->graph, &e->args.items[0]->name, e->variant, value, elements, run->cx.err));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status filter_batch(qy_run *run, const qy_op *op, qy_state *s, anchor_state *a)
+{
+    if (!op->comparisons.count || !a->batch.count || s->unchecked)
+        return SLUICE_OK;
+    a->spare.count = 0;
+    PF_TRY(PF_ARRAY_EXTEND(&a->spare, a->batch.items, a->batch.count, run->cx.err));
+    PF_TRY(qy_defer(run, compare(run, op, &a->batch), &s->unchecked));
+    if (!s->unchecked)
+        return SLUICE_OK;
+    a->batch.count = 0;
+    return PF_ARRAY_EXTEND(&a->batch, a->spare.items, a->spare.count, run->cx.err);
+}
+
+/* ---- the hash table ---- */
+
+static sluice_status read_keys(qy_run *run, const qy_op *op, qy_state *s, qy_ref element, qy_value *values)
+{
+    if (s->scratch.used)
+        pf_arena_reset(&s->scratch);
+    for (size_t i = 0; i < op->keys.count; i++)
+        PF_TRY(qy_graph_property(run->graph, element, &op->keys.items[i], &s->scratch, &values[i], run->cx.err));
+    return SLUICE_OK;
+}
+
+static sluice_status build_table(qy_run *run, const qy_op *op, qy_state *s, anchor_state *a, uint32_t most)
+{
+    const qy_selection all = whole_table(op);
+    uint32_t count = 0;
+    while (a->mask < most / 4)
+        a->mask = 2 * a->mask + 1;
+    PF_TRY(PF_ARENA_NEW(&s->kept, a->entries, most, run->cx.err));
+    for (qy_cursor_reset(&a->cursor); !a->cursor.done;) {
+        a->spare.count = 0;
+        PF_TRY(qy_graph_select(run->graph, &all, &a->cursor, BATCH, &a->spare, run->cx.err));
+        PF_TRY(qy_tick(run, 1 + a->spare.count));
+        PF_ALWAYS(a->spare.count <= most - count);
+        QY_EACH (element, a->spare) {
+            qy_value values[QY_MAX_KEYS];
+            uint64_t hash = 0;
+            PF_TRY(read_keys(run, op, s, *element, values));
+            PF_TRY(qy_hash_all(run->graph, values, op->keys.count, &hash, run->cx.err));
+            a->entries[count++] =
+                (entry){element->id, (uint32_t)hash & a->mask, element->table, (uint16_t)(hash >> 48)};
+        }
+    }
+    PF_TRY(PF_ARENA_NEW(&s->kept, a->buckets, (size_t)a->mask + 1, run->cx.err));
+    for (; count > 0; count--) {
+        uint32_t *bucket = &a->buckets[a->entries[count - 1].next];
+        a->entries[count - 1].next = *bucket;
+        *bucket = count;
+        PF_TRY(qy_tick(run, 1));
+    }
+    return SLUICE_OK;
+}
+
+/* If a key cannot be read, the join goes on without a table. */
+static sluice_status consider_table(qy_run *run, const qy_op *op, qy_state *s, anchor_state *a)
+{
+    if (!op->may_hash || a->build_tried || a->wasted == 0)
+        return SLUICE_OK;
+    const uint64_t most = qy_graph_most_elements(run->graph, op->relationship != NULL, whole_table(op).names);
+    bool failed = false;
+    a->build_tried = a->wasted > JOIN_PASSES * most && most < UINT32_MAX;
+    return a->build_tried ? qy_defer(run, build_table(run, op, s, a, (uint32_t)most), &failed) : SLUICE_OK;
+}
+
+static sluice_status probe_table(qy_run *run, const qy_op *op, qy_state *s, anchor_state *a)
+{
+    while (a->probe && a->batch.count < BATCH) {
+        const entry *at = &a->entries[a->probe - 1];
+        const qy_ref element = {at->id, at->table};
+        qy_value values[QY_MAX_KEYS], equal = qy_boolean(true);
+        a->probe = at->next;
+        PF_TRY(qy_tick(run, 1));
+        if (at->tag != a->tag)
+            continue;
+        PF_TRY(read_keys(run, op, s, element, values));
+        for (size_t i = 0; i < op->keys.count && qy_is_true(equal); i++)
+            PF_TRY(qy_equals(&run->cx, values[i], a->values[i], &equal));
+        if (qy_is_true(equal))
+            PF_TRY(PF_ARRAY_PUSH(&a->batch, run->cx.err, element));
+    }
+    return SLUICE_OK;
+}
+
+/* ---- seeks ---- */
+
+static sluice_status accept_node(qy_run *run, const qy_names *labels, qy_ref node, bool *keep)
+{
+    *keep = !qy_graph_is_deleted(run->graph, node);
+    return *keep ? qy_graph_has_labels(run->graph, node, labels, keep, run->cx.err) : SLUICE_OK;
+}
+
+static sluice_status seek_identity(qy_run *run, const qy_op *op, qy_value value, qy_refs *nodes)
+{
+    bool keep = false;
+    if (op->type == &qy_op_seek_element && value.kind == QY_STRING)
+        PF_TRY(qy_graph_find_element(run->graph, value.text, value.length, nodes, run->cx.err));
+    if (op->type == &qy_op_seek_value && value.kind == QY_NODE)
+        PF_TRY(PF_ARRAY_PUSH(nodes, run->cx.err, qy_ref_of(value)));
+    if (nodes->count)
+        PF_TRY(accept_node(run, &op->labels, nodes->items[0], &keep));
+    nodes->count = keep;
+    return SLUICE_OK;
+}
+
+static sluice_status seek_next(qy_run *run, const qy_op *op, qy_state *s, anchor_state *a)
+{
+    if (op->in_list)
+        a->values[op->values.count - 1] = a->items.tuples[a->sought];
+    a->sought++;
+    for (size_t i = 0; i < op->values.count; i++) {
+        PF_TRY(qy_tick(run, qy_cost(a->values[i])));
+        if (a->values[i].kind == QY_NULL)
+            return SLUICE_OK;
+    }
+    if (!op->keys.count)
+        return seek_identity(run, op, a->values[0], &a->batch);
+    PF_TRY(consider_table(run, op, s, a));
+    if (a->buckets) {
+        uint64_t hash = 0;
+        PF_TRY(qy_hash_all(run->graph, a->values, op->keys.count, &hash, run->cx.err));
+        a->probe = a->buckets[hash & a->mask];
+        a->tag = (uint16_t)(hash >> 48);
+        return SLUICE_OK;
+    }
+    if (op->relationship)
+        return start_scan(run, op, a);
+    return qy_graph_find(run->graph, &op->labels, &op->keys, a->values, &a->batch, run->cx.err);
+}
+
+/* Datetimes in different zones are distinct items of an IN list, yet can equal one timestamp. */
+static sluice_status drop_repeated_nodes(qy_run *run, const qy_op *op, anchor_state *a)
+{
+    const qy_value item = a->values[op->values.count - 1];
+    size_t kept = 0;
+    if (item.depth <= 1 /* else it is too costly to search */ && !qy_holds_datetime(item))
+        return SLUICE_OK;
+    QY_EACH (node, a->batch) {
+        uint32_t known = a->returned.count, index = 0;
+        PF_TRY(qy_set_add(&a->returned, (qy_value[]){qy_node(*node)}, &index, run->cx.err));
+        if (index == known)
+            a->batch.items[kept++] = *node;
+    }
+    a->batch.count = kept;
+    return SLUICE_OK;
+}
+
+/* ---- the operators ---- */
+
+static bool has_batches(const anchor_state *a)
+{
+    return a->scanning ? !a->cursor.done : a->probe || a->sought < a->seeks;
+}
+
+static sluice_status read_batch(qy_run *run, const qy_op *op, qy_state *s, anchor_state *a)
+{
+    const uint64_t reads = *run->reads;
+    a->next = a->batch.count = 0;
+    PF_TRY(qy_tick(run, 1));
+    PF_TRY(a->scanning ? qy_graph_select(run->graph, &a->selection, &a->cursor, BATCH, &a->batch, run->cx.err)
+           : a->probe  ? probe_table(run, op, s, a)
+                       : seek_next(run, op, s, a));
+    if (!a->scanning && *run->reads == reads) /* it has probed a key or a hash table */
+        *run->reads += a->batch.count;
+    if (!a->scanning && op->in_list)
+        PF_TRY(drop_repeated_nodes(run, op, a));
+    PF_TRY(filter_batch(run, op, s, a));
+    if (*run->reads - reads > a->batch.count)
+        a->wasted += *run->reads - reads - a->batch.count;
+    return SLUICE_OK;
+}
+
+static sluice_status start_seek(qy_run *run, const qy_op *op, qy_state *s, anchor_state *a)
+{
+    const size_t single = op->values.count - op->in_list;
+    qy_value list = qy_null();
+    a->scanning = false;
+    a->sought = a->probe = 0;
+    for (size_t i = 0; i < single; i++) {
+        PF_TRY(qy_eval(run, op->values.items[i], &a->values[i]));
+        if (a->values[i].kind == QY_NULL)
+            return SLUICE_OK;
+    }
+    if (op->in_list) {
+        a->items = a->returned = (qy_set){.graph = run->graph, .arena = &s->row, .width = 1};
+        PF_TRY(qy_eval_as(run, op->values.items[single], QY_IS(QY_LIST), "a list after IN", &list));
+    }
+    for (uint32_t i = 0, index; i < list.length; i++) {
+        PF_TRY(qy_tick(run, 1));
+        PF_TRY(qy_set_add(&a->items, &list.items[i], &index, run->cx.err));
+    }
+    a->seeks = op->in_list ? a->items.count : 1;
+    return a->seeks ? read_batch(run, op, s, a) : SLUICE_OK;
+}
+
+static sluice_status anchor_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
+{
+    anchor_state *a = s->own;
+    (void)keep;
+    PF_ASSERT(op->values.count <= QY_MAX_KEYS && op->keys.count <= op->values.count &&
+              !(op->relationship && op->in_list));
+    a->next = a->batch.count = a->seeks = 0;
+    s->unchecked = false;
+    if (op->values.count) {
+        const sluice_status status = start_seek(run, op, s, a);
+        if (status == SLUICE_OK || op->strict)
+            return status;
+        PF_TRY(qy_defer(run, status, &s->unchecked));
+        run->cx.arena = &s->row;
+    }
+    return start_scan(run, op, a);
+}
+
+static sluice_status next_relationship(qy_run *run, const qy_op *op, anchor_state *a, bool *found)
+{
+    const qy_ref relationship = a->batch.items[a->next / 2];
+    const size_t near = a->next++ % 2;
+    qy_ref ends[2];
+    if (op->step.direction == (near == 0 ? ST_IN : ST_OUT) || qy_is_used(run, op, relationship))
+        return SLUICE_OK;
+    PF_TRY(qy_tick(run, 1));
+    PF_TRY(qy_graph_endpoints(run->graph, relationship, &ends[0], &ends[1], run->cx.err));
+    if (near == 1 && op->step.direction == ST_BOTH && qy_is_element(qy_node(ends[0]), ends[1]))
+        return SLUICE_OK; /* a loop matches once */
+    run->frame[op->relationship->slot] = qy_relationship(relationship);
+    run->frame[op->from] = qy_node(ends[near]);
+    run->frame[op->slot] = qy_node(ends[!near]);
+    PF_TRY(accept_node(run, &op->from_labels, ends[near], found));
+    return *found ? accept_node(run, &op->labels, ends[!near], found) : SLUICE_OK;
+}
+
+static sluice_status anchor_step(qy_run *run, qy_op *op, qy_state *s, bool *found)
+{
+    anchor_state *a = s->own;
+    PF_ASSERT(!op->counts || (!op->relationship && !op->values.count));
+    if (op->counts && !op->comparisons.count) {
+        run->weight = 0;
+        if (a->scanning)
+            PF_TRY(qy_graph_count_nodes(run->graph, &op->labels, &run->weight, run->cx.err));
+        a->scanning = false;
+        *found = run->weight > 0;
+        return SLUICE_OK;
+    }
+    for (*found = false; !*found;) {
+        if (a->next == a->batch.count * (op->relationship ? 2 : 1)) {
+            if (!has_batches(a))
+                break;
+            PF_TRY(read_batch(run, op, s, a));
+        } else if (op->relationship) {
+            PF_TRY(next_relationship(run, op, a, found));
+        } else {
+            run->frame[op->slot] = qy_node(a->batch.items[a->next]);
+            run->weight = op->counts && !s->unchecked ? a->batch.count - a->next : 1;
+            a->next += run->weight;
+            *found = true;
+        }
+    }
+    return SLUICE_OK;
+}
+
+#define ANCHOR .row = anchor_row, .step = anchor_step, sizeof(anchor_state), anchor_bytes, anchor_free
+
+const qy_op_type qy_op_scan = {"Scan", ANCHOR};
+const qy_op_type qy_op_index_scan = {"IndexScan", ANCHOR};
+const qy_op_type qy_op_scan_relationships = {"Scan", ANCHOR};
+const qy_op_type qy_op_index_expand = {"IndexScan", ANCHOR};
+const qy_op_type qy_op_seek = {"Seek", ANCHOR};
+const qy_op_type qy_op_hash_join = {"HashJoin", ANCHOR};
+const qy_op_type qy_op_seek_element = {"SeekElementId", ANCHOR};
+const qy_op_type qy_op_seek_value = {"SeekNode", ANCHOR};
