@@ -334,6 +334,7 @@ static sluice_status aggregate_row(qy_run *run, qy_op *op, qy_state *s, bool *ke
     const single_row *operands = &((aggregate_state *)s->own)->operands;
     qy_value *next = operands->values;
     const bool counts = op->input && op->input->counts;
+    const uint64_t weight = run->weight; /* a subquery in a key changes it */
     (void)keep;
     QY_EACH (key, op->clause->keys)
         PF_TRY(qy_eval(run, key->expr, next++));
@@ -343,7 +344,7 @@ static sluice_status aggregate_row(qy_run *run, qy_op *op, qy_state *s, bool *ke
                 *next++ = qy_boolean(true);
             else
                 PF_TRY(qy_eval(run, *argument, next++));
-    return qy_aggregate_rows(run, op, operands->vectors, (qy_rows){&(uint16_t){0}, 1}, counts ? &run->weight : NULL);
+    return qy_aggregate_rows(run, op, operands->vectors, (qy_rows){&(uint16_t){0}, 1}, counts ? &weight : NULL);
 }
 
 static sluice_status aggregate_step(qy_run *run, qy_op *op, qy_state *s, bool *found)
