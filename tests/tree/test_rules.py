@@ -129,6 +129,13 @@ def adapters_leave_results_to_the_task_runner():
                 yield "%s:%d: calls %s; use a phase, an input or a note (coord/pool/phase.h)" % (path, number, name)
 
 
+def statements_leave_access_paths_to_the_store():
+    for path in files(".c", ".h", folders=["query"]):
+        for number, line in enumerate(code_of(path).split("\n"), 1):
+            for name in re.findall(r"\bst_(?:sorted_candidates|nearby_\w+)", line):
+                yield "%s:%d: uses %s; find rows through store/read/selection.h or topology.h" % (path, number, name)
+
+
 def only_the_commit_builder_names_conflict_spaces():
     for path in files(".c", ".h", folders=["adapters"]):
         for number, line in enumerate(code_of(path).split("\n"), 1):
@@ -255,6 +262,10 @@ RULES = {
     includes_go_downward: ("store/x.c", '#include "coord/write.h"\n'),
     adapters_neither_take_gates_nor_append: ("adapters/load/x.c", "int f(void)\n{\n    return st_log_append(0);\n}\n"),
     adapters_leave_results_to_the_task_runner: ("adapters/load/x.c", "int f(void)\n{\n    return wk_spool_put(0);\n}\n"),
+    statements_leave_access_paths_to_the_store: [
+        ("query/graph/x.c", "int f(void)\n{\n    return st_sorted_candidates(0);\n}\n"),
+        ("query/run/x.h", "#define OPEN st_nearby_open\n"),
+    ],
     only_the_commit_builder_names_conflict_spaces: ("adapters/load/x.c", "int x = ST_SPACE_KEY_INSERTED;\n"),
     the_state_machine_does_not_know_its_target: ("coord/write.c", "int f(t *r)\n{\n    return r->creates;\n}\n"),
     no_banned_function: ("platform/x.c", "void f(char *a, char *b)\n{\n    strcpy(a, b);\n}\n"),
