@@ -124,7 +124,7 @@ static st_access access_of(const filter_node *any, const st_type_def *type)
             st_access own = {.index = find_index(term, type)};
             own.by = !own.index ? ST_BY_SCAN : term->kind == FILTER_EQUAL ? ST_BY_VALUE : ST_BY_RANGE;
             own = term->kind == FILTER_ANY ? access_of(term, type) : own;
-            best = own.by > best.by ? own : best;
+            best = own.by > best.by || (own.by == best.by && term->kind == FILTER_STARTS_WITH) ? own : best;
         }
         worst = best.by <= worst.by ? best : worst;
     }
