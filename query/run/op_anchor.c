@@ -136,7 +136,12 @@ static sluice_status build_table(qy_run *run, const qy_op *op, qy_state *s, anch
     uint32_t count = 0;
     while (a->mask < most / 4)
         a->mask = 2 * a->mask + 1;
-    PF_TRY(PF_ARENA_NEW(&s->kept, a->entries, most, run->cx.err));
+    a->entries =
+        pf_arena_alloc(&s->kept, (size_t)most + 1 + a->mask / (sizeof(entry) / sizeof *a->buckets), sizeof(entry));
+    if (!a->entries || (run->budget.heap_limit && s->kept.bytes > run->budget.heap_limit)) { /* it could not spill */
+        pf_arena_free(&s->kept);
+        return SLUICE_OK;
+    }
     for (qy_cursor_reset(&a->cursor); !a->cursor.done;) {
         a->spare.count = 0;
         PF_TRY(qy_graph_select(run->graph, &all, &a->cursor, BATCH, &a->spare, run->cx.err));
@@ -151,7 +156,7 @@ static sluice_status build_table(qy_run *run, const qy_op *op, qy_state *s, anch
                 (entry){element->id, (uint32_t)hash & a->mask, element->table, (uint16_t)(hash >> 48)};
         }
     }
-    PF_TRY(PF_ARENA_NEW(&s->kept, a->buckets, (size_t)a->mask + 1, run->cx.err));
+    a->buckets = (uint32_t *)(a->entries + most);
     for (; count > 0; count--) {
         uint32_t *bucket = &a->buckets[a->entries[count - 1].next];
         a->entries[count - 1].next = *bucket;
@@ -161,7 +166,7 @@ static sluice_status build_table(qy_run *run, const qy_op *op, qy_state *s, anch
     return SLUICE_OK;
 }
 
-/* If a key cannot be read, the join goes on without a table. */
+/* If there is no room, or a key cannot be read, the join goes on without a table. */
 static sluice_status consider_table(qy_run *run, const qy_op *op, qy_state *s, anchor_state *a)
 {
     if (!op->may_hash || a->build_tried || a->wasted == 0)
