@@ -5,6 +5,8 @@
 #include "store/bucket/bucket.h"
 #include <stdio.h>
 
+#define WORKER_ROWS 4096u /* of a commit whose files other processes may have written */
+
 /* ---- building ---- */
 
 static const op_value *optional(const op_call *call, const char *name)
@@ -22,7 +24,9 @@ static sluice_status check_cancelled(void *context, uint64_t done, sluice_error 
                : SLUICE_OK;
 }
 
-sluice_status op_build_indexes(op_call *call, bool repairs, uint64_t *ret_built, sluice_error *err)
+/* `commit` NULL: the head of the call's branch. */
+static sluice_status build_at(op_call *call, const st_reach *commit, bool repairs, uint64_t *ret_built,
+                              sluice_error *err)
 {
     const bool forks = call->owns_process && pf_abandoned_count() == 0; /* the shell may have run SQL before */
     const co_index_options options = {.graph_path = call->path,
@@ -37,22 +41,46 @@ sluice_status op_build_indexes(op_call *call, bool repairs, uint64_t *ret_built,
     if (call->graph && call->owns_process && !call->snapshot) /* workers may have committed, through other handles */
         st_bucket_set_fresh(st_graph_volume(call->graph), false);
     PF_TRY(op_open(call, PF_READ, err));
-    PF_TRY(st_snapshot_open(call->graph, op_branch(call), NULL, &head, err));
+    PF_TRY(commit ? st_snapshot_open_commit(call->graph, commit, &head, err)
+                  : st_snapshot_open(call->graph, op_branch(call), NULL, &head, err));
     const sluice_status status = co_index_build(call->graph, head, &options, ret_built, err);
     st_snapshot_close(head);
     return status;
 }
 
-void op_follow_commit(op_call *call)
+sluice_status op_build_indexes(op_call *call, bool repairs, uint64_t *ret_built, sluice_error *err)
+{
+    return build_at(call, NULL, repairs, ret_built, err);
+}
+
+static void follow(op_call *call, const st_reach *commit)
 {
     sluice_error error = {0};
     uint64_t built = 0;
     if (optional(call, "no-index")->given || optional(call, "dry-run")->given || optional(call, "plan-out")->given ||
-        op_build_indexes(call, false, &built, &error) == SLUICE_OK)
+        build_at(call, commit, false, &built, &error) == SLUICE_OK ||
+        (commit && error.code == SLUICE_NOT_FOUND)) /* gc has expired it */
         return;
     op_note(call,
             "warning: index files may be missing, which makes reads slower until `sluice index GRAPH` builds them: %s",
             error.text);
+}
+
+void op_follow_commit(op_call *call)
+{
+    follow(call, NULL);
+}
+
+void op_follow_statements(op_call *call, st_written before)
+{
+    const co_receipt *receipt = &call->receipt;
+    const st_written now = st_fragments_written();
+    const st_fragment_info own = {.rows = now.rows - before.rows, .bytes = now.bytes - before.bytes};
+    const uint64_t rows = receipt->inserted + receipt->updated;
+    if (receipt->committed && (rows >= WORKER_ROWS || (own.rows > 0 && st_index_is_wanted(&own))))
+        follow(call, &(st_reach){.incarnation = receipt->incarnation,
+                                 .generation = receipt->generation,
+                                 .index = ST_INDEX_LAST});
 }
 
 /* ---- coverage ---- */

@@ -5,6 +5,7 @@
 #define OPS_INDEXES_H
 
 #include "ops/operation.h"
+#include "store/fragment/written.h"
 #include "store/index/files.h"
 
 /* After a successful operation that has this field, op_run calls op_follow_commit. */
@@ -18,6 +19,9 @@
 sluice_status op_build_indexes(op_call *call, bool repairs, uint64_t *ret_built, sluice_error *err);
 /* The same after a write, unless it was a dry run or asked not to. A failure is only a warning. */
 void op_follow_commit(op_call *call);
+/* The same after statements, at the commit of the call's receipt, if it may have left a fragment that is large enough for
+ * index files. `before`: from before that commit. */
+void op_follow_statements(op_call *call, st_written before);
 
 /* Writes a list of the type's indexes, each with the number of files that it wants and has. */
 void op_put_coverage(st_json *json, st_graph *graph, const st_type_def *type, const st_table_list *list,

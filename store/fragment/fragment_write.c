@@ -9,8 +9,10 @@
 #include "store/fragment/bounds.h"
 #include "store/fragment/fragment_format.h"
 #include "store/fragment/sealed.h"
+#include "store/fragment/written.h"
 
 #include <inttypes.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -26,6 +28,13 @@ struct st_fragment_writer {
     st_fragment_info info;
     sluice_status failed;
 };
+
+static atomic_uint_fast64_t written_rows, written_bytes;
+
+st_written st_fragments_written(void)
+{
+    return (st_written){written_rows, written_bytes};
+}
 
 static sluice_status put(void *context, const void *bytes, size_t length, sluice_error *err)
 {
@@ -198,6 +207,8 @@ static sluice_status finish(st_fragment_writer *writer, st_fragment_info *ret_in
         writer->memory = (pf_buffer){0};
     } else {
         PF_TRY(st_output_finish(&writer->output, &writer->info.bytes, err));
+        written_rows += writer->info.rows;
+        written_bytes += writer->info.bytes;
     }
     *ret_info = writer->info;
     return SLUICE_OK;

@@ -20,6 +20,8 @@
 #define BUILT_SHARE 4u /* of the available memory, if that is less */
 #define IDLE_NS     INT64_C(600000000000)
 #define LISTING_NS  INT64_C(5000000000) /* for so long a listing proves that an object store lacks a file */
+#define SMALL_ROWS  256u                /* fewer are always scanned */
+#define MISSES_MAX  32u                 /* scans of a fragment, which cost about as much as indexing it */
 
 typedef struct kept_file {
     pf_xxh128 key; /* first, so that a key compares like an entry */
@@ -35,6 +37,7 @@ typedef struct cache {
     st_index_listing listing; /* of an object store */
     int64_t listed_ns;        /* 0: never */
     uint64_t listed_sequence;
+    uint8_t misses[4096]; /* by a hash of the key; a collision only moves a build */
 } cache;
 
 static int by_key(const void *a, const void *b)
@@ -196,6 +199,13 @@ static sluice_status build(const st_index *index, const st_fragment_info *fragme
     return status;
 }
 
+/* Nothing is built for a cache that is filling up: a pass over the fragments would evict each file before its next use. */
+static bool is_missed_often(cache *all, pf_xxh128 key)
+{
+    return ++all->misses[pf_xxh64_of(&key, sizeof key) % sizeof all->misses] % MISSES_MAX == 0 &&
+           all->built <= all->built_max / 2;
+}
+
 static sluice_status open_file(const st_index *index, const st_fragment_info *fragment, bool builds,
                                st_index_file **ret_file, sluice_error *err)
 {
@@ -213,6 +223,8 @@ static sluice_status open_file(const st_index *index, const st_fragment_info *fr
     *ret_file = open_stored(all, index, fragment, kept ? kept->file : NULL);
     if (!*ret_file && builds)
         PF_TRY(build(index, fragment, kept != NULL, ret_file, err));
+    else if (!*ret_file && index->def->name[0] && is_missed_often(all, key))
+        (void)build(index, fragment, kept != NULL, ret_file, NULL); /* else it is still missing */
     return *ret_file ? keep(all, key, ret_file, err) : SLUICE_OK;
 }
 
@@ -220,7 +232,9 @@ sluice_status st_index_open(const st_index *index, const st_fragment_info *fragm
                             sluice_error *err)
 {
     *ret_file = NULL;
-    return st_index_is_wanted(fragment) ? open_file(index, fragment, false, ret_file, err) : SLUICE_OK;
+    const bool may_exist = st_index_is_wanted(fragment) ||
+                           (index->def->kind == ST_INDEX_SORTED && !fragment->attached && fragment->rows >= SMALL_ROWS);
+    return may_exist ? open_file(index, fragment, false, ret_file, err) : SLUICE_OK;
 }
 
 sluice_status st_index_open_or_build(const st_index *index, const st_fragment_info *fragment, st_index_file **ret_file,

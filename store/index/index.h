@@ -61,7 +61,7 @@ typedef struct st_index_part {
 } st_index_part;
 
 /* Opens the file of a fragment, or finds it in the handle's cache. *ret_file is NULL if it is missing or damaged, or if
- * the fragment is too small to get one. */
+ * the fragment is too small to get one. A declared index that the handle has often missed is built, as below. */
 sluice_status st_index_open(const st_index *index, const st_fragment_info *fragment, st_index_file **ret_file,
                             sluice_error *err);
 /* The same, but builds what is missing or damaged, also for rows in the log. The handle keeps the result within a
