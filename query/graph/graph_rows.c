@@ -5,11 +5,13 @@
  */
 #include "platform/check.h"
 #include "query/graph/graph_impl.h"
+#include "query/graph/graph_vectors.h"
 
 #define LISTED_MAX ((size_t)1 << 18) /* hashes of one probe */
 
 typedef struct qy_fragment {
     st_fragment *file;
+    uint8_t *noted;             /* bits for rows that are recorded as read; NULL until many are gathered */
     const st_column *columns[]; /* by batch and layout column; NULL until it is read */
 } qy_fragment;
 
@@ -125,6 +127,8 @@ static sluice_status stored_cell(qy_graph *graph, qy_table *table, qy_ref row, u
     if (graph->writable && table->noted != row.id && !st_type_key_has(table->type, property)) {
         PF_TRY(qy_note_row(graph, row, QY_PROBE_ROW, err));
         table->noted = row.id;
+        if (table->fragments[row.id >> 32] && table->fragments[row.id >> 32]->noted)
+            table->fragments[row.id >> 32]->noted[(uint32_t)row.id / 8] |= (uint8_t)(1 << row.id % 8);
     }
     PF_TRY(stored_column(graph, table, row.id, first_property(table) + property, &column, &at, err));
     if (st_column_is_null(column, at))
@@ -167,39 +171,121 @@ sluice_status qy_read_cell(qy_graph *graph, qy_ref row, int column, bool shown, 
     return SLUICE_OK;
 }
 
-/* ---- filters ---- */
+/* ---- one property of many rows ---- */
 
-/* The signs of a comparison's result that satisfy an operator: bits for less, equal and greater. */
-static const uint8_t accepted_signs[] = {
-    [QY_EQUAL] = 2, [QY_NOT_EQUAL] = 5, [QY_LESS] = 1, [QY_LESS_EQUAL] = 3, [QY_GREATER] = 4, [QY_GREATER_EQUAL] = 6};
+#define WINDOWS     64
+#define FILTER_ROWS 256
 
-/* Filters the elements from *at on for as long as they lie in one batch of an integer column; possibly none. */
-static sluice_status filter_integers(qy_graph *graph, qy_name *name, unsigned signs, int64_t constant,
-                                     qy_refs *elements, size_t *at, size_t *kept, sluice_error *err)
+typedef struct window {   /* one batch of a column */
+    uint64_t first, rows; /* places */
+    const st_column *column;
+    uint16_t table;
+    bool plain; /* no row of it is pending or needs recording */
+    bool has_extra;
+} window;
+
+/* Without rows unless the property has a stored column of a common type. */
+static sluice_status open_window(qy_graph *graph, qy_ref row, qy_name *name, window *ret, sluice_error *err)
 {
-    qy_ref *items = elements->items;
-    qy_table *table = qy_table_of(graph, items[*at]);
+    qy_table *table = qy_table_of(graph, row);
     const uint32_t property = (uint32_t)qy_table_column(table, name);
-    const st_column *column = NULL;
-    uint64_t row = 0, ignored = 0;
-    uint32_t batch = 0;
-    if (table->pending.count > 0 || table->extra_column >= 0 || (graph->writable && !table->scanned) ||
-        property >= table->stored->property_count ||
-        (table->type->properties[property].type != ST_INT64 && table->type->properties[property].type != ST_INT32))
+    uint64_t at = 0;
+    *ret = (window){.table = row.table, .has_extra = table->extra_column >= 0};
+    if (row.id & QY_NEW_ROW || property >= table->stored->property_count)
         return SLUICE_OK;
-    PF_TRY(stored_column(graph, table, items[*at].id, first_property(table) + property, &column, &row, err));
-    const st_fragment *file = table->fragments[items[*at].id >> 32]->file;
-    st_fragment_locate(file, (uint32_t)items[*at].id, &batch, &ignored);
-    const uint64_t first = items[*at].id - row, rows = st_fragment_batch_rows(file, batch);
-    size_t i = *at, count = *kept;
-    for (; i < elements->count && items[i].table == table->index && (row = items[i].id - first) < rows; i++) {
-        const int64_t value =
-            column->type == ST_INT64 ? ((const int64_t *)column->values)[row] : ((const int32_t *)column->values)[row];
-        items[count] = items[i];
-        count += st_column_is_null(column, row) ? 0 : signs >> ((value > constant) + (value >= constant)) & 1;
+    const st_type type = table->stored->properties[property].type;
+    if (type != ST_INT64 && type != ST_INT32 && type != ST_FLOAT64 && type != ST_STRING)
+        return SLUICE_OK;
+    PF_TRY(stored_column(graph, table, row.id, first_property(table) + property, &ret->column, &at, err));
+    ret->first = row.id - at;
+    ret->rows = ret->column->length;
+    ret->plain =
+        table->changed.count == 0 && (!graph->writable || table->scanned || st_type_key_has(table->type, property));
+    return SLUICE_OK;
+}
+
+/* False if the row must be read by qy_read_cell, which records it. */
+static bool is_plain_row(qy_graph *graph, qy_ref row, size_t gathered)
+{
+    const qy_table *table = qy_table_of(graph, row);
+    qy_fragment *fragment = table->fragments[row.id >> 32];
+    const uint32_t at = (uint32_t)row.id;
+    if (qy_pending_of(table, row.id))
+        return false;
+    if (!table->scanned && !fragment->noted && gathered > FILTER_ROWS) { /* else each read is recorded */
+        const size_t bytes = st_table_reader_list(table->reader)->fragments[row.id >> 32].fragment.rows / 8 + 1;
+        fragment->noted = qy_may_cache(graph, bytes) ? pf_arena_alloc(&graph->cache, bytes, 1) : NULL;
     }
-    *at = i;
-    *kept = count;
+    return table->scanned || (fragment->noted && fragment->noted[at / 8] >> at % 8 & 1);
+}
+
+/* Reads rows for as long as they are in the window, and returns the first other one. That includes a null where `_extra`
+ * may have a value. */
+static inline __attribute__((always_inline)) const uint16_t *read_typed(const window *w, st_type type,
+                                                                        qy_vector subjects, const uint16_t *row,
+                                                                        const uint16_t *end, qy_value *values)
+{
+    const window local = *w; /* copies, which no store to `values` can change */
+    const st_column column = *w->column;
+    const uint8_t kind = qy_at(subjects, *row)->kind;
+    for (; row < end; row++) {
+        const qy_value *subject = qy_at(subjects, *row);
+        const uint64_t at = subject->id - local.first;
+        if (subject->kind != kind || subject->table != local.table || at >= local.rows)
+            break;
+        if (st_column_is_null(&column, at)) {
+            if (local.has_extra)
+                break;
+            values[*row] = qy_null();
+        } else if (type == ST_STRING) {
+            values[*row] = qy_string((const char *)column.data + column.offsets[at],
+                                     (size_t)(column.offsets[at + 1] - column.offsets[at]));
+        } else if (type == ST_FLOAT64) {
+            values[*row] = qy_float(((const double *)column.values)[at]);
+        } else {
+            values[*row] = qy_integer(type == ST_INT64 ? ((const int64_t *)column.values)[at]
+                                                       : ((const int32_t *)column.values)[at]);
+        }
+    }
+    return row;
+}
+
+static const uint16_t *read_window(const window *w, qy_vector subjects, const uint16_t *row, const uint16_t *end,
+                                   qy_value *values)
+{
+    const st_type type = w->column->type;
+    return type == ST_INT64                       ? read_typed(w, ST_INT64, subjects, row, end, values)
+           : type == ST_FLOAT64                   ? read_typed(w, ST_FLOAT64, subjects, row, end, values)
+           : type == ST_INT32                     ? read_typed(w, ST_INT32, subjects, row, end, values)
+           : type == ST_STRING && w->column->data ? read_typed(w, ST_STRING, subjects, row, end, values)
+                                                  : row;
+}
+
+sluice_status qy_graph_gather(qy_context *cx, qy_vector subjects, qy_rows rows, qy_name *name, qy_value *values)
+{
+    window windows[WINDOWS]; /* direct-mapped, by place */
+    uint64_t opened = 0;
+    for (const uint16_t *row = rows.at; row < rows.at + rows.count; row++) {
+        const qy_value *subject = qy_at(subjects, *row);
+        if (!qy_has_kind(*subject, QY_ENTITIES)) {
+            PF_TRY(qy_apply(cx, QY_INDEX, *subject, qy_string(name->text, name->length), &values[*row]));
+            continue;
+        }
+        const qy_ref ref = qy_ref_of(*subject);
+        const size_t slot = (7 * (ref.id >> 32) + (ref.id >> 14)) % WINDOWS;
+        window *w = &windows[slot];
+        if (!(opened >> slot & 1) || w->table != ref.table || ref.id - w->first >= w->rows) {
+            PF_TRY(open_window(cx->graph, ref, name, w, cx->err));
+            opened |= UINT64_C(1) << slot;
+        }
+        const bool stored = ref.id - w->first < w->rows && (w->plain || is_plain_row(cx->graph, ref, rows.count));
+        const uint16_t *next =
+            stored ? read_window(w, subjects, row, w->plain ? rows.at + rows.count : row + 1, values) : row;
+        if (next > row)
+            row = next - 1;
+        else
+            PF_TRY(qy_graph_property(cx->graph, ref, name, cx->arena, &values[*row], cx->err));
+    }
     return SLUICE_OK;
 }
 
@@ -207,20 +293,22 @@ sluice_status qy_graph_filter(qy_graph *graph, qy_name *name, qy_operator op, qy
                               sluice_error *err)
 {
     qy_context cx = {.arena = &graph->scratch, .graph = graph, .err = err};
+    qy_value subjects[FILTER_ROWS], values[FILTER_ROWS];
+    uint16_t numbers[FILTER_ROWS];
     size_t kept = 0;
-    PF_ASSERT(op <= QY_GREATER_EQUAL);
-    for (size_t at = 0; at < elements->count;) {
-        const size_t before = at;
-        qy_value value;
-        if (constant.kind == QY_INTEGER)
-            PF_TRY(filter_integers(graph, name, accepted_signs[op], constant.integer, elements, &at, &kept, err));
-        if (at > before)
-            continue;
+    /* Values that need the arena may be large, so those are read one at a time. */
+    for (size_t first = 0, most = 1; first < elements->count;
+         first += most, most = graph->scratch.used ? 1 : FILTER_ROWS) {
+        const qy_rows rows = {numbers, elements->count - first < most ? elements->count - first : most};
+        for (size_t i = 0; i < rows.count; i++)
+            subjects[i] = qy_node(elements->items[first + i]), numbers[i] = (uint16_t)i;
         pf_arena_reset(&graph->scratch);
-        PF_TRY(qy_graph_property(graph, elements->items[at], name, &graph->scratch, &value, err));
-        PF_TRY(qy_apply(&cx, op, value, constant, &value));
-        elements->items[kept] = elements->items[at++];
-        kept += qy_is_true(value);
+        PF_TRY(qy_graph_gather(&cx, (qy_vector){subjects, SIZE_MAX}, rows, name, values));
+        PF_TRY(qy_compare_vectors(&cx, op, (qy_vector){values, SIZE_MAX}, (qy_vector){&constant, 0}, rows, values));
+        for (size_t i = 0; i < rows.count; i++) {
+            elements->items[kept] = elements->items[first + i];
+            kept += qy_is_true(values[i]);
+        }
     }
     elements->count = kept;
     return SLUICE_OK;

@@ -122,6 +122,8 @@ static sluice_status end_line(printer *x)
 
 static sluice_status print_chain(printer *x, const qy_op *op, int indent)
 {
+    if (op->covered)
+        op = op->covered;
     if (op->input)
         PF_TRY(print_chain(x, op->input, indent));
     PRINT(x, "%*s%s%s", indent, "", op->type->name, op->counts ? "Count" : "");
@@ -131,6 +133,8 @@ static sluice_status print_chain(printer *x, const qy_op *op, int indent)
                           i < first ? op->comparisons.items[i] : op->filters.items[i - first]));
     for (size_t i = 0; op->relationship && i < op->enforced.count; i++)
         PF_TRY(print_expr(x, i ? " and " : " at each step ", op->enforced.items[i]));
+    if (op->method)
+        PRINT(x, " [%s]", op->method);
     PRINT(x, "  (~%.0f rows", op->rows < 1 ? 1 : op->rows);
     if (x->ast->profile)
         PRINT(x, "; read %" PRIu64 ", returned %" PRIu64, x->states[op->id].profile.read,

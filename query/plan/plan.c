@@ -83,31 +83,6 @@ static sluice_status project(qy_planner *p, const qy_items *items)
     return SLUICE_OK;
 }
 
-static bool reads_found(const qy_op *op, const qy_expr *e)
-{
-    return (!op->into && qy_expr_reads(e, op->slot, op->slot + 1)) ||
-           (op->relationship && qy_expr_reads(e, op->relationship->slot, op->relationship->slot + 1));
-}
-
-/* Can the operator count what it finds instead of returning it? */
-static bool can_count(const qy_op *op, const qy_clause *clause)
-{
-    if (!op || op->filters.count ||
-        (op->type != &qy_op_scan && op->type != &qy_op_index_scan && op->type != &qy_op_expand))
-        return false;
-    QY_EACH (key, clause->keys)
-        if (reads_found(op, key->expr) || (key->expr->flags & QY_HAS_RANDOM))
-            return false;
-    QY_EACH (aggregate, clause->aggregates) {
-        const qy_expr *e = aggregate->expr;
-        if (!qy_expr_calls(e, "count") || e->variant)
-            return false;
-        if (e->args.count && (e->args.items[0]->kind != QY_X_VARIABLE || !reads_found(op, e->args.items[0])))
-            return false;
-    }
-    return true;
-}
-
 static bool sorts_by(const qy_clause *clause, uint32_t slot)
 {
     QY_EACH (key, clause->order)
@@ -119,8 +94,6 @@ static bool sorts_by(const qy_clause *clause, uint32_t slot)
 static sluice_status plan_projection(qy_planner *p, const qy_clause *clause, uint32_t base)
 {
     if (clause->aggregates.count) {
-        if (can_count(p->last, clause))
-            p->last->counts = true;
         p->rows = clause->keys.count ? 1 + p->rows / LIST_ITEMS : 1;
         PF_TRY(qy_add_op(p, &qy_op_aggregate));
         p->last->base = base;
@@ -271,6 +244,7 @@ static sluice_status plan_statement(qy_planner start)
     plan->slot_count = (uint32_t)ast->variables.count;
     PF_TRY(PF_ARENA_NEW(p.arena, plan->joined, ast->subqueries.count, err));
     PF_TRY(plan_query(&p, ast->query));
+    PF_TRY(qy_vectorize(&p, &p.last, true, 1));
     plan->root = p.last;
     PF_TRY(PF_ARENA_NEW(p.arena, plan->subqueries, ast->subqueries.count, err));
     for (size_t i = 0; i < ast->subqueries.count; i++) {
@@ -279,6 +253,8 @@ static sluice_status plan_statement(qy_planner start)
         p.writing = ast->query->writes;
         p.existence = ast->subqueries.items[i]->variant <= QY_S_PATTERN;
         PF_TRY(plan_query(&p, ast->subqueries.items[i]->query));
+        PF_TRY(
+            qy_vectorize(&p, &p.last, !p.existence && ast->subqueries.items[i]->variant != QY_S_FIRST, SUBQUERY_RUNS));
         plan->subqueries[i] = p.last;
     }
     return SLUICE_OK;

@@ -46,7 +46,12 @@ struct qy_op {
     uint32_t base;   /* the slots below it belong to an enclosing query */
     qy_names labels, keys;
     bool unwinds_range; /* its value is a call of range() */
-    bool counts;        /* nothing reads what it finds, so a row stands for run->weight of them */
+
+    /* Pipelines (query/vector/pipeline.h). */
+    const struct qy_pipeline *pipeline; /* if it is one */
+    const qy_op *covered;               /* then the last of the operators whose work it does */
+    const char *method;                 /* for EXPLAIN: how a pipeline does this operator's work; NULL if none does */
+    bool counts;                        /* that pipeline only counts what it finds */
 
     /* Parts of a pattern; run.h describes deferred errors. */
     size_t pattern_filters; /* so many of the first filters are its conditions */
@@ -119,6 +124,8 @@ sluice_status qy_plan_tick(qy_planner *p);
 /* Appends an operator to the chain; it becomes p->last. */
 sluice_status qy_add_op(qy_planner *p, const qy_op_type *type);
 sluice_status qy_add_filter(qy_planner *p, qy_expr *condition);
+/* Puts pipelines into a finished chain that starts about `runs` times. `drained`: all its rows are read (query/vector). */
+sluice_status qy_vectorize(qy_planner *p, qy_op **chain, bool drained, double runs);
 /* The likely length of a list; at least 1. */
 double qy_estimate_items(qy_planner *p, const qy_expr *list);
 /* The patterns and conditions of a clause, and of those that merge with it. Moves *clause to the last (plan_match.c). */

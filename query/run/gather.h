@@ -5,22 +5,7 @@
 #define QUERY_RUN_GATHER_H
 
 #include "query/run/run.h"
-
-/* The values of one expression, by row number. */
-typedef struct qy_vector {
-    const qy_value *values;
-    size_t mask; /* SIZE_MAX; 0 if all rows have the first value */
-} qy_vector;
-
-typedef struct qy_rows { /* ascending row numbers */
-    const uint16_t *at;
-    size_t count;
-} qy_rows;
-
-static inline const qy_value *qy_at(qy_vector vector, size_t row)
-{
-    return &vector.values[row & vector.mask];
-}
+#include "query/value/vector.h"
 
 /* `operands` are the keys, then the arguments of each aggregate. With `weights`, a row stands for so many equal ones;
  * each aggregate must then be count() or ignore repeats. */

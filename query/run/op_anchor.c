@@ -346,15 +346,6 @@ static sluice_status next_relationship(qy_run *run, const qy_op *op, anchor_stat
 static sluice_status anchor_step(qy_run *run, qy_op *op, qy_state *s, bool *found)
 {
     anchor_state *a = s->own;
-    PF_ASSERT(!op->counts || (!op->relationship && !op->values.count));
-    if (op->counts && !op->comparisons.count) {
-        run->weight = 0;
-        if (a->scanning)
-            PF_TRY(qy_graph_count_nodes(run->graph, &op->labels, &run->weight, run->cx.err));
-        a->scanning = false;
-        *found = run->weight > 0;
-        return SLUICE_OK;
-    }
     for (*found = false; !*found;) {
         if (a->next == a->batch.count * (op->relationship ? 2 : 1)) {
             if (!has_batches(a))
@@ -363,13 +354,21 @@ static sluice_status anchor_step(qy_run *run, qy_op *op, qy_state *s, bool *foun
         } else if (op->relationship) {
             PF_TRY(next_relationship(run, op, a, found));
         } else {
-            run->frame[op->slot] = qy_node(a->batch.items[a->next]);
-            run->weight = op->counts && !s->unchecked ? a->batch.count - a->next : 1;
-            a->next += run->weight;
+            run->frame[op->slot] = qy_node(a->batch.items[a->next++]);
             *found = true;
         }
     }
     return SLUICE_OK;
+}
+
+size_t qy_take_nodes(qy_state *s, size_t limit, const qy_ref **ret_nodes)
+{
+    anchor_state *a = s->own;
+    PF_ASSERT(s->type->step == anchor_step && a->next > 0 && a->next <= a->batch.count);
+    const size_t count = a->batch.count - a->next < limit ? a->batch.count - a->next : limit;
+    *ret_nodes = a->batch.items + a->next;
+    a->next += count;
+    return count;
 }
 
 #define ANCHOR .row = anchor_row, .step = anchor_step, sizeof(anchor_state), anchor_bytes, anchor_free

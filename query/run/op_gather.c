@@ -250,7 +250,8 @@ typedef struct aggregate_state {
     PF_ARRAY(qy_accumulator) accumulators; /* by group, then by aggregate */
     pf_arena ungrouped;                    /* the values of the accumulators if there are no keys */
     single_row operands;
-    size_t next; /* group to return */
+    size_t *added; /* by aggregate: the rows of the current batch that it has */
+    size_t next;   /* group to return */
 } aggregate_state;
 
 static sluice_status add_group(qy_run *run, const qy_op *op, qy_state *s)
@@ -272,6 +273,7 @@ static sluice_status aggregate_start(qy_run *run, qy_op *op, qy_state *s)
                              .seen = {.graph = run->graph, .arena = &s->kept, .width = 2},
                              .ungrouped.limit = s->kept.limit};
     PF_TRY(single_row_new(run, &s->kept, keys + 2 * op->clause->aggregates.count, &own->operands));
+    PF_TRY(PF_ARENA_NEW(&s->kept, own->added, op->clause->aggregates.count, run->cx.err));
     return keys ? SLUICE_OK : add_group(run, op, s);
 }
 
@@ -299,26 +301,69 @@ static inline sluice_status accumulate(qy_run *run, qy_state *s, const qy_expr *
                             arguments);
 }
 
-sluice_status qy_aggregate_rows(qy_run *run, const qy_op *op, const qy_vector *operands, qy_rows rows,
-                                const uint64_t *weights)
+/* A single key that is identical to one of an earlier row needs no search. */
+static sluice_status find_groups(qy_run *run, const qy_op *op, qy_state *s, const qy_vector *keys, qy_rows rows,
+                                 uint32_t *groups)
 {
+    aggregate_state *own = s->own;
+    const bool remembers = own->groups.width == 1 && rows.count > 16;
+    const qy_vector first = keys[0];
+    uint16_t earlier[256]; /* indexes into `rows`, by a hash of the key's bits */
+    if (remembers)
+        memset(earlier, 0, sizeof earlier);
+    for (size_t i = 0; i < rows.count; i++) {
+        const qy_value *key = qy_at(first, rows.at[i]);
+        if (remembers && i > 0 && qy_has_kind(*key, QY_NUMBERS | QY_ENTITIES | QY_IS(QY_STRING))) {
+            uint16_t *known = &earlier[key->id * UINT64_C(0x9E3779B97F4A7C15) >> 56];
+            const qy_value *other = qy_at(first, rows.at[*known]);
+            if (key->kind == other->kind && key->id == other->id && key->length == other->length &&
+                key->table == other->table) {
+                groups[i] = groups[*known];
+                continue;
+            }
+            *known = (uint16_t)i;
+        }
+        for (size_t k = 0; k < own->groups.width; k++)
+            own->operands.values[k] = *qy_at(keys[k], rows.at[i]);
+        PF_TRY(qy_set_add(&own->groups, own->operands.values, &groups[i], run->cx.err));
+        if (groups[i] * op->clause->aggregates.count == own->accumulators.count)
+            PF_TRY(add_group(run, op, s));
+    }
+    return SLUICE_OK;
+}
+
+/* Each aggregate first takes the rows that cannot fail. The rest go row by row, so the first error is that of the rows. */
+__attribute__((noinline)) /* its large frame must not join those of nested subqueries */
+sluice_status
+qy_aggregate_rows(qy_run *run, const qy_op *op, const qy_vector *operands, qy_rows rows, const uint64_t *weights)
+{
+    static const qy_value present = {.kind = QY_BOOLEAN};
     qy_state *s = &run->states[op->id];
     aggregate_state *own = s->own;
     const qy_item *aggregates = op->clause->aggregates.items;
     const size_t keys = op->clause->keys.count, count = op->clause->aggregates.count;
-    PF_ASSERT(op->type == &qy_op_aggregate && own);
-    for (const uint16_t *row = rows.at; row < rows.at + rows.count; row++) {
-        const qy_vector *operand = operands;
-        uint32_t group = 0;
-        for (size_t i = 0; i < keys; i++)
-            own->operands.values[i] = *qy_at(*operand++, *row);
-        if (keys)
-            PF_TRY(qy_set_add(&own->groups, own->operands.values, &group, run->cx.err));
-        if (group * count == own->accumulators.count)
-            PF_TRY(add_group(run, op, s));
+    const qy_vector *operand = operands + keys;
+    uint32_t groups[QY_VECTOR_ROWS];
+    size_t next = rows.count;
+    PF_ASSERT(op->type == &qy_op_aggregate && rows.count <= QY_VECTOR_ROWS);
+    if (keys)
+        PF_TRY(find_groups(run, op, s, operands, rows, groups));
+    for (size_t i = 0; i < count; operand += aggregates[i++].expr->args.count) {
+        const qy_expr *e = aggregates[i].expr;
+        const qy_accumulators to = {own->accumulators.items + i, keys ? groups : NULL, count};
+        own->added[i] = e->variant
+                            ? 0
+                            : qy_aggregate_vector(e->function, to, e->args.count ? *operand : (qy_vector){&present, 0},
+                                                  rows, weights);
+        next = own->added[i] < next ? own->added[i] : next;
+    }
+    for (; next < rows.count; next++) {
+        const size_t row = rows.at[next], first = keys ? groups[next] * count : 0;
+        operand = operands + keys;
         for (size_t i = 0; i < count; operand += aggregates[i++].expr->args.count) {
-            const sluice_status status =
-                accumulate(run, s, aggregates[i].expr, group * count + i, operand, *row, weights ? weights[*row] : 1);
+            const sluice_status status = next < own->added[i] ? SLUICE_OK
+                                                              : accumulate(run, s, aggregates[i].expr, first + i,
+                                                                           operand, row, weights ? weights[row] : 1);
             if (status == SLUICE_OK)
                 continue;
             s->kept.failed |= own->ungrouped.failed; /* for qy_explain_memory */
@@ -333,18 +378,13 @@ static sluice_status aggregate_row(qy_run *run, qy_op *op, qy_state *s, bool *ke
 {
     const single_row *operands = &((aggregate_state *)s->own)->operands;
     qy_value *next = operands->values;
-    const bool counts = op->input && op->input->counts;
-    const uint64_t weight = run->weight; /* a subquery in a key changes it */
     (void)keep;
     QY_EACH (key, op->clause->keys)
         PF_TRY(qy_eval(run, key->expr, next++));
     QY_EACH (aggregate, op->clause->aggregates)
         QY_EACH (argument, aggregate->expr->args)
-            if (counts)
-                *next++ = qy_boolean(true);
-            else
-                PF_TRY(qy_eval(run, *argument, next++));
-    return qy_aggregate_rows(run, op, operands->vectors, (qy_rows){&(uint16_t){0}, 1}, counts ? &weight : NULL);
+            PF_TRY(qy_eval(run, *argument, next++));
+    return qy_aggregate_rows(run, op, operands->vectors, (qy_rows){&(uint16_t){0}, 1}, NULL);
 }
 
 static sluice_status aggregate_step(qy_run *run, qy_op *op, qy_state *s, bool *found)

@@ -38,26 +38,10 @@ sluice_status qy_bound_ends(qy_run *run, const qy_op *op, bool *are_nodes)
 
 /* ---- relationships ---- */
 
-/* Might a relationship that is already used be among those of the expansion? Not if its endpoints rule that out. */
-static bool may_repeat(const qy_run *run, const qy_op *op)
-{
-    qy_ref from = qy_ref_of(run->frame[op->from]);
-    for (size_t i = 0; i < op->used.count; i++) {
-        const qy_element *used = op->used.items[i];
-        bool directed = used->direction != ST_BOTH && op->step.direction != ST_BOTH;
-        bool from_left = !directed || used->direction == op->step.direction, from_right = !directed || !from_left;
-        if (used->variable_length || (from_left && qy_is_element(run->frame[used[-1].slot], from)) ||
-            (from_right && qy_is_element(run->frame[used[1].slot], from)))
-            return true;
-    }
-    return false;
-}
-
 typedef struct expand_state {
     qy_expansion cursor;
     qy_hops hops;
     size_t next, part; /* in `hops`; the length of the next part */
-    uint64_t counted;  /* without being listed */
 } expand_state;
 
 static size_t expand_bytes(const void *own)
@@ -85,15 +69,12 @@ static sluice_status list_hops(qy_run *run, qy_op *op, expand_state *x)
 static sluice_status expand_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
 {
     expand_state *x = s->own;
-    PF_ASSERT(!op->relationship->variable_length && !(op->counts && op->into));
+    PF_ASSERT(!op->relationship->variable_length);
     PF_TRY(qy_bound_ends(run, op, keep));
     if (!*keep)
         return SLUICE_OK;
-    x->cursor = (qy_expansion){.done = op->counts && !may_repeat(run, op)};
-    x->next = x->hops.count = x->counted = 0;
+    x->cursor = (qy_expansion){0};
     x->part = FIRST_HOPS;
-    if (x->cursor.done)
-        return qy_graph_degree(run->graph, qy_ref_of(run->frame[op->from]), &op->step, &x->counted, run->cx.err);
     PF_TRY(list_hops(run, op, x));
     *keep = x->hops.count > 0 || !x->cursor.done;
     return SLUICE_OK;
@@ -102,8 +83,6 @@ static sluice_status expand_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
 static sluice_status expand_step(qy_run *run, qy_op *op, qy_state *s, bool *found)
 {
     expand_state *x = s->own;
-    run->weight = x->counted;
-    x->counted = 0;
     while (x->next < x->hops.count || !x->cursor.done) {
         if (x->next == x->hops.count) {
             PF_TRY(list_hops(run, op, x));
@@ -113,15 +92,12 @@ static sluice_status expand_step(qy_run *run, qy_op *op, qy_state *s, bool *foun
         PF_TRY(qy_tick(run, 0));
         if (op->used.count && qy_is_used(run, op, hop->relationship))
             continue;
-        run->weight++;
-        if (op->counts)
-            continue;
         run->frame[op->relationship->slot] = qy_relationship(hop->relationship);
         if (!op->into)
             run->frame[op->slot] = qy_node(hop->node);
-        break;
+        return SLUICE_OK;
     }
-    *found = run->weight > 0;
+    *found = false;
     return SLUICE_OK;
 }
 

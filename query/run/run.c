@@ -62,7 +62,8 @@ sluice_status qy_check_limits(qy_run *run)
 {
     const qy_options *options = &run->options;
     run->next_check = run->steps + CHECK_STEPS / (1 + run->ast->length / LONG_TEXT);
-    if (options->max_steps && run->steps > options->max_steps)
+    run->interrupted = options->max_steps && run->steps > options->max_steps;
+    if (run->interrupted)
         return pf_fail(run->cx.err, SLUICE_RESOURCE_LIMIT, "the statement takes more than %" PRIu64 " steps",
                        options->max_steps);
     if (options->max_steps && run->next_check > options->max_steps)
@@ -74,7 +75,9 @@ sluice_status qy_check_limits(qy_run *run)
         if (bytes > options->memory_bytes)
             return fail_memory(run);
     }
-    return options->check ? options->check(options->context, run->cx.err) : SLUICE_OK;
+    const sluice_status status = options->check ? options->check(options->context, run->cx.err) : SLUICE_OK;
+    run->interrupted = status != SLUICE_OK;
+    return status;
 }
 
 sluice_status qy_watch_run(void *context, uint64_t rows, sluice_error *err)
@@ -148,7 +151,8 @@ sluice_status qy_test_pattern(qy_run *run, const qy_op *op, qy_state *s, bool *p
     qy_value truth;
     reset(&s->scratch);
     if (run->deferring) {
-        s->failed = op->input ? run->states[op->input->id].failed : NULL;
+        const qy_op *input = op->covered ? op->covered : op->input;
+        s->failed = input ? run->states[input->id].failed : NULL;
         if (!s->failed && s->chosen)
             s->failed = run->states[s->chosen->id].failed;
         PF_TRY(test_conditions(run, s, &op->enforced, s->unchecked ? op->enforced.count : 0, passes));
@@ -166,7 +170,7 @@ sluice_status qy_test_pattern(qy_run *run, const qy_op *op, qy_state *s, bool *p
     return pf_fail(run->cx.err, SLUICE_INTERNAL, "a condition failed only once on the same row");
 }
 
-static sluice_status apply_filters(qy_run *run, const qy_op *op, qy_state *s, bool *passes)
+sluice_status qy_apply_filters(qy_run *run, const qy_op *op, qy_state *s, bool *passes)
 {
     PF_TRY(qy_test_pattern(run, op, s, passes));
     for (size_t i = op->pattern_filters; *passes && i < op->filters.count; i++) {
@@ -177,22 +181,27 @@ static sluice_status apply_filters(qy_run *run, const qy_op *op, qy_state *s, bo
     return SLUICE_OK;
 }
 
+sluice_status qy_start_op(qy_run *run, qy_op *op)
+{
+    qy_state *s = &run->states[op->id];
+    s->phase = READING;
+    s->type = op->type;
+    if (op->type->own_size && !s->own && !(s->own = calloc(1, op->type->own_size)))
+        return pf_fail_memory(run->cx.err);
+    if (!op->type->start)
+        return SLUICE_OK;
+    reset(&s->kept);
+    run->cx.arena = &s->row;
+    return op->type->start(run, op, s);
+}
+
 /* Takes one input row. Sets *found if that is also a row of the operator's. */
 static sluice_status read_input(qy_run *run, qy_op *op, qy_state *s, bool *found)
 {
     const qy_op_type *type = op->type;
     *found = s->phase == FRESH; /* the one row of an operator without input */
-    if (s->phase == FRESH) {
-        s->phase = READING;
-        s->type = type;
-        if (type->own_size && !s->own && !(s->own = calloc(1, type->own_size)))
-            return pf_fail_memory(run->cx.err);
-        if (type->start) {
-            reset(&s->kept);
-            run->cx.arena = &s->row;
-            PF_TRY(type->start(run, op, s));
-        }
-    }
+    if (s->phase == FRESH)
+        PF_TRY(qy_start_op(run, op));
     if (op->input)
         PF_TRY(qy_pull(run, op->input, found));
     reset(&s->row);
@@ -225,7 +234,7 @@ static sluice_status pull(qy_run *run, qy_op *op, bool *found)
             PF_TRY(read_input(run, op, s, found));
         }
         if (*found && (op->filters.count || run->deferring))
-            PF_TRY(apply_filters(run, op, s, found));
+            PF_TRY(qy_apply_filters(run, op, s, found));
     }
     s->returned += *found;
     return SLUICE_OK;

@@ -58,9 +58,9 @@ struct qy_run {
     qy_value *frame;
     qy_state *states; /* by operator */
     uint64_t steps, next_check;
-    uint64_t weight; /* see qy_op.counts */
-    uint64_t *reads; /* qy_graph_reads; an operator adds the relationships that it lists */
-    bool deferring;  /* an error has been deferred */
+    uint64_t *reads;  /* qy_graph_reads; an operator adds the relationships that it lists */
+    bool deferring;   /* an error has been deferred */
+    bool interrupted; /* by max_steps or by qy_options.check */
     const qy_ast *ast;
     qy_plan *plan;
     qy_options options;
@@ -93,6 +93,9 @@ struct qy_op_type {
 
 /* The next row of a chain. It changes cx.arena. */
 sluice_status qy_pull(qy_run *run, qy_op *op, bool *found);
+/* For a caller that drives the operator itself: what qy_pull does before its first input row, and to each of its rows. */
+sluice_status qy_start_op(qy_run *run, qy_op *op);
+sluice_status qy_apply_filters(qy_run *run, const qy_op *op, qy_state *s, bool *passes);
 /* Makes the chain start again. */
 void qy_rewind(qy_run *run, const qy_op *op);
 /* The operator returns no rows after the current one. */
@@ -166,6 +169,9 @@ sluice_status qy_start_inner(qy_run *run, qy_op *op, qy_state *s, bool *keep);
 
 /* The selection of a scan for the current row, in cx.arena. */
 sluice_status qy_start_selection(qy_run *run, const qy_op *op, qy_selection *ret);
+
+/* After a step that has found a node: takes at most `limit` further ones that are at hand, and returns their number. */
+size_t qy_take_nodes(qy_state *s, size_t limit, const qy_ref **ret_nodes);
 
 /* ---- op_match.c ---- */
 

@@ -7,6 +7,7 @@
  */
 #include "platform/array.h"
 #include "query/value/function_impl.h"
+#include "query/value/vector.h"
 #include <math.h>
 
 enum { COUNT = QY_COUNT_VARIANT, SUM, AVERAGE, MINIMUM, MAXIMUM, SAMPLE, POPULATION, COLLECT, CONTINUOUS, DISCRETE };
@@ -34,8 +35,8 @@ static sluice_status add_to_sum(qy_context *cx, pf_arena *arena, bool average, q
     return value.kind == QY_DURATION ? qy_copy(cx->graph, arena, value, &state->value, cx->err) : SLUICE_OK;
 }
 
-static __attribute__((noinline)) sluice_status add_any(qy_context *cx, pf_arena *arena, const qy_function *function,
-                                                       qy_accumulator *state, const qy_value *arguments)
+sluice_status qy_aggregate_add(qy_context *cx, pf_arena *arena, const qy_function *function, qy_accumulator *state,
+                               const qy_value *arguments)
 {
     qy_value value = arguments[0];
     unsigned variant = function->variant;
@@ -68,30 +69,59 @@ static __attribute__((noinline)) sluice_status add_any(qy_context *cx, pf_arena 
     return SLUICE_OK;
 }
 
-/* The common cases of add_any. False, and no change, for any other. */
-static bool add_number(unsigned variant, qy_value *so_far, const qy_value *value)
+/* False, and no change, unless it is a common case that cannot fail. */
+static inline __attribute__((always_inline)) bool add_simple(unsigned variant, qy_accumulator *state,
+                                                             const qy_value *value, uint64_t weight)
 {
-    const bool integers = so_far->kind == QY_INTEGER && value->kind == QY_INTEGER;
-    int64_t sum;
-    if (integers && variant == SUM && !__builtin_add_overflow(so_far->integer, value->integer, &sum))
-        so_far->integer = sum;
-    else if (integers && (variant == MINIMUM || variant == MAXIMUM))
-        so_far->integer = (value->integer < so_far->integer) == (variant == MINIMUM) ? value->integer : so_far->integer;
-    else if (so_far->kind == QY_FLOAT && qy_has_kind(*value, QY_NUMBERS) && (variant == SUM || variant == AVERAGE))
+    qy_value *so_far = &state->value;
+    int64_t sum = 0;
+    if (value->kind == QY_NULL)
+        return true;
+    if (variant == COUNT) {
+        if (weight > (uint64_t)(INT64_MAX - state->count))
+            return false;
+    } else if (so_far->kind == QY_INTEGER && value->kind == QY_INTEGER) {
+        if (variant == SUM && __builtin_add_overflow(so_far->integer, value->integer, &sum))
+            return false;
+        if (variant == SUM ||
+            (variant == MINIMUM ? value->integer < so_far->integer : value->integer > so_far->integer))
+            so_far->integer = variant == SUM ? sum : value->integer;
+    } else if (!qy_has_kind(*value, QY_NUMBERS) || (state->count > 0 && so_far->kind != QY_FLOAT)) {
+        return false;
+    } else if (state->count == 0) {
+        *so_far = variant == AVERAGE ? qy_float(qy_real(*value)) : *value;
+    } else if (variant <= AVERAGE) {
         so_far->real += qy_real(*value);
-    else
-        return so_far->kind == QY_FLOAT && value->kind == QY_FLOAT &&
-               (variant == MINIMUM ? value->real >= so_far->real : variant == MAXIMUM && value->real <= so_far->real);
+    } else if (value->kind != QY_FLOAT || isunordered(value->real, so_far->real)) {
+        return false;
+    } else if (variant == MINIMUM ? value->real < so_far->real : value->real > so_far->real) {
+        so_far->real = value->real;
+    }
+    state->count += variant == COUNT ? (int64_t)weight : 1;
     return true;
 }
 
-sluice_status qy_aggregate_add(qy_context *cx, pf_arena *arena, const qy_function *function, qy_accumulator *state,
-                               const qy_value *arguments)
+static inline __attribute__((always_inline)) size_t add_all(unsigned variant, qy_accumulators to, qy_vector values,
+                                                            qy_rows rows, const uint64_t *weights)
 {
-    if (!add_number(function->variant, &state->value, arguments))
-        return add_any(cx, arena, function, state, arguments);
-    state->count++;
-    return SLUICE_OK;
+    size_t i = 0;
+    for (; i < rows.count; i++)
+        if (!add_simple(variant, to.first + (to.groups ? to.groups[i] * to.stride : 0), qy_at(values, rows.at[i]),
+                        weights ? weights[rows.at[i]] : 1))
+            break;
+    return i;
+}
+
+size_t qy_aggregate_vector(const qy_function *function, qy_accumulators to, qy_vector values, qy_rows rows,
+                           const uint64_t *weights)
+{
+    const unsigned variant = function->variant; /* a loop for each */
+    return variant == COUNT     ? add_all(COUNT, to, values, rows, weights)
+           : variant == SUM     ? add_all(SUM, to, values, rows, NULL)
+           : variant == AVERAGE ? add_all(AVERAGE, to, values, rows, NULL)
+           : variant == MINIMUM ? add_all(MINIMUM, to, values, rows, NULL)
+           : variant == MAXIMUM ? add_all(MAXIMUM, to, values, rows, NULL)
+                                : 0;
 }
 
 /* A stable merge sort, which unlike qsort can be cancelled. `spare` has room for half of the items. */

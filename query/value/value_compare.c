@@ -8,6 +8,7 @@
  */
 #include "platform/check.h"
 #include "query/value/temporal.h"
+#include "query/value/vector.h"
 #include "store/fragment/mix.h"
 #include <math.h>
 #include <xxhash.h>
@@ -182,6 +183,40 @@ sluice_status qy_hash_all(struct qy_graph *graph, const qy_value *values, size_t
         else
             part = qy_hash(values[i]);
         *hash = st_mix(*hash + 1) ^ part;
+    }
+    return SLUICE_OK;
+}
+
+static inline bool is_exact_float(const qy_value *value)
+{
+    return value->kind == QY_FLOAT ||
+           (value->kind == QY_INTEGER && value->id + (UINT64_C(1) << 53) <= UINT64_C(1) << 54);
+}
+
+sluice_status qy_compare_vectors(qy_context *cx, qy_operator op, qy_vector left, qy_vector right, qy_rows rows,
+                                 qy_value *out)
+{
+    /* Bits for unordered, less, greater and equal. */
+    static const uint8_t outcomes[] = {[QY_EQUAL] = 8,       [QY_NOT_EQUAL] = 7, [QY_LESS] = 2,
+                                       [QY_LESS_EQUAL] = 10, [QY_GREATER] = 4,   [QY_GREATER_EQUAL] = 12};
+    PF_ASSERT(op <= QY_GREATER_EQUAL);
+    const unsigned accepted = outcomes[op];
+    QY_EACH_ROW (row, rows) {
+        const qy_value *a = qy_at(left, row), *b = qy_at(right, row);
+        int outcome;
+        if (a->kind == QY_INTEGER && b->kind == QY_INTEGER) {
+            outcome = (a->integer <= b->integer) + 2 * (a->integer >= b->integer);
+        } else if (a->kind == QY_NODE && b->kind == QY_NODE && op <= QY_NOT_EQUAL) {
+            outcome = 3 * (a->id == b->id && a->table == b->table);
+        } else if (is_exact_float(a) && is_exact_float(b)) {
+            outcome = (qy_real(*a) <= qy_real(*b)) + 2 * (qy_real(*a) >= qy_real(*b));
+        } else if (a->kind == QY_STRING && b->kind == QY_STRING && op <= QY_NOT_EQUAL && b->length < QY_STEP_BYTES) {
+            outcome = 3 * (a->length == b->length && memcmp(a->text, b->text, a->length) == 0);
+        } else {
+            PF_TRY(qy_apply(cx, op, *a, *b, &out[row]));
+            continue;
+        }
+        out[row] = qy_boolean(accepted >> outcome & 1);
     }
     return SLUICE_OK;
 }

@@ -1,0 +1,65 @@
+/*
+ * The relationships that a step matches, without expanding nodes (graph_vectors.h).
+ */
+#include "query/graph/graph_vectors.h"
+
+#include "platform/check.h"
+#include "query/graph/graph_impl.h"
+
+static qy_table *end_table(const qy_table *edges, const qy_step *step, bool far)
+{
+    return edges->ends[(step->direction == ST_IN) != far].nodes;
+}
+
+static bool may_hold(const qy_table *table, const qy_names *labels, const qy_step *step)
+{
+    return table->type->edge && qy_table_may_match(table, &step->types) &&
+           qy_table_may_match(end_table(table, step, false), labels) &&
+           qy_table_may_match(end_table(table, step, true), &step->far_labels);
+}
+
+bool qy_graph_can_scan_step(qy_graph *graph, const qy_names *labels, const qy_step *step)
+{
+    for (size_t i = 0; i < graph->tables.count; i++) {
+        const qy_table *table = graph->tables.items[i];
+        if (may_hold(table, labels, step) &&
+            ((labels->count && end_table(table, step, false)->labels_column >= 0) ||
+             (step->far_labels.count && end_table(table, step, true)->labels_column >= 0)))
+            return false;
+    }
+    return step->direction != ST_BOTH && graph->undetached.count == 0;
+}
+
+sluice_status qy_graph_scan_step(qy_graph *graph, const qy_names *labels, const qy_step *step, qy_scan *scan,
+                                 size_t limit, qy_refs *relationships, uint64_t *unlisted, sluice_error *err)
+{
+    bool finished = true;
+    PF_ASSERT(step->direction != ST_BOTH && !scan->done);
+    while (scan->table_ < graph->tables.count && !may_hold(graph->tables.items[scan->table_], labels, step))
+        scan->table_++;
+    scan->done = scan->table_ == graph->tables.count;
+    if (scan->done)
+        return SLUICE_OK;
+    qy_table *table = graph->tables.items[scan->table_];
+    PF_TRY(qy_note_scan(graph, table, err));
+    if (unlisted && table->pending.count == 0)
+        *unlisted += table->rows;
+    else
+        PF_TRY(qy_table_next_rows(graph, table, scan, limit, relationships, &finished, err));
+    scan->table_ += finished;
+    return SLUICE_OK;
+}
+
+sluice_status qy_graph_follows(qy_graph *graph, qy_ref node, const qy_step *step, qy_hop hop, bool oriented,
+                               bool *ret_follows, sluice_error *err)
+{
+    *ret_follows = qy_table_may_match(qy_table_of(graph, hop.relationship), &step->types) &&
+                   qy_table_may_match(qy_table_of(graph, hop.node), &step->far_labels);
+    if (*ret_follows && !oriented && step->direction != ST_BOTH) {
+        qy_ref ends[2];
+        PF_TRY(qy_graph_endpoints(graph, hop.relationship, &ends[0], &ends[1], err));
+        const qy_ref near = ends[step->direction == ST_IN];
+        *ret_follows = near.id == node.id && near.table == node.table;
+    }
+    return *ret_follows ? qy_row_matches(graph, hop.node, &step->far_labels, ret_follows, err) : SLUICE_OK;
+}

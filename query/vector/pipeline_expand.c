@@ -1,0 +1,453 @@
+/*
+ * The expansions of a pipeline (pipeline.h): listed, counted, or tested for a match.
+ *
+ * The weight of a node for a counted expansion is the sum, over its relationships, of the product of the far node's
+ * weights for each branch. Weights are cached, so a tree of expansions costs one pass over each type of relationship.
+ */
+#include "query/vector/pipeline.h"
+
+#include "query/graph/graph_vectors.h"
+
+#define SPREAD UINT64_C(0x9E3779B97F4A7C15)
+
+static sluice_status count_reads(qy_run *run, const qy_op *op, size_t count)
+{
+    *(run->ast->profile ? &run->states[op->id].profile.read : run->reads) += count;
+    return qy_tick(run, 1 + count);
+}
+
+static inline sluice_status check_node(qy_run *run, const qy_value *value, bool *is_node)
+{
+    *is_node = value->kind == QY_NODE;
+    return *is_node || value->kind == QY_NULL ? SLUICE_OK : qy_fail_kind(run, "a node in the pattern", *value);
+}
+
+static sluice_status list_next(qy_flow *flow, const qy_op *op, qy_step *step, qy_ref node, qy_expansion *cursor,
+                               size_t limit, qy_hops *hops)
+{
+    hops->count = 0;
+    PF_TRY(qy_graph_expand_next(flow->run->graph, node, step, cursor, limit, hops, flow->run->cx.err));
+    return count_reads(flow->run, op, hops->count);
+}
+
+/* ---- between two bound nodes ----
+ * The node that was bound first stays the same for many rows. A Bloom filter of its neighbors answers most of them. */
+
+#define FILTER_LOG   14
+#define LEAST_PROBES 256 /* a shorter statement reads only the relationships of the node that has fewer */
+#define PROBE_COST   16  /* in listed relationships */
+
+typedef struct qy_neighbors {
+    const qy_op *op;
+    qy_step step;
+    bool of_far; /* the filter is for op->slot, not op->from */
+    bool complete;
+    qy_value node;
+    uint64_t probes, nodes;
+    uint8_t bits[(1 << FILTER_LOG) / 8];
+} qy_neighbors;
+
+static inline size_t filter_bit(uint64_t id)
+{
+    return id * SPREAD >> (64 - FILTER_LOG);
+}
+
+static sluice_status open_neighbors(qy_flow *flow, qy_stage_state *stage, const qy_op *op)
+{
+    if (!stage->neighbors)
+        PF_TRY(PF_NEW(stage->neighbors, 1, flow->run->cx.err));
+    qy_neighbors *near = stage->neighbors;
+    if (near->op == op)
+        return SLUICE_OK;
+    near->op = op;
+    near->node = qy_null();
+    near->of_far = qy_column_of(flow->plan, op->slot) < qy_column_of(flow->plan, op->from);
+    near->step = (qy_step){.types = op->step.types, .direction = op->step.direction};
+    if (near->of_far && op->step.direction != ST_BOTH)
+        near->step.direction = op->step.direction == ST_OUT ? ST_IN : ST_OUT;
+    return SLUICE_OK;
+}
+
+static sluice_status fill_neighbors(qy_flow *flow, qy_neighbors *near, qy_value node)
+{
+    const uint64_t probes = near->probes / ++near->nodes; /* to expect for this node */
+    qy_expansion cursor = {0};
+    near->node = node;
+    near->complete = false;
+    if (near->probes < LEAST_PROBES || probes < 2)
+        return SLUICE_OK;
+    PF_TRY(list_next(flow, near->op, &near->step, qy_ref_of(node), &cursor, PROBE_COST * (probes < 512 ? probes : 512),
+                     &flow->hops));
+    memset(near->bits, 0, sizeof near->bits);
+    QY_EACH (hop, flow->hops)
+        near->bits[filter_bit(hop->node.id) / 8] |= (uint8_t)(1 << filter_bit(hop->node.id) % 8);
+    near->complete = cursor.done;
+    return SLUICE_OK;
+}
+
+static inline sluice_status list_between(qy_flow *flow, qy_neighbors *near, qy_op *op, const qy_value *from,
+                                         const qy_value *to, qy_hops *hops)
+{
+    const qy_value *node = near->of_far ? to : from;
+    const size_t bit = filter_bit((near->of_far ? from : to)->id);
+    if (++near->probes == LEAST_PROBES || near->node.kind == QY_NULL || !qy_is_element(near->node, qy_ref_of(*node)))
+        PF_TRY(fill_neighbors(flow, near, *node));
+    hops->count = 0;
+    if (near->complete && !(near->bits[bit / 8] >> bit % 8 & 1))
+        return SLUICE_OK;
+    const qy_ref far = qy_ref_of(*to);
+    PF_TRY(qy_graph_expand(flow->run->graph, qy_ref_of(*from), &op->step, &far, hops, flow->run->cx.err));
+    return count_reads(flow->run, op, hops->count);
+}
+
+typedef struct lister { /* of one expansion, for the rows of one batch */
+    qy_flow *flow;
+    qy_op *op;
+    qy_vector from, to;
+    qy_neighbors *near; /* NULL unless the far node is bound */
+} lister;
+
+static sluice_status open_lister(qy_flow *flow, qy_stage_state *stage, qy_op *op, const qy_batch *batch, lister *ret)
+{
+    if (op->into)
+        PF_TRY(open_neighbors(flow, stage, op));
+    *ret = (lister){flow, op, qy_slot_vector(flow, batch, op->from), qy_slot_vector(flow, batch, op->slot),
+                    op->into ? stage->neighbors : NULL};
+    return SLUICE_OK;
+}
+
+/* Replaces the hops by the row's next ones. */
+static inline __attribute__((always_inline)) sluice_status list_row(const lister *x, size_t row, qy_expansion *cursor,
+                                                                    size_t limit, qy_hops *hops)
+{
+    const qy_value *from = qy_at(x->from, row);
+    bool bound;
+    PF_TRY(check_node(x->flow->run, from, &bound));
+    if (bound && !x->near)
+        return list_next(x->flow, x->op, &x->op->step, qy_ref_of(*from), cursor, limit, hops);
+    if (bound)
+        PF_TRY(check_node(x->flow->run, qy_at(x->to, row), &bound));
+    cursor->done = true;
+    hops->count = 0;
+    return bound ? list_between(x->flow, x->near, x->op, from, qy_at(x->to, row), hops) : SLUICE_OK;
+}
+
+sluice_status qy_stage_probe(qy_flow *flow, qy_stage_state *stage, const qy_expr *e, qy_rows rows, qy_value *out)
+{
+    qy_run *run = flow->run;
+    const bool counts = e->variant == QY_S_COUNT;
+    lister x;
+    PF_TRY(open_lister(flow, stage, run->plan->subqueries[e->slot], &stage->batch, &x));
+    PF_ASSERT(e->variant <= QY_S_COUNT && qy_is_single_expansion(x.op));
+    for (const uint16_t *row = rows.at; row < rows.at + rows.count; row++) {
+        uint64_t count = 0;
+        qy_expansion cursor = {.done = counts && !x.near && qy_at(x.from, *row)->kind == QY_NODE};
+        if (cursor.done)
+            PF_TRY(qy_graph_degree(run->graph, qy_ref_of(*qy_at(x.from, *row)), &x.op->step, &count, run->cx.err));
+        for (; !cursor.done && count == 0; count = flow->hops.count)
+            PF_TRY(list_row(&x, *row, &cursor, PROBE_COST, &flow->hops));
+        out[*row] = counts ? qy_integer((int64_t)count) : qy_boolean(count > 0);
+        run->states[x.op->id].profile.returned += counts ? count : count > 0;
+    }
+    return SLUICE_OK;
+}
+
+/* ---- listing ---- */
+
+typedef struct listed {
+    qy_value *relationships, *nodes; /* each NULL unless it is live */
+    uint16_t *parents;               /* the input rows */
+    size_t count;
+} listed;
+
+static inline void append(listed *out, uint16_t parent, qy_value relationship, qy_value node)
+{
+    if (out->relationships)
+        out->relationships[out->count] = relationship;
+    if (out->nodes)
+        out->nodes[out->count] = node;
+    out->parents[out->count++] = parent;
+}
+
+static void drop_relationship(qy_hops *hops, const qy_value *used)
+{
+    for (size_t i = 0; i < hops->count; i++)
+        if (qy_is_element(*used, hops->items[i].relationship)) {
+            memmove(&hops->items[i], &hops->items[i + 1], (--hops->count - i) * sizeof *hops->items);
+            return;
+        }
+}
+
+static sluice_status copy_parents(qy_flow *flow, qy_stage_state *stage, const uint16_t *parents, size_t count)
+{
+    const qy_batch *input = stage->at.input;
+    uint64_t *weights = NULL;
+    QY_EACH_COLUMN (column, stage->plan->live & ~stage->plan->binds) {
+        const qy_vector source = stage->batch.columns[column] = input->columns[column];
+        qy_value *values;
+        if (!source.mask)
+            continue;
+        PF_TRY(QY_NEW_VECTOR(flow, stage, values));
+        for (size_t i = 0; i < count; i++)
+            values[i] = source.values[parents[i]];
+        stage->batch.columns[column].values = values;
+    }
+    if (input->weights)
+        PF_TRY(QY_NEW_VECTOR(flow, stage, weights));
+    for (size_t i = 0; weights && i < count; i++)
+        weights[i] = input->weights[parents[i]];
+    stage->batch.weights = weights;
+    return qy_stage_fill(flow, stage, count);
+}
+
+/* Goes on until the vector is full or the input batch is used up. */
+static sluice_status list_rows(const lister *x, qy_stage_state *stage, listed out)
+{
+    const qy_rows rows = stage->at.input->rows;
+    const size_t width = x->flow->width;
+    const bool optional = x->op != stage->plan->op;
+    qy_hops *hops = &stage->hops;
+    qy_vector used[QY_MAX_STAGES];
+    size_t unmatched = 0;
+    for (size_t i = 0; i < x->op->used.count; i++)
+        used[i] = qy_slot_vector(x->flow, stage->at.input, x->op->used.items[i]->slot);
+    while (stage->at.row < rows.count && out.count < width) {
+        const uint16_t row = rows.at[stage->at.row];
+        size_t hop = stage->at.hop;
+        if (hop == hops->count) {
+            PF_TRY(list_row(x, row, &stage->at.cursor, width, hops));
+            for (size_t i = 0; hops->count && i < x->op->used.count; i++)
+                drop_relationship(hops, qy_at(used[i], row));
+            stage->at.matched |= hops->count > 0;
+            hop = 0;
+        }
+        const qy_hop *items = hops->items;
+        for (const size_t end = hops->count; hop < end && out.count < width; hop++)
+            append(&out, row, qy_relationship(items[hop].relationship), qy_node(items[hop].node));
+        stage->at.hop = hop;
+        if (hop < hops->count || !stage->at.cursor.done)
+            continue;
+        if (optional && !stage->at.matched)
+            append(&out, row, qy_null(), qy_null()), unmatched++;
+        stage->at.row++;
+        stage->at.cursor = (qy_expansion){0};
+        stage->at.matched = false;
+    }
+    x->flow->run->states[x->op->id].profile.returned += optional ? out.count - unmatched : 0;
+    return copy_parents(x->flow, stage, out.parents, out.count);
+}
+
+sluice_status qy_stage_expand(qy_flow *flow, qy_stage_state *stage)
+{
+    listed out = {0};
+    lister x;
+    if (!stage->at.input || stage->at.row == stage->at.input->rows.count) {
+        PF_TRY(qy_stage_input(flow, stage, &stage->at.input));
+        stage->at.row = 0;
+    }
+    stage->ended = stage->at.input->rows.count == 0;
+    if (stage->ended)
+        return SLUICE_OK;
+    PF_TRY(open_lister(flow, stage, stage->plan->expand, stage->at.input, &x));
+    PF_TRY(qy_stage_column(flow, stage, x.op->relationship->slot, &out.relationships));
+    PF_TRY(qy_stage_column(flow, stage, x.op->slot, &out.nodes));
+    PF_TRY(QY_NEW_VECTOR(flow, stage, out.parents));
+    return list_rows(&x, stage, out);
+}
+
+/* ---- the cache of weights ----
+ * It is direct-mapped, and neighboring rows have neighboring entries. It grows while entries evict each other. */
+
+#define FIRST_ENTRIES 256
+#define MAX_ENTRIES   ((size_t)1 << 24)
+#define MEMORY_PARTS  4 /* of the limit, a pipeline's caches take one */
+#define WEIGHT_BITS   48
+
+typedef struct qy_cached_weight {
+    uint64_t id;
+    uint64_t tagged; /* (1 + the weight) << 16 | the table; 0: free */
+} cached_weight;
+
+static inline cached_weight *entry_of(const struct qy_weight_cache *cache, qy_ref node)
+{
+    return &cache->entries[(node.id + (((node.id >> 32) + ((uint64_t)node.table << 20)) * SPREAD >> cache->shift)) &
+                           (cache->size - 1)];
+}
+
+/* A lack of memory only costs time. */
+static void grow_cache(const qy_flow *flow, struct qy_weight_cache *cache)
+{
+    const uint64_t memory = flow->run->options.memory_bytes;
+    struct qy_weight_cache larger = {.size = cache->size ? 4 * cache->size : FIRST_ENTRIES};
+    larger.shift = 64 - (unsigned)__builtin_ctzll(larger.size);
+    cache->evictions = 0;
+    if (larger.size > MAX_ENTRIES ||
+        (memory && larger.size * sizeof(cached_weight) > memory / MEMORY_PARTS / flow->plan->stage_count) ||
+        !(larger.entries = calloc(larger.size, sizeof *larger.entries)))
+        return;
+    for (size_t i = 0; i < cache->size; i++)
+        if (cache->entries[i].tagged)
+            *entry_of(&larger, (qy_ref){cache->entries[i].id, (uint16_t)cache->entries[i].tagged}) = cache->entries[i];
+    free(cache->entries);
+    *cache = larger;
+}
+
+static void cache_weight(const qy_flow *flow, struct qy_weight_cache *cache, qy_ref node, uint64_t weight)
+{
+    if ((!cache->size || entry_of(cache, node)->tagged) && ++cache->evictions > 16 + cache->size / 64)
+        grow_cache(flow, cache);
+    if (cache->size && weight < (UINT64_C(1) << WEIGHT_BITS) - 1)
+        *entry_of(cache, node) = (cached_weight){node.id, (weight + 1) << 16 | node.table};
+}
+
+void qy_stage_forget(qy_stage_state *stage)
+{
+    free(stage->cache.entries);
+    free(stage->neighbors);
+    stage->cache = (struct qy_weight_cache){0};
+    stage->neighbors = NULL;
+}
+
+/* ---- counting ---- */
+
+static inline uint64_t multiply(uint64_t a, uint64_t b)
+{
+    uint64_t product;
+    return __builtin_mul_overflow(a, b, &product) ? UINT64_MAX : product;
+}
+
+/* An Optional returns one row where it has no match. */
+static inline uint64_t rows_for(const qy_stage *stage, uint64_t matches)
+{
+    return matches + (matches == 0 && stage->op != stage->expand);
+}
+
+static sluice_status compute_weight(qy_flow *flow, qy_stage_state *stage, qy_ref node, uint64_t *ret_weight);
+
+static inline sluice_status weigh(qy_flow *flow, qy_stage_state *stage, qy_ref node, uint64_t *ret_weight)
+{
+    const cached_weight *entry = stage->cache.size ? entry_of(&stage->cache, node) : NULL;
+    if (!entry || !entry->tagged || entry->id != node.id || (uint16_t)entry->tagged != node.table)
+        return compute_weight(flow, stage, node, ret_weight);
+    *ret_weight = (entry->tagged >> 16) - 1;
+    return SLUICE_OK;
+}
+
+static sluice_status subtract_hop(qy_flow *flow, const qy_stage *stage, qy_ref node, qy_hop hop, bool oriented,
+                                  uint64_t *weight);
+
+/* The weight of one of the node's hops. A branch can use the same relationship by turning back, or if that is a loop. */
+static inline __attribute__((always_inline)) sluice_status
+weigh_branches(qy_flow *flow, const qy_stage *parent, qy_ref node, const qy_hop *hop, uint64_t *ret_weight)
+{
+    const st_direction direction = parent->expand->step.direction;
+    uint64_t product = 1, weight;
+    for (size_t i = parent->branch; i && product; i = flow->plan->stages[i].sibling) {
+        const qy_stage *branch = &flow->plan->stages[i];
+        PF_TRY(weigh(flow, &flow->stages[i], hop->node, &weight));
+        if (branch->expand->used.count && (direction == ST_BOTH || direction != branch->expand->step.direction ||
+                                           qy_is_element(qy_node(node), hop->node)))
+            PF_TRY(subtract_hop(flow, branch, hop->node, (qy_hop){hop->relationship, node}, direction != ST_BOTH,
+                                &weight));
+        product = multiply(product, rows_for(branch, weight));
+    }
+    *ret_weight = product;
+    return SLUICE_OK;
+}
+
+/* Takes the hop out of the node's weight, if that includes it. */
+static sluice_status subtract_hop(qy_flow *flow, const qy_stage *stage, qy_ref node, qy_hop hop, bool oriented,
+                                  uint64_t *weight)
+{
+    uint64_t part = 0;
+    bool follows = false;
+    if (*weight > 0 && *weight < UINT64_MAX)
+        PF_TRY(
+            qy_graph_follows(flow->run->graph, node, &stage->expand->step, hop, oriented, &follows, flow->run->cx.err));
+    if (follows)
+        PF_TRY(weigh_branches(flow, stage, node, &hop, &part));
+    PF_ASSERT(part <= *weight);
+    *weight -= part;
+    return SLUICE_OK;
+}
+
+static sluice_status compute_weight(qy_flow *flow, qy_stage_state *stage, qy_ref node, uint64_t *ret_weight)
+{
+    qy_op *op = stage->plan->expand;
+    uint64_t sum = 0, weight;
+    if (!stage->plan->branch)
+        PF_TRY(qy_graph_degree(flow->run->graph, node, &op->step, &sum, flow->run->cx.err));
+    for (qy_expansion cursor = {0}; stage->plan->branch && !cursor.done;) {
+        PF_TRY(list_next(flow, op, &op->step, node, &cursor, flow->width, &stage->hops));
+        QY_EACH (hop, stage->hops) {
+            PF_TRY(weigh_branches(flow, stage->plan, node, hop, &weight));
+            sum = weight > UINT64_MAX - sum ? UINT64_MAX : sum + weight;
+        }
+    }
+    if (stage->plan->revisits)
+        cache_weight(flow, &stage->cache, node, sum);
+    *ret_weight = sum;
+    return SLUICE_OK;
+}
+
+/* Takes the matches that repeat an earlier relationship out of `matches`. Those relationships differ from each other. */
+static sluice_status subtract_used(qy_flow *flow, qy_stage_state *stage, const qy_element *used, uint64_t *matches)
+{
+    qy_op *op = stage->plan->expand;
+    const qy_batch *batch = &stage->batch;
+    const qy_vector from = qy_slot_vector(flow, batch, op->from),
+                    relationships = qy_slot_vector(flow, batch, used->slot);
+    const qy_vector left = qy_slot_vector(flow, batch, used[-1].slot),
+                    right = qy_slot_vector(flow, batch, used[1].slot);
+    const bool directed = used->direction != ST_BOTH && op->step.direction != ST_BOTH;
+    const bool from_left = !directed || used->direction == op->step.direction, from_right = !directed || !from_left;
+    for (const uint16_t *row = batch->rows.at; row < batch->rows.at + batch->rows.count; row++) {
+        const qy_ref node = qy_ref_of(*qy_at(from, *row));
+        const bool at_left = from_left && qy_is_element(*qy_at(left, *row), node);
+        if (!at_left && !(from_right && qy_is_element(*qy_at(right, *row), node)))
+            continue;
+        const qy_hop hop = {qy_ref_of(*qy_at(relationships, *row)), qy_ref_of(*qy_at(at_left ? right : left, *row))};
+        PF_TRY(subtract_hop(flow, stage->plan, node, hop, used->direction != ST_BOTH, &matches[*row]));
+    }
+    return SLUICE_OK;
+}
+
+sluice_status qy_stage_count(qy_flow *flow, qy_stage_state *stage)
+{
+    const qy_op *op = stage->plan->expand;
+    qy_batch *batch = &stage->batch;
+    const qy_rows rows = batch->rows;
+    const qy_vector from = qy_slot_vector(flow, batch, op->from);
+    uint64_t *weights;
+    uint16_t *kept;
+    size_t count = 0;
+    PF_ASSERT(!op->into && (op == stage->plan->op || !stage->plan->branch));
+    PF_TRY(QY_NEW_VECTOR(flow, stage, weights));
+    PF_TRY(QY_NEW_VECTOR(flow, stage, kept));
+    for (const uint16_t *row = rows.at; row < rows.at + rows.count; row++) {
+        bool bound;
+        weights[*row] = 0;
+        PF_TRY(check_node(flow->run, qy_at(from, *row), &bound));
+        if (bound)
+            PF_TRY(weigh(flow, stage, qy_ref_of(*qy_at(from, *row)), &weights[*row]));
+    }
+    QY_EACH (used, op->used)
+        PF_TRY(subtract_used(flow, stage, *used, weights));
+    QY_EACH_COLUMN (column, stage->plan->binds & stage->plan->live) { /* count() only asks whether it is null */
+        qy_value *marks;
+        PF_TRY(QY_NEW_VECTOR(flow, stage, marks));
+        batch->columns[column] = (qy_vector){marks, SIZE_MAX};
+        for (size_t i = 0; i < rows.count; i++)
+            marks[rows.at[i]] = weights[rows.at[i]] ? qy_boolean(true) : qy_null();
+    }
+    for (size_t i = 0; op != stage->plan->op && flow->run->ast->profile && i < rows.count; i++)
+        flow->run->states[op->id].profile.returned += weights[rows.at[i]] > 0;
+    for (const uint16_t *row = rows.at; row < rows.at + rows.count; row++) {
+        weights[*row] = multiply(rows_for(stage->plan, weights[*row]), batch->weights ? batch->weights[*row] : 1);
+        kept[count] = *row;
+        count += weights[*row] > 0;
+    }
+    batch->rows = (qy_rows){kept, count};
+    batch->weights = weights;
+    return SLUICE_OK;
+}
