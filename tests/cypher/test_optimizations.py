@@ -22,7 +22,7 @@ import sluice
 from random_reads import CONSTANTS, ENDPOINTS, SIZES, Statement, parameters
 from test_patterns import NODES, SEED, random_edges
 
-CYCLES, STATEMENTS = (4, 100) if os.environ.get("SLUICE_LONG") else (1, 12)  # statements are for each commit
+CYCLES, STATEMENTS = (4, 100) if os.environ.get("SLUICE_LONG") else (1, 24)  # statements are for each commit
 TINY_MEMORY = "256K"
 EDGES = {**ENDPOINTS, "H": ("A", "B")}
 COLUMNS = {"k": "int64", "r": "int64?", "i": "int32?", "f": "float64?", "s": "string?", "b": "bool?", "m": "float64?"}
