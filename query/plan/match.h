@@ -16,8 +16,9 @@
 
 #include "query/plan/plan.h"
 
-#define MAX_SEARCHED 32 /* elements, or eight conditions for each; a larger pattern is ordered greedily */
-#define MAX_TERMS    64 /* of one element */
+#define MAX_SEARCHED 32   /* elements, or eight conditions for each; a larger pattern is ordered greedily */
+#define MAX_TERMS    64   /* of one element */
+#define COMMON_SHARE 0.02 /* of the rows; a scan finds so many faster than a seek */
 
 typedef struct matcher matcher;
 
@@ -140,6 +141,14 @@ static inline bool includes(const slot_set *set, const slot_set *part)
 static inline bool is_variable(const qy_expr *e, uint32_t slot)
 {
     return e->kind == QY_X_VARIABLE && e->slot == slot;
+}
+
+static inline bool is_constant(const move *seek)
+{
+    for (size_t i = 0; i < seek->lookup_count; i++)
+        if (qy_expr_reads(seek->lookups[i]->value, 0, UINT32_MAX))
+            return false;
+    return true;
 }
 
 static inline bool is_shortest(const edge *e)

@@ -14,7 +14,6 @@
 #define ENDPOINT_COST 4    /* of finding both nodes of a relationship */
 #define HASH_COST     4    /* of entering a row into a hash table */
 #define SUBQUERY_COST 8
-#define COMMON_SHARE  0.02 /* of the rows; a scan finds so many faster than a seek */
 #define FEW_ROWS      1000 /* for which it pays to compare degrees */
 
 slot_set qy_match_after(const matcher *m, slot_set bound, const move *step)
@@ -129,11 +128,9 @@ static move anchor(const matcher *m, const slot_set *bound, element *x)
     if (sought.path.by == QY_BY_KEY && !x->relationship)
         return sought;
     const move scanned = scan(m, bound, x);
-    bool constant = true, measured = true;
-    for (size_t i = 0; i < sought.lookup_count; i++) {
-        constant &= !qy_expr_reads(sought.lookups[i]->value, 0, UINT32_MAX);
+    bool constant = is_constant(&sought), measured = true;
+    for (size_t i = 0; i < sought.lookup_count; i++)
         measured &= sought.lookups[i]->source->measured;
-    }
     if (!sought.kind || (x->relationship && (constant || scanned.path.by >= QY_BY_VALUE)))
         return scanned;
     if (m->p->rows > 1 || m->p->clause->kind == QY_C_MERGE || !constant)

@@ -62,6 +62,7 @@ struct qy_op {
     /* Anchors. */
     qy_expr *narrowing;   /* AND and OR over `x.key op value`, which the conditions imply; may be NULL */
     qy_exprs comparisons; /* conditions of that form, tested for many elements at once */
+    qy_expr *hashed;      /* of a join without keys: what its value must equal; a filter tests that too */
     const char *index;    /* the name of a sorted index that it uses, or NULL */
     bool in_list;         /* the last of its values is a list of values to seek */
     bool strict;          /* nothing can guard its values, so their errors are not deferred */

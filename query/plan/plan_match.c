@@ -133,6 +133,25 @@ static sluice_status narrow_scan(matcher *m, const slot_set *bound, const elemen
     return SLUICE_OK;
 }
 
+/* Makes an anchor a join, if an expression of its node alone must equal a value of the input row. */
+static sluice_status join_by_expression(matcher *m, const slot_set *bound, qy_op *op)
+{
+    QY_EACH (c, m->conditions)
+        for (int side = 0; side < 2 && c->expr->kind == QY_X_BINARY && c->expr->variant == QY_EQUAL; side++) {
+            qy_expr *own = c->expr->args.items[side], *value = c->expr->args.items[!side];
+            slot_set needs = {0};
+            qy_match_needs(m, &needs, value);
+            if (c->planned || c->expr->flags || !includes(bound, &needs) || !qy_expr_reads(value, 0, UINT32_MAX) ||
+                qy_expr_reads(own, 0, op->slot) || qy_expr_reads(own, op->slot + 1, UINT32_MAX))
+                continue;
+            op->type = &qy_op_hash_join;
+            op->hashed = own;
+            op->strict = false;
+            return QY_PUSH(m, &op->values, value);
+        }
+    return SLUICE_OK;
+}
+
 static sluice_status add_anchor(matcher *m, const slot_set *bound, const move *step)
 {
     bool alone = false;
@@ -140,11 +159,14 @@ static sluice_status add_anchor(matcher *m, const slot_set *bound, const move *s
     qy_op *op = m->p->last;
     op->slot = step->to->slot;
     op->labels = step->to->names;
-    op->may_hash = op->type == &qy_op_hash_join && !m->p->writing && !pf_test_without("hash_join");
+    op->may_hash = step->path.by == QY_BY_SCAN && !m->p->writing && !pf_test_without("hash_join");
     op->strict = m->bit_count == 1 && m->rest == m->clauses + 1;
     if (step->path.index && !(op->index = pf_arena_format(m->arena, "%s", step->path.index)))
         return pf_fail_memory(m->err); /* the plan outlives the schema */
-    for (size_t i = 0; i < step->lookup_count; i++) {
+    if (op->may_hash && !step->edge &&
+        (step->kind == SCAN || (step->found > COMMON_SHARE * step->to->count && is_constant(step))))
+        PF_TRY(join_by_expression(m, bound, op));
+    for (size_t i = 0; i < step->lookup_count && !op->hashed; i++) {
         const lookup *l = step->lookups[i];
         op->in_list = l->in_list;
         op->strict &= !l->source->moved && !l->implied;
@@ -156,7 +178,7 @@ static sluice_status add_anchor(matcher *m, const slot_set *bound, const move *s
     }
     if (step->edge)
         PF_TRY(set_edge(m, bound, step->edge, 0, &alone));
-    return step->kind == SCAN || step->edge ? narrow_scan(m, bound, step->to, op) : SLUICE_OK;
+    return step->kind == SCAN || step->edge || op->hashed ? narrow_scan(m, bound, step->to, op) : SLUICE_OK;
 }
 
 /* ---- inner chains ---- */

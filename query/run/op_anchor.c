@@ -127,7 +127,13 @@ static sluice_status read_keys(qy_run *run, const qy_op *op, qy_state *s, qy_ref
         pf_arena_reset(&s->scratch);
     for (size_t i = 0; i < op->keys.count; i++)
         PF_TRY(qy_graph_property(run->graph, element, &op->keys.items[i], &s->scratch, &values[i], run->cx.err));
-    return SLUICE_OK;
+    if (!op->hashed)
+        return SLUICE_OK;
+    run->frame[op->slot] = qy_node(element);
+    run->cx.arena = &s->scratch;
+    const sluice_status status = qy_eval(run, op->hashed, values);
+    run->cx.arena = &s->row;
+    return status;
 }
 
 static sluice_status build_table(qy_run *run, const qy_op *op, qy_state *s, anchor_state *a, uint32_t most)
@@ -151,7 +157,7 @@ static sluice_status build_table(qy_run *run, const qy_op *op, qy_state *s, anch
             qy_value values[QY_MAX_KEYS];
             uint64_t hash = 0;
             PF_TRY(read_keys(run, op, s, *element, values));
-            PF_TRY(qy_hash_all(run->graph, values, op->keys.count, &hash, run->cx.err));
+            PF_TRY(qy_hash_all(run->graph, values, op->values.count, &hash, run->cx.err));
             a->entries[count++] =
                 (entry){element->id, (uint32_t)hash & a->mask, element->table, (uint16_t)(hash >> 48)};
         }
@@ -188,7 +194,7 @@ static sluice_status probe_table(qy_run *run, const qy_op *op, qy_state *s, anch
         if (at->tag != a->tag)
             continue;
         PF_TRY(read_keys(run, op, s, element, values));
-        for (size_t i = 0; i < op->keys.count && qy_is_true(equal); i++)
+        for (size_t i = 0; i < op->values.count && qy_is_true(equal); i++)
             PF_TRY(qy_equals(&run->cx, values[i], a->values[i], &equal));
         if (qy_is_true(equal))
             PF_TRY(PF_ARRAY_PUSH(&a->batch, run->cx.err, element));
@@ -227,17 +233,17 @@ static sluice_status seek_next(qy_run *run, const qy_op *op, qy_state *s, anchor
         if (a->values[i].kind == QY_NULL)
             return SLUICE_OK;
     }
-    if (!op->keys.count)
+    if (!op->keys.count && !op->hashed)
         return seek_identity(run, op, a->values[0], &a->batch);
     PF_TRY(consider_table(run, op, s, a));
     if (a->buckets) {
         uint64_t hash = 0;
-        PF_TRY(qy_hash_all(run->graph, a->values, op->keys.count, &hash, run->cx.err));
+        PF_TRY(qy_hash_all(run->graph, a->values, op->values.count, &hash, run->cx.err));
         a->probe = a->buckets[hash & a->mask];
         a->tag = (uint16_t)(hash >> 48);
         return SLUICE_OK;
     }
-    if (op->relationship)
+    if (op->relationship || op->hashed)
         return start_scan(run, op, a);
     return qy_graph_find(run->graph, &op->labels, &op->keys, a->values, &a->batch, run->cx.err);
 }
@@ -279,6 +285,8 @@ static sluice_status read_batch(qy_run *run, const qy_op *op, qy_state *s, ancho
     if (!a->scanning && op->in_list)
         PF_TRY(drop_repeated_nodes(run, op, a));
     PF_TRY(filter_batch(run, op, s, a));
+    if (op->hashed) /* its filter is yet to reject most of them, one at a time */
+        a->wasted += a->batch.count * JOIN_PASSES;
     if (*run->reads - reads > a->batch.count)
         a->wasted += *run->reads - reads - a->batch.count;
     return SLUICE_OK;

@@ -76,8 +76,8 @@ static void planning_polls(void **state)
     pf_buffer text = {0};
     (void)state;
     ASSERT_OK(pf_buffer_append_text(&text, "EXPLAIN MATCH (n)", &err));
-    for (int i = 0; i < 200; i++)
-        ASSERT_OK(pf_buffer_append_text(&text, i < 100 ? ", ()" : i == 100 ? " WHERE 0" : " < n.id", &err));
+    for (int i = 0; i < 1000; i++)
+        ASSERT_OK(pf_buffer_append_text(&text, i % 250 ? ", ()" : " MATCH ()", &err));
     ASSERT_OK(pf_buffer_append_format(&text, &err, " RETURN 1%c", '\0'));
     expect_status((const char *)text.data, POLLS, SLUICE_CANCELLED);
     text.length = 0;
