@@ -30,8 +30,10 @@ static sluice_status set_edge(matcher *m, const slot_set *bound, const edge *e, 
     op->slot = e->ends[!side]->slot;
     op->reversed = side == 1;
     op->into = has_slot(m, bound, op->slot);
-    op->labels = op->into ? (qy_names){0} : e->ends[!side]->names;
-    op->from_labels = has_slot(m, bound, op->from) ? (qy_names){0} : e->ends[side]->names;
+    if (!op->into)
+        op->labels = e->ends[!side]->names;
+    if (!has_slot(m, bound, op->from))
+        op->from_labels = e->ends[side]->names;
     op->step = (qy_step){.types = e->self.names, .direction = direction_from(e, side)};
     *ret_alone = true;
     QY_EACH (other, m->edges) {

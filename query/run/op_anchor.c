@@ -76,23 +76,19 @@ static qy_selection whole_table(const qy_op *op)
     return (qy_selection){op->relationship != NULL, op->relationship ? &op->step.types : &op->labels, NULL};
 }
 
-sluice_status qy_start_selection(qy_run *run, const qy_op *op, qy_selection *ret)
+/* If a value fails, nothing narrows the scan, and its conditions report the error. */
+static sluice_status start_scan(qy_run *run, const qy_op *op, anchor_state *a)
 {
     qy_predicate *predicate = NULL;
     bool failed = false;
-    if (op->narrowing)
-        PF_TRY(qy_defer(run, qy_make_predicate(run, op->narrowing, run->cx.arena, &predicate, run->cx.err), &failed));
-    *ret = whole_table(op);
-    ret->predicate = failed ? NULL : predicate;
-    return SLUICE_OK;
-}
-
-static sluice_status start_scan(qy_run *run, const qy_op *op, anchor_state *a)
-{
     qy_cursor_reset(&a->cursor);
     a->scanning = true;
     a->batch.count = a->probe = a->seeks = 0;
-    return qy_start_selection(run, op, &a->selection);
+    if (op->narrowing)
+        PF_TRY(qy_defer(run, qy_make_predicate(run, op->narrowing, run->cx.arena, &predicate, run->cx.err), &failed));
+    a->selection = whole_table(op);
+    a->selection.predicate = failed ? NULL : predicate;
+    return SLUICE_OK;
 }
 
 static sluice_status compare(qy_run *run, const qy_op *op, qy_refs *elements)

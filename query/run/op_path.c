@@ -64,24 +64,29 @@ typedef struct path_state {
     int64_t credit;           /* hops tried, less those of the second side */
 } path_state;
 
-#define SEARCH_ARRAYS(X, side) X((side).visits) X((side).links) X((side).slots) X((side).chosen)
-#define ARRAYS(X, x)                                                                                                   \
-    X((x)->path)                                                                                                       \
-    X((x)->bindings) X((x)->hops) X((x)->untried) X((x)->heights) SEARCH_ARRAYS(X, (x)->sides[0])                      \
-        SEARCH_ARRAYS(X, (x)->sides[1])
-#define ADD_BYTES(array) bytes += (array).capacity * sizeof *(array).items;
-#define FREE(array)      free((array).items);
+#define BYTES(array) ((array).capacity * sizeof *(array).items)
 
 static size_t path_bytes(const void *own)
 {
-    size_t bytes = 0;
-    ARRAYS(ADD_BYTES, (const path_state *)own)
+    const path_state *x = own;
+    size_t bytes = BYTES(x->path) + BYTES(x->bindings) + BYTES(x->hops) + BYTES(x->untried) + BYTES(x->heights);
+    for (const search *side = x->sides; side < x->sides + 2; side++)
+        bytes += BYTES(side->visits) + BYTES(side->links) + BYTES(side->slots) + BYTES(side->chosen);
     return bytes;
 }
 
 static void path_free(void *own)
 {
-    ARRAYS(FREE, (path_state *)own)
+    path_state *x = own;
+    void *arrays[] = {x->path.items, x->bindings.items, x->hops.items, x->untried.items, x->heights.items};
+    for (size_t i = 0; i < sizeof arrays / sizeof *arrays; i++)
+        free(arrays[i]);
+    for (search *side = x->sides; side < x->sides + 2; side++) {
+        free(side->visits.items);
+        free(side->links.items);
+        free(side->slots.items);
+        free(side->chosen.items);
+    }
 }
 
 #define PATH_STATE sizeof(path_state), path_bytes, path_free

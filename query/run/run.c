@@ -15,15 +15,15 @@ enum { FRESH, READING, STEPPING, DONE };
 static size_t state_bytes(const qy_state *s)
 {
 #define BYTES(array) ((array).capacity * sizeof *(array).items)
-    return s->row.bytes + s->kept.bytes + s->scratch.bytes + BYTES(s->values) + BYTES(s->nodes) + BYTES(s->hops) +
-           BYTES(s->numbers) + (s->own && s->type->own_bytes ? s->type->own_bytes(s->own) : 0);
+    return s->row.bytes + s->kept.bytes + s->scratch.bytes + BYTES(s->values) + BYTES(s->hops) +
+           (s->own && s->type->own_bytes ? s->type->own_bytes(s->own) : 0);
 #undef BYTES
 }
 
 void qy_state_free(qy_state *s)
 {
     pf_arena *arenas[] = {&s->row, &s->kept, &s->scratch};
-    void *arrays[] = {s->values.items, s->nodes.items, s->hops.items, s->numbers.items};
+    void *arrays[] = {s->values.items, s->hops.items};
     if (s->own && s->type->own_free)
         s->type->own_free(s->own);
     free(s->own);

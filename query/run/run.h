@@ -37,9 +37,7 @@ typedef struct qy_state {
     pf_arena kept;    /* reset when the operator starts again */
     pf_arena scratch; /* of its filters */
     qy_values values;
-    qy_refs nodes;
     qy_hops hops;
-    PF_ARRAY(size_t) numbers;
     qy_set sets[2];
     qy_expr *failed; /* the condition whose error the current row carries, or NULL */
     bool unchecked;  /* after an error, its rows are yet to be tested against `enforced` and `comparisons` */
@@ -166,9 +164,6 @@ sluice_status qy_start_slice(qy_run *run, qy_op *op, qy_state *s);
 sluice_status qy_start_inner(qy_run *run, qy_op *op, qy_state *s, bool *keep);
 
 /* ---- op_anchor.c ---- */
-
-/* The selection of a scan for the current row, in cx.arena. */
-sluice_status qy_start_selection(qy_run *run, const qy_op *op, qy_selection *ret);
 
 /* After a step that has found a node: takes at most `limit` further ones that are at hand, and returns their number. */
 size_t qy_take_nodes(qy_state *s, size_t limit, const qy_ref **ret_nodes);
