@@ -379,6 +379,11 @@ static sluice_status compute_weight(qy_flow *flow, qy_stage_state *stage, qy_ref
         PF_TRY(qy_graph_degree(flow->run->graph, node, &op->step, &sum, flow->run->cx.err));
     for (qy_expansion cursor = {0}; stage->plan->branch && !cursor.done;) {
         PF_TRY(list_next(flow, op, &op->step, node, &cursor, flow->width, &stage->hops));
+        for (size_t i = stage->plan->branch; i; i = flow->plan->stages[i].sibling) {
+            const struct qy_weight_cache cache = flow->stages[i].cache;
+            for (size_t k = 0; cache.size && k < stage->hops.count; k++) /* so that the processor's misses overlap */
+                __builtin_prefetch(entry_of(&cache, stage->hops.items[k].node));
+        }
         QY_EACH (hop, stage->hops) {
             PF_TRY(weigh_branches(flow, stage->plan, node, hop, &weight));
             sum = weight > UINT64_MAX - sum ? UINT64_MAX : sum + weight;
