@@ -121,10 +121,10 @@ void pf_arena_drop(pf_arena *arena, void *items, size_t bytes)
     if (bytes < LARGE_ARRAY)
         return;
     pf_arena_block **link = &arena->block->previous;
-    while (*link && (*link)->data != items)
+    while ((*link)->data != items)
         link = &(*link)->previous;
     pf_arena_block *block = *link;
-    PF_ALWAYS(block && block->size == bytes);
+    PF_ALWAYS(block->size == bytes);
     *link = block->previous;
     free_block(arena, block);
 }

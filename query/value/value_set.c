@@ -4,6 +4,7 @@
 #include "query/value/value.h"
 
 #include "platform/array.h"
+#include "platform/check.h"
 #include "store/fragment/mix.h"
 
 struct qy_slot {
@@ -58,6 +59,7 @@ static sluice_status grow(qy_set *set, sluice_error *err)
         return pf_fail(err, SLUICE_RESOURCE_LIMIT, "more than 2^30 distinct values");
     PF_TRY(PF_ARENA_RESERVE(set->arena, &table, 2 * capacity, err));
     PF_TRY(PF_ARENA_RESERVE(set->arena, &tuples, capacity * width - tuples.count, err));
+    PF_ALWAYS(table.items);
     struct qy_slot *slots = memset(table.items, 0, 2 * capacity * sizeof *slots);
     for (size_t i = 0; i < 2 * (size_t)set->capacity; i++) {
         if (set->slots[i].number == 0)

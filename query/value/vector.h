@@ -21,7 +21,7 @@ typedef struct qy_rows { /* ascending row numbers */
 
 static inline const qy_value *qy_at(qy_vector vector, size_t row)
 {
-    return &vector.values[row & vector.mask];
+    return vector.values + (row & vector.mask);
 }
 
 #define QY_EACH_ROW(row, rows) for (size_t i_ = 0, row; i_ < (rows).count && (row = (rows).at[i_], true); i_++)

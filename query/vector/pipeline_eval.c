@@ -102,7 +102,7 @@ static sluice_status eval_function(qy_run *run, const qy_expr *e, const qy_vecto
 static sluice_status eval_strict(qy_flow *flow, qy_stage_state *stage, qy_expr *e, qy_rows rows, qy_value *out)
 {
     qy_vector operands[FEW_OPERANDS] = {0};
-    PF_ALWAYS(e->args.count > (e->kind == QY_X_BINARY) && e->args.count <= FEW_OPERANDS);
+    PF_ALWAYS(e->args.count >= (e->kind == QY_X_BINARY ? 2u : 1u) && e->args.count <= FEW_OPERANDS);
     for (size_t i = 0; i < e->args.count; i++)
         PF_TRY(eval(flow, stage, e->args.items[i], rows, &operands[i]));
     if (e->kind == QY_X_PROPERTY)

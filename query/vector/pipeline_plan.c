@@ -274,9 +274,12 @@ static bool only_counts(const qy_stage *stage)
 }
 
 /* `runs`: the estimate of its input rows. */
-static bool is_worthwhile(const qy_pipeline *line, double runs)
+static bool is_worthwhile(const builder *b, double runs)
 {
-    bool large = line->stages[0].op->type == &qy_op_scan || line->width < QY_VECTOR_ROWS;
+    const qy_pipeline *line = &b->line;
+    const qy_op *first = line->stages[0].op;
+    bool large = (first->type == &qy_op_scan && qy_graph_estimate_nodes(b->graph, &first->labels) >= LEAST_ROWS) ||
+                 line->width < QY_VECTOR_ROWS;
     for (const qy_stage *stage = line->stages; stage < line->stages + line->stage_count; stage++)
         large = large || only_counts(stage) || stage->op->rows >= LEAST_ROWS * runs;
     return large && (line->stage_count > 1 || line->stages[0].filters.count);
@@ -327,7 +330,7 @@ static sluice_status start_pipeline(builder *b, position **at, double runs)
     if (b->line.stage_count == 0)
         return SLUICE_OK;
     choose_counts(b);
-    if (!is_worthwhile(&b->line, runs))
+    if (!is_worthwhile(b, runs))
         return SLUICE_OK;
     *at = last;
     return install(b, last->link);

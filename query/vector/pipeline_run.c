@@ -78,12 +78,11 @@ static sluice_status collect_rows(qy_flow *flow, qy_stage_state *stage)
     return qy_stage_fill(flow, stage, count);
 }
 
-static sluice_status fill_with_weight(qy_flow *flow, qy_stage_state *stage, uint64_t weight)
+static void fill_with_weight(qy_flow *flow, qy_stage_state *stage, uint64_t weight)
 {
     flow->weight = weight;
     stage->batch.weights = &flow->weight;
     stage->batch.rows = (qy_rows){&first_row, weight > 0};
-    return SLUICE_OK;
 }
 
 static sluice_status scan_relationships(qy_flow *flow, qy_stage_state *stage)
@@ -97,8 +96,10 @@ static sluice_status scan_relationships(qy_flow *flow, qy_stage_state *stage)
     PF_TRY(qy_graph_scan_step(flow->run->graph, &op->input->labels, &op->step, &flow->scan, flow->width, found,
                               counts ? &unlisted : NULL, flow->run->cx.err));
     stage->ended = flow->scan.done;
-    if (counts)
-        return fill_with_weight(flow, stage, unlisted + found->count);
+    if (counts) {
+        fill_with_weight(flow, stage, unlisted + found->count);
+        return SLUICE_OK;
+    }
     PF_TRY(qy_stage_column(flow, stage, op->relationship->slot, &column));
     for (size_t i = 0; column && i < found->count; i++)
         column[i] = qy_relationship(found->items[i]);
@@ -117,7 +118,8 @@ static sluice_status produce(qy_flow *flow, qy_stage_state *stage)
     case QY_STAGE_NODE_COUNT:
         stage->ended = true;
         PF_TRY(qy_graph_count_nodes(flow->run->graph, &stage->plan->op->labels, &count, flow->run->cx.err));
-        return fill_with_weight(flow, stage, count);
+        fill_with_weight(flow, stage, count);
+        return SLUICE_OK;
     case QY_STAGE_EXPAND:
         return qy_stage_expand(flow, stage);
     case QY_STAGE_COUNT:

@@ -15,7 +15,7 @@ import support.package  # noqa: F401
 import sluice
 from test_patterns import ARROWS, SEED
 
-NODES, STATEMENTS = 24, 1500 if os.environ.get("SLUICE_LONG") else 120
+NODES, STATEMENTS = 24, 1500 if os.environ.get("SLUICE_LONG") else 200
 VALUES: dict[str, list[Any]] = {
     "i": [0, 1, 2, 3, -1, 2**53 + 1, None] * 3 + [2**63 - 1],
     "f": [0.0, -0.0, 0.1, 2.0, 2.0**53, math.nan, math.inf, None],
@@ -47,7 +47,7 @@ class Statement:
             f" RETURN count(*), count({element})",
             f" RETURN {a} AS a, count({element}), count(DISTINCT {b})",
             f" RETURN {a} AS a, {function}({b})",
-            f" RETURN {function}({a}), max({b})",
+            f" RETURN {function}({a}) AS a, max({b})",
             f" WITH {a} AS a, {b} AS b WHERE a <> 1 RETURN b, count(a)",
             f" RETURN {a} AS a, {self.condition()} AS b",
             f" RETURN {a} AS a ORDER BY {b}{self.pick('', ' DESC')} LIMIT 5",
@@ -125,19 +125,15 @@ class Vectors(unittest.TestCase):
             self.write(self.graph, part)
         self.compare_relationship_scans(self.graph)
         self.graph.query("MATCH (n:A) WHERE n.k % 2 = 0 SET n:X")
-        state = self.chance.getstate()
         tx = self.graph.transaction()
         self.write(tx, 2)
         self.compare_relationship_scans(tx)
-        self.chance.setstate(state)
-        self.write(self.graph, 2)  # the same rows, so a statement that fails here is not tried in the transaction
-        for _ in range(STATEMENTS):
-            text, width = Statement(self.chance).text, self.chance.choice((1, 3, 16, 1023))
-            for target in (self.graph, tx):
-                expected = outcome(target, text, "vectors")
-                self.assertEqual(outcome(target, text, "edges_alone", width), expected, f"{text} // {width} rows")
-                if expected[:1] == ["error"] or "sum(" in text:  # whether a sum overflows depends on the order
-                    break
+        for number in range(STATEMENTS):
+            text, width = f"{Statement(self.chance).text} // {number}", self.chance.choice((1, 3, 16, 1023))
+            may_fail = re.search(r" [-+*/%] |sum|avg", text)  # which would end the transaction
+            target = tx if number % 3 and not may_fail else self.graph
+            expected = outcome(target, text, "vectors")
+            self.assertEqual(outcome(target, text, "edges_alone", width), expected, f"{text}, {width} rows")
         tx.rollback()
 
     def reads(self, text: str) -> int:
@@ -156,8 +152,37 @@ class Vectors(unittest.TestCase):
             with self.subTest(text):
                 self.assertEqual(self.graph.query(text).single()[0], value)
                 self.assertLessEqual(self.reads(text), most)
+        plan = "".join(row[0] for row in self.graph.query("EXPLAIN MATCH ()-[e:T]->() RETURN sum(e.k)"))
+        self.assertEqual(re.findall(r" \[(.*?)]", plan), ["skipped", "vectors, scanning the relationships", "vectors"])
         with self.assertRaisesRegex(sluice.SluiceError, "the count does not fit"):
             self.graph.query("MATCH (a:A) " + "OPTIONAL MATCH (a)-->() " * 10 + "RETURN count(*)").all()
+
+    def test_a_transaction_conflicts_with_changes_to_what_vectors_read(self) -> None:
+        self.graph.query("UNWIND range(1, 600) AS k CREATE (a:A)-[:T]->(b:B {k: k})<-[:T]-(a)")
+        self.graph.query("UNWIND range(601, 1500) AS k CREATE (:B {k: k})")
+        self.graph.query("CREATE (:Total {n: 0})")
+        for read, change in (
+            ("MATCH (:A)-[e:T]->() RETURN count(e)", "CREATE (:A)-[:T]->(:B {k: 0})"),
+            ("MATCH (:A)-[e:T]->() RETURN count(e)", "MATCH (b:B {k: 0}) DETACH DELETE b"),
+            ("MATCH (:A)-[:T]->(b) RETURN sum(b.k)", "MATCH (b:B {k: 500}) SET b.k = 0"),
+        ):
+            with self.subTest(change):
+                tx = self.graph.transaction()
+                tx.query("MATCH (t:Total) SET t.n = $n", {"n": tx.query(read).single()[0]})
+                self.graph.query(change)
+                self.assertRaisesRegex(sluice.SluiceError, "WRITE_CONFLICT", tx.commit)
+
+    def test_weights_are_not_kept_across_writes(self) -> None:
+        self.graph.query("CREATE (b:B) WITH b UNWIND range(1, 40) AS k CREATE (b)-[:T]->(:A)-[:U]->(b)")
+        text = """MATCH (b:B) UNWIND [1, 2, 3] AS i CALL (b) {
+            MATCH (b)-[:T]->()-[:U]->() WITH count(*) AS n
+            MATCH (a:A) CREATE (a)-[:U]->(a) RETURN max(n) AS n } RETURN collect(n)"""
+        self.assertEqual(self.graph.query(text).single()[0], [40, 80, 120])
+
+    def test_a_count_ends_at_its_timeout(self) -> None:
+        self.graph.query("CREATE (a:A) WITH a UNWIND range(1, 99) AS k CREATE (a)-[:T]->(a)")
+        with self.assertRaisesRegex(sluice.SluiceError, "TIMEOUT"):
+            self.graph.query("MATCH (:A)" + "-->()" * 9 + " RETURN count(*)", timeout=0.05).all()
 
     def test_large_values_are_computed_row_by_row(self) -> None:
         self.graph.query("UNWIND range(1, 300) AS k CREATE (:A {k: k})")
