@@ -32,7 +32,8 @@ typedef struct pf_arena_block {
 static pf_arena_block *map_block(const pf_arena *arena, size_t size, bool exact)
 {
     pf_arena_budget *budget = arena->budget;
-    if (!budget || budget->heap + size <= budget->heap_limit || (!exact && arena->bytes + size <= LARGE_ARRAY))
+    if (!budget || (!exact && arena->bytes + size <= LARGE_ARRAY) ||
+        (budget->heap + size <= budget->heap_limit && !pf_spill_is_due(size)))
         return NULL;
     size += exact ? 0 : KEPT_BLOCK + budget->mapped / 8; /* so that the mappings stay few */
     pf_arena_block *block =

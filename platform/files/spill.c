@@ -37,17 +37,25 @@ void pf_spill_above(size_t bytes)
 }
 
 /* Asks the kernel, which enforces the bound. */
-static bool heap_has_room(size_t bytes)
+static bool bound_has_room(size_t bytes)
 {
     size_t wanted = bytes + pf_memory_part(2, 0, RESERVE_MAX);
+    void *probe = mmap(NULL, wanted, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    return probe != MAP_FAILED && munmap(probe, wanted) == 0;
+}
+
+static bool heap_has_room(size_t bytes)
+{
 #if SLUICE_FAILPOINTS
     if (getenv("SLUICE_TEST_BULK"))
         return false;
 #endif
-    if (bytes > heap_block_max)
-        return false;
-    void *probe = mmap(NULL, wanted, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
-    return probe != MAP_FAILED && munmap(probe, wanted) == 0;
+    return bytes <= heap_block_max && bound_has_room(bytes);
+}
+
+bool pf_spill_is_due(size_t bytes)
+{
+    return pf_memory_share() != PF_MEMORY_UNBOUND && !bound_has_room(bytes);
 }
 
 static bool disk_has_room(int fd, uint64_t bytes)

@@ -25,6 +25,8 @@ void pf_spill_above(size_t bytes);
  * caller's others it would exceed the graph's quota or, on Linux, the space that stays free on its disk. */
 void *pf_spill_block(size_t bytes, size_t held);
 void pf_spill_block_free(void *block, size_t bytes);
+/* Would so much more heap bring the process near its memory bound? */
+bool pf_spill_is_due(size_t bytes);
 
 /* For allocation.c. */
 extern unsigned pf_spilled_blocks;

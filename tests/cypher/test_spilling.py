@@ -3,6 +3,7 @@
 
 import os
 import pathlib
+import subprocess
 import tempfile
 import unittest
 from concurrent.futures import ThreadPoolExecutor
@@ -42,6 +43,14 @@ class Spilling(unittest.TestCase):
             self.assertEqual(list(pool.map(self.column, CASES)), list(CASES.values()))
         self.assertNotIn(str(self.scratch), pathlib.Path("/proc/self/maps").read_text())
         self.assertEqual(list(self.scratch.iterdir()), [])
+
+    def test_the_command_spills_before_its_process_is_out_of_memory(self) -> None:
+        self.scratch.mkdir()
+        text = (
+            f"WITH range(1, 400000) AS held UNWIND held[..20000] AS i WITH DISTINCT toString(i) + '{PADDING * 9}' AS s"
+        )
+        words = [os.environ["SLUICE"], "query", f"{self.path}/g", text + " RETURN count(*) AS n", "--memory=16M"]
+        self.assertEqual(subprocess.check_output(words, text=True).split(), ["n", "20000"])
 
     def test_without_temporary_files_the_memory_is_the_limit(self) -> None:
         for text in CASES:
