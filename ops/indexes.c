@@ -2,6 +2,7 @@
 #include "ops/indexes.h"
 #include "adapters/maintain/index_files.h"
 #include "platform/process/thread.h"
+#include "platform/volume/allowance.h"
 #include "store/bucket/bucket.h"
 #include <stdio.h>
 
@@ -24,9 +25,22 @@ static sluice_status check_cancelled(void *context, uint64_t done, sluice_error 
                : SLUICE_OK;
 }
 
-/* `commit` NULL: the head of the call's branch. */
-static sluice_status build_at(op_call *call, const st_reach *commit, bool repairs, uint64_t *ret_built,
-                              sluice_error *err)
+typedef struct own_files { /* of a statement's commit */
+    op_call *call;
+    st_reach commit;
+    int64_t timeout_ms;
+} own_files;
+
+static sluice_status check_time(void *context, uint64_t done, sluice_error *err)
+{
+    const own_files *own = context;
+    return own->timeout_ms && (pf_monotonic_ns() - own->call->began_ns) / 1000000 >= own->timeout_ms
+               ? pf_fail(err, SLUICE_TIMEOUT, "the statement has reached its timeout")
+               : check_cancelled(own->call, done, err);
+}
+
+/* For the fragments of a commit that are as new as the call; with NULL, for all at the head of its branch. */
+static sluice_status build_at(op_call *call, own_files *own, bool repairs, uint64_t *ret_built, sluice_error *err)
 {
     const bool forks = call->owns_process && pf_abandoned_count() == 0; /* the shell may have run SQL before */
     const co_index_options options = {.graph_path = call->path,
@@ -34,15 +48,17 @@ static sluice_status build_at(op_call *call, const st_reach *commit, bool repair
                                                  optional(call, "memory")->number, call->stopped_seconds},
                                       .types = optional(call, "types")->items,
                                       .type_count = (uint32_t)optional(call, "types")->number,
+                                      .since_us =
+                                          own ? pf_wall_us() - (pf_monotonic_ns() - call->began_ns) / 1000 - 1000 : 0,
                                       .repairs = repairs,
-                                      .watch = {check_cancelled, call}};
+                                      .watch = own ? (st_watch){check_time, own} : (st_watch){check_cancelled, call}};
     st_snapshot *head = NULL;
 
     if (call->graph && call->owns_process && !call->snapshot) /* workers may have committed, through other handles */
         st_bucket_set_fresh(st_graph_volume(call->graph), false);
     PF_TRY(op_open(call, PF_READ, err));
-    PF_TRY(commit ? st_snapshot_open_commit(call->graph, commit, &head, err)
-                  : st_snapshot_open(call->graph, op_branch(call), NULL, &head, err));
+    PF_TRY(own ? st_snapshot_open_commit(call->graph, &own->commit, &head, err)
+               : st_snapshot_open(call->graph, op_branch(call), NULL, &head, err));
     const sluice_status status = co_index_build(call->graph, head, &options, ret_built, err);
     st_snapshot_close(head);
     return status;
@@ -53,13 +69,13 @@ sluice_status op_build_indexes(op_call *call, bool repairs, uint64_t *ret_built,
     return build_at(call, NULL, repairs, ret_built, err);
 }
 
-static void follow(op_call *call, const st_reach *commit)
+static void follow(op_call *call, own_files *own)
 {
     sluice_error error = {0};
     uint64_t built = 0;
     if (optional(call, "no-index")->given || optional(call, "dry-run")->given || optional(call, "plan-out")->given ||
-        build_at(call, commit, false, &built, &error) == SLUICE_OK ||
-        (commit && error.code == SLUICE_NOT_FOUND)) /* gc has expired it */
+        build_at(call, own, false, &built, &error) == SLUICE_OK ||
+        (own && error.code == SLUICE_NOT_FOUND)) /* gc has expired it */
         return;
     op_note(call,
             "warning: index files may be missing, which makes reads slower until `sluice index GRAPH` builds them: %s",
@@ -71,16 +87,19 @@ void op_follow_commit(op_call *call)
     follow(call, NULL);
 }
 
-void op_follow_statements(op_call *call, st_written before)
+void op_follow_statements(op_call *call, st_written before, int64_t timeout_ms)
 {
     const co_receipt *receipt = &call->receipt;
     const st_written now = st_fragments_written();
     const st_fragment_info own = {.rows = now.rows - before.rows, .bytes = now.bytes - before.bytes};
     const uint64_t rows = receipt->inserted + receipt->updated;
-    if (receipt->committed && (rows >= WORKER_ROWS || (own.rows > 0 && st_index_is_wanted(&own))))
-        follow(call, &(st_reach){.incarnation = receipt->incarnation,
-                                 .generation = receipt->generation,
-                                 .index = ST_INDEX_LAST});
+    if (receipt->committed && pf_allowance_quota() == 0 &&
+        (rows >= WORKER_ROWS || (own.rows > 0 && st_index_is_wanted(&own))))
+        follow(call,
+               &(own_files){
+                   call,
+                   {.incarnation = receipt->incarnation, .generation = receipt->generation, .index = ST_INDEX_LAST},
+                   timeout_ms});
 }
 
 /* ---- coverage ---- */

@@ -4,6 +4,7 @@
 #include "platform/process/memory.h"
 #include "platform/volume/allowance.h"
 #include "store/index/files.h"
+#include <stdio.h>
 
 #define WORKER_WORK   (UINT64_C(16) << 20) /* in bytes of fragments */
 #define ROW_WORK      32u
@@ -29,6 +30,15 @@ static bool is_chosen(const co_index_options *options, const st_type_def *type)
     return options->type_count == 0;
 }
 
+/* Its name begins with a UUIDv7, and that with its milliseconds. */
+static bool is_older(const st_fragment_info *fragment, int64_t time_us)
+{
+    char prefix[16];
+    (void)snprintf(prefix, sizeof prefix, "%08x-%04x", (unsigned)(time_us / 1000 >> 16),
+                   (unsigned)(time_us / 1000 & 0xFFFF));
+    return strcmp(fragment->name, prefix) < 0;
+}
+
 static sluice_status consider(void *context, const st_index *index, const st_fragment_info *fragment, const char *path,
                               sluice_error *err)
 {
@@ -36,7 +46,7 @@ static sluice_status consider(void *context, const st_index *index, const st_fra
     const char *problem = NULL;
     const bool exists = st_index_listed(&all->listing, path);
 
-    if (!is_chosen(all->options, index->type))
+    if (!is_chosen(all->options, index->type) || (all->options->since_us && is_older(fragment, all->options->since_us)))
         return SLUICE_OK;
     if (exists && all->options->repairs) {
         PF_TRY(st_watch_step(all->options->watch, 0, err));

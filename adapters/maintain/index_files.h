@@ -14,8 +14,9 @@ typedef struct co_index_options {
     co_caller caller;         /* what the front end allows */
     const char *const *types; /* none: all */
     uint32_t type_count;
-    bool repairs;   /* also reads the existing files, and replaces those that are damaged */
-    st_watch watch; /* for cancellation */
+    int64_t since_us; /* only for the fragments of attempts that began at this time or later; 0: all */
+    bool repairs;     /* also reads the existing files, and replaces those that are damaged */
+    st_watch watch;   /* for cancellation */
 } co_index_options;
 
 /* *ret_built counts the files, unless it fails; those that were complete by then stay. */

@@ -200,7 +200,7 @@ sluice_status op_statement_start(op_call *call, const char *parameters, op_state
     if (summary->indexes.added > 0 && summary->receipt.committed)
         op_follow_commit(call);
     else
-        op_follow_statements(call, before);
+        op_follow_statements(call, before, statement->timeout_ms);
     return summary->writes ? summarize_write(call, statement, err) : SLUICE_OK;
 }
 
@@ -258,7 +258,7 @@ sluice_status op_transaction_commit(op_call *call, co_transaction *transaction, 
     const co_commit_options options = commit_options(call, &executor);
     const st_written before = st_fragments_written();
     PF_TRY(co_transaction_commit(transaction, &options, &call->receipt, err));
-    op_follow_statements(call, before);
+    op_follow_statements(call, before, 0);
     return SLUICE_OK;
 }
 
