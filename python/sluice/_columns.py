@@ -131,8 +131,8 @@ def _with_nanoseconds(array: pyarrow.Array, values: Sequence[Any]) -> pyarrow.Ar
     return pyarrow.array(counts, type) if all(abs(count or 0) < 2**63 for count in counts) else _as_text(values)
 
 
-def _typed_column(values: Sequence[Any]) -> pyarrow.Array | None:
-    """None if the values share no Arrow type."""
+def _typed_column(values: Sequence[Any], exact: bool = True) -> pyarrow.Array | None:
+    """None if the values share no Arrow type. Unless `exact`, times end at microseconds."""
     import pyarrow
 
     kinds = {(type(value), getattr(value, "kind", None)) for value in values if value is not None}
@@ -144,7 +144,8 @@ def _typed_column(values: Sequence[Any]) -> pyarrow.Array | None:
         array = pyarrow.array(values, pyarrow.timestamp("us", "UTC") if kinds == {(DateTime, "datetime")} else None)
     except (pyarrow.ArrowException, OverflowError):
         return None  # nodes, or lists of mixed values
-    return _with_nanoseconds(array, values) if "[us" in str(array.type) and any(map(_nanoseconds, values)) else array
+    finer = exact and "[us" in str(array.type) and any(map(_nanoseconds, values))
+    return _with_nanoseconds(array, values) if finer else array
 
 
 class ArrowColumn:
@@ -152,6 +153,7 @@ class ArrowColumn:
 
     def __init__(self, name: str, type: pyarrow.DataType | None = None) -> None:
         self._name, self._type, self._json = name, type, False
+        self._exact = "[us" not in str(type)  # a caller who names microseconds asks for them
 
     def convert(self, values: Chunks | Sequence[Any]) -> pyarrow.Array:
         import pyarrow
@@ -162,7 +164,7 @@ class ArrowColumn:
                 self._type = whole.type
                 return whole.combine_chunks() if whole.nbytes < 2**31 else whole
             values = values.values()
-        array = None if self._json else _typed_column(values)
+        array = None if self._json else _typed_column(values, self._exact)
         if self._type is None:
             self._type, self._json = (pyarrow.string(), True) if array is None else (array.type, False)
         if self._json:

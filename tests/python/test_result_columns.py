@@ -113,8 +113,8 @@ class Columns(ProgramTest):
             self.assertEqual([table[i][0].value for i in range(3)], counts)
             self.assertEqual([table[i][0].as_py() for i in (3, 4)], [late, f'["{clock}"]'])
             self.assertEqual([row[0].value, row[1].value, str(row[2]), str(row[3])], [*counts[:2], clock, late])
-            with self.assertRaisesRegex(ValueError, "do not fit"):
-                list(result.batches(types={"a": pyarrow.timestamp("us", "UTC")}))
+            [batch] = result.batches(types={"a": pyarrow.timestamp("us", "UTC")})
+            self.assertEqual(batch["a"][0].value, counts[0] // 1000)
 
     def test_invalid_lines_are_refused(self) -> None:
         line = b'["a\\"",{"b":[1]}]\n'
