@@ -61,8 +61,7 @@ bool pf_spill_is_due(size_t bytes)
 static bool disk_has_room(int fd, uint64_t bytes)
 {
 #ifdef _WIN32
-    (void)fd, (void)bytes;
-    return true;
+    return win_free_bytes(fd) >= bytes;
 #else
     struct statfs disk;
     return fstatfs(fd, &disk) != 0 || disk.f_blocks == 0 || disk.f_bavail * (uint64_t)disk.f_bsize >= bytes;

@@ -22,7 +22,7 @@ void pf_spill_allow(bool allowed); /* blocks that have spilled stay valid in any
 void pf_spill_above(size_t bytes);
 
 /* For arenas, in any thread: a mapped temporary file. NULL if it cannot be made, or if with the `held` bytes of the
- * caller's others it would exceed the graph's quota or, on Linux, the space that stays free on its disk. */
+ * caller's others it would exceed the graph's quota or the space that stays free on its disk. */
 void *pf_spill_block(size_t bytes, size_t held);
 void pf_spill_block_free(void *block, size_t bytes);
 /* Would so much more heap bring the process near its memory bound? */

@@ -85,6 +85,7 @@ ssize_t win_write(int fd, const void *bytes, size_t length, off_t offset);
 off_t win_lseek(int fd, off_t offset, int whence);
 int win_ftruncate(int fd, off_t size);
 int win_fsync(int fd);
+unsigned long long win_free_bytes(int fd); /* on its volume; the greatest number if that is unknown */
 int win_poll(struct pollfd *input, int timeout_ms);
 int win_mkdir(const char *path);
 int win_rename(const char *from, const char *to);

@@ -147,6 +147,16 @@ int win_fsync(int fd)
 }
 
 /* Only a pipe is waited for; anything else counts as ready, and then the read waits. */
+unsigned long long win_free_bytes(int fd)
+{
+    IO_STATUS_BLOCK result;
+    FILE_FS_SIZE_INFORMATION size;
+    return NtQueryVolumeInformationFile(win_handle(fd), &result, &size, sizeof size, FileFsSizeInformation) == 0
+               ? (unsigned long long)size.AvailableAllocationUnits.QuadPart * size.SectorsPerAllocationUnit *
+                     size.BytesPerSector
+               : UINT64_MAX;
+}
+
 int win_poll(struct pollfd *input, int timeout_ms)
 {
     const pf_deadline deadline = pf_deadline_in_ms(timeout_ms);
