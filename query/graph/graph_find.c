@@ -266,7 +266,7 @@ static sluice_status search_columns(search *sought, sluice_error *err)
 {
     qy_graph *graph = sought->graph;
     uint32_t columns[ST_RUN_COLUMNS_MAX], count = 0;
-    st_effort effort = {.watch = graph->watch};
+    st_effort effort = {.watch = graph->watch, .unpacked = &graph->unpacked};
     bool fits = false;
     qy_key key;
     for (size_t i = 0; i < sought->properties->count && count < ST_RUN_COLUMNS_MAX; i++) {
@@ -280,7 +280,6 @@ static sluice_status search_columns(search *sought, sluice_error *err)
     const st_equality equality = {columns, key.columns, count, graph->cache_limit};
     const sluice_status status =
         fits ? st_select_equal(sought->table->reader, &equality, &effort, &graph->candidates, err) : SLUICE_OK;
-    graph->unpacked += effort.unpacked;
     graph->reads += effort.examined;
     return status;
 }
@@ -294,6 +293,12 @@ static sluice_status search_stored(search *sought, qy_index *index, bool *ret_al
     if (table->rows == 0)
         return SLUICE_OK;
     PF_TRY(qy_table_open(graph, table, err));
+    for (size_t i = 0; i < sought->properties->count && index->uses_columns; i++) {
+        const int column = qy_stored_column(table, &sought->properties->items[i]);
+        if ((*ret_all =
+                 column >= 0 && !qy_compares_alike(table->stored->properties[column].type, &sought->values[i], 1)))
+            return SLUICE_OK;
+    }
     if (index->uses_columns) {
         PF_TRY(index->has_irregular_rows ? SLUICE_OK : search_extra(sought, index, err));
         PF_TRY(search_columns(sought, err));

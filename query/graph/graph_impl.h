@@ -259,6 +259,8 @@ sluice_status qy_note_scan(qy_graph *graph, qy_table *table, sluice_error *err);
 
 /* Like qy_table_column, in the snapshot's type. */
 int qy_stored_column(const qy_table *table, qy_name *name);
+/* Does the column compare with the values as the language does? A large decimal reads as a float that differs from it. */
+bool qy_compares_alike(st_type type, const qy_value *values, size_t count);
 /* Appends the stored rows of an open table that may have the property in `_extra`. */
 sluice_status qy_table_extra_rows(qy_graph *graph, qy_table *table, qy_name *name, st_row_places *rows,
                                   sluice_error *err);

@@ -100,8 +100,7 @@ static sluice_status push_bound(translation *t, st_type type, qy_value value, fi
     return push(t, type, value, QY_FIT_ROUNDED, ret_pushed);
 }
 
-/* A large decimal reads as a float that differs from it. */
-static bool compares_alike(st_type type, const qy_value *values, size_t count)
+bool qy_compares_alike(st_type type, const qy_value *values, size_t count)
 {
     for (size_t i = 0; i < count && st_type_kind(type) == ST_DECIMAL; i++)
         if (qy_has_kind(values[i], QY_NUMBERS) && fabs(qy_real(values[i])) >= 0x1p53)
@@ -126,7 +125,7 @@ static sluice_status translate_test(translation *t, const qy_predicate *test, st
     const qy_value *values = listed ? test->value.items : &test->value;
     const size_t count = t->without_values ? 0 : listed ? test->value.length : 1;
     if (st_type_is_nested(type) || (kind == FILTER_STARTS_WITH && type != ST_STRING) ||
-        !compares_alike(type, values, count))
+        !qy_compares_alike(type, values, count))
         return SLUICE_OK;
     if (t->without_values)
         st_filter_push(t->filter, (st_datum){zeros, type == ST_BOOL ? 1 : st_type_width(type)});
@@ -285,9 +284,8 @@ static sluice_status refill(const qy_table *table, qy_cursor_state *state, st_ef
 static sluice_status next_selected(qy_graph *graph, const qy_table *table, qy_cursor_state *state, size_t limit,
                                    qy_refs *rows, bool *ret_done, sluice_error *err)
 {
-    st_effort effort = {.watch = graph->watch};
+    st_effort effort = {.watch = graph->watch, .unpacked = &graph->unpacked};
     const sluice_status status = state->picks.count > 0 ? SLUICE_OK : refill(table, state, &effort, err);
-    graph->unpacked += effort.unpacked;
     graph->reads += effort.examined;
     PF_TRY(status);
     st_picks picks = state->picks;

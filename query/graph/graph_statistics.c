@@ -2,6 +2,7 @@
 #include "query/graph/graph_statistics.h"
 #include "platform/check.h"
 #include "query/graph/graph_impl.h"
+#include "store/bucket/bucket.h"
 #include "store/fragment/mix.h"
 
 #define RANGES     16u
@@ -41,21 +42,35 @@ static uint64_t place_near(const qy_table *table, uint64_t number)
     return QY_NO_ROW;
 }
 
+/* Must its batch be downloaded, or decompressed outside the statement's memory limit? */
+static sluice_status is_costly(const qy_table *table, uint64_t place, bool *ret_costly, sluice_error *err)
+{
+    st_fragment *fragment = NULL;
+    *ret_costly = st_is_bucket(st_graph_volume(table->reader->graph));
+    if (*ret_costly)
+        return SLUICE_OK;
+    PF_TRY(st_table_reader_fragment(table->reader, (uint32_t)(place >> 32), &fragment, err));
+    return st_fragment_is_compressed(fragment, ret_costly, err);
+}
+
 sluice_status qy_graph_sample(qy_graph *graph, bool relationships, const qy_names *names,
                               qy_ref ret_rows[QY_SAMPLE_ROWS], size_t *ret_count, sluice_error *err)
 {
     const uint64_t stride = qy_graph_most_elements(graph, relationships, names) / RANGES;
     const uint64_t width = stride < RANGE_ROWS ? stride : RANGE_ROWS;
     PF_ASSERT(!graph->writable);
+    bool costly = false;
     *ret_count = 0;
-    for (uint64_t i = 0; width > 0 && i < QY_SAMPLE_ROWS; i++) {
-        uint64_t number = i % RANGES * stride + (stride - width) / 2 + st_mix(i + 1) % width;
+    for (uint64_t i = 0, range = 0; width > 0 && i < QY_SAMPLE_ROWS; i++, range += !costly) {
+        uint64_t number = range % RANGES * stride + (stride - width) / 2 + st_mix(i + 1) % width;
         qy_table **table = graph->tables.items;
         for (uint64_t rows; number >= (rows = most_rows(*table, relationships, names)); table++)
             number -= rows;
         PF_TRY(qy_table_open(graph, *table, err));
         const qy_ref row = qy_row(*table, place_near(*table, number));
         bool matches = row.id != QY_NO_ROW;
+        if (matches && !costly && i < RANGES)
+            PF_TRY(is_costly(*table, row.id, &costly, err));
         if (matches && !relationships)
             PF_TRY(qy_row_matches(graph, row, names, &matches, err));
         if (matches)

@@ -7,6 +7,7 @@
  *   of the log      for each bucket: the number of its last link, from 1
  */
 #include "store/read/memos.h"
+#include "platform/process/memory.h"
 #include "store/fragment/fragment_columns.h"
 #include "store/read/filter_build.h"
 #include "store/read/reader.h"
@@ -68,7 +69,7 @@ void st_memos_free(st_table_reader *reader)
 
 void st_memos_trim(st_table_reader *reader)
 {
-    if (held_bytes > IDLE_BYTES)
+    if (held_bytes > pf_memory_part(4, 0, IDLE_BYTES))
         st_memos_free(reader);
 }
 
@@ -219,6 +220,8 @@ static sluice_status hash_file(search *s, uint32_t i, st_memo *memo, sluice_erro
     const uint32_t mask = position_mask(rows);
     uint64_t bytes = words * sizeof(uint32_t) + rows * sizeof(uint64_t);
     memo->spent = 0;
+    if (bytes + held_bytes > pf_memory_part(4, 0, UINT64_MAX))
+        return SLUICE_OK;
     for (uint32_t k = 0; k < s->reader->list.count && bytes + held_bytes > s->sought.memory; k++)
         for (const st_memo *other = s->reader->opened[k].memos; other; other = other->next)
             bytes += bytes_of(other);

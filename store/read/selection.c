@@ -449,7 +449,8 @@ sluice_status st_selector_next(st_selector *selector, st_effort *effort, uint64_
         PF_TRY(st_selector_pick(selector, fragment, selector->batch, selector->first, ret_picks, err));
         *ret_first = selector->first;
         selector->first += st_fragment_batch_rows(fragment, selector->batch++);
-        effort->unpacked += st_fragment_unpacked(fragment) - unpacked;
+        if (effort->unpacked)
+            *effort->unpacked += st_fragment_unpacked(fragment) - unpacked;
         effort->examined += selector->examined;
         PF_TRY(st_watch_step(effort->watch, selector->examined, err));
     }

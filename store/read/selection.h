@@ -60,7 +60,7 @@ sluice_status st_selector_pick(st_selector *selector, st_fragment *fragment, uin
 typedef struct st_effort {
     st_watch watch;
     uint64_t examined; /* rows */
-    uint64_t unpacked; /* bytes of decompressed columns that the reader has gained */
+    size_t *unpacked;  /* gets the bytes that the reader has decompressed, before each step of the watch; may be NULL */
 } st_effort;
 /* The same two in the reader's own fragments. The second gives the next batch in which rows pass, and its first position;
  * no rows at the end of the fragment, or before one is entered. */

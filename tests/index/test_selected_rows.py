@@ -137,6 +137,25 @@ class Selection(IndexTest):
             transaction.query("CREATE (:P {n: -2})")
             self.assertEqual([row[0] for row in transaction.query(text)], [-2, -1, 1.5, 2, 4999])
 
+    def test_a_statement_builds_only_its_own_files(self) -> None:
+        graph = self.create(schema_with(BY_YEAR))
+        self.fill(graph, 0, 4500, no_index=True)
+        self.done("query", "G", "UNWIND range(5000, 9999) AS i CREATE (:Doc {id: i})")
+        self.assertEqual(coverage(graph.status()), {"by_year": (1, 2)})
+
+    def test_a_large_decimal_equals_the_float_that_it_reads_as(self) -> None:
+        graph = self.create({"nodes": {"P": {"properties": {"z": "decimal(30,0)"}}}})
+        graph.query("CREATE (:P {z: 1152921504606846976})")
+        merged = graph.query("UNWIND [2.0^60, 2.0^60] AS z MATCH (p:P {z: z}) MERGE (:P {z: z}) RETURN count(*)")
+        self.assertEqual((merged.all(), graph.count("P")), ([(2,)], 1))
+
+    def test_a_search_counts_what_it_decompresses(self) -> None:
+        graph = self.create({"nodes": {"P": {"properties": {"s": "string"}}}})
+        for _ in range(8):
+            graph.load({"P": {"s": [f"{i:0500}" for i in range(2000)]}}, compress=True, workers=0)
+        with self.assertRaisesRegex(sluice.SluiceError, "bytes of memory"):
+            graph.query("MATCH (p:P {s: $s}) RETURN count(*)", {"s": "0" * 99}, memory="2M").all()
+
     def test_an_index_that_is_often_missed_gets_built(self) -> None:
         graph = self.create(schema_with(BY_YEAR))
         self.fill(graph, 0, 500)
