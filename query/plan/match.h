@@ -18,6 +18,7 @@
 
 #define MAX_SEARCHED 32   /* elements, or eight conditions for each; a larger pattern is ordered greedily */
 #define MAX_TERMS    64   /* of one element */
+#define PRICED_HOPS  4    /* beyond the least length of a trail */
 #define COMMON_SHARE 0.02 /* of the rows; a scan finds so many faster than a seek */
 
 typedef struct matcher matcher;
@@ -166,6 +167,8 @@ static inline st_direction direction_from(const edge *e, int side)
 
 /* From m->clauses and m->end, sets the other clauses, the slots, the patterns and the conditions. */
 sluice_status qy_match_gather(matcher *m);
+/* Might one row make it exceed a limit? Such an error is not deferred, so it must not run before its guards. */
+bool qy_match_is_unbounded(const qy_ast *ast, const qy_expr *e);
 /* The only MATCH of an EXISTS that may become a semi-join, or NULL. */
 qy_clause *const *qy_match_joinable(const qy_ast *ast, const qy_expr *e);
 typedef enum path_use { PATH_UNUSED, PATH_LEAST_LENGTH, PATH_USED } path_use;

@@ -55,10 +55,34 @@ static size_t size_of(const qy_clause *clause)
 
 /* ---- merging ---- */
 
+/* No estimate bounds their number, so the order of the clauses decides where they start. */
+static bool has_long_trails(const qy_clause *clause)
+{
+    QY_EACH (pattern, clause->patterns)
+        QY_EACH (x, pattern->elements)
+            if (pattern->selector == QY_EVERY_PATH && x->variable_length && x->most > PRICED_HOPS + 1)
+                return true;
+    return false;
+}
+
+bool qy_match_is_unbounded(const qy_ast *ast, const qy_expr *e)
+{
+    QY_EACH (arg, e->args)
+        if (qy_match_is_unbounded(ast, *arg))
+            return true;
+    return e->kind == QY_X_SUBQUERY ? !qy_match_joinable(ast, e)
+                                    : e->kind == QY_X_REDUCE || qy_expr_calls(e, "range") ||
+                                          (e->kind == QY_X_BINARY && e->variant == QY_MATCHES);
+}
+
 /* A variable that may hold no node fails an expansion, so the clauses before it must filter first. */
 static bool may_merge(const qy_ast *ast, const qy_clause *clause)
 {
     bool may = is_required_match(clause) || (clause->kind == QY_C_WITH && is_plain_projection(clause));
+    may = may && !has_long_trails(clause) &&
+          !(clause->kind == QY_C_WITH && clause->where && qy_match_is_unbounded(ast, clause->where));
+    QY_EACH (e, clause->conditions)
+        may = may && !qy_match_is_unbounded(ast, *e);
     QY_EACH (item, clause->items)
         may = may && item->expr->kind == QY_X_VARIABLE;
     QY_EACH (pattern, clause->patterns)
@@ -207,7 +231,8 @@ qy_clause *const *qy_match_joinable(const qy_ast *ast, const qy_expr *e)
 
 sluice_status qy_match_gather(matcher *m)
 {
-    const bool merges = is_required_match(*m->clauses) && !pf_test_without("across_clauses");
+    const bool merges =
+        is_required_match(*m->clauses) && !has_long_trails(*m->clauses) && !pf_test_without("across_clauses");
     size_t size = size_of(*m->clauses);
     for (m->rest = m->clauses + 1; merges && m->rest < m->end && !has_shortest_path(m->rest[-1]); m->rest++)
         if ((size += 1 + size_of(*m->rest)) > MAX_SEARCHED || !may_merge(m->p->ast, *m->rest))

@@ -193,7 +193,8 @@ static move shortest_to_all(const matcher *m, const slot_set *bound, edge *e, co
         possible = possible && (other == e || has_slot(m, bound, other->self.slot));
     QY_EACH (c, m->conditions)
         possible = possible && qy_match_path_test(m, bound, e, c) != ON_WHOLE_PATH;
-    const double work = e->syntax->most > e->syntax->least + 4 ? e->self.count : fmin(e->degree[side], e->self.count);
+    const double work =
+        e->syntax->most > e->syntax->least + PRICED_HOPS ? e->self.count : fmin(e->degree[side], e->self.count);
     if (!possible || work > far->work + far->kept * (START_COST + shortest_between(e).work) ||
         pf_test_without("breadth_first"))
         return *far;

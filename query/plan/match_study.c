@@ -234,7 +234,8 @@ static double estimate_degree(const matcher *m, const edge *e, int side)
     double degree = qy_graph_estimate_degree(m->p->graph, near, &syntax->names, direction_from(e, side),
                                              syntax->variable_length ? NULL : far);
     double total = 0;
-    for (uint64_t length = syntax->least; length <= syntax->most && length <= (uint64_t)syntax->least + 4; length++)
+    for (uint64_t length = syntax->least; length <= syntax->most && length <= (uint64_t)syntax->least + PRICED_HOPS;
+         length++)
         total += pow(degree, (double)length);
     return fmin(fmax(total, 0.01), QY_MAX_ESTIMATE);
 }

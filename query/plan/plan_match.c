@@ -144,7 +144,8 @@ static sluice_status join_by_expression(matcher *m, const slot_set *bound, qy_op
             slot_set needs = {0};
             qy_match_needs(m, &needs, value);
             if (c->planned || c->expr->flags || !includes(bound, &needs) || !qy_expr_reads(value, 0, UINT32_MAX) ||
-                qy_expr_reads(own, 0, op->slot) || qy_expr_reads(own, op->slot + 1, UINT32_MAX))
+                qy_expr_reads(own, 0, op->slot) || qy_expr_reads(own, op->slot + 1, UINT32_MAX) ||
+                qy_match_is_unbounded(m->p->ast, own))
                 continue;
             op->type = &qy_op_hash_join;
             op->hashed = own;

@@ -67,6 +67,7 @@ struct qy_run {
     pf_arena arena;
     pf_arena_budget budget; /* of every `kept` */
     struct qy_list_index *list_indexes;
+    uint64_t scopes; /* given out for qy_in_list; pipelines can share a list expression */
     qy_value *row;
     qy_value explanation; /* the lines not yet returned */
 };

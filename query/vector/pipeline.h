@@ -97,7 +97,7 @@ typedef struct qy_flow { /* a pipeline in one run */
     const qy_pipeline *plan;
     qy_stage_state *stages;
     size_t width;
-    uint64_t scope;   /* counts its input rows */
+    uint64_t scope;   /* of its input row, for qy_in_list */
     uint64_t weight;  /* of the one row of a counted scan */
     bool first_taken; /* the first stage has begun on the input row */
     bool scans_relationships;

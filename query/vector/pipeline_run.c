@@ -242,7 +242,7 @@ static sluice_status pipeline_row(qy_run *run, qy_op *op, qy_state *s, bool *kee
     qy_flow *flow = s->own;
     const qy_stage *first = op->pipeline->stages;
     (void)keep;
-    flow->scope++;
+    flow->scope = ++run->scopes;
     flow->first_taken = false;
     flow->leaving.count = 0;
     flow->scan = (qy_scan){0};

@@ -35,7 +35,7 @@ static void only_a_row_local_statement_saves_its_second_pass(void **state)
     } cases[] = {
         {"(p:P)", "SET p.n = p.n + 1", "1199", true},
         {"(p:P)", "SET p.fresh = 1, p:Seen", "1199", true},
-        {"(p:P)", "AND (p.id < 9 OR p.n = 5) REMOVE p.n", "7", true},
+        {"(p:P)", "AND (p.id + 0 < 9 OR p.n = 5) REMOVE p.n", "7", true},
         {"(p:P)", "DETACH DELETE p", "1199", true},
         {"(p)-[e:E]->()", "SET e.w = p.id", "1199", true},
         {"(:Q)<-[e]-(p:P)", "DELETE e", "1199", true},
