@@ -242,9 +242,8 @@ static inline uint64_t qy_key_hash(const qy_key *key)
 /* The place of the stored node with this key, or QY_NO_ROW. */
 sluice_status qy_locate_key(qy_graph *graph, qy_table *table, const qy_key *key, uint64_t *ret_place,
                             sluice_error *err);
-/* The place of the node at an end of a stored edge. `hash`: of its key, if the caller knows it. */
-sluice_status qy_locate_end(qy_graph *graph, qy_ref edge, uint32_t end, const uint64_t *hash, uint64_t *ret_place,
-                            sluice_error *err);
+/* The place of the node at an end of a stored edge. */
+sluice_status qy_locate_end(qy_graph *graph, qy_ref edge, uint32_t end, uint64_t *ret_place, sluice_error *err);
 /* The hash of that node's key. */
 sluice_status qy_hash_end(qy_graph *graph, qy_ref edge, uint32_t end, uint64_t *ret_hash, sluice_error *err);
 sluice_status qy_fail_endpoint(const qy_table *edges, sluice_error *err);

@@ -86,8 +86,7 @@ static sluice_status find_far_nodes(const probe *at, sluice_error *err)
     st_link_array *links = &at->graph->links;
     PF_ARRAY_SORT(links, pf_compare_u64);
     for (size_t i = 0; i < links->count; i++) {
-        PF_TRY(qy_locate_end(at->graph, qy_row(at->edges, links->items[i].edge), !at->end, NULL, &links->items[i].far,
-                             err));
+        PF_TRY(qy_locate_end(at->graph, qy_row(at->edges, links->items[i].edge), !at->end, &links->items[i].far, err));
         PF_TRY(qy_graph_step(at->graph, err));
     }
     return record(at->graph, at->edges, at->end, at->node, err);
@@ -177,7 +176,7 @@ sluice_status qy_links_endpoint(qy_graph *graph, qy_ref edge, uint32_t end, uint
     if (!st_topology_is_ready(&edges->topology))
         PF_TRY(want_topology(graph, edges, 1, err));
     if (!st_topology_is_ready(&edges->topology))
-        return qy_locate_end(graph, edge, end, NULL, ret_place, err);
+        return qy_locate_end(graph, edge, end, ret_place, err);
     PF_TRY(qy_hash_end(graph, edge, end, &hash, err));
     *ret_place = st_topology_endpoint(&edges->topology, end, hash);
     return *ret_place == ST_NO_PLACE ? qy_fail_endpoint(edges, err) : SLUICE_OK;

@@ -422,16 +422,10 @@ sluice_status qy_locate_key(qy_graph *graph, qy_table *table, const qy_key *key,
     return qy_note(graph, table, found ? QY_PROBE_PRESENT : QY_PROBE_ABSENT, 0, &hash, err);
 }
 
-sluice_status qy_locate_end(qy_graph *graph, qy_ref edge, uint32_t end, const uint64_t *hash, uint64_t *ret_place,
-                            sluice_error *err)
+sluice_status qy_locate_end(qy_graph *graph, qy_ref edge, uint32_t end, uint64_t *ret_place, sluice_error *err)
 {
     qy_table *table = qy_table_of(graph, edge), *nodes = table->ends[end].nodes;
-    const uint64_t *known = hash ? qy_lookup_get(&nodes->places, *hash) : NULL;
     qy_key key;
-    if (known) {
-        *ret_place = *known;
-        return SLUICE_OK;
-    }
     key.count = 0;
     PF_TRY(add_stored(graph, &key, edge, end, err));
     PF_TRY(qy_locate_key(graph, nodes, &key, ret_place, err));

@@ -127,6 +127,13 @@ static inline uint64_t edge_place(const tp_kept *kept, uint32_t row)
     return i << 32 | (row - fragments[i].first);
 }
 
+/* Of an edge of the base. */
+static inline bool is_live(const st_topology *topology, uint32_t row)
+{
+    const tp_kept *kept = topology->kept;
+    return !tp_is_marked(kept, row) || (!kept->marks_are_exact && !is_dead(topology->edges, edge_place(kept, row)));
+}
+
 static int by_edge(const void *row, const void *link)
 {
     return pf_compare_u32(row, &((const tp_link *)link)->edge);
@@ -134,7 +141,7 @@ static int by_edge(const void *row, const void *link)
 
 typedef struct node_edges {
     const tp_link *next, *end; /* in the base */
-    bool has_dead;             /* among those */
+    uint32_t marks;            /* of those */
     uint32_t added;
 } node_edges;
 
@@ -150,8 +157,8 @@ static inline node_edges edges_of(const st_topology *topology, uint32_t end, uin
     const tp_kept *kept = topology->kept;
     const tp_base *base = &kept->base;
     const uint32_t number = number_of(kept->nodes[end], node);
-    const uint32_t head = kept->has_marks || kept->added_count > 0 ? kept->heads[end][number] : 0;
-    node_edges edges = {base->links[end], base->links[end], kept->marks_all || head & TP_HAS_DEAD, head & ~TP_HAS_DEAD};
+    node_edges edges = {base->links[end], base->links[end], kept->mark_count > 0 ? kept->marks[end][number] : 0,
+                        kept->added_count > 0 ? kept->heads[end][number] : 0};
     if (number < base->header->nodes[end]) {
         edges.next += base->starts[end][number];
         edges.end += base->starts[end][number + 1];
@@ -165,9 +172,10 @@ uint64_t st_topology_degree(const st_topology *topology, uint32_t end, uint64_t 
 {
     const tp_kept *kept = topology->kept;
     node_edges edges = edges_of(topology, end, node);
-    uint64_t count = edges.has_dead ? 0 : (uint64_t)(edges.end - edges.next);
-    for (; edges.has_dead && edges.next < edges.end && count <= limit; edges.next++)
-        count += !is_dead(topology->edges, edge_place(kept, edges.next->edge));
+    const bool exact = edges.marks == 0 || kept->marks_are_exact;
+    uint64_t count = exact ? (uint64_t)(edges.end - edges.next) - edges.marks : 0;
+    for (; !exact && edges.next < edges.end && count <= limit; edges.next++)
+        count += is_live(topology, edges.next->edge);
     for (uint32_t i = edges.added; i > 0 && count <= limit; i = kept->added[i - 1].previous[end])
         count += !is_dead(topology->edges, kept->added[i - 1].place);
     return count;
@@ -208,7 +216,7 @@ sluice_status st_topology_list(const st_topology *topology, const st_link_range 
             continue;
         const uint64_t place = edge_place(kept, edges.next->edge);
         links->items[count] = (st_link){place, edges.next->far};
-        count += !edges.has_dead || !is_dead(topology->edges, place);
+        count += edges.marks == 0 || is_live(topology, edges.next->edge);
     }
     links->count = count;
     if (edges.added > 0 && count - first < range->limit)

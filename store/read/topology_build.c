@@ -15,7 +15,7 @@
 #define AHEAD         16u    /* edges, for prefetching */
 #define SPARE_ROWS    2048u  /* of every array that grows */
 #define OVERLAY_SHARE 8u     /* of the edges */
-#define MARKED_SHARE  16u    /* of the base's edges; with more dead ones, most nodes would have the mark */
+#define MARK_LINKS    32u    /* that are counted in the time of finding one edge's nodes */
 #define SETTLED_ROWS  65536u /* a larger fragment is rewritten only by optimize */
 
 typedef struct job {
@@ -324,8 +324,8 @@ static sluice_status add_edges(job *j, const batch *rows)
         for (uint32_t end = 0; end < 2; end++) {
             uint32_t *head = &kept->heads[end][rows->numbers[end][i]];
             edge->nodes[end] = rows->numbers[end][i];
-            edge->previous[end] = *head & ~TP_HAS_DEAD;
-            *head = (*head & TP_HAS_DEAD) | kept->added_count;
+            edge->previous[end] = *head;
+            *head = kept->added_count;
         }
     }
     return SLUICE_OK;
@@ -336,29 +336,56 @@ static void truncate_overlay(tp_kept *kept, uint32_t count)
     while (kept->added_count > count) {
         const tp_added *edge = &kept->added[--kept->added_count];
         for (uint32_t end = 0; end < 2; end++)
-            kept->heads[end][edge->nodes[end]] =
-                (kept->heads[end][edge->nodes[end]] & TP_HAS_DEAD) | edge->previous[end];
+            kept->heads[end][edge->nodes[end]] = edge->previous[end];
     }
 }
 
-static sluice_status mark_edge(job *j, uint64_t place)
+/* `counts`: also at its nodes. */
+static sluice_status mark_edge(job *j, uint64_t place, bool counts)
 {
     tp_kept *kept = j->kept;
     const uint32_t number = tp_row_number(&kept->edges, place);
-    if (number >= kept->cut || kept->marked[number / 64] >> number % 64 & 1)
+    if (number >= kept->cut || tp_is_marked(kept, number))
         return SLUICE_OK;
     kept->marked[number / 64] |= UINT64_C(1) << number % 64;
-    kept->has_marks = true;
-    for (uint32_t end = 0; end < 2; end++) {
+    kept->mark_count++;
+    for (uint32_t end = 0; counts && end < 2; end++) {
         key_columns key;
         uint64_t row = 0;
         PF_TRY(read_key_at(j->view->edges, place, end, &key, &row, j->err));
         const uint32_t slot = *tp_slot(kept->nodes[end], st_key_hash_row(key.list, key.count, row));
         j->unfit |= !slot;
         if (slot)
-            kept->heads[end][slot - 1] |= TP_HAS_DEAD;
+            kept->marks[end][slot - 1]++;
     }
     return st_watch_step(j->demand->watch, 1, j->err);
+}
+
+static sluice_status count_marks(job *j)
+{
+    const tp_base *base = &j->kept->base;
+    for (uint32_t end = 0; end < 2; end++)
+        for (uint32_t node = 0; node < base->header->nodes[end]; node++) {
+            uint32_t count = 0;
+            for (uint32_t i = base->starts[end][node]; i < base->starts[end][node + 1]; i++)
+                count += tp_is_marked(j->kept, base->links[end][i].edge);
+            j->kept->marks[end][node] = count;
+            if (node % BATCH == 0)
+                PF_TRY(st_watch_step(j->demand->watch, BATCH, j->err));
+        }
+    return SLUICE_OK;
+}
+
+/* The marks of edges that have left the list would keep the others from being exact. */
+static sluice_status unmark_from(job *j, uint32_t first)
+{
+    tp_kept *kept = j->kept;
+    const uint32_t before = kept->mark_count;
+    for (uint32_t row = first; row < kept->cut && kept->mark_count > 0; row++) {
+        kept->mark_count -= tp_is_marked(kept, row);
+        kept->marked[row / 64] &= ~(UINT64_C(1) << row % 64);
+    }
+    return kept->mark_count < before ? count_marks(j) : SLUICE_OK;
 }
 
 /* Within one reader a row stays dead, so an equal count means equal rows. */
@@ -368,8 +395,8 @@ static sluice_status mark_dead(job *j, uint32_t fragments)
     uint64_t dead = 0, positions[ST_ROW_WINDOW];
     for (uint32_t i = 0; i < fragments; i++)
         dead += list->dead_count[i];
-    j->kept->marks_all = dead > j->kept->cut / MARKED_SHARE;
-    for (uint32_t i = 0; i < fragments && dead > 0 && !j->kept->marks_all; i++) {
+    const bool few = dead <= j->kept->mark_count + j->kept->cut / MARK_LINKS;
+    for (uint32_t i = 0; i < fragments && dead > 0; i++) {
         tp_fragment *fragment = &j->kept->edges.fragments.items[i];
         if (fragment->marked == list->dead_count[i])
             continue;
@@ -377,9 +404,10 @@ static sluice_status mark_dead(job *j, uint32_t fragments)
         for (uint64_t next = 0, count; (count = st_row_set_read(list->dead[i], next, positions, ST_ROW_WINDOW)) > 0;
              next = positions[count - 1] + 1)
             for (uint32_t k = 0; k < count; k++)
-                PF_TRY(mark_edge(j, (uint64_t)i << 32 | positions[k]));
+                PF_TRY(mark_edge(j, (uint64_t)i << 32 | positions[k], few));
     }
-    return SLUICE_OK;
+    j->kept->marks_are_exact = j->kept->mark_count == dead;
+    return few ? SLUICE_OK : count_marks(j);
 }
 
 static uint32_t overlay_capacity(const st_topology *view)
@@ -413,6 +441,7 @@ static sluice_status follow_edges(job *j, uint32_t common)
                 fragment++;
             kept->pages[row / TP_PAGE_ROWS] = fragment;
         }
+        PF_TRY(unmark_from(j, cut));
         kept->cut = cut;
         common = listed;
     }
@@ -528,8 +557,10 @@ static sluice_status show(job *j, tp_source source)
         kept->added_capacity = overlay_capacity(j->view);
         TAKE(j, kept->pages, kept->base.header->edges / TP_PAGE_ROWS);
         TAKE(j, kept->marked, kept->base.header->edges / 64);
-        TAKE(j, kept->heads[0], kept->nodes[0]->capacity);
-        TAKE(j, kept->heads[1], kept->nodes[1]->capacity);
+        for (uint32_t end = 0; end < 2; end++) {
+            TAKE(j, kept->heads[end], kept->nodes[end]->capacity);
+            TAKE(j, kept->marks[end], kept->nodes[end]->capacity);
+        }
         TAKE(j, kept->added, kept->added_capacity);
     }
     PF_TRY(follow_edges(j, common));

@@ -14,7 +14,8 @@
  *      of another branch, it drops the rows after the lists' common prefix and adds the new ones.
  *   2. Rows with the same node number have equal keys. Each endpoint of a live edge is a live node, so its hash
  *      identifies that node. If two keys share a hash, there is no topology.
- *   3. A node with a dead edge in the base has the mark TP_HAS_DEAD. Marks are never cleared: a needless one costs only time.
+ *   3. Each dead edge of the base is *marked*, and counted at its nodes. Marks from other snapshots may stay; a mark then
+ *      proves nothing, and the list decides.
  *   4. Its arrays have a fixed size. A topology that outgrows one is discarded.
  */
 #ifndef STORE_READ_TOPOLOGY_IMPL_H
@@ -24,10 +25,9 @@
 #include "store/read/topology.h"
 
 #define TP_ROWS_MAX    (UINT32_C(1) << 30) /* of each table */
-#define TP_HAS_DEAD    (UINT32_C(1) << 31)
 #define TP_HAS_EARLIER (UINT64_C(1) << 63)
 #define TP_PAGE_ROWS   256u
-#define TP_BLOCKS_MAX  20u
+#define TP_BLOCKS_MAX  24u
 
 typedef struct tp_fragment {
     pf_xxh128 digest; /* of it and all before it */
@@ -98,9 +98,11 @@ typedef struct tp_kept {
     uint32_t *pages; /* by row number / TP_PAGE_ROWS, below the cut: the fragment of the page's first row */
     tp_added *added; /* by row number - cut */
     uint32_t added_count, added_capacity;
-    uint32_t *heads[2]; /* by node number: the index + 1 of its last added edge, and TP_HAS_DEAD */
-    uint64_t *marked;   /* a bit for each edge of the base whose nodes have the mark */
-    bool has_marks, marks_all;
+    uint32_t *heads[2]; /* by node number: the index + 1 of its last added edge */
+    uint64_t *marked;   /* a bit for each edge of the base */
+    uint32_t *marks[2]; /* by node number: its marked edges */
+    uint32_t mark_count;
+    bool marks_are_exact; /* each marked edge is dead */
     tp_block blocks[TP_BLOCKS_MAX];
     uint32_t block_count;
 } tp_kept;
@@ -122,6 +124,11 @@ static inline uint32_t *tp_slot(const tp_nodes *nodes, uint64_t hash)
 static inline uint32_t tp_row_number(const tp_list *list, uint64_t place)
 {
     return list->fragments.items[place >> 32].first + (uint32_t)place;
+}
+
+static inline bool tp_is_marked(const tp_kept *kept, uint32_t edge)
+{
+    return kept->marked[edge / 64] >> edge % 64 & 1;
 }
 
 /* ---- topology_build.c ---- */
