@@ -75,8 +75,12 @@ sluice_status ad_query_plan(void *context, co_write *write, sluice_error *err)
     if (writer->clock_us && pf_id_is_nil(&writer->planned) && st_graph_mode(write->graph) == ST_MODE_QUEUED)
         writer->clock_us = write->delta.commit.minted_us; /* or its commit would be dated before a long wait */
     if (!pf_sha256_equal(&writer->effect_base, &st_snapshot_view(write->base)->digest) ||
-        writer->effect_incarnation != write->reads.incarnation)
-        PF_TRY(ad_make_effect(writer, write, err));
+        writer->effect_incarnation != write->reads.incarnation) {
+        writer->limits->write = write;
+        const sluice_status status = ad_make_effect(writer, write, err);
+        writer->limits->write = NULL;
+        PF_TRY(status);
+    }
     writer->effect_base = (pf_sha256){0};
     ad_stamp_commit(writer, write);
     PF_TRY(ad_plan_effect(write, &writer->effect, &writer->options->pool, (st_watch){ad_limits_step, writer->limits},

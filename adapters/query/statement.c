@@ -92,6 +92,8 @@ void ad_outcome_free(ad_outcome *outcome)
     *outcome = (ad_outcome){0};
 }
 
+#define QUEUED_CHECKS 8u /* of one statement, each after a few thousand steps */
+
 sluice_status ad_limits_step(void *context, uint64_t rows, sluice_error *err)
 {
     const ad_limits *limits = context;
@@ -108,8 +110,11 @@ sluice_status ad_limits_step(void *context, uint64_t rows, sluice_error *err)
     return SLUICE_TIMEOUT;
 }
 
-static sluice_status check_limits(void *limits, sluice_error *err)
+static sluice_status check_limits(void *context, sluice_error *err)
 {
+    ad_limits *limits = context;
+    if (limits->write && ++limits->checks == QUEUED_CHECKS)
+        co_write_leave_queue(limits->write);
     return ad_limits_step(limits, 0, err);
 }
 
@@ -119,6 +124,7 @@ sluice_status ad_run_begin(ad_run *run, ad_limits *limits, sluice_error *err)
     qy_options options = run->statement->options;
     options.check = check_limits;
     options.context = limits;
+    limits->checks = 0;
     run->outcome->summary = (co_query_summary){
         .columns = description->columns, .column_count = description->column_count, .writes = description->writes};
     qy_graph_limit_caches(run->graph, (options.memory_bytes + 3) / 4);

@@ -22,6 +22,8 @@ typedef struct ad_limits {
     st_watch watch;
     const wk_executor *executor; /* NULL: none */
     pf_volume *volume;           /* of a write, whose reservation each step keeps alive; or NULL */
+    co_write *write;             /* while its own statements run; else NULL */
+    uint64_t checks;             /* of the running one */
 } ad_limits;
 
 typedef struct ad_outcome { /* of one run of a statement; zeroed at first */

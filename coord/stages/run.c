@@ -163,6 +163,14 @@ void co_run_resign(co_run *run)
         run->group->resign(run);
 }
 
+void co_write_leave_queue(co_write *write)
+{
+    co_run *run = (co_run *)write;
+    PF_ASSERT(!run->is_guest);
+    run->request.unqueued = true;
+    co_run_resign(run);
+}
+
 void co_run_leave_admission(co_run *run)
 {
     if (run->admitted)

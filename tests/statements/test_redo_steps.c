@@ -2,6 +2,7 @@
  * After a conflict, a row-local statement evaluates only the changed rows, and its commit survives a power loss.
  * A costly condition makes the calls of the watch count the evaluated rows.
  */
+#include "coord/queue/queue.h"
 #include "query/value/convert.h"
 #include "statement_fixture.h"
 #include <stdio.h>
@@ -69,8 +70,33 @@ static void only_a_row_local_statement_saves_its_second_pass(void **state)
     pf_sim_disk_free(origin);
 }
 
+static sluice_status encode_whether_queued(qy_context *cx, const qy_value *row, size_t count, pf_buffer *buffer)
+{
+    (void)row, (void)count;
+    const bool occupied = co_queue_is_occupied(st_graph_volume(race.graph), qy_graph_view(cx->graph)->incarnation);
+    return pf_buffer_append_text(buffer, occupied ? "leads\n" : "alone\n", cx->err);
+}
+
+static void a_long_first_pass_does_not_hold_up_the_commit_queue(void **state)
+{
+    const co_query_options options = {.encode = encode_whether_queued};
+    pf_sim_disk *disk = statement_disk(OPEN_SCHEMA, "CREATE (:P {id: 1, n: 0}), (:Q)");
+    st_graph *graph = statement_open(disk);
+    (void)state;
+    memset(&race, 0, sizeof race);
+    race.graph = statement_open(disk);
+    /* A handle that was overtaken joins the queue. */
+    (void)expect_rows(graph, "CREATE (:Q) RETURN 1", &(co_query_options){.encode = encode_then_race}, "1");
+    (void)expect_rows(graph, "CREATE (:Q) RETURN 1", &options, "leads");
+    (void)expect_rows(graph, "UNWIND range(1, 50000) AS i WITH max(i) AS i CREATE (:Q) RETURN i", &options, "alone");
+    st_graph_close(race.graph);
+    st_graph_close(graph);
+    pf_sim_disk_free(disk);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(only_a_row_local_statement_saves_its_second_pass)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(only_a_row_local_statement_saves_its_second_pass),
+                                       cmocka_unit_test(a_long_first_pass_does_not_hold_up_the_commit_queue)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
