@@ -63,3 +63,21 @@ sluice_status qy_graph_follows(qy_graph *graph, qy_ref node, const qy_step *step
     }
     return *ret_follows ? qy_row_matches(graph, hop.node, &step->far_labels, ret_follows, err) : SLUICE_OK;
 }
+
+void qy_graph_prefetch(qy_graph *graph, const qy_step *step, const qy_value *nodes, size_t count)
+{
+    PF_ASSERT(count > 0 && count <= QY_PREFETCH_NODES);
+    for (uint32_t end = 0; end < 2 && nodes->kind == QY_NODE; end++)
+        for (const qy_table *edges = graph->tables.items[nodes->table]->edges[end]; edges;
+             edges = edges->ends[end].next) {
+            uint64_t places[QY_PREFETCH_NODES];
+            size_t stored = 0;
+            if (!qy_follows(step->direction, end) || !st_topology_is_ready(&edges->topology) ||
+                !qy_table_may_match(edges, &step->types))
+                continue;
+            for (size_t i = 0; i < count; i++)
+                if (nodes[i].kind == QY_NODE && nodes[i].table == nodes->table && !(nodes[i].id & QY_NEW_ROW))
+                    places[stored++] = nodes[i].id;
+            st_topology_prefetch(&edges->topology, end, places, stored);
+        }
+}

@@ -19,4 +19,8 @@ sluice_status qy_graph_scan_step(qy_graph *graph, const qy_names *labels, const 
 sluice_status qy_graph_follows(qy_graph *graph, qy_ref node, const qy_step *step, qy_hop hop, bool oriented,
                                bool *ret_follows, sluice_error *err);
 
+#define QY_PREFETCH_NODES 32u
+/* Advises that these nodes, at most so many, will be expanded next. Other values are ignored. */
+void qy_graph_prefetch(qy_graph *graph, const qy_step *step, const qy_value *nodes, size_t count);
+
 #endif

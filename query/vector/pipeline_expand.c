@@ -200,6 +200,16 @@ static sluice_status copy_parents(qy_flow *flow, qy_stage_state *stage, const ui
     return qy_stage_fill(flow, stage, count);
 }
 
+static void prefetch_rows(const lister *x, qy_rows rows, size_t first)
+{
+    qy_value nodes[QY_PREFETCH_NODES];
+    if (x->near || first % QY_PREFETCH_NODES > 0 || rows.count - first < QY_PREFETCH_NODES)
+        return;
+    for (size_t i = 0; i < QY_PREFETCH_NODES; i++)
+        nodes[i] = *qy_at(x->from, rows.at[first + i]);
+    qy_graph_prefetch(x->flow->run->graph, &x->op->step, nodes, QY_PREFETCH_NODES);
+}
+
 /* Goes on until the vector is full or the input batch is used up. */
 static sluice_status list_rows(const lister *x, qy_stage_state *stage, listed out)
 {
@@ -215,6 +225,7 @@ static sluice_status list_rows(const lister *x, qy_stage_state *stage, listed ou
         const uint16_t row = rows.at[stage->at.row];
         size_t hop = stage->at.hop;
         if (hop == hops->count) {
+            prefetch_rows(x, rows, stage->at.row);
             PF_TRY(list_row(x, row, &stage->at.cursor, width, hops));
             for (size_t i = 0; hops->count && i < x->op->used.count; i++)
                 drop_relationship(hops, qy_at(used[i], row));

@@ -10,6 +10,7 @@
 #define LEAST_ROWS      8192       /* the fixed cost */
 #define UNNOTICED_ROWS  (1u << 19) /* any statement may wait for so many, */
 #define STATEMENT_SHARE 8u         /* and for this many times its own lookups */
+#define PREFETCHED      16u        /* links of one node */
 #define IDLE_NS         INT64_C(600000000000)
 
 /* ---- life cycle ---- */
@@ -166,6 +167,25 @@ static inline node_edges edges_of(const st_topology *topology, uint32_t end, uin
     if (kept->cut < base->header->edges && edges.next < edges.end && edges.end[-1].edge >= kept->cut)
         edges.end = first_from(&edges, kept->cut);
     return edges;
+}
+
+void st_topology_prefetch(const st_topology *topology, uint32_t end, uint64_t *nodes, size_t count)
+{
+    PF_ASSERT(st_topology_is_ready(topology));
+    const tp_kept *kept = topology->kept;
+    const uint32_t *starts = kept->base.starts[end];
+    const tp_link *links = kept->base.links[end];
+    for (size_t i = 0; i < count; i++)
+        nodes[i] = number_of(kept->nodes[end], nodes[i]);
+    for (size_t i = 0; i < count; i++)
+        if (nodes[i] < kept->base.header->nodes[end]) {
+            __builtin_prefetch(&links[starts[nodes[i]]]);
+            __builtin_prefetch(&links[starts[nodes[i] + 1]]);
+        }
+    for (size_t i = 0; i < count; i++)
+        if (nodes[i] < kept->base.header->nodes[end])
+            for (uint32_t first = starts[nodes[i]], k = first; k < starts[nodes[i] + 1] && k - first < PREFETCHED; k++)
+                __builtin_prefetch(&kept->nodes[!end]->last[links[k].far]);
 }
 
 uint64_t st_topology_degree(const st_topology *topology, uint32_t end, uint64_t node, uint64_t limit)

@@ -59,6 +59,8 @@ typedef struct st_link_range {
 /* Appends live edges in the order of their places. More can follow only if there are exactly `limit`. */
 sluice_status st_topology_list(const st_topology *topology, const st_link_range *range, st_link_array *links,
                                sluice_error *err);
+/* For nodes that are about to be listed, each of which would wait for four cache misses in turn. It overwrites `nodes`. */
+void st_topology_prefetch(const st_topology *topology, uint32_t end, uint64_t *nodes, size_t count);
 /* The number of live edges, or any number above `limit` if there are more. */
 uint64_t st_topology_degree(const st_topology *topology, uint32_t end, uint64_t node, uint64_t limit);
 /* The node for the hash of a live edge's endpoint. ST_NO_PLACE if the table is damaged. */
