@@ -4,6 +4,7 @@
 #include "store/read/reader.h"
 #include <string.h>
 
+/* An object store reports expired history with the same status, and a full pass is the remedy for that too. */
 sluice_status ad_redo_give_up(sluice_error *err)
 {
     return pf_fail(err, SLUICE_READ_SET_CHANGED, "the earlier plan cannot be reused");

@@ -3,7 +3,6 @@
  */
 #include "adapters/load/load_redo.h"
 
-/* An object store reports expired history with the same status, and a full pass is the remedy for that too. */
 sluice_status load_redo_kill(load_redo *redo, load_redo_type *of, uint64_t row, sluice_error *err)
 {
     wk_catalogue *rows = &((load_upsert_state *)redo->job->plan.state)->rows;

@@ -29,7 +29,7 @@ typedef struct sluice_query_options {
     const char *at;
     sluice_snapshot *snapshot;
     sluice_transaction *transaction; /* its commit takes the other members of `write` */
-    uint64_t memory;                 /* RESOURCE_LIMIT beyond so many bytes; 0: half of RAM */
+    uint64_t memory;                 /* bytes; RESOURCE_LIMIT if more cannot spill; 0: half of RAM */
     int64_t timeout_ms;              /* TIMEOUT after so long; 0: never */
 } sluice_query_options;
 

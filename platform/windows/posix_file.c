@@ -146,7 +146,6 @@ int win_fsync(int fd)
     return result_of(error == ERROR_INVALID_FUNCTION ? 0 : win_errno(error));
 }
 
-/* Only a pipe is waited for; anything else counts as ready, and then the read waits. */
 unsigned long long win_free_bytes(int fd)
 {
     IO_STATUS_BLOCK result;
@@ -157,6 +156,7 @@ unsigned long long win_free_bytes(int fd)
                : UINT64_MAX;
 }
 
+/* Only a pipe is waited for; anything else counts as ready, and then the read waits. */
 int win_poll(struct pollfd *input, int timeout_ms)
 {
     const pf_deadline deadline = pf_deadline_in_ms(timeout_ms);

@@ -77,6 +77,8 @@ def measure(engine: Engine, name: str, text: str, commits: Sequence[str], parame
     if not parameters:
         once("; first", engine.run, None)
     for values in parameters or [None] * 7:
+        if states and parameters:
+            engine.run(text, values)  # so that each state reads a key that was read before
         engine.commit(commits)
         once("", engine.run, values)
         if states and engine.name == "sluice":

@@ -31,9 +31,9 @@ def run(bench: Any) -> None:
     reads = {name: {"text": text, "commits": COMMITS} for name, text in PATTERNS.items()}
 
     def once(engine: str, number: int) -> None:
+        bench.remove("bounded/sluice/derived")  # each subject builds its own
         ran = case.keep(engine, case.work(engine, reads=reads), number)
         bench.results.add("bounded", case.name, engine, "anonymous memory", "MiB", number, ran.anonymous / 2**20)
 
-    # The limited subject is first, so that it cannot depend on derived files that the other has built.
     bench.in_turns("bounded", case.name, {engine: functools.partial(once, engine) for engine in (LIMITED, UNLIMITED)})
     bench.remove("bounded")
