@@ -26,7 +26,7 @@ unsigned pf_abandoned_count(void)
     return abandoned;
 }
 
-static void forget_abandoned(void)
+__attribute__((unused)) static void forget_abandoned(void) /* Windows does not fork */
 {
     abandoned = 0;
 }

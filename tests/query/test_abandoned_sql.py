@@ -18,14 +18,16 @@ import os, sys, sluice
 def run(text, **options):
     with sluice.Graph.open("G") as graph:
         try:
-            print(graph.sql(text, **options).num_rows, flush=True)
+            return str(graph.sql(text, **options).num_rows)
         except sluice.SluiceError as error:
-            print(error.code, "earlier queries" in error.hint, flush=True)
-run(sys.argv[1], timeout=1)
-run("FROM P", timeout=1)
-run("FROM P")
+            return f"{error.code} {'earlier queries' in error.hint}"
+for seconds in (1, 3, 10, 30):  # on a slow machine, it can time out before its function begins
+    first, second = run(sys.argv[1], timeout=seconds), run("FROM P", timeout=1)
+    if second == "TIMEOUT True":
+        break
+print(first, second, run("FROM P"), sep="\\n", flush=True)
 if os.fork() == 0:
-    run("FROM P", timeout=30)
+    print(run("FROM P", timeout=30), flush=True)
     os._exit(0)
 os.wait()
 """

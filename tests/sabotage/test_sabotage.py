@@ -98,7 +98,7 @@ for name in ("lease_not_checked", "leases_ignored"):
     DEFECTS[name] = ("bucket", "every_answer_is_true_and_nothing_is_lost")
     OUTSIDE[name] = "its graph is not on an object store"
 DEFECTS["stale_topology"] = ("topology", "it_follows_every_snapshot")
-DEFECTS["expansion_not_recorded"] = ("topology", "a_transaction_conflicts_with_a_change_of_the_edges_that_it_listed")
+DEFECTS["expansion_not_recorded"] = ("statement_reads", "each_probe_meets_the_writes_that_change_it")
 OUTSIDE.update(dict.fromkeys(("stale_topology", "expansion_not_recorded"), "its writers run no statements"))
 SMALL = ("verdict_not_renewed", "ref_believed", "effects_not_undone")  # and the minimiser makes small what these spoil
 
@@ -109,7 +109,7 @@ def program_of(test):
 
 def run(test, name, defect="", **more):
     """(did it pass, what it said). One that fails is not waited for any longer."""
-    environment = {**os.environ, "SLUICE_SABOTAGE": defect, "SLUICE_TEST": name, **more}
+    environment = {**os.environ, "SLUICE_SABOTAGE": defect, "SLUICE_TEST": name, "SLUICE_TEST_TOPOLOGY": "1", **more}
     environment.pop("SLUICE_LONG", None)  # the ordinary programs run the long forms
     said = b""
     with tempfile.TemporaryDirectory() as traces, \
