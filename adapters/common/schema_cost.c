@@ -152,6 +152,8 @@ sluice_status co_schema_judge(st_snapshot *base, const st_step *step, co_schema_
     case ST_STEP_OPEN:
     case ST_STEP_ADD_INDEX:
     case ST_STEP_DROP_INDEX:
+    case ST_STEP_ADD_RULE:
+    case ST_STEP_DROP_RULE:
     case ST_STEP_KIND_COUNT:
         break;
     }

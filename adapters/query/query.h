@@ -11,7 +11,7 @@
 #include "coord/pool/fork.h"
 #include "coord/queue/companion.h"
 #include "platform/clock.h"
-#include "query/graph/graph_index.h"
+#include "query/graph/graph_rules.h"
 #include "query/query.h"
 
 typedef struct co_query_result co_query_result;

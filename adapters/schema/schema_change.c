@@ -153,6 +153,8 @@ static bool depends_on_rows(const st_step *step)
     case ST_STEP_OPEN:
     case ST_STEP_ADD_INDEX:
     case ST_STEP_DROP_INDEX:
+    case ST_STEP_ADD_RULE:
+    case ST_STEP_DROP_RULE:
     case ST_STEP_KIND_COUNT:
         break;
     }

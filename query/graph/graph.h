@@ -175,15 +175,4 @@ sluice_status qy_graph_set_label(qy_graph *graph, qy_ref node, qy_name *label, b
 /* Deleting twice does nothing. `detach`: a node's relationships too. */
 sluice_status qy_graph_delete(qy_graph *graph, qy_ref element, bool detach, sluice_error *err);
 
-/* ---- unique constraints on nodes ---- */
-
-/* CREATE CONSTRAINT ... IS UNIQUE. Existing rows are checked at the commit. `lenient`: IF NOT EXISTS. The name that a
- * statement gives is not stored: a constraint is called by its label and properties, as in "Person_email". */
-sluice_status qy_graph_add_constraint(qy_graph *graph, qy_name *label, const qy_names *properties, bool lenient,
-                                      sluice_error *err);
-/* DROP CONSTRAINT, by that name. `lenient`: IF EXISTS. */
-sluice_status qy_graph_drop_constraint(qy_graph *graph, const qy_name *name, bool lenient, sluice_error *err);
-/* SHOW CONSTRAINTS: a list of rows, each a list of name, type, entityType, labelsOrTypes and properties. */
-sluice_status qy_graph_constraints(qy_graph *graph, pf_arena *arena, qy_value *ret_rows, sluice_error *err);
-
 #endif

@@ -9,8 +9,8 @@
  *   graph_expand.c   relationships by their nodes
  *   graph_links.c    the stored edges of one table at a node
  *   graph_write.c    pending writes
- *   graph_schema.c   which type and column a write goes to; schema growth; constraints
- *   graph_index.c    definitions of indexes
+ *   graph_schema.c   which type and column a write goes to; schema growth
+ *   graph_rules.c    definitions of constraints and indexes
  *   effect.c         the net effect, for a commit
  *
  * A reference's `table` is an index into the graph's tables, which are the snapshot's types followed by those that
@@ -21,7 +21,7 @@
 #define QUERY_GRAPH_GRAPH_IMPL_H
 
 #include "query/graph/effect.h"
-#include "query/graph/graph_index.h"
+#include "query/graph/graph_rules.h"
 #include "query/run/procedures.h"
 #include "query/value/convert.h"
 #include "store/fragment/key.h"
@@ -90,8 +90,9 @@ typedef struct qy_table {
     qy_pending_rows pending, stale;
     qy_lookup changed; /* pending rows by place */
     struct qy_index *indexes;
-    bool scanned;   /* recorded as read entirely */
-    uint64_t noted; /* the row that was last recorded as read */
+    bool scanned;     /* recorded as read entirely */
+    uint64_t settled; /* the id of a property whose column is known to have a value */
+    uint64_t noted;   /* the row that was last recorded as read */
     /* Without a key, a new row's id is `first_id` plus its index in `pending`. If no such id was shown, the commit assigns
      * its own instead, which take less space. */
     uint64_t first_id;
@@ -289,6 +290,8 @@ sluice_status qy_check_not_deleted(qy_graph *graph, qy_ref row, sluice_error *er
 
 /* ---- graph_schema.c; each adds to an open schema what is missing, and fails for a closed one ---- */
 
+sluice_status qy_table_for(qy_graph *graph, uint64_t id, qy_table **ret_table,
+                           sluice_error *err); /* of a type that exists */
 sluice_status qy_node_table(qy_graph *graph, qy_value labels, qy_table **ret_table, sluice_error *err);
 sluice_status qy_edge_table(qy_graph *graph, qy_table *from, const qy_name *label, qy_table *to, qy_table **ret_table,
                             sluice_error *err);
@@ -297,11 +300,16 @@ sluice_status qy_allow_labels(qy_graph *graph, qy_table *table, qy_value labels,
 /* The column for a value that is not null: the property's own, or `_extra`. *value becomes what will be read back. */
 sluice_status qy_place_value(qy_graph *graph, qy_ref row, qy_name *name, qy_value *value, int *ret_column,
                              sluice_error *err);
-/* The column of a property. One that is added has this type. */
-sluice_status qy_need_column(qy_graph *graph, qy_table *table, qy_name *name, st_type type, uint32_t *ret_column,
-                             sluice_error *err);
-/* The table's type in the schema that the commit publishes, for a change that leaves its properties alone. */
-sluice_status qy_change_type(qy_graph *graph, const qy_table *table, st_type_def **ret_type, sluice_error *err);
+/* Gives the property a column of this type, unless it has one or the type takes none. */
+sluice_status qy_want_column(qy_graph *graph, qy_table *table, qy_name *name, st_type type, sluice_error *err);
+/* Around any change of graph->grown, the schema that the commit publishes. The second returns `status`. */
+sluice_status qy_schema_begin(qy_graph *graph, sluice_error *err);
+sluice_status qy_schema_end(qy_graph *graph, sluice_status status);
+/* st_rules_relax, if that changes anything. */
+sluice_status qy_relax_rules(qy_graph *graph, qy_table *table, int column, sluice_error *err);
+
+/* ---- graph_rules.c ---- */
+
 /* Is there a constraint of this name, or has the running statement dropped it? */
 bool qy_knows_constraint(const qy_graph *graph, const qy_name *name);
 

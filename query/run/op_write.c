@@ -1,7 +1,7 @@
 /*
  * The operators that write. A change to null does nothing.
  */
-#include "query/graph/graph_index.h"
+#include "query/graph/graph_rules.h"
 #include "query/run/run.h"
 
 #define AN_ELEMENT "a node or relationship"
@@ -187,21 +187,13 @@ static sluice_status apply_update(qy_run *run, const qy_op *op, const qy_update 
     case QY_U_DETACH_DELETE:
         PF_TRY(qy_eval(run, update->target, &value));
         return delete_value(run, value, update->kind == QY_U_DETACH_DELETE);
-    case QY_U_CREATE_INDEX:
+    case QY_U_CREATE_RULE:
         value = qy_null();
         if (update->value)
             PF_TRY(qy_eval(run, update->value, &value));
-        return qy_graph_create_index(run->graph, update->index, value, run->cx.err);
-    case QY_U_DROP_INDEX:
-        return qy_graph_drop_index(run->graph, update->index, run->cx.err);
-    case QY_U_DROP_CONSTRAINT:
-    case QY_U_DROP_CONSTRAINT_IF_PRESENT:
-        return qy_graph_drop_constraint(run->graph, update->names.items,
-                                        update->kind == QY_U_DROP_CONSTRAINT_IF_PRESENT, run->cx.err);
+        return qy_graph_create_rule(run->graph, update->rule, value, run->cx.err);
     default:
-        return qy_graph_add_constraint(run->graph, update->names.items,
-                                       &(qy_names){update->names.items + 1, update->names.count - 1},
-                                       update->kind == QY_U_CONSTRAINT_IF_ABSENT, run->cx.err);
+        return qy_graph_drop_rule(run->graph, update->rule, run->cx.err);
     }
 }
 

@@ -1,5 +1,5 @@
 #include "query/run/procedures.h"
-#include "query/graph/graph_index.h"
+#include "query/graph/graph_rules.h"
 #include "query/run/procedure_listing.h"
 #include "query/run/procedure_search.h"
 
@@ -36,7 +36,7 @@ static sluice_status call_constraints(const qy_procedure *self, qy_graph *graph,
                                       pf_arena *arena, qy_value *rows, sluice_error *err)
 {
     (void)self, (void)arguments;
-    return qy_graph_constraints(graph, arena, rows, err);
+    return qy_graph_rules(graph, true, arena, rows, err);
 }
 
 static const qy_procedure_field index_fields[] = {{"name", "STRING"},       {"type", "STRING"},
@@ -47,7 +47,7 @@ static sluice_status call_indexes(const qy_procedure *self, qy_graph *graph, con
                                   qy_value *rows, sluice_error *err)
 {
     (void)self, (void)arguments;
-    return qy_graph_indexes(graph, arena, rows, err);
+    return qy_graph_rules(graph, false, arena, rows, err);
 }
 
 /* What Bolt clients ask a server. They choose their syntax by the version, which is that of Neo4j's dialect. */

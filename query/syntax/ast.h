@@ -112,12 +112,8 @@ enum {
     QY_U_REMOVE_LABELS,
     QY_U_DELETE, /* target */
     QY_U_DETACH_DELETE,
-    QY_U_CREATE_INDEX, /* index; value: its options, or NULL */
-    QY_U_DROP_INDEX,
-    QY_U_CONSTRAINT, /* names: the label, then the properties */
-    QY_U_CONSTRAINT_IF_ABSENT,
-    QY_U_DROP_CONSTRAINT, /* names: its name */
-    QY_U_DROP_CONSTRAINT_IF_PRESENT
+    QY_U_CREATE_RULE, /* rule; value: its options, or NULL */
+    QY_U_DROP_RULE
 };
 
 typedef struct qy_update {
@@ -126,7 +122,7 @@ typedef struct qy_update {
     qy_pattern *pattern;
     qy_expr *target, *value;
     qy_names names;
-    struct qy_index_command *index;
+    struct qy_rule_command *rule;
 } qy_update;
 typedef PF_ARRAY(qy_update) qy_updates;
 

@@ -35,10 +35,10 @@ static sluice_status bind_update(qy_binder *b, qy_update *update)
         if (target->kind == QY_X_HAS_LABELS)
             return QY_INVALID(b, target->at, "InvalidDelete", "DELETE cannot remove a label; use REMOVE");
         return qy_bind_typed(b, target, QY_ENTITIES | QY_IS(QY_PATH) | QY_IS(QY_LIST), "DELETE");
-    case QY_U_CREATE_INDEX:
+    case QY_U_CREATE_RULE:
         return update->value ? qy_bind_typed(b, update->value, QY_IS(QY_MAP), "OPTIONS") : SLUICE_OK;
-    case QY_U_DROP_CONSTRAINT_IF_PRESENT: /* the name may be one that CREATE CONSTRAINT was given and did not keep */
-        return qy_mention_names(b, QY_NAME_CONSTRAINT, update->names.items, 1);
+    case QY_U_DROP_RULE: /* the name may be one that an older release was given and did not keep */
+        return qy_mention_names(b, QY_NAME_CONSTRAINT, update->names.items, update->names.count);
     default:
         return SLUICE_OK;
     }

@@ -221,58 +221,6 @@ static sluice_status parse_foreach(qy_parser *p, qy_clause *clause)
     return qy_expect(p, ')');
 }
 
-/* The rest of CREATE CONSTRAINT [name] [IF NOT EXISTS] FOR (n:Label) REQUIRE n.a IS UNIQUE, or (n.a, n.b). */
-static sluice_status parse_constraint(qy_parser *p, qy_clause *clause)
-{
-    qy_update update = {0};
-    qy_name name;
-    uint32_t node, symbol;
-    if (qy_is_name(p->token) && !qy_is_words(p, p->token, "IF NOT") && p->token[1].kind != '(')
-        p->token++;
-    update.kind = qy_accept_words(p, "IF NOT EXISTS") ? QY_U_CONSTRAINT_IF_ABSENT : QY_U_CONSTRAINT;
-    if (!qy_accept_words(p, "ON"))
-        PF_TRY(qy_expect_words(p, "FOR"));
-    if (qy_starts_pattern(p, p->token))
-        return QY_REFUSE(p, p->token->at, "a constraint on relationships");
-    PF_TRY(qy_expect(p, '('));
-    PF_TRY(qy_parse_symbol(p, &node));
-    PF_TRY(qy_expect(p, ':'));
-    PF_TRY(qy_parse_name(p, "a label", &name));
-    PF_TRY(qy_names_add(p->arena, &update.names, name, p->err));
-    PF_TRY(qy_expect(p, ')'));
-    if (!qy_accept_words(p, "ASSERT"))
-        PF_TRY(qy_expect_words(p, "REQUIRE"));
-    bool several = qy_accept(p, '(');
-    do {
-        PF_TRY(qy_parse_symbol(p, &symbol));
-        if (symbol != node)
-            return QY_INVALID(p, p->token[-1].at, "UndefinedVariable", "expected the variable %s",
-                              p->ast->symbols.items[node]);
-        PF_TRY(qy_expect(p, '.'));
-        PF_TRY(qy_parse_name(p, "the name of a property", &name));
-        PF_TRY(qy_names_add(p->arena, &update.names, name, p->err));
-    } while (several && qy_accept(p, ','));
-    if (several)
-        PF_TRY(qy_expect(p, ')'));
-    if (!qy_accept_words(p, "IS UNIQUE") && !qy_accept_words(p, "IS NODE UNIQUE"))
-        return QY_REFUSE(p, p->token->at, "a constraint other than IS UNIQUE");
-    return QY_PUSH(p, &clause->updates, update);
-}
-
-/* The rest of DROP CONSTRAINT name [IF EXISTS]. */
-static sluice_status parse_drop_constraint(qy_parser *p, qy_clause *clause)
-{
-    qy_update update = {0};
-    qy_name name;
-    if (qy_is_name(p->token) && p->token[1].kind == '(')
-        return QY_HINT(p, QY_REFUSE(p, p->token->at, "DROP CONSTRAINT with a pattern"),
-                       "give the name that SHOW CONSTRAINTS lists");
-    PF_TRY(qy_parse_name(p, "the name of a constraint", &name));
-    PF_TRY(qy_names_add(p->arena, &update.names, name, p->err));
-    update.kind = qy_accept_words(p, "IF EXISTS") ? QY_U_DROP_CONSTRAINT_IF_PRESENT : QY_U_DROP_CONSTRAINT;
-    return QY_PUSH(p, &clause->updates, update);
-}
-
 /* ---- CALL ---- */
 
 static sluice_status find_procedure(qy_parser *p, uint32_t at, const char *name, const qy_procedure **ret)
@@ -430,7 +378,7 @@ static const clause_form forms[] = {
     {"WITH", parse_projection, .kind = QY_C_WITH},
     {"OPTIONAL MATCH", parse_optional_match, .kind = QY_C_MATCH},
     {"UNWIND", parse_unwind, .kind = QY_C_UNWIND},
-    {"CREATE CONSTRAINT", parse_constraint, QY_C_UPDATE, .access = QY_DEFINES, .command = true},
+    {"CREATE CONSTRAINT", qy_parse_create_constraint, QY_C_UPDATE, .access = QY_DEFINES, .command = true},
     {"CREATE INDEX", qy_parse_create_index, QY_C_UPDATE, .access = QY_DEFINES, .command = true},
     {"CREATE RANGE INDEX", qy_parse_create_index, QY_C_UPDATE, .access = QY_DEFINES, .command = true},
     {"CREATE TEXT INDEX", qy_parse_create_index, QY_C_UPDATE, .access = QY_DEFINES, .command = true},
@@ -450,8 +398,8 @@ static const clause_form forms[] = {
     {"SHOW INDEXES", parse_show_indexes, QY_C_PROCEDURE, .command = true},
     {"SHOW INDEX", parse_show_indexes, QY_C_PROCEDURE, .command = true},
     {"SHOW", .hint = "only SHOW CONSTRAINTS and SHOW INDEXES are; see also CALL db.labels()"},
-    {"DROP CONSTRAINT", parse_drop_constraint, QY_C_UPDATE, .access = QY_DEFINES, .command = true},
-    {"DROP INDEX", qy_parse_drop_index, QY_C_UPDATE, .access = QY_DEFINES, .command = true},
+    {"DROP CONSTRAINT", qy_parse_drop_rule, QY_C_UPDATE, .access = QY_DEFINES, .command = true},
+    {"DROP INDEX", qy_parse_drop_rule, QY_C_UPDATE, .access = QY_DEFINES, .command = true},
     {"DROP", .hint = "change the schema with `sluice schema apply GRAPH FILE`"},
     {"LOAD CSV", .hint = "use the command load, or pass the rows as a parameter to UNWIND"},
     {"OPTIONAL CALL", .hint = "use OPTIONAL MATCH inside the subquery"},

@@ -82,9 +82,10 @@ sluice_status qy_parse_query(qy_parser *p, qy_query **ret);
 /* Appends a clause to the last branch. If *query is NULL, it is made first. */
 sluice_status qy_add_clause(qy_parser *p, qy_query **query, uint8_t kind, qy_clause **ret);
 
-/* ---- parse_index.c: after the word INDEX ---- */
+/* ---- parse_rule.c: after the word INDEX ---- */
 
 sluice_status qy_parse_create_index(qy_parser *p, qy_clause *clause);
-sluice_status qy_parse_drop_index(qy_parser *p, qy_clause *clause);
+sluice_status qy_parse_create_constraint(qy_parser *p, qy_clause *clause);
+sluice_status qy_parse_drop_rule(qy_parser *p, qy_clause *clause);
 
 #endif

@@ -8,6 +8,7 @@
 #include "store/schema/constant.h"
 #include "store/schema/grow.h"
 #include "store/schema/index_forms.h"
+#include "store/schema/rule_forms.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -182,6 +183,7 @@ static sluice_status read_unique(const cJSON *item, const st_type_def *type, st_
     if (id >= type->next_unique || cJSON_GetArraySize(members) == 0)
         return corrupt(err, "a unique tuple");
     unique->id = (uint32_t)id;
+    unique->lookup = st_json_field(item, "lookup") != NULL;
     PF_TRY(read_members(members, type, &unique->properties, &unique->count, err));
     for (const st_unique *earlier = type->uniques; earlier < unique; earlier++)
         if (earlier->id == unique->id)
@@ -278,6 +280,7 @@ static sluice_status read_type(const cJSON *object, st_schema *schema, sluice_er
     PF_TRY(read_properties(object, type, err));
     PF_TRY(read_key(object, type, err));
     PF_TRY(st_indexes_decode(object, type, err));
+    type->shared = st_json_field(object, "shared") != NULL;
     type->labeled = st_json_field(object, "labels") != NULL;
     PF_TRY(read_labels(object, "labels", &type->labels, err));
     PF_TRY(read_labels(object, "other_labels", &type->other_labels, err));
@@ -375,8 +378,11 @@ static sluice_status read_head(const cJSON *document, st_schema *schema, sluice_
 {
     if (st_json_check_format(document, ST_SCHEMA_FORMAT_1, NULL) != SLUICE_OK &&
         st_json_check_format(document, ST_SCHEMA_FORMAT_2, NULL) != SLUICE_OK &&
-        st_json_check_format(document, ST_SCHEMA_FORMAT_3, NULL) != SLUICE_OK)
-        PF_TRY(st_json_check_format(document, ST_SCHEMA_FORMAT_4, err));
+        st_json_check_format(document, ST_SCHEMA_FORMAT_3, NULL) != SLUICE_OK &&
+        st_json_check_format(document, ST_SCHEMA_FORMAT_4, NULL) != SLUICE_OK)
+        PF_TRY(st_json_check_format(document, ST_SCHEMA_FORMAT_5, err));
+    PF_TRY(st_rules_decode(st_json_field(document, "rules"), schema, err));
+    PF_TRY(read_labels(document, "shared_labels", &schema->shared_labels, err));
     return read_growth(document, schema, err);
 }
 
@@ -437,6 +443,8 @@ sluice_status st_schema_decode(const void *bytes, size_t length, st_schema **ret
             return pf_fail_memory(err);
         status = st_document_decode(bytes, length, read_schema, write_schema, schema, err);
     }
+    if (status == SLUICE_OK)
+        status = st_rules_imply(schema, err);
     if (status == SLUICE_OK)
         *ret_schema = schema;
     else

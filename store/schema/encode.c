@@ -8,8 +8,18 @@
 #include "store/format/json.h"
 #include "store/schema/constant.h"
 #include "store/schema/index_forms.h"
-#include "store/schema/labels.h"
+#include "store/schema/rule_forms.h"
 #include <string.h>
+
+#define FORMAT_4_COUNT_MAX 1024u /* of types, and of labels in a set */
+
+void st_schema_write_flag(st_json *json, const char *name, bool value)
+{
+    if (!value)
+        return;
+    st_json_name(json, name);
+    st_json_bool(json, true);
+}
 
 static void write_constant(st_json *json, const char *name, const st_value *value, pf_buffer *scratch)
 {
@@ -86,11 +96,13 @@ static void write_uniques(st_json *json, const st_type_def *type, bool ids)
         st_json_name(json, "next_unique");
         st_json_u64(json, type->next_unique);
     }
-    if (type->unique_count == 0)
+    if (ids ? type->unique_count == 0 : !st_type_declares_unique(type))
         return;
     st_json_name(json, "unique");
     st_json_array(json);
     for (uint32_t i = 0; i < type->unique_count; i++) {
+        if (!ids && type->uniques[i].lookup)
+            continue;
         if (ids) {
             st_json_object(json);
             st_json_name(json, "id");
@@ -98,6 +110,7 @@ static void write_uniques(st_json *json, const st_type_def *type, bool ids)
             st_json_name(json, "properties");
         }
         write_members(json, type, type->uniques[i].properties, type->uniques[i].count, ids);
+        st_schema_write_flag(json, "lookup", type->uniques[i].lookup);
         if (ids)
             st_json_object_end(json);
     }
@@ -143,6 +156,7 @@ static void write_type(st_json *json, const st_schema *schema, const st_type_def
     st_json_text(json, type->name);
     st_json_name(json, "kind");
     st_json_text(json, type->edge ? "edge" : "node");
+    st_schema_write_flag(json, "shared", type->shared);
     if (type->labeled)
         st_labels_write(json, "labels", &type->labels);
     if (type->other_labels.count > 0)
@@ -177,8 +191,25 @@ static bool belongs(const st_schema *schema, const st_type_def *only, uint32_t i
     return !only || type == only || (only->edge && (i == only->from || i == only->to));
 }
 
+static bool needs_format_5(const st_type_def *type, bool ids, bool indexes)
+{
+    bool needs =
+        type->shared || type->labels.count > FORMAT_4_COUNT_MAX || type->other_labels.count > FORMAT_4_COUNT_MAX;
+    for (uint32_t i = 0; i < type->unique_count && ids; i++)
+        needs |= type->uniques[i].lookup;
+    for (uint32_t i = 0; i < type->index_count && ids && indexes; i++)
+        needs |= type->indexes[i].derived;
+    return needs;
+}
+
 static const char *format_of(const st_schema *schema, const st_type_def *only, bool ids)
 {
+    if (!only && (schema->type_count > FORMAT_4_COUNT_MAX || schema->shared_labels.count > 0 ||
+                  (schema->rule_count > 0 && schema->rules[0].listed)))
+        return ST_SCHEMA_FORMAT_5;
+    for (uint32_t i = 0; i < schema->type_count; i++)
+        if (belongs(schema, only, i) && needs_format_5(&schema->types[i], ids, !only))
+            return ST_SCHEMA_FORMAT_5;
     if (!only && st_schema_has_indexes(schema)) /* a fragment's description of its type omits them */
         return ST_SCHEMA_FORMAT_4;
     bool extended = false, labels = !only && (schema->open || (ids && schema->retired_count > 0));
@@ -197,10 +228,7 @@ static const char *format_of(const st_schema *schema, const st_type_def *only, b
 
 static void write_growth(st_json *json, const st_schema *schema, bool ids)
 {
-    if (schema->open) {
-        st_json_name(json, "open");
-        st_json_bool(json, true);
-    }
+    st_schema_show_head(json, schema);
     if (!ids || schema->retired_count == 0)
         return;
     st_json_name(json, "retired");

@@ -6,7 +6,8 @@
 #include "platform/check.h"
 #include "store/schema/constant.h"
 #include "store/schema/grow.h"
-#include "store/schema/indexes.h"
+#include "store/schema/renames.h"
+#include "store/schema/rules.h"
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -37,6 +38,8 @@ static const char *const names[] = {
     [ST_STEP_OPEN] = "change-open",
     [ST_STEP_ADD_INDEX] = "add-index",
     [ST_STEP_DROP_INDEX] = "drop-index",
+    [ST_STEP_ADD_RULE] = "add-rule",
+    [ST_STEP_DROP_RULE] = "drop-rule",
 };
 
 const char *st_step_name(st_step_kind kind)
@@ -371,7 +374,8 @@ static sluice_status compare_uniques(comparison *c, const st_type_def *older, co
                         .property_after = -1,
                         .unique = unique};
         members_text(type, unique->properties, unique->count, members, sizeof members);
-        if (!st_type_find_unique(older, unique->id))
+        const st_unique *was = st_type_find_unique(older, unique->id);
+        if (!unique->lookup && (!was || was->lookup))
             PF_TRY(add_step(c, step, "%s: (%s) is unique from now on", type->name, members));
     }
     for (uint32_t i = 0; i < older->unique_count; i++) {
@@ -383,7 +387,8 @@ static sluice_status compare_uniques(comparison *c, const st_type_def *older, co
                         .property_after = -1,
                         .unique = unique};
         members_text(older, unique->properties, unique->count, members, sizeof members);
-        if (!st_type_find_unique(type, unique->id))
+        const st_unique *now = st_type_find_unique(type, unique->id);
+        if (!unique->lookup && (!now || (now->lookup && !st_rules_find_tuple(c->newer, type, now))))
             PF_TRY(add_step(c, step, "%s: (%s) is not unique any more", type->name, members));
     }
     return SLUICE_OK;
@@ -396,9 +401,22 @@ static sluice_status compare_indexes(comparison *c, const st_type_def *type, con
     step.kind = kind;
     for (uint32_t i = 0; i < type->index_count; i++) {
         const st_index_def *def = &type->indexes[i];
-        if (!st_index_same(type, def, other, st_type_find_index(other, def->name)))
+        if (!def->derived && !st_index_same(type, def, other, st_type_find_index(other, def->name)))
             PF_TRY(add_step(c, step, "%s: the %s index %s is %s", step.after->name, st_index_kind_name(def->kind),
                             def->name, kind == ST_STEP_ADD_INDEX ? "added" : "dropped"));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status compare_rules(comparison *c, const st_schema *schema, const st_schema *other, st_step_kind kind)
+{
+    for (uint32_t i = 0; i < schema->rule_count && schema->rules[i].listed; i++) {
+        const st_rule *rule = &schema->rules[i];
+        if (!st_rules_find(other, rule, rule->name))
+            PF_TRY(add_step(c, (st_step){.kind = kind, .property_before = -1, .property_after = -1, .rule = rule},
+                            ":%s: the %s %s %s is %s", rule->scope.labels[0], st_rule_kind_name(rule->kind),
+                            st_rule_is_constraint(rule) ? "constraint" : "index", rule->name,
+                            kind == ST_STEP_ADD_RULE ? "added" : "dropped"));
     }
     return SLUICE_OK;
 }
@@ -462,21 +480,23 @@ static sluice_status compare_types(comparison *c)
         if (!st_schema_find_table(c->newer, type->table))
             PF_TRY(add_step(c, step, "%s is dropped", type->name));
     }
-    return SLUICE_OK;
+    PF_TRY(compare_rules(c, c->older, c->newer, ST_STEP_DROP_RULE));
+    return compare_rules(c, c->newer, c->older, ST_STEP_ADD_RULE);
 }
 
 /* What the steps do not say and the canonical form does: the order of types, properties, tuples. */
-static sluice_status compare_order(comparison *c)
+static sluice_status compare_order(comparison *c,
+                                   sluice_status (*digest)(const st_schema *, pf_sha256 *, sluice_error *))
 {
     pf_sha256 older, newer;
     st_step step = {.kind = ST_STEP_ORDER, .property_before = -1, .property_after = -1};
     if (c->evolution->count > 0)
         return SLUICE_OK;
-    PF_TRY(st_schema_identity(c->older, &older, c->err));
+    PF_TRY(digest(c->older, &older, c->err));
     st_schema visible = *c->newer; /* retired ids are no step */
     visible.retired = c->older->retired;
     visible.retired_count = c->older->retired_count;
-    PF_TRY(st_schema_identity(&visible, &newer, c->err));
+    PF_TRY(digest(&visible, &newer, c->err));
     if (pf_sha256_equal(&older, &newer))
         return SLUICE_OK;
     return add_step(c, step, "types or properties are reordered");
@@ -488,18 +508,22 @@ sluice_status st_schema_evolve(const st_schema *older, st_schema *newer, st_evol
     sluice_status status;
     *ret_evolution = (st_evolution){0};
     PF_GOTO(status, failed, pair_types(&c, newer));
+    PF_GOTO(status, failed, st_schema_follow_renames(older, newer, err));
     for (uint32_t i = 0; i < newer->type_count; i++) {
         st_type_def *type = &newer->types[i];
         static const st_type_def nothing;
         const st_type_def *before = type->table ? st_schema_find_table(older, type->table) : &nothing;
         if (type->table)
             PF_GOTO(status, failed, pair_properties(&c, before, type));
-        pair_uniques(before, type);
         PF_GOTO(status, failed, st_type_inherit_labels(type, before, err));
+        PF_GOTO(status, failed, st_rules_derive(newer, type, err));
+        pair_uniques(before, type);
     }
+    for (uint32_t i = 0; i < older->shared_labels.count; i++)
+        PF_GOTO(status, failed, st_labels_add(&newer->shared_labels, older->shared_labels.names[i], err));
     PF_GOTO(status, failed, st_schema_inherit_retired(newer, older, err));
     PF_GOTO(status, failed, compare_types(&c));
-    PF_GOTO(status, failed, compare_order(&c));
+    PF_GOTO(status, failed, compare_order(&c, st_schema_shape));
     return SLUICE_OK;
 failed:
     st_evolution_free(ret_evolution);
@@ -513,7 +537,7 @@ sluice_status st_schema_compare(const st_schema *older, const st_schema *newer, 
     *ret_evolution = (st_evolution){0};
     sluice_status status = compare_types(&c);
     if (status == SLUICE_OK)
-        status = compare_order(&c);
+        status = compare_order(&c, st_schema_identity);
     if (status != SLUICE_OK)
         st_evolution_free(ret_evolution);
     return status;
@@ -537,6 +561,6 @@ void st_schema_assign_missing_ids(st_schema *schema, uint64_t next_table, uint64
             type->table = next_table++;
         for (uint32_t p = 0; p < type->property_count; p++)
             if (type->properties[p].id == 0)
-                type->properties[p].id = next_property++;
+                st_property_assign_id(schema, type, p, next_property++);
     }
 }

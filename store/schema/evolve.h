@@ -19,6 +19,7 @@
  * | checks looser or gone               | metadata                                                         |
  * | checks added or tighter             | the rows are checked                                             |
  * | add, drop an index                  | metadata; its files are built after the commit                   |
+ * | add, drop a listed rule             | as an index or a unique tuple; derived members are no step       |
  * | a unique tuple gone                 | metadata                                                         |
  * | a unique tuple added                | the rows are checked                                             |
  * | cardinality looser / tighter        | metadata / the rows are checked                                  |
@@ -57,6 +58,8 @@ typedef enum st_step_kind {
     ST_STEP_OPEN,
     ST_STEP_ADD_INDEX,
     ST_STEP_DROP_INDEX,
+    ST_STEP_ADD_RULE, /* a listed one; these two have no type */
+    ST_STEP_DROP_RULE,
     ST_STEP_KIND_COUNT
 } st_step_kind;
 const char *st_step_name(st_step_kind kind); /* "add-type", ...; static storage */
@@ -66,6 +69,7 @@ typedef struct st_step {
     const st_type_def *before, *after;   /* of the older and the newer schema; NULL: not in it */
     int property_before, property_after; /* indexes into their properties; -1: none */
     const st_unique *unique;             /* of the schema that has it */
+    const struct st_rule *rule;          /* likewise */
     char *text;                          /* for people: "Person.age: int32 becomes int64" (owned) */
 } st_step;
 

@@ -24,7 +24,7 @@ bool st_property_has_rule(const st_type_def *type, uint32_t property)
 {
     for (uint32_t u = 0; u < type->unique_count; u++)
         for (uint32_t i = 0; i < type->uniques[u].count; i++)
-            if (type->uniques[u].properties[i] == property)
+            if (type->uniques[u].properties[i] == property && !type->uniques[u].lookup)
                 return true;
     return st_property_has_check(&type->properties[property]);
 }

@@ -20,7 +20,7 @@ typedef struct st_extra { /* zeroed: no members */
 int st_hidden_column(const st_type_def *type, const char *name);
 /* Is the property required or checked? */
 bool st_property_has_check(const st_property *property);
-/* Is it that, or part of a unique constraint? */
+/* Is it that, or part of a declared unique tuple? */
 bool st_property_has_rule(const st_type_def *type, uint32_t property);
 
 /* The cell may be null. On success the caller frees `tree`. */

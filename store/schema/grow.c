@@ -7,11 +7,14 @@
 #include "store/schema/grow.h"
 #include "platform/check.h"
 #include "store/format/utf8.h"
+#include "store/schema/extra.h"
+#include "store/schema/rules.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#define SHARED        "shared"
 #define NAME_STEM_MAX 240u /* leaves room for a suffix that makes the name unique */
 
 /* ---- ids ---- */
@@ -87,6 +90,13 @@ static uint64_t derive_property_id(const st_schema *schema, uint64_t table, st_t
     return derive_id(schema, description, strlen(description));
 }
 
+void st_property_assign_id(const st_schema *schema, st_type_def *type, uint32_t index, uint64_t counted)
+{
+    st_property *property = &type->properties[index];
+    property->id =
+        property->inferred ? derive_property_id(schema, type->table, property->type, property->name) : counted;
+}
+
 static sluice_status append_property(st_schema *schema, st_type_def *type, st_property property, const char *name,
                                      sluice_error *err)
 {
@@ -114,24 +124,43 @@ sluice_status st_schema_add_property(st_schema *schema, uint64_t table, const ch
     PF_ASSERT(hidden ? hidden->nullable && hidden->type == type : st_name_is_valid(name, strlen(name), def->edge));
     (void)hidden;
     *ret_index = def->property_count;
-    return append_property(schema, def, (st_property){.type = type, .nullable = true}, name, err);
+    PF_TRY(append_property(schema, def, (st_property){.type = type, .nullable = true}, name, err));
+    return st_rules_derive(schema, def, err);
+}
+
+bool st_property_may_retype(const st_schema *schema, const st_type_def *type, uint32_t index, st_type wanted)
+{
+    const st_property *property = &type->properties[index];
+    if (st_property_is_hidden(property) || st_property_has_check(property) || property->default_value.present ||
+        (property->initial.present && !property->initial.is_null))
+        return false;
+    for (uint32_t i = 0; i < type->index_count; i++) { /* one without a label cannot become a listed rule */
+        const st_index_def *def = &type->indexes[i];
+        for (uint32_t k = 0; k < def->count && !def->derived && !st_index_label(type, def, 0); k++)
+            if (def->properties[k] == index && (def->kind == ST_INDEX_VECTOR || !st_index_accepts(def->kind, wanted)))
+                return false;
+    }
+    return !st_type_is_nested(wanted) || !st_property_has_rule(type, index) ||
+           st_rules_can_relax(schema, type, (int)index);
 }
 
 sluice_status st_schema_retype_property(st_schema *schema, uint64_t table, uint32_t index, st_type type,
                                         sluice_error *err)
 {
-    st_property *property = &find_type(schema, table)->properties[index];
+    st_type_def *def = find_type(schema, table);
+    st_property *property = &def->properties[index];
     uint64_t old = property->id;
-    PF_ASSERT(property->nullable && !property->default_value.present && !st_property_is_hidden(property));
+    PF_ASSERT(st_property_may_retype(schema, def, index, type));
+    PF_TRY(st_rules_before_retype(schema, def, index, type, err));
     property->id = derive_property_id(schema, table, type, property->name);
     property->type = type;
-    return st_schema_retire(schema, old, err);
+    PF_TRY(st_schema_retire(schema, old, err));
+    return st_rules_derive(schema, def, err);
 }
 
-sluice_status st_schema_add_unique(st_schema *schema, uint64_t table, const uint32_t *properties, uint32_t count,
-                                   sluice_error *err)
+sluice_status st_type_add_unique(st_type_def *type, const uint32_t *properties, uint32_t count, bool lookup,
+                                 sluice_error *err)
 {
-    st_type_def *type = find_type(schema, table);
     PF_ASSERT(count > 0);
     if (type->unique_count == ST_SCHEMA_UNIQUES_MAX || count > ST_KEY_MEMBERS_MAX)
         return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a type has at most %u unique constraints of %u properties each",
@@ -144,13 +173,13 @@ sluice_status st_schema_add_unique(st_schema *schema, uint64_t table, const uint
     if (!members)
         return pf_fail_memory(err);
     memcpy(members, properties, count * sizeof *members);
-    uniques[type->unique_count++] = (st_unique){.id = type->next_unique++, .properties = members, .count = count};
+    uniques[type->unique_count++] =
+        (st_unique){.id = type->next_unique++, .properties = members, .count = count, .lookup = lookup};
     return SLUICE_OK;
 }
 
-void st_schema_drop_unique(st_schema *schema, uint64_t table, uint32_t index)
+void st_type_drop_unique(st_type_def *type, uint32_t index)
 {
-    st_type_def *type = find_type(schema, table);
     PF_ASSERT(index < type->unique_count);
     free(type->uniques[index].properties);
     type->unique_count--;
@@ -173,7 +202,10 @@ sluice_status st_schema_allow_label(st_schema *schema, uint64_t table, const cha
     PF_ASSERT(!type->edge);
     if (st_type_find_property(type, ST_PROPERTY_LABELS) < 0)
         PF_TRY(st_schema_add_property(schema, table, ST_PROPERTY_LABELS, ST_LIST_OF(ST_STRING), &index, err));
-    return st_type_has_label(type, label) ? SLUICE_OK : add_label(&type->other_labels, label, err);
+    if (st_type_may_have_label(type, label))
+        return SLUICE_OK;
+    PF_TRY(add_label(&type->other_labels, label, err));
+    return st_rules_derive(schema, type, err);
 }
 
 /* ---- types ---- */
@@ -246,29 +278,56 @@ done:
     return status;
 }
 
-sluice_status st_schema_add_edge_type(st_schema *schema, const char *label, uint64_t from, uint64_t to,
-                                      uint64_t *ret_table, sluice_error *err)
+/* `label` NULL: the shared one. */
+static sluice_status add_edge_type(st_schema *schema, const char *label, uint64_t from, uint64_t to,
+                                   uint64_t *ret_table, sluice_error *err)
 {
     const st_type_def *source = find_type(schema, from), *target = find_type(schema, to);
-    const char *const parts[] = {source->name, label, target->name};
+    const char *const parts[] = {source->name, label ? label : SHARED, target->name};
     st_type_def type = {.edge = true,
                         .identity = ST_EDGE_KEYED,
                         .from = (uint32_t)(source - schema->types),
                         .to = (uint32_t)(target - schema->types),
                         .max_out = ST_NO_LIMIT,
                         .max_in = ST_NO_LIMIT,
-                        .labeled = true};
+                        .labeled = true,
+                        .shared = !label};
     pf_buffer description = {0};
     sluice_status status;
     PF_ASSERT(!source->edge && !target->edge);
-    PF_GOTO(status, done, add_label(&type.labels, label, err));
-    PF_GOTO(status, done,
-            pf_buffer_append_format(&description, err, "edge\n%" PRIu64 "\n%" PRIu64 "\n%s", from, to, label));
+    PF_GOTO(status, done, label ? add_label(&type.labels, label, err) : SLUICE_OK);
+    PF_GOTO(
+        status, done,
+        pf_buffer_append_format(&description, err, "edge\n%" PRIu64 "\n%" PRIu64 "\n%s", from, to, label ? label : ""));
     PF_GOTO(status, done, name_type(schema, &type, parts, 3, err));
     status = insert_type(schema, &type, &description, ret_table, err);
 done:
     pf_buffer_free(&description);
     st_labels_free(&type.labels);
+    free(type.name);
+    return status;
+}
+
+sluice_status st_schema_add_edge_type(st_schema *schema, const char *label, uint64_t from, uint64_t to,
+                                      uint64_t *ret_table, sluice_error *err)
+{
+    PF_ASSERT(label);
+    return add_edge_type(schema, label, from, to, ret_table, err);
+}
+
+sluice_status st_schema_add_shared_type(st_schema *schema, uint64_t from, uint64_t to, uint64_t *ret_table,
+                                        sluice_error *err)
+{
+    st_type_def type = {.labeled = true, .shared = true};
+    uint8_t description[] = SHARED;
+    if (from) {
+        PF_TRY(add_edge_type(schema, NULL, from, to, ret_table, err));
+        return append_property(schema, find_type(schema, *ret_table), (st_property){.type = ST_STRING},
+                               ST_PROPERTY_LABEL, err);
+    }
+    PF_TRY(name_type(schema, &type, &(const char *){SHARED}, 1, err));
+    const sluice_status status =
+        insert_type(schema, &type, &(pf_buffer){.data = description, .length = strlen(SHARED)}, ret_table, err);
     free(type.name);
     return status;
 }

@@ -9,6 +9,7 @@
  * processes or branches that add the same thing give it the same id, which lets their schemas merge. An id that is in
  * use or `retired` is skipped: a property that is dropped and added again must not find its old values.
  *
+ * Each call renews the derived members of the type that it changes (rules.h).
  * Before committing the schema, call st_table_make_folders for each new table.
  */
 #ifndef STORE_SCHEMA_GROW_H
@@ -18,6 +19,14 @@
 
 #define ST_DERIVED_ID_FIRST (UINT64_C(1) << 40) /* derived ids are below twice this; control/ never counts so far */
 
+/* Did a value decide the property's type, rather than a schema file? Its column then converts no value that `_extra` can
+ * keep as it is. */
+static inline bool st_property_is_inferred(const st_property *property)
+{
+    return (property->id ? property->id >= ST_DERIVED_ID_FIRST : property->inferred) &&
+           !st_property_is_hidden(property);
+}
+
 /* A node type with these labels (any order, possibly none) and the key `_id`, named after the labels.
  * INVALID_NAME unless st_label_is_valid. */
 sluice_status st_schema_add_node_type(st_schema *schema, const char *const *labels, uint32_t count, uint64_t *ret_table,
@@ -25,22 +34,29 @@ sluice_status st_schema_add_node_type(st_schema *schema, const char *const *labe
 /* An edge type between two node tables with the key `_id`, named FROM_label_TO. */
 sluice_status st_schema_add_edge_type(st_schema *schema, const char *label, uint64_t from, uint64_t to,
                                       uint64_t *ret_table, sluice_error *err);
+/* The shared node type if `from` is 0; else the shared edge type between two node tables (placement.h). */
+sluice_status st_schema_add_shared_type(st_schema *schema, uint64_t from, uint64_t to, uint64_t *ret_table,
+                                        sluice_error *err);
 /* A nullable property, last in the type. The name is new, and passes st_name_is_valid or is ST_PROPERTY_LABELS
  * (ST_LIST_OF(ST_STRING)) or ST_PROPERTY_EXTRA (ST_JSON). */
 sluice_status st_schema_add_property(st_schema *schema, uint64_t table, const char *name, st_type type,
                                      uint32_t *ret_index, sluice_error *err);
-/* Replaces a property that no row has a value for, and that has no default or checks, by one of another type. It keeps
- * its name, index and unique constraints, and gets the id that st_schema_add_property would give it. */
+/* May the property take the type of its first value, provided that no row has one? */
+bool st_property_may_retype(const st_schema *schema, const st_type_def *type, uint32_t index, st_type wanted);
+/* Replaces such a property by one of another type. It keeps its name, index and rules, and gets the id that
+ * st_schema_add_property would give it. */
 sluice_status st_schema_retype_property(st_schema *schema, uint64_t table, uint32_t index, st_type type,
                                         sluice_error *err);
 /* Lets `_labels` of a node type hold the label, adding that property too if it is absent. May change nothing. */
 sluice_status st_schema_allow_label(st_schema *schema, uint64_t table, const char *label, sluice_error *err);
-/* A unique constraint on properties, by index. The caller checks the existing rows. */
-sluice_status st_schema_add_unique(st_schema *schema, uint64_t table, const uint32_t *properties, uint32_t count,
-                                   sluice_error *err);
-/* Removes the type's unique constraint with this index. Its id is not used again. */
-void st_schema_drop_unique(st_schema *schema, uint64_t table, uint32_t index);
+/* A tuple of properties, by index. For a declared one, the caller checks the rows and calls st_rules_add. */
+sluice_status st_type_add_unique(st_type_def *type, const uint32_t *properties, uint32_t count, bool lookup,
+                                 sluice_error *err);
+/* Removes the tuple with this index. Its id is not used again. */
+void st_type_drop_unique(st_type_def *type, uint32_t index);
 
+/* Gives a property of a schema file its id: `counted`, or a derived one if the file calls it inferred. */
+void st_property_assign_id(const st_schema *schema, st_type_def *type, uint32_t index, uint64_t counted);
 /* Gives the types and properties that a load adds, and that st_schema_evolve has left without ids, derived ones. */
 sluice_status st_schema_derive_missing_ids(st_schema *schema, sluice_error *err);
 

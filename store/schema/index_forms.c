@@ -1,5 +1,6 @@
 /* See index_forms.h. */
 #include "store/schema/index_forms.h"
+#include "store/schema/labels.h"
 
 static bool find_kind(const char *name, st_index_kind *ret_kind)
 {
@@ -104,9 +105,14 @@ static bool decode_index(const cJSON *index, const st_type_def *type, st_index_d
         properties[count++] = (uint32_t)st_type_find_property_id(type, id);
     }
     const char *option = st_index_option_name(kind);
-    if (st_index_define(type, kind, properties, count,
-                        option ? cJSON_GetStringValue(st_json_field(index, option)) : NULL, ret_def, NULL) != SLUICE_OK)
+    const bool derived = st_json_field(index, "derived") != NULL;
+    if ((derived ? st_index_define_search : st_index_define)(
+            type, kind, properties, count, option ? cJSON_GetStringValue(st_json_field(index, option)) : NULL, ret_def,
+            NULL) != SLUICE_OK)
         return false;
+    ret_def->derived = derived;
+    if (derived && st_json_get_u64(index, "dimensions", &id, NULL) == SLUICE_OK && id <= ST_VECTOR_LENGTH_MAX)
+        ret_def->dimensions = (uint32_t)id;
     const cJSON *labels = st_json_field(index, "labels");
     cJSON_ArrayForEach(item, labels)
     {
@@ -151,17 +157,27 @@ static void write_on(st_json *json, const st_type_def *type, const st_index_def 
 
 void st_indexes_write(st_json *json, const st_type_def *type, bool ids)
 {
-    if (type->index_count == 0)
+    bool any = false;
+    for (uint32_t i = 0; i < type->index_count; i++)
+        any |= ids || !type->indexes[i].derived;
+    if (!any)
         return;
     st_json_name(json, "indexes");
     st_json_object(json);
     for (const st_index_def *def = type->indexes; def < type->indexes + type->index_count; def++) {
+        if (def->derived && !ids)
+            continue;
         st_json_name(json, def->name);
         st_json_object(json);
         st_json_named_text(json, "kind", st_index_kind_name(def->kind));
         write_on(json, type, def, ids);
         if (st_index_option_name(def->kind))
             st_json_named_text(json, st_index_option_name(def->kind), def->option);
+        if (def->dimensions) {
+            st_json_name(json, "dimensions");
+            st_json_u64(json, def->dimensions);
+        }
+        st_schema_write_flag(json, "derived", def->derived);
         if (def->labels[0]) {
             st_json_name(json, "labels");
             st_json_array(json);

@@ -12,7 +12,7 @@
 /* `object` is the type's; its properties have been read. */
 sluice_status st_indexes_parse(const st_schema_parser *parser, const st_node *object, st_type_def *type);
 sluice_status st_indexes_decode(const cJSON *object, st_type_def *type, sluice_error *err);
-/* Writes nothing for a type without indexes. */
+/* Writes nothing for a type without indexes. Derived ones are written only with `ids`. */
 void st_indexes_write(st_json *json, const st_type_def *type, bool ids);
 
 #endif

@@ -69,9 +69,9 @@ bool st_search_accepts(st_index_kind kind, st_type type)
     return st_index_accepts(kind, type) || (kind == ST_INDEX_VECTOR && is_number_list(type));
 }
 
-static sluice_status find_option(const struct kind_rules *kind, const char *option, const char **ret_option,
-                                 sluice_error *err)
+sluice_status st_index_find_option(st_index_kind index, const char *option, const char **ret_option, sluice_error *err)
 {
+    const struct kind_rules *kind = &rules[index];
     char all[400] = "";
     size_t length = 0;
     PF_ASSERT(kind->option || !option);
@@ -126,7 +126,7 @@ sluice_status st_index_define(const st_type_def *type, st_index_kind kind, const
                                        type->properties[properties[i]].name);
         ret_def->properties[i] = properties[i];
     }
-    return find_option(own, option, &ret_def->option, err);
+    return st_index_find_option(kind, option, &ret_def->option, err);
 }
 
 sluice_status st_index_define_search(const st_type_def *type, st_index_kind kind, const uint32_t *properties,
@@ -135,7 +135,7 @@ sluice_status st_index_define_search(const st_type_def *type, st_index_kind kind
     if (kind != ST_INDEX_VECTOR || count != 1 || !is_number_list(type->properties[properties[0]].type))
         return st_index_define(type, kind, properties, count, option, ret_def, err);
     *ret_def = (st_index_def){.kind = kind, .properties = {properties[0]}, .count = 1};
-    return find_option(&rules[kind], option, &ret_def->option, err);
+    return st_index_find_option(kind, option, &ret_def->option, err);
 }
 
 const char *st_index_label(const st_type_def *type, const st_index_def *def, uint32_t index)
@@ -189,6 +189,7 @@ bool st_index_same(const st_type_def *a, const st_index_def *one, const st_type_
     if (!one || !two)
         return one == two;
     bool same = one->kind == two->kind && one->count == two->count && one->option == two->option &&
+                one->derived == two->derived && one->dimensions == two->dimensions &&
                 memcmp(one->labels, two->labels, sizeof one->labels) == 0;
     for (uint32_t i = 0; same && i < one->count; i++)
         same = a->properties[one->properties[i]].id == b->properties[two->properties[i]].id;

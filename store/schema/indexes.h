@@ -28,12 +28,16 @@ typedef struct st_index_def {
     st_index_kind kind;
     uint32_t properties[ST_INDEX_PROPERTIES_MAX]; /* indexes into the type's properties */
     uint32_t count;
-    const char *option; /* static; "" for a kind without one */
-    char labels[1024];  /* each ends with a zero byte, and an empty one ends them all; read with st_index_label */
+    const char *option;  /* static; "" for a kind without one */
+    uint32_t dimensions; /* of a derived vector index on a list of numbers; 0: any */
+    bool derived;        /* it serves rules (rules.h), which have the labels */
+    char labels[1024];   /* each ends with a zero byte, and an empty one ends them all; read with st_index_label */
 } st_index_def;
 
 const char *st_index_kind_name(st_index_kind kind);
 const char *st_index_option_name(st_index_kind kind); /* NULL for a kind without one */
+/* The static text of an option, or of the default if it is NULL. USAGE, with a hint. */
+sluice_status st_index_find_option(st_index_kind index, const char *option, const char **ret_option, sluice_error *err);
 /* Makes a definition without a name. `option` NULL: the default. USAGE, with a hint, if the properties or the option do
  * not suit the kind. */
 sluice_status st_index_define(const st_type_def *type, st_index_kind kind, const uint32_t *properties, uint32_t count,

@@ -77,7 +77,7 @@ bool st_type_has_label(const st_type_def *type, const char *label)
 
 bool st_type_may_have_label(const st_type_def *type, const char *label)
 {
-    return st_type_has_label(type, label) || st_labels_has(&type->other_labels, label);
+    return st_type_has_label(type, label) || st_labels_has(&type->other_labels, label) || (type->edge && type->shared);
 }
 
 bool st_type_same_labels(const st_type_def *a, const st_type_def *b)
@@ -116,6 +116,7 @@ const st_hidden *st_hidden_find(const char *name)
 {
     static const st_hidden hidden[] = {{ST_PROPERTY_ID, ST_INT64, false},
                                        {ST_PROPERTY_LABELS, ST_LIST_OF(ST_STRING), true},
+                                       {ST_PROPERTY_LABEL, ST_STRING, false},
                                        {ST_PROPERTY_EXTRA, ST_JSON, true}};
     for (size_t i = 0; i < sizeof hidden / sizeof *hidden; i++)
         if (strcmp(name, hidden[i].name) == 0)
@@ -143,7 +144,11 @@ const char *st_type_check_labels(const st_type_def *type)
     bool per_row = st_type_find_property(type, ST_PROPERTY_LABELS) >= 0;
     if (id >= 0 && (type->key_count != 1 || type->key[0] != (uint32_t)id))
         return "\"_id\" must be the type's whole key";
-    if (type->edge && (per_row || st_type_label_count(type) != 1))
+    if ((st_type_find_property(type, ST_PROPERTY_LABEL) >= 0) != (type->edge && type->shared))
+        return "a shared edge type, and no other type, has the property \"_label\": \"string\"";
+    if (type->shared && st_type_label_count(type) > 0)
+        return "a shared type has no label of its own";
+    if (type->edge && (per_row || st_type_label_count(type) != !type->shared))
         return "an edge type has exactly one label";
     if (type->other_labels.count > 0 && !per_row)
         return "\"other_labels\" needs the property \"_labels\": \"list<string>?\"";

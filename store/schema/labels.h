@@ -1,16 +1,18 @@
 /*
  * Labels and hidden properties: what pattern queries see of a type.
  *
- * A node type has any number of labels and an edge type exactly one; by default the only label is the type's name.
+ * A node type has any number of labels and an edge type exactly one, unless it is shared; by default the only label is the type's name.
  * Several types may share a label. A row never changes its type.
  *
  * | hidden property | type          | meaning                                                                       |
  * |-----------------|---------------|-------------------------------------------------------------------------------|
  * | _id             | int64         | the generated key; always the type's whole key (of an edge: with its endpoints) |
  * | _labels         | list<string>? | of nodes; if not null, the row's whole set of labels instead of its type's    |
+ * | _label          | string        | of a shared edge type, which has no label: the row's relationship type        |
  * | _extra          | json?         | an object with the properties whose name or value fits no column              |
  *
  * Invariant: every label in `_labels` is one of the type's `labels` or `other_labels`, and those two are disjoint.
+ * Every `_label` is one of the schema's `shared_labels`.
  */
 #ifndef STORE_SCHEMA_LABELS_H
 #define STORE_SCHEMA_LABELS_H
@@ -19,8 +21,9 @@
 
 #define ST_PROPERTY_ID     "_id"
 #define ST_PROPERTY_LABELS "_labels"
+#define ST_PROPERTY_LABEL  "_label"
 #define ST_PROPERTY_EXTRA  "_extra"
-#define ST_LABELS_MAX      1024u /* in one set */
+#define ST_LABELS_MAX      262144u /* in one set */
 
 /* The labels of a row whose `_labels` is null or absent, in strcmp order. */
 static inline uint32_t st_type_label_count(const st_type_def *type)
@@ -34,7 +37,7 @@ static inline const char *st_type_label(const st_type_def *type, uint32_t index)
 }
 
 bool st_type_has_label(const st_type_def *type, const char *label);
-/* Can any row of the type have it, through `_labels` or not? */
+/* Can any row of the type have it? A shared edge type can have any. */
 bool st_type_may_have_label(const st_type_def *type, const char *label);
 /* 1 to 255 bytes of UTF-8 without control characters. */
 bool st_label_is_valid(const char *label, size_t length);
@@ -59,6 +62,7 @@ bool st_labels_has(const st_labels *labels, const char *label);
 /* Adds a copy unless the set has it. RESOURCE_LIMIT beyond ST_LABELS_MAX. */
 sluice_status st_labels_add(st_labels *labels, const char *label, sluice_error *err);
 void st_labels_write(struct st_json *json, const char *name, const st_labels *labels); /* as a member of an object */
+void st_schema_write_flag(struct st_json *json, const char *name, bool value); /* likewise; nothing if it is false */
 void st_labels_free(st_labels *labels);
 bool st_type_same_labels(const st_type_def *a, const st_type_def *b); /* as declared, so regardless of the names */
 /* Drops `labels` if they only repeat the name, so that equal types have equal bytes. */

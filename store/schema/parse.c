@@ -9,6 +9,7 @@
 #include "store/schema/index_forms.h"
 #include "store/schema/labels.h"
 #include "store/schema/nearest.h"
+#include "store/schema/rule_forms.h"
 #include "store/schema/scalar.h"
 #include <stdarg.h>
 #include <stdio.h>
@@ -182,6 +183,25 @@ static sluice_status parse_properties(const st_schema_parser *parser, const st_n
     type->properties = array;
     for (const st_node *member = node ? node->first : NULL; member; member = member->next)
         PF_TRY(parse_property(parser, member, type->edge, &type->properties[type->property_count++]));
+    return SLUICE_OK;
+}
+
+/* An unknown name is allowed, so that a property can be dropped or renamed without editing this list. */
+static sluice_status parse_inferred(const st_schema_parser *parser, const st_node *list, const st_schema *schema,
+                                    st_type_def *type)
+{
+    if (!list)
+        return SLUICE_OK;
+    PF_TRY(st_schema_expect(parser, list, ST_NODE_ARRAY));
+    if (list->count > ST_SCHEMA_PROPERTIES_MAX)
+        return st_schema_fault(parser, list, SLUICE_RESOURCE_LIMIT, "more than %u properties",
+                               ST_SCHEMA_PROPERTIES_MAX);
+    for (const st_node *name = list->first; name; name = name->next) {
+        PF_TRY(st_schema_expect(parser, name, ST_NODE_STRING));
+        const int property = st_type_find_property(type, name->text);
+        if (property >= 0)
+            type->properties[property].inferred = schema->open;
+    }
     return SLUICE_OK;
 }
 
@@ -408,7 +428,10 @@ static sluice_status parse_label_list(const st_schema_parser *parser, const st_n
 static sluice_status parse_labels(const st_schema_parser *parser, const st_node *object, st_type_def *type)
 {
     const st_node *one = st_node_member(object, "label"), *list = st_node_member(object, "labels");
-    type->labeled = one || list;
+    const st_node *shared = st_node_member(object, "shared");
+    PF_TRY(shared ? st_schema_expect(parser, shared, ST_NODE_BOOL) : SLUICE_OK);
+    type->shared = shared && shared->boolean;
+    type->labeled = one || list || type->shared;
     PF_TRY(one ? parse_label(parser, one, &type->labels) : parse_label_list(parser, list, &type->labels));
     PF_TRY(parse_label_list(parser, st_node_member(object, "other_labels"), &type->other_labels));
     st_type_normalize_labels(type);
@@ -432,9 +455,11 @@ static sluice_status check_type_name(const st_schema_parser *parser, const st_no
 static sluice_status parse_type_def(const st_schema_parser *parser, const st_node *node, st_schema *schema, bool edge)
 {
     static const char *const node_members[] = {"key",    "properties",   "unique",  "checks", "renamed_from",
-                                               "labels", "other_labels", "indexes", NULL};
-    static const char *const edge_members[] = {"from",   "to",           "key",   "properties", "cardinality", "unique",
-                                               "checks", "renamed_from", "label", "indexes",    NULL};
+                                               "labels", "other_labels", "indexes", "shared", "inferred",
+                                               NULL};
+    static const char *const edge_members[] = {
+        "from",         "to",    "key",     "properties", "cardinality", "unique", "checks",
+        "renamed_from", "label", "indexes", "shared",     "inferred",    NULL};
     st_type_def *type = &schema->types[schema->type_count];
     type->edge = edge;
     PF_TRY(check_type_name(parser, node, schema, type));
@@ -447,6 +472,7 @@ static sluice_status parse_type_def(const st_schema_parser *parser, const st_nod
     PF_TRY(copy_text(parser, node->name, &type->name));
     PF_TRY(parse_renamed_from(parser, node, false, &type->renamed_from));
     PF_TRY(parse_properties(parser, node, type));
+    PF_TRY(parse_inferred(parser, st_node_member(node, "inferred"), schema, type));
     PF_TRY(parse_key(parser, node, type));
     PF_TRY(parse_uniques(parser, node, type));
     PF_TRY(st_indexes_parse(parser, node, type));
@@ -460,7 +486,7 @@ static sluice_status parse_type_def(const st_schema_parser *parser, const st_nod
 
 static sluice_status parse_root(const st_schema_parser *parser, const st_node *root, st_schema *schema)
 {
-    static const char *const members[] = {"nodes", "edges", "open", NULL};
+    static const char *const members[] = {"nodes", "edges", "open", "rules", "shared_labels", NULL};
     void *array = NULL;
     PF_TRY(st_schema_expect_members(parser, root, members));
     const st_node *nodes = st_node_member(root, "nodes"), *edges = st_node_member(root, "edges");
@@ -484,7 +510,9 @@ static sluice_status parse_root(const st_schema_parser *parser, const st_node *r
         PF_TRY(parse_type_def(parser, node, schema, false));
     for (const st_node *node = edges ? edges->first : NULL; node; node = node->next)
         PF_TRY(parse_type_def(parser, node, schema, true));
-    return SLUICE_OK;
+    PF_TRY(parse_label_list(parser, st_node_member(root, "shared_labels"), &schema->shared_labels));
+    PF_TRY(st_rules_parse(parser, st_node_member(root, "rules"), schema));
+    return st_rules_settle(schema, parser->err);
 }
 
 sluice_status st_schema_parse(const char *text, size_t length, const char *file_for_messages, st_schema **ret_schema,

@@ -5,8 +5,9 @@
 #include "platform/check.h"
 #include "store/format/utf8.h"
 #include "store/schema/constant.h"
-#include "store/schema/labels.h"
+#include "store/schema/grow.h"
 #include "store/schema/nearest.h"
+#include "store/schema/rules.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -72,6 +73,8 @@ void st_schema_free(st_schema *schema)
         st_labels_free(&type->labels);
         st_labels_free(&type->other_labels);
     }
+    st_rules_free(schema);
+    st_labels_free(&schema->shared_labels);
     free(schema->retired);
     free(schema->types);
     free(schema);
@@ -83,7 +86,8 @@ void st_schema_assign_ids(st_schema *schema, uint64_t *next_table, uint64_t *nex
         st_type_def *type = &schema->types[t];
         type->table = (*next_table)++;
         for (uint32_t i = 0; i < type->property_count; i++)
-            type->properties[i].id = (*next_property)++;
+            st_property_assign_id(schema, type, i, (*next_property)++);
+        type->next_unique = 0;
         for (uint32_t i = 0; i < type->unique_count; i++)
             type->uniques[i].id = type->next_unique++;
     }
@@ -134,6 +138,14 @@ bool st_type_key_has(const st_type_def *type, uint32_t property)
 {
     for (uint32_t i = 0; i < type->key_count; i++)
         if (type->key[i] == property)
+            return true;
+    return false;
+}
+
+bool st_type_declares_unique(const st_type_def *type)
+{
+    for (uint32_t i = 0; i < type->unique_count; i++)
+        if (!type->uniques[i].lookup)
             return true;
     return false;
 }

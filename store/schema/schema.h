@@ -19,7 +19,7 @@ struct st_json;
 /* Limits of a schema file; RESOURCE_LIMIT beyond. */
 #define ST_SCHEMA_FILE_MAX       (16u << 20)
 #define ST_SCHEMA_VALUES_MAX     1000000u /* JSON values in the file */
-#define ST_SCHEMA_TYPES_MAX      1024u
+#define ST_SCHEMA_TYPES_MAX      16384u
 #define ST_SCHEMA_PROPERTIES_MAX 4096u /* of one type */
 #define ST_SCHEMA_UNIQUES_MAX    64u   /* of one type */
 #define ST_SCHEMA_ENUM_MAX       65536u
@@ -41,6 +41,7 @@ typedef struct st_property {
     char *name;
     st_type type;
     bool nullable;
+    bool inferred;          /* only before acceptance: it is to get a derived id (st_property_is_inferred) */
     st_value default_value; /* of rows that are written without a value */
     st_value initial;       /* of rows that were written before the property was added; frozen then. Absent: null */
     char *renamed_from;     /* NULL when absent; not part of the identity */
@@ -57,6 +58,7 @@ typedef struct st_unique {
     uint32_t id;          /* within the type; never given twice: runs and change sets name tuples by it */
     uint32_t *properties; /* indexes into the type's properties */
     uint32_t count;
+    bool lookup; /* it only finds rows for a rule (rules.h): it has runs and change sets, but values may repeat */
 } st_unique;
 
 #define ST_NO_LIMIT UINT64_MAX
@@ -84,6 +86,7 @@ typedef struct st_type_def {
     uint32_t from, to;              /* edges: indexes into the schema's types */
     uint64_t max_out, max_in;       /* edges; ST_NO_LIMIT for "*" */
     bool labeled;                   /* `labels` applies; otherwise the only label is the name */
+    bool shared;                    /* it holds the elements that have no type of their own (placement.h) */
     st_labels labels, other_labels; /* the latter may also occur in the property _labels */
 } st_type_def;
 
@@ -94,6 +97,9 @@ typedef struct st_schema {
     bool open;         /* statements may add types, properties and labels */
     uint64_t *retired; /* derived ids that were dropped, ascending */
     uint32_t retired_count;
+    struct st_rule *rules; /* rules.h */
+    uint32_t rule_count;
+    st_labels shared_labels; /* the relationship types that shared edge types may hold */
 } st_schema;
 
 /* Parses a user's schema file. CONSTRAINT-like faults of the file are INPUT_SYNTAX (exit 4) with the JSON path and line
@@ -107,11 +113,12 @@ st_schema *st_schema_share(st_schema *schema);
 /* Hands out ids: types get *next_table++, properties *next_property++ (in order). */
 void st_schema_assign_ids(st_schema *schema, uint64_t *next_table, uint64_t *next_property);
 /* The lowest version that fits is written: 2 has extended types; 3 has `open`, labels and hidden properties; 4 has
- * indexes. */
+ * indexes; 5 has listed rules, derived members and shared types. */
 #define ST_SCHEMA_FORMAT_1 "sluice-schema/1"
 #define ST_SCHEMA_FORMAT_2 "sluice-schema/2"
 #define ST_SCHEMA_FORMAT_3 "sluice-schema/3"
 #define ST_SCHEMA_FORMAT_4 "sluice-schema/4"
+#define ST_SCHEMA_FORMAT_5 "sluice-schema/5"
 /* Canonical JSON of the accepted schema (with ids), and back; decoding re-encodes and compares bytes (else CORRUPT). */
 sluice_status st_schema_encode(const st_schema *schema, pf_buffer *buffer, sluice_error *err);
 /* Of one type alone, an edge's with those of its ends: a schema by itself. */
@@ -122,6 +129,8 @@ sluice_status st_schema_decode(const void *bytes, size_t length, st_schema **ret
 sluice_status st_schema_copy(const st_schema *schema, st_schema **ret_copy, sluice_error *err);
 /* The user's form again, pretty-printed JSON (schema show). */
 sluice_status st_schema_format(const st_schema *schema, pf_buffer *buffer, sluice_error *err);
+/* The members of that form's root other than "nodes" and "edges". */
+void st_schema_show_head(struct st_json *json, const st_schema *schema);
 /* One member of "nodes" or "edges" of that form, compact. */
 void st_schema_show_type(struct st_json *json, const st_schema *schema, const st_type_def *type, pf_buffer *scratch);
 /* SHA-256 of the canonical JSON. */
@@ -135,7 +144,8 @@ const char *st_schema_nearest(const st_schema *schema, const char *name);
 /* The index of a property by name, or by its id; -1 when absent. */
 int st_type_find_property(const st_type_def *type, const char *name);
 int st_type_find_property_id(const st_type_def *type, uint64_t id);
-bool st_type_key_has(const st_type_def *type, uint32_t property);           /* is it a member of the key? */
+bool st_type_key_has(const st_type_def *type, uint32_t property); /* is it a member of the key? */
+bool st_type_declares_unique(const st_type_def *type);            /* has it a tuple that is no lookup tuple? */
 const st_unique *st_type_find_unique(const st_type_def *type, uint32_t id); /* NULL when absent */
 /* Appends a constant to a column of its type (null when it is null or not present). */
 sluice_status st_value_append(const st_value *value, st_column_builder *builder, sluice_error *err);

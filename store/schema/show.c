@@ -3,8 +3,9 @@
  */
 #include "store/format/json.h"
 #include "store/schema/constant.h"
+#include "store/schema/grow.h"
 #include "store/schema/index_forms.h"
-#include "store/schema/labels.h"
+#include "store/schema/rule_forms.h"
 #include <string.h>
 
 static void show_text(st_json *json, const char *name, const char *text)
@@ -128,6 +129,31 @@ static void show_range(st_json *json, const char *name, uint64_t most)
     st_json_bytes_text(json, text, length);
 }
 
+static void show_inferred(st_json *json, const st_type_def *type)
+{
+    bool any = false;
+    for (uint32_t i = 0; i < type->property_count; i++) {
+        if (!st_property_is_inferred(&type->properties[i]))
+            continue;
+        if (!any) {
+            st_json_name(json, "inferred");
+            st_json_array(json);
+        }
+        any = true;
+        st_json_text(json, type->properties[i].name);
+    }
+    if (any)
+        st_json_array_end(json);
+}
+
+void st_schema_show_head(st_json *json, const st_schema *schema)
+{
+    st_schema_write_flag(json, "open", schema->open);
+    st_rules_write(json, schema);
+    if (schema->shared_labels.count > 0)
+        st_labels_write(json, "shared_labels", &schema->shared_labels);
+}
+
 void st_schema_show_type(st_json *json, const st_schema *schema, const st_type_def *type, pf_buffer *scratch)
 {
     st_json_name(json, type->name);
@@ -136,7 +162,9 @@ void st_schema_show_type(st_json *json, const st_schema *schema, const st_type_d
         show_text(json, "from", schema->types[type->from].name);
         show_text(json, "to", schema->types[type->to].name);
     }
-    if (type->labeled && type->edge)
+    if (type->shared)
+        st_schema_write_flag(json, "shared", true);
+    else if (type->labeled && type->edge)
         show_text(json, "label", st_type_label(type, 0));
     else if (type->labeled)
         st_labels_write(json, "labels", &type->labels);
@@ -158,11 +186,14 @@ void st_schema_show_type(st_json *json, const st_schema *schema, const st_type_d
     for (uint32_t i = 0; i < type->property_count; i++)
         show_property(json, &type->properties[i], scratch);
     st_json_object_end(json);
-    if (type->unique_count > 0) {
+    if (schema->open)
+        show_inferred(json, type);
+    if (st_type_declares_unique(type)) {
         st_json_name(json, "unique");
         st_json_array(json);
         for (uint32_t i = 0; i < type->unique_count; i++)
-            show_members(json, type, type->uniques[i].properties, type->uniques[i].count);
+            if (!type->uniques[i].lookup)
+                show_members(json, type, type->uniques[i].properties, type->uniques[i].count);
         st_json_array_end(json);
     }
     show_checks(json, type, scratch);
@@ -217,7 +248,9 @@ static sluice_status spread(const pf_buffer *compact, pf_buffer *buffer, sluice_
         arrays += !in_string && c == '[' ? 1 : !in_string && c == ']' ? -1 : 0;
         depth += opens;
         bool breaks = depth <= 3 && arrays == 0 && !in_string;
-        if ((opens && !empty && breaks) || (c == ',' && breaks))
+        if (!in_string && depth == 1 && arrays == 1 && compact->data[i + 1] == '{') /* a rule */
+            PF_TRY(new_line(buffer, 2, err));
+        else if ((opens && !empty && breaks) || (c == ',' && breaks))
             PF_TRY(new_line(buffer, depth, err));
         else if (c == ',' && !in_string)
             PF_TRY(pf_buffer_append_text(buffer, " ", err));
@@ -231,10 +264,7 @@ sluice_status st_schema_format(const st_schema *schema, pf_buffer *buffer, sluic
     pf_buffer scratch = {0}, compact = {0};
     st_json_begin(&json, &compact);
     st_json_object(&json);
-    if (schema->open) {
-        st_json_name(&json, "open");
-        st_json_bool(&json, true);
-    }
+    st_schema_show_head(&json, schema);
     show_kind(&json, schema, "nodes", false, &scratch);
     show_kind(&json, schema, "edges", true, &scratch);
     st_json_object_end(&json);

@@ -5,7 +5,7 @@
 #include "store/schema/weakening.h"
 #include "store/schema/evolve.h"
 #include "store/schema/extra.h"
-#include "store/schema/labels.h"
+#include "store/schema/rules.h"
 
 typedef struct type_pair {
     const st_schema *older, *newer;
@@ -68,7 +68,7 @@ static bool stays_unique(const type_pair *pair, st_unique before, bool is_key)
     const st_unique key = key_of(after);
     bool stays = has_declared_key(after) && (is_key || !after->edge) && is_subset(pair, &key, &before);
     for (uint32_t i = 0; !stays && i < after->unique_count; i++)
-        stays = is_subset(pair, &after->uniques[i], &before);
+        stays = !after->uniques[i].lookup && is_subset(pair, &after->uniques[i], &before);
     return stays;
 }
 
@@ -98,13 +98,20 @@ static const char *weakened_in_property(const type_pair *pair, uint32_t index)
     return st_checks_imply(comparable ? after : &unchecked, before) ? NULL : "a check";
 }
 
+static bool keeps_rule(const st_schema *newer, const st_rule *rule)
+{
+    const st_rule *kept = rule ? st_rules_find(newer, rule, NULL) : NULL;
+    return kept && !kept->scope.type;
+}
+
 static st_weakening find_in_type(const type_pair *pair)
 {
     const st_type_def *type = pair->before;
     if (has_declared_key(type) && !stays_unique(pair, key_of(type), true))
         return (st_weakening){"the key", type->name, NULL};
     for (uint32_t i = 0; i < type->unique_count; i++)
-        if (!stays_unique(pair, type->uniques[i], false))
+        if (!type->uniques[i].lookup && !stays_unique(pair, type->uniques[i], false) &&
+            !keeps_rule(pair->newer, st_rules_find_tuple(pair->older, type, &type->uniques[i])))
             return (st_weakening){"a unique constraint", type->name,
                                   type->properties[type->uniques[i].properties[0]].name};
     for (uint32_t i = 0; i < type->property_count; i++) {
@@ -123,6 +130,11 @@ st_weakening st_schema_find_weakening(const st_schema *older, const st_schema *n
         if (pair.after && newer->open && !has_same_labels(pair.before, pair.after))
             pair.after = NULL;
         found = find_in_type(&pair);
+    }
+    for (uint32_t i = 0; !found.constraint && i < older->rule_count && older->rules[i].listed; i++) {
+        const st_rule *rule = &older->rules[i];
+        if (st_rule_is_constraint(rule) && !keeps_rule(newer, rule))
+            found = (st_weakening){"a unique constraint", rule->scope.labels[0], rule->properties[0]};
     }
     return found;
 }

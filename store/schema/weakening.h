@@ -4,6 +4,7 @@
  * | constraint           | it is kept if the newer schema has                                                  |
  * |----------------------|-------------------------------------------------------------------------------------|
  * | a key, a unique list | a key or a unique list of the same or fewer properties; the generated key is exempt |
+ * | a unique rule        | a rule with the same labels and properties                                          |
  * | a required property  | the property, required                                                              |
  * | checks, cardinality  | the same or tighter ones                                                            |
  * | an edge's endpoints  | the same node types, or no such edge type                                           |

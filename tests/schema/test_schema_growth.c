@@ -169,7 +169,8 @@ static void branches_that_grow_alike_merge(void **state)
     assert_int_equal(add_property(ours, person, "name", ST_STRING), add_property(theirs, person, "name", ST_STRING));
     OK(st_schema_allow_label(ours, person, "Admin", NULL));
     OK(st_schema_allow_label(theirs, person, "Guest", NULL));
-    OK(st_schema_add_unique(theirs, person, (uint32_t[]){1}, 1, NULL));
+    OK(st_type_add_unique(&theirs->types[st_schema_find_table(theirs, person) - theirs->types], (uint32_t[]){1}, 1,
+                          false, NULL));
 
     st_schema *both = merged(base, ours, theirs);
     const st_type_def *type = st_schema_find(both, "Person");

@@ -1,0 +1,466 @@
+/* See graph_rules.h. */
+#include "query/graph/graph_rules.h"
+#include "query/graph/graph_impl.h"
+#include "store/schema/grow.h"
+#include "store/schema/placement.h"
+#include "store/schema/rule_forms.h"
+#include <strings.h>
+
+static const struct {
+    const char *types[2], *setting; /* as Neo4j calls the kind, for nodes and for relationships, and its option */
+} spellings[ST_RULE_KINDS] = {[ST_RULE_KEY] = {{"NODE_KEY", "RELATIONSHIP_KEY"}, NULL},
+                              [ST_RULE_UNIQUE] = {{"UNIQUENESS", "RELATIONSHIP_UNIQUENESS"}, NULL},
+                              [ST_RULE_SORTED] = {{"RANGE", "RANGE"}, NULL},
+                              [ST_RULE_STRING] = {{"TEXT", "TEXT"}, NULL},
+                              [ST_RULE_TEXT] = {{"FULLTEXT", "FULLTEXT"}, "fulltext.analyzer"},
+                              [ST_RULE_VECTOR] = {{"VECTOR", "VECTOR"}, "vector.similarity_function"}};
+
+qy_index_changes qy_graph_index_changes(const qy_graph *graph)
+{
+    return graph->index_changes;
+}
+
+/* ---- options ---- */
+
+typedef struct settings {
+    const char *option; /* NULL: the default */
+    uint32_t dimensions;
+    char word[32];
+} settings;
+
+static bool is_text(qy_value value, const char *text)
+{
+    return value.kind == QY_STRING && value.length == strlen(text) && strncasecmp(value.text, text, value.length) == 0;
+}
+
+static sluice_status refuse_option(qy_value name, sluice_error *err)
+{
+    const sluice_status status = qy_fail(err, QY_ARGUMENT_ERROR, "InvalidArgumentValue",
+                                         "the option `%.*s` is unknown for this kind of index, or has an invalid value",
+                                         (int)name.length, name.text);
+    pf_hint(err,
+            "OPTIONS {indexConfig: {...}} takes `fulltext.analyzer`, or `vector.similarity_function` and "
+            "`vector.dimensions` from 1 to %u",
+            ST_VECTOR_LENGTH_MAX);
+    return status;
+}
+
+static void read_word(qy_value value, settings *into)
+{
+    static const char *const aliases[][2] = {
+        {"euclidean", "l2"}, {"standard", "none"}, {"standard-no-stop-words", "none"}};
+    for (uint32_t i = 0; i < value.length; i++)
+        into->word[i] = (char)(value.text[i] >= 'A' && value.text[i] <= 'Z' ? value.text[i] | 0x20 : value.text[i]);
+    into->word[value.length] = '\0';
+    into->option = into->word;
+    for (size_t i = 0; i < sizeof aliases / sizeof *aliases; i++)
+        if (is_text(value, aliases[i][0]))
+            into->option = aliases[i][1];
+}
+
+static sluice_status read_setting(st_rule_kind kind, const qy_entry *entry, settings *into, sluice_error *err)
+{
+    /* They tune structures that Sluice does not have. */
+    static const char *const ignored[] = {"vector.hnsw.m", "vector.hnsw.ef_construction", "vector.quantization.enabled",
+                                          "fulltext.eventually_consistent"};
+    const qy_value value = entry->value;
+    for (size_t i = 0; i < sizeof ignored / sizeof *ignored; i++)
+        if (is_text(entry->key, ignored[i]))
+            return SLUICE_OK;
+    if (kind == ST_RULE_VECTOR && is_text(entry->key, "vector.dimensions") && value.kind == QY_INTEGER &&
+        value.integer >= 1 && value.integer <= ST_VECTOR_LENGTH_MAX)
+        into->dimensions = (uint32_t)value.integer;
+    else if (spellings[kind].setting && is_text(entry->key, spellings[kind].setting) && value.kind == QY_STRING &&
+             value.length < sizeof into->word && !memchr(value.text, 0, value.length))
+        read_word(value, into);
+    else
+        return refuse_option(entry->key, err);
+    return SLUICE_OK;
+}
+
+static sluice_status read_options(st_rule_kind kind, qy_value options, settings *into, sluice_error *err)
+{
+    if (options.kind != QY_MAP)
+        return options.kind == QY_NULL ? SLUICE_OK
+                                       : qy_fail(err, QY_TYPE_ERROR, "InvalidArgumentType", "OPTIONS must be a map");
+    for (uint32_t i = 0; i < options.length; i++) {
+        const qy_entry *entry = &options.entries[i];
+        if (is_text(entry->key, "indexProvider"))
+            continue;
+        if (!is_text(entry->key, "indexConfig") || entry->value.kind != QY_MAP)
+            return refuse_option(entry->key, err);
+        for (uint32_t k = 0; k < entry->value.length; k++)
+            PF_TRY(read_setting(kind, &entry->value.entries[k], into, err));
+    }
+    return SLUICE_OK;
+}
+
+/* ---- names ---- */
+
+static const st_rule *find_named(const st_schema *schema, bool constraint, const char *name)
+{
+    for (uint32_t i = 0; i < schema->rule_count; i++)
+        if (st_rule_is_constraint(&schema->rules[i]) == constraint && strcmp(schema->rules[i].name, name) == 0)
+            return &schema->rules[i];
+    return NULL;
+}
+
+static bool is_default_name(const st_rule *rule, const char *name)
+{
+    for (uint32_t i = 0; i <= rule->count; i++) {
+        const char *part = i == 0 ? rule->scope.labels[0] : rule->properties[i - 1];
+        if ((i > 0 && *name++ != '_') || strncmp(name, part, strlen(part)) != 0)
+            return false;
+        name += strlen(part);
+    }
+    return *name == '\0';
+}
+
+/* Names can repeat: A_b.c and A.b_c have one. A constraint also answers to its default name, unless another has that. */
+static const st_rule *find_constraints(const st_schema *schema, const char *name, uint32_t *ret_count)
+{
+    const bool is_taken = find_named(schema, true, name) != NULL;
+    const st_rule *found = NULL;
+    *ret_count = 0;
+    for (uint32_t i = 0; i < schema->rule_count; i++) {
+        const st_rule *rule = &schema->rules[i];
+        if (st_rule_is_constraint(rule) &&
+            (is_taken ? strcmp(rule->name, name) == 0 : rule->listed && is_default_name(rule, name))) {
+            found = rule;
+            ++*ret_count;
+        }
+    }
+    return found;
+}
+
+/* One with a zero byte becomes empty, which no rule allows. */
+static const char *text_of(const qy_name *name)
+{
+    return strlen(name->text) == name->length ? name->text : "";
+}
+
+bool qy_knows_constraint(const qy_graph *graph, const qy_name *name)
+{
+    return graph->changes.constraints_removed > 0 || find_constraints(graph->schema, text_of(name), &(uint32_t){0});
+}
+
+/* ---- CREATE ---- */
+
+/* Without repetitions. */
+static sluice_status take_texts(const qy_names *names, uint32_t room, const char **texts, uint32_t *count,
+                                sluice_error *err)
+{
+    if (names->count > room)
+        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a constraint or an index has at most %d properties and %u labels",
+                       ST_KEY_MEMBERS_MAX, ST_RULE_LABELS_MAX);
+    for (size_t i = 0; i < names->count; i++) {
+        uint32_t first = 0;
+        texts[*count] = text_of(&names->items[i]);
+        while (strcmp(texts[first], texts[*count]) != 0)
+            first++;
+        *count += first == *count;
+    }
+    return SLUICE_OK;
+}
+
+static const st_rule *find_equivalent(const st_schema *schema, st_rule like)
+{
+    const st_rule *found = st_rules_find(schema, &like, NULL);
+    if (found || like.kind != ST_RULE_UNIQUE)
+        return found;
+    like.kind = ST_RULE_KEY;
+    return st_rules_find(schema, &like, NULL);
+}
+
+static sluice_status refuse_existing(const st_rule *rule, sluice_error *err)
+{
+    const bool constraint = st_rule_is_constraint(rule);
+    pf_fail_private(err, SLUICE_ALREADY_EXISTS, constraint ? "the constraint exists" : "the index exists",
+                    "the %s %s exists", constraint ? "constraint" : "index", rule->name);
+    pf_hint(err, constraint ? "write CREATE CONSTRAINT IF NOT EXISTS"
+                            : "write CREATE INDEX ... IF NOT EXISTS, or drop it first; SHOW INDEXES lists all");
+    return SLUICE_ALREADY_EXISTS;
+}
+
+static qy_name name_of(const char *text)
+{
+    return (qy_name){.text = text, .length = (uint32_t)strlen(text)};
+}
+
+static sluice_status want_columns(qy_graph *graph, const st_rule *rule, uint64_t id, sluice_error *err)
+{
+    const st_type type = rule->dimensions ? ST_VECTOR_OF(rule->dimensions) : ST_STRING;
+    qy_table *table = NULL;
+    PF_TRY(qy_table_for(graph, id, &table, err));
+    for (uint32_t i = 0; i < rule->count; i++)
+        PF_TRY(qy_want_column(graph, table, (qy_name[]){name_of(rule->properties[i])},
+                              rule->kind == ST_RULE_VECTOR && !rule->dimensions ? ST_LIST_OF(ST_FLOAT64) : type, err));
+    return SLUICE_OK;
+}
+
+/* An open schema gains a type for each label of nodes, so that loads and SQL can follow at once. A closed one must know it. */
+static sluice_status want_type(qy_graph *graph, bool edges, const char *label, sluice_error *err)
+{
+    const st_schema *schema = graph->schema;
+    qy_value labels;
+    bool is_done = schema->open && (edges || st_schema_shares_nodes(schema));
+    for (uint32_t i = 0; i < schema->type_count && !schema->open; i++)
+        is_done |= schema->types[i].edge == edges && st_type_may_have_label(&schema->types[i], label);
+    if (is_done)
+        return SLUICE_OK;
+    if (edges) {
+        const sluice_status status =
+            qy_fail(err, QY_SEMANTIC_ERROR, "UnknownRelationshipType", "the schema has no relationship %s", label);
+        pf_hint(err, "declare its type with `sluice schema apply`");
+        return status;
+    }
+    const qy_value text = qy_cstring(label);
+    PF_TRY(qy_list(&(qy_context){.err = err}, &text, 1, &labels));
+    return qy_node_table(graph, labels, &(qy_table *){0}, err);
+}
+
+static bool find_columns(const st_rule *rule, const st_type_def *type, uint32_t *ret_columns)
+{
+    for (uint32_t i = 0; i < rule->count; i++) {
+        const int column = st_type_find_property(type, rule->properties[i]);
+        if (column < 0 || st_property_is_hidden(&type->properties[column]))
+            return false;
+        ret_columns[i] = (uint32_t)column;
+    }
+    return true;
+}
+
+/* In a closed schema, an index on an unsuitable column could never hold a value. */
+static sluice_status check_columns(const st_rule *rule, const st_type_def *type, const uint32_t *columns,
+                                   sluice_error *err)
+{
+    const st_property *first = &type->properties[columns[0]];
+    st_index_def def;
+    if (rule->dimensions && st_vector_length(first->type) && st_vector_length(first->type) != rule->dimensions)
+        return qy_fail(err, QY_ARGUMENT_ERROR, "InvalidArgumentValue", "%s.%s has type %s, not %u dimensions",
+                       type->name, first->name, st_type_name(first->type), rule->dimensions);
+    for (uint32_t i = 0; i < rule->count && !st_rule_is_constraint(rule); i++)
+        PF_TRY(st_index_define_search(type, st_rule_index_kind(rule->kind), &columns[i], 1, NULL, &def, err));
+    return SLUICE_OK;
+}
+
+static sluice_status prepare_types(qy_graph *graph, const st_rule *rule, sluice_error *err)
+{
+    uint32_t columns[ST_KEY_MEMBERS_MAX] = {0};
+    uint64_t lacking = 0;
+    bool is_served = false;
+    for (uint32_t i = 0; i < rule->scope.count; i++)
+        PF_TRY(want_type(graph, rule->scope.edges, rule->scope.labels[i], err));
+    for (uint32_t i = 0; i < graph->schema->type_count; i++) {
+        const st_type_def *type = &graph->schema->types[i];
+        if (type->shared || st_rule_extent(rule, type) == ST_NO_ROWS)
+            continue;
+        if (graph->schema->open) {
+            PF_TRY(want_columns(graph, rule, type->table, err));
+        } else if (find_columns(rule, type, columns)) {
+            PF_TRY(check_columns(rule, type, columns, err));
+            is_served = true;
+        } else {
+            lacking = type->table;
+        }
+    }
+    return lacking && !is_served ? want_columns(graph, rule, lacking, err) : SLUICE_OK; /* names the missing property */
+}
+
+typedef struct survey {
+    const st_rule *rule;
+    bool is_regular;
+} survey;
+
+static sluice_status survey_row(qy_graph *graph, qy_ref row, void *context, bool *stop, sluice_error *err)
+{
+    survey *rows = context;
+    qy_value extra;
+    PF_TRY(qy_row_matches(graph, row, &(qy_names){(qy_name[]){name_of(rows->rule->scope.labels[0])}, 1},
+                          &rows->is_regular, err));
+    pf_arena_reset(&graph->scratch);
+    PF_TRY(qy_cell(graph, row, qy_table_of(graph, row)->extra_column, &graph->scratch, &extra, err));
+    for (uint32_t i = 0; i < rows->rule->count && extra.kind == QY_MAP; i++)
+        rows->is_regular &= !qy_map_find(extra, qy_cstring(rows->rule->properties[i]));
+    *stop = !rows->is_regular;
+    return SLUICE_OK;
+}
+
+/* The label's own type gets a declared tuple, which is the cheapest to check, if its rows allow that. */
+static sluice_status declare_tuple(qy_graph *graph, const st_rule *rule, sluice_error *err)
+{
+    const st_type_def *home = st_node_type_for(graph->grown, rule->scope.labels, 1);
+    uint32_t columns[ST_KEY_MEMBERS_MAX] = {0};
+    qy_table *table = NULL;
+    survey rows = {rule, true};
+    if (!home || st_type_label_count(home) != 1 || !st_type_has_label(home, rule->scope.labels[0]) ||
+        !find_columns(rule, home, columns) || home->unique_count == ST_SCHEMA_UNIQUES_MAX || st_rule_tuple(rule, home))
+        return SLUICE_OK;
+    for (uint32_t i = 0; i < rule->count; i++)
+        if (st_type_is_nested(home->properties[columns[i]].type))
+            return SLUICE_OK;
+    for (uint32_t i = 0; i < graph->grown->type_count && !graph->grown->open;
+         i++) /* there it implies no more than the type */
+        if (&graph->grown->types[i] != home && st_rule_extent(rule, &graph->grown->types[i]) != ST_NO_ROWS)
+            return SLUICE_OK;
+    PF_TRY(qy_table_for(graph, home->table, &table, err));
+    PF_TRY(table->labels_column < 0 && table->extra_column < 0 ? qy_note_scan(graph, table, err)
+                                                               : qy_table_each(graph, table, survey_row, &rows, err));
+    return rows.is_regular
+               ? st_type_add_unique(&graph->grown->types[home - graph->grown->types], columns, rule->count, false, err)
+               : SLUICE_OK;
+}
+
+static sluice_status choose_name(const st_schema *schema, st_rule *rule, pf_buffer *name, sluice_error *err)
+{
+    const bool constraint = st_rule_is_constraint(rule);
+    const st_type_def *home = constraint && !rule->scope.edges ? st_node_type_for(schema, rule->scope.labels, 1) : NULL;
+    PF_TRY(st_rule_default_name(rule, home && !home->shared ? home->name : rule->scope.labels[0], name, err));
+    const size_t length = name->length - 1;
+    for (unsigned n = 2; find_named(schema, constraint, (const char *)name->data); n++) {
+        name->length = length;
+        PF_TRY(pf_buffer_append_format(name, err, "_%u%c", n, 0));
+    }
+    rule->name = (const char *)name->data;
+    return name->length <= ST_RULE_TEXT_MAX
+               ? SLUICE_OK
+               : pf_fail(err, SLUICE_INVALID_NAME, "the default name would be too long; give a name");
+}
+
+static sluice_status add_rule(qy_graph *graph, st_rule rule, bool is_named, sluice_error *err)
+{
+    pf_buffer name = {0};
+    sluice_status status;
+    PF_TRY(prepare_types(graph, &rule, err));
+    PF_TRY(qy_schema_begin(graph, err));
+    if (!is_named)
+        PF_GOTO(status, done, choose_name(graph->schema, &rule, &name, err));
+    if (rule.kind == ST_RULE_UNIQUE && !rule.scope.edges)
+        PF_GOTO(status, done, declare_tuple(graph, &rule, err));
+    status = qy_schema_end(graph, st_rules_add(graph->grown, &rule, err));
+    graph->changes.constraints_added += rule.kind == ST_RULE_UNIQUE;
+    graph->index_changes.added += rule.kind != ST_RULE_UNIQUE;
+done:
+    pf_buffer_free(&name);
+    return status;
+}
+
+/* A vector index without dimensions takes those of a column. */
+static uint32_t find_dimensions(const st_schema *schema, const st_rule *rule)
+{
+    uint32_t column[ST_KEY_MEMBERS_MAX] = {0}, found = 0;
+    for (uint32_t i = 0; i < schema->type_count && !found; i++)
+        if (st_rule_extent(rule, &schema->types[i]) != ST_NO_ROWS && find_columns(rule, &schema->types[i], column))
+            found = st_vector_length(schema->types[i].properties[*column].type);
+    return found;
+}
+
+sluice_status qy_graph_create_rule(qy_graph *graph, qy_rule_command *command, qy_value options, sluice_error *err)
+{
+    const char *properties[ST_KEY_MEMBERS_MAX], *labels[ST_RULE_LABELS_MAX];
+    st_rule rule = {.kind = command->kind,
+                    .name = command->name.text ? text_of(&command->name) : "unnamed",
+                    .scope = {.edges = command->edges, .labels = labels},
+                    .properties = properties};
+    settings given = {0};
+
+    PF_TRY(qy_check_writable(graph, err));
+    PF_TRY(take_texts(&command->properties, ST_KEY_MEMBERS_MAX, properties, &rule.count, err));
+    PF_TRY(take_texts(&command->labels, ST_RULE_LABELS_MAX, labels, &rule.scope.count, err));
+    PF_TRY(read_options(rule.kind, options, &given, err));
+    rule.option = given.option;
+    PF_TRY(st_rule_check(&rule, err));
+    rule.dimensions =
+        rule.kind == ST_RULE_VECTOR && !given.dimensions ? find_dimensions(graph->schema, &rule) : given.dimensions;
+    const st_rule *namesake =
+        command->name.text ? find_named(graph->schema, st_rule_is_constraint(&rule), rule.name) : NULL;
+    /* Released programs may give two constraints one name. The second gets its default name. */
+    const st_rule *existing = namesake && rule.kind != ST_RULE_UNIQUE ? namesake : find_equivalent(graph->schema, rule);
+    if (existing)
+        return command->lenient ? SLUICE_OK : refuse_existing(existing, err);
+    return add_rule(graph, rule, command->name.text && !namesake, err);
+}
+
+/* ---- DROP ---- */
+
+sluice_status qy_graph_drop_rule(qy_graph *graph, const qy_rule_command *command, sluice_error *err)
+{
+    const bool constraint = command->kind == ST_RULE_UNIQUE;
+    const char *name = text_of(&command->name);
+    uint32_t count = 1;
+    const st_rule *rule =
+        constraint ? find_constraints(graph->schema, name, &count) : find_named(graph->schema, false, name);
+    sluice_status status = qy_check_writable(graph, err);
+
+    if (status != SLUICE_OK || (!rule && command->lenient))
+        return status;
+    if (!rule) {
+        status = qy_fail(err, QY_ENTITY_NOT_FOUND, constraint ? "ConstraintNotFound" : "IndexNotFound",
+                         "there is no %s `%s`", constraint ? "constraint" : "index", command->name.text);
+        pf_hint(err, "SHOW %s lists the names", constraint ? "CONSTRAINTS" : "INDEXES");
+        return status;
+    }
+    if (count > 1 || rule->kind == ST_RULE_KEY) {
+        status = qy_fail(err, QY_UNSUPPORTED, "ConstraintNotDroppable", "`%s` names %s", name,
+                         count > 1 ? "several constraints" : "a key");
+        pf_hint(err, "change the schema with `sluice schema apply GRAPH FILE`");
+        return status;
+    }
+    PF_TRY(qy_schema_begin(graph, err));
+    for (; rule; rule = constraint ? NULL : find_named(graph->schema, false, name))
+        PF_TRY(st_rules_drop(graph->grown, rule, err));
+    graph->changes.constraints_removed += constraint;
+    graph->index_changes.removed += !constraint;
+    return qy_schema_end(graph, SLUICE_OK);
+}
+
+/* ---- SHOW ---- */
+
+static sluice_status describe_options(qy_context *cx, const st_rule *rule, qy_value *ret)
+{
+    qy_entry *entries;
+    size_t count = 0;
+    PF_TRY(PF_ARENA_NEW(cx->arena, entries, 3, cx->err));
+    if (spellings[rule->kind].setting)
+        entries[++count] = (qy_entry){qy_cstring(spellings[rule->kind].setting), qy_cstring(rule->option)};
+    if (rule->dimensions)
+        entries[++count] = (qy_entry){qy_cstring("vector.dimensions"), qy_integer(rule->dimensions)};
+    entries->key = qy_cstring("indexConfig");
+    PF_TRY(qy_map(cx, entries + 1, count, &entries->value));
+    return qy_map(cx, entries, 1, ret);
+}
+
+static sluice_status list_texts(qy_context *cx, const char *const *texts, uint32_t count, qy_value *ret)
+{
+    qy_value *items;
+    PF_TRY(PF_ARENA_NEW(cx->arena, items, count, cx->err));
+    for (uint32_t i = 0; i < count; i++)
+        PF_TRY(qy_string_copy(cx, texts[i], strlen(texts[i]), &items[i]));
+    return qy_list(cx, items, count, ret);
+}
+
+static sluice_status describe(qy_context *cx, const st_rule *rule, qy_value *ret_row)
+{
+    enum { NAME, TYPE, ENTITY, LABELS, PROPERTIES, OPTIONS, FIELDS };
+    qy_value *row;
+    PF_TRY(PF_ARENA_NEW(cx->arena, row, FIELDS, cx->err));
+    PF_TRY(qy_string_copy(cx, rule->name, strlen(rule->name), &row[NAME]));
+    row[TYPE] = qy_cstring(spellings[rule->kind].types[rule->scope.edges]);
+    row[ENTITY] = qy_cstring(rule->scope.edges ? "RELATIONSHIP" : "NODE");
+    PF_TRY(list_texts(cx, rule->scope.labels, rule->scope.count, &row[LABELS]));
+    PF_TRY(list_texts(cx, rule->properties, rule->count, &row[PROPERTIES]));
+    PF_TRY(describe_options(cx, rule, &row[OPTIONS]));
+    return qy_list(cx, row, st_rule_is_constraint(rule) ? OPTIONS : FIELDS, ret_row);
+}
+
+sluice_status qy_graph_rules(qy_graph *graph, bool constraints, pf_arena *arena, qy_value *ret_rows, sluice_error *err)
+{
+    qy_context cx = {.arena = arena, .err = err};
+    qy_value *rows;
+    size_t count = 0;
+    PF_TRY(PF_ARENA_NEW(arena, rows, graph->schema->rule_count, err));
+    for (uint32_t i = 0; i < graph->schema->rule_count; i++)
+        if (st_rule_is_constraint(&graph->schema->rules[i]) == constraints)
+            PF_TRY(describe(&cx, &graph->schema->rules[i], &rows[count++]));
+    return qy_list(&cx, rows, count, ret_rows);
+}

@@ -1,0 +1,124 @@
+/*
+ * The rest of these commands, in Neo4j's syntax:
+ *
+ *   CREATE [RANGE | TEXT | FULLTEXT | VECTOR] INDEX [name] [IF NOT EXISTS] FOR pattern ON properties [OPTIONS map]
+ *   CREATE CONSTRAINT [name] [IF NOT EXISTS] FOR pattern REQUIRE properties IS UNIQUE
+ *   DROP INDEX | CONSTRAINT name [IF EXISTS]
+ *
+ *   pattern      (n:Label) or ()-[r:TYPE]-(), with any direction; the alternatives of an index are joined by |
+ *   properties   n.a, (n.a, ...) or EACH [n.a, ...]
+ */
+#include "query/graph/graph_rules.h"
+#include "query/syntax/parser.h"
+
+static sluice_status parse_target(qy_parser *p, qy_rule_command *command, uint32_t *ret_symbol)
+{
+    PF_TRY(qy_expect(p, '('));
+    command->edges = qy_accept(p, ')');
+    if (command->edges) {
+        qy_accept(p, '<');
+        PF_TRY(qy_expect(p, '-'));
+        PF_TRY(qy_expect(p, '['));
+    }
+    PF_TRY(qy_parse_symbol(p, ret_symbol));
+    PF_TRY(qy_expect(p, ':'));
+    do {
+        qy_name label;
+        PF_TRY(qy_parse_name(p, command->edges ? "a relationship type" : "a label", &label));
+        PF_TRY(qy_names_add(p->arena, &command->labels, label, p->err));
+    } while (command->kind != ST_RULE_UNIQUE && qy_accept(p, '|'));
+    if (command->edges) {
+        PF_TRY(qy_expect(p, ']'));
+        PF_TRY(qy_expect(p, '-'));
+        qy_accept(p, '>');
+        PF_TRY(qy_expect(p, '('));
+    }
+    return qy_expect(p, ')');
+}
+
+static sluice_status parse_properties(qy_parser *p, uint32_t variable, qy_names *properties)
+{
+    if (p->token->kind != QY_T_END && p->token[1].kind == '[')
+        PF_TRY(qy_expect_words(p, "EACH"));
+    const char closing = qy_accept(p, '[') ? ']' : qy_accept(p, '(') ? ')' : '\0';
+    do {
+        qy_name name;
+        uint32_t symbol;
+        PF_TRY(qy_parse_symbol(p, &symbol));
+        if (symbol != variable)
+            return QY_INVALID(p, p->token[-1].at, "UndefinedVariable", "expected the variable %s",
+                              p->ast->symbols.items[variable]);
+        PF_TRY(qy_expect(p, '.'));
+        PF_TRY(qy_parse_name(p, "the name of a property", &name));
+        PF_TRY(qy_names_add(p->arena, properties, name, p->err));
+    } while (closing && qy_accept(p, ','));
+    return closing ? qy_expect(p, closing) : SLUICE_OK;
+}
+
+static sluice_status parse_new_name(qy_parser *p, const char *expected, qy_rule_command *command)
+{
+    if (qy_is_name(p->token) && !qy_is_words(p, p->token, "IF NOT") && p->token[1].kind != '(')
+        PF_TRY(qy_parse_name(p, expected, &command->name));
+    command->lenient = qy_accept_words(p, "IF NOT EXISTS");
+    return SLUICE_OK;
+}
+
+sluice_status qy_parse_create_index(qy_parser *p, qy_clause *clause)
+{
+    qy_update update = {.kind = QY_U_CREATE_RULE};
+    const qy_token *word = p->token - 2;
+    uint32_t variable;
+
+    PF_TRY(QY_NEW(p, update.rule));
+    update.rule->kind = qy_is_words(p, word, "FULLTEXT") ? ST_RULE_TEXT
+                        : qy_is_words(p, word, "VECTOR") ? ST_RULE_VECTOR
+                        : qy_is_words(p, word, "TEXT")   ? ST_RULE_STRING
+                                                         : ST_RULE_SORTED;
+    if (qy_is_words(p, p->token, "ON") && p->token[1].kind == ':')
+        return QY_HINT(p, QY_REFUSE(p, p->token->at, "CREATE INDEX ON"),
+                       "write CREATE INDEX FOR (n:Label) ON (n.name)");
+    PF_TRY(parse_new_name(p, "the name of an index", update.rule));
+    PF_TRY(qy_expect_words(p, "FOR"));
+    PF_TRY(parse_target(p, update.rule, &variable));
+    PF_TRY(qy_expect_words(p, "ON"));
+    PF_TRY(parse_properties(p, variable, &update.rule->properties));
+    if (qy_accept_words(p, "OPTIONS"))
+        PF_TRY(qy_parse_atom(p, &update.value));
+    return QY_PUSH(p, &clause->updates, update);
+}
+
+sluice_status qy_parse_create_constraint(qy_parser *p, qy_clause *clause)
+{
+    qy_update update = {.kind = QY_U_CREATE_RULE};
+    uint32_t variable;
+
+    PF_TRY(QY_NEW(p, update.rule));
+    update.rule->kind = ST_RULE_UNIQUE;
+    PF_TRY(parse_new_name(p, "the name of a constraint", update.rule));
+    if (!qy_accept_words(p, "ON"))
+        PF_TRY(qy_expect_words(p, "FOR"));
+    PF_TRY(parse_target(p, update.rule, &variable));
+    if (!qy_accept_words(p, "ASSERT"))
+        PF_TRY(qy_expect_words(p, "REQUIRE"));
+    PF_TRY(parse_properties(p, variable, &update.rule->properties));
+    if (qy_accept_words(p, "IS UNIQUE") ||
+        (update.rule->edges ? qy_accept_words(p, "IS RELATIONSHIP UNIQUE") || qy_accept_words(p, "IS REL UNIQUE")
+                            : qy_accept_words(p, "IS NODE UNIQUE")))
+        return QY_PUSH(p, &clause->updates, update);
+    return QY_REFUSE(p, p->token->at, "a constraint other than IS UNIQUE");
+}
+
+sluice_status qy_parse_drop_rule(qy_parser *p, qy_clause *clause)
+{
+    const bool constraint = qy_is_words(p, p->token - 1, "CONSTRAINT");
+    qy_update update = {.kind = QY_U_DROP_RULE};
+    if (constraint && qy_is_name(p->token) && p->token[1].kind == '(')
+        return QY_HINT(p, QY_REFUSE(p, p->token->at, "DROP CONSTRAINT with a pattern"),
+                       "give the name that SHOW CONSTRAINTS lists");
+    PF_TRY(QY_NEW(p, update.rule));
+    update.rule->kind = constraint ? ST_RULE_UNIQUE : ST_RULE_SORTED;
+    PF_TRY(qy_parse_name(p, constraint ? "the name of a constraint" : "the name of an index", &update.rule->name));
+    update.rule->lenient = qy_accept_words(p, "IF EXISTS");
+    update.names = (qy_names){&update.rule->name, constraint && update.rule->lenient};
+    return QY_PUSH(p, &clause->updates, update);
+}

@@ -1,0 +1,163 @@
+/* See placement.h. In builds with failpoints, SLUICE_TEST_OWN_TYPES=N replaces both budgets. */
+#include "store/schema/placement.h"
+#include "platform/test_switch.h"
+#include "store/schema/grow.h"
+#include "store/schema/rules.h"
+
+#define NODE_TYPES          120u
+#define EDGE_TYPES          128u /* at least */
+#define EDGE_TYPES_PER_NODE 4u
+#define COLUMNS             1000u
+#define SHARED_COLUMNS      32u /* each costs space in every row; properties with a rule may have as many again */
+
+_Static_assert((NODE_TYPES + 1) * (NODE_TYPES + 2 + EDGE_TYPES_PER_NODE) <= ST_SCHEMA_TYPES_MAX, "every pair fits");
+
+static uint32_t budget(uint32_t usual)
+{
+    return (uint32_t)pf_test_switch("SLUICE_TEST_OWN_TYPES", usual);
+}
+
+static uint32_t count_node_types(const st_schema *schema)
+{
+    uint32_t count = 0;
+    while (count < schema->type_count && !schema->types[count].edge)
+        count++;
+    return count;
+}
+
+/* ---- nodes ---- */
+
+static uint32_t count_own(const st_type_def *type, const st_scope *set)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < set->count; i++)
+        count += st_type_has_label(type, set->labels[i]);
+    return count;
+}
+
+static bool is_exact(const st_type_def *type, const st_scope *set)
+{
+    return st_type_label_count(type) == set->count && count_own(type, set) == set->count;
+}
+
+static bool can_hold(const st_type_def *type, const st_scope *set)
+{
+    return is_exact(type, set) || (st_scope_extent(set, type) != ST_NO_ROWS && st_label_column(type) >= 0);
+}
+
+/* A constraint is cheapest while one type has all nodes of its label. */
+typedef enum preference { UNSUITED, OVERFLOW_TYPE, EXACT_LABELS, HAS_UNIQUE, HAS_KEY } preference;
+
+static preference rate(const st_schema *schema, const st_type_def *type, const st_scope *set)
+{
+    if (schema->open && st_type_label_count(type) == 1 && count_own(type, set) == 1) {
+        if (type->key_count > 0 && !st_property_is_hidden(&type->properties[type->key[0]]))
+            return HAS_KEY;
+        if (st_type_declares_unique(type))
+            return HAS_UNIQUE;
+    }
+    if (!type->shared && is_exact(type, set))
+        return EXACT_LABELS;
+    return (schema->open ? type->shared : (set->count > 0 || type->shared) && can_hold(type, set)) ? OVERFLOW_TYPE
+                                                                                                   : UNSUITED;
+}
+
+static const st_type_def *choose_node_type(const st_schema *schema, const st_scope *set)
+{
+    const st_type_def *chosen = NULL;
+    preference best = UNSUITED;
+    for (uint32_t i = 0; i < schema->type_count && !schema->types[i].edge; i++) {
+        const preference rating = rate(schema, &schema->types[i], set);
+        chosen = rating > best ? &schema->types[i] : chosen;
+        best = rating > best ? rating : best;
+    }
+    return chosen;
+}
+
+const st_type_def *st_node_type_for(const st_schema *schema, const char *const *labels, uint32_t count)
+{
+    const st_scope set = {.count = count, .labels = labels};
+    const st_type_def *type = choose_node_type(schema, &set);
+    return type && can_hold(type, &set) ? type : NULL;
+}
+
+bool st_schema_shares_nodes(const st_schema *schema)
+{
+    const uint32_t count = count_node_types(schema);
+    for (uint32_t i = 0; i < count; i++)
+        if (schema->types[i].shared)
+            return true;
+    return count >= budget(NODE_TYPES);
+}
+
+sluice_status st_schema_place_node(st_schema *schema, const char *const *labels, uint32_t count, uint64_t *ret_table,
+                                   sluice_error *err)
+{
+    const st_scope set = {.count = count, .labels = labels};
+    const st_type_def *type = choose_node_type(schema, &set);
+    if (type)
+        *ret_table = type->table;
+    else if (st_schema_shares_nodes(schema))
+        PF_TRY(st_schema_add_shared_type(schema, 0, 0, ret_table, err));
+    else
+        return st_schema_add_node_type(schema, labels, count, ret_table, err);
+    for (uint32_t i = 0; i < count && !(type && is_exact(type, &set)); i++)
+        PF_TRY(st_schema_allow_label(schema, *ret_table, labels[i], err));
+    return SLUICE_OK;
+}
+
+/* ---- relationships ---- */
+
+static const st_type_def *choose_edge_type(const st_schema *schema, const char *label, uint64_t from, uint64_t to)
+{
+    const st_type_def *shared = NULL;
+    for (uint32_t i = 0; i < schema->type_count; i++) {
+        const st_type_def *type = &schema->types[i];
+        if (!type->edge || schema->types[type->from].table != from || schema->types[type->to].table != to)
+            continue;
+        if (st_type_has_label(type, label))
+            return type;
+        shared = type->shared && !shared ? type : shared;
+    }
+    return shared;
+}
+
+const st_type_def *st_edge_type_for(const st_schema *schema, const char *label, uint64_t from, uint64_t to)
+{
+    const st_type_def *type = choose_edge_type(schema, label, from, to);
+    return type && (!type->shared || st_labels_has(&schema->shared_labels, label)) ? type : NULL;
+}
+
+sluice_status st_schema_place_edge(st_schema *schema, const char *label, uint64_t from, uint64_t to,
+                                   uint64_t *ret_table, sluice_error *err)
+{
+    const st_type_def *type = choose_edge_type(schema, label, from, to);
+    const uint32_t nodes = count_node_types(schema), scaled = nodes * EDGE_TYPES_PER_NODE;
+    if (!st_label_is_valid(label, strlen(label)))
+        return pf_fail(err, SLUICE_INVALID_NAME, "a label has 1 to 255 bytes and no control characters");
+    if (type)
+        *ret_table = type->table;
+    else if (schema->type_count - nodes < budget(scaled > EDGE_TYPES ? scaled : EDGE_TYPES) &&
+             !st_schema_find_table(schema, from)->shared && !st_schema_find_table(schema, to)->shared)
+        return st_schema_add_edge_type(schema, label, from, to, ret_table, err);
+    else
+        PF_TRY(st_schema_add_shared_type(schema, from, to, ret_table, err));
+    return type && !type->shared ? SLUICE_OK : st_labels_add(&schema->shared_labels, label, err);
+}
+
+/* ---- properties ---- */
+
+bool st_type_takes_column(const st_schema *schema, const st_type_def *type, const char *name)
+{
+    if (!st_name_is_valid(name, strlen(name), type->edge) ||
+        type->property_count >= (type->shared ? 2 * SHARED_COLUMNS : COLUMNS))
+        return false;
+    if (!type->shared || type->property_count < SHARED_COLUMNS)
+        return true;
+    for (uint32_t i = 0; i < schema->rule_count; i++)
+        for (uint32_t k = 0; k < schema->rules[i].count; k++)
+            if (strcmp(schema->rules[i].properties[k], name) == 0 &&
+                st_rule_extent(&schema->rules[i], type) != ST_NO_ROWS)
+                return true;
+    return false;
+}

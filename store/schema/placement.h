@@ -1,0 +1,27 @@
+/*
+ * Which type holds a new node or relationship. The choice affects only speed, so two branches may choose differently.
+ *
+ * Each set of labels, and each relationship type between two node types, gets a type of its own while the schema has few.
+ * Later ones go to shared types: one for nodes, and one for each pair of node types. So statements and loads alone never
+ * reach ST_SCHEMA_TYPES_MAX. A schema that declares a shared type has it used from the start.
+ */
+#ifndef STORE_SCHEMA_PLACEMENT_H
+#define STORE_SCHEMA_PLACEMENT_H
+
+#include "store/schema/labels.h"
+
+/* Labels are in strcmp order, each once. Both return NULL if an open schema must grow first, or a closed one has no place.
+ * A row needs `_labels` if its type has other labels than these, and `_label` if its edge type is shared. */
+const st_type_def *st_node_type_for(const st_schema *schema, const char *const *labels, uint32_t count);
+const st_type_def *st_edge_type_for(const st_schema *schema, const char *label, uint64_t from, uint64_t to);
+/* The same for a private schema, which grows as grow.h describes. */
+sluice_status st_schema_place_node(st_schema *schema, const char *const *labels, uint32_t count, uint64_t *ret_table,
+                                   sluice_error *err);
+sluice_status st_schema_place_edge(st_schema *schema, const char *label, uint64_t from, uint64_t to,
+                                   uint64_t *ret_table, sluice_error *err);
+/* Would a new set of labels go to the shared type? */
+bool st_schema_shares_nodes(const st_schema *schema);
+/* May the type get a column for this property? Otherwise its values go to `_extra`. */
+bool st_type_takes_column(const st_schema *schema, const st_type_def *type, const char *name);
+
+#endif
