@@ -2,6 +2,7 @@
  * A graph's tables, scans over them, and what the planner asks about them (query/graph/graph_impl.h).
  */
 #include "query/graph/graph_impl.h"
+#include "store/arrow/list.h"
 #include "store/fragment/mix.h"
 #include <stdatomic.h>
 
@@ -40,16 +41,17 @@ sluice_status qy_lookup_put(qy_lookup *lookup, pf_arena *arena, uint64_t key, vo
 
 /* ---- tables ---- */
 
-void qy_table_bind(qy_table *table, const st_type_def *type)
+void qy_table_bind(const qy_graph *graph, qy_table *table, const st_type_def *type)
 {
     static atomic_uint_fast64_t stamps;
     table->type = type;
+    table->other_labels = type->edge && type->shared ? &graph->schema->shared_labels : &type->other_labels;
     table->stamp = atomic_fetch_add_explicit(&stamps, 1, memory_order_relaxed) + 1;
     table->labels_column = table->extra_column = -1;
     for (uint32_t i = 0; i < type->property_count; i++) {
         if (!st_property_is_hidden(&type->properties[i]))
             continue;
-        if (strcmp(type->properties[i].name, ST_PROPERTY_LABELS) == 0)
+        if (strcmp(type->properties[i].name, type->edge ? ST_PROPERTY_LABEL : ST_PROPERTY_LABELS) == 0)
             table->labels_column = (int)i;
         if (strcmp(type->properties[i].name, ST_PROPERTY_EXTRA) == 0)
             table->extra_column = (int)i;
@@ -77,7 +79,7 @@ sluice_status qy_table_add(qy_graph *graph, const st_type_def *type, qy_table **
     table->id = type->table;
     table->index = (uint16_t)graph->tables.count;
     table->noted = QY_NO_ROW;
-    qy_table_bind(table, type);
+    qy_table_bind(graph, table, type);
     for (uint32_t end = 0; end < 2 && type->edge; end++) {
         qy_table *nodes = table_of_type(graph, end == 0 ? type->from : type->to), **last = &nodes->edges[end];
         while (*last)
@@ -221,12 +223,17 @@ static bool list_has(qy_value list, const qy_name *name)
     return false;
 }
 
+static int compare_label(const void *key, const void *item)
+{
+    const qy_name *label = key;
+    return qy_compare_text(qy_string(label->text, label->length), qy_cstring(*(char *const *)item));
+}
+
 static bool may_have(const qy_table *table, const qy_name *label)
 {
-    for (uint32_t i = 0; i < table->type->other_labels.count; i++)
-        if (qy_name_is(label, qy_cstring(table->type->other_labels.names[i])))
-            return true;
-    return list_has(table->labels, label);
+    const st_labels *others = table->other_labels;
+    return list_has(table->labels, label) ||
+           (others->count > 0 && bsearch(label, others->names, others->count, sizeof *others->names, compare_label));
 }
 
 bool qy_table_may_match(const qy_table *table, const qy_names *labels)
@@ -238,18 +245,33 @@ bool qy_table_may_match(const qy_table *table, const qy_names *labels)
     return !any || !labels || labels->count == 0;
 }
 
+static bool cell_has(const qy_table *table, const qy_value *pending, st_datum stored, const qy_name *label)
+{
+    if (pending ? pending->kind == QY_NULL : !stored.bytes)
+        return list_has(table->labels, label);
+    if (table->type->edge)
+        return qy_name_is(label, pending ? *pending : qy_string(stored.bytes, stored.length));
+    if (pending)
+        return list_has(*pending, label);
+    for (st_datum item; st_items_next(ST_LIST_OF(ST_STRING), &stored, &item);)
+        if (item.bytes && qy_name_is(label, qy_string(item.bytes, item.length)))
+            return true;
+    return false;
+}
+
 sluice_status qy_row_matches(qy_graph *graph, qy_ref row, const qy_names *labels, bool *ret_matches, sluice_error *err)
 {
     const qy_table *table = qy_table_of(graph, row);
-    qy_value own;
+    const qy_value *pending = NULL;
+    st_datum stored = {0};
     *ret_matches = true;
-    if (!labels || labels->count == 0 || table->labels_column < 0)
+    if (!qy_tests_rows(table, labels))
         return SLUICE_OK;
-    pf_arena_reset(&graph->scratch);
-    PF_TRY(qy_row_labels(graph, row, &graph->scratch, &own, err));
+    PF_TRY(qy_label_cell(graph, row, &pending, &stored, err));
     for (size_t i = 0; i < labels->count; i++)
-        *ret_matches = *ret_matches && list_has(own, &labels->items[i]);
-    return SLUICE_OK;
+        if ((*ret_matches = cell_has(table, pending, stored, &labels->items[i])) == table->type->edge)
+            break;
+    return stored.length < QY_STEP_BYTES ? SLUICE_OK : qy_spend(graph, stored.length / QY_STEP_BYTES, err);
 }
 
 static bool may_hold_nodes(const qy_table *table, const qy_names *labels)
@@ -324,7 +346,7 @@ sluice_status qy_graph_count_nodes(qy_graph *graph, const qy_names *labels, uint
         if (!may_hold_nodes(table, labels))
             continue;
         PF_TRY(qy_note_scan(graph, table, err));
-        if (table->pending.count > 0 || (table->labels_column >= 0 && labels && labels->count > 0))
+        if (table->pending.count > 0 || qy_tests_rows(table, labels))
             PF_TRY(qy_table_each(graph, table, count_row, &so_far, err));
         else
             so_far.count += table->rows;

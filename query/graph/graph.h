@@ -146,7 +146,7 @@ sluice_status qy_graph_labels(qy_graph *graph, qy_ref node, pf_arena *arena, qy_
 sluice_status qy_graph_has_labels(qy_graph *graph, qy_ref node, const qy_names *labels, bool *ret_has,
                                   sluice_error *err);
 /* A string. Also of a deleted relationship. */
-qy_value qy_graph_type(qy_graph *graph, qy_ref relationship);
+sluice_status qy_graph_type(qy_graph *graph, qy_ref relationship, qy_value *ret_type, sluice_error *err);
 sluice_status qy_graph_endpoints(qy_graph *graph, qy_ref relationship, qy_ref *ret_from, qy_ref *ret_to,
                                  sluice_error *err);
 bool qy_graph_is_deleted(qy_graph *graph, qy_ref element);

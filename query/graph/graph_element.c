@@ -74,7 +74,10 @@ sluice_status qy_row_labels(qy_graph *graph, qy_ref row, pf_arena *arena, qy_val
     PF_TRY(qy_cell(graph, row, table->labels_column, arena, ret_list, err));
     if (ret_list->kind == QY_NULL)
         *ret_list = table->labels;
-    return SLUICE_OK;
+    if (ret_list->kind == QY_LIST)
+        return SLUICE_OK;
+    const qy_value *type = pf_arena_copy(arena, ret_list, sizeof *ret_list);
+    return type ? qy_list(&(qy_context){.err = err}, type, 1, ret_list) : pf_fail_memory(err);
 }
 
 sluice_status qy_graph_labels(qy_graph *graph, qy_ref node, pf_arena *arena, qy_value *ret_list, sluice_error *err)
@@ -91,9 +94,13 @@ sluice_status qy_graph_has_labels(qy_graph *graph, qy_ref node, const qy_names *
     return *ret_has ? qy_row_matches(graph, node, labels, ret_has, err) : SLUICE_OK;
 }
 
-qy_value qy_graph_type(qy_graph *graph, qy_ref relationship)
+sluice_status qy_graph_type(qy_graph *graph, qy_ref relationship, qy_value *ret_type, sluice_error *err)
 {
-    return qy_table_of(graph, relationship)->labels.items[0];
+    const qy_table *table = qy_table_of(graph, relationship);
+    if (table->labels_column >= 0)
+        return qy_cell(graph, relationship, table->labels_column, NULL, ret_type, err);
+    *ret_type = table->labels.items[0];
+    return SLUICE_OK;
 }
 
 sluice_status qy_graph_endpoints(qy_graph *graph, qy_ref relationship, qy_ref *ret_from, qy_ref *ret_to,

@@ -29,6 +29,8 @@ static inline sluice_status add_hop(const expansion *at, uint64_t edge, uint64_t
     bool matches = !qy_row_is_deleted(at->edges, edge);
     if (at->step->direction == ST_BOTH && at->end == 1 && hop.node.table == at->node.table && far == at->node.id)
         return SLUICE_OK; /* a loop, which the other direction has */
+    if (matches && at->edges->labels_column >= 0)
+        PF_TRY(qy_row_matches(at->graph, hop.relationship, &at->step->types, &matches, err));
     if (matches && far_table->labels_column >= 0)
         PF_TRY(qy_row_matches(at->graph, hop.node, &at->step->far_labels, &matches, err));
     return matches ? PF_ARRAY_PUSH(at->hops, err, hop) : SLUICE_OK;
@@ -61,8 +63,8 @@ static sluice_status expand_stored(expansion *at, sluice_error *err)
     if (at->far)
         return expand_stored_between(at, err);
     const qy_table *far_table = at->edges->ends[!at->end].nodes;
-    const bool all = at->edges->changed.count == 0 &&
-                     (far_table->labels_column < 0 || at->step->far_labels.count == 0) &&
+    const bool all = at->edges->changed.count == 0 && !qy_tests_rows(at->edges, &at->step->types) &&
+                     !qy_tests_rows(far_table, &at->step->far_labels) &&
                      (at->step->direction != ST_BOTH || at->end == 0 || far_table->index != at->node.table);
     if (all && at->count) {
         uint64_t degree = 0;

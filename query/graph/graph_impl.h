@@ -79,7 +79,8 @@ typedef struct qy_table {
     uint64_t stamp;            /* for qy_name; unique in the process, and new whenever the properties change */
     uint16_t index;
     qy_value labels;                 /* the type's own, as a list */
-    int labels_column, extra_column; /* -1: none */
+    const st_labels *other_labels;   /* those that its rows may have besides */
+    int labels_column, extra_column; /* `_labels` or `_label`, and `_extra`; -1: none */
     struct qy_table *edges[2];       /* of nodes: the first edge table at each end */
     qy_end ends[2];
     st_topology topology;
@@ -174,11 +175,15 @@ void *qy_lookup_get(const qy_lookup *lookup, uint64_t key);
 sluice_status qy_lookup_put(qy_lookup *lookup, pf_arena *arena, uint64_t key, void *item, sluice_error *err);
 sluice_status qy_table_add(qy_graph *graph, const st_type_def *type, qy_table **ret_table, sluice_error *err);
 /* After the type's definition has changed or moved. */
-void qy_table_bind(qy_table *table, const st_type_def *type);
+void qy_table_bind(const qy_graph *graph, qy_table *table, const st_type_def *type);
 /* The index of a visible property; -1 if the type has none of that name. */
 int qy_table_column(const qy_table *table, qy_name *name);
 /* False if no row of the table can have all the labels, or one of the relationship types. */
 bool qy_table_may_match(const qy_table *table, const qy_names *labels);
+static inline bool qy_tests_rows(const qy_table *table, const qy_names *labels) /* or do all of them match then? */
+{
+    return table->labels_column >= 0 && labels && labels->count > 0;
+}
 /* For a row of a table that may match. */
 sluice_status qy_row_matches(qy_graph *graph, qy_ref row, const qy_names *labels, bool *ret_matches, sluice_error *err);
 /* Appends the live ones of the table's next `limit` rows. The pending rows count as one more fragment. */
@@ -196,6 +201,12 @@ static inline sluice_status qy_graph_step(qy_graph *graph, sluice_error *err)
 static inline bool qy_may_cache(const qy_graph *graph, uint64_t bytes)
 {
     return graph->cache.bytes + bytes <= graph->cache_limit;
+}
+
+/* NULL unless the cell was written. The row may be NULL, and the column -1. */
+static inline const qy_value *qy_written_cell(const qy_pending *row, int column)
+{
+    return row && (uint32_t)column < row->width && row->cells[column].kind != QY_KINDS ? &row->cells[column] : NULL;
 }
 
 /* NULL for a stored row that no write has touched. */
@@ -225,6 +236,10 @@ static inline sluice_status qy_cell(qy_graph *graph, qy_ref row, int column, pf_
 {
     return qy_read_cell(graph, row, column, false, arena, ret_value, err);
 }
+
+/* The row's `_labels` or `_label` if it is pending; otherwise *ret_pending is NULL, and this gives the stored bytes. */
+sluice_status qy_label_cell(qy_graph *graph, qy_ref row, const qy_value **ret_pending, st_datum *ret_stored,
+                            sluice_error *err);
 
 /* Appends a member, which is not null. A string stays borrowed. */
 void qy_key_add(qy_key *key, st_type type, st_datum datum);
@@ -264,6 +279,9 @@ bool qy_compares_alike(st_type type, const qy_value *values, size_t count);
 /* Appends the stored rows of an open table that may have the property in `_extra`. */
 sluice_status qy_table_extra_rows(qy_graph *graph, qy_table *table, qy_name *name, st_row_places *rows,
                                   sluice_error *err);
+/* Of the rows from index `first` on, which are the table's. */
+sluice_status qy_keep_matching(qy_graph *graph, const qy_table *table, const qy_names *labels, qy_refs *rows,
+                               size_t first, sluice_error *err);
 /* Puts the ids of rows into the order of a scan, each once. */
 void qy_order_rows(st_row_places *rows);
 

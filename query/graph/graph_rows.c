@@ -119,17 +119,24 @@ static inline sluice_status stored_column(qy_graph *graph, qy_table *table, uint
 
 /* ---- cells ---- */
 
-static sluice_status stored_cell(qy_graph *graph, qy_table *table, qy_ref row, uint32_t property, bool shown,
-                                 pf_arena *arena, qy_value *ret_value, sluice_error *err)
+static inline sluice_status note_cell(qy_graph *graph, qy_table *table, qy_ref row, uint32_t property,
+                                      sluice_error *err)
 {
-    const st_column *column = NULL;
-    uint64_t at = 0;
     if (graph->writable && table->noted != row.id && !st_type_key_has(table->type, property)) {
         PF_TRY(qy_note_row(graph, row, QY_PROBE_ROW, err));
         table->noted = row.id;
         if (table->fragments[row.id >> 32] && table->fragments[row.id >> 32]->noted)
             table->fragments[row.id >> 32]->noted[(uint32_t)row.id / 8] |= (uint8_t)(1 << row.id % 8);
     }
+    return SLUICE_OK;
+}
+
+static sluice_status stored_cell(qy_graph *graph, qy_table *table, qy_ref row, uint32_t property, bool shown,
+                                 pf_arena *arena, qy_value *ret_value, sluice_error *err)
+{
+    const st_column *column = NULL;
+    uint64_t at = 0;
+    PF_TRY(note_cell(graph, table, row, property, err));
     PF_TRY(stored_column(graph, table, row.id, first_property(table) + property, &column, &at, err));
     if (st_column_is_null(column, at))
         return SLUICE_OK;
@@ -161,13 +168,31 @@ sluice_status qy_read_cell(qy_graph *graph, qy_ref row, int column, bool shown, 
                            sluice_error *err)
 {
     qy_table *table = qy_table_of(graph, row);
-    const qy_pending *pending = qy_pending_of(table, row.id);
+    const qy_value *pending = qy_written_cell(qy_pending_of(table, row.id), column);
     const uint32_t property = (uint32_t)column; /* -1 is beyond every width */
     *ret_value = qy_null();
-    if (pending && property < pending->width && pending->cells[property].kind != QY_KINDS)
-        *ret_value = pending->cells[property];
+    if (pending)
+        *ret_value = *pending;
     else if (!(row.id & QY_NEW_ROW) && property < table->stored->property_count)
         return stored_cell(graph, table, row, property, shown, arena, ret_value, err);
+    return SLUICE_OK;
+}
+
+sluice_status qy_label_cell(qy_graph *graph, qy_ref row, const qy_value **ret_pending, st_datum *ret_stored,
+                            sluice_error *err)
+{
+    qy_table *table = qy_table_of(graph, row);
+    const uint32_t property = (uint32_t)table->labels_column;
+    const st_column *column = NULL;
+    uint64_t at = 0;
+    *ret_pending = qy_written_cell(qy_pending_of(table, row.id), table->labels_column);
+    *ret_stored = (st_datum){0};
+    if (*ret_pending || row.id & QY_NEW_ROW || property >= table->stored->property_count)
+        return SLUICE_OK;
+    PF_TRY(note_cell(graph, table, row, property, err));
+    PF_TRY(stored_column(graph, table, row.id, first_property(table) + property, &column, &at, err));
+    if (!st_column_is_null(column, at))
+        *ret_stored = st_column_datum(column, at);
     return SLUICE_OK;
 }
 

@@ -13,7 +13,7 @@
 sluice_status qy_schema_end(qy_graph *graph, sluice_status status)
 {
     for (size_t i = 0; i < graph->tables.count; i++) /* types may have moved */
-        qy_table_bind(graph->tables.items[i], st_schema_find_table(graph->schema, graph->tables.items[i]->id));
+        qy_table_bind(graph, graph->tables.items[i], st_schema_find_table(graph->schema, graph->tables.items[i]->id));
     return status;
 }
 

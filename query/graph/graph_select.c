@@ -313,8 +313,8 @@ static sluice_status next_selected(qy_graph *graph, const qy_table *table, qy_cu
 sluice_status qy_graph_select(qy_graph *graph, const qy_selection *selection, qy_cursor *cursor, size_t limit,
                               qy_refs *elements, sluice_error *err)
 {
-    size_t kept = elements->count;
-    bool finished = false, matches = false;
+    const size_t first = elements->count;
+    bool finished = false;
     PF_ASSERT(limit > 0);
     if (!cursor->state_)
         PF_TRY(PF_NEW(cursor->state_, 1, err));
@@ -331,14 +331,22 @@ sluice_status qy_graph_select(qy_graph *graph, const qy_selection *selection, qy
                            : qy_table_next_rows(graph, table, &state->scan, limit, elements, &finished, err));
     if (finished)
         end_table(state);
-    if (table->labels_column < 0)
+    return qy_keep_matching(graph, table, selection->names, elements, first, err);
+}
+
+sluice_status qy_keep_matching(qy_graph *graph, const qy_table *table, const qy_names *labels, qy_refs *rows,
+                               size_t first, sluice_error *err)
+{
+    size_t kept = first;
+    if (!qy_tests_rows(table, labels))
         return SLUICE_OK;
-    for (size_t i = kept; i < elements->count; i++) {
-        PF_TRY(qy_row_matches(graph, elements->items[i], selection->names, &matches, err));
+    for (size_t i = first; i < rows->count; i++) {
+        bool matches = false;
+        PF_TRY(qy_row_matches(graph, rows->items[i], labels, &matches, err));
         PF_TRY(qy_graph_step(graph, err));
         if (matches)
-            elements->items[kept++] = elements->items[i];
+            rows->items[kept++] = rows->items[i];
     }
-    elements->count = kept;
+    rows->count = kept;
     return SLUICE_OK;
 }

@@ -71,7 +71,7 @@ sluice_status qy_graph_sample(qy_graph *graph, bool relationships, const qy_name
         bool matches = row.id != QY_NO_ROW;
         if (matches && !costly && i < RANGES)
             PF_TRY(is_costly(*table, row.id, &costly, err));
-        if (matches && !relationships)
+        if (matches)
             PF_TRY(qy_row_matches(graph, row, names, &matches, err));
         if (matches)
             ret_rows[(*ret_count)++] = row;

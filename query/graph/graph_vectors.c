@@ -33,6 +33,7 @@ bool qy_graph_can_scan_step(qy_graph *graph, const qy_names *labels, const qy_st
 sluice_status qy_graph_scan_step(qy_graph *graph, const qy_names *labels, const qy_step *step, qy_scan *scan,
                                  size_t limit, qy_refs *relationships, uint64_t *unlisted, sluice_error *err)
 {
+    const size_t first = relationships->count;
     bool finished = true;
     PF_ASSERT(step->direction != ST_BOTH && !scan->done);
     while (scan->table_ < graph->tables.count && !may_hold(graph->tables.items[scan->table_], labels, step))
@@ -42,12 +43,12 @@ sluice_status qy_graph_scan_step(qy_graph *graph, const qy_names *labels, const 
         return SLUICE_OK;
     qy_table *table = graph->tables.items[scan->table_];
     PF_TRY(qy_note_scan(graph, table, err));
-    if (unlisted && table->pending.count == 0)
+    if (unlisted && table->pending.count == 0 && !qy_tests_rows(table, &step->types))
         *unlisted += table->rows;
     else
         PF_TRY(qy_table_next_rows(graph, table, scan, limit, relationships, &finished, err));
     scan->table_ += finished;
-    return SLUICE_OK;
+    return qy_keep_matching(graph, table, &step->types, relationships, first, err);
 }
 
 sluice_status qy_graph_follows(qy_graph *graph, qy_ref node, const qy_step *step, qy_hop hop, bool oriented,
@@ -55,6 +56,8 @@ sluice_status qy_graph_follows(qy_graph *graph, qy_ref node, const qy_step *step
 {
     *ret_follows = qy_table_may_match(qy_table_of(graph, hop.relationship), &step->types) &&
                    qy_table_may_match(qy_table_of(graph, hop.node), &step->far_labels);
+    if (*ret_follows)
+        PF_TRY(qy_row_matches(graph, hop.relationship, &step->types, ret_follows, err));
     if (*ret_follows && !oriented && step->direction != ST_BOTH) {
         qy_ref ends[2];
         PF_TRY(qy_graph_endpoints(graph, hop.relationship, &ends[0], &ends[1], err));

@@ -56,7 +56,8 @@ static sluice_status eval_has_labels(qy_run *run, qy_expr *e, qy_value *ret)
     if (subject.kind == QY_NODE) {
         PF_TRY(qy_graph_has_labels(run->graph, qy_ref_of(subject), &e->labels, &has, run->cx.err));
     } else if (subject.kind == QY_RELATIONSHIP) {
-        qy_value type = qy_graph_type(run->graph, qy_ref_of(subject));
+        qy_value type;
+        PF_TRY(qy_graph_type(run->graph, qy_ref_of(subject), &type, run->cx.err));
         QY_EACH (label, e->labels)
             has = has && qy_compare_text(type, qy_string(label->text, label->length)) == 0;
     }

@@ -143,8 +143,7 @@ static sluice_status bind_row(qy_run *run, qy_ref row, bool *ret_matches)
     for (size_t i = 0; *ret_matches && i < (matches_relationships(run) ? 3u : 1u); i++) {
         const qy_element *element = &pattern->elements.items[i];
         run->frame[element->slot] = i == 1 ? qy_relationship(row) : qy_node(rows[i]);
-        if (i != 1)
-            PF_TRY(qy_graph_has_labels(run->graph, rows[i], &element->names, ret_matches, run->cx.err));
+        PF_TRY(qy_graph_has_labels(run->graph, rows[i], &element->names, ret_matches, run->cx.err));
     }
     return SLUICE_OK;
 }

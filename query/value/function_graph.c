@@ -11,8 +11,7 @@ static sluice_status labels(const qy_call *call, qy_value *ret)
 
 static sluice_status type(const qy_call *call, qy_value *ret)
 {
-    *ret = qy_graph_type(call->cx->graph, qy_ref_of(call->arguments[0]));
-    return SLUICE_OK;
+    return qy_graph_type(call->cx->graph, qy_ref_of(call->arguments[0]), ret, call->cx->err);
 }
 
 static sluice_status id(const qy_call *call, qy_value *ret)

@@ -111,7 +111,7 @@ sluice_status qy_entity_contents(qy_context *cx, qy_value entity, qy_value *ret_
     PF_TRY(qy_list(cx, NULL, 0, ret_names));
     PF_TRY(qy_map(cx, NULL, 0, ret_properties));
     if (entity.kind == QY_RELATIONSHIP)
-        *ret_names = qy_graph_type(cx->graph, ref);
+        PF_TRY(qy_graph_type(cx->graph, ref, ret_names, cx->err));
     if (qy_graph_is_deleted(cx->graph, ref))
         return SLUICE_OK;
     if (entity.kind == QY_NODE)
