@@ -132,13 +132,16 @@ sluice_status op_search_read(op_call *call, op_found *found, sluice_error *err)
                                  .watch = {check_cancelled, call}};
     pf_buffer parameters = {0};
     st_hits hits = {0};
+    st_collection collection = {found->type->name, .scope = {.edges = found->type->edge, .type = found->type->name}};
     sluice_status status;
     PF_GOTO(status, done, op_query_parameters(call, &parameters, &request.parameters, err));
-    PF_GOTO(status, done, st_search(call->snapshot, found->type, &request, &hits, err));
+    PF_GOTO(status, done, PF_ARRAY_PUSH(&collection.parts, err, (st_search_part){.type = found->type}));
+    PF_GOTO(status, done, st_search(call->snapshot, &collection, &request, &hits, err));
     status = read_hits(call, &hits, found, err);
 done:
     pf_buffer_free(&parameters);
     free(hits.items);
+    st_collection_free(&collection);
     return status;
 }
 

@@ -1,11 +1,8 @@
 /*
  * sluice.search, and Neo4j's procedures for full-text and vector indexes on top of the same search.
  *
- * A search ranks stored rows only. It records a read of the whole table, and is refused if pending writes could change
- * its answer, so the graph's invariants hold.
- *
- * sluice.search reads one type. Neo4j's procedures read the rows that have a label of the index, in all types, whether
- * or not those declare it.
+ * A search records a read of each whole table that can have its rows, and passes their pending writes to the store.
+ * Filters and keys apply to stored rows only, so a search with them is refused if those writes could change its answer.
  */
 #include "query/run/procedure_search.h"
 #include "query/error.h"
@@ -17,82 +14,147 @@
 
 typedef struct found_row {
     st_hit hit; /* first, for st_compare_hits */
-    const qy_table *table;
+    qy_value element;
 } found_row;
-
-typedef struct target { /* a table that an index reaches */
-    qy_table *table;
-    st_index_def def;
-    bool searched;
-} target;
 
 typedef struct call_state {
     qy_context cx;
     st_search_request request;
-    st_row_set *places;
+    st_collection collection;
+    qy_value elements; /* the option `keys`, if it is a list of them */
     pf_buffer json;
-    qy_value parameters; /* the option `params` */
-    PF_ARRAY(target) targets;
+    qy_value parameters;             /* the option `params` */
+    PF_ARRAY(const st_rule *) rules; /* with the index's name */
     PF_ARRAY(found_row) found;
 } call_state;
 
 /* ---- searching ---- */
 
-/* Without a filter, only text, lists and vectors can have a part in the answer. */
+/* Without a filter, only text, lists, vectors and JSON can have a part in the answer. */
 static bool changes_answer(const qy_table *table, const qy_pending *row, bool filtered)
 {
     if (row->deleted || row->ref.id & QY_NEW_ROW)
         return true;
     for (uint32_t i = 0; i < row->width; i++) {
         const st_type type = table->type->properties[i].type;
-        if (row->cells[i].kind != QY_KINDS && (filtered || type == ST_STRING || st_type_has_items(type)))
+        if (row->cells[i].kind != QY_KINDS && (filtered || type == ST_STRING || st_type_is_nested(type)))
             return true;
     }
     return false;
 }
 
-static sluice_status begin_table(call_state *call, qy_table *table)
+static sluice_status is_in_scope(call_state *call, const st_scope *scope, qy_ref row, bool *ret_is, sluice_error *err)
+{
+    uint32_t found = 0;
+    for (uint32_t i = 0; i < scope->count && !scope->type; i++) {
+        qy_name label = {.text = scope->labels[i], .length = (uint32_t)strlen(scope->labels[i])};
+        const qy_names labels = {.items = &label, .count = 1};
+        bool has = qy_table_may_match(qy_table_of(call->cx.graph, row), &labels);
+        PF_TRY(has ? qy_row_matches(call->cx.graph, row, &labels, &has, err) : SLUICE_OK);
+        found += has;
+    }
+    *ret_is = scope->type || found >= (scope->any ? 1 : scope->count);
+    return SLUICE_OK;
+}
+
+/* Row i of the part's `unstored` stands for the table's pending row i, and is null if that is not to be ranked. */
+static sluice_status add_pending(call_state *call, const qy_table *table, const qy_pending *row, st_search_part *part)
+{
+    sluice_error *err = call->cx.err;
+    qy_value properties;
+    bool ranked = false;
+    if (changes_answer(table, row, false)) {
+        PF_TRY(row->ref.id & QY_NEW_ROW ? SLUICE_OK : st_row_set_add(part->replaced, row->ref.id, err));
+        PF_TRY(row->deleted ? SLUICE_OK
+                            : is_in_scope(call, part->rule ? &part->rule->scope : &call->collection.scope, row->ref,
+                                          &ranked, err));
+    }
+    if (!ranked)
+        return st_append_datum(part->unstored, (st_datum){0}, err);
+    call->json.length = 0;
+    PF_TRY(qy_graph_properties(call->cx.graph, row->ref, QY_READ_SHOWN, call->cx.arena, &properties, err));
+    PF_TRY(qy_to_json(&call->cx, properties, QY_JSON_TAGGED, &call->json));
+    return st_append_datum(part->unstored, (st_datum){call->json.data, call->json.length}, err);
+}
+
+static sluice_status add_writes(call_state *call, const qy_table *table, st_search_part *part)
 {
     sluice_error *err = call->cx.err;
     bool pending = false;
     PF_TRY(qy_spend(call->cx.graph, table->pending.count, err));
     for (size_t i = 0; i < table->pending.count && !pending; i++)
         pending = changes_answer(table, table->pending.items[i], call->request.where != NULL);
-    if (pending) {
-        sluice_status status = qy_fail(err, QY_UNSUPPORTED, "UncommittedWrites",
-                                       "a search cannot see the uncommitted changes to %s", table->type->name);
+    if (!pending)
+        return SLUICE_OK;
+    if (call->request.where || call->request.keys || part->places) {
+        sluice_status status =
+            qy_fail(err, QY_UNSUPPORTED, "UncommittedWrites",
+                    "a search with `where` or `keys` cannot see the uncommitted changes to %s", call->collection.name);
         pf_hint(err, "search before writing, or commit first");
         return status;
     }
+    PF_TRY(st_row_set_new(&part->replaced, err));
+    PF_TRY(st_column_builder_new(&(st_column_spec){.type = ST_JSON, .nullable = true}, &part->unstored, err));
+    for (size_t i = 0; i < table->pending.count; i++)
+        PF_TRY(add_pending(call, table, table->pending.items[i], part));
+    return SLUICE_OK;
+}
+
+/* `type` is of the current schema, in which writes may have given it a label that none of its stored rows has. */
+static sluice_status add_part(call_state *call, const st_type_def *type, const st_rule *rule)
+{
+    sluice_error *err = call->cx.err;
+    qy_table *table = NULL;
+    PF_TRY(qy_table_for(call->cx.graph, type->table, &table, err));
+    const bool is_new =
+        !table->stored || st_scope_extent(rule ? &rule->scope : &call->collection.scope, table->stored) == ST_NO_ROWS;
+    PF_TRY(PF_ARRAY_PUSH(&call->collection.parts, err,
+                         (st_search_part){is_new ? type : table->stored, is_new, .rule = rule}));
+    st_search_part *part = &call->collection.parts.items[call->collection.parts.count - 1];
+    if (call->elements.kind == QY_LIST)
+        PF_TRY(st_row_set_new(&part->places, err));
+    for (uint32_t i = 0; part->places && i < call->elements.length; i++)
+        if (call->elements.items[i].table == table->index && !(call->elements.items[i].id & QY_NEW_ROW))
+            PF_TRY(st_row_set_add(part->places, call->elements.items[i].id, err));
+    PF_TRY(add_writes(call, table, part));
     return table->stored ? qy_note_scan(call->cx.graph, table, err) : SLUICE_OK;
 }
 
-static sluice_status warn_of_skipped(call_state *call, const qy_table *table, const char *property)
+static sluice_status warn(call_state *call, const char *text)
 {
     const qy_caller *caller = &call->cx.graph->caller;
-    if (!*caller->warning)
-        *caller->warning = pf_arena_format(
-            caller->arena, "the search skipped values of %s.%s that have another type or number of dimensions",
-            table->type->name, property);
-    return *caller->warning ? SLUICE_OK : pf_fail_memory(call->cx.err);
+    if (text[0] && !*caller->warning && !(*caller->warning = pf_arena_format(caller->arena, "%s", text)))
+        return pf_fail_memory(call->cx.err);
+    return SLUICE_OK;
 }
 
-static sluice_status search_table(call_state *call, qy_table *table)
+/* The vectors of an index get Neo4j's scores, which lie between 0 and 1. */
+static sluice_status add_hit(call_state *call, st_hit hit)
 {
-    sluice_error *err = call->cx.err;
+    const st_rule *rule = call->request.rule;
+    qy_table *table = NULL;
+    PF_TRY(qy_table_for(call->cx.graph, call->collection.parts.items[hit.part].type->table, &table, call->cx.err));
+    PF_TRY(hit.fragment == ST_UNSTORED ? SLUICE_OK : qy_table_open(call->cx.graph, table, call->cx.err));
+    const qy_ref row = hit.fragment == ST_UNSTORED ? table->pending.items[hit.position]->ref
+                                                   : qy_row(table, (uint64_t)hit.fragment << 32 | hit.position);
+    if (rule && rule->kind == ST_RULE_VECTOR)
+        hit.score = strcmp(rule->option, "l2") == 0 ? 1 / (1 + hit.score * hit.score) : (1 + hit.score) / 2;
+    return PF_ARRAY_PUSH(&call->found, call->cx.err,
+                         (found_row){hit, table->type->edge ? qy_relationship(row) : qy_node(row)});
+}
+
+static sluice_status search_collection(call_state *call)
+{
     st_search_request request = call->request;
-    const char *skipped = NULL;
+    st_skipped skipped = {""};
     st_hits hits = {0};
-    request.skipped = *call->cx.graph->caller.warning ? NULL : &skipped;
-    sluice_status status = st_search(call->cx.graph->snapshot, table->stored, &request, &hits, err);
-    if (status == SLUICE_OK && skipped)
-        status = warn_of_skipped(call, table, skipped);
-    if (status == SLUICE_OK && hits.count > 0)
-        status = qy_table_open(call->cx.graph, table, err);
+    request.skipped = &skipped;
+    sluice_status status = st_search(call->cx.graph->snapshot, &call->collection, &request, &hits, call->cx.err);
     for (size_t i = 0; i < hits.count && status == SLUICE_OK; i++)
-        status = PF_ARRAY_PUSH(&call->found, err, (found_row){hits.items[i], table});
+        status = add_hit(call, hits.items[i]);
     free(hits.items);
-    return status;
+    PF_TRY(status);
+    return warn(call, skipped.warning);
 }
 
 /* Rows of the element and its score. With three outputs, the element is the first or the second. */
@@ -104,12 +166,8 @@ static sluice_status make_rows(call_state *call, size_t outputs, qy_value *ret_r
     PF_TRY(PF_ARENA_NEW(call->cx.arena, cells, count * outputs, call->cx.err));
     for (size_t i = 0; i < count; i++, cells += outputs) {
         const found_row *found = &call->found.items[i];
-        const qy_ref row = qy_row(found->table, (uint64_t)found->hit.fragment << 32 | found->hit.position);
         cells[0] = cells[1] = qy_null();
-        if (found->table->type->edge)
-            cells[outputs - 2] = qy_relationship(row);
-        else
-            cells[0] = qy_node(row);
+        cells[found->element.kind == QY_NODE ? 0 : outputs - 2] = found->element;
         cells[outputs - 1] = qy_float(found->hit.score);
         PF_TRY(qy_list(&call->cx, cells, outputs, &rows[i]));
     }
@@ -185,24 +243,20 @@ static sluice_status take_limit(call_state *call, qy_value value)
 }
 
 /* A list of keys, or of nodes or relationships, of which those of other types are skipped. */
-static sluice_status take_keys(call_state *call, const qy_table *table, qy_value keys)
+static sluice_status take_keys(call_state *call, qy_value keys)
 {
     const qy_kinds elements = QY_IS(QY_NODE) | QY_IS(QY_RELATIONSHIP);
     if (keys.kind != QY_LIST || (keys.length > 0 && !qy_has_kind(keys.items[0], elements)))
         return take_json(call, "keys", keys, QY_LIST, &call->request.keys);
     PF_TRY(qy_visit(call->cx.graph, keys, call->cx.err));
-    PF_TRY(st_row_set_new(&call->places, call->cx.err));
-    call->request.places = call->places;
-    for (const qy_value *item = keys.items; item < keys.items + keys.length; item++) {
-        if (!qy_has_kind(*item, elements))
+    for (uint32_t i = 0; i < keys.length; i++)
+        if (!qy_has_kind(keys.items[i], elements))
             return BAD_ARGUMENT(call->cx.err, "keys mixes nodes or relationships with other values");
-        if (item->table == table->index && !(item->id & QY_NEW_ROW))
-            PF_TRY(st_row_set_add(call->places, item->id, call->cx.err));
-    }
+    call->elements = keys;
     return SLUICE_OK;
 }
 
-static sluice_status take_option(call_state *call, const qy_table *table, const char *name, qy_value value)
+static sluice_status take_option(call_state *call, const char *name, qy_value value)
 {
     st_search_request *request = &call->request;
     const struct {
@@ -215,7 +269,7 @@ static sluice_status take_option(call_state *call, const qy_table *table, const 
                    {"language", QY_STRING, .text = &request->language}, {"exact", QY_BOOLEAN, .flag = &request->exact},
                    {"literal", QY_BOOLEAN, .flag = &request->literal}};
     if (strcmp(name, "keys") == 0)
-        return take_keys(call, table, value);
+        return take_keys(call, value);
     if (strcmp(name, "limit") == 0)
         return value.kind == QY_NULL ? SLUICE_OK : take_limit(call, value);
     if (strcmp(name, "using") == 0 || strcmp(name, "on") == 0)
@@ -254,118 +308,66 @@ static sluice_status search_type(call_state *call, const qy_value *arguments)
     const char *name = NULL;
     PF_TRY(take_string(call, "the type", arguments[0], &name));
     PF_TRY(st_snapshot_type(graph->snapshot, name, &type, call->cx.err));
-    qy_table *table = graph->tables.items[type - st_snapshot_view(graph->snapshot)->schema->types];
+    call->collection = (st_collection){name, .scope = {.edges = type->edge, .type = type->name}};
     call->request.limit = ST_SEARCH_LIMIT;
     for (uint32_t i = 0; arguments[1].kind == QY_MAP && i < arguments[1].length; i++) {
         PF_TRY(take_string(call, "an option's name", arguments[1].entries[i].key, &name));
-        PF_TRY(take_option(call, table, name, arguments[1].entries[i].value));
+        PF_TRY(take_option(call, name, arguments[1].entries[i].value));
     }
     if (call->request.where)
         PF_TRY(take_parameters(call));
-    PF_TRY(begin_table(call, table));
-    return search_table(call, table);
+    PF_TRY(add_part(call, type, NULL));
+    return search_collection(call);
 }
 
-static const st_index_def *index_of(const qy_table *table, const char *name, st_index_kind kind)
+/* Schema files can give one name to several indexes. A type's own comes first. */
+static const st_rule *rule_for(const call_state *call, const st_type_def *type)
 {
-    const st_index_def *def = st_type_find_index(table->stored, name);
-    return def && def->kind == kind ? def : NULL;
+    const st_rule *found = NULL;
+    for (size_t i = 0; i < call->rules.count; i++) {
+        const st_rule *rule = call->rules.items[i];
+        if (st_rule_extent(rule, type) != ST_NO_ROWS &&
+            (!found || (rule->home && strcmp(rule->home, type->name) == 0) ||
+             (st_search_is_declared(rule, type) && !st_search_is_declared(found, type))))
+            found = rule;
+    }
+    return found;
 }
 
-/* Adds a table that does not declare the index, with those of the index's properties that it can be searched by. */
-static sluice_status add_undeclared(call_state *call, qy_table *table, const st_type_def *owner,
-                                    const st_index_def *source)
+/* Searches all the call's rules that have the language or metric of this one, unless an earlier one has it. */
+static sluice_status search_rules(call_state *call, size_t first)
 {
-    uint32_t columns[ST_INDEX_PROPERTIES_MAX], count = 0;
-    target added = {.table = table};
-    for (uint32_t i = 0; i < source->count; i++) {
-        const st_property *wanted = &owner->properties[source->properties[i]];
-        const int column = st_type_find_property(table->stored, wanted->name);
-        if (column < 0)
-            continue;
-        const st_type type = table->stored->properties[column].type;
-        if (st_search_accepts(source->kind, type) && (st_vector_length(type) == 0 || type == wanted->type))
-            columns[count++] = (uint32_t)column;
-        else
-            PF_TRY(warn_of_skipped(call, table, wanted->name));
+    const st_schema *schema = call->cx.graph->schema;
+    const st_rule *rule = call->request.rule = call->rules.items[first];
+    for (size_t i = 0; i < first; i++)
+        if (call->rules.items[i]->option == rule->option)
+            return SLUICE_OK;
+    st_collection_free(&call->collection);
+    call->collection.name = st_rule_owner(rule);
+    for (uint32_t i = 0; i < schema->type_count; i++) {
+        const st_rule *own = rule_for(call, &schema->types[i]);
+        if (own && own->option == rule->option)
+            PF_TRY(add_part(call, &schema->types[i], own));
     }
-    if (count == 0)
-        return SLUICE_OK;
-    PF_TRY(
-        st_index_define_search(table->stored, source->kind, columns, count, source->option, &added.def, call->cx.err));
-    st_index_take_labels(table->stored, &added.def, owner, source);
-    return PF_ARRAY_PUSH(&call->targets, call->cx.err, added);
+    return search_collection(call);
 }
 
-static sluice_status add_target(call_state *call, qy_table *table, const char *name, st_index_kind kind)
+static sluice_status search_index(call_state *call, qy_value index, st_rule_kind kind, bool edges)
 {
-    const qy_table *owner = table;
-    const st_index_def *def = index_of(table, name, kind);
-    for (size_t i = 0; !def && i < call->cx.graph->tables.count; i++) {
-        owner = call->cx.graph->tables.items[i];
-        def = index_of(owner, name, kind);
-        def = def && st_index_reaches(owner->stored, def, table->type) ? def : NULL;
-    }
-    if (!def)
-        return SLUICE_OK;
-    PF_TRY(begin_table(call, table));
-    if (!table->stored || !st_index_reaches(owner->stored, def, table->stored))
-        return SLUICE_OK;
-    return owner == table ? PF_ARRAY_PUSH(&call->targets, call->cx.err, (target){table, *def, false})
-                          : add_undeclared(call, table, owner->stored, def);
-}
-
-/* Searches `first`, and the later targets with its language or metric. Texts share their statistics. Vectors get Neo4j's
- * scores, which lie between 0 and 1. */
-static sluice_status search_targets(call_state *call, target *first)
-{
-    const target *end = call->targets.items + call->targets.count;
-    const char *option = first->def.option;
-    const bool shares = first->def.kind == ST_INDEX_TEXT && first + 1 < end;
-    size_t row = call->found.count;
-    st_text_totals totals = {0};
-    sluice_status status = SLUICE_OK;
-    for (const target *each = first; shares && each < end; each++) {
-        call->request.def = &each->def;
-        if (each->def.option == option)
-            PF_TRY(
-                st_search_count(call->cx.graph->snapshot, each->table->stored, &call->request, &totals, call->cx.err));
-    }
-    call->request.totals = shares ? &totals : NULL;
-    for (target *each = first; each < end && status == SLUICE_OK; each++) {
-        if (each->def.option != option)
-            continue;
-        each->searched = true;
-        call->request.def = &each->def;
-        status = search_table(call, each->table);
-    }
-    call->request.totals = NULL;
-    for (; first->def.kind == ST_INDEX_VECTOR && row < call->found.count; row++) {
-        double *score = &call->found.items[row].hit.score;
-        *score = strcmp(option, "l2") == 0 ? 1 / (1 + *score * *score) : (1 + *score) / 2;
-    }
-    return status;
-}
-
-static sluice_status search_index(call_state *call, qy_value index, st_index_kind kind, bool edges)
-{
+    const st_schema *schema = call->cx.graph->schema;
     const char *name = NULL;
-    bool exists = false;
     PF_TRY(take_string(call, "the index name", index, &name));
-    for (size_t i = 0; i < call->cx.graph->tables.count; i++) {
-        qy_table *table = call->cx.graph->tables.items[i];
-        if (table->type->edge != edges)
-            continue;
-        exists |= index_of(table, name, kind) != NULL;
-        PF_TRY(add_target(call, table, name, kind));
-    }
-    for (size_t i = 0; i < call->targets.count; i++)
-        if (!call->targets.items[i].searched)
-            PF_TRY(search_targets(call, &call->targets.items[i]));
+    for (uint32_t i = 0; i < schema->rule_count; i++)
+        if (schema->rules[i].kind == kind && schema->rules[i].scope.edges == edges &&
+            strcmp(schema->rules[i].name, name) == 0)
+            PF_TRY(PF_ARRAY_PUSH(&call->rules, call->cx.err, &schema->rules[i]));
+    if (call->rules.count == 0)
+        return BAD_ARGUMENT(call->cx.err, "no %s type has a %s index \"%s\"", edges ? "edge" : "node",
+                            st_rule_kind_name(kind), name);
+    for (size_t i = 0; i < call->rules.count; i++)
+        PF_TRY(search_rules(call, i));
     PF_ARRAY_SORT(&call->found, st_compare_hits);
-    return exists ? SLUICE_OK
-                  : BAD_ARGUMENT(call->cx.err, "no %s type has a %s index \"%s\"", edges ? "edge" : "node",
-                                 st_index_kind_name(kind), name);
+    return SLUICE_OK;
 }
 
 static const qy_procedure_field type_inputs[] = {{"type", "STRING"}, {"options", "MAP"}};
@@ -383,11 +385,11 @@ static sluice_status search(const qy_procedure *self, call_state *call, const qy
     if (self->inputs == text_inputs) {
         call->request.limit = UINT64_MAX;
         PF_TRY(take_string(call, "the search text", arguments[1], &call->request.text));
-        return search_index(call, arguments[0], ST_INDEX_TEXT, edges);
+        return search_index(call, arguments[0], ST_RULE_TEXT, edges);
     }
     PF_TRY(take_limit(call, arguments[1]));
     PF_TRY(take_json(call, "the query vector", arguments[2], QY_LIST, &call->request.vector));
-    return search_index(call, arguments[0], ST_INDEX_VECTOR, edges);
+    return search_index(call, arguments[0], ST_RULE_VECTOR, edges);
 }
 
 static sluice_status call_search(const qy_procedure *self, qy_graph *graph, const qy_value *arguments, pf_arena *arena,
@@ -398,9 +400,9 @@ static sluice_status call_search(const qy_procedure *self, qy_graph *graph, cons
     if (status == SLUICE_OK)
         status = make_rows(&call, self->output_count, rows);
     qy_context_free(&call.cx);
-    st_row_set_free(call.places);
+    st_collection_free(&call.collection);
     pf_buffer_free(&call.json);
-    free(call.targets.items);
+    free((void *)call.rules.items);
     free(call.found.items);
     return status;
 }

@@ -10,6 +10,7 @@
 #include "store/index/vector.h"
 #include "platform/array.h"
 #include "platform/bytes.h"
+#include "store/arrow/list.h"
 #include "store/index/vector_kernels.h"
 #include <math.h>
 
@@ -41,14 +42,14 @@ static void space_free(space *in)
 }
 
 /* The caller frees it, also on failure. */
-static sluice_status space_init(space *in, uint32_t dimensions, const st_index_def *def, sluice_error *err)
+static sluice_status space_init(space *in, uint32_t dimensions, const char *option, sluice_error *err)
 {
     const uint32_t padded = (dimensions + 63) / 64 * 64, span = UINT32_C(1) << (31 - __builtin_clz(padded));
     const float size = 1 / sqrtf((float)span), signs[] = {size, -size};
     uint64_t random = 1;
-    *in = (space){.metric = strcmp(def->option, "cosine") == 0 ? COSINE
-                            : strcmp(def->option, "l2") == 0   ? L2
-                                                               : DOT,
+    *in = (space){.metric = strcmp(option, "cosine") == 0 ? COSINE
+                            : strcmp(option, "l2") == 0   ? L2
+                                                          : DOT,
                   .kernels = st_best_vector_kernels(),
                   .rotation = {.dimensions = dimensions, .padded = padded, .span = span},
                   .block_bytes = ST_BLOCK_ROWS * (padded / 8 + 3 * sizeof(float)),
@@ -86,6 +87,33 @@ static sluice_status read_vector(const space *in, const st_column *column, uint6
     return SLUICE_OK;
 }
 
+static float float_of(st_type type, st_datum item)
+{
+    union {
+        int32_t i32;
+        int64_t i64;
+        float f32;
+        double f64;
+    } as = {0};
+    if (!item.bytes)
+        return NAN;
+    memcpy(&as, item.bytes, item.length < sizeof as ? item.length : sizeof as);
+    if (type == ST_FLOAT64)
+        return fabs(as.f64) <= 0x1.fffffep127 ? (float)as.f64 : NAN;
+    return type == ST_FLOAT32 ? as.f32 : (float)(type == ST_INT32 ? as.i32 : as.i64);
+}
+
+sluice_status st_vector_round(st_type type, st_datum list, size_t room, float *ret_floats, size_t *ret_count,
+                              sluice_error *err)
+{
+    size_t count = 0;
+    for (st_datum item; st_items_next(type, &list, &item); count++)
+        if (count < room)
+            ret_floats[count] = float_of(st_type_item(type), item);
+    *ret_count = count;
+    return st_items_end(list, err);
+}
+
 /* The factor that the metric applies to a vector with this sum of squares; 0 if it is never a hit. */
 static double scale_of(const space *in, double squares)
 {
@@ -109,11 +137,29 @@ static void put_float(uint8_t *bytes, size_t index, float value)
 /* ---- building ---- */
 
 typedef struct vector_builder {
-    space in;
-    uint32_t rows;
+    space in; /* zeroed until a part begins whose `dimensions` are known */
+    const char *option;
+    uint32_t rows, dimensions;
+    bool of_lists;
     bool centered; /* the mean is fixed */
-    pf_buffer blocks, present, codes;
+    float *floats; /* the last list */
+    pf_buffer blocks, present, codes, others;
 } vector_builder;
+
+/* *ret_vector, valid until the next call, is NULL unless the row is to be encoded. *ret_items: of a list, else 0. */
+static sluice_status read_row(vector_builder *builder, const st_column *column, uint64_t row, const void **ret_vector,
+                              size_t *ret_items, sluice_error *err)
+{
+    const uint32_t dimensions = builder->in.rotation.dimensions;
+    *ret_items = 0;
+    if (!builder->of_lists || st_column_is_null(column, row))
+        return read_vector(&builder->in, column, row, ret_vector, err);
+    PF_TRY(st_vector_round(column->type, st_column_datum(column, row), dimensions, builder->floats, ret_items, err));
+    *ret_vector = *ret_items == dimensions ? builder->floats : NULL;
+    if (builder->dimensions == 0 && *ret_items <= ST_VECTOR_LENGTH_MAX)
+        builder->dimensions = (uint32_t)*ret_items;
+    return SLUICE_OK;
+}
 
 /* Any point would do, but one amid the rows makes the estimates closer. It is taken from the first rows with vectors. */
 static sluice_status choose_mean(vector_builder *builder, const st_column *column, uint64_t first, uint64_t end,
@@ -123,7 +169,7 @@ static sluice_status choose_mean(vector_builder *builder, const st_column *colum
     uint32_t count = 0;
     for (uint64_t row = first; row < end; row += (end - first) / MEAN_ROWS + 1) {
         const void *vector = NULL;
-        PF_TRY(read_vector(in, column, row, &vector, err));
+        PF_TRY(read_row(builder, column, row, &vector, &(size_t){0}, err));
         const double squares = vector ? product(in, vector, vector) : 0;
         if (!vector || !is_moderate(squares))
             continue;
@@ -170,30 +216,63 @@ static sluice_status append_zeros(pf_buffer *buffer, size_t length, sluice_error
     return SLUICE_OK;
 }
 
+/* Before each 64th row, unless the part must end there. */
+static sluice_status begin_block(vector_builder *builder, const st_column *column, uint64_t row, size_t memory,
+                                 bool *ret_ends, sluice_error *err)
+{
+    if (builder->dimensions == 0)
+        PF_TRY(read_row(builder, column, row, &(const void *){0}, &(size_t){0}, err));
+    const bool starts = builder->dimensions > 0 && !builder->floats;
+    *ret_ends = builder->rows > 0 &&
+                (starts || 2 * (builder->blocks.length + builder->codes.length) >= memory); /* finish copies */
+    if (*ret_ends)
+        return SLUICE_OK;
+    if (starts) {
+        PF_TRY(space_init(&builder->in, builder->dimensions, builder->option, err));
+        PF_TRY(PF_NEW(builder->floats, builder->dimensions, err));
+    }
+    if (builder->floats) {
+        PF_TRY(append_zeros(&builder->blocks, builder->in.block_bytes, err));
+        PF_TRY(append_zeros(&builder->present, sizeof(uint64_t), err));
+    }
+    return append_zeros(&builder->others, sizeof(uint64_t), err);
+}
+
+static sluice_status add_row(vector_builder *builder, const st_column *column, uint64_t row, uint64_t end,
+                             sluice_error *err)
+{
+    const space *in = &builder->in;
+    const uint32_t slot = builder->rows % ST_BLOCK_ROWS;
+    const void *vector = NULL;
+    size_t items = 0;
+    if (builder->floats)
+        PF_TRY(append_zeros(&builder->codes, in->code_bytes, err));
+    PF_TRY(read_row(builder, column, row, &vector, &items, err));
+    if (!vector && items > 0)
+        builder->others.data[builder->rows / 8] |= (uint8_t)(1U << slot % 8);
+    const double scale = vector ? scale_of(in, product(in, vector, vector)) : 0;
+    if (scale == 0)
+        return SLUICE_OK;
+    if (!builder->centered) {
+        PF_TRY(choose_mean(builder, column, row, end, err));
+        PF_TRY(read_row(builder, column, row, &vector, &items, err));
+    }
+    builder->present.data[builder->rows / 8] |= (uint8_t)(1U << slot % 8);
+    encode(in, vector, (float)scale, slot, builder->blocks.data + builder->blocks.length - in->block_bytes,
+           builder->codes.data + builder->codes.length - in->code_bytes);
+    return SLUICE_OK;
+}
+
 static sluice_status add_rows(void *state, const st_column *column, uint64_t *row, uint64_t end, size_t memory,
                               sluice_error *err)
 {
     vector_builder *builder = state;
-    const space *in = &builder->in;
-    for (; *row < end; ++*row, builder->rows++) {
-        const uint32_t slot = builder->rows % ST_BLOCK_ROWS;
-        const void *vector = NULL;
-        if (slot == 0) {
-            if (builder->rows > 0 && 2 * (builder->blocks.length + builder->codes.length) >= memory) /* finish copies */
-                break;
-            PF_TRY(append_zeros(&builder->blocks, in->block_bytes, err));
-            PF_TRY(append_zeros(&builder->present, sizeof(uint64_t), err));
-        }
-        PF_TRY(append_zeros(&builder->codes, in->code_bytes, err));
-        PF_TRY(read_vector(in, column, *row, &vector, err));
-        const double scale = vector ? scale_of(in, product(in, vector, vector)) : 0;
-        if (scale == 0)
-            continue;
-        if (!builder->centered)
-            PF_TRY(choose_mean(builder, column, *row, end, err));
-        builder->present.data[builder->rows / 8] |= (uint8_t)(1U << slot % 8);
-        encode(in, vector, (float)scale, slot, builder->blocks.data + builder->blocks.length - in->block_bytes,
-               builder->codes.data + builder->codes.length - in->code_bytes);
+    for (bool ends = false; *row < end; ++*row, builder->rows++) {
+        if (builder->rows % ST_BLOCK_ROWS == 0)
+            PF_TRY(begin_block(builder, column, *row, memory, &ends, err));
+        if (ends)
+            break;
+        PF_TRY(add_row(builder, column, *row, end, err));
     }
     return SLUICE_OK;
 }
@@ -202,14 +281,22 @@ static sluice_status finish_part(void *state, pf_buffer *part, sluice_error *err
 {
     vector_builder *builder = state;
     const size_t mean_bytes = builder->in.rotation.padded * sizeof(float);
-    PF_TRY(pf_buffer_reserve(
-        part, mean_bytes + builder->blocks.length + builder->present.length + builder->codes.length, err));
-    PF_TRY(pf_buffer_append(part, builder->in.mean, mean_bytes, err));
-    PF_TRY(pf_buffer_append(part, builder->blocks.data, builder->blocks.length, err));
-    PF_TRY(pf_buffer_append(part, builder->present.data, builder->present.length, err));
-    PF_TRY(pf_buffer_append(part, builder->codes.data, builder->codes.length, err));
-    memset(builder->in.mean, 0, mean_bytes);
-    builder->blocks.length = builder->present.length = builder->codes.length = builder->rows = 0;
+    PF_TRY(pf_buffer_append(&builder->others, &builder->in.rotation.dimensions, sizeof(uint32_t), err));
+    PF_TRY(pf_buffer_reserve(part,
+                             mean_bytes + builder->blocks.length + builder->present.length + builder->codes.length +
+                                 builder->others.length,
+                             err));
+    if (builder->floats) {
+        PF_TRY(pf_buffer_append(part, builder->in.mean, mean_bytes, err));
+        PF_TRY(pf_buffer_append(part, builder->blocks.data, builder->blocks.length, err));
+        PF_TRY(pf_buffer_append(part, builder->present.data, builder->present.length, err));
+        PF_TRY(pf_buffer_append(part, builder->codes.data, builder->codes.length, err));
+        memset(builder->in.mean, 0, mean_bytes);
+    }
+    if (builder->of_lists)
+        PF_TRY(pf_buffer_append(part, builder->others.data, builder->others.length, err));
+    builder->blocks.length = builder->present.length = builder->codes.length = builder->others.length = builder->rows =
+        0;
     builder->centered = false;
     return SLUICE_OK;
 }
@@ -221,25 +308,31 @@ static void end_builder(void *state)
     pf_buffer_free(&builder->blocks);
     pf_buffer_free(&builder->present);
     pf_buffer_free(&builder->codes);
+    pf_buffer_free(&builder->others);
+    free(builder->floats);
     free(builder);
 }
 
 static sluice_status begin_builder(const st_type_def *type, const st_index_def *def, void **ret_builder,
                                    sluice_error *err)
 {
+    const uint32_t fixed = st_vector_length(type->properties[def->properties[0]].type);
     vector_builder *builder = NULL;
     PF_TRY(PF_NEW(builder, 1, err));
-    sluice_status status =
-        space_init(&builder->in, st_vector_length(type->properties[def->properties[0]].type), def, err);
-    if (status == SLUICE_OK)
-        *ret_builder = builder;
-    else
-        end_builder(builder);
-    return status;
+    *builder =
+        (vector_builder){.option = def->option, .dimensions = fixed ? fixed : def->dimensions, .of_lists = fixed == 0};
+    *ret_builder = builder;
+    return SLUICE_OK;
+}
+
+static uint64_t fingerprint(const st_index_def *def)
+{
+    return def->dimensions;
 }
 
 const st_index_methods st_vector_methods = {.layout = 1,
                                             .reproducible = true,
+                                            .fingerprint = fingerprint,
                                             .begin = begin_builder,
                                             .add = add_rows,
                                             .finish = finish_part,
@@ -260,17 +353,9 @@ struct st_vector_query {
     double step, weight_sum;
 };
 
-static sluice_status take_vector(st_vector_query *query, const st_type_def *type, const st_index_def *def,
-                                 st_datum vector, sluice_error *err)
+static sluice_status take_vector(st_vector_query *query, st_datum vector, sluice_error *err)
 {
     const uint32_t dimensions = query->in.rotation.dimensions;
-    if (vector.length != dimensions * sizeof(float)) {
-        pf_fail_private(err, SLUICE_USAGE, "the query vector has the wrong number of dimensions",
-                        "the query vector has %zu dimensions, but %s.%s has %u", vector.length / sizeof(float),
-                        type->name, type->properties[def->properties[0]].name, dimensions);
-        pf_hint(err, "embed the query with the model that made the stored vectors");
-        return SLUICE_USAGE;
-    }
     PF_TRY(PF_NEW(query->vector, dimensions, err));
     memcpy(query->vector, vector.bytes, vector.length);
     for (uint32_t i = 0; i < dimensions; i++)
@@ -284,15 +369,13 @@ static sluice_status take_vector(st_vector_query *query, const st_type_def *type
     return PF_NEW(query->weights, query->in.rotation.padded, err);
 }
 
-sluice_status st_vector_query_open(const st_type_def *type, const st_index_def *def, st_datum vector,
-                                   st_vector_query **ret_query, sluice_error *err)
+sluice_status st_vector_query_open(const char *option, st_datum vector, st_vector_query **ret_query, sluice_error *err)
 {
     st_vector_query *query = NULL;
     PF_TRY(PF_NEW(query, 1, err));
-    const uint32_t fixed = st_vector_length(type->properties[def->properties[0]].type);
-    sluice_status status = space_init(&query->in, fixed ? fixed : (uint32_t)(vector.length / sizeof(float)), def, err);
+    sluice_status status = space_init(&query->in, (uint32_t)(vector.length / sizeof(float)), option, err);
     if (status == SLUICE_OK)
-        status = take_vector(query, type, def, vector, err);
+        status = take_vector(query, vector, err);
     if (status == SLUICE_OK)
         *ret_query = query;
     else
@@ -423,15 +506,16 @@ static uint64_t screen_block(st_vector_query *query, const uint8_t *block, doubl
     return in->kernels->screen(sums, block + (size_t)in->rotation.padded / 8 * ST_BLOCK_ROWS, &query->screen);
 }
 
-sluice_status st_vector_probe(st_vector_query *query, const st_index_part *part, const uint64_t *allowed,
-                              st_vector_sink *sink, sluice_error *err)
+/* `length`: the bytes of the part up to the end of its codes. */
+static sluice_status probe_codes(st_vector_query *query, const st_index_part *part, uint64_t length,
+                                 const uint64_t *allowed, st_vector_sink *sink, sluice_error *err)
 {
     const space *in = &query->in;
     const uint64_t count = ((uint64_t)part->rows + ST_BLOCK_ROWS - 1) / ST_BLOCK_ROWS;
     const uint64_t blocks_at = in->rotation.padded * sizeof(float), present_at = blocks_at + count * in->block_bytes;
     const uint64_t codes_at = present_at + count * sizeof(uint64_t);
     const uint8_t *bytes = NULL, *present = NULL;
-    if (part->first % ST_BLOCK_ROWS != 0 || part->length != codes_at + part->rows * in->code_bytes)
+    if (length != codes_at + part->rows * in->code_bytes)
         return st_index_fail(part, err);
     PF_TRY(st_index_read(part, present_at, count * sizeof(uint64_t), &present, err));
     PF_TRY(st_index_read(part, 0, blocks_at, &bytes, err));
@@ -452,4 +536,28 @@ sluice_status st_vector_probe(st_vector_query *query, const st_index_part *part,
         }
     }
     return SLUICE_OK;
+}
+
+sluice_status st_vector_probe(st_vector_query *query, const st_index_part *part, bool of_lists, const uint64_t *allowed,
+                              st_vector_sink *sink, sluice_error *err)
+{
+    const uint64_t count = ((uint64_t)part->rows + ST_BLOCK_ROWS - 1) / ST_BLOCK_ROWS;
+    const uint64_t tail = count * sizeof(uint64_t) + sizeof(uint32_t);
+    const uint8_t *others = NULL;
+    if (part->first % ST_BLOCK_ROWS != 0 || part->length < tail)
+        return st_index_fail(part, err);
+    if (!of_lists)
+        return probe_codes(query, part, part->length, allowed, sink, err);
+    PF_TRY(st_index_read(part, part->length - tail, tail, &others, err));
+    const uint32_t dimensions = pf_get_u32(others + tail - sizeof dimensions);
+    const bool fits = dimensions == query->in.rotation.dimensions;
+    for (uint64_t block = 0; block < count; block++) {
+        uint64_t rows = fits || dimensions == 0 ? pf_get_u64(others + block * sizeof rows) : UINT64_MAX;
+        for (rows &= allowed ? allowed[part->first / ST_BLOCK_ROWS + block] : UINT64_MAX; rows; rows &= rows - 1) {
+            const uint64_t row = block * ST_BLOCK_ROWS + (uint64_t)__builtin_ctzll(rows);
+            if (row < part->rows)
+                PF_TRY(sink->offer(sink, part->first + row, -INFINITY, INFINITY, err));
+        }
+    }
+    return fits ? probe_codes(query, part, part->length - tail, allowed, sink, err) : SLUICE_OK;
 }

@@ -11,6 +11,12 @@
  *   present   per 64 rows a u64: the rows whose vector can be a hit
  *   codes     per row: floats |r|^2 and step, then P bytes, where r_i is about (byte - 127.5) * step
  *
+ * Lists of numbers are rounded to floats. A file encodes those of one length: the definition's, or else that of the first
+ * list. A part of lists continues with
+ *
+ *   others    per 64 rows a u64: the rows with a list that is neither encoded nor empty, which are always candidates
+ *   length    u32; 0 in a first part that ends at the first list's block, and has only these two sections
+ *
  * A residual too large or too small for float arithmetic has an infinite error and step 0: it is always a candidate.
  * Null, a vector with NaN or infinity, and for cosine the zero vector, are never hits.
  */
@@ -22,9 +28,12 @@
 /* A query vector with a metric. Distances are smaller for nearer rows: 2 - 2 * cosine, the square of l2, or -dot. */
 typedef struct st_vector_query st_vector_query;
 
-/* `vector` holds floats, and is copied. USAGE unless it has the property's length, if that is fixed, and could be a hit itself. */
-sluice_status st_vector_query_open(const st_type_def *type, const st_index_def *def, st_datum vector,
-                                   st_vector_query **ret_query, sluice_error *err);
+/* Rounds the first `room` items of a list of numbers as a load into a vector would, and counts all. A null becomes NaN. */
+sluice_status st_vector_round(st_type type, st_datum list, size_t room, float *ret_floats, size_t *ret_count,
+                              sluice_error *err);
+
+/* `vector` holds floats, and is copied. USAGE unless it could be a hit itself. */
+sluice_status st_vector_query_open(const char *option, st_datum vector, st_vector_query **ret_query, sluice_error *err);
 void st_vector_query_close(st_vector_query *query); /* NULL allowed */
 /* The exact distance of a row; NaN if it is never a hit. CORRUPT if its length is wrong. */
 sluice_status st_vector_distance(const st_vector_query *query, const st_column *column, uint64_t row,
@@ -39,9 +48,9 @@ typedef struct st_vector_sink {
     /* The row's distance is in [low, high], all but certainly. */
     sluice_status (*offer)(struct st_vector_sink *sink, uint64_t position, double low, double high, sluice_error *err);
 } st_vector_sink;
-/* Offers, in order, the rows of a part that may be within the limit. `allowed`: a bit per position of the fragment;
+/* Offers the rows of a part that may be within the limit. `allowed`: a bit per position of the fragment;
  * NULL: all. */
-sluice_status st_vector_probe(st_vector_query *query, const st_index_part *part, const uint64_t *allowed,
+sluice_status st_vector_probe(st_vector_query *query, const st_index_part *part, bool of_lists, const uint64_t *allowed,
                               st_vector_sink *sink, sluice_error *err);
 
 #endif

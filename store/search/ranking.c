@@ -2,17 +2,19 @@
  * What text and vector search share (see store/search/ranking.h).
  */
 #include "store/search/ranking.h"
-#include "store/arrow/list.h"
 #include "store/read/reader.h"
 #include "store/read/selection.h"
-#include "store/schema/labels.h"
 
 int st_compare_hits(const void *left, const void *right)
 {
     const st_hit *a = left, *b = right;
     if (a->score != b->score)
         return a->score > b->score ? -1 : 1;
-    return (a->row_id > b->row_id) - (a->row_id < b->row_id);
+    if (a->row_id != b->row_id)
+        return a->row_id < b->row_id ? -1 : 1;
+    if (a->part != b->part)
+        return a->part < b->part ? -1 : 1;
+    return (a->position > b->position) - (a->position < b->position);
 }
 
 sluice_status st_ranking_add(st_ranking *ranking, st_hit hit, sluice_error *err)
@@ -40,10 +42,12 @@ sluice_status st_ranking_add(st_ranking *ranking, st_hit hit, sluice_error *err)
 sluice_status st_searcher_rank(st_searcher *searcher, st_ranking *ranking, uint32_t fragment, uint64_t position,
                                double score, sluice_error *err)
 {
-    st_hit hit = {.score = score, .position = position, .fragment = fragment};
+    st_hit hit = {
+        .score = score, .row_id = UINT64_MAX, .position = position, .fragment = fragment, .part = searcher->number};
     if (!(score >= st_ranking_threshold(ranking))) /* NaN never enters */
         return SLUICE_OK;
-    PF_TRY(st_reader_row_id(searcher->reader, fragment, position, &hit.row_id, err));
+    if (fragment != ST_UNSTORED)
+        PF_TRY(st_reader_row_id(searcher->reader, fragment, position, &hit.row_id, err));
     return st_ranking_add(ranking, hit, err);
 }
 
@@ -75,56 +79,43 @@ static void clear_outside(const st_searcher *searcher, uint32_t fragment, uint64
     }
 }
 
-static bool has_label(const st_searcher *searcher, const st_index_def *def, st_datum rest)
+sluice_status st_add_place(st_row_set **set, uint64_t place, sluice_error *err)
 {
-    for (st_datum item; st_items_next(ST_LIST_OF(ST_STRING), &rest, &item);) {
-        const char *label = NULL;
-        for (uint32_t i = 0; (label = st_index_label(searcher->type, def, i)); i++)
-            if (item.length == strlen(label) && memcmp(item.bytes, label, item.length) == 0)
-                return true;
-    }
-    return false;
+    if (!*set)
+        PF_TRY(st_row_set_new(set, err));
+    return st_row_set_add(*set, place, err);
 }
 
-sluice_status st_searcher_match_labels(st_searcher *searcher, const st_index_def *def, sluice_error *err)
+sluice_status st_searcher_collect(st_searcher *searcher, uint32_t property, st_cell_test *test, st_row_set **set,
+                                  sluice_error *err)
 {
-    const int column = st_type_find_property(searcher->type, ST_PROPERTY_LABELS);
-    const char *label = NULL;
-    bool by_default = false;
-    if (column < 0 || !st_index_label(searcher->type, def, 0))
-        return SLUICE_OK;
-    for (uint32_t i = 0; (label = st_index_label(searcher->type, def, i)); i++)
-        by_default |= st_type_has_label(searcher->type, label);
     for (uint32_t fragment = 0; fragment < searcher->list->count; fragment++) {
         st_stored stored = {0};
         for (uint64_t at = 0; at < searcher->list->fragments[fragment].fragment.rows; at++) {
             if (at >= stored.end) {
-                PF_TRY(st_searcher_read(searcher, fragment, at, (uint32_t)column, &stored, err));
+                PF_TRY(st_searcher_read(searcher, fragment, at, property, &stored, err));
                 PF_TRY(st_watch_step(searcher->request->watch, stored.end - stored.first, err));
             }
-            if (st_column_is_null(&stored.column, at - stored.first)
-                    ? by_default
-                    : has_label(searcher, def, st_column_datum(&stored.column, at - stored.first)))
-                continue;
-            if (!searcher->outside)
-                PF_TRY(st_row_set_new(&searcher->outside, err));
-            PF_TRY(st_row_set_add(searcher->outside, (uint64_t)fragment << 32 | at, err));
+            const uint64_t row = at - stored.first;
+            if (test(searcher,
+                     st_column_is_null(&stored.column, row) ? (st_datum){0} : st_column_datum(&stored.column, row)))
+                PF_TRY(st_add_place(set, (uint64_t)fragment << 32 | at, err));
         }
     }
     return SLUICE_OK;
 }
 
-sluice_status st_searcher_select(st_searcher *searcher, uint32_t fragment, const uint64_t **ret_bits, bool *ret_any,
-                                 sluice_error *err)
+sluice_status st_searcher_select(st_searcher *searcher, uint32_t fragment, st_loose_fn *each, void *context,
+                                 const uint64_t **ret_bits, bool *ret_any, sluice_error *err)
 {
     const uint64_t rows = searcher->list->fragments[fragment].fragment.rows, words = (rows + 63) / 64;
     const uint64_t dead = searcher->list->dead_count[fragment];
     uint64_t count = 0;
     PF_TRY(st_watch_step(searcher->request->watch, rows, err));
     *ret_bits = NULL;
-    *ret_any = dead < rows &&
+    *ret_any = dead < rows && (searcher->def.count > 0 || searcher->loose) &&
                (!searcher->places || st_row_set_count_range(searcher->places, (uint64_t)fragment << 32, rows) > 0);
-    if (!*ret_any || (dead == 0 && !searcher->filter && !searcher->places && !searcher->outside))
+    if (!*ret_any || (dead == 0 && !searcher->filter && !searcher->places && !searcher->outside && !searcher->loose))
         return SLUICE_OK;
     PF_TRY(PF_ARRAY_RESERVE(&searcher->bits, words, err));
     PF_TRY(st_select_bitmap(searcher->reader, searcher->filter, fragment, searcher->bits.items, &count, err));
@@ -132,6 +123,9 @@ sluice_status st_searcher_select(st_searcher *searcher, uint32_t fragment, const
         clear_outside(searcher, fragment, searcher->bits.items);
     *ret_bits = searcher->bits.items;
     *ret_any = count > 0 && (!searcher->places || keep_places(searcher, fragment, searcher->bits.items, words));
+    if (*ret_any)
+        PF_TRY(st_searcher_each_loose(searcher, fragment, searcher->bits.items, each, context, err));
+    *ret_any &= searcher->def.count > 0;
     return SLUICE_OK;
 }
 
@@ -188,6 +182,8 @@ void st_searcher_free(st_searcher *searcher)
     st_filter_free(searcher->filter);
     st_row_set_free(searcher->places);
     st_row_set_free(searcher->outside);
+    st_row_set_free(searcher->loose);
+    pf_buffer_free(&searcher->value);
     st_fragment_close(searcher->unpacked);
     free(searcher->bits.items);
 }

@@ -1,13 +1,12 @@
 /*
  * Text search: BM25 with Lucene's formula, and phrases.
  *
- * A first pass counts documents, words and each term's documents over the live rows of all fragments. A second pass adds
+ * A first pass counts documents, words and each term's documents over the live rows of the collection. A second pass adds
  * up the scores, one term at a time within a window of rows. Terms are always added in the query's order, so a score does
  * not depend on where fragments and parts end. A row that has all terms of the phrases, and would enter the ranking, is
  * checked against its stored text.
- *
- * A search of several types runs the first pass on all of them, and then the second with the sums (st_text_totals).
  */
+#include "store/arrow/list.h"
 #include "store/format/utf8.h"
 #include "store/index/analyzer.h"
 #include "store/index/text.h"
@@ -22,6 +21,7 @@ typedef struct query_term {
     uint32_t text, length; /* in the query's `texts` */
     uint32_t uses;         /* in the query, not counting those as a stop word */
     bool required;         /* by a phrase */
+    uint32_t frequency;    /* in the last loose row */
     uint64_t documents;
     double weight;
     st_postings postings;
@@ -34,8 +34,8 @@ typedef struct phrase_word {
 } phrase_word;
 
 typedef struct text_search {
+    const st_search_request *request;
     st_searcher *searcher;
-    const st_index *index;
     st_ranking *ranking;
     st_analyzer *analyzer;
     pf_buffer texts;
@@ -44,6 +44,7 @@ typedef struct text_search {
     bool in_phrase, keeps_stop_words; /* while parsing */
     uint32_t required;
     uint64_t documents, words;
+    double per_word;
     PF_ARRAY(uint32_t) row_terms; /* of the row whose phrases are checked */
     uint32_t fragment;
     const uint64_t *allowed;
@@ -126,7 +127,7 @@ static sluice_status split_query(text_search *search, const char *text, bool *re
     const char *rest = text, *at = text;
     search->terms.count = search->phrases.count = search->texts.length = search->required = 0;
     for (; *at; at++) {
-        const char *end = search->searcher->request->literal ? NULL : phrase_end(text, at);
+        const char *end = search->request->literal ? NULL : phrase_end(text, at);
         if (!end)
             continue;
         PF_TRY(add_text(search, rest, at, false, err));
@@ -222,8 +223,8 @@ static sluice_status count_part(text_search *search, const st_index_part *part, 
     search->documents += text->documents;
     sluice_status status =
         subtract_rows(search, part, text, search->searcher->list->dead[search->fragment], part->first, &dead, err);
-    if (status == SLUICE_OK)
-        status = subtract_rows(search, part, text, search->searcher->outside,
+    for (int i = 0; i < 2 && status == SLUICE_OK; i++)
+        status = subtract_rows(search, part, text, i ? search->searcher->loose : search->searcher->outside,
                                (uint64_t)search->fragment << 32 | part->first, &dead, err);
     for (size_t i = 0; i < search->terms.count && status == SLUICE_OK; i++)
         if (search->terms.items[i].uses > 0)
@@ -252,36 +253,45 @@ static bool has_phrase(const text_search *search, const phrase_word *phrase)
     return false;
 }
 
-static sluice_status check_phrases(text_search *search, uint64_t position, bool *ret_has, sluice_error *err)
+static bool has_phrases(const text_search *search)
 {
     const phrase_word *words = search->phrases.items;
+    for (size_t i = 0; i < search->phrases.count; i++)
+        if ((i == 0 || words[i - 1].last) && !has_phrase(search, &words[i]))
+            return false;
+    return true;
+}
+
+static sluice_status check_phrases(text_search *search, uint64_t position, bool *ret_has, sluice_error *err)
+{
     search->row_terms.count = 0;
-    for (uint32_t i = 0; i < search->index->def->count; i++) {
+    for (uint32_t i = 0; i < search->searcher->def.count; i++) {
         st_stored stored;
-        PF_TRY(st_searcher_read(search->searcher, search->fragment, position, search->index->def->properties[i],
+        PF_TRY(st_searcher_read(search->searcher, search->fragment, position, search->searcher->def.properties[i],
                                 &stored, err));
         PF_TRY(st_analyzer_split_row(search->analyzer, &stored.column, position - stored.first, add_row_term, search,
                                      err));
     }
-    *ret_has = true;
-    for (size_t i = 0; i < search->phrases.count && *ret_has; i++)
-        if (i == 0 || words[i - 1].last)
-            *ret_has = has_phrase(search, &words[i]);
+    *ret_has = has_phrases(search);
     return SLUICE_OK;
 }
 
 /* ---- scores ---- */
 
+static double score_of(const query_term *term, double frequency, double per_word, uint32_t words)
+{
+    const double length = per_word * words;
+    return term->weight * frequency / (frequency + K1 * (1 - B) + length);
+}
+
 static void score_term(text_search *search, const st_text_part *text, query_term *term, uint32_t first)
 {
-    const double per_word = K1 * B * (double)search->documents / (double)search->words;
+    const double per_word = search->per_word;
     st_postings postings = term->postings;
     bool active = term->active;
     for (; active && postings.row - first < WINDOW_ROWS; active = st_postings_next(&postings)) {
         const uint32_t slot = postings.row - first;
-        const double frequency = postings.frequency, length = per_word * st_text_length(text, postings.row);
-        const double score = term->weight * frequency / (frequency + K1 * (1 - B) + length);
-        search->scores[slot] += score;
+        search->scores[slot] += score_of(term, postings.frequency, per_word, st_text_length(text, postings.row));
         search->matched[slot] = (uint16_t)(search->matched[slot] + term->required);
         search->touched[slot / 64] |= UINT64_C(1) << slot % 64;
     }
@@ -341,6 +351,55 @@ static sluice_status score_part(text_search *search, const st_index_part *part, 
     }
 }
 
+/* ---- loose rows ---- */
+
+/* Sets row_terms, and each term's frequency. */
+static sluice_status analyze(text_search *search, st_datum strings, uint32_t *ret_words, sluice_error *err)
+{
+    size_t ends = 0;
+    search->row_terms.count = 0;
+    for (st_datum item; st_items_next(ST_LIST_OF(ST_STRING), &strings, &item); ends++) {
+        PF_TRY(st_analyzer_split(search->analyzer, item, add_row_term, search, err));
+        PF_TRY(PF_ARRAY_PUSH(&search->row_terms, err, NO_TERM));
+    }
+    for (size_t i = 0; i < search->terms.count; i++)
+        search->terms.items[i].frequency = 0;
+    for (size_t i = 0; i < search->row_terms.count; i++)
+        if (search->row_terms.items[i] != NO_TERM)
+            search->terms.items[search->row_terms.items[i]].frequency++;
+    *ret_words = (uint32_t)(search->row_terms.count - ends);
+    return SLUICE_OK;
+}
+
+static sluice_status count_loose(void *context, st_hit row, st_datum strings, sluice_error *err)
+{
+    text_search *search = context;
+    uint32_t words = 0;
+    (void)row;
+    PF_TRY(analyze(search, strings, &words, err));
+    search->words += words;
+    search->documents += words > 0;
+    for (size_t i = 0; i < search->terms.count; i++)
+        search->terms.items[i].documents += search->terms.items[i].frequency > 0;
+    return SLUICE_OK;
+}
+
+static sluice_status score_loose(void *context, st_hit row, st_datum strings, sluice_error *err)
+{
+    text_search *search = context;
+    uint32_t words = 0;
+    bool any = false;
+    PF_TRY(analyze(search, strings, &words, err));
+    for (size_t i = 0; i < search->terms.count; i++) {
+        const query_term *term = &search->terms.items[i];
+        any |= term->frequency > 0;
+        row.score += score_of(term, term->frequency, search->per_word, words);
+    }
+    return any && has_phrases(search)
+               ? st_searcher_rank(search->searcher, search->ranking, row.fragment, row.position, row.score, err)
+               : SLUICE_OK;
+}
+
 /* ---- the two passes ---- */
 
 typedef sluice_status part_fn(text_search *search, const st_index_part *part, const st_text_part *text,
@@ -351,8 +410,8 @@ static sluice_status each_part(text_search *search, part_fn *each, sluice_error 
     st_index_file *file = NULL;
     sluice_status status = SLUICE_OK;
     uint32_t count = 0;
-    PF_TRY(st_index_open_or_build(search->index, &search->searcher->list->fragments[search->fragment].fragment, &file,
-                                  err));
+    PF_TRY(st_index_open_or_build(&search->searcher->index,
+                                  &search->searcher->list->fragments[search->fragment].fragment, &file, err));
     const st_index_part *parts = st_index_parts(file, &count);
     for (uint32_t i = 0; i < count && status == SLUICE_OK; i++) {
         st_text_part text;
@@ -363,52 +422,59 @@ static sluice_status each_part(text_search *search, part_fn *each, sluice_error 
     return st_searcher_close(search->searcher, file, status);
 }
 
-static sluice_status rank(text_search *search, sluice_error *err)
+static sluice_status count_type(text_search *search, sluice_error *err)
 {
     const st_table_list *list = search->searcher->list;
-    const st_text_totals *totals = search->searcher->request->totals;
-    st_text_totals *counts = search->searcher->counts;
-    PF_TRY(st_analyzer_open(search->index->def->option, &search->analyzer, err));
-    PF_TRY(parse_query(search, search->searcher->request->text, err));
-    for (search->fragment = 0; !totals && search->fragment < list->count; search->fragment++) {
-        PF_TRY(st_watch_step(search->searcher->request->watch, 0, err));
-        if (list->dead_count[search->fragment] < list->fragments[search->fragment].fragment.rows)
+    for (search->fragment = 0; search->fragment < list->count; search->fragment++) {
+        PF_TRY(st_watch_step(search->request->watch, 0, err));
+        if (search->searcher->def.count > 0 &&
+            list->dead_count[search->fragment] < list->fragments[search->fragment].fragment.rows)
             PF_TRY(each_part(search, count_part, err));
+        PF_TRY(st_searcher_each_loose(search->searcher, search->fragment, NULL, count_loose, search, err));
     }
-    if (counts) {
-        counts->documents += search->documents;
-        counts->words += search->words;
-        for (size_t i = 0; i < search->terms.count; i++)
-            counts->with_term[i] += search->terms.items[i].documents;
-        return SLUICE_OK;
-    }
-    if (totals) {
-        search->documents = totals->documents;
-        search->words = totals->words;
-    }
-    for (size_t i = 0; i < search->terms.count; i++) {
-        query_term *term = &search->terms.items[i];
-        const double with = (double)(totals ? totals->with_term[i] : term->documents);
-        const double without = (double)search->documents - with;
-        term->weight = term->uses * log(1 + (without + 0.5) / (with + 0.5));
-    }
-    for (search->fragment = 0; search->words > 0 && search->fragment < list->count; search->fragment++) {
+    return st_searcher_each_unstored(search->searcher, count_loose, search, err);
+}
+
+static sluice_status score_type(text_search *search, sluice_error *err)
+{
+    for (search->fragment = 0; search->fragment < search->searcher->list->count; search->fragment++) {
         bool any = false;
-        PF_TRY(st_searcher_select(search->searcher, search->fragment, &search->allowed, &any, err));
+        PF_TRY(
+            st_searcher_select(search->searcher, search->fragment, score_loose, search, &search->allowed, &any, err));
         if (any)
             PF_TRY(each_part(search, score_part, err));
     }
+    return st_searcher_each_unstored(search->searcher, score_loose, search, err);
+}
+
+static sluice_status rank(text_search *search, const st_search_run *run, const st_rule *rule, sluice_error *err)
+{
+    PF_TRY(st_analyzer_open(rule->option, &search->analyzer, err));
+    PF_TRY(parse_query(search, search->request->text, err));
+    for (search->searcher = run->searchers; search->searcher < run->end; search->searcher++) {
+        PF_TRY(st_searcher_bind(search->searcher, rule, 0, err));
+        PF_TRY(count_type(search, err));
+    }
+    if (search->words == 0)
+        return SLUICE_OK;
+    search->per_word = K1 * B * (double)search->documents / (double)search->words;
+    for (size_t i = 0; i < search->terms.count; i++) {
+        query_term *term = &search->terms.items[i];
+        const double with = (double)term->documents, without = (double)search->documents - with;
+        term->weight = term->uses * log(1 + (without + 0.5) / (with + 0.5));
+    }
+    for (search->searcher = run->searchers; search->searcher < run->end; search->searcher++)
+        PF_TRY(score_type(search, err));
     return SLUICE_OK;
 }
 
-sluice_status st_rank_text(st_searcher *searcher, const st_index *index, st_ranking *ranking, sluice_error *err)
+sluice_status st_rank_text(const st_search_run *run, st_half *half, sluice_error *err)
 {
     text_search *search = NULL;
     PF_TRY(PF_NEW(search, 1, err));
-    search->searcher = searcher;
-    search->index = index;
-    search->ranking = ranking;
-    sluice_status status = rank(search, err);
+    search->request = run->request;
+    search->ranking = &half->ranking;
+    sluice_status status = rank(search, run, &half->rule, err);
     st_analyzer_close(search->analyzer);
     pf_buffer_free(&search->texts);
     free(search->terms.items);

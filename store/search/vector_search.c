@@ -1,12 +1,10 @@
 /*
  * Nearest vectors. Index files give each row an interval for its distance. Rows whose interval begins below the k-th
- * smallest upper end are candidates, and only their stored vectors are read. A fragment without a file is scanned,
- * and so is a list of numbers, which is rounded as a load into a vector would round it.
+ * smallest upper end are candidates, and only their stored vectors are read. A fragment without a file is scanned.
  *
  * Rankings hold negated distances until the end.
  */
 #include "platform/reason.h"
-#include "store/arrow/list.h"
 #include "store/index/vector.h"
 #include "store/schema/value.h"
 #include "store/search/ranking.h"
@@ -22,13 +20,14 @@ typedef struct candidate {
 typedef struct vector_search {
     st_vector_sink sink; /* first, for `offer` */
     st_searcher *searcher;
-    const st_index *index;
     st_vector_query *query;
     st_ranking *exact, upper;
     PF_ARRAY(candidate) candidates;
     uint32_t fragment; /* being probed */
-    float *floats;     /* room for a row, if the property is a list */
-    size_t dimensions;
+    float *floats;     /* room for a list */
+    bool of_lists;     /* the searcher's column has lists */
+    uint32_t dimensions;
+    size_t other_length; /* of a list that was skipped; 0: none */
 } vector_search;
 
 static void lower_limit(vector_search *search, const st_ranking *ranking)
@@ -37,60 +36,39 @@ static void lower_limit(vector_search *search, const st_ranking *ranking)
         search->sink.limit = -st_ranking_threshold(ranking);
 }
 
-static float float_of(st_type type, st_datum item)
+static sluice_status rank_distance(vector_search *search, st_hit row, double distance, sluice_error *err)
 {
-    union {
-        int32_t i32;
-        int64_t i64;
-        float f32;
-        double f64;
-    } as = {0};
-    if (!item.bytes)
-        return NAN;
-    memcpy(&as, item.bytes, item.length < sizeof as ? item.length : sizeof as);
-    if (type == ST_FLOAT64)
-        return fabs(as.f64) <= 0x1.fffffep127 ? (float)as.f64 : NAN;
-    return type == ST_FLOAT32 ? as.f32 : (float)(type == ST_INT32 ? as.i32 : as.i64);
+    PF_TRY(st_searcher_rank(search->searcher, search->exact, row.fragment, row.position, -distance, err));
+    lower_limit(search, search->exact);
+    return SLUICE_OK;
 }
 
-static sluice_status list_distance(vector_search *search, const st_column *column, uint64_t row, double *ret_distance,
-                                   sluice_error *err)
+/* The bytes are read only if they have the query's length. */
+static sluice_status rank_floats(void *context, st_hit row, st_datum floats, sluice_error *err)
 {
-    const st_search_request *request = search->searcher->request;
-    const char *name = search->index->type->properties[search->index->def->properties[0]].name;
-    size_t count = 0;
-    *ret_distance = NAN;
-    if (st_column_is_null(column, row))
-        return SLUICE_OK;
-    st_datum rest = st_column_datum(column, row);
-    for (st_datum item; st_items_next(column->type, &rest, &item); count++)
-        if (count < search->dimensions)
-            search->floats[count] = float_of(st_type_item(column->type), item);
-    PF_TRY(st_items_end(rest, err));
-    if (count == search->dimensions) {
-        *ret_distance = st_vector_distance_to(search->query, search->floats);
-    } else if (count > 0 && !request->def) {
-        pf_fail_private(err, SLUICE_USAGE, "the query vector has the wrong number of dimensions",
-                        "the query vector has %zu dimensions, but a list in %s.%s has %zu", search->dimensions,
-                        search->index->type->name, name, count);
-        pf_hint(err, "embed the query with the model that made the stored vectors, and exclude others with --where");
-        return SLUICE_USAGE;
-    } else if (count > 0 && request->skipped) {
-        *request->skipped = name;
-    }
+    vector_search *search = context;
+    if (floats.length == search->dimensions * sizeof(float))
+        return rank_distance(search, row, st_vector_distance_to(search->query, floats.bytes), err);
+    search->other_length = floats.length / sizeof(float);
+    st_searcher_skip(search->searcher, search->searcher->rule->properties[0]);
     return SLUICE_OK;
 }
 
 static sluice_status rank_row(vector_search *search, uint32_t fragment, uint64_t position, const st_stored *stored,
                               sluice_error *err)
 {
+    const st_hit row = {.fragment = fragment, .position = position};
+    const st_column *column = &stored->column;
     double distance = 0;
-    PF_TRY(search->floats
-               ? list_distance(search, &stored->column, position - stored->first, &distance, err)
-               : st_vector_distance(search->query, &stored->column, position - stored->first, &distance, err));
-    PF_TRY(st_searcher_rank(search->searcher, search->exact, fragment, position, -distance, err));
-    lower_limit(search, search->exact);
-    return SLUICE_OK;
+    size_t count = 0;
+    if (!search->of_lists) {
+        PF_TRY(st_vector_distance(search->query, column, position - stored->first, &distance, err));
+        return rank_distance(search, row, distance, err);
+    }
+    if (!st_column_is_null(column, position - stored->first))
+        PF_TRY(st_vector_round(column->type, st_column_datum(column, position - stored->first), search->dimensions,
+                               search->floats, &count, err));
+    return count ? rank_floats(search, row, (st_datum){search->floats, count * sizeof(float)}, err) : SLUICE_OK;
 }
 
 static sluice_status rank_candidates(vector_search *search, sluice_error *err)
@@ -100,7 +78,7 @@ static sluice_status rank_candidates(vector_search *search, sluice_error *err)
         st_stored stored;
         if (next->low > search->sink.limit)
             continue;
-        PF_TRY(st_searcher_read(search->searcher, next->fragment, next->position, search->index->def->properties[0],
+        PF_TRY(st_searcher_read(search->searcher, next->fragment, next->position, search->searcher->def.properties[0],
                                 &stored, err));
         PF_TRY(rank_row(search, next->fragment, next->position, &stored, err));
     }
@@ -125,7 +103,7 @@ static sluice_status scan_fragment(vector_search *search, const uint64_t *allowe
         if (!st_is_allowed(allowed, position))
             continue;
         if (position >= stored.end)
-            PF_TRY(st_searcher_read(search->searcher, fragment, position, search->index->def->properties[0], &stored,
+            PF_TRY(st_searcher_read(search->searcher, fragment, position, search->searcher->def.properties[0], &stored,
                                     err));
         PF_TRY(rank_row(search, fragment, position, &stored, err));
     }
@@ -140,16 +118,16 @@ static sluice_status search_fragment(vector_search *search, sluice_error *err)
     sluice_status status = SLUICE_OK;
     uint32_t count = 0;
     bool any = false;
-    PF_TRY(st_searcher_select(searcher, search->fragment, &allowed, &any, err));
+    PF_TRY(st_searcher_select(searcher, search->fragment, rank_floats, search, &allowed, &any, err));
     if (!any)
         return SLUICE_OK;
-    if (!searcher->request->exact && !search->floats)
-        PF_TRY(st_index_open(search->index, &searcher->list->fragments[search->fragment].fragment, &file, err));
+    if (!searcher->request->exact)
+        PF_TRY(st_index_open(&searcher->index, &searcher->list->fragments[search->fragment].fragment, &file, err));
     if (!file)
         return scan_fragment(search, allowed, err);
     const st_index_part *parts = st_index_parts(file, &count);
     for (uint32_t i = 0; i < count && status == SLUICE_OK; i++)
-        status = st_vector_probe(search->query, &parts[i], allowed, &search->sink, err);
+        status = st_vector_probe(search->query, &parts[i], search->of_lists, allowed, &search->sink, err);
     return st_searcher_close(searcher, file, status);
 }
 
@@ -179,20 +157,55 @@ static sluice_status parse_vector(const char *text, st_datum_room *room, st_datu
     return SLUICE_USAGE;
 }
 
-sluice_status st_rank_vectors(st_searcher *searcher, const st_index *index, st_ranking *ranking, sluice_error *err)
+/* `length` is that of the rule's vectors, or 0 for any. */
+static sluice_status check_length(const vector_search *search, const st_rule *rule, const char *prefix, size_t length,
+                                  sluice_error *err)
 {
-    vector_search search = {{INFINITY, offer}, searcher, index, .exact = ranking, .upper.limit = ranking->limit};
+    if (length == 0 || length == search->dimensions)
+        return SLUICE_OK;
+    pf_fail_private(err, SLUICE_USAGE, "the query vector has the wrong number of dimensions",
+                    "the query vector has %u dimensions, but %s%s.%s has %zu", search->dimensions, prefix,
+                    st_rule_owner(rule), rule->properties[0], length);
+    pf_hint(err, "embed the query with the model that made the stored vectors%s",
+            prefix[0] ? ", and exclude others with --where" : "");
+    return SLUICE_USAGE;
+}
+
+static sluice_status search_type(vector_search *search, const st_search_run *run, const st_rule *rule,
+                                 sluice_error *err)
+{
+    st_searcher *searcher = search->searcher;
+    const int column = st_type_find_property(searcher->type, rule->properties[0]);
+    if (!run->schema->open && run->collection->scope.type && column >= 0)
+        PF_TRY(check_length(search, rule, "", st_vector_length(searcher->type->properties[column].type), err));
+    PF_TRY(st_searcher_bind(searcher, rule, search->dimensions, err));
+    PF_TRY(check_length(search, searcher->rule, "", searcher->rule->dimensions, err));
+    search->of_lists =
+        searcher->def.count > 0 && !st_vector_length(searcher->type->properties[searcher->def.properties[0]].type);
+    for (search->fragment = 0; search->fragment < searcher->list->count; search->fragment++)
+        PF_TRY(search_fragment(search, err));
+    PF_TRY(st_searcher_each_unstored(searcher, rank_floats, search, err));
+    return rank_candidates(search, err);
+}
+
+sluice_status st_rank_vectors(const st_search_run *run, st_half *half, sluice_error *err)
+{
+    const st_rule *rule = &half->rule;
+    st_ranking *ranking = &half->ranking;
+    vector_search search = {{INFINITY, offer}, .exact = ranking, .upper.limit = ranking->limit};
     st_datum_room room = {0};
     st_datum vector = {0};
     sluice_status status;
-    PF_GOTO(status, done, parse_vector(searcher->request->vector, &room, &vector, err));
-    search.dimensions = vector.length / sizeof(float);
-    if (st_vector_length(index->type->properties[index->def->properties[0]].type) == 0)
-        PF_GOTO(status, done, PF_NEW(search.floats, search.dimensions, err));
-    PF_GOTO(status, done, st_vector_query_open(index->type, index->def, vector, &search.query, err));
-    for (; search.fragment < searcher->list->count; search.fragment++)
-        PF_GOTO(status, done, search_fragment(&search, err));
-    PF_GOTO(status, done, rank_candidates(&search, err));
+    PF_GOTO(status, done, parse_vector(half->query, &room, &vector, err));
+    search.dimensions = (uint32_t)(vector.length / sizeof(float));
+    PF_GOTO(status, done, check_length(&search, rule, "", rule->dimensions, err));
+    PF_GOTO(status, done, PF_NEW(search.floats, search.dimensions, err));
+    PF_GOTO(status, done, st_vector_query_open(rule->option, vector, &search.query, err));
+    for (search.searcher = run->searchers; search.searcher < run->end; search.searcher++)
+        PF_GOTO(status, done, search_type(&search, run, rule, err));
+    /* Where nothing fixes the length, another one suggests the wrong model. An open graph may mix several. */
+    if (!run->request->rule && !rule->dimensions && (ranking->hits.count == 0 || (!run->schema->open && !rule->name)))
+        PF_GOTO(status, done, check_length(&search, rule, "a list in ", search.other_length, err));
     for (size_t i = 0; i < ranking->hits.count; i++)
         ranking->hits.items[i].score = st_vector_score(search.query, -ranking->hits.items[i].score);
 done:

@@ -69,17 +69,11 @@ class Searches(unittest.TestCase):
                 want = self.column("MATCH (n:Doc) RETURN n.id ORDER BY n.v[1] LIMIT 3")
                 self.assertEqual(self.column(NEAR, k=len(want)), want)
         schema = graph.schema()
-        declared = {name: sorted(each["indexes"]) for name, each in schema["nodes"].items()}
-        self.assertEqual(declared, {"Doc": ["near", "words"], "Doc_Draft": ["near", "words"], "Old": ["words"]})
-        self.assertEqual(schema["nodes"]["Old"]["indexes"]["words"]["labels"], ["Doc"])
-        del schema["nodes"]["Doc_Draft"]["indexes"]
         graph.apply_schema(schema)
         graph.optimize()
         self.assertEqual(graph.schema(), schema)
         self.check_scores("n:Doc")
         self.assertEqual(self.column(NEAR, k=9), [1, 3, 5])
-        with self.assertRaisesRegex(sluice.SluiceError, "uncommitted"):
-            graph.query("CREATE (:Doc:New {t: 'wing'}) WITH 1 AS one " + WORDS)
 
     def test_indexes_for_other_labels_of_one_type_stay_apart(self) -> None:
         graph = self.create()
@@ -97,7 +91,6 @@ class Searches(unittest.TestCase):
         graph.query("CREATE (:A)-[:R {t: 'wing'}]->(:B)")
         query = "CALL db.index.fulltext.queryRelationships('words', 'wing') YIELD relationship AS r RETURN r.t"
         self.assertEqual(self.column(query), ["wing", "wing tip"])
-        self.assertIn("words", graph.schema()["edges"]["A_R_B"]["indexes"])
 
     def test_skipped_values_get_a_warning(self) -> None:
         graph = self.create()
@@ -146,8 +139,6 @@ class Searches(unittest.TestCase):
         self.assertEqual(scanned["id"].to_pylist(), order)
         with self.assertRaisesRegex(sluice.SluiceError, "3 dimensions, but a list in Doc.v has 2"):
             graph.search("Doc", vector=[1, 0, 0], on="v")
-        with self.assertRaisesRegex(sluice.SluiceError, "(?s)vector<N>.*schema apply"):
-            graph.query(VECTOR_INDEX)
         schema = json.dumps(graph.schema())
         for inexact in ("list<float32>", "vector<3>"):
             with self.assertRaises(sluice.SluiceError):

@@ -236,7 +236,7 @@ class Requests(unittest.TestCase):
                 self.graph.query(f"CALL {call}")
 
     def test_a_transaction_never_acts_on_a_stale_search(self) -> None:
-        search = "CALL sluice.search('Doc', {text: 'wing'}) YIELD node "
+        search = "CALL sluice.search('Doc', {text: 'wing', where: 'year > 0'}) YIELD node "
         with self.assertRaisesRegex(sluice.SluiceError, "cannot see the uncommitted changes to Doc"):
             self.graph.query("CREATE (:Doc {id: 5, title: 'wing', year: 1}) WITH 1 AS one " + search + "RETURN node")
         with self.assertRaises(sluice.SluiceError) as raised, self.graph.transaction() as transaction:
