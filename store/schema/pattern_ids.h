@@ -1,0 +1,71 @@
+/*
+ * The `_id` of an element that MERGE creates. It records the pattern, so that a merge of branches can recognize twins
+ * (adapters/merge/merge_twins.h). Keys stay random: a node that was renamed or deleted never passes its key on to another.
+ *
+ * A **term** is the hash of one label, relationship type or property of a pattern. A row still matches its pattern if some
+ * of its own terms have a sum with the fingerprint of its id.
+ *
+ * | element                                      | bits 62 to 31: the fingerprint of           | bits 30 to 0                 |
+ * |----------------------------------------------|---------------------------------------------|------------------------------|
+ * | a lone node; a relationship of bound nodes   | its terms                                   | 0, then random               |
+ * | a **link**: a relationship with a new node   | its terms, and those of its new endpoints   | mark, links, position, ends  |
+ * | a new node of a path                         | random                                      | random                       |
+ *
+ * This is a stored format.
+ */
+#ifndef STORE_SCHEMA_PATTERN_IDS_H
+#define STORE_SCHEMA_PATTERN_IDS_H
+
+#include "platform/digest.h"
+#include "store/fragment/mix.h"
+#include <stdbool.h>
+
+#define ST_LINKS_MAX 63u /* of a pattern; with more, they get random ids */
+#define ST_LINK_MARK UINT64_C(0x1B5A7)
+
+typedef struct st_pattern_link {
+    uint32_t count, position; /* the pattern's links, and this one's number among them, from 0 */
+    bool creates[2];          /* the start node, the end node */
+} st_pattern_link;
+
+/* `value` has the canonical bytes of a property (equality.h), and is empty for a label or relationship type. */
+static inline uint64_t st_pattern_term(const char *name, size_t name_length, const void *value, size_t value_length)
+{
+    return st_mix(st_mix(pf_xxh64_of(name, name_length)) + (value_length ? pf_xxh64_of(value, value_length) : 0));
+}
+
+/* What a term, or a sum of terms, of a link's start node (0) or end node (1) adds to the link's sum. */
+static inline uint64_t st_endpoint_term(uint64_t term, unsigned end)
+{
+    return term * (end ? UINT64_C(0x9E3779B97F4A7C15) : UINT64_C(0xC2B2AE3D27D4EB4F));
+}
+
+static inline uint64_t st_pattern_id(uint64_t sum, uint64_t random)
+{
+    return (uint64_t)(uint32_t)~sum << 31 | (random & ((UINT64_C(1) << 30) - 1));
+}
+
+static inline uint64_t st_link_id(uint64_t sum, st_pattern_link link)
+{
+    return st_pattern_id(sum, 0) | ST_LINK_MARK << 14 | link.count << 8 | link.position << 2 |
+           (unsigned)link.creates[1] << 1 | (unsigned)link.creates[0];
+}
+
+static inline uint32_t st_id_fingerprint(uint64_t id) /* the low half of the sum */
+{
+    return ~(uint32_t)(id >> 31);
+}
+
+/* Both can be true of a random id. */
+static inline bool st_id_may_have_pattern(uint64_t id)
+{
+    return !(id >> 30 & 1) && id >> 31 != 0 && id >> 63 == 0;
+}
+
+static inline bool st_id_may_be_link(uint64_t id, st_pattern_link *ret_link)
+{
+    *ret_link = (st_pattern_link){id >> 8 & ST_LINKS_MAX, id >> 2 & ST_LINKS_MAX, {id & 1, id >> 1 & 1}};
+    return (id >> 14 & 0x1FFFF) == ST_LINK_MARK && (id & 3) != 0;
+}
+
+#endif
