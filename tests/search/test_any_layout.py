@@ -73,7 +73,7 @@ class AnyLayout(unittest.TestCase):
         graph = self.create(INDEXES[1])
         graph.query("UNWIND range(0, 499) AS i CREATE (:Doc {id: i, v: $v[i]})", {"v": lists})
         graph.optimize()
-        self.assertEqual(len(list(Path(graph.path).glob("index*/*/*/*"))), 1)
+        self.assertEqual(len(list(Path(graph.path).glob("derived/*/*/*"))), 1)
         for i in (70, 72, 127, 128, 300, 306, 499):
             near = "CALL db.index.vector.queryNodes('near', 1, $v) YIELD node RETURN node.id, node.v"
             result = graph.query(near, {"v": lists[i]})
