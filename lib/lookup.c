@@ -172,7 +172,7 @@ sluice_status sluice_rows_get(sluice_rows *rows, const sluice_value *key, size_t
 struct sluice_links {
     sluice_snapshot *snapshot;
     st_links *links;
-    uint32_t width;
+    uint32_t end, width; /* the near end; the members of a far key */
     sluice_value *items; /* the values of the last call */
     size_t count, capacity;
     pf_buffer texts; /* their bytes, in order: a node's edges may lie in more fragments than stay mapped */
@@ -206,13 +206,13 @@ sluice_status sluice_links_open(sluice_snapshot *snapshot, const char *edge, slu
     sluice_links *links = calloc(1, sizeof *links);
     if (!links)
         return pf_fail_memory(err);
-    sluice_status status =
-        st_links_open(snapshot->snapshot, type, direction == SLUICE_IN ? ST_IN : ST_OUT, &links->links, err);
+    sluice_status status = st_links_open(snapshot->snapshot, type, NULL, &links->links, err);
     if (status != SLUICE_OK) {
         free(links);
         return status;
     }
-    links->width = lib_key_width(st_links_end(links->links, true));
+    links->end = direction == SLUICE_IN;
+    links->width = lib_key_width(links->links->ends[!links->end]);
     links->snapshot = snapshot;
     lib_snapshot_hold(snapshot);
     *ret_links = links;
@@ -251,7 +251,7 @@ static sluice_status take_keys(sluice_links *links, sluice_error *err)
     size_t at = 0;
     links->texts.length = 0;
     PF_TRY(pf_buffer_reserve(&links->texts, 1, err));
-    PF_TRY(st_links_each(links->links, &links->key.whole, take_key, links, err));
+    PF_TRY(st_links_each(links->links, links->end, &links->key.whole, take_key, links, err));
     for (sluice_value *value = links->items; links->count > 0 && value < links->items + links->count; value++)
         if (has_bytes(value)) {
             value->bytes = links->texts.data + at;
@@ -264,8 +264,8 @@ static sluice_status take_words(sluice_links *links, sluice_error *err)
 {
     const uint64_t *words = NULL;
     uint64_t count = 0;
-    st_type type = lib_key_type(st_links_end(links->links, true), 0);
-    PF_TRY(st_links_words(links->links, &links->key.whole, &words, &count, err));
+    st_type type = lib_key_type(links->links->ends[!links->end], 0);
+    PF_TRY(st_links_words(links->links, links->end, &links->key.whole, &words, &count, err));
     PF_TRY(PF_ARRAY_RESERVE(links, count, err));
     for (uint64_t i = 0; i < count; i++)
         links->items[links->count++] = lib_value_of_word(type, words[i]);
@@ -275,7 +275,7 @@ static sluice_status take_words(sluice_links *links, sluice_error *err)
 static sluice_status begin(sluice_links *links, const sluice_value *key, size_t members, sluice_error *err)
 {
     links->count = 0;
-    return lib_key_fill(&links->key, st_links_end(links->links, false), key, members, err);
+    return lib_key_fill(&links->key, links->links->ends[links->end], key, members, err);
 }
 
 sluice_status sluice_links_get(sluice_links *links, const sluice_value *key, size_t members,
@@ -288,7 +288,7 @@ sluice_status sluice_links_get(sluice_links *links, const sluice_value *key, siz
     PF_TRY(lib_need(links, "the links", err));
     LIB_ENTER_SNAPSHOT(links->snapshot, err);
     PF_TRY(begin(links, key, members, err));
-    if (st_links_are_words(links->links))
+    if (links->links->exact[0] && links->links->exact[1])
         PF_TRY(take_words(links, err));
     else
         PF_TRY(take_keys(links, err));
@@ -308,7 +308,7 @@ static bool is_int64(const st_type_def *type)
 static sluice_status numbers_of_values(sluice_links *links, const int64_t **ret_keys, size_t *ret_count,
                                        sluice_error *err)
 {
-    PF_TRY(st_links_each(links->links, &links->key.whole, take_key, links, err));
+    PF_TRY(st_links_each(links->links, links->end, &links->key.whole, take_key, links, err));
     for (size_t i = 0; i < links->count; i++) { /* numbers are shorter than values: each is read before it is covered */
         int64_t number = links->items[i].int64;
         memcpy((uint8_t *)links->items + i * sizeof number, &number, sizeof number);
@@ -331,11 +331,11 @@ sluice_status sluice_links_get_int64(sluice_links *links, int64_t key, const int
     PF_TRY(lib_need(links, "the links", err));
     LIB_ENTER_SNAPSHOT(links->snapshot, err);
     PF_TRY(begin(links, &value, 1, err));
-    if (!is_int64(st_links_end(links->links, false)) || !is_int64(st_links_end(links->links, true)))
+    if (!is_int64(links->links->ends[links->end]) || !is_int64(links->links->ends[!links->end]))
         return pf_fail(err, SLUICE_USAGE, "both endpoint keys must be single integers: use sluice_links_get");
-    if (!st_links_are_words(links->links))
+    if (!links->links->exact[0] || !links->links->exact[1])
         return numbers_of_values(links, ret_keys, ret_count, err);
-    PF_TRY(st_links_words(links->links, &links->key.whole, &words, &count, err));
+    PF_TRY(st_links_words(links->links, links->end, &links->key.whole, &words, &count, err));
     *ret_keys = (const int64_t *)words;
     *ret_count = count;
     return SLUICE_OK;

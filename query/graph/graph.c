@@ -138,10 +138,9 @@ void qy_graph_close(qy_graph *graph)
         return;
     for (size_t i = 0; i < graph->tables.count; i++) {
         qy_table *table = graph->tables.items[i];
-        for (uint32_t end = 0; end < 2; end++) {
-            st_links_close(table->ends[end].adjacency);
+        st_links_close(table->links);
+        for (uint32_t end = 0; end < 2; end++)
             st_row_set_free(table->ends[end].unrecorded);
-        }
         PF_ARRAY_FREE(&table->pending);
         PF_ARRAY_FREE(&table->stale);
     }

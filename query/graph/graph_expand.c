@@ -63,7 +63,7 @@ static sluice_status expand_stored(expansion *at, sluice_error *err)
     if (at->far)
         return expand_stored_between(at, err);
     const qy_table *far_table = at->edges->ends[!at->end].nodes;
-    const bool all = at->edges->changed.count == 0 && !qy_tests_rows(at->edges, &at->step->types) &&
+    const bool all = !at->edges->has_deleted && !qy_tests_rows(at->edges, &at->step->types) &&
                      !qy_tests_rows(far_table, &at->step->far_labels) &&
                      (at->step->direction != ST_BOTH || at->end == 0 || far_table->index != at->node.table);
     if (all && at->count) {

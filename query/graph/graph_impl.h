@@ -27,7 +27,6 @@
 #include "store/fragment/key.h"
 #include "store/read/links.h"
 #include "store/read/memos.h"
-#include "store/read/topology.h"
 #include "store/schema/labels.h"
 
 #define QY_NEW_ROW    (UINT64_C(1) << 63)
@@ -65,11 +64,9 @@ typedef PF_ARRAY(qy_pending *) qy_pending_rows;
 
 typedef struct qy_end { /* of an edge table: 0 is `from`, 1 is `to` */
     struct qy_table *nodes;
-    struct qy_table *next; /* edge table with the same nodes at this end */
-    st_links *adjacency;
-    uint64_t probes;
-    st_row_set *unrecorded;  /* nodes whose edges the topology has listed, until the read set is needed */
-    qy_lookup stored, added; /* by page of nodes: their cached edges; by node: its last new edge */
+    struct qy_table *next;  /* edge table with the same nodes at this end */
+    st_row_set *unrecorded; /* nodes whose edges were listed, until the read set is needed */
+    qy_lookup added;        /* by node: its last new edge */
 } qy_end;
 
 typedef struct qy_table {
@@ -83,8 +80,7 @@ typedef struct qy_table {
     int labels_column, extra_column; /* `_labels` or `_label`, and `_extra`; -1: none */
     struct qy_table *edges[2];       /* of nodes: the first edge table at each end */
     qy_end ends[2];
-    st_topology topology;
-    uint64_t lookups, statement; /* by key, which the topology would have saved that statement */
+    st_links *links;
     st_table_reader *reader;
     struct qy_fragment **fragments;
     qy_lookup places; /* by key hash, where that is exact */
@@ -93,6 +89,7 @@ typedef struct qy_table {
     struct qy_index *indexes;
     bool scanned;     /* recorded as read entirely */
     uint64_t settled; /* the id of a property whose column is known to have a value */
+    bool has_deleted; /* pending rows */
     uint64_t noted;   /* the row that was last recorded as read */
     /* Without a key, a new row's id is `first_id` plus its index in `pending`. If no such id was shown, the commit assigns
      * its own instead, which take less space. */
@@ -219,7 +216,7 @@ static inline qy_pending *qy_pending_of(const qy_table *table, uint64_t id)
 
 static inline bool qy_row_is_deleted(const qy_table *table, uint64_t id)
 {
-    const qy_pending *pending = qy_pending_of(table, id);
+    const qy_pending *pending = table->has_deleted ? qy_pending_of(table, id) : NULL;
     return pending && pending->deleted;
 }
 
@@ -258,11 +255,6 @@ static inline uint64_t qy_key_hash(const qy_key *key)
 /* The place of the stored node with this key, or QY_NO_ROW. */
 sluice_status qy_locate_key(qy_graph *graph, qy_table *table, const qy_key *key, uint64_t *ret_place,
                             sluice_error *err);
-/* The place of the node at an end of a stored edge. */
-sluice_status qy_locate_end(qy_graph *graph, qy_ref edge, uint32_t end, uint64_t *ret_place, sluice_error *err);
-/* The hash of that node's key. */
-sluice_status qy_hash_end(qy_graph *graph, qy_ref edge, uint32_t end, uint64_t *ret_hash, sluice_error *err);
-sluice_status qy_fail_endpoint(const qy_table *edges, sluice_error *err);
 
 /* These record a probe of the snapshot, if the graph is writable. */
 sluice_status qy_note(qy_graph *graph, const qy_table *table, qy_probe_kind kind, uint32_t unique, const uint64_t *hash,
@@ -289,9 +281,9 @@ void qy_order_rows(st_row_places *rows);
 
 /* These are for a table with stored rows, and ignore pending writes. */
 
-/* Sets graph->links as st_topology_list would, and records that the node's edges were read. */
+/* Sets graph->links as st_links_list would, and records that the node's edges were read. */
 sluice_status qy_links_list(qy_graph *graph, qy_table *edges, const st_link_range *range, sluice_error *err);
-/* As st_topology_degree. Only a count within the limit is recorded as read. */
+/* As st_links_degree. Only a count within the limit is recorded as read. */
 sluice_status qy_links_count(qy_graph *graph, qy_table *edges, uint32_t end, uint64_t node, uint64_t limit,
                              uint64_t *ret_count, sluice_error *err);
 sluice_status qy_links_endpoint(qy_graph *graph, qy_ref edge, uint32_t end, uint64_t *ret_place, sluice_error *err);

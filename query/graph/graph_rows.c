@@ -446,27 +446,3 @@ sluice_status qy_locate_key(qy_graph *graph, qy_table *table, const qy_key *key,
     }
     return qy_note(graph, table, found ? QY_PROBE_PRESENT : QY_PROBE_ABSENT, 0, &hash, err);
 }
-
-sluice_status qy_locate_end(qy_graph *graph, qy_ref edge, uint32_t end, uint64_t *ret_place, sluice_error *err)
-{
-    qy_table *table = qy_table_of(graph, edge), *nodes = table->ends[end].nodes;
-    qy_key key;
-    key.count = 0;
-    PF_TRY(add_stored(graph, &key, edge, end, err));
-    PF_TRY(qy_locate_key(graph, nodes, &key, ret_place, err));
-    return *ret_place == QY_NO_ROW ? qy_fail_endpoint(table, err) : SLUICE_OK;
-}
-
-sluice_status qy_hash_end(qy_graph *graph, qy_ref edge, uint32_t end, uint64_t *ret_hash, sluice_error *err)
-{
-    const st_column *column = NULL;
-    uint64_t at = 0;
-    PF_TRY(stored_column(graph, qy_table_of(graph, edge), edge.id, end, &column, &at, err));
-    *ret_hash = st_key_hash_row(&column, 1, at);
-    return SLUICE_OK;
-}
-
-sluice_status qy_fail_endpoint(const qy_table *edges, sluice_error *err)
-{
-    return pf_fail(err, SLUICE_CORRUPT, "an edge of table %llu has no endpoint", (unsigned long long)edges->id);
-}

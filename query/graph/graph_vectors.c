@@ -75,12 +75,11 @@ void qy_graph_prefetch(qy_graph *graph, const qy_step *step, const qy_value *nod
              edges = edges->ends[end].next) {
             uint64_t places[QY_PREFETCH_NODES];
             size_t stored = 0;
-            if (!qy_follows(step->direction, end) || !st_topology_is_ready(&edges->topology) ||
-                !qy_table_may_match(edges, &step->types))
+            if (!qy_follows(step->direction, end) || !edges->links || !qy_table_may_match(edges, &step->types))
                 continue;
             for (size_t i = 0; i < count; i++)
                 if (nodes[i].kind == QY_NODE && nodes[i].table == nodes->table && !(nodes[i].id & QY_NEW_ROW))
                     places[stored++] = nodes[i].id;
-            st_topology_prefetch(&edges->topology, end, places, stored);
+            st_links_prefetch(edges->links, end, places, stored);
         }
 }

@@ -299,7 +299,7 @@ sluice_status qy_graph_delete(qy_graph *graph, qy_ref element, bool detach, slui
     PF_TRY(touch(graph, element, &row, err));
     if (row->deleted)
         return SLUICE_OK;
-    row->deleted = true;
+    row->deleted = qy_table_of(graph, row->ref)->has_deleted = true;
     *(edge ? &graph->changes.relationships_deleted : &graph->changes.nodes_deleted) += 1;
     if (!edge && !detach)
         PF_TRY(PF_ARRAY_PUSH(&graph->undetached, err, element));

@@ -17,6 +17,7 @@
 #include "platform/volume/mappings.h"
 #include "store/read/attached_index.h"
 #include "store/read/memos.h"
+#include "store/read/nearby.h"
 #include "store/state/page.h"
 #include "store/state/places.h"
 #include <stdlib.h>
@@ -142,6 +143,7 @@ static uint64_t strip(st_table_reader *reader, uint64_t most)
     uint64_t mapped = 0;
     st_table_reader_free_initials(reader);
     st_memos_trim(reader);
+    st_nearby_trim(reader);
     for (uint32_t i = reader->staged_end; i-- > 0;) {
         const st_fragment_info *info = &reader->list.fragments[i].fragment;
         if (!reader->opened[i].fragment || info->attached)

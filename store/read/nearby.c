@@ -3,6 +3,7 @@
 #include "platform/check.h"
 #include "platform/process/memory.h"
 #include "platform/volume/mappings.h"
+#include "store/fragment/adjacency.h"
 #include "store/fragment/mix.h"
 #include <stdlib.h>
 #include <string.h>
@@ -16,23 +17,26 @@ typedef struct notes { /* a bit for each of 64 entries of a file */
 } notes;
 
 typedef struct pair { /* the two files that cover fragments together */
-    const st_index_ref *ref;
+    uint32_t first;   /* of the list */
+    uint64_t rows;
     st_adjacency *files[2]; /* by direction; opened when they are needed */
     notes *noted[2];        /* by direction: what earlier questions found out about the entries; may be NULL */
     uint32_t *fragments;    /* per ordinal: which of the list it is */
     uint32_t count;         /* of ordinals */
+    bool counted;           /* the next member is current */
     bool all_live;          /* every ordinal is of the list, and no edge of it is deleted */
     bool transient;         /* opened beyond the budget for mappings: closed after each use */
     bool off;               /* damaged */
 } pair;
 
-struct st_nearby {
+typedef struct st_nearby {
     st_table_reader *reader;
-    pair *pairs;
-    uint32_t pair_count;
-    uint32_t *pair_of; /* per fragment of the list; NOT_LISTED: not covered */
-    uint64_t note_bytes;
-};
+    PF_ARRAY(pair) pairs;
+    PF_ARRAY(uint32_t) pair_of; /* per fragment of the list; NOT_LISTED: not covered */
+    uint64_t rows, covered, note_bytes;
+} st_nearby;
+
+_Static_assert(ST_ADJACENCY_OUT == 0 && ST_ADJACENCY_IN == 1, "a direction is the number of its near end");
 
 static bool indexes_are_off(void)
 {
@@ -44,105 +48,134 @@ static bool indexes_are_off(void)
 #endif
 }
 
-void st_nearby_close(st_nearby *nearby)
+static void close_files(pair *covering)
 {
+    for (unsigned i = 0; i < 2; i++) {
+        st_adjacency_close(covering->files[i]);
+        covering->files[i] = NULL;
+    }
+}
+
+void st_nearby_trim(st_table_reader *reader)
+{
+    st_nearby *nearby = reader->nearby;
+    for (size_t i = 0; nearby && i < nearby->pairs.count; i++) {
+        pair *covering = &nearby->pairs.items[i];
+        if (pf_mappings_over_budget())
+            close_files(covering);
+        free(covering->noted[0]);
+        free(covering->noted[1]);
+        covering->noted[0] = covering->noted[1] = NULL;
+        nearby->note_bytes = 0;
+        nearby->covered += covering->off ? covering->rows : 0;
+        covering->off = covering->counted = false;
+    }
+}
+
+void st_nearby_free(st_table_reader *reader)
+{
+    st_nearby *nearby = reader->nearby;
     if (!nearby)
         return;
-    for (uint32_t i = 0; nearby->pairs && i < nearby->pair_count; i++) {
-        st_adjacency_close(nearby->pairs[i].files[0]);
-        st_adjacency_close(nearby->pairs[i].files[1]);
-        free(nearby->pairs[i].noted[0]);
-        free(nearby->pairs[i].noted[1]);
-        free(nearby->pairs[i].fragments);
+    st_nearby_trim(reader);
+    for (size_t i = 0; i < nearby->pairs.count; i++) {
+        close_files(&nearby->pairs.items[i]);
+        free(nearby->pairs.items[i].fragments);
     }
-    free(nearby->pairs);
-    free(nearby->pair_of);
+    free(nearby->pairs.items);
+    free(nearby->pair_of.items);
     free(nearby);
+    reader->nearby = NULL;
+}
+
+static const st_index_ref *ref_of(const st_nearby *nearby, const pair *covering)
+{
+    return &nearby->reader->list.fragments[covering->first].index;
 }
 
 /* Fragments that share files mostly follow each other. */
 static uint32_t find_pair(const st_nearby *nearby, const st_index_ref *ref)
 {
-    for (uint32_t i = nearby->pair_count; i-- > 0;)
-        if (nearby->pairs[i].ref && strcmp(nearby->pairs[i].ref->out.name, ref->out.name) == 0)
+    for (uint32_t i = (uint32_t)nearby->pairs.count; i-- > 0;)
+        if (strcmp(ref_of(nearby, &nearby->pairs.items[i])->out.name, ref->out.name) == 0)
             return i;
-    return NOT_LISTED;
+    return (uint32_t)nearby->pairs.count;
 }
 
-sluice_status st_nearby_open(st_snapshot *snapshot, const st_type_def *edge, st_nearby **ret_nearby, sluice_error *err)
+static sluice_status add_fragment(st_nearby *nearby, sluice_error *err)
 {
-    st_nearby *nearby = calloc(1, sizeof *nearby);
-    sluice_status status;
-    if (!nearby)
-        return pf_fail_memory(err);
-    PF_GOTO(status, failed, st_table_reader_get(snapshot, edge->table, &nearby->reader, err));
-    const st_table_list *list = st_table_reader_list(nearby->reader);
-    nearby->pairs = calloc((size_t)list->count + 1, sizeof *nearby->pairs);
-    nearby->pair_of = malloc(((size_t)list->count + 1) * sizeof *nearby->pair_of);
-    if (!nearby->pairs || !nearby->pair_of) {
-        status = pf_fail_memory(err);
-        goto failed;
+    const uint32_t fragment = (uint32_t)nearby->pair_of.count;
+    const st_edit_add *add = &nearby->reader->list.fragments[fragment];
+    const uint32_t at = add->index.present && !indexes_are_off() ? find_pair(nearby, &add->index) : NOT_LISTED;
+    if (at == nearby->pairs.count)
+        PF_TRY(PF_ARRAY_PUSH(&nearby->pairs, err, (pair){.first = fragment}));
+    PF_TRY(PF_ARRAY_PUSH(&nearby->pair_of, err, at));
+    nearby->rows += add->fragment.rows;
+    if (at != NOT_LISTED) {
+        close_files(&nearby->pairs.items[at]); /* opening them matches the list again */
+        nearby->pairs.items[at].rows += add->fragment.rows;
+        nearby->covered += add->fragment.rows;
     }
-    for (uint32_t i = 0; i < list->count; i++) {
-        const st_index_ref *ref = &list->fragments[i].index;
-        nearby->pair_of[i] = NOT_LISTED;
-        if (!ref->present || indexes_are_off())
-            continue;
-        nearby->pair_of[i] = find_pair(nearby, ref);
-        if (nearby->pair_of[i] == NOT_LISTED) {
-            nearby->pair_of[i] = nearby->pair_count;
-            nearby->pairs[nearby->pair_count++].ref = ref;
-        }
-    }
-    *ret_nearby = nearby;
     return SLUICE_OK;
-failed:
-    st_nearby_close(nearby);
-    return status;
 }
 
-bool st_nearby_covers(const st_nearby *nearby, uint32_t fragment)
+/* A reader's list only grows. */
+sluice_status st_nearby_follow(st_table_reader *reader, sluice_error *err)
 {
-    uint32_t covering = nearby->pair_of[fragment];
-    return covering != NOT_LISTED && !nearby->pairs[covering].off;
+    if (!reader->nearby)
+        PF_TRY(PF_NEW(reader->nearby, 1, err));
+    reader->nearby->reader = reader;
+    while (reader->nearby->pair_of.count < reader->list.count)
+        PF_TRY(add_fragment(reader->nearby, err));
+    return SLUICE_OK;
 }
 
-uint64_t st_nearby_covered(const st_nearby *nearby)
+bool st_nearby_covers(const st_table_reader *reader, uint32_t fragment)
 {
-    const st_table_list *list = st_table_reader_list(nearby->reader);
-    uint64_t edges = 0;
-    for (uint32_t i = 0; i < list->count; i++)
-        if (st_nearby_covers(nearby, i))
-            edges += list->fragments[i].fragment.rows;
-    return edges;
+    PF_ASSERT(fragment < reader->nearby->pair_of.count);
+    uint32_t covering = reader->nearby->pair_of.items[fragment];
+    return covering != NOT_LISTED && !reader->nearby->pairs.items[covering].off;
+}
+
+uint64_t st_nearby_covered(const st_table_reader *reader)
+{
+    return reader->nearby->covered;
+}
+
+bool st_nearby_covers_all(const st_table_reader *reader)
+{
+    return reader->nearby->covered == reader->nearby->rows;
+}
+
+static bool is_dead(const st_nearby *nearby, uint32_t fragment, uint32_t position)
+{
+    const st_table_list *list = &nearby->reader->list;
+    return fragment == NOT_LISTED || (list->dead[fragment] && st_row_set_contains(list->dead[fragment], position));
 }
 
 /* Which fragment of the list each ordinal is; the file must say the same as the list. */
 static sluice_status match_fragments(const st_nearby *nearby, pair *covering, const st_adjacency *file,
                                      sluice_error *err)
 {
-    const st_table_list *list = st_table_reader_list(nearby->reader);
+    const st_table_list *list = &nearby->reader->list;
     const st_adjacency_cover *covers = st_adjacency_covers(file, &covering->count);
     uint32_t *fragments = malloc(((size_t)covering->count + 1) * sizeof *fragments);
     if (!fragments)
         return pf_fail_memory(err);
     free(covering->fragments);
     covering->fragments = fragments;
-    uint32_t live = 0;
     for (uint32_t i = 0; i < covering->count; i++)
         fragments[i] = NOT_LISTED;
     for (uint32_t i = 0; i < list->count; i++) {
         const st_edit_add *add = &list->fragments[i];
-        if (nearby->pair_of[i] == NOT_LISTED || &nearby->pairs[nearby->pair_of[i]] != covering)
+        if (nearby->pair_of.items[i] != covering - nearby->pairs.items)
             continue;
         uint32_t ordinal = add->index.ordinal;
         if (ordinal >= covering->count || strcmp(covers[ordinal].fragment, add->fragment.name) != 0 ||
             covers[ordinal].rows != add->fragment.rows)
             return pf_fail(err, SLUICE_CORRUPT, "an index does not match the fragment list");
         fragments[ordinal] = i;
-        live += list->dead_count[i] == 0;
     }
-    covering->all_live = live == covering->count;
     return SLUICE_OK;
 }
 
@@ -151,25 +184,11 @@ static sluice_status open_file(st_nearby *nearby, pair *covering, st_adjacency_d
     st_adjacency **file = &covering->files[direction];
     if (*file)
         return SLUICE_OK;
+    const st_index_ref *ref = ref_of(nearby, covering);
     PF_TRY(st_adjacency_open(st_graph_volume(nearby->reader->graph), nearby->reader->table,
-                             direction == ST_ADJACENCY_OUT ? &covering->ref->out : &covering->ref->in, direction, file,
-                             err));
+                             direction == ST_ADJACENCY_OUT ? &ref->out : &ref->in, direction, file, err));
     covering->transient = pf_mappings_over_budget();
     return match_fragments(nearby, covering, *file, err);
-}
-
-static sluice_status push(st_nearby_edges *edges, const st_nearby_edge *edge, sluice_error *err)
-{
-    if (edges->count == edges->room) {
-        uint64_t room = edges->room ? edges->room * 2 : 256;
-        st_nearby_edge *items = realloc(edges->items, room * sizeof *items);
-        if (!items)
-            return pf_fail_memory(err);
-        edges->items = items;
-        edges->room = room;
-    }
-    edges->items[edges->count++] = *edge;
-    return SLUICE_OK;
 }
 
 static sluice_status gather_one(st_nearby *nearby, pair *covering, st_adjacency_direction direction, uint64_t hash,
@@ -182,14 +201,9 @@ static sluice_status gather_one(st_nearby *nearby, pair *covering, st_adjacency_
         st_adjacent found;
         PF_TRY(st_adjacency_get(file, entry, &found, err));
         uint32_t fragment = covering->fragments[found.ordinal];
-        if (fragment == NOT_LISTED || st_table_reader_row_is_dead(nearby->reader, fragment, found.position))
-            continue;
-        st_nearby_edge edge = {.fragment = fragment,
-                               .position = found.position,
-                               .in = direction == ST_ADJACENCY_IN,
-                               .near = hash,
-                               .far = found.far};
-        PF_TRY(push(edges, &edge, err));
+        const uint64_t place = (uint64_t)fragment << 32 | found.position;
+        if (!is_dead(nearby, fragment, found.position))
+            PF_TRY(PF_ARRAY_PUSH(edges, err, (st_nearby_edge){place, hash, found.far, direction, true}));
     }
     return SLUICE_OK;
 }
@@ -199,23 +213,21 @@ static sluice_status gather_from(st_nearby *nearby, pair *covering, st_adjacency
 {
     PF_TRY(open_file(nearby, covering, direction, err));
     for (uint64_t i = 0; i < count && edges->count < ST_NEARBY_EDGES_MAX; i++)
-        PF_TRY(gather_one(nearby, covering, direction, hashes[i], edges, err));
+        if (i == 0 || hashes[i] != hashes[i - 1])
+            PF_TRY(gather_one(nearby, covering, direction, hashes[i], edges, err));
     return SLUICE_OK;
 }
 
 /* ---- words ---- */
 
-sluice_status st_nearby_words_reserve(st_nearby_words *words, uint64_t more, sluice_error *err)
+static bool all_are_live(const st_nearby *nearby, pair *covering)
 {
-    if (more <= words->room - words->count)
-        return SLUICE_OK;
-    uint64_t room = words->count + more + words->room + 64;
-    uint64_t *items = realloc(words->items, room * sizeof *items);
-    if (!items)
-        return pf_fail_memory(err);
-    words->items = items;
-    words->room = room;
-    return SLUICE_OK;
+    covering->all_live |= !covering->counted;
+    for (uint32_t i = 0; !covering->counted && i < covering->count; i++)
+        if (covering->fragments[i] == NOT_LISTED || nearby->reader->list.dead_count[covering->fragments[i]] > 0)
+            covering->all_live = false;
+    covering->counted = true;
+    return covering->all_live;
 }
 
 /* NULL if there is no memory for them. */
@@ -256,9 +268,10 @@ static sluice_status words_of(st_nearby *nearby, pair *covering, st_adjacency_di
     PF_TRY(st_adjacency_find(file, hash, &entry, &end, err));
     if (entry == end)
         return SLUICE_OK;
-    PF_TRY(st_nearby_words_reserve(words, end - entry, err));
+    PF_TRY(PF_ARRAY_RESERVE(words, end - entry, err));
     /* Finding out whether an edge is deleted costs many times as much as reading it, and hubs are visited often. */
-    notes *noted = covering->all_live || end - entry < NOTED_LEAST ? NULL : notes_of(nearby, covering, direction);
+    notes *noted =
+        all_are_live(nearby, covering) || end - entry < NOTED_LEAST ? NULL : notes_of(nearby, covering, direction);
     if (covering->all_live || (noted && noted[(end - 1) / 64].seen >> (end - 1) % 64 & 1)) {
         PF_TRY(st_adjacency_far_words(file, entry, end, words->items + words->count, err));
         words->count += noted ? drop_dead(noted, entry, end, words->items + words->count) : end - entry;
@@ -268,8 +281,7 @@ static sluice_status words_of(st_nearby *nearby, pair *covering, st_adjacency_di
         st_adjacent found;
         PF_TRY(st_adjacency_get(file, entry, &found, err));
         uint32_t fragment = covering->fragments[found.ordinal];
-        const bool dead =
-            fragment == NOT_LISTED || st_table_reader_row_is_dead(nearby->reader, fragment, found.position);
+        const bool dead = is_dead(nearby, fragment, found.position);
         if (!dead)
             words->items[words->count++] = st_unmix(found.far);
         if (noted) {
@@ -284,16 +296,15 @@ static sluice_status words_of(st_nearby *nearby, pair *covering, st_adjacency_di
 
 /* A pair that turns out to be damaged covers nothing from now on: verify says so, here the fragments are read instead.
  */
-static sluice_status after(pair *covering, sluice_status status, const sluice_error *error, bool *ret_all,
-                           sluice_error *err)
+static sluice_status after(st_nearby *nearby, pair *covering, sluice_status status, const sluice_error *error,
+                           bool *intact, sluice_error *err)
 {
-    for (unsigned i = 0; covering->transient && i < 2; i++) {
-        st_adjacency_close(covering->files[i]);
-        covering->files[i] = NULL;
-    }
+    if (covering->transient || status != SLUICE_OK)
+        close_files(covering);
     if (status == SLUICE_CORRUPT || status == SLUICE_UNSUPPORTED_FORMAT) {
         covering->off = true;
-        *ret_all = false;
+        nearby->covered -= covering->rows;
+        *intact = false;
         return SLUICE_OK;
     }
     if (status != SLUICE_OK && err)
@@ -301,30 +312,40 @@ static sluice_status after(pair *covering, sluice_status status, const sluice_er
     return status;
 }
 
-sluice_status st_nearby_far_words(st_nearby *nearby, st_adjacency_direction direction, uint64_t hash,
-                                  st_nearby_words *words, bool *ret_all, sluice_error *err)
+sluice_status st_nearby_far_words(st_table_reader *reader, uint32_t end, uint64_t hash, st_nearby_words *words,
+                                  bool *intact, sluice_error *err)
 {
-    *ret_all = true;
-    for (uint32_t i = 0; i < nearby->pair_count; i++) {
-        pair *covering = &nearby->pairs[i];
+    PF_TRY(st_nearby_follow(reader, err));
+    st_nearby *nearby = reader->nearby;
+    for (size_t i = 0; i < nearby->pairs.count; i++) {
+        pair *covering = &nearby->pairs.items[i];
         sluice_error error; /* filled by whoever fails */
         if (!covering->off)
-            PF_TRY(after(covering, words_of(nearby, covering, direction, hash, words, &error), &error, ret_all, err));
+            PF_TRY(after(nearby, covering, words_of(nearby, covering, end, hash, words, &error), &error, intact, err));
     }
     return SLUICE_OK;
 }
 
-sluice_status st_nearby_gather(st_nearby *nearby, st_adjacency_direction direction, const uint64_t *hashes,
-                               uint64_t count, st_nearby_edges *edges, bool *ret_all, sluice_error *err)
+sluice_status st_nearby_gather(st_table_reader *reader, uint32_t end, const st_reached *nodes, uint64_t count,
+                               st_nearby_edges *edges, bool *intact, sluice_error *err)
 {
-    *ret_all = true;
-    for (uint32_t i = 0; i < nearby->pair_count; i++) {
-        pair *covering = &nearby->pairs[i];
-        sluice_error error = {0};
+    uint64_t one = 0, *hashes = &one;
+    sluice_status status = SLUICE_OK;
+    PF_TRY(st_nearby_follow(reader, err));
+    st_nearby *nearby = reader->nearby;
+    if (count > 1)
+        PF_TRY(PF_NEW(hashes, count, err));
+    for (uint64_t i = 0; i < count; i++)
+        hashes[i] = nodes[i].hash;
+    pf_items_sort(hashes, count, sizeof *hashes, pf_compare_u64); /* as the files are */
+    for (size_t i = 0; i < nearby->pairs.count && status == SLUICE_OK; i++) {
+        pair *covering = &nearby->pairs.items[i];
+        PF_ERROR(error);
         if (!covering->off)
-            PF_TRY(after(covering, gather_from(nearby, covering, direction, hashes, count, edges, &error), &error,
-                         ret_all, err));
+            status = after(nearby, covering, gather_from(nearby, covering, end, hashes, count, edges, &error), &error,
+                           intact, err);
     }
-    *ret_all &= edges->count < ST_NEARBY_EDGES_MAX;
-    return SLUICE_OK;
+    if (hashes != &one)
+        free(hashes);
+    return status;
 }

@@ -62,7 +62,8 @@ struct st_table_reader {
     uint32_t transient[ST_READER_KEPT + 1], transient_count;
     uint64_t clock;
     struct st_memo *memos; /* of the rows in the log */
-    st_read_ahead ahead;   /* of the detached scans */
+    struct st_nearby *nearby;
+    st_read_ahead ahead; /* of the detached scans */
 };
 
 /* NULL if the fragment has no such run. */

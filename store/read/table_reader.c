@@ -14,6 +14,7 @@
 #include "store/read/attached_index.h"
 #include "store/read/key_tiers.h"
 #include "store/read/memos.h"
+#include "store/read/nearby.h"
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -93,6 +94,7 @@ void st_table_reader_free(st_table_reader *reader)
         }
     }
     st_memos_free(reader);
+    st_nearby_free(reader);
     free(reader->opened);
     st_attached_indexes_free(reader);
     st_key_tiers_close(reader->tiers);

@@ -37,15 +37,13 @@ static uint64_t rows_of(const st_table_reader *reader)
 sluice_status st_topology_open(st_snapshot *snapshot, const st_type_def *edge, st_topology *ret_topology,
                                sluice_error *err)
 {
-    const st_type_def *types = snapshot->view->schema->types;
     const int64_t now = pf_monotonic_ns();
-    st_topology topology = {0};
+    st_topology topology = {.snapshot = snapshot};
     tp_handle *handle = st_graph_keep(snapshot->graph, ST_KEPT_TOPOLOGIES, sizeof *handle, release);
     if (!handle)
         return pf_fail_memory(err);
     PF_TRY(st_table_reader_get(snapshot, edge->table, &topology.edges, err));
-    PF_TRY(st_table_reader_get(snapshot, types[edge->from].table, &topology.nodes[0], err));
-    PF_TRY(st_table_reader_get(snapshot, types[edge->to].table, &topology.nodes[1], err));
+    PF_TRY(st_snapshot_count(snapshot, edge, &topology.live_edges, err));
     for (tp_kept *kept = handle->first; kept; kept = kept->next) {
         if (kept->table == edge->table)
             topology.kept = kept;
@@ -64,6 +62,11 @@ sluice_status st_topology_open(st_snapshot *snapshot, const st_type_def *edge, s
     return SLUICE_OK;
 }
 
+void st_topology_charge(const st_topology *topology, uint64_t lookups)
+{
+    topology->kept->lookups += lookups;
+}
+
 static bool pays(const tp_kept *kept, const st_topology_demand *demand, uint64_t rows)
 {
     return pf_test_switch("SLUICE_TEST_TOPOLOGY", 0) ||
@@ -74,8 +77,15 @@ static bool pays(const tp_kept *kept, const st_topology_demand *demand, uint64_t
 sluice_status st_topology_prepare(st_topology *topology, const st_topology_demand *demand, sluice_error *err)
 {
     tp_kept *kept = topology->kept;
-    if (!topology->user)
+    const st_type_def *edge = topology->edges->type, *types = topology->edges->schema->types;
+    const uint64_t live = topology->live_edges, lookups = kept->lookups;
+    /* Following costs at least this difference, which short reads on alternating branches must not pay each time. */
+    const uint64_t distance = live > kept->live_edges ? live - kept->live_edges : kept->live_edges - live;
+    if (!topology->user || (kept->base.header ? distance > LEAST_ROWS && !pays(kept, demand, distance)
+                                              : !pays(kept, demand, live / FILE_GAIN)))
         return SLUICE_OK;
+    PF_TRY(st_table_reader_get(topology->snapshot, types[edge->from].table, &topology->nodes[0], err));
+    PF_TRY(st_table_reader_get(topology->snapshot, types[edge->to].table, &topology->nodes[1], err));
     if (kept->base.header)
         return tp_show(topology, TP_KEPT, demand, err);
     if (topology->edge_rows == 0) {
@@ -85,7 +95,6 @@ sluice_status st_topology_prepare(st_topology *topology, const st_topology_deman
     }
     if (topology->edge_rows == 0 || topology->edge_rows + topology->node_rows >= TP_ROWS_MAX)
         return SLUICE_OK;
-    const uint64_t lookups = kept->lookups += demand->lookups;
     const bool builds = pays(kept, demand, topology->node_rows + topology->edge_rows);
     if (builds || (!kept->sought_file && pays(kept, demand, topology->node_rows + topology->edge_rows / FILE_GAIN))) {
         PF_TRY(tp_show(topology, TP_FILE, demand, err));
@@ -128,13 +137,6 @@ static inline uint64_t edge_place(const tp_kept *kept, uint32_t row)
     return i << 32 | (row - fragments[i].first);
 }
 
-/* Of an edge of the base. */
-static inline bool is_live(const st_topology *topology, uint32_t row)
-{
-    const tp_kept *kept = topology->kept;
-    return !tp_is_marked(kept, row) || (!kept->marks_are_exact && !is_dead(topology->edges, edge_place(kept, row)));
-}
-
 static int by_edge(const void *row, const void *link)
 {
     return pf_compare_u32(row, &((const tp_link *)link)->edge);
@@ -152,12 +154,11 @@ static const tp_link *first_from(const node_edges *edges, uint32_t row)
            pf_items_lower_bound(edges->next, (size_t)(edges->end - edges->next), sizeof(tp_link), &row, by_edge);
 }
 
-static inline node_edges edges_of(const st_topology *topology, uint32_t end, uint64_t node)
+static inline node_edges edges_of(const st_topology *topology, uint32_t end, uint32_t number)
 {
     PF_ASSERT(st_topology_is_ready(topology));
     const tp_kept *kept = topology->kept;
     const tp_base *base = &kept->base;
-    const uint32_t number = number_of(kept->nodes[end], node);
     node_edges edges = {base->links[end], base->links[end], kept->mark_count > 0 ? kept->marks[end][number] : 0,
                         kept->added_count > 0 ? kept->heads[end][number] : 0};
     if (number < base->header->nodes[end]) {
@@ -191,11 +192,8 @@ void st_topology_prefetch(const st_topology *topology, uint32_t end, uint64_t *n
 uint64_t st_topology_degree(const st_topology *topology, uint32_t end, uint64_t node, uint64_t limit)
 {
     const tp_kept *kept = topology->kept;
-    node_edges edges = edges_of(topology, end, node);
-    const bool exact = edges.marks == 0 || kept->marks_are_exact;
-    uint64_t count = exact ? (uint64_t)(edges.end - edges.next) - edges.marks : 0;
-    for (; !exact && edges.next < edges.end && count <= limit; edges.next++)
-        count += is_live(topology, edges.next->edge);
+    const node_edges edges = edges_of(topology, end, number_of(kept->nodes[end], node));
+    uint64_t count = (uint64_t)(edges.end - edges.next) - edges.marks;
     for (uint32_t i = edges.added; i > 0 && count <= limit; i = kept->added[i - 1].previous[end])
         count += !is_dead(topology->edges, kept->added[i - 1].place);
     return count;
@@ -217,14 +215,15 @@ static sluice_status list_added(const st_topology *topology, const st_link_range
     return SLUICE_OK;
 }
 
-sluice_status st_topology_list(const st_topology *topology, const st_link_range *range, st_link_array *links,
-                               sluice_error *err)
+/* With node numbers for the far nodes. `far` UINT32_MAX: any. */
+static inline __attribute__((always_inline)) sluice_status list_numbers(const st_topology *topology,
+                                                                        const st_link_range *range, uint32_t node,
+                                                                        uint32_t far, st_link_array *links,
+                                                                        sluice_error *err)
 {
     const tp_kept *kept = topology->kept;
-    const tp_nodes *far_nodes = kept->nodes[!range->end];
-    const uint32_t far = range->far == ST_NO_PLACE ? UINT32_MAX : number_of(far_nodes, range->far);
     const size_t first = links->count;
-    node_edges edges = edges_of(topology, range->end, range->node);
+    node_edges edges = edges_of(topology, range->end, node);
     if (range->first > 0)
         edges.next = first_from(&edges, tp_row_number(&kept->edges, range->first));
     const uint64_t most =
@@ -236,11 +235,34 @@ sluice_status st_topology_list(const st_topology *topology, const st_link_range 
             continue;
         const uint64_t place = edge_place(kept, edges.next->edge);
         links->items[count] = (st_link){place, edges.next->far};
-        count += edges.marks == 0 || is_live(topology, edges.next->edge);
+        count += edges.marks == 0 || !tp_is_marked(kept, edges.next->edge);
     }
     links->count = count;
     if (edges.added > 0 && count - first < range->limit)
         PF_TRY(list_added(topology, range, edges.added, far, links, err));
+    return SLUICE_OK;
+}
+
+sluice_status st_topology_list_hashes(const st_topology *topology, uint32_t end, uint64_t hash, uint64_t limit,
+                                      st_link_array *links, sluice_error *err)
+{
+    const uint32_t slot = *tp_slot(topology->kept->nodes[end], hash);
+    const size_t first = links->count;
+    if (slot)
+        PF_TRY(list_numbers(topology, &(st_link_range){.end = end, .limit = limit}, slot - 1, UINT32_MAX, links, err));
+    for (size_t i = first; i < links->count; i++)
+        links->items[i].far = topology->kept->nodes[!end]->hashes[links->items[i].far];
+    return SLUICE_OK;
+}
+
+sluice_status st_topology_list(const st_topology *topology, const st_link_range *range, st_link_array *links,
+                               sluice_error *err)
+{
+    const tp_kept *kept = topology->kept;
+    const tp_nodes *far_nodes = kept->nodes[!range->end];
+    const size_t first = links->count;
+    PF_TRY(list_numbers(topology, range, number_of(kept->nodes[range->end], range->node),
+                        range->far == ST_NO_PLACE ? UINT32_MAX : number_of(far_nodes, range->far), links, err));
     for (size_t i = first; i < links->count; i++) { /* by itself, so that its cache misses overlap */
         links->items[i].far = node_place(far_nodes, topology->nodes[!range->end], (uint32_t)links->items[i].far);
         if (links->items[i].far == ST_NO_PLACE)

@@ -2,7 +2,7 @@
  * The topology of an edge table: the edges at each node, by row number, so that following one needs no key lookup.
  *
  * A handle keeps one for each table, and all its snapshots share it. It is made once lookups by key have cost as much, and
- * then follows the commits at the cost of their rows. It may be absent at any time; the caller then looks up by key.
+ * then follows the commits at the cost of their rows. It may be absent at any time; the edge cursor (links.h) then looks up by key.
  *
  * A *place* is a row's position in a snapshot: fragment << 32 | position. End 0 is `from`, and end 1 is `to`.
  * Everything here belongs to the thread that uses the handle.
@@ -25,17 +25,20 @@ typedef PF_ARRAY(st_link) st_link_array;
 typedef struct
     st_topology { /* as one snapshot sees it. It owns nothing, and is valid as long as the snapshot's readers */
     struct tp_kept *kept;
-    st_table_reader *edges, *nodes[2];
-    const uint64_t *user; /* equals `serial` while the kept topology shows this snapshot */
-    uint64_t serial;
+    st_snapshot *snapshot;
+    st_table_reader *edges, *nodes[2]; /* the latter once they are needed */
+    const uint64_t *user;              /* equals `serial` while the kept topology shows this snapshot */
+    uint64_t serial, live_edges;
     uint64_t edge_rows, node_rows; /* dead ones too */
 } st_topology;
 
 sluice_status st_topology_open(st_snapshot *snapshot, const st_type_def *edge, st_topology *ret_topology,
                                sluice_error *err);
 
+/* Counts lookups by key that it would have saved. */
+void st_topology_charge(const st_topology *topology, uint64_t lookups);
+
 typedef struct st_topology_demand {
-    uint64_t lookups;           /* by key, since the last call */
     uint64_t statement_lookups; /* of the running statement: a short one does not wait for a long build */
     uint64_t memory;            /* for all of the handle's topologies; the rest goes to temporary files */
     st_watch watch;
@@ -59,6 +62,9 @@ typedef struct st_link_range {
 /* Appends live edges in the order of their places. More can follow only if there are exactly `limit`. */
 sluice_status st_topology_list(const st_topology *topology, const st_link_range *range, st_link_array *links,
                                sluice_error *err);
+/* Likewise for the hash of a key, with the hashes of the far nodes' keys instead of their places. */
+sluice_status st_topology_list_hashes(const st_topology *topology, uint32_t end, uint64_t hash, uint64_t limit,
+                                      st_link_array *links, sluice_error *err);
 /* For nodes that are about to be listed, each of which would wait for four cache misses in turn. It overwrites `nodes`. */
 void st_topology_prefetch(const st_topology *topology, uint32_t end, uint64_t *nodes, size_t count);
 /* The number of live edges, or any number above `limit` if there are more. */

@@ -5,10 +5,9 @@
  */
 #include "platform/check.h"
 #include "platform/files/spill.h"
-#include "platform/files/user_tree.h"
 #include "platform/process/memory.h"
 #include "platform/sabotage.h"
-#include "platform/volume/allowance.h"
+#include "store/read/endpoint_key.h"
 #include "store/read/topology_impl.h"
 
 #define BATCH         512u   /* rows whose cache misses overlap; a multiple of 8 */
@@ -42,8 +41,9 @@ static void *take(job *j, uint64_t count, size_t size)
     if (block.data) {
         kept->handle->heap_bytes += block.bytes;
         pf_memory_to_fill(block.data, block.bytes);
-    } else if (pf_allowance_quota() == 0) { /* a cache must not use up a tenant's room for writes */
-        block.mapped = pf_spill_map(block.bytes, &block.data, NULL) == SLUICE_OK;
+    } else if ((block.data = pf_spill_block(block.bytes, kept->handle->spilled_bytes))) {
+        kept->handle->spilled_bytes += block.bytes;
+        block.mapped = true;
     }
     j->unfit = !block.data;
     if (block.data)
@@ -58,7 +58,8 @@ static void free_block(tp_kept *kept, uint32_t i)
     const tp_block block = kept->blocks[i];
     kept->blocks[i] = kept->blocks[--kept->block_count];
     if (block.mapped) {
-        pf_spill_unmap(block.data, block.bytes);
+        kept->handle->spilled_bytes -= block.bytes;
+        pf_spill_block_free(block.data, block.bytes);
         return;
     }
     kept->handle->heap_bytes -= block.bytes;
@@ -118,38 +119,6 @@ static sluice_status follow_list(job *j, tp_list *list, const st_table_reader *r
 
 /* ---- keys ---- */
 
-typedef struct key_columns {
-    uint32_t count;
-    st_column members[ST_KEY_MEMBERS_MAX];
-    const st_column *list[ST_KEY_MEMBERS_MAX];
-} key_columns;
-
-/* A node's key, or one endpoint of an edge. It has no members if it is a node's row id. */
-static sluice_status read_key(st_table_reader *reader, st_fragment *fragment, uint32_t batch, uint32_t end,
-                              key_columns *key, sluice_error *err)
-{
-    key->count = reader->type->edge ? 1 : reader->type->key_count;
-    PF_TRY(st_run_key(reader, fragment, batch, reader->type->edge ? &end : reader->type->key, key->count, key->members,
-                      key->list, err));
-    if (key->count == 1 && key->members[0].type == ST_STRUCT) {
-        key->count = key->members[0].child_count;
-        PF_ALWAYS(key->count <= ST_KEY_MEMBERS_MAX);
-        for (uint32_t i = 0; i < key->count; i++)
-            key->list[i] = &key->members[0].children[i];
-    }
-    return SLUICE_OK;
-}
-
-static sluice_status read_key_at(st_table_reader *reader, uint64_t place, uint32_t end, key_columns *key,
-                                 uint64_t *ret_row, sluice_error *err)
-{
-    st_fragment *fragment = NULL;
-    uint32_t batch = 0;
-    PF_TRY(st_table_reader_fragment(reader, (uint32_t)(place >> 32), &fragment, err));
-    st_fragment_locate(fragment, (uint32_t)place, &batch, ret_row);
-    return read_key(reader, fragment, batch, end, key, err);
-}
-
 /* Gives each hash its node number, which may be a new one. */
 static void number_hashes(job *j, tp_nodes *nodes, const uint64_t *hashes, uint32_t count, uint32_t *ret_numbers)
 {
@@ -180,7 +149,7 @@ typedef struct batch {
 } batch;
 typedef sluice_status batch_fn(job *j, const batch *rows);
 
-static sluice_status hash_batch(const batch *rows, const key_columns *key, uint64_t first, uint64_t *ret_hashes,
+static sluice_status hash_batch(const batch *rows, const st_endpoint_key *key, uint64_t first, uint64_t *ret_hashes,
                                 sluice_error *err)
 {
     uint64_t ids[BATCH];
@@ -200,11 +169,11 @@ static sluice_status number_fragment(job *j, st_fragment *fragment, bool own, ba
 {
     const uint32_t ends = rows->reader->type->edge ? 2 : 1;
     uint64_t hashes[BATCH];
-    key_columns keys[2];
+    st_endpoint_key keys[2];
     for (uint32_t i = 0; i < st_fragment_batches(fragment) && !j->unfit; i++) {
         const uint64_t count = st_fragment_batch_rows(fragment, i);
         for (uint32_t end = 0; end < ends; end++)
-            PF_TRY(read_key(rows->reader, fragment, i, end, &keys[end], j->err));
+            PF_TRY(st_endpoint_keys(rows->reader, fragment, i, end, &keys[end], j->err));
         for (uint64_t first = 0; first < count && !j->unfit; first += BATCH, rows->place += rows->count) {
             rows->count = count - first < BATCH ? (uint32_t)(count - first) : BATCH;
             for (uint32_t end = 0; end < ends; end++) {
@@ -268,14 +237,12 @@ static void make_nodes(job *j, uint32_t side, uint64_t others)
 
 static sluice_status check_same_key(job *j, st_table_reader *reader, uint64_t a, uint64_t b)
 {
-    const st_type_def *type = reader->type;
-    key_columns keys[2];
-    uint64_t rows[2];
-    if (type->key_count <= 1 && st_key_type_is_exact(type->key_count ? type->properties[type->key[0]].type : ST_ROW_ID))
+    st_endpoint_key keys[2];
+    if (st_endpoint_is_exact(reader->type))
         return SLUICE_OK;
-    PF_TRY(read_key_at(reader, a, 0, &keys[0], &rows[0], j->err));
-    PF_TRY(read_key_at(reader, b, 0, &keys[1], &rows[1], j->err));
-    j->unfit |= type->key_count == 0 || !st_key_equal(keys[0].list, rows[0], keys[1].list, rows[1], keys[0].count);
+    PF_TRY(st_endpoint_key_at(reader, NULL, a, 0, &keys[0], j->err));
+    PF_TRY(st_endpoint_key_at(reader, NULL, b, 0, &keys[1], j->err));
+    j->unfit |= !st_key_equal(keys[0].list, keys[0].row, keys[1].list, keys[1].row, keys[0].count);
     return SLUICE_OK;
 }
 
@@ -340,23 +307,21 @@ static void truncate_overlay(tp_kept *kept, uint32_t count)
     }
 }
 
-/* `counts`: also at its nodes. */
-static sluice_status mark_edge(job *j, uint64_t place, bool counts)
+/* Sets or clears the mark. `counts`: also at the edge's nodes. */
+static sluice_status flip_mark(job *j, uint64_t place, bool counts)
 {
     tp_kept *kept = j->kept;
-    const uint32_t number = tp_row_number(&kept->edges, place);
-    if (number >= kept->cut || tp_is_marked(kept, number))
-        return SLUICE_OK;
-    kept->marked[number / 64] |= UINT64_C(1) << number % 64;
-    kept->mark_count++;
+    const uint32_t number = tp_row_number(&kept->edges, place), change = tp_is_marked(kept, number) ? UINT32_MAX : 1;
+    kept->marked[number / 64] ^= UINT64_C(1) << number % 64;
+    kept->mark_count += change;
+    kept->fragment_marks[place >> 32] += change;
     for (uint32_t end = 0; counts && end < 2; end++) {
-        key_columns key;
-        uint64_t row = 0;
-        PF_TRY(read_key_at(j->view->edges, place, end, &key, &row, j->err));
-        const uint32_t slot = *tp_slot(kept->nodes[end], st_key_hash_row(key.list, key.count, row));
+        st_endpoint_key key;
+        PF_TRY(st_endpoint_key_at(j->view->edges, NULL, place, end, &key, j->err));
+        const uint32_t slot = *tp_slot(kept->nodes[end], st_endpoint_hash(&key));
         j->unfit |= !slot;
         if (slot)
-            kept->marks[end][slot - 1]++;
+            kept->marks[end][slot - 1] += change;
     }
     return st_watch_step(j->demand->watch, 1, j->err);
 }
@@ -376,37 +341,52 @@ static sluice_status count_marks(job *j)
     return SLUICE_OK;
 }
 
-/* The marks of edges that have left the list would keep the others from being exact. */
-static sluice_status unmark_from(job *j, uint32_t first)
+/* For fragments that have left the list. */
+static sluice_status unmark_from(job *j, uint32_t fragment)
 {
     tp_kept *kept = j->kept;
     const uint32_t before = kept->mark_count;
-    for (uint32_t row = first; row < kept->cut && kept->mark_count > 0; row++) {
+    memset(kept->fragment_marks + fragment, 0, (kept->base.header->fragments - fragment) * sizeof(uint32_t));
+    for (uint32_t row = first_row(&kept->edges, fragment); row < kept->cut && kept->mark_count > 0; row++) {
         kept->mark_count -= tp_is_marked(kept, row);
         kept->marked[row / 64] &= ~(UINT64_C(1) << row % 64);
     }
     return kept->mark_count < before ? count_marks(j) : SLUICE_OK;
 }
 
-/* Within one reader a row stays dead, so an equal count means equal rows. */
-static sluice_status mark_dead(job *j, uint32_t fragments)
+/* Within one reader a row stays dead, so an equal count means equal rows. Any further marks are another snapshot's. */
+static sluice_status mark_fragment(job *j, uint64_t i, bool counts)
 {
     const st_table_list *list = &j->view->edges->list;
-    uint64_t dead = 0, positions[ST_ROW_WINDOW];
+    tp_kept *kept = j->kept;
+    tp_fragment *fragment = &kept->edges.fragments.items[i];
+    const uint32_t first = fragment->first, end = first_row(&kept->edges, i + 1);
+    uint64_t positions[ST_ROW_WINDOW];
+    for (uint64_t next = 0, count; fragment->marked != list->dead_count[i] &&
+                                   (count = st_row_set_read(list->dead[i], next, positions, ST_ROW_WINDOW)) > 0;
+         next = positions[count - 1] + 1)
+        for (uint32_t k = 0; k < count; k++)
+            if (positions[k] < end - first && !tp_is_marked(kept, first + (uint32_t)positions[k]))
+                PF_TRY(flip_mark(j, i << 32 | positions[k], counts));
+    fragment->marked = (uint32_t)list->dead_count[i];
+    for (uint32_t row = first; row < end && kept->fragment_marks[i] > fragment->marked; row++)
+        if (kept->marked[row / 64] >> row % 64 == 0)
+            row |= 63;
+        else if (tp_is_marked(kept, row) && !st_row_set_contains(list->dead[i], row - first))
+            PF_TRY(flip_mark(j, i << 32 | (row - first), counts));
+    return SLUICE_OK;
+}
+
+static sluice_status mark_dead(job *j, uint32_t fragments)
+{
+    const uint64_t *dead = j->view->edges->list.dead_count;
+    const uint32_t *marks = j->kept->fragment_marks;
+    uint64_t changes = 0; /* at least */
     for (uint32_t i = 0; i < fragments; i++)
-        dead += list->dead_count[i];
-    const bool few = dead <= j->kept->mark_count + j->kept->cut / MARK_LINKS;
-    for (uint32_t i = 0; i < fragments && dead > 0; i++) {
-        tp_fragment *fragment = &j->kept->edges.fragments.items[i];
-        if (fragment->marked == list->dead_count[i])
-            continue;
-        fragment->marked = (uint32_t)list->dead_count[i];
-        for (uint64_t next = 0, count; (count = st_row_set_read(list->dead[i], next, positions, ST_ROW_WINDOW)) > 0;
-             next = positions[count - 1] + 1)
-            for (uint32_t k = 0; k < count; k++)
-                PF_TRY(mark_edge(j, (uint64_t)i << 32 | positions[k], few));
-    }
-    j->kept->marks_are_exact = j->kept->mark_count == dead;
+        changes += dead[i] > marks[i] ? dead[i] - marks[i] : marks[i] - dead[i];
+    const bool few = changes <= j->kept->cut / MARK_LINKS;
+    for (uint32_t i = 0; i < fragments; i++)
+        PF_TRY(mark_fragment(j, i, few));
     return few ? SLUICE_OK : count_marks(j);
 }
 
@@ -441,7 +421,7 @@ static sluice_status follow_edges(job *j, uint32_t common)
                 fragment++;
             kept->pages[row / TP_PAGE_ROWS] = fragment;
         }
-        PF_TRY(unmark_from(j, cut));
+        PF_TRY(unmark_from(j, listed));
         kept->cut = cut;
         common = listed;
     }
@@ -557,6 +537,7 @@ static sluice_status show(job *j, tp_source source)
         kept->added_capacity = overlay_capacity(j->view);
         TAKE(j, kept->pages, kept->base.header->edges / TP_PAGE_ROWS);
         TAKE(j, kept->marked, kept->base.header->edges / 64);
+        TAKE(j, kept->fragment_marks, kept->base.header->fragments);
         for (uint32_t end = 0; end < 2; end++) {
             TAKE(j, kept->heads[end], kept->nodes[end]->capacity);
             TAKE(j, kept->marks[end], kept->nodes[end]->capacity);
@@ -573,9 +554,12 @@ sluice_status tp_show(const st_topology *view, tp_source source, const st_topolo
     PF_ASSERT((source == TP_KEPT) == (j.kept->base.header != NULL));
     j.unfit = source == TP_FILE && !tp_file_open(view);
     const sluice_status status = j.unfit ? SLUICE_OK : show(&j, source);
-    if (status != SLUICE_OK || j.unfit)
+    if (status != SLUICE_OK || j.unfit) {
         tp_discard(j.kept);
-    else
-        j.kept->user = view->serial;
-    return status;
+        return status;
+    }
+    j.kept->user = view->serial;
+    j.kept->live_edges = view->live_edges;
+    j.kept->lookups = 0;
+    return SLUICE_OK;
 }

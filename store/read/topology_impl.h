@@ -14,8 +14,7 @@
  *      of another branch, it drops the rows after the lists' common prefix and adds the new ones.
  *   2. Rows with the same node number have equal keys. Each endpoint of a live edge is a live node, so its hash
  *      identifies that node. If two keys share a hash, there is no topology.
- *   3. Each dead edge of the base is *marked*, and counted at its nodes. Marks from other snapshots may stay; a mark then
- *      proves nothing, and the list decides.
+ *   3. The edges of the base that are dead in the shown snapshot, and no others, are *marked* and counted at their nodes.
  *   4. Its arrays have a fixed size. A topology that outgrows one is discarded.
  */
 #ifndef STORE_READ_TOPOLOGY_IMPL_H
@@ -87,7 +86,8 @@ typedef struct tp_kept {
     struct tp_kept *next;
     struct tp_handle *handle;
     uint64_t table;
-    uint64_t user, lookups;
+    uint64_t user, live_edges; /* of the shown snapshot */
+    uint64_t lookups;          /* by key, since it was last shown or discarded */
     int64_t used_ns;
     bool sought_file;
     tp_base base; /* without a header: there is no topology */
@@ -98,18 +98,18 @@ typedef struct tp_kept {
     uint32_t *pages; /* by row number / TP_PAGE_ROWS, below the cut: the fragment of the page's first row */
     tp_added *added; /* by row number - cut */
     uint32_t added_count, added_capacity;
-    uint32_t *heads[2]; /* by node number: the index + 1 of its last added edge */
-    uint64_t *marked;   /* a bit for each edge of the base */
-    uint32_t *marks[2]; /* by node number: its marked edges */
+    uint32_t *heads[2];       /* by node number: the index + 1 of its last added edge */
+    uint64_t *marked;         /* a bit for each edge of the base */
+    uint32_t *marks[2];       /* by node number: its marked edges */
+    uint32_t *fragment_marks; /* likewise by fragment */
     uint32_t mark_count;
-    bool marks_are_exact; /* each marked edge is dead */
     tp_block blocks[TP_BLOCKS_MAX];
     uint32_t block_count;
 } tp_kept;
 
 typedef struct tp_handle {
     tp_kept *first;
-    uint64_t serial, heap_bytes;
+    uint64_t serial, heap_bytes, spilled_bytes;
 } tp_handle;
 
 /* The slot of a hash, or the free one where it belongs. */

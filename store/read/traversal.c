@@ -1,14 +1,13 @@
 /*
- * Each level goes through the fragments of the edge tables in order: those that adjacency covers (nearby.h) by the
- * edges that it names, sorted by position, the others by their endpoint runs, or else by a scan. Where a level begins at
- * so many nodes that looking them up costs more than scanning, it scans.
+ * Each level goes through the fragments of the edge tables in order. It follows the edges that the cursor (links.h) finds
+ * at the frontier, by position, or scans the fragment where the cursor advises that.
  *
  * A path is searched from both ends, always extending the smaller frontier by a whole level. The first node that both
  * searches reach is then in the other's frontier, so the path through it is a shortest one.
  */
 #include "store/read/traversal.h"
 #include "platform/check.h"
-#include "store/read/nearby.h"
+#include "store/read/links.h"
 #include "store/read/node_set.h"
 #include <stdlib.h>
 #include <string.h>
@@ -28,7 +27,7 @@ typedef struct search {
     const st_traversal *how;
     st_direction direction;
     reached **types;        /* per type of the schema, once it was needed */
-    st_nearby **nearby;     /* likewise */
+    st_links **links;       /* likewise; both searches of a path share them */
     uint32_t depth;         /* of what this level finds */
     uint64_t found;         /* by this level */
     struct search *other;   /* from the other end of a path */
@@ -91,18 +90,8 @@ typedef struct edge_table {
     const st_type_def *edge, *ends[2]; /* from, to */
     reached *at[2];
     bool leaves[2]; /* edges are followed from this end, and the frontier has nodes there */
-    st_table_reader *reader;
-    st_nearby *nearby; /* NULL: everything is scanned */
-    st_nearby_edges edges;
-    uint64_t starts; /* nodes of the frontier, once for each end at which they are sought */
-    uint64_t next;   /* of `edges`: the first that was not followed yet */
+    st_links *links;
 } edge_table;
-
-/* Looking a node up takes as long as scanning about 256 edges; a small table is not worth the distinction. */
-static bool scan_is_faster(const edge_table *table, uint64_t rows)
-{
-    return table->starts > rows / 16 || table->starts > 1024 + rows / 256;
-}
 
 typedef struct endpoint {
     const st_column *column;
@@ -134,19 +123,6 @@ static sluice_status follow(search *search_, const edge_table *table, bool backw
         search_, to, &there,
         (st_reached){far.hash, previous, (uint32_t)(table->edge - search_->schema->types) & 0x7FFFFFFFu, backward},
         err);
-}
-
-/* `ends`: from and to. */
-static sluice_status follow_row(search *search_, const edge_table *table, const st_column *ends, uint64_t row,
-                                sluice_error *err)
-{
-    endpoint both[2] = {{&ends[0], row, 0}, {&ends[1], row, 0}};
-    for (int side = 0; side < 2; side++)
-        both[side].hash = st_key_hash_row(&both[side].column, 1, row);
-    for (int side = 0; side < 2; side++)
-        if (table->leaves[side])
-            PF_TRY(follow(search_, table, side, both[side], both[!side], err));
-    return SLUICE_OK;
 }
 
 static sluice_status make_bits(reached *at, sluice_error *err)
@@ -248,202 +224,68 @@ done:
     return status;
 }
 
-/* Sets the bit of each row whose end `to` (or from) hashes as a node of the frontier does. False: the fragment has no
- * run of that end, or a damaged one, which decides nothing. */
-static bool mark_by_run(const edge_table *table, uint32_t fragment, bool to, uint64_t *marks)
+static sluice_status follow_edge(search *search_, const edge_table *table, st_fragment *fragment,
+                                 const st_nearby_edge *edge, sluice_error *err)
 {
-    uint64_t rows = table->reader->list.fragments[fragment].fragment.rows;
-    st_run *run = NULL;
-
-    if (st_table_reader_run(table->reader, fragment, to ? ST_RUN_TO : ST_RUN_FROM, 0, &run, NULL) != SLUICE_OK || !run)
-        return false;
-    for (uint32_t i = table->at[to]->first; i < table->at[to]->end; i++) {
-        const st_reached *node = &table->at[to]->set.nodes[i];
-        const st_run_entry *entry = NULL;
-        st_run_cursor cursor;
-        if (st_run_seek(run, node->hash, node->hash, &cursor, NULL) != SLUICE_OK)
-            return false;
-        do {
-            if (st_run_next(&cursor, &entry, NULL) != SLUICE_OK || (entry && entry->position >= rows))
-                return false;
-            if (entry)
-                marks[entry->position / 64] |= UINT64_C(1) << entry->position % 64;
-        } while (entry);
-    }
-    return true;
+    st_endpoint_key near, far;
+    PF_TRY(st_links_key(table->links, fragment, edge, edge->end, &near, err));
+    PF_TRY(st_links_key(table->links, fragment, edge, !edge->end, &far, err));
+    return follow(search_, table, edge->end, (endpoint){near.members, near.row, edge->near},
+                  (endpoint){far.members, far.row, edge->has_far ? edge->far : st_endpoint_hash(&far)}, err);
 }
 
-/* The fragment is opened for this alone, so that what is unpacked of it goes again. */
-static sluice_status follow_marked(search *search_, const edge_table *table, uint32_t number, const uint64_t *marks,
-                                   sluice_error *err)
+/* The nodes move when their set grows. */
+static st_frontier frontier_of(const edge_table *table)
 {
-    const st_fragment_info *info = &table->reader->list.fragments[number].fragment;
-    st_fragment *fragment = NULL;
+    st_frontier frontier = {0};
+    for (int side = 0; side < 2; side++)
+        if (table->leaves[side]) {
+            frontier.nodes[side] = table->at[side]->set.nodes + table->at[side]->first;
+            frontier.counts[side] = table->at[side]->end - table->at[side]->first;
+        }
+    return frontier;
+}
+
+static sluice_status follow_fragment(search *search_, const edge_table *table, uint32_t number, sluice_error *err)
+{
+    const st_table_reader *reader = table->links->edges;
+    const st_frontier frontier = frontier_of(table);
+    const st_nearby_edge *edges = NULL;
+    st_fragment *own = NULL; /* for the endpoints that runs lack, so that nothing decompressed stays */
+    size_t count = 0;
+    bool scans = false;
     sluice_status status = SLUICE_OK;
-
-    for (uint64_t first = 0; first < info->rows; first += 64) {
-        for (uint64_t bits = marks[first / 64]; bits != 0; bits &= bits - 1) {
-            uint64_t position = first + (uint64_t)__builtin_ctzll(bits), row = 0;
-            uint32_t batch = 0;
-            st_column ends[2];
-            if (st_table_reader_row_is_dead(table->reader, number, position))
-                continue;
-            if (!fragment)
-                PF_TRY(
-                    st_fragment_open(st_graph_volume(table->reader->graph), table->edge->table, info, &fragment, err));
-            st_fragment_locate(fragment, position, &batch, &row);
-            PF_GOTO(status, done, st_table_reader_column(table->reader, fragment, batch, 0, &ends[0], err));
-            PF_GOTO(status, done, st_table_reader_column(table->reader, fragment, batch, 1, &ends[1], err));
-            PF_GOTO(status, done, follow_row(search_, table, ends, row, err));
-        }
-    }
-done:
-    st_fragment_close(fragment);
+    PF_TRY(st_links_next(table->links, &frontier, number, &edges, &count, &scans, err));
+    if (scans)
+        return scan_fragment(search_, table, number, err);
+    if (count > 0 && !edges->has_far)
+        PF_TRY(st_fragment_open(st_graph_volume(reader->graph), reader->table, &reader->list.fragments[number].fragment,
+                                &own, err));
+    for (size_t i = 0; i < count && status == SLUICE_OK; i++)
+        status = follow_edge(search_, table, own, &edges[i], err);
+    st_fragment_close(own);
     return status;
-}
-
-/* The edges of a fragment without adjacency that lead on from the frontier, in the order of a scan. */
-static sluice_status follow_uncovered(search *search_, const edge_table *table, uint32_t fragment, sluice_error *err)
-{
-    uint64_t rows = table->reader->list.fragments[fragment].fragment.rows;
-
-    if (scan_is_faster(table, rows))
-        return scan_fragment(search_, table, fragment, err);
-    uint64_t *marks = calloc(rows / 64 + 1, sizeof(*marks));
-    if (!marks)
-        return pf_fail_memory(err);
-    bool marked = (!table->leaves[0] || mark_by_run(table, fragment, false, marks)) &&
-                  (!table->leaves[1] || mark_by_run(table, fragment, true, marks));
-    sluice_status status =
-        marked ? follow_marked(search_, table, fragment, marks, err) : scan_fragment(search_, table, fragment, err);
-    free(marks);
-    return status;
-}
-
-/* An end of an edge that adjacency names: the key that its hash stands for, or as it stands in the fragment. */
-static sluice_status take_end(const edge_table *table, const st_nearby_edge *edge, bool to, uint64_t hash,
-                              uint64_t *word, st_column *ret_column, uint64_t *ret_row, sluice_error *err)
-{
-    const st_type_def *type = table->ends[to];
-    st_fragment *fragment = NULL;
-    uint32_t batch = 0;
-    *ret_row = 0;
-    if (type->key_count == 0 && st_key_of_hash(ST_ROW_ID, hash, word, ret_column))
-        return SLUICE_OK;
-    if (type->key_count == 1 && st_key_of_hash(type->properties[type->key[0]].type, hash, word, ret_column))
-        return SLUICE_OK;
-    PF_TRY(st_table_reader_fragment(table->reader, edge->fragment, &fragment, err));
-    int at = st_layout_find(table->edge, fragment, to);
-    if (at < 0)
-        return pf_fail(err, SLUICE_CORRUPT, "a fragment of table %llu lacks an endpoint",
-                       (unsigned long long)table->edge->table);
-    st_fragment_locate(fragment, edge->position, &batch, ret_row);
-    return st_fragment_column(fragment, batch, (uint32_t)at, ret_column, err);
-}
-
-/* The edges of a covered fragment that lead on from the frontier. */
-static sluice_status follow_named(search *search_, edge_table *table, uint32_t fragment, sluice_error *err)
-{
-    for (; table->next < table->edges.count && table->edges.items[table->next].fragment == fragment; table->next++) {
-        const st_nearby_edge *edge = &table->edges.items[table->next];
-        st_column near, far;
-        uint64_t near_word, far_word, near_row, far_row;
-        PF_TRY(take_end(table, edge, edge->in, edge->near, &near_word, &near, &near_row, err));
-        PF_TRY(take_end(table, edge, !edge->in, edge->far, &far_word, &far, &far_row, err));
-        PF_TRY(follow(search_, table, edge->in, (endpoint){&near, near_row, edge->near},
-                      (endpoint){&far, far_row, edge->far}, err));
-    }
-    return SLUICE_OK;
-}
-
-/* ---- the edges at the frontier, by adjacency ---- */
-
-static int by_value(const void *a, const void *b)
-{
-    const uint64_t *left = a, *right = b;
-    return (*left > *right) - (*left < *right);
-}
-
-/* In the order in which a scan would meet them. */
-static int by_place(const void *a, const void *b)
-{
-    const st_nearby_edge *left = a, *right = b;
-    if (left->fragment != right->fragment)
-        return left->fragment < right->fragment ? -1 : 1;
-    if (left->position != right->position)
-        return left->position < right->position ? -1 : 1;
-    return (int)left->in - (int)right->in;
-}
-
-static sluice_status gather_at(edge_table *table, st_adjacency_direction direction, bool *ret_all, sluice_error *err)
-{
-    const reached *at = table->at[direction == ST_ADJACENCY_IN];
-    uint64_t count = at->end - at->first, distinct = 0, *hashes = malloc((count + 1) * sizeof(*hashes));
-    if (!hashes)
-        return pf_fail_memory(err);
-    for (uint64_t i = 0; i < count; i++)
-        hashes[i] = at->set.nodes[at->first + i].hash;
-    qsort(hashes, count, sizeof(*hashes), by_value);
-    for (uint64_t i = 0; i < count; i++)
-        if (i == 0 || hashes[i] != hashes[distinct - 1])
-            hashes[distinct++] = hashes[i];
-    sluice_status status = st_nearby_gather(table->nearby, direction, hashes, distinct, &table->edges, ret_all, err);
-    free(hashes);
-    return status;
-}
-
-/* Fills the edges that adjacency names; where it is found damaged, once more without what is. */
-static sluice_status gather(edge_table *table, sluice_error *err)
-{
-    for (bool all = false; !all;) {
-        table->edges.count = 0;
-        all = true;
-        if (table->leaves[0])
-            PF_TRY(gather_at(table, ST_ADJACENCY_OUT, &all, err));
-        if (table->leaves[1] && all)
-            PF_TRY(gather_at(table, ST_ADJACENCY_IN, &all, err));
-        if (!all && table->edges.count >= ST_NEARBY_EDGES_MAX) { /* too many to keep */
-            table->nearby = NULL;
-            table->edges.count = 0;
-            return SLUICE_OK;
-        }
-    }
-    if (table->edges.count > 1)
-        qsort(table->edges.items, table->edges.count, sizeof(*table->edges.items), by_place);
-    return SLUICE_OK;
-}
-
-static sluice_status find_nearby(search *search_, const st_type_def *edge, st_nearby **ret_nearby, sluice_error *err)
-{
-    size_t type = (size_t)(edge - search_->snapshot->view->schema->types);
-    if (!search_->nearby[type])
-        PF_TRY(st_nearby_open(search_->snapshot, edge, &search_->nearby[type], err));
-    *ret_nearby = search_->nearby[type];
-    return SLUICE_OK;
 }
 
 static sluice_status follow_edges(search *search_, const st_type_def *edge, sluice_error *err)
 {
     edge_table table = {.edge = edge, .ends = {&search_->schema->types[edge->from], &search_->schema->types[edge->to]}};
+    st_links **links = &search_->links[edge - search_->schema->types];
     for (int side = 0; side < 2; side++) {
         PF_TRY(reached_of(search_, table.ends[side], &table.at[side], err));
-        uint32_t count =
-            search_->direction == (side ? ST_OUT : ST_IN) ? 0 : table.at[side]->end - table.at[side]->first;
-        table.leaves[side] = count > 0;
-        table.starts += count;
+        table.leaves[side] =
+            search_->direction != (side ? ST_OUT : ST_IN) && table.at[side]->end > table.at[side]->first;
     }
-    if (table.starts == 0)
+    if (!table.leaves[0] && !table.leaves[1])
         return SLUICE_OK;
-    PF_TRY(st_table_reader_get(search_->snapshot, edge->table, &table.reader, err));
-    PF_TRY(find_nearby(search_, edge, &table.nearby, err));
-    if (scan_is_faster(&table, st_nearby_covered(table.nearby)))
-        table.nearby = NULL;
-    sluice_status status = table.nearby ? gather(&table, err) : SLUICE_OK;
-    for (uint32_t i = 0; i < st_table_reader_fragments(table.reader) && status == SLUICE_OK && !search_->met; i++)
-        status = table.nearby && st_nearby_covers(table.nearby, i) ? follow_named(search_, &table, i, err)
-                                                                   : follow_uncovered(search_, &table, i, err);
-    free(table.edges.items);
-    return status;
+    if (!*links)
+        PF_TRY(st_links_open(search_->snapshot, edge, NULL, links, err));
+    table.links = *links;
+    const st_frontier frontier = frontier_of(&table);
+    PF_TRY(st_links_seek(table.links, &frontier, err));
+    for (uint32_t i = 0; i < table.links->edges->list.count && !search_->met; i++)
+        PF_TRY(follow_fragment(search_, &table, i, err));
+    return SLUICE_OK;
 }
 
 /* ---- searches ---- */
@@ -473,8 +315,9 @@ static sluice_status begin(search *search_, const st_node_key *start, sluice_err
 {
     reached *into;
     search_->types = calloc(search_->schema->type_count, sizeof(reached *));
-    search_->nearby = calloc(search_->schema->type_count, sizeof(st_nearby *));
-    if (!search_->types || !search_->nearby)
+    if (!search_->links)
+        search_->links = calloc(search_->schema->type_count, sizeof(st_links *));
+    if (!search_->types || !search_->links)
         return pf_fail_memory(err);
     PF_TRY(reached_of(search_, start->type, &into, err));
     return reach(search_, into, start,
@@ -483,15 +326,16 @@ static sluice_status begin(search *search_, const st_node_key *start, sluice_err
 
 static void finish(search *search_)
 {
-    for (uint32_t i = 0; search_->types && search_->nearby && i < search_->schema->type_count; i++) {
-        st_nearby_close(search_->nearby[i]);
+    for (uint32_t i = 0; search_->types && i < search_->schema->type_count; i++) {
         if (!search_->types[i])
             continue;
         st_node_set_free(&search_->types[i]->set);
         free(search_->types[i]->bits);
         free(search_->types[i]);
     }
-    free(search_->nearby);
+    for (uint32_t i = 0; search_->links && i < search_->schema->type_count; i++)
+        st_links_close(search_->links[i]);
+    free(search_->links);
     free(search_->types);
 }
 
@@ -537,12 +381,14 @@ sluice_status st_shortest_path(st_snapshot *snapshot, const st_traversal *how, c
     sluice_status status;
     ahead.other = &back;
     PF_GOTO(status, done, begin(&ahead, start, err));
+    back.links = ahead.links;
     PF_GOTO(status, done, begin(&back, goal, err));
     while (!ahead.met && ahead.found > 0 && back.found > 0 && ahead.depth + back.depth < how->depth)
         PF_GOTO(status, done, next_level(ahead.found <= back.found ? &ahead : &back, err));
     if (ahead.met)
         status = report_path(&ahead, &back, err);
 done:
+    back.links = NULL;
     finish(&ahead);
     finish(&back);
     return status;

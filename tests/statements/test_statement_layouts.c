@@ -153,7 +153,7 @@ static void expect_large(st_graph *graph)
         if (!table->type->edge)
             continue;
         assert_true(st_table_reader_fragments(table->reader) > 1);
-        assert_true(getenv("SLUICE_TEST_EQUAL_HASHES") || st_topology_is_ready(&table->topology));
+        assert_true(getenv("SLUICE_TEST_EQUAL_HASHES") || st_topology_is_ready(&table->links->topology));
     }
 }
 

@@ -132,8 +132,8 @@ def adapters_leave_results_to_the_task_runner():
 def statements_leave_access_paths_to_the_store():
     for path in files(".c", ".h", folders=["query"]):
         for number, line in enumerate(code_of(path).split("\n"), 1):
-            for name in re.findall(r"\bst_(?:sorted_candidates|nearby_\w+)", line):
-                yield "%s:%d: uses %s; find rows through store/read/selection.h or topology.h" % (path, number, name)
+            for name in re.findall(r"\bst_(?:sorted_candidates|nearby_\w+|topology_\w+)", line):
+                yield "%s:%d: uses %s; find rows through store/read/selection.h or links.h" % (path, number, name)
 
 
 def only_the_commit_builder_names_conflict_spaces():
