@@ -6,6 +6,7 @@
 #include "adapters/registry.h"
 #include "platform/check.h"
 #include "store/format/json.h"
+#include "store/read/rule_check.h"
 #include <string.h>
 
 static const char *display_name(const co_mutate_options *options)
@@ -46,6 +47,14 @@ static sluice_status begin_plan(mut_job *job, co_write *write, sluice_error *err
     return mut_model_make(job, write->base->recast ? NULL : st_snapshot_view(write->base)->schema, err);
 }
 
+bool mut_needs_edits(const mut_job *job)
+{
+    bool needs = !job->write->request->dry_run || job->write->base->recast;
+    for (uint32_t i = 0; i < job->type_count && !needs; i++)
+        needs = job->types[i].specs && st_type_needs_validation(job->schema, job->types[i].def);
+    return needs;
+}
+
 static sluice_status plan_in_one_model(mut_job *job, sluice_error *err)
 {
     for (uint32_t record = 1; record <= job->text->count && !mut_failed(job) && !mut_is_outgrown(job); record++) {
@@ -55,7 +64,7 @@ static sluice_status plan_in_one_model(mut_job *job, sluice_error *err)
     }
     if (!mut_failed(job) && !mut_is_outgrown(job))
         PF_TRY(mut_check(job, err));
-    if (mut_failed(job) || mut_is_outgrown(job) || job->write->request->dry_run)
+    if (mut_failed(job) || mut_is_outgrown(job) || !mut_needs_edits(job))
         return SLUICE_OK;
     PF_TRY(mut_add_edits(job, err));
     return job->write->delta.edit_count > 0 ? mut_add_sets(job, err) : SLUICE_OK;

@@ -258,9 +258,10 @@ static sluice_status plan(mut_bulk *bulk, sluice_error *err)
     PF_TRY(mut_finish_sets(bulk, err));
     PF_TRY(mut_cascade(bulk, err));
     PF_TRY(mut_probe(bulk, err));
+    const bool needs_edits = mut_needs_edits(job);
     for (uint32_t i = 0; i < job->type_count && !mut_failed(job); i++) {
         job->deleted += st_row_set_count(bulk->tables[i].deleted_ids);
-        if (!job->write->request->dry_run)
+        if (needs_edits)
             PF_TRY(put_edit(job, &job->types[i], &bulk->tables[i], err));
     }
     return SLUICE_OK;

@@ -284,7 +284,8 @@ sluice_status mut_check(mut_job *job, sluice_error *err)
                 PF_TRY(st_watch_step(job->watch, 0, err));
         }
         for (uint32_t u = 0; u < type->def->unique_count && type->object_count > 0; u++)
-            PF_TRY(check_unique(job, type, &type->def->uniques[u], err));
+            if (!type->def->uniques[u].lookup)
+                PF_TRY(check_unique(job, type, &type->def->uniques[u], err));
     }
     return SLUICE_OK;
 }

@@ -183,6 +183,7 @@ static inline bool mut_is_outgrown(const mut_job *job)
  * afterwards. */
 sluice_status mut_plan_records(mut_job *job, co_write *write, const co_caller *pool, const char *name,
                                sluice_error *err);
+bool mut_needs_edits(const mut_job *job); /* a dry run makes them only if rules are checked on them */
 sluice_status mut_apply(mut_job *job, uint32_t record, sluice_error *err);
 
 /* ---- mutate_record.c, mutate_json.c ---- */

@@ -328,6 +328,8 @@ static bool is_needed(const co_write *write, const wk_probe *probe)
 {
     const st_changes *changes = &write->delta.changes;
     const ad_keys keys = {.type = probe->type, .use = probe->plan.use, .unique = probe->plan.unique};
+    if (unique_of(probe) && unique_of(probe)->lookup)
+        return false;
     for (uint32_t i = 0; keys.use != ST_RUN_KEY && i < changes->count; i++)
         if (ad_change_is(write, &changes->items[i], AD_ADD, &keys))
             return true;

@@ -119,7 +119,8 @@ static sluice_status add_tuples(collector *all, const st_unique *unique, bool fr
     PF_TRY(mut_tuple_hashes(all->job, all->type, unique, freed, &all->hashes, err));
     ad_keys keys = keys_of(all, ST_RUN_UNIQUE);
     keys.unique = unique->id;
-    return freed ? ad_commit_change(write, AD_REMOVE, &keys, err) : ad_commit_claim(write, &keys, err);
+    return freed || unique->lookup ? ad_commit_change(write, freed ? AD_REMOVE : AD_ADD, &keys, err)
+                                   : ad_commit_claim(write, &keys, err);
 }
 
 static sluice_status add_ending_reads(collector *all, sluice_error *err)

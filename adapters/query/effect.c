@@ -8,10 +8,12 @@
 #include "adapters/common/schema_check.h"
 #include "adapters/mutate/mutate_typed.h"
 #include "adapters/query/statement.h"
+#include "coord/stages/validate.h"
 #include "platform/check.h"
 #include "store/graph/transaction.h"
 #include "store/read/key_pass.h"
 #include "store/read/key_text.h"
+#include "store/read/rule_check.h"
 
 static sluice_status plan_rows(co_write *write, const qy_effect *effect, const co_caller *pool, st_watch watch,
                                sluice_error *err)
@@ -91,17 +93,37 @@ done:
     return status;
 }
 
-/* Growth demands nothing of stored rows, except for new unique constraints. `rows` has the grown schema. */
-static sluice_status check_stored_rows(const st_schema *stored, st_snapshot *rows, st_watch progress, sluice_error *err)
+/* On the rows as the plan leaves them. */
+static sluice_status check_tuple(const co_write *write, st_schema *grown, st_step step, st_watch progress,
+                                 sluice_error *err)
 {
+    st_snapshot *rows = NULL;
+    sluice_status status = st_snapshot_recast(write->base, grown, &rows, err);
     const co_schema_watch watch = {rows, is_never_elsewhere, refuse_duplicate, progress};
-    st_evolution growth = {0};
-    sluice_status status = st_schema_compare(stored, st_snapshot_view(rows)->schema, &growth, err);
-    for (uint32_t i = 0; i < growth.count && status == SLUICE_OK; i++)
-        if (growth.steps[i].kind == ST_STEP_ADD_UNIQUE)
-            status = co_schema_look(rows, &(st_evolution){.steps = &growth.steps[i], .count = 1}, &watch, err);
-    st_evolution_free(&growth);
+    for (uint32_t i = 0; i < write->delta.edit_count && status == SLUICE_OK; i++)
+        if (write->delta.edits[i].edit.table == step.after->table)
+            status = st_snapshot_apply(rows, &write->delta.edits[i].edit, &(st_written){0}, err);
+    if (status == SLUICE_OK)
+        status = co_schema_look(rows, &(st_evolution){.steps = &step, .count = 1}, &watch, err);
+    st_snapshot_close(rows);
     return status;
+}
+
+/* Growth demands nothing of stored rows, except for new declared tuples. Rules across types are the validator's. */
+static sluice_status check_new_tuples(const co_write *write, st_schema *grown, st_watch progress, sluice_error *err)
+{
+    for (uint32_t t = 0; t < grown->type_count; t++) {
+        const st_type_def *type = &grown->types[t];
+        const st_type_def *stored =
+            st_type_declares_unique(type) ? st_schema_find_table(write->base->view->schema, type->table) : NULL;
+        for (uint32_t i = 0; stored && i < type->unique_count; i++) {
+            const st_unique *unique = &type->uniques[i], *old = st_type_find_unique(stored, unique->id);
+            if (!unique->lookup && (!old || old->lookup))
+                PF_TRY(check_tuple(write, grown, (st_step){ST_STEP_ADD_UNIQUE, stored, type, -1, -1, .unique = unique},
+                                   progress, err));
+        }
+    }
+    return SLUICE_OK;
 }
 
 static sluice_status stage_schema(co_write *write, st_schema *grown, sluice_error *err)
@@ -123,7 +145,6 @@ static sluice_status plan_with_schema(co_write *write, const qy_effect *effect, 
     st_snapshot *base = write->base, *recast = NULL;
     sluice_status status;
     PF_TRY(st_snapshot_recast(base, effect->schema, &recast, err));
-    PF_GOTO(status, done, check_stored_rows(st_snapshot_view(base)->schema, recast, watch, err));
     PF_GOTO(status, done, stage_schema(write, effect->schema, err));
     write->base = recast;
     status = plan_rows(write, effect, pool, watch, err);
@@ -131,6 +152,8 @@ static sluice_status plan_with_schema(co_write *write, const qy_effect *effect, 
 done:
     st_snapshot_close(recast);
     PF_TRY(status);
+    PF_TRY(check_new_tuples(write, effect->schema, watch, err));
+    co_write_set_schema(write, effect->schema);
     return ad_gate_schema(write, err);
 }
 

@@ -10,6 +10,7 @@
 #include "adapters/common/schema_check.h"
 #include "adapters/common/unique_ids.h"
 #include "adapters/registry.h"
+#include "coord/stages/validate.h"
 #include "platform/check.h"
 #include "store/graph/transaction.h"
 #include "store/read/diff.h"
@@ -122,6 +123,7 @@ sluice_status revert_plan(void *context, co_write *write, sluice_error *err)
         return SLUICE_OK;
     if (schema_moves)
         write->delta.new_schema = schema;
+    co_write_restores(write);
     write->reads.reads_head = true;
     write->reads.head = base->head;
     PF_TRY(ad_gate_schema(write, err));

@@ -9,10 +9,12 @@
 #include "adapters/schema/schema_change.h"
 #include "adapters/common/commit.h"
 #include "adapters/registry.h"
+#include "coord/stages/validate.h"
 #include "platform/array.h"
 #include "platform/check.h"
 #include "platform/clock.h"
 #include "store/graph/transaction.h"
+#include "store/read/rule_check.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -60,13 +62,32 @@ failed:
     return status;
 }
 
+static bool rewrites_any(const st_snapshot *base, const co_schema_plan *plan)
+{
+    bool rewrites = false;
+    for (uint32_t i = 0; i < plan->newer->type_count; i++)
+        rewrites |= schema_rewrites(base, plan, &plan->newer->types[i]);
+    return rewrites;
+}
+
+static sluice_status check_rules(st_snapshot *base, const co_schema_plan *plan, st_watch watch, sluice_error *err)
+{
+    st_validation validation = {.before = base, .watch = watch};
+    PF_TRY(st_snapshot_recast(base, plan->newer, &validation.after, err));
+    const sluice_status status = st_validate(&validation, err);
+    st_snapshot_close(validation.after);
+    return status;
+}
+
 sluice_status co_schema_plan_check(st_snapshot *base, const co_schema_plan *plan, st_watch watch, sluice_error *err)
 {
     for (uint32_t i = 0; i < plan->evolution.count; i++)
         if (plan->evolution.steps[i].kind == ST_STEP_ENDS && plan->steps[i].cost == CO_COST_REFUSED)
             return co_schema_check(base, plan, err); /* such edges cannot be converted */
     PF_TRY(schema_rewrite_dry(base, plan, watch, err));
-    return co_schema_check(base, plan, err);
+    PF_TRY(co_schema_check(base, plan, err));
+    return rewrites_any(base, plan) ? SLUICE_OK
+                                    : check_rules(base, plan, watch, err); /* a plan keeps no converted rows */
 }
 
 /* ---- applying ---- */
@@ -185,14 +206,6 @@ static sluice_status fill_sets(co_write *write, const co_schema_plan *plan, slui
     return SLUICE_OK;
 }
 
-static bool rewrites_any(const st_snapshot *base, const co_schema_plan *plan)
-{
-    bool rewrites = false;
-    for (uint32_t i = 0; i < plan->newer->type_count; i++)
-        rewrites |= schema_rewrites(base, plan, &plan->newer->types[i]);
-    return rewrites;
-}
-
 sluice_status schema_change_rows(schema_rewrite *rewrite, co_write *write, st_schema *newer, sluice_error *err)
 {
     co_schema_plan plan = {.newer = st_schema_share(newer)};
@@ -242,6 +255,7 @@ sluice_status schema_change_plan(void *context, co_write *write, sluice_error *e
     PF_GOTO(status, done, fit_rows(writer, write, &plan, err));
     PF_GOTO(status, done, fill_sets(write, &plan, err));
     PF_GOTO(status, done, ad_gate_schema(write, err));
+    co_write_set_schema(write, plan.newer);
     status = st_graph_store_schema(write->graph, plan.newer, &write->delta.new_schema, err);
 done:
     co_schema_plan_free(&plan);

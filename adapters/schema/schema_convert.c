@@ -204,7 +204,8 @@ sluice_status schema_convert_rows(void *context, const st_batch *batch, uint64_t
     }
     PF_TRY(check_length(&at, after->key, after->key_count, builders + ends, err));
     for (uint32_t i = 0; i < after->unique_count; i++)
-        PF_TRY(check_length(&at, after->uniques[i].properties, after->uniques[i].count, builders + ends, err));
+        if (!after->uniques[i].lookup)
+            PF_TRY(check_length(&at, after->uniques[i].properties, after->uniques[i].count, builders + ends, err));
     return st_watch_step(conversion->watch, rows, err);
 }
 

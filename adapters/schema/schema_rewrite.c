@@ -336,7 +336,7 @@ static sluice_status check_converted(st_snapshot *rewritten, const st_type_def *
         PF_TRY(co_schema_check_key(rewritten, after, watch, err));
     for (uint32_t i = 0; i < after->unique_count; i++) {
         st_step step = {ST_STEP_ADD_UNIQUE, before, after, -1, -1, .unique = &after->uniques[i]};
-        if (!is_stored(before, after, step.unique->properties, step.unique->count))
+        if (!step.unique->lookup && !is_stored(before, after, step.unique->properties, step.unique->count))
             PF_TRY(co_schema_look(rewritten, &(st_evolution){&step, 1}, NULL, err));
     }
     return SLUICE_OK;

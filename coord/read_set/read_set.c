@@ -7,6 +7,7 @@
  */
 #include "coord/read_set/read_set.h"
 #include "coord/read_set/read_join.h"
+#include "coord/read_set/rule_reads.h"
 #include "platform/array.h"
 #include "platform/check.h"
 #include "platform/sabotage.h"
@@ -149,7 +150,8 @@ static sluice_status meets(st_graph *graph, const co_read_set *set, const co_rea
     const st_change *mine = &read->set;
     *ret_meets = false;
     if (theirs->table == 0 ||
-        (theirs->space == ST_SPACE_WHOLE_TABLE && (rule->any_whole || theirs->table == mine->table))) {
+        (theirs->space == ST_SPACE_WHOLE_TABLE &&
+         (rule->any_whole || mine->table >= CO_RULE_TABLE_FIRST || theirs->table == mine->table))) {
         *ret_meets = true;
         return SLUICE_OK;
     }

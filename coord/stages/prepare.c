@@ -8,6 +8,7 @@
 #include "coord/stages/protect.h"
 #include "coord/stages/run.h"
 #include "coord/stages/speculate.h"
+#include "coord/stages/validate.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/join.h"
@@ -152,7 +153,7 @@ static sluice_status run_plan(co_run *run, sluice_error *err)
     PF_TRY(co_run_check(run, err));
     PF_TRY(start_plan(run, err));
     run->write.row_records = run->adapter->plan_text && !run->write.arms && st_log_version(run->log) >= 2;
-    sluice_status status = run->adapter->plan(run->context, &run->write, err);
+    sluice_status status = co_write_validate(&run->write, run->adapter->plan(run->context, &run->write, err), err);
     if (status == SLUICE_NOT_FOUND && run->found.presumed && co_read_kind_ends(run->found.kind) &&
         !run->adapter->reruns) {
         pf_error_clear(err);
@@ -274,7 +275,7 @@ sluice_status co_run_plan_guest(co_run *run, const pf_id *epoch, sluice_error *e
 {
     PF_TRY(start_plan(run, err));
     run->write.delta.commit.epoch = *epoch;
-    PF_TRY(run->adapter->plan_text(&run->write, err));
+    PF_TRY(co_write_validate(&run->write, run->adapter->plan_text(&run->write, err), err));
     PF_TRY(collect_tables(run, err));
     PF_TRY(st_delta_render(&run->write.delta, err));
     run->digest = run->write.delta.rendering.digest;

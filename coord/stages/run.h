@@ -109,6 +109,9 @@ struct co_run {
     co_target target;
     co_group *group; /* NULL unless the run leads a commit queue */
     bool is_guest;   /* another write, planned by that leader */
+    /* From the plan step to its validation (coord/stages/validate.h): */
+    st_schema *planned_schema;
+    bool restores;
 
     /* The branch of the base: the one that is written, or the source of a new one. */
     const char *base_branch;

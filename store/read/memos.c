@@ -2,6 +2,7 @@
  * See memos.h. The words of a memo:
  *
  *   of `_extra`     positions, ascending
+ *   of its values   pairs of a hash's low word and a position, by hash
  *   of a fragment   for each bucket, and once more: where its entries start; then the entries, each a position with bits
  *                   of its hash above it
  *   of the log      for each bucket: the number of its last link, from 1
@@ -11,6 +12,7 @@
 #include "store/fragment/fragment_columns.h"
 #include "store/read/filter_build.h"
 #include "store/read/reader.h"
+#include "store/schema/equality.h"
 #include "store/schema/extra.h"
 #include <stdatomic.h>
 
@@ -95,6 +97,7 @@ typedef struct search {
     st_memo *memo;             /* being made */
     st_datum name;             /* in `_extra` */
     PF_ARRAY(uint64_t) hashes; /* by position, of the fragment that was hashed last */
+    pf_buffer *value;          /* room for a member's value, if those are hashed */
     st_filter *filter;
     st_selector *selector;
 } search;
@@ -142,6 +145,16 @@ static sluice_status offer(const search *s, uint32_t i, uint64_t position, sluic
 
 /* ---- `_extra` ---- */
 
+static sluice_status note_member(search *s, const st_node *member, uint64_t position, sluice_error *err)
+{
+    if (s->value) {
+        s->value->length = 0;
+        PF_TRY(st_canonical_node(member, s->value, err));
+        PF_TRY(PF_ARRAY_PUSH(&s->memo->words, err, (uint32_t)st_canonical_hash(st_bytes_of(s->value))));
+    }
+    return PF_ARRAY_PUSH(&s->memo->words, err, (uint32_t)position);
+}
+
 static sluice_status find_members(search *s, st_fragment *fragment, uint32_t batch, uint64_t first, sluice_error *err)
 {
     const int at = st_layout_find(s->reader->type, fragment, *s->sought.columns);
@@ -155,12 +168,13 @@ static sluice_status find_members(search *s, st_fragment *fragment, uint32_t bat
         st_extra extra;
         if (!memmem(json.bytes, json.length, s->name.bytes, s->name.length) && !memchr(json.bytes, '\\', json.length))
             continue;
-        /* A cell that cannot be read is a candidate, whose reader reports that. */
-        const bool has = st_extra_read(&column, row, &extra, NULL) != SLUICE_OK ||
-                         st_extra_find(&extra, s->name.bytes, s->name.length);
+        /* A cell that cannot be read has no hash, but is a candidate by name, whose reader reports that. */
+        sluice_status status = st_extra_read(&column, row, &extra, s->value ? err : NULL);
+        const st_node *member = st_extra_find(&extra, s->name.bytes, s->name.length);
+        if (status == SLUICE_OK ? member != NULL : !s->value)
+            status = note_member(s, member, first + row, err);
         st_tree_free(extra.tree);
-        if (has)
-            PF_TRY(PF_ARRAY_PUSH(&s->memo->words, err, (uint32_t)(first + row)));
+        PF_TRY(status);
     }
     return SLUICE_OK;
 }
@@ -268,6 +282,22 @@ static sluice_status select_in_file(search *s, uint32_t i, sluice_error *err)
     return SLUICE_OK;
 }
 
+static sluice_status search_members(search *s, uint32_t i, st_memo *memo, uint32_t hash, sluice_error *err)
+{
+    const size_t pair = 2 * sizeof hash;
+    if (!memo->complete) {
+        memo->words.count = 0;
+        s->memo = memo;
+        PF_TRY(each_batch(s, i, find_members, err));
+        pf_items_sort(memo->words.items, memo->words.count / 2, pair, pf_compare_u32);
+        complete(memo);
+    }
+    size_t at = 2 * pf_items_lower_bound(memo->words.items, memo->words.count / 2, pair, &hash, pf_compare_u32);
+    for (; at < memo->words.count && memo->words.items[at] == hash; at += 2)
+        PF_TRY(offer(s, i, memo->words.items[at + 1], err));
+    return SLUICE_OK;
+}
+
 static sluice_status search_file(search *s, uint32_t i, pf_xxh128 key, uint64_t hash, sluice_error *err)
 {
     const uint64_t rows = s->reader->list.fragments[i].fragment.rows, before = s->effort->examined;
@@ -275,6 +305,8 @@ static sluice_status search_file(search *s, uint32_t i, pf_xxh128 key, uint64_t 
     if (s->reader->list.dead_count[i] == rows)
         return SLUICE_OK;
     PF_TRY(get_memo(&s->reader->opened[i].memos, key, &memo, err));
+    if (s->value)
+        return search_members(s, i, memo, (uint32_t)(hash >> 32), err);
     if (memo->spent >= rows)
         PF_TRY(hash_file(s, i, memo, err));
     if (!memo->complete) {
@@ -290,6 +322,23 @@ static sluice_status search_file(search *s, uint32_t i, pf_xxh128 key, uint64_t 
     return SLUICE_OK;
 }
 
+/* As hash_batch would: a member's word is the high one of its row's hash, and other rows have 0. */
+static sluice_status hash_members(search *s, uint32_t i, sluice_error *err)
+{
+    const uint64_t rows = s->reader->list.fragments[i].fragment.rows;
+    st_memo pairs = {0};
+    PF_TRY(PF_ARRAY_RESERVE(&s->hashes, rows, err));
+    while (s->hashes.count < rows)
+        s->hashes.items[s->hashes.count++] = 0;
+    s->memo = &pairs;
+    const sluice_status status = each_batch(s, i, find_members, err);
+    for (size_t at = 0; at + 1 < pairs.words.count; at += 2)
+        s->hashes.items[pairs.words.items[at + 1]] = (uint64_t)pairs.words.items[at] << 32;
+    s->memo = NULL;
+    free(pairs.words.items);
+    return status;
+}
+
 /* Adds the next fragment of the list; after a failure, nothing of it. */
 static sluice_status follow_list(search *s, st_memo *log, sluice_error *err)
 {
@@ -297,7 +346,7 @@ static sluice_status follow_list(search *s, st_memo *log, sluice_error *err)
     if (!s->reader->list.fragments[log->known].fragment.attached)
         return PF_ARRAY_PUSH(&log->files, err, log->known);
     s->hashes.count = 0;
-    PF_TRY(each_batch(s, log->known, hash_batch, err));
+    PF_TRY(s->value ? hash_members(s, log->known, err) : each_batch(s, log->known, hash_batch, err));
     PF_TRY(PF_ARRAY_RESERVE(&log->links, s->hashes.count, err));
     if (log->links.capacity > UINT32_MAX)
         return pf_fail(err, SLUICE_RESOURCE_LIMIT, "too many rows are stored in log records");
@@ -317,10 +366,8 @@ static sluice_status follow_list(search *s, st_memo *log, sluice_error *err)
     return SLUICE_OK;
 }
 
-static sluice_status search_table(search *s, sluice_error *err)
+static sluice_status search_table(search *s, pf_xxh128 key, uint64_t hash, sluice_error *err)
 {
-    const pf_xxh128 key = pf_xxh128_of(s->sought.columns, s->sought.count * sizeof *s->sought.columns);
-    const uint64_t hash = st_key_hash_row(s->sought.values, s->sought.count, 0);
     st_memo *log = NULL;
     PF_TRY(get_memo(&s->reader->memos, key, &log, err));
     PF_ASSERT(log->known <= s->reader->list.count);
@@ -342,9 +389,28 @@ sluice_status st_select_equal(st_table_reader *reader, const st_equality *equali
 {
     search s = {reader, *equality, effort, .places = places};
     PF_ASSERT(equality->count > 0 && equality->count <= ST_RUN_COLUMNS_MAX);
-    const sluice_status status = search_table(&s, err);
+    const sluice_status status =
+        search_table(&s, pf_xxh128_of(equality->columns, equality->count * sizeof *equality->columns),
+                     st_key_hash_row(equality->values, equality->count, 0), err);
     st_selector_close(s.selector);
     st_filter_free(s.filter);
+    free(s.hashes.items);
+    return status;
+}
+
+sluice_status st_select_extra_equal(st_table_reader *reader, const char *name, size_t length, st_datum value,
+                                    st_effort *effort, st_row_places *places, sluice_error *err)
+{
+    const int column = st_hidden_column(reader->type, ST_PROPERTY_EXTRA);
+    const pf_xxh128 digests[2] = {pf_xxh128_of(name, length)}; /* gives another key than st_select_extra's */
+    pf_buffer room = {0};
+    search s = {reader,        {&(uint32_t){(uint32_t)column}, .count = 1}, effort, places, .name = {name, length},
+                .value = &room};
+    if (column < 0)
+        return SLUICE_OK;
+    const sluice_status status =
+        search_table(&s, pf_xxh128_of(digests, sizeof digests), st_canonical_hash(value) << 32, err);
+    pf_buffer_free(&room);
     free(s.hashes.items);
     return status;
 }

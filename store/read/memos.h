@@ -27,6 +27,9 @@ sluice_status st_select_equal(st_table_reader *reader, const st_equality *equali
 /* Appends the live rows whose `_extra` has a member of this name, and rarely others, in order. */
 sluice_status st_select_extra(st_table_reader *reader, const char *name, size_t length, st_effort *effort,
                               st_row_places *places, sluice_error *err);
+/* The same for a member with this value, as canonical bytes (store/schema/equality.h), by hash and in any order. */
+sluice_status st_select_extra_equal(st_table_reader *reader, const char *name, size_t length, st_datum value,
+                                    st_effort *effort, st_row_places *places, sluice_error *err);
 
 /* ---- for the reader ---- */
 

@@ -1,9 +1,11 @@
 /*
  * Verify: the rows of a branch's head (verify.h). Totals of the entries against the lists; in full mode that no key and
- * no unique tuple occurs twice, that every edge has its ends, and that unique runs have their fragment's tuples.
+ * no unique tuple occurs twice, that every edge has its ends, that the rules of labels hold,
+ * and that unique runs have their fragment's tuples.
  * A table that several branches have in the same state is checked once.
  */
 #include "platform/check.h"
+#include "store/read/rule_check.h"
 #include "store/read/semi_join.h"
 #include "store/read/verify.h"
 #include <inttypes.h>
@@ -243,8 +245,35 @@ static sluice_status check_table(rows_check *check, const st_type_def *type, slu
     PF_TRY(has_edges(check->snapshot->view->schema, type) ? check_nodes(check, type, key, err)
                                                           : check_duplicates(check->verify, key, err));
     for (uint32_t i = 0; i < type->unique_count; i++)
-        PF_TRY(check_duplicates(check->verify, (st_join_side){reader, NULL, ST_RUN_UNIQUE, type->uniques[i].id}, err));
+        if (!type->uniques[i].lookup)
+            PF_TRY(
+                check_duplicates(check->verify, (st_join_side){reader, NULL, ST_RUN_UNIQUE, type->uniques[i].id}, err));
     return SLUICE_OK;
+}
+
+/* ---- the rules of labels ---- */
+
+static sluice_status report_violation(void *context, const st_violation *violation, sluice_error *err)
+{
+    column_check *check = context;
+    char path[160];
+    check->side.reader = violation->row.reader;
+    if (++check->problems > NAMED_MAX)
+        return SLUICE_OK;
+    fragment_path(violation->row.reader, violation->row.place, path);
+    return st_verify_report(check->verify, path, err, "row %u: %s", (uint32_t)violation->row.place,
+                            violation->error->text);
+}
+
+static sluice_status check_rules(const rows_check *rows, sluice_error *err)
+{
+    column_check check = {.verify = rows->verify};
+    PF_TRY(st_validate(&(st_validation){.after = rows->snapshot,
+                                        .watch = {keep_watching, rows->verify},
+                                        .violated = report_violation,
+                                        .context = &check},
+                       err));
+    return report_more(&check, "a violated rule of a label", err);
 }
 
 sluice_status st_verify_rows(st_verify *verify, const char *branch, uint64_t incarnation, sluice_error *err)
@@ -263,6 +292,9 @@ sluice_status st_verify_rows(st_verify *verify, const char *branch, uint64_t inc
         found = (sluice_error){0};
         status = st_verify_judge(verify, object, check_table(&check, &schema->types[i], &found), &found, err);
     }
+    found = (sluice_error){0};
+    if (status == SLUICE_OK && !verify->quick && verify->share.index == 0)
+        status = st_verify_judge(verify, "tables", check_rules(&check, &found), &found, err);
     st_snapshot_close(check.snapshot);
     return status;
 }

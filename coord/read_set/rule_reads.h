@@ -1,0 +1,25 @@
+/*
+ * Reads of a constraint's values (store/read/rule_values.h), across types, labels and `_extra`.
+ *
+ * A spread rule has a table id of its own, which no type has. Each commit lists there, as UNIQUE_SET, the hashes of the values
+ * that elements gain, and plans read them as UNIQUE_ABSENT. A commit that replaces any table meets all such reads, since it
+ * may list nothing. Any other rule is read as the key or tuple that declares it.
+ */
+#ifndef COORD_READ_SET_RULE_READS_H
+#define COORD_READ_SET_RULE_READS_H
+
+#include "coord/read_set/read_set.h"
+#include "store/read/rule_values.h"
+
+#define CO_RULE_TABLE_FIRST (UINT64_C(1) << 41) /* above derived ids */
+#define CO_RULE_VALUES_MAX  16384u              /* in one set; more count as all */
+
+/* For a spread rule. */
+sluice_status co_read_spread_value(co_read_set *reads, const st_rule *rule, st_datum value, sluice_error *err);
+sluice_status co_change_spread_value(st_changes *changes, const st_rule *rule, st_datum value, sluice_error *err);
+/* The plan relies on no further element's getting this value of a rule of the base's schema. The rows that it found with
+ * the value are its own to read. */
+sluice_status co_read_value(co_read_set *reads, const st_schema *schema, const st_rule *rule, st_datum value,
+                            sluice_error *err);
+
+#endif
