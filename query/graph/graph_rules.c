@@ -459,8 +459,10 @@ sluice_status qy_graph_rules(qy_graph *graph, bool constraints, pf_arena *arena,
     qy_value *rows;
     size_t count = 0;
     PF_TRY(PF_ARENA_NEW(arena, rows, graph->schema->rule_count, err));
-    for (uint32_t i = 0; i < graph->schema->rule_count; i++)
-        if (st_rule_is_constraint(&graph->schema->rules[i]) == constraints)
-            PF_TRY(describe(&cx, &graph->schema->rules[i], &rows[count++]));
+    for (int listed = 0; listed < 2; listed++)
+        for (uint32_t i = 0; i < graph->schema->rule_count; i++)
+            if (st_rule_is_constraint(&graph->schema->rules[i]) == constraints &&
+                graph->schema->rules[i].listed == listed)
+                PF_TRY(describe(&cx, &graph->schema->rules[i], &rows[count++]));
     return qy_list(&cx, rows, count, ret_rows);
 }
