@@ -7,13 +7,14 @@
 #include "platform/reason.h"
 #include "store/format/utf8.h"
 
-#define CACHE_SETS    64
-#define CACHE_WAYS    4
-#define CACHED_BYTES  ((size_t)256 << 10) /* a statement that needs more memory is not kept */
-#define COMPILE_BYTES ((size_t)512 << 20)
-#define MAX_WARNINGS  10
-#define OVERRUN_STEPS 10000  /* beyond four times the estimate */
-#define LONG_STEPS    500000 /* beside which planning for each set of parameters costs little */
+#define CACHE_SETS     64
+#define CACHE_WAYS     4
+#define CACHED_BYTES   ((size_t)256 << 10) /* a statement that needs more memory is not kept */
+#define COMPILE_BYTES  ((size_t)512 << 20)
+#define MEASURED_TYPES 64
+#define MAX_WARNINGS   10
+#define OVERRUN_STEPS  10000  /* beyond four times the estimate */
+#define LONG_STEPS     500000 /* beside which planning for each set of parameters costs little */
 
 struct qy_statement {
     pf_arena arena;
@@ -169,6 +170,21 @@ const qy_description *qy_describe(const qy_statement *statement)
 
 /* ---- runs ---- */
 
+/* Counting the nodes of many types would take longer than a small statement, so then only its own labels count. */
+static double measure_graph(const qy_ast *ast, qy_graph *graph)
+{
+    double nodes = 0;
+    bool has_labels = false;
+    if (qy_graph_view(graph)->schema->type_count <= MEASURED_TYPES)
+        return qy_graph_estimate_nodes(graph, NULL);
+    QY_EACH (mention, ast->mentions)
+        if (mention->kind == QY_NAME_LABEL) {
+            nodes += qy_graph_estimate_nodes(graph, &(qy_names){mention->name, 1});
+            has_labels = true;
+        }
+    return has_labels || ast->access != QY_READS ? nodes : qy_graph_estimate_nodes(graph, NULL);
+}
+
 /* A plan is made again for another schema, when the graph has doubled or halved, or after it has overrun. Within an
  * epoch, no plan depends on the parameters or the duration of an earlier run. */
 static sluice_status refresh_plan(qy_statement *statement, qy_graph *graph, const qy_options *options,
@@ -176,7 +192,7 @@ static sluice_status refresh_plan(qy_statement *statement, qy_graph *graph, cons
 {
     const uint64_t epoch = options->plan_epoch;
     const pf_sha256 *schema = &qy_graph_view(graph)->schema_identity;
-    double nodes = qy_graph_estimate_nodes(graph, NULL) + 16;
+    double nodes = measure_graph(&statement->ast, graph) + 16;
     qy_plan *plan = statement->plan;
     if (plan && memcmp(&plan->schema, schema, sizeof *schema) == 0 && nodes < 2 * plan->nodes &&
         plan->nodes < 2 * nodes && (epoch ? plan->epoch == epoch && !plan->sampled : !plan->stale))

@@ -23,6 +23,7 @@ static void free_session(void *data)
     ad_session *session = data;
     drop_graph(session);
     qy_cache_free(session->statements);
+    qy_catalog_clear(&session->catalog);
     pf_arena_free(&session->procedures);
     free(session);
 }

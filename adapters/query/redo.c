@@ -245,6 +245,7 @@ static sluice_status open_side(redo *state, side *at, sluice_error *err)
     at->run = (ad_run){.statement = &writer->lone->statement, .outcome = &at->outcome};
     if (writer->lost->keeps_edits && writer->effect.schema)
         PF_TRY(st_snapshot_recast(at->stored, writer->effect.schema, &at->recast, err));
+    at->run.is_recast = at->recast != NULL;
     PF_TRY(qy_graph_open(at->recast ? at->recast : at->stored, &(pf_id){0}, &at->run.graph, err));
     PF_TRY(ad_run_begin(&at->run, writer->limits, err));
     qy_graph_watch(at->run.graph, (st_watch){ad_limits_step, writer->limits});

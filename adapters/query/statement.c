@@ -70,6 +70,7 @@ sluice_status ad_statement_make(st_graph *handle, const char *text, size_t lengt
                                           .now_ns = pf_wall_us() * 1000,
                                           .seed = pf_xxh64_of(&session->seed, sizeof session->seed)};
     session->seed++;
+    ret_statement->catalog = &session->catalog;
     ad_limits limits = {.deadline = options->timeout_ms > 0 ? pf_deadline_in_ms(options->timeout_ms) : PF_FOREVER,
                         .watch = options->watch};
     qy_cache_watch(session->statements, (st_watch){ad_limits_step, &limits});
@@ -127,6 +128,7 @@ sluice_status ad_run_begin(ad_run *run, ad_limits *limits, sluice_error *err)
     limits->checks = 0;
     run->outcome->summary = (co_query_summary){
         .columns = description->columns, .column_count = description->column_count, .writes = description->writes};
+    qy_graph_use_catalog(run->graph, run->is_recast ? NULL : run->statement->catalog);
     qy_graph_limit_caches(run->graph, (options.memory_bytes + 3) / 4);
     return qy_start(run->statement->compiled, run->graph, &options, &run->run, err);
 }

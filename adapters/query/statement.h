@@ -15,6 +15,7 @@
 
 #include "adapters/query/query.h"
 #include "platform/clock.h"
+#include "query/graph/catalog.h"
 #include "query/graph/effect.h"
 
 typedef struct ad_limits {
@@ -39,14 +40,17 @@ typedef struct ad_statement { /* all that decides an outcome, beside the graph *
     qy_statement *compiled;
     qy_options options;
     co_row_fn *encode;
+    qy_catalog *catalog; /* the session's */
     bool no_constraints;
-    pf_arena arena; /* parameters */
+    bool commits_alone; /* so the commit reports its duplicates */
+    pf_arena arena;     /* parameters */
 } ad_statement;
 
 typedef struct ad_run { /* a statement that is running */
     const ad_statement *statement;
     ad_outcome *outcome;
     qy_graph *graph;
+    bool is_recast; /* its snapshot */
     qy_run *run;
     pf_arena arena; /* of one row */
     pf_buffer json; /* that row for the digest, if the statement has another format */
@@ -90,6 +94,7 @@ sluice_status ad_run_return_matches(ad_run *run, sluice_error *err);
 
 typedef struct ad_session { /* kept with a handle */
     qy_cache *statements;
+    qy_catalog catalog;
     pf_arena procedures;
     uint64_t seed;
     uint64_t slow[16]; /* hashes of texts that a leader of the commit queue would decline */

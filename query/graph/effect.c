@@ -101,12 +101,18 @@ static sluice_status add_writes(gathering *all, bool deleted, bool edges)
     return SLUICE_OK;
 }
 
+static int compare_tables(const void *a, const void *b)
+{
+    return (*(qy_table *const *)a)->index - (*(qy_table *const *)b)->index;
+}
+
 sluice_status qy_graph_effect(qy_graph *graph, qy_effect *ret_effect, sluice_error *err)
 {
     gathering all = {.graph = graph, .effect = ret_effect, .err = err};
     sluice_status status;
     PF_ASSERT(graph->writable);
     *ret_effect = (qy_effect){0};
+    PF_ARRAY_SORT(&graph->tables, compare_tables);
     PF_GOTO(status, done, add_writes(&all, true, true));
     PF_GOTO(status, done, add_writes(&all, true, false));
     PF_GOTO(status, done, add_writes(&all, false, false));

@@ -1,10 +1,9 @@
 /*
- * A graph's tables, scans over them, and what the planner asks about them (query/graph/graph_impl.h).
+ * A graph's life cycle, scans over its tables, and what the planner asks about them (query/graph/graph_impl.h).
  */
 #include "query/graph/graph_impl.h"
 #include "store/arrow/list.h"
 #include "store/fragment/mix.h"
-#include <stdatomic.h>
 
 #define CACHE_BYTES ((size_t)256 << 20)
 
@@ -41,56 +40,6 @@ sluice_status qy_lookup_put(qy_lookup *lookup, pf_arena *arena, uint64_t key, vo
 
 /* ---- tables ---- */
 
-void qy_table_bind(const qy_graph *graph, qy_table *table, const st_type_def *type)
-{
-    static atomic_uint_fast64_t stamps;
-    table->type = type;
-    table->other_labels = type->edge && type->shared ? &graph->schema->shared_labels : &type->other_labels;
-    table->stamp = atomic_fetch_add_explicit(&stamps, 1, memory_order_relaxed) + 1;
-    table->labels_column = table->extra_column = -1;
-    for (uint32_t i = 0; i < type->property_count; i++) {
-        if (!st_property_is_hidden(&type->properties[i]))
-            continue;
-        if (strcmp(type->properties[i].name, type->edge ? ST_PROPERTY_LABEL : ST_PROPERTY_LABELS) == 0)
-            table->labels_column = (int)i;
-        if (strcmp(type->properties[i].name, ST_PROPERTY_EXTRA) == 0)
-            table->extra_column = (int)i;
-    }
-}
-
-static qy_table *table_of_type(const qy_graph *graph, uint32_t index)
-{
-    size_t at = graph->grown ? 0 : index;
-    while (graph->tables.items[at]->id != graph->schema->types[index].table)
-        at++;
-    return graph->tables.items[at];
-}
-
-sluice_status qy_table_add(qy_graph *graph, const st_type_def *type, qy_table **ret_table, sluice_error *err)
-{
-    qy_context cx = {.arena = &graph->arena, .err = err};
-    qy_table *table;
-    qy_value *labels;
-    PF_TRY(PF_ARENA_NEW(&graph->arena, table, 1, err));
-    PF_TRY(PF_ARENA_NEW(&graph->arena, labels, st_type_label_count(type), err));
-    for (uint32_t i = 0; i < st_type_label_count(type); i++)
-        labels[i] = qy_cstring(st_type_label(type, i));
-    PF_TRY(qy_list(&cx, labels, st_type_label_count(type), &table->labels));
-    table->id = type->table;
-    table->index = (uint16_t)graph->tables.count;
-    table->noted = QY_NO_ROW;
-    qy_table_bind(graph, table, type);
-    for (uint32_t end = 0; end < 2 && type->edge; end++) {
-        qy_table *nodes = table_of_type(graph, end == 0 ? type->from : type->to), **last = &nodes->edges[end];
-        while (*last)
-            last = &(*last)->ends[end].next;
-        *last = table;
-        table->ends[end].nodes = nodes;
-    }
-    *ret_table = table;
-    return PF_ARRAY_PUSH(&graph->tables, err, table);
-}
-
 int qy_table_column(const qy_table *table, qy_name *name)
 {
     if (name->stamp_ == table->stamp || name->stamp_ == QY_NAME_FIXED)
@@ -110,21 +59,13 @@ int qy_table_column(const qy_table *table, qy_name *name)
 sluice_status qy_graph_open(st_snapshot *snapshot, const pf_id *seed, qy_graph **ret_graph, sluice_error *err)
 {
     qy_graph *graph;
-    sluice_status status = SLUICE_OK;
     PF_TRY(PF_NEW(graph, 1, err));
     graph->snapshot = snapshot;
     graph->schema = st_snapshot_view(snapshot)->schema;
     graph->writable = seed != NULL;
     graph->cache_limit = CACHE_BYTES;
     graph->next_id = seed ? pf_xxh64_of(seed->bytes, sizeof seed->bytes) : 0;
-    for (uint32_t i = 0; i < graph->schema->type_count && status == SLUICE_OK; i++) {
-        qy_table *table = NULL;
-        status = qy_table_add(graph, &graph->schema->types[i], &table, err);
-        if (status == SLUICE_OK) {
-            table->stored = table->type;
-            status = st_snapshot_count(snapshot, table->type, &table->rows, err);
-        }
-    }
+    const sluice_status status = qy_tables_reserve(graph, err);
     if (status == SLUICE_OK)
         *ret_graph = graph;
     else
@@ -148,6 +89,11 @@ void qy_graph_close(qy_graph *graph)
         PF_ARRAY_FREE(&graph->probes.items[i].hashes);
     PF_ARRAY_FREE(&graph->probes);
     PF_ARRAY_FREE(&graph->tables);
+    PF_ARRAY_FREE(&graph->added[0]);
+    PF_ARRAY_FREE(&graph->added[1]);
+    free(graph->by_index);
+    free(graph->room);
+    qy_catalog_clear(&graph->grown_catalog);
     PF_ARRAY_FREE(&graph->undetached);
     PF_ARRAY_FREE(&graph->links);
     PF_ARRAY_FREE(&graph->hops);
@@ -204,7 +150,8 @@ size_t qy_graph_memory(const qy_graph *graph)
 
 size_t qy_graph_footprint(const qy_graph *graph)
 {
-    return graph->arena.bytes + graph->unpacked + graph->cache.bytes + graph->probes.count * sizeof(qy_probe);
+    return graph->arena.bytes + graph->unpacked + graph->cache.bytes + graph->probes.count * sizeof(qy_probe) +
+           graph->room_used * sizeof(qy_table) + graph->grown_catalog.arena.bytes;
 }
 
 bool qy_graph_is_worth_keeping(const qy_graph *graph)
@@ -222,17 +169,16 @@ static bool list_has(qy_value list, const qy_name *name)
     return false;
 }
 
-static int compare_label(const void *key, const void *item)
+static bool is_own(const qy_table *table, const qy_name *label)
 {
-    const qy_name *label = key;
-    return qy_compare_text(qy_string(label->text, label->length), qy_cstring(*(char *const *)item));
+    return table->label.kind == QY_STRING ? qy_name_is(label, table->label)
+                                          : qy_type_has_label(table->type, qy_name_text(label));
 }
 
 static bool may_have(const qy_table *table, const qy_name *label)
 {
-    const st_labels *others = table->other_labels;
-    return list_has(table->labels, label) ||
-           (others->count > 0 && bsearch(label, others->names, others->count, sizeof *others->names, compare_label));
+    return is_own(table, label) ||
+           (table->labels_column >= 0 && qy_labels_have(table->other_labels, qy_name_text(label)));
 }
 
 bool qy_table_may_match(const qy_table *table, const qy_names *labels)
@@ -247,7 +193,7 @@ bool qy_table_may_match(const qy_table *table, const qy_names *labels)
 static bool cell_has(const qy_table *table, const qy_value *pending, st_datum stored, const qy_name *label)
 {
     if (pending ? pending->kind == QY_NULL : !stored.bytes)
-        return list_has(table->labels, label);
+        return is_own(table, label);
     if (table->type->edge)
         return qy_name_is(label, pending ? *pending : qy_string(stored.bytes, stored.length));
     if (pending)
@@ -271,11 +217,6 @@ sluice_status qy_row_matches(qy_graph *graph, qy_ref row, const qy_names *labels
         if ((*ret_matches = cell_has(table, pending, stored, &labels->items[i])) == table->type->edge)
             break;
     return stored.length < QY_STEP_BYTES ? SLUICE_OK : qy_spend(graph, stored.length / QY_STEP_BYTES, err);
-}
-
-static bool may_hold_nodes(const qy_table *table, const qy_names *labels)
-{
-    return !table->type->edge && qy_table_may_match(table, labels);
 }
 
 /* ---- scans ---- */
@@ -340,10 +281,7 @@ static sluice_status count_row(qy_graph *graph, qy_ref row, void *context, bool 
 sluice_status qy_graph_count_nodes(qy_graph *graph, const qy_names *labels, uint64_t *ret_count, sluice_error *err)
 {
     counting so_far = {labels, 0};
-    for (size_t i = 0; i < graph->tables.count; i++) {
-        qy_table *table = graph->tables.items[i];
-        if (!may_hold_nodes(table, labels))
-            continue;
+    QY_EACH_TABLE (table, graph, false, labels) {
         PF_TRY(qy_note_scan(graph, table, err));
         if (table->pending.count > 0 || qy_tests_rows(table, labels))
             PF_TRY(qy_table_each(graph, table, count_row, &so_far, err));
@@ -399,12 +337,11 @@ int qy_compare_values(const void *a, const void *b)
 sluice_status qy_graph_names(qy_graph *graph, qy_name_kind kind, pf_arena *arena, qy_value *ret_list, sluice_error *err)
 {
     qy_set names = {.arena = arena, .width = 1};
-    for (size_t i = 0; i < graph->tables.count; i++) {
-        qy_table *table = graph->tables.items[i];
+    for (uint32_t i = 0; i < graph->schema->type_count; i++) {
         if (kind == QY_NAME_PROPERTY)
-            PF_TRY(add_property_names(graph, table, &names, err));
-        else if (table->type->edge == (kind == QY_NAME_TYPE))
-            PF_TRY(qy_table_each(graph, table, add_labels, &names, err));
+            PF_TRY(add_property_names(graph, qy_table_at(graph, i), &names, err));
+        else if (graph->schema->types[i].edge == (kind == QY_NAME_TYPE))
+            PF_TRY(qy_table_each(graph, qy_table_at(graph, i), add_labels, &names, err));
     }
     pf_items_sort(names.tuples, names.count, sizeof *names.tuples, qy_compare_values);
     return qy_list(&(qy_context){.arena = arena, .err = err}, names.tuples, names.count, ret_list);
@@ -414,15 +351,11 @@ sluice_status qy_graph_names(qy_graph *graph, qy_name_kind kind, pf_arena *arena
 
 bool qy_graph_knows(qy_graph *graph, qy_name_kind kind, qy_name *name)
 {
+    static const qy_topic topics[] = {
+        [QY_NAME_LABEL] = QY_NODES_WITH, [QY_NAME_TYPE] = QY_EDGES_WITH, [QY_NAME_PROPERTY] = QY_TYPES_WITH};
     if (kind == QY_NAME_CONSTRAINT)
         return qy_knows_constraint(graph, name);
-    for (size_t i = 0; i < graph->tables.count; i++) {
-        const qy_table *table = graph->tables.items[i];
-        if (kind == QY_NAME_PROPERTY ? table->extra_column >= 0 || qy_table_column(table, name) >= 0
-                                     : table->type->edge == (kind == QY_NAME_TYPE) && may_have(table, name))
-            return true;
-    }
-    return false;
+    return qy_ask(graph, graph->schema, (qy_question){topics[kind], .subject = qy_name_text(name)}, 0) != QY_ABSENT;
 }
 
 static double estimate_rows(const qy_table *table)
@@ -433,9 +366,8 @@ static double estimate_rows(const qy_table *table)
 double qy_graph_estimate_nodes(qy_graph *graph, const qy_names *labels)
 {
     double nodes = 0;
-    for (size_t i = 0; i < graph->tables.count; i++)
-        if (may_hold_nodes(graph->tables.items[i], labels))
-            nodes += estimate_rows(graph->tables.items[i]);
+    QY_EACH_TABLE (table, graph, false, labels)
+        nodes += estimate_rows(table);
     return nodes;
 }
 
@@ -443,13 +375,10 @@ double qy_graph_estimate_degree(qy_graph *graph, const qy_names *labels, const q
                                 const qy_names *far_labels)
 {
     double edges = 0, nodes = 0;
-    for (size_t i = 0; i < graph->tables.count; i++) {
-        const qy_table *near = graph->tables.items[i];
+    QY_EACH_TABLE (near, graph, false, labels) {
         const double before = edges;
-        if (near->type->edge || !qy_table_may_match(near, labels))
-            continue;
         for (uint32_t end = 0; end < 2; end++)
-            for (const qy_table *table = near->edges[end]; table; table = table->ends[end].next)
+            for (const qy_table *table = qy_edges_at(graph, near, end); table; table = table->ends[end].next)
                 if (qy_follows(direction, end) && qy_table_may_match(table, types) &&
                     qy_table_may_match(table->ends[!end].nodes, far_labels))
                     edges += estimate_rows(table);

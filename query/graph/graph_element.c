@@ -68,12 +68,23 @@ sluice_status qy_graph_properties(qy_graph *graph, qy_ref element, qy_reading re
 
 /* ---- labels ---- */
 
+sluice_status qy_own_labels(const qy_table *table, pf_arena *arena, qy_value *ret_list, sluice_error *err)
+{
+    const uint32_t count = st_type_label_count(table->type);
+    qy_value *labels = NULL;
+    if (count > 1)
+        PF_TRY(PF_ARENA_NEW(arena, labels, count, err));
+    for (uint32_t i = 0; labels && i < count; i++)
+        labels[i] = qy_cstring(st_type_label(table->type, i));
+    return qy_list(&(qy_context){.err = err}, labels ? labels : &table->label, count, ret_list);
+}
+
 sluice_status qy_row_labels(qy_graph *graph, qy_ref row, pf_arena *arena, qy_value *ret_list, sluice_error *err)
 {
     const qy_table *table = qy_table_of(graph, row);
     PF_TRY(qy_cell(graph, row, table->labels_column, arena, ret_list, err));
     if (ret_list->kind == QY_NULL)
-        *ret_list = table->labels;
+        return qy_own_labels(table, arena, ret_list, err);
     if (ret_list->kind == QY_LIST)
         return SLUICE_OK;
     const qy_value *type = pf_arena_copy(arena, ret_list, sizeof *ret_list);
@@ -99,7 +110,7 @@ sluice_status qy_graph_type(qy_graph *graph, qy_ref relationship, qy_value *ret_
     const qy_table *table = qy_table_of(graph, relationship);
     if (table->labels_column >= 0)
         return qy_cell(graph, relationship, table->labels_column, NULL, ret_type, err);
-    *ret_type = table->labels.items[0];
+    *ret_type = table->label;
     return SLUICE_OK;
 }
 

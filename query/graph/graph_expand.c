@@ -121,19 +121,25 @@ static inline bool may_follow(qy_step *step, const qy_table *edges, uint32_t end
     return matches;
 }
 
+static inline qy_table *next_edges(const expansion *at)
+{
+    qy_table *near = qy_table_of(at->graph, at->node);
+    if (at->far)
+        return qy_edges_between(at->graph, near, at->end, qy_table_of(at->graph, *at->far), at->edges);
+    return at->edges ? at->edges->ends[at->end].next : qy_edges_at(at->graph, near, at->end);
+}
+
 static sluice_status expand(expansion *at, sluice_error *err)
 {
-    const uint64_t stamp = at->graph->tables.items[0]->stamp; /* any growth of the schema renews all stamps */
-    if (at->step->stamp_ != stamp) {
-        at->step->stamp_ = stamp;
+    if (at->step->stamp_ != at->graph->stamp) {
+        at->step->stamp_ = at->graph->stamp;
         at->step->known_[0] = at->step->known_[1] = 0;
     }
     for (; at->end < 2; at->end++) {
         if (!at->edges && qy_follows(at->step->direction, at->end))
-            at->edges = qy_table_of(at->graph, at->node)->edges[at->end];
-        for (; at->edges; at->edges = at->edges->ends[at->end].next) {
-            if (!may_follow(at->step, at->edges, at->end) ||
-                (at->far && at->far->table != at->edges->ends[!at->end].nodes->index))
+            at->edges = next_edges(at);
+        for (; at->edges; at->edges = next_edges(at)) {
+            if (!may_follow(at->step, at->edges, at->end))
                 continue;
             PF_TRY(expand_stored(at, err));
             if (at->next)

@@ -224,10 +224,8 @@ static sluice_status search_index(search *sought, const qy_index *index, sluice_
 
 /* ---- searches ---- */
 
-static bool may_have_properties(const qy_table *table, const qy_names *labels, const qy_names *properties)
+static bool may_have_properties(const qy_table *table, const qy_names *properties)
 {
-    if (table->type->edge || !qy_table_may_match(table, labels))
-        return false;
     for (size_t i = 0; i < properties->count && table->extra_column < 0; i++)
         if (qy_table_column(table, &properties->items[i]) < 0)
             return false;
@@ -236,9 +234,9 @@ static bool may_have_properties(const qy_table *table, const qy_names *labels, c
 
 bool qy_graph_is_indexed(qy_graph *graph, const qy_names *labels, const qy_names *properties)
 {
-    for (size_t i = 0; i < graph->tables.count; i++) {
-        const search sought = {.table = graph->tables.items[i], .properties = properties};
-        if (may_have_properties(sought.table, labels, properties) && choose_run(&sought).by != ST_BY_RUN)
+    QY_EACH_TABLE (table, graph, false, labels) {
+        const search sought = {.table = table, .properties = properties};
+        if (may_have_properties(table, properties) && choose_run(&sought).by != ST_BY_RUN)
             return false;
     }
     return true;
@@ -339,9 +337,9 @@ sluice_status qy_graph_find(qy_graph *graph, const qy_names *labels, const qy_na
     for (size_t i = 0; i < properties->count; i++)
         if (values[i].kind == QY_NULL)
             return SLUICE_OK;
-    for (size_t i = 0; i < graph->tables.count; i++) {
-        search sought = {graph, graph->tables.items[i], labels, properties, values, nodes};
-        if (may_have_properties(sought.table, labels, properties))
+    QY_EACH_TABLE (table, graph, false, labels) {
+        search sought = {graph, table, labels, properties, values, nodes};
+        if (may_have_properties(table, properties))
             PF_TRY(search_table(&sought, err));
     }
     return SLUICE_OK;
@@ -387,19 +385,18 @@ sluice_status qy_graph_find_element(qy_graph *graph, const char *id, size_t leng
 {
     PF_TRY(qy_visit(graph, qy_string(id, length), err));
     const char *colon = memchr(id, ':', length);
-    for (size_t i = 0; colon && i < graph->tables.count; i++) {
-        qy_table *table = graph->tables.items[i];
-        const qy_name name = {.text = id, .length = (uint32_t)(colon - id)};
-        st_key_values key = {0};
-        if (table->type->edge || !qy_name_is(&name, qy_cstring(table->type->name)))
-            continue;
-        sluice_status status = st_key_parse_json(table->type, colon + 1, length - name.length - 1, &key, NULL);
-        if (status == SLUICE_OK)
-            status = find_key(graph, table, &key, nodes, err);
-        else /* a text that is no key names no node */
-            status = status == SLUICE_RESOURCE_LIMIT ? pf_fail_memory(err) : SLUICE_OK;
-        st_key_values_free(&key);
-        return status;
-    }
-    return SLUICE_OK;
+    const size_t prefix = colon ? (size_t)(colon - id) : 0;
+    char name[256] = "";
+    const st_type_def *type =
+        prefix > 0 && prefix < sizeof name ? st_schema_find(graph->schema, memcpy(name, id, prefix)) : NULL;
+    st_key_values key = {0};
+    if (!type || type->edge || strlen(name) != prefix)
+        return SLUICE_OK;
+    sluice_status status = st_key_parse_json(type, colon + 1, length - prefix - 1, &key, NULL);
+    if (status == SLUICE_OK)
+        status = find_key(graph, qy_table_at(graph, (uint32_t)(type - graph->schema->types)), &key, nodes, err);
+    else /* a text that is no key names no node */
+        status = status == SLUICE_RESOURCE_LIMIT ? pf_fail_memory(err) : SLUICE_OK;
+    st_key_values_free(&key);
+    return status;
 }

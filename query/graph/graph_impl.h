@@ -1,7 +1,8 @@
 /*
  * The inside of a qy_graph (query/graph/graph.h).
  *
- *   graph.c          tables, scans, statistics
+ *   graph.c          labels, scans, statistics
+ *   graph_tables.c   tables by type, label and endpoint
  *   graph_rows.c     cells and keys of rows; the record of probes
  *   graph_element.c  properties, labels and ids
  *   graph_find.c     nodes by their properties
@@ -20,6 +21,7 @@
 #ifndef QUERY_GRAPH_GRAPH_IMPL_H
 #define QUERY_GRAPH_GRAPH_IMPL_H
 
+#include "query/graph/catalog.h"
 #include "query/graph/effect.h"
 #include "query/graph/graph_rules.h"
 #include "query/run/procedures.h"
@@ -75,15 +77,19 @@ typedef struct qy_table {
     uint64_t id, rows;         /* stored live rows */
     uint64_t stamp;            /* for qy_name; unique in the process, and new whenever the properties change */
     uint16_t index;
-    qy_value labels;                 /* the type's own, as a list */
+    uint32_t ordinal;                /* among the node types, or the edge types */
+    uint32_t width;                  /* properties at that stamp */
+    qy_value label;                  /* the type's own, if it has exactly one; else null */
     const st_labels *other_labels;   /* those that its rows may have besides */
     int labels_column, extra_column; /* `_labels` or `_label`, and `_extra`; -1: none */
-    struct qy_table *edges[2];       /* of nodes: the first edge table at each end */
+    struct qy_table *edges_[2];      /* of nodes: qy_edges_at, once that end is `linked` */
+    bool linked[2];
     qy_end ends[2];
     st_links *links;
     st_table_reader *reader;
     struct qy_fragment **fragments;
-    qy_lookup places; /* by key hash, where that is exact */
+    uint32_t first_probe[QY_PROBE_KINDS]; /* its index + 1 */
+    qy_lookup places;                     /* by key hash, where that is exact */
     qy_pending_rows pending, stale;
     qy_lookup changed; /* pending rows by place */
     struct qy_index *indexes;
@@ -101,7 +107,11 @@ struct qy_graph {
     st_snapshot *snapshot;
     const st_schema *schema; /* the snapshot's, or `grown` */
     st_schema *grown;
-    PF_ARRAY(qy_table *) tables;
+    PF_ARRAY(qy_table *) tables, added[2]; /* those in use, in any order; new ones of nodes and of edges */
+    qy_table **by_index, *room;            /* NULL until it is used; memory for the snapshot's */
+    uint32_t stored_count[2], room_used;
+    uint64_t stamp; /* for qy_step; unique in the process, and new whenever the schema grows */
+    qy_catalog *catalog, grown_catalog;
     bool writable;
     st_watch watch;
     qy_caller caller; /* valid while a procedure runs */
@@ -136,12 +146,17 @@ typedef struct qy_key { /* one row of key columns. Set `count` to 0 to start; do
 
 static inline qy_table *qy_table_of(const qy_graph *graph, qy_ref ref)
 {
-    return graph->tables.items[ref.table];
+    return graph->by_index[ref.table];
 }
 
 static inline qy_ref qy_row(const qy_table *table, uint64_t id)
 {
     return (qy_ref){.id = id, .table = table->index};
+}
+
+static inline qy_value qy_name_text(const qy_name *name)
+{
+    return qy_string(name->text, name->length);
 }
 
 static inline bool qy_name_is(const qy_name *name, qy_value text)
@@ -165,14 +180,38 @@ static inline bool qy_follows(st_direction direction, uint32_t end)
     return direction != (end == 0 ? ST_IN : ST_OUT);
 }
 
+/* ---- graph_tables.c ---- */
+
+sluice_status qy_tables_reserve(qy_graph *graph, sluice_error *err);
+/* After a change of the schema: the first if it may have gained one type, and then always the second. */
+sluice_status qy_table_add(qy_graph *graph, bool edge, sluice_error *err);
+void qy_tables_rebind(qy_graph *graph);
+/* By the index of its type in the current schema, and in the snapshot's. */
+qy_table *qy_table_at(qy_graph *graph, uint32_t type);
+qy_table *qy_stored_table(qy_graph *graph, uint32_t index);
+/* qy_catalog_next, in either of those schemas. */
+uint32_t qy_ask(qy_graph *graph, const st_schema *schema, qy_question question, uint32_t first);
+/* The first table from this ordinal on that may match, or NULL. */
+qy_table *qy_next_table(qy_graph *graph, bool edges, const qy_names *labels, uint32_t ordinal);
+#define QY_EACH_TABLE(table, graph, edges, labels)                                                                     \
+    for (qy_table *table = qy_next_table(graph, edges, labels, 0); table;                                              \
+         table = qy_next_table(graph, edges, labels, table->ordinal + 1))
+/* The edge table after `previous` (NULL: the first) that has `near` at this end and `far` at the other. */
+qy_table *qy_edges_between(qy_graph *graph, qy_table *near, uint32_t end, const qy_table *far,
+                           const qy_table *previous);
+qy_table *qy_link_edges(qy_graph *graph, qy_table *nodes, uint32_t end);
+
+/* The first edge table with these nodes at this end. The others follow by `next`. */
+static inline qy_table *qy_edges_at(qy_graph *graph, qy_table *nodes, uint32_t end)
+{
+    return nodes->linked[end] ? nodes->edges_[end] : qy_link_edges(graph, nodes, end);
+}
+
 /* ---- graph.c ---- */
 
 pf_compare_fn qy_compare_values;
 void *qy_lookup_get(const qy_lookup *lookup, uint64_t key);
 sluice_status qy_lookup_put(qy_lookup *lookup, pf_arena *arena, uint64_t key, void *item, sluice_error *err);
-sluice_status qy_table_add(qy_graph *graph, const st_type_def *type, qy_table **ret_table, sluice_error *err);
-/* After the type's definition has changed or moved. */
-void qy_table_bind(const qy_graph *graph, qy_table *table, const st_type_def *type);
 /* The index of a visible property; -1 if the type has none of that name. */
 int qy_table_column(const qy_table *table, qy_name *name);
 /* False if no row of the table can have all the labels, or one of the relationship types. */
@@ -296,6 +335,8 @@ sluice_status qy_links_record(qy_graph *graph, sluice_error *err);
 sluice_status qy_row_property(qy_graph *graph, qy_ref row, qy_name *name, pf_arena *arena, qy_value *ret_value,
                               sluice_error *err);
 sluice_status qy_row_labels(qy_graph *graph, qy_ref row, pf_arena *arena, qy_value *ret_list, sluice_error *err);
+sluice_status qy_own_labels(const qy_table *table, pf_arena *arena, qy_value *ret_list,
+                            sluice_error *err); /* the type's */
 sluice_status qy_check_not_deleted(qy_graph *graph, qy_ref row, sluice_error *err);
 
 /* ---- graph_schema.c; each adds to an open schema what is missing, and fails for a closed one ---- */

@@ -22,7 +22,8 @@ typedef struct qy_fragment {
 sluice_status qy_note(qy_graph *graph, const qy_table *table, qy_probe_kind kind, uint32_t unique, const uint64_t *hash,
                       sluice_error *err)
 {
-    size_t at = 0;
+    uint32_t *first = &graph->by_index[table->index]->first_probe[kind];
+    size_t at = *first ? *first - 1 : graph->probes.count;
     if (!graph->writable || !table->stored || (table->scanned && kind != QY_PROBE_EDGES))
         return SLUICE_OK;
     for (; at < graph->probes.count; at++) {
@@ -32,6 +33,7 @@ sluice_status qy_note(qy_graph *graph, const qy_table *table, qy_probe_kind kind
     }
     if (at == graph->probes.count)
         PF_TRY(PF_ARRAY_PUSH(&graph->probes, err, (qy_probe){.kind = kind, .table = table->id, .unique = unique}));
+    *first = *first ? *first : (uint32_t)at + 1;
     qy_probe *probe = &graph->probes.items[at];
     probe->whole = probe->hashes.count == LISTED_MAX;
     return hash && !probe->whole && !table->scanned ? PF_ARRAY_PUSH(&probe->hashes, err, *hash) : SLUICE_OK;

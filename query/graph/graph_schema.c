@@ -12,8 +12,7 @@
 
 sluice_status qy_schema_end(qy_graph *graph, sluice_status status)
 {
-    for (size_t i = 0; i < graph->tables.count; i++) /* types may have moved */
-        qy_table_bind(graph, graph->tables.items[i], st_schema_find_table(graph->schema, graph->tables.items[i]->id));
+    qy_tables_rebind(graph);
     return status;
 }
 
@@ -43,10 +42,16 @@ sluice_status qy_relax_rules(qy_graph *graph, qy_table *table, int column, sluic
 
 sluice_status qy_table_for(qy_graph *graph, uint64_t id, qy_table **ret_table, sluice_error *err)
 {
-    for (size_t i = 0; i < graph->tables.count; i++)
-        if ((*ret_table = graph->tables.items[i])->id == id)
-            return SLUICE_OK;
-    return qy_table_add(graph, st_schema_find_table(graph->schema, id), ret_table, err);
+    const st_type_def *type = st_schema_find_table(graph->schema, id);
+    if (!type)
+        return pf_fail(err, SLUICE_INTERNAL, "a statement uses a table that its schema lacks");
+    *ret_table = qy_table_at(graph, (uint32_t)(type - graph->schema->types));
+    return SLUICE_OK;
+}
+
+static sluice_status end_placement(qy_graph *graph, bool edge, sluice_status status, sluice_error *err)
+{
+    return qy_schema_end(graph, status == SLUICE_OK ? qy_table_add(graph, edge, err) : status);
 }
 
 /* With zero bytes, in the scratch arena. */
@@ -111,14 +116,30 @@ sluice_status qy_node_table(qy_graph *graph, qy_value labels, qy_table **ret_tab
     const char **texts;
     uint64_t id = 0;
     PF_TRY(label_texts(graph, labels.items, labels.length, &texts, err));
-    const st_type_def *type = st_node_type_for(graph->schema, texts, labels.length);
-    if (type)
-        return qy_table_for(graph, type->table, ret_table, err);
+    const uint32_t home = qy_ask(graph, graph->schema, (qy_question){QY_HOME_OF, labels, texts}, 0);
+    if (home != QY_ABSENT) {
+        *ret_table = qy_table_at(graph, home);
+        return SLUICE_OK;
+    }
     if (!graph->schema->open)
         return fail_labels(graph, labels, texts, err);
     PF_TRY(qy_schema_begin(graph, err));
-    PF_TRY(qy_schema_end(graph, st_schema_place_node(graph->grown, texts, labels.length, &id, err)));
+    PF_TRY(end_placement(graph, false, st_schema_place_node(graph->grown, texts, labels.length, &id, err), err));
     return qy_table_for(graph, id, ret_table, err);
+}
+
+/* As st_edge_type_for, without a pass over all types. */
+static qy_table *find_edge_table(qy_graph *graph, qy_table *from, qy_name label, const qy_table *to)
+{
+    qy_table *shared = NULL;
+    for (qy_table *edges = NULL; (edges = qy_edges_between(graph, from, 0, to, edges));) {
+        if (!qy_table_may_match(edges, &(qy_names){&label, 1}))
+            continue;
+        if (!edges->type->shared)
+            return edges;
+        shared = shared ? shared : edges;
+    }
+    return shared;
 }
 
 sluice_status qy_edge_table(qy_graph *graph, qy_table *from, const qy_name *label, qy_table *to, qy_table **ret_table,
@@ -126,17 +147,16 @@ sluice_status qy_edge_table(qy_graph *graph, qy_table *from, const qy_name *labe
 {
     const char **text;
     uint64_t id = 0;
-    PF_TRY(label_texts(graph, (qy_value[]){qy_string(label->text, label->length)}, 1, &text, err));
-    const st_type_def *type = st_edge_type_for(graph->schema, *text, from->id, to->id);
-    if (type)
-        return qy_table_for(graph, type->table, ret_table, err);
+    if ((*ret_table = find_edge_table(graph, from, *label, to)))
+        return SLUICE_OK;
+    PF_TRY(label_texts(graph, (qy_value[]){qy_name_text(label)}, 1, &text, err));
     if (!graph->schema->open)
         return hint_closed(qy_fail(err, QY_SEMANTIC_ERROR, "UnknownRelationshipType",
                                    "the schema has no relationship %s from %s to %s", *text, from->type->name,
                                    to->type->name),
                            st_schema_find(graph->schema, *text) ? NULL : st_schema_nearest(graph->schema, *text), err);
     PF_TRY(qy_schema_begin(graph, err));
-    PF_TRY(qy_schema_end(graph, st_schema_place_edge(graph->grown, *text, from->id, to->id, &id, err)));
+    PF_TRY(end_placement(graph, true, st_schema_place_edge(graph->grown, *text, from->id, to->id, &id, err), err));
     return qy_table_for(graph, id, ret_table, err);
 }
 

@@ -11,7 +11,7 @@
 #define LIST_ITEMS 10 /* assumed in estimates */
 
 typedef struct qy_cursor_state { /* in one table */
-    uint32_t table;
+    uint32_t table;              /* its ordinal */
     bool began;
     qy_scan scan; /* without a filter */
     st_filter *filter;
@@ -169,11 +169,6 @@ static sluice_status make_filter(qy_graph *graph, const qy_table *table, const q
 
 /* ---- access paths ---- */
 
-static bool may_hold(const qy_table *table, const qy_selection *selection)
-{
-    return table->type->edge == selection->relationships && qy_table_may_match(table, selection->names);
-}
-
 static double count_lookups(const qy_predicate *predicate)
 {
     double count = predicate->kind != QY_PREDICATE_TEST ? 0 : predicate->op == QY_IN ? LIST_ITEMS : 1;
@@ -200,11 +195,8 @@ sluice_status qy_graph_access(qy_graph *graph, const qy_selection *selection, qy
 {
     bool first = true;
     *ret_path = (qy_access_path){0};
-    for (size_t i = 0; i < graph->tables.count; i++) {
-        const qy_table *table = graph->tables.items[i];
+    QY_EACH_TABLE (table, graph, selection->relationships, selection->names) {
         st_filter *filter = NULL;
-        if (!may_hold(table, selection))
-            continue;
         const sluice_status status = make_filter(graph, table, selection->predicate, true, &filter, err);
         if (status == SLUICE_OK && (!filter || !st_filter_is_never(filter) || table->extra_column >= 0)) {
             const qy_access_path own = path_of(table, selection->predicate, filter);
@@ -319,12 +311,11 @@ sluice_status qy_graph_select(qy_graph *graph, const qy_selection *selection, qy
     if (!cursor->state_)
         PF_TRY(PF_NEW(cursor->state_, 1, err));
     qy_cursor_state *state = cursor->state_;
-    while (state->table < graph->tables.count && !may_hold(graph->tables.items[state->table], selection))
-        state->table++;
-    cursor->done = state->table == graph->tables.count;
-    if (cursor->done)
+    qy_table *table = qy_next_table(graph, selection->relationships, selection->names, state->table);
+    cursor->done = !table;
+    if (!table)
         return SLUICE_OK;
-    qy_table *table = graph->tables.items[state->table];
+    state->table = table->ordinal;
     if (!state->began)
         PF_TRY(begin_table(graph, table, selection->predicate, state, err));
     PF_TRY(state->selector ? next_selected(graph, table, state, limit, elements, &finished, err)

@@ -8,23 +8,19 @@
 #define RANGES     16u
 #define RANGE_ROWS 4096u
 
-static uint64_t most_rows(const qy_table *table, bool relationships, const qy_names *names)
-{
-    const bool matches = table->type->edge == relationships && qy_table_may_match(table, names);
-    return matches ? table->rows + table->pending.count - table->changed.count : 0;
-}
-
 uint64_t qy_graph_most_elements(qy_graph *graph, bool relationships, const qy_names *names)
 {
     uint64_t count = 0;
-    for (size_t i = 0; i < graph->tables.count; i++)
-        count += most_rows(graph->tables.items[i], relationships, names);
+    QY_EACH_TABLE (table, graph, relationships, names)
+        count += table->rows + table->pending.count - table->changed.count;
     return count;
 }
 
 sluice_status qy_graph_open_stored(qy_graph *graph, qy_graph **ret_graph, sluice_error *err)
 {
-    return qy_graph_open(graph->snapshot, NULL, ret_graph, err);
+    PF_TRY(qy_graph_open(graph->snapshot, NULL, ret_graph, err));
+    qy_graph_use_catalog(*ret_graph, graph->catalog);
+    return SLUICE_OK;
 }
 
 /* A place near that of the live row with this number; QY_NO_ROW if the row there is dead. */
@@ -60,17 +56,26 @@ sluice_status qy_graph_sample(qy_graph *graph, bool relationships, const qy_name
     const uint64_t width = stride < RANGE_ROWS ? stride : RANGE_ROWS;
     PF_ASSERT(!graph->writable);
     bool costly = false;
+    qy_table *starts[RANGES] = {0}; /* the table where each range begins, and the rows before it */
+    uint64_t skipped[RANGES] = {0}, seen = 0, known = 0;
+    QY_EACH_TABLE (table, graph, relationships, names) {
+        for (; known < RANGES && known * stride < seen + table->rows; known++)
+            starts[known] = table, skipped[known] = seen;
+        seen += table->rows;
+    }
     *ret_count = 0;
     for (uint64_t i = 0, range = 0; width > 0 && i < QY_SAMPLE_ROWS; i++, range += !costly) {
         uint64_t number = range % RANGES * stride + (stride - width) / 2 + st_mix(i + 1) % width;
-        qy_table **table = graph->tables.items;
-        for (uint64_t rows; number >= (rows = most_rows(*table, relationships, names)); table++)
-            number -= rows;
-        PF_TRY(qy_table_open(graph, *table, err));
-        const qy_ref row = qy_row(*table, place_near(*table, number));
+        qy_table *table = starts[range % RANGES];
+        PF_ALWAYS(table);
+        for (number -= skipped[range % RANGES]; number >= table->rows;
+             table = qy_next_table(graph, relationships, names, table->ordinal + 1))
+            number -= table->rows;
+        PF_TRY(qy_table_open(graph, table, err));
+        const qy_ref row = qy_row(table, place_near(table, number));
         bool matches = row.id != QY_NO_ROW;
         if (matches && !costly && i < RANGES)
-            PF_TRY(is_costly(*table, row.id, &costly, err));
+            PF_TRY(is_costly(table, row.id, &costly, err));
         if (matches)
             PF_TRY(qy_row_matches(graph, row, names, &matches, err));
         if (matches)
@@ -84,7 +89,8 @@ sluice_status qy_graph_degree_exceeds(qy_graph *graph, qy_ref node, const qy_ste
 {
     uint64_t total = 0;
     for (uint32_t end = 0; end < 2 && !(node.id & QY_NEW_ROW); end++)
-        for (qy_table *edges = qy_table_of(graph, node)->edges[end]; edges; edges = edges->ends[end].next) {
+        for (qy_table *edges = qy_edges_at(graph, qy_table_of(graph, node), end); edges;
+             edges = edges->ends[end].next) {
             uint64_t count = 0;
             if (edges->rows > 0 && qy_follows(step->direction, end) && qy_table_may_match(edges, &step->types) &&
                 qy_table_may_match(edges->ends[!end].nodes, &step->far_labels))

@@ -13,15 +13,13 @@ static qy_table *end_table(const qy_table *edges, const qy_step *step, bool far)
 
 static bool may_hold(const qy_table *table, const qy_names *labels, const qy_step *step)
 {
-    return table->type->edge && qy_table_may_match(table, &step->types) &&
-           qy_table_may_match(end_table(table, step, false), labels) &&
+    return qy_table_may_match(end_table(table, step, false), labels) &&
            qy_table_may_match(end_table(table, step, true), &step->far_labels);
 }
 
 bool qy_graph_can_scan_step(qy_graph *graph, const qy_names *labels, const qy_step *step)
 {
-    for (size_t i = 0; i < graph->tables.count; i++) {
-        const qy_table *table = graph->tables.items[i];
+    QY_EACH_TABLE (table, graph, true, &step->types) {
         if (may_hold(table, labels, step) &&
             ((labels->count && end_table(table, step, false)->labels_column >= 0) ||
              (step->far_labels.count && end_table(table, step, true)->labels_column >= 0)))
@@ -36,12 +34,13 @@ sluice_status qy_graph_scan_step(qy_graph *graph, const qy_names *labels, const 
     const size_t first = relationships->count;
     bool finished = true;
     PF_ASSERT(step->direction != ST_BOTH && !scan->done);
-    while (scan->table_ < graph->tables.count && !may_hold(graph->tables.items[scan->table_], labels, step))
-        scan->table_++;
-    scan->done = scan->table_ == graph->tables.count;
-    if (scan->done)
+    qy_table *table = qy_next_table(graph, true, &step->types, scan->table_);
+    while (table && !may_hold(table, labels, step))
+        table = qy_next_table(graph, true, &step->types, table->ordinal + 1);
+    scan->done = !table;
+    if (!table)
         return SLUICE_OK;
-    qy_table *table = graph->tables.items[scan->table_];
+    scan->table_ = table->ordinal;
     PF_TRY(qy_note_scan(graph, table, err));
     if (unlisted && table->pending.count == 0 && !qy_tests_rows(table, &step->types))
         *unlisted += table->rows;
@@ -71,7 +70,7 @@ void qy_graph_prefetch(qy_graph *graph, const qy_step *step, const qy_value *nod
 {
     PF_ASSERT(count > 0 && count <= QY_PREFETCH_NODES);
     for (uint32_t end = 0; end < 2 && nodes->kind == QY_NODE; end++)
-        for (const qy_table *edges = graph->tables.items[nodes->table]->edges[end]; edges;
+        for (const qy_table *edges = qy_edges_at(graph, qy_table_of(graph, qy_ref_of(*nodes)), end); edges;
              edges = edges->ends[end].next) {
             uint64_t places[QY_PREFETCH_NODES];
             size_t stored = 0;

@@ -113,7 +113,9 @@ static sluice_status label_set(qy_value *labels, size_t count, qy_value *ret_lis
 static sluice_status put_labels(qy_graph *graph, qy_ref node, qy_value labels, sluice_error *err)
 {
     qy_table *table = qy_table_of(graph, node);
-    if (!table->type->shared && qy_order(labels, table->labels) == 0)
+    qy_value own;
+    PF_TRY(qy_own_labels(table, &graph->scratch, &own, err));
+    if (!table->type->shared && qy_order(labels, own) == 0)
         return table->labels_column < 0 ? SLUICE_OK : put_cell(graph, node, table->labels_column, qy_null(), err);
     PF_TRY(qy_allow_labels(graph, table, labels, err));
     return put_cell(graph, node, table->labels_column, labels, err);

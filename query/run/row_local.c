@@ -99,11 +99,12 @@ static bool holds_subjects(const qy_run *run, const qy_table *table)
 
 sluice_status qy_row_local_read(qy_run *run, uint32_t type, bool *ret_read, sluice_error *err)
 {
-    qy_table *table = run->graph->tables.items[type];
+    qy_table *table = qy_stored_table(run->graph, type);
     *ret_read = holds_subjects(run, table);
     for (uint32_t end = 0; end < 2; end++) {
         *ret_read |= table->type->edge && deletes_nodes(run) && holds_subjects(run, table->ends[end].nodes);
-        for (const qy_table *edges = table->edges[end]; edges; edges = edges->ends[end].next)
+        for (const qy_table *edges = table->type->edge ? NULL : qy_edges_at(run->graph, table, end); edges;
+             edges = edges->ends[end].next)
             *ret_read |= holds_subjects(run, edges);
     }
     if (*ret_read && table->rows > 0)
