@@ -112,29 +112,37 @@ static inline bool is_dead(const st_table_reader *reader, uint64_t place)
            st_row_set_contains(reader->list.dead[place >> 32], (uint32_t)place);
 }
 
+static inline uint64_t place_of(const tp_list *list, uint32_t row)
+{
+    const tp_fragment *fragments = list->fragments.items;
+    uint64_t i = list->pages[row / TP_PAGE_ROWS];
+    while (i + 1 < list->fragments.count && fragments[i + 1].first <= row)
+        i++;
+    return i << 32 | (row - fragments[i].first);
+}
+
+static inline bool is_plain(const tp_nodes *nodes, uint32_t i)
+{
+    return nodes->plain[i / 64] >> i % 64 & 1;
+}
+
 static inline uint32_t number_of(const tp_nodes *nodes, uint64_t place)
 {
-    return nodes->numbers[tp_row_number(&nodes->list, place)];
+    const uint32_t row = tp_row_number(&nodes->list, place);
+    return is_plain(nodes, row) ? row : nodes->numbers[row];
 }
 
 /* One of the versions is live, so the first one needs no test. */
 static inline uint64_t node_place(const tp_nodes *nodes, const st_table_reader *reader, uint32_t number)
 {
+    if (is_plain(nodes, number))
+        return place_of(&nodes->list, number);
     for (uint64_t version = nodes->last[number];;) {
         const uint64_t place = (version & ~TP_HAS_EARLIER) - 1;
         if (!(version & TP_HAS_EARLIER) || !is_dead(reader, place))
             return place;
         version = nodes->earlier[tp_row_number(&nodes->list, place)];
     }
-}
-
-static inline uint64_t edge_place(const tp_kept *kept, uint32_t row)
-{
-    const tp_fragment *fragments = kept->edges.fragments.items;
-    uint64_t i = kept->pages[row / TP_PAGE_ROWS];
-    while (i + 1 < kept->edges.fragments.count && fragments[i + 1].first <= row)
-        i++;
-    return i << 32 | (row - fragments[i].first);
 }
 
 static int by_edge(const void *row, const void *link)
@@ -186,7 +194,8 @@ void st_topology_prefetch(const st_topology *topology, uint32_t end, uint64_t *n
     for (size_t i = 0; i < count; i++)
         if (nodes[i] < kept->base.header->nodes[end])
             for (uint32_t first = starts[nodes[i]], k = first; k < starts[nodes[i] + 1] && k - first < PREFETCHED; k++)
-                __builtin_prefetch(&kept->nodes[!end]->last[links[k].far]);
+                if (!is_plain(kept->nodes[!end], links[k].far))
+                    __builtin_prefetch(&kept->nodes[!end]->last[links[k].far]);
 }
 
 uint64_t st_topology_degree(const st_topology *topology, uint32_t end, uint64_t node, uint64_t limit)
@@ -233,7 +242,7 @@ static inline __attribute__((always_inline)) sluice_status list_numbers(const st
     for (; edges.next < edges.end && count - first < most; edges.next++) {
         if (far != UINT32_MAX && edges.next->far != far)
             continue;
-        const uint64_t place = edge_place(kept, edges.next->edge);
+        const uint64_t place = place_of(&kept->edges, edges.next->edge);
         links->items[count] = (st_link){place, edges.next->far};
         count += edges.marks == 0 || !tp_is_marked(kept, edges.next->edge);
     }

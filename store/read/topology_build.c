@@ -10,11 +10,12 @@
 #include "store/read/endpoint_key.h"
 #include "store/read/topology_impl.h"
 
-#define BATCH         512u   /* rows whose cache misses overlap; a multiple of 8 */
-#define AHEAD         16u    /* edges, for prefetching */
-#define SPARE_ROWS    2048u  /* of every array that grows */
-#define OVERLAY_SHARE 8u     /* of the edges */
-#define MARK_LINKS    32u    /* that are counted in the time of finding one edge's nodes */
+#define BATCH         512u  /* rows whose cache misses overlap; a multiple of 8 */
+#define AHEAD         16u   /* edges, for prefetching */
+#define SPARE_ROWS    2048u /* of every array that grows */
+#define OVERLAY_SHARE 8u    /* of the edges */
+#define MARK_LINKS    32u   /* that are counted in the time of finding one edge's nodes */
+#define PLAIN_ROWS    32u
 #define SETTLED_ROWS  65536u /* a larger fragment is rewritten only by optimize */
 
 typedef struct job {
@@ -232,6 +233,8 @@ static void make_nodes(job *j, uint32_t side, uint64_t others)
     TAKE(j, nodes->hashes, nodes->capacity);
     TAKE(j, nodes->last, nodes->capacity);
     TAKE(j, nodes->numbers, nodes->row_capacity);
+    TAKE(j, nodes->plain, nodes->capacity / 64);
+    TAKE(j, nodes->list.pages, nodes->row_capacity / TP_PAGE_ROWS);
     TAKE(j, nodes->earlier, nodes->row_capacity);
 }
 
@@ -246,12 +249,21 @@ static sluice_status check_same_key(job *j, st_table_reader *reader, uint64_t a,
     return SLUICE_OK;
 }
 
+static void set_plain(tp_nodes *nodes, uint32_t i, bool plain)
+{
+    nodes->plain[i / 64] = (nodes->plain[i / 64] & ~(UINT64_C(1) << i % 64)) | (uint64_t)plain << i % 64;
+}
+
+/* Rows of small fragments are not plain, because a page may have many of those to search. */
 static sluice_status add_versions(job *j, const batch *rows)
 {
     tp_nodes *nodes = j->kept->nodes[rows->side];
     for (uint32_t i = 0, row = tp_row_number(&nodes->list, rows->place); i < rows->count; i++, row++) {
         uint64_t *last = &nodes->last[rows->numbers[0][i]];
         nodes->numbers[row] = rows->numbers[0][i];
+        set_plain(nodes, nodes->numbers[row], nodes->numbers[row] == row && !*last && rows->count >= PLAIN_ROWS);
+        if (row % TP_PAGE_ROWS == 0)
+            nodes->list.pages[row / TP_PAGE_ROWS] = (uint32_t)(rows->place >> 32);
         if (*last) {
             nodes->earlier[row] = *last;
             PF_TRY(check_same_key(j, rows->reader, (*last & ~TP_HAS_EARLIER) - 1, rows->place + i));
@@ -273,6 +285,7 @@ static sluice_status follow_nodes(job *j)
         while (!j->unfit && row-- > first_row(&nodes->list, common)) {
             uint64_t *last = &nodes->last[nodes->numbers[row]];
             *last = *last & TP_HAS_EARLIER ? nodes->earlier[row] : 0;
+            set_plain(nodes, row, false);
         }
         PF_TRY(number_rows(j, reader, side, common, reader->list.count, add_versions));
     }
@@ -419,7 +432,7 @@ static sluice_status follow_edges(job *j, uint32_t common)
         for (uint32_t row = 0, fragment = 0; row < cut; row += TP_PAGE_ROWS) {
             while (first_row(list, fragment + 1) <= row)
                 fragment++;
-            kept->pages[row / TP_PAGE_ROWS] = fragment;
+            kept->edges.pages[row / TP_PAGE_ROWS] = fragment;
         }
         PF_TRY(unmark_from(j, listed));
         kept->cut = cut;
@@ -535,7 +548,7 @@ static sluice_status show(job *j, tp_source source)
         if (j->unfit)
             return SLUICE_OK;
         kept->added_capacity = overlay_capacity(j->view);
-        TAKE(j, kept->pages, kept->base.header->edges / TP_PAGE_ROWS);
+        TAKE(j, kept->edges.pages, kept->base.header->edges / TP_PAGE_ROWS);
         TAKE(j, kept->marked, kept->base.header->edges / 64);
         TAKE(j, kept->fragment_marks, kept->base.header->fragments);
         for (uint32_t end = 0; end < 2; end++) {

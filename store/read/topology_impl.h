@@ -38,6 +38,7 @@ typedef struct tp_list { /* the fragment list that is shown */
     PF_ARRAY(tp_fragment) fragments;
     uint32_t rows;
     uint64_t reader; /* its serial number; a reader's list only grows */
+    uint32_t *pages; /* by row number / TP_PAGE_ROWS (of edges: below the cut): the fragment of its first row */
 } tp_list;
 
 typedef struct tp_nodes {
@@ -51,6 +52,8 @@ typedef struct tp_nodes {
     /* The versions of a node, last first. Each is its place + 1, with TP_HAS_EARLIER if another follows; 0: none. */
     uint64_t *last;    /* by node number */
     uint64_t *earlier; /* by row number */
+    /* If bit i is set, row i is the only version of node i. That holds for most, and saves a cache miss at each end. */
+    uint64_t *plain;
 } tp_nodes;
 
 typedef struct tp_link {
@@ -95,7 +98,6 @@ typedef struct tp_kept {
     tp_nodes sides[2], *nodes[2]; /* ends of the same type share the first side */
     tp_list edges;
     uint32_t cut;    /* the base's edges from this row number on are not in the list */
-    uint32_t *pages; /* by row number / TP_PAGE_ROWS, below the cut: the fragment of the page's first row */
     tp_added *added; /* by row number - cut */
     uint32_t added_count, added_capacity;
     uint32_t *heads[2];       /* by node number: the index + 1 of its last added edge */
