@@ -7,6 +7,7 @@
 #include "adapters/query/statement.h"
 #include "platform/reason.h"
 #include "query/run/test_procedures.h"
+#include "store/read/topology.h"
 
 /* ---- the session ---- */
 
@@ -68,6 +69,7 @@ static sluice_status take_head(co_query_result *result, const char *branch, slui
 
 static sluice_status start_read(co_query_result *result, const co_query_options *options, sluice_error *err)
 {
+    st_topology_note_timeout(result->handle, options->timeout_ms);
     result->unstreamed = options->unstreamed;
     result->at_head = !options->snapshot && !options->at;
     if (result->at_head)

@@ -62,8 +62,9 @@ static sluice_status charge(st_links *links, uint64_t lookups, sluice_error *err
         return SLUICE_OK;
     links->statement_lookups = lookups + (links->statement == *owner->statement ? links->statement_lookups : 0);
     links->statement = *owner->statement;
-    return st_topology_prepare(&links->topology,
-                               &(st_topology_demand){links->statement_lookups, *owner->memory, *owner->watch}, err);
+    return st_topology_prepare(
+        &links->topology,
+        &(st_topology_demand){links->statement_lookups, *owner->memory, *owner->watch, !owner->writes}, err);
 }
 
 static sluice_status step(const st_links *links, uint64_t done, sluice_error *err)

@@ -10,6 +10,8 @@
 #define LEAST_ROWS      8192       /* the fixed cost */
 #define UNNOTICED_ROWS  (1u << 19) /* any statement may wait for so many, */
 #define STATEMENT_SHARE 8u         /* and for this many times its own lookups */
+#define PATIENT_ROWS    (1u << 21) /* a read may wait for so many, which take up to 0.2 s, */
+#define PATIENT_MS      2000       /* unless its timeout is less than this */
 #define PREFETCHED      16u        /* links of one node */
 #define IDLE_NS         INT64_C(600000000000)
 
@@ -62,6 +64,13 @@ sluice_status st_topology_open(st_snapshot *snapshot, const st_type_def *edge, s
     return SLUICE_OK;
 }
 
+void st_topology_note_timeout(st_graph *graph, int64_t timeout_ms)
+{
+    tp_handle *handle = st_graph_keep(graph, ST_KEPT_TOPOLOGIES, sizeof *handle, release);
+    if (handle)
+        handle->patient = timeout_ms <= 0 || timeout_ms >= PATIENT_MS;
+}
+
 void st_topology_charge(const st_topology *topology, uint64_t lookups)
 {
     topology->kept->lookups += lookups;
@@ -69,9 +78,10 @@ void st_topology_charge(const st_topology *topology, uint64_t lookups)
 
 static bool pays(const tp_kept *kept, const st_topology_demand *demand, uint64_t rows)
 {
+    const uint64_t tolerated = demand->read_only && kept->handle->patient ? PATIENT_ROWS : UNNOTICED_ROWS;
     return pf_test_switch("SLUICE_TEST_TOPOLOGY", 0) ||
            (kept->lookups * LOOKUP_ROWS >= LEAST_ROWS + rows &&
-            rows <= UNNOTICED_ROWS + demand->statement_lookups * LOOKUP_ROWS * STATEMENT_SHARE);
+            rows <= tolerated + demand->statement_lookups * LOOKUP_ROWS * STATEMENT_SHARE);
 }
 
 sluice_status st_topology_prepare(st_topology *topology, const st_topology_demand *demand, sluice_error *err)

@@ -35,6 +35,8 @@ typedef struct
 sluice_status st_topology_open(st_snapshot *snapshot, const st_type_def *edge, st_topology *ret_topology,
                                sluice_error *err);
 
+/* Of the handle's next statements; 0: none. Without a tight one, a read may wait for a longer build. */
+void st_topology_note_timeout(st_graph *graph, int64_t timeout_ms);
 /* Counts lookups by key that it would have saved. */
 void st_topology_charge(const st_topology *topology, uint64_t lookups);
 
@@ -42,6 +44,7 @@ typedef struct st_topology_demand {
     uint64_t statement_lookups; /* of the running statement: a short one does not wait for a long build */
     uint64_t memory;            /* for all of the handle's topologies; the rest goes to temporary files */
     st_watch watch;
+    bool read_only; /* so no writer waits for the statement */
 } st_topology_demand;
 /* Makes it ready if it exists or is worth making. A lack of room is no error. */
 sluice_status st_topology_prepare(st_topology *topology, const st_topology_demand *demand, sluice_error *err);

@@ -112,6 +112,7 @@ typedef struct tp_kept {
 typedef struct tp_handle {
     tp_kept *first;
     uint64_t serial, heap_bytes, spilled_bytes;
+    bool patient;
 } tp_handle;
 
 /* The slot of a hash, or the free one where it belongs. */
