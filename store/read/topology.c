@@ -20,12 +20,22 @@
 static void release(void *data)
 {
     tp_handle *handle = data;
-    for (tp_kept *kept = handle->first, *next; kept; kept = next) {
-        next = kept->next;
-        tp_discard(kept);
-        free(kept);
-    }
+    for (uint32_t i = 0; i < TP_CHAINS; i++)
+        for (tp_kept *kept = handle->chains[i], *next; kept; kept = next) {
+            next = kept->next;
+            tp_discard(kept);
+            free(kept);
+        }
     free(handle);
+}
+
+static void discard_idle(tp_handle *handle, int64_t now)
+{
+    handle->swept_ns = now;
+    for (uint32_t i = 0; i < TP_CHAINS; i++)
+        for (tp_kept *kept = handle->chains[i]; kept; kept = kept->next)
+            if (kept->base.header && now - kept->used_ns > IDLE_NS)
+                tp_discard(kept);
 }
 
 static uint64_t rows_of(const st_table_reader *reader)
@@ -46,18 +56,17 @@ sluice_status st_topology_open(st_snapshot *snapshot, const st_type_def *edge, s
         return pf_fail_memory(err);
     PF_TRY(st_table_reader_get(snapshot, edge->table, &topology.edges, err));
     PF_TRY(st_snapshot_count(snapshot, edge, &topology.live_edges, err));
-    for (tp_kept *kept = handle->first; kept; kept = kept->next) {
-        if (kept->table == edge->table)
-            topology.kept = kept;
-        else if (kept->base.header && now - kept->used_ns > IDLE_NS)
-            tp_discard(kept);
-    }
+    tp_kept **chain = &handle->chains[edge->table % TP_CHAINS];
+    for (topology.kept = *chain; topology.kept && topology.kept->table != edge->table;)
+        topology.kept = topology.kept->next;
     if (!topology.kept) {
         PF_TRY(PF_NEW(topology.kept, 1, err));
-        *topology.kept = (tp_kept){.next = handle->first, .handle = handle, .table = edge->table};
-        handle->first = topology.kept;
+        *topology.kept = (tp_kept){.next = *chain, .handle = handle, .table = edge->table};
+        *chain = topology.kept;
     }
     topology.kept->used_ns = now;
+    if (now - handle->swept_ns > IDLE_NS / 10)
+        discard_idle(handle, now);
     topology.serial = ++handle->serial;
     topology.user = pf_test_without("topology") ? NULL : &topology.kept->user;
     *ret_topology = topology;

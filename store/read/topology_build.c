@@ -16,7 +16,8 @@
 #define OVERLAY_SHARE 8u    /* of the edges */
 #define MARK_LINKS    32u   /* that are counted in the time of finding one edge's nodes */
 #define PLAIN_ROWS    32u
-#define SETTLED_ROWS  65536u /* a larger fragment is rewritten only by optimize */
+#define EXCESS_BYTES  (UINT64_C(8) << 20) /* beyond the limit, for blocks that are too small to spill */
+#define SETTLED_ROWS  65536u              /* a larger fragment is rewritten only by optimize */
 
 typedef struct job {
     const st_topology *view;
@@ -36,11 +37,12 @@ static void *take(job *j, uint64_t count, size_t size)
     PF_ALWAYS(kept->block_count < TP_BLOCKS_MAX);
     if (j->unfit)
         return NULL;
-    if (block.bytes < PF_SPILL_LEAST ||
-        kept->handle->heap_bytes + block.bytes <= pf_memory_part(4, 0, j->demand->memory))
+    block.excess = kept->handle->heap_bytes + block.bytes > pf_memory_part(4, 0, j->demand->memory);
+    if (block.bytes < PF_SPILL_LEAST || !block.excess)
         block.data = calloc(1, block.bytes);
     if (block.data) {
         kept->handle->heap_bytes += block.bytes;
+        kept->handle->excess_bytes += block.excess ? block.bytes : 0;
         pf_memory_to_fill(block.data, block.bytes);
     } else if ((block.data = pf_spill_block(block.bytes, kept->handle->spilled_bytes))) {
         kept->handle->spilled_bytes += block.bytes;
@@ -64,6 +66,7 @@ static void free_block(tp_kept *kept, uint32_t i)
         return;
     }
     kept->handle->heap_bytes -= block.bytes;
+    kept->handle->excess_bytes -= block.excess ? block.bytes : 0;
     free(block.data);
 }
 
@@ -565,7 +568,8 @@ sluice_status tp_show(const st_topology *view, tp_source source, const st_topolo
 {
     job j = {.view = view, .kept = view->kept, .demand = demand, .err = err};
     PF_ASSERT((source == TP_KEPT) == (j.kept->base.header != NULL));
-    j.unfit = source == TP_FILE && !tp_file_open(view);
+    j.unfit = (source != TP_KEPT && j.kept->handle->excess_bytes > EXCESS_BYTES) ||
+              (source == TP_FILE && !tp_file_open(view));
     const sluice_status status = j.unfit ? SLUICE_OK : show(&j, source);
     if (status != SLUICE_OK || j.unfit) {
         tp_discard(j.kept);

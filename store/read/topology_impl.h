@@ -26,6 +26,7 @@
 #define TP_ROWS_MAX    (UINT32_C(1) << 30) /* of each table */
 #define TP_HAS_EARLIER (UINT64_C(1) << 63)
 #define TP_PAGE_ROWS   256u
+#define TP_CHAINS      509u
 #define TP_BLOCKS_MAX  24u
 
 typedef struct tp_fragment {
@@ -82,7 +83,7 @@ typedef struct tp_added { /* an edge of the overlay */
 typedef struct tp_block {
     void *data;
     size_t bytes;
-    bool mapped;
+    bool mapped, excess; /* the latter: beyond the limit for the heap */
 } tp_block;
 
 typedef struct tp_kept {
@@ -110,8 +111,9 @@ typedef struct tp_kept {
 } tp_kept;
 
 typedef struct tp_handle {
-    tp_kept *first;
-    uint64_t serial, heap_bytes, spilled_bytes;
+    tp_kept *chains[TP_CHAINS]; /* by table */
+    int64_t swept_ns;
+    uint64_t serial, heap_bytes, excess_bytes, spilled_bytes;
     bool patient;
 } tp_handle;
 

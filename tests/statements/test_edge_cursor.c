@@ -43,7 +43,10 @@ static void finish(world w)
 
 static const tp_kept *kept_of(world w)
 {
-    return ((const tp_handle *)st_graph_kept(w.graph, ST_KEPT_TOPOLOGIES)->data)->first;
+    tp_kept **chain = ((tp_handle *)st_graph_kept(w.graph, ST_KEPT_TOPOLOGIES)->data)->chains;
+    while (!*chain)
+        chain++;
+    return *chain;
 }
 
 static sluice_status digest_hop(void *digest, const st_hop *hop, sluice_error *err)
