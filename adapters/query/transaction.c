@@ -242,7 +242,7 @@ static bool depends_on_rows(sluice_status status)
 {
     return status == SLUICE_INPUT_SYNTAX || status == SLUICE_NOT_FOUND || status == SLUICE_ALREADY_EXISTS ||
            status == SLUICE_CONSTRAINT_TYPE || status == SLUICE_CONSTRAINT_NULL || status == SLUICE_CONSTRAINT_CHECK ||
-           status == SLUICE_CONSTRAINT_ENDPOINT;
+           status == SLUICE_CONSTRAINT_ENDPOINT || status == SLUICE_CONSTRAINT_UNIQUE || status == SLUICE_KEY_CONFLICT;
 }
 
 static sluice_status run_again(const co_transaction *transaction, qy_graph *graph, ad_limits *limits, sluice_error *err)
