@@ -11,8 +11,10 @@ from __future__ import annotations
 import functools
 import importlib
 import json
+import os
 import statistics
 import sys
+import tempfile
 import time
 from typing import Any, Callable, Iterable, Sequence
 
@@ -61,6 +63,13 @@ def checksum(rows: Iterable[Any]) -> int:
     return sum(int.from_bytes(line, "big") % 1000000007 for line in lines)
 
 
+def flush_other_file() -> None:
+    """Waits for the disk as a commit does, which leaves the processor cold, but changes no graph."""
+    with tempfile.TemporaryFile(dir=".", buffering=0) as file:
+        file.write(b"x")
+        os.fsync(file.fileno())
+
+
 def measure(engine: Engine, name: str, text: str, commits: Sequence[str], parameters: Sequence[Any] = (),
             states: bool = False) -> float:
     """Returns the median seconds after a commit. With `states`, Sluice also repeats the read, and runs it in a
@@ -83,6 +92,9 @@ def measure(engine: Engine, name: str, text: str, commits: Sequence[str], parame
         once("", engine.run, values)
         if states and engine.name == "sluice":
             once("; repeated", engine.run, values)
+            if parameters:
+                flush_other_file()
+                once("; repeated after a flush", engine.run, values)
             with engine.handle.transaction() as transaction:
                 transaction.query(commits[-1])
                 once("; in a transaction", lambda *statement, inner=transaction: inner.query(*statement).all(), values)
