@@ -120,8 +120,11 @@ static inline const uint8_t *value_at(const st_column *column, uint64_t row, uin
 /* memcpy for lengths that are mostly small: two copies that overlap, without a call. */
 static inline void copy_short(uint8_t *to, const uint8_t *from, size_t length)
 {
-    if (length > 32) {
+    if (length > 64) {
         memcpy(to, from, length);
+    } else if (length > 32) {
+        memcpy(to, from, 32);
+        memcpy(to + length - 32, from + length - 32, 32);
     } else if (length >= 16) {
         memcpy(to, from, 16);
         memmove(to + length - 16, from + length - 16, 16);
