@@ -8,6 +8,7 @@
 #include "adapters/common/schema_check.h"
 #include "adapters/mutate/mutate_typed.h"
 #include "adapters/query/statement.h"
+#include "coord/read_set/rule_reads.h"
 #include "coord/stages/validate.h"
 #include "platform/check.h"
 #include "store/graph/transaction.h"
@@ -164,5 +165,10 @@ sluice_status ad_plan_effect(co_write *write, const qy_effect *effect, const co_
                           : plan_rows(write, effect, pool, watch, err));
     for (size_t i = 0; i < effect->probes.count; i++)
         PF_TRY(add_read(write, &effect->probes.items[i], err));
+    const st_schema *schema = st_snapshot_view(write->base)->schema;
+    for (size_t i = 0; i < effect->values.count; i++) {
+        const qy_value_probe *probe = &effect->values.items[i];
+        PF_TRY(co_read_value(&write->reads, schema, &schema->rules[probe->rule], probe->value, err));
+    }
     return SLUICE_OK;
 }

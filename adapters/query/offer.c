@@ -30,6 +30,7 @@ static sluice_status run_statement(ad_writer *writer, qy_graph *graph, const pf_
 {
     co_query_result *result = writer->context;
     result->statement.options.now_ns = (int64_t)((uint64_t)writer->clock_us * 1000); /* a stored one may be anything */
+    result->statement.commits_alone = true;
     result->statement.options.seed = pf_get_u64(seed->bytes);
     PF_TRY(ad_execute(&result->statement, graph, &result->limits, &result->outcome, err));
     writer->digest = result->outcome.digest;

@@ -3,6 +3,7 @@
  */
 #include "adapters/query/statement.h"
 #include "platform/reason.h"
+#include "query/graph/graph_unique.h"
 #include "query/run/row_local.h"
 #include "query/value/convert.h"
 #include "store/bucket/heartbeat.h"
@@ -147,6 +148,7 @@ sluice_status ad_run_summarize(ad_run *run, sluice_error *err)
     summary->warnings = copies;
     summary->warning_count = count;
     summary->indexes = qy_graph_index_changes(run->graph);
+    PF_TRY(qy_graph_check_unique(run->graph, run->statement->commits_alone, err));
     PF_TRY(qy_graph_end(run->graph, &summary->changes, err));
     run->outcome->digest += pf_xxh64_of(&summary->changes, sizeof summary->changes);
     if (run->statement->no_constraints && summary->indexes.added + summary->indexes.removed > 0)

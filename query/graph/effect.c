@@ -120,6 +120,10 @@ sluice_status qy_graph_effect(qy_graph *graph, qy_effect *ret_effect, sluice_err
     PF_GOTO(status, done, qy_links_record(graph, err));
     PF_GOTO(status, done, PF_ARRAY_EXTEND(&ret_effect->probes, graph->probes.items, graph->probes.count, err));
     graph->probes.count = 0; /* their hashes have moved */
+    ret_effect->values = graph->values;
+    graph->values = (qy_value_probes){0};
+    for (size_t i = 0; i < ret_effect->values.count; i++)
+        PF_GOTO(status, done, keep(&all, &ret_effect->values.items[i].value));
     ret_effect->schema = graph->grown ? st_schema_share(graph->grown) : NULL;
 done:
     pf_buffer_free(&all.room.buffer);
@@ -131,6 +135,7 @@ void qy_effect_free(qy_effect *effect)
     for (size_t i = 0; i < effect->probes.count; i++)
         PF_ARRAY_FREE(&effect->probes.items[i].hashes);
     PF_ARRAY_FREE(&effect->probes);
+    PF_ARRAY_FREE(&effect->values);
     PF_ARRAY_FREE(&effect->writes);
     pf_arena_free(&effect->arena);
     st_schema_free(effect->schema);

@@ -25,6 +25,12 @@ typedef struct qy_probe {
     PF_ARRAY(uint64_t) hashes; /* in any order, with repetitions */
 } qy_probe;
 
+typedef struct qy_value_probe { /* the elements with a value of a constraint; each one that was found is also a ROW */
+    uint32_t rule;              /* index into the snapshot's rules */
+    st_datum value;             /* store/read/rule_values.h */
+} qy_value_probe;
+typedef PF_ARRAY(qy_value_probe) qy_value_probes;
+
 typedef enum qy_write_kind { QY_WRITE_DELETE, QY_WRITE_UPDATE, QY_WRITE_INSERT } qy_write_kind;
 
 typedef struct qy_field {
@@ -45,6 +51,7 @@ typedef struct qy_effect {
     st_schema *schema;         /* NULL: the snapshot's */
     PF_ARRAY(qy_write) writes; /* deletions first, and nodes before edges */
     PF_ARRAY(qy_probe) probes;
+    qy_value_probes values;
     pf_arena arena;
 } qy_effect;
 

@@ -98,6 +98,10 @@ void qy_graph_close(qy_graph *graph)
     PF_ARRAY_FREE(&graph->links);
     PF_ARRAY_FREE(&graph->hops);
     pf_buffer_free(&graph->text);
+    pf_buffer_free(&graph->canonical);
+    PF_ARRAY_FREE(&graph->elements);
+    PF_ARRAY_FREE(&graph->values);
+    PF_ARRAY_FREE(&graph->unchecked);
     PF_ARRAY_FREE(&graph->candidates);
     pf_arena_free(&graph->arena);
     pf_arena_free(&graph->cache);

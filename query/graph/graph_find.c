@@ -1,7 +1,8 @@
 /*
  * Finding nodes by their properties or their element id (query/graph/graph.h).
  *
- * Stored rows come from a key or a unique tuple, or else from store/read/memos.h. A hash index of values, which follows the
+ * Stored rows come from a key or a tuple that has all values, or from a constraint (store/read/rule_values.h). Those record only
+ * the values as read. Otherwise they come from store/read/memos.h, which reads the table. A hash index of values, which follows the
  * writes, has the pending rows and the "irregular" stored ones, whose values no plain column holds. Each source only names
  * candidates: every one is compared with what is sought, in the order of a scan.
  */
@@ -10,6 +11,7 @@
 #include "store/read/key_text.h"
 
 #define INDEX_ROW_BYTES 96u
+#define FEW_ROWS        16u
 
 typedef struct entry {
     uint64_t id;
@@ -31,6 +33,7 @@ typedef struct search {
     const qy_names *labels, *properties;
     const qy_value *values;
     qy_refs *nodes;
+    bool is_unique; /* the tuple that is probed */
 } search;
 
 static sluice_status consider(qy_graph *graph, qy_ref row, void *context, bool *stop, sluice_error *err)
@@ -54,10 +57,12 @@ static sluice_status consider(qy_graph *graph, qy_ref row, void *context, bool *
 
 /* ---- keys and unique tuples ---- */
 
+/* `column`: in the layout, as all columns of keys are. */
 static size_t position_of(const qy_table *table, const qy_names *properties, uint32_t column)
 {
-    size_t at = 0;
-    while (at < properties->count && qy_table_column(table, &properties->items[at]) != (int)column)
+    size_t at = column < qy_first_property(table) ? properties->count : 0;
+    while (at < properties->count &&
+           qy_table_column(table, &properties->items[at]) != (int)(column - qy_first_property(table)))
         at++;
     return at;
 }
@@ -80,33 +85,52 @@ static sluice_status make_key(const search *sought, const uint32_t *columns, uin
     *ret_fits = true;
     key->count = 0;
     for (uint32_t i = 0; i < count && *ret_fits; i++)
-        PF_TRY(qy_key_add_value(sought->graph, key, sought->table->stored->properties[columns[i]].type,
-                                sought->values[position_of(sought->table, sought->properties, columns[i])], ret_fits,
-                                err));
+        PF_TRY(qy_key_add_value(
+            sought->graph, key, sought->table->stored->properties[columns[i] - qy_first_property(sought->table)].type,
+            sought->values[position_of(sought->table, sought->properties, columns[i])], ret_fits, err));
     return SLUICE_OK;
 }
 
-static sluice_status take_place(void *place, uint32_t fragment, uint64_t position, bool *stop, sluice_error *err)
+static bool is_lookup(const qy_table *table, st_access run)
 {
-    (void)err;
-    *(uint64_t *)place = (uint64_t)fragment << 32 | position;
-    *stop = true;
+    return run.use == ST_RUN_UNIQUE && st_type_find_unique(table->stored, run.unique)->lookup;
+}
+
+/* A lookup tuple misses the values in `_extra`. */
+static bool has_all_values(const qy_table *table, st_access run)
+{
+    return run.by == ST_BY_RUN &&
+           ((uint32_t)table->extra_column >= table->stored->property_count || !is_lookup(table, run));
+}
+
+static sluice_status take_place(void *context, uint32_t fragment, uint64_t position, bool *stop, sluice_error *err)
+{
+    const search *sought = context;
+    *stop = sought->is_unique;
+    PF_TRY(qy_graph_step(sought->graph, err));
+    return PF_ARRAY_PUSH(&sought->graph->candidates, err, ST_PLACE(fragment, position));
+}
+
+static sluice_status note_candidates(const search *sought, sluice_error *err)
+{
+    const st_row_places *places = &sought->graph->candidates;
+    for (size_t i = 0; i < places->count; i++)
+        PF_TRY(qy_note_row(sought->graph, qy_row(sought->table, places->items[i]), QY_PROBE_ROW, err));
     return SLUICE_OK;
 }
 
-static sluice_status locate_unique(search *sought, uint32_t unique, const qy_key *key, uint64_t *ret_place,
-                                   sluice_error *err)
+static sluice_status probe_tuple(search *sought, st_access run, const qy_key *key, sluice_error *err)
 {
     qy_table *table = sought->table;
     const uint64_t hash = qy_key_hash(key);
-    PF_TRY(qy_note(sought->graph, table, QY_PROBE_UNIQUE, unique, &hash, err));
+    PF_TRY(qy_note(sought->graph, table, QY_PROBE_UNIQUE, run.unique, &hash, err));
     if (table->rows == 0)
         return SLUICE_OK;
+    sought->is_unique = !is_lookup(table, run);
     PF_TRY(qy_table_open(sought->graph, table, err));
-    PF_TRY(st_table_each_match(table->reader, ST_RUN_UNIQUE, unique, key->columns, key->count, 0, take_place, ret_place,
-                               err));
-    return *ret_place == QY_NO_ROW ? SLUICE_OK
-                                   : qy_note_row(sought->graph, qy_row(table, *ret_place), QY_PROBE_ROW, err);
+    PF_TRY(st_table_each_match(table->reader, ST_RUN_UNIQUE, run.unique, key->columns, key->count, 0, take_place,
+                               sought, err));
+    return note_candidates(sought, err);
 }
 
 static sluice_status probe(search *sought, st_access run, sluice_error *err)
@@ -118,9 +142,72 @@ static sluice_status probe(search *sought, st_access run, sluice_error *err)
     PF_TRY(make_key(sought, columns, st_run_columns(sought->table->stored, run.use, run.unique, columns), &key, &fits,
                     err));
     if (fits)
-        PF_TRY(run.use == ST_RUN_UNIQUE ? locate_unique(sought, run.unique, &key, &place, err)
+        PF_TRY(run.use == ST_RUN_UNIQUE ? probe_tuple(sought, run, &key, err)
                                         : qy_locate_key(sought->graph, sought->table, &key, &place, err));
     return place == QY_NO_ROW ? SLUICE_OK : PF_ARRAY_PUSH(&sought->graph->candidates, err, place);
+}
+
+/* ---- constraints ---- */
+
+/* Do all equal values have its canonical bytes? A timestamp, for one, equals its instant in any zone. */
+static bool is_canonical(qy_value value)
+{
+    const qy_kinds kinds = QY_NUMBERS | QY_IS(QY_STRING) | QY_IS(QY_BOOLEAN) | QY_IS(QY_DATE) | QY_IS(QY_BYTES);
+    for (uint32_t i = 0; value.kind == QY_LIST && i < value.length; i++)
+        if (!qy_has_kind(value.items[i], kinds))
+            return false;
+    return qy_has_kind(value, kinds | QY_IS(QY_LIST));
+}
+
+static size_t find_name(const qy_names *names, const char *text)
+{
+    size_t at = 0;
+    while (at < names->count && !qy_name_is(&names->items[at], qy_cstring(text)))
+        at++;
+    return at;
+}
+
+/* Does the search fix the rule's value? Without values, any are assumed to do. */
+static bool covers(const search *sought, const st_rule *rule)
+{
+    for (uint32_t i = 0; i < rule->scope.count; i++)
+        if (find_name(sought->labels, rule->scope.labels[i]) == sought->labels->count)
+            return false;
+    for (uint32_t i = 0; i < rule->count; i++) {
+        const size_t at = find_name(sought->properties, rule->properties[i]);
+        if (at == sought->properties->count || (sought->values && !is_canonical(sought->values[at])))
+            return false;
+    }
+    return st_rule_extent(rule, sought->table->stored) != ST_NO_ROWS &&
+           !st_rule_needs_scan(rule, sought->table->stored);
+}
+
+/* An index into the snapshot's rules, or QY_ABSENT. */
+static uint32_t choose_constraint(const search *sought)
+{
+    const st_schema *schema = qy_graph_view(sought->graph)->schema;
+    for (size_t i = 0; sought->table->stored && sought->labels && i < sought->labels->count; i++)
+        QY_EACH_CONSTRAINT (rule, sought->graph, schema, qy_name_text(&sought->labels->items[i]))
+            if (covers(sought, &schema->rules[rule]))
+                return rule;
+    return QY_ABSENT;
+}
+
+static sluice_status probe_constraint(search *sought, uint32_t number, sluice_error *err)
+{
+    qy_graph *graph = sought->graph;
+    const st_rule *rule = &qy_graph_view(graph)->schema->rules[number];
+    graph->canonical.length = graph->elements.count = 0;
+    for (uint32_t i = 0; i < rule->count; i++)
+        PF_TRY(qy_add_canonical(graph, sought->values[find_name(sought->properties, rule->properties[i])], err));
+    PF_TRY(qy_note_value(graph, sought->table, number, err));
+    if (sought->table->rows == 0)
+        return SLUICE_OK;
+    PF_TRY(qy_table_open(graph, sought->table, err));
+    PF_TRY(st_rule_find_in(rule, sought->table->reader, st_bytes_of(&graph->canonical), &graph->elements, err));
+    for (size_t i = 0; i < graph->elements.count; i++)
+        PF_TRY(PF_ARRAY_PUSH(&graph->candidates, err, graph->elements.items[i].place));
+    return note_candidates(sought, err);
 }
 
 /* ---- hash indexes ---- */
@@ -235,19 +322,43 @@ static bool may_have_properties(const qy_table *table, const qy_names *propertie
 bool qy_graph_is_indexed(qy_graph *graph, const qy_names *labels, const qy_names *properties)
 {
     QY_EACH_TABLE (table, graph, false, labels) {
-        const search sought = {.table = table, .properties = properties};
-        if (may_have_properties(table, properties) && choose_run(&sought).by != ST_BY_RUN)
+        const search sought = {graph, table, labels, .properties = properties};
+        if (may_have_properties(table, properties) && choose_run(&sought).by != ST_BY_RUN &&
+            choose_constraint(&sought) == QY_ABSENT)
             return false;
     }
     return true;
 }
 
-/* The rows that have a sought property in `_extra` are candidates, until a second search enters them into the index. */
+/* *ret_done is false if a value has no hash, or is so common that a hash of all values is better. */
+static sluice_status search_extra_values(search *sought, bool *ret_done, sluice_error *err)
+{
+    qy_graph *graph = sought->graph;
+    *ret_done = false;
+    for (size_t i = 0; i < sought->properties->count; i++) {
+        const qy_name *name = &sought->properties->items[i];
+        if (!is_canonical(sought->values[i]))
+            return SLUICE_OK;
+        graph->canonical.length = 0;
+        PF_TRY(qy_add_canonical(graph, sought->values[i], err));
+        PF_TRY(st_select_extra_equal(sought->table->reader, name->text, name->length, st_bytes_of(&graph->canonical),
+                                     &(st_effort){.watch = graph->watch}, &graph->candidates, err));
+    }
+    *ret_done = sought->properties->count == 1 || graph->candidates.count <= FEW_ROWS;
+    return SLUICE_OK;
+}
+
+/* Failing that, the rows that have a sought property in `_extra` are candidates, until a second search enters them into the index. */
 static sluice_status search_extra(search *sought, qy_index *index, sluice_error *err)
 {
     qy_graph *graph = sought->graph;
     st_row_places *rows = &graph->candidates;
+    bool is_done = false;
     PF_ASSERT(rows->count == 0);
+    PF_TRY(sought->table->extra_column < 0 ? SLUICE_OK : search_extra_values(sought, &is_done, err));
+    if (is_done)
+        return SLUICE_OK;
+    rows->count = 0;
     for (size_t i = 0; i < sought->properties->count; i++)
         PF_TRY(qy_table_extra_rows(graph, sought->table, &sought->properties->items[i], rows, err));
     if (rows->count > 0 && (!index->was_searched || !qy_may_cache(graph, rows->count * INDEX_ROW_BYTES)))
@@ -272,7 +383,7 @@ static sluice_status search_columns(search *sought, sluice_error *err)
         if (column < 0)
             return SLUICE_OK;
         if (!st_type_is_nested(sought->table->stored->properties[column].type))
-            columns[count++] = (uint32_t)column;
+            columns[count++] = (uint32_t)column + qy_first_property(sought->table);
     }
     PF_TRY(make_key(sought, columns, count, &key, &fits, err));
     const st_equality equality = {columns, key.columns, count, graph->cache_limit};
@@ -313,12 +424,16 @@ static sluice_status search_table(search *sought, sluice_error *err)
 {
     qy_graph *graph = sought->graph;
     const st_access run = choose_run(sought);
+    const bool by_run = has_all_values(sought->table, run);
+    const uint32_t rule = by_run ? QY_ABSENT : choose_constraint(sought);
     qy_index *index = NULL;
     bool all = false;
     graph->candidates.count = 0;
-    if (run.by != ST_BY_RUN || sought->table->pending.count > 0)
+    if ((!by_run && rule == QY_ABSENT) || sought->table->pending.count > 0)
         PF_TRY(get_index(sought, &index, err));
-    PF_TRY(run.by == ST_BY_RUN ? probe(sought, run, err) : search_stored(sought, index, &all, err));
+    PF_TRY(by_run              ? probe(sought, run, err)
+           : rule != QY_ABSENT ? probe_constraint(sought, rule, err)
+                               : search_stored(sought, index, &all, err));
     if (all)
         return qy_table_each(graph, sought->table, consider, sought, err);
     if (index)
@@ -331,17 +446,22 @@ static sluice_status search_table(search *sought, sluice_error *err)
     return SLUICE_OK;
 }
 
+sluice_status qy_table_find(qy_graph *graph, qy_table *table, const qy_names *labels, const qy_names *properties,
+                            const qy_value *values, qy_refs *rows, sluice_error *err)
+{
+    return may_have_properties(table, properties)
+               ? search_table(&(search){graph, table, labels, properties, values, .nodes = rows}, err)
+               : SLUICE_OK;
+}
+
 sluice_status qy_graph_find(qy_graph *graph, const qy_names *labels, const qy_names *properties, const qy_value *values,
                             qy_refs *nodes, sluice_error *err)
 {
     for (size_t i = 0; i < properties->count; i++)
         if (values[i].kind == QY_NULL)
             return SLUICE_OK;
-    QY_EACH_TABLE (table, graph, false, labels) {
-        search sought = {graph, table, labels, properties, values, nodes};
-        if (may_have_properties(table, properties))
-            PF_TRY(search_table(&sought, err));
-    }
+    QY_EACH_TABLE (table, graph, false, labels)
+        PF_TRY(qy_table_find(graph, table, labels, properties, values, nodes, err));
     return SLUICE_OK;
 }
 
@@ -354,7 +474,7 @@ static sluice_status find_key(qy_graph *graph, qy_table *table, const st_key_val
     bool by_values = table->type->key_count > 0;
     qy_name names[ST_KEY_MEMBERS_MAX];
     qy_value values[ST_KEY_MEMBERS_MAX];
-    search sought = {graph, table, NULL, &(qy_names){names, table->type->key_count}, values, nodes};
+    search sought = {graph, table, NULL, &(qy_names){names, table->type->key_count}, values, .nodes = nodes};
     uint64_t place = QY_NO_ROW;
     qy_key key;
     for (uint32_t i = 0; i < table->type->key_count; i++) {

@@ -10,6 +10,8 @@
  *   graph_expand.c   relationships by their nodes
  *   graph_links.c    the stored edges of one table at a node
  *   graph_write.c    pending writes
+ *   graph_unique.c   duplicates among them
+ *   graph_merge.c    the ids that MERGE gives
  *   graph_schema.c   which type and column a write goes to; schema growth
  *   graph_rules.c    definitions of constraints and indexes
  *   effect.c         the net effect, for a commit
@@ -29,7 +31,7 @@
 #include "store/fragment/key.h"
 #include "store/read/links.h"
 #include "store/read/memos.h"
-#include "store/schema/labels.h"
+#include "store/read/rule_values.h"
 
 #define QY_NEW_ROW    (UINT64_C(1) << 63)
 #define QY_NO_ROW     UINT64_MAX
@@ -54,7 +56,8 @@ typedef struct qy_lookup { /* a hash table from words to items that are not NULL
 typedef struct qy_pending { /* a row that is new, changed or deleted */
     qy_ref ref;
     bool deleted;
-    bool stale; /* it is in its table's list of rows that the indexes have yet to see */
+    bool stale;     /* it is in its table's list of rows that the indexes have yet to see */
+    bool unchecked; /* it is in the graph's list of that name */
     uint32_t width;
     qy_value *cells; /* those beyond `width`, and those of kind QY_KINDS, were not written */
     /* Of a new relationship, by endpoint: the node, the node's previous new one, and the length of that list. */
@@ -93,10 +96,11 @@ typedef struct qy_table {
     qy_pending_rows pending, stale;
     qy_lookup changed; /* pending rows by place */
     struct qy_index *indexes;
-    bool scanned;     /* recorded as read entirely */
-    uint64_t settled; /* the id of a property whose column is known to have a value */
-    bool has_deleted; /* pending rows */
-    uint64_t noted;   /* the row that was last recorded as read */
+    qy_lookup edge_keys; /* new edges that were checked, by a hash of their endpoints and key */
+    bool scanned;        /* recorded as read entirely */
+    uint64_t settled;    /* the id of a property whose column is known to have a value */
+    bool has_deleted;    /* pending rows */
+    uint64_t noted;      /* the row that was last recorded as read */
     /* Without a key, a new row's id is `first_id` plus its index in `pending`. If no such id was shown, the commit assigns
      * its own instead, which take less space. */
     uint64_t first_id;
@@ -123,6 +127,9 @@ struct qy_graph {
     size_t cache_limit;
     size_t unpacked, baseline; /* bytes of decompressed columns; memory that earlier reads have left */
     PF_ARRAY(qy_probe) probes;
+    qy_value_probes values;
+    qy_pending_rows unchecked;         /* written by this statement */
+    const qy_rule_command *definition; /* valid if this statement has added a constraint */
     uint64_t next_id, statement;
     qy_changes changes;
     qy_index_changes index_changes;
@@ -130,7 +137,8 @@ struct qy_graph {
     /* Reused from call to call: */
     st_link_array links;
     qy_hops hops;
-    pf_buffer text;
+    pf_buffer text, canonical;
+    st_elements elements;
     st_row_places candidates;
 };
 
@@ -164,6 +172,11 @@ static inline bool qy_name_is(const qy_name *name, qy_value text)
     return name->length == text.length && memcmp(name->text, text.text, text.length) == 0;
 }
 
+static inline uint32_t qy_first_property(const qy_table *table) /* in the layout */
+{
+    return table->type->edge ? 2 : 0;
+}
+
 static inline bool qy_is_keyless(const st_type_def *type)
 {
     return type->edge ? type->identity == ST_EDGE_PARALLEL : type->key_count == 0;
@@ -191,6 +204,10 @@ qy_table *qy_table_at(qy_graph *graph, uint32_t type);
 qy_table *qy_stored_table(qy_graph *graph, uint32_t index);
 /* qy_catalog_next, in either of those schemas. */
 uint32_t qy_ask(qy_graph *graph, const st_schema *schema, qy_question question, uint32_t first);
+#define QY_EACH_CONSTRAINT(index, graph, schema, name)                                                                 \
+    for (uint32_t index = 0;                                                                                           \
+         (index = qy_ask(graph, schema, (qy_question){QY_CONSTRAINTS_OF, .subject = (name)}, index)) != QY_ABSENT;     \
+         index++)
 /* The first table from this ordinal on that may match, or NULL. */
 qy_table *qy_next_table(qy_graph *graph, bool edges, const qy_names *labels, uint32_t ordinal);
 #define QY_EACH_TABLE(table, graph, edges, labels)                                                                     \
@@ -294,12 +311,24 @@ static inline uint64_t qy_key_hash(const qy_key *key)
 /* The place of the stored node with this key, or QY_NO_ROW. */
 sluice_status qy_locate_key(qy_graph *graph, qy_table *table, const qy_key *key, uint64_t *ret_place,
                             sluice_error *err);
+/* The place of the stored row with the key of this new one, or QY_NO_ROW; always that for an edge of a new node. */
+sluice_status qy_locate_same_key(qy_graph *graph, qy_ref row, uint64_t *ret_place, sluice_error *err);
+/* Appends a property's value to graph->canonical (store/schema/equality.h). */
+sluice_status qy_add_canonical(qy_graph *graph, qy_value value, sluice_error *err);
 
 /* These record a probe of the snapshot, if the graph is writable. */
 sluice_status qy_note(qy_graph *graph, const qy_table *table, qy_probe_kind kind, uint32_t unique, const uint64_t *hash,
                       sluice_error *err);
 sluice_status qy_note_row(qy_graph *graph, qy_ref row, qy_probe_kind kind, sluice_error *err);
 sluice_status qy_note_scan(qy_graph *graph, qy_table *table, sluice_error *err);
+/* Of graph->canonical, as a value of the snapshot's rule with this index. */
+sluice_status qy_note_value(qy_graph *graph, qy_table *table, uint32_t rule, sluice_error *err);
+
+/* ---- graph_find.c ---- */
+
+/* qy_graph_find in one table that may match, also of edges. No value is null. */
+sluice_status qy_table_find(qy_graph *graph, qy_table *table, const qy_names *labels, const qy_names *properties,
+                            const qy_value *values, qy_refs *rows, sluice_error *err);
 
 /* ---- graph_select.c ---- */
 
@@ -366,6 +395,7 @@ bool qy_knows_constraint(const qy_graph *graph, const qy_name *name);
 
 /* ---- graph_write.c ---- */
 
+sluice_status qy_put_cell(qy_graph *graph, qy_ref ref, int column, qy_value value, sluice_error *err);
 sluice_status qy_check_writable(const qy_graph *graph, sluice_error *err);
 sluice_status qy_fail_null(const st_type_def *type, uint32_t column, sluice_error *err);
 

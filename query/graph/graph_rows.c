@@ -8,6 +8,7 @@
 #include "query/graph/graph_vectors.h"
 
 #define LISTED_MAX ((size_t)1 << 18) /* hashes of one probe */
+#define VALUES_MAX ((size_t)1 << 14)
 
 typedef struct qy_fragment {
     st_fragment *file;
@@ -58,6 +59,19 @@ sluice_status qy_note_scan(qy_graph *graph, qy_table *table, sluice_error *err)
     return SLUICE_OK;
 }
 
+sluice_status qy_note_value(qy_graph *graph, qy_table *table, uint32_t rule, sluice_error *err)
+{
+    const qy_value_probe *last = graph->values.count > 0 ? &graph->values.items[graph->values.count - 1] : NULL;
+    st_datum value = st_bytes_of(&graph->canonical);
+    if (!graph->writable || table->scanned || (last && last->rule == rule && st_canonical_equal(last->value, value)))
+        return SLUICE_OK;
+    if (graph->values.count == VALUES_MAX)
+        return qy_note_scan(graph, table, err);
+    if (!(value.bytes = pf_arena_copy(&graph->arena, value.bytes, value.length)))
+        return pf_fail_memory(err);
+    return PF_ARRAY_PUSH(&graph->values, err, (qy_value_probe){rule, value});
+}
+
 /* ---- stored columns ---- */
 
 sluice_status qy_table_open(qy_graph *graph, qy_table *table, sluice_error *err)
@@ -66,11 +80,6 @@ sluice_status qy_table_open(qy_graph *graph, qy_table *table, sluice_error *err)
         return SLUICE_OK;
     PF_TRY(st_table_reader_get(graph->snapshot, table->id, &table->reader, err));
     return PF_ARENA_NEW(&graph->cache, table->fragments, st_table_reader_fragments(table->reader), err);
-}
-
-static uint32_t first_property(const qy_table *table)
-{
-    return table->type->edge ? 2 : 0;
 }
 
 static sluice_status open_fragment(qy_graph *graph, qy_table *table, uint32_t number, size_t width, sluice_error *err)
@@ -103,7 +112,7 @@ static sluice_status open_column(qy_graph *graph, qy_table *table, qy_fragment *
 static inline sluice_status stored_column(qy_graph *graph, qy_table *table, uint64_t place, uint32_t column,
                                           const st_column **ret_column, uint64_t *ret_row, sluice_error *err)
 {
-    const size_t width = first_property(table) + table->stored->property_count;
+    const size_t width = qy_first_property(table) + table->stored->property_count;
     uint32_t number = (uint32_t)(place >> 32), batch = 0;
     if (!table->fragments[number])
         PF_TRY(open_fragment(graph, table, number, width, err));
@@ -139,7 +148,7 @@ static sluice_status stored_cell(qy_graph *graph, qy_table *table, qy_ref row, u
     const st_column *column = NULL;
     uint64_t at = 0;
     PF_TRY(note_cell(graph, table, row, property, err));
-    PF_TRY(stored_column(graph, table, row.id, first_property(table) + property, &column, &at, err));
+    PF_TRY(stored_column(graph, table, row.id, qy_first_property(table) + property, &column, &at, err));
     if (st_column_is_null(column, at))
         return SLUICE_OK;
     const st_datum datum = st_column_datum(column, at);
@@ -192,7 +201,7 @@ sluice_status qy_label_cell(qy_graph *graph, qy_ref row, const qy_value **ret_pe
     if (*ret_pending || row.id & QY_NEW_ROW || property >= table->stored->property_count)
         return SLUICE_OK;
     PF_TRY(note_cell(graph, table, row, property, err));
-    PF_TRY(stored_column(graph, table, row.id, first_property(table) + property, &column, &at, err));
+    PF_TRY(stored_column(graph, table, row.id, qy_first_property(table) + property, &column, &at, err));
     if (!st_column_is_null(column, at))
         *ret_stored = st_column_datum(column, at);
     return SLUICE_OK;
@@ -223,7 +232,7 @@ static sluice_status open_window(qy_graph *graph, qy_ref row, qy_name *name, win
     const st_type type = table->stored->properties[property].type;
     if (type != ST_INT64 && type != ST_INT32 && type != ST_FLOAT64 && type != ST_STRING)
         return SLUICE_OK;
-    PF_TRY(stored_column(graph, table, row.id, first_property(table) + property, &ret->column, &at, err));
+    PF_TRY(stored_column(graph, table, row.id, qy_first_property(table) + property, &ret->column, &at, err));
     ret->first = row.id - at;
     ret->rows = ret->column->length;
     ret->plain =
@@ -418,11 +427,11 @@ sluice_status qy_key_add_row(qy_graph *graph, qy_key *key, qy_ref row, sluice_er
             PF_TRY(st_reader_row_id(table->reader, (uint32_t)(row.id >> 32), (uint32_t)row.id, &id, err));
         qy_key_add(key, ST_ROW_ID, (st_datum){&id, sizeof id});
     }
-    for (uint32_t end = 0; end < first_property(table) && !qy_is_keyless(type); end++)
+    for (uint32_t end = 0; end < qy_first_property(table) && !qy_is_keyless(type); end++)
         PF_TRY(qy_key_add_end(graph, key, row, end, err));
     for (uint32_t i = 0; i < type->key_count; i++)
         PF_TRY(is_new ? add_pending(graph, key, row, type->key[i], err)
-                      : add_stored(graph, key, row, first_property(table) + type->key[i], err));
+                      : add_stored(graph, key, row, qy_first_property(table) + type->key[i], err));
     return SLUICE_OK;
 }
 
@@ -447,4 +456,30 @@ sluice_status qy_locate_key(qy_graph *graph, qy_table *table, const qy_key *key,
         PF_TRY(qy_lookup_put(&table->places, &graph->cache, hash, known, err));
     }
     return qy_note(graph, table, found ? QY_PROBE_PRESENT : QY_PROBE_ABSENT, 0, &hash, err);
+}
+
+sluice_status qy_locate_same_key(qy_graph *graph, qy_ref row, uint64_t *ret_place, sluice_error *err)
+{
+    qy_table *table = qy_table_of(graph, row);
+    const qy_ref *ends = qy_pending_of(table, row.id)->ends;
+    qy_key key;
+    *ret_place = QY_NO_ROW;
+    if (table->rows == 0 || (ends[0].id | ends[1].id) & QY_NEW_ROW)
+        return SLUICE_OK;
+    key.count = 0;
+    PF_TRY(qy_key_add_row(graph, &key, row, err));
+    return qy_locate_key(graph, table, &key, ret_place, err);
+}
+
+sluice_status qy_add_canonical(qy_graph *graph, qy_value value, sluice_error *err)
+{
+    PF_TRY(qy_visit(graph, value, err));
+    if (value.kind == QY_STRING && value.length > 0)
+        return st_canonical_datum(ST_STRING, (st_datum){value.text, value.length}, &graph->canonical, err);
+    if (value.kind == QY_INTEGER)
+        return st_canonical_datum(ST_INT64, (st_datum){&value.integer, sizeof value.integer}, &graph->canonical, err);
+    graph->text.length = 0;
+    PF_TRY(qy_to_json(&(qy_context){.arena = &graph->scratch, .graph = graph, .err = err}, value, QY_JSON_TAGGED,
+                      &graph->text));
+    return st_canonical_json((const char *)graph->text.data, graph->text.length, &graph->canonical, err);
 }

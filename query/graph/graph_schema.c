@@ -187,17 +187,23 @@ static sluice_status check_empty(qy_graph *graph, qy_table *table, int column, b
     return status;
 }
 
-static bool has_rule(const st_type_def *type, uint32_t property)
+/* Has it a rule that would serve a column of this type? A full-text index keeps its strings. */
+static bool has_rule(const st_type_def *type, uint32_t property, st_type wanted)
 {
+    bool found = false;
     for (uint32_t i = 0; i < type->index_count; i++)
-        for (uint32_t k = 0; k < type->indexes[i].count; k++)
-            if (type->indexes[i].properties[k] == property)
-                return true;
+        for (uint32_t k = 0; k < type->indexes[i].count; k++) {
+            if (type->indexes[i].properties[k] != property)
+                continue;
+            if (type->indexes[i].kind == ST_INDEX_TEXT && !st_index_accepts(ST_INDEX_TEXT, wanted))
+                return false;
+            found = true;
+        }
     for (uint32_t i = 0; i < type->unique_count; i++)
         for (uint32_t k = 0; k < type->uniques[i].count; k++)
             if (type->uniques[i].properties[k] == property)
                 return true;
-    return false;
+    return found;
 }
 
 /* CREATE CONSTRAINT and CREATE INDEX add a missing property as a string or a vector. Its first value decides the type. */
@@ -208,12 +214,11 @@ static sluice_status settle_type(qy_graph *graph, qy_table *table, int column, q
     st_type type = ST_STRING;
     bool is_empty = false;
     if (!graph->schema->open || !st_property_is_inferred(property) || table->settled == property->id ||
-        (!is_vector && (property->type != ST_STRING || value.kind == QY_STRING)) ||
-        !has_rule(table->type, (uint32_t)column))
+        (!is_vector && (property->type != ST_STRING || value.kind == QY_STRING)))
         return SLUICE_OK;
     if (is_vector)
         type = ST_LIST_OF(ST_FLOAT64);
-    if ((!is_vector && !qy_column_type(value, &type)) ||
+    if ((!is_vector && !qy_column_type(value, &type)) || !has_rule(table->type, (uint32_t)column, type) ||
         !st_property_may_retype(graph->schema, table->type, (uint32_t)column, type))
         return SLUICE_OK;
     PF_TRY(check_empty(graph, table, column, &is_empty, err));

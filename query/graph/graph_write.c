@@ -1,6 +1,6 @@
 /*
- * Pending writes (query/graph/graph.h). A pending cell holds the value that will be read back after the commit. Rules on
- * several rows, such as unique values, are left to the commit, which checks them on the net effect.
+ * Pending writes (query/graph/graph.h). A pending cell holds the value that will be read back after the commit. The
+ * commit checks all rules on the net effect; graph_unique.c finds duplicates earlier.
  */
 #include "query/graph/graph_impl.h"
 #include "store/fragment/mix.h"
@@ -43,11 +43,21 @@ static sluice_status touch(qy_graph *graph, qy_ref ref, qy_pending **ret_row, sl
     return *ret_row ? SLUICE_OK : add_row(graph, table, ref.id, ret_row, err);
 }
 
-static sluice_status put_cell(qy_graph *graph, qy_ref ref, int column, qy_value value, sluice_error *err)
+static sluice_status mark_unchecked(qy_graph *graph, qy_pending *row, sluice_error *err)
+{
+    const st_schema *schema = graph->schema;
+    if (row->unchecked || !(schema->open || (schema->rule_count > 0 && schema->rules->listed)))
+        return SLUICE_OK;
+    row->unchecked = true;
+    return PF_ARRAY_PUSH(&graph->unchecked, err, row);
+}
+
+sluice_status qy_put_cell(qy_graph *graph, qy_ref ref, int column, qy_value value, sluice_error *err)
 {
     qy_table *table = qy_table_of(graph, ref);
     qy_pending *row = NULL;
     PF_TRY(touch(graph, ref, &row, err));
+    PF_TRY(mark_unchecked(graph, row, err));
     if ((uint32_t)column >= row->width) {
         qy_value *cells;
         const uint32_t width = table->type->property_count + row->width; /* room for a type that is growing */
@@ -76,7 +86,7 @@ static sluice_status put_default(qy_graph *graph, qy_ref ref, uint32_t column, s
     PF_GOTO(status, done, st_value_append(&property->default_value, builder, err));
     st_builder_view(builder, &view);
     PF_GOTO(status, done, qy_from_column(&(qy_context){.arena = &graph->scratch, .err = err}, &view, 0, &value));
-    status = put_cell(graph, ref, (int)column, value, err);
+    status = qy_put_cell(graph, ref, (int)column, value, err);
 done:
     st_column_builder_free(builder);
     return status;
@@ -86,6 +96,7 @@ static sluice_status create(qy_graph *graph, qy_table *table, qy_pending **ret_r
 {
     const st_type_def *type = table->type;
     PF_TRY(add_row(graph, table, QY_NEW_ROW | table->pending.count, ret_row, err));
+    PF_TRY(mark_unchecked(graph, *ret_row, err));
     const qy_ref ref = (*ret_row)->ref;
     for (uint32_t i = 0; i < type->property_count; i++)
         if (type->properties[i].default_value.present)
@@ -93,7 +104,7 @@ static sluice_status create(qy_graph *graph, qy_table *table, qy_pending **ret_r
     if (qy_is_keyless(type) && table->first_id == 0)
         table->first_id = choose_row_id(st_mix(graph->next_id ^ st_mix(table->id)));
     if (qy_has_hidden_key(type))
-        PF_TRY(put_cell(graph, ref, (int)type->key[0], qy_integer((int64_t)(graph->next_id++ & INT64_MAX)), err));
+        PF_TRY(qy_put_cell(graph, ref, (int)type->key[0], qy_integer((int64_t)(graph->next_id++ & INT64_MAX)), err));
     return SLUICE_OK;
 }
 
@@ -116,9 +127,9 @@ static sluice_status put_labels(qy_graph *graph, qy_ref node, qy_value labels, s
     qy_value own;
     PF_TRY(qy_own_labels(table, &graph->scratch, &own, err));
     if (!table->type->shared && qy_order(labels, own) == 0)
-        return table->labels_column < 0 ? SLUICE_OK : put_cell(graph, node, table->labels_column, qy_null(), err);
+        return table->labels_column < 0 ? SLUICE_OK : qy_put_cell(graph, node, table->labels_column, qy_null(), err);
     PF_TRY(qy_allow_labels(graph, table, labels, err));
-    return put_cell(graph, node, table->labels_column, labels, err);
+    return qy_put_cell(graph, node, table->labels_column, labels, err);
 }
 
 sluice_status qy_graph_set_label(qy_graph *graph, qy_ref node, qy_name *label, bool present, sluice_error *err)
@@ -196,7 +207,7 @@ sluice_status qy_graph_create_relationship(qy_graph *graph, qy_ref from, qy_name
     *ret_relationship = row->ref;
     return table->labels_column < 0
                ? SLUICE_OK
-               : put_cell(graph, row->ref, table->labels_column, qy_string(type->text, type->length), err);
+               : qy_put_cell(graph, row->ref, table->labels_column, qy_string(type->text, type->length), err);
 }
 
 /* ---- properties ---- */
@@ -221,7 +232,7 @@ static sluice_status put_extra(qy_graph *graph, qy_ref ref, const qy_name *name,
     if (value.kind != QY_NULL)
         entries[count++] = (qy_entry){qy_string(name->text, name->length), value};
     PF_TRY(qy_map(&(qy_context){.arena = &graph->scratch, .err = err}, entries, count, &extra));
-    return put_cell(graph, ref, column, count > 0 ? extra : qy_null(), err);
+    return qy_put_cell(graph, ref, column, count > 0 ? extra : qy_null(), err);
 }
 
 static sluice_status check_same_key(qy_graph *graph, qy_ref ref, int column, qy_value value, sluice_error *err)
@@ -254,7 +265,7 @@ sluice_status qy_graph_set(qy_graph *graph, qy_ref element, qy_name *name, qy_va
     if (column >= 0 && !(element.id & QY_NEW_ROW) && st_type_key_has(table->type, (uint32_t)column))
         return check_same_key(graph, element, column, value, err);
     if (column >= 0)
-        PF_TRY(put_cell(graph, element, column, target == column ? value : qy_null(), err));
+        PF_TRY(qy_put_cell(graph, element, column, target == column ? value : qy_null(), err));
     return put_extra(graph, element, name, target == column ? qy_null() : value, err);
 }
 

@@ -1,7 +1,8 @@
 /*
  * The operators that write. A change to null does nothing.
  */
-#include "query/graph/graph_rules.h"
+#include "query/graph/graph_merge.h"
+#include "query/graph/graph_unique.h"
 #include "query/run/run.h"
 
 #define AN_ELEMENT "a node or relationship"
@@ -25,12 +26,9 @@ static sluice_status eval_properties(qy_run *run, const qy_op *op, const qy_elem
 }
 
 /* MERGE must be able to match what it creates, but a float32 rounds a value. */
-static sluice_status initialize(qy_run *run, const qy_op *op, qy_ref made, qy_value properties)
+static sluice_status check_matchable(qy_run *run, qy_ref made, qy_value properties)
 {
-    if (properties.kind != QY_MAP)
-        return SLUICE_OK;
-    PF_TRY(qy_graph_set_all(run->graph, made, properties, false, run->cx.err));
-    for (size_t i = 0; op->type == &qy_op_merge && i < properties.length; i++) {
+    for (size_t i = 0; properties.kind == QY_MAP && i < properties.length; i++) {
         const qy_entry *entry = &properties.entries[i];
         qy_name name = {.text = entry->key.text, .length = entry->key.length};
         qy_value stored, equal;
@@ -49,7 +47,18 @@ static sluice_status initialize(qy_run *run, const qy_op *op, qy_ref made, qy_va
     return SLUICE_OK;
 }
 
-static sluice_status create_node(qy_run *run, const qy_op *op, const qy_element *element)
+/* `sum` is NULL for CREATE. MERGE gets the sum of the element's terms there. */
+static sluice_status initialize(qy_run *run, qy_ref made, qy_value properties, uint64_t *sum)
+{
+    if (properties.kind == QY_MAP)
+        PF_TRY(qy_graph_set_all(run->graph, made, properties, false, run->cx.err));
+    if (!sum)
+        return SLUICE_OK;
+    PF_TRY(check_matchable(run, made, properties));
+    return qy_graph_sum_terms(run->graph, made, properties, sum, run->cx.err);
+}
+
+static sluice_status create_node(qy_run *run, const qy_op *op, const qy_element *element, uint64_t *sum)
 {
     qy_value *slot = &run->frame[element->slot], properties;
     qy_ref node;
@@ -59,10 +68,10 @@ static sluice_status create_node(qy_run *run, const qy_op *op, const qy_element 
     PF_TRY(eval_properties(run, op, element, &properties));
     PF_TRY(qy_graph_create_node(run->graph, &element->names, &node, run->cx.err));
     *slot = qy_node(node);
-    return initialize(run, op, node, properties);
+    return initialize(run, node, properties, sum);
 }
 
-static sluice_status create_relationship(qy_run *run, const qy_op *op, const qy_element *element)
+static sluice_status create_relationship(qy_run *run, const qy_op *op, const qy_element *element, uint64_t *sum)
 {
     int ahead = element->direction == ST_IN ? -1 : 1;
     qy_value properties;
@@ -71,17 +80,63 @@ static sluice_status create_relationship(qy_run *run, const qy_op *op, const qy_
     PF_TRY(qy_graph_create_relationship(run->graph, qy_ref_of(run->frame[element[-ahead].slot]), element->names.items,
                                         qy_ref_of(run->frame[element[ahead].slot]), &made, run->cx.err));
     run->frame[element->slot] = qy_relationship(made);
-    return initialize(run, op, made, properties);
+    return initialize(run, made, properties, sum);
+}
+
+/* The position of the element that creates the node at this one; SIZE_MAX if the node was bound before. */
+static size_t find_creator(const qy_pattern *pattern, size_t at)
+{
+    const qy_element *elements = pattern->elements.items;
+    for (size_t i = elements[at].declares ? at : 0; i <= at; i += 2)
+        if (elements[i].declares && elements[i].slot == elements[at].slot)
+            return i;
+    return SIZE_MAX;
+}
+
+static uint32_t count_links(const qy_pattern *pattern)
+{
+    uint32_t count = 0;
+    for (size_t i = 1; i < pattern->elements.count; i += 2)
+        count += find_creator(pattern, i - 1) != SIZE_MAX || find_creator(pattern, i + 1) != SIZE_MAX;
+    return count;
+}
+
+static sluice_status record_relationship(qy_run *run, const qy_pattern *pattern, size_t at, const uint64_t *sums,
+                                         st_pattern_link *link)
+{
+    const qy_element *element = &pattern->elements.items[at];
+    uint64_t sum = sums[at];
+    for (unsigned end = 0; end < 2; end++) {
+        const size_t node = find_creator(pattern, (element->direction == ST_IN) == end ? at - 1 : at + 1);
+        link->creates[end] = node != SIZE_MAX;
+        sum += link->creates[end] ? st_endpoint_term(sums[node], end) : 0;
+    }
+    const bool is_link = link->creates[0] || link->creates[1];
+    PF_TRY(qy_graph_record_pattern(run->graph, qy_ref_of(run->frame[element->slot]), sum, is_link ? link : NULL,
+                                   run->cx.err));
+    link->position += is_link;
+    return SLUICE_OK;
 }
 
 static sluice_status create(qy_run *run, const qy_op *op, const qy_pattern *pattern)
 {
+    const qy_element *elements = pattern->elements.items;
+    st_pattern_link link = {0};
+    uint64_t *sums = NULL;
+    if (op->type == &qy_op_merge) {
+        PF_TRY(PF_ARENA_NEW(run->cx.arena, sums, pattern->elements.count, run->cx.err));
+        link.count = count_links(pattern);
+    }
     for (size_t i = 0; i < pattern->elements.count; i += 2) {
         PF_TRY(qy_tick(run, 1));
-        PF_TRY(create_node(run, op, &pattern->elements.items[i]));
-        if (i > 0)
-            PF_TRY(create_relationship(run, op, &pattern->elements.items[i - 1]));
+        PF_TRY(create_node(run, op, &elements[i], sums ? &sums[i] : NULL));
+        if (i == 0)
+            continue;
+        PF_TRY(create_relationship(run, op, &elements[i - 1], sums ? &sums[i - 1] : NULL));
+        PF_TRY(sums ? record_relationship(run, pattern, i - 1, sums, &link) : SLUICE_OK);
     }
+    if (sums && pattern->elements.count == 1)
+        PF_TRY(qy_graph_record_pattern(run->graph, qy_ref_of(run->frame[elements->slot]), *sums, NULL, run->cx.err));
     return pattern->symbol ? qy_eval(run, pattern->path, &run->frame[pattern->slot]) : SLUICE_OK;
 }
 
@@ -191,6 +246,7 @@ static sluice_status apply_update(qy_run *run, const qy_op *op, const qy_update 
         value = qy_null();
         if (update->value)
             PF_TRY(qy_eval(run, update->value, &value));
+        qy_graph_note_definition(run->graph, update->rule);
         return qy_graph_create_rule(run->graph, update->rule, value, run->cx.err);
     default:
         return qy_graph_drop_rule(run->graph, update->rule, run->cx.err);
