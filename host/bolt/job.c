@@ -101,17 +101,14 @@ static void put_request(st_json *json, const bolt_transaction *transaction, bolt
     const int64_t seconds = (transaction->deadline.monotonic_ns - pf_monotonic_ns()) / 1000000000 + 1;
     if (seconds > 0 && seconds <= OP_HOSTED_SECONDS) /* the queued mode refuses to cancel a running write */
         op_put_number(json, "timeout", (uint64_t)seconds);
-    if (kind == BOLT_DRY_RUN)
-        op_put_bool(json, "dry_run", true);
-    if ((kind == BOLT_ALONE || kind == BOLT_COMMIT || (kind == BOLT_DRY_RUN && transaction->keyed)) &&
-        !pf_id_is_nil(&transaction->operation))
+    if ((kind == BOLT_ALONE || kind == BOLT_COMMIT) && !pf_id_is_nil(&transaction->operation))
         op_put_id(json, "op_id", &transaction->operation);
-    if (kind == BOLT_ALONE || kind == BOLT_DRY_RUN)
+    if (kind == BOLT_ALONE)
         return;
     op_put_object(json, "transaction");
     op_put_text(json, "at", transaction->at[0] ? transaction->at : "head");
     op_put_id(json, "operation", &transaction->operation);
-    op_put_bool(json, "keep", true);
+    op_put_bool(json, transaction->statement.op == &op_query_schema_def ? "schema" : "keep", true);
     if (transaction->kept) {
         op_put_text(json, "resume", transaction->kept);
     } else if (!needs_statements_input(transaction)) {
@@ -178,7 +175,7 @@ sluice_status bolt_explain_failure(bolt_session *session, bolt_job kind)
     const bolt_transaction *transaction = &session->transaction;
     sluice_error *error = &session->error;
     /* Under the client's operation id, an earlier attempt may have committed. */
-    if (((kind == BOLT_STEP || kind == BOLT_DRY_RUN) && !transaction->keyed) || pf_id_is_nil(&transaction->operation))
+    if ((kind == BOLT_STEP && !transaction->keyed) || pf_id_is_nil(&transaction->operation))
         error->committed = error->acknowledged = SLUICE_FALSE;
     else
         pf_id_text(&transaction->operation, error->operation_id);

@@ -149,7 +149,7 @@ bolt_mute bolt_read_mute(qy_value extra, bolt_mute defaults);
 /* Frees the current message and its fields. It must precede any wait, once the client has logged on. */
 void bolt_release_message(bolt_session *session);
 
-typedef enum bolt_job { BOLT_ALONE, BOLT_DRY_RUN, BOLT_STEP, BOLT_COMMIT, BOLT_ROLLBACK } bolt_job;
+typedef enum bolt_job { BOLT_ALONE, BOLT_STEP, BOLT_COMMIT, BOLT_ROLLBACK } bolt_job;
 /* Sets the transaction's statement. The first step of bolt_run_job with the same `kind`. */
 sluice_status bolt_prepare_job(bolt_session *session, bolt_job kind, const op_def *op, const char *text,
                                const char *parameters);

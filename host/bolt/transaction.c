@@ -1,8 +1,8 @@
 /*
  * The messages that run statements and fetch their rows (session.h). Each RUN, and a COMMIT after a write, is one job.
  *
- * A host changes no schema in a transaction, but drivers put every statement into one. So such a statement may be
- * alone in a transaction: RUN is a dry run of it, and COMMIT runs it.
+ * A transaction changes either rows or constraints and indexes. From its first such statement on, each of its jobs needs
+ * the right to change the schema, and runs the earlier statements again.
  */
 #include "host/bolt/session.h"
 #include "ops/query/statement.h"
@@ -80,15 +80,21 @@ sluice_status bolt_begin(bolt_session *session)
     return open_transaction(session, session->fields[0]);
 }
 
+static bool changes_schema(const bolt_transaction *transaction)
+{
+    return transaction->statement.op == &op_query_schema_def;
+}
+
 static sluice_status check_statement(bolt_session *session, const op_def *op)
 {
     const bolt_transaction *transaction = &session->transaction;
     if (transaction->reads_only && op != &op_query_def)
         return bolt_refuse(session, SLUICE_PERMISSION, "Neo.ClientError.Statement.AccessMode",
                            "the statement writes, but the access mode is READ");
-    if (transaction->statement.op == &op_query_schema_def || (op == &op_query_schema_def && transaction->count > 0))
-        return bolt_refuse(session, SLUICE_USAGE, "Neo.ClientError.Transaction.ForbiddenDueToTransactionType",
-                           "a statement that changes a constraint or an index needs a transaction of its own");
+    if (changes_schema(transaction) ? op == &op_query_write_def : op == &op_query_schema_def && transaction->writes)
+        return bolt_refuse(
+            session, SLUICE_USAGE, "Neo.ClientError.Transaction.ForbiddenDueToTransactionType",
+            "a transaction changes either rows, or constraints and indexes; commit it and begin another");
     if (transaction->cursor_count == BOLT_RESULTS_MAX)
         return bolt_refuse(session, SLUICE_RESOURCE_LIMIT, NULL, "too many results have unfetched rows");
     if (transaction->count < BOLT_STATEMENTS_MAX)
@@ -98,9 +104,9 @@ static sluice_status check_statement(bolt_session *session, const op_def *op)
     return SLUICE_RESOURCE_LIMIT;
 }
 
-static bolt_job kind_of(const bolt_transaction *transaction, const op_def *op)
+static bolt_job kind_of(const bolt_transaction *transaction)
 {
-    return !transaction->begun ? BOLT_ALONE : op == &op_query_schema_def ? BOLT_DRY_RUN : BOLT_STEP;
+    return transaction->begun ? BOLT_STEP : BOLT_ALONE;
 }
 
 static sluice_status prepare(bolt_session *session)
@@ -120,7 +126,8 @@ static sluice_status prepare(bolt_session *session)
         transaction->operation = pf_id_new();
     PF_GOTO(status, done, qy_to_json(&session->cx, session->fields[1], QY_JSON_TAGGED, &parameters));
     PF_GOTO(status, done, pf_buffer_append(&parameters, "", 1, &session->error));
-    status = bolt_prepare_job(session, kind_of(transaction, op), op, text, (const char *)parameters.data);
+    status = bolt_prepare_job(session, kind_of(transaction), changes_schema(transaction) ? &op_query_schema_def : op,
+                              text, (const char *)parameters.data);
 done:
     pf_buffer_free(&parameters);
     return status;
@@ -133,13 +140,12 @@ sluice_status bolt_run(bolt_session *session)
     size_t length = 0;
     PF_TRY(prepare(session));
     bolt_release_message(session);
-    const op_def *op = transaction->statement.op;
     bolt_cursor *cursor = &transaction->cursors[transaction->cursor_count++];
     *cursor = (bolt_cursor){.number = transaction->count};
-    PF_TRY(bolt_run_job(session, kind_of(transaction, op), &cursor->result));
+    PF_TRY(bolt_run_job(session, kind_of(transaction), &cursor->result));
     const st_node *summary = st_tree_root(cursor->result.summary);
     PF_TRY(bolt_result_next(&cursor->result, &columns, &length, &session->error));
-    cursor->type = op == &op_query_schema_def ? "s" : !op_member(summary, "changes") ? "r" : length > 2 ? "rw" : "w";
+    cursor->type = !op_member(summary, "changes") ? "r" : changes_schema(transaction) ? "s" : length > 2 ? "rw" : "w";
     transaction->count++;
     st_json_name(&session->reply, "fields");
     st_json_raw(&session->reply, columns, length);
@@ -159,12 +165,11 @@ static void put_bookmark(st_json *json, const st_node *summary)
 static sluice_status commit(bolt_session *session, bolt_result *result)
 {
     const bolt_transaction *transaction = &session->transaction;
-    if (transaction->statement.op == &op_query_schema_def)
-        return bolt_run_job(session, BOLT_ALONE, result);
+    const op_def *op = changes_schema(transaction) ? &op_query_schema_def : &op_query_write_def;
     /* Under a used operation id it has read an earlier state, and only COMMIT shows whether it is a retry. */
     if (!transaction->writes && !(transaction->keyed && transaction->count > 0))
         return bolt_check_deadline(session);
-    PF_TRY(bolt_prepare_job(session, BOLT_COMMIT, &op_query_write_def, OP_COMMIT_TEXT, "{}"));
+    PF_TRY(bolt_prepare_job(session, BOLT_COMMIT, op, OP_COMMIT_TEXT, "{}"));
     return bolt_run_job(session, BOLT_COMMIT, result);
 }
 
@@ -227,7 +232,7 @@ static sluice_status fail_fetch(bolt_session *session, const bolt_cursor *cursor
 {
     if (op_member_text(op_member(st_tree_root(cursor->result.summary), "commit"), "id"))
         session->error.committed = session->error.acknowledged = SLUICE_TRUE;
-    return bolt_explain_failure(session, session->transaction.begun ? BOLT_STEP : BOLT_ALONE);
+    return bolt_explain_failure(session, kind_of(&session->transaction));
 }
 
 static sluice_status fetch(bolt_session *session, bool sends)

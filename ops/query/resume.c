@@ -1,8 +1,11 @@
 /*
  * Transactions through a host (docs/clients/http.md). The client sends a record with each request. That names a state which
  * the runner has kept (kept.h), or lists the earlier statements, which then run again.
+ *
+ * Only the Bolt gateway asks for transactions that change the schema. None is kept, or a lesser role could commit it.
  */
 #include "coord/write.h"
+#include "ops/indexes.h"
 #include "ops/query/statement.h"
 #include <strings.h>
 
@@ -46,8 +49,9 @@ static pf_deadline deadline_of(const op_statement *statement)
 static sluice_status replay(op_call *call, const char *at, const st_node *earlier, op_statement *statement,
                             sluice_error *err)
 {
-    co_query_options options = {
-        .memory = op_query_memory(call), .watch = op_statement_watch(call, statement), .no_constraints = true};
+    co_query_options options = {.memory = op_query_memory(call),
+                                .watch = op_statement_watch(call, statement),
+                                .no_constraints = call->op != &op_query_schema_def};
     if (!earlier || earlier->kind != ST_NODE_ARRAY)
         return refuse_record(err);
     PF_TRY(op_open(call, call->op->traits & OP_WRITES ? PF_WRITE : PF_READ, err));
@@ -99,6 +103,8 @@ static sluice_status commit(op_call *call, op_statement *statement, sluice_error
     PF_TRY(call->hosting ? call->hosting->admit(call, frees, err) : SLUICE_OK);
     statement->done = true;
     PF_TRY(op_transaction_commit(call, statement->transaction, err));
+    if (call->op == &op_query_schema_def && call->receipt.committed)
+        op_follow_commit(call);
     op_begin(call);
     op_put_statement_receipt(call);
     return op_end(call, err);
@@ -107,8 +113,14 @@ static sluice_status commit(op_call *call, op_statement *statement, sluice_error
 static sluice_status resume(op_call *call, const st_node *record, op_statement *statement, sluice_error *err)
 {
     const char *operation = op_member_text(record, "operation"), *id = op_member_text(record, "resume");
-    op_kept *keeper = call->hosting ? call->hosting->kept : NULL;
+    op_kept *keeper = call->hosting && call->op != &op_query_schema_def ? call->hosting->kept : NULL;
     op_kept_transaction *kept = &statement->kept;
+    if (call->op == &op_query_schema_def ? !op_member_bool(record, "schema")
+                                         : is_commit(call) && call->op != &op_query_write_def) {
+        pf_fail(err, SLUICE_USAGE, "a transaction through a host can only change rows");
+        pf_hint(err, "send CREATE or DROP of a constraint or an index as a statement of its own");
+        return SLUICE_USAGE;
+    }
     if (!op_member_text(record, "at") || !operation || !*operation)
         return refuse_record(err);
     kept->operation = op_id_of_text(operation);
@@ -138,11 +150,6 @@ sluice_status op_transaction_resume(op_call *call, op_statement *statement, slui
     st_tree *tree = NULL;
     if (statement->encode || call->snapshot || op_given(call, "at"))
         return pf_fail(err, SLUICE_USAGE, "a transaction needs the format typed, and has its own \"at\"");
-    if (call->op == &op_query_schema_def || (is_commit(call) && call->op != &op_query_write_def)) {
-        pf_fail(err, SLUICE_USAGE, "a transaction through a host can only change rows");
-        pf_hint(err, "send CREATE or DROP of a constraint or an index as a statement of its own");
-        return SLUICE_USAGE;
-    }
     PF_TRY(parse_record(text, strlen(text), &tree, err));
     const sluice_status status = resume(call, st_tree_root(tree), statement, err);
     st_tree_free(tree);
