@@ -10,7 +10,7 @@
 
 #ifndef NDEBUG
 
-/* More than any real set: two locks for each of the 1,024 tables of the largest write, and those around them. */
+/* Two locks for each of 1,024 tables, and those around them. Further ones are only counted. */
 #define HELD_MAX 2112u
 
 typedef struct held {
@@ -20,7 +20,7 @@ typedef struct held {
 } held;
 
 static _Thread_local held list[HELD_MAX];
-static _Thread_local unsigned count;
+static _Thread_local unsigned count, unlisted;
 
 static void abort_on_disorder(lk_rank have, lk_rank wanted)
 {
@@ -45,8 +45,9 @@ void lk_order_wait(const void *actor, lk_rank rank, uint64_t detail)
 
 void lk_order_take(const void *actor, lk_rank rank, uint64_t detail)
 {
-    PF_ASSERT(count < HELD_MAX);
-    list[count++] = (held){actor, rank, detail};
+    unlisted += count == HELD_MAX;
+    if (count < HELD_MAX)
+        list[count++] = (held){actor, rank, detail};
 }
 
 void lk_order_drop(const void *actor, lk_rank rank, uint64_t detail)
@@ -54,8 +55,10 @@ void lk_order_drop(const void *actor, lk_rank rank, uint64_t detail)
     unsigned i = count;
     while (i > 0 && !(list[i - 1].actor == actor && list[i - 1].rank == rank && list[i - 1].detail == detail))
         i--;
-    PF_ASSERT(i > 0);
-    list[i - 1] = list[--count];
+    PF_ASSERT(i > 0 || unlisted > 0);
+    unlisted -= i == 0;
+    if (i > 0)
+        list[i - 1] = list[--count];
 }
 
 #else

@@ -50,8 +50,8 @@ static sluice_status begin_plan(mut_job *job, co_write *write, sluice_error *err
 bool mut_needs_edits(const mut_job *job)
 {
     bool needs = !job->write->request->dry_run || job->write->base->recast;
-    for (uint32_t i = 0; i < job->type_count && !needs; i++)
-        needs = job->types[i].specs && st_type_needs_validation(job->schema, job->types[i].def);
+    for (mut_type *type = NULL; !needs && mut_next_used(job, &type);)
+        needs = st_type_needs_validation(job->schema, type->def);
     return needs;
 }
 

@@ -276,8 +276,7 @@ sluice_status mut_check(mut_job *job, sluice_error *err)
 {
     if (!job->detachments)
         PF_TRY(mut_check_ends(job, err)); /* first: it may meet more objects */
-    for (uint32_t i = 0; i < job->type_count; i++) {
-        mut_type *type = &job->types[i];
+    for (mut_type *type = NULL; mut_next_used(job, &type);) {
         for (uint32_t k = 0; k < type->object_count; k++) {
             PF_TRY(settle(job, type->objects[k], err));
             if ((k + 1) % ST_WATCH_ROWS == 0)

@@ -186,7 +186,7 @@ static sluice_status refuse_edge(mut_job *job, mut_object *edge, void *context, 
 
 static bool has_returned_edges(const mut_job *job)
 {
-    for (const mut_type *type = job->types; type < job->types + job->type_count; type++)
+    for (mut_type *type = NULL; mut_next_used(job, &type);)
         for (uint32_t i = 0; type->def->edge && i < type->object_count; i++)
             if (type->objects[i]->replaced && type->objects[i]->exists)
                 return true;
@@ -279,8 +279,7 @@ static sluice_status check_counts(mut_job *job, mut_type *type, uint32_t end, ui
 sluice_status mut_check_ends(mut_job *job, sluice_error *err)
 {
     bool returned = has_returned_edges(job);
-    for (uint32_t i = 0; i < job->type_count; i++) {
-        mut_type *type = &job->types[i];
+    for (mut_type *type = NULL; mut_next_used(job, &type);) {
         if (!type->def->edge) {
             PF_TRY(check_deleted(job, type, returned, err));
             continue;

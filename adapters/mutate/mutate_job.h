@@ -225,6 +225,8 @@ static inline bool mut_builder_is_small(const st_column_builder *builder) /* eno
 }
 /* Sets a type up, once. */
 sluice_status mut_type_need(mut_job *job, mut_type *type, sluice_error *err);
+/* Advances *type, which starts as NULL, to the next one that this plan has needed. The others have no objects. */
+bool mut_next_used(const mut_job *job, mut_type **type);
 mut_type *mut_type_find(mut_job *job, const char *name);
 sluice_status mut_reader(mut_job *job, mut_type *type, st_table_reader **ret_reader, sluice_error *err);
 /* The hash of the key that a record names, unless that is a fault. */

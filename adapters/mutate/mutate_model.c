@@ -65,6 +65,7 @@ static sluice_status make_type(mut_job *job, mut_type *type, sluice_error *err)
 typedef struct mut_model {
     st_schema *schema; /* shared; NULL: the model is not to be kept */
     uint32_t count;
+    bool *used; /* for each type, by this plan; behind `types` */
     mut_type types[];
 } mut_model;
 
@@ -116,16 +117,25 @@ static void release_model(void *data)
     free(model);
 }
 
-static void keep_model(st_graph *graph, mut_model *model)
+bool mut_next_used(const mut_job *job, mut_type **type)
 {
-    for (mut_type *type = model->types; type < model->types + model->count; type++) {
+    const size_t from = *type ? (size_t)(*type - job->types) + 1 : 0;
+    const bool *next = memchr(job->model->used + from, true, job->type_count - from);
+    *type = next ? &job->types[next - job->model->used] : NULL;
+    return next != NULL;
+}
+
+static void keep_model(const mut_job *job)
+{
+    for (mut_type *type = NULL; mut_next_used(job, &type);) {
+        job->model->used[type - job->types] = false;
         if (type->ready && empty_small_builders(type->pool, type->count) &&
             empty_small_builders(type->keys, type->key_members))
             clear_objects(type);
         else
             clear_type(type);
     }
-    *st_graph_kept(graph, ST_KEPT_MODEL) = (st_kept){model, release_model};
+    *st_graph_kept(job->graph, ST_KEPT_MODEL) = (st_kept){job->model, release_model};
 }
 
 sluice_status mut_model_make(mut_job *job, st_schema *lasting, sluice_error *err)
@@ -136,11 +146,12 @@ sluice_status mut_model_make(mut_job *job, st_schema *lasting, sluice_error *err
     if (!model || model->schema != lasting) {
         if (model)
             release_model(model);
-        model = calloc(1, sizeof *model + job->schema->type_count * sizeof *model->types);
+        model = calloc(1, sizeof *model + job->schema->type_count * (sizeof *model->types + sizeof *model->used));
         if (!model)
             return pf_fail_memory(err);
         model->schema = lasting ? st_schema_share(lasting) : NULL;
         model->count = job->schema->type_count;
+        model->used = (bool *)(model->types + model->count);
         for (uint32_t i = 0; i < model->count; i++)
             model->types[i] = (mut_type){.def = &job->schema->types[i], .ends = job->schema->types[i].edge ? 2 : 0};
     }
@@ -176,7 +187,7 @@ static void *allocate(mut_job *job, size_t bytes)
 void mut_model_free(mut_job *job)
 {
     if (job->model && job->model->schema && !st_graph_kept(job->graph, ST_KEPT_MODEL)->data)
-        keep_model(job->graph, job->model);
+        keep_model(job);
     else if (job->model)
         release_model(job->model);
     for (mut_chunk *chunk; (chunk = job->chunks) != NULL; free(chunk))
@@ -197,6 +208,7 @@ mut_type *mut_type_find(mut_job *job, const char *name)
 
 sluice_status mut_type_need(mut_job *job, mut_type *type, sluice_error *err)
 {
+    job->model->used[type - job->types] = true;
     return type->specs ? SLUICE_OK : make_type(job, type, err);
 }
 

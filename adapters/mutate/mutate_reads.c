@@ -157,7 +157,7 @@ static sluice_status add_other_sets(collector *all, sluice_error *err)
 
 static sluice_status each_type(collector *all, sluice_status (*add)(collector *, sluice_error *), sluice_error *err)
 {
-    for (all->type = all->job->types; all->type < all->job->types + all->job->type_count; all->type++) {
+    for (all->type = NULL; mut_next_used(all->job, &all->type);) {
         all->hashes.count = 0;
         PF_TRY(PF_ARRAY_RESERVE(&all->hashes, all->type->object_count, err));
         if (all->type->object_count > 0)
@@ -180,8 +180,8 @@ sluice_status mut_add_sets(mut_job *job, sluice_error *err)
 sluice_status mut_add_gates(mut_job *job, sluice_error *err)
 {
     PF_TRY(ad_gate_branch(job->write, err));
-    for (uint32_t i = 0; i < job->type_count; i++)
-        if (job->types[i].probed || job->types[i].object_count > 0)
-            PF_TRY(ad_gate_table(job->write, job->types[i].def->table, false, err));
+    for (mut_type *type = NULL; mut_next_used(job, &type);)
+        if (type->probed || type->object_count > 0)
+            PF_TRY(ad_gate_table(job->write, type->def->table, false, err));
     return SLUICE_OK;
 }

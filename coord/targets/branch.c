@@ -187,9 +187,24 @@ static bool resign(void *context)
     return false;
 }
 
+/* The kernel's time for a set of locks is quadratic. Gates only avoid wasted work, so a write that stages nothing goes
+ * without its shared table gates if it has hundreds. */
+static void drop_many_gates(co_write *write)
+{
+    enum { MANY = 128 };
+    uint32_t kept = 0;
+    if (write->arms || write->gate_count < MANY)
+        return;
+    for (uint32_t i = 0; i < write->gate_count; i++)
+        if (write->gates[i].kind != LK_GATE_TABLE || write->gates[i].exclusive)
+            write->gates[kept++] = write->gates[i];
+    write->gate_count = kept;
+}
+
 static sluice_status take_gates(co_run *run, sluice_error *err)
 {
     bool orphaned = false;
+    drop_many_gates(&run->write);
     lk_while_waiting(run->locks, resign, run);
     sluice_status status =
         lk_gates_take(run->locks, run->write.executor->gates, run->write.gates, run->write.gate_count,

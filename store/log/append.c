@@ -175,7 +175,7 @@ done:
  * neither fills the page cache with padding nor pays for fresh pages. */
 static void uncache_old_segment(const st_log *log)
 {
-    for (size_t i = 0; i < ST_LOG_OLD_OPEN; i++)
+    for (size_t i = 0; i < log->old_count; i++)
         if (log->old[i].file && log->old[i].number + 1 == log->active.number && log->made == log->active.number)
             pf_uncache(log->old[i].file);
 }

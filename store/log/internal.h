@@ -306,6 +306,7 @@ sluice_status st_segment_index_back(st_segment *segment, uint64_t number, sluice
 
 #define ST_LOG_FOLDER_MAX 64u
 #define ST_LOG_OLD_OPEN   8u
+#define ST_LOG_OLD_MAX    256u /* from version 3 on, where thousands of tables may have their rows in as many */
 
 struct st_log {
     pf_volume *volume;
@@ -324,7 +325,8 @@ struct st_log {
     uint64_t made;    /* the last segment that this handle switched to; 0: none */
     pf_buffer record; /* that is being appended */
     st_segment active;
-    st_segment old[ST_LOG_OLD_OPEN]; /* indexes of earlier segments, by last use */
+    st_segment *old; /* indexes of earlier segments, by last use */
+    size_t old_count;
 };
 
 typedef struct st_stop { /* an earlier segment, on the way through all of them */

@@ -13,6 +13,7 @@
  */
 #include "store/log/internal.h"
 
+#include "platform/array.h"
 #include "platform/check.h"
 #include "platform/reason.h"
 #include "store/log/parked.h"
@@ -106,19 +107,25 @@ static bool continues_ours(const st_log *log, st_segment *next)
 }
 
 /* The segment that we knew becomes an earlier one; its index stays at hand. */
-static void keep_old(st_log *log, st_segment *segment)
+/* Takes the segment over, also on failure. The least recently used one goes if there are `most`. */
+static sluice_status keep_old(st_log *log, st_segment *segment, size_t most, sluice_error *err)
 {
-    st_segment_close(&log->old[ST_LOG_OLD_OPEN - 1]);
-    memmove(log->old + 1, log->old, (ST_LOG_OLD_OPEN - 1) * sizeof(log->old[0]));
+    if (log->old_count < most && PF_APPEND(log->old, log->old_count, err, (st_segment){0}) != SLUICE_OK) {
+        st_segment_close(segment);
+        return SLUICE_RESOURCE_LIMIT;
+    }
+    st_segment_close(&log->old[log->old_count - 1]);
+    memmove(log->old + 1, log->old, (log->old_count - 1) * sizeof(log->old[0]));
     log->old[0] = *segment;
     *segment = (st_segment){0};
+    return SLUICE_OK;
 }
 
 void st_log_adopt(st_log *log, st_segment *segment)
 {
     /* Only an index that reaches up to the next segment is one of the whole segment. */
     if (log->active.number != 0 && st_segment_end_number(&log->active) == segment->base)
-        keep_old(log, &log->active);
+        (void)keep_old(log, &log->active, ST_LOG_OLD_OPEN, NULL); /* else it is opened again */
     st_segment_close(&log->active);
     log->active = *segment;
     *segment = (st_segment){0};
@@ -302,9 +309,10 @@ void st_log_close(st_log *log)
     (void)pf_close(log->current_file, NULL);
     (void)pf_close(log->mark_file, NULL);
     st_segment_close(&log->active);
-    for (size_t i = 0; i < ST_LOG_OLD_OPEN; i++)
+    for (size_t i = 0; i < log->old_count; i++)
         st_segment_close(&log->old[i]);
     pf_buffer_free(&log->record);
+    free(log->old);
     free(log);
 }
 
@@ -331,7 +339,7 @@ const pf_sha256 *st_log_recent_digest(st_log *log, uint64_t number)
     if (st_segment_index_back(&log->active, number, NULL) != SLUICE_OK)
         return NULL;
     const st_entry *entry = st_segment_find(&log->active, number);
-    for (size_t i = 0; !entry && i < ST_LOG_OLD_OPEN; i++)
+    for (size_t i = 0; !entry && i < log->old_count; i++)
         if (log->old[i].number + 1 == log->active.number && !log->old[i].collected)
             entry = st_segment_find(&log->old[i], number);
     return entry ? &entry->own : NULL;
@@ -410,7 +418,7 @@ static sluice_status open_earlier(st_log *log, const st_segment *from, uint32_t 
                                   sluice_error *err)
 {
     st_segment segment = {0};
-    for (size_t k = 0; k < ST_LOG_OLD_OPEN; k++) {
+    for (size_t k = 0; k < log->old_count; k++) {
         if (log->old[k].number != from->earlier[i].number)
             continue;
         if (is_gone(&log->old[k])) {
@@ -425,7 +433,7 @@ static sluice_status open_earlier(st_log *log, const st_segment *from, uint32_t 
         return SLUICE_OK;
     }
     PF_TRY(st_log_open_earlier(log, from, i, &segment, err));
-    keep_old(log, &segment);
+    PF_TRY(keep_old(log, &segment, log->active.version >= 3 ? ST_LOG_OLD_MAX : ST_LOG_OLD_OPEN, err));
     *ret_segment = &log->old[0];
     return SLUICE_OK;
 }
@@ -485,14 +493,14 @@ static sluice_status find_entry(st_log *log, uint64_t number, const st_segment *
     sluice_status status = find_in_chain(log, number, ret_segment, ret_entry, &cause);
     if (status == SLUICE_OK)
         return status;
-    if (!st_segment_find(&log->old[0], number)) {
+    if (log->old_count == 0 || !st_segment_find(&log->old[0], number)) {
         PF_TRY(st_log_search_damaged(log, number, &found, err));
         if (found.number == 0) {
             if (err)
                 *err = cause;
             return status;
         }
-        keep_old(log, &found);
+        PF_TRY(keep_old(log, &found, ST_LOG_OLD_OPEN, err));
     }
     *ret_segment = &log->old[0];
     *ret_entry = st_segment_find(&log->old[0], number);

@@ -15,13 +15,13 @@ sluice_status st_log_rewind(st_log *log, sluice_error *err)
     if (log->suspect || active->number > log->mark.segment) {
         log->suspect = false;
         st_segment_close(active);
-        for (size_t i = 0; i < ST_LOG_OLD_OPEN; i++)
+        for (size_t i = 0; i < log->old_count; i++)
             st_segment_close(&log->old[i]);
         return st_log_refresh(log, err);
     }
     while (active->entry_count > 0 && st_segment_end_number(active) > log->mark.number)
         active->end = active->entries[--active->entry_count].offset;
-    for (size_t i = 0; i < ST_LOG_OLD_OPEN; i++) /* one may be the lineage of a segment that is back */
+    for (size_t i = 0; i < log->old_count; i++) /* one may be the lineage of a segment that is back */
         if (log->old[i].collected)
             st_segment_close(&log->old[i]);
     return SLUICE_OK;

@@ -14,6 +14,8 @@
  * readers go by their last use when all have too many fragments, hashes or bytes of records. A kept run or fragment
  * stays mapped when collection removes its file.
  */
+#include "platform/array.h"
+#include "platform/number_map.h"
 #include "platform/volume/mappings.h"
 #include "store/read/attached_index.h"
 #include "store/read/memos.h"
@@ -23,9 +25,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define FRAGMENTS_MAX 16384u               /* of all kept readers */
+#define FRAGMENTS_MAX 65536u               /* of all kept readers */
 #define ENTRIES_MAX   (1u << 19)           /* hashes of rows that they have made */
-#define ATTACHED_MAX  (UINT64_C(16) << 20) /* bytes of the rows of records in their lists */
+#define ATTACHED_MAX  (UINT64_C(32) << 20) /* bytes of the rows of records in their lists */
 #define MAPPED_MAX    (UINT64_C(4) << 30)  /* bytes of the fragments that they keep mapped; a million vectors fit */
 #define WINDOW        256u                 /* how far off a fragment is sought in the other list */
 #define SPARES_MAX    7u
@@ -46,16 +48,31 @@ typedef struct kept_reader {
     uint32_t edit_count;
     uint32_t passed; /* by later readers of its table */
     budget takes;
+    struct kept_reader *older, *newer; /* among all */
+    struct kept_reader *spare;         /* the next older one of its table */
 } kept_reader;
 
 typedef struct kept_readers {
-    kept_reader *items; /* the one that was kept last at the end */
-    uint32_t count, room;
+    kept_reader *oldest, *newest;
+    PF_ARRAY(kept_reader *) tables; /* the newest reader of each table that has ever had one, or NULL */
+    pf_number_map positions;
     budget taken; /* by all */
 } kept_readers;
 
+static kept_reader **slot_of(kept_readers *all, uint64_t table)
+{
+    const size_t at = all ? pf_number_map_find(&all->positions, table) : PF_NO_POSITION;
+    return at == PF_NO_POSITION ? NULL : &all->tables.items[at];
+}
+
 static void forget(kept_readers *all, kept_reader *kept)
 {
+    kept_reader **link = slot_of(all, kept->table);
+    while (*link != kept)
+        link = &(*link)->spare;
+    *link = kept->spare;
+    *(kept->older ? &kept->older->newer : &all->oldest) = kept->newer;
+    *(kept->newer ? &kept->newer->older : &all->newest) = kept->older;
     st_table_reader_free(kept->reader);
     free(kept->pages);
     free(kept->edits);
@@ -63,16 +80,16 @@ static void forget(kept_readers *all, kept_reader *kept)
     all->taken.entries -= kept->takes.entries;
     all->taken.attached -= kept->takes.attached;
     all->taken.mapped -= kept->takes.mapped;
-    all->count--;
-    memmove(kept, kept + 1, (size_t)(all->items + all->count - kept) * sizeof(*kept));
+    free(kept);
 }
 
 static void release_readers(void *data)
 {
     kept_readers *all = data;
-    while (all->count > 0)
-        forget(all, &all->items[all->count - 1]);
-    free(all->items);
+    while (all->newest)
+        forget(all, all->newest);
+    PF_ARRAY_FREE(&all->tables);
+    pf_number_map_free(&all->positions);
     free(all);
 }
 
@@ -85,10 +102,8 @@ static kept_readers *all_of(const st_snapshot *snapshot)
 
 static kept_reader *find(kept_readers *all, uint64_t table)
 {
-    for (uint32_t i = all ? all->count : 0; i-- > 0;)
-        if (all->items[i].table == table)
-            return &all->items[i];
-    return NULL;
+    kept_reader **slot = slot_of(all, table);
+    return slot ? *slot : NULL;
 }
 
 /* ---- keeping ---- */
@@ -101,11 +116,11 @@ static bool fits(budget taken, const budget *more)
 
 static void trim_spares(kept_readers *all, const kept_reader *now)
 {
-    for (uint32_t i = all->count, spares = 0; i-- > 0;) {
-        kept_reader *kept = &all->items[i];
-        if (kept->table == now->table &&
-            (kept->incarnation != now->incarnation || !pf_sha256_equal(&kept->schema_identity, &now->schema_identity) ||
-             ++kept->passed > SPARE_IDLE || ++spares > SPARES_MAX || all->taken.mapped > MAPPED_MAX / SPARES_MAX))
+    uint32_t spares = 0;
+    for (kept_reader *kept = find(all, now->table), *next; kept; kept = next) {
+        next = kept->spare;
+        if (kept->incarnation != now->incarnation || !pf_sha256_equal(&kept->schema_identity, &now->schema_identity) ||
+            ++kept->passed > SPARE_IDLE || ++spares > SPARES_MAX || all->taken.mapped > MAPPED_MAX / SPARES_MAX)
             forget(all, kept);
     }
 }
@@ -126,15 +141,10 @@ static bool make_room(kept_readers *all, st_table_reader *reader, kept_reader *n
         return false;
     trim_spares(all, now);
     while (!fits(all->taken, &now->takes))
-        forget(all, &all->items[0]);
-    if (all->count < all->room)
-        return true;
-    kept_reader *items = realloc(all->items, (2 * (size_t)all->room + 4) * sizeof(*items));
-    if (!items)
-        return false;
-    all->items = items;
-    all->room = 2 * all->room + 4;
-    return true;
+        forget(all, all->oldest);
+    return slot_of(all, now->table) ||
+           (PF_ARRAY_PUSH(&all->tables, NULL, NULL) == SLUICE_OK &&
+            pf_number_map_add(&all->positions, now->table, all->tables.count - 1, NULL) == SLUICE_OK);
 }
 
 /* Returns the bytes that stay mapped. */
@@ -173,7 +183,8 @@ void st_reader_keep(st_snapshot *snapshot, st_table_reader *reader)
         now.pages = malloc(((size_t)entry->page_count + 1) * sizeof(*now.pages));
         now.edits = malloc(((size_t)entry->edit_count + 1) * sizeof(*now.edits));
     }
-    if (!now.pages || !now.edits) {
+    kept_reader *kept = now.pages && now.edits ? malloc(sizeof *kept) : NULL;
+    if (!kept) {
         free(now.pages);
         free(now.edits);
         st_table_reader_free(reader);
@@ -191,7 +202,12 @@ void st_reader_keep(st_snapshot *snapshot, st_table_reader *reader)
     all->taken.entries += now.takes.entries;
     all->taken.attached += now.takes.attached;
     all->taken.mapped += now.takes.mapped;
-    all->items[all->count++] = now;
+    kept_reader **slot = slot_of(all, now.table);
+    now.spare = *slot;
+    now.older = all->newest;
+    *kept = now;
+    *(all->newest ? &all->newest->newer : &all->oldest) = kept;
+    *slot = all->newest = kept;
 }
 
 /* ---- using ---- */

@@ -8,6 +8,8 @@
 #include "store/schema/grow.h"
 #include "store/schema/nearest.h"
 #include "store/schema/rules.h"
+#include <limits.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -93,20 +95,50 @@ void st_schema_assign_ids(st_schema *schema, uint64_t *next_table, uint64_t *nex
     }
 }
 
+#define HINTED_FROM 32u /* types */
+#define HINT_BITS   16u
+
+/* The position at which a type with this id, or hash of its name, was last seen in any schema. A hint is always checked,
+ * so code that edits a schema has no index to maintain. */
+static atomic_ushort *hint_of(uint64_t key)
+{
+    _Static_assert(ST_SCHEMA_TYPES_MAX <= USHRT_MAX, "a hint holds any position");
+    static atomic_ushort hints[1u << HINT_BITS];
+    return &hints[key % (1u << HINT_BITS)];
+}
+
+static inline bool is_type(const st_type_def *type, const char *name, uint64_t table)
+{
+    return name ? strcmp(type->name, name) == 0 : type->table == table;
+}
+
+/* By name unless that is NULL. It searches outwards from the hint, since a new node type moves the edge types by one. */
+static inline const st_type_def *find_type(const st_schema *schema, const char *name, uint64_t table)
+{
+    const uint32_t count = schema->type_count;
+    atomic_ushort *hint = count < HINTED_FROM ? NULL : hint_of(name ? pf_xxh64_of(name, strlen(name)) : table);
+    uint32_t below = hint ? atomic_load_explicit(hint, memory_order_relaxed) % count : 0, found = count;
+    for (uint32_t above = below; found == count && (above < count || below > 0); above++) {
+        if (above < count && is_type(&schema->types[above], name, table))
+            found = above;
+        else if (below > 0 && is_type(&schema->types[--below], name, table))
+            found = below;
+    }
+    if (found == count)
+        return NULL;
+    if (hint)
+        atomic_store_explicit(hint, (unsigned short)found, memory_order_relaxed);
+    return &schema->types[found];
+}
+
 const st_type_def *st_schema_find(const st_schema *schema, const char *name)
 {
-    for (uint32_t i = 0; i < schema->type_count; i++)
-        if (strcmp(schema->types[i].name, name) == 0)
-            return &schema->types[i];
-    return NULL;
+    return find_type(schema, name, 0);
 }
 
 const st_type_def *st_schema_find_table(const st_schema *schema, uint64_t table)
 {
-    for (uint32_t i = 0; i < schema->type_count; i++)
-        if (schema->types[i].table == table)
-            return &schema->types[i];
-    return NULL;
+    return find_type(schema, NULL, table);
 }
 
 const char *st_schema_nearest(const st_schema *schema, const char *name)
