@@ -5,6 +5,7 @@
 #include "adapters/load/load_sync.h"
 #include "adapters/registry.h"
 #include "coord/stages/fate.h"
+#include "store/graph/schemas.h"
 #include "worker/ingest/foreign.h"
 #include "worker/ingest/tidy.h"
 #include <stdio.h>
@@ -350,8 +351,9 @@ static sluice_status find_committed_tables(st_graph *graph, const pf_sha256 *ide
 {
     st_schema *schema = NULL;
 
-    PF_TRY(st_schema_fetch(st_graph_volume(graph), identity, &schema, err));
-    for (uint32_t i = 0; i < result->type_count; i++) {
+    PF_TRY(st_graph_fetch_past_schema(graph, result->receipt.incarnation, result->receipt.generation, identity, &schema,
+                                      err));
+    for (uint32_t i = 0; schema && i < result->type_count; i++) {
         const st_type_def *type = st_schema_find(schema, result->types[i].name);
         result->types[i].table = type ? type->table : 0;
     }

@@ -6,8 +6,10 @@
 #include "adapters/common/commit.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
+#include "store/state/fold.h"
 #include "store/state/folding.h"
 #include "store/state/gone.h"
+#include "store/state/manifest.h"
 #include "worker/sink/sink.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -304,7 +306,7 @@ static sluice_status stage_fold(co_write *write, const st_view *view, uint64_t t
     (void)snprintf(stem, sizeof stem, "%s-%um", attempt, write->plan_number);
     st_fold *fold = &delta->folds[delta->fold_count];
     PF_TRY(substitution ? st_fold_stage_with(write->graph, view, substitution, &delta->commit.id, stem, fold, err)
-                        : st_fold_stage(write->graph, view, table, false, stem, fold, err));
+                        : st_fold_stage_small(write->graph, view, delta, table, stem, fold, err));
     delta->fold_count++;
     return SLUICE_OK;
 }
@@ -369,10 +371,26 @@ static sluice_status is_worth_folding(co_write *write, const st_table_entry *ent
     return status;
 }
 
-/* Folds the tables in which nothing is rewritten. */
+/* The generation that the active segment continues. */
+static sluice_status find_segment_base(const maintain_job *job, co_write *write, uint64_t *ret_base, sluice_error *err)
+{
+    st_log *log = NULL;
+    st_opening opening = {0};
+    PF_TRY(st_graph_log(write->graph, job->incarnation, &log, err));
+    PF_TRY(st_opening_read(log, &opening, NULL, err));
+    *ret_base = opening.number;
+    st_opening_free(&opening);
+    return SLUICE_OK;
+}
+
+/* Folds the tables in which nothing is rewritten. An open graph has many tables that were written once, and each edit or
+ * pack in an older segment keeps that segment from gc. */
 static sluice_status fold_others(const maintain_job *job, co_write *write, sluice_error *err)
 {
     const st_view *view = st_snapshot_view(write->base);
+    uint64_t older = 0;
+    if (view->schema->open)
+        PF_TRY(find_segment_base(job, write, &older, err));
     for (uint32_t i = 0; i < job->table_count; i++) {
         const st_table_entry *entry = st_view_table(view, job->tables[i]);
         const st_type_def *type = st_schema_find_table(view->schema, job->tables[i]);
@@ -380,7 +398,8 @@ static sluice_status fold_others(const maintain_job *job, co_write *write, sluic
         if (!entry || !type || !entry->live || entry->edit_count == 0 || has_edit(write, job->tables[i]))
             continue;
         PF_TRY(optimize_is_wanted(job, write->base, type, &wanted, err));
-        if (wanted)
+        worth = wanted && entry->edits[0].incarnation == view->incarnation && entry->edits[0].generation <= older;
+        if (wanted && !worth && (entry->edit_count > 1 || entry->edits[0].index != ST_PLACE_PACK))
             PF_TRY(is_worth_folding(write, entry, &worth, err));
         if (!worth)
             continue;

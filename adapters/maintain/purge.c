@@ -253,8 +253,8 @@ static uint64_t oldest_needed(const st_view *view)
 {
     uint64_t oldest = view->generation;
     for (const st_table_entry *entry = view->tables; entry < view->tables + view->table_count; entry++)
-        if (entry->edit_count > 0 && entry->edits[0].generation < oldest)
-            oldest = entry->edits[0].generation;
+        for (uint32_t i = 0; i < entry->edit_count; i++) /* a pack can be newer than the edits after it */
+            oldest = entry->edits[i].generation < oldest ? entry->edits[i].generation : oldest;
     return oldest;
 }
 

@@ -13,12 +13,16 @@
 #include "platform/join.h"
 #include "store/fragment/fragment_format.h"
 #include "store/fragment/row_block.h"
+#include "store/schema/large.h"
 #include "store/state/workspace.h"
 #include "worker/sink/sink.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+#define SMALL_EDIT     16384u /* bytes of rows */
+#define SMALL_DISCOUNT 64u
 
 typedef struct table_edit {
     mut_job *job;
@@ -205,7 +209,8 @@ static sluice_status attach_all(table_edit *table, uint64_t *bytes, bool *ret_fi
     uint64_t own = 0;
     for (uint32_t i = 0; i < table->edit.add_count; i++)
         own += table->edit.adds[i].fragment.bytes;
-    *bytes += own;
+    /* Files would cost each small table of a large schema more than its rows. */
+    *bytes += own <= SMALL_EDIT && st_schema_is_large(table->job->schema) ? own / SMALL_DISCOUNT : own;
     *ret_fits = ad_fits_record(own, *bytes);
     return SLUICE_OK;
 }
@@ -353,7 +358,7 @@ static sluice_status add_edits(mut_job *job, table_edit *tables, uint32_t count,
 {
     bool fits = !job->write->arms; /* an intent holds no rows */
     uint64_t bytes = 0;
-    PF_ASSERT(!fits || !job->write->base->recast);
+    PF_ASSERT(!fits || !job->write->base->recast || job->write->row_records);
     for (uint32_t i = 0; i < count; i++)
         PF_TRY(gather(&tables[i], err));
     for (uint32_t i = 0; i < count && fits; i++)
@@ -376,14 +381,16 @@ static bool has_effect(const mut_type *type)
 
 sluice_status mut_add_edits(mut_job *job, sluice_error *err)
 {
-    uint32_t count = 0;
-    table_edit *tables = calloc((size_t)job->type_count + 1, sizeof(*tables));
+    uint32_t count = 0, used = 0;
+    for (mut_type *type = NULL; mut_next_used(job, &type);)
+        used++;
+    table_edit *tables = calloc((size_t)used + 1, sizeof(*tables));
     if (!tables)
         return pf_fail_memory(err);
     job->staged = 0;
-    for (uint32_t i = 0; i < job->type_count; i++)
-        if (has_effect(&job->types[i]))
-            tables[count++] = (table_edit){.job = job, .type = &job->types[i]};
+    for (mut_type *type = NULL; mut_next_used(job, &type);)
+        if (has_effect(type))
+            tables[count++] = (table_edit){.job = job, .type = type};
     sluice_status status = add_edits(job, tables, count, err);
     for (uint32_t i = 0; i < count; i++)
         free_table_edit(&tables[i]);

@@ -3,8 +3,9 @@
  *
  * Its plan runs them on the base and commits their net effect as a mutation does: a small one is attached to its record
  * and arms nothing; a large one stages objects that nothing sees until a generation names them. One that grows the
- * schema also stages the schema's file and the directories of its new tables, always arms, and is a generation of its
- * own. Recovery never runs a statement. Undoing is forgetting. Truth table of what recovery finds:
+ * schema also stages the schema's file, and is a generation of its own. Unless the schema is large
+ * (store/schema/large.h), it makes the directories of its new tables and always arms.
+ * Recovery never runs a statement. Undoing is forgetting. Truth table of what recovery finds:
  *
  * | intent    | in the branch's history   | read set      | what is done                                           |
  * |-----------|---------------------------|---------------|--------------------------------------------------------|

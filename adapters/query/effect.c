@@ -11,10 +11,11 @@
 #include "coord/read_set/rule_reads.h"
 #include "coord/stages/validate.h"
 #include "platform/check.h"
-#include "store/graph/transaction.h"
+#include "store/graph/schemas.h"
 #include "store/read/key_pass.h"
 #include "store/read/key_text.h"
 #include "store/read/rule_check.h"
+#include "store/schema/large.h"
 
 static sluice_status plan_rows(co_write *write, const qy_effect *effect, const co_caller *pool, st_watch watch,
                                sluice_error *err)
@@ -130,14 +131,16 @@ static sluice_status check_new_tuples(const co_write *write, st_schema *grown, s
 static sluice_status stage_schema(co_write *write, st_schema *grown, sluice_error *err)
 {
     const st_schema *stored = st_snapshot_view(write->base)->schema;
-    write->arms = true;
-    write->row_records = false;
-    for (uint32_t i = 0; i < grown->type_count; i++)
+    const bool is_large =
+        write->row_records && st_schema_is_large(grown); /* then few rows stay in the record, as in any commit */
+    write->arms |= !is_large;
+    write->row_records &= is_large;
+    for (uint32_t i = 0; i < grown->type_count && !is_large; i++)
         if (!st_schema_find_table(stored, grown->types[i].table))
             PF_TRY(st_table_make_folders(st_graph_volume(write->graph), grown->types[i].table, err));
     if (write->request->dry_run)
         return st_schema_identity(grown, &write->delta.new_schema, err);
-    return st_graph_store_schema(write->graph, grown, &write->delta.new_schema, err);
+    return st_graph_store_grown_schema(write->graph, grown, &write->delta.new_schema, err);
 }
 
 static sluice_status plan_with_schema(co_write *write, const qy_effect *effect, const co_caller *pool, st_watch watch,

@@ -294,8 +294,9 @@ static sluice_status replace_table(co_write *write, st_snapshot *rewritten, uint
     char keys[64];
 
     (void)snprintf(keys, sizeof keys, "tables/%" PRIu64 "/keys", table);
-    PF_TRY(pf_sync_dir(st_graph_volume(write->graph), keys, err));
     PF_TRY(st_table_reader_get(rewritten, table, &reader, err));
+    if (reader->list.count > 0) /* an empty table may have no directories */
+        PF_TRY(pf_sync_dir(st_graph_volume(write->graph), keys, err));
     for (uint32_t i = 0; i < reader->list.count; i++)
         rows += reader->list.fragments[i].fragment.rows - reader->list.dead_count[i];
     PF_ALWAYS(rows == st_view_table(st_snapshot_view(write->base), table)->rows);

@@ -14,6 +14,7 @@
 #include "platform/sabotage.h"
 #include "store/graph/features.h"
 #include "store/graph/format.h"
+#include "store/graph/schemas.h"
 #include "store/graph/transaction.h"
 #include "store/state/head.h"
 #include "store/state/workspace.h"
@@ -273,6 +274,8 @@ sluice_status co_append_deltas(co_append *append, sluice_error *err)
         PF_TRY(lk_take(append->graph_locks, LK_GRAPH_RECLAIM, PF_LOCK_SHARED, append->deadline, err));
     sluice_status status;
     bool swaps = st_graph_in_bucket(append->graph); /* then its target answers for the objects, and counts the commit */
+    if (st_delta_changes_schema(append->parts[0].delta))
+        PF_GOTO(status, done, st_graph_restore_schema(append->graph, &append->parts[0].delta->new_schema, err));
     if (!swaps)
         PF_GOTO(status, done, check_objects(append, err));
     PF_GOTO(status, done, st_view_load(append->graph, append->log, false, &head, err));

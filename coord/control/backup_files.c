@@ -12,6 +12,7 @@
 #include "platform/check.h"
 #include "store/bucket/bucket.h"
 #include "store/read/snapshot.h"
+#include "store/schema/files.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -149,10 +150,47 @@ static sluice_status on_document(void *context, const char *name, pf_kind kind, 
     return missing ? copy_file(walk->job, path, size, err) : SLUICE_OK;
 }
 
-static sluice_status copy_documents(co_backup_job *job, const char *folder, sluice_error *err)
+static sluice_status copy_base(co_backup_job *job, const pf_sha256 *digest, sluice_error *err)
+{
+    char path[ST_SCHEMA_PATH];
+    pf_stat stat;
+    bool exists = false;
+    st_schema_base_path(digest, path);
+    PF_TRY(pf_is_there(job->to, path, &exists, err));
+    if (!exists) {
+        PF_TRY(pf_stat_path(st_graph_volume(job->source), path, &stat, err));
+        PF_TRY(copy_file(job, path, stat.size, err));
+    }
+    return pf_sync_dir(job->to, ST_SCHEMA_FOLDER, err);
+}
+
+/* gc may remove an open schema that the cut does not have. If it is stored again, its file may differ from the copy's. */
+static sluice_status on_schema(void *context, const char *name, pf_kind kind, sluice_error *err)
+{
+    co_backup_job *job = ((const folder_copy *)context)->job;
+    st_schema_file file = {0}, copied;
+    st_schema *intact = NULL;
+    if (kind == PF_KIND_FILE)
+        PF_TRY(st_schema_file_peek(st_graph_volume(job->source), name, &file, err));
+    if (file.kind == ST_SCHEMA_NO_FILE || file.kind == ST_SCHEMA_BASE ||
+        (file.kind != ST_SCHEMA_CLOSED && !co_objects_name_schema(&job->objects, &file.digest)))
+        return SLUICE_OK;
+    PF_TRY(st_schema_file_peek(job->to, name, &copied, err));
+    const bool same_base = pf_sha256_equal(&file.base, &copied.base);
+    if (!same_base && file.kind != ST_SCHEMA_CLOSED &&
+        st_schema_fetch(job->to, &file.digest, &intact, NULL) == SLUICE_OK) {
+        st_schema_free(intact);
+        return SLUICE_OK;
+    }
+    if (!same_base && file.kind == ST_SCHEMA_PATCH)
+        PF_TRY(copy_base(job, &file.base, err));
+    return on_document(context, name, kind, err);
+}
+
+static sluice_status copy_documents(co_backup_job *job, const char *folder, pf_list_fn *each, sluice_error *err)
 {
     folder_copy walk = {job, folder};
-    PF_TRY(pf_list_if_there(st_graph_volume(job->source), folder, on_document, &walk, err));
+    PF_TRY(pf_list_if_there(st_graph_volume(job->source), folder, each, &walk, err));
     return pf_sync_dir(job->to, folder, err);
 }
 
@@ -285,9 +323,9 @@ sluice_status co_backup_copy_files(co_backup_job *job, sluice_error *err)
         PF_TRY(co_backup_find_losses(job, err));
     for (size_t i = 0; i < job->objects.count; i++)
         job->report->all_files += job->objects.items[i].named;
-    PF_TRY(copy_documents(job, "schema", err));
+    PF_TRY(copy_documents(job, ST_SCHEMA_FOLDER, on_schema, err));
     if (!st_is_bucket(job->to)) /* every commit there would carry them */
-        PF_TRY(copy_documents(job, "audit", err));
+        PF_TRY(copy_documents(job, "audit", on_document, err));
     PF_TRY(pf_list_if_there(st_graph_volume(job->source), "tables", on_table, job, err));
     PF_TRY(copy_objects(job, err));
     return pf_sync_dir(job->to, "trash", err);

@@ -13,7 +13,7 @@
  *     kept): an intent that was retired in between was published, and is found there
  *   5 in batches, under the reclaim lock alone: what was published since is marked too, the rest moves to trash/, both
  *     folders are synced. A publisher holds that lock shared from its look at its objects to its append
- *   6 only then are files deleted; then index files (gc_indexes.c) and log segments that nothing kept points into; at
+ *   6 only then are files deleted; then index files (gc_indexes.c), schemas (gc_schemas.c) and log segments that nothing kept points into; at
  *     the end the attempts' folders
  * Killed anywhere it leaves more than it should, never less; the next run empties trash/ and goes on. A root that
  * cannot be read stops it with nothing removed. A dry run is the same up to 4, and publishes nothing.
@@ -472,6 +472,7 @@ static sluice_status pass(gc_job *gc, sluice_error *err)
     PF_GOTO(status, done, mark_all(gc, err));
     PF_GOTO(status, done, remove_objects(gc, err));
     PF_GOTO(status, done, gc_indexes(gc, err));
+    PF_GOTO(status, done, gc_schemas(gc, mark_all, err));
     PF_GOTO(status, done, gc_segments(gc, err));
     status = remove_attempts(gc, err);
 done:

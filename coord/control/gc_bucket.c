@@ -5,7 +5,7 @@
  *   2 one transaction evicts silent leases, removes dead branches, and advances the boundaries up to the leases' pins
  *   3 from one ROOT, read after 1: mark what its logs and summaries retain, and what belongs to an attempt with a lease
  *   4 delete the listed objects that are unmarked
- *   5 one transaction replaces unneeded log segments by their lineage
+ *   5 one transaction replaces unneeded log segments by their lineage, and removes unneeded schemas
  *   6 delete the listed images that ROOT does not name, and index files (gc_indexes.c)
  *   7 in a versioned bucket, delete the old versions that swaps and deletions have left
  *
@@ -208,10 +208,32 @@ static sluice_status delete_garbage(const collection *all, bool images, sluice_e
     return SLUICE_OK;
 }
 
+static sluice_status mark_newer_of(void *context, uint64_t incarnation, sluice_error *err)
+{
+    gc_job *gc = context;
+    const st_boundary *boundary = st_control_find_boundary(&gc->control, incarnation);
+    for (uint32_t i = 0; i < gc->log_count; i++) /* unless another gc has expired some of the newer ones */
+        if (gc->logs[i].incarnation == incarnation && (!boundary || boundary->below <= gc->logs[i].recorded + 1))
+            return co_objects_mark(gc->graph, &gc->objects, incarnation, gc->logs[i].recorded, &(uint64_t){0}, err);
+    return co_objects_mark_kept(gc->graph, &gc->objects, &gc->records, incarnation, boundary, UINT64_MAX,
+                                &(uint64_t){0}, err);
+}
+
+static sluice_status mark_newer(gc_job *gc, sluice_error *err)
+{
+    st_control_free(&gc->control);
+    PF_TRY(st_control_read(gc->graph, &gc->control, err));
+    return st_branch_list(gc->graph, mark_newer_of, gc, err);
+}
+
 static sluice_status retire_segments(void *context, sluice_error *err)
 {
     const collection *all = context;
+    bool receives_backup = false;
     all->gc->report = all->before;
+    PF_TRY(pf_is_there(all->gc->volume, CO_BACKUP_LEASE, &receives_backup, err));
+    if (!receives_backup && !all->options->dry_run)
+        PF_TRY(gc_schemas(all->gc, mark_newer, err));
     return gc_segments(all->gc, err);
 }
 

@@ -6,6 +6,7 @@
 #include "coord/commit/require.h"
 #include "platform/check.h"
 #include "platform/number_map.h"
+#include "store/graph/schemas.h"
 #include "store/state/manifest.h"
 
 typedef struct feature_search {
@@ -31,7 +32,11 @@ static sluice_status visit(feature_search *search, st_log *log, uint64_t number,
     PF_GOTO(status, done, st_generation_read(log, number, &record, &generation, err));
     if (search->schema && pf_sha256_equal(&generation.schema_identity, &search->identity))
         goto done;
-    PF_GOTO(status, done, st_graph_fetch_schema(search->graph, &generation.schema_identity, &older, err));
+    PF_GOTO(status, done,
+            st_graph_fetch_past_schema(search->graph, generation.incarnation, number, &generation.schema_identity,
+                                       &older, err));
+    if (!older)
+        goto done;
     if (search->schema && search->schema->retired_count == 0) /* a retired id stays for ever */
         search->used |= st_features_used(older, search->schema);
     st_schema_free(search->schema);

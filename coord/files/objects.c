@@ -4,7 +4,9 @@
  */
 #include "coord/files/objects.h"
 #include "platform/array.h"
+#include "platform/bytes.h"
 #include "platform/check.h"
+#include "store/state/commit_edit.h"
 #include "store/state/summary.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,6 +19,7 @@ static const char *const folders[] = {"deletions", "fragments", "indexes", "keys
 void co_objects_free(co_objects *objects)
 {
     free(objects->items);
+    pf_number_map_free(&objects->schemas);
     *objects = (co_objects){0};
 }
 
@@ -156,6 +159,25 @@ static sluice_status mark_one(void *context, const char *path, sluice_error *err
     return SLUICE_OK;
 }
 
+bool co_objects_name_schema(const co_objects *objects, const pf_sha256 *identity)
+{
+    return pf_number_map_find(&objects->schemas, pf_get_u64(identity->bytes)) != PF_NO_POSITION;
+}
+
+static sluice_status mark_schema(co_objects *objects, const pf_sha256 *identity, sluice_error *err)
+{
+    return pf_number_map_add(&objects->schemas, pf_get_u64(identity->bytes), 0, err);
+}
+
+static sluice_status mark_record(st_graph *graph, const st_record *record, bool standing, co_objects *objects,
+                                 sluice_error *err)
+{
+    const st_edit_record *decoded = NULL;
+    PF_TRY(st_manifest_cached(graph, record, &decoded, err));
+    PF_TRY(mark_schema(objects, &decoded->generation.schema_identity, err));
+    return st_record_objects(graph, record, standing, mark_one, objects, err);
+}
+
 sluice_status co_objects_mark(st_graph *graph, co_objects *objects, uint64_t incarnation, uint64_t since,
                               uint64_t *ret_end, sluice_error *err)
 {
@@ -168,7 +190,7 @@ sluice_status co_objects_mark(st_graph *graph, co_objects *objects, uint64_t inc
     for (uint64_t number = since + 1 > first ? since + 1 : first; number <= end; number++) {
         st_record record = {0};
         PF_TRY(st_log_read(log, number, &record, err));
-        sluice_status status = st_record_objects(graph, &record, false, mark_one, objects, err);
+        sluice_status status = mark_record(graph, &record, false, objects, err);
         st_record_free(&record);
         PF_TRY(status);
     }
@@ -254,6 +276,8 @@ static sluice_status mark_state(keeping *walk, uint64_t number, sluice_error *er
         PF_TRY(st_view_load_kept(walk->graph, walk->log, number, &view, err));
     sluice_status status =
         st_view_unseen_objects(walk->graph, view, &walk->records->seen, mark_object, need_record, walk, err);
+    if (status == SLUICE_OK)
+        status = mark_schema(walk->objects, &view->schema_identity, err);
     st_view_free(view);
     return status;
 }
@@ -291,8 +315,7 @@ static sluice_status mark_range(keeping *walk, uint64_t from, uint64_t to, sluic
         st_record record = {0};
         PF_TRY(need_record(walk, st_log_incarnation(walk->log), number, err));
         PF_TRY(st_log_read(walk->log, number, &record, err));
-        sluice_status status =
-            st_record_objects(walk->graph, &record, number == from && from > first, mark_one, walk->objects, err);
+        sluice_status status = mark_record(walk->graph, &record, number == from && from > first, walk->objects, err);
         st_record_free(&record);
         PF_TRY(status);
     }

@@ -11,6 +11,8 @@
 #include "platform/array.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
+#include "store/bucket/bucket.h"
+#include "store/graph/schemas.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -80,6 +82,24 @@ static bool has_effects(const co_run *run)
     return false;
 }
 
+static sluice_status write_frame(co_run *run, sluice_error *err)
+{
+    run->armed = true;
+    run->receipt.commit = run->intent.scope.commit;
+    return co_slot_write(&run->slot, &run->intent, has_effects(run) ? CO_PHASE_ARMED : CO_PHASE_CONFIRMED, err);
+}
+
+/* Recovery needs the new schema's file, which gc keeps only once it can see the intent (coord/control/gc_schemas.c). */
+static sluice_status write_frame_with_schema(co_run *run, sluice_error *err)
+{
+    PF_TRY(lk_take(run->graph_locks, LK_GRAPH_RECLAIM, PF_LOCK_SHARED, co_run_deadline(run), err));
+    sluice_status status = st_graph_restore_schema(run->write.graph, &run->write.delta.new_schema, err);
+    if (status == SLUICE_OK)
+        status = write_frame(run, err);
+    lk_release(run->graph_locks, LK_GRAPH_RECLAIM);
+    return status;
+}
+
 static sluice_status arm(co_run *run, sluice_error *err)
 {
     pf_buffer side = {0};
@@ -92,9 +112,9 @@ static sluice_status arm(co_run *run, sluice_error *err)
     if (!run->intent.plan_inline)
         PF_GOTO(status, done, co_plan_write(run->volume, &run->intent, &side, err));
     PF_GOTO(status, done, PF_FAILPOINT(ARM_AFTER_SIDE_FILE, err));
-    run->armed = true;
-    run->receipt.commit = run->intent.scope.commit;
-    status = co_slot_write(&run->slot, &run->intent, has_effects(run) ? CO_PHASE_ARMED : CO_PHASE_CONFIRMED, err);
+    status = st_delta_changes_schema(&run->write.delta) && !st_is_bucket(run->volume)
+                 ? write_frame_with_schema(run, err)
+                 : write_frame(run, err);
     if (status == SLUICE_OK)
         status = PF_FAILPOINT(ARM_AFTER, err);
 done:

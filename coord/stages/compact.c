@@ -14,6 +14,8 @@
 #include "platform/array.h"
 #include "platform/check.h"
 #include "platform/sabotage.h"
+#include "store/graph/format.h"
+#include "store/schema/grow.h"
 #include "store/state/folding.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -178,7 +180,7 @@ static sluice_status compact(co_run *run, st_delta *all, sluice_error *err)
     return add_folds(run, all, err);
 }
 
-sluice_status co_run_compact(co_run *run, sluice_error *err)
+static sluice_status add_compaction(co_run *run, sluice_error *err)
 {
     st_delta *own = &run->write.delta;
     run->compaction.only_this_plan = false;
@@ -208,4 +210,38 @@ sluice_status co_run_compact(co_run *run, sluice_error *err)
     own->folds = all.folds;
     own->fold_count = all.fold_count;
     return status;
+}
+
+static sluice_status note_file(void *found, const char *path, sluice_error *err)
+{
+    (void)path, (void)err;
+    *(bool *)found = true;
+    return SLUICE_OK;
+}
+
+/* The crash rule of store/fragment/table_files.h. */
+static sluice_status secure_directories(const co_run *run, uint64_t table, sluice_error *err)
+{
+    const st_table_entry *entry = st_view_table(st_snapshot_view(run->write.base), table);
+    return table < ST_DERIVED_ID_FIRST || (entry && entry->page_count > 0)
+               ? SLUICE_OK
+               : st_table_make_folders(run->volume, table, err);
+}
+
+sluice_status co_run_compact(co_run *run, sluice_error *err)
+{
+    const st_delta *delta = &run->write.delta;
+    PF_TRY(add_compaction(run, err));
+    if (st_log_version(run->log) < ST_FORMAT_FEATURES)
+        return SLUICE_OK;
+    for (uint32_t i = 0; i < delta->edit_count && !delta->in_rows; i++) {
+        bool has_files = delta->edits[i].staged;
+        PF_TRY(st_edit_objects(&delta->edits[i].edit, note_file, &has_files, err));
+        if (has_files)
+            PF_TRY(secure_directories(run, delta->edits[i].edit.table, err));
+    }
+    for (uint32_t i = 0; i < delta->fold_count; i++)
+        if (delta->folds[i].page_count > 0)
+            PF_TRY(secure_directories(run, delta->folds[i].table, err));
+    return SLUICE_OK;
 }

@@ -8,16 +8,28 @@
 #include "coord/stages/features.h"
 #include "coord/commit/require.h"
 #include "platform/check.h"
+#include "store/graph/schemas.h"
 #include "store/graph/transaction.h"
+#include "store/schema/large.h"
 
-static sluice_status record(co_run *run, const st_schema *before, st_schema *after, sluice_error *err)
+static sluice_status store_marked(co_run *run, const st_schema *after, st_feature_set features, sluice_error *err)
 {
-    const st_feature_set had = st_features_marked(after);
-    st_feature_set used = st_features_used(before, after) | st_features_marked(before);
-    PF_TRY(st_features_mark(after, used, err));
-    const st_feature_set marked = st_features_marked(after);
-    if (marked != had)
-        PF_TRY(st_graph_store_schema(run->write.graph, after, &run->write.delta.new_schema, err));
+    st_schema *marked = NULL;
+    PF_TRY(st_schema_clone(after, &marked, err));
+    sluice_status status = st_features_mark(marked, features, err);
+    if (status == SLUICE_OK)
+        status = st_graph_store_schema(run->write.graph, marked, &run->write.delta.new_schema, err);
+    st_schema_free(marked);
+    return status;
+}
+
+static sluice_status record(co_run *run, const st_schema *before, const st_schema *after, sluice_error *err)
+{
+    st_feature_set used = st_features_used(before, after) | st_features_marked(before), marked = 0;
+    for (unsigned id = 0; id < ST_FEATURE_COUNT; id++)
+        marked |= st_features[id].mark ? used & ST_FEATURE_BIT(id) : 0;
+    if (marked & ~st_features_marked(after))
+        PF_TRY(store_marked(run, after, used, err));
     if (st_log_version(run->log) < ST_FORMAT_FEATURES)
         used &= ~marked;
     return co_features_require(run->write.graph, used, err);
@@ -29,7 +41,8 @@ sluice_status co_stage_features(co_run *run, sluice_error *err)
     PF_ASSERT(!run->armed && !run->gates && !run->request.dry_run);
     if (!st_delta_changes_schema(&run->write.delta))
         return SLUICE_OK;
-    PF_TRY(st_schema_fetch(run->volume, &run->write.delta.new_schema, &after, err));
+    co_run_resign(run); /* a change of schema is a generation of its own */
+    PF_TRY(st_graph_fetch_new_schema(run->write.graph, &run->write.delta.new_schema, &after, err));
     const sluice_status status = record(run, st_snapshot_view(run->write.base)->schema, after, err);
     st_schema_free(after);
     return status;

@@ -1,6 +1,7 @@
 /* See coord/stages/protect.h. */
 #include "coord/stages/protect.h"
 #include "platform/check.h"
+#include "store/graph/schemas.h"
 #include "store/schema/weakening.h"
 
 static bool protecting;
@@ -16,7 +17,7 @@ sluice_status co_check_protected(const co_write *write, sluice_error *err)
     if (!protecting || !st_delta_changes_schema(&write->delta))
         return SLUICE_OK;
     PF_ASSERT(!write->request->dry_run); /* which need not store its schema */
-    PF_TRY(st_schema_fetch(st_graph_volume(write->graph), &write->delta.new_schema, &newer, err));
+    PF_TRY(st_graph_fetch_new_schema(write->graph, &write->delta.new_schema, &newer, err));
     const st_weakening found = st_schema_find_weakening(st_snapshot_view(write->base)->schema, newer);
     st_schema_free(newer);
     if (!found.constraint)

@@ -5,6 +5,7 @@
 #include "ops/history/walk.h"
 #include "ops/lanes.h"
 #include "ops/operation.h"
+#include "store/graph/schemas.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -186,7 +187,7 @@ const op_def op_log_def = {.name = "log", .fields = log_fields, .run = run_log};
 /* ---- show ---- */
 
 static sluice_status show_document(op_call *call, const st_generation *generation, uint32_t index,
-                                   const st_schema *schema, sluice_error *err)
+                                   const st_schema *schema, const st_view *head, sluice_error *err)
 {
     const st_commit *commit = &generation->commits[index];
     st_json *json = begin_commit(call, generation, index);
@@ -195,9 +196,10 @@ static sluice_status show_document(op_call *call, const st_generation *generatio
     st_json_sha256(json, &generation->schema_identity);
     op_put_array(json, "types");
     for (uint32_t i = 0; i < commit->edit_count; i++) {
-        const st_type_def *type = st_schema_find_table(schema, commit->edits[i].table);
+        const st_type_def *type = schema ? st_schema_find_table(schema, commit->edits[i].table) : NULL;
+        const st_table_entry *entry = head ? st_view_table(head, commit->edits[i].table) : NULL;
         st_json_object(json);
-        op_put_text(json, "type", type ? type->name : "");
+        op_put_text(json, "type", type ? type->name : entry ? entry->name : "");
         op_put_number(json, "rows", commit->edits[i].rows);
         op_put_number(json, "bytes", commit->edits[i].bytes);
         st_json_object_end(json);
@@ -292,6 +294,7 @@ static sluice_status run_show(op_call *call, sluice_error *err)
     st_record record = {0};
     st_generation generation = {0};
     st_schema *schema = NULL;
+    st_view *head = NULL;
     uint64_t number;
     uint32_t index, last;
     sluice_status status;
@@ -307,11 +310,16 @@ static sluice_status run_show(op_call *call, sluice_error *err)
     }
     if (index == ST_INDEX_LAST)
         index = last < generation.commit_count ? last : generation.commit_count - 1;
-    PF_GOTO(status, done, st_schema_fetch(st_graph_volume(graph), &generation.schema_identity, &schema, err));
-    status = show_document(call, &generation, index, schema, err);
+    PF_GOTO(
+        status, done,
+        st_graph_fetch_past_schema(graph, generation.incarnation, number, &generation.schema_identity, &schema, err));
+    if (!schema) /* the head's entries have the last names of all tables, also of dropped ones */
+        PF_GOTO(status, done, st_view_load(graph, log, true, &head, err));
+    status = show_document(call, &generation, index, schema, head, err);
     if (status == SLUICE_OK && call->detail)
         status = show_surroundings(call, graph, branch, &generation.commits[index].id, err);
 done:
+    st_view_free(head);
     st_schema_free(schema);
     st_generation_free(&generation);
     st_record_free(&record);

@@ -5,6 +5,7 @@
 #include "query/graph/graph_impl.h"
 #include "store/schema/extra.h"
 #include "store/schema/grow.h"
+#include "store/schema/large.h"
 #include "store/schema/nearest.h"
 #include "store/schema/placement.h"
 
@@ -20,7 +21,7 @@ sluice_status qy_schema_begin(qy_graph *graph, sluice_error *err)
 {
     if (graph->grown)
         return SLUICE_OK;
-    PF_TRY(st_schema_copy(graph->schema, &graph->grown, err));
+    PF_TRY(st_schema_clone(graph->schema, &graph->grown, err));
     graph->schema = graph->grown;
     return qy_schema_end(graph, SLUICE_OK);
 }

@@ -12,6 +12,7 @@
 #include "platform/check.h"
 #include "platform/sabotage.h"
 #include "store/bucket/bucket.h"
+#include "store/fragment/table_files.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -55,7 +56,7 @@ sluice_status st_output_create(pf_volume *volume, const char *path, st_output *r
     ret_output->staging = aligned_alloc(4096, ST_OUTPUT_CHUNK);
     if (!ret_output->staging)
         return pf_fail_memory(err);
-    sluice_status status = pf_create(volume, path, &ret_output->file, err);
+    sluice_status status = st_table_file_create(volume, path, &ret_output->file, err);
     if (status != SLUICE_OK)
         st_output_abandon(ret_output);
     return status;

@@ -77,8 +77,11 @@ static sluice_status look_at_schema(void *context, const char *name, pf_kind kin
     int length = snprintf(path, sizeof(path), "schema/%s", name);
     if (kind != PF_KIND_FILE || length < 0 || (size_t)length >= sizeof(path))
         return SLUICE_OK;
-    if (st_document_read(found->volume, path, SCHEMA_MAX, &bytes, NULL) == SLUICE_OK &&
-        st_schema_decode(bytes.data, bytes.length, &schema, NULL) == SLUICE_OK) {
+    st_schema_file file;
+    if (st_schema_file_peek(found->volume, name, &file, NULL) == SLUICE_OK && file.kind == ST_SCHEMA_PATCH
+            ? st_schema_fetch(found->volume, &file.digest, &schema, NULL) == SLUICE_OK
+            : st_document_read(found->volume, path, SCHEMA_MAX, &bytes, NULL) == SLUICE_OK &&
+                  st_schema_decode(bytes.data, bytes.length, &schema, NULL) == SLUICE_OK) {
         found->count++;
         if (!found->fullest || size_of(schema) > found->size) {
             st_schema_free(found->fullest);
@@ -111,6 +114,7 @@ sluice_status st_graph_fetch_schema(st_graph *graph, const pf_sha256 *identity, 
 {
     st_schema *other = NULL;
     uint32_t count = 0;
+    graph->last_schema.fetched = *identity;
     sluice_status status = st_schema_fetch(graph->volume, identity, ret_schema, err);
     if (status == SLUICE_OK || !graph->damaged)
         return status;

@@ -5,6 +5,7 @@
 #include "platform/check.h"
 #include "store/graph/internal.h"
 #include "store/schema/grow.h"
+#include "store/schema/large.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -51,9 +52,16 @@ static bool rewrites_types(const st_schema *before, const st_schema *after)
     return false;
 }
 
+static bool is_large(const st_schema *before, const st_schema *after)
+{
+    (void)before;
+    return st_schema_is_large(after);
+}
+
 const st_feature st_features[ST_FEATURE_COUNT] = {
     [ST_FEATURE_DERIVED_IDS] = {"derived-ids", .mark = MARK(0), .used_by = has_derived_ids},
     [ST_FEATURE_REWRITTEN_TYPES] = {"rewritten-types", .readers = true, .mark = MARK(1), .used_by = rewrites_types},
+    [ST_FEATURE_LARGE_SCHEMAS] = {"large-schemas", .readers = true, .used_by = is_large},
 };
 _Static_assert(ST_FEATURE_COUNT <= 8 * sizeof(st_feature_set), "a set has a bit for each feature");
 

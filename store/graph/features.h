@@ -16,7 +16,12 @@
 
 #include "store/graph/graph.h"
 
-typedef enum st_feature_id { ST_FEATURE_DERIVED_IDS, ST_FEATURE_REWRITTEN_TYPES, ST_FEATURE_COUNT } st_feature_id;
+typedef enum st_feature_id {
+    ST_FEATURE_DERIVED_IDS,
+    ST_FEATURE_REWRITTEN_TYPES,
+    ST_FEATURE_LARGE_SCHEMAS,
+    ST_FEATURE_COUNT
+} st_feature_id;
 typedef uint32_t st_feature_set; /* never stored */
 #define ST_FEATURE_BIT(id) ((st_feature_set)1 << (id))
 

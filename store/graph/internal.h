@@ -19,6 +19,7 @@
 #include "store/graph/cut.h"
 #include "store/graph/format.h"
 #include "store/graph/graph.h"
+#include "store/schema/files.h"
 
 #define ST_FORMAT_NEW     "FORMAT.new" /* a graph in the making: becomes FORMAT by its last step */
 #define ST_INFO_FILE      "graph.json"
@@ -72,6 +73,12 @@ struct st_graph {
         pf_file *file;
         uint64_t incarnation;
     } ref;
+    struct st_last_schema { /* schemas.c */
+        st_schema_text text, base;
+        bool is_large;
+        st_schema *decoded; /* NULL: not yet */
+        pf_sha256 fetched;  /* the identity that was read last, whose base probably suits the next patch */
+    } last_schema;
     const st_cut *cut; /* the graph is seen as of this; NULL: as it is */
     st_cut *owned_cut; /* the same, when this handle read it */
     bool borrowed;     /* the volume is another handle's */

@@ -240,6 +240,9 @@ void st_graph_close(st_graph *graph)
     free(graph->old_receipts.items);
     pf_buffer_free(&graph->receipt_index.entries);
     pf_buffer_free(&graph->offered);
+    pf_buffer_free(&graph->last_schema.text.bytes);
+    pf_buffer_free(&graph->last_schema.base.bytes);
+    st_schema_free(graph->last_schema.decoded);
     st_control_free(&graph->now);
     free(graph);
 }

@@ -6,8 +6,6 @@
 #include "store/graph/internal.h"
 #include "store/log/rewind.h"
 
-#define SCHEMA_WAIT_MS 30000
-
 typedef struct graph_transaction {
     st_graph *graph;
     st_transaction_fn *run;
@@ -53,25 +51,4 @@ sluice_status st_graph_transact(st_graph *graph, st_transaction_fn *run, void *c
     const st_transaction transaction = {
         .context = &state, .run = run_once, .undone = forget_changes, .deadline = deadline};
     return st_bucket_transact(graph->volume, &transaction, err);
-}
-
-typedef struct schema_storing {
-    pf_volume *volume;
-    const st_schema *schema;
-    pf_sha256 identity;
-} schema_storing;
-
-static sluice_status store_schema(void *context, sluice_error *err)
-{
-    schema_storing *storing = context;
-    return st_schema_store(storing->volume, storing->schema, &storing->identity, err);
-}
-
-sluice_status st_graph_store_schema(st_graph *graph, const st_schema *schema, pf_sha256 *ret_identity,
-                                    sluice_error *err)
-{
-    schema_storing storing = {.volume = graph->volume, .schema = schema};
-    PF_TRY(st_graph_transact(graph, store_schema, &storing, pf_deadline_in_ms(SCHEMA_WAIT_MS), err));
-    *ret_identity = storing.identity;
-    return SLUICE_OK;
 }

@@ -180,12 +180,7 @@ static sluice_status check_page(branch_walk *walk, const void *bytes, size_t len
     st_table_entry *entries = NULL;
     uint32_t count = 0;
     sluice_error found = {0};
-    pf_sha256 digest = pf_sha256_of(bytes, length);
-    sluice_status status = pf_sha256_equal(&digest, &page->digest)
-                               ? st_state_page_decode(bytes, length, &entries, &count, &found)
-                               : pf_fail(&found, SLUICE_CORRUPT, "a state page has the wrong digest");
-    if (status == SLUICE_OK && count != page->entries)
-        status = pf_fail(&found, SLUICE_CORRUPT, "a state page has the wrong number of entries");
+    sluice_status status = st_state_page_read(bytes, length, page, &entries, &count, &found);
     sluice_status judged = st_verify_judge(walk->verify, walk->object, status, &found, err);
     for (uint32_t i = 0; i < count; i++) {
         if (judged == SLUICE_OK)

@@ -95,10 +95,10 @@ sluice_status st_edit_adopt(st_graph *graph, uint64_t table, const st_table_list
             continue; /* as a fold would drop it; each update of one row leaves such a fragment */
         PF_GOTO(status, failed, adopt_one(graph, table, list, i, stem, &edit.adds[edit.add_count++], err));
     }
-    (void)snprintf(path, sizeof(path), "tables/%llu/deletions", (unsigned long long)table);
-    PF_GOTO(status, failed, pf_sync_dir(st_graph_volume(graph), path, err));
-    (void)snprintf(path, sizeof(path), "tables/%llu/fragments", (unsigned long long)table);
-    PF_GOTO(status, failed, pf_sync_dir(st_graph_volume(graph), path, err));
+    for (size_t i = 0; i < 2 && edit.add_count > 0; i++) { /* an empty table may have no directories */
+        (void)snprintf(path, sizeof(path), "tables/%llu/%s", (unsigned long long)table, i ? "fragments" : "deletions");
+        PF_GOTO(status, failed, pf_sync_dir(st_graph_volume(graph), path, err));
+    }
     *ret_edit = edit;
     return SLUICE_OK;
 failed:

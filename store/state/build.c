@@ -10,6 +10,7 @@
 #include "platform/array.h"
 #include "platform/check.h"
 #include "platform/clock.h"
+#include "store/graph/schemas.h"
 #include "store/state/apply.h"
 #include "store/state/commit_edit.h"
 #include "store/state/fold.h"
@@ -32,7 +33,9 @@ typedef struct generation_build {
     st_entries entries;
     st_schema *new_schema; /* NULL: the head's */
     uint32_t page_capacity;
-    bool in_rows; /* it becomes a row record */
+    bool in_rows;     /* it becomes a row record */
+    bool is_large;    /* store/schema/large.h */
+    size_t page_size; /* 0: not chosen yet */
 } generation_build;
 
 static void build_free(generation_build *build)
@@ -259,6 +262,21 @@ static sluice_status close_range(st_edit_reader *reader, st_table_entry *entry, 
     return SLUICE_OK;
 }
 
+/* The pack becomes the entry's first edit. */
+static sluice_status attach_pack(generation_build *build, const st_fold *fold, st_table_entry *entry, sluice_error *err)
+{
+    st_edit_place place = {
+        .incarnation = build->generation.incarnation, .generation = build->generation.number, .index = ST_PLACE_PACK};
+    PF_ASSERT(entry->page_count == 0);
+    build->space->scratch.length = 0;
+    PF_TRY(st_row_edit_encode(&fold->made, &build->space->scratch, err));
+    PF_TRY(attach_scratch(build, &place.at, err));
+    PF_TRY(PF_RESIZE(entry->edits, (size_t)entry->edit_count + 1, err));
+    memmove(entry->edits + 1, entry->edits, entry->edit_count++ * sizeof place);
+    entry->edits[0] = place;
+    return SLUICE_OK;
+}
+
 /* Folds go last: the state between two commits is computed without them. */
 static sluice_status apply_folds(generation_build *build, st_edit_reader *reader, st_delta *const *deltas,
                                  st_delta *delta, sluice_error *err)
@@ -273,6 +291,8 @@ static sluice_status apply_folds(generation_build *build, st_edit_reader *reader
             !leaves_fragments(build, reader, deltas, fold, entry))
             continue;
         PF_TRY(st_fold_apply(fold, entry, err));
+        if (st_fold_is_packed(fold))
+            PF_TRY(attach_pack(build, fold, entry, err));
         if (fold->substituted)
             PF_TRY(close_range(reader, entry, err));
         PF_TRY(note_changed(build, fold->table, err));
@@ -299,22 +319,28 @@ static sluice_status put_page(generation_build *build, const st_state_page *page
 }
 
 /* A row record refers to a page in a quarter of the bytes, so the best size is half. */
-static size_t page_size(const generation_build *build)
+static size_t page_size(generation_build *build)
 {
-    const size_t size = st_state_page_size(build->entries.items, build->entries.count);
-    return build->in_rows && size > ST_STATE_PAGE_MIN ? size / 2 : size;
+    if (build->page_size == 0)
+        build->page_size = st_state_page_size(build->entries.items, build->entries.count);
+    return build->in_rows && build->page_size > ST_STATE_PAGE_MIN ? build->page_size / 2 : build->page_size;
 }
 
-/* Encodes and attaches entries [first, end) as fresh pages. */
-static sluice_status make_pages(generation_build *build, uint32_t first, uint32_t end, sluice_error *err)
+/* Encodes and attaches entries [first, end) as fresh pages. One page of a large schema that is `rewritten` may grow to
+ * twice the size, or each would soon shed its last entry into a page of its own. */
+static sluice_status make_pages(generation_build *build, uint32_t first, uint32_t end, bool rewritten,
+                                sluice_error *err)
 {
+    st_workspace *space = build->space;
+    const size_t size = page_size(build) << (rewritten && build->is_large && page_size(build) < ST_STATE_PAGE_MAX);
     while (first < end) {
         st_state_page page = {.incarnation = build->generation.incarnation, .generation = build->generation.number};
         build->space->scratch.length = 0;
-        PF_TRY(st_state_page_encode(build->entries.items + first, end - first, page_size(build), &build->space->scratch,
+        PF_TRY(st_state_page_encode(build->entries.items + first, end - first, size, &build->space->scratch,
                                     &page.entries, err));
         page.digest = pf_sha256_of(build->space->scratch.data, build->space->scratch.length);
-        PF_TRY(attach_scratch(build, &page.attachment, err));
+        PF_TRY(st_state_page_attach(&space->scratch, build->is_large ? &space->compressor : NULL, &space->listed,
+                                    build->bytes, &page.attachment, err));
         PF_TRY(put_page(build, &page, err));
         first += page.entries;
     }
@@ -335,7 +361,7 @@ static bool any_changed(const generation_build *build, uint64_t low, uint64_t hi
 static sluice_status place_pages(generation_build *build, uint64_t segment, sluice_error *err)
 {
     const st_view *head = build->head;
-    uint32_t dirty = 0, at = 0, old = 0;
+    uint32_t dirty = 0, dirty_page = 0, at = 0, old = 0;
     for (uint32_t p = 0; p < head->page_count; p++) {
         uint32_t next = old + head->pages[p].entries;
         uint64_t low = p > 0 ? head->tables[old].id : 0;
@@ -344,14 +370,15 @@ static sluice_status place_pages(generation_build *build, uint64_t segment, slui
         while (end < build->entries.count && build->entries.items[end].id <= high)
             end++;
         if (head->pages[p].segment == segment && !any_changed(build, low, high)) {
-            PF_TRY(make_pages(build, dirty, at, err));
+            PF_TRY(make_pages(build, dirty, at, p == dirty_page + 1, err));
             PF_TRY(put_page(build, &head->pages[p], err));
             dirty = end;
+            dirty_page = p + 1;
         }
         at = end;
         old = next;
     }
-    return make_pages(build, dirty, build->entries.count, err);
+    return make_pages(build, dirty, build->entries.count, head->page_count == dirty_page + 1, err);
 }
 
 /* ---- the whole ---- */
@@ -427,7 +454,7 @@ static sluice_status choose_block(generation_build *build, st_delta *const *delt
 }
 
 /* A change of schema is a generation of its own, so that no state between two commits has another schema than its
- * generation. All entries are written anew. */
+ * generation. */
 static sluice_status adopt_schema(generation_build *build, st_graph *graph, st_delta *const *deltas, uint32_t count,
                                   sluice_error *err)
 {
@@ -438,10 +465,15 @@ static sluice_status adopt_schema(generation_build *build, st_graph *graph, st_d
         return SLUICE_OK;
     if (count > 1)
         return pf_fail(err, SLUICE_INTERNAL, "a change of schema in a group");
-    PF_TRY(st_schema_fetch(st_graph_volume(graph), &deltas[0]->new_schema, &build->new_schema, err));
+    PF_TRY(st_graph_fetch_new_schema(graph, &deltas[0]->new_schema, &build->new_schema, err));
     PF_TRY(st_entries_adopt(&build->entries, build->new_schema, err));
-    for (uint32_t i = 0; i < build->entries.count; i++)
-        PF_TRY(note_changed(build, build->entries.items[i].id, err));
+    for (uint32_t i = 0, old = 0; i < build->entries.count; i++) { /* entries are never removed */
+        const st_table_entry *entry = &build->entries.items[i], *before = NULL;
+        if (old < build->head->table_count && build->head->tables[old].id == entry->id)
+            before = &build->head->tables[old++];
+        if (!before || before->name != entry->name || before->live != entry->live) /* an unchanged name is shared */
+            PF_TRY(note_changed(build, entry->id, err));
+    }
     return SLUICE_OK;
 }
 
@@ -452,6 +484,7 @@ sluice_status st_generation_build(st_graph *graph, const st_view *head, st_delta
     generation_build build = {.head = head,
                               .space = st_workspace_of(graph),
                               .bytes = ret_attachments,
+                              .is_large = st_graph_is_large(graph, head->schema),
                               .in_rows = count > 0 && deltas[0]->in_rows};
     st_edit_reader reader = {.graph = graph};
     st_log *log = NULL;
@@ -517,7 +550,7 @@ sluice_status st_generation_build_first(const st_schema *schema, const pf_sha256
     sluice_status status;
     PF_GOTO(status, done, first_commit(&build, commit, err));
     PF_GOTO(status, done, st_entries_make(&build.entries, schema, err));
-    PF_GOTO(status, done, make_pages(&build, 0, build.entries.count, err));
+    PF_GOTO(status, done, make_pages(&build, 0, build.entries.count, false, err));
     PF_GOTO(status, done, st_manifest_encode(&build.generation, NULL, &space.listed, ret_manifest, err));
 done:
     build_free(&build);

@@ -98,7 +98,8 @@ sluice_status st_commit_edit_read(st_graph *graph, const st_record *record, cons
 #define KEPT_NEWEST  16u   /* folded or not: writes that began before them are judged by them */
 #define KEPT_BYTES   ((size_t)1 << 20)  /* of one record at most, */
 #define KEPT_TOTAL   ((size_t)10 << 20) /* and of all */
-/* A *wide* record has a commit that edits many tables. Each table needs it again, so it has a budget of its own. */
+#define TRIM_TABLES  128u               /* entries that trimming visits for each commit, on average */
+/* A *wide* record edits or packs many tables. Each table needs it again, so it has a budget of its own. */
 #define WIDE_EDITS  16u
 #define WIDE_TOTAL  ((size_t)64 << 20)
 #define WIDE_COSTLY ((size_t)256 << 10) /* about a millisecond to check */
@@ -137,7 +138,10 @@ static size_t bytes_of(const st_edit_record *read)
 
 static bool is_wide(const st_edit_record *read)
 {
-    return read->generation.commit_count > 0 && read->generation.commits[0].edit_count >= WIDE_EDITS;
+    const st_generation *generation = &read->generation;
+    return generation->commit_count > 0 && (generation->commits[0].edit_count >= WIDE_EDITS ||
+                                            (read->record.attachments_length > KEPT_BYTES &&
+                                             read->attachments.count >= WIDE_EDITS * generation->commit_count));
 }
 
 static void drop(kept_records *kept, uint64_t at)
@@ -264,7 +268,7 @@ static uint64_t oldest_of_use(const st_view *head, uint64_t from)
 
 void st_records_trim(st_graph *graph, const st_view *head)
 {
-    if (head->generation <= KEPT_NEWEST)
+    if (head->generation <= KEPT_NEWEST || head->generation % (1 + head->table_count / TRIM_TABLES) != 0)
         return;
     uint64_t from = head->generation > KEPT_RECORDS ? head->generation - KEPT_RECORDS : 1;
     /* Down to where the last call has ended. */
@@ -410,10 +414,26 @@ static sluice_status find_edit(st_edit_reader *reader, const st_edit_place *plac
     return SLUICE_OK;
 }
 
+static sluice_status read_pack(st_edit_reader *reader, const st_edit_place *place, uint64_t table,
+                               st_bound_edit *ret_bound, sluice_error *err)
+{
+    static const st_commit_edit no_file = {.attached = true};
+    const st_edit_record *read = NULL;
+    const void *bytes = NULL;
+    size_t length = 0;
+    PF_TRY(open_needed(reader, place, table, &read, err));
+    PF_TRY(st_attachment_get(&read->record, &read->attachments, place->at, &bytes, &length, err));
+    reader->named = &no_file;
+    *ret_bound = (st_bound_edit){.commit = read->generation.head};
+    return decode_row_edit(bytes, length, &(st_commit_edit){.table = table}, &ret_bound->edit, err);
+}
+
 sluice_status st_edit_reader_read(st_edit_reader *reader, const st_edit_place *place, uint64_t table,
                                   st_bound_edit *ret_bound, sluice_error *err)
 {
     const st_edit_record *read = NULL;
+    if (place->index == ST_PLACE_PACK)
+        return read_pack(reader, place, table, ret_bound, err);
     PF_TRY(find_edit(reader, place, table, &read, ret_bound, err));
     return edit_of(reader->graph, read, place->index, place->at, &ret_bound->edit, err);
 }

@@ -1,10 +1,15 @@
 /*
  * Folds (state.h): the edits behind a table's folded list go into its pages. Staged beside a write, named by nothing
  * until a generation takes it; whoever was faster makes it void (st_fold_applies), and it is litter of its attempt.
+ *
+ * Files and their syncs would outweigh the rows of a small table. So under a large schema (store/schema/large.h), the fold of
+ * a small table without files is a *pack*: an edit that adds all its rows, with their ids and commits. The generation that
+ * takes the fold attaches it outside of any commit, and it replaces the folded edits in the table's entry.
  */
 #include "store/state/fold.h"
 #include "platform/array.h"
 #include "platform/check.h"
+#include "store/graph/schemas.h"
 #include "store/state/commit_edit.h"
 #include "store/state/folding.h"
 #include "store/state/page.h"
@@ -16,6 +21,8 @@
 #define FEW_EDITS   4u
 #define BATCH_EDITS 8u /* after which a writer that compacts folds, if it adds a small file */
 #define BATCH_ROWS  16384u
+#define PACK_PLACES 6u                   /* of an entry, from which it is packed: each makes its state page larger */
+#define PACKS_BYTES (UINT64_C(32) << 20) /* in one record */
 
 void st_fold_free(st_fold *fold)
 {
@@ -179,6 +186,24 @@ sluice_status st_fold_stage(st_graph *graph, const st_view *view, uint64_t table
     return stage_at_once(folding, ret_fold, err);
 }
 
+static bool is_small(st_graph *graph, const st_view *view, const st_table_entry *entry)
+{
+    return entry && entry->page_count == 0 && entry->bytes <= ST_PACK_BYTES && st_graph_is_large(graph, view->schema);
+}
+
+sluice_status st_fold_stage_small(st_graph *graph, const st_view *view, const st_delta *delta, uint64_t table,
+                                  const char *stem, st_fold *ret_fold, sluice_error *err)
+{
+    st_folding *folding = NULL;
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < delta->fold_count; i++)
+        bytes += delta->folds[i].page_count == 0 ? delta->folds[i].bytes_in : 0;
+    PF_TRY(st_folding_new(graph, view, table, false, stem, &folding, err));
+    if (bytes < PACKS_BYTES && is_small(graph, view, st_view_table(view, table)))
+        folding->merge = ST_MERGE_PACK;
+    return stage_at_once(folding, ret_fold, err);
+}
+
 sluice_status st_fold_stage_with(st_graph *graph, const st_view *view, const st_edit *substitution, const pf_id *commit,
                                  const char *stem, st_fold *ret_fold, sluice_error *err)
 {
@@ -274,12 +299,17 @@ static st_fold_need need_of(st_graph *graph, const st_view *view, const st_delta
     const st_table_entry *entry = st_view_table(view, edit->table);
     fold_bounds bounds = {ST_FOLD_AT, ST_FOLD_EDITS, ST_FOLD_MUST};
     uint64_t writers = 0; /* of the table, in a group */
+    fold_tail tail = entry && !edit->replace ? measure_tail(entry) : (fold_tail){0};
+    const bool small = tail.edits > 0 && is_small(graph, view, entry);
+    if (small && (edit->out_count > 0 || (entry->edit_count < PACK_PLACES && tail.generations < ST_FOLD_AT)))
+        return ST_FOLD_NOT_DUE;
     for (uint32_t k = 0; k < delta->edit_count; k++) {
         if (k < i && delta->edits[k].edit.table == edit->table)
             return ST_FOLD_NOT_DUE;
         writers += delta->edits[k].edit.table == edit->table;
     }
-    fold_tail tail = entry && !edit->replace ? measure_tail(entry) : (fold_tail){0};
+    if (small)
+        return ST_FOLD_NOW;
     /* Every process that opens the table would check all of such a record again. One that stays has it at hand. */
     if ((tail.edits > 0 && delta->edit_count <= FEW_EDITS && st_records_published(graph) == 0 &&
          st_entry_needs_wide_record(graph, entry)) ||
@@ -333,11 +363,14 @@ sluice_status st_delta_add_folds(st_graph *graph, const st_view *view, st_delta 
         if (need_of(graph, view, delta, i, may_merge, context, &mine) == ST_FOLD_NOT_DUE)
             continue;
         PF_TRY(PF_RESIZE(delta->folds, (size_t)delta->fold_count + 1, err));
+        st_fold *fold = &delta->folds[delta->fold_count];
         st_folding *folding = NULL;
-        PF_TRY(st_folding_new(graph, view, edit->table, merges(edit, mine), stem, &folding, err));
-        if (merges(edit, mine) && delta->compacts)
-            folding->merge = ST_MERGE_BATCHES;
-        PF_TRY(stage_at_once(folding, &delta->folds[delta->fold_count], err));
+        if (merges(edit, mine)) {
+            PF_TRY(st_folding_new(graph, view, edit->table, true, stem, &folding, err));
+            folding->merge = delta->compacts ? ST_MERGE_BATCHES : ST_MERGE_WITH_ATTACHED;
+        }
+        PF_TRY(folding ? stage_at_once(folding, fold, err)
+                       : st_fold_stage_small(graph, view, delta, edit->table, stem, fold, err));
         delta->fold_count++;
     }
     return SLUICE_OK;

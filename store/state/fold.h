@@ -6,6 +6,17 @@
 
 #include "store/state/list.h"
 
+#define ST_PLACE_PACK 65535u /* as the `index` of a place: `at` is the attachment that holds a pack */
+#define ST_PACK_BYTES 32768u /* of the fragments that go into one */
+
+static inline bool st_fold_is_packed(const st_fold *fold)
+{
+    return fold->made.add_count > 0 && fold->made.adds[0].fragment.attached;
+}
+
+/* st_fold_stage without merging, but the fold is a pack if the table allows it and the delta has room for one more. */
+sluice_status st_fold_stage_small(st_graph *graph, const st_view *view, const st_delta *delta, uint64_t table,
+                                  const char *stem, st_fold *ret_fold, sluice_error *err);
 /* Applies the published edits at these places to a list (materialise.c). */
 sluice_status st_list_apply_places(st_list *list, const st_edit_place *places, uint32_t count, sluice_error *err);
 /* Moves rows of attached fragments, and with `merge` those of small ones at the end, into a fragment of their own that
@@ -14,6 +25,7 @@ sluice_status st_list_apply_places(st_list *list, const st_edit_place *places, u
 typedef struct st_row_mover st_row_mover;
 typedef enum st_merging {
     ST_MERGE_NONE,
+    ST_MERGE_PACK,          /* none either; but a small table without files becomes a pack (fold.c) */
     ST_MERGE_WITH_ATTACHED, /* the fragments that the attached rows outweigh */
     ST_MERGE_BATCHES        /* also fragments of about equal size */
 } st_merging;

@@ -11,6 +11,7 @@
 #include "store/fragment/attached.h"
 #include "store/fragment/fragment_format.h"
 #include "store/fragment/key.h"
+#include "store/fragment/row_block.h"
 #include "store/state/fold.h"
 #include "store/state/layout.h"
 #include "store/state/list_edit.h"
@@ -42,6 +43,7 @@ typedef struct st_row_mover {
     const st_schema *schema;
     const st_type_def *type;
     const char *stem;
+    bool packs;
     pf_id commit; /* of the new fragment; each row has its own in the column */
     moving *items;
     uint32_t count;
@@ -319,6 +321,23 @@ static sluice_status sync_folder(const fold_rows *fold, const char *folder, slui
     return pf_sync_dir(st_graph_volume(fold->list->graph), path, err);
 }
 
+/* Clears `packs` if the rows have grown too large, by their ids or by added columns. */
+static sluice_status pack(fold_rows *fold, st_edit_add *add, sluice_error *err)
+{
+    st_edit_add packed = {.fragment = {.rows = fold->row_count, .explicit_ids = true},
+                          .low = fold->rows[0].id,
+                          .high = fold->rows[fold->row_count - 1].id};
+    (void)snprintf(packed.fragment.name, sizeof packed.fragment.name, "%s.arrow", fold->stem);
+    PF_TRY(st_row_block_encode(fold->written, fold->views, fold->layout + 2, &packed.fragment, err));
+    fold->result->bytes_in = packed.fragment.bytes;
+    fold->packs = packed.fragment.bytes <= ST_ATTACHED_EDIT_MAX;
+    if (fold->packs)
+        *add = packed;
+    else
+        st_fragment_drop_content(&packed.fragment);
+    return SLUICE_OK;
+}
+
 static sluice_status write_fragment(fold_rows *fold, sluice_error *err)
 {
     st_edit_add *add = &fold->result->made.adds[0];
@@ -329,6 +348,10 @@ static sluice_status write_fragment(fold_rows *fold, sluice_error *err)
     for (uint32_t i = 0; i < fold->layout + 2; i++)
         st_builder_view(fold->builders[i], &fold->views[i]);
     fold->result->made.add_count = 1; /* from here on what it holds is freed with it */
+    if (fold->packs)
+        PF_TRY(pack(fold, add, err));
+    if (fold->packs)
+        return SLUICE_OK;
     (void)snprintf(name, sizeof(name), "%s.arrow", fold->stem);
     PF_TRY(st_fragment_create(st_graph_volume(fold->list->graph), fold->list->table, name, fold->written,
                               fold->layout + 2, false, &writer, err));
@@ -347,7 +370,7 @@ static sluice_status write_fragment(fold_rows *fold, sluice_error *err)
 static sluice_status write_runs(fold_rows *fold, sluice_error *err)
 {
     st_edit_add *add = &fold->result->made.adds[0];
-    if (fold->row_count == 0)
+    if (fold->row_count == 0 || fold->packs)
         return SLUICE_OK;
     add->runs = calloc((size_t)fold->type->unique_count + 3, sizeof(*add->runs));
     if (!add->runs)
@@ -411,7 +434,7 @@ static sluice_status replace_items(fold_rows *fold, sluice_error *err)
 {
     const st_edit *made = &fold->result->made;
     take_out(fold);
-    if (made->add_count == 0)
+    if (made->add_count == 0 || fold->packs)
         return SLUICE_OK;
     sluice_error cause = {0};
     sluice_status status = put_in(fold, &made->adds[0], &fold->commit, &cause);
@@ -484,7 +507,12 @@ sluice_status st_row_mover_new(st_list *list, const st_schema *schema, st_mergin
     *mover = (st_row_mover){.result = fold, .list = list, .schema = schema, .stem = stem, .type = type};
     sluice_status status = choose_attached(mover, err);
     const bool attached = mover->count > 0;
-    if (status == SLUICE_OK && merge != ST_MERGE_NONE)
+    uint64_t listed = 0;
+    for (uint32_t i = 0; i < list->root.count; i++)
+        listed += list->root.children[i].count;
+    PF_ASSERT(merge != ST_MERGE_PACK || fold->base_count == 0);
+    mover->packs = merge == ST_MERGE_PACK && mover->count == listed;
+    if (status == SLUICE_OK && merge > ST_MERGE_PACK)
         status = choose_small(mover, merge, err);
     if (status == SLUICE_OK && (attached || mover->count > 1))
         *ret_mover = mover;

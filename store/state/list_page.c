@@ -6,6 +6,7 @@
 #include "platform/reason.h"
 #include "store/format/document.h"
 #include "store/fragment/sealed.h"
+#include "store/fragment/table_files.h"
 #include "store/state/list.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -79,7 +80,7 @@ sluice_status st_list_file_write(pf_volume *volume, uint64_t table, const char *
     char path[160];
     pf_file *handle = NULL;
     staged_path(table, file, path);
-    PF_TRY(pf_create(volume, path, &handle, err));
+    PF_TRY(st_table_file_create(volume, path, &handle, err));
     sluice_status status = pf_write(handle, 0, content->data, content->length, err);
     if (status == SLUICE_OK)
         status = pf_sync(handle, err);

@@ -93,7 +93,7 @@ static sluice_status walk_page(const object_walk *walk, const void *bytes, size_
 {
     st_table_entry *entries = NULL;
     uint32_t count = 0;
-    sluice_status status = st_state_page_decode(bytes, length, &entries, &count, err);
+    sluice_status status = st_state_page_read(bytes, length, NULL, &entries, &count, err);
     for (uint32_t i = 0; i < count && status == SLUICE_OK; i++) {
         st_gone gone = {0};
         if (walk->standing)

@@ -7,10 +7,12 @@
  * number).
  */
 #include "platform/check.h"
+#include "store/graph/schemas.h"
 #include "store/state/manifest_parts.h"
 #include "store/state/page.h"
 #include <stdlib.h>
 #include <string.h>
+#include <zstd.h>
 
 void st_opening_free(st_opening *opening)
 {
@@ -119,6 +121,8 @@ typedef struct opening_build {
     st_attachments attachments;
     pf_buffer *bytes; /* of the attachments */
     pf_buffer page;
+    bool compresses;
+    ZSTD_CCtx *compressor;
 } opening_build;
 
 static void build_free(opening_build *build)
@@ -126,14 +130,15 @@ static void build_free(opening_build *build)
     st_opening_free(&build->opening);
     st_attachments_free(&build->attachments);
     pf_buffer_free(&build->page);
+    ZSTD_freeCCtx(build->compressor);
 }
 
 static sluice_status add_page(opening_build *build, const st_state_page *page, sluice_error *err)
 {
     st_opening *opening = &build->opening;
     opening->pages[opening->page_count] = *page;
-    PF_TRY(st_attach(&build->attachments, build->bytes, build->page.data, build->page.length,
-                     &opening->places[opening->page_count], err));
+    PF_TRY(st_state_page_attach(&build->page, build->compresses ? &build->compressor : NULL, &build->attachments,
+                                build->bytes, &opening->places[opening->page_count], err));
     opening->page_count++;
     return SLUICE_OK;
 }
@@ -211,7 +216,7 @@ static sluice_status start(opening_build *build, const st_view *view, sluice_err
 sluice_status st_opening_build(st_graph *graph, st_log *log, const st_view *head, pf_buffer *ret_manifest,
                                pf_buffer *ret_attachments, sluice_error *err)
 {
-    opening_build build = {.bytes = ret_attachments};
+    opening_build build = {.bytes = ret_attachments, .compresses = st_graph_is_large(graph, head->schema)};
     st_opening before = {0};
     st_receipt_table receipts = {0};
     sluice_status status;

@@ -3,10 +3,12 @@
  */
 #include "store/state/page.h"
 #include "platform/array.h"
+#include "platform/bytes.h"
 #include "platform/check.h"
 #include "store/state/places.h"
 #include <stdlib.h>
 #include <string.h>
+#include <zstd.h>
 
 #define ENTRIES_STEP 256u
 
@@ -347,4 +349,49 @@ sluice_status st_state_page_decode(const void *bytes, size_t length, st_table_en
 {
     page into = {entries, count, *count};
     return st_document_decode(bytes, length, read_document, write_document, &into, err);
+}
+
+/* ---- attachments ---- */
+
+sluice_status st_state_page_attach(pf_buffer *text, ZSTD_CCtx **context, st_attachments *list, pf_buffer *bytes,
+                                   uint32_t *ret_number, sluice_error *err)
+{
+    if (!context || text->length > ST_STATE_PAGE_MAX)
+        return st_attach(list, bytes, text->data, text->length, ret_number, err);
+    size_t size = ZSTD_compressBound(text->length);
+    PF_TRY(pf_buffer_reserve(text, size, err));
+    if (!*context && !(*context = ZSTD_createCCtx()))
+        return pf_fail_memory(err);
+    size = ZSTD_compressCCtx(*context, text->data + text->length, size, text->data, text->length, 1);
+    return ZSTD_isError(size) ? pf_fail_memory(err)
+                              : st_attach(list, bytes, text->data + text->length, size, ret_number, err);
+}
+
+static sluice_status fail_unexpected(const st_state_page *expected, const char *what, sluice_error *err)
+{
+    return pf_fail(err, SLUICE_CORRUPT, "a state page of generation %llu has the wrong %s",
+                   (unsigned long long)expected->generation, what);
+}
+
+sluice_status st_state_page_read(const void *bytes, size_t length, const st_state_page *expected,
+                                 st_table_entry **entries, uint32_t *count, sluice_error *err)
+{
+    char text[ST_STATE_PAGE_MAX];
+    const uint32_t before = *count;
+    if (length >= sizeof(uint32_t) && pf_get_u32(bytes) == ZSTD_MAGICNUMBER) {
+        ZSTD_DCtx *context = ZSTD_createDCtx();
+        if (!context)
+            return pf_fail_memory(err);
+        length = ZSTD_decompressDCtx(context, text, sizeof text, bytes, length);
+        bytes = text;
+        ZSTD_freeDCtx(context);
+        if (ZSTD_isError(length))
+            return damaged("it cannot be decompressed", err);
+    }
+    const pf_sha256 digest = expected ? pf_sha256_of(bytes, length) : (pf_sha256){0};
+    if (expected && !pf_sha256_equal(&digest, &expected->digest))
+        return fail_unexpected(expected, "digest", err);
+    PF_TRY(st_state_page_decode(bytes, length, entries, count, err));
+    return expected && *count - before != expected->entries ? fail_unexpected(expected, "number of entries", err)
+                                                            : SLUICE_OK;
 }

@@ -1,6 +1,7 @@
 /*
  * State pages: table entries as canonical JSON ("sluice-state/1", with spans of edits "/2", with ranges "/3"), attached to
- * records. A page is at most ST_STATE_PAGE_MAX bytes, unless one entry alone is more.
+ * records. A page is at most ST_STATE_PAGE_MAX bytes, unless one entry alone is more. Under a large schema
+ * (store/schema/large.h) its attachment is a Zstandard frame. Its digest is always that of the text.
  */
 #ifndef STORE_STATE_PAGE_H
 #define STORE_STATE_PAGE_H
@@ -20,6 +21,13 @@ sluice_status st_state_page_encode(const st_table_entry *entries, uint32_t count
 /* Appends the entries of a page to *entries (realloc'd). Ids must ascend, also across pages. */
 sluice_status st_state_page_decode(const void *bytes, size_t length, st_table_entry **entries, uint32_t *count,
                                    sluice_error *err);
+/* Attaches the text of a page, compressed if `context` is not NULL. *context starts as NULL; free it with ZSTD_freeCCtx. */
+struct ZSTD_CCtx_s;
+sluice_status st_state_page_attach(pf_buffer *text, struct ZSTD_CCtx_s **context, st_attachments *list,
+                                   pf_buffer *bytes, uint32_t *ret_number, sluice_error *err);
+/* st_state_page_decode for an attachment, which is checked against `expected` unless that is NULL. */
+sluice_status st_state_page_read(const void *bytes, size_t length, const st_state_page *expected,
+                                 st_table_entry **entries, uint32_t *count, sluice_error *err);
 void st_table_entry_free(st_table_entry *entry); /* its insides */
 /* A copy that shares its insides; who changes these of either makes them its own first. */
 sluice_status st_table_entry_share(st_table_entry *from, st_table_entry *ret_to, sluice_error *err);

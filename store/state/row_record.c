@@ -366,11 +366,12 @@ sluice_status st_row_changes_decode(const void *bytes, size_t length, st_changes
 sluice_status st_row_delta_encode(const st_delta *delta, pf_buffer *buffer, sluice_error *err)
 {
     st_binary_writer *out = &(st_binary_writer){.buffer = buffer};
-    PF_ALWAYS(pf_id_is_nil(&delta->commit.parents[1]) && delta->commit.rejected == 0 &&
-              pf_sha256_equal(&delta->new_schema, &(pf_sha256){0}));
+    PF_ALWAYS(pf_id_is_nil(&delta->commit.parents[1]) && delta->commit.rejected == 0);
     WRITE_FIELD(out, delta->commit.operation);
     write_planned(out, &delta->commit);
     WRITE_FIELD(out, delta->schema_identity);
+    if (st_delta_changes_schema(delta))
+        WRITE_FIELD(out, delta->new_schema);
     st_write_number(out, delta->edit_count);
     PF_TRY(st_write_end(out, err));
     for (uint32_t i = 0; i < delta->edit_count; i++)

@@ -159,7 +159,6 @@ static sluice_status read_page(page_source *source, st_state_page *page, bool op
 {
     const void *bytes = NULL;
     size_t length = 0;
-    uint32_t before = entries->count;
     bool known = false;
     if (source->known && !opening_first)
         PF_TRY(take_known_page(source->known, page, entries, &known, err));
@@ -175,15 +174,7 @@ static sluice_status read_page(page_source *source, st_state_page *page, bool op
     } else {
         return hand_on(&probe, err);
     }
-    pf_sha256 digest = pf_sha256_of(bytes, length);
-    if (!pf_sha256_equal(&digest, &page->digest))
-        return pf_fail(err, SLUICE_CORRUPT, "a state page of generation %llu has the wrong digest",
-                       (unsigned long long)page->generation);
-    PF_TRY(st_state_page_decode(bytes, length, &entries->items, &entries->count, err));
-    if (entries->count - before != page->entries)
-        return pf_fail(err, SLUICE_CORRUPT, "a state page of generation %llu has the wrong number of entries",
-                       (unsigned long long)page->generation);
-    return SLUICE_OK;
+    return st_state_page_read(bytes, length, page, &entries->items, &entries->count, err);
 }
 
 /* Reads view->pages into view->tables. */
@@ -347,7 +338,7 @@ static sluice_status new_view(st_view **ret_view, sluice_error *err)
     return *ret_view ? SLUICE_OK : pf_fail_memory(err);
 }
 
-sluice_status st_view_load(st_graph *graph, st_log *log, bool refresh, st_view **ret_view, sluice_error *err)
+static sluice_status load_head(st_graph *graph, st_log *log, bool refresh, st_view **ret_view, sluice_error *err)
 {
     page_source source = {.graph = graph, .log = log};
     st_view *view = NULL;
@@ -370,6 +361,21 @@ done:
     source_free(&source);
     st_view_free(view);
     return status;
+}
+
+/* The tail that the handle knows is not pinned. If it has expired, gc may have removed its schema. */
+sluice_status st_view_load(st_graph *graph, st_log *log, bool refresh, st_view **ret_view, sluice_error *err)
+{
+    for (uint64_t tried = 0;; refresh = true) {
+        bool expired = false;
+        const sluice_status status = load_head(graph, log, refresh, ret_view, err);
+        if (status != SLUICE_CORRUPT || tried == st_log_end(log).number)
+            return status;
+        tried = st_log_end(log).number;
+        if (st_graph_is_collected(graph, st_log_incarnation(log), tried, &expired, NULL) != SLUICE_OK || !expired)
+            return status;
+        pf_error_clear(err);
+    }
 }
 
 sluice_status st_view_load_partial(st_graph *graph, st_log *log, uint64_t generation, st_view **ret_view,

@@ -6,6 +6,7 @@
 #include "store/fragment/attached.h"
 #include "store/state/page.h"
 #include <stdlib.h>
+#include <zstd.h>
 
 #define MANIFEST_BYTES 8192u /* more than most have */
 
@@ -23,6 +24,7 @@ void st_workspace_free(st_workspace *space)
     pf_buffer_free(&space->changed);
     pf_buffer_free(&space->texts);
     pf_buffer_free(&space->scratch);
+    ZSTD_freeCCtx(space->compressor);
     for (uint32_t i = 0; i < ST_KEPT_ENCODERS; i++)
         forget_encoder(&space->encoders[i]);
 }

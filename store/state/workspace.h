@@ -22,6 +22,7 @@ typedef struct st_workspace {
     pf_buffer changed;                          /* ids of the tables whose entry is another now */
     pf_buffer texts;                            /* an st_commit_text for each commit */
     pf_buffer scratch;                          /* a state page */
+    struct ZSTD_CCtx_s *compressor;             /* of state pages */
     st_kept_encoder encoders[ST_KEPT_ENCODERS]; /* of attached fragments; kept between uses */
 } st_workspace;
 

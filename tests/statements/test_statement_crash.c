@@ -11,11 +11,13 @@ static const char look[] =
 
 static const struct crash_scene {
     const char *text;
-    bool staged;
+    bool staged, large;
 } scenes[] = {
-    {"MATCH (a:A {n: 0}) SET a.n = a.n + 1", false},
-    {"MATCH (a:A {n: 0}) SET a.n = a.n + 1, a.more = true CREATE (a)-[:U]->(:B {n: 20})", false},
-    {"MATCH (a:A {n: 10}) DETACH DELETE a CREATE (:B {n: 20})", true},
+    {"MATCH (a:A {n: 0}) SET a.n = a.n + 1", false, false},
+    {"MATCH (a:A {n: 0}) SET a.n = a.n + 1, a.more = true CREATE (a)-[:U]->(:B {n: 20})", false, false},
+    {"MATCH (a:A {n: 10}) DETACH DELETE a CREATE (:B {n: 20})", true, false},
+    {"MATCH (a:A {n: 0}) SET a.more = true CREATE (a)-[:U]->(:B {n: 20})", false, true},
+    {"CREATE (:B {n: 20})", true, true},
 };
 
 static const struct crash_fate {
@@ -80,6 +82,7 @@ static void a_statement_that_dies_at_any_call_is_whole_or_not_there(void **state
     sluice_error err = {0};
     (void)state;
     for (const struct crash_scene *scene = scenes; scene < scenes + sizeof scenes / sizeof *scenes; scene++) {
+        assert_int_equal(setenv("SLUICE_TEST_LARGE_SCHEMAS", scene->large ? "1" : "0", 1), 0);
         pf_sim_disk *origin = statement_disk(OPEN_SCHEMA, setup), *done = NULL;
         assert_int_equal(setenv("SLUICE_NO_ATTACH", scene->staged ? "1" : "0", 1), 0);
         ASSERT_OK(pf_sim_disk_clone(origin, 1, &done, &err));

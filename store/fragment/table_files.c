@@ -1,0 +1,44 @@
+/* See table_files.h. */
+#include "store/fragment/table_files.h"
+#include "store/schema/grow.h"
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+sluice_status st_directory_make(pf_volume *volume, const char *path, sluice_error *err)
+{
+    sluice_error probe = {0};
+    sluice_status status = pf_make_folder(volume, path, &probe);
+    if (status == SLUICE_OK || status == SLUICE_ALREADY_EXISTS)
+        return SLUICE_OK;
+    if (err)
+        *err = probe;
+    return status;
+}
+
+sluice_status st_table_directories_make(pf_volume *volume, uint64_t table, sluice_error *err)
+{
+    static const char *const folders[] = {"keys", "deletions", "indexes", "lists", "fragments"};
+    char parent[48], path[64];
+    (void)snprintf(parent, sizeof(parent), "tables/%llu", (unsigned long long)table);
+    PF_TRY(st_directory_make(volume, parent, err));
+    for (size_t i = 0; i < sizeof(folders) / sizeof(folders[0]); i++) {
+        (void)snprintf(path, sizeof(path), "%s/%s", parent, folders[i]);
+        PF_TRY(st_directory_make(volume, path, err));
+    }
+    PF_TRY(pf_sync_dir(volume, parent, err));
+    return pf_sync_dir(volume, "tables", err);
+}
+
+sluice_status st_table_file_create(pf_volume *volume, const char *path, pf_file **ret_file, sluice_error *err)
+{
+    const sluice_status status = pf_create(volume, path, ret_file, err);
+    if (status != SLUICE_NOT_FOUND || strncmp(path, "tables/", strlen("tables/")) != 0)
+        return status;
+    const uint64_t table = strtoull(path + strlen("tables/"), NULL, 10);
+    if (table < ST_DERIVED_ID_FIRST)
+        return status;
+    pf_error_clear(err);
+    PF_TRY(st_table_directories_make(volume, table, err));
+    return pf_create(volume, path, ret_file, err);
+}

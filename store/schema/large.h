@@ -1,0 +1,23 @@
+/*
+ * A *large* schema is an open one with hundreds of types or rules that also needs format 5. It changes often, and most of its
+ * tables are small. So it is stored differently, under the required feature "large-schemas":
+ *
+ *   its file is a patch                                 store/schema/files.h
+ *   state pages are compressed                          store/state/page.h
+ *   small tables are compacted within the log           store/state/fold.c
+ *   a table gets its directories with its first file    store/fragment/table_files.h
+ *   a statement that changes it needs no intent         adapters/query/effect.c
+ *
+ * Only writers ask. Readers accept each of these forms under any schema.
+ */
+#ifndef STORE_SCHEMA_LARGE_H
+#define STORE_SCHEMA_LARGE_H
+
+#include "store/schema/schema.h"
+
+/* In builds with failpoints, SLUICE_TEST_LARGE_SCHEMAS=1 makes every open schema large. */
+bool st_schema_is_large(const st_schema *schema);
+/* st_schema_copy without its checks and their cost: for a schema that was decoded, and perhaps grown (grow.h). */
+sluice_status st_schema_clone(const st_schema *schema, st_schema **ret_clone, sluice_error *err);
+
+#endif
