@@ -1,0 +1,88 @@
+"""One run of the part "labels". Prints a line for each measure.
+
+    bench_labels.py facts GRAPH COUNT PER_COMMIT LABELS TYPES [shared]
+    bench_labels.py model GRAPH LABELS WRITES
+"""
+
+from __future__ import annotations
+
+import os
+import random
+import statistics
+import sys
+import time
+
+import sluice
+from peers.python_peer import show
+
+SHARED = {"open": True, "nodes": {"Node": {"shared": True, "key": "_id", "properties": {"_id": "int64"}}}}
+
+
+def show_disk(name: str, path: str) -> None:
+    blocks = sum(os.lstat(os.path.join(top, entry)).st_blocks
+                 for top, directories, files in os.walk(path) for entry in directories + files)
+    show(name, "MB", blocks * 512 / 1e6)
+
+
+def finish_load(graph: sluice.Graph, path: str, began: float) -> None:
+    show("time", "s", time.perf_counter() - began)
+    show("processor time", "s", time.process_time())
+    show_disk("disk", path)
+    began = time.perf_counter()
+    graph.optimize()
+    graph.gc(keep=1)
+    show("optimize and gc", "s", time.perf_counter() - began)
+    show_disk("disk after gc", path)
+
+
+def run_facts(path: str, count: int, per_commit: int, labels: int, types: int, shared: bool) -> None:
+    dice, facts = random.Random(1), set()
+
+    def merge_fact(target: sluice.Graph | sluice.Transaction) -> None:
+        a, b, kind = dice.randrange(count // 10), dice.randrange(count // 10), int(dice.random() * types)
+        facts.add((a, b, kind))
+        target.query(f"MERGE (a:L{a % labels} {{name: $a}}) MERGE (b:L{b % labels} {{name: $b}}) "
+                     f"MERGE (a)-[:R{kind}]->(b)", {"a": f"entity {a}", "b": f"entity {b}"})
+
+    began = time.perf_counter()
+    with sluice.Graph.create(path, SHARED if shared else None) as graph:
+        for label in range(labels):
+            graph.query(f"CREATE CONSTRAINT FOR (n:L{label}) REQUIRE n.name IS UNIQUE")
+        for _ in range(count // per_commit):
+            if per_commit == 1:
+                merge_fact(graph)
+                continue
+            with graph.transaction() as transaction:
+                for _ in range(per_commit):
+                    merge_fact(transaction)
+        finish_load(graph, path, began)
+        assert graph.query("MATCH ()-[r]->() RETURN count(r)").single()[0] == len(facts)
+
+
+def run_model(path: str, labels: int, writes: int) -> None:
+    """Four indexes for each label, and a node for each of three times as many combinations. Each statement is a commit."""
+    create = "CREATE (:%s {p0: $text, p1: $text, p2: $text, p3: $text})"
+    began = time.perf_counter()
+    with sluice.Graph.create(path) as graph:
+        for i in range(4 * labels):
+            graph.query(f"CREATE INDEX FOR (n:L{i // 4}) ON (n.p{i % 4})")
+        for i in range(3 * labels):
+            graph.query(create % ":".join(f"L{(i // 3 + k) % labels}" for k in range(1 + i % 3)),
+                        {"text": f"node {i}"})
+        finish_load(graph, path, began)
+        for name, label in (("first", 0), ("last", labels - 1)):
+            times = []
+            for i in range(writes):
+                began = time.perf_counter()
+                graph.query(create % f"L{label}", {"text": f"{name} {i}"})
+                times.append(time.perf_counter() - began)
+            show(f"write to the {name} label", "ms", 1e3 * statistics.median(times))
+        assert graph.query("MATCH (n) RETURN count(n)").single()[0] == 3 * labels + 2 * writes
+
+
+if __name__ == "__main__":
+    numbers = [int(argument) for argument in sys.argv[3:7]]
+    if sys.argv[1] == "facts":
+        run_facts(sys.argv[2], numbers[0], numbers[1], numbers[2], numbers[3], "shared" in sys.argv[7:])
+    else:
+        run_model(sys.argv[2], *numbers)
