@@ -3,17 +3,15 @@
  */
 #include "lib/snapshot.h"
 #include "platform/event.h"
-#include "store/read/extra_scan.h"
 #include "store/read/split.h"
 
 /* A stream has no warnings, so this one goes to the log. */
-static sluice_status warn_of_extra(sluice_snapshot *snapshot, const st_type_def *type, sluice_error *err)
+static sluice_status warn_of_omitted(sluice_snapshot *snapshot, st_source *source, sluice_error *err)
 {
-    const char *name = NULL;
     pf_note event;
     if (pf_note_wanted(SLUICE_LEVEL_WARN))
-        PF_TRY(st_extra_search(snapshot->snapshot, type, NULL, &name, err));
-    if (name) {
+        PF_TRY(st_source_describe(source, err));
+    if (source->omitted) {
         pf_note_begin(&event, SLUICE_LEVEL_WARN, "values-in-extra", "a scan reads values that are in _extra as null");
         pf_note_id(&event, "graph", st_graph_id(snapshot->graph->graph));
         pf_note_send(&event);
@@ -26,11 +24,15 @@ static sluice_status open_stream(sluice_snapshot *snapshot, const char *type, co
                                  const st_stream_options *options, struct ArrowArrayStream *ret_stream,
                                  sluice_error *err)
 {
-    const st_type_def *def = NULL;
-    PF_TRY(st_snapshot_type(snapshot->snapshot, type, &def, err));
-    /* The search for the warning reads the entire table, so sluice_splits does it once for all splits. */
-    PF_TRY(split ? st_split_check(split, snapshot->snapshot, def, err) : warn_of_extra(snapshot, def, err));
-    PF_TRY(st_scan_stream_split(snapshot->snapshot, def, split, options, ret_stream, err));
+    st_source *source = NULL;
+    PF_TRY(st_source_open(snapshot->snapshot, type, ST_WANT_ANY, &source, err));
+    /* sluice_splits warns once for all splits. */
+    const sluice_status status = split ? st_split_check(split, source, err) : warn_of_omitted(snapshot, source, err);
+    if (status != SLUICE_OK) {
+        st_source_close(source);
+        return status;
+    }
+    PF_TRY(st_source_stream(source, split, options, ret_stream, err));
     return lib_stream_wrap(snapshot, ret_stream, err);
 }
 
@@ -86,7 +88,7 @@ sluice_status sluice_scan_split(sluice_snapshot *snapshot, const char *type, con
 sluice_status sluice_splits(sluice_snapshot *snapshot, const char *type, uint32_t count, char **ret_lines,
                             size_t *ret_length, sluice_error *err)
 {
-    const st_type_def *def = NULL;
+    st_source *source = NULL;
     pf_buffer lines = {0};
     PF_TRY(lib_need(ret_lines, "ret_lines", err));
     *ret_lines = NULL;
@@ -94,9 +96,11 @@ sluice_status sluice_splits(sluice_snapshot *snapshot, const char *type, uint32_
         *ret_length = 0;
     LIB_ENTER_SNAPSHOT(snapshot, err);
     PF_TRY(lib_need(type, "the type", err));
-    PF_TRY(st_snapshot_type(snapshot->snapshot, type, &def, err));
-    PF_TRY(warn_of_extra(snapshot, def, err));
-    sluice_status status = st_splits_write(snapshot->snapshot, def, count, &lines, err);
+    PF_TRY(st_source_open(snapshot->snapshot, type, ST_WANT_ANY, &source, err));
+    sluice_status status = warn_of_omitted(snapshot, source, err);
+    if (status == SLUICE_OK)
+        status = st_splits_write(source, count, &lines, err);
+    st_source_close(source);
     if (status == SLUICE_OK)
         return lib_give(&lines, ret_lines, ret_length, err);
     pf_buffer_free(&lines);

@@ -586,7 +586,11 @@ static sluice_status warn_of_scanned(const sql_session *session, sluice_error *e
         if (!session->tables[i].scanned)
             continue;
         PF_TRY(op_warn_of_extra(session->call, &schema->types[i], err));
-        PF_TRY(op_warn_of_labels(session->call, &schema->types[i], err));
+        st_source *source = NULL;
+        PF_TRY(st_source_open(session->call->snapshot, schema->types[i].name, ST_WANT_ANY, &source, err));
+        const sluice_status status = op_warn_of_source(session->call, source, err);
+        st_source_close(source);
+        PF_TRY(status);
     }
     return SLUICE_OK;
 }

@@ -1,23 +1,35 @@
 /*
- * count: the number of rows of one type, or of each.
+ * count: the number of rows of one type or label, or of each type.
  */
 #include "ops/operation.h"
 #include "ops/read/label_warning.h"
 
 static const op_field fields[] = {OP_TYPE_FIELD(0), OP_SNAPSHOT_FIELDS, {0}};
 
+static sluice_status count_source(op_call *call, sluice_error *err)
+{
+    st_source *source = NULL;
+    uint64_t rows = 0;
+    sluice_status status;
+    PF_TRY(st_source_open(call->snapshot, op_text(call, "type"), ST_WANT_ANY, &source, err));
+    PF_GOTO(status, done, op_warn_of_source(call, source, err));
+    PF_GOTO(status, done, st_source_count(source, &rows, err));
+    op_put_number(op_begin(call), source->name, rows);
+    status = op_end(call, err);
+done:
+    st_source_close(source);
+    return status;
+}
+
 static sluice_status run_count(op_call *call, sluice_error *err)
 {
-    const st_type_def *only;
-    PF_TRY(op_pin_type(call, &only, err));
+    PF_TRY(op_pin(call, err));
+    if (op_given(call, "type"))
+        return count_source(call, err);
     const st_schema *schema = st_snapshot_view(call->snapshot)->schema;
-    if (only) /* a list of all types shows by itself that it is not one of labels */
-        PF_TRY(op_warn_of_labels(call, only, err));
     st_json *json = op_begin(call);
     for (uint32_t i = 0; i < schema->type_count; i++) {
         uint64_t rows;
-        if (only && only != &schema->types[i])
-            continue;
         PF_TRY(st_snapshot_count(call->snapshot, &schema->types[i], &rows, err));
         op_put_number(json, schema->types[i].name, rows);
     }

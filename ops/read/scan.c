@@ -1,15 +1,14 @@
 /*
- * scan: the rows of a type, with a projection and a filter. Rows stream, through an external sort if ordered.
+ * scan: the rows of a type or label, with a projection and a filter. Rows stream, through an external sort if ordered.
  */
 #include "ops/operation.h"
 #include "ops/output/rows.h"
 #include "ops/pool.h"
 #include "ops/query/statement.h"
-#include "ops/read/extra_warning.h"
+#include "ops/read/label_warning.h"
 #include "ops/summary.h"
 #include "store/read/row_sort.h"
 #include "store/read/selection.h"
-#include "store/schema/nearest.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -33,11 +32,9 @@ static const op_field fields[] = {
     {0},
 };
 
-/* Columns are numbered as in the type's layout. What is scanned is what is printed or sorted by. */
+/* Columns are numbered as in the source. What is scanned is what is printed or sorted by. */
 typedef struct scan_plan {
-    const st_type_def *type;
-    st_column_spec *specs; /* the layout */
-    uint32_t spec_count;
+    st_source *source;
     bool *needed;
     uint32_t *printed; /* columns to print, in order */
     uint32_t printed_count;
@@ -45,9 +42,11 @@ typedef struct scan_plan {
     uint32_t *scanned; /* columns asked of the store */
     uint32_t scanned_count;
     const st_column_spec **printed_specs;
-    const st_column **columns;         /* of the batch at hand, by layout */
+    const st_column **columns;         /* of the batch at hand, by number */
     const st_column **printed_columns; /* the same, as printed */
-    st_filter *filter;
+    st_where *where;
+    const char *parameters; /* of the filter; may point into `storage` */
+    pf_buffer storage;
     op_rows rows;
     uint64_t skip;  /* rows of the offset that are still to come */
     uint64_t left;  /* rows to skip or print */
@@ -56,48 +55,24 @@ typedef struct scan_plan {
 
 static void free_scan(scan_plan *scan)
 {
-    for (uint32_t i = 0; i < scan->spec_count; i++)
-        st_column_spec_free(&scan->specs[i]);
-    free(scan->specs);
     free(scan->needed);
     free(scan->printed);
     free(scan->scanned);
     free(scan->printed_specs);
     free(scan->columns);
     free(scan->printed_columns);
-    st_filter_free(scan->filter);
     op_rows_free(&scan->rows);
-}
-
-static sluice_status find_column(const scan_plan *scan, const char *name, size_t length, uint32_t *ret_column,
-                                 sluice_error *err)
-{
-    for (uint32_t i = 0; i < scan->spec_count; i++) {
-        if (strlen(scan->specs[i].name) == length && memcmp(scan->specs[i].name, name, length) == 0) {
-            *ret_column = i;
-            return SLUICE_OK;
-        }
-    }
-    char wanted[256];
-    st_nearest nearest;
-    pf_fail_private(err, SLUICE_USAGE, "--columns names an unknown column", "%s has no column \"%.*s\"",
-                    scan->type->name, (int)(length < 300 ? length : 300), name);
-    (void)snprintf(wanted, sizeof wanted, "%.*s", (int)(length < sizeof wanted ? length : 0), name);
-    st_nearest_begin(&nearest, wanted);
-    for (uint32_t i = 0; i < scan->spec_count; i++)
-        st_nearest_offer(&nearest, scan->specs[i].name);
-    if (nearest.best)
-        pf_hint(err, "did you mean %s?", nearest.best);
-    return SLUICE_USAGE;
+    st_source_close(scan->source);
+    pf_buffer_free(&scan->storage);
 }
 
 /* "a,b" into scan->printed; _row_id may stand first or anywhere, and is printed first. */
 static sluice_status choose_columns(scan_plan *scan, const char *list, sluice_error *err)
 {
     if (!list) {
-        for (uint32_t i = 0; i < scan->spec_count; i++)
+        for (uint32_t i = 0; i < scan->source->count; i++)
             scan->printed[scan->printed_count++] = i;
-        scan->row_id = op_has_row_id(scan->type);
+        scan->row_id = scan->source->row_ids;
         return SLUICE_OK;
     }
     for (const char *at = list;; at++) {
@@ -106,8 +81,8 @@ static sluice_status choose_columns(scan_plan *scan, const char *list, sluice_er
         if (length == strlen("_row_id") && memcmp(at, "_row_id", length) == 0) {
             scan->row_id = true;
         } else {
-            PF_TRY(find_column(scan, at, length, &column, err));
-            if (scan->printed_count == scan->spec_count)
+            PF_TRY(st_source_column(scan->source, at, length, &column, err));
+            if (scan->printed_count == scan->source->count)
                 return pf_fail(err, SLUICE_USAGE, "--columns names a column twice");
             scan->printed[scan->printed_count++] = column;
         }
@@ -119,7 +94,7 @@ static sluice_status choose_columns(scan_plan *scan, const char *list, sluice_er
 
 static sluice_status allocate(scan_plan *scan, sluice_error *err)
 {
-    size_t count = (size_t)scan->spec_count + 1;
+    size_t count = (size_t)scan->source->count + 1;
     scan->needed = calloc(count, sizeof *scan->needed);
     scan->printed = calloc(count, sizeof *scan->printed);
     scan->scanned = calloc(count, sizeof *scan->scanned);
@@ -132,44 +107,39 @@ static sluice_status allocate(scan_plan *scan, sluice_error *err)
                : pf_fail_memory(err);
 }
 
-/* The columns that rows are sorted by: a node's key, an edge's ends and its own key. */
+/* Rows are sorted by an edge's endpoints, and by the members that the keys of all parts have. */
 static bool is_sort_column(const scan_plan *scan, uint32_t column)
 {
-    uint32_t ends = scan->type->edge ? 2 : 0;
-    if (column < ends)
-        return true;
-    for (uint32_t i = 0; i < scan->type->key_count; i++) {
-        if (scan->type->key[i] == column - ends)
-            return true;
+    const st_source *source = scan->source;
+    for (uint32_t i = 0; i < source->part_count && !(source->scope.edges && column < 2); i++) {
+        const int property = st_type_find_property(source->parts[i].type, source->specs[column].name);
+        if (property < 0 || !st_type_key_has(source->parts[i].type, (uint32_t)property))
+            return false;
     }
-    return false;
+    return true;
 }
 
-static sluice_status parse_filter(op_call *call, scan_plan *scan, sluice_error *err)
+static sluice_status open_source(op_call *call, scan_plan *scan, sluice_error *err)
 {
-    pf_buffer storage = {0};
-    const char *parameters = NULL;
-    sluice_status status = op_query_parameters(call, &storage, &parameters, err);
-    if (status == SLUICE_OK && op_given(call, "where"))
-        status =
-            st_filter_parse_with(op_text(call, "where"), parameters, scan->specs, scan->spec_count, &scan->filter, err);
-    pf_buffer_free(&storage);
-    return status;
+    scan->source = NULL;
+    PF_TRY(st_source_open(call->snapshot, op_text(call, "type"), ST_WANT_ANY, &scan->source, err));
+    PF_TRY(st_source_describe(scan->source, err));
+    return st_source_where(scan->source, op_text(call, "where"), scan->parameters, &scan->where, err);
 }
 
 static sluice_status prepare(op_call *call, scan_plan *scan, sluice_error *err)
 {
     const op_value *limit = op_arg(call, "limit");
-    PF_TRY(op_pin_type(call, &scan->type, err));
-    PF_TRY(st_type_columns(st_snapshot_view(call->snapshot)->schema, scan->type, &scan->specs, &scan->spec_count, err));
+    PF_TRY(op_pin(call, err));
+    PF_TRY(op_query_parameters(call, &scan->storage, &scan->parameters, err));
+    PF_TRY(open_source(call, scan, err));
     PF_TRY(allocate(scan, err));
     PF_TRY(choose_columns(scan, op_text(call, "columns"), err));
     for (uint32_t i = 0; i < scan->printed_count; i++) {
         scan->needed[scan->printed[i]] = true;
-        scan->printed_specs[i] = &scan->specs[scan->printed[i]];
+        scan->printed_specs[i] = &scan->source->specs[scan->printed[i]];
     }
-    PF_TRY(parse_filter(call, scan, err));
-    for (uint32_t i = 0; i < scan->spec_count; i++) {
+    for (uint32_t i = 0; i < scan->source->count; i++) {
         if (op_given(call, "order-by") && is_sort_column(scan, i))
             scan->needed[i] = true;
         if (scan->needed[i])
@@ -178,7 +148,7 @@ static sluice_status prepare(op_call *call, scan_plan *scan, sluice_error *err)
     scan->watch = op_watch_rows(call);
     scan->skip = op_number(call, "offset");
     scan->left = limit->given ? scan->skip + limit->number : UINT64_MAX; /* both are below 2^63 */
-    return op_warn_of_extra(call, scan->type, err);
+    return op_warn_of_source(call, scan->source, err);
 }
 
 static void bind_columns(scan_plan *scan, const st_batch *batch)
@@ -226,19 +196,20 @@ static sluice_status check_cancelled(void *call, uint64_t rows, sluice_error *er
 static sluice_status walk(op_call *call, scan_plan *scan, uint32_t fragment, row_fn *each, void *context,
                           sluice_error *err)
 {
-    st_scan *source = NULL;
+    const st_reading reading = {scan->scanned,
+                                scan->scanned_count,
+                                each || scan->row_id,
+                                scan->where,
+                                .ranged = fragment != ALL_FRAGMENTS,
+                                .first = fragment,
+                                .end = fragment + 1,
+                                .watch = each ? scan->watch : (st_watch){check_cancelled, call}};
+    st_source_scan *source = NULL;
     const st_batch *batch;
     sluice_status status;
-    PF_TRY(fragment == ALL_FRAGMENTS
-               ? st_scan_open(call->snapshot, scan->type, scan->scanned, scan->scanned_count, &source, err)
-               : st_scan_open_fragment(call->snapshot, scan->type, scan->scanned, scan->scanned_count, fragment,
-                                       &source, err));
-    if (!each && !scan->row_id)
-        st_scan_skip_row_ids(source);
-    PF_GOTO(status, done, st_scan_narrow(source, scan->filter, err));
-    st_scan_watch(source, each ? scan->watch : (st_watch){check_cancelled, call});
+    PF_TRY(st_source_scan_open(scan->source, &reading, &source, err));
     do {
-        PF_GOTO(status, done, st_scan_next(source, &batch, err));
+        PF_GOTO(status, done, st_source_scan_next(source, &batch, err));
         if (!batch)
             break;
         PF_GOTO(status, done, each ? st_watch_step(scan->watch, batch->rows, err) : op_check_cancelled(call, err));
@@ -249,7 +220,7 @@ static sluice_status walk(op_call *call, scan_plan *scan, uint32_t fragment, row
             PF_GOTO(status, done, each(context, scan, row, batch->row_ids[row], err));
     } while (each || scan->left > 0);
 done:
-    st_scan_close(source);
+    st_source_scan_close(source);
     return status;
 }
 
@@ -279,18 +250,20 @@ static sluice_status sort_task(const op_task *task, void *context, sluice_error 
 {
     sorted_scan sorted = *(const sorted_scan *)context;
     scan_plan scan = *sorted.scan;
-    st_table_reader *reader = NULL;
-    sluice_status status = SLUICE_OK;
-    PF_TRY(st_table_reader_get(task->call->snapshot, scan.type->table, &reader, err));
+    uint32_t fragments = 0;
     scan.watch = task->watch;
     if (!(sorted.sort = st_row_sort_new(scan.left)))
         return pf_fail_memory(err);
     st_row_sort_spill_to(sorted.sort, sorted.files[task->index]);
-    for (uint32_t i = task->index; i < st_table_reader_fragments(reader) && status == SLUICE_OK; i += task->count)
+    sluice_status status = open_source(task->call, &scan, err); /* a worker has a snapshot of its own */
+    if (status == SLUICE_OK)
+        status = st_source_fragments(scan.source, &fragments, err);
+    for (uint32_t i = task->index; i < fragments && status == SLUICE_OK; i += task->count)
         status = walk(task->call, &scan, i, sort_each, &sorted, err);
     if (status == SLUICE_OK)
         status = st_row_sort_flush(sorted.sort, err);
     st_row_sort_close(sorted.sort);
+    st_source_close(scan.source);
     *(uint64_t *)task->result = pf_scratch_bytes(sorted.files[task->index]);
     return status;
 }
@@ -306,8 +279,14 @@ static sluice_status sort_rows(op_call *call, sorted_scan *sorted, sluice_error 
                     .result_size = sizeof *bytes,
                     .work.unit = "rows",
                     .descriptors = descriptors};
-    if (!scan->filter || st_filter_access(scan->filter, scan->type).by != ST_BY_RUN) /* else few rows are read */
-        PF_TRY(st_snapshot_count(call->snapshot, scan->type, &pool.work.total, err));
+    for (const st_part *part = scan->source->parts; part < scan->source->parts + scan->source->part_count; part++) {
+        const st_filter *filter = NULL;
+        uint64_t rows = 0;
+        PF_TRY(st_source_filter(scan->source, scan->where, part, &filter, err));
+        if (!filter || st_filter_access(filter, part->type).by != ST_BY_RUN) /* else few rows are read */
+            PF_TRY(st_snapshot_count(call->snapshot, part->type, &rows, err));
+        pool.work.total += rows;
+    }
     PF_TRY(op_pool_workers(call, pool.work.total, WORKER_ROWS, &pool.workers, err));
     /* Without temporary files, one process may still sort in memory. */
     for (; pool.workers > 1 && pool.tasks < pool.workers &&
@@ -353,7 +332,7 @@ static sluice_status scan_sorted(op_call *call, scan_plan *scan, sluice_error *e
         status = pf_fail_memory(err);
         goto done;
     }
-    for (uint32_t i = 0; i < scan->spec_count; i++)
+    for (uint32_t i = 0; i < scan->source->count; i++)
         if (is_sort_column(scan, i))
             sorted.key[sorted.key_count++] = i;
     for (uint32_t i = 0; i < scan->printed_count; i++)
@@ -404,7 +383,7 @@ static sluice_status run_scan(op_call *call, sluice_error *err)
     if (csv.has_formula)
         op_note(call, OP_FORMULA_WARNING);
     for (uint32_t i = 0; i < scan.printed_count; i++)
-        if (csv.has_null[i] && op_csv_hides_null(scan.type, scan.printed[i]))
+        if (csv.has_null[i] && scan.source->type && op_csv_hides_null(scan.source->type, scan.printed[i]))
             op_note(call, "warning: loading this CSV would turn null in %s into its default; export keeps null",
                     scan.printed_specs[i]->name);
 done:

@@ -1,5 +1,8 @@
 /*
  * Parsing filters (see store/read/filter.h).
+ *
+ * A property with values of several families (store/schema/families.h) is tested through its *facets*: later, adjacent
+ * columns with the same name. The first has all values as json. Each of the others, at least one, has those of one family.
  */
 #include "platform/array.h"
 #include "store/format/utf8.h"
@@ -17,6 +20,8 @@ typedef struct parser {
     st_filter *filter;
     pf_buffer word; /* the last name or literal, with a zero byte */
     bool quoted;
+    bool mixed, wants_null; /* the column is a facet; it was to equal null */
+    bool lenient;           /* values of another type are skipped */
     st_datum_room room;
 } parser;
 
@@ -167,7 +172,10 @@ static sluice_status add_value(parser *p, filter_node *node, st_datum value, slu
         return pf_fail(err, SLUICE_USAGE, "filter: null compares only by = and !=");
     if (value.bytes && node->count++ == ST_FILTER_VALUES_MAX)
         return pf_fail(err, SLUICE_USAGE, "filter: a list has more than %u values", ST_FILTER_VALUES_MAX);
-    st_filter_push(p->filter, value);
+    if (p->mixed && !value.bytes && node->kind == FILTER_EQUAL)
+        p->wants_null = true;
+    else
+        st_filter_push(p->filter, value);
     return SLUICE_OK;
 }
 
@@ -192,6 +200,8 @@ static sluice_status add_literal(parser *p, filter_node *node, sluice_error *err
         st_datum_parse(node->type, (st_text_style){0}, text, p->word.length - 1, &p->room, &value, err);
     if (status == SLUICE_OK || status == SLUICE_RESOURCE_LIMIT)
         return status == SLUICE_OK ? add_value(p, node, value, err) : status;
+    if (p->lenient)
+        return SLUICE_OK;
     pf_fail_private(err, SLUICE_USAGE, "a literal of the filter has the wrong type",
                     "filter: column %s: \"%s\" is not a valid %s", spec->name, text,
                     st_type_name(node->kind == FILTER_CONTAINS ? st_type_item(spec->type) : spec->type));
@@ -223,6 +233,8 @@ static sluice_status add_parameter(parser *p, filter_node *node, const st_node *
         status = st_datum_parse(ST_STRING, (st_text_style){0}, json->text, json->length, &p->room, &value, NULL);
     if (status == SLUICE_OK || status == SLUICE_RESOURCE_LIMIT)
         return status == SLUICE_OK ? add_value(p, node, value, err) : pf_fail_memory(err);
+    if (p->lenient)
+        return SLUICE_OK;
     return pf_fail_private(err, SLUICE_USAGE, "a parameter of the filter has the wrong type",
                            "filter: column %s: parameter %.80s has a value that is not a valid %s",
                            p->specs[node->column].name, (const char *)p->word.data, st_type_name(node->type));
@@ -336,6 +348,77 @@ static sluice_status take_operator(parser *p, filter_node *node, sluice_error *e
     return fail_operator(spec->name, p->at, err);
 }
 
+/* Reads what follows the node's column. */
+static sluice_status take_test(parser *p, filter_node *node, st_condition **ret_condition, sluice_error *err)
+{
+    node->type = p->specs[node->column].type;
+    bool listed = take_keyword(p, "in");
+    p->lenient = listed && p->mixed;
+    if (!listed)
+        PF_TRY(take_operator(p, node, err));
+    if (st_type_kind(node->type) == ST_DECIMAL) /* a bound may have more digits than any value */
+        node->type = ST_DECIMAL_OF(ST_DECIMAL_DIGITS_MAX, st_decimal_scale(node->type));
+    PF_TRY(listed ? take_list(p, node, err) : take_value(p, node, false, err));
+    *ret_condition = st_filter_compare(p->filter, node->column, node->type, node->kind);
+    return SLUICE_OK;
+}
+
+static st_condition *compare_with_null(parser *p, uint32_t column, filter_kind kind)
+{
+    st_filter_push(p->filter, (st_datum){0});
+    return st_filter_compare(p->filter, column, p->specs[column].type, kind);
+}
+
+typedef struct mixed_test {
+    uint32_t whole; /* the first facet */
+    st_condition *condition;
+    unsigned rank; /* of the facets in it; 0: none yet */
+} mixed_test;
+
+/* Any literal is a valid string. So a bound applies to strings only if it is nothing else, or is a number in quotes. */
+static void add_facet(parser *p, mixed_test *test, const filter_node *node, st_condition *own)
+{
+    unsigned rank = 3;
+    if (node->kind >= FILTER_LESS && node->kind <= FILTER_GREATER_EQUAL)
+        rank = node->type == ST_STRING ? 2 : p->quoted && st_type_is_number(node->type) ? 1 : 3;
+    if (node->kind == FILTER_NOT_EQUAL)
+        test->condition =
+            st_filter_and(p->filter, test->rank ? test->condition : compare_with_null(p, test->whole, FILTER_NOT_EQUAL),
+                          st_filter_or(own, compare_with_null(p, node->column, FILTER_EQUAL)));
+    else if (rank >= test->rank)
+        test->condition = rank > test->rank ? own : st_filter_or(test->condition, own);
+    test->rank = rank > test->rank ? rank : test->rank;
+}
+
+/* Reads the comparison once for each typed facet, and fails only if it suits none. */
+static sluice_status take_mixed(parser *p, uint32_t whole, st_condition **ret_condition, sluice_error *err)
+{
+    const char *start = p->at, *end = NULL;
+    mixed_test test = {.whole = whole};
+    p->mixed = true;
+    p->wants_null = false;
+    for (uint32_t i = whole + 1; i < p->spec_count && strcmp(p->specs[i].name, p->specs[whole].name) == 0; i++) {
+        filter_node node = {.kind = FILTER_EQUAL, .column = i};
+        st_condition *own = NULL;
+        const sluice_status status = take_test(p, &node, &own, NULL);
+        if (status == SLUICE_RESOURCE_LIMIT)
+            return pf_fail_memory(err);
+        st_filter_drop_pushed(p->filter);
+        if (status == SLUICE_OK) {
+            add_facet(p, &test, &node, own);
+            end = p->at;
+        }
+        p->at = start;
+    }
+    if (!end) /* again, for its error */
+        return take_test(p, &(filter_node){.kind = FILTER_EQUAL, .column = whole + 1}, ret_condition, err);
+    p->at = end;
+    p->mixed = false;
+    *ret_condition =
+        p->wants_null ? st_filter_or(test.condition, compare_with_null(p, whole, FILTER_EQUAL)) : test.condition;
+    return SLUICE_OK;
+}
+
 static sluice_status take_comparison(parser *p, st_condition **ret_condition, sluice_error *err)
 {
     filter_node *node = &(filter_node){.kind = FILTER_EQUAL};
@@ -345,15 +428,10 @@ static sluice_status take_comparison(parser *p, st_condition **ret_condition, sl
         return SLUICE_USAGE;
     }
     PF_TRY(take_column(p, &node->column, err));
-    node->type = p->specs[node->column].type;
-    bool listed = take_keyword(p, "in");
-    if (!listed)
-        PF_TRY(take_operator(p, node, err));
-    if (st_type_kind(node->type) == ST_DECIMAL) /* a bound may have more digits than any value */
-        node->type = ST_DECIMAL_OF(ST_DECIMAL_DIGITS_MAX, st_decimal_scale(node->type));
-    PF_TRY(listed ? take_list(p, node, err) : take_value(p, node, false, err));
-    *ret_condition = st_filter_compare(p->filter, node->column, node->type, node->kind);
-    return SLUICE_OK;
+    for (uint32_t i = node->column + 1; i < p->spec_count; i++)
+        if (strcmp(p->specs[i].name, p->specs[node->column].name) == 0)
+            return take_mixed(p, i, ret_condition, err);
+    return take_test(p, node, ret_condition, err);
 }
 
 /* A column's name may start with a parenthesis too. */

@@ -196,6 +196,7 @@ static void test(const filter_node *node, const st_column *const *columns, uint6
 
 void st_filter_apply(const st_filter *filter, const st_column *const *columns, uint64_t rows, uint8_t *keep)
 {
+    PF_ASSERT(!filter->decide);
     for (uint64_t first = 0; first < rows; first += BLOCK_ROWS)
         test(filter->root, columns, first, rows - first < BLOCK_ROWS ? rows - first : BLOCK_ROWS, keep + first);
 }
@@ -203,6 +204,7 @@ void st_filter_apply(const st_filter *filter, const st_column *const *columns, u
 bool st_filter_meets(const st_filter *filter, const st_column *const *columns, uint64_t row)
 {
     uint8_t keep = 1;
+    PF_ASSERT(!filter->decide);
     test(filter->root, columns, row, 1, &keep);
     return keep;
 }
@@ -218,4 +220,6 @@ static void mark(const filter_node *node, bool *needed)
 void st_filter_mark(const st_filter *filter, bool *needed)
 {
     mark(filter->root, needed);
+    for (uint32_t i = 0; i < filter->width; i++)
+        needed[i] |= filter->reads[i];
 }

@@ -12,6 +12,7 @@ void st_filter_free(st_filter *filter)
         return;
     pf_arena_free(&filter->arena);
     free(filter->pushed.items);
+    free(filter->unindexed.items);
     free(filter);
 }
 
@@ -125,5 +126,5 @@ sluice_status st_filter_finish(st_filter **filter, st_condition *root, sluice_er
 
 bool st_filter_is_never(const st_filter *filter)
 {
-    return !filter->root->first;
+    return !filter->root->first && filter->unindexed.count == 0;
 }

@@ -10,6 +10,7 @@
 #include "platform/arena.h"
 #include "platform/array.h"
 #include "store/read/filter_build.h"
+#include "store/read/memos.h"
 
 typedef struct filter_node {
     filter_kind kind;
@@ -25,6 +26,14 @@ struct st_filter {
     pf_arena arena; /* holds the nodes and their values */
     filter_node *root;
     PF_ARRAY(st_datum) pushed;
+    /* With `decide`, a selector calls that instead of st_filter_apply, and the nodes only narrow the search: a row that
+     * passes meets them, or is among `unindexed`. Several threads may call it at once. */
+    sluice_status (*decide)(const void *context, const st_column *const *columns, uint64_t first, uint64_t rows,
+                            uint8_t *keep, sluice_error *err);
+    const void *context;
+    bool *reads; /* for each of the layout's `width` columns: does `decide` need it? */
+    uint32_t width;
+    st_row_places unindexed; /* ascending */
 };
 
 #endif

@@ -200,11 +200,11 @@ void st_scan_only_fragment(st_scan *scan, uint32_t fragment)
     scan->end = fragment + 1;
 }
 
-void st_scan_only_split(st_scan *scan, const st_split *split)
+void st_scan_only_range(st_scan *scan, uint32_t first, uint32_t end)
 {
-    PF_ASSERT(split->first <= split->end && split->end <= scan->list->count);
-    scan->next_fragment = split->first;
-    scan->end = split->end;
+    PF_ASSERT(first <= end && end <= scan->list->count);
+    scan->next_fragment = first;
+    scan->end = end;
 }
 
 void st_scan_skip_row_ids(st_scan *scan)

@@ -8,20 +8,17 @@
 #include "store/fragment/fragment.h"
 #include "store/read/filter.h"
 #include "store/read/split.h"
-#include "store/schema/nearest.h"
 #include <stdlib.h>
 #include <string.h>
 
 static char row_id_name[] = "_row_id"; /* never written */
 
 typedef struct scan_stream {
-    st_scan *scan;
+    st_source *source;
+    st_source_scan *scan;
     bool row_id;
-    st_column_spec *layout; /* of the type */
-    uint32_t layout_count;
-    uint32_t *scanned; /* columns of the layout that are given out */
+    uint32_t *scanned; /* columns of the source that are given out */
     uint32_t given;
-    st_filter *filter;
     uint64_t left;
     bool begun;                   /* a batch was given */
     st_column_builder **builders; /* of what is given out, at the limit or without rows */
@@ -32,55 +29,38 @@ typedef struct scan_stream {
 static void close_stream(void *context)
 {
     scan_stream *scan = context;
-    st_scan_close(scan->scan);
+    st_source_scan_close(scan->scan);
     for (uint32_t i = 0; scan->builders && i < scan->given + scan->row_id; i++)
         st_column_builder_free(scan->builders[i]);
     free(scan->builders);
     free(scan->columns);
     free(scan->kept);
     free(scan->scanned);
-    st_filter_free(scan->filter);
-    st_type_columns_free(scan->layout, scan->layout_count);
+    st_source_close(scan->source);
     free(scan);
 }
 
 /* ---- what is asked for ---- */
 
-static sluice_status add_column(scan_stream *scan, const st_type_def *type, const char *name, bool first,
-                                sluice_error *err)
+static sluice_status add_column(scan_stream *scan, const char *name, bool first, sluice_error *err)
 {
     if (name && strcmp(name, "_row_id") == 0) {
         scan->row_id = true;
         return first ? SLUICE_OK : pf_fail(err, SLUICE_USAGE, "_row_id can be requested only as the first column");
     }
-    st_nearest nearest;
-    st_nearest_begin(&nearest, name ? name : "");
-    for (uint32_t i = 0; name && i < scan->layout_count; i++) {
-        st_nearest_offer(&nearest, scan->layout[i].name);
-        if (strcmp(scan->layout[i].name, name) != 0)
-            continue;
-        if (scan->given == scan->layout_count)
-            return pf_fail(err, SLUICE_USAGE, "a column is requested twice");
-        scan->scanned[scan->given++] = i;
-        return SLUICE_OK;
-    }
-    pf_fail_private(err, SLUICE_USAGE, "an unknown column is requested", "%s has no column \"%s\"", type->name,
-                    name ? name : "");
-    if (nearest.best)
-        pf_hint(err, "did you mean %s?", nearest.best);
-    return SLUICE_USAGE;
+    PF_TRY(st_source_column(scan->source, name ? name : "", name ? strlen(name) : 0, &scan->scanned[scan->given], err));
+    return scan->given++ < scan->source->count ? SLUICE_OK : pf_fail(err, SLUICE_USAGE, "a column is requested twice");
 }
 
-static sluice_status choose(scan_stream *scan, const st_type_def *type, const st_stream_options *options,
-                            sluice_error *err)
+static sluice_status choose(scan_stream *scan, const st_stream_options *options, sluice_error *err)
 {
     if (options->columns) {
         for (size_t i = 0; i < options->column_count; i++)
-            PF_TRY(add_column(scan, type, options->columns[i], i == 0, err));
+            PF_TRY(add_column(scan, options->columns[i], i == 0, err));
         return SLUICE_OK;
     }
-    scan->row_id = !type->edge && type->key_count == 0;
-    for (; scan->given < scan->layout_count; scan->given++)
+    scan->row_id = scan->source->row_ids;
+    for (; scan->given < scan->source->count; scan->given++)
         scan->scanned[scan->given] = scan->given;
     return SLUICE_OK;
 }
@@ -124,7 +104,7 @@ static sluice_status next_batch(void *context, st_c_batch *ret_batch, sluice_err
     const st_batch *batch = NULL;
     *ret_batch = (st_c_batch){0};
     if (scan->left > 0)
-        PF_TRY(st_scan_next(scan->scan, &batch, err));
+        PF_TRY(st_source_scan_next(scan->scan, &batch, err));
     if (batch) {
         const uint64_t rows = batch->rows < scan->left ? batch->rows : scan->left;
         if (scan->row_id)
@@ -154,33 +134,39 @@ static sluice_status next_batch(void *context, st_c_batch *ret_batch, sluice_err
     return SLUICE_OK;
 }
 
-static sluice_status open_stream(scan_stream *scan, st_snapshot *snapshot, const st_type_def *type,
-                                 const st_stream_options *options, sluice_error *err)
+static sluice_status open_stream(scan_stream *scan, const st_split *split, const st_stream_options *options,
+                                 sluice_error *err)
 {
-    PF_TRY(st_type_columns(st_snapshot_view(snapshot)->schema, type, &scan->layout, &scan->layout_count, err));
-    size_t room = (size_t)scan->layout_count + 2;
+    PF_TRY(st_source_describe(scan->source, err));
+    size_t room = (size_t)scan->source->count + 2;
     scan->scanned = calloc(room, sizeof *scan->scanned);
     scan->columns = calloc(room, sizeof *scan->columns);
     scan->kept = calloc(room, sizeof *scan->kept);
     if (!scan->scanned || !scan->columns || !scan->kept)
         return pf_fail_memory(err);
-    PF_TRY(choose(scan, type, options, err));
-    if (options->where)
-        PF_TRY(st_filter_parse_with(options->where, options->parameters, scan->layout, scan->layout_count,
-                                    &scan->filter, err));
-    PF_TRY(st_scan_open_kept(snapshot, type, scan->scanned, scan->given, scan->row_id, &scan->scan, err));
-    return st_scan_narrow(scan->scan, scan->filter, err);
+    PF_TRY(choose(scan, options, err));
+    st_reading reading = {scan->scanned,
+                          scan->given,
+                          scan->row_id,
+                          .mode = ST_READ_KEPT,
+                          .ranged = split != NULL,
+                          .first = split ? split->first : 0,
+                          .end = split ? split->end : 0};
+    PF_TRY(st_source_where(scan->source, options->where, options->parameters, &reading.where, err));
+    return st_source_scan_open(scan->source, &reading, &scan->scan, err);
 }
 
 sluice_status st_scan_stream(st_snapshot *snapshot, const st_type_def *type, const st_stream_options *options,
                              struct ArrowArrayStream *ret_stream, sluice_error *err)
 {
-    return st_scan_stream_split(snapshot, type, NULL, options, ret_stream, err);
+    st_source *source = NULL;
+    ret_stream->release = NULL;
+    PF_TRY(st_source_open(snapshot, type->name, ST_WANT_ANY, &source, err));
+    return st_source_stream(source, NULL, options, ret_stream, err);
 }
 
-sluice_status st_scan_stream_split(st_snapshot *snapshot, const st_type_def *type, const st_split *split,
-                                   const st_stream_options *options, struct ArrowArrayStream *ret_stream,
-                                   sluice_error *err)
+sluice_status st_source_stream(st_source *source, const st_split *split, const st_stream_options *options,
+                               struct ArrowArrayStream *ret_stream, sluice_error *err)
 {
     static const st_stream_options defaults;
     scan_stream *scan = calloc(1, sizeof *scan);
@@ -190,20 +176,20 @@ sluice_status st_scan_stream_split(st_snapshot *snapshot, const st_type_def *typ
 
     ret_stream->release = NULL;
     options = options ? options : &defaults;
-    if (!scan)
+    if (!scan) {
+        st_source_close(source);
         return pf_fail_memory(err);
-    *scan = (scan_stream){.left = options->limit ? options->limit : UINT64_MAX};
-    PF_GOTO(status, failed, open_stream(scan, snapshot, type, options, err));
-    if (split)
-        st_scan_only_split(scan->scan, split);
-    specs = calloc((size_t)scan->layout_count + 2, sizeof *specs);
+    }
+    *scan = (scan_stream){.source = source, .left = options->limit ? options->limit : UINT64_MAX};
+    PF_GOTO(status, failed, open_stream(scan, split, options, err));
+    specs = calloc((size_t)scan->source->count + 2, sizeof *specs);
     if (!specs) {
         status = pf_fail_memory(err);
         goto failed;
     }
     specs[0] = (st_column_spec){.name = row_id_name, .type = ST_ROW_ID};
     for (uint32_t i = 0; i < scan->given; i++)
-        specs[i + scan->row_id] = scan->layout[scan->scanned[i]];
+        specs[i + scan->row_id] = source->specs[scan->scanned[i]];
     PF_GOTO(status, failed, make_builders(scan, specs, err));
     /* closes the batches if it fails */
     status = st_c_stream_make(specs, scan->given + scan->row_id, &batches, ret_stream, err);

@@ -253,6 +253,16 @@ static sluice_status find_any(const st_selector *selector, const filter_node *an
     return status;
 }
 
+static sluice_status add_unindexed(const st_row_places *places, uint32_t fragment, st_candidates *found,
+                                   sluice_error *err)
+{
+    const uint64_t first = (uint64_t)fragment << 32;
+    for (size_t i = PF_ARRAY_LOWER_BOUND(places, &first, pf_compare_u64);
+         i < places->count && places->items[i] >> 32 == fragment; i++)
+        PF_TRY(PF_ARRAY_PUSH(found, err, places->items[i] - first));
+    return SLUICE_OK;
+}
+
 static sluice_status seek(st_selector *selector, uint32_t i, st_read_ahead *ahead, bool *ret_any, sluice_error *err)
 {
     st_candidates *found = &selector->candidates;
@@ -268,6 +278,7 @@ static sluice_status seek(st_selector *selector, uint32_t i, st_read_ahead *ahea
     *ret_any = reach > 0;
     if (!found->narrowed)
         return SLUICE_OK;
+    PF_TRY(add_unindexed(&selector->filter->unindexed, i, found, err));
     while (ordered < found->count && found->items[ordered - 1] <= found->items[ordered])
         ordered++;
     if (ordered < found->count)
@@ -386,6 +397,15 @@ static sluice_status read_column(const st_type_def *type, st_fragment *fragment,
     return SLUICE_OK;
 }
 
+static sluice_status test_rows(const st_filter *filter, const st_column *const *columns, uint64_t rows, uint8_t *keep,
+                               sluice_error *err)
+{
+    if (filter->decide)
+        return filter->decide(filter->context, columns, 0, rows, keep, err);
+    st_filter_apply(filter, columns, rows, keep);
+    return SLUICE_OK;
+}
+
 sluice_status st_selector_pick(st_selector *selector, st_fragment *fragment, uint32_t batch, uint64_t first,
                                st_picks *ret_picks, sluice_error *err)
 {
@@ -416,7 +436,7 @@ sluice_status st_selector_pick(st_selector *selector, st_fragment *fragment, uin
                            (st_picks){candidates->narrowed ? picks : NULL, count}, column, err));
         selector->by_layout[column->layout] = &column->view;
     }
-    st_filter_apply(selector->filter, selector->by_layout, count, keep);
+    PF_TRY(test_rows(selector->filter, selector->by_layout, count, keep, err));
     uint64_t kept = 0;
     for (const uint8_t *at = keep; (at = memchr(at, 1, count - (size_t)(at - keep)));) {
         uint64_t i = (uint64_t)(at - keep);

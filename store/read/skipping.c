@@ -21,7 +21,7 @@ static bool can_skip(const filter_node *node, const st_type_def *type)
 
 bool st_filter_can_skip(const st_filter *filter, const st_type_def *type)
 {
-    return can_skip(filter->root, type) && !pf_test_without("bounds");
+    return filter->unindexed.count == 0 && can_skip(filter->root, type) && !pf_test_without("bounds");
 }
 
 static bool overlaps(const filter_node *node, st_bounds bounds)
@@ -60,7 +60,7 @@ static bool may_pass(const filter_node *node, const st_type_def *type, const st_
 
 bool st_batch_may_pass(const st_filter *filter, const st_type_def *type, const st_fragment *fragment, uint32_t batch)
 {
-    return may_pass(filter->root, type, fragment, batch);
+    return filter->unindexed.count > 0 || may_pass(filter->root, type, fragment, batch);
 }
 
 /* ---- fragments ---- */

@@ -23,48 +23,49 @@ static const st_field split_fields[] = {
     {0},
 };
 
-static uint64_t live_rows(const st_table_list *list, uint32_t i)
+static uint64_t identity_of(const st_source *source)
 {
-    return list->fragments[i].fragment.rows - list->dead_count[i];
+    return source->type ? source->type->table : pf_xxh64_of(source->name, strlen(source->name));
 }
 
-/* A scan skips a fragment without live rows. */
-static uint64_t scanned_bytes(const st_table_list *list, uint32_t i)
+/* Extends the split up to this fragment. A scan skips those without live rows. */
+static sluice_status extend(st_split *split, st_source *source, uint32_t end, sluice_error *err)
 {
-    return live_rows(list, i) ? list->fragments[i].fragment.bytes : 0;
+    for (; split->end < end; split->end++) {
+        const st_table_list *list = NULL;
+        uint32_t i = 0;
+        PF_TRY(st_source_fragment(source, split->end, &list, &i, err));
+        const uint64_t live = list->fragments[i].fragment.rows - list->dead_count[i];
+        split->rows += live;
+        split->bytes += live ? list->fragments[i].fragment.bytes : 0;
+    }
+    return SLUICE_OK;
 }
 
-static void take_fragment(st_split *split, const st_table_list *list)
+sluice_status st_splits_write(st_source *source, uint32_t count, pf_buffer *lines, sluice_error *err)
 {
-    split->rows += live_rows(list, split->end);
-    split->bytes += scanned_bytes(list, split->end);
-    split->end++;
-}
-
-sluice_status st_splits_write(st_snapshot *snapshot, const st_type_def *type, uint32_t count, pf_buffer *lines,
-                              sluice_error *err)
-{
-    st_table_reader *reader = NULL;
-    PF_TRY(st_table_reader_get(snapshot, type->table, &reader, err));
-    const st_table_list *list = &reader->list;
+    const st_snapshot *snapshot = source->snapshot;
     const st_view *view = snapshot->view;
     st_split split = {.graph = *st_graph_id(snapshot->graph),
                       .commit = view->head,
                       .incarnation = view->incarnation,
                       .generation = view->generation,
                       .index = view->index,
-                      .table = type->table};
-    uint64_t rest = 0;
-    for (uint32_t i = 0; i < list->count; i++)
-        rest += scanned_bytes(list, i);
+                      .table = identity_of(source)};
+    st_split all = {0};
+    uint32_t fragments = 0;
+    PF_TRY(st_source_fragments(source, &fragments, err));
+    PF_TRY(extend(&all, source, fragments, err));
+    uint64_t rest = all.bytes;
 
     uint64_t left = count ? count : rest / ST_SPLIT_BYTES + 1;
     do {
         PF_ASSERT(left > 0); /* the last split's share is all the rest */
         const uint64_t share = rest / left--;
         /* A fragment belongs to the share in which its middle lies. */
-        for (; split.end < list->count; take_fragment(&split, list)) {
-            const uint64_t next = scanned_bytes(list, split.end);
+        for (st_split longer = split; split.end < fragments; split = longer) {
+            PF_TRY(extend(&longer, source, split.end + 1, err));
+            const uint64_t next = longer.bytes - split.bytes;
             if (split.rows > 0 && next > 0 && split.bytes + next / 2 > share)
                 break;
         }
@@ -72,7 +73,7 @@ sluice_status st_splits_write(st_snapshot *snapshot, const st_type_def *type, ui
         rest -= split.bytes;
         split.first = split.end;
         split.rows = split.bytes = 0;
-    } while (split.end < list->count);
+    } while (split.end < fragments);
     return SLUICE_OK;
 }
 
@@ -137,16 +138,15 @@ sluice_status st_split_open(st_graph *graph, const st_split *split, st_snapshot 
     return SLUICE_READ_SET_CHANGED;
 }
 
-sluice_status st_split_check(const st_split *split, st_snapshot *snapshot, const st_type_def *type, sluice_error *err)
+sluice_status st_split_check(const st_split *split, st_source *source, sluice_error *err)
 {
-    st_table_reader *reader = NULL;
+    uint32_t fragments = 0;
     st_split found = {.end = split->first};
-    if (split->table != type->table)
+    if (split->table != identity_of(source))
         return refuse("the split is of another type", err);
-    PF_TRY(st_table_reader_get(snapshot, type->table, &reader, err));
-    while (found.end < split->end && found.end < reader->list.count)
-        take_fragment(&found, &reader->list);
-    const bool fits = found.end == split->end && found.end <= reader->list.count && found.rows == split->rows &&
-                      found.bytes == split->bytes;
+    PF_TRY(st_source_fragments(source, &fragments, err));
+    PF_TRY(extend(&found, source, split->end < fragments ? split->end : fragments, err));
+    const bool fits =
+        found.end == split->end && found.end <= fragments && found.rows == split->rows && found.bytes == split->bytes;
     return fits ? SLUICE_OK : refuse("the split does not match the rows of its commit", err);
 }

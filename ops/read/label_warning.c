@@ -1,0 +1,20 @@
+/* See label_warning.h. */
+#include "ops/read/label_warning.h"
+
+sluice_status op_warn_of_source(op_call *call, st_source *source, sluice_error *err)
+{
+    char text[ST_WARNING_BYTES];
+    if (source->omitted && source->type)
+        op_note(call,
+                "warning: some values of %s.%s do not fit its column and read as null here; they are in _extra, and "
+                "\":%s\" shows them all",
+                source->name, source->omitted,
+                st_type_label_count(source->type) ? st_type_label(source->type, 0) : "LABEL");
+    else if (source->omitted)
+        op_note(call, "warning: %s has no column for the property \"%.255s\"; openCypher reads it", source->name,
+                source->omitted);
+    PF_TRY(st_source_label_warning(source, text, err));
+    if (text[0])
+        op_note(call, "warning: %s", text);
+    return SLUICE_OK;
+}
