@@ -5,16 +5,16 @@
 #include "query/run/run.h"
 
 #include "platform/reason.h"
+#include "query/graph/graph_statistics.h"
 #include "store/format/utf8.h"
 
-#define CACHE_SETS     64
-#define CACHE_WAYS     4
-#define CACHED_BYTES   ((size_t)256 << 10) /* a statement that needs more memory is not kept */
-#define COMPILE_BYTES  ((size_t)512 << 20)
-#define MEASURED_TYPES 64
-#define MAX_WARNINGS   10
-#define OVERRUN_STEPS  10000  /* beyond four times the estimate */
-#define LONG_STEPS     500000 /* beside which planning for each set of parameters costs little */
+#define CACHE_SETS    64
+#define CACHE_WAYS    4
+#define CACHED_BYTES  ((size_t)256 << 10) /* a statement that needs more memory is not kept */
+#define COMPILE_BYTES ((size_t)512 << 20)
+#define MAX_WARNINGS  10
+#define OVERRUN_STEPS 10000  /* beyond four times the estimate */
+#define LONG_STEPS    500000 /* beside which planning for each set of parameters costs little */
 
 struct qy_statement {
     pf_arena arena;
@@ -170,12 +170,12 @@ const qy_description *qy_describe(const qy_statement *statement)
 
 /* ---- runs ---- */
 
-/* Counting the nodes of many types would take longer than a small statement, so then only its own labels count. */
+/* The number of nodes; among many types, of those with the labels that the statement matches. */
 static double measure_graph(const qy_ast *ast, qy_graph *graph)
 {
     double nodes = 0;
     bool has_labels = false;
-    if (qy_graph_view(graph)->schema->type_count <= MEASURED_TYPES)
+    if (!qy_graph_has_many_types(graph))
         return qy_graph_estimate_nodes(graph, NULL);
     QY_EACH (mention, ast->mentions)
         if (mention->kind == QY_NAME_LABEL) {

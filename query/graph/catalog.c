@@ -33,11 +33,6 @@ bool qy_type_has_label(const st_type_def *type, qy_value label)
     return type->labeled ? qy_labels_have(&type->labels, label) : is_named(type->name, label);
 }
 
-const st_labels *qy_other_labels(const st_schema *schema, const st_type_def *type)
-{
-    return type->edge && type->shared ? &schema->shared_labels : &type->other_labels;
-}
-
 /* ---- searches ---- */
 
 static bool may_have_property(const st_type_def *type, qy_value name)
@@ -54,7 +49,7 @@ static bool is_endpoint(uint32_t type, int64_t sought)
     return sought == QY_ANY_TYPE || sought == type;
 }
 
-static bool is_answer(const st_schema *schema, const st_type_def *type, qy_topic topic, qy_value subject)
+static bool is_answer(const st_type_def *type, qy_topic topic, qy_value subject)
 {
     if (topic == QY_TYPES_WITH)
         return may_have_property(type, subject);
@@ -62,7 +57,8 @@ static bool is_answer(const st_schema *schema, const st_type_def *type, qy_topic
         return false;
     if (topic == QY_EDGES_BETWEEN)
         return is_endpoint(type->from, subject.integer >> 16) && is_endpoint(type->to, subject.integer & QY_ANY_TYPE);
-    return qy_type_has_label(type, subject) || qy_labels_have(qy_other_labels(schema, type), subject);
+    return (type->edge && type->shared) || qy_type_has_label(type, subject) ||
+           qy_labels_have(&type->other_labels, subject);
 }
 
 static uint32_t search_rules(const st_schema *schema, qy_value name, uint32_t first)
@@ -85,7 +81,7 @@ static uint32_t search(const st_schema *schema, const qy_question *question, uin
     }
     for (uint32_t i = first; i < schema->type_count && !(question->topic == QY_NODES_WITH && schema->types[i].edge);
          i++)
-        if (is_answer(schema, &schema->types[i], question->topic, question->subject))
+        if (is_answer(&schema->types[i], question->topic, question->subject))
             return i;
     return QY_ABSENT;
 }

@@ -14,7 +14,7 @@
 
 typedef enum qy_topic {                    /* the subject, and the types or rules that are sought */
                         QY_NODES_WITH,     /* a label: the node types that may have it */
-                        QY_EDGES_WITH,     /* a relationship type: likewise */
+                        QY_EDGES_WITH,     /* a relationship type: its edge types, and all shared ones */
                         QY_TYPES_WITH,     /* a property: the types that have its column or `_extra` */
                         QY_EDGES_BETWEEN,  /* qy_type_pair: the edge types with these endpoints */
                         QY_HOME_OF,        /* a list of labels: st_node_type_for */
@@ -45,8 +45,6 @@ void qy_catalog_clear(qy_catalog *catalog); /* frees its memory */
 
 bool qy_type_has_label(const st_type_def *type, qy_value label);
 bool qy_labels_have(const st_labels *labels, qy_value label);
-/* Those that rows of the type may have besides its own. */
-const st_labels *qy_other_labels(const st_schema *schema, const st_type_def *type);
 
 /* Lends the graph a catalog that outlives it. Not for a recast snapshot, whose schema has no identity of its own. */
 void qy_graph_use_catalog(qy_graph *graph, qy_catalog *catalog);

@@ -179,10 +179,20 @@ static bool is_own(const qy_table *table, const qy_name *label)
                                           : qy_type_has_label(table->type, qy_name_text(label));
 }
 
-static bool may_have(const qy_table *table, const qy_name *label)
+static bool is_shared_label(const qy_graph *graph, qy_name *label)
 {
-    return is_own(table, label) ||
-           (table->labels_column >= 0 && qy_labels_have(table->other_labels, qy_name_text(label)));
+    if (label->stamp_ != graph->stamp)
+        label->meaning_ = qy_labels_have(&graph->schema->shared_labels, qy_name_text(label));
+    label->stamp_ = graph->stamp;
+    return label->meaning_;
+}
+
+static bool may_have(const qy_table *table, qy_name *label)
+{
+    if (table->labels_column < 0)
+        return is_own(table, label);
+    return table->type->edge ? is_shared_label(table->graph, label)
+                             : is_own(table, label) || qy_labels_have(&table->type->other_labels, qy_name_text(label));
 }
 
 bool qy_table_may_match(const qy_table *table, const qy_names *labels)
@@ -355,11 +365,11 @@ sluice_status qy_graph_names(qy_graph *graph, qy_name_kind kind, pf_arena *arena
 
 bool qy_graph_knows(qy_graph *graph, qy_name_kind kind, qy_name *name)
 {
-    static const qy_topic topics[] = {
-        [QY_NAME_LABEL] = QY_NODES_WITH, [QY_NAME_TYPE] = QY_EDGES_WITH, [QY_NAME_PROPERTY] = QY_TYPES_WITH};
     if (kind == QY_NAME_CONSTRAINT)
         return qy_knows_constraint(graph, name);
-    return qy_ask(graph, graph->schema, (qy_question){topics[kind], .subject = qy_name_text(name)}, 0) != QY_ABSENT;
+    if (kind != QY_NAME_PROPERTY)
+        return qy_next_table(graph, kind == QY_NAME_TYPE, &(qy_names){name, 1}, 0) != NULL;
+    return qy_ask(graph, graph->schema, (qy_question){QY_TYPES_WITH, .subject = qy_name_text(name)}, 0) != QY_ABSENT;
 }
 
 static double estimate_rows(const qy_table *table)
@@ -379,12 +389,14 @@ double qy_graph_estimate_degree(qy_graph *graph, const qy_names *labels, const q
                                 const qy_names *far_labels)
 {
     double edges = 0, nodes = 0;
+    const qy_table *far = qy_next_table(graph, false, far_labels, 0); /* if it is the only one */
+    far = far && !qy_next_table(graph, false, far_labels, far->ordinal + 1) ? far : NULL;
     QY_EACH_TABLE (near, graph, false, labels) {
         const double before = edges;
         for (uint32_t end = 0; end < 2; end++)
-            for (const qy_table *table = qy_edges_at(graph, near, end); table; table = table->ends[end].next)
-                if (qy_follows(direction, end) && qy_table_may_match(table, types) &&
-                    qy_table_may_match(table->ends[!end].nodes, far_labels))
+            for (const qy_table *table = NULL;
+                 qy_follows(direction, end) && (table = qy_next_edges(graph, near, end, far, table));)
+                if (qy_table_may_match(table, types) && qy_table_may_match(table->ends[!end].nodes, far_labels))
                     edges += estimate_rows(table);
         if (edges > before || (labels && labels->count > 0)) /* else the pattern is hardly about this type */
             nodes += estimate_rows(near);

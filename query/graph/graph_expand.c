@@ -123,10 +123,8 @@ static inline bool may_follow(qy_step *step, const qy_table *edges, uint32_t end
 
 static inline qy_table *next_edges(const expansion *at)
 {
-    qy_table *near = qy_table_of(at->graph, at->node);
-    if (at->far)
-        return qy_edges_between(at->graph, near, at->end, qy_table_of(at->graph, *at->far), at->edges);
-    return at->edges ? at->edges->ends[at->end].next : qy_edges_at(at->graph, near, at->end);
+    return qy_next_edges(at->graph, qy_table_of(at->graph, at->node), at->end,
+                         at->far ? qy_table_of(at->graph, *at->far) : NULL, at->edges);
 }
 
 static sluice_status expand(expansion *at, sluice_error *err)

@@ -80,10 +80,10 @@ typedef struct qy_table {
     uint64_t id, rows;         /* stored live rows */
     uint64_t stamp;            /* for qy_name; unique in the process, and new whenever the properties change */
     uint16_t index;
-    uint32_t ordinal;                /* among the node types, or the edge types */
-    uint32_t width;                  /* properties at that stamp */
-    qy_value label;                  /* the type's own, if it has exactly one; else null */
-    const st_labels *other_labels;   /* those that its rows may have besides */
+    uint32_t ordinal; /* among the node types, or the edge types */
+    uint32_t width;   /* properties at that stamp */
+    qy_value label;   /* the type's own, if it has exactly one; else null */
+    const struct qy_graph *graph;
     int labels_column, extra_column; /* `_labels` or `_label`, and `_extra`; -1: none */
     struct qy_table *edges_[2];      /* of nodes: qy_edges_at, once that end is `linked` */
     bool linked[2];
@@ -222,6 +222,15 @@ qy_table *qy_link_edges(qy_graph *graph, qy_table *nodes, uint32_t end);
 static inline qy_table *qy_edges_at(qy_graph *graph, qy_table *nodes, uint32_t end)
 {
     return nodes->linked[end] ? nodes->edges_[end] : qy_link_edges(graph, nodes, end);
+}
+
+/* qy_edges_between, or with any nodes at the other end if `far` is NULL. */
+static inline qy_table *qy_next_edges(qy_graph *graph, qy_table *near, uint32_t end, const qy_table *far,
+                                      const qy_table *previous)
+{
+    return far        ? qy_edges_between(graph, near, end, far, previous)
+           : previous ? previous->ends[end].next
+                      : qy_edges_at(graph, near, end);
 }
 
 /* ---- graph.c ---- */

@@ -5,8 +5,14 @@
 #include "store/bucket/bucket.h"
 #include "store/fragment/mix.h"
 
+#define MANY_TYPES 64u
 #define RANGES     16u
 #define RANGE_ROWS 4096u
+
+bool qy_graph_has_many_types(const qy_graph *graph)
+{
+    return graph->schema->type_count > MANY_TYPES;
+}
 
 uint64_t qy_graph_most_elements(qy_graph *graph, bool relationships, const qy_names *names)
 {

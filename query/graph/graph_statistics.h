@@ -9,6 +9,8 @@
 
 #define QY_SAMPLE_ROWS 256
 
+/* Would a pass over the types take longer than a small statement? */
+bool qy_graph_has_many_types(const qy_graph *graph);
 /* An upper bound on the nodes with these labels, or on the relationships of these types. */
 uint64_t qy_graph_most_elements(qy_graph *graph, bool relationships, const qy_names *names);
 /* A read-only graph of the same snapshot. */

@@ -47,7 +47,6 @@ sluice_status qy_tables_reserve(qy_graph *graph, sluice_error *err)
 static void bind_table(const qy_graph *graph, qy_table *table, bool edge)
 {
     const st_type_def *type = table->type = &graph->schema->types[first_type(graph, edge) + table->ordinal];
-    table->other_labels = qy_other_labels(graph->schema, type);
     if (table->stamp && table->width == type->property_count)
         return;
     table->stamp = new_stamp();
@@ -65,8 +64,12 @@ static void bind_table(const qy_graph *graph, qy_table *table, bool edge)
 static void set_up(qy_graph *graph, qy_table *table, uint32_t index, bool edge, uint32_t ordinal)
 {
     PF_ASSERT(graph->tables.count < graph->tables.capacity);
-    *table = (qy_table){
-        .index = (uint16_t)index, .ordinal = ordinal, .noted = QY_NO_ROW, .labels_column = -1, .extra_column = -1};
+    *table = (qy_table){.graph = graph,
+                        .index = (uint16_t)index,
+                        .ordinal = ordinal,
+                        .noted = QY_NO_ROW,
+                        .labels_column = -1,
+                        .extra_column = -1};
     graph->tables.items[graph->tables.count++] = graph->by_index[index] = table;
     bind_table(graph, table, edge);
     table->id = table->type->table;
@@ -154,6 +157,8 @@ static uint32_t next_candidate(qy_graph *graph, bool edges, const qy_names *labe
 {
     uint32_t least = QY_ABSENT;
     if (!labels || labels->count == 0 || count_tables(graph, edges) <= QY_SMALL_SCHEMA)
+        return first;
+    if (first < graph->schema->type_count && graph->schema->types[first].shared)
         return first;
     for (size_t i = 0; i < (edges ? labels->count : 1); i++) {
         const qy_question question = {edges ? QY_EDGES_WITH : QY_NODES_WITH,

@@ -230,7 +230,8 @@ path_test qy_match_path_test(const matcher *m, const slot_set *bound, const edge
 static double estimate_degree(const matcher *m, const edge *e, int side)
 {
     const qy_element *syntax = e->syntax;
-    const qy_names *near = e->ends[side]->likely, *far = &e->ends[!side]->names;
+    const qy_names *near = e->ends[side]->likely;
+    const qy_names *far = qy_graph_has_many_types(m->p->graph) ? e->ends[!side]->likely : &e->ends[!side]->names;
     double degree = qy_graph_estimate_degree(m->p->graph, near, &syntax->names, direction_from(e, side),
                                              syntax->variable_length ? NULL : far);
     double total = 0;
@@ -283,6 +284,17 @@ static sluice_status study_element(matcher *m, element *x)
     return SLUICE_OK;
 }
 
+/* A relationship type can be in every shared edge type. Its statistics matter most if the match may start with it. */
+static bool is_worth_studying(const matcher *m, const edge *e)
+{
+    bool is_tested = false;
+    if (!qy_graph_has_many_types(m->p->graph) || e->syntax->variable_length || e->pattern->selector != QY_EVERY_PATH)
+        return true;
+    QY_EACH (c, m->conditions)
+        is_tested |= has_slot(m, &c->needs, e->self.slot);
+    return is_tested && bit_of(m, e->ends[0]->slot) && bit_of(m, e->ends[1]->slot);
+}
+
 static sluice_status add_elements(matcher *m)
 {
     if (m->joined) {
@@ -298,8 +310,10 @@ static sluice_status add_elements(matcher *m)
         QY_EACH (pattern, (*clause)->patterns)
             for (size_t i = 1; i < pattern->elements.count; i += 2) {
                 const qy_element *syntax = &pattern->elements.items[i];
-                const edge e = {*clause, pattern, syntax, .self = {syntax->slot, true, .names = syntax->names},
-                                .ends = {find_element(m, syntax[-1].slot), find_element(m, syntax[1].slot)}};
+                const edge e = {
+                    *clause, pattern, syntax,
+                    .self = {syntax->slot, true, .names = syntax->names, .count = QY_MAX_ESTIMATE, .correlation = 1},
+                    .ends = {find_element(m, syntax[-1].slot), find_element(m, syntax[1].slot)}};
                 PF_TRY(QY_PUSH(m, &m->edges, e));
             }
     return SLUICE_OK;
@@ -314,7 +328,7 @@ sluice_status qy_match_study(matcher *m)
     QY_EACH (v, m->vertices)
         PF_TRY(study_element(m, v));
     QY_EACH (e, m->edges) {
-        PF_TRY(study_element(m, &e->self));
+        PF_TRY(is_worth_studying(m, e) ? study_element(m, &e->self) : SLUICE_OK);
         for (int side = 0; side < 2; side++)
             e->degree[side] = estimate_degree(m, e, side);
     }

@@ -25,7 +25,7 @@ class Statements(unittest.TestCase):
         for budget in budgets:
             with (
                 mock.patch.dict(os.environ, SLUICE_TEST_OWN_TYPES=str(budget)),
-                tempfile.TemporaryDirectory(dir=os.environ["SLUICE_TEST_DIR"]) as directory,
+                tempfile.TemporaryDirectory(dir=os.environ.get("SLUICE_TEST_DIR")) as directory,
                 sluice.Graph.create(f"{directory}/g", {"open": True, "nodes": {}} | schema) as graph,
             ):
                 for text in setup:
@@ -107,6 +107,9 @@ class Statements(unittest.TestCase):
                 self.assertEqual(sorted(rows(graph, "MATCH (a)-[r:R3|R1]->(b) RETURN a.k, type(r), b.k")), wanted)
                 self.assertEqual(rows(graph, "MATCH ()-[r:R2]->() RETURN count(r)"), [(end // 4,)])
                 self.assertEqual(rows(graph, f"MATCH (:Extra{end})<-[r]-(:New{end}) RETURN type(r)"), [("S",)])
+            for _ in range(2):
+                graph.query("MATCH (a:L1), (b:M1) MERGE (a)-[:S {w: 1}]->(b)")
+            self.assertEqual(rows(graph, "MATCH (a)-[:S {w: 1}]->(b) RETURN a.k, b.k"), [(1, 1)])
             graph.query("MATCH ()-[r:R0|R1|R2]->() DELETE r")
             self.assertEqual(rows(graph, "CALL db.relationshipTypes()"), [("R3",), ("S",)])
 
