@@ -3,6 +3,7 @@
  */
 #include "lib/snapshot.h"
 #include "ops/read/node.h"
+#include "ops/read/walk.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -122,6 +123,7 @@ typedef struct neighbor_walk {
     lib_guard *guard;
     sluice_neighbor_fn *each;
     void *context;
+    op_walk names;
     pf_buffer key;
     bool stopped;
 } neighbor_walk;
@@ -129,11 +131,13 @@ typedef struct neighbor_walk {
 static sluice_status tell_neighbor(void *context, const st_hop *hop, sluice_error *err)
 {
     neighbor_walk *walk = context;
+    const char *type = NULL;
+    PF_TRY(op_walk_node_type(&walk->names, &hop->node, &type, err));
     walk->key.length = 0;
     PF_TRY(st_key_to_json(hop->node.members, hop->node.count, hop->node.row, &walk->key, err));
     PF_TRY(pf_buffer_append(&walk->key, "", 1, err));
     lib_guard_unlock(walk->guard);
-    walk->stopped = !walk->each(walk->context, hop->node.type->name, (const char *)walk->key.data, hop->depth);
+    walk->stopped = !walk->each(walk->context, type, (const char *)walk->key.data, hop->depth);
     lib_guard_lock(walk->guard);
     return walk->stopped ? pf_fail(err, SLUICE_CANCELLED, "stopped by the caller") : SLUICE_OK;
 }
@@ -144,12 +148,13 @@ sluice_status sluice_neighbors(sluice_snapshot *snapshot, const char *type, cons
 {
     static const st_direction directions[] = {[SLUICE_OUT] = ST_OUT, [SLUICE_IN] = ST_IN, [SLUICE_BOTH] = ST_BOTH};
     const sluice_neighbor_options given = options ? *options : (sluice_neighbor_options){0};
-    op_node from = {.text = key_text};
     neighbor_walk walk = {.each = each, .context = context};
     sluice_error failure = {0};
     LIB_ENTER_SNAPSHOT(snapshot, err);
     walk.guard = entered;
-    PF_TRY(find_type(snapshot, type, &from.type, err));
+    walk.names.snapshot = snapshot->snapshot;
+    PF_TRY(lib_need(type, "the type", err));
+    PF_TRY(lib_need(key_text, "the key", err));
     PF_TRY(lib_need((const void *)(uintptr_t)each, "the function", err));
     if ((unsigned)given.direction > SLUICE_BOTH)
         return pf_fail(err, SLUICE_USAGE, "there is no such direction");
@@ -157,11 +162,11 @@ sluice_status sluice_neighbors(sluice_snapshot *snapshot, const char *type, cons
                         .depth = given.depth ? given.depth : 1,
                         .each = tell_neighbor,
                         .context = &walk};
-    sluice_status status = parse_key(from.type, key_text, &from.key, &failure);
+    sluice_status status = op_walk_find(&walk.names, &walk.names.start, type, key_text, true, &failure);
     if (status == SLUICE_OK)
-        status = op_traverse(snapshot->snapshot, &from, NULL, &given.edge, given.edge != NULL, how, &failure);
+        status = op_walk_run(&walk.names, &given.edge, given.edge != NULL, how, &failure);
     pf_buffer_free(&walk.key);
-    st_key_values_free(&from.key);
+    op_walk_free(&walk.names);
     if (status == SLUICE_OK || walk.stopped)
         return SLUICE_OK;
     if (err)

@@ -1,5 +1,5 @@
 /*
- * Reads that start at a node's key. The operations get, neighbors and path share them with the library's typed functions,
+ * Reads that start at a node's key. The operation get shares them with the library's typed functions,
  * which are called too often to go through documents.
  */
 #ifndef OPS_READ_NODE_H
@@ -7,7 +7,6 @@
 
 #include "store/read/key_text.h"
 #include "store/read/row_json.h"
-#include "store/read/traversal.h"
 
 sluice_status op_find_node(st_snapshot *snapshot, const st_type_def *type, const st_key_values *key, bool *ret_found,
                            st_row_place *ret_place, sluice_error *err);
@@ -15,15 +14,5 @@ sluice_status op_find_node(st_snapshot *snapshot, const st_type_def *type, const
  * is set to a property whose value is in `_extra`, if there is one. */
 sluice_status op_get_node(st_snapshot *snapshot, const st_type_def *type, const st_key_values *key, st_json *json,
                           bool *ret_found, const char **ret_in_extra, sluice_error *err);
-
-typedef struct op_node {
-    const st_type_def *type;
-    st_key_values key;
-    const char *text; /* of the key, for errors */
-} op_node;
-/* The neighbors of `start`, or with `goal` a path, over the named edge types (none: all).
- * NOT_FOUND: no such node. */
-sluice_status op_traverse(st_snapshot *snapshot, const op_node *start, const op_node *goal, const char *const *edges,
-                          size_t edge_count, st_traversal how, sluice_error *err);
 
 #endif

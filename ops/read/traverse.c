@@ -1,19 +1,24 @@
 /*
  * neighbors and path: the nodes of a traversal, filtered and with chosen properties, as a table, documents or Graphviz.
+ *
+ * In an open graph --where is parsed for all nodes as one table, if it can be; otherwise for each type. A node that lacks
+ * one of its columns does not match, unless every type lacks one.
  */
 #include "ops/operation.h"
 #include "ops/output/table.h"
 #include "ops/query/statement.h"
-#include "ops/read/extra_warning.h"
-#include "ops/read/node.h"
+#include "ops/read/label_warning.h"
+#include "ops/read/walk.h"
 #include "platform/files/spill.h"
 #include "platform/reason.h"
-#include "store/read/filter.h"
+#include "store/read/row_json.h"
+#include "store/schema/extra.h"
+#include "store/schema/families.h"
 #include <stdlib.h>
 
 /* clang-format off */
 #define START_FIELDS OP_TYPE_FIELD(OP_REQUIRED), \
-    {"key", 0, OP_TEXT, "KEY", "the key of the start node", OP_OPERAND | OP_REQUIRED}, \
+    {"key", 0, OP_TEXT, "KEY", "the key or a unique value of the start node", OP_OPERAND | OP_REQUIRED}, \
     {"edge", 0, OP_LIST, "E", "follow edges of this type only; repeat it for several types", OP_ONE_OR_MORE}, \
     {"direction", 0, OP_CHOICE, "out|in|both", "the direction to follow edges in (default: out)", 0}
 #define OUTPUT_FIELDS {"columns", 0, OP_TEXT, "A,B", "also print these properties of each node", 0}, \
@@ -31,8 +36,8 @@ static const op_field neighbors_fields[] = {
 };
 static const op_field path_fields[] = {
     START_FIELDS,
-    {"to-type", 0, OP_TEXT, "TYPE", "the type of the last node", OP_OPERAND | OP_REQUIRED},
-    {"to-key", 0, OP_TEXT, "KEY", "the key of the last node", OP_OPERAND | OP_REQUIRED},
+    {"to-type", 0, OP_TEXT, "TYPE", "the type or label of the last node", OP_OPERAND | OP_REQUIRED},
+    {"to-key", 0, OP_TEXT, "KEY", "its key or a unique value", OP_OPERAND | OP_REQUIRED},
     {"max-depth", 0, OP_NUMBER, "N", "the maximum number of hops (default: no limit)", 0},
     OUTPUT_FIELDS,
     {0},
@@ -42,9 +47,8 @@ enum { TABLE, DOCUMENTS, DOT };
 
 typedef struct node_reader { /* of one node type */
     st_row_json row;
-    st_filter *filter; /* NULL under --where: the filter does not apply to this type, so none of its nodes match */
-    st_column *views;
-    const st_column **columns;
+    st_source *source; /* under --where, once the type is reached */
+    st_where *where;   /* NULL: the filter does not apply to this type */
 } node_reader;
 
 typedef struct listing {
@@ -53,8 +57,14 @@ typedef struct listing {
     bool is_path, begun;
     uint64_t format;
     const char *where, *parameters;
-    op_node start, goal;
+    op_walk walk;
     node_reader *readers; /* per type; NULL without --where and --columns */
+    st_source *all;       /* nodes, once they are needed */
+    st_where *all_where;
+    bool *tested;       /* by column of `all` */
+    bool needs_columns; /* some type has all of those */
+    st_extra extra;     /* of the node that was read last */
+    st_converter scratch;
     char *name_text;
     op_value names; /* of --columns, in name_text */
     op_table table;
@@ -63,37 +73,82 @@ typedef struct listing {
 
 /* ---- properties ---- */
 
-static const st_column *find_property(const node_reader *reader, const char *name)
+static sluice_status describe_all(listing *list, sluice_error *err)
 {
-    for (uint32_t i = 0; i < reader->row.count; i++)
-        if (strcmp(reader->row.specs[i].name, name) == 0)
-            return &reader->views[i];
-    return NULL;
+    if (!list->all)
+        PF_TRY(st_source_open_scope(list->call->snapshot, &(st_scope){0}, &list->all, err));
+    return st_source_describe(list->all, err);
 }
 
-static sluice_status open_reader(const st_schema *schema, const st_type_def *type, node_reader *reader,
-                                 sluice_error *err)
+static bool has_tested(const listing *list, const st_type_def *type, const st_extra *extra)
 {
-    PF_TRY(st_row_json_begin(schema, type, &reader->row, err));
-    reader->views = calloc((size_t)reader->row.count + 1, sizeof *reader->views);
-    reader->columns = calloc((size_t)reader->row.count + 1, sizeof *reader->columns);
-    return reader->views && reader->columns ? SLUICE_OK : pf_fail_memory(err);
-}
-
-static sluice_status parse_filters(listing *list, sluice_error *err)
-{
-    bool any = false;
-    for (node_reader *reader = list->readers; reader < list->readers + list->schema->type_count; reader++) {
-        if (reader->views && st_filter_parse_with(list->where, list->parameters, reader->row.specs, reader->row.count,
-                                                  &reader->filter, NULL) == SLUICE_RESOURCE_LIMIT)
-            return pf_fail_memory(err);
-        any |= reader->filter != NULL;
-        if (reader->filter)
-            PF_TRY(op_warn_of_extra(list->call, &list->schema->types[reader - list->readers], err));
+    for (uint32_t i = 0; i < list->all->tested_count; i++) {
+        const char *name = list->all->specs[i].name;
+        if (list->tested[i] && st_type_find_property(type, name) < 0 && !st_extra_find(extra, name, strlen(name)))
+            return false;
     }
-    node_reader *own = &list->readers[list->start.type - list->schema->types]; /* fails again, with the reason */
-    return any ? SLUICE_OK
-               : st_filter_parse_with(list->where, list->parameters, own->row.specs, own->row.count, &own->filter, err);
+    return true;
+}
+
+static sluice_status parse_for_all(listing *list, sluice_error *err)
+{
+    st_filter *filter = NULL;
+    if (!list->schema->open || strstr(list->where, ST_PROPERTY_LABELS)) /* only a type shows its nulls */
+        return SLUICE_OK;
+    PF_TRY(describe_all(list, err));
+    PF_TRY(PF_NEW(list->tested, list->all->tested_count, err));
+    if (st_filter_parse_with(list->where, list->parameters, list->all->specs, list->all->tested_count, &filter, NULL) ==
+        SLUICE_RESOURCE_LIMIT)
+        return pf_fail_memory(err);
+    if (filter)
+        st_filter_mark(filter, list->tested);
+    for (uint32_t i = 0; i < list->all->part_count && !list->needs_columns; i++)
+        list->needs_columns = has_tested(list, list->all->parts[i].type, &(st_extra){0});
+    return st_source_adopt(list->all, filter, &list->all_where, err);
+}
+
+/* `reason`: for a filter that does not apply. */
+static sluice_status parse_filter(listing *list, const st_type_def *type, sluice_error *reason, sluice_error *err)
+{
+    node_reader *reader = &list->readers[type - list->schema->types];
+    if (reader->source)
+        return SLUICE_OK;
+    PF_TRY(st_source_open(list->call->snapshot, type->name, ST_WANT_NODES, &reader->source, err));
+    PF_TRY(st_source_describe(reader->source, err));
+    const sluice_status status = st_source_where(reader->source, list->where, list->parameters, &reader->where, reason);
+    return status == SLUICE_RESOURCE_LIMIT ? pf_fail_memory(err) : SLUICE_OK;
+}
+
+/* It must apply to some type. If not, the start's type gives the reason. */
+static sluice_status check_filter(listing *list, const st_type_def *own, sluice_error *err)
+{
+    const st_type_def *types = list->schema->types;
+    sluice_error reason = {0};
+    PF_TRY(parse_for_all(list, err));
+    if (list->all_where)
+        return SLUICE_OK;
+    PF_TRY(parse_filter(list, own, &reason, err));
+    bool any = reason.code == SLUICE_OK;
+    for (uint32_t i = 0; !any && i < list->schema->type_count && !types[i].edge; i++) {
+        PF_TRY(parse_filter(list, &types[i], NULL, err));
+        any = list->readers[i].where != NULL;
+    }
+    if (!any && err)
+        *err = reason;
+    return any ? SLUICE_OK : reason.code;
+}
+
+/* Only a property without any column costs a pass over the nodes. */
+static sluice_status check_property(listing *list, const char *name, sluice_error *err)
+{
+    for (uint32_t i = 0; i < list->schema->type_count && !list->schema->types[i].edge; i++)
+        if (st_type_find_property(&list->schema->types[i], name) >= 0)
+            return SLUICE_OK;
+    PF_TRY(describe_all(list, err));
+    if (!st_hidden_find(name) && st_source_column(list->all, name, strlen(name), &(uint32_t){0}, NULL) == SLUICE_OK)
+        return SLUICE_OK;
+    return pf_fail_private(err, SLUICE_USAGE, "--columns names an unknown property",
+                           "--columns: no node type has a property \"%.300s\"", name);
 }
 
 static sluice_status choose_properties(listing *list, const char *columns, sluice_error *err)
@@ -104,40 +159,51 @@ static sluice_status choose_properties(listing *list, const char *columns, sluic
     if (!(list->readers = calloc(schema->type_count, sizeof *list->readers)) ||
         (columns && !(list->name_text = strdup(columns))))
         return pf_fail_memory(err);
-    for (uint32_t i = 0; i < schema->type_count; i++)
-        if (!schema->types[i].edge)
-            PF_TRY(open_reader(schema, &schema->types[i], &list->readers[i], err));
     for (char *rest = list->name_text; rest;) {
         const char *name = strsep(&rest, ",");
-        bool known = false;
-        for (uint32_t i = 0; i < schema->type_count; i++)
-            known |= find_property(&list->readers[i], name) != NULL;
-        if (!known)
-            return pf_fail_private(err, SLUICE_USAGE, "--columns names an unknown property",
-                                   "--columns: no node type has a property \"%.300s\"", name);
+        PF_TRY(check_property(list, name, err));
         for (uint64_t i = 0; i < list->names.number; i++)
             if (strcmp(list->names.items[i], name) == 0)
                 return pf_fail(err, SLUICE_USAGE, "--columns names a property twice");
         PF_TRY(op_append(&list->names, name, err));
     }
-    return list->where ? parse_filters(list, err) : SLUICE_OK;
+    return list->where && list->walk.start.key.type ? check_filter(list, list->walk.start.key.type, err) : SLUICE_OK;
 }
 
-static sluice_status read_node(st_snapshot *snapshot, const st_node_key *node, node_reader *reader, sluice_error *err)
+static sluice_status read_row(listing *list, const st_type_def *type, uint64_t place, sluice_error *err)
 {
-    st_table_reader *table;
-    st_row_place place = {0};
-    bool found;
-    PF_TRY(st_table_reader_get(snapshot, node->type->table, &table, err));
-    PF_TRY(
-        st_table_find_key(table, node->members, node->count, node->row, &found, &place.fragment, &place.position, err));
-    if (!found)
-        return pf_fail(err, SLUICE_CORRUPT, "an edge leads to a node that does not exist");
-    PF_TRY(st_row_json_read(&reader->row, snapshot, &place, err));
-    for (uint32_t i = 0; i < reader->row.count; i++) {
-        st_builder_view(reader->row.builders[i], &reader->views[i]);
-        reader->columns[i] = &reader->views[i];
-    }
+    st_row_json *row = &list->readers[type - list->schema->types].row;
+    const int extra = st_hidden_column(type, ST_PROPERTY_EXTRA);
+    st_column column;
+    st_tree_free(list->extra.tree);
+    list->extra = (st_extra){0};
+    if (!row->type)
+        PF_TRY(st_row_json_begin(list->schema, type, row, err));
+    PF_TRY(st_row_json_read(row, list->call->snapshot,
+                            &(st_row_place){.fragment = (uint32_t)(place >> 32), .position = (uint32_t)place}, err));
+    if (extra < 0)
+        return SLUICE_OK;
+    st_builder_view(row->builders[extra], &column);
+    return st_extra_read(&column, 0, &list->extra, err);
+}
+
+static sluice_status read_node(listing *list, const st_node_key *node, bool *ret_matches, sluice_error *err)
+{
+    const node_reader *reader = &list->readers[node->type - list->schema->types];
+    uint64_t place = 0;
+    if (list->where && !list->all_where)
+        PF_TRY(parse_filter(list, node->type, NULL, err));
+    st_where *where = list->all_where ? list->all_where : reader->where;
+    *ret_matches = where || !list->where;
+    if (*ret_matches)
+        PF_TRY(op_walk_locate(&list->walk, node, &place, err));
+    if (where)
+        PF_TRY(
+            st_source_meets(list->all_where ? list->all : reader->source, where, node->type, place, ret_matches, err));
+    if (!*ret_matches)
+        return SLUICE_OK;
+    PF_TRY(read_row(list, node->type, place, err));
+    *ret_matches = !list->all_where || !list->needs_columns || has_tested(list, node->type, &list->extra);
     return SLUICE_OK;
 }
 
@@ -152,17 +218,30 @@ static sluice_status format_key(listing *list, const st_node_key *node, bool jso
 
 static sluice_status format_property(listing *list, const st_hop *hop, uint64_t i, sluice_error *err)
 {
-    const st_column *value = find_property(&list->readers[hop->node.type - list->schema->types], list->names.items[i]);
+    const char *name = list->names.items[i];
+    const int at = st_type_find_property(hop->node.type, name);
+    const st_node *member = st_hidden_find(name) ? NULL : st_extra_find(&list->extra, name, strlen(name));
+    st_column column;
+    st_typed value;
     list->text.length = 0;
-    if (!value || st_column_is_null(value, 0))
+    if (at >= 0)
+        st_builder_view(list->readers[hop->node.type - list->schema->types].row.builders[at], &column);
+    if (at >= 0 && !st_column_is_null(&column, 0))
+        return (list->format == DOCUMENTS ? st_value_json : st_value_text)(&column, 0, &list->text, err);
+    if (!member || member->kind == ST_NODE_NULL)
         return pf_buffer_append_text(&list->text, "null", err);
-    return (list->format == DOCUMENTS ? st_value_json : st_value_text)(value, 0, &list->text, err);
+    if (list->format == DOCUMENTS || member->kind == ST_NODE_ARRAY)
+        return st_member_json(member, &list->text, err);
+    PF_TRY(st_member_value(&list->scratch, member, &value, err));
+    return st_datum_text(value.type, value.datum, &list->text, err);
 }
 
 static sluice_status put_document(listing *list, const st_hop *hop, sluice_error *err)
 {
     st_json *json = op_begin(list->call);
-    op_put_text(json, "type", hop->node.type->name);
+    const char *name = NULL;
+    PF_TRY(op_walk_node_type(&list->walk, &hop->node, &name, err));
+    op_put_text(json, "type", name);
     PF_TRY(format_key(list, &hop->node, !list->call->each, err));
     if (list->call->each) { /* SQL, where keys of all types share a column */
         op_put_buffer(json, "key", &list->text);
@@ -172,7 +251,8 @@ static sluice_status put_document(listing *list, const st_hop *hop, sluice_error
     }
     op_put_number(json, "depth", hop->depth);
     if (list->is_path) {
-        op_put_text(json, "edge", hop->edge ? hop->edge->name : NULL);
+        PF_TRY(op_walk_edge_type(&list->walk, hop, &name, err));
+        op_put_text(json, "edge", name);
         op_put_text(json, "direction", !hop->edge ? NULL : hop->backward ? "in" : "out");
     }
     if (list->names.number > 0) {
@@ -190,12 +270,15 @@ static sluice_status put_document(listing *list, const st_hop *hop, sluice_error
 static sluice_status put_row(listing *list, const st_hop *hop, sluice_error *err)
 {
     op_table *table = &list->table;
-    PF_TRY(op_table_text(table, hop->node.type->name, err));
+    const char *name = NULL;
+    PF_TRY(op_walk_node_type(&list->walk, &hop->node, &name, err));
+    PF_TRY(op_table_text(table, name, err));
     PF_TRY(format_key(list, &hop->node, false, err));
     PF_TRY(op_table_cell(table, list->text.data, list->text.length, err));
     PF_TRY(op_table_number(table, hop->depth, err));
     if (list->is_path) {
-        PF_TRY(op_table_text(table, hop->edge ? hop->edge->name : "", err));
+        PF_TRY(op_walk_edge_type(&list->walk, hop, &name, err));
+        PF_TRY(op_table_text(table, name ? name : "", err));
         PF_TRY(op_table_text(table, !hop->edge ? "" : hop->backward ? "in" : "out", err));
     }
     for (uint64_t i = 0; i < list->names.number; i++) {
@@ -224,7 +307,9 @@ static sluice_status put_dot(listing *list, const char *syntax, const void *text
 
 static sluice_status put_dot_node(listing *list, const char *syntax, const st_node_key *node, sluice_error *err)
 {
-    PF_TRY(put_dot(list, syntax, node->type->name, strlen(node->type->name), err));
+    const char *name = NULL;
+    PF_TRY(op_walk_node_type(&list->walk, node, &name, err));
+    PF_TRY(put_dot(list, syntax, name, strlen(name), err));
     PF_TRY(format_key(list, node, false, err));
     return put_dot(list, ": ", list->text.data, list->text.length, err); /* no type's name has a colon */
 }
@@ -243,7 +328,9 @@ static sluice_status put_dot_hop(listing *list, const st_hop *hop, sluice_error 
         return SLUICE_OK;
     PF_TRY(put_dot_node(list, "  \"", hop->backward ? &hop->node : &hop->previous, err));
     PF_TRY(put_dot_node(list, "\" -> \"", hop->backward ? &hop->previous : &hop->node, err));
-    PF_TRY(put_dot(list, "\" [label=\"", hop->edge->name, strlen(hop->edge->name), err));
+    const char *name = NULL;
+    PF_TRY(op_walk_edge_type(&list->walk, hop, &name, err));
+    PF_TRY(put_dot(list, "\" [label=\"", name, strlen(name), err));
     return put_dot(list, "\"];\n", "", 0, err);
 }
 
@@ -257,9 +344,7 @@ static sluice_status begin_output(listing *list, sluice_error *err)
     if (begun || list->format == DOCUMENTS)
         return SLUICE_OK;
     if (list->format == DOT) {
-        const op_node *start = &list->start;
-        PF_TRY(put_dot_node(list, "digraph {\n  \"",
-                            &(st_node_key){start->type, start->key.columns, start->key.count, 0}, err));
+        PF_TRY(put_dot_node(list, "digraph {\n  \"", &list->walk.start.key, err));
         return put_dot(list, "\" [style=bold];\n", "", 0, err);
     }
     PF_TRY(op_table_begin(list->call->out, count, &list->table, err));
@@ -272,14 +357,11 @@ static sluice_status begin_output(listing *list, sluice_error *err)
 static sluice_status report_hop(void *context, const st_hop *hop, sluice_error *err)
 {
     listing *list = context;
-    if (list->readers) {
-        node_reader *reader = &list->readers[hop->node.type - list->schema->types];
-        if (list->where && !reader->filter)
-            return SLUICE_OK;
-        PF_TRY(read_node(list->call->snapshot, &hop->node, reader, err));
-        if (list->where && !st_filter_meets(reader->filter, reader->columns, 0))
-            return SLUICE_OK;
-    }
+    bool matches = true;
+    if (list->readers)
+        PF_TRY(read_node(list, &hop->node, &matches, err));
+    if (!matches)
+        return SLUICE_OK;
     PF_TRY(begin_output(list, err));
     return (list->format == TABLE ? put_row : list->format == DOT ? put_dot_hop : put_document)(list, hop, err);
 }
@@ -291,11 +373,11 @@ static sluice_status check_cancelled(void *context, sluice_error *err)
     return op_check_cancelled(((listing *)context)->call, err);
 }
 
-static sluice_status parse_node(op_call *call, const char *type, const char *key, op_node *node, sluice_error *err)
+/* A missing node may have the label, but another type. */
+static sluice_status find_node(listing *list, const char *type, const char *key, op_walk_end *end, sluice_error *err)
 {
-    node->text = op_text(call, key);
-    PF_TRY(st_snapshot_type(call->snapshot, op_text(call, type), &node->type, err));
-    return st_key_parse(node->type, node->text, &node->key, err);
+    PF_TRY(op_walk_find(&list->walk, end, op_text(list->call, type), op_text(list->call, key), false, err));
+    return end->found ? SLUICE_OK : op_warn_of_source(list->call, end->source, err);
 }
 
 /* A host gives every job one. */
@@ -321,13 +403,15 @@ static sluice_status traverse(listing *list, const char *limit, uint32_t depth, 
     PF_TRY(op_pin(call, err));
     list->schema = st_snapshot_view(call->snapshot)->schema;
     list->format = !call->each && (call->detail || op_given(call, "format")) ? op_number(call, "format") : DOCUMENTS;
-    PF_TRY(parse_node(call, "type", "key", &list->start, err));
+    list->walk.snapshot = call->snapshot;
+    PF_TRY(find_node(list, "type", "key", &list->walk.start, err));
     if (list->is_path)
-        PF_TRY(parse_node(call, "to-type", "to-key", &list->goal, err));
+        PF_TRY(find_node(list, "to-type", "to-key", &list->walk.goal, err));
     PF_TRY(choose_properties(list, op_text(call, "columns"), err));
     const op_value *edges = op_arg(call, "edge");
-    PF_TRY(op_traverse(call->snapshot, &list->start, list->is_path ? &list->goal : NULL, edges->items, edges->number,
-                       how, err));
+    PF_TRY(op_walk_run(&list->walk, edges->items, edges->number, how, err));
+    for (size_t i = 0; i < list->walk.edges.count; i++)
+        PF_TRY(op_warn_of_source(call, list->walk.edges.items[i], err));
     if (list->is_path && !list->begun) {
         pf_fail_for(err, SLUICE_NOT_FOUND, PF_REASON_NO_PATH, "there is no path");
         pf_hint(err, "the search is limited by --direction (out, unless given), --edge and --max-depth");
@@ -348,15 +432,16 @@ static sluice_status run_listing(listing list, const char *limit, uint32_t depth
     }
     for (uint32_t i = 0; list.readers && i < list.schema->type_count; i++) {
         st_row_json_free(&list.readers[i].row);
-        st_filter_free(list.readers[i].filter);
-        free(list.readers[i].views);
-        free(list.readers[i].columns);
+        st_source_close(list.readers[i].source);
     }
     free(list.readers);
+    st_source_close(list.all);
+    free(list.tested);
+    st_tree_free(list.extra.tree);
+    st_converter_free(&list.scratch);
     free(list.name_text);
     free(list.names.items);
-    st_key_values_free(&list.start.key);
-    st_key_values_free(&list.goal.key);
+    op_walk_free(&list.walk);
     op_table_free(&list.table);
     pf_buffer_free(&list.text);
     pf_buffer_free(&list.visible);

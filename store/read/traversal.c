@@ -19,6 +19,7 @@ typedef struct reached {
     uint32_t first, end; /* the frontier's numbers */
     uint64_t *bits;      /* of the frontier's hashes, made for scans: clear proves absence */
     uint64_t mask;
+    PF_ARRAY(uint64_t) places; /* by number: of the edge that reached it, if that has a shared type */
 } reached;
 
 typedef struct search {
@@ -56,6 +57,7 @@ static st_hop hop_to(const search *search_, const st_type_def *type, uint32_t nu
     st_hop hop = {.node = key_at(search_, type, number), .backward = node.backward, .depth = search_->depth};
     if (node.previous != ST_NO_NODE) {
         hop.edge = &types[node.edge];
+        hop.place = hop.edge->shared ? search_->types[type - types]->places.items[number] : 0;
         hop.previous = key_at(search_, &types[node.backward ? hop.edge->to : hop.edge->from], node.previous);
     }
     return hop;
@@ -106,9 +108,23 @@ static st_node_key key_of(const st_type_def *type, const endpoint *end, const st
     return (st_node_key){type, members, end->column->child_count ? end->column->child_count : 1, end->row};
 }
 
-/* Follows an edge that may start in the frontier. Most lead to known nodes, so that is asked first. */
+/* For an edge of a shared type that would reach a new node. */
+static sluice_status accept_shared(const search *search_, const edge_table *table, uint64_t place, reached *to,
+                                   bool *ret_accepts, sluice_error *err)
+{
+    const st_traversal *how = search_->how;
+    *ret_accepts = !st_table_reader_row_is_dead(table->links->edges, (uint32_t)(place >> 32), (uint32_t)place);
+    if (*ret_accepts && how->accepts)
+        PF_TRY(how->accepts(how->accepts_context, table->edge, place, ret_accepts, err));
+    while (*ret_accepts && to->places.count <= to->set.count)
+        PF_TRY(PF_ARRAY_PUSH(&to->places, err, place));
+    return SLUICE_OK;
+}
+
+/* Follows an edge that may start in the frontier. Most lead to known nodes, so that is asked first. Only a shared type
+ * needs `place`. */
 static sluice_status follow(search *search_, const edge_table *table, bool backward, endpoint near, endpoint far,
-                            sluice_error *err)
+                            uint64_t place, sluice_error *err)
 {
     const st_column *members[2][ST_KEY_MEMBERS_MAX];
     reached *from = table->at[backward], *to = table->at[!backward];
@@ -117,7 +133,10 @@ static sluice_status follow(search *search_, const edge_table *table, bool backw
         return SLUICE_OK;
     st_node_key here = key_of(table->ends[backward], &near, members[1]);
     uint32_t previous = st_node_set_find(&from->set, &here, near.hash);
-    if (previous < from->first || previous >= from->end)
+    bool follows = previous >= from->first && previous < from->end;
+    if (follows && table->edge->shared)
+        PF_TRY(accept_shared(search_, table, place, to, &follows, err));
+    if (!follows)
         return SLUICE_OK;
     return reach(
         search_, to, &there,
@@ -150,8 +169,8 @@ static void hash_block(const st_column *end, uint64_t first, uint32_t rows, uint
     st_key_hash_rows(members, count, rows, ret_hashes);
 }
 
-static sluice_status scan_block(search *search_, const edge_table *table, const st_column *ends, uint64_t first,
-                                uint32_t rows, sluice_error *err)
+static sluice_status scan_block(search *search_, const edge_table *table, const st_column *ends, uint64_t place,
+                                uint64_t first, uint32_t rows, sluice_error *err)
 {
     uint64_t all[2][BLOCK] = {0}, chosen[2][2 * BLOCK]; /* hashes of both ends: by row, and by candidate */
     uint32_t candidates[2 * BLOCK] = {0}, count = 0;    /* 2 * row + the end that may be in the frontier */
@@ -196,7 +215,34 @@ static sluice_status scan_block(search *search_, const edge_table *table, const 
         uint64_t row = first + candidates[i] / 2;
         bool near = candidates[i] % 2;
         PF_TRY(follow(search_, table, near, (endpoint){&ends[near], row, chosen[near][i]},
-                      (endpoint){&ends[!near], row, chosen[!near][i]}, err));
+                      (endpoint){&ends[!near], row, chosen[!near][i]}, place + row, err));
+    }
+    return SLUICE_OK;
+}
+
+/* `place`: of the first row. */
+static sluice_status scan_batch(search *search_, const edge_table *table, const st_column *ends, uint64_t place,
+                                uint64_t rows, sluice_error *err)
+{
+    PF_TRY(check_in(search_, err));
+    for (int side = 0; side < 2; side++)
+        if (table->leaves[side])
+            PF_TRY(make_bits(table->at[side], err));
+    for (uint64_t row = 0; row < rows; row += BLOCK)
+        PF_TRY(scan_block(search_, table, ends, place, row, rows - row < BLOCK ? (uint32_t)(rows - row) : BLOCK, err));
+    return SLUICE_OK;
+}
+
+/* With the dead rows, so that places are known. */
+static sluice_status scan_shared(search *search_, const edge_table *table, st_fragment *fragment, uint64_t place,
+                                 sluice_error *err)
+{
+    for (uint32_t i = 0; i < st_fragment_batches(fragment) && !search_->met;
+         place += st_fragment_batch_rows(fragment, i++)) {
+        st_column ends[2];
+        for (uint32_t end = 0; end < 2; end++)
+            PF_TRY(st_table_reader_column(table->links->edges, fragment, i, end, &ends[end], err));
+        PF_TRY(scan_batch(search_, table, ends, place, st_fragment_batch_rows(fragment, i), err));
     }
     return SLUICE_OK;
 }
@@ -207,18 +253,10 @@ static sluice_status scan_fragment(search *search_, const edge_table *table, uin
     st_scan *scan = NULL;
     const st_batch *batch = NULL;
     sluice_status status;
-    for (int side = 0; side < 2; side++)
-        if (table->leaves[side])
-            PF_TRY(make_bits(table->at[side], err));
     PF_TRY(st_scan_open_kept(search_->snapshot, table->edge, ends, 2, false, &scan, err));
     st_scan_only_fragment(scan, fragment);
-    while ((status = st_scan_next(scan, &batch, err)) == SLUICE_OK && batch && !search_->met) {
-        PF_GOTO(status, done, check_in(search_, err));
-        for (uint64_t row = 0; row < batch->rows; row += BLOCK)
-            PF_GOTO(status, done,
-                    scan_block(search_, table, batch->columns, row,
-                               batch->rows - row < BLOCK ? (uint32_t)(batch->rows - row) : BLOCK, err));
-    }
+    while ((status = st_scan_next(scan, &batch, err)) == SLUICE_OK && batch && !search_->met)
+        PF_GOTO(status, done, scan_batch(search_, table, batch->columns, 0, batch->rows, err));
 done:
     st_scan_close(scan);
     return status;
@@ -231,7 +269,8 @@ static sluice_status follow_edge(search *search_, const edge_table *table, st_fr
     PF_TRY(st_links_key(table->links, fragment, edge, edge->end, &near, err));
     PF_TRY(st_links_key(table->links, fragment, edge, !edge->end, &far, err));
     return follow(search_, table, edge->end, (endpoint){near.members, near.row, edge->near},
-                  (endpoint){far.members, far.row, edge->has_far ? edge->far : st_endpoint_hash(&far)}, err);
+                  (endpoint){far.members, far.row, edge->has_far ? edge->far : st_endpoint_hash(&far)}, edge->place,
+                  err);
 }
 
 /* The nodes move when their set grows. */
@@ -251,17 +290,19 @@ static sluice_status follow_fragment(search *search_, const edge_table *table, u
     const st_table_reader *reader = table->links->edges;
     const st_frontier frontier = frontier_of(table);
     const st_nearby_edge *edges = NULL;
-    st_fragment *own = NULL; /* for the endpoints that runs lack, so that nothing decompressed stays */
+    st_fragment *own = NULL; /* for endpoints, so that nothing decompressed stays */
     size_t count = 0;
     bool scans = false;
     sluice_status status = SLUICE_OK;
     PF_TRY(st_links_next(table->links, &frontier, number, &edges, &count, &scans, err));
-    if (scans)
+    if (scans && !table->edge->shared)
         return scan_fragment(search_, table, number, err);
-    if (count > 0 && !edges->has_far)
+    if (scans || (count > 0 && !edges->has_far))
         PF_TRY(st_fragment_open(st_graph_volume(reader->graph), reader->table, &reader->list.fragments[number].fragment,
                                 &own, err));
-    for (size_t i = 0; i < count && status == SLUICE_OK; i++)
+    if (scans)
+        status = scan_shared(search_, table, own, (uint64_t)number << 32, err);
+    for (size_t i = 0; !scans && i < count && status == SLUICE_OK; i++)
         status = follow_edge(search_, table, own, &edges[i], err);
     st_fragment_close(own);
     return status;
@@ -331,6 +372,7 @@ static void finish(search *search_)
             continue;
         st_node_set_free(&search_->types[i]->set);
         free(search_->types[i]->bits);
+        free(search_->types[i]->places.items);
         free(search_->types[i]);
     }
     for (uint32_t i = 0; search_->links && i < search_->schema->type_count; i++)
@@ -362,7 +404,8 @@ static sluice_status report_path(const search *ahead, const search *back, sluice
     at = key_at(back, back->met, back->met_number);
     for (uint32_t i = middle + 1; i <= length; at = hops[i++].node) {
         st_hop reversed = hop_to(back, at.type, (uint32_t)at.row);
-        hops[i] = (st_hop){reversed.previous, reversed.node, reversed.edge, .backward = !reversed.backward};
+        hops[i] = (st_hop){reversed.previous, reversed.node, reversed.edge, .backward = !reversed.backward,
+                           .place = reversed.place};
     }
     for (uint32_t i = 0; i <= length && status == SLUICE_OK; i++) {
         hops[i].depth = i;

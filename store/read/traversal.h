@@ -19,6 +19,7 @@ typedef struct st_hop { /* valid during the callback */
     const st_type_def *edge; /* NULL, with no `previous`, at the start of a path */
     bool backward;           /* the edge points from `node` to `previous` */
     uint32_t depth;
+    uint64_t place; /* of the edge, if its type is shared: fragment << 32 | position */
 } st_hop;
 typedef sluice_status st_hop_fn(void *context, const st_hop *hop, sluice_error *err);
 
@@ -29,6 +30,10 @@ typedef struct st_traversal {
     st_hop_fn *each;
     sluice_status (*poll)(void *context, sluice_error *err); /* between batches, to cancel; may be NULL */
     void *context;
+    /* Optional: chooses among the edges of shared types. */
+    sluice_status (*accepts)(void *context, const st_type_def *edge, uint64_t place, bool *ret_accepts,
+                             sluice_error *err);
+    void *accepts_context;
 } st_traversal;
 
 /* Reports each node once, at its least depth, and never the start. */

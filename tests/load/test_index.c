@@ -77,7 +77,7 @@ static uint64_t maps_of_a_step(load_fixture *f)
     ASSERT_OK(st_snapshot_open(graph, NULL, NULL, &snapshot, &err));
     ASSERT_OK(st_snapshot_type(snapshot, "P", &type, &err));
     pf_volume_counters_reset(st_graph_volume(graph));
-    ASSERT_OK(st_neighbours(snapshot, &(st_traversal){NULL, ST_OUT, 1, count_node, NULL, &found},
+    ASSERT_OK(st_neighbours(snapshot, &(st_traversal){NULL, ST_OUT, 1, count_node, NULL, .context = &found},
                             &(st_node_key){type, key, 1, 0}, &err));
     assert_int_equal(found, 1);
     uint64_t maps = pf_volume_counters(st_graph_volume(graph))->maps;

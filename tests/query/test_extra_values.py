@@ -149,7 +149,6 @@ class Columns(Case):
         for words in (
             ["sql", "G", "SELECT sum(x) FROM P"],
             ["scan", "G", "P", "--where", "x > 0"],
-            ["neighbors", "G", "P", str(self.ids[1]), "--where", "x > 0"],
         ):
             self.query("MATCH (n {k: 1}) CREATE (n)-[:R]->(n)")
             self.assertIn("some values of P.x", self.done(*words).err)

@@ -272,9 +272,9 @@ static void assert_neighbours(st_snapshot *snapshot, int64_t person, const char 
     bool follows[16] = {0};
     if (edge)
         follows[rows_type(snapshot, edge) - st_snapshot_view(snapshot)->schema->types] = true;
-    ASSERT_OK(st_neighbours(snapshot,
-                            &(st_traversal){edge ? follows : NULL, direction, depth, note_neighbour, NULL, &text},
-                            &(st_node_key){rows_type(snapshot, "Person"), key, 1, 0}, &err));
+    ASSERT_OK(st_neighbours(
+        snapshot, &(st_traversal){edge ? follows : NULL, direction, depth, note_neighbour, NULL, .context = &text},
+        &(st_node_key){rows_type(snapshot, "Person"), key, 1, 0}, &err));
     ASSERT_OK(pf_buffer_append(&text, "", 1, &err));
     assert_string_equal((char *)text.data, wanted);
     pf_buffer_free(&text);

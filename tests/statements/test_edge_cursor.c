@@ -79,7 +79,7 @@ static uint64_t explore(world w, const char *at, bool expects_topology)
     const st_type_def *types = snapshot->view->schema->types;
     ASSERT_OK(st_table_reader_get(snapshot, types[0].table, &nodes, &err));
     for (uint32_t i = 0; i < 30; i++) {
-        const st_traversal how = {NULL, (st_direction)(i % 3), 4, digest_hop, NULL, &digest};
+        const st_traversal how = {NULL, (st_direction)(i % 3), 4, digest_hop, NULL, .context = &digest};
         st_endpoint_key a, b;
         st_links *links = NULL;
         const uint64_t *words = NULL;
