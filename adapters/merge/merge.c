@@ -87,7 +87,7 @@ static void drop_rows(mrg_job *job)
     for (uint32_t i = 0; i < job->ancestor_count; i++)
         close_side(&job->bases[i]);
     job->base_count = job->ancestor_count = 0;
-    job->takes_schema = job->retyped = false;
+    job->takes_schema = job->retyped = job->aligned = false;
 }
 
 static void drop_plan(mrg_job *job)
@@ -121,7 +121,6 @@ static sluice_status compare_all(mrg_job *job, sluice_error *err)
         return SLUICE_OK;
     PF_TRY(mrg_adopt_rewritten(job, err));
     PF_TRY(mrg_check_rows(job, err));
-    PF_TRY(mrg_check_owners(job, err));
     return mrg_check_schema(job, err);
 }
 
@@ -180,8 +179,8 @@ static sluice_status plan_merge(mrg_job *job, co_write *write, const st_history 
                                              &st_snapshot_view(write->base)->schema_identity);
     else if (status == SLUICE_OK)
         status = mrg_merge_schema(job, err);
-    if (status == SLUICE_OK && !ahead && job->result->conflicts_found == 0)
-        status = mrg_choose_rewritten(job, err);
+    if (status == SLUICE_OK && !ahead)
+        status = mrg_align(job, err);
     if (status == SLUICE_OK)
         status = mrg_open_tables(job, err);
     return status == SLUICE_OK ? plan_rows(job, write, err) : status;
@@ -200,7 +199,7 @@ sluice_status mrg_plan(void *context, co_write *write, sluice_error *err)
     PF_TRY(capture_source(job, err));
     PF_TRY(st_history_of(write->graph, view, &target, err));
     sluice_status status = plan_merge(job, write, &target, err);
-    job->is_reusable = status == SLUICE_OK && job->large && job->base_count == 1 && !job->retyped;
+    job->is_reusable = status == SLUICE_OK && job->large && job->base_count == 1 && !job->retyped && !job->aligned;
     st_history_free(&target);
     return status;
 }

@@ -40,7 +40,8 @@ static bool is_adopted(const mrg_table *table, uint32_t fragment)
 bool mrg_adopts(const mrg_table *table, uint32_t fragment, uint64_t rows)
 {
     const st_table_list *target = &table->target->list;
-    if (!table->may_adopt || rows == 0)
+    if (!table->may_adopt || rows == 0 ||
+        strncmp(table->source->list.fragments[fragment].fragment.name, MRG_ALIGNED, strlen(MRG_ALIGNED)) == 0)
         return false;
     if (is_adopted(table, fragment))
         return true;

@@ -9,6 +9,7 @@
 #include "adapters/merge/merge_job.h"
 #include "platform/check.h"
 #include "store/read/key_text.h"
+#include "store/read/rule_check.h"
 #include "worker/ingest/check.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -21,7 +22,7 @@ static bool narrows(const mrg_job *job, const st_row_set *changed)
     for (uint32_t i = 0; i < job->table_count; i++)
         if (job->tables[i].by_value || job->tables[i].settled)
             return false; /* it may leave out the source's rows, and keep rows that the source deleted */
-    return job->base_count == 1 && st_row_set_count(changed) > mrg_many_rows();
+    return job->base_count == 1 && !job->aligned && st_row_set_count(changed) > mrg_many_rows();
 }
 
 /* All merged rows of a table. */
@@ -380,6 +381,31 @@ done:
     return status;
 }
 
+/* ---- the rules of labels ---- */
+
+static sluice_status note_violation(void *job, const st_violation *violation, sluice_error *err)
+{
+    const sluice_error *cause = violation->error;
+    return report(job, mrg_conflict_kind(cause->code), violation->row.reader, violation->row.place, cause->text, err);
+}
+
+static sluice_status check_labels(mrg_job *job, sluice_error *err)
+{
+    st_written *written;
+    PF_TRY(PF_ARENA_NEW(&job->write->arena, written, job->table_count, err));
+    st_validation validation = {.before = job->write->base,
+                                .after = job->merged,
+                                .written = written,
+                                .watch = job->options->watch,
+                                .violated = note_violation,
+                                .context = job};
+    for (const mrg_table *table = job->tables; table < job->tables + job->table_count; table++)
+        if (table->merged || table->whole)
+            written[validation.written_count++] =
+                (st_written){.table = table->type->table, .first = table->merged ? table->target->list.count : 0};
+    return st_validate(&validation, err);
+}
+
 sluice_status mrg_check_rows(mrg_job *job, sluice_error *err)
 {
     mrg_table *end = job->tables + job->table_count;
@@ -391,7 +417,8 @@ sluice_status mrg_check_rows(mrg_job *job, sluice_error *err)
         for (uint32_t i = 0; table->merged && job->source.cast && i < table->type->property_count; i++)
             PF_TRY(check_property(job, table, i, err));
         for (uint32_t i = 0; table->merged && i < table->type->unique_count; i++)
-            PF_TRY(check_unique(job, table, &table->type->uniques[i], err));
+            if (!table->type->uniques[i].lookup)
+                PF_TRY(check_unique(job, table, &table->type->uniques[i], err));
     }
-    return SLUICE_OK;
+    return check_labels(job, err);
 }

@@ -6,6 +6,7 @@
 #include "store/format/json.h"
 #include "store/fragment/fragment_format.h"
 #include "store/read/key_text.h"
+#include "store/read/rule_values.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -108,18 +109,41 @@ static sluice_status name_row(st_table_reader *reader, st_run_use use, uint64_t 
     return st_key_to_json(value.key.columns, value.count, value.key.row, text, err);
 }
 
-/* The row's key and then the conflict's text, each terminated. A row id says little, so it gets its endpoints. */
-static sluice_status describe(st_table_reader *reader, uint64_t place, const char *text, pf_buffer *out,
-                              sluice_error *err)
+/* By its caption on the first side that has it, if its key is generated. */
+static sluice_status name_endpoint(const mrg_job *job, st_join_side edge, uint64_t place, pf_buffer *text,
+                                   sluice_error *err)
 {
+    const st_type_def *own = edge.reader->type;
+    const st_type_def *type = &edge.reader->schema->types[edge.use == ST_RUN_FROM ? own->from : own->to];
+    for (uint32_t side = 0; mrg_has_generated_key(type) && mrg_stored_side(job, side); side++) {
+        st_element node;
+        PF_TRY(st_table_reader_get(mrg_shown_side(job, side), type->table, &node.reader, err));
+        PF_TRY(
+            st_join_first(&edge, place, &(st_join_side){.reader = node.reader, .use = ST_RUN_KEY}, &node.place, err));
+        if (node.place != ST_NOWHERE)
+            return st_row_caption(node, text, NULL, err);
+    }
+    return name_row(edge.reader, edge.use, place, text, err);
+}
+
+/* The row's key and then the conflict's text, each terminated. A row id or a generated key says little, so the text gets
+ * the node's caption or the edge's endpoints. */
+static sluice_status describe(const mrg_job *job, st_table_reader *reader, uint64_t place, const char *text,
+                              pf_buffer *out, sluice_error *err)
+{
+    const bool generated = mrg_has_generated_key(reader->type);
     PF_TRY(name_row(reader, ST_RUN_KEY, place, out, err));
     PF_TRY(pf_buffer_append(out, "", 1, err));
     PF_TRY(pf_buffer_append_text(out, text, err));
-    if (reader->type->edge && reader->type->identity == ST_EDGE_PARALLEL) {
-        PF_TRY(pf_buffer_append_text(out, " (the edge from ", err));
-        PF_TRY(name_row(reader, ST_RUN_FROM, place, out, err));
-        PF_TRY(pf_buffer_append_text(out, " to ", err));
-        PF_TRY(name_row(reader, ST_RUN_TO, place, out, err));
+    if (reader->type->edge && (generated || mrg_is_keyless(reader->type))) {
+        for (st_join_side edge = {.reader = reader, .use = ST_RUN_FROM}; edge.use <= ST_RUN_TO; edge.use++) {
+            PF_TRY(pf_buffer_append_text(out, edge.use == ST_RUN_FROM ? " (the edge from " : " to ", err));
+            PF_TRY(name_endpoint(job, edge, place, out, err));
+        }
+        PF_TRY(pf_buffer_append_text(out, ")", err));
+    } else if (generated) {
+        PF_TRY(pf_buffer_append_text(out, " (the node ", err));
+        PF_TRY(st_row_caption((st_element){reader, place}, out, NULL, err));
         PF_TRY(pf_buffer_append_text(out, ")", err));
     }
     return pf_buffer_append(out, "", 1, err);
@@ -131,7 +155,7 @@ sluice_status mrg_conflict(mrg_job *job, co_conflict_kind kind, st_table_reader 
 {
     pf_buffer words = {0};
     co_conflict *conflict = NULL;
-    sluice_status status = mrg_lists_conflicts(job) ? describe(reader, place, text, &words, err) : SLUICE_OK;
+    sluice_status status = mrg_lists_conflicts(job) ? describe(job, reader, place, text, &words, err) : SLUICE_OK;
     const char *key = (const char *)words.data;
     if (status == SLUICE_OK)
         status = add(job, kind, reader->type->name, key, property, key ? key + strlen(key) + 1 : text, &conflict, err);
@@ -156,7 +180,7 @@ sluice_status mrg_schema_conflict(mrg_job *job, const char *type, const char *ke
     return SLUICE_OK;
 }
 
-static co_conflict_kind kind_of(sluice_status code)
+co_conflict_kind mrg_conflict_kind(sluice_status code)
 {
     if (code == SLUICE_CONSTRAINT_ENDPOINT)
         return CO_CONFLICT_EDGE;
@@ -169,7 +193,7 @@ sluice_status mrg_row_conflict(mrg_job *job, sluice_status code, const char *typ
                                const char *property, const pf_id *ours, const char *text, sluice_error *err)
 {
     co_conflict *conflict = NULL;
-    PF_TRY(add(job, kind_of(code), type, key, property, text, &conflict, err));
+    PF_TRY(add(job, mrg_conflict_kind(code), type, key, property, text, &conflict, err));
     if (conflict) {
         conflict->ours = *ours;
         conflict->theirs = st_snapshot_view(job->source.snapshot)->head;
@@ -210,6 +234,19 @@ sluice_status mrg_conflict_value(mrg_job *job, co_merge_side side, const st_colu
     if (job->result->conflicts_found > CO_CONFLICTS_MAX)
         return SLUICE_OK;
     sluice_status status = value_json(spec, column, row, &text, err);
+    if (status == SLUICE_OK)
+        status = attach(job->result, side, &text, err);
+    pf_buffer_free(&text);
+    return status;
+}
+
+sluice_status mrg_conflict_datum(mrg_job *job, co_merge_side side, st_type type, st_datum value, sluice_error *err)
+{
+    pf_buffer text = {0};
+    if (job->result->conflicts_found > CO_CONFLICTS_MAX)
+        return SLUICE_OK;
+    sluice_status status =
+        value.bytes ? st_datum_json(type, value, &text, err) : pf_buffer_append_text(&text, "null", err);
     if (status == SLUICE_OK)
         status = attach(job->result, side, &text, err);
     pf_buffer_free(&text);

@@ -11,11 +11,14 @@
  * |         |         | different values is a conflict. In one: a conflict of delete against update   |
  *
  * `ours` and `theirs` settle such a conflict for the entire row. Values are compared typed, properties by their ids.
- * A property's column and its member of `_extra` are one value. The other members, and labels, are merged one by one.
+ *
+ * Where columns cannot decide, a row of an open graph, or one with `_labels` or `_extra`, is merged as an element
+ * (merge_element.h). If both sides of an open graph made it, `ours` and `theirs` settle only the properties that conflict.
  */
-#include "adapters/merge/merge_members.h"
+#include "adapters/merge/merge_element.h"
 #include "platform/check.h"
 #include "store/arrow/bits.h"
+#include "store/schema/equality.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -38,9 +41,10 @@ typedef struct comparing {
     st_row_cursor cursors[CURSORS];
     const st_row_cursor **values; /* of one row for each cursor */
     row source, base, target;
-    int labels_column, extra_column; /* -1: none */
-    st_extra extras[CO_SIDES];       /* of these rows, if the base's is known */
-    pf_buffer blend;
+    bool has_extra, has_elements;
+    mrg_room room;
+    mrg_element elements[CO_SIDES];
+    bool clashed; /* these */
 } comparing;
 
 static sluice_status read_row(comparing *with, uint32_t side, uint64_t place, row *ret_row, sluice_error *err)
@@ -78,7 +82,7 @@ static bool same_row(const mrg_table *table, const row *a, const row *b)
     return true;
 }
 
-typedef enum choice { EQUAL, KEEP, TAKE, BLEND, CLASH } choice;
+typedef enum choice { EQUAL, KEEP, TAKE, CLASH } choice;
 
 static choice choose(uint32_t column, const row *base, const row *ours, const row *theirs)
 {
@@ -110,19 +114,19 @@ static void merge_ancestors(const mrg_table *table, const row *base, row *left, 
     }
 }
 
-static sluice_status read_ancestor(comparing *with, uint32_t number, row *ret_row, sluice_error *err)
+static sluice_status find_ancestor(comparing *with, uint32_t number, uint64_t *ret_place, sluice_error *err)
 {
     st_row_cursor *cursor = &with->cursors[ANCESTORS + number];
-    uint64_t place = with->change->base;
+    *ret_place = with->change->base;
     if (!cursor->reader)
         PF_TRY(
             st_table_reader_get(mrg_rows(&with->job->bases[number]), with->table->type->table, &cursor->reader, err));
     if (number != with->block->from) {
         const st_join_side keys = mrg_key_side(with->block), ancestor = {.reader = cursor->reader, .use = ST_RUN_KEY};
-        PF_TRY(st_join_first(&keys, mrg_key_place(with->change), &ancestor, &place, err));
+        PF_TRY(st_join_first(&keys, mrg_key_place(with->change), &ancestor, ret_place, err));
         cursor->end = 0; /* the lookup may have closed its fragment */
     }
-    return read_row(with, ANCESTORS + number, place, ret_row, err);
+    return SLUICE_OK;
 }
 
 /* Older ancestors are read only where newer ones differ.
@@ -133,8 +137,11 @@ static sluice_status read_base(comparing *with, mrg_operand operand, row *ret_ro
     *ret_row = (row){.ambiguous = true};
     if (operand == MRG_UNKNOWN)
         return SLUICE_OK;
-    if (operand < MRG_VIRTUAL)
-        return read_ancestor(with, operand, ret_row, err);
+    if (operand < MRG_VIRTUAL) {
+        uint64_t place;
+        PF_TRY(find_ancestor(with, operand, &place, err));
+        return read_row(with, ANCESTORS + operand, place, ret_row, err);
+    }
     const mrg_virtual *merge = &with->job->virtuals[operand - MRG_VIRTUAL];
     PF_TRY(read_base(with, merge->left, ret_row, err));
     PF_TRY(read_base(with, merge->right, &right, err));
@@ -142,6 +149,32 @@ static sluice_status read_base(comparing *with, mrg_operand operand, row *ret_ro
         return SLUICE_OK;
     PF_TRY(read_base(with, merge->base, &base, err));
     merge_ancestors(with->table, &base, ret_row, &right);
+    return SLUICE_OK;
+}
+
+/* The same as an element. NOLINTNEXTLINE(misc-no-recursion) */
+static sluice_status read_base_element(comparing *with, mrg_operand operand, mrg_element *ret_base, sluice_error *err)
+{
+    mrg_element sides[CO_SIDES];
+    bool unchanged = false;
+    *ret_base = (mrg_element){.ambiguous = true};
+    if (operand == MRG_UNKNOWN)
+        return SLUICE_OK;
+    if (operand < MRG_VIRTUAL) {
+        uint64_t place;
+        PF_TRY(find_ancestor(with, operand, &place, err));
+        return mrg_element_read(&with->room, with->cursors[ANCESTORS + operand].reader, NULL, place, ret_base, err);
+    }
+    const mrg_virtual *merge = &with->job->virtuals[operand - MRG_VIRTUAL];
+    const mrg_operand operands[CO_SIDES] = {merge->base, merge->left, merge->right};
+    for (co_merge_side side = 0; side < CO_SIDES; side++)
+        PF_TRY(read_base_element(with, operands[side], &sides[side], err));
+    if (sides[CO_SIDE_OURS].exists && sides[CO_SIDE_THEIRS].exists)
+        return mrg_element_merge(&with->room, sides, NULL, NULL, ret_base, err);
+    for (co_merge_side side = 0; side < CO_SIDES && !unchanged; side++) { /* each pair of the three */
+        PF_TRY(mrg_element_same(&with->room, &sides[side], &sides[(side + 1) % CO_SIDES], &unchanged, err));
+        *ret_base = unchanged ? sides[side == CO_SIDE_BASE ? CO_SIDE_THEIRS : CO_SIDE_OURS] : *ret_base;
+    }
     return SLUICE_OK;
 }
 
@@ -179,85 +212,106 @@ static sluice_status report_deletion(const comparing *with, sluice_error *err)
     return SLUICE_OK;
 }
 
+static sluice_status report_property(const comparing *with, const char *name, bool inserted, bool ambiguous,
+                                     sluice_error *err)
+{
+    const char *text = inserted    ? "both branches inserted it, with different values"
+                       : ambiguous ? AMBIGUOUS_TEXT
+                                   : "both branches changed it, to different values";
+    return report(with, inserted ? CO_CONFLICT_INSERT : CO_CONFLICT_UPDATE, name, text, err);
+}
+
 static sluice_status report_clash(const comparing *with, uint32_t column, sluice_error *err)
 {
-    bool inserted = !with->base.exists && !with->base.ambiguous;
-    const char *text = inserted                         ? "both branches inserted it, with different values"
-                       : has_value(&with->base, column) ? "both branches changed it, to different values"
-                                                        : AMBIGUOUS_TEXT;
-    PF_TRY(
-        report(with, inserted ? CO_CONFLICT_INSERT : CO_CONFLICT_UPDATE, with->table->specs[column].name, text, err));
+    const st_column_spec *spec = &with->table->specs[column];
+    PF_TRY(report_property(with, spec->name, !with->base.exists && !with->base.ambiguous,
+                           !has_value(&with->base, column), err));
     for (co_merge_side side = 0; side < CO_SIDES; side++) {
         const row *shown = row_of(with, side);
-        const char *name = with->table->specs[column].name;
-        const bool outside = name[0] != '_' && st_extra_find(&with->extras[side], name, strlen(name));
-        const uint32_t at = outside ? (uint32_t)with->extra_column : column;
-        if (has_value(shown, at))
-            PF_TRY(mrg_conflict_value(with->job, side, &with->table->specs[at], &shown->values[at]->columns[at],
-                                      shown->values[at]->row, err));
+        if (has_value(shown, column))
+            PF_TRY(mrg_conflict_value(with->job, side, spec, &shown->values[column]->columns[column],
+                                      shown->values[column]->row, err));
     }
     return SLUICE_OK;
+}
+
+/* ---- elements ---- */
+
+static sluice_status read_elements(comparing *with, sluice_error *err)
+{
+    mrg_element *sides = with->elements;
+    pf_arena_reset(&with->room.arena);
+    PF_TRY(mrg_element_read(&with->room, with->table->target, NULL, with->change->target, &sides[CO_SIDE_OURS], err));
+    PF_TRY(mrg_element_read(&with->room, with->table->source, NULL, with->change->source, &sides[CO_SIDE_THEIRS], err));
+    return read_base_element(with, with->job->base, &sides[CO_SIDE_BASE], err);
+}
+
+static sluice_status settle_clash(void *context, const mrg_item *const items[CO_SIDES], const mrg_item **ret_chosen,
+                                  sluice_error *err)
+{
+    comparing *with = context;
+    const mrg_item *any = items[items[CO_SIDE_OURS] ? CO_SIDE_OURS : CO_SIDE_THEIRS];
+    const bool ambiguous = items[CO_SIDE_BASE] && items[CO_SIDE_BASE]->ambiguous;
+    const bool inserted = !ambiguous && !with->elements[CO_SIDE_BASE].exists;
+    with->clashed = true;
+    *ret_chosen = items[with->job->options->rule == CO_MERGE_THEIRS ? CO_SIDE_THEIRS : CO_SIDE_OURS];
+    if (with->job->options->rule != CO_MERGE_FAIL)
+        return SLUICE_OK;
+    PF_TRY(
+        report_property(with, any->kind == MRG_LABEL ? ST_PROPERTY_LABELS : any->name.bytes, inserted, ambiguous, err));
+    for (co_merge_side side = inserted || ambiguous ? CO_SIDE_OURS : CO_SIDE_BASE; side < CO_SIDES; side++) {
+        const mrg_item item = items[side] ? *items[side] : (mrg_item){0};
+        PF_TRY(item.kind == MRG_LABEL ? mrg_conflict_datum(with->job, side, ST_STRING, item.name, err)
+                                      : mrg_conflict_datum(with->job, side, item.type, item.value, err));
+    }
+    return SLUICE_OK;
+}
+
+/* Gives the target's row the cells of this element. */
+static sluice_status blend(comparing *with, const mrg_element *merged, sluice_error *err)
+{
+    const mrg_table *table = with->table;
+    const st_row_cursor *old = &with->cursors[TARGET];
+    st_datum *cells = NULL;
+    PF_TRY(mrg_element_cells(&with->room, merged, table->type, &cells, err));
+    with->change->action = MRG_COMBINE;
+    for (uint32_t i = 0; i < table->type->property_count; i++) {
+        const st_column *column = &old->columns[table->ends + i];
+        const bool same = st_column_is_null(column, old->row)
+                              ? !cells[i].bytes
+                              : cells[i].bytes && st_canonical_equal(cells[i], st_column_datum(column, old->row));
+        mrg_blend *made;
+        if (same || st_type_key_has(table->type, i))
+            continue;
+        PF_TRY(PF_ARENA_NEW(&with->block->blends, made, 1, err));
+        *made = (mrg_blend){with->change->blends, table->ends + i, cells[i]};
+        with->change->blends = made;
+        if (cells[i].bytes &&
+            !(made->value.bytes = pf_arena_copy(&with->block->blends, cells[i].bytes, cells[i].length)))
+            return pf_fail_memory(err);
+        st_bit_set(mrg_marks(with->block, with->change), i);
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status decide_elements(comparing *with, sluice_error *err)
+{
+    const mrg_element *sides = with->elements;
+    mrg_element merged;
+    bool same = false;
+    with->clashed = false;
+    memset(mrg_marks(with->block, with->change), 0, with->block->stride);
+    PF_TRY(read_elements(with, err));
+    PF_TRY(mrg_element_merge(&with->room, sides, settle_clash, with, &merged, err));
+    const bool both_made = (!sides[CO_SIDE_BASE].exists && !sides[CO_SIDE_BASE].ambiguous) ||
+                           (merged.count > 0 && merged.items[merged.count - 1].kind == MRG_TWIN);
+    if (with->clashed && !both_made)
+        merged = sides[with->job->options->rule == CO_MERGE_THEIRS ? CO_SIDE_THEIRS : CO_SIDE_OURS];
+    PF_TRY(mrg_element_same(&with->room, &merged, &sides[CO_SIDE_OURS], &same, err));
+    return same && merged.count == sides[CO_SIDE_OURS].count ? SLUICE_OK : blend(with, &merged, err);
 }
 
 /* ---- deciding ---- */
-
-static void drop_extras(comparing *with)
-{
-    for (co_merge_side side = 0; side < CO_SIDES; side++) {
-        st_tree_free(with->extras[side].tree);
-        with->extras[side] = (st_extra){0};
-    }
-}
-
-static sluice_status read_extras(comparing *with, sluice_error *err)
-{
-    const int column = with->extra_column;
-    drop_extras(with);
-    for (co_merge_side side = 0; side < CO_SIDES && column >= 0 && has_value(&with->base, (uint32_t)column); side++) {
-        const st_row_cursor *cursor = row_of(with, side)->values[column];
-        PF_TRY(st_extra_read(&cursor->columns[column], cursor->row, &with->extras[side], err));
-    }
-    return SLUICE_OK;
-}
-
-/* Of `_labels` or `_extra`, which both sides have changed. */
-static sluice_status blend(comparing *with, uint32_t column, choice *ret_choice, sluice_error *err)
-{
-    const bool labels = (int)column == with->labels_column;
-    const st_row_cursor *rows[CO_SIDES];
-    pf_arena *arena = &with->block->blends;
-    mrg_blend *made;
-    bool clashes = false;
-    for (co_merge_side side = 0; side < CO_SIDES; side++)
-        rows[side] = row_of(with, side)->values[column];
-    with->blend.length = 0;
-    PF_TRY(labels ? mrg_blend_labels(with->table->type, rows, column, &with->blend, err)
-                  : mrg_blend_extra(with->table->type, with->extras, &with->blend, &clashes, err));
-    *ret_choice = clashes ? CLASH : BLEND;
-    PF_TRY(PF_ARENA_NEW(arena, made, 1, err));
-    *made = (mrg_blend){with->change->blends, column, {labels ? "" : NULL, with->blend.length}};
-    with->change->blends = made;
-    if (made->value.length > 0 && !(made->value.bytes = pf_arena_copy(arena, with->blend.data, made->value.length)))
-        return pf_fail_memory(err);
-    return SLUICE_OK;
-}
-
-static sluice_status choose_property(comparing *with, uint32_t column, choice *ret_choice, sluice_error *err)
-{
-    const char *name = with->table->specs[column].name;
-    mrg_likeness member;
-    *ret_choice = choose(column, &with->base, &with->target, &with->source);
-    if ((int)column == with->labels_column || (int)column == with->extra_column)
-        return *ret_choice == CLASH && has_value(&with->base, column) ? blend(with, column, ret_choice, err)
-                                                                      : SLUICE_OK;
-    if (with->extra_column < 0 || name[0] == '_')
-        return SLUICE_OK;
-    PF_TRY(mrg_compare_member(with->extras, name, strlen(name), &member, err));
-    if (!(member.sides && *ret_choice == EQUAL) && !(member.ours && same_value(column, &with->base, &with->target)) &&
-        !(member.theirs && same_value(column, &with->base, &with->source)))
-        *ret_choice = CLASH;
-    return SLUICE_OK;
-}
 
 static sluice_status decide_properties(comparing *with, sluice_error *err)
 {
@@ -266,30 +320,49 @@ static sluice_status decide_properties(comparing *with, sluice_error *err)
     uint8_t *marks = mrg_marks(with->block, with->change);
     bool met[CLASH + 1] = {0};
     memset(marks, 0, with->block->stride);
-    PF_TRY(read_extras(with, err));
     for (uint32_t i = table->ends; i < table->count; i++) {
-        choice chosen = EQUAL;
-        PF_TRY(choose_property(with, i, &chosen, err));
+        const choice chosen = choose(i, &with->base, &with->target, &with->source);
         met[chosen] = true;
-        if (chosen == TAKE || chosen == BLEND)
+        if (chosen == TAKE)
+            st_bit_set(marks, i - table->ends);
+    }
+    /* A property's column and its member of `_extra` are one value. */
+    if (with->has_elements && (with->base.exists || mrg_schema(with->job)->open) && (met[CLASH] || with->has_extra))
+        return decide_elements(with, err);
+    if (!met[CLASH] && met[TAKE])
+        with->change->action = met[KEEP] ? MRG_COMBINE : MRG_TAKE;
+    if (met[CLASH] && rule == CO_MERGE_THEIRS)
+        with->change->action = MRG_TAKE;
+    for (uint32_t i = table->ends; i < table->count && met[CLASH]; i++) {
+        const choice chosen = choose(i, &with->base, &with->target, &with->source);
+        if (chosen != EQUAL)
             st_bit_set(marks, i - table->ends);
         if (chosen == CLASH && rule == CO_MERGE_FAIL)
             PF_TRY(report_clash(with, i, err));
     }
-    if (!met[CLASH] && (met[TAKE] || met[BLEND]))
-        with->change->action = met[KEEP] || met[BLEND] ? MRG_COMBINE : MRG_TAKE;
-    if (!met[CLASH] || rule != CO_MERGE_THEIRS)
-        return SLUICE_OK;
-    with->change->action = MRG_TAKE;
-    for (uint32_t i = table->ends; i < table->count; i++)
-        if (!same_value(i, &with->target, &with->source))
-            st_bit_set(marks, i - table->ends);
     return SLUICE_OK;
+}
+
+/* Of a row that only one side has. */
+static sluice_status decide_presence(comparing *with, sluice_error *err)
+{
+    const co_merge_rule rule = with->job->options->rule;
+    const mrg_element *sides = with->elements;
+    bool keeps = same_row(with->table, &with->source, &with->base);
+    bool takes = same_row(with->table, &with->target, &with->base);
+    if (!keeps && !takes && with->has_elements) {
+        PF_TRY(read_elements(with, err));
+        PF_TRY(mrg_element_same(&with->room, &sides[CO_SIDE_BASE], &sides[CO_SIDE_THEIRS], &keeps, err));
+        PF_TRY(mrg_element_same(&with->room, &sides[CO_SIDE_BASE], &sides[CO_SIDE_OURS], &takes, err));
+        PF_TRY(read_base(with, with->job->base, &with->base, err)); /* its fragments may have been closed */
+    }
+    if (!keeps && (takes || rule == CO_MERGE_THEIRS))
+        with->change->action = with->source.exists ? MRG_TAKE : MRG_DELETE;
+    return !keeps && !takes && rule == CO_MERGE_FAIL ? report_deletion(with, err) : SLUICE_OK;
 }
 
 static sluice_status decide(comparing *with, mrg_change *change, sluice_error *err)
 {
-    const co_merge_rule rule = with->job->options->rule;
     with->change = change;
     change->action = MRG_KEEP;
     if (change->source == ST_NOWHERE && change->target == ST_NOWHERE)
@@ -299,15 +372,7 @@ static sluice_status decide(comparing *with, mrg_change *change, sluice_error *e
     PF_TRY(read_row(with, TARGET, change->target, &with->target, err));
     if (with->target.exists)
         PF_TRY(st_place_row_id(with->table->target, change->target, &change->id, err));
-    if (with->source.exists && with->target.exists)
-        return decide_properties(with, err);
-    if (same_row(with->table, &with->source, &with->base))
-        return SLUICE_OK;
-    if (rule == CO_MERGE_THEIRS || same_row(with->table, &with->target, &with->base))
-        change->action = with->source.exists ? MRG_TAKE : MRG_DELETE;
-    else if (rule == CO_MERGE_FAIL)
-        return report_deletion(with, err);
-    return SLUICE_OK;
+    return with->source.exists && with->target.exists ? decide_properties(with, err) : decide_presence(with, err);
 }
 
 sluice_status mrg_decide(mrg_job *job, mrg_block *block, sluice_error *err)
@@ -315,8 +380,9 @@ sluice_status mrg_decide(mrg_job *job, mrg_block *block, sluice_error *err)
     const mrg_table *table = block->table;
     comparing with = {
         .job = job, .block = block, .table = table, .cursors = {{.reader = table->source}, {.reader = table->target}}};
-    with.labels_column = st_hidden_column(table->type, ST_PROPERTY_LABELS);
-    with.extra_column = st_hidden_column(table->type, ST_PROPERTY_EXTRA);
+    with.has_extra = st_hidden_column(table->type, ST_PROPERTY_EXTRA) >= 0;
+    with.has_elements =
+        mrg_schema(job)->open || with.has_extra || st_hidden_column(table->type, ST_PROPERTY_LABELS) >= 0;
     with.values = calloc((size_t)(ANCESTORS + job->ancestor_count) * table->count + 1, sizeof(st_row_cursor *));
     if (!with.values)
         return pf_fail_memory(err);
@@ -329,8 +395,7 @@ sluice_status mrg_decide(mrg_job *job, mrg_block *block, sluice_error *err)
 done:
     for (uint32_t i = 0; i < CURSORS; i++)
         st_row_cursor_close(&with.cursors[i]);
-    drop_extras(&with);
-    pf_buffer_free(&with.blend);
+    mrg_room_free(&with.room);
     free(with.values);
     return status;
 }

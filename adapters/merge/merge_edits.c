@@ -4,13 +4,16 @@
  *
  * The plan stays right after a commit that is no merge, which leaves the merge bases as they are, and that changes only
  * tables that the source has not. So it reads the source's changed tables entirely, and what their constraints need of
- * others. A merge that changes the schema, or spans a change of a key or type, may depend on any table, and reads the head.
+ * others. A merge that changes the schema, aligns rows, or spans a change of a key or type, may depend on any table, and
+ * reads the head.
  */
 #include "adapters/common/deletes.h"
 #include "adapters/common/record_limits.h"
 #include "adapters/merge/merge_job.h"
 #include "adapters/registry.h"
+#include "coord/stages/validate.h"
 #include "platform/check.h"
+#include "store/read/rule_check.h"
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -159,6 +162,26 @@ static sluice_status read_table(mrg_job *job, const mrg_table *table, sluice_err
                : SLUICE_OK;
 }
 
+/* A fast-forward restores a committed state. It is not validated, so it must read the head instead. */
+static bool skips_validation(const mrg_job *job)
+{
+    bool skips = job->takes_schema;
+    for (uint32_t i = 0; i < job->table_count && job->result->outcome == CO_MERGE_FAST_FORWARD && !skips; i++)
+        skips = (job->tables[i].source || job->tables[i].whole) &&
+                st_type_needs_validation(mrg_schema(job), job->tables[i].type);
+    return skips;
+}
+
+/* Could a concurrent MERGE put a twin of an inserted row into another table (store/schema/placement.h)? */
+static bool may_get_twins(const mrg_job *job)
+{
+    for (const mrg_table *table = job->tables; table < job->tables + job->table_count; table++)
+        if ((table->whole || st_row_set_count(table->inserted) > 0) && mrg_has_generated_key(table->type) &&
+            (st_type_label_count(table->type) != 1 || st_label_column(table->type) >= 0))
+            return mrg_schema(job)->open;
+    return false;
+}
+
 sluice_status mrg_put_reads(mrg_job *job, sluice_error *err)
 {
     co_read_set *reads = &job->write->reads;
@@ -166,7 +189,10 @@ sluice_status mrg_put_reads(mrg_job *job, sluice_error *err)
     /* The source may have merged the target between the pin and its capture. */
     const bool is_stale = st_history_has(&job->source_history, &(st_reach){base->incarnation, base->generation + 1, 0});
     const bool is_conditional = reads->reads_head;
-    if (!is_conditional && !is_stale && !job->retyped && !st_delta_changes_schema(&job->write->delta))
+    if (skips_validation(job))
+        co_write_restores(job->write);
+    else if (!is_conditional && !is_stale && !job->retyped && !job->aligned && !may_get_twins(job) &&
+             !st_delta_changes_schema(&job->write->delta))
         reads->moved_by = ad_merge.kind;
     reads->reads_head = true;
     reads->head = base->head;

@@ -8,6 +8,9 @@
  *   merge_restored.c  a type or property that one side restored by a revert
  *   merge_rewritten.c tables whose key, or the type of a property, has changed
  *   merge_schema.c    schemas that went apart
+ *   merge_align.c     the other sides of an open graph, with the target's keys and columns
+ *   merge_twins.c     rows with different keys that are one element
+ *   merge_match.c     which new rows are such twins
  *   merge_tables.c    all tables, in this process or in workers
  *   merge_rows.c      the source's changes of a table, a block at a time, and the target's rows with the same keys
  *   merge_redo.c      after a conflict, the decisions that still hold
@@ -15,10 +18,9 @@
  *   merge_values.c    such a table, by the values of its rows
  *   merge_successors.c rows without a key that one side has replaced and the other has edited
  *   merge_decide.c    what comes of a row that both sides may have changed
- *   merge_members.c   `_labels` and `_extra` of such a row, member by member
+ *   merge_element.c   such a row as labels and properties, which merge one by one
  *   merge_apply.c     a decided block: fragments are adopted, or rows copied
  *   merge_check.c     the constraints, on the result
- *   merge_owners.c    nodes that would escape a constraint on their label
  *   merge_edits.c     the edits, change sets, reads and gates of the commit
  *   merge_conflict.c  the list of conflicts
  *
@@ -34,6 +36,7 @@
 #include "store/read/diff.h"
 #include "store/read/semi_join.h"
 #include "store/schema/evolve.h"
+#include "store/schema/labels.h"
 #include "store/state/ancestry.h"
 
 typedef struct mrg_side { /* the source, or a state that both sides come from */
@@ -106,10 +109,13 @@ typedef struct mrg_job {
     uint64_t fragments, attached_bytes; /* written by this plan */
     bool takes_schema;                  /* the source's, with all tables */
     bool retyped;                       /* a side has changed a key or a property's type */
+    bool aligned;                       /* a side shows rewritten rows (merge_align.h) */
+    uint64_t row_block;                 /* of the ids for those; 0: none is taken yet */
     bool is_reusable;                   /* by the next plan */
     st_reach target;                    /* the plan's base */
     pf_sha256 target_schema;
     st_schema *schema;    /* of the merge, where it is not the target's */
+    st_schema *grown;     /* a private copy of the merged schema, with what aligned rows need; or NULL */
     st_snapshot *cast;    /* the target under it; NULL: it has that */
     st_snapshot *merged;  /* the target with each finished table's changes applied */
     st_evolution changes; /* of the target's schema */
@@ -125,6 +131,39 @@ static inline st_snapshot *mrg_rows(const mrg_side *side)
 static inline st_snapshot *mrg_target(const mrg_job *job)
 {
     return job->cast ? job->cast : job->write->base;
+}
+
+static inline st_schema *mrg_schema(const mrg_job *job)
+{
+    return st_snapshot_view(mrg_target(job))->schema;
+}
+
+enum { MRG_TARGET, MRG_SOURCE, MRG_ANCESTORS }; /* the sides by number */
+
+/* Under its own schema; NULL after the last. */
+static inline st_snapshot *mrg_stored_side(const mrg_job *job, uint32_t side)
+{
+    if (side < MRG_ANCESTORS)
+        return side == MRG_SOURCE ? job->source.snapshot : job->write->base;
+    return side - MRG_ANCESTORS < job->ancestor_count ? job->bases[side - MRG_ANCESTORS].snapshot : NULL;
+}
+
+/* Under the merged schema. */
+static inline st_snapshot *mrg_shown_side(const mrg_job *job, uint32_t side)
+{
+    return side == MRG_TARGET ? mrg_target(job)
+                              : mrg_rows(side == MRG_SOURCE ? &job->source : &job->bases[side - MRG_ANCESTORS]);
+}
+
+static inline sluice_status mrg_read_cell(st_table_reader *reader, uint64_t place, uint32_t column,
+                                          st_row_key *ret_cell, sluice_error *err)
+{
+    return st_row_key_read(reader, &column, 1, (uint32_t)(place >> 32), (uint32_t)place, ret_cell, err);
+}
+
+static inline bool mrg_has_generated_key(const st_type_def *type)
+{
+    return type->key_count > 0 && st_property_is_hidden(&type->properties[type->key[0]]);
 }
 
 static inline bool mrg_is_keyless(const st_type_def *type)
@@ -146,7 +185,7 @@ typedef enum mrg_action {
     MRG_COMBINE /* the target's row, with the marked properties of the source's */
 } mrg_action;
 
-typedef struct mrg_blend { /* a cell with members of both sides */
+typedef struct mrg_blend { /* a cell that may be of neither side */
     const struct mrg_blend *next;
     uint32_t column;
     st_datum value;
@@ -222,6 +261,9 @@ sluice_status mrg_reuse_decisions(mrg_job *job, mrg_table *table, sluice_error *
 sluice_status mrg_semi_join(const mrg_job *job, st_join_side probe, st_join_side build, st_row_set *matches,
                             sluice_error *err);
 uint64_t mrg_many_rows(void); /* MRG_MANY_ROWS, but for tests */
+/* As in mrg_table. The caller frees them with st_type_columns_free, also on failure. */
+sluice_status mrg_copy_specs(const mrg_job *job, const st_type_def *type, st_column_spec **ret_specs,
+                             uint32_t *ret_count, sluice_error *err);
 sluice_status mrg_open_tables(mrg_job *job, sluice_error *err);
 void mrg_free_tables(mrg_table *tables, uint32_t count);
 void mrg_drop_tables(mrg_job *job);
@@ -269,8 +311,12 @@ sluice_status mrg_old_rows(const mrg_table *table, const uint32_t *properties, u
 /* merge_check.c: lists the merged rows that violate a constraint. */
 sluice_status mrg_check_rows(mrg_job *job, sluice_error *err);
 
-/* merge_owners.c: lists the labels that one side has constrained and the other has given to other types. */
-sluice_status mrg_check_owners(mrg_job *job, sluice_error *err);
+/* merge_align.c: after mrg_merge_schema. It calls mrg_choose_rewritten. */
+#define MRG_ALIGNED "aligned-" /* begins the names of its fragments */
+sluice_status mrg_align(mrg_job *job, sluice_error *err);
+/* Adds the places of the rows that have a value in the property's column. */
+sluice_status mrg_find_values(const mrg_job *job, st_table_reader *reader, uint32_t property, st_row_set *places,
+                              sluice_error *err);
 
 /* merge_edits.c */
 sluice_status mrg_begin_staging(mrg_job *job, sluice_error *err); /* the write arms, and has an attempt */
@@ -290,6 +336,9 @@ sluice_status mrg_adopt_all(mrg_job *job, sluice_error *err);
 /* The schema of a merge of two that both went on, before its rows are compared: where it is another than the target's it
  * goes into job->schema, and every side is seen under it. Conflicts are listed. */
 sluice_status mrg_merge_schema(mrg_job *job, sluice_error *err);
+sluice_status mrg_cast_side(mrg_job *job, uint32_t side, sluice_error *err); /* so that its readers may be changed */
+sluice_status mrg_begin_growth(mrg_job *job, sluice_error *err);             /* sets job->grown, once */
+sluice_status mrg_take_growth(mrg_job *job, sluice_error *err); /* that becomes the schema; all sides are cast again */
 /* Once the rows are merged: those that the merge leaves as they are, under what the schema newly demands of them. */
 sluice_status mrg_check_schema(mrg_job *job, sluice_error *err);
 /* Makes it part of the delta. */
@@ -301,6 +350,7 @@ static inline bool mrg_lists_conflicts(const mrg_job *job) /* the next one, rath
 {
     return job->result->conflicts_found < CO_CONFLICTS_MAX;
 }
+co_conflict_kind mrg_conflict_kind(sluice_status violation);
 /* The commit that last wrote the row. */
 sluice_status mrg_row_commit(st_table_reader *reader, uint64_t place, pf_id *ret_commit, sluice_error *err);
 /* Of the row at a place of any side. The property may be NULL. */
@@ -316,6 +366,7 @@ sluice_status mrg_row_conflict(mrg_job *job, sluice_status code, const char *typ
 /* Attach one side's value, or its row (a cursor per column), to the conflict reported last. */
 sluice_status mrg_conflict_value(mrg_job *job, co_merge_side side, const st_column_spec *spec, const st_column *column,
                                  uint64_t row, sluice_error *err);
+sluice_status mrg_conflict_datum(mrg_job *job, co_merge_side side, st_type type, st_datum value, sluice_error *err);
 sluice_status mrg_conflict_row(mrg_job *job, co_merge_side side, const mrg_table *table,
                                const st_row_cursor *const *values, sluice_error *err);
 /* MERGE_CONFLICT, with a hint that fits the listed conflicts. */

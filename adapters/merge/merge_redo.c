@@ -129,7 +129,7 @@ sluice_status mrg_reuse_decisions(mrg_job *job, mrg_table *table, sluice_error *
 {
     const mrg_lost *plan = &job->lost;
     st_snapshot *old = NULL;
-    if (!plan->tables || job->base_count != 1 || job->retyped || table->source || table->by_value ||
+    if (!plan->tables || job->base_count != 1 || job->retyped || job->aligned || table->source || table->by_value ||
         !pf_id_equal(&plan->base, &st_snapshot_view(job->bases[0].snapshot)->head) ||
         !pf_sha256_equal(&plan->schema, &job->target_schema))
         return SLUICE_OK;

@@ -22,18 +22,10 @@ typedef struct group { /* tables that are taken from one side */
     bool *has;         /* per type */
 } group;
 
-/* The target, the source, and the ancestors; NULL after the last. */
-static st_snapshot *side_of(const mrg_job *job, uint32_t number)
-{
-    if (number < 2)
-        return number ? job->source.snapshot : job->write->base;
-    return number - 2 < job->ancestor_count ? job->bases[number - 2].snapshot : NULL;
-}
-
 static bool is_outdated(const group *g, const st_type_def *type, bool by_key)
 {
-    for (uint32_t i = 0; side_of(g->job, i); i++) {
-        const st_view *view = st_snapshot_view(side_of(g->job, i));
+    for (uint32_t i = 0; mrg_stored_side(g->job, i); i++) {
+        const st_view *view = st_snapshot_view(mrg_stored_side(g->job, i));
         const st_type_def *stored = st_schema_find_table(view->schema, type->table);
         if (!co_schema_outdates(view, g->schema, type))
             continue;
@@ -106,11 +98,11 @@ static sluice_status check_endpoints(const group *g, bool *fits, sluice_error *e
         bool added = false, deleted = false;
         if (!edge->edge || g->has[i / 2] == g->has[node])
             continue;
-        PF_TRY(has_changed(g->job, side_of(g->job, g->has[i / 2]), edge->table, ANY_CHANGE & ~(1u << ST_DELETED),
-                           &added, err));
+        PF_TRY(has_changed(g->job, mrg_stored_side(g->job, g->has[i / 2]), edge->table,
+                           ANY_CHANGE & ~(1u << ST_DELETED), &added, err));
         if (added)
-            PF_TRY(has_changed(g->job, side_of(g->job, g->has[node]), g->schema->types[node].table, 1u << ST_DELETED,
-                               &deleted, err));
+            PF_TRY(has_changed(g->job, mrg_stored_side(g->job, g->has[node]), g->schema->types[node].table,
+                               1u << ST_DELETED, &deleted, err));
         *fits = !deleted;
     }
     return SLUICE_OK;
@@ -204,7 +196,7 @@ static sluice_status seek_omitted(const mrg_job *job, st_snapshot *taken, st_sna
 static sluice_status seek_unequal(const group *g, bool source, const st_type_def *type, search *unequal,
                                   sluice_error *err)
 {
-    st_snapshot *taken = side_of(g->job, source), *other = side_of(g->job, !source);
+    st_snapshot *taken = mrg_stored_side(g->job, source), *other = mrg_stored_side(g->job, !source);
     pf_xxh128 sums[2] = {0};
 
     if (source || !mrg_is_keyless(type) || co_schema_outdates(st_snapshot_view(other), g->schema, type)) {
@@ -219,7 +211,7 @@ static sluice_status seek_unequal(const group *g, bool source, const st_type_def
 
 static sluice_status may_take(const group *g, bool source, bool *ret_may, sluice_error *err)
 {
-    st_snapshot *taken = side_of(g->job, source), *other = side_of(g->job, !source);
+    st_snapshot *taken = mrg_stored_side(g->job, source), *other = mrg_stored_side(g->job, !source);
     search unequal = {.kinds = ANY_CHANGE};
     bool changed = false;
 
@@ -240,13 +232,11 @@ static sluice_status may_take(const group *g, bool source, bool *ret_may, sluice
 static sluice_status show(const group *g, uint64_t table, const st_snapshot *taken, sluice_error *err)
 {
     mrg_job *job = g->job;
-    for (uint32_t i = 0; side_of(job, i); i++) {
-        st_snapshot **cast = i == 0 ? &job->cast : i == 1 ? &job->source.cast : &job->bases[i - 2].cast;
-        if (side_of(job, i) == taken)
+    for (uint32_t i = 0; mrg_stored_side(job, i); i++) {
+        if (mrg_stored_side(job, i) == taken)
             continue;
-        if (!*cast)
-            PF_TRY(st_snapshot_recast(side_of(job, i), g->schema, cast, err));
-        PF_TRY(ad_recast_table(*cast, table, taken, &job->write->arena, err));
+        PF_TRY(mrg_cast_side(job, i, err));
+        PF_TRY(ad_recast_table(mrg_shown_side(job, i), table, taken, &job->write->arena, err));
     }
     return SLUICE_OK;
 }
@@ -284,7 +274,7 @@ static sluice_status take_group(const group *g, sluice_error *err)
         return report(g, &g->schema->types[first], err);
     for (uint32_t i = first; i < g->schema->type_count; i++) {
         if (g->has[i])
-            PF_TRY(show(g, g->schema->types[i].table, side_of(job, theirs), err));
+            PF_TRY(show(g, g->schema->types[i].table, mrg_stored_side(job, theirs), err));
         job->rewritten[i] |= g->has[i] && theirs;
     }
     return SLUICE_OK;

@@ -73,23 +73,30 @@ void mrg_drop_tables(mrg_job *job)
     job->merged = NULL;
 }
 
-sluice_status mrg_open_table(mrg_job *job, mrg_table *table, sluice_error *err)
+sluice_status mrg_copy_specs(const mrg_job *job, const st_type_def *type, st_column_spec **ret_specs,
+                             uint32_t *ret_count, sluice_error *err)
 {
     static char id_name[] = ST_FRAGMENT_ROW_ID, commit_name[] = ST_FRAGMENT_COMMIT;
+    PF_TRY(st_type_columns(mrg_schema(job), type, ret_specs, ret_count, err));
+    PF_TRY(PF_RESIZE(*ret_specs, (size_t)*ret_count + 2, err));
+    st_column_spec *specs = *ret_specs;
+    specs[*ret_count] = (st_column_spec){.name = id_name, .type = ST_ROW_ID};
+    specs[*ret_count + 1] = (st_column_spec){.name = commit_name, .type = ST_COMMIT_ID};
+    /* Rows are copied before they are checked, and one side may allow a null that the other forbids. */
+    for (uint32_t i = 0; i < type->property_count && (job->source.cast || job->cast || job->aligned); i++)
+        specs[(type->edge ? 2 : 0) + i].nullable |= !st_type_key_has(type, i);
+    return SLUICE_OK;
+}
+
+sluice_status mrg_open_table(mrg_job *job, mrg_table *table, sluice_error *err)
+{
     const st_type_def *type = table->type;
     table->gated = true;
     table->ends = type->edge ? 2 : 0;
-    PF_TRY(st_type_columns(st_snapshot_view(job->merged)->schema, type, &table->specs, &table->count, err));
-    PF_TRY(PF_RESIZE(table->specs, (size_t)table->count + 2, err));
+    PF_TRY(mrg_copy_specs(job, type, &table->specs, &table->count, err));
     PF_TRY(PF_NEW(table->updated, (size_t)type->property_count + 1, err));
-    st_column_spec *specs = table->specs;
-    specs[table->count] = (st_column_spec){.name = id_name, .type = ST_ROW_ID};
-    specs[table->count + 1] = (st_column_spec){.name = commit_name, .type = ST_COMMIT_ID};
-    for (uint32_t i = 0; i < type->property_count; i++) {
-        /* Rows are copied before they are checked, and one side may allow a null that the other forbids. */
-        specs[table->ends + i].nullable |= (job->source.cast || job->cast) && !st_type_key_has(type, i);
+    for (uint32_t i = 0; i < type->property_count; i++)
         PF_TRY(st_row_set_new(&table->updated[i], err));
-    }
     table->may_adopt = job->large && mrg_keeps_unique_ids(job, type);
     PF_TRY(st_row_set_new(&table->inserted, err));
     PF_TRY(st_row_set_new(&table->deleted, err));

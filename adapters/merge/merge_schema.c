@@ -9,6 +9,7 @@
  */
 #include "adapters/common/schema_check.h"
 #include "adapters/merge/merge_history.h"
+#include "coord/stages/validate.h"
 #include "platform/check.h"
 #include "platform/reason.h"
 #include "store/graph/transaction.h"
@@ -30,7 +31,8 @@ void mrg_drop_schema(mrg_job *job)
         job->bases[i].cast = NULL;
     }
     st_schema_free(job->schema);
-    job->schema = NULL;
+    st_schema_free(job->grown);
+    job->schema = job->grown = NULL;
 }
 
 static sluice_status note_clash(void *context, const char *type, const char *property, const char *text, bool same_name,
@@ -113,6 +115,19 @@ static sluice_status keep_wide(mrg_job *job, bool source, const st_type_def *typ
     return SLUICE_OK;
 }
 
+static sluice_status has_values(void *context, uint64_t table, uint32_t property, bool *ret_has, sluice_error *err)
+{
+    const mrg_job *job = context;
+    st_table_reader *reader = NULL;
+    st_row_set *places = NULL;
+    PF_TRY(st_table_reader_get(job->write->base, table, &reader, err));
+    PF_TRY(st_row_set_new(&places, err));
+    const sluice_status status = mrg_find_values(job, reader, property, places, err);
+    *ret_has = st_row_set_count(places) > 0;
+    st_row_set_free(places);
+    return status;
+}
+
 static sluice_status merge_by_ids(mrg_job *job, sluice_error *err)
 {
     const st_schema *bases[MRG_BASES_MAX];
@@ -120,7 +135,8 @@ static sluice_status merge_by_ids(mrg_job *job, sluice_error *err)
     st_schema_sides sides = {.ours = st_snapshot_view(job->write->base)->schema,
                              .theirs = st_snapshot_view(job->source.snapshot)->schema,
                              .bases = bases,
-                             .base_count = 1};
+                             .base_count = 1,
+                             .has_values = has_values};
     sluice_status status;
     PF_GOTO(status, done, base_schema(job, job->base, owned, &bases[0], err));
     if (!bases[0]) {
@@ -171,22 +187,34 @@ done:
 
 /* ---- every side under the merge's schema ---- */
 
-static sluice_status cast_side(mrg_side *side, st_schema *schema, const pf_sha256 *identity, sluice_error *err)
+sluice_status mrg_cast_side(mrg_job *job, uint32_t side, sluice_error *err)
 {
-    if (pf_sha256_equal(&st_snapshot_view(side->snapshot)->schema_identity, identity))
-        return SLUICE_OK;
-    return st_snapshot_recast(side->snapshot, schema, &side->cast, err);
+    st_snapshot **cast = side == MRG_TARGET   ? &job->cast
+                         : side == MRG_SOURCE ? &job->source.cast
+                                              : &job->bases[side - MRG_ANCESTORS].cast;
+    return *cast
+               ? SLUICE_OK
+               : st_snapshot_recast(mrg_stored_side(job, side), job->schema ? job->schema : mrg_schema(job), cast, err);
 }
 
-static sluice_status cast_all(mrg_job *job, st_schema *schema, const pf_sha256 *identity, sluice_error *err)
+static sluice_status cast_all(mrg_job *job, const pf_sha256 *identity, sluice_error *err)
 {
-    PF_TRY(cast_side(&job->source, schema, identity, err));
-    for (uint32_t i = 0; i < job->ancestor_count; i++)
-        PF_TRY(cast_side(&job->bases[i], schema, identity, err));
+    for (uint32_t side = 0; mrg_stored_side(job, side); side++)
+        if (!pf_sha256_equal(&st_snapshot_view(mrg_stored_side(job, side))->schema_identity, identity))
+            PF_TRY(mrg_cast_side(job, side, err));
     return SLUICE_OK;
 }
 
 /* ---- do the rows of a side fit? ---- */
+
+/* Does the step only exchange a column for its rival? merge_align.c then moves the values. */
+static bool displaces(const st_step *step)
+{
+    if (step->kind == ST_STEP_ADD_PROPERTY)
+        return st_property_rival(step->before, step->after, (uint32_t)step->property_after) >= 0;
+    return step->kind == ST_STEP_DROP_PROPERTY &&
+           st_property_rival(step->after, step->before, (uint32_t)step->property_before) >= 0;
+}
 
 /* What leads from a side's schema to that of the merge: whatever its rows make impossible. */
 static sluice_status judge_side(mrg_job *job, st_snapshot *side, const st_evolution *changes, sluice_error *err)
@@ -194,6 +222,8 @@ static sluice_status judge_side(mrg_job *job, st_snapshot *side, const st_evolut
     for (uint32_t i = 0; i < changes->count; i++) {
         const st_step *step = &changes->steps[i];
         co_schema_step judged;
+        if (job->schema->open && displaces(step))
+            continue;
         if (step->kind == ST_STEP_DROP_TYPE || step->kind == ST_STEP_DROP_PROPERTY)
             PF_TRY(mrg_check_dropped(job, side, step, err));
         if (step->kind == ST_STEP_ADD_TYPE || step->kind == ST_STEP_ADD_PROPERTY)
@@ -222,27 +252,46 @@ static sluice_status judge_source(mrg_job *job, sluice_error *err)
     return status;
 }
 
-sluice_status mrg_merge_schema(mrg_job *job, sluice_error *err)
+static sluice_status use_schema(mrg_job *job, sluice_error *err)
 {
     const st_view *target = st_snapshot_view(job->write->base);
     pf_sha256 identity;
-    if (pf_sha256_equal(&st_snapshot_view(job->source.snapshot)->schema_identity, &target->schema_identity))
-        return cast_all(job, target->schema, &target->schema_identity, err);
-    PF_TRY(merge_by_ids(job, err));
-    if (!job->schema)
-        return SLUICE_OK;
     PF_TRY(st_schema_identity(job->schema, &identity, err));
     PF_TRY(judge_source(job, err));
     if (pf_sha256_equal(&identity, &target->schema_identity)) {
         st_schema_free(job->schema);
         job->schema = NULL;
-        return cast_all(job, target->schema, &identity, err);
+    } else {
+        PF_TRY(check_rules(job, err));
+        PF_TRY(st_schema_compare(target->schema, job->schema, &job->changes, err));
+        PF_TRY(judge_side(job, job->write->base, &job->changes, err));
     }
-    PF_TRY(check_rules(job, err));
-    PF_TRY(st_schema_compare(target->schema, job->schema, &job->changes, err));
-    PF_TRY(judge_side(job, job->write->base, &job->changes, err));
-    PF_TRY(st_snapshot_recast(job->write->base, job->schema, &job->cast, err));
-    return cast_all(job, job->schema, &identity, err);
+    return cast_all(job, &identity, err);
+}
+
+sluice_status mrg_merge_schema(mrg_job *job, sluice_error *err)
+{
+    const pf_sha256 *target = &st_snapshot_view(job->write->base)->schema_identity;
+    if (pf_sha256_equal(&st_snapshot_view(job->source.snapshot)->schema_identity, target))
+        return cast_all(job, target, err);
+    PF_TRY(merge_by_ids(job, err));
+    return job->schema ? use_schema(job, err) : SLUICE_OK;
+}
+
+sluice_status mrg_begin_growth(mrg_job *job, sluice_error *err)
+{
+    return job->grown ? SLUICE_OK : st_schema_copy(mrg_schema(job), &job->grown, err);
+}
+
+sluice_status mrg_take_growth(mrg_job *job, sluice_error *err)
+{
+    st_schema *grown = job->grown;
+    for (uint32_t i = mrg_schema(job)->type_count; i < grown->type_count; i++) /* edge types, which come last */
+        PF_TRY(st_table_make_folders(st_graph_volume(job->graph), grown->types[i].table, err));
+    job->grown = NULL;
+    mrg_drop_schema(job);
+    job->schema = grown;
+    return use_schema(job, err);
 }
 
 /* ---- rows that stay as they are ---- */
@@ -319,7 +368,8 @@ static sluice_status check_extras(mrg_job *job, sluice_error *err)
         for (uint32_t i = 0; i < schema->types[t].unique_count; i++) {
             const uint32_t listed = job->result->conflict_count;
             const char *name = NULL;
-            PF_TRY(co_unique_in_extra(job->merged, &schema->types[t], &schema->types[t].uniques[i], &name, err));
+            if (!schema->types[t].uniques[i].lookup)
+                PF_TRY(co_unique_in_extra(job->merged, &schema->types[t], &schema->types[t].uniques[i], &name, err));
             if (name)
                 PF_TRY(mrg_schema_conflict(
                     job, schema->types[t].name, NULL, name,
@@ -369,5 +419,6 @@ sluice_status mrg_put_schema(mrg_job *job, sluice_error *err)
         PF_TRY(ad_commit_change_table(write, entry->id, err));
     }
     job->result->deleted = write->delta.commit.deleted;
+    co_write_set_schema(write, job->schema);
     return st_graph_store_schema(write->graph, job->schema, &write->delta.new_schema, err);
 }

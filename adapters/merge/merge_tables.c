@@ -147,7 +147,7 @@ sluice_status mrg_merge_tables(mrg_job *job, sluice_error *err)
     }
     /* The open tables are finished. */
     const uint64_t work = 2 * (rows - largest); /* the largest table takes one worker in any case */
-    if (job->large && job->base_count == 1)
+    if (job->large && job->base_count == 1 && !job->aligned)
         PF_TRY(co_write_workers(&job->options->pool, work, WORKER_ROWS, &workers, &memory, err));
     if (workers > 1)
         return merge_in_pool(job, work, err);

@@ -13,6 +13,7 @@ struct st_snapshot {
     st_graph *graph;
     st_view *view;
     bool recast;     /* `view` is a shallow copy of another snapshot's, under a schema of somebody else's */
+    bool rewritten;  /* a recast one whose readers show rows that the log does not explain */
     pf_file *pins;   /* holds the shared lock on the generation's byte; NULL: not pinned */
     st_reach pinned; /* that byte: of the generation itself, or for a base of one shortly before it */
     bool base;       /* of a write */

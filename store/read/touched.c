@@ -124,6 +124,8 @@ static sluice_status walk_back(const search *s, uint64_t steps)
 st_row_set *st_touched_rows(st_snapshot *one, st_snapshot *two, uint64_t table, uint64_t generations_max)
 {
     search s = {.graph = one->graph, .table = table, .views = {one->view, two->view}};
+    if (one->rewritten || two->rewritten)
+        return NULL;
     if (st_row_set_new(&s.ids, NULL) == SLUICE_OK && walk_back(&s, generations_max) == SLUICE_OK)
         return s.ids;
     st_row_set_free(s.ids);

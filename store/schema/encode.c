@@ -8,6 +8,7 @@
 #include "store/format/json.h"
 #include "store/schema/constant.h"
 #include "store/schema/index_forms.h"
+#include "store/schema/pattern_ids.h"
 #include "store/schema/rule_forms.h"
 #include <string.h>
 
@@ -193,8 +194,8 @@ static bool belongs(const st_schema *schema, const st_type_def *only, uint32_t i
 
 static bool needs_format_5(const st_type_def *type, bool ids, bool indexes)
 {
-    bool needs =
-        type->shared || type->labels.count > FORMAT_4_COUNT_MAX || type->other_labels.count > FORMAT_4_COUNT_MAX;
+    bool needs = type->shared || type->labels.count > FORMAT_4_COUNT_MAX ||
+                 type->other_labels.count > FORMAT_4_COUNT_MAX || st_type_find_property(type, ST_PROPERTY_TWINS) >= 0;
     for (uint32_t i = 0; i < type->unique_count && ids; i++)
         needs |= type->uniques[i].lookup;
     for (uint32_t i = 0; i < type->index_count && ids && indexes; i++)

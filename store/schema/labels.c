@@ -4,6 +4,7 @@
 #include "store/schema/labels.h"
 #include "platform/check.h"
 #include "store/format/utf8.h"
+#include "store/schema/pattern_ids.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -117,6 +118,7 @@ const st_hidden *st_hidden_find(const char *name)
     static const st_hidden hidden[] = {{ST_PROPERTY_ID, ST_INT64, false},
                                        {ST_PROPERTY_LABELS, ST_LIST_OF(ST_STRING), true},
                                        {ST_PROPERTY_LABEL, ST_STRING, false},
+                                       {ST_PROPERTY_TWINS, ST_LIST_OF(ST_INT64), true},
                                        {ST_PROPERTY_EXTRA, ST_JSON, true}};
     for (size_t i = 0; i < sizeof hidden / sizeof *hidden; i++)
         if (strcmp(name, hidden[i].name) == 0)

@@ -4,11 +4,13 @@
  * properties stand.
  */
 #include "store/schema/merge.h"
+#include "platform/array.h"
 #include "platform/check.h"
 #include "platform/reason.h"
 #include "store/schema/constant.h"
 #include "store/schema/grow.h"
 #include "store/schema/indexes.h"
+#include "store/schema/merge_rules.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -26,11 +28,11 @@ typedef struct merged_type {
 } merged_type;
 
 typedef struct merging {
-    const st_schema_sides *sides;
+    const st_schema_sides *sides, *given; /* prepared (merge_rules.h), and as they were */
     st_schema_clash_fn *clash;
     void *context;
     bool clashed;
-    st_schema *ours, *theirs; /* copies; what was taken from them is zeroed */
+    st_schema *ours, *theirs; /* of `sides` */
     merged_type *types;
     uint32_t count;
     sluice_error *err;
@@ -777,10 +779,10 @@ static sluice_status make_schema(merging *m, st_schema **ret_merged)
     for (uint32_t i = 0; i < m->count; i++)
         types[i] = m->types[i].def;
     st_schema merged = {.types = types, .type_count = m->count};
-    merged.open = m->ours->open == m->sides->bases[0]->open ? m->theirs->open : m->ours->open;
-    status = st_schema_inherit_retired(&merged, m->ours, &error);
+    merged.open = st_merge_is_open(m->sides);
+    status = st_schema_inherit_retired(&merged, m->given->ours, &error);
     if (status == SLUICE_OK)
-        status = st_schema_inherit_retired(&merged, m->theirs, &error);
+        status = st_schema_inherit_retired(&merged, m->given->theirs, &error);
     if (status == SLUICE_OK)
         status = st_schema_copy(&merged, ret_merged, &error);
     free(merged.retired);
@@ -815,26 +817,32 @@ static void free_types(merging *m)
 sluice_status st_schema_merge(const st_schema_sides *sides, st_schema_clash_fn *clash_fn, void *context,
                               st_schema **ret_merged, sluice_error *err)
 {
-    merging m = {.sides = sides, .clash = clash_fn, .context = context, .err = err};
+    st_merge_copies copies = {0};
+    merging m = {.sides = &copies.sides, .given = sides, .clash = clash_fn, .context = context, .err = err};
     sluice_status status;
     *ret_merged = NULL;
-    PF_GOTO(status, done, st_schema_copy(sides->ours, &m.ours, err));
-    PF_GOTO(status, done, st_schema_copy(sides->theirs, &m.theirs, err));
-    m.types = calloc((size_t)m.ours->type_count + m.theirs->type_count + 1, sizeof *m.types);
-    if (!m.types) {
-        status = pf_fail_memory(err);
-        goto done;
-    }
+    PF_GOTO(status, done, st_merge_prepare(sides, context, &copies, err));
+    m.ours = copies.all[0];
+    m.theirs = copies.all[1];
+    PF_GOTO(status, done, PF_NEW(m.types, (size_t)m.ours->type_count + m.theirs->type_count, err));
     PF_GOTO(status, done, merge_types(&m, false)); /* nodes first */
     PF_GOTO(status, done, merge_types(&m, true));
     PF_GOTO(status, done, check_names(&m));
     for (uint32_t i = 0; i < m.count; i++)
         PF_GOTO(status, done, place_type(&m, &m.types[i]));
+    const st_rule *contested = st_merge_contested_rule(sides);
+    if (contested)
+        PF_GOTO(
+            status, done,
+            clash(&m, NULL, contested->name, "each branch has its own constraint or index with this name: drop one"));
     if (!m.clashed)
-        status = make_schema(&m, ret_merged);
+        PF_GOTO(status, done, make_schema(&m, ret_merged));
+    if (*ret_merged && (status = st_merge_rules(sides, &copies.sides, *ret_merged, err)) != SLUICE_OK) {
+        st_schema_free(*ret_merged);
+        *ret_merged = NULL;
+    }
 done:
     free_types(&m);
-    st_schema_free(m.ours);
-    st_schema_free(m.theirs);
+    st_merge_copies_free(&copies);
     return status;
 }

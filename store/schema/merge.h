@@ -10,8 +10,8 @@
  * | dropped on one side, untouched on the other| dropped                                                       |
  * | dropped on one side, changed on the other  | a clash                                                       |
  *
- * What statements added on both sides has the same ids (grow.h), so it counts as being on both sides. `other_labels`
- * and the retired ids are unions.
+ * What statements added on both sides has the same ids (grow.h), so it counts as being on both sides. `other_labels`,
+ * `shared_labels` and the retired ids are unions. Rules and rival columns are described in merge_rules.h.
  *
  * Unique tuples are the same by the properties that they are made of; one that comes in gets an id of the target's,
  * whose fragments have runs under these. The order is that of the target, with what comes in behind it. Schemas only:
@@ -26,6 +26,8 @@ typedef struct st_schema_sides {
     const st_schema *ours, *theirs; /* the target's and the source's */
     const st_schema *const *bases;  /* nearly always one; a part is unchanged only if it equals all */
     uint32_t base_count;
+    /* Optional: has the target a value in this column? Otherwise it gives way to a rival. */
+    sluice_status (*has_values)(void *context, uint64_t table, uint32_t property, bool *ret_has, sluice_error *err);
 } st_schema_sides;
 
 /* `property` NULL: the type as a whole; `type` NULL: the schema as a whole. `same_name`: each branch has its own
@@ -36,6 +38,9 @@ typedef sluice_status st_schema_clash_fn(void *context, const char *type, const 
 /* Tells every clash; *ret_merged (owned by the caller) stays NULL when there was one. */
 sluice_status st_schema_merge(const st_schema_sides *sides, st_schema_clash_fn *clash, void *context,
                               st_schema **ret_merged, sluice_error *err);
+/* Of one table in two schemas. Rivals are inferred columns without checks that have one name and different ids. Returns the
+ * rival in `other` of this property of `type`, or -1. */
+int st_property_rival(const st_type_def *other, const st_type_def *type, uint32_t property);
 /* Gives its constants the property's type, after that was widened. */
 void st_property_widen_constants(st_property *property);
 

@@ -20,6 +20,8 @@
 #include "store/fragment/mix.h"
 #include <stdbool.h>
 
+#define ST_PROPERTY_TWINS "_twins" /* hidden, list<int64>?: the rows that merges have fused with this one */
+
 #define ST_LINKS_MAX 63u /* of a pattern; with more, they get random ids */
 #define ST_LINK_MARK UINT64_C(0x1B5A7)
 

@@ -68,11 +68,11 @@ class Merges(Case):
     def test_nothing_escapes_a_new_constraint(self) -> None:
         self.query("CREATE (:P {k: 1}), (:Q {k: 1})")
         self.diverge("CREATE CONSTRAINT FOR (p:P) REQUIRE p.k IS UNIQUE", "CREATE (:P {k: 'a'}), (:P {k: 'a'})")
-        self.fails("cannot be unique", "merge", "G", "side")
+        self.fails("violate a constraint", "merge", "G", "side")
         for change in ("MATCH (n {k: 'a'}) DELETE n CREATE (:P:Z {k: 1})", "MATCH (z:Z), (q:Q) DELETE z SET q:P"):
             self.query(change, "side")
-            self.fails("constrained the label P", "merge", "G", "side")
-            self.fails("constrained the label P", "merge", "G", "main", "--into", "side")
+            self.fails("violate a constraint", "merge", "G", "side")
+            self.fails("violate a constraint", "merge", "G", "main", "--into", "side")
         self.query("MATCH (q:Q) REMOVE q:P", "side")
         self.done("merge", "G", "side")
 

@@ -44,23 +44,22 @@ class Merges(Case):
             self.assertRegex(str(raised.exception.report), said)
         return raised.exception
 
+    def always_merges(self, values: list) -> None:
+        for (source, into), rule in itertools.product([("main", "x"), ("x", "main")], ["fail", "ours", "theirs"]):
+            self.graph.create_branch(into + rule, into)
+            self.graph.merge(source, into=into + rule, on_conflict=rule)
+            self.assertEqual(self.values(branch=into + rule), values)
+
     def test_no_rule_erases_values_of_another_type(self) -> None:
         self.graph.query(UNIQUE)
         self.diverge("CREATE (:P {k: 'a'})", "CREATE (:P {k: 1})")
-        error = self.always_conflicts("has type (string|int64) here")
-        self.assertIn("type string here and int64 on the other branch", str(error.report))
-        self.assertIn("write them again", error.hint)
-        self.assertEqual((self.values(), self.values(branch="x")), (["a"], [1]))
-        self.graph.query("MATCH (n:P) REMOVE n.k")
-        self.graph.merge("x")
-        self.graph.query("MATCH (n:P) WHERE n.k IS NULL SET n.k = 2")
-        self.assertEqual(self.values(), [1, 2])
+        self.always_merges(["a", 1])
 
     def test_a_type_decided_after_the_old_values_are_gone(self) -> None:
         self.graph.query(UNIQUE)
         self.graph.query("CREATE (:P {k: 'a'})")
         self.diverge("CREATE (:P {k: 'b'})", "MATCH (n) DELETE n CREATE (:P {k: 1})")
-        self.always_conflicts("has type (string|int64) here")
+        self.always_merges(["b", 1])
 
     def test_a_type_decided_and_then_renamed(self) -> None:
         self.graph.query(UNIQUE)
@@ -78,7 +77,7 @@ class Merges(Case):
         self.graph.query("CREATE (:P {k: 2})", branch="x")
         self.graph.revert(2)
         self.graph.query("CREATE (:P {k: 'a'})")
-        self.always_conflicts("has type (string|int64) here")
+        self.always_merges(["a", 2])
 
     def test_a_property_added_again_after_a_revert(self) -> None:
         self.graph.query("CREATE (:P)")
@@ -87,12 +86,12 @@ class Merges(Case):
         self.graph.query("CREATE (:P {k: 2})", branch="x")
         self.graph.revert(2)
         self.graph.query("CREATE (:P {k: 3})")
-        self.always_conflicts("added it again")
+        self.always_merges([2, 3, None])
 
     def test_a_constraint_newer_than_the_base(self) -> None:
         self.diverge("CREATE (:P {k: 'a'})", UNIQUE)
         self.graph.query("CREATE (:P {k: 1})", branch="x")
-        self.always_conflicts("different types")
+        self.always_merges(["a", 1])
 
     def test_one_type_on_both_branches_merges(self) -> None:
         self.graph.query(UNIQUE)
@@ -103,7 +102,7 @@ class Merges(Case):
     def test_a_new_constraint_and_mixed_values(self) -> None:
         self.graph.query("CREATE (:P {k: 1})")
         self.diverge(UNIQUE, "CREATE (:P {k: 'a'})")
-        self.always_conflicts("cannot be unique")
+        self.always_merges(["a", 1])
 
     def test_a_statement_keeps_the_type_of_a_checked_property(self) -> None:
         self.graph.query(UNIQUE)

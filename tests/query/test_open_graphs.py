@@ -126,7 +126,8 @@ class Open(Case):
         self.assertEqual(self.elements("G", "--branch", "side"), self.elements())
         for branch, value in (("main", "1"), ("side", "'one'")):
             self.query(f"CREATE (:Cat {{lives: {value}}})", "--branch", branch)
-        self.assertIn("lives", self.refused(3, "merge", "G", "side").err + self.run_program("merge", "G", "side").out)
+        self.done("merge", "G", "side")
+        self.assertCountEqual(self.query("MATCH (c) WHERE c.lives IS NOT NULL RETURN c.lives"), [[1], ["one"]])
         self.clean()
 
     def test_a_dropped_property_stays_dropped_and_a_closed_schema_refuses_growth(self) -> None:

@@ -69,7 +69,7 @@ static st_schema *merged(const st_schema *base, const st_schema *ours, const st_
 {
     st_schema *result = NULL;
     unsigned clashes = 0;
-    OK(st_schema_merge(&(st_schema_sides){ours, theirs, &base, 1}, count_clash, &clashes, &result, NULL));
+    OK(st_schema_merge(&(st_schema_sides){ours, theirs, &base, 1, NULL}, count_clash, &clashes, &result, NULL));
     assert_true((result == NULL) == (clashes > 0));
     return result;
 }
@@ -183,7 +183,11 @@ static void branches_that_grow_alike_merge(void **state)
     st_schema_free(both);
 
     add_property(ours, person, "age", ST_STRING);
-    assert_null(merged(base, ours, theirs));
+    both = merged(base, ours, theirs);
+    assert_non_null(both);
+    type = st_schema_find_table(both, person);
+    assert_int_equal(type->properties[st_type_find_property(type, "age")].type, ST_STRING);
+    st_schema_free(both);
     st_schema_free(base);
     st_schema_free(ours);
     st_schema_free(theirs);

@@ -193,7 +193,7 @@ static bool check_hidden(const wk_check *check, const char *name, const st_value
 
     if (value->type == ST_JSON)
         return value->bytes[0] == '{' || refuse(fault, name, value, "not a JSON object", NULL);
-    while (st_items_next(value->type, &rest, &item)) {
+    while (value->type == ST_LIST_OF(ST_STRING) && st_items_next(value->type, &rest, &item)) {
         if (!item.bytes || !st_label_is_valid(item.bytes, item.length))
             return refuse(fault, name, value, "not a list of labels", NULL);
         if (is_repeated(value, item)) {

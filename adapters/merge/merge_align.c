@@ -1,0 +1,257 @@
+/* See merge_align.h. */
+#include "adapters/merge/merge_align.h"
+#include "store/schema/merge.h"
+#include "store/state/workspace.h"
+#include <stdio.h>
+
+#define FRAGMENT_ROWS  65536u
+#define FRAGMENT_BYTES (UINT64_C(8) << 20)
+
+sluice_status mrg_side_reader(const mrg_job *job, uint32_t side, uint32_t type, st_table_reader **ret_reader,
+                              sluice_error *err)
+{
+    return st_table_reader_get(mrg_shown_side(job, side), mrg_schema(job)->types[type].table, ret_reader, err);
+}
+
+/* ---- rewriting rows ---- */
+
+typedef struct writer {
+    mrg_job *job;
+    mrg_room room;
+    st_table_reader *reader; /* of the row that was read last */
+    mrg_element element;
+    st_column_spec *specs;
+    st_column_builder **builders;
+    uint32_t count; /* without _row_id and _commit */
+    uint64_t bytes, steps;
+} writer;
+
+static sluice_status read_row(writer *out, const mrg_move *move, sluice_error *err)
+{
+    st_table_reader *stored = NULL;
+    pf_arena_reset(&out->room.arena);
+    PF_TRY(mrg_step(out->job, out->steps++, err));
+    PF_TRY(mrg_side_reader(out->job, move->side, move->from, &out->reader, err));
+    if (move->displaced)
+        PF_TRY(st_table_reader_get(mrg_stored_side(out->job, move->side), out->reader->table, &stored, err));
+    PF_TRY(mrg_element_read(&out->room, out->reader, stored, move->place, &out->element, err));
+    return move->token ? mrg_element_add_twin(&out->room, &out->element, move->token, err) : SLUICE_OK;
+}
+
+static sluice_status put_row(writer *out, const mrg_move *move, sluice_error *err)
+{
+    const st_type_def *type = &mrg_schema(out->job)->types[move->to];
+    const uint32_t ends = type->edge ? 2 : 0;
+    st_datum *cells = NULL;
+    st_row_key end;
+    pf_id commit;
+    PF_TRY(read_row(out, move, err));
+    PF_TRY(mrg_element_cells(&out->room, &out->element, type, &cells, err));
+    if (mrg_has_generated_key(type))
+        cells[type->key[0]] = (st_datum){&move->id, sizeof move->id};
+    for (uint32_t i = 0; i < ends; i++) {
+        PF_TRY(mrg_read_cell(out->reader, move->place, i, &end, err));
+        PF_TRY(move->rewired[i] ? st_append_i64(out->builders[i], (int64_t)move->ends[i], err)
+                                : st_append_from(out->builders[i], end.columns[0], end.row, err));
+    }
+    for (uint32_t i = 0; i < type->property_count; i++) {
+        PF_TRY(st_append_datum(out->builders[ends + i], cells[i], err));
+        out->bytes += cells[i].length;
+    }
+    PF_TRY(mrg_row_commit(out->reader, move->place, &commit, err));
+    PF_TRY(st_append_u64(out->builders[out->count], move->row_id, err));
+    return st_append_bytes(out->builders[out->count + 1], commit.bytes, sizeof commit.bytes, err);
+}
+
+static sluice_status show_fragment(writer *out, const mrg_move *first, size_t rows, sluice_error *err)
+{
+    st_edit_add add = {
+        .fragment = {.rows = rows, .explicit_ids = true}, .low = first->row_id, .high = first[rows - 1].row_id};
+    st_table_reader *reader = NULL;
+    st_row_set *none = NULL;
+    st_column *views;
+    PF_TRY(mrg_side_reader(out->job, first->side, first->to, &reader, err));
+    PF_TRY(PF_ARENA_NEW(&out->room.arena, views, (size_t)out->count + 2, err));
+    for (uint32_t i = 0; i < out->count + 2; i++)
+        st_builder_view(out->builders[i], &views[i]);
+    (void)snprintf(add.fragment.name, sizeof add.fragment.name, MRG_ALIGNED "%u-%u.arrow", first->side,
+                   reader->list.count);
+    PF_TRY(st_workspace_encode(out->job->graph, NULL, reader->table, out->specs, views, out->count + 2, &add.fragment,
+                               err));
+    sluice_status status = st_row_set_new(&none, err);
+    if (status == SLUICE_OK)
+        status = st_reader_append(reader, &add, none, err);
+    st_row_set_free(none);
+    st_fragment_drop_content(&add.fragment);
+    return status;
+}
+
+/* Of the first of these rows. */
+static sluice_status write_fragment(writer *out, const mrg_move *first, size_t count, size_t *ret_rows,
+                                    sluice_error *err)
+{
+    size_t rows = 0;
+    sluice_status status;
+    PF_GOTO(status, done,
+            mrg_copy_specs(out->job, &mrg_schema(out->job)->types[first->to], &out->specs, &out->count, err));
+    PF_GOTO(status, done, PF_NEW(out->builders, (size_t)out->count + 2, err));
+    for (uint32_t i = 0; i < out->count + 2; i++)
+        PF_GOTO(status, done, st_column_builder_new(&out->specs[i], &out->builders[i], err));
+    for (out->bytes = 0; rows < count && rows < FRAGMENT_ROWS && out->bytes < FRAGMENT_BYTES &&
+                         first[rows].side == first->side && first[rows].to == first->to;
+         rows++)
+        PF_GOTO(status, done, put_row(out, &first[rows], err));
+    *ret_rows = rows;
+    status = show_fragment(out, first, rows, err);
+done:
+    for (uint32_t i = 0; out->builders && i < out->count + 2; i++)
+        st_column_builder_free(out->builders[i]);
+    free(out->builders);
+    st_type_columns_free(out->specs, out->count);
+    out->builders = NULL;
+    out->specs = NULL;
+    return status;
+}
+
+/* It can still be read by its place. */
+static sluice_status hide_row(mrg_job *job, const mrg_move *move, sluice_error *err)
+{
+    st_table_reader *reader = NULL;
+    const uint32_t fragment = (uint32_t)(move->place >> 32);
+    PF_ASSERT(move->side != MRG_TARGET);
+    PF_TRY(mrg_cast_side(job, move->side, err));
+    job->aligned = mrg_shown_side(job, move->side)->rewritten = true;
+    PF_TRY(mrg_side_reader(job, move->side, move->from, &reader, err));
+    PF_ASSERT(!st_table_reader_row_is_dead(reader, fragment, (uint32_t)move->place));
+    if (!reader->list.dead[fragment])
+        PF_TRY(st_row_set_new(&reader->list.dead[fragment], err));
+    reader->list.dead_count[fragment]++;
+    return st_row_set_add(reader->list.dead[fragment], (uint32_t)move->place, err);
+}
+
+static int compare_moves(const void *a, const void *b)
+{
+    const mrg_move *one = a, *two = b;
+    if (one->side != two->side)
+        return pf_compare_u32(&one->side, &two->side);
+    return one->to != two->to ? pf_compare_u32(&one->to, &two->to) : pf_compare_u64(&one->row_id, &two->row_id);
+}
+
+static sluice_status move_rows(mrg_job *job, mrg_moves *moves, sluice_error *err)
+{
+    writer out = {.job = job};
+    sluice_status status = SLUICE_OK;
+    for (size_t i = 0; i < moves->count; i++) {
+        const mrg_move *move = &moves->items[i];
+        PF_GOTO(status, done, hide_row(job, move, err));
+        if (move->from == move->to && !move->displaced && !move->token)
+            continue;
+        PF_GOTO(status, done, read_row(&out, move, err));
+        PF_GOTO(status, done, mrg_element_fit(job, &out.room, &out.element, &mrg_schema(job)->types[move->to], err));
+    }
+    PF_ARRAY_SORT(moves, compare_moves);
+    for (size_t at = 0, rows = 0; at < moves->count && !job->grown; at += rows)
+        PF_GOTO(status, done, write_fragment(&out, moves->items + at, moves->count - at, &rows, err));
+done:
+    moves->count = 0;
+    mrg_room_free(&out.room);
+    return status;
+}
+
+/* ---- displaced columns ---- */
+
+static sluice_status add_place(void *places, uint32_t fragment, uint64_t position, uint64_t hash, sluice_error *err)
+{
+    (void)hash;
+    return st_row_set_add(places, ST_PLACE(fragment, position), err);
+}
+
+sluice_status mrg_find_values(const mrg_job *job, st_table_reader *reader, uint32_t property, st_row_set *places,
+                              sluice_error *err)
+{
+    const uint32_t column = property + (reader->type->edge ? 2 : 0);
+    const st_hash_walk walk = {.reader = reader,
+                               .columns = &column,
+                               .column_count = 1,
+                               .skips_nulls = true,
+                               .row = add_place,
+                               .context = places,
+                               .watch = job->options->watch};
+    return st_hash_rows(&walk, err);
+}
+
+/* The rows with a value in a displaced column, or with the remains of a dropped one in the column that displaces it. */
+static sluice_status find_displaced(mrg_job *job, uint32_t side, uint32_t index, st_row_set *places, sluice_error *err)
+{
+    const st_type_def *type = &mrg_schema(job)->types[index];
+    const st_type_def *own = st_schema_find_table(st_snapshot_view(mrg_stored_side(job, side))->schema, type->table);
+    for (uint32_t i = 0; own && i < type->property_count; i++) {
+        const int rival = st_property_rival(own, type, i);
+        st_table_reader *stored = NULL, *shown = NULL;
+        if (rival < 0)
+            continue;
+        PF_TRY(st_table_reader_get(mrg_stored_side(job, side), type->table, &stored, err));
+        PF_TRY(mrg_side_reader(job, side, index, &shown, err));
+        if (job->retyped && !st_table_list_same(&stored->list, &shown->list)) /* it shows another side's table */
+            break;
+        PF_TRY(mrg_find_values(job, stored, (uint32_t)rival, places, err));
+        PF_TRY(mrg_find_values(job, shown, i, places, err));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status add_displaced(mrg_job *job, mrg_move move, mrg_moves *moves, sluice_error *err)
+{
+    st_table_reader *reader = NULL;
+    st_row_key key;
+    PF_TRY(mrg_side_reader(job, move.side, move.from, &reader, err));
+    PF_TRY(st_place_row_id(reader, move.place, &move.row_id, err));
+    if (mrg_has_generated_key(reader->type)) {
+        PF_TRY(mrg_read_cell(reader, move.place, (uint32_t)st_hidden_column(reader->type, ST_PROPERTY_ID), &key, err));
+        move.id = ((const uint64_t *)key.columns[0]->values)[key.row];
+    }
+    PF_TRY(PF_ARRAY_PUSH(moves, err, move));
+    return moves->count < FRAGMENT_ROWS ? SLUICE_OK : move_rows(job, moves, err);
+}
+
+static sluice_status align_columns(mrg_job *job, uint32_t side, uint32_t type, mrg_moves *moves, sluice_error *err)
+{
+    mrg_move move = {.side = side, .from = type, .to = type, .displaced = true};
+    st_row_set *places = NULL;
+    PF_TRY(st_row_set_new(&places, err));
+    sluice_status status = find_displaced(job, side, type, places, err);
+    for (st_row_iterator rows = {.set = places}; status == SLUICE_OK && st_row_next(&rows, &move.place);)
+        status = add_displaced(job, move, moves, err);
+    st_row_set_free(places);
+    return status;
+}
+
+/* ---- all sides ---- */
+
+static sluice_status align_once(mrg_job *job, mrg_moves *moves, sluice_error *err)
+{
+    PF_TRY(mrg_choose_rewritten(job, err));
+    if (job->result->conflicts_found > 0 || !mrg_schema(job)->open)
+        return SLUICE_OK;
+    for (uint32_t side = MRG_SOURCE; mrg_stored_side(job, side); side++)
+        for (uint32_t i = 0; i < mrg_schema(job)->type_count && mrg_shown_side(job, side)->recast; i++)
+            PF_TRY(align_columns(job, side, i, moves, err));
+    PF_TRY(move_rows(job, moves, err));
+    if (!job->grown)
+        PF_TRY(mrg_find_twins(job, moves, err));
+    return move_rows(job, moves, err);
+}
+
+sluice_status mrg_align(mrg_job *job, sluice_error *err)
+{
+    mrg_moves moves = {0};
+    sluice_status status = SLUICE_OK;
+    while (status == SLUICE_OK && job->result->conflicts_found == 0) {
+        status = align_once(job, &moves, err);
+        if (status != SLUICE_OK || !job->grown)
+            break;
+        status = mrg_take_growth(job, err);
+    }
+    PF_ARRAY_FREE(&moves);
+    return status;
+}

@@ -1,0 +1,33 @@
+/*
+ * Alignment. Two branches of an open graph can store one element under different keys, in different types and columns.
+ * Before rows are compared, the source and the ancestors are made to show it as the target stores it. The rest of the
+ * merge then goes by key and column.
+ *
+ * Invariants:
+ *   1. The target is never rewritten, and a rewritten side means the same to a statement as before.
+ *   2. Rewritten rows are in memory only, so they are copied and never adopted. Nothing here is durable.
+ *   3. A row that gets another key gets another row id.
+ *   4. If the merged schema cannot hold a row, job->grown is set, and alignment starts again under that schema.
+ */
+#ifndef ADAPTERS_MERGE_MERGE_ALIGN_H
+#define ADAPTERS_MERGE_MERGE_ALIGN_H
+
+#include "adapters/merge/merge_element.h"
+
+typedef struct mrg_move {
+    uint32_t side;     /* mrg_stored_side */
+    uint32_t from, to; /* types of the merged schema */
+    bool displaced;    /* some values are in columns that only the side's own schema has */
+    bool rewired[2];   /* this endpoint gets the key in `ends` */
+    uint64_t place;
+    uint64_t row_id, id, ends[2];
+    uint64_t token; /* to add to `_twins`, or 0 */
+} mrg_move;
+typedef PF_ARRAY(mrg_move) mrg_moves;
+
+sluice_status mrg_side_reader(const mrg_job *job, uint32_t side, uint32_t type, st_table_reader **ret_reader,
+                              sluice_error *err);
+/* merge_twins.c: appends the moves that give twins one key. */
+sluice_status mrg_find_twins(mrg_job *job, mrg_moves *moves, sluice_error *err);
+
+#endif

@@ -1,0 +1,61 @@
+/*
+ * An element: a row as statements see it, whichever type and columns hold it. It is a sorted list of items, each of which
+ * merges by itself. The generated key and the endpoints are no part of it.
+ */
+#ifndef ADAPTERS_MERGE_MERGE_ELEMENT_H
+#define ADAPTERS_MERGE_MERGE_ELEMENT_H
+
+#include "adapters/merge/merge_job.h"
+#include "query/value/convert.h"
+#include "store/schema/extra.h"
+#include "store/schema/pattern_ids.h"
+
+typedef enum mrg_item_kind { MRG_LABEL, MRG_PROPERTY, MRG_TWIN } mrg_item_kind;
+
+typedef struct mrg_item {
+    mrg_item_kind kind;
+    st_datum name; /* terminated; of a twin, its token (merge_twins.h) */
+    st_datum value;
+    st_type type;
+    bool tagged;    /* the value is JSON from `_extra` */
+    bool ambiguous; /* of a virtual base: the ancestors conflict on it, and it equals nothing */
+} mrg_item;
+
+typedef struct mrg_element {
+    mrg_item *items;
+    size_t count, capacity;
+    bool exists;
+    bool ambiguous; /* of a virtual base: it is unknown whether it exists */
+} mrg_element;
+
+typedef struct mrg_room { /* zeroed at first */
+    pf_arena arena;       /* owns elements and cells; the caller resets it */
+    qy_context cx;
+    st_datum_room datum;
+    pf_buffer text, cells[MRG_TWIN + 1];
+} mrg_room;
+void mrg_room_free(mrg_room *room);
+
+/* `stored` may be NULL. It reads the same table under its own schema, for the columns that the merge has displaced. */
+sluice_status mrg_element_read(mrg_room *room, st_table_reader *reader, st_table_reader *stored, uint64_t place,
+                               mrg_element *ret_element, sluice_error *err);
+sluice_status mrg_element_add_twin(mrg_room *room, mrg_element *element, uint64_t token, sluice_error *err);
+/* One cell for each property of the type; that of `_id` is null. The type must be able to hold the element. */
+sluice_status mrg_element_cells(mrg_room *room, const mrg_element *element, const st_type_def *type,
+                                st_datum **ret_cells, sluice_error *err);
+/* Unless the type can hold it, makes it able to in job->grown. */
+sluice_status mrg_element_fit(mrg_job *job, mrg_room *room, const mrg_element *element, const st_type_def *type,
+                              sluice_error *err);
+
+/* Twins do not count. */
+sluice_status mrg_element_same(mrg_room *room, const mrg_element *a, const mrg_element *b, bool *ret_same,
+                               sluice_error *err);
+/* Chooses the item, or NULL, where both sides have changed one differently. Absent ones are NULL. */
+typedef sluice_status mrg_clash_fn(void *context, const mrg_item *const items[CO_SIDES], const mrg_item **ret_chosen,
+                                   sluice_error *err);
+/* The three-way merge; a base that does not exist has no items. Without `clash`, such an item becomes ambiguous. */
+sluice_status mrg_element_merge(mrg_room *room, const mrg_element sides[CO_SIDES], mrg_clash_fn *clash, void *context,
+                                mrg_element *ret_merged, sluice_error *err);
+sluice_status mrg_item_term(mrg_room *room, const mrg_item *item, uint64_t *ret_term, sluice_error *err);
+
+#endif

@@ -1,0 +1,311 @@
+/*
+ * Which new rows of the source and the target are twins (merge_twins.h). Both have a generated key, edges have the same
+ * endpoints, and the first of these that applies decides:
+ *
+ *   1. They have the same value of a unique rule.
+ *   2. MERGE made them from the same labels and properties, which both still have (store/schema/pattern_ids.h).
+ *   3. MERGE made them as the same node of equal paths, whose bound nodes are twins or the same.
+ *
+ * Each is a join on hashes, called claims. Those of the smaller side are held in memory, in several passes if necessary.
+ */
+#include "adapters/merge/merge_twins.h"
+#include "store/read/rule_values.h"
+
+#define SUBSETS_MAX 32768u /* tried for one row, each also as its complement */
+
+typedef struct claim {
+    uint64_t hash;
+    mrg_ref row;
+} claim;
+
+typedef struct path_link {
+    uint64_t hash;
+    uint64_t name;    /* of one of: */
+    mrg_ref nodes[2]; /* its new endpoints; the place of another is ST_NOWHERE */
+} path_link;
+
+typedef struct matcher {
+    mrg_twins *all;
+    bool edges;
+    uint32_t build; /* the side whose claims are held */
+    uint64_t part, parts;
+    PF_ARRAY(claim) claims;
+    PF_ARRAY(uint64_t) terms;
+    const st_rule *rule; /* being scanned, in the side and type of: */
+    mrg_ref row;
+    PF_ARRAY(path_link) links;
+    mrg_sets paths; /* of the nodes that links connect; the value is the sum of the links' hashes */
+} matcher;
+
+/* ---- does a row still match its pattern? ---- */
+
+/* `end`: of a link that the row is, or -1. */
+static sluice_status add_terms(matcher *m, mrg_ref row, int end, sluice_error *err)
+{
+    mrg_room *room = &m->all->room;
+    st_table_reader *reader = NULL;
+    mrg_element element;
+    pf_arena_reset(&room->arena);
+    PF_TRY(mrg_twin_reader(m->all, row, &reader, err));
+    PF_TRY(mrg_element_read(room, reader, NULL, row.place, &element, err));
+    for (size_t i = 0; i < element.count && element.items[i].kind != MRG_TWIN; i++) {
+        uint64_t term;
+        PF_TRY(mrg_item_term(room, &element.items[i], &term, err));
+        PF_TRY(PF_ARRAY_PUSH(&m->terms, err, end < 0 ? term : st_endpoint_term(term, (unsigned)end)));
+    }
+    return SLUICE_OK;
+}
+
+typedef struct subsets {
+    const uint64_t *terms;
+    uint64_t total, found;
+    uint32_t fingerprint, tried;
+} subsets;
+
+/* Adds `size` of the first `count` terms. SUBSETS_MAX bounds the depth. NOLINTNEXTLINE(misc-no-recursion) */
+static bool try_subsets(subsets *search, size_t count, size_t size, uint64_t sum)
+{
+    if (size == 0) {
+        search->tried++;
+        search->found = (uint32_t)sum == search->fingerprint ? sum : search->total - sum;
+        return (uint32_t)search->found == search->fingerprint;
+    }
+    for (size_t last = size - 1; last < count && search->tried < SUBSETS_MAX; last++)
+        if (try_subsets(search, last, size - 1, sum + search->terms[last]))
+            return true;
+    return false;
+}
+
+/* An odd hash of the terms that have the id's fingerprint, or 0. A pattern usually has few of them, or nearly all. */
+static uint64_t find_pattern(const matcher *m, uint64_t id)
+{
+    subsets search = {.terms = m->terms.items, .fingerprint = st_id_fingerprint(id)};
+    for (size_t i = 0; i < m->terms.count; i++)
+        search.total += m->terms.items[i];
+    for (size_t size = 0; 2 * size <= m->terms.count; size++)
+        if (try_subsets(&search, m->terms.count, size, 0))
+            return search.found | 1;
+    return 0;
+}
+
+/* Do the terms that both rows have include a pattern with this id's fingerprint? */
+static sluice_status share_pattern(matcher *m, mrg_ref a, mrg_ref b, uint64_t id, bool *ret_share, sluice_error *err)
+{
+    size_t count = 0;
+    m->terms.count = 0;
+    PF_TRY(add_terms(m, a, -1, err));
+    PF_TRY(add_terms(m, b, -1, err));
+    PF_ARRAY_SORT(&m->terms, pf_compare_u64);
+    for (size_t i = 1; i < m->terms.count; i++)
+        if (m->terms.items[i] == m->terms.items[i - 1])
+            m->terms.items[count++] = m->terms.items[i];
+    m->terms.count = count;
+    *ret_share = find_pattern(m, id) != 0;
+    return SLUICE_OK;
+}
+
+/* ---- joining ---- */
+
+static int compare_claims(const void *a, const void *b)
+{
+    return pf_compare_u64(&((const claim *)a)->hash, &((const claim *)b)->hash);
+}
+
+/* `id`: the row's, if its pattern is to be verified; else 0. */
+static sluice_status put_claim(matcher *m, claim own, uint64_t id, sluice_error *err)
+{
+    bool fits = false;
+    if (st_mix(own.hash) % m->parts != m->part)
+        return SLUICE_OK;
+    if (own.row.side == m->build)
+        return PF_ARRAY_PUSH(&m->claims, err, own);
+    const claim *other = m->claims.items + PF_ARRAY_LOWER_BOUND(&m->claims, &own, compare_claims);
+    const claim *end = m->claims.items + m->claims.count;
+    if (other < end && other->hash == own.hash)
+        PF_TRY(mrg_is_new(m->all, own.row, &fits, err));
+    if (fits && id && other + 1 < end && other[1].hash == own.hash) /* many rows may have left one pattern */
+        PF_TRY(share_pattern(m, own.row, own.row, id, &fits, err));
+    for (; fits && other < end && other->hash == own.hash; other++) {
+        bool twin = false;
+        PF_TRY(mrg_is_new(m->all, other->row, &twin, err));
+        if (twin && id)
+            PF_TRY(share_pattern(m, own.row, other->row, id, &twin, err));
+        if (twin)
+            return mrg_fuse(m->all, own.row, other->row, err);
+    }
+    return SLUICE_OK;
+}
+
+static uint64_t count_rows(const matcher *m, uint32_t side, uint32_t index, bool edges)
+{
+    const st_type_def *type = &m->all->schema->types[index];
+    return type->edge == edges && mrg_has_generated_key(type) ? st_row_set_count(mrg_twin_rows(m->all, side, index)->to)
+                                                              : 0;
+}
+
+static sluice_status visit_side(matcher *m, uint32_t side, bool edges, mrg_visit_fn *each, sluice_error *err)
+{
+    for (uint32_t i = 0; i < m->all->schema->type_count; i++)
+        if (count_rows(m, side, i, edges) > 0)
+            PF_TRY(mrg_visit(m->all, side, i, each, m, err));
+    return SLUICE_OK;
+}
+
+static sluice_status join(matcher *m, sluice_status (*put_claims)(matcher *, uint32_t, sluice_error *),
+                          sluice_error *err)
+{
+    for (m->part = 0; m->part < m->parts; m->part++) {
+        m->claims.count = 0;
+        PF_TRY(put_claims(m, m->build, err));
+        PF_ARRAY_SORT(&m->claims, compare_claims);
+        if (m->claims.count > 0)
+            PF_TRY(put_claims(m, m->build == MRG_TARGET ? MRG_SOURCE : MRG_TARGET, err));
+    }
+    return SLUICE_OK;
+}
+
+/* ---- unique values ---- */
+
+static sluice_status claim_value(void *context, st_element row, st_datum value, sluice_error *err)
+{
+    matcher *m = context;
+    const uint64_t hash = m->rule->digest + pf_xxh64_of(value.bytes, value.length);
+    mrg_identity identity = {0};
+    m->row.place = row.place;
+    if (m->edges)
+        PF_TRY(mrg_identify(m->all, m->row, &identity, err));
+    return put_claim(m, (claim){mrg_between(&identity, hash), m->row}, 0, err);
+}
+
+static sluice_status claim_values(matcher *m, uint32_t side, sluice_error *err)
+{
+    const st_schema *schema = m->all->schema;
+    for (uint32_t i = 0; i < schema->type_count; i++) {
+        const uint32_t rules = count_rows(m, side, i, m->edges) > 0 ? schema->rule_count : 0;
+        m->row = (mrg_ref){.side = side, .type = i};
+        for (uint32_t k = 0; k < rules; k++) {
+            st_table_reader *reader = NULL;
+            m->rule = &schema->rules[k];
+            if (!st_rule_is_constraint(m->rule) || st_rule_extent(m->rule, &schema->types[i]) == ST_NO_ROWS)
+                continue;
+            PF_TRY(mrg_twin_reader(m->all, m->row, &reader, err));
+            PF_TRY(st_rule_scan(m->rule, reader, mrg_twin_rows(m->all, side, i)->to, m->all->job->options->watch,
+                                claim_value, m, err));
+        }
+    }
+    return SLUICE_OK;
+}
+
+/* ---- patterns ---- */
+
+static sluice_status claim_pattern(void *context, mrg_ref row, const mrg_identity *identity, sluice_error *err)
+{
+    matcher *m = context;
+    const uint64_t id = identity->id;
+    if (st_id_may_have_pattern(id))
+        return put_claim(m, (claim){mrg_between(identity, st_id_fingerprint(id)), row}, id, err);
+    return m->edges && st_id_may_be_link(id, &(st_pattern_link){0})
+               ? put_claim(m, (claim){mrg_between(identity, id), row}, 0, err)
+               : SLUICE_OK;
+}
+
+static sluice_status claim_patterns(matcher *m, uint32_t side, sluice_error *err)
+{
+    return visit_side(m, side, m->edges, claim_pattern, err);
+}
+
+/* ---- paths ---- */
+
+/* Adds the terms of an endpoint that was made with its link. */
+static sluice_status read_endpoint(matcher *m, mrg_ref row, st_table_reader *edges, unsigned end, mrg_ref *ret_new,
+                                   sluice_error *err)
+{
+    const st_join_side link = {.reader = edges, .use = end ? ST_RUN_TO : ST_RUN_FROM};
+    mrg_ref node = {.side = row.side, .type = end ? edges->type->to : edges->type->from};
+    st_join_side nodes = {.use = ST_RUN_KEY};
+    bool is_new = false;
+    PF_TRY(mrg_twin_reader(m->all, node, &nodes.reader, err));
+    PF_TRY(st_join_first(&link, row.place, &nodes, &node.place, err));
+    if (node.place == ST_NOWHERE)
+        return pf_fail(err, SLUICE_CORRUPT, "an edge lacks an endpoint");
+    if (mrg_has_generated_key(nodes.reader->type))
+        PF_TRY(mrg_is_new(m->all, node, &is_new, err));
+    *ret_new = is_new ? node : *ret_new;
+    return add_terms(m, node, (int)end, err);
+}
+
+static sluice_status add_link(void *context, mrg_ref row, const mrg_identity *identity, sluice_error *err)
+{
+    matcher *m = context;
+    path_link link = {.nodes = {{.place = ST_NOWHERE}, {.place = ST_NOWHERE}}};
+    mrg_identity bound = *identity;
+    st_pattern_link shape;
+    if (!st_id_may_be_link(identity->id, &shape))
+        return SLUICE_OK;
+    m->terms.count = 0;
+    PF_TRY(add_terms(m, row, -1, err));
+    for (unsigned end = 0; end < 2; end++) {
+        if (shape.creates[end])
+            PF_TRY(read_endpoint(m, row, identity->reader, end, &link.nodes[end], err));
+        if (link.nodes[end].place == ST_NOWHERE)
+            continue;
+        if (link.name)
+            PF_TRY(mrg_sets_join(&m->paths, link.name, identity->ends[end], err));
+        link.name = identity->ends[end];
+        bound.ends[end] = 0;
+    }
+    if (!link.name)
+        return SLUICE_OK;
+    const uint64_t pattern = find_pattern(m, identity->id); /* without it, its whole path equals no other */
+    link.hash = st_mix(pattern ? mrg_between(&bound, st_mix(pattern) + identity->id) : identity->name);
+    return PF_ARRAY_PUSH(&m->links, err, link);
+}
+
+static sluice_status claim_paths(matcher *m, uint32_t side, sluice_error *err)
+{
+    mrg_set *path;
+    m->links.count = m->paths.all.count = 0;
+    pf_number_map_clear(&m->paths.names);
+    PF_TRY(visit_side(m, side, true, add_link, err));
+    for (size_t i = 0; i < m->links.count; i++) {
+        PF_TRY(mrg_sets_root(&m->paths, m->links.items[i].name, &path, err));
+        path->value += m->links.items[i].hash;
+    }
+    for (size_t i = 0; i < 2 * m->links.count; i++) {
+        const path_link *link = &m->links.items[i / 2];
+        PF_TRY(mrg_sets_root(&m->paths, link->name, &path, err));
+        if (link->nodes[i % 2].place != ST_NOWHERE)
+            PF_TRY(put_claim(m, (claim){st_mix(path->value) + link->hash + i % 2, link->nodes[i % 2]}, 0, err));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status match(matcher *m, sluice_error *err)
+{
+    uint64_t rows[2] = {0};
+    for (uint32_t i = 0; i < 2 * m->all->schema->type_count; i++)
+        rows[i % 2] += count_rows(m, i % 2, i / 2, m->edges);
+    m->build = rows[MRG_TARGET] < rows[MRG_SOURCE] ? MRG_TARGET : MRG_SOURCE;
+    if (rows[m->build] == 0)
+        return SLUICE_OK;
+    m->parts = mrg_count_passes(2 * rows[m->build] * sizeof(claim));
+    PF_TRY(join(m, claim_values, err));
+    PF_TRY(join(m, claim_patterns, err));
+    m->parts = 1;
+    for (uint64_t fused = UINT64_MAX; !m->edges && fused != m->all->fused;) { /* a path can begin at another's node */
+        fused = m->all->fused;
+        PF_TRY(join(m, claim_paths, err));
+    }
+    return SLUICE_OK;
+}
+
+sluice_status mrg_match(mrg_twins *all, bool edges, sluice_error *err)
+{
+    matcher m = {.all = all, .edges = edges};
+    const sluice_status status = match(&m, err);
+    PF_ARRAY_FREE(&m.claims);
+    PF_ARRAY_FREE(&m.terms);
+    PF_ARRAY_FREE(&m.links);
+    mrg_sets_free(&m.paths);
+    return status;
+}

@@ -1,0 +1,351 @@
+/* The classes of twins, and the moves that give each one key (merge_twins.h). */
+#include "adapters/merge/merge_twins.h"
+#include "store/arrow/list.h"
+#include "store/schema/placement.h"
+
+#define UNSTORED_BLOCK (UINT64_C(1) << 62) /* of row ids that no commit gets */
+
+/* ---- sets ---- */
+
+static mrg_set *find_root(const mrg_sets *sets, uint64_t name)
+{
+    mrg_set *all = sets->all.items;
+    size_t at = pf_number_map_find(&sets->names, name);
+    if (at == PF_NO_POSITION)
+        return NULL;
+    for (; all[at].parent != at; at = all[at].parent)
+        all[at].parent = all[all[at].parent].parent;
+    return &all[at];
+}
+
+sluice_status mrg_sets_root(mrg_sets *sets, uint64_t name, mrg_set **ret_root, sluice_error *err)
+{
+    const size_t at = sets->all.count;
+    if ((*ret_root = find_root(sets, name)))
+        return SLUICE_OK;
+    PF_TRY(PF_ARRAY_PUSH(&sets->all, err, (mrg_set){.parent = at, .first = PF_NO_POSITION, .leader = PF_NO_POSITION}));
+    *ret_root = &sets->all.items[at];
+    return pf_number_map_add(&sets->names, name, at, err);
+}
+
+/* The root is that of `a`. */
+sluice_status mrg_sets_join(mrg_sets *sets, uint64_t a, uint64_t b, sluice_error *err)
+{
+    mrg_set *root;
+    PF_TRY(mrg_sets_root(sets, a, &root, err));
+    const size_t parent = root->parent;
+    PF_TRY(mrg_sets_root(sets, b, &root, err));
+    root->parent = parent;
+    sets->all.items[parent].value |= root->value;
+    return SLUICE_OK;
+}
+
+void mrg_sets_free(mrg_sets *sets)
+{
+    pf_number_map_free(&sets->names);
+    PF_ARRAY_FREE(&sets->all);
+}
+
+/* ---- rows ---- */
+
+static size_t find_leader(const mrg_twins *all, uint64_t name)
+{
+    const mrg_set *root = find_root(&all->classes, name);
+    if (!root)
+        return PF_NO_POSITION;
+    return root->crowded ? all->classes.all.items[pf_number_map_find(&all->classes.names, name)].first : root->leader;
+}
+
+static uint64_t token_of(const st_type_def *type, uint64_t id)
+{
+    return st_mix(st_mix(type->table) + id);
+}
+
+/* Adds one column to the hash of a key, which starts at 0. That of a single int64 is its value. */
+static sluice_status hash_cell(mrg_twins *all, st_table_reader *reader, uint64_t place, uint32_t column, uint64_t *hash,
+                               sluice_error *err)
+{
+    pf_buffer *bytes = &all->room.text;
+    st_row_key cell;
+    PF_TRY(mrg_read_cell(reader, place, column, &cell, err));
+    const void *values = cell.columns[0]->values;
+    *hash = st_mix(*hash);
+    if (cell.columns[0]->type == ST_INT64 || cell.columns[0]->type == ST_INT32) {
+        *hash += (uint64_t)(cell.columns[0]->type == ST_INT64 ? ((const int64_t *)values)[cell.row]
+                                                              : ((const int32_t *)values)[cell.row]);
+        return SLUICE_OK;
+    }
+    bytes->length = 0;
+    PF_TRY(st_key_encode(cell.columns, 1, cell.row, bytes, err));
+    *hash += pf_xxh64_of(bytes->data, bytes->length);
+    return SLUICE_OK;
+}
+
+sluice_status mrg_twin_reader(mrg_twins *all, mrg_ref row, st_table_reader **ret_reader, sluice_error *err)
+{
+    st_table_reader **kept = &all->readers[(size_t)row.type * all->side_count + row.side];
+    if (!*kept)
+        PF_TRY(mrg_side_reader(all->job, row.side, row.type, kept, err));
+    *ret_reader = *kept;
+    return SLUICE_OK;
+}
+
+sluice_status mrg_identify(mrg_twins *all, mrg_ref row, mrg_identity *ret_identity, sluice_error *err)
+{
+    const st_type_def *type = &all->schema->types[row.type];
+    const uint32_t ends = type->edge ? 2 : 0;
+    mrg_identity it = {.leaders = {PF_NO_POSITION, PF_NO_POSITION}};
+    PF_TRY(mrg_twin_reader(all, row, &it.reader, err));
+    for (uint32_t i = 0; i < ends; i++) {
+        PF_TRY(hash_cell(all, it.reader, row.place, i, &it.ends[i], err));
+        it.ends[i] = token_of(&all->schema->types[i ? type->to : type->from], it.ends[i]);
+        const size_t leader = find_leader(all, it.ends[i]);
+        if (leader != PF_NO_POSITION && all->members.items[leader].name != it.ends[i]) {
+            it.leaders[i] = leader;
+            it.ends[i] = all->members.items[leader].name;
+        }
+    }
+    if (mrg_is_keyless(type))
+        PF_TRY(st_place_row_id(it.reader, row.place, &it.id, err));
+    for (uint32_t i = 0; i < type->key_count; i++)
+        PF_TRY(hash_cell(all, it.reader, row.place, ends + type->key[i], &it.id, err));
+    it.token = token_of(type, it.id);
+    it.name = mrg_between(&it, it.token);
+    PF_ASSERT(type->edge || it.name == it.token);
+    *ret_identity = it;
+    return SLUICE_OK;
+}
+
+static bool is_rewired(const mrg_identity *row)
+{
+    return row->leaders[0] != PF_NO_POSITION || row->leaders[1] != PF_NO_POSITION;
+}
+
+sluice_status mrg_visit(mrg_twins *all, uint32_t side, uint32_t type, mrg_visit_fn *each, void *context,
+                        sluice_error *err)
+{
+    const st_row_set *places = mrg_twin_rows(all, side, type)->to;
+    mrg_ref row = {.side = side, .type = type};
+    uint64_t row_bytes = 0;
+    if (st_row_set_count(places) == 0)
+        return SLUICE_OK;
+    for (st_row_iterator rows = {.set = places}; st_row_next(&rows, &row.place);) {
+        mrg_identity identity;
+        PF_TRY(mrg_identify(all, row, &identity, err));
+        PF_TRY(each(context, row, &identity, err));
+        st_reader_limit_unpacked(identity.reader, (uint32_t)(row.place >> 32), &row_bytes);
+        PF_TRY(mrg_step(all->job, all->steps++, err));
+    }
+    return SLUICE_OK;
+}
+
+/* ---- classes ---- */
+
+static sluice_status add_recorded(void *context, mrg_ref row, const mrg_identity *identity, sluice_error *err)
+{
+    mrg_twins *all = context;
+    const int column = st_hidden_column(identity->reader->type, ST_PROPERTY_TWINS);
+    st_row_key cell;
+    uint64_t token;
+    if (is_rewired(identity))
+        PF_TRY(mrg_sets_root(&all->classes, identity->name, &(mrg_set *){0}, err));
+    if (column >= 0)
+        PF_TRY(mrg_read_cell(identity->reader, row.place, (uint32_t)column, &cell, err));
+    if (column < 0 || st_column_is_null(cell.columns[0], cell.row))
+        return SLUICE_OK;
+    for (st_datum rest = st_column_datum(cell.columns[0], cell.row), item;
+         st_items_next(cell.columns[0]->type, &rest, &item) && item.length == sizeof token;) {
+        memcpy(&token, item.bytes, sizeof token);
+        PF_TRY(mrg_sets_join(&all->classes, identity->name, mrg_between(identity, token), err));
+    }
+    return SLUICE_OK;
+}
+
+/* Sides come in order. */
+static sluice_status add_member(void *context, mrg_ref row, const mrg_identity *identity, sluice_error *err)
+{
+    mrg_twins *all = context;
+    mrg_set *root = find_root(&all->classes, identity->name);
+    uint64_t sides = UINT64_C(1) << row.side;
+    if (!root)
+        return SLUICE_OK;
+    for (uint32_t side = MRG_SOURCE; side < all->side_count && row.side == MRG_TARGET; side++)
+        sides |= (uint64_t)!st_row_set_contains(mrg_twin_rows(all, side, row.type)->from, row.place) << side;
+    mrg_set *own = &all->classes.all.items[pf_number_map_find(&all->classes.names, identity->name)];
+    own->first = own->first == PF_NO_POSITION ? all->members.count : own->first;
+    root->leader = root->leader == PF_NO_POSITION ? all->members.count : root->leader;
+    root->crowded |= (root->value & sides) != 0;
+    root->value |= sides;
+    return PF_ARRAY_PUSH(&all->members, err, (mrg_member){row, identity->id, identity->name});
+}
+
+sluice_status mrg_is_new(mrg_twins *all, mrg_ref row, bool *ret_new, sluice_error *err)
+{
+    mrg_identity identity;
+    PF_TRY(mrg_identify(all, row, &identity, err));
+    const mrg_set *root = find_root(&all->classes, identity.name);
+    const st_join_side keys = {.reader = identity.reader, .use = ST_RUN_KEY};
+    *ret_new = !root || (root->value == UINT64_C(1) << row.side && !root->crowded);
+    for (mrg_ref other = {.type = row.type}; !root && *ret_new && other.side < all->side_count; other.side++) {
+        st_join_side there = {.use = ST_RUN_KEY};
+        if (other.side == row.side)
+            continue;
+        PF_TRY(mrg_twin_reader(all, other, &there.reader, err));
+        PF_TRY(st_join_first(&keys, row.place, &there, &other.place, err));
+        *ret_new = other.place == ST_NOWHERE;
+    }
+    return SLUICE_OK;
+}
+
+sluice_status mrg_fuse(mrg_twins *all, mrg_ref a, mrg_ref b, sluice_error *err)
+{
+    const mrg_ref rows[] = {a.side == MRG_TARGET ? a : b, a.side == MRG_TARGET ? b : a};
+    mrg_identity identities[2];
+    PF_ASSERT(rows[0].side == MRG_TARGET && rows[1].side == MRG_SOURCE);
+    for (unsigned i = 0; i < 2; i++) {
+        mrg_set *root;
+        PF_TRY(mrg_identify(all, rows[i], &identities[i], err));
+        PF_TRY(mrg_sets_root(&all->classes, identities[i].name, &root, err));
+        if (root->leader == PF_NO_POSITION)
+            PF_TRY(add_member(all, rows[i], &identities[i], err));
+    }
+    all->fused++;
+    return mrg_sets_join(&all->classes, identities[0].name, identities[1].name, err);
+}
+
+static sluice_status find_classes(mrg_twins *all, bool edges, sluice_error *err)
+{
+    const st_type_def *types = all->schema->types;
+    const size_t known = all->classes.all.count; /* of nodes */
+    for (uint32_t side = 0; side < all->side_count; side++)
+        for (uint32_t i = 0; i < all->schema->type_count; i++)
+            if (types[i].edge == edges &&
+                ((known > 0 && side != MRG_TARGET) || st_type_find_property(&types[i], ST_PROPERTY_TWINS) >= 0))
+                PF_TRY(mrg_visit(all, side, i, add_recorded, all, err));
+    for (uint32_t side = 0; side < all->side_count && all->classes.all.count > known; side++)
+        for (uint32_t i = 0; i < all->schema->type_count; i++)
+            if (types[i].edge == edges)
+                PF_TRY(mrg_visit(all, side, i, add_member, all, err));
+    return mrg_match(all, edges, err);
+}
+
+/* ---- moves ---- */
+
+/* The type for an edge between its endpoints' leaders. NULL if the schema must grow, or if the type has a declared key: the
+ * edge then stays, and loses its endpoint. */
+static sluice_status place_edge(mrg_twins *all, mrg_ref row, const mrg_identity *edge, const st_type_def **ret_type,
+                                sluice_error *err)
+{
+    const st_type_def *types = all->schema->types, *own = &types[row.type];
+    uint32_t ends[] = {own->from, own->to};
+    mrg_element element;
+    for (unsigned i = 0; i < 2; i++)
+        ends[i] = edge->leaders[i] == PF_NO_POSITION ? ends[i] : all->members.items[edge->leaders[i]].row.type;
+    *ret_type = own;
+    if (ends[0] == own->from && ends[1] == own->to)
+        return SLUICE_OK;
+    pf_arena_reset(&all->room.arena);
+    PF_TRY(mrg_element_read(&all->room, edge->reader, NULL, row.place, &element, err));
+    PF_ALWAYS(element.count > 0 && element.items[0].kind == MRG_LABEL);
+    const char *label = element.items[0].name.bytes;
+    const st_type_def *type = st_edge_type_for(all->schema, label, types[ends[0]].table, types[ends[1]].table);
+    *ret_type = type && (mrg_has_generated_key(type) || mrg_is_keyless(type)) ? type : NULL;
+    if (type)
+        return SLUICE_OK;
+    PF_TRY(mrg_begin_growth(all->job, err));
+    return st_schema_place_edge(all->job->grown, label, types[ends[0]].table, types[ends[1]].table, &(uint64_t){0},
+                                err);
+}
+
+static sluice_status take_row_id(mrg_twins *all, size_t leader, uint64_t *ret_id, sluice_error *err)
+{
+    const bool stored = all->members.items[leader].row.side == MRG_SOURCE && !all->job->options->dry_run;
+    if (stored && !all->job->row_block)
+        PF_TRY(st_control_take_row_block(all->job->graph, pf_deadline_in_ms(CO_WAIT_MS), &all->job->row_block, err));
+    *ret_id = (stored ? all->job->row_block : UNSTORED_BLOCK) + leader;
+    return SLUICE_OK;
+}
+
+static sluice_status add_move(mrg_twins *all, const mrg_member *member, mrg_moves *moves, sluice_error *err)
+{
+    const size_t at = find_leader(all, member->name);
+    const mrg_ref row = member->row, first = all->members.items[at].row;
+    const st_type_def *type = &all->schema->types[first.type];
+    mrg_identity own, leader;
+    PF_TRY(mrg_identify(all, row, &own, err));
+    PF_TRY(mrg_identify(all, first, &leader, err));
+    const bool renumbered = is_rewired(&leader) && mrg_is_keyless(type);
+    if (is_rewired(&leader))
+        PF_TRY(place_edge(all, first, &leader, &type, err));
+    if (!type)
+        return SLUICE_OK;
+    mrg_move move = {row.side, row.type, (uint32_t)(type - all->schema->types), .place = row.place, .id = leader.id};
+    move.token = renumbered || token_of(type, leader.id) != own.token ? own.token : 0;
+    if (!move.token && !is_rewired(&own))
+        return SLUICE_OK;
+    for (unsigned i = 0; i < 2; i++)
+        if ((move.rewired[i] = own.leaders[i] != PF_NO_POSITION))
+            move.ends[i] = all->members.items[own.leaders[i]].id;
+    PF_TRY(is_rewired(&leader) ? take_row_id(all, at, &move.row_id, err)
+                               : st_place_row_id(leader.reader, first.place, &move.row_id, err));
+    return PF_ARRAY_PUSH(moves, err, move);
+}
+
+/* ---- all types ---- */
+
+static bool may_move(const st_schema *schema, const st_type_def *type)
+{
+    return mrg_has_generated_key(type) || (type->edge && (mrg_has_generated_key(&schema->types[type->from]) ||
+                                                          mrg_has_generated_key(&schema->types[type->to])));
+}
+
+static sluice_status find_differences(mrg_twins *all, uint32_t type, sluice_error *err)
+{
+    st_row_set **united = &mrg_twin_rows(all, MRG_TARGET, type)->to;
+    PF_TRY(st_row_set_new(united, err));
+    for (uint32_t side = MRG_SOURCE; side < all->side_count; side++) {
+        st_diff_rows *rows = mrg_twin_rows(all, side, type);
+        PF_TRY(st_diff_candidates(mrg_target(all->job), mrg_shown_side(all->job, side), all->schema->types[type].table,
+                                  rows, err));
+        PF_TRY(st_row_set_add_set(*united, rows->from, err));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status find_moves(mrg_twins *all, mrg_moves *moves, sluice_error *err)
+{
+    for (uint32_t i = 0; i < all->schema->type_count; i++) {
+        if (!may_move(all->schema, &all->schema->types[i]))
+            continue;
+        if (all->job->rewritten[i]) /* its rows are taken as they are, so their endpoints must stay */
+            return SLUICE_OK;
+        PF_TRY(find_differences(all, i, err));
+    }
+    PF_TRY(find_classes(all, false, err));
+    PF_TRY(find_classes(all, true, err));
+    for (size_t i = 0; i < all->members.count; i++) {
+        if (all->members.items[i].row.side != MRG_TARGET)
+            PF_TRY(add_move(all, &all->members.items[i], moves, err));
+        PF_TRY(mrg_step(all->job, i, err));
+    }
+    return SLUICE_OK;
+}
+
+sluice_status mrg_find_twins(mrg_job *job, mrg_moves *moves, sluice_error *err)
+{
+    _Static_assert(MRG_ANCESTORS + MRG_ANCESTORS_MAX <= 64, "a bit for each side");
+    mrg_twins all = {.job = job, .schema = mrg_schema(job), .side_count = MRG_ANCESTORS + job->ancestor_count};
+    const size_t count = (size_t)all.schema->type_count * all.side_count;
+    PF_TRY(PF_NEW(all.rows, count, err));
+    sluice_status status = PF_NEW(all.readers, count, err);
+    if (status == SLUICE_OK)
+        status = find_moves(&all, moves, err);
+    for (size_t i = 0; i < count; i++)
+        st_diff_rows_free(&all.rows[i]);
+    free(all.rows);
+    free(all.readers);
+    mrg_sets_free(&all.classes);
+    PF_ARRAY_FREE(&all.members);
+    mrg_room_free(&all.room);
+    return status;
+}

@@ -1,0 +1,93 @@
+/*
+ * Twins: rows with different keys that are one node or relationship.
+ *
+ * | term  | meaning                                                                                              |
+ * |-------|------------------------------------------------------------------------------------------------------|
+ * | token | the hash of a row's table and key, without the endpoints. It is a stored format                      |
+ * | name  | of a node, its token; of an edge, the hash of its token and of the names of its endpoints' leaders   |
+ * | class | the names that are one element. Its **leader** is the row of the first side that has one             |
+ * | new   | only this side has a row of the class                                                                |
+ *
+ * A new row of the source and one of the target become twins by their values (merge_match.c). The merged row lists the
+ * other's token in `_twins`. So they stay twins in every later merge, on any branch, whatever becomes of those values.
+ * If one side has two rows of a class, the class is ignored.
+ *
+ * Only rows in which the sides differ are read. Memory grows with the twins and the edges of those that change their key.
+ */
+#ifndef ADAPTERS_MERGE_MERGE_TWINS_H
+#define ADAPTERS_MERGE_MERGE_TWINS_H
+
+#include "adapters/merge/merge_align.h"
+#include "platform/number_map.h"
+
+typedef struct mrg_ref { /* a row */
+    uint32_t side, type;
+    uint64_t place;
+} mrg_ref;
+
+typedef struct mrg_identity {
+    st_table_reader *reader;
+    uint64_t id; /* `_id`; else the row id, or the hash of the key */
+    uint64_t token, name;
+    uint64_t ends[2];  /* the names of the endpoints' leaders; 0 for a node */
+    size_t leaders[2]; /* these, as members, where they are other rows than the endpoints; else PF_NO_POSITION */
+} mrg_identity;
+
+typedef struct mrg_set { /* a name; at a root, also its class */
+    size_t parent;
+    size_t first, leader; /* members */
+    uint64_t value;       /* of a class, a bit for each side that has a row */
+    bool crowded;
+} mrg_set;
+
+typedef struct mrg_sets { /* union-find */
+    pf_number_map names;
+    PF_ARRAY(mrg_set) all;
+} mrg_sets;
+/* Both add names that are absent. */
+sluice_status mrg_sets_root(mrg_sets *sets, uint64_t name, mrg_set **ret_root, sluice_error *err);
+sluice_status mrg_sets_join(mrg_sets *sets, uint64_t a, uint64_t b, sluice_error *err);
+void mrg_sets_free(mrg_sets *sets);
+
+typedef struct mrg_member {
+    mrg_ref row;
+    uint64_t id, name;
+} mrg_member;
+
+typedef struct mrg_twins {
+    mrg_job *job;
+    const st_schema *schema;
+    uint32_t side_count;
+    st_diff_rows *rows;        /* per type and side, from the target to it; the target's `to` unites all `from` */
+    st_table_reader **readers; /* likewise, once used */
+    mrg_sets classes;
+    PF_ARRAY(mrg_member) members;
+    uint64_t fused; /* pairs */
+    uint64_t steps;
+    mrg_room room;
+} mrg_twins;
+
+static inline st_diff_rows *mrg_twin_rows(const mrg_twins *all, uint32_t side, uint32_t type)
+{
+    return &all->rows[(size_t)type * all->side_count + side];
+}
+
+/* The hash of a value together with the row's endpoints. */
+static inline uint64_t mrg_between(const mrg_identity *row, uint64_t value)
+{
+    return value + st_mix(st_mix(row->ends[0]) + row->ends[1]);
+}
+
+sluice_status mrg_twin_reader(mrg_twins *all, mrg_ref row, st_table_reader **ret_reader, sluice_error *err);
+sluice_status mrg_identify(mrg_twins *all, mrg_ref row, mrg_identity *ret_identity, sluice_error *err);
+typedef sluice_status mrg_visit_fn(void *context, mrg_ref row, const mrg_identity *identity, sluice_error *err);
+/* The rows of a type on one side that some other side may lack or have differently. */
+sluice_status mrg_visit(mrg_twins *all, uint32_t side, uint32_t type, mrg_visit_fn *each, void *context,
+                        sluice_error *err);
+sluice_status mrg_is_new(mrg_twins *all, mrg_ref row, bool *ret_new, sluice_error *err);
+sluice_status mrg_fuse(mrg_twins *all, mrg_ref a, mrg_ref b, sluice_error *err); /* two new rows */
+
+/* merge_match.c: fuses the new nodes, or the new edges. */
+sluice_status mrg_match(mrg_twins *all, bool edges, sluice_error *err);
+
+#endif

@@ -1,0 +1,281 @@
+/* See merge_rules.h. */
+#include "store/schema/merge_rules.h"
+#include "platform/array.h"
+#include "store/format/utf8.h"
+#include "store/schema/extra.h"
+#include "store/schema/grow.h"
+#include <stdio.h>
+
+#define NAME_STEM_MAX 240u
+
+static st_type_def *find_table(st_schema *schema, uint64_t table)
+{
+    const st_type_def *type = st_schema_find_table(schema, table);
+    return type ? &schema->types[type - schema->types] : NULL;
+}
+
+/* ---- rival columns ---- */
+
+static bool may_give_way(const st_type_def *type, uint32_t index, const st_type_def *other)
+{
+    const st_property *property = &type->properties[index];
+    return st_property_is_inferred(property) && st_type_find_property_id(other, property->id) < 0 &&
+           !st_property_has_check(property) && !property->default_value.present &&
+           (!property->initial.present || property->initial.is_null);
+}
+
+int st_property_rival(const st_type_def *other, const st_type_def *type, uint32_t property)
+{
+    const int rival =
+        may_give_way(type, property, other) ? st_type_find_property(other, type->properties[property].name) : -1;
+    return rival >= 0 && may_give_way(other, (uint32_t)rival, type) ? rival : -1;
+}
+
+static sluice_status impose_column(st_schema **schemas, const st_type_def *winner, uint32_t property, sluice_error *err)
+{
+    const st_property *kept = &winner->properties[property];
+    for (; *schemas; schemas++) {
+        st_type_def *type = find_table(*schemas, winner->table);
+        const int rival = type ? st_property_rival(type, winner, property) : -1;
+        if (rival < 0)
+            continue;
+        if (st_property_may_retype(*schemas, type, (uint32_t)rival, kept->type)) /* else an index or tuple clashes */
+            PF_TRY(st_rules_before_retype(*schemas, type, (uint32_t)rival, kept->type, err));
+        type->properties[rival].id = kept->id;
+        type->properties[rival].type = kept->type;
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status unify_columns(const st_schema_sides *sides, void *context, st_schema **all,
+                                   const st_type_def *ours, const st_type_def *theirs, sluice_error *err)
+{
+    for (uint32_t i = 0; i < ours->property_count; i++) {
+        const int rival = st_property_rival(theirs, ours, i);
+        bool keeps = true;
+        /* The target's files may hold the remains of a column that it has retired. */
+        if (rival >= 0 && sides->has_values && !st_schema_is_retired(all[0], theirs->properties[rival].id))
+            PF_TRY(sides->has_values(context, ours->table, i, &keeps, err));
+        if (rival >= 0)
+            PF_TRY(keeps ? impose_column(all, ours, i, err) : impose_column(all, theirs, (uint32_t)rival, err));
+    }
+    return SLUICE_OK;
+}
+
+/* ---- names ---- */
+
+/* Did a statement add it since the bases? */
+static bool is_generated(const st_schema_sides *sides, const st_type_def *type)
+{
+    uint32_t known = 0;
+    for (uint32_t i = 0; i < sides->base_count; i++)
+        known += st_schema_find_table(sides->bases[i], type->table) != NULL;
+    return known < sides->base_count && type->table >= ST_DERIVED_ID_FIRST &&
+           st_type_find_property(type, ST_PROPERTY_ID) >= 0;
+}
+
+/* It keeps its labels. */
+static sluice_status rename_type(st_type_def *type, const char *name, sluice_error *err)
+{
+    if (!type->labeled)
+        PF_TRY(st_labels_add(&type->labels, type->name, err));
+    type->labeled = true;
+    char *copy = strdup(name);
+    if (!copy)
+        return pf_fail_memory(err);
+    free(type->name);
+    type->name = copy;
+    st_type_normalize_labels(type);
+    return SLUICE_OK;
+}
+
+static sluice_status give_free_name(const st_schema_sides *sides, st_type_def *type, sluice_error *err)
+{
+    size_t length = strnlen(type->name, NAME_STEM_MAX);
+    unsigned suffix = 2;
+    char name[256];
+    while (!st_utf8_is_valid(type->name, length))
+        length--;
+    do
+        (void)snprintf(name, sizeof name, "%.*s_%u", (int)length, type->name, suffix++);
+    while (st_schema_find(sides->ours, name) || st_schema_find(sides->theirs, name));
+    return rename_type(type, name, err);
+}
+
+/* Of a type that only the source has. */
+static sluice_status avoid_name(st_merge_copies *copies, st_type_def *theirs, sluice_error *err)
+{
+    const st_schema_sides *sides = &copies->sides;
+    const st_type_def *ours = st_schema_find(sides->ours, theirs->name);
+    const st_type_def *base = ours ? st_schema_find_table(sides->bases[0], ours->table) : NULL;
+    if (!ours || (base && strcmp(base->name, ours->name) == 0)) /* the source has renamed or dropped that one */
+        return SLUICE_OK;
+    if (is_generated(sides, theirs))
+        return give_free_name(sides, theirs, err);
+    return is_generated(sides, ours) && !st_schema_find_table(sides->bases[0], theirs->table)
+               ? give_free_name(sides, find_table(copies->all[0], ours->table), err)
+               : SLUICE_OK;
+}
+
+/* ---- preparing ---- */
+
+static void drop_derived(st_type_def *type)
+{
+    for (uint32_t i = type->index_count; i-- > 0;)
+        if (type->indexes[i].derived)
+            st_type_drop_index(type, &type->indexes[i]);
+    for (uint32_t i = type->unique_count; i-- > 0;)
+        if (type->uniques[i].lookup)
+            st_type_drop_unique(type, i);
+}
+
+sluice_status st_merge_prepare(const st_schema_sides *sides, void *context, st_merge_copies *copies, sluice_error *err)
+{
+    PF_TRY(PF_NEW(copies->all, (size_t)sides->base_count + 3, err));
+    st_schema **all = copies->all;
+    for (uint32_t i = 0; i < sides->base_count + 2; i++)
+        PF_TRY(st_schema_copy(i == 0 ? sides->ours : i == 1 ? sides->theirs : sides->bases[i - 2], &all[i], err));
+    copies->sides = (st_schema_sides){all[0], all[1], (const st_schema *const *)all + 2, sides->base_count, NULL};
+    for (uint32_t i = 0; i < all[1]->type_count && st_merge_is_open(sides); i++) {
+        st_type_def *theirs = &all[1]->types[i];
+        const st_type_def *ours = st_schema_find_table(all[0], theirs->table);
+        PF_TRY(ours ? unify_columns(sides, context, all, ours, theirs, err) : avoid_name(copies, theirs, err));
+        if (ours && strcmp(ours->name, theirs->name) != 0 && is_generated(sides, theirs))
+            PF_TRY(rename_type(theirs, ours->name, err));
+    }
+    for (; *all; all++)
+        for (uint32_t i = 0; i < (*all)->type_count; i++)
+            drop_derived(&(*all)->types[i]);
+    return SLUICE_OK;
+}
+
+void st_merge_copies_free(st_merge_copies *copies)
+{
+    for (st_schema **each = copies->all; each && *each; each++)
+        st_schema_free(*each);
+    free(copies->all);
+}
+
+/* ---- rules ---- */
+
+static bool has_rule(const st_schema *schema, const st_rule *rule)
+{
+    return st_rules_find(schema, rule, rule->name) != NULL;
+}
+
+static bool is_old(const st_schema_sides *sides, const st_rule *rule)
+{
+    for (uint32_t i = 0; i < sides->base_count; i++)
+        if (!has_rule(sides->bases[i], rule))
+            return false;
+    return true;
+}
+
+static bool is_dropped(const st_schema_sides *sides, const st_rule *rule)
+{
+    return (!has_rule(sides->ours, rule) || !has_rule(sides->theirs, rule)) && is_old(sides, rule);
+}
+
+/* merge.c finds those that one type declares on both sides. */
+const st_rule *st_merge_contested_rule(const st_schema_sides *sides)
+{
+    for (uint32_t i = 0; i < sides->theirs->rule_count; i++) {
+        const st_rule *theirs = &sides->theirs->rules[i];
+        const bool added = !has_rule(sides->ours, theirs) && !is_old(sides, theirs);
+        for (uint32_t k = 0; added && k < sides->ours->rule_count; k++) {
+            const st_rule *ours = &sides->ours->rules[k];
+            if ((ours->listed || theirs->listed) && ours->kind == theirs->kind &&
+                strcmp(ours->name, theirs->name) == 0 && !has_rule(sides->theirs, ours) && !is_old(sides, ours))
+                return theirs;
+        }
+    }
+    return NULL;
+}
+
+/* A constraint that the sides named differently keeps its first name. */
+static sluice_status take_listed(const st_schema_sides *sides, const st_schema *from, st_schema *merged,
+                                 sluice_error *err)
+{
+    for (uint32_t i = 0; i < from->rule_count && from->rules[i].listed; i++) {
+        const st_rule *rule = &from->rules[i];
+        const st_rule *equal = st_rule_is_constraint(rule) ? st_rules_find(merged, rule, NULL) : NULL;
+        if (!is_dropped(sides, rule) && !(equal && equal->listed && !has_rule(from, equal)))
+            PF_TRY(st_rules_list(merged, rule, err));
+    }
+    for (uint32_t i = 0; i < from->shared_labels.count; i++)
+        PF_TRY(st_labels_add(&merged->shared_labels, from->shared_labels.names[i], err));
+    return SLUICE_OK;
+}
+
+/* The tuple of `in` on the same columns, or NULL. *ret_count of them exist there, at `ret_members`. */
+static const st_unique *find_tuple(const st_type_def *in, const st_type_def *of, const st_unique *unique,
+                                   uint32_t *ret_members, uint32_t *ret_count)
+{
+    for (*ret_count = 0; *ret_count < unique->count; ++*ret_count) {
+        const int at = st_type_find_property_id(in, of->properties[unique->properties[*ret_count]].id);
+        if (at < 0)
+            return NULL;
+        ret_members[*ret_count] = (uint32_t)at;
+    }
+    for (uint32_t i = 0; i < in->unique_count; i++)
+        if (in->uniques[i].count == unique->count &&
+            memcmp(in->uniques[i].properties, ret_members, unique->count * sizeof *ret_members) == 0)
+            return &in->uniques[i];
+    return NULL;
+}
+
+static int compare_tuples(const void *a, const void *b)
+{
+    return pf_compare_u32(&((const st_unique *)a)->id, &((const st_unique *)b)->id);
+}
+
+/* The other tuples of `older` go on as lookup tuples if a rule needs them, so that their runs stay in use. */
+static sluice_status keep_tuples(st_type_def *type, const st_type_def *older, sluice_error *err)
+{
+    for (uint32_t i = 0; i < older->unique_count && type->unique_count < ST_SCHEMA_UNIQUES_MAX; i++) {
+        const st_unique *unique = &older->uniques[i];
+        uint32_t members[ST_KEY_MEMBERS_MAX], count;
+        if (find_tuple(type, older, unique, members, &count) || count < unique->count)
+            continue;
+        PF_TRY(st_type_add_unique(type, members, count, true, err));
+        type->uniques[type->unique_count - 1].id = unique->id;
+        type->next_unique--;
+        if (unique->lookup) /* as in `older`, so that an unchanged schema keeps its identity */
+            pf_items_sort(type->uniques, type->unique_count, sizeof *unique, compare_tuples);
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status relax_tuples(st_schema *merged, st_type_def *type, const st_schema *side, sluice_error *err)
+{
+    const st_type_def *other = st_schema_find_table(side, type->table);
+    if (!other || (st_label_column(other) < 0 && st_hidden_column(other, ST_PROPERTY_EXTRA) < 0))
+        return SLUICE_OK;
+    for (uint32_t i = 0; i < type->unique_count; i++) {
+        const st_unique *unique = &type->uniques[i];
+        uint32_t members[ST_KEY_MEMBERS_MAX], count;
+        if (!unique->lookup && !find_tuple(other, type, unique, members, &count))
+            PF_TRY(st_rules_relax(merged, type, (int)unique->properties[0], err));
+    }
+    return SLUICE_OK;
+}
+
+sluice_status st_merge_rules(const st_schema_sides *given, const st_schema_sides *prepared, st_schema *merged,
+                             sluice_error *err)
+{
+    const st_schema *base = given->bases[0];
+    PF_TRY(take_listed(given, prepared->ours, merged, err));
+    PF_TRY(take_listed(given, prepared->theirs, merged, err));
+    PF_TRY(st_rules_imply(merged, err));
+    for (uint32_t i = 0; i < merged->type_count; i++) {
+        st_type_def *type = &merged->types[i];
+        const st_type_def *ours = st_schema_find_table(given->ours, type->table);
+        PF_TRY(keep_tuples(type, ours ? ours : st_schema_find_table(given->theirs, type->table), err));
+        PF_TRY(relax_tuples(merged, type, prepared->ours, err));
+        PF_TRY(relax_tuples(merged, type, prepared->theirs, err));
+    }
+    for (uint32_t i = 0; i < base->rule_count && merged->open; i++)
+        if (!st_rule_is_constraint(&base->rules[i]) && is_dropped(given, &base->rules[i]))
+            PF_TRY(st_rules_drop(merged, &base->rules[i], err));
+    return st_rules_settle(merged, err);
+}
