@@ -13,8 +13,8 @@ from support.program import ProgramTest, main
 import sluice
 
 FACTS = """
-CREATE (ada:Person {name: 'Ada', price: 10}), (bob:Person {name: 'Bob', price: 9.5}), (cy:Actor:Person {name: 'Cy', price: 'free'}),
-       (rome:City {name: 'Rome', price: 3, `_odd name`: 1}),
+CREATE (ada:Person {name: 'Ada', price: 10}), (bob:Person {name: 'Bob', price: 9.5}),
+       (cy:Actor:Person {name: 'Cy', price: 'free'}), (rome:City {name: 'Rome', price: 3, `_odd name`: 1}),
        (ada)-[:HATES]->(bob), (ada)-[:LIKES]->(bob), (ada)-[:KNOWS]->(bob), (bob)-[:KNOWS]->(cy), (cy)-[:KNOWS]->(rome),
        (ada)-[:LIKES]->(rome)
 WITH bob UNWIND range(1, 40) AS i CREATE (bob)-[:HATES]->(bob)
@@ -41,7 +41,8 @@ class LabeledTraversals(ProgramTest):
             self.assertEqual(self.reached("Person", "Ada", edge=edge, depth=9), names, edge)
         self.assertEqual(self.reached(":Actor:Person", {"name": "Cy"}, direction="both"), ["Bob", "Rome"])
         [cy] = graph.neighbors(":Person", "Bob", edge="KNOWS")
-        self.assertEqual((cy.type, [each.type for each in graph.neighbors(cy.type, cy.key)]), ("Actor_Person", ["City"]))
+        self.assertEqual(cy.type, "Actor_Person")
+        self.assertEqual([each.type for each in graph.neighbors(cy.type, cy.key)], ["City"])
 
         steps = self.done("path", "G", ":Person", "Ada", ":Person", "Cy", "--edge", "KNOWS", "--json").lines
         self.assertEqual([step["edge"] for step in steps], [None, "Person_KNOWS_Person", "Person_KNOWS_Actor_Person"])

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """A stored graph with batch bounds and a topology file of version 1: both are used, and are still written alike.
 
-`test_golden_derived.py --write DIRECTORY` makes such a graph. A change of format needs a new version and another fixture.
+`test_golden_derived.py --write DIRECTORY` makes such a graph. A change of format needs a new version and fixture.
 """
 
 from __future__ import annotations
