@@ -8,6 +8,7 @@
 #include "platform/check.h"
 #include "store/arrow/ipc.h"
 #include "store/format/json.h"
+#include "store/schema/labels.h"
 #include "store/state/init.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,8 +20,9 @@ typedef struct rescue {
     const st_type_def *types[CO_SALVAGE_TYPES]; /* nodes first */
     pf_scratch *scratch[CO_SALVAGE_TYPES];
     uint64_t rows[CO_SALVAGE_TYPES];
-    uint64_t lost;    /* rows of the state that could not be read */
-    uint64_t doubled; /* as the report's */
+    uint64_t lost;           /* rows of the state that could not be read */
+    uint64_t doubled;        /* as the report's */
+    st_labels shared_labels; /* as the rows have them, since the schema may be lost */
     uint32_t type_count;
     sluice_status failed;
 } rescue;
@@ -67,8 +69,12 @@ static sluice_status make_graph(const rescue *job, sluice_error *err)
     st_json json;
     pf_id id;
     sluice_status status;
+    st_schema head = *st_snapshot_view(job->found.snapshot)->schema;
+    head.open = false; /* or rows that an older release stored could be lost to the rules of other types */
+    head.shared_labels = job->shared_labels;
     st_json_begin(&json, &text);
     st_json_object(&json);
+    st_schema_show_head(&json, &head);
     write_kind(job, &json, "nodes", false, &scratch);
     write_kind(job, &json, "edges", true, &scratch);
     st_json_object_end(&json);
@@ -113,6 +119,19 @@ static sluice_status begin(spooling *spool, const st_column_spec *specs, uint32_
     return status;
 }
 
+static sluice_status note_labels(rescue *job, const st_column *column, sluice_error *err)
+{
+    char text[256];
+    for (uint64_t row = 0; row < column->length; row++) {
+        const st_datum label = st_column_datum(column, row);
+        if (!st_label_is_valid(label.bytes, label.length))
+            continue;
+        *(char *)mempcpy(text, label.bytes, label.length) = '\0';
+        PF_TRY(st_labels_add(&job->shared_labels, text, err));
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status on_batch(void *context, const st_column_spec *specs, uint32_t count, const st_batch *batch,
                               sluice_error *err)
 {
@@ -120,6 +139,9 @@ static sluice_status on_batch(void *context, const st_column_spec *specs, uint32
     uint32_t first = spool->row_ids ? 1 : 0;
     st_column_builder *ids = NULL;
     sluice_status status = SLUICE_OK;
+    for (uint32_t i = 0; i < count; i++)
+        if (strcmp(specs[i].name, ST_PROPERTY_LABEL) == 0)
+            PF_TRY(note_labels(spool->job, &batch->columns[i], err));
     if (!spool->writer)
         PF_TRY(begin(spool, specs, count, err));
     st_column *columns = calloc((size_t)count + 1, sizeof *columns);
@@ -266,6 +288,7 @@ sluice_status co_salvage(const co_salvage_request *request, co_salvage_report *r
     sluice_status status = run(&job, graph, ret_report, err);
     for (uint32_t i = 0; i < CO_SALVAGE_TYPES; i++)
         pf_scratch_close(job.scratch[i]);
+    st_labels_free(&job.shared_labels);
     st_salvage_close(&job.found);
     st_graph_close(graph);
     return status;
