@@ -1,8 +1,10 @@
 /*
  * The job of a mutation: one plan at a time (adapters/mutate/mutate.h).
  */
+#include "adapters/common/growth.h"
 #include "adapters/mutate/mutate_bulk.h"
 #include "adapters/mutate/mutate_input.h"
+#include "adapters/mutate/mutate_names.h"
 #include "adapters/registry.h"
 #include "platform/check.h"
 #include "store/format/json.h"
@@ -93,13 +95,55 @@ sluice_status mut_plan_records(mut_job *job, co_write *write, const co_caller *p
     return write->delta.edit_count > 0 ? mut_add_gates(job, err) : SLUICE_OK;
 }
 
+static sluice_status plan_resolved(mut_input *input, co_write *write, mut_resolved *resolved, sluice_error *err)
+{
+    st_snapshot *base = write->base, *recast = NULL;
+    co_read_set_free(&write->reads); /* batches may have left sets and files */
+    st_changes_free(&write->delta.changes);
+    write->plan_number++;
+    if (resolved->grown) {
+        PF_TRY(ad_stage_growth(write, resolved->grown, err));
+        PF_TRY(st_snapshot_recast(base, resolved->grown, &recast, err));
+        write->base = recast;
+    }
+    input->job.text = &resolved->text;
+    const sluice_status status =
+        mut_plan_records(&input->job, write, &input->options->pool, display_name(input->options), err);
+    input->job.text = &input->text;
+    write->base = base;
+    st_snapshot_close(recast);
+    PF_TRY(status);
+    if (write->delta.edit_count == 0)
+        write->delta.new_schema = (pf_sha256){0};
+    for (; resolved->reads.count > 0; resolved->reads.count--)
+        PF_TRY(co_read_set_add(&write->reads, &resolved->reads.reads[resolved->reads.count - 1], err));
+    return SLUICE_OK;
+}
+
+static sluice_status resolve_and_plan(mut_input *input, co_write *write, sluice_error *err)
+{
+    mut_resolved resolved = {0};
+    pf_error_clear(err);
+    sluice_status status = mut_resolve(&input->job, &resolved, err);
+    if (status == SLUICE_OK && mut_failed(&input->job))
+        status = wk_fault_fail(&input->job.fault, display_name(input->options), err);
+    else if (status == SLUICE_OK && resolved.grown && input->is_guest)
+        status = pf_fail(err, SLUICE_USAGE, "a commit with a new schema joins no group");
+    else if (status == SLUICE_OK)
+        status = plan_resolved(input, write, &resolved, err);
+    mut_resolved_free(&resolved);
+    return status;
+}
+
 sluice_status mut_plan(void *context, co_write *write, sluice_error *err)
 {
     mut_input *input = context;
     input->job.text = &input->text;
     if (!input->text.lines)
         PF_TRY(mut_split(&input->text, err));
-    return mut_plan_records(&input->job, write, &input->options->pool, display_name(input->options), err);
+    const sluice_status status =
+        mut_plan_records(&input->job, write, &input->options->pool, display_name(input->options), err);
+    return mut_failed(&input->job) && status == input->job.fault.code ? resolve_and_plan(input, write, err) : status;
 }
 
 void mut_input_free(mut_input *input)
@@ -112,6 +156,7 @@ sluice_status mut_plan_text(co_write *write, sluice_error *err)
 {
     const co_mutate_options options = {0};
     mut_input input = {.options = &options,
+                       .is_guest = true,
                        .text = {.bytes = write->request->text, .length = write->request->text_length}};
     sluice_status status = mut_plan(&input, write, err);
     if (status == SLUICE_OK && input.job.skipped > 0)

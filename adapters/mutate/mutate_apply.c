@@ -7,7 +7,6 @@
  */
 #include "adapters/mutate/mutate_job.h"
 #include "platform/check.h"
-#include "store/schema/extra.h"
 
 static void missing(mut_job *job, const mut_object *object, bool deletes)
 {
@@ -37,6 +36,7 @@ static sluice_status create(mut_job *job, mut_object *object, const mut_record *
     PF_TRY(job->text->source->set(job, record, object, err));
     if (!mut_failed(job))
         PF_TRY(mut_fill(job, object, err));
+    PF_TRY(mut_settle_extra(job, record, object, err));
     return !mut_failed(job) && type->def->edge ? mut_join_ends(job, object, err) : SLUICE_OK;
 }
 
@@ -65,41 +65,12 @@ static sluice_status insert(mut_job *job, const mut_record *record, sluice_error
     return create(job, object, record, err);
 }
 
-typedef struct setting {
-    const mut_object *object;
-    uint32_t record;
-} setting;
-
-static bool is_set(const void *context, uint32_t column)
-{
-    const setting *by = context;
-    return by->object->records[column] == by->record;
-}
-
-/* A value that the record sets replaces one in `_extra`, unless it sets that too. */
-static sluice_status supersede_extra(mut_job *job, mut_object *object, sluice_error *err)
-{
-    const mut_type *type = object->type;
-    const int column = st_hidden_column(type->def, ST_PROPERTY_EXTRA);
-    const setting by = {object, job->record};
-    st_column view;
-    bool changed = false;
-    if (column < 0 || mut_failed(job) || is_set(&by, (uint32_t)column))
-        return SLUICE_OK;
-    st_builder_view(type->pool[column], &view);
-    PF_TRY(
-        st_extra_supersede(type->def, &view, object->values[column], is_set, &by, type->pool[column], &changed, err));
-    if (changed)
-        mut_assign(job, object, (uint32_t)column - type->ends);
-    return SLUICE_OK;
-}
-
 static sluice_status set_properties(mut_job *job, mut_object *object, const mut_record *record, bool ends_write,
                                     sluice_error *err)
 {
     object->reads_row = object->reads_row || object->existed;
     PF_TRY(job->text->source->set(job, record, object, err));
-    PF_TRY(supersede_extra(job, object, err));
+    PF_TRY(mut_settle_extra(job, record, object, err));
     for (uint32_t i = 0; i < object->type->count && ends_write; i++)
         if (object->records[i] == job->record && object->existed && !object->replaced)
             object->reads_property[i] = true;

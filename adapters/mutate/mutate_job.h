@@ -3,6 +3,7 @@
  *
  *   mutate_record.c  the JSON source: the lines of a text, and what one asks for
  *   mutate_json.c    its keys, values and conditions
+ *   mutate_names.h   labels and unique values instead of types and keys
  *   mutate_typed.c   the source of typed records
  *   mutate_model.c   types, keys, objects: found in the base, or new
  *   mutate_value.c   faults, and the values of objects
@@ -36,7 +37,8 @@ typedef struct mut_record mut_record;
 typedef struct mut_type mut_type;
 typedef struct mut_object mut_object;
 
-#define MUT_NOT_JOINED (ST_NOWHERE - 1)
+#define MUT_RECORD_VALUES 65536u
+#define MUT_NOT_JOINED    (ST_NOWHERE - 1)
 
 typedef struct mut_line {
     uint32_t offset, length, number; /* a typed record has only a length: of its values */
@@ -66,6 +68,7 @@ typedef struct mut_text { /* the records of a mutation */
     const char *bytes;
     size_t length;
     mut_line *lines; /* of each record, from 1 */
+    bool *by_label;  /* for each record of a resolved text: it may use properties without a column */
     uint32_t count;
 } mut_text;
 
@@ -170,6 +173,12 @@ static inline bool mut_failed(const mut_job *job)
     return job->fault.present;
 }
 
+/* The `_id` for the record at hand. Like any key it is checked, so a collision would be a KEY_CONFLICT. */
+static inline int64_t mut_generated_id(const mut_job *job)
+{
+    return (int64_t)((job->id_base + job->record) & INT64_MAX);
+}
+
 #define MUT_MET_MAX 4096u
 /* The model has stopped looking for edges, and the mutation must be planned in batches. */
 static inline bool mut_is_outgrown(const mut_job *job)
@@ -194,6 +203,9 @@ sluice_status mut_record_read(mut_job *job, mut_record *ret_record, sluice_error
 /* Do the properties of the object (as it is now) have these values? A fault where a name or value is none. */
 sluice_status mut_condition(mut_job *job, mut_object *object, const st_node *members, bool *ret_holds,
                             sluice_error *err);
+
+/* After a record has set properties: each has one value, in its column or in `_extra`. */
+sluice_status mut_settle_extra(mut_job *job, const mut_record *record, mut_object *object, sluice_error *err);
 
 /* ---- mutate_value.c ---- */
 

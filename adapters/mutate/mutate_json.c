@@ -4,7 +4,9 @@
  * Numbers go by their text, so all 64 bits count; a JSON string stands for any type whose text form it is (dates,
  * bytes, NaN), as in files of JSON Lines.
  */
-#include "adapters/mutate/mutate_job.h"
+#include "adapters/mutate/mutate_names.h"
+#include "store/schema/extra.h"
+#include "store/schema/grow.h"
 #include "store/schema/nearest.h"
 #include "store/schema/value.h"
 #include <string.h>
@@ -109,8 +111,8 @@ static sluice_status add_key(mut_job *job, const mut_record *record, uint32_t me
                                         : NULL;
     if (node)
         return add_member(job, spec, spec->name, node, builder, err);
-    if (!record->key) /* an `_id`. Like any key it is checked, so a collision would be a KEY_CONFLICT */
-        return st_append_i64(builder, (int64_t)((job->id_base + record->number) & INT64_MAX), err);
+    if (!record->key)
+        return st_append_i64(builder, mut_generated_id(job), err);
     mut_fault(job, record->number, SLUICE_INPUT_SYNTAX, "the key of %s is %s", def->name,
               def->key_count == 1 ? "one value" : "a list of its values, or an object of their names and values");
     return SLUICE_OK;
@@ -147,28 +149,189 @@ static sluice_status pool_value(mut_job *job, const mut_type *type, const st_nod
     return add_value(job, &type->specs[column], member->name, member, type->pool[column], err);
 }
 
-sluice_status mut_condition(mut_job *job, mut_object *object, const st_node *members, bool *ret_holds,
-                            sluice_error *err)
+/* ---- values outside their column ---- */
+
+static bool is_simple(const st_node *node)
+{
+    return node->kind != ST_NODE_ARRAY &&
+           (node->kind != ST_NODE_OBJECT ||
+            (node->count == 1 && node->first->name[0] == '$' && node->first->kind == ST_NODE_STRING));
+}
+
+static bool fits(st_type type, const st_node *node)
+{
+    st_datum_room room = {0};
+    const bool can = node->kind == ST_NODE_NULL ||
+                     (st_type_accepts(type, node->kind) &&
+                      st_datum_from_node(type, node, &room, &(st_datum){0}, NULL) != SLUICE_CONSTRAINT_TYPE);
+    pf_buffer_free(&room.buffer);
+    return can;
+}
+
+bool mut_spills(const st_type_def *type, const st_node *member, bool by_label)
+{
+    const int at = st_type_find_property(type, member->name);
+    const st_property *property = at >= 0 ? &type->properties[at] : NULL;
+    if (property ? !st_property_is_inferred(property) || st_property_has_check(property) || fits(property->type, member)
+                 : !(by_label || type->shared) || st_hidden_find(member->name))
+        return false;
+    for (const st_node *item = member->first; item && member->kind == ST_NODE_ARRAY; item = item->next)
+        if (!is_simple(item))
+            return false;
+    return member->kind == ST_NODE_ARRAY || is_simple(member);
+}
+
+static bool is_by_label(const mut_job *job)
+{
+    return job->text->by_label && job->text->by_label[job->record];
+}
+
+/* If the schema has no room for it, the member is a fault, which resolving then removes. */
+static bool spills(const mut_job *job, const st_type_def *type, const st_node *member)
+{
+    if (!job->schema->open || (member->kind != ST_NODE_NULL && st_hidden_column(type, ST_PROPERTY_EXTRA) < 0) ||
+        !mut_spills(type, member, is_by_label(job)))
+        return false;
+    const int property = st_extra_property(type, member);
+    return property < 0 || !st_property_has_rule(type, (uint32_t)property);
+}
+
+static sluice_status read_extra(const mut_object *object, st_extra *ret_extra, sluice_error *err)
+{
+    const int column = st_hidden_column(object->type->def, ST_PROPERTY_EXTRA);
+    st_column view;
+    *ret_extra = (st_extra){0};
+    if (column < 0)
+        return SLUICE_OK;
+    st_builder_view(object->type->pool[column], &view);
+    return st_extra_read(&view, object->values[column], ret_extra, err);
+}
+
+/* A member of the stored `_extra` gives way to the record's value. One of an `_extra` that the record gives replaces the column's. */
+static sluice_status settle_member(mut_job *job, const st_node *values, mut_object *object, const st_node *member,
+                                   bool *ret_stays, sluice_error *err)
 {
     const mut_type *type = object->type;
-    *ret_holds = true;
-    for (const st_node *member = members->first; member; member = member->next) {
-        uint32_t property = 0;
-        PF_TRY(pool_value(job, type, member, &property, err));
-        if (mut_failed(job))
-            break;
-        const uint32_t column = type->ends + property;
-        *ret_holds &= mut_same(type, column, object->values[column], st_builder_length(type->pool[column]) - 1);
-    }
+    const st_node *own = st_node_member(values, member->name), *given = st_node_member(values, ST_PROPERTY_EXTRA);
+    const int property = st_extra_property(type->def, member);
+    *ret_stays = !own || st_hidden_find(member->name) || (given && own->kind == ST_NODE_NULL);
+    if (!*ret_stays || !given || property < 0 || st_property_has_rule(type->def, (uint32_t)property))
+        return SLUICE_OK;
+    PF_TRY(st_append_null(type->pool[type->ends + (uint32_t)property], err));
+    mut_assign(job, object, (uint32_t)property);
     return SLUICE_OK;
 }
 
+static sluice_status settle_extra(mut_job *job, const st_node *values, mut_object *object, const st_extra *extra,
+                                  pf_buffer *json, sluice_error *err)
+{
+    const mut_type *type = object->type;
+    const uint32_t column = (uint32_t)st_hidden_column(type->def, ST_PROPERTY_EXTRA);
+    bool changes = false, stays = true;
+    for (const st_node *member = extra->first; member; member = member->next) {
+        const st_node *own = st_node_member(values, member->name);
+        PF_TRY(settle_member(job, values, object, member, &stays, err));
+        changes |= !stays;
+        if (stays || (own->kind != ST_NODE_NULL &&
+                      spills(job, type->def, own))) /* in place, so that an equal value is no update */
+            PF_TRY(st_extra_put(json, stays ? member : own, err));
+    }
+    for (const st_node *own = values->first; own; own = own->next) {
+        if (own->kind == ST_NODE_NULL || st_extra_find(extra, own->name, own->name_length) ||
+            !spills(job, type->def, own))
+            continue;
+        changes = true;
+        PF_TRY(st_extra_put(json, own, err));
+    }
+    if (!changes)
+        return SLUICE_OK;
+    PF_TRY(st_append_datum(type->pool[column], st_bytes_of(json), err));
+    mut_assign(job, object, column - type->ends);
+    return SLUICE_OK;
+}
+
+sluice_status mut_settle_extra(mut_job *job, const mut_record *record, mut_object *object, sluice_error *err)
+{
+    st_extra extra;
+    pf_buffer json = {0};
+    if (!record->set || mut_failed(job) || st_hidden_column(object->type->def, ST_PROPERTY_EXTRA) < 0)
+        return SLUICE_OK;
+    PF_TRY(read_extra(object, &extra, err));
+    const sluice_status status = settle_extra(job, record->set, object, &extra, &json, err);
+    st_tree_free(extra.tree);
+    pf_buffer_free(&json);
+    return status;
+}
+
+/* ---- conditions and assignments ---- */
+
+/* As values, whatever their kinds. `cell` is null if the value is the member `stored`, or missing. */
+static sluice_status compare_values(st_type type, st_datum cell, const st_node *stored, const st_node *wanted,
+                                    bool *holds, sluice_error *err)
+{
+    pf_buffer values = {0};
+    sluice_status status =
+        cell.bytes ? st_canonical_datum(type, cell, &values, err) : st_canonical_node(stored, &values, err);
+    if (status == SLUICE_OK)
+        status = st_canonical_node(wanted, &values, err);
+    if (status == SLUICE_OK) {
+        st_datum second = st_bytes_of(&values);
+        const st_datum first = st_canonical_next(&second);
+        *holds &= st_canonical_equal(first, second);
+    }
+    pf_buffer_free(&values);
+    return status;
+}
+
+static sluice_status test_member(mut_job *job, const mut_object *object, const st_extra *extra, const st_node *member,
+                                 bool *holds, sluice_error *err)
+{
+    const mut_type *type = object->type;
+    const st_node *stored =
+        st_hidden_find(member->name) ? NULL : st_extra_find(extra, member->name, member->name_length);
+    const int at = st_extra_property(type->def, member);
+    uint32_t property = at < 0 ? 0 : (uint32_t)at;
+    st_column view = {0};
+    st_datum cell = {0};
+    if (at >= 0 && !mut_is_null(type, type->ends + property, object->values[type->ends + property])) {
+        st_builder_view(type->pool[type->ends + property], &view);
+        cell = st_column_datum(&view, object->values[type->ends + property]);
+    }
+    if ((stored && !cell.bytes) || (job->schema->open && mut_spills(type->def, member, is_by_label(job))))
+        return compare_values(view.type, cell, stored, member, holds, err);
+    PF_TRY(pool_value(job, type, member, &property, err));
+    const uint32_t column = type->ends + property;
+    *holds &=
+        !mut_failed(job) && mut_same(type, column, object->values[column], st_builder_length(type->pool[column]) - 1);
+    return SLUICE_OK;
+}
+
+sluice_status mut_condition(mut_job *job, mut_object *object, const st_node *members, bool *ret_holds,
+                            sluice_error *err)
+{
+    st_extra extra;
+    sluice_status status = read_extra(object, &extra, err);
+    *ret_holds = true;
+    for (const st_node *member = members->first; member && status == SLUICE_OK && !mut_failed(job);
+         member = member->next)
+        status = test_member(job, object, &extra, member, ret_holds, err);
+    st_tree_free(extra.tree);
+    return status;
+}
+
+/* What spills is left to mut_settle_extra. */
 static sluice_status set(mut_job *job, const mut_record *record, mut_object *object, sluice_error *err)
 {
     for (const st_node *member = record->set ? record->set->first : NULL; member && !mut_failed(job);
          member = member->next) {
+        const bool is_outside = spills(job, object->type->def, member);
         uint32_t property = 0;
-        PF_TRY(pool_value(job, object->type, member, &property, err));
+        if (is_outside && st_extra_property(object->type->def, member) < 0)
+            continue;
+        PF_TRY(pool_value(
+            job, object->type,
+            is_outside ? &(st_node){ST_NODE_NULL, .name = member->name, .name_length = member->name_length} : member,
+            &property, err));
         if (!mut_failed(job))
             mut_assign(job, object, property);
     }

@@ -10,8 +10,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define NODES_MAX 65536u /* values in one record */
-
 typedef enum member {
     M_OP,
     M_NODE,
@@ -283,8 +281,8 @@ sluice_status mut_record_read(mut_job *job, mut_record *ret_record, sluice_error
     sluice_error parse_error; /* filled by whoever fails */
 
     *ret_record = (mut_record){.number = job->record};
-    sluice_status status = st_tree_parse(job->text->bytes + line->offset, line->length, NODES_MAX, &ret_record->tree,
-                                         &problem, &within, &parse_error);
+    sluice_status status = st_tree_parse(job->text->bytes + line->offset, line->length, MUT_RECORD_VALUES,
+                                         &ret_record->tree, &problem, &within, &parse_error);
     if (status == SLUICE_INPUT_SYNTAX || status == SLUICE_RESOURCE_LIMIT) {
         mut_fault(job, job->record, status, "%s", problem ? problem : parse_error.text);
         if (status == SLUICE_INPUT_SYNTAX && job->fault_is_newest) {

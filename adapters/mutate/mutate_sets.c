@@ -7,7 +7,6 @@
  */
 #include "adapters/common/record_limits.h"
 #include "adapters/mutate/mutate_bulk.h"
-#include "coord/read_set/rule_reads.h"
 #include "platform/check.h"
 #include "platform/process/memory.h"
 #include <inttypes.h>
@@ -56,11 +55,11 @@ static sluice_status write_run(mut_job *job, const st_change *set, st_run_info *
     return status == SLUICE_OK ? pf_sync_dir(volume, directory, err) : status;
 }
 
-/* Moves the hashes of a read into a run. Without room for it, or for a rule, which has no directory, the entire table is read. */
+/* Moves the hashes of a read into a run. A graph that has no room for it reads the entire table instead. */
 static sluice_status store_read(mut_job *job, st_change *set, sluice_error *err)
 {
     struct st_change_run run = {.table = set->table, .fragment.name = "none"};
-    sluice_status status = set->table < CO_RULE_TABLE_FIRST ? write_run(job, set, &run.run.info, err) : SLUICE_QUOTA;
+    sluice_status status = write_run(job, set, &run.run.info, err);
     drop_hashes(set);
     if (status != SLUICE_QUOTA)
         return status == SLUICE_OK ? PF_APPEND(set->runs, set->run_count, err, run) : status;

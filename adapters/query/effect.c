@@ -4,18 +4,16 @@
  * The rows go through the mutation model, which checks constraints and adds its own reads to the probes.
  */
 #include "adapters/common/commit.h"
+#include "adapters/common/growth.h"
 #include "adapters/common/record_limits.h"
 #include "adapters/common/schema_check.h"
 #include "adapters/mutate/mutate_typed.h"
 #include "adapters/query/statement.h"
 #include "coord/read_set/rule_reads.h"
-#include "coord/stages/validate.h"
 #include "platform/check.h"
-#include "store/graph/schemas.h"
 #include "store/read/key_pass.h"
 #include "store/read/key_text.h"
 #include "store/read/rule_check.h"
-#include "store/schema/large.h"
 
 static sluice_status plan_rows(co_write *write, const qy_effect *effect, const co_caller *pool, st_watch watch,
                                sluice_error *err)
@@ -128,28 +126,13 @@ static sluice_status check_new_tuples(const co_write *write, st_schema *grown, s
     return SLUICE_OK;
 }
 
-static sluice_status stage_schema(co_write *write, st_schema *grown, sluice_error *err)
-{
-    const st_schema *stored = st_snapshot_view(write->base)->schema;
-    const bool is_large =
-        write->row_records && st_schema_is_large(grown); /* then few rows stay in the record, as in any commit */
-    write->arms |= !is_large;
-    write->row_records &= is_large;
-    for (uint32_t i = 0; i < grown->type_count && !is_large; i++)
-        if (!st_schema_find_table(stored, grown->types[i].table))
-            PF_TRY(st_table_make_folders(st_graph_volume(write->graph), grown->types[i].table, err));
-    if (write->request->dry_run)
-        return st_schema_identity(grown, &write->delta.new_schema, err);
-    return st_graph_store_grown_schema(write->graph, grown, &write->delta.new_schema, err);
-}
-
 static sluice_status plan_with_schema(co_write *write, const qy_effect *effect, const co_caller *pool, st_watch watch,
                                       sluice_error *err)
 {
     st_snapshot *base = write->base, *recast = NULL;
     sluice_status status;
     PF_TRY(st_snapshot_recast(base, effect->schema, &recast, err));
-    PF_GOTO(status, done, stage_schema(write, effect->schema, err));
+    PF_GOTO(status, done, ad_stage_growth(write, effect->schema, err));
     write->base = recast;
     status = plan_rows(write, effect, pool, watch, err);
     write->base = base;
@@ -157,7 +140,6 @@ done:
     st_snapshot_close(recast);
     PF_TRY(status);
     PF_TRY(check_new_tuples(write, effect->schema, watch, err));
-    co_write_set_schema(write, effect->schema);
     return ad_gate_schema(write, err);
 }
 

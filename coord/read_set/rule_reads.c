@@ -36,7 +36,7 @@ static sluice_status insert(st_change *set, uint64_t hash, sluice_error *err)
     return SLUICE_OK;
 }
 
-static sluice_status add_read(co_read_set *reads, co_read like, uint64_t hash, sluice_error *err)
+sluice_status co_read_hash(co_read_set *reads, co_read like, uint64_t hash, sluice_error *err)
 {
     for (uint32_t i = reads->count; i-- > 0;) {
         st_change *set = &reads->reads[i].set;
@@ -50,7 +50,7 @@ static sluice_status add_read(co_read_set *reads, co_read like, uint64_t hash, s
 
 sluice_status co_read_spread_value(co_read_set *reads, const st_rule *rule, st_datum value, sluice_error *err)
 {
-    return add_read(reads, (co_read){CO_READ_UNIQUE_ABSENT, {.table = table_of(rule)}}, hash_of(rule, value), err);
+    return co_read_hash(reads, (co_read){CO_READ_UNIQUE_ABSENT, {.table = table_of(rule)}}, hash_of(rule, value), err);
 }
 
 sluice_status co_change_spread_value(st_changes *changes, const st_rule *rule, st_datum value, sluice_error *err)
@@ -71,7 +71,7 @@ static sluice_status read_declared(co_read_set *reads, const st_type_def *type, 
     PF_ASSERT(st_rule_is_declared(rule, type));
     sluice_status status = st_rule_key(rule, type, value, &key, err);
     if (status == SLUICE_OK && key.count > 0)
-        status = add_read(reads, like, st_key_hash_row(key.columns, key.count, 0), err);
+        status = co_read_hash(reads, like, st_key_hash_row(key.columns, key.count, 0), err);
     st_key_values_free(&key);
     return status;
 }

@@ -14,6 +14,8 @@
 #define CO_RULE_TABLE_FIRST (UINT64_C(1) << 41) /* above derived ids */
 #define CO_RULE_VALUES_MAX  16384u              /* in one set; more count as all */
 
+/* Adds one hash to the read of this kind, table and tuple. */
+sluice_status co_read_hash(co_read_set *reads, co_read like, uint64_t hash, sluice_error *err);
 /* For a spread rule. */
 sluice_status co_read_spread_value(co_read_set *reads, const st_rule *rule, st_datum value, sluice_error *err);
 sluice_status co_change_spread_value(st_changes *changes, const st_rule *rule, st_datum value, sluice_error *err);

@@ -6,6 +6,89 @@
 
 #define SHOWN_BYTES 200 /* of a name or a value */
 
+/* ---- the values that a name can stand for ---- */
+
+typedef struct reading {
+    const st_node *name;
+    st_name_form form;
+    st_name_value_fn *each;
+    void *context;
+    bool fits, found;
+    pf_buffer values[2]; /* as written, and with its strings interpreted */
+} reading;
+
+/* JSON has no dates, and a text no kinds at all. */
+static sluice_status interpret(const st_node *node, bool is_text, pf_buffer *value, sluice_error *err)
+{
+    static const st_type types[] = {ST_DATE, ST_TIMESTAMP, ST_BOOL, ST_INT64, ST_UINT64, ST_FLOAT64};
+    for (size_t i = 0; node->kind == ST_NODE_STRING && i < (is_text ? sizeof types / sizeof *types : 2); i++) {
+        st_datum_room room = {0}; /* these types need no buffer */
+        st_datum datum;
+        if (st_datum_parse(types[i], (st_text_style){0}, node->text, node->length, &room, &datum, NULL) == SLUICE_OK)
+            return st_canonical_datum(types[i], datum, value, err);
+    }
+    return st_canonical_node(node, value, err);
+}
+
+static sluice_status read_as(reading *name, const st_rule *rule, sluice_error *err)
+{
+    const bool is_object = name->name->kind == ST_NODE_OBJECT;
+    pf_buffer *values = name->values;
+    values[0].length = values[1].length = 0;
+    if (name->form != ST_NAME_PROPERTIES && rule->count != (is_object ? name->name->count : 1))
+        return SLUICE_OK;
+    for (uint32_t i = 0; i < rule->count; i++) {
+        const st_node *member = is_object ? st_node_member(name->name, rule->properties[i]) : name->name;
+        if (!member || member->kind == ST_NODE_NULL)
+            return SLUICE_OK;
+        PF_TRY(st_canonical_node(member, &values[0], err));
+        PF_TRY(interpret(member, name->form == ST_NAME_TEXT, &values[1], err));
+    }
+    name->fits = true;
+    PF_TRY(name->each(name->context, rule, st_bytes_of(&values[0]), &name->found, err));
+    if ((name->form != ST_NAME_TEXT && name->found) ||
+        st_canonical_equal(st_bytes_of(&values[0]), st_bytes_of(&values[1])))
+        return SLUICE_OK;
+    return name->each(name->context, rule, st_bytes_of(&values[1]), &name->found, err);
+}
+
+uint32_t st_scopes_shared(const st_scope *a, const st_scope *b)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < a->count; i++)
+        for (uint32_t k = 0; k < b->count; k++)
+            count += strcmp(a->labels[i], b->labels[k]) == 0;
+    return count;
+}
+
+/* `type` is the scope's, if it has one. A constraint of another label names only some of its nodes. */
+static bool names_nodes(const st_rule *rule, const st_scope *scope, const st_type_def *type, bool of_others)
+{
+    if (!st_rule_is_constraint(rule) || rule->scope.edges)
+        return false;
+    if (!type)
+        return !of_others && (scope->count == 0 || st_scopes_shared(&rule->scope, scope) > 0);
+    return st_rule_extent(rule, type) != ST_NO_ROWS && st_scope_has_row(&rule->scope, type, (st_datum){0}) != of_others;
+}
+
+sluice_status st_name_values(const st_schema *schema, const st_scope *scope, const st_node *name, st_name_form form,
+                             st_name_value_fn *each, void *context, sluice_error *err)
+{
+    const st_type_def *type = scope->type ? st_schema_find(schema, scope->type) : NULL;
+    reading state = {name, form, each, .context = context};
+    sluice_status status = SLUICE_OK;
+    for (int of_others = 0; of_others <= 1 && !state.fits; of_others++)
+        for (uint32_t i = 0; i < schema->rule_count && status == SLUICE_OK; i++) {
+            const st_rule *rule = &schema->rules[i];
+            if (names_nodes(rule, scope, type, of_others) &&
+                (rule->kind != ST_RULE_KEY || name->kind == ST_NODE_OBJECT || st_rule_is_spread(schema, rule)))
+                status = read_as(&state, rule, err);
+        }
+    pf_buffer_free(&state.values[0]);
+    pf_buffer_free(&state.values[1]);
+    return status;
+}
+
 /* ---- finding ---- */
 
 typedef struct name_search {
@@ -15,10 +98,8 @@ typedef struct name_search {
     size_t length;
     PF_ARRAY(st_table_reader *) readers; /* of the scope's types */
     bool is_possible;                    /* the name has the form of some key or unique value */
-    const st_rule *example;              /* a constraint that reaches the scope */
     st_element node;
     st_elements found;
-    pf_buffer values[2]; /* as written, and with its strings interpreted */
 } name_search;
 
 static sluice_status take_node(name_search *search, st_element node, sluice_error *err)
@@ -59,21 +140,9 @@ static sluice_status find_by_key(name_search *search, st_table_reader *reader, s
                                         : status;
 }
 
-/* JSON has no dates, and a text no kinds at all. */
-static sluice_status interpret(const st_node *node, bool is_text, pf_buffer *value, sluice_error *err)
+static sluice_status find_value(void *context, const st_rule *rule, st_datum value, bool *found, sluice_error *err)
 {
-    static const st_type types[] = {ST_DATE, ST_TIMESTAMP, ST_BOOL, ST_INT64, ST_UINT64, ST_FLOAT64};
-    for (size_t i = 0; node->kind == ST_NODE_STRING && i < (is_text ? sizeof types / sizeof *types : 2); i++) {
-        st_datum_room room = {0}; /* these types need no buffer */
-        st_datum datum;
-        if (st_datum_parse(types[i], (st_text_style){0}, node->text, node->length, &room, &datum, NULL) == SLUICE_OK)
-            return st_canonical_datum(types[i], datum, value, err);
-    }
-    return st_canonical_node(node, value, err);
-}
-
-static sluice_status find_value(name_search *search, const st_rule *rule, st_datum value, sluice_error *err)
-{
+    name_search *search = context;
     search->is_possible = true;
     search->found.count = 0;
     if (search->naming->sought)
@@ -82,54 +151,7 @@ static sluice_status find_value(name_search *search, const st_rule *rule, st_dat
         PF_TRY(st_rule_find_in(rule, search->readers.items[i], value, &search->found, err));
     for (size_t i = 0; i < search->found.count; i++)
         PF_TRY(take_node(search, search->found.items[i], err));
-    return SLUICE_OK;
-}
-
-static sluice_status find_by_rule(name_search *search, const st_rule *rule, const st_node *name, sluice_error *err)
-{
-    const bool is_object = name->kind == ST_NODE_OBJECT;
-    pf_buffer *values = search->values;
-    search->example = rule;
-    values[0].length = values[1].length = 0;
-    if (rule->count != (is_object ? name->count : 1))
-        return SLUICE_OK;
-    for (uint32_t i = 0; i < rule->count; i++) {
-        const st_node *member = is_object ? st_node_member(name, rule->properties[i]) : name;
-        if (!member)
-            return SLUICE_OK;
-        PF_TRY(st_canonical_node(member, &values[0], err));
-        PF_TRY(interpret(member, !is_object && !search->naming->json, &values[1], err));
-    }
-    PF_TRY(find_value(search, rule, st_bytes_of(&values[0]), err));
-    if ((is_object && search->node.reader) || st_canonical_equal(st_bytes_of(&values[0]), st_bytes_of(&values[1])))
-        return SLUICE_OK;
-    return find_value(search, rule, st_bytes_of(&values[1]), err);
-}
-
-static bool shares_label(const st_scope *a, const st_scope *b)
-{
-    for (uint32_t i = 0; i < a->count; i++)
-        for (uint32_t k = 0; k < b->count; k++)
-            if (strcmp(a->labels[i], b->labels[k]) == 0)
-                return true;
-    return false;
-}
-
-/* The constraints of the scope's labels come first, so that those of other labels make no name ambiguous. */
-static sluice_status find_by_rules(name_search *search, const st_node *name, bool own, sluice_error *err)
-{
-    for (uint32_t r = 0; r < search->schema->rule_count; r++) {
-        const st_rule *rule = &search->schema->rules[r];
-        bool reaches = own;
-        if (!st_rule_is_constraint(rule) || rule->scope.edges ||
-            shares_label(&rule->scope, search->naming->scope) != own)
-            continue;
-        for (size_t i = 0; i < search->readers.count && !reaches; i++)
-            reaches = st_rule_extent(rule, search->readers.items[i]->type) != ST_NO_ROWS;
-        if (reaches &&
-            (rule->kind != ST_RULE_KEY || name->kind == ST_NODE_OBJECT || st_rule_is_spread(search->schema, rule)))
-            PF_TRY(find_by_rule(search, rule, name, err));
-    }
+    *found = search->node.reader != NULL;
     return SLUICE_OK;
 }
 
@@ -142,8 +164,9 @@ static sluice_status find_by_value(name_search *search, sluice_error *err)
         st_tree_parse(search->name, search->length, ST_JSON_VALUE_NODES, &tree, &(const char *){0}, &(uint64_t){0},
                       NULL) == SLUICE_RESOURCE_LIMIT)
         return pf_fail_memory(err);
-    for (int own = 1; own >= 0 && status == SLUICE_OK && !search->node.reader && (tree || !search->naming->json); own--)
-        status = find_by_rules(search, tree ? st_tree_root(tree) : &text, own, err);
+    if (tree || !search->naming->json)
+        status = st_name_values(search->schema, search->naming->scope, tree ? st_tree_root(tree) : &text,
+                                tree ? ST_NAME_JSON : ST_NAME_TEXT, find_value, search, err);
     st_tree_free(tree);
     return status;
 }
@@ -159,8 +182,7 @@ static sluice_status refuse_name(const name_search *search, sluice_error *err)
     pf_fail_private(err, SLUICE_USAGE, "a name is neither a key nor a unique value",
                     "%.*s does not give exactly the properties of a key or a unique constraint", SHOWN_BYTES,
                     search->name);
-    pf_hint(err,
-            search->example ? "SHOW CONSTRAINTS lists them" : "add one with CREATE CONSTRAINT, or use the node's key");
+    pf_hint(err, "SHOW CONSTRAINTS lists them, and CREATE CONSTRAINT adds one");
     return SLUICE_USAGE;
 }
 
@@ -189,8 +211,6 @@ sluice_status st_node_find(const st_naming *naming, const char *name, size_t len
     name_search search = {naming, naming->snapshot->view->schema, memcpy(text, name, length), .length = length};
     const sluice_status status = find_node(&search, err);
     *ret_node = search.node;
-    pf_buffer_free(&search.values[0]);
-    pf_buffer_free(&search.values[1]);
     free(search.readers.items);
     free(search.found.items);
     free(text);
