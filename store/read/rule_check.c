@@ -61,10 +61,10 @@ static const st_written *find_written(const st_validation *state, uint64_t table
     return NULL;
 }
 
-static sluice_status written_part(const st_validation *state, const st_written *written, st_part *ret_part,
+static sluice_status written_part(const st_validation *state, const st_written *written, st_row_part *ret_part,
                                   sluice_error *err)
 {
-    *ret_part = (st_part){.is_written = true};
+    *ret_part = (st_row_part){.is_written = true};
     if (!written)
         return SLUICE_OK;
     if (!(ret_part->reader = written->added))
@@ -74,11 +74,12 @@ static sluice_status written_part(const st_validation *state, const st_written *
     return SLUICE_OK;
 }
 
-sluice_status st_parts_of(const st_validation *state, const st_type_def *type, st_part ret_parts[2], sluice_error *err)
+sluice_status st_parts_of(const st_validation *state, const st_type_def *type, st_row_part ret_parts[2],
+                          sluice_error *err)
 {
     const st_written *written = find_written(state, type->table);
     const st_table_entry *entry = st_view_table(state->after->view, type->table);
-    ret_parts[0] = (st_part){.gone = written ? written->gone : NULL};
+    ret_parts[0] = (st_row_part){.gone = written ? written->gone : NULL};
     if (entry && entry->rows > 0 && !(written && written->replaces)) {
         PF_TRY(st_table_reader_get(state->after, type->table, &ret_parts[0].reader, err));
         ret_parts[0].end = written && !written->added ? written->first : ret_parts[0].reader->list.count;
@@ -86,7 +87,7 @@ sluice_status st_parts_of(const st_validation *state, const st_type_def *type, s
     return written_part(state, written, &ret_parts[1], err);
 }
 
-sluice_status st_part_has(const st_part *part, uint64_t place, bool *ret_has, sluice_error *err)
+sluice_status st_part_has(const st_row_part *part, uint64_t place, bool *ret_has, sluice_error *err)
 {
     uint64_t id = 0;
     *ret_has = place >> 32 >= part->first && place >> 32 < part->end;
@@ -97,7 +98,7 @@ sluice_status st_part_has(const st_part *part, uint64_t place, bool *ret_has, sl
     return SLUICE_OK;
 }
 
-sluice_status st_part_places(const st_part *part, st_row_set **ret_places, sluice_error *err)
+sluice_status st_part_places(const st_row_part *part, st_row_set **ret_places, sluice_error *err)
 {
     *ret_places = NULL;
     if (part->first == 0 && part->end == part->reader->list.count)
@@ -108,7 +109,7 @@ sluice_status st_part_places(const st_part *part, st_row_set **ret_places, sluic
     return SLUICE_OK;
 }
 
-static sluice_status each_row(const st_part *part, st_watch watch, st_suspect_fn *each, void *context,
+static sluice_status each_row(const st_row_part *part, st_watch watch, st_suspect_fn *each, void *context,
                               sluice_error *err)
 {
     uint64_t row_bytes = 0, count = 0;
@@ -132,7 +133,7 @@ sluice_status st_each_suspect(const st_validator *validator, const st_type_def *
                               st_suspect_fn *each, void *context, sluice_error *err)
 {
     const st_validation *job = validator->job;
-    st_part parts[2] = {0};
+    st_row_part parts[2] = {0};
     if (entirely)
         PF_TRY(st_rely_on_table(validator, type, err));
     PF_TRY(entirely ? st_parts_of(job, type, parts, err)

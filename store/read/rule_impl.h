@@ -28,19 +28,20 @@ typedef struct st_validator {
     PF_ARRAY(st_suspect) suspects;
 } st_validator;
 
-typedef struct st_part {
+typedef struct st_row_part {
     st_table_reader *reader;
     uint32_t first, end; /* fragments */
     const st_row_set *gone;
     bool is_written;
-} st_part;
+} st_row_part;
 
 /* [0] is the kept part. Either may have no fragments, and then perhaps no reader. */
-sluice_status st_parts_of(const st_validation *state, const st_type_def *type, st_part ret_parts[2], sluice_error *err);
+sluice_status st_parts_of(const st_validation *state, const st_type_def *type, st_row_part ret_parts[2],
+                          sluice_error *err);
 /* For a row that is live in the part's reader. */
-sluice_status st_part_has(const st_part *part, uint64_t place, bool *ret_has, sluice_error *err);
+sluice_status st_part_has(const st_row_part *part, uint64_t place, bool *ret_has, sluice_error *err);
 /* All positions of its fragments; NULL if those are all of the reader. The caller frees the set, also on failure. */
-sluice_status st_part_places(const st_part *part, st_row_set **ret_places, sluice_error *err);
+sluice_status st_part_places(const st_row_part *part, st_row_set **ret_places, sluice_error *err);
 /* Calls `each` for the type's written rows, or for all. */
 typedef sluice_status st_suspect_fn(void *context, st_element row, bool is_written, sluice_error *err);
 sluice_status st_each_suspect(const st_validator *validator, const st_type_def *type, bool entirely,

@@ -69,7 +69,7 @@ bool st_limits_reach(const st_schema *schema, const st_type_def *declared, const
 /* ---- following relationships ---- */
 
 typedef struct joining {
-    const st_part *part;
+    const st_row_part *part;
     st_elements *rows;
 } joining;
 
@@ -84,7 +84,8 @@ static sluice_status take_match(void *context, uint32_t fragment, uint64_t posit
 }
 
 /* Appends the part's edges at this end of a node, or its node at this end of an edge. */
-static sluice_status join_part(st_element row, unsigned end, const st_part *part, st_elements *rows, sluice_error *err)
+static sluice_status join_part(st_element row, unsigned end, const st_row_part *part, st_elements *rows,
+                               sluice_error *err)
 {
     const st_run_use use = end == 0 ? ST_RUN_FROM : ST_RUN_TO;
     const bool of_edge = row.reader->type->edge;
@@ -102,7 +103,7 @@ static sluice_status join_part(st_element row, unsigned end, const st_part *part
 static sluice_status find_end(limit_check *check, const st_validation *state, st_element edge, unsigned end,
                               st_element *ret_node, sluice_error *err)
 {
-    st_part parts[2];
+    st_row_part parts[2];
     bool is_in = false;
     check->nodes.count = 0;
     PF_TRY(st_parts_of(state, end_type(edge.reader->schema, edge.reader->type, end), parts, err));
@@ -142,7 +143,7 @@ static sluice_status list_edges(limit_check *check, const st_validation *state, 
         PF_TRY(st_element_in_scope(node, &check->ends[end], &is_in, err));
     for (uint32_t i = 0; is_in && i < 2 * schema->type_count; i++) {
         const st_type_def *type = &schema->types[i % schema->type_count];
-        st_part parts[2];
+        st_row_part parts[2];
         if (!type->edge || end_type(schema, type, end)->table != node.reader->table ||
             !counts_type(check, schema, type))
             continue;

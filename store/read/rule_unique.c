@@ -7,10 +7,12 @@
  */
 #include "store/fragment/sorter.h"
 #include "store/read/rule_impl.h"
-#include "store/read/semi_join.h"
+
+#define FEW_VALUES 16u
+#define PROBE_ROWS 4u /* that are scanned in the time of a probe, besides one for each file */
 
 typedef struct source {
-    st_part part;
+    st_row_part part;
     uint64_t offset; /* added to its places in the sort, where they follow those of the previous source */
     bool is_suspect, is_probed;
     uint64_t row_bytes; /* st_reader_limit_unpacked */
@@ -82,10 +84,10 @@ static sluice_status add_sources(unique_check *check, const st_type_def *type, s
 {
     const st_suspect *suspect = st_suspect_of(check->validator, type);
     const bool entirely = !check->older || (suspect && suspect->entirely);
-    st_part parts[2];
+    st_row_part parts[2];
     check->by_value &= !entirely;
     PF_TRY(st_parts_of(check->validator->job, type, parts, err));
-    for (const st_part *part = parts; part < parts + 2; part++) {
+    for (const st_row_part *part = parts; part < parts + 2; part++) {
         const source *last = check->sources.count > 0 ? &check->sources.items[check->sources.count - 1] : NULL;
         const source next = {*part, last ? last->offset + ST_PLACE(last->part.end, 0) : 0,
                              .is_suspect = entirely || part->is_written};
@@ -263,6 +265,16 @@ static sluice_status read_sorted(void *context, const st_run_source *sorted, uin
 
 /* ---- rules ---- */
 
+static bool is_probing_cheaper(uint64_t values, const st_table_list *list)
+{
+    uint64_t rows = 0, cost = PROBE_ROWS;
+    for (uint32_t i = 0; i < list->count && values > FEW_VALUES; i++) {
+        rows += list->fragments[i].fragment.rows;
+        cost += !list->fragments[i].fragment.attached;
+    }
+    return values <= FEW_VALUES || values < rows / cost;
+}
+
 static sluice_status run_check(unique_check *check, sluice_error *err)
 {
     const st_schema *schema = check->validator->schema;
@@ -276,7 +288,7 @@ static sluice_status run_check(unique_check *check, sluice_error *err)
     for (size_t i = 0; i < check->sources.count; i++) {
         source *from = &check->sources.items[i];
         from->is_probed = !from->is_suspect && !st_rule_needs_scan(rule, from->part.reader->type) &&
-                          st_join_looks_up(check->suspect_rows, &(st_join_side){.reader = from->part.reader});
+                          is_probing_cheaper(check->suspect_rows, &from->part.reader->list);
     }
     PF_TRY(st_sorter_open(NULL, NULL, 1, check->suspect_rows + 1, &check->sorter, err));
     PF_TRY(scan_sources(check, true, err));

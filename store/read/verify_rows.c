@@ -261,8 +261,8 @@ static sluice_status report_violation(void *context, const st_violation *violati
     if (++check->problems > NAMED_MAX)
         return SLUICE_OK;
     fragment_path(violation->row.reader, violation->row.place, path);
-    return st_verify_report(check->verify, path, err, "row %u: %s", (uint32_t)violation->row.place,
-                            violation->error->text);
+    return st_verify_report(check->verify, path, err, "row %u: %s (no file is damaged: a statement can repair this)",
+                            (uint32_t)violation->row.place, violation->error->text);
 }
 
 static sluice_status check_rules(const rows_check *rows, sluice_error *err)
