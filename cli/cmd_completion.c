@@ -373,6 +373,8 @@ static sluice_status print_names(cli_run *run, const char *what, sluice_error *e
         PF_TRY(op_run(&count, err));
     }
     run->call = (op_call){.op = run->form->op, .path = run->arguments.operands[1]};
+    if (run->form != &branches) /* by type, the first choice */
+        run->call.values[op_field_index(run->call.op, "by")].given = true;
     run->arguments.json = false;
     cli_render_begin(run);
     return op_run(&run->call, err);

@@ -80,7 +80,7 @@ static sluice_status render_diff(cli_run *run, const st_node *entry, sluice_erro
                                          {0}};
     static const cli_column by_row[] = {{"change", "{change}", 0, 0},
                                         {"type", "{type}", 0, 0},
-                                        {"key", "{key}", 0, 0},
+                                        {"key", "{caption?{caption}|{key}}", 0, 0},
                                         {"properties", "{properties*{.}|, }", 0, 0},
                                         {0}};
     return cli_render_row(run, op_given(&run->call, "keys") ? by_row : by_type, entry, err);

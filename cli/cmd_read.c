@@ -123,6 +123,13 @@ static sluice_status render_description(cli_run *run, const st_node *type, sluic
                                        {"rows", "{rows}", CLI_RIGHT, 0},
                                        {"columns", "{properties*{@} {type}{nullable?\?}|, }", CLI_CUT, 0},
                                        {0}};
+    static const cli_column labels[] = {{"label", "{label?:{label}|(none)}", 0, 0},
+                                        {"of", "{edge?edges|nodes}", 0, 0},
+                                        {"rows", "{rows}", CLI_RIGHT, 0},
+                                        {"properties", "{properties*{@} {.}|, }", CLI_CUT, 0},
+                                        {"rules", "{rules*{kind}({on*{.}|, })|, }", CLI_CUT, 1},
+                                        {"between", "{between*{.*({.?:{.}})|->}|, }", CLI_CUT, 2},
+                                        {0}};
     static const cli_column columns[] = {{"column", "{column}", CLI_CUT, 0},
                                          {"type", "{type}", 0, 0},
                                          {"values", "{values}", CLI_RIGHT, 1},
@@ -134,18 +141,18 @@ static sluice_status render_description(cli_run *run, const st_node *type, sluic
                                          {0}};
     const st_node *first = op_member_first(type, "columns");
     if (!op_given(&run->call, "type"))
-        return cli_render_row(run, types, type, err);
+        return cli_render_row(run, op_member(type, "rules") ? labels : types, type, err);
     PF_TRY(cli_render(run, "{rows} rows\n", type, err));
     return first ? cli_render_table(run, columns, first, err) : SLUICE_OK;
 }
 
-const cli_command cli_describe = {.name = "describe",
-                                  .operands = "GRAPH [TYPE]",
-                                  .summary =
-                                      "Print statistics of each column of a type; without a type, list the types.",
-                                  .least = 1,
-                                  .most = 2,
-                                  .forms = {{&op_describe_def, .render = render_description}}};
+const cli_command cli_describe = {
+    .name = "describe",
+    .operands = "GRAPH [TYPE]",
+    .summary = "Print statistics of each column of a type; without a type, list the types or labels.",
+    .least = 1,
+    .most = 2,
+    .forms = {{&op_describe_def, .render = render_description}}};
 
 const cli_command cli_export = {
     .name = "export",

@@ -1,5 +1,5 @@
 /*
- * Completion in the shell: labels after a colon, properties after a dot, and otherwise keywords, types and properties.
+ * Completion in the shell: labels after a colon, properties after a dot, and otherwise keywords, labels, types and properties.
  *
  * The schema is read at each request, because a statement or another process may just have added to it.
  */
@@ -83,7 +83,7 @@ static void offer_labels(const completion *c, const st_node *type)
     const st_node *one = op_member(type, "label");
     if (one)
         offer(c, one->text, one->length);
-    else if (!op_member(type, "labels"))
+    else if (!op_member(type, "labels") && !op_member(type, "shared"))
         offer(c, type->name, type->name_length);
     for (int other = 0; other < 2; other++)
         for (const st_node *label = op_member_first(type, other ? "other_labels" : "labels"); label;
@@ -96,11 +96,13 @@ static sluice_status offer_schema(void *context, const st_node *schema, sluice_e
     const completion *c = context;
     const bool labels = c->before == ':' || c->before == '|';
     (void)err;
+    for (const st_node *each = op_member_first(schema, "shared_labels"); each && c->before != '.'; each = each->next)
+        offer(c, each->text, each->length);
     for (int edges = 0; edges < 2; edges++)
         for (const st_node *type = op_member_first(schema, edges ? "edges" : "nodes"); type; type = type->next) {
-            if (labels)
+            if (c->before != '.')
                 offer_labels(c, type);
-            else if (c->before != '.')
+            if (!labels && c->before != '.')
                 offer(c, type->name, type->name_length);
             for (const st_node *each = labels ? NULL : op_member_first(type, "properties"); each; each = each->next)
                 offer(c, each->name, each->name_length);

@@ -139,6 +139,13 @@ static bool poll_traversal(void *context)
     return cancelled;
 }
 
+/* A search reports its warnings once it has left the guard, for which a stream may wait while it holds a lock that the
+ * callback needs. As in op_note, an event is lost without memory. */
+static void defer_event(void *events, const char *json)
+{
+    (void)pf_buffer_append(events, json, strlen(json) + 1, NULL);
+}
+
 static int take_output(void *context, const void *bytes, size_t length)
 {
     const call_result *result = context;
@@ -179,6 +186,7 @@ static sluice_status run_request(sluice_graph *graph, op_call *call, const char 
                                  call_result *result, sluice_error *err)
 {
     const sluice_call_options *options = result->options;
+    pf_buffer events = {0};
     st_tree *tree = NULL;
     sluice_status status;
     call->path = options->path;
@@ -201,6 +209,10 @@ static sluice_status run_request(sluice_graph *graph, op_call *call, const char 
         call->event = NULL; /* they send none */
         call->progress = false;
     }
+    if (options->event && !options->cancelled && call->op == &op_search_def) {
+        call->context = &events;
+        call->event = defer_event;
+    }
     PF_GOTO(status, done, pf_output_open_sink(take_output, result, &call->out, err));
     PF_GOTO(status, done, lib_run_with(graph, call, options->inputs, options->input_count, err));
     status = pf_output_flush(call->out, err);
@@ -208,6 +220,9 @@ static sluice_status run_request(sluice_graph *graph, op_call *call, const char 
         op_mark_committed(call, err);
 done:
     (void)pf_output_close(call->out, false, NULL); /* flushed already, unless the call has failed */
+    for (size_t at = 0; options->event && at < events.length; at += strlen((const char *)events.data + at) + 1)
+        options->event(options->context, (const char *)events.data + at);
+    pf_buffer_free(&events);
     st_tree_free(tree);
     return status;
 }

@@ -59,7 +59,7 @@ static sluice_status tell_difference(void *context, const st_row_change *change,
     change_walk *walk = context;
     PF_TRY(st_change_text_put(&walk->text, walk->from, walk->to, change, err));
     sluice_change told = {.kind = kinds[change->kind],
-                          .type = walk->text.type->name,
+                          .type = walk->text.type_name,
                           .before = text_or_null(&walk->text.before),
                           .after = text_or_null(&walk->text.after)};
     return tell(walk, (const char *)walk->text.name.data, &told, err);

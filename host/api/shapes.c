@@ -13,7 +13,7 @@
 #define CHANGES   "inserted:int,updated:int,deleted:int"
 #define POSITION  "generation:int,index:int"
 #define COMMIT    "commit:id," POSITION ",parents:[id],kind:text,actor:?text,time:time,message:?text,operation_id:?id," CHANGES
-#define ROW_NAME  "key?:any,from?:any,to?:any,_row_id?:int"
+#define ROW_NAME  "key?:any,from?:any,to?:any,stored_in?:text,_row_id?:int"
 #define LOAD      "commit:?CommitRef,rows:{*:int}," CHANGES ",synced?:bool,emptied?:[text],rejected:int," OPERATION \
                   ",seconds:real,memory_peak:int,schema_changes?:[{" STEP "}]" \
                   ",rejects?:[{input:text,line:int,code:text,text:text}],warnings?:[text]"
@@ -69,8 +69,10 @@ static const struct {
     {"Neighbors", "neighbors ", LIST("{type:text,key:any,depth:int,properties?:Row}", ""), NULL},
     {"Hops", "path ", LIST("{type:text,key:any,depth:int,edge:?text,direction:?text,properties?:Row}", ""), NULL},
     {"Statistics", "describe ",
-     LIST("{type:text,rows:int,columns:[{column:text,type:text,values:int,nulls:int,distinct:int,distinct_exact:bool,"
-          "minimum:any,maximum:any,frequent:[{value:any,count:int}]}]}", ""), NULL},
+     LIST("{type?:text,rows:int,columns?:[{column:text,type:text,values:int,nulls:int,distinct:int,distinct_exact:bool,"
+          "minimum:any,maximum:any,frequent:[{value:any,count:int}]}],"
+          "label?:text,edge?:bool,properties?:{*:text},between?:[[text]],rules?:[any]}", ""),
+     "`type` and `columns`, or with by=label the other members"},
     {"Snapshot", "snapshot ", "{commit:id," POSITION ",time:time}", NULL},
     {"Schema", "schema_show infer ", "{open?:bool,nodes?:{*:NodeType},edges?:{*:EdgeType}}", NULL},
     {"SchemaPlan", "schema_plan ", "{steps:[{" STEP ",cost:text,rows:int,why:?text}],violation:?text}", NULL},
@@ -82,8 +84,9 @@ static const struct {
     {"CommitDetails", "show ", "{" COMMIT ",rejected:int,schema:text,types:[{type:text,rows:int,bytes:int}]}", NULL},
     {"Diff", "diff ",
      LIST("{type:text,inserted?:int,updated?:int,deleted?:int,schema?:text,change?:text," ROW_NAME
-          ",properties?:[text]}", ""), "Counts by type, or with keys=true the changed rows"},
-    {"RowDiff", "snapshot_diff ", LIST("{change:text,type:text," ROW_NAME ",before:?Row,after:?Row}", ""), NULL},
+          ",id?:text,caption?:text,properties?:[text]}", ""), "Counts by type, or with keys=true the changed rows"},
+    {"RowDiff", "snapshot_diff ",
+     LIST("{change:text,type:text," ROW_NAME ",id?:text,caption?:text,before:?Row,after:?Row}", ""), NULL},
     {"Changes", "changes ",
      LIST("{change:text,type?:text," ROW_NAME ",before?:?Row,after?:?Row,changes?:int,kind?:text,commit:id," POSITION
           ",renamed_from?:{types:{*:text},properties:{*:{*:text}}}"

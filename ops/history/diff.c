@@ -3,8 +3,12 @@
  */
 #include "ops/pool.h"
 #include "platform/files/spill.h"
+#include "store/read/element_text.h"
 #include "store/read/key_text.h"
 #include "store/read/row_json.h"
+#include "store/schema/extra.h"
+#include "store/schema/rules.h"
+#include "store/state/ancestry.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,6 +19,7 @@ static const op_field fields[] = {
     {"from", 0, OP_TEXT, "A", "a commit id, generation number, time, checkpoint or branch", OP_OPERAND | OP_REQUIRED},
     {"to", 0, OP_TEXT, "B", "the place to compare it with", OP_OPERAND | OP_REQUIRED},
     {"keys", 0, OP_FLAG, NULL, "list each changed row with its key and its updated properties", 0},
+    {"since-fork", 0, OP_FLAG, NULL, "only the changes of B: compare it with the last commit that it shares with A", 0},
     {"branch", 0, OP_TEXT, "B", "the branch that the places are on (default: main)", OP_BRANCH},
     OP_POOL_WORKERS_FIELD,
     OP_MEMORY_FIELD,
@@ -25,25 +30,74 @@ static const char *const words[] = {[ST_INSERTED] = "inserted", [ST_UPDATED] = "
 
 typedef uint64_t tally[3]; /* by st_difference */
 
+typedef struct group {         /* the rows that have one name (st_change_type_name) */
+    char name[ST_ALIAS_BYTES]; /* first, for compare_groups */
+    tally counts;
+} group;
+
 typedef struct comparison {
     op_call *call;
+    st_snapshot *from, *to;
     bool keys;
     pf_buffer name;
     const st_type_def *type; /* as the newer place has it, or the older one alone */
     tally counts;
-    tally *counted; /* by workers, for each type of the newer place; NULL: there were none */
+    PF_ARRAY(group) groups; /* of shared types, by name */
+    tally *counted;         /* by workers, for each type of the newer place; NULL: there were none */
 } comparison;
 
-/* Places come first, so that no branch's name takes one away. */
-static sluice_status open_place(st_graph *graph, const char *branch, const char *text, st_snapshot **ret_snapshot,
+/* Places come first, so that no branch's name takes one away. *branch becomes that of the snapshot. */
+static sluice_status open_place(st_graph *graph, const char **branch, const char *text, st_snapshot **ret_snapshot,
                                 sluice_error *err)
 {
     sluice_error as_branch = {0};
-    sluice_status status = st_snapshot_open(graph, branch, text, ret_snapshot, err);
+    sluice_status status = st_snapshot_open(graph, *branch, text, ret_snapshot, err);
     if (status != SLUICE_USAGE)
         return status;
-    status = st_snapshot_open(graph, text, NULL, ret_snapshot, &as_branch);
+    status = st_snapshot_open(graph, *branch = text, NULL, ret_snapshot, &as_branch);
     return op_end_place_or_branch(graph, text, status, &as_branch, err);
+}
+
+/* Finds a commit on one of the two branches. One of a third is NOT_FOUND, because a token might not allow that branch. */
+static sluice_status open_on_either(st_graph *graph, const char *const branches[2], const st_reach *commit,
+                                    st_snapshot **ret_snapshot, sluice_error *err)
+{
+    st_snapshot *any = NULL;
+    char id[PF_ID_TEXT];
+    PF_TRY(st_snapshot_open_commit(graph, commit, &any, err));
+    pf_id_text(&st_snapshot_view(any)->head, id);
+    st_snapshot_close(any);
+    const sluice_status status = st_snapshot_open(graph, branches[1], id, ret_snapshot, err);
+    if (status != SLUICE_NOT_FOUND)
+        return status;
+    pf_error_clear(err);
+    return st_snapshot_open(graph, branches[0], id, ret_snapshot, err);
+}
+
+/* Replaces state->from by the merge base. */
+static sluice_status open_fork(comparison *state, const char *const branches[2], sluice_error *err)
+{
+    st_graph *graph = state->call->graph;
+    st_history one = {0}, two = {0};
+    st_reach *bases = NULL;
+    uint32_t count = 0;
+    sluice_status status;
+    PF_GOTO(status, done, st_history_of(graph, st_snapshot_view(state->from), &one, err));
+    PF_GOTO(status, done, st_history_of(graph, st_snapshot_view(state->to), &two, err));
+    PF_GOTO(status, done, st_history_bases(graph, &one, &two, &bases, &count, err));
+    PF_ALWAYS(count > 0);
+    if (count > 1)
+        op_note(state->call, "warning: the places have %u merge bases, so both may have some of these changes", count);
+    st_snapshot_close(state->from);
+    state->from = NULL;
+    status = open_on_either(graph, branches, bases, &state->from, err);
+    if (status == SLUICE_NOT_FOUND)
+        pf_hint(err, "the last shared commit has expired, or is on a third branch: compare without --since-fork");
+done:
+    st_history_free(&one);
+    st_history_free(&two);
+    free(bases);
+    return status;
 }
 
 static sluice_status append_name(const comparison *state, const st_row_change *change, pf_buffer *text,
@@ -69,14 +123,86 @@ static sluice_status append_name(const comparison *state, const st_row_change *c
     return pf_buffer_append_text(text, digits, err);
 }
 
+static sluice_status read_extra(st_snapshot *snapshot, uint64_t table, st_row_place place, st_extra *extra,
+                                sluice_error *err)
+{
+    const int at = st_hidden_column(st_schema_find_table(st_snapshot_view(snapshot)->schema, table), ST_PROPERTY_EXTRA);
+    st_element element = {.place = ST_PLACE(place.fragment, place.position)};
+    st_column column;
+    uint64_t row = 0;
+    if (at < 0)
+        return SLUICE_OK;
+    PF_TRY(st_table_reader_get(snapshot, table, &element.reader, err));
+    PF_TRY(st_element_column(element, (uint32_t)at, &column, &row, err));
+    return st_extra_read(&column, row, extra, err);
+}
+
+static bool updates(const st_row_change *change, int property)
+{
+    for (uint32_t i = 0; i < change->property_count; i++)
+        if ((int)change->properties[i] == property)
+            return true;
+    return false;
+}
+
+/* The names of the members of `_extra` that differ, except those whose columns do. */
+static sluice_status put_members(const comparison *state, const st_row_change *change, st_json *json, sluice_error *err)
+{
+    st_extra sides[2] = {0};
+    sluice_status status;
+    PF_GOTO(status, done, read_extra(state->from, state->type->table, change->from, &sides[0], err));
+    PF_GOTO(status, done, read_extra(state->to, state->type->table, change->to, &sides[1], err));
+    for (int i = 0; i < 2; i++) {
+        for (const st_node *member = sides[i].first; member; member = member->next) {
+            const st_node *other = st_extra_find(&sides[!i], member->name, member->name_length);
+            bool same = false;
+            PF_GOTO(status, done, st_extra_same(member, other, &same, err));
+            if (!same && !(i == 1 && other) && !updates(change, st_extra_property(state->type, member)))
+                st_json_bytes_text(json, member->name, member->name_length);
+        }
+    }
+done:
+    st_tree_free(sides[0].tree);
+    st_tree_free(sides[1].tree);
+    return status;
+}
+
+static int compare_groups(const void *a, const void *b)
+{
+    return strcmp(a, b);
+}
+
+static sluice_status count_change(void *counts, const st_row_change *change, sluice_error *err)
+{
+    (void)err;
+    ((uint64_t *)counts)[change->kind]++;
+    return SLUICE_OK;
+}
+
+static sluice_status count_in_group(comparison *state, const char *name, const st_row_change *change, sluice_error *err)
+{
+    const size_t at = PF_ARRAY_LOWER_BOUND(&state->groups, name, compare_groups);
+    PF_TRY(PF_ARRAY_RESERVE(&state->groups, 1, err));
+    group *own = &state->groups.items[at];
+    if (at == state->groups.count || strcmp(own->name, name) != 0) {
+        memmove(own + 1, own, (state->groups.count++ - at) * sizeof *own);
+        *own = (group){0};
+        (void)snprintf(own->name, sizeof own->name, "%s", name);
+    }
+    return count_change(own->counts, change, err);
+}
+
 static sluice_status take_change(void *context, const st_row_change *change, sluice_error *err)
 {
     comparison *state = context;
-    state->counts[change->kind]++;
+    char alias[ST_ALIAS_BYTES];
+    if (!state->keys && !state->type->shared)
+        return count_change(state->counts, change, err);
+    PF_TRY(st_change_type_name(state->from, state->to, state->type, change, alias, err));
     if (!state->keys)
-        return SLUICE_OK;
+        return count_in_group(state, alias, change, err);
     st_json *json = op_begin(state->call);
-    op_put_text(json, "type", state->type->name);
+    op_put_text(json, "type", alias);
     op_put_text(json, "change", words[change->kind]);
     if (state->call->detail) {
         state->name.length = 0;
@@ -85,38 +211,56 @@ static sluice_status take_change(void *context, const st_row_change *change, slu
     } else {
         PF_TRY(st_row_change_name(state->type, change, json, err));
     }
+    PF_TRY(st_change_caption(state->from, state->to, state->type->table, change, json, err));
     if (change->kind == ST_UPDATED) {
         op_put_array(json, "properties");
-        for (uint32_t i = 0; i < change->property_count; i++)
-            st_json_text(json, state->type->properties[change->properties[i]].name);
+        for (uint32_t i = 0; i < change->property_count; i++) {
+            const char *name = state->type->properties[change->properties[i]].name;
+            if (state->call->detail && strcmp(name, ST_PROPERTY_EXTRA) == 0)
+                PF_TRY(put_members(state, change, json, err));
+            else
+                st_json_text(json, name);
+        }
         st_json_array_end(json);
     }
     return op_end(state->call, err);
 }
 
-static sluice_status report_counts(comparison *state, const char *schema, sluice_error *err)
+static sluice_status report_counts(const comparison *state, const char *name, const tally counts, const char *schema,
+                                   sluice_error *err)
 {
     st_json *json = op_begin(state->call);
-    op_put_text(json, "type", state->type->name);
+    op_put_text(json, "type", name);
     for (unsigned i = 0; i < 3; i++)
-        op_put_number(json, words[i], state->counts[i]);
+        op_put_number(json, words[i], counts[i]);
     if (schema)
         op_put_text(json, "schema", schema);
     return op_end(state->call, err);
 }
 
-static sluice_status compare_type(comparison *state, st_snapshot *from, st_snapshot *to, const st_type_def *type,
-                                  const char *schema, const uint64_t *counted, sluice_error *err)
+static sluice_status compare_rows(comparison *state, const st_type_def *type, sluice_error *err)
 {
     state->type = type;
+    return st_diff_table_with(state->from, state->to, type->table,
+                              &(st_diff_options){.watch = op_watch_rows(state->call)}, take_change, state, err);
+}
+
+/* A type also takes the counts of the group with its name, so that no name appears twice. */
+static sluice_status compare_type(comparison *state, const st_type_def *type, const char *schema,
+                                  const uint64_t *counted, sluice_error *err)
+{
+    const size_t at = PF_ARRAY_LOWER_BOUND(&state->groups, type->name, compare_groups);
     memset(state->counts, 0, sizeof state->counts);
-    if (counted)
-        memcpy(state->counts, counted, sizeof state->counts);
-    else
-        PF_TRY(st_diff_table_with(from, to, type->table, &(st_diff_options){.watch = op_watch_rows(state->call)},
-                                  take_change, state, err));
+    if (at < state->groups.count && strcmp(state->groups.items[at].name, type->name) == 0) {
+        memcpy(state->counts, state->groups.items[at].counts, sizeof state->counts);
+        memmove(state->groups.items + at, state->groups.items + at + 1, (--state->groups.count - at) * sizeof(group));
+    }
+    for (unsigned i = 0; i < 3 && counted && !type->shared; i++)
+        state->counts[i] += counted[i];
+    if (state->keys || (!counted && !type->shared))
+        PF_TRY(compare_rows(state, type, err));
     bool changed = schema || state->counts[0] + state->counts[1] + state->counts[2] > 0;
-    return changed && !state->keys ? report_counts(state, schema, err) : SLUICE_OK;
+    return changed && !state->keys ? report_counts(state, type->name, state->counts, schema, err) : SLUICE_OK;
 }
 
 /* "added", "changed" or NULL. Definitions are compared as `schema show` prints them, because the ids of unique
@@ -148,19 +292,41 @@ static sluice_status compare_definition(const st_schema *older, const st_schema 
     return status;
 }
 
+/* The rules that only `schema` has. Programs get just the listed ones, because the others show as changes of types. */
+static sluice_status report_rules(comparison *state, const st_schema *schema, const st_schema *other, const char *word,
+                                  sluice_error *err)
+{
+    for (uint32_t i = 0; i < schema->rule_count && schema != other && !state->keys; i++) {
+        const st_rule *rule = &schema->rules[i];
+        if (!(rule->listed || (state->call->detail && schema->open && rule->kind != ST_RULE_KEY)) ||
+            st_rules_find(other, rule, rule->name))
+            continue;
+        state->name.length = 0;
+        PF_TRY(pf_buffer_append_format(&state->name, err, "%s: %s%c",
+                                       st_rule_is_constraint(rule) ? "constraint" : "index", rule->name, 0));
+        PF_TRY(report_counts(state, (const char *)state->name.data, (tally){0}, word, err));
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status compare_types(comparison *state, st_snapshot *from, st_snapshot *to, sluice_error *err)
 {
     const st_schema *older = st_snapshot_view(from)->schema, *newer = st_snapshot_view(to)->schema;
     const st_type_def *type;
+    for (uint32_t at = 0; !state->keys && (type = st_diff_next_type(from, to, &at));)
+        PF_TRY(type->shared ? compare_rows(state, type, err) : SLUICE_OK);
     for (uint32_t at = 0; (type = st_diff_next_type(from, to, &at));) {
         const bool kept = st_schema_find_table(newer, type->table) != NULL;
         const char *schema = "dropped";
         if (kept)
             PF_TRY(compare_definition(older, newer, type, &schema, err));
-        PF_TRY(compare_type(state, from, to, type, schema,
-                            kept && state->counted ? state->counted[type - newer->types] : NULL, err));
+        PF_TRY(compare_type(state, type, schema, kept && state->counted ? state->counted[type - newer->types] : NULL,
+                            err));
     }
-    return SLUICE_OK;
+    for (size_t i = 0; i < state->groups.count; i++)
+        PF_TRY(report_counts(state, state->groups.items[i].name, state->groups.items[i].counts, NULL, err));
+    PF_TRY(report_rules(state, older, newer, "dropped", err));
+    return report_rules(state, newer, older, "added", err);
 }
 
 /* ---- counting in workers, a type each ---- */
@@ -168,11 +334,11 @@ static sluice_status compare_types(comparison *state, st_snapshot *from, st_snap
 static sluice_status count_type(const op_task *task, void *older, sluice_error *err)
 {
     st_snapshot *from = NULL, *to = task->call->snapshot;
-    comparison state = {0};
+    tally counts = {0};
     PF_TRY(st_snapshot_open_commit(task->call->graph, older, &from, err));
     sluice_status status = st_diff_table_with(from, to, st_snapshot_view(to)->schema->types[task->index].table,
-                                              &(st_diff_options){.watch = task->watch}, take_change, &state, err);
-    memcpy(task->result, state.counts, sizeof state.counts);
+                                              &(st_diff_options){.watch = task->watch}, count_change, counts, err);
+    memcpy(task->result, counts, sizeof counts);
     st_snapshot_close(from);
     return status;
 }
@@ -218,20 +384,24 @@ static sluice_status count_in_pool(comparison *state, st_snapshot *from, sluice_
 static sluice_status run_diff(op_call *call, sluice_error *err)
 {
     comparison state = {.call = call, .keys = op_given(call, "keys")};
-    st_snapshot *from = NULL;
+    const char *branches[] = {op_text(call, "branch"), op_text(call, "branch")};
     sluice_status status;
     PF_TRY(op_limit_memory(call, err));
     PF_TRY(op_open(call, PF_READ, err));
-    PF_GOTO(status, done, open_place(call->graph, op_text(call, "branch"), op_text(call, "from"), &from, err));
-    PF_GOTO(status, done, open_place(call->graph, op_text(call, "branch"), op_text(call, "to"), &call->snapshot, err));
+    PF_GOTO(status, done, open_place(call->graph, &branches[0], op_text(call, "from"), &state.from, err));
+    PF_GOTO(status, done, open_place(call->graph, &branches[1], op_text(call, "to"), &call->snapshot, err));
+    state.to = call->snapshot;
+    if (op_given(call, "since-fork"))
+        PF_GOTO(status, done, open_fork(&state, branches, err));
     if (!state.keys)
-        PF_GOTO(status, done, count_in_pool(&state, from, err));
+        PF_GOTO(status, done, count_in_pool(&state, state.from, err));
     pf_spill_allow(call->owns_process && op_given(call, "memory")); /* for decompressed columns */
-    status = compare_types(&state, from, call->snapshot, err);
+    status = compare_types(&state, state.from, call->snapshot, err);
     pf_spill_allow(false);
 done:
     pf_buffer_free(&state.name);
-    st_snapshot_close(from);
+    st_snapshot_close(state.from);
+    free(state.groups.items);
     free(state.counted);
     return op_hint_at_memory(status, PF_SPILL_HINT, err);
 }

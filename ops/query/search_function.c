@@ -172,7 +172,8 @@ static sluice_status search(void *info, const bound_search *bound, sluice_error 
     duck.init_set_init_data(info, rows, free_rows);
     PF_TRY(make_call(bound, &call, err));
     PF_TRY(op_search_plan(&call, &rows->found, err));
-    bound->session->tables[rows->found.type - st_snapshot_view(call.snapshot)->schema->types].scanned = true;
+    if (rows->found.source->type)
+    bound->session->tables[rows->found.source->type - st_snapshot_view(call.snapshot)->schema->types].scanned = true;
     return op_search_read(&call, &rows->found, err);
 }
 

@@ -1,43 +1,52 @@
 /*
  * describe: statistics of each column (store/read/profile.h), one document per type.
  */
-#include "ops/operation.h"
+#include "ops/read/describe_labels.h"
+#include "ops/read/label_warning.h"
+#include "platform/array.h"
 #include "store/read/profile.h"
 #include <stdlib.h>
 
 #define SHOWN_BYTES 32u /* of a value that is shown to a person */
 
-static const op_field fields[] = {OP_TYPE_FIELD(0), OP_SNAPSHOT_FIELDS, {0}};
+static const op_field fields[] = {
+    OP_TYPE_FIELD(0),
+    {"by", 0, OP_CHOICE, "type|label",
+     "without TYPE, list the types, or the labels and relationship types (default: label for a table of an open graph)",
+     0},
+    OP_SNAPSHOT_FIELDS,
+    {0},
+};
 
 typedef struct description {
     op_call *call;
-    const st_type_def *type;
-    st_column_spec *specs;
-    uint32_t count;
+    st_source *source;
+    uint32_t *columns, count;
     st_profile *profiles; /* one per column */
     uint64_t rows;
 } description;
 
 static void free_type(description *what)
 {
-    for (uint32_t i = 0; i < what->count; i++) {
-        if (what->profiles)
-            st_profile_free(&what->profiles[i]);
-        st_column_spec_free(&what->specs[i]);
-    }
+    for (uint32_t i = 0; what->profiles && i < what->count; i++)
+        st_profile_free(&what->profiles[i]);
     free(what->profiles);
-    free(what->specs);
+    free(what->columns);
+    st_source_close(what->source);
 }
 
 static sluice_status pass_over(description *what, sluice_error *err)
 {
-    st_scan *scan = NULL;
+    st_source_scan *scan = NULL;
     const st_batch *batch;
     sluice_status status;
     what->rows = 0;
-    PF_GOTO(status, done, st_scan_open(what->call->snapshot, what->type, NULL, 0, &scan, err));
+    PF_GOTO(status, done,
+            st_source_scan_open(what->source,
+                                &(st_reading){what->columns, .count = what->count, .watch = op_watch_rows(what->call)},
+                                &scan, err));
     for (;;) {
-        PF_GOTO(status, done, st_scan_next(scan, &batch, err));
+        PF_GOTO(status, done, st_source_scan_next(scan, &batch, err));
         if (!batch)
             break;
         PF_GOTO(status, done, op_check_cancelled(what->call, err));
@@ -46,20 +55,23 @@ static sluice_status pass_over(description *what, sluice_error *err)
             PF_GOTO(status, done, st_profile_add(&what->profiles[i], &batch->columns[i], batch->rows, err));
     }
 done:
-    st_scan_close(scan);
+    st_source_scan_close(scan);
     return status;
 }
 
 static sluice_status gather(description *what, sluice_error *err)
 {
     bool again = false;
-    PF_TRY(
-        st_type_columns(st_snapshot_view(what->call->snapshot)->schema, what->type, &what->specs, &what->count, err));
+    PF_TRY(st_source_describe(what->source, err));
+    what->count = what->source->count;
+    PF_TRY(PF_NEW(what->columns, what->count, err));
+    for (uint32_t i = 0; i < what->count; i++)
+        what->columns[i] = i;
     what->profiles = calloc((size_t)what->count + 1, sizeof *what->profiles);
     if (!what->profiles)
         return pf_fail_memory(err);
     for (uint32_t i = 0; i < what->count; i++)
-        PF_TRY(st_profile_begin(&what->profiles[i], &what->specs[i], err));
+        PF_TRY(st_profile_begin(&what->profiles[i], &what->source->specs[i], err));
     PF_TRY(pass_over(what, err));
     for (uint32_t i = 0; i < what->count; i++)
         again |= st_profile_recounts(&what->profiles[i]);
@@ -130,13 +142,16 @@ static sluice_status put_column(op_call *call, const st_profile *profile, sluice
     return SLUICE_OK;
 }
 
-static sluice_status describe_type(op_call *call, const st_type_def *type, sluice_error *err)
+static sluice_status describe_source(op_call *call, const char *name, sluice_error *err)
 {
-    description what = {.call = call, .type = type};
-    st_json *json = op_begin(call);
+    description what = {.call = call};
     sluice_status status;
+    PF_TRY(st_source_open(call->snapshot, name, ST_WANT_ANY, &what.source, err));
     PF_GOTO(status, done, gather(&what, err));
-    op_put_text(json, "type", type->name);
+    if (op_given(call, "type"))
+        PF_GOTO(status, done, op_warn_of_source(call, what.source, err));
+    st_json *json = op_begin(call);
+    op_put_text(json, "type", name);
     op_put_number(json, "rows", what.rows);
     op_put_array(json, "columns");
     for (uint32_t i = 0; i < what.count; i++)
@@ -169,13 +184,18 @@ static sluice_status outline_type(op_call *call, const st_type_def *type, sluice
 
 static sluice_status run_describe(op_call *call, sluice_error *err)
 {
-    const st_type_def *type;
-    PF_TRY(op_pin_type(call, &type, err));
+    const char *type = op_text(call, "type");
+    PF_TRY(op_pin(call, err));
+    if (type && op_given(call, "by"))
+        return pf_fail(err, SLUICE_USAGE, "--by lists the whole graph: omit it or the type");
     if (type)
-        return describe_type(call, type, err);
+        return describe_source(call, type, err);
     const st_schema *schema = st_snapshot_view(call->snapshot)->schema;
+    if (op_given(call, "by") ? op_number(call, "by") == 1 : call->detail && schema->open)
+        return op_describe_labels(call, err);
     for (uint32_t i = 0; i < schema->type_count; i++)
-        PF_TRY((call->detail ? outline_type : describe_type)(call, &schema->types[i], err));
+        PF_TRY(call->detail ? outline_type(call, &schema->types[i], err)
+                            : describe_source(call, schema->types[i].name, err));
     return SLUICE_OK;
 }
 

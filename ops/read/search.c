@@ -1,13 +1,11 @@
 /*
- * search: the rows of a type that best match words, a vector or both, with their scores.
+ * search: the rows of a type or label that best match words, a vector or both, with their scores.
  */
 #include "ops/read/search.h"
 #include "ops/output/rows.h"
 #include "ops/query/statement.h"
-#include "ops/read/extra_warning.h"
-#include "store/schema/nearest.h"
+#include "ops/read/label_warning.h"
 #include "store/search/search.h"
-#include "store/state/layout.h"
 #include <stdio.h>
 
 static const op_field fields[] = {
@@ -43,36 +41,36 @@ static op_format format_of(const op_call *call)
 
 static sluice_status choose_column(op_found *found, const char *name, sluice_error *err)
 {
-    st_nearest nearest;
+    uint32_t column = 0;
     found->row_id |= strcmp(name, "_row_id") == 0;
     if (strcmp(name, "_row_id") == 0 || strcmp(name, score_name) == 0)
         return SLUICE_OK;
     for (size_t i = 0; i < found->specs.count; i++)
         if (strcmp(found->specs.items[i]->name, name) == 0)
             return pf_fail(err, SLUICE_USAGE, "--columns names a column twice");
-    for (uint32_t i = 0; i < found->layout_count; i++)
-        if (strcmp(found->layout[i].name, name) == 0)
-            return PF_ARRAY_PUSH(&found->specs, err, &found->layout[i]);
-    pf_fail_private(err, SLUICE_USAGE, "--columns names an unknown column", "%s has no column \"%s\"",
-                    found->type->name, name);
-    st_nearest_begin(&nearest, name);
-    for (uint32_t i = 0; i < found->layout_count; i++)
-        st_nearest_offer(&nearest, found->layout[i].name);
-    if (nearest.best)
-        pf_hint(err, "did you mean %s?", nearest.best);
-    return SLUICE_USAGE;
+    PF_TRY(st_source_column(found->source, name, strlen(name), &column, err));
+    return PF_ARRAY_PUSH(&found->specs, err, &found->source->specs[column]);
+}
+
+static bool is_vector(const st_schema *schema, const st_column_spec *spec)
+{
+    for (uint32_t i = 0; i < schema->rule_count && schema->rules[i].listed && st_type_is_nested(spec->type); i++)
+        if (schema->rules[i].kind == ST_RULE_VECTOR && strcmp(schema->rules[i].properties[0], spec->name) == 0)
+            return true;
+    return st_vector_length(spec->type) > 0;
 }
 
 sluice_status op_search_plan(op_call *call, op_found *found, sluice_error *err)
 {
     const char *names = op_text(call, "columns");
-    PF_TRY(op_pin_type(call, &found->type, err));
-    PF_TRY(st_type_columns(st_snapshot_view(call->snapshot)->schema, found->type, &found->layout, &found->layout_count,
-                           err));
-    found->row_id = !names && op_has_row_id(found->type);
-    for (uint32_t i = 0; !names && i < found->layout_count; i++)
-        if (format_of(call) != OP_FORMAT_TABLE || st_vector_length(found->layout[i].type) == 0)
-            PF_TRY(PF_ARRAY_PUSH(&found->specs, err, &found->layout[i]));
+    PF_TRY(op_pin(call, err));
+    PF_TRY(st_source_open(call->snapshot, op_text(call, "type"), ST_WANT_ANY, &found->source, err));
+    PF_TRY(st_source_describe(found->source, err));
+    const st_source *source = found->source;
+    found->row_id = !names && source->row_ids;
+    for (uint32_t i = 0; !names && i < source->count; i++)
+        if (format_of(call) != OP_FORMAT_TABLE || !is_vector(source->schema, &source->specs[i]))
+            PF_TRY(PF_ARRAY_PUSH(&found->specs, err, &source->specs[i]));
     for (const char *at = names && names[0] ? names : NULL; at; at = at[0] ? at + 1 : NULL) {
         const size_t length = strcspn(at, ",");
         char name[300]; /* longer than any */
@@ -83,11 +81,11 @@ sluice_status op_search_plan(op_call *call, op_found *found, sluice_error *err)
     return PF_ARRAY_PUSH(&found->specs, err, &score_spec);
 }
 
-static sluice_status read_hits(op_call *call, const st_hits *hits, op_found *found, sluice_error *err)
+static sluice_status read_hits(const st_hits *hits, uint32_t *columns, op_found *found, sluice_error *err)
 {
     const size_t score = found->specs.count - 1;
-    st_table_reader *reader = NULL;
-    PF_TRY(st_table_reader_get(call->snapshot, found->type->table, &reader, err));
+    for (size_t i = 0; i < score; i++)
+        columns[i] = (uint32_t)(found->specs.items[i] - found->source->specs);
     PF_TRY(PF_NEW(found->builders, score + 1, err));
     PF_TRY(PF_NEW(found->columns, score + 1, err));
     PF_TRY(PF_NEW(found->row_ids, hits->count, err));
@@ -95,13 +93,9 @@ static sluice_status read_hits(op_call *call, const st_hits *hits, op_found *fou
         PF_TRY(st_column_builder_new(found->specs.items[i], &found->builders[i], err));
     for (; found->rows < hits->count; found->rows++) {
         const st_hit *hit = &hits->items[found->rows];
-        st_fragment *fragment = NULL;
-        PF_TRY(st_table_reader_fragment(reader, hit->fragment, &fragment, err));
-        for (size_t i = 0; i < score; i++) {
-            const uint32_t column = (uint32_t)(found->specs.items[i] - found->layout);
-            PF_TRY(st_layout_append(found->type, column, fragment, st_layout_find(found->type, fragment, column),
-                                    hit->position, found->builders[i], err));
-        }
+        PF_TRY(st_source_row(found->source, found->source->parts[hit->part].type,
+                             (uint64_t)hit->fragment << 32 | hit->position, columns, (uint32_t)score, found->builders,
+                             err));
         PF_TRY(st_append_f64(found->builders[score], hit->score, err));
         found->row_ids[found->rows] = hit->row_id;
     }
@@ -129,17 +123,23 @@ sluice_status op_search_read(op_call *call, op_found *found, sluice_error *err)
                                  .where = op_text(call, "where"),
                                  .keys = op_text(call, "keys"),
                                  .limit = op_given(call, "limit") ? op_number(call, "limit") : ST_SEARCH_LIMIT,
+                                 .skipped = &found->skipped,
                                  .watch = {check_cancelled, call}};
     pf_buffer parameters = {0};
     st_hits hits = {0};
-    st_collection collection = {found->type->name, .scope = {.edges = found->type->edge, .type = found->type->name}};
+    st_collection collection = {found->source->name, found->source->scope, .source = found->source};
+    uint32_t *columns = NULL;
     sluice_status status;
     PF_GOTO(status, done, op_query_parameters(call, &parameters, &request.parameters, err));
-    PF_GOTO(status, done, PF_ARRAY_PUSH(&collection.parts, err, (st_search_part){.type = found->type}));
+    for (uint32_t i = 0; i < found->source->part_count; i++)
+        PF_GOTO(status, done,
+                PF_ARRAY_PUSH(&collection.parts, err, (st_search_part){.type = found->source->parts[i].type}));
     PF_GOTO(status, done, st_search(call->snapshot, &collection, &request, &hits, err));
-    status = read_hits(call, &hits, found, err);
+    PF_GOTO(status, done, PF_NEW(columns, found->specs.count, err));
+    status = read_hits(&hits, columns, found, err);
 done:
     pf_buffer_free(&parameters);
+    free(columns);
     free(hits.items);
     st_collection_free(&collection);
     return status;
@@ -149,7 +149,7 @@ void op_found_free(op_found *found)
 {
     for (size_t i = 0; found->builders && i < found->specs.count; i++)
         st_column_builder_free(found->builders[i]);
-    st_type_columns_free(found->layout, found->layout_count);
+    st_source_close(found->source);
     free((void *)found->specs.items);
     free((void *)found->builders);
     free(found->columns);
@@ -165,7 +165,9 @@ static sluice_status run_search(op_call *call, sluice_error *err)
     sluice_status status;
     PF_GOTO(status, done, op_search_plan(call, &found, err));
     PF_GOTO(status, done, op_search_read(call, &found, err));
-    PF_GOTO(status, done, op_warn_of_extra(call, found.type, err));
+    PF_GOTO(status, done, op_warn_of_source(call, found.source, err));
+    if (found.skipped.warning[0])
+        op_note(call, "warning: %s", found.skipped.warning);
     PF_GOTO(status, done, PF_NEW(columns, found.specs.count, err));
     for (size_t i = 0; i < found.specs.count; i++)
         columns[i] = &found.columns[i];

@@ -6,11 +6,11 @@
 
 #include "ops/operation.h"
 #include "platform/array.h"
+#include "store/search/search.h"
 
 typedef struct op_found { /* a zeroed one is empty */
-    const st_type_def *type;
-    st_column_spec *layout;
-    uint32_t layout_count;
+    st_source *source;
+    st_skipped skipped;
     bool row_id; /* is shown first */
     /* The chosen columns, and last _score: */
     PF_ARRAY(const st_column_spec *) specs;

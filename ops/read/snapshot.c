@@ -2,6 +2,7 @@
  * snapshot and snapshot_diff: what the library's snapshot handles offer, for a client that cannot hold one.
  */
 #include "ops/operation.h"
+#include "store/read/element_text.h"
 #include "store/read/row_json.h"
 #include <string.h>
 
@@ -10,6 +11,7 @@ static const op_field diff_fields[] = {
     OP_SNAPSHOT_FIELDS,
     {"to-branch", 0, OP_TEXT, "B", "the branch to compare with (default: main)", OP_BRANCH},
     {"to", 0, OP_TEXT, "PLACE", "a place on it (default: its head)", 0},
+    {"captions", 0, OP_FLAG, NULL, "add \"caption\" and \"id\" to rows with generated keys", 0},
     OP_OPTIONAL_MEMORY_FIELD,
     {0},
 };
@@ -40,8 +42,10 @@ static sluice_status put_change(void *context, const st_row_change *change, slui
     PF_TRY(st_change_text_put(&state->text, state->call->snapshot, state->to, change, err));
     st_json *json = op_begin(state->call);
     op_put_text(json, "change", words[change->kind]);
-    op_put_text(json, "type", text->type->name);
+    op_put_text(json, "type", text->type_name);
     st_json_raw(json, (const char *)text->name.data, strlen((const char *)text->name.data));
+    if (op_given(state->call, "captions"))
+        PF_TRY(st_change_caption(state->call->snapshot, state->to, text->type->table, change, json, err));
     op_put_json(json, "before", text->before.length > 0 ? (const char *)text->before.data : NULL);
     op_put_json(json, "after", text->after.length > 0 ? (const char *)text->after.data : NULL);
     return op_end(state->call, err);

@@ -44,8 +44,8 @@ def _text(value: Any, width: int = 60) -> str:
     return html.escape(text if len(text) <= width else text[:width - 1] + "…")
 
 
-def _type(node: Node) -> str:
-    return node.id.partition(":")[0]
+def _kind(node: Node) -> str:
+    return ":".join(node.labels) or node.id.partition(":")[0]
 
 
 def _caption(node: Node) -> Any:
@@ -122,14 +122,14 @@ def draw(rows: Iterable[Any]) -> str | None:
         first, second = sorted((numbers[edge.start], numbers[edge.end]))
         between[first, second].append(edge)
     points = dict(zip(nodes, _lay_out(len(nodes), set(between))))
-    kinds = [*(("●", _type(node)) for node in nodes.values()), *(("→", edge.type) for edge in edges)]
+    kinds = [*(("●", _kind(node)) for node in nodes.values()), *(("→", edge.type) for edge in edges)]
     colors = dict(zip(dict.fromkeys(kinds), itertools.cycle(_COLORS)))
     shapes = [_edge(edge, points[edge.start], points[edge.end],
                     (i - (len(group) - 1) / 2) * (1 if numbers[edge.start] == first else -1),
                     colors["→", edge.type], len(edges) <= _LABELLED_EDGES)
               for (first, _), group in between.items() for i, edge in enumerate(group)]
     for node, at in zip(nodes.values(), points.values()):
-        color = colors["●", _type(node)]
+        color = colors["●", _kind(node)]
         shapes.append(f'<g>{_tooltip(node)}<circle cx="{at.real:.1f}" cy="{at.imag:.1f}" r="{_RADIUS}" '
                       f'fill="{color}"/>{_label(at + 24j, _text(_caption(node), 20), 12)}</g>')
     xs, ys = [at.real for at in points.values()], [at.imag for at in points.values()]

@@ -248,10 +248,12 @@ def call_library(operation: Operation, graph: Handle | None = None, path: str | 
         "size": ffi.sizeof("sluice_call_options"), "path": call.text(path), "snapshot": snapshot,
         "actor": call.text(operation.actor or "python"), "inputs": inputs, "input_count": len(inputs)})
     # No callbacks on the reader's handle: a scan may be waiting for it while holding the interpreter's lock.
-    # Traversals release it while they poll.
-    if operation.name in _TRAVERSALS or (operation.name not in _SHORT_READS and not snapshot):
+    # Traversals release it while they poll, and a search before it sends its events.
+    polls = operation.name in _TRAVERSALS or (operation.name not in _SHORT_READS and not snapshot)
+    if polls or operation.name == "search":
         options.event = call.callback("void(void *, char *)",
                                       lambda text: operation.on_event(json.loads(string(text))), None)
+    if polls:
         options.cancelled = call.callback("bool(void *)", requested, True)  # also true once a callback has raised
     if sink := operation.sink:
         options.output = call.callback("bool(void *, void *, size_t)",

@@ -39,7 +39,8 @@ def change_from_c(change: Any) -> Change:
 
 
 def change_from_json(line: Document) -> Change:
-    name = {member: line[member] for member in ("key", "from", "to", "_row_id", "renamed_from") if member in line}
+    members = ("key", "from", "to", "stored_in", "_row_id", "renamed_from")
+    name = {member: line[member] for member in members if member in line}
     return Change(line["change"], line.get("type"), name, line.get("before"), line.get("after"))
 
 

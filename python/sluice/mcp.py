@@ -31,6 +31,7 @@ from .remote import connect
 from .snapshot import Snapshot, query_request
 
 _DIFF_ROWS = 10_000  # a listed diff is held in memory
+_PAIRS = 10
 _FEWER_HITS = "lower `limit`, or choose `columns`"
 _WIDE_NUMBER_HINT = "openCypher cannot compute with this value: return the whole node or relationship to see it."
 _EXITS = {"USAGE": 2, "INVALID_NAME": 2, "PERMISSION": 2, "CORRUPT": 6, "UNSUPPORTED_FILESYSTEM": 7,
@@ -41,6 +42,25 @@ _Place = Union[str, StrictInt, None]  # strict, so that true is not generation 1
 
 def _text(value: Any) -> str:
     return json.dumps(value, default=plain, ensure_ascii=False, separators=(",", ":"))
+
+
+def _labels(snapshot: Snapshot, only: str | None) -> Iterable[Document]:
+    """Pairs of endpoints can be thousands, so only `only` has them all."""
+    for each in snapshot._run("describe", by="label").lines:
+        if not only and len(each["between"]) > _PAIRS:
+            each["from"], each["to"] = (sorted(set(end)) for end in zip(*each.pop("between")))
+        if not only or only in (each["label"], ":" + each["label"]):
+            yield each
+
+
+def _is_vector(schema: Document, id: str, name: str, value: Any) -> bool:
+    """By its column, or because a list has a vector index."""
+    if not isinstance(value, list):
+        return False
+    types = {**schema.get("nodes", {}), **schema.get("edges", {})}
+    column = types[id.partition(":")[0]].get("properties", {}).get(name, "")
+    return (column if isinstance(column, str) else column["type"]).startswith("vector") or any(
+        rule["kind"] == "vector" and name in rule["on"] for rule in schema.get("rules", ()))
 
 
 def _as_tool(method: Callable[..., Document]) -> Callable[..., Any]:
@@ -115,14 +135,22 @@ class _Tools:
         """Lists the node and edge types with their properties, keys, indexes and row counts, or only `type`.
 
         A type's name is its label, unless it lists `labels` or a `label`. A property type that ends in ? is nullable.
+        In an open graph, use `labels`, which has the labels and relationship types as statements see them. Its `types`
+        only show how they are stored, and a statement cannot read `_id`, `_label`, `_labels` or `_extra`.
         """
         with self._graph.snapshot(branch or self._branch, at) as snapshot:
             schema = snapshot.schema()
             types = {name: {"kind": kind[:-1], **definition} for kind in ("nodes", "edges")
                      for name, definition in schema.get(kind, {}).items()}
-            rows = ({"type": name, "rows": snapshot.count(name), **types[name]} for name in ([type] if type else types))
-            return {"branch": branch or self._branch, "commit": snapshot.commit, "open": schema.get("open", False),
-                    **self._bounded("types", rows, "CALL db.labels() lists the names; ask for one `type`")}
+            head = {"branch": branch or self._branch, "commit": snapshot.commit, "open": schema.get("open", False)}
+            remedy = "CALL db.labels() and db.relationshipTypes() list the names; ask for one `type`"
+            labels = self._bounded("labels", _labels(snapshot, type), remedy) if head["open"] else {}
+            if type and type not in types and not (labels.get("labels") or labels.get("truncated")):
+                snapshot.count(type)  # explains an unknown name
+            rows = ({"type": name, "rows": snapshot.count(name), **types[name]} for name in types
+                    if not type or name == type)
+            stored = self._bounded("types", rows, remedy, len(_text(labels).encode()))
+            return {**head, **labels, **stored, "truncated": labels.get("truncated") or stored["truncated"]}
 
     def query(self, statement: str, parameters: Optional[Document] = None, branch: Optional[str] = None,
               at: _Place = None) -> Document:
@@ -141,8 +169,9 @@ class _Tools:
                on: Optional[list[str]] = None, where: Optional[str] = None, parameters: Optional[Document] = None,
                columns: Optional[list[str]] = None, limit: int = 10, branch: Optional[str] = None,
                at: _Place = None) -> Document:
-        """Ranks the nodes or edges of one type by the words in `text`, by nearness to `vector`, or by both.
+        """Ranks the nodes or edges of `type` by the words in `text`, by nearness to `vector`, or by both.
 
+        Write a label or relationship type with a colon, as in ":Person", to search all that have it.
         `on` names the properties to search, and is needed if the type has no text or vector index. `where` is a
         filter such as "year > $year", with `parameters`. `columns` chooses properties; the default is all but vectors.
         """
@@ -159,12 +188,10 @@ class _Tools:
                 {"type": type, "options": {name: value for name, value in options.items() if value is not None}},
                 **self._limits) as result:
             schema = snapshot.schema()
-            declared = {**schema.get("nodes", {}), **schema.get("edges", {})}[type].get("properties", {})
-            vectors = [name for name, each in declared.items()
-                       if (each if isinstance(each, str) else each["type"]).startswith("vector")]
             hits = ({"score": score, **vars(element), "properties": {
                 name: value for name, value in element.properties.items()
-                if (name not in vectors if columns is None else name in columns)}} for element, score in result)
+                if (not _is_vector(schema, element.id, name, value) if columns is None else name in columns)}}
+                for element, score in result)
             rows = self._bounded("hits", hits, _FEWER_HITS)
             return {"commit": snapshot.commit, **rows, "warnings": [] if rows["truncated"] else result.warnings}
 
@@ -180,6 +207,7 @@ class _Tools:
 
         Each is a commit, generation number, time or checkpoint of `branch`, or else a branch's name, for its head.
         `new` defaults to the head of `branch`, and `old` to the commit at which the branch of `new` was created.
+        Where keys are generated numbers, `caption` names the row, and `id` is its elementId().
         """
         branch = branch or self._branch
         old, new = (None if place is None else str(place) for place in (old, new))
@@ -197,8 +225,8 @@ class _Tools:
         if types["truncated"] or total > _DIFF_ROWS:
             return {"note": f"{total} rows differ, and at most {_DIFF_ROWS} can be listed: query both states",
                     **types, "changes": [], "truncated": True}
-        changes = ({"change": each.change, "type": each.type, **each.name, "before": each.before, "after": each.after}
-                   for each in self._graph.diff(old, new, branch=branch))
+        (older, at), (newer, to) = (self._graph._place_or_branch(branch, place) for place in (old, new))
+        changes = self._graph._run("snapshot_diff", branch=older, at=at, to_branch=newer, to=to, captions=True).lines
         return {**types, **self._bounded("changes", changes, "the counts are complete; query both states for the rest",
                                          len(_text(types).encode()))}
 

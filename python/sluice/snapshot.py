@@ -131,8 +131,13 @@ class Snapshot:
                 f"{', closed' if self._is_closed() else ''}>")
 
     def _summary(self, title: str) -> Preview:
-        """The types, each with its rows and properties."""
+        """The types, or the labels of an open graph, each with its rows and properties."""
         schema, rows = self.schema(), []
+        if schema.get("open"):
+            for each in self._run("describe", by="label").lines:
+                kind = ", ".join(map(" -> ".join, each["between"])) or "node"
+                rows.append((each["label"], kind, each["rows"], ", ".join(each["properties"])))
+            return Preview(("label", "kind", "rows", "properties"), rows, len(rows), title)
         for name, declared in {**schema.get("nodes", {}), **schema.get("edges", {})}.items():
             kind = f"{declared.get('from')} -> {declared.get('to')}" if name in schema.get("edges", {}) else "node"
             rows.append((name, kind, self.count(name), ", ".join(declared.get("properties", ()))))

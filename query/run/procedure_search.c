@@ -20,6 +20,7 @@ typedef struct found_row {
 typedef struct call_state {
     qy_context cx;
     st_search_request request;
+    st_source *source;
     st_collection collection;
     qy_value elements; /* the option `keys`, if it is a list of them */
     pf_buffer json;
@@ -86,11 +87,10 @@ static sluice_status add_writes(call_state *call, const qy_table *table, st_sear
         pending = changes_answer(table, table->pending.items[i], call->request.where != NULL);
     if (!pending)
         return SLUICE_OK;
-    if (call->request.where || call->request.keys || part->places) {
-        sluice_status status =
-            qy_fail(err, QY_UNSUPPORTED, "UncommittedWrites",
-                    "a search with `where` or `keys` cannot see the uncommitted changes to %s", call->collection.name);
-        pf_hint(err, "search before writing, or commit first");
+    if (call->request.where || call->request.keys || part->places || (call->source && call->source->alias)) {
+        sluice_status status = qy_fail(err, QY_UNSUPPORTED, "UncommittedWrites",
+                                       "this search cannot see the uncommitted changes to %s", call->collection.name);
+        pf_hint(err, "search before writing, commit first, or search a label without `where` and `keys`");
         return status;
     }
     PF_TRY(st_row_set_new(&part->replaced, err));
@@ -106,8 +106,8 @@ static sluice_status add_part(call_state *call, const st_type_def *type, const s
     sluice_error *err = call->cx.err;
     qy_table *table = NULL;
     PF_TRY(qy_table_for(call->cx.graph, type->table, &table, err));
-    const bool is_new =
-        !table->stored || st_scope_extent(rule ? &rule->scope : &call->collection.scope, table->stored) == ST_NO_ROWS;
+    const bool is_new = !table->stored || (rule ? st_rule_extent(rule, table->stored) == ST_NO_ROWS
+                                                : !st_source_part(call->source, type->table));
     PF_TRY(PF_ARRAY_PUSH(&call->collection.parts, err,
                          (st_search_part){is_new ? type : table->stored, is_new, .rule = rule}));
     st_search_part *part = &call->collection.parts.items[call->collection.parts.count - 1];
@@ -301,14 +301,28 @@ static sluice_status take_option(call_state *call, const char *name, qy_value va
 
 /* ---- the procedures ---- */
 
+static sluice_status add_source(call_state *call)
+{
+    const st_schema *schema = call->cx.graph->schema;
+    char warning[ST_WARNING_BYTES] = "";
+    if (!*call->cx.graph->caller.warning)
+        PF_TRY(st_source_label_warning(call->source, warning, call->cx.err));
+    PF_TRY(warn(call, warning));
+    if (call->source->type || call->source->alias)
+        return add_part(call, call->source->parts[0].type, NULL);
+    for (uint32_t i = 0; i < schema->type_count; i++)
+        if (st_scope_extent(&call->source->scope, &schema->types[i]) != ST_NO_ROWS)
+            PF_TRY(add_part(call, &schema->types[i], NULL));
+    return SLUICE_OK;
+}
+
 static sluice_status search_type(call_state *call, const qy_value *arguments)
 {
     qy_graph *graph = call->cx.graph;
-    const st_type_def *type = NULL;
     const char *name = NULL;
     PF_TRY(take_string(call, "the type", arguments[0], &name));
-    PF_TRY(st_snapshot_type(graph->snapshot, name, &type, call->cx.err));
-    call->collection = (st_collection){name, .scope = {.edges = type->edge, .type = type->name}};
+    PF_TRY(st_source_open(graph->snapshot, name, ST_WANT_ANY, &call->source, call->cx.err));
+    call->collection = (st_collection){name, call->source->scope, .source = call->source};
     call->request.limit = ST_SEARCH_LIMIT;
     for (uint32_t i = 0; arguments[1].kind == QY_MAP && i < arguments[1].length; i++) {
         PF_TRY(take_string(call, "an option's name", arguments[1].entries[i].key, &name));
@@ -316,7 +330,7 @@ static sluice_status search_type(call_state *call, const qy_value *arguments)
     }
     if (call->request.where)
         PF_TRY(take_parameters(call));
-    PF_TRY(add_part(call, type, NULL));
+    PF_TRY(add_source(call));
     return search_collection(call);
 }
 
@@ -401,6 +415,7 @@ static sluice_status call_search(const qy_procedure *self, qy_graph *graph, cons
         status = make_rows(&call, self->output_count, rows);
     qy_context_free(&call.cx);
     st_collection_free(&call.collection);
+    st_source_close(call.source);
     pf_buffer_free(&call.json);
     free((void *)call.rules.items);
     free(call.found.items);
@@ -409,8 +424,9 @@ static sluice_status call_search(const qy_procedure *self, qy_graph *graph, cons
 
 static const qy_procedure procedures[] = {
     {"sluice.search", type_inputs, outputs, 2, 3, .call = call_search,
-     .description = "Ranks the nodes or relationships of a type by text, a vector or both, with the options of the "
-                    "command `search` except `columns`.",
+     .description =
+         "Ranks the nodes or relationships of a type or label by text, a vector or both, with the options of the "
+         "command `search` except `columns`.",
      .example = "CALL sluice.search('Film', {text: 'houses', limit: 3}) YIELD node, score RETURN node.title, score"},
     {"db.index.fulltext.queryNodes", text_inputs, node_outputs, 2, 2, .call = call_search,
      .description = "Returns all nodes that match the words in a text index, with the best BM25 score first.",

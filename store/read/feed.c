@@ -227,7 +227,7 @@ static sluice_status tell(telling *what, st_feed_kind kind, bool row, sluice_err
         cursor.told = what->events;
     st_cursor_text(&cursor, text);
     st_feed_event event = {.kind = kind,
-                           .type = row ? what->text.type->name : NULL,
+                           .type = row ? what->text.type_name : NULL,
                            .name = what->text.name.length > 0 ? (const char *)what->text.name.data : NULL,
                            .before = what->text.before.length > 0 ? (const char *)what->text.before.data : NULL,
                            .after = what->text.after.length > 0 ? (const char *)what->text.after.data : NULL,

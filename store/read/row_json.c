@@ -1,5 +1,6 @@
 /* See row_json.h. */
 #include "store/read/row_json.h"
+#include "store/read/element_text.h"
 #include "store/read/key_text.h"
 #include "store/schema/renames.h"
 #include "store/state/layout.h"
@@ -86,6 +87,8 @@ sluice_status st_row_change_name(const st_type_def *type, const st_row_change *c
     }
     if (change->key_count > ends)
         PF_TRY(put_part(json, "key", change, ends, change->key_count - ends, err));
+    if (type->shared)
+        st_json_named_text(json, "stored_in", type->name);
     if (change->row_id > 0) {
         st_json_name(json, "_row_id");
         st_json_unsigned(json, change->row_id);
@@ -182,6 +185,7 @@ sluice_status st_change_text_put(st_change_text *text, st_snapshot *from, st_sna
 {
     st_change_text_clear(text);
     PF_TRY(put_name(text, change, err));
+    PF_TRY(st_change_type_name(from, to, text->type, change, text->type_name, err));
     if (change->kind != ST_INSERTED)
         PF_TRY(st_row_json_read(&text->older, from, &change->from, err));
     if (change->kind != ST_DELETED)

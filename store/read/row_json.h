@@ -28,7 +28,7 @@ sluice_status st_row_json_value(const st_row_json *row, uint32_t column, const c
 sluice_status st_row_json_put(const st_row_json *row, bool row_id, st_json *json, sluice_error *err);
 
 /* The members that say which row changed: "key"; of edges "from", "to" and their own key; "_row_id" where that is what
- * it is known by. */
+ * it is known by; "stored_in" with the name of a shared type. */
 sluice_status st_row_change_name(const st_type_def *type, const st_row_change *change, st_json *json,
                                  sluice_error *err);
 
@@ -36,6 +36,7 @@ sluice_status st_row_change_name(const st_type_def *type, const st_row_change *c
 
 typedef struct st_change_text { /* of one table between two snapshots; all texts end with a zero byte */
     const st_type_def *type;    /* as the newer has it, else the older; NULL: neither has */
+    char type_name[256];        /* of the last change: st_change_type_name */
     st_row_json older, newer;
     pf_buffer name;          /* members: st_row_change_name */
     pf_buffer before, after; /* objects; empty: none. Of an update the properties that changed */

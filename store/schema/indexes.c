@@ -174,16 +174,6 @@ void st_index_take_labels(const st_type_def *type, st_index_def *def, const st_t
         memcpy(def->labels, first, strlen(first) + 1);
 }
 
-bool st_index_reaches(const st_type_def *type, const st_index_def *def, const st_type_def *other)
-{
-    const char *label = st_index_label(type, def, 0);
-    if (!label || type->edge != other->edge)
-        return type->table == other->table;
-    for (uint32_t i = 1; label && !st_type_may_have_label(other, label); i++)
-        label = st_index_label(type, def, i);
-    return label != NULL;
-}
-
 bool st_index_same(const st_type_def *a, const st_index_def *one, const st_type_def *b, const st_index_def *two)
 {
     if (!one || !two)

@@ -55,8 +55,6 @@ sluice_status st_index_add_label(st_index_def *def, const char *label, size_t le
 /* Gives `def` the labels that `source` has in `owner`, but leaves them out if they only repeat the label of `type`. */
 void st_index_take_labels(const st_type_def *type, st_index_def *def, const st_type_def *owner,
                           const st_index_def *source);
-/* Can a row of `other` have a label of this index of `type`? */
-bool st_index_reaches(const st_type_def *type, const st_index_def *def, const st_type_def *other);
 
 const st_index_def *st_type_find_index(const st_type_def *type, const char *name);    /* NULL when absent */
 const st_index_def *st_type_sorted_index(const st_type_def *type, uint32_t property); /* NULL when absent */

@@ -179,7 +179,6 @@ sluice_status st_searcher_close(st_searcher *searcher, st_index_file *file, slui
 
 void st_searcher_free(st_searcher *searcher)
 {
-    st_filter_free(searcher->filter);
     st_row_set_free(searcher->places);
     st_row_set_free(searcher->outside);
     st_row_set_free(searcher->loose);

@@ -43,7 +43,7 @@ typedef struct st_searcher { /* of one part */
     const st_search_request *request;
     st_table_reader *reader; /* NULL for a new type */
     const st_table_list *list;
-    st_filter *filter;
+    const st_filter *filter;
     st_row_set *places;      /* NULL: no restriction */
     st_row_set *outside;     /* the places of rows that are not in the collection; NULL: none */
     PF_ARRAY(uint64_t) bits; /* of the fragment that was selected last */

@@ -3,7 +3,7 @@
  */
 #include "store/read/key_text.h"
 #include "store/read/reader.h"
-#include "store/read/selection.h"
+#include "store/read/rule_values.h"
 #include "store/search/ranking.h"
 
 #define FUSION_CONSTANT 60.0 /* of reciprocal rank fusion */
@@ -12,14 +12,12 @@
 
 /* ---- keys ---- */
 
-static sluice_status add_key(st_searcher *searcher, const st_node *node, pf_buffer *text, sluice_error *err)
+static sluice_status add_key(st_searcher *searcher, const pf_buffer *text, sluice_error *err)
 {
     st_key_values key;
     uint64_t position = 0;
     uint32_t fragment = 0;
     bool found = false;
-    text->length = 0;
-    PF_TRY(st_node_write(node, ST_JSON_VALUE_DEPTH, text, err));
     sluice_status status = st_key_parse_json(searcher->type, (const char *)text->data, text->length, &key, err);
     if (status == SLUICE_OK)
         status = st_table_find_key(searcher->reader, key.columns, key.count, 0, &found, &fragment, &position, err);
@@ -28,13 +26,29 @@ static sluice_status add_key(st_searcher *searcher, const st_node *node, pf_buff
     return found ? st_row_set_add(searcher->places, (uint64_t)fragment << 32 | position, err) : SLUICE_OK;
 }
 
-static sluice_status add_keys(st_searcher *searcher, const char *keys, sluice_error *err)
+static sluice_status add_node(const st_search_run *run, const st_node *name, pf_buffer *text, sluice_error *err)
+{
+    const st_source *source = run->collection->source;
+    st_element node;
+    text->length = 0;
+    PF_TRY(st_node_write(name, ST_JSON_VALUE_DEPTH, text, err));
+    if (source->type && !run->schema->open && name->kind != ST_NODE_OBJECT)
+        return add_key(run->searchers, text, err);
+    PF_TRY(st_node_find(&(st_naming){source->snapshot, &source->scope, .json = true}, (const char *)text->data,
+                        text->length, &node, err));
+    for (st_searcher *each = run->searchers; node.reader && each < run->end; each++)
+        if (each->reader == node.reader)
+            return st_row_set_add(each->places, node.place, err);
+    return SLUICE_OK;
+}
+
+static sluice_status add_keys(const st_search_run *run, const char *keys, sluice_error *err)
 {
     const char *problem = NULL;
     st_tree *tree = NULL;
     pf_buffer text = {0};
     uint64_t line = 0;
-    if (searcher->type->edge) {
+    if (run->collection->scope.edges) {
         pf_fail(err, SLUICE_USAGE, "--keys selects nodes, but the type is an edge type");
         pf_hint(err, "select edges by their endpoints with --where");
         return SLUICE_USAGE;
@@ -44,7 +58,7 @@ static sluice_status add_keys(st_searcher *searcher, const char *keys, sluice_er
         status = pf_fail(err, SLUICE_USAGE, "--keys must be a JSON array, such as [1, 2] or [\"a\", \"b\"]");
     for (const st_node *key = status == SLUICE_OK ? st_tree_root(tree)->first : NULL; key && status == SLUICE_OK;
          key = key->next)
-        status = add_key(searcher, key, &text, err);
+        status = add_node(run, key, &text, err);
     pf_buffer_free(&text);
     st_tree_free(tree);
     return status;
@@ -65,27 +79,48 @@ static sluice_status copy_set(const st_row_set *set, st_row_set **ret_copy, slui
     return st_row_set_add_set(*ret_copy, set, err);
 }
 
-static sluice_status open_part(st_searcher *searcher, sluice_error *err)
+static sluice_status match_alias(st_searcher *searcher, st_source *source, sluice_error *err)
+{
+    const st_table_list *list = searcher->list;
+    for (uint32_t i = 0; i < list->count; i++) {
+        PF_TRY(st_watch_step(searcher->request->watch, list->fragments[i].fragment.rows, err));
+        for (uint64_t at = 0; at < list->fragments[i].fragment.rows; at++) {
+            bool belongs = true;
+            if (!list->dead[i] || !st_row_set_contains(list->dead[i], at))
+                PF_TRY(st_source_has_row(source, searcher->type, ST_PLACE(i, at), &belongs, err));
+            if (!belongs)
+                PF_TRY(st_add_place(&searcher->outside, ST_PLACE(i, at), err));
+        }
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status open_part(st_searcher *searcher, st_source *source, st_where *where, sluice_error *err)
 {
     const st_search_request *request = searcher->request;
     const st_type_def *type = searcher->type;
     PF_TRY(st_table_reader_get(searcher->snapshot, type->table, &searcher->reader, err));
     searcher->list = st_table_reader_list(searcher->reader);
-    if (request->where)
-        PF_TRY(st_filter_open(searcher->snapshot, type, request->where,
-                              request->parameters ? request->parameters : "{}", &searcher->filter, err));
+    if (where)
+        PF_TRY(st_source_filter(source, where, st_source_part(source, type->table), &searcher->filter, err));
     PF_TRY(copy_set(searcher->part->replaced, &searcher->outside, err));
-    if (st_scope_extent(searcher->scope, type) == ST_SOME_ROWS)
+    if (source && source->alias)
+        PF_TRY(match_alias(searcher, source, err));
+    else if (st_scope_extent(searcher->scope, type) == ST_SOME_ROWS)
         PF_TRY(st_searcher_collect(searcher, (uint32_t)st_label_column(type) - (type->edge ? 2 : 0), is_outside,
                                    &searcher->outside, err));
-    PF_TRY(request->keys ? st_row_set_new(&searcher->places, err)
-                         : copy_set(searcher->part->places, &searcher->places, err));
-    return request->keys ? add_keys(searcher, request->keys, err) : SLUICE_OK;
+    return request->keys ? st_row_set_new(&searcher->places, err)
+                         : copy_set(searcher->part->places, &searcher->places, err);
 }
 
 static sluice_status open_parts(st_search_run *run, st_snapshot *snapshot, sluice_error *err)
 {
     static const st_table_list no_fragments;
+    const st_search_request *request = run->request;
+    st_where *where = NULL;
+    if (request->where)
+        PF_TRY(st_source_where(run->collection->source, request->where,
+                               request->parameters ? request->parameters : "{}", &where, err));
     PF_TRY(PF_NEW(run->searchers, run->collection->parts.count, err));
     run->end = run->searchers;
     for (uint32_t i = 0; i < run->collection->parts.count; i++) {
@@ -99,9 +134,9 @@ static sluice_status open_parts(st_search_run *run, st_snapshot *snapshot, sluic
                                     .request = run->request,
                                     .list = &no_fragments};
         if (!part->is_new)
-            PF_TRY(open_part(&run->searchers[i], err));
+            PF_TRY(open_part(&run->searchers[i], run->collection->source, where, err));
     }
-    return SLUICE_OK;
+    return request->keys ? add_keys(run, request->keys, err) : SLUICE_OK;
 }
 
 void st_collection_free(st_collection *collection)
@@ -184,7 +219,7 @@ sluice_status st_search(st_snapshot *snapshot, const st_collection *collection, 
         if (half->query)
             PF_GOTO(status, done, rank_half(&run, half, err));
     }
-    const st_hits *only = &run.halves[!request->text].ranking.hits;
+    const st_hits *only = &run.halves[request->text ? 0 : 1].ranking.hits;
     status = hybrid ? fuse(run.halves, hits, err) : PF_ARRAY_EXTEND(hits, only->items, only->count, err);
     if (hits->count > request->limit)
         hits->count = request->limit;

@@ -9,7 +9,7 @@
 #define STORE_SEARCH_SEARCH_H
 
 #include "platform/array.h"
-#include "store/read/snapshot.h"
+#include "store/read/source.h"
 #include "store/read/watch.h"
 #include "store/schema/rules.h"
 
@@ -32,6 +32,7 @@ typedef struct st_search_part { /* one type's share of a collection; all but `ty
 typedef struct st_collection { /* the rows that are ranked together, and from which BM25 takes its statistics */
     const char *name;          /* for messages */
     st_scope scope;            /* if it names a type, that is the only part */
+    st_source *source; /* borrowed, with that scope; NULL for a search by rule, which has no `where` or `keys` */
     PF_ARRAY(st_search_part) parts;
 } st_collection;
 void st_collection_free(st_collection *collection); /* with its parts' sets and builders; it is then empty */
@@ -52,8 +53,8 @@ typedef struct st_search_request {
     const st_rule *rule; /* instead of those four */
     st_skipped *skipped;
     /* Which rows may be hits. They do not change any score. */
-    const char *where, *parameters; /* as for st_filter_open, but an unbound $name is an error */
-    const char *keys;               /* a JSON array of keys of nodes; unknown ones are skipped */
+    const char *where, *parameters; /* as for st_source_where, but an unbound $name is an error */
+    const char *keys;               /* a JSON array of keys or unique values of nodes; unknown ones are skipped */
     uint64_t limit;
     st_watch watch;
 } st_search_request;

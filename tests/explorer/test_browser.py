@@ -339,13 +339,25 @@ class Page(ExplorerTest):
         page.settle()
         self.assertEqual(page.texts("#title, #loading, #load-error"), ["G"])
         self.assertEqual([self.search(text) for text in ("needle", "wides", "404")], [["b"], [str(WIDE)], []])
-        for name, drawn in (("T", [["a", "b"], []]), ("P_S_U", [[str(WIDE), "42"], ["S"]]), ("P\n", [["42"], []])):
+        for name, drawn in (
+            ("T", [["a"], []]),
+            ("(no label)", [["b"], []]),
+            ("S", [[str(WIDE), "42", "x"], ["S", "S"]]),
+            ("P\n", [["42", "x"], []]),
+        ):
             page.click("#types button", name)
             self.assertEqual(self.drawn(), drawn)
         page.click("#types button", "U\n")
         page.click_drawn(f"U:{WIDE}")
         self.assertEqual(self.drawn(), [[str(WIDE), "42"], ["S"]])
         self.assertIn(f"code\n{DECIMAL}\nid\n{WIDE}", page.text("#details"))
+        self.command("branch", "create", "G", "agent")
+        for value in (1, 2):
+            self.command("query", "G", f"MATCH (n {{name: 'b'}}) SET n.code = {value}", "--branch", "agent")
+        page.click("#refresh")
+        page.choose("#branch", "agent")
+        page.click("#tab-changes")
+        self.assertEqual(self.rows("#difference")[1], ["update", "T", '({name: "b"})', '\ncode: "Needle" → 2'])
         self.stop(process)
 
     def test_the_page_of_a_host(self):

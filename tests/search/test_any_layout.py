@@ -18,6 +18,7 @@ RANKS = " YIELD node, score RETURN node.id, score ORDER BY node.id"
 SEARCHES = (
     "CALL db.index.fulltext.queryNodes('my words', 'wing tail')" + RANKS,
     "CALL db.index.fulltext.queryNodes('my words', '\"wing tip\" tail')" + RANKS,
+    "CALL sluice.search(':Doc', {text: 'wing', on: ['t', '_u']})" + RANKS,
     "CALL db.index.vector.queryNodes('near', 3, [1, 0.1])" + RANKS,
     "CALL db.index.fulltext.queryRelationships('why', 'wing') YIELD relationship AS r, score RETURN r.t, score",
 )
@@ -34,7 +35,8 @@ WRITES = (
 )
 RELABEL = "MATCH (a {id: 5}), (b {id: 7}) SET a:Doc REMOVE b:Doc"
 # The same words and vectors, all in the columns of one type.
-PLAIN = """CREATE (a:Doc {id: 1, t: ['wing tip'], v: [1.0, 0.3]}), (:Doc {id: 2, t: ['wing', 'tip tail'], v: [1.0, 0.0]}),
+PLAIN = """CREATE
+    (a:Doc {id: 1, t: ['wing tip'], v: [1.0, 0.3]}), (:Doc {id: 2, t: ['wing', 'tip tail'], v: [1.0, 0.0]}),
     (:Doc {id: 3, t: ['tail']}), (:Doc {id: 4, t: ['wing', 'tip'], v: [1.0, 0.5]}), (:Doc {id: 5, t: ['a wing tip']}),
     (:Doc {id: 6, v: [0.0, 1.0]}), (a)-[:R {t: 'wing'}]->(a), (a)-[:R {t: 'a wing'}]->(a)"""
 
@@ -52,15 +54,30 @@ class AnyLayout(unittest.TestCase):
 
     def test_order_of_writes_and_shared_types(self) -> None:
         want = self.answers(self.create(*INDEXES, PLAIN))
-        self.assertEqual([len(rows) for rows in want], [5, 2, 3, 2])
+        self.assertEqual([len(rows) for rows in want], [5, 2, 4, 3, 2])
         for first, budget in enumerate(("64", "64", "2", "0")):
             with self.subTest(first), mock.patch.dict(os.environ, SLUICE_TEST_OWN_TYPES=budget):
                 graph = self.create(*WRITES[first:], *INDEXES, *WRITES[:first], RELABEL)
                 self.assertEqual(self.answers(graph), want)
+                with self.assertWarnsRegex(Warning, "skipped values of :Doc.t"):
+                    hits = graph.search(":Doc", "wing tail", where="id > 1", columns=["id"]).sort_by("id")
+                self.assertEqual([tuple(row.values()) for row in hits.to_pylist()], want[0][1:])
+                self.assertEqual(graph.search("R", "wing")["t"].to_pylist(), ["wing", "a wing"])
+
+    def test_names_of_types_and_unique_values(self) -> None:
+        unique = "CREATE CONSTRAINT FOR (p:P) REQUIRE p.name IS UNIQUE"
+        for budget in ("0", "64"):
+            with mock.patch.dict(os.environ, SLUICE_TEST_OWN_TYPES=budget):
+                graph = self.create("CREATE (:P {name: 'A x'}), (:P:Q {name: 'B x'}), (:P:Q:R {name: 'C x'})", unique)
+            self.assertEqual(graph.search("P_Q", "x", on="name")["name"].to_pylist(), ["B x"])
+            hits = graph.search(":P", "x", on="name", keys=["A x", {"name": "C x"}, "absent"])
+            self.assertEqual(sorted(hits["name"].to_pylist()), ["A x", "C x"])
+            self.assertEqual(graph.describe(":Q")[":Q"]["rows"], 2)
+        self.assertIn(":P", graph.query("CALL sluice.search('P', {text: 'x', on: 'name'})").warnings[0])
 
     def test_uncommitted_writes(self) -> None:
         want = self.answers(self.create(*INDEXES, PLAIN))
-        graph = self.create(*INDEXES, *WRITES[:2], "MATCH (n {id: 1}) SET n.t = 'tail' CREATE (:Doc {id: 9, t: 'wing'})")
+        graph = self.create(*INDEXES, *WRITES[:2], "MATCH (n {id: 1}) SET n.t = 'tail' CREATE (:Doc {id: 9, t: 'a'})")
         with graph.transaction() as transaction:
             for statement in (*WRITES[2:], RELABEL, "MATCH (n {id: 1}), (m {id: 9}) SET n.t = 'wing tip' DELETE m"):
                 transaction.query(statement)

@@ -53,6 +53,20 @@ class McpCalls(ApiTest):
         self.assertEqual(len(call(server, "diff", old="main", new="agent")["changes"]), 4)
         self.assertIn("give `old`", call(server, "diff"))
 
+    def test_an_open_graph_is_shown_by_labels(self) -> None:
+        graph = self.enterContext(sluice.Graph.create(self.path("O")))
+        graph.query("CREATE VECTOR INDEX FOR (p:P) ON p.v")
+        server = sluice.mcp.server(graph, write="agent")
+        call(server, "write", statement="CREATE (:P {name: 'A', v: [1.0, 0.1]})-[:R]->(:P:Q {name: 'B', v: [0, 1]})")
+        self.assertEqual({each["label"]: each["rows"] for each in call(server, "schema")["labels"]},
+                         {"P": 2, "Q": 1, "R": 1})
+        self.assertEqual(call(server, "schema", type="R")["labels"][0]["between"], [["P", "P"], ["P", "Q"]])
+        self.assertEqual([each["properties"] for each in call(server, "search", type=":P", vector=[1, 0])["hits"]],
+                         [{"name": "A"}, {"name": "B"}])
+        self.assertEqual(call(server, "diff")["changes"][-1]["caption"], '(:P {name: "A"})-[:R]->(:P:Q {name: "B"})')
+        with graph.snapshot("agent") as snapshot:
+            self.assertIn("<td>R</td><td>P -&gt; P, P -&gt; Q</td>", snapshot._repr_html_() or "")
+
     def test_unknown_arguments_are_refused(self) -> None:
         server = sluice.mcp.server(self.graph, write="main")
         self.assertEqual([tool.input_schema["additionalProperties"] for tool in asyncio.run(server.list_tools())],

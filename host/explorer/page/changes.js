@@ -1,10 +1,10 @@
-// The changes view: how the commit that is shown differs from an earlier one, or from the head of another branch.
+// The changes view: how the commit that is shown differs from an earlier one, its fork, or another branch's head.
 
 import { cell } from "./details.js";
 import { button, counted, fill, find, make, number, table } from "./dom.js";
 import { titleOf } from "./places.js";
 import { Task } from "./tasks.js";
-import { asMap, literal, parse, shorten, show } from "./values.js";
+import { asMap, literal, parse, shorten, show, untag } from "./values.js";
 
 /**
  * @import {Api} from "./api.js"
@@ -15,13 +15,19 @@ import { asMap, literal, parse, shorten, show } from "./values.js";
 const PAGE = 200;
 const ROWS_MAX = 5000;
 
+/** A row's columns as properties. @param {unknown} row */
+function propertiesOf(row) {
+  const columns = [...asMap(row)].filter(([name]) => !["_id", "_label", "_extra", "_twins"].includes(name));
+  return new Map([...columns, ...asMap(untag(asMap(row).get("_extra")))]);
+}
+
 /** @param {Map<string, unknown>} change */
 function valuesOf(change) {
-  const [before, after] = [asMap(change.get("before")), asMap(change.get("after"))];
+  const [before, after] = [propertiesOf(change.get("before")), propertiesOf(change.get("after"))];
   const updated = change.get("change") === "update";
   const endpoints = change.has("from") ? ["from", "to"] : []; // the key's column shows them
   const names = [...new Set([...before.keys(), ...after.keys()])].filter(
-    (name) => updated || (!endpoints.includes(name) && (before.get(name) ?? after.get(name) ?? null) !== null),
+    (name) => !endpoints.includes(name) && literal(before.get(name)) !== literal(after.get(name)),
   );
   const text = (/** @type {unknown} */ value) => shorten(show(literal(value)), 120);
   const lines = names.map((name) =>
@@ -67,20 +73,22 @@ export class ChangesView {
     const others = branches.flatMap(({ branch, head }) =>
       head && branch !== place.branch ? [{ branch, at: head }] : [],
     );
+    const origin = branches.find(({ branch }) => branch === place.branch)?.from;
+    const fork = origin ? [{ branch: place.branch, at: String(origin.generation) }] : [];
     const kept = place === this.#place ? this.#menu.value : null;
     this.#place = place;
-    this.#bases = [...earlier.map(({ commit }) => ({ branch: place.branch, at: commit })), ...others];
+    this.#bases = [...fork, ...earlier.map(({ commit }) => ({ branch: place.branch, at: commit })), ...others];
     const options = [
+      ...fork.map(() => new Option("the fork of this branch", "fork")),
       ...earlier.map((commit) => new Option(`commit ${titleOf(commit)}`, commit.commit)),
       ...others.map(({ branch }) => new Option(`branch ${show(branch)}`, `branch ${branch}`)),
     ];
     const shown = commits[position];
     fill(find("shown", HTMLElement), shown ? `up to commit ${titleOf(shown)}, by ${show(shown.actor)}` : "");
     fill(this.#menu, ...options);
-    this.#menu.selectedIndex = Math.max(
-      0,
-      options.findIndex(({ value }) => value === kept),
-    );
+    const chosen = options.findIndex(({ value }) => value === kept);
+    const isHead = position === 0; // a branch is reviewed as a whole, and an earlier commit by itself
+    this.#menu.selectedIndex = chosen >= 0 ? chosen : isHead || earlier.length === 0 ? 0 : fork.length;
     this.#compare(PAGE);
   }
 
@@ -92,9 +100,10 @@ export class ChangesView {
       if (limit === PAGE)
         fill(this.#body, base ? null : make("p", "dim", "There is no earlier commit or other branch to compare with."));
       if (!base) return;
+      const request = { ...base, to_branch: branch, to: at, captions: true };
       const [counts, lines] = await Promise.all([
         this.#counts(base, signal),
-        this.#api.lines("snapshot_diff", { ...base, to_branch: branch, to: at }, { limit: limit + 1, signal }),
+        this.#api.lines("snapshot_diff", request, { limit: limit + 1, signal }),
       ]);
       const rows = lines.slice(0, limit).map((line) => this.#row(asMap(parse(line))));
       const more =
@@ -139,12 +148,13 @@ export class ChangesView {
     const kind = String(change.get("change"));
     const key = change.get("key") ?? change.get("_row_id");
     const ends = change.has("from") ? `${show(change.get("from"))} → ${show(change.get("to"))}` : "";
-    const id = `${change.get("type")}:${literal(key)}`;
-    const named = ends || kind === "delete" ? ends || show(key) : button("link", () => this.#open(id), show(key));
+    const id = String(change.get("id") ?? `${change.get("type")}:${literal(key)}`);
+    const title = change.has("caption") ? shorten(show(change.get("caption")), 240) : ends || show(key);
+    const named = ends || kind === "delete" ? title : button("link", () => this.#open(id), title);
     return [
       make("td", kind, kind),
       cell(change.get("type")),
-      make("td", "", named, ends && change.has("key") ? make("div", "dim", show(key)) : null),
+      make("td", "", named, ends && change.has("key") && !change.has("id") ? make("div", "dim", show(key)) : null),
       valuesOf(change),
     ];
   }

@@ -245,7 +245,7 @@ export class GraphView {
     this.#described = { id, list };
     showDetails(
       make("h2", "", entity.caption),
-      make("p", "dim", dot(this.#schema.styleOf(entity)), show(entity.type)),
+      make("p", "dim", dot(this.#schema.styleOf(entity)), this.#schema.kindOf(entity)),
       ...(ends ? [] : [make("h3", "", "Edges"), list]),
       ...memberList("Properties", entity.properties),
       ...memberList("Identity", identity),

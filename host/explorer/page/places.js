@@ -19,7 +19,7 @@ export function titleOf({ generation, time, message, kind }) {
 export class Places {
   /** @type {Commit[]} newest first */
   commits = [];
-  /** @type {{branch: string, head?: string}[]} */
+  /** @type {{branch: string, head?: string, from?: {generation: number} | null}[]} */
   branches = [];
   #api;
   #branch;

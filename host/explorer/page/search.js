@@ -2,7 +2,7 @@
 
 import { button, dot, fill, find, make, name } from "./dom.js";
 import * as statements from "./statements.js";
-import { asMap, entitiesOf, show } from "./values.js";
+import { asList, asMap, entitiesOf } from "./values.js";
 
 /**
  * @import {Api, Place} from "./api.js"
@@ -19,11 +19,13 @@ const PAGE = 15;
 function plan(schema, text, limit) {
   const types = schema.types.filter((type) => !type.edge);
   const keys = [JSON.stringify(text), ...(/^(-?\d+|\[.*\])$/.test(text) ? [text] : [])];
-  const indexes = types.flatMap((type) =>
-    [...asMap(type.definition.get("indexes"))]
-      .filter(([, index]) => asMap(index).get("kind") === "text" && /[\p{L}\p{N}]/u.test(text))
-      .map(([index]) => statements.ranked(type.name, index, text, limit)),
-  );
+  const indexes = schema.shown
+    .filter((type) => !type.edge && /[\p{L}\p{N}]/u.test(text))
+    .flatMap(({ name, stored, definition }) =>
+      [...asMap(definition.get("indexes")), ...asList(definition.get("rules")).map((r) => [asMap(r).get("name"), r])]
+        .filter(([, index]) => asMap(index).get("kind") === "text")
+        .map(([index]) => statements.ranked(stored ? name : `:${name}`, String(index), text, limit)),
+    );
   const byKey = statements.nodes(types.flatMap((type) => keys.map((key) => `${type.name}:${key}`)));
   return [byKey, ...indexes, statements.containing(text, limit)];
 }
@@ -50,7 +52,7 @@ export async function search({ api, schema, place, open, again }, text, signal, 
             () => open(node.id),
             dot(schema.styleOf(node)),
             name(node.caption),
-            make("span", "dim", show(node.type)),
+            make("span", "dim", schema.kindOf(node)),
           ),
         );
       }

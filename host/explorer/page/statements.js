@@ -15,10 +15,12 @@ export function sqlOf(text) {
 
 /**
  * Only the id names a row's type. Labels narrow the scan, unless single nodes have their own.
- * @param {{name: string, edge: boolean, labels: string[], properties: Map<string, string>}} type
+ * @param {{name: string, edge: boolean, labels: string[], properties: Map<string, string>, stored: boolean}} type
  */
-export function sample({ name, edge, labels, properties }) {
+export function sample({ name, edge, labels, properties, stored }) {
   const quoted = properties.has("_labels") ? "" : labels.map((label) => `:${quote(label)}`).join("");
+  if (!stored && edge) return `MATCH (a)-[r${quoted}]->(b) RETURN a, r, b LIMIT 25`;
+  if (!stored) return `MATCH (n${quoted}) ${quoted ? "" : "WHERE labels(n) = [] "}RETURN n LIMIT 25`;
   const typed = `STARTS WITH ${JSON.stringify(`${name}:`)}`;
   if (edge) return `MATCH (a)-[r${quoted}]->(b) WHERE elementId(r) ${typed} RETURN a, r, b LIMIT 25`;
   return `MATCH (n${quoted}) WHERE elementId(n) ${typed} RETURN n LIMIT 25`;
