@@ -226,7 +226,8 @@ static sluice_status declare_upserted_tuples(const upserted *rows, const wk_run_
 
     fresh.hashes = set->items;
     fresh.hash_count = set->total;
-    PF_TRY(ad_commit_read(write, CO_READ_UNIQUE_ABSENT, &all, err));
+    if (!type->uniques[position].lookup)
+        PF_TRY(ad_commit_read(write, CO_READ_UNIQUE_ABSENT, &all, err));
     if (ad_keys_count(&fresh) > 0)
         PF_TRY(ad_commit_change(write, AD_ADD, ad_keys_count(&fresh) > LISTED_MAX ? &all : &fresh, err));
     return ad_commit_change(write, AD_REMOVE, &old, err);

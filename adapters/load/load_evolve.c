@@ -8,12 +8,14 @@
  *   | adds a type        | has it, with that identity | the base's, loosened if the load `loosens`       |
  *   | adds a type        | has another of that name   | READ_SET_CHANGED                                 |
  *   | changes a property | has its type               | the property is added, made nullable or widened  |
+ *   | adds a label, rule | lacks it                   | it is added                                      |
  *
  * Nothing is dropped or narrowed. The rows are then parsed under the result, so a value that does not fit is a bad row.
  */
 #include "adapters/load/load_job.h"
 #include "store/format/json.h"
 #include "store/schema/grow.h"
+#include "store/schema/rules.h"
 #include "worker/ingest/widen.h"
 
 static bool has_same_identity(const st_schema *a, const st_type_def *one, const st_schema *b, const st_type_def *two)
@@ -51,9 +53,12 @@ static sluice_status loosen_type(const co_load_options *options, const st_type_d
         const bool nullable = property->nullable && (old < 0 || !before->properties[old].nullable);
         if (at >= 0)
             PF_TRY(wk_loosen(type, (uint32_t)at, retyped ? property->type : type->properties[at].type, nullable, err));
-        else if ((retyped || nullable) && !st_property_is_hidden(property))
+        else if ((retyped || nullable) && (property->nullable || !st_property_is_hidden(property)))
             PF_TRY(st_schema_add_property(schema, type->table, property->name, property->type, &(uint32_t){0}, err));
     }
+    for (uint32_t i = 0; !type->edge && i < wanted->other_labels.count; i++)
+        if (!before || !st_type_may_have_label(before, wanted->other_labels.names[i]))
+            PF_TRY(st_schema_allow_label(schema, type->table, wanted->other_labels.names[i], err));
     return SLUICE_OK;
 }
 
@@ -80,6 +85,18 @@ static sluice_status take_type(const co_load_options *options, const st_type_def
     return loosen_type(options, before, wanted, schema, &schema->types[type - schema->types], err);
 }
 
+static sluice_status take_head(const co_load_options *options, st_schema *schema, sluice_error *err)
+{
+    const st_schema *planned = options->evolved;
+
+    for (uint32_t i = 0; i < planned->shared_labels.count; i++)
+        PF_TRY(st_labels_add(&schema->shared_labels, planned->shared_labels.names[i], err));
+    for (uint32_t i = 0; i < planned->rule_count && planned->rules[i].listed; i++)
+        if (!st_rules_find(options->evolved_from, &planned->rules[i], NULL))
+            PF_TRY(st_rules_list(schema, &planned->rules[i], err));
+    return st_rules_imply(schema, err);
+}
+
 /* The loosened types and the added ones, as a schema file. Parsing it gives constants their widened types. */
 static sluice_status show(const co_load_options *options, const st_schema *loosened, pf_buffer *text, sluice_error *err)
 {
@@ -89,8 +106,7 @@ static sluice_status show(const co_load_options *options, const st_schema *loose
 
     st_json_begin(&json, text);
     st_json_object(&json);
-    if (loosened->open)
-        st_json_named_truth(&json, "open", SLUICE_TRUE);
+    st_schema_show_head(&json, loosened);
     for (int edges = 0; edges < 2; edges++) {
         st_json_name(&json, edges ? "edges" : "nodes");
         st_json_object(&json);
@@ -118,6 +134,7 @@ sluice_status load_evolve(const co_load_options *options, const st_schema *base,
     PF_TRY(st_schema_copy(base, &loosened, err));
     for (uint32_t i = 0; i < options->evolved->type_count; i++)
         PF_GOTO(status, done, take_type(options, &options->evolved->types[i], loosened, err));
+    PF_GOTO(status, done, take_head(options, loosened, err));
     PF_GOTO(status, done, show(options, loosened, &text, err));
     PF_GOTO(status, done, st_schema_parse((const char *)text.data, text.length, "the evolved schema", ret_schema, err));
     status = st_schema_evolve(base, *ret_schema, ret_steps, err);

@@ -194,7 +194,7 @@ sluice_status imp_take_growth(imp_job *job, const st_node *planned, sluice_error
 static void mark_typed_floats(const imp_job *job, const st_type_def *type, uint8_t *checks)
 {
     IMP_EACH (const imp_type, inferred, job->inference ? job->inference->types : NULL) {
-        if (strcmp(inferred->name, type->edge ? st_type_label(type, 0) : type->name) != 0)
+        if (strcmp(inferred->name, type->edge && !type->shared ? st_type_label(type, 0) : type->name) != 0)
             continue;
         IMP_EACH (const imp_property, property, inferred->properties) {
             const bool typed = property->type == (property->declared ? ST_LIST_OF(ST_FLOAT64) : ST_FLOAT64) &&
@@ -247,7 +247,8 @@ sluice_status imp_find_steps(imp_job *job, sluice_error *err)
 {
     st_evolution steps;
 
-    if (job->repeats || (!imp_evolves(job) && job->schema->type_count == job->base->type_count))
+    if (job->repeats || (!imp_evolves(job) && job->schema->type_count == job->base->type_count &&
+                         job->schema->shared_labels.count == job->base->shared_labels.count))
         return SLUICE_OK;
     PF_TRY(st_schema_evolve(job->base, job->schema, &steps, err));
     job->options.evolved = steps.count > 0 ? job->schema : NULL;

@@ -260,8 +260,7 @@ sluice_status imp_export_plan(imp_job *job, bool *ret_planned, sluice_error *err
         put_input(job, &json, schema, &job->tables[i], filled);
     st_json_array_end(&json);
     op_put_object(&json, "schema");
-    if (schema->open)
-        op_put_bool(&json, "open", true);
+    st_schema_show_head(&json, schema);
     for (int edges = 0; edges < 2; edges++) {
         op_put_object(&json, edges ? "edges" : "nodes");
         for (uint32_t i = 0; i < schema->type_count; i++)

@@ -3,7 +3,7 @@
  */
 #include "ops/import/infer.h"
 #include "platform/files/path.h"
-#include "store/schema/labels.h"
+#include "store/schema/rules.h"
 #include <inttypes.h>
 
 typedef enum option_kind { OPTION_BYTE, OPTION_FLAG, OPTION_TEXT, OPTION_COUNT } option_kind;
@@ -137,8 +137,9 @@ static sluice_status parse(imp_job *job, sluice_error *err)
 {
     static const member of_plan[] = {
         {"format", ST_NODE_STRING, false}, {"inputs", ST_NODE_ARRAY, true}, {"schema", ST_NODE_OBJECT, false}, {0}};
-    static const member of_schema[] = {
-        {"nodes", ST_NODE_OBJECT, false}, {"edges", ST_NODE_OBJECT, false}, {"open", ST_NODE_BOOL, false}, {0}};
+    static const member of_schema[] = {{"nodes", ST_NODE_OBJECT, false},        {"edges", ST_NODE_OBJECT, false},
+                                       {"open", ST_NODE_BOOL, false},           {"rules", ST_NODE_ARRAY, false},
+                                       {"shared_labels", ST_NODE_ARRAY, false}, {0}};
     static const member of_input[] = {{"file", ST_NODE_STRING, true},           {"options", ST_NODE_OBJECT, false},
                                       {"envelope", ST_NODE_BOOL, false},        {"as_text", ST_NODE_BOOL, false},
                                       {"skip_other_rows", ST_NODE_BOOL, false}, {"ignore", ST_NODE_ARRAY, false},
@@ -250,6 +251,56 @@ sluice_status imp_plan_inputs(imp_job *job, sluice_error *err)
 
 /* ---- schema and mappings ---- */
 
+static void put_head(st_json *json, const st_node *planned)
+{
+    IMP_EACH (const st_node, node, planned ? planned->first : NULL)
+        if (node->kind != ST_NODE_OBJECT) {
+            st_json_name(json, node->name);
+            op_put_node(json, node);
+        }
+}
+
+/* Like a type's own constraints, a rule comes only with a new type. So importing again does not restore a dropped one. */
+static bool brings_rule(const imp_job *job, const st_rule *rule)
+{
+    bool brings = job->base->type_count == 0;
+
+    if (st_rules_find(job->base, rule, NULL))
+        return false;
+    for (uint32_t i = 0; i < job->schema->type_count && !brings; i++)
+        brings = st_rule_extent(rule, &job->schema->types[i]) != ST_NO_ROWS &&
+                 !st_schema_find(job->base, job->schema->types[i].name);
+    return brings;
+}
+
+/* Adds the plan's rules and shared labels to those of the graph. */
+static sluice_status take_head(imp_job *job, const st_node *planned, sluice_error *err)
+{
+    st_schema *head = NULL;
+    sluice_status status;
+    st_json json;
+
+    if (!job->base || (!op_member(planned, "rules") && !op_member(planned, "shared_labels")))
+        return SLUICE_OK;
+    job->key.length = 0;
+    st_json_begin(&json, &job->key);
+    st_json_object(&json);
+    put_head(&json, planned);
+    op_put_json(&json, "nodes", "{}");
+    st_json_object_end(&json);
+    PF_TRY(st_json_end(&json, true, err));
+    PF_TRY(st_schema_parse((const char *)job->key.data, job->key.length, plan_name(job), &head, err));
+    for (uint32_t i = 0; i < head->shared_labels.count; i++)
+        PF_GOTO(status, done, st_labels_add(&job->schema->shared_labels, head->shared_labels.names[i], err));
+    for (uint32_t i = 0; i < head->rule_count; i++)
+        if (brings_rule(job, &head->rules[i]))
+            PF_GOTO(status, done, st_rules_list(job->schema, &head->rules[i], err));
+    status = st_rules_settle(job->schema, err);
+done:
+    st_schema_free(head);
+    return status;
+}
+
 /* The graph's types, and those of the plan that the graph lacks. */
 static sluice_status make_schema(imp_job *job, const st_node *planned, sluice_error *err)
 {
@@ -260,8 +311,10 @@ static sluice_status make_schema(imp_job *job, const st_node *planned, sluice_er
     job->schema_text.length = 0;
     st_json_begin(&json, &job->schema_text);
     st_json_object(&json);
-    if (job->base ? job->base->open : op_member_bool(planned, "open"))
-        op_put_bool(&json, "open", true);
+    if (known)
+        st_schema_show_head(&json, known);
+    else
+        put_head(&json, planned);
     for (int edges = 0; edges < 2; edges++) {
         op_put_object(&json, edges ? "edges" : "nodes");
         for (uint32_t i = 0; known && i < known->type_count; i++)
@@ -420,6 +473,7 @@ sluice_status imp_plan_bind(imp_job *job, sluice_error *err)
         PF_TRY(parse(job, err));
     const st_node *root = st_tree_root(job->tree);
     PF_TRY(make_schema(job, op_member(root, "schema"), err));
+    PF_TRY(take_head(job, op_member(root, "schema"), err));
     IMP_EACH (const st_node, entry, job->entries ? NULL : op_member_first(root, "inputs"))
         PF_TRY(bind_input(job, &job->tables[entry->position], entry, err));
     for (uint32_t i = 0; job->entries && i < job->table_count; i++)

@@ -4,6 +4,7 @@
 #include "store/state/init.h"
 #include "ops/import/import.h"
 #include "ops/write/inputs.h"
+#include "store/schema/rules.h"
 #include <string.h>
 
 #define OPEN_SCHEMA "{\"open\": true}"
@@ -69,10 +70,12 @@ static sluice_status run_init(op_call *call, sluice_error *err)
     pf_buffer storage = {0};
     pf_id id;
     sluice_status status = get_schema(call, &storage, &schema, err);
-    if (status == SLUICE_OK) {
-        schema->open |= op_given(call, "open");
-        status = st_graph_init(call->path, schema, modes[op_number(call, "mode")], &id, err);
+    if (status == SLUICE_OK && op_given(call, "open")) {
+        schema->open = true;
+        status = st_rules_settle(schema, err);
     }
+    if (status == SLUICE_OK)
+        status = st_graph_init(call->path, schema, modes[op_number(call, "mode")], &id, err);
     st_schema_free(schema);
     pf_buffer_free(&storage);
     PF_TRY(status);

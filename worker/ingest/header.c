@@ -509,7 +509,8 @@ static void check_missing(resolver *r, unsigned allow)
         if (i < first || r->mapping->present[i])
             continue;
         const st_property *property = &r->type->properties[i - first];
-        if (!(allow & (WK_MAP_PARTIAL | WK_MAP_KEY)) && st_property_is_hidden(property)) /* _id is generated */
+        if (!(allow & (WK_MAP_PARTIAL | WK_MAP_KEY)) &&
+            strcmp(property->name, ST_PROPERTY_ID) == 0) /* it is generated */
             continue;
         if (!property->nullable && !property->default_value.present && (!partial || is_of_key(r->type, i - first)))
             missing(r, property->name, NULL);

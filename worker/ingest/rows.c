@@ -92,7 +92,9 @@ static sluice_status make_groups(wk_rows *rows, sluice_error *err)
         PF_TRY(add_group(rows, &i, 1, 0, "a key", err));
     PF_TRY(add_group(rows, type->key, type->key_count, rows->ends, "a key", err));
     for (uint32_t i = 0; i < type->unique_count; i++)
-        PF_TRY(add_group(rows, type->uniques[i].properties, type->uniques[i].count, rows->ends, "a unique value", err));
+        if (!type->uniques[i].lookup)
+            PF_TRY(add_group(rows, type->uniques[i].properties, type->uniques[i].count, rows->ends, "a unique value",
+                             err));
     return SLUICE_OK;
 }
 
@@ -480,7 +482,7 @@ static sluice_status add_rest(wk_rows *rows, const wk_mapping *mapping, wk_fault
         const st_property *property = &rows->columns->type->properties[i - rows->ends];
         if (property->default_value.present)
             PF_TRY(add_default(rows, i, property, rows->columns->partial ? NULL : fault, err));
-        else if (!property->nullable && st_property_is_hidden(property))
+        else if (!property->nullable && st_property_is_hidden(property) && property->type == ST_INT64)
             PF_TRY(add_generated_id(rows, i, err));
         else
             PF_TRY(st_append_null(rows->builders[i], err));

@@ -55,7 +55,8 @@ static void add_probes_of(const st_schema *schema, const st_type_def *type, cons
         add_probe(probes, count, type->edge ? WK_RULE_IDENTITY : WK_RULE_KEY, type, NULL, plan, 0);
         break;
     case ST_RUN_UNIQUE:
-        add_probe(probes, count, WK_RULE_UNIQUE, type, NULL, plan, 0);
+        if (!st_type_find_unique(type, plan->unique)->lookup)
+            add_probe(probes, count, WK_RULE_UNIQUE, type, NULL, plan, 0);
         break;
     case ST_RUN_FROM:
     case ST_RUN_TO:

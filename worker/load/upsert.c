@@ -244,7 +244,8 @@ static sluice_status compare_tuple(wk_upsert *upsert, wk_upsert_output *out, uin
     if (same)
         return SLUICE_OK;
     change->tuples |= UINT64_C(1) << tuple;
-    if (unique->count < 2 || change->too_long != WK_UPSERT_NONE || st_key_has_null(new, unique->count, out->rows))
+    if (unique->lookup || unique->count < 2 || change->too_long != WK_UPSERT_NONE ||
+        st_key_has_null(new, unique->count, out->rows))
         return SLUICE_OK;
     /* The tuple may mix stored and staged values, whose combined length has not been checked yet. */
     upsert->scratch.length = 0;
