@@ -62,36 +62,25 @@ sluice_status sluice_snapshot_schema(sluice_snapshot *snapshot, char **ret_json,
     return status;
 }
 
-static sluice_status find_type(sluice_snapshot *snapshot, const char *name, const st_type_def **ret_type,
-                               sluice_error *err)
-{
-    PF_TRY(lib_need(name, "the type", err));
-    return st_snapshot_type(snapshot->snapshot, name, ret_type, err);
-}
-
 sluice_status sluice_count(sluice_snapshot *snapshot, const char *type, uint64_t *ret_rows, sluice_error *err)
 {
-    const st_type_def *def = NULL;
+    st_source *source = NULL;
     PF_TRY(lib_need(ret_rows, "ret_rows", err));
     *ret_rows = 0;
     LIB_ENTER_SNAPSHOT(snapshot, err);
-    PF_TRY(find_type(snapshot, type, &def, err));
-    return st_snapshot_count(snapshot->snapshot, def, ret_rows, err);
+    PF_TRY(lib_need(type, "the type", err));
+    PF_TRY(st_source_open(snapshot->snapshot, type, ST_WANT_ANY, &source, err));
+    const sluice_status status = st_source_count(source, ret_rows, err);
+    st_source_close(source);
+    return status;
 }
 
 /* ---- one node ---- */
 
-static sluice_status parse_key(const st_type_def *type, const char *text, st_key_values *ret_key, sluice_error *err)
-{
-    PF_TRY(lib_need(text, "the key", err));
-    return st_key_parse_json(type, text, strlen(text), ret_key, err);
-}
-
 sluice_status sluice_get(sluice_snapshot *snapshot, const char *type, const char *key_text, char **ret_json,
                          size_t *ret_length, sluice_error *err)
 {
-    const st_type_def *def = NULL;
-    st_key_values key = {0};
+    st_source *source = NULL;
     st_json json;
     pf_buffer text = {0};
     bool found = false;
@@ -101,11 +90,12 @@ sluice_status sluice_get(sluice_snapshot *snapshot, const char *type, const char
     if (ret_length)
         *ret_length = 0;
     LIB_ENTER_SNAPSHOT(snapshot, err);
-    PF_TRY(find_type(snapshot, type, &def, err));
-    PF_GOTO(status, done, parse_key(def, key_text, &key, err));
+    PF_TRY(lib_need(type, "the type", err));
+    PF_TRY(lib_need(key_text, "the key", err));
+    PF_TRY(st_source_open(snapshot->snapshot, type, ST_WANT_NODES, &source, err));
     st_json_begin(&json, &text);
     st_json_object(&json);
-    PF_GOTO(status, done, op_get_node(snapshot->snapshot, def, &key, &json, &found, NULL, err));
+    PF_GOTO(status, done, op_get_node(source, key_text, true, &json, &found, err));
     if (!found)
         goto done;
     st_json_object_end(&json);
@@ -113,7 +103,7 @@ sluice_status sluice_get(sluice_snapshot *snapshot, const char *type, const char
     status = lib_give(&text, ret_json, ret_length, err);
 done:
     pf_buffer_free(&text);
-    st_key_values_free(&key);
+    st_source_close(source);
     return status;
 }
 

@@ -118,6 +118,10 @@ typedef struct duck_decimal { uint8_t width, scale; duck_hugeint value; } duck_d
     X(void, table_function_supports_projection_pushdown, (void *, bool)) \
     X(int, register_table_function, (void *, void *)) \
     X(void, destroy_table_function, (void **)) \
+    X(void, add_replacement_scan, (void *, void (*)(void *, const char *, void *), void *, void (*)(void *))) \
+    X(void, replacement_scan_set_function_name, (void *, const char *)) \
+    X(void, replacement_scan_add_parameter, (void *, void *)) \
+    X(void, replacement_scan_set_error, (void *, const char *)) \
     X(void *, bind_get_extra_info, (void *)) \
     X(void *, bind_get_parameter, (void *, uint64_t)) \
     X(void *, bind_get_named_parameter, (void *, const char *)) \

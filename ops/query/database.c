@@ -1,10 +1,10 @@
 #include "ops/query/database.h"
+#include "ops/query/names.h"
 #include "ops/query/search_function.h"
 #include "ops/query/sql_text.h"
 #include "platform/array.h"
 #include "platform/process/memory.h"
 #include "platform/process/process.h"
-#include "store/read/filter.h"
 #include <stdio.h>
 #include <strings.h>
 
@@ -22,13 +22,11 @@ static void close_session(void *data)
 sluice_status sql_session_begin(op_call *call, uint64_t memory, bool shared, sql_session **ret_session,
                                 sluice_error *err)
 {
-    const st_view *view = st_snapshot_view(call->snapshot);
     st_kept *kept = st_graph_kept(call->graph, ST_KEPT_SQL);
     sql_session *session = shared ? kept->data : NULL;
     if (session)
         *kept = (st_kept){0}; /* a callback of this call may run SQL too */
-    if (session &&
-        (session->memory != memory || memcmp(&session->schema, &view->schema_identity, sizeof session->schema) != 0)) {
+    if (session && session->memory != memory) {
         close_session(session);
         session = NULL;
     }
@@ -39,16 +37,14 @@ sluice_status sql_session_begin(op_call *call, uint64_t memory, bool shared, sql
     *session = (sql_session){.call = call,
                              .db = db,
                              .lock = PTHREAD_MUTEX_INITIALIZER,
-                             .schema = view->schema_identity,
+
                              .memory = memory,
                              .shared = shared,
                              .ready_ns = pf_monotonic_ns()};
-    PF_TRY(PF_NEW(session->tables, view->schema->type_count, err));
-    session->table_count = view->schema->type_count;
     return db.database ? pf_duck_connect(&session->db, err) : SLUICE_OK;
 }
 
-sluice_status sql_session_open(sql_session *session, const char *allowed_path, bool views, sluice_error *err)
+sluice_status sql_session_open(sql_session *session, const char *allowed_path, sluice_error *err)
 {
     char spill[PF_SPILL_PATH] = "", settings[2 * PF_SPILL_PATH + 256];
     uint64_t memory = session->memory ? session->memory : pf_memory_available() / 2;
@@ -58,9 +54,7 @@ sluice_status sql_session_open(sql_session *session, const char *allowed_path, b
         pf_spill_directory(spill);
     PF_TRY(pf_duck_open(threads ? threads : 1, memory, spill, &session->db, err));
     PF_TRY(sql_add_tables(session, err));
-    PF_ASSERT(views || !session->shared); /* invariant 2 */
-    if (views)
-        PF_TRY(sql_add_views(session, err));
+    sql_add_names(session);
     PF_TRY(sql_add_traversals(session, err));
     PF_TRY(sql_add_search(session, err));
     (void)snprintf(settings, sizeof settings,
@@ -107,10 +101,7 @@ void sql_session_end(sql_session *session, const char *text)
         return;
     st_kept *kept = text ? st_graph_kept(session->call->graph, ST_KEPT_SQL) : NULL;
     pf_duck_disconnect(&session->db);
-    for (uint32_t i = 0; i < session->table_count; i++)
-        st_filter_free(session->tables[i].filter);
-    free(session->tables);
-    session->tables = NULL;
+    sql_close_tables(session);
     session->call = NULL;
     if (session->shared && kept && !kept->data && only_reads(text) &&
         pf_monotonic_ns() - session->ready_ns < LONG_CALL_NS)

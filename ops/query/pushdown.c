@@ -7,13 +7,12 @@
  * rejects the rows that an outer join would add in place of those that the filter removes.
  */
 #include "ops/query/pushdown.h"
+#include "ops/query/names.h"
 #include "ops/query/parameters.h"
 #include "ops/query/sql_text.h"
 #include "platform/array.h"
 #include "store/arrow/list.h"
 #include "store/read/filter_build.h"
-#include "store/read/selection.h"
-#include "store/read/skipping.h"
 #include "store/schema/scalar.h"
 #include <math.h>
 #include <stdio.h>
@@ -48,8 +47,8 @@ typedef struct span {
 
 typedef struct source { /* of a FROM clause */
     const token *table, *alias;
-    const st_type_def *type; /* NULL: a subquery, a function, or unknown */
-    st_column_spec *specs;
+    sql_table *use;        /* NULL: a subquery, a function, or unknown */
+    st_column_spec *specs; /* shallow copies, so that the sides of a self-join differ */
     uint32_t count;
 } source;
 
@@ -65,7 +64,9 @@ typedef struct condition {
 } condition;
 
 typedef struct reader {
-    const st_schema *schema;
+    sql_session *session;
+    sluice_error *err;
+    sluice_status opening; /* the first failure to open a table */
     const op_value *parameters;
     PF_ARRAY(token) tokens; /* the last is empty */
     pf_buffer value;
@@ -423,12 +424,15 @@ static st_condition *read_any(reader *r, span s, unsigned depth)
 
 /* ---- FROM clauses ---- */
 
-static const st_type_def *find_type(const reader *r, const token *name)
+static sql_table *find_table(reader *r, const token *name)
 {
-    for (uint32_t i = 0; i < r->schema->type_count; i++)
-        if (spells(name, r->schema->types[i].name))
-            return &r->schema->types[i];
-    return NULL;
+    const sql_token own = unquoted(name);
+    sql_table *table = NULL;
+    if (r->opening == SLUICE_OK && !memchr(own.text, '"', own.length))
+        r->opening = sql_find_table(r->session, own.text, own.length, &table, r->err);
+    if (r->opening == SLUICE_OK && table)
+        r->opening = sql_describe_table(r->session, table, r->err);
+    return r->opening == SLUICE_OK ? table : NULL;
 }
 
 static span until(const token *at, const char *words)
@@ -459,9 +463,14 @@ static const token *read_source(reader *r, const token *t)
         from->table = NULL;
         t = t->next;
     }
-    from->type = from->table ? find_type(r, from->table) : NULL;
-    return !from->type || succeeds(r, st_type_columns(r->schema, from->type, &from->specs, &from->count, NULL)) ? t
-                                                                                                                : NULL;
+    if (!from->table || !(from->use = find_table(r, from->table)))
+        return t;
+    from->count = from->use->source->count;
+    if (!succeeds(r, PF_NEW(from->specs, from->count, NULL)))
+        return NULL;
+    for (uint32_t i = 0; i < from->count; i++)
+        from->specs[i] = from->use->source->specs[i];
+    return t;
 }
 
 static bool read_from(reader *r, const token *t)
@@ -491,41 +500,41 @@ static bool read_from(reader *r, const token *t)
 }
 
 /* Adds each reference of the clause that has a filter to that of its type, as an alternative. */
-static void translate_from(reader *r, sql_table *tables, st_condition **filters)
+static void translate_from(reader *r)
 {
     for (r->scope = r->conditions; r->scope < r->conditions + r->condition_count; r->scope++)
         note_equalities(r, r->scope->text);
     for (r->target = r->sources; r->target < r->sources + r->source_count; r->target++) {
-        if (!r->target->type)
+        sql_table *table = r->target->use;
+        if (!table)
             continue;
-        const ptrdiff_t type = r->target->type - r->schema->types;
         st_condition *all = NULL;
-        if (!tables[type].filter && !succeeds(r, st_filter_new(&tables[type].filter, NULL)))
+        if (!table->filter && !succeeds(r, st_filter_new(&table->filter, NULL)))
             return;
-        r->filter = tables[type].filter;
+        r->filter = table->filter;
         r->comparisons = 0;
         for (r->scope = r->conditions; r->scope < r->conditions + r->condition_count; r->scope++)
             all = st_filter_and(r->filter, all, read_any(r, r->scope->text, 0));
         if (all)
-            filters[type] = tables[type].references++ > 0 ? st_filter_or(filters[type], all) : all;
+            table->condition = table->references++ > 0 ? st_filter_or(table->condition, all) : all;
         r->tokens.items[r->target->table - r->tokens.items].read = all != NULL;
     }
 }
 
 /* A WITH may give a type's name another meaning. */
-static void distrust_shadowed(const reader *r, sql_table *tables)
+static void distrust_shadowed(const reader *r)
 {
     bool with = false;
     for (const token *t = r->tokens.items; t->is.length > 0; t++) {
-        const st_type_def *type = with && !t->read && !is(t + 1, ".") ? find_type(r, t) : NULL;
+        for (sql_table *table = r->session->tables; table && with && !t->read && !is(t + 1, "."); table = table->next)
+            if (spells(t, table->source->name))
+                table->references = 0;
         with |= sql_token_in(t->is, "WITH");
-        if (type)
-            tables[type - r->schema->types].references = 0;
     }
 }
 
 /* The type T of `SELECT count(*) [AS name] FROM T`, for which DuckDB requests a column that it never reads; or NULL. */
-static const st_type_def *find_counted(const reader *r)
+static sql_table *find_counted(reader *r)
 {
     static const char *const words[] = {"SELECT", "count", "(", "*", ")"};
     const token *t = r->tokens.items;
@@ -533,46 +542,38 @@ static const st_type_def *find_counted(const reader *r)
         if (!is(t++, words[i]))
             return NULL;
     t += is(t, "AS") && is_name(t + 1) ? 2 : 0;
-    return is(t, "FROM") && is_name(t + 1) && is_end(t + 2, ";") ? find_type(r, t + 1) : NULL;
+    return is(t, "FROM") && is_name(t + 1) && is_end(t + 2, ";") ? find_table(r, t + 1) : NULL;
 }
 
-static void read_query(reader *r, sql_session *session, st_condition **filters)
+static void read_query(reader *r)
 {
-    const st_type_def *counted = find_counted(r);
+    sql_table *counted = find_counted(r);
     if (counted)
-        session->tables[counted - r->schema->types].counted = true;
+        counted->counted = true;
     for (const token *t = r->tokens.items; t->is.length > 0; t++) {
         if (!is(t, "FROM"))
             continue;
         r->source_count = r->condition_count = r->equal_count = 0;
         if (read_from(r, t + 1))
-            translate_from(r, session->tables, filters);
+            translate_from(r);
         for (uint32_t i = 0; i < r->source_count; i++)
-            st_type_columns_free(r->sources[i].specs, r->sources[i].count);
+            free(r->sources[i].specs);
     }
-    distrust_shadowed(r, session->tables);
-    for (uint32_t i = 0; i < r->schema->type_count && r->status == SLUICE_OK; i++) {
-        sql_table *table = &session->tables[i];
-        const st_type_def *type = &r->schema->types[i];
-        if (table->filter)
-            r->status = st_filter_finish(&table->filter, filters[i], NULL);
-        /* Without a lookup or skipped batches, DuckDB's own test is as fast. */
-        if (!table->filter ||
-            (st_filter_access(table->filter, type).by == ST_BY_SCAN && !st_filter_can_skip(table->filter, type)))
-            table->references = 0;
+    distrust_shadowed(r);
+    for (sql_table *table = r->session->tables; table && r->status == SLUICE_OK; table = table->next) {
+        if (table->filter && succeeds(r, st_filter_finish(&table->filter, table->condition, NULL)))
+            r->status = st_source_adopt(table->source, table->filter, &table->where, NULL);
+        table->filter = NULL;
     }
 }
 
 sluice_status sql_push_down(sql_session *session, const char *text, const op_value *parameters, sluice_error *err)
 {
-    reader r = {.schema = st_snapshot_view(session->call->snapshot)->schema, .parameters = parameters};
-    st_condition **filters = NULL;
-    PF_TRY(PF_NEW(filters, r.schema->type_count, err));
+    reader r = {.session = session, .err = err, .parameters = parameters};
     if (read_tokens(&r, text))
-        read_query(&r, session, filters);
-    free(filters);
+        read_query(&r);
     free(r.tokens.items);
     pf_buffer_free(&r.value);
     pf_buffer_free(&r.room.buffer);
-    return r.status == SLUICE_OK ? SLUICE_OK : pf_fail_memory(err);
+    return r.status == SLUICE_OK ? r.opening : pf_fail_memory(err);
 }

@@ -11,7 +11,7 @@
 
 #include "ops/query/session.h"
 
-/* Sets `filter`, `references` and `counted` in session->tables. Fails only without memory. */
+/* Sets `where`, `references` and `counted` in session->tables. */
 sluice_status sql_push_down(sql_session *session, const char *text, const op_value *parameters, sluice_error *err);
 
 #endif

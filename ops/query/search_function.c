@@ -4,6 +4,7 @@
  */
 #include "ops/query/search_function.h"
 #include "ops/names.h"
+#include "ops/query/names.h"
 #include "ops/read/search.h"
 #include "ops/table.h"
 
@@ -172,8 +173,12 @@ static sluice_status search(void *info, const bound_search *bound, sluice_error 
     duck.init_set_init_data(info, rows, free_rows);
     PF_TRY(make_call(bound, &call, err));
     PF_TRY(op_search_plan(&call, &rows->found, err));
-    if (rows->found.source->type)
-    bound->session->tables[rows->found.source->type - st_snapshot_view(call.snapshot)->schema->types].scanned = true;
+    sql_table *table = NULL;
+    if (rows->found.source->type) { /* for its warnings */
+        PF_TRY(sql_open_table(bound->session, rows->found.source->name, &table, err));
+        PF_TRY(sql_describe_table(bound->session, table, err));
+        table->scanned = true;
+    }
     return op_search_read(&call, &rows->found, err);
 }
 

@@ -6,7 +6,8 @@
  *   pushdown.c   conditions that become lookups
  *   sql_text.c   statements and conditions in the text
  *   parameters.c bound values
- *   tables.c     each type as a table
+ *   names.c      types and labels as tables
+ *   tables.c     reading them
  *   traversal.c  neighbors and path as table functions
  *
  * Table functions run on DuckDB's threads. The snapshot is single-threaded, so they hold `lock` whenever they use it.
@@ -18,29 +19,33 @@
 
 #include "ops/operation.h"
 #include "ops/query/vectors.h"
+#include "store/read/source.h"
 #include <pthread.h>
 #include <stdatomic.h>
 
-typedef struct sql_table { /* a type, in the current query */
+typedef struct sql_table { /* of the current query */
+    st_source *source;
+    struct sql_table *next;
     bool scanned;
-    bool counted;             /* only the number of its rows matters */
-    struct st_filter *filter; /* for all its scans, unless `references` is 0 */
-    uint32_t references;      /* in the query's text, for which the filter holds */
-    uint32_t binds;           /* since DuckDB began to bind the query */
+    bool counted;      /* only the number of its rows matters */
+    st_filter *filter; /* while pushdown.c builds `where` from `condition` */
+    struct filter_node *condition;
+    st_where *where;     /* for all its scans, unless `references` is 0 */
+    uint32_t references; /* in the query's text, for which the filter holds */
+    uint32_t binds;      /* since DuckDB began to bind the query */
 } sql_table;
 
 typedef struct sql_session {
     op_call *call; /* NULL once it is detached */
     pf_duck db;
     pthread_mutex_t lock;
-    sluice_error failure; /* the first of a table function; DuckDB would keep only its text */
-    sql_table *tables;    /* per type */
-    uint32_t table_count;
+    sluice_error failure;      /* the first of a table function; DuckDB would keep only its text */
+    sql_table *tables;         /* a list */
+    bool exports;              /* its tables have the stored columns */
     struct thread_scan *scans; /* a list, under `lock` */
     atomic_uint entered;       /* threads */
     atomic_bool stopped;       /* cancelled or timed out */
-    pf_sha256 schema;          /* the database is for this schema, */
-    uint64_t memory;           /* and this limit */
+    uint64_t memory;           /* the database's limit */
     bool shared;               /* it may be kept */
     int64_t ready_ns;          /* when the query could begin: a slow start is a reason to keep the database */
 } sql_session;
@@ -72,7 +77,6 @@ void sql_add_parameter(void *function, const char *name);
 sluice_status sql_register(sql_session *session, const char *name, void *function, sluice_error *err); /* destroys it */
 
 sluice_status sql_add_tables(sql_session *session, sluice_error *err);
-sluice_status sql_add_views(sql_session *session, sluice_error *err); /* of scan(), one for each type */
 /* Call it before DuckDB binds the query, also again. `push_down` false: its scans no longer use their filters. */
 void sql_begin_binding(sql_session *session, bool push_down);
 sluice_status sql_add_traversals(sql_session *session, sluice_error *err);

@@ -12,11 +12,11 @@
 #include "ops/output/rows.h"
 #include "ops/output/table.h"
 #include "ops/query/database.h"
+#include "ops/query/names.h"
 #include "ops/query/parameters.h"
 #include "ops/query/parquet_names.h"
 #include "ops/query/pushdown.h"
 #include "ops/query/sql_text.h"
-#include "ops/read/extra_warning.h"
 #include "ops/read/label_warning.h"
 #include "platform/arena.h"
 #include "platform/duckdb_errors.h"
@@ -89,12 +89,12 @@ static sluice_status open_database(void *context, sluice_error *err)
     query *q = context;
     char path[PF_SPILL_PATH];
     if (!q->parquet)
-        return sql_session_open(q->session, "", true, err);
+        return sql_session_open(q->session, "", err);
     (void)pf_descriptor_path(pf_scratch_descriptor(q->parquet), path); /* COPY takes any path literally */
     PF_TRY(pf_duck_quote(&q->parquet_path, '\'', path, err));
     PF_TRY(pf_buffer_append(&q->parquet_path, "", 1, err));
-    /* An export opens a database for each type, so views of all types would make it quadratic. */
-    return sql_session_open(q->session, (const char *)q->parquet_path.data, !q->parquet_names, err);
+    q->session->exports = q->parquet_names != NULL;
+    return sql_session_open(q->session, (const char *)q->parquet_path.data, err);
 }
 
 static bool begins_with(const char *text, const char *keywords)
@@ -102,7 +102,7 @@ static bool begins_with(const char *text, const char *keywords)
     return sql_token_in(sql_first_token(text), keywords);
 }
 
-/* The type that DuckDB's message misses, if it has no view because of a name that differs only by case; else NULL. */
+/* The type that DuckDB's message misses, if it is no table because of a name that differs only by case; else NULL. */
 static const st_type_def *find_hidden_type(const st_schema *schema, const char *problem, const st_type_def **ret_twin)
 {
     size_t length = 0;
@@ -121,6 +121,20 @@ static const st_type_def *find_hidden_type(const st_schema *schema, const char *
     return *ret_twin ? found : NULL;
 }
 
+/* DuckDB could suggest only its own tables. */
+static sluice_status fail_missing(const query *q, const char *missing, size_t length, sluice_error *err)
+{
+    char name[SQL_NAME_BYTES];
+    sql_table *table = NULL;
+    sluice_error cause = {0};
+    (void)snprintf(name, sizeof name, "%.*s", (int)length, missing);
+    pf_fail_private(err, SLUICE_USAGE, "the query names an unknown table",
+                    "Catalog Error: Table with name %s does not exist", name);
+    if (sql_open_table(q->session, name, &table, &cause) == SLUICE_USAGE)
+        pf_hint(err, "%s", cause.hint);
+    return SLUICE_USAGE;
+}
+
 static sluice_status fail_preparing(const query *q, const char *text, sluice_error *err)
 {
     const char *problem = duck.prepare_error(q->statement);
@@ -133,6 +147,10 @@ static sluice_status fail_preparing(const query *q, const char *text, sluice_err
         pf_hint(err, "write FROM scan('%s')", hidden->name);
         return SLUICE_USAGE;
     }
+    size_t length = 0;
+    const char *missing = pf_duck_missing_table(problem, &length);
+    if (missing)
+        return fail_missing(q, missing, length, err);
     sluice_status status = pf_duck_fail(problem, SLUICE_USAGE, err);
     if (pf_duck_error_is(problem, PF_DUCK_BARE_ENDPOINT))
         pf_hint(err, "the endpoints of edges need double quotes: \"from\" and \"to\"");
@@ -342,6 +360,7 @@ static sluice_status start(query *q, sluice_error *err)
     /* Only for the message: DuckDB's would be about views. The statement's type decides, below. */
     if (begins_with(q->text, "INSERT UPDATE DELETE"))
         return refuse_statement(q, err);
+    PF_TRY(SQL_WITH_CALL(q->session, sql_add_views(q->session, q->text, err), err));
     PF_TRY(SQL_WITH_CALL(q->session, sql_push_down(q->session, q->text, &q->parameters, err), err));
     PF_TRY(prepare(q, q->text, err));
     int kind = duck.prepared_statement_type(q->statement);
@@ -581,17 +600,9 @@ static sluice_status print_rows(query *q, op_format format, op_rows *rows, op_cs
 
 static sluice_status warn_of_scanned(const sql_session *session, sluice_error *err)
 {
-    const st_schema *schema = st_snapshot_view(session->call->snapshot)->schema;
-    for (uint32_t i = 0; i < schema->type_count; i++) {
-        if (!session->tables[i].scanned)
-            continue;
-        PF_TRY(op_warn_of_extra(session->call, &schema->types[i], err));
-        st_source *source = NULL;
-        PF_TRY(st_source_open(session->call->snapshot, schema->types[i].name, ST_WANT_ANY, &source, err));
-        const sluice_status status = op_warn_of_source(session->call, source, err);
-        st_source_close(source);
-        PF_TRY(status);
-    }
+    for (const sql_table *table = session->tables; table; table = table->next)
+        if (table->scanned)
+            PF_TRY(op_warn_of_source(session->call, table->source, err));
     return SLUICE_OK;
 }
 

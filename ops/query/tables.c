@@ -1,10 +1,9 @@
 /*
- * The table function scan(TYPE, "where" := FILTER), and a view over it for each type. Each thread takes the next fragment under the
+ * The table function scan(NAME, "where" := FILTER). Each thread takes the next fragment under the
  * session's lock and reads only the projected columns of it, without the lock. A lookup instead runs on one thread and
  * under the lock, in the fragments that the handle keeps open.
  */
-#include "ops/output/rows.h"
-#include "ops/query/session.h"
+#include "ops/query/names.h"
 #include "store/read/selection.h"
 #include "store/read/skipping.h"
 #include <stdio.h>
@@ -16,35 +15,34 @@
 
 typedef struct table {
     sql_session *session;
-    const st_type_def *type;
     sql_table *use;
-    st_filter *own; /* "where" */
-    uint64_t rows;
+    st_where *own;     /* "where" */
+    uint64_t rows;     /* of all its parts; if it is counted, its own */
+    uint64_t expected; /* to be read */
 } table;
 
 typedef struct table_scan {
     table table;
-    const st_filter *filter;
+    st_where *where;
     bool lookup;
     uint32_t next_fragment, fragments; /* 1 for a lookup */
     uint32_t outputs, row_id_output;   /* UINT32_MAX: none */
-    uint32_t count, columns[];         /* the other outputs, as indexes of the type's layout */
+    uint32_t count, columns[];         /* the other outputs, as indexes of the source's columns */
 } table_scan;
 
 typedef struct thread_scan {
     sql_session *session;
     struct thread_scan *next;
-    st_scan *scan;
+    st_source_scan *scan;
     const st_batch *batch;
     uint64_t row;
 } thread_scan;
 
-static sluice_status declare_columns(void *info, st_snapshot *snapshot, const st_type_def *type, sluice_error *err)
+static void declare_columns(void *info, const st_source *source)
 {
-    st_column_spec *specs = NULL;
-    uint32_t count = 0;
-    PF_TRY(st_type_columns(st_snapshot_view(snapshot)->schema, type, &specs, &count, err));
-    if (op_has_row_id(type))
+    const st_column_spec *specs = source->specs;
+    const uint32_t count = source->count;
+    if (source->row_ids)
         sql_add_column(info, "_row_id", &(st_column_spec){.type = ST_ROW_ID});
     for (uint32_t i = 0; i < count; i++) {
         /* SQL ignores case. Names that differ only by it are all numbered, so that neither is taken for the other. */
@@ -58,8 +56,6 @@ static sluice_status declare_columns(void *info, st_snapshot *snapshot, const st
         (void)snprintf(numbered, sizeof numbered, "%s#%u", specs[i].name, number);
         sql_add_column(info, twins ? numbered : specs[i].name, &specs[i]);
     }
-    st_type_columns_free(specs, count);
-    return SLUICE_OK;
 }
 
 static void release(void *block)
@@ -67,33 +63,57 @@ static void release(void *block)
     free(block);
 }
 
-static void free_table(void *data)
-{
-    st_filter_free(((table *)data)->own);
-    free(data);
-}
-
 void sql_begin_binding(sql_session *session, bool push_down)
 {
-    for (uint32_t i = 0; i < session->table_count; i++) {
-        session->tables[i].binds = 0;
-        session->tables[i].references = push_down ? session->tables[i].references : 0;
+    for (sql_table *each = session->tables; each; each = each->next) {
+        each->binds = 0;
+        each->references = push_down ? each->references : 0;
     }
 }
 
-static const st_filter *filter_of(const table *bound)
+static st_where *where_of(const table *bound)
 {
-    return bound->own ? bound->own : bound->use->references > 0 ? bound->use->filter : NULL;
+    return bound->own ? bound->own : bound->use->references > 0 ? bound->use->where : NULL;
 }
 
-/* The rows that a scan is expected to read. */
-static uint64_t estimate_rows(const table *bound)
+typedef struct part_plan {
+    const st_filter *filter;
+    st_access access;
+    bool skips;
+    uint64_t rows;
+} part_plan;
+
+static sluice_status plan_part(const table *bound, const st_part *part, part_plan *ret_plan, sluice_error *err)
 {
-    const st_filter *filter = filter_of(bound);
-    const st_access access = filter ? st_filter_access(filter, bound->type) : (st_access){0};
-    if (access.by == ST_BY_SCAN || bound->rows < LOOKUP_ROWS)
-        return bound->rows;
-    return access.by == ST_BY_RUN ? LOOKUP_ROWS : LOOKUP_ROWS + bound->rows / 64;
+    st_source *source = bound->use->source;
+    *ret_plan = (part_plan){0};
+    if (where_of(bound))
+        PF_TRY(st_source_filter(source, where_of(bound), part, &ret_plan->filter, err));
+    if (ret_plan->filter) {
+        ret_plan->access = st_filter_access(ret_plan->filter, part->type);
+        ret_plan->skips = ret_plan->access.by == ST_BY_SCAN && st_filter_can_skip(ret_plan->filter, part->type);
+    }
+    return st_snapshot_count(source->snapshot, part->type, &ret_plan->rows, err);
+}
+
+static sluice_status estimate_rows(void *info, table *bound, sluice_error *err)
+{
+    st_source *source = bound->use->source;
+    bool narrows = bound->own != NULL, whole = true;
+    for (uint32_t i = 0; i < source->part_count; i++) {
+        part_plan plan;
+        PF_TRY(plan_part(bound, &source->parts[i], &plan, err));
+        bound->rows += plan.rows;
+        bound->expected += plan.access.by == ST_BY_SCAN || plan.rows < LOOKUP_ROWS
+                               ? plan.rows
+                               : LOOKUP_ROWS + (plan.access.by == ST_BY_RUN ? 0 : plan.rows / 64);
+        narrows |= plan.access.by != ST_BY_SCAN || plan.skips;
+        whole &= source->parts[i].whole;
+    }
+    if (!narrows) /* without a lookup or skipped batches, DuckDB's own test is as fast */
+        bound->use->references = 0;
+    duck.bind_set_cardinality(info, bound->expected, whole && !narrows);
+    return bound->use->counted ? st_source_count(source, &bound->rows, err) : SLUICE_OK;
 }
 
 static sluice_status open_filter(table *bound, const char *where, const char *parameters, sluice_error *err)
@@ -103,7 +123,7 @@ static sluice_status open_filter(table *bound, const char *where, const char *pa
     if (!parameters) /* an unbound $name is an error */
         parameters = storage.data ? (const char *)storage.data : "{}";
     if (status == SLUICE_OK)
-        status = st_filter_open(bound->session->call->snapshot, bound->type, where, parameters, &bound->own, err);
+        status = st_source_where(bound->use->source, where, parameters, &bound->own, err);
     pf_buffer_free(&storage);
     return status;
 }
@@ -111,21 +131,19 @@ static sluice_status open_filter(table *bound, const char *where, const char *pa
 static sluice_status bind_type(void *info, sql_session *session, const char *name, const char *where,
                                const char *parameters, sluice_error *err)
 {
-    st_snapshot *snapshot = session->call->snapshot;
     table *bound = calloc(1, sizeof *bound);
     if (!bound)
         return pf_fail_memory(err);
-    duck.bind_set_bind_data(info, bound, free_table);
+    duck.bind_set_bind_data(info, bound, release);
     bound->session = session;
-    PF_TRY(st_snapshot_type(snapshot, name, &bound->type, err));
-    PF_TRY(st_snapshot_count(snapshot, bound->type, &bound->rows, err));
-    bound->use = &session->tables[bound->type - st_snapshot_view(snapshot)->schema->types];
+    PF_TRY(sql_open_table(session, name, &bound->use, err));
+    PF_TRY(sql_describe_table(session, bound->use, err));
     if (where)
         PF_TRY(open_filter(bound, where, parameters, err));
     else if (++bound->use->binds > bound->use->references) /* one of them has no filter */
         bound->use->references = 0;
-    duck.bind_set_cardinality(info, estimate_rows(bound), !filter_of(bound));
-    return declare_columns(info, snapshot, bound->type, err);
+    declare_columns(info, bound->use->source);
+    return estimate_rows(info, bound, err);
 }
 
 static void bind_scan(void *info)
@@ -148,31 +166,39 @@ static void bind_scan(void *info)
 
 /* A filter that leaves few batches is read like a lookup. A pushed one that leaves most is dropped, since copying the rows
  * that pass costs more than DuckDB's test. */
-static sluice_status weigh_filter(table_scan *scan, st_table_reader *reader, sluice_error *err)
+static sluice_status weigh_filter(table_scan *scan, sluice_error *err)
 {
     const table *bound = &scan->table;
-    const st_access access = st_filter_access(scan->filter, bound->type);
-    uint64_t reach = UINT64_MAX;
-    if (access.by == ST_BY_SCAN && st_filter_can_skip(scan->filter, bound->type))
-        PF_TRY(st_table_reach(reader, scan->filter, bound->rows / 2, &reach, err));
-    scan->lookup = access.by >= ST_BY_VALUE || (reach <= bound->rows / 2 && reach < PARALLEL_ROWS);
-    if (access.by == ST_BY_SCAN && reach > bound->rows / 2 && !bound->own)
-        scan->filter = NULL;
+    const st_source *source = bound->use->source;
+    uint64_t reach = 0;
+    bool useful = bound->own != NULL;
+    for (uint32_t i = 0; i < source->part_count; i++) {
+        st_table_reader *reader = NULL;
+        part_plan plan;
+        PF_TRY(plan_part(bound, &source->parts[i], &plan, err));
+        PF_TRY(st_table_reader_get(source->snapshot, source->parts[i].type->table, &reader, err));
+        if (plan.skips)
+            PF_TRY(st_table_reach(reader, plan.filter, bound->rows / 2, &plan.rows, err));
+        reach += plan.access.by >= ST_BY_VALUE ? 0 : plan.rows;
+        useful |= plan.access.by != ST_BY_SCAN;
+    }
+    scan->lookup = reach <= bound->rows / 2 && reach < PARALLEL_ROWS;
+    if (!useful && reach > bound->rows / 2)
+        scan->where = NULL;
     return SLUICE_OK;
 }
 
 static sluice_status plan_scan(void *info, const table *bound, sluice_error *err)
 {
-    uint32_t outputs = (uint32_t)duck.init_get_column_count(info), ahead = op_has_row_id(bound->type);
-    st_table_reader *reader = NULL;
-    PF_TRY(st_table_reader_get(bound->session->call->snapshot, bound->type->table, &reader, err));
+    uint32_t outputs = (uint32_t)duck.init_get_column_count(info), ahead = bound->use->source->row_ids, fragments = 0;
+    PF_TRY(st_source_fragments(bound->use->source, &fragments, err));
     bound->use->scanned = true;
     table_scan *scan = malloc(sizeof *scan + outputs * sizeof *scan->columns);
     if (!scan)
         return pf_fail_memory(err);
     *scan = (table_scan){.table = *bound,
-                         .filter = filter_of(bound),
-                         .fragments = st_table_reader_fragments(reader),
+                         .where = where_of(bound),
+                         .fragments = fragments,
                          .outputs = outputs,
                          .row_id_output = UINT32_MAX};
     for (uint32_t i = 0; i < outputs; i++) {
@@ -183,11 +209,11 @@ static sluice_status plan_scan(void *info, const table *bound, sluice_error *err
             scan->columns[scan->count++] = column - ahead;
     }
     duck.init_set_init_data(info, scan, release);
-    if (scan->filter)
-        PF_TRY(weigh_filter(scan, reader, err));
+    if (scan->where)
+        PF_TRY(weigh_filter(scan, err));
     if (scan->lookup || bound->use->counted)
         scan->fragments = 1;
-    else if (estimate_rows(bound) >= PARALLEL_ROWS)
+    else if (bound->expected >= PARALLEL_ROWS)
         pf_duck_parallelize(&bound->session->db);
     duck.init_set_max_threads(info, scan->fragments ? scan->fragments : 1);
     return SLUICE_OK;
@@ -212,7 +238,7 @@ static void end_thread(void *data)
     while (*link != own)
         link = &(*link)->next;
     *link = own->next;
-    st_scan_close(own->scan);
+    st_source_scan_close(own->scan);
     sql_unlock(own->session);
     free(own);
 }
@@ -224,7 +250,7 @@ bool sql_detach(sql_session *session)
         return false;
     sql_lock(session);
     for (thread_scan *each = session->scans; each; each = each->next) {
-        st_scan_close(each->scan);
+        st_source_scan_close(each->scan);
         each->scan = NULL;
     }
     session->call = NULL;
@@ -254,15 +280,18 @@ static sluice_status check_stopped(void *session, uint64_t rows, sluice_error *e
     return ((sql_session *)session)->stopped ? pf_fail(err, SLUICE_CANCELLED, "the query was cancelled") : SLUICE_OK;
 }
 
-static sluice_status open_scan(const table_scan *all, uint32_t fragment, st_scan **ret_scan, sluice_error *err)
+static sluice_status open_scan(const table_scan *all, uint32_t fragment, st_source_scan **ret_scan, sluice_error *err)
 {
-    st_snapshot *snapshot = all->table.session->call->snapshot;
-    const bool row_ids = all->row_id_output != UINT32_MAX;
-    if (!all->lookup)
-        return st_scan_open_detached(snapshot, all->table.type, all->columns, all->count, fragment, row_ids,
-                                     all->filter, ret_scan, err);
-    PF_TRY(st_scan_open_kept(snapshot, all->table.type, all->columns, all->count, row_ids, ret_scan, err));
-    return st_scan_narrow(*ret_scan, all->filter, err);
+    const st_reading reading = {all->columns,
+                                all->count,
+                                all->row_id_output != UINT32_MAX,
+                                all->where,
+                                all->lookup ? ST_READ_KEPT : ST_READ_DETACHED,
+                                !all->lookup,
+                                fragment,
+                                fragment + 1,
+                                {check_stopped, all->table.session}};
+    return st_source_scan_open(all->table.use->source, &reading, ret_scan, err);
 }
 
 /* Leaves own->scan NULL when no fragment remains. */
@@ -270,23 +299,21 @@ static sluice_status take_fragment(table_scan *all, thread_scan *own, sluice_err
 {
     sluice_status status = SLUICE_OK;
     sql_lock(own->session);
-    st_scan_close(own->scan);
+    st_source_scan_close(own->scan);
     own->scan = NULL;
     if (all->next_fragment < all->fragments)
         status = open_scan(all, all->next_fragment++, &own->scan, err);
     sql_unlock(own->session);
-    if (own->scan)
-        st_scan_watch(own->scan, (st_watch){check_stopped, own->session});
     return status;
 }
 
 static sluice_status next_batch(const table_scan *all, thread_scan *own, sluice_error *err)
 {
-    sluice_status status = all->lookup ? SLUICE_OK : st_scan_next(own->scan, &own->batch, err);
+    sluice_status status = all->lookup ? SLUICE_OK : st_source_scan_next(own->scan, &own->batch, err);
     if (!all->lookup && status != SLUICE_CORRUPT)
         return status;
     sql_lock(own->session);
-    status = (all->lookup ? st_scan_next : st_scan_retry_detached)(own->scan, &own->batch, err);
+    status = (all->lookup ? st_source_scan_next : st_source_scan_retry)(own->scan, &own->batch, err);
     sql_unlock(own->session);
     return status;
 }
@@ -327,21 +354,6 @@ static void next_chunk(void *info, void *chunk)
         duck.function_set_error(info, sql_note_failure(own->session, &error));
 }
 
-static sluice_status create_view(sql_session *session, const st_schema *schema, const st_type_def *type, pf_buffer *sql,
-                                 sluice_error *err)
-{
-    for (uint32_t i = 0; i < schema->type_count; i++)
-        if (&schema->types[i] != type && strcasecmp(schema->types[i].name, type->name) == 0)
-            return SLUICE_OK; /* SQL could not tell the two apart; scan() can */
-    sql->length = 0;
-    PF_TRY(pf_buffer_append_text(sql, "CREATE VIEW ", err));
-    PF_TRY(pf_duck_quote(sql, '"', type->name, err));
-    PF_TRY(pf_buffer_append_text(sql, " AS FROM scan(", err));
-    PF_TRY(pf_duck_quote(sql, '\'', type->name, err));
-    PF_TRY(pf_buffer_append(sql, ")", 2, err));
-    return pf_duck_execute(session->db.connection, (const char *)sql->data, err);
-}
-
 sluice_status sql_add_tables(sql_session *session, sluice_error *err)
 {
     void *function = duck.create_table_function();
@@ -354,15 +366,4 @@ sluice_status sql_add_tables(sql_session *session, sluice_error *err)
     duck.table_function_set_function(function, next_chunk);
     duck.table_function_supports_projection_pushdown(function, true);
     return sql_register(session, "scan", function, err);
-}
-
-sluice_status sql_add_views(sql_session *session, sluice_error *err)
-{
-    const st_schema *schema = st_snapshot_view(session->call->snapshot)->schema;
-    pf_buffer sql = {0};
-    sluice_status status = SLUICE_OK;
-    for (uint32_t i = 0; i < schema->type_count && status == SLUICE_OK; i++)
-        status = create_view(session, schema, &schema->types[i], &sql, err);
-    pf_buffer_free(&sql);
-    return status;
 }

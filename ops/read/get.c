@@ -1,20 +1,22 @@
 /*
- * get: nodes by key, one document each.
+ * get: nodes by key or unique value, one document each.
  */
 #include "ops/operation.h"
-#include "ops/read/extra_warning.h"
+#include "ops/read/label_warning.h"
 #include "ops/read/node.h"
 #include "platform/reason.h"
+#include "store/read/rule_values.h"
 
 static const op_field fields[] = {
     OP_TYPE_FIELD(OP_REQUIRED),
-    {"keys", 0, OP_LIST, "KEY", "the keys; the members of a composite key joined by commas", OP_OPERAND | OP_REQUIRED},
+    {"keys", 0, OP_LIST, "KEY", "keys or unique values; the members of a composite key joined by commas",
+     OP_OPERAND | OP_REQUIRED},
     OP_SNAPSHOT_FIELDS,
     {0},
 };
 
-sluice_status op_find_node(st_snapshot *snapshot, const st_type_def *type, const st_key_values *key, bool *ret_found,
-                           st_row_place *ret_place, sluice_error *err)
+static sluice_status find_key(st_snapshot *snapshot, const st_type_def *type, const st_key_values *key, bool *ret_found,
+                              st_row_place *ret_place, sluice_error *err)
 {
     st_table_reader *reader;
     PF_TRY(st_table_reader_get(snapshot, type->table, &reader, err));
@@ -22,63 +24,77 @@ sluice_status op_find_node(st_snapshot *snapshot, const st_type_def *type, const
                              err);
 }
 
-sluice_status op_get_node(st_snapshot *snapshot, const st_type_def *type, const st_key_values *key, st_json *json,
-                          bool *ret_found, const char **ret_in_extra, sluice_error *err)
+/* What is a valid declared key of the type is never taken for a unique value. */
+static sluice_status find_node(st_source *source, const char *name, bool is_json, st_element *ret_node,
+                               sluice_error *err)
 {
-    const int extras = st_hidden_column(type, ST_PROPERTY_EXTRA);
+    const st_type_def *type = source->type;
+    st_key_values key = {0};
     st_row_place place = {0};
-    st_row_json row = {0};
-    sluice_status status;
-    PF_TRY(op_find_node(snapshot, type, key, ret_found, &place, err));
-    if (!*ret_found)
-        return SLUICE_OK;
-    PF_GOTO(status, done, st_row_json_begin(st_snapshot_view(snapshot)->schema, type, &row, err));
-    PF_GOTO(status, done, st_row_json_read(&row, snapshot, &place, err));
-    if (type->key_count == 0)
-        op_put_number(json, "_row_id", row.row_id);
-    for (uint32_t i = 0; i < row.count; i++)
-        PF_GOTO(status, done, st_row_json_value(&row, i, row.specs[i].name, json, err));
-    if (ret_in_extra && extras >= 0) {
-        st_column column;
-        st_builder_view(row.builders[extras], &column);
-        status = st_extra_search_row(type, &column, 0, NULL, ret_in_extra, err);
+    bool found = false;
+    sluice_status status = SLUICE_USAGE;
+    if (type && (type->edge || st_type_find_property(type, ST_PROPERTY_ID) < 0)) {
+        sluice_error *own = type->edge ? err : NULL;
+        status = is_json ? st_key_parse_json(type, name, strlen(name), &key, own) : st_key_parse(type, name, &key, own);
     }
-done:
-    st_row_json_free(&row);
-    return status;
+    const bool is_key = status == SLUICE_OK;
+    if (is_key)
+        status = find_key(source->snapshot, type, &key, &found, &place, err);
+    st_key_values_free(&key);
+    if (!source->scope.edges && (!is_key || (status == SLUICE_OK && !found && name[0] == '{')))
+        return st_node_find(&(st_naming){source->snapshot, &source->scope, .json = is_json}, name, strlen(name),
+                            ret_node, err);
+    ret_node->place = ST_PLACE(place.fragment, place.position);
+    return found ? st_table_reader_get(source->snapshot, type->table, &ret_node->reader, err) : status;
 }
 
-static sluice_status run_get(op_call *call, sluice_error *err)
+sluice_status op_get_node(st_source *source, const char *name, bool is_json, st_json *json, bool *ret_found,
+                          sluice_error *err)
+{
+    st_element node = {0};
+    *ret_found = false;
+    PF_TRY(find_node(source, name, is_json, &node, err));
+    if (!node.reader)
+        return SLUICE_OK;
+    PF_TRY(st_source_has_row(source, node.reader->type, node.place, ret_found, err));
+    return *ret_found ? st_source_row_json(source, node.reader->type, node.place, json, err) : SLUICE_OK;
+}
+
+static sluice_status get_all(op_call *call, st_source *source, sluice_error *err)
 {
     const op_value *keys = op_arg(call, "keys");
-    const st_type_def *type;
     char word[PF_WORD_BYTES];
-    bool any = false;
-    PF_TRY(op_pin_type(call, &type, err));
+    uint64_t missing = 0;
     for (uint64_t i = 0; i < keys->number; i++) {
-        st_key_values key;
         bool found = false;
-        const char *in_extra = NULL;
-        sluice_status status = st_key_parse(type, keys->items[i], &key, err);
-        if (status == SLUICE_OK)
-            status = op_get_node(call->snapshot, type, &key, op_begin(call), &found, &in_extra, err);
-        st_key_values_free(&key);
-        PF_TRY(status);
+        PF_TRY(op_get_node(source, keys->items[i], false, op_begin(call), &found, err));
         if (found)
             PF_TRY(op_end(call, err));
         else
-            op_note(call, "%s %s: not found", type->name, keys->items[i]);
-        op_note_extra(call, type, in_extra);
-        any |= found;
+            op_note(call, "%s %s: not found", source->name, keys->items[i]);
+        missing += !found;
     }
-    if (any)
+    if (missing > 0)
+        PF_TRY(op_warn_of_source(call, source, err));
+    if (missing < keys->number)
         return SLUICE_OK;
     pf_fail_for(err, SLUICE_NOT_FOUND, PF_REASON_NO_KEYS, "none of the keys exists");
     pf_hint(err,
             "get looks up keys; `sluice scan GRAPH %s --limit 10` shows some rows, and --where filters by any column",
-            pf_word(word, type->name));
-    st_key_hint(type, err);
+            pf_word(word, source->name));
+    if (source->type)
+        st_key_hint(source->type, err);
     return SLUICE_NOT_FOUND;
+}
+
+static sluice_status run_get(op_call *call, sluice_error *err)
+{
+    st_source *source = NULL;
+    PF_TRY(op_pin(call, err));
+    PF_TRY(st_source_open(call->snapshot, op_text(call, "type"), ST_WANT_NODES, &source, err));
+    const sluice_status status = get_all(call, source, err);
+    st_source_close(source);
+    return status;
 }
 
 const op_def op_get_def = {.name = "get", .traits = OP_SHORT, .fields = fields, .run = run_get};

@@ -207,6 +207,8 @@ static sluice_status walk(op_call *call, scan_plan *scan, uint32_t fragment, row
     st_source_scan *source = NULL;
     const st_batch *batch;
     sluice_status status;
+    if (scan->left == 0)
+        return SLUICE_OK;
     PF_TRY(st_source_scan_open(scan->source, &reading, &source, err));
     do {
         PF_GOTO(status, done, st_source_scan_next(source, &batch, err));

@@ -9,7 +9,7 @@ import math
 import mmap
 import tempfile
 import weakref
-from typing import IO, TYPE_CHECKING, Any, Callable, Mapping, Sequence
+from typing import IO, TYPE_CHECKING, Any, Callable, Container, Mapping, Sequence
 
 from . import search
 from ._call import Call, Handle, c_text, collect
@@ -25,7 +25,7 @@ from .errors import SluiceError, batches
 from .feed import change_from_c
 from .result import Result
 from .results import Change, Hop, Neighbor, NeighborWithColumns
-from .table import Table, to_networkx
+from .table import Table, extra_members, text_type, to_networkx
 
 if TYPE_CHECKING:
     import networkx
@@ -168,20 +168,24 @@ class Snapshot:
         return dict(self._read_json(lib.sluice_snapshot_schema))
 
     def count(self, type: str) -> int:
-        """The number of rows of a type."""
+        """The number of rows of a type, or of a label such as ":Person"."""
         rows = ffi.new("uint64_t *")
         Call().run(lib.sluice_count, self._handle, c_text(type), rows)
         return int(rows[0])
 
     def get(self, type: str, key: Any, *, typed: bool = False) -> Document | None:
-        """A node by its key (a list for a composite key), or None.
+        """A node by its key (a list for a composite key) or by a unique value, or None.
 
         Dates, timestamps, decimals and bytes are text, as in JSON; typed=True makes them Python objects.
         """
         node = self._get(type, key)
         if node and typed:
-            for name, declared in self.schema()["nodes"][type]["properties"].items():
-                node[name] = from_json(node[name], declared if isinstance(declared, str) else declared["type"])
+            spilled = extra_members(json.dumps(node.get("_extra")))
+            for name, declared in (self._properties(type) or self._column_types(type)).items():
+                if name in spilled and not name.startswith("_"):
+                    node[name] = spilled[name]
+                elif name in node:
+                    node[name] = from_json(node[name], declared if isinstance(declared, str) else declared["type"])
         return node
 
     def _get(self, type: str, key: Any) -> Document | None:
@@ -236,9 +240,13 @@ class Snapshot:
         """Runs one SELECT over the types. `parameters` bind $name, or ? and $1 by position."""
         return sql_table(self._sql(sql_request(query, parameters, memory, timeout)).warn())
 
-    def _property_names(self, type: str) -> list[str]:
+    def _properties(self, type: str) -> Document:
+        """Empty for a label."""
         schema = self.schema()
-        return list({**schema.get("nodes", {}), **schema.get("edges", {})}[type].get("properties", ()))
+        return dict({**schema.get("nodes", {}), **schema.get("edges", {})}.get(type, {}).get("properties", {}))
+
+    def _column_types(self, label: str) -> Document:
+        return {field.name: text_type(field.type) for field in self.scan(label, limit=0).schema}
 
     def _sql(self, request: Document) -> Operation:
         return self._run_apart("sql", request)
@@ -283,17 +291,17 @@ class Snapshot:
         if count is not None and count < 1:
             raise ValueError("count is at least 1; None chooses it by the size of the type")
         lines = self._read_text(lib.sluice_splits, c_text(type), min(count or 0, 2**32 - 1))
-        if "_extra" in self._property_names(type):
-            self._warn_of_extra(type)
+        self._warn_of_omissions(type, self._properties(type), unlimited=True)
         return lines.splitlines()
 
-    def _warn_of_extra(self, type: str) -> None:
-        self._run_apart("scan", {"type": type, "limit": 0}).warn()  # a stream has no warnings
+    def _warn_of_omissions(self, type: str, names: Container[str], *, unlimited: bool) -> None:
+        if "_extra" in names or (unlimited and type[0] != ":" and ("_id" in names or "_labels" in names)):
+            self._run_apart("scan", {"type": type, "limit": 0}).warn()  # a stream has no warnings
 
     def scan(self, type: str, *, columns: Sequence[str] | None = None, where: str | None = None,
              parameters: Mapping[str, Any] | None = None, limit: int | None = None,
              split: str | None = None) -> pyarrow.RecordBatchReader:
-        """The rows of a type, readable once. `where` is a filter, like "age >= 18 or id in $ids", with `parameters`.
+        """The rows of a type or label, readable once. `where` filters, like "age > 9 or id in $ids", with `parameters`.
 
         With one of `splits`, it reads only that split, at the split's commit.
         """
@@ -314,8 +322,9 @@ class Snapshot:
         finally:
             if stream.release:
                 stream.release(stream)
-        if split is None and "_extra" in (reader.schema.names if columns is None else self._property_names(type)):
-            self._warn_of_extra(type)
+        if split is None:
+            names = reader.schema.names if columns is None else self._properties(type)
+            self._warn_of_omissions(type, names, unlimited=limit is None)
         if limit != 0:
             return reader
         empty = pyarrow.RecordBatch.from_pylist([], reader.schema)

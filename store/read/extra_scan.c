@@ -16,8 +16,8 @@ static const char *find_member(const st_type_def *type, const st_extra *extra, c
     return NULL;
 }
 
-sluice_status st_extra_search_row(const st_type_def *type, const st_column *extras, uint64_t row, const char *name,
-                                  const char **ret_found, sluice_error *err)
+static sluice_status search_row(const st_type_def *type, const st_column *extras, uint64_t row, const char *name,
+                                const char **ret_found, sluice_error *err)
 {
     st_extra extra;
     PF_TRY(st_extra_read(extras, row, &extra, err));
@@ -39,7 +39,7 @@ sluice_status st_extra_search(st_snapshot *rows, const st_type_def *type, const 
     PF_TRY(st_scan_open(rows, type, &(uint32_t){(uint32_t)column}, 1, &scan, err));
     while (!*ret_found && (status = st_scan_next(scan, &batch, err)) == SLUICE_OK && batch)
         for (uint64_t row = 0; row < batch->rows && !*ret_found; row++)
-            PF_GOTO(status, done, st_extra_search_row(type, batch->columns, row, name, ret_found, err));
+            PF_GOTO(status, done, search_row(type, batch->columns, row, name, ret_found, err));
 done:
     st_scan_close(scan);
     return status;

@@ -11,8 +11,5 @@
  * `name`, or the column's name in `type`, or NULL. Reads nothing if the type has no `_extra`. */
 sluice_status st_extra_search(st_snapshot *rows, const st_type_def *type, const char *name, const char **ret_found,
                               sluice_error *err);
-/* The same for one row of the type's column `_extra`. */
-sluice_status st_extra_search_row(const st_type_def *type, const st_column *extras, uint64_t row, const char *name,
-                                  const char **ret_found, sluice_error *err);
 
 #endif

@@ -36,17 +36,6 @@ struct st_selector {
     PF_ARRAY(uint8_t) keep;
 };
 
-sluice_status st_filter_open(st_snapshot *snapshot, const st_type_def *type, const char *text, const char *parameters,
-                             st_filter **ret_filter, sluice_error *err)
-{
-    st_column_spec *specs = NULL;
-    uint32_t count = 0;
-    PF_TRY(st_type_columns(snapshot->view->schema, type, &specs, &count, err));
-    sluice_status status = st_filter_parse_with(text, parameters, specs, count, ret_filter, err);
-    st_type_columns_free(specs, count);
-    return status;
-}
-
 st_index st_reader_index(const st_table_reader *reader, const st_index_def *def)
 {
     return st_index_of(reader->graph, reader->type, def);

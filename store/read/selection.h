@@ -11,10 +11,6 @@
 #include "store/read/filter.h"
 #include "store/read/watch.h"
 
-/* Parses a filter for the layout of a type (st_filter_parse_with). The caller frees it. */
-sluice_status st_filter_open(st_snapshot *snapshot, const st_type_def *type, const char *text, const char *parameters,
-                             st_filter **ret_filter, sluice_error *err);
-
 typedef struct st_access {                                       /* how the rows of a filter are found at best */
     enum { ST_BY_SCAN, ST_BY_RANGE, ST_BY_VALUE, ST_BY_RUN } by; /* a range and a value are in a sorted index */
     st_run_use use;                                              /* ST_BY_RUN: one of the runs */

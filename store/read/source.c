@@ -7,6 +7,7 @@
 #include "store/read/source_impl.h"
 #include "store/schema/nearest.h"
 #include "store/schema/rules.h"
+#include <strings.h>
 
 #define ALIAS_LENGTH 240u
 #define ALIAS_LABELS (ST_ALIAS_BYTES / 2)
@@ -175,9 +176,9 @@ void st_alias_append(char alias[ST_ALIAS_BYTES], st_datum word)
 }
 
 /* The end of the label at the start of the text, if an underscore or nothing follows it; otherwise NULL. */
-static const char *skip_label(const char *text, const char *label)
+static const char *skip_label(const char *text, const char *label, bool folds)
 {
-    while (*label && *text == spelled(*label))
+    while (*label && (*text == spelled(*label) || (folds && strncasecmp(text, label, 1) == 0)))
         text++, label++;
     return !*label && (!*text || *text == '_') ? text : NULL;
 }
@@ -186,6 +187,7 @@ typedef struct label_search {
     const st_labels *known;
     const char *found[ALIAS_LABELS];
     uint32_t count, steps;
+    bool folds;
 } label_search;
 
 /* Reads the text as known labels in ascending order, from number `first` on. */
@@ -194,7 +196,7 @@ static bool split_labels(label_search *search, const char *text, uint32_t first)
     for (uint32_t i = search->known->count; i > first && search->steps < ALIAS_STEPS; i--) {
         const char *label = search->known->names[i - 1];
         const bool prefixed = first == 0 && spelled(label[0]) == '_' && text[0] == 'T';
-        const char *end = skip_label(text + prefixed, label);
+        const char *end = skip_label(text + prefixed, label, search->folds);
         if (!end)
             continue;
         PF_ASSERT(search->count < ALIAS_LABELS);
@@ -221,21 +223,26 @@ static sluice_status try_node_alias(st_source *source, const char *name, sluice_
         const st_type_def *type = &source->schema->types[i];
         if (!type->shared || type->key_count != 1)
             continue;
-        label_search search = {.known = &type->other_labels};
+        label_search search = {.known = &type->other_labels, .folds = source->state->folds};
         if (split_labels(&search, name, 0) || strcmp(name, ST_UNLABELED) == 0)
             return become_alias(source, name, type, search.found, search.count, err);
     }
     return SLUICE_OK;
 }
 
-static sluice_status try_end(const st_schema *schema, const char *text, size_t length, st_source **end,
+static sluice_status try_end(const st_source *edges, const char *text, size_t length, st_source **end,
                              sluice_error *err)
 {
+    const st_schema *schema = edges->schema;
     char name[ST_ALIAS_BYTES] = "";
     const st_type_def *type = st_schema_find(schema, memcpy(name, text, length));
     st_source_close(*end);
     *end = NULL;
     PF_TRY(new_source(schema, end, err));
+    (*end)->snapshot = edges->snapshot;
+    (*end)->state->folds = edges->state->folds;
+    for (uint32_t i = 0; i < schema->type_count && !type && edges->state->folds; i++)
+        type = strcasecmp(schema->types[i].name, name) == 0 ? &schema->types[i] : NULL;
     if (!type || type->edge || type->shared)
         return try_node_alias(*end, name, err);
     become_type(*end, type);
@@ -257,12 +264,13 @@ static sluice_status try_edge_alias(st_source *source, const char *name, sluice_
 {
     const st_schema *schema = source->schema;
     for (const char *gap = strchr(name, '_'); gap; gap = strchr(gap + 1, '_')) {
-        PF_TRY(try_end(schema, name, (size_t)(gap - name), &source->ends[0], err));
+        PF_TRY(try_end(source, name, (size_t)(gap - name), &source->ends[0], err));
         for (uint32_t i = schema->shared_labels.count; i > 0 && source->ends[0]->name; i--) {
-            const char *label = schema->shared_labels.names[i - 1], *end = skip_label(gap + 1, label);
+            const char *label = schema->shared_labels.names[i - 1],
+                       *end = skip_label(gap + 1, label, source->state->folds);
             if (!end || !*end)
                 continue;
-            PF_TRY(try_end(schema, end + 1, strlen(end + 1), &source->ends[1], err));
+            PF_TRY(try_end(source, end + 1, strlen(end + 1), &source->ends[1], err));
             const st_type_def *type = shared_between(schema, source->ends);
             if (type)
                 return become_alias(source, name, type, &label, 1, err);
@@ -335,16 +343,26 @@ static sluice_status fail_unknown(st_snapshot *snapshot, const char *name, sluic
     return SLUICE_USAGE;
 }
 
+static sluice_status open_name(st_snapshot *snapshot, const char *name, st_wanted wanted, bool folds,
+                               st_source **ret_source, sluice_error *err)
+{
+    PF_TRY(new_source(st_snapshot_view(snapshot)->schema, ret_source, err));
+    (*ret_source)->snapshot = snapshot;
+    (*ret_source)->state->folds = folds;
+    return finish(ret_source, try_name(*ret_source, name, wanted, err));
+}
+
 sluice_status st_source_open(st_snapshot *snapshot, const char *name, st_wanted wanted, st_source **ret_source,
                              sluice_error *err)
 {
-    PF_TRY(st_source_find(st_snapshot_view(snapshot)->schema, name, wanted, ret_source, err));
-    if (!*ret_source)
-        return fail_unknown(snapshot, name, err);
-    (*ret_source)->snapshot = snapshot;
-    for (unsigned i = 0; i < 2 && (*ret_source)->ends[i]; i++)
-        (*ret_source)->ends[i]->snapshot = snapshot;
-    return SLUICE_OK;
+    PF_TRY(open_name(snapshot, name, wanted, false, ret_source, err));
+    return *ret_source ? SLUICE_OK : fail_unknown(snapshot, name, err);
+}
+
+sluice_status st_source_open_folded(st_snapshot *snapshot, const char *name, st_source **ret_source, sluice_error *err)
+{
+    PF_TRY(open_name(snapshot, name, ST_WANT_ANY, false, ret_source, err));
+    return *ret_source ? SLUICE_OK : open_name(snapshot, name, ST_WANT_ANY, true, ret_source, err);
 }
 
 sluice_status st_source_open_scope(st_snapshot *snapshot, const st_scope *scope, st_source **ret_source,

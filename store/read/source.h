@@ -55,6 +55,8 @@ typedef struct st_source { /* read-only */
 /* USAGE, as from st_snapshot_type, if the name means nothing. */
 sluice_status st_source_open(st_snapshot *snapshot, const char *name, st_wanted wanted, st_source **ret_source,
                              sluice_error *err);
+/* The same, but an alias may be in any case, and *ret_source is NULL if the name means nothing. */
+sluice_status st_source_open_folded(st_snapshot *snapshot, const char *name, st_source **ret_source, sluice_error *err);
 /* The scope is copied. Without labels and a type, it means all nodes or all relationships. There may be no part. */
 sluice_status st_source_open_scope(st_snapshot *snapshot, const st_scope *scope, st_source **ret_source,
                                    sluice_error *err);

@@ -29,6 +29,7 @@ typedef struct survey {
     PF_ARRAY(property *) found, sorted; /* in order of appearance, and by name */
     bool measuring;
     st_converter scratch;
+    pf_buffer cached;
     pf_arena arena;
 } survey;
 
@@ -347,6 +348,40 @@ static sluice_status make_specs(survey *s, sluice_error *err)
     return SLUICE_OK;
 }
 
+/* ---- the cache has each property, followed by its name and that of its member ---- */
+
+static sluice_status remember(survey *s, sluice_error *err)
+{
+    for (size_t i = 0; i < s->found.count; i++) {
+        const property *p = s->found.items[i];
+        if (p->end || s->source->omitted) /* too rare to encode */
+            return SLUICE_OK;
+        PF_TRY(pf_buffer_append(&s->cached, p, sizeof *p, err));
+        PF_TRY(pf_buffer_append_format(&s->cached, err, "%s%c%s%c", p->name, 0, p->member ? p->member : "", 0));
+    }
+    st_source_remember(s->source, ST_FOUND_COLUMNS, s->cached.data, s->cached.length);
+    return SLUICE_OK;
+}
+
+static sluice_status recall(survey *s, sluice_error *err)
+{
+    char *at = pf_arena_copy(&s->source->arena, s->cached.data, s->cached.length);
+    if (!at)
+        return pf_fail_memory(err);
+    for (const char *end = at + s->cached.length; at < end; at += strlen(at) + 1) {
+        property *p = NULL;
+        PF_TRY(PF_ARENA_NEW(&s->arena, p, 1, err));
+        memcpy(p, at, sizeof *p);
+        p->name = at + sizeof *p;
+        at = p->name + strlen(p->name) + 1;
+        p->member = *at ? at : NULL;
+        PF_TRY(PF_ARRAY_PUSH(&s->found, err, p));
+    }
+    return SLUICE_OK;
+}
+
+/* ---- describing ---- */
+
 static sluice_status take_survey(survey *s, sluice_error *err)
 {
     static const char *const bare[] = {"from", "to", ST_PROPERTY_ID};
@@ -363,7 +398,7 @@ static sluice_status take_survey(survey *s, sluice_error *err)
         PF_TRY(read_values(s, err));
     if (st_source_shows_labels(source))
         PF_TRY(declare(s, ST_PROPERTY_LABELS, ST_LIST_OF(ST_STRING), false, err));
-    return make_specs(s, err);
+    return remember(s, err);
 }
 
 sluice_status st_source_describe_stored(st_source *source, sluice_error *err)
@@ -387,7 +422,11 @@ sluice_status st_source_describe(st_source *source, sluice_error *err)
     if (source->type && st_hidden_column(source->type, ST_PROPERTY_EXTRA) < 0)
         return SLUICE_OK;
     source->specs = NULL;
-    const sluice_status status = take_survey(&s, err);
+    sluice_status status =
+        st_source_recall(source, ST_FOUND_COLUMNS, &s.cached) ? recall(&s, err) : take_survey(&s, err);
+    if (status == SLUICE_OK)
+        status = make_specs(&s, err);
+    pf_buffer_free(&s.cached);
     free(s.found.items);
     free(s.sorted.items);
     st_converter_free(&s.scratch);

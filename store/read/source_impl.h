@@ -26,6 +26,7 @@ typedef struct st_source_state {
     PF_ARRAY(st_filter *) filters; /* all that the source owns */
     uint32_t *starts;              /* the number of each part's first fragment, and then their count */
     st_part only;
+    bool folds; /* the case of an alias does not matter */
 } st_source_state;
 
 static inline const char *st_source_member(const st_source *source, uint32_t column)
@@ -100,5 +101,10 @@ static inline st_datum st_cell(const st_column *column, uint64_t row)
 /* A scan of stored columns, in the rows of a part that belong to the source. Close it also on failure. */
 sluice_status st_part_scan(st_source *source, const st_part *part, const uint32_t *columns, uint32_t count,
                            st_scan **ret_scan, sluice_error *err);
+
+/* source_cache.c: either may do nothing. st_source_recall appends. */
+typedef enum st_finding { ST_FOUND_COLUMNS, ST_FOUND_WARNING } st_finding;
+bool st_source_recall(const st_source *source, st_finding finding, pf_buffer *bytes);
+void st_source_remember(const st_source *source, st_finding finding, const void *bytes, size_t length);
 
 #endif

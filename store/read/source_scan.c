@@ -241,9 +241,15 @@ sluice_status st_source_label_warning(st_source *source, char ret_text[ST_WARNIN
 {
     const st_type_def *type = source->type, *other = NULL;
     st_source *label = NULL;
+    pf_buffer known = {0};
     ret_text[0] = '\0';
     if (!type || !st_type_has_label(type, type->name))
         return SLUICE_OK;
+    if (st_source_recall(source, ST_FOUND_WARNING, &known)) {
+        memcpy(ret_text, known.data, known.length);
+        pf_buffer_free(&known);
+        return SLUICE_OK;
+    }
     PF_TRY(st_source_open_scope(source->snapshot, &(st_scope){type->edge, .count = 1, .labels = &source->name}, &label,
                                 err));
     const sluice_status status = find_difference(label, type, &other, err);
@@ -254,5 +260,7 @@ sluice_status st_source_label_warning(st_source *source, char ret_text[ST_WARNIN
             "%s is a type here, not a label: some %s of type %s %s the label %s; write \":%s\" for the label",
             type->name, type->edge ? "edges" : "nodes", other->name, other == type ? "no longer have" : "also have",
             type->name, type->name);
+    if (status == SLUICE_OK)
+        st_source_remember(source, ST_FOUND_WARNING, ret_text, strlen(ret_text) + 1);
     return status;
 }

@@ -133,8 +133,8 @@ class OpenGraphs(Case):
         with self.assertWarns(RuntimeWarning), graph.snapshot() as snapshot:
             ids = {row["k"]: row["_id"] for row in snapshot.to_arrow("P").to_pylist()}
         self.assertEqual(events, [b"values-in-extra"])
-        for k, warnings in ((1, 0), (2, 1)):
-            self.assertEqual(str(graph._run("get", type="P", keys=[str(ids[k])]).info).count("P.x"), warnings)
+        for k, x in ((1, 1), (2, "P1D")):
+            self.assertEqual(graph._run("get", type="P", keys=[str(ids[k])]).document["x"], x)
         self.assertIn("P1D", json.dumps(graph.get("P", ids[2])))
         nodes = self.column("MATCH (p) RETURN properties(p) ORDER BY p.k")
         for format in ("csv", "jsonl", "arrow"):

@@ -13,7 +13,7 @@ import sluice
 class Warnings(ProgramTest):
     def test_sql_scans_and_frames(self) -> None:
         graph = self.enterContext(sluice.Graph.create(self.path("G")))
-        graph.query("CREATE (:P {x: 10}), (:P {x: 9.5}), (:Q {x: 1, d: duration('P1D')})")
+        graph.query("CREATE (:P {x: 10}), (:P {x: 'nine'}), (:Q {x: 1, d: duration('P1D')})")
         snapshot = self.enterContext(graph.snapshot())
         with self.assertWarnsRegex(RuntimeWarning, r"P\.x"):
             graph.sql("SELECT sum(x) FROM P")

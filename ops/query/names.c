@@ -1,0 +1,176 @@
+/* See names.h. */
+#include "ops/query/names.h"
+#include "ops/query/sql_text.h"
+#include "platform/array.h"
+#include <strings.h>
+
+#define NAME_BYTES 4096
+
+/* Takes the source over. */
+static sluice_status add_table(sql_session *session, st_source *source, sql_table **ret_table, sluice_error *err)
+{
+    if (PF_NEW(*ret_table, 1, err) != SLUICE_OK) {
+        st_source_close(source);
+        return SLUICE_RESOURCE_LIMIT;
+    }
+    **ret_table = (sql_table){.source = source, .next = session->tables};
+    session->tables = *ret_table;
+    return SLUICE_OK;
+}
+
+static sql_table *find_opened(const sql_session *session, const char *name)
+{
+    sql_table *table = session->tables;
+    while (table && strcmp(table->source->name, name) != 0)
+        table = table->next;
+    return table;
+}
+
+sluice_status sql_open_table(sql_session *session, const char *name, sql_table **ret_table, sluice_error *err)
+{
+    st_source *source = NULL;
+    if ((*ret_table = find_opened(session, name)))
+        return SLUICE_OK;
+    PF_TRY(st_source_open(session->call->snapshot, name, ST_WANT_ANY, &source, err));
+    return add_table(session, source, ret_table, err);
+}
+
+sluice_status sql_describe_table(const sql_session *session, sql_table *table, sluice_error *err)
+{
+    return session->exports ? st_source_describe_stored(table->source, err) : st_source_describe(table->source, err);
+}
+
+void sql_close_tables(sql_session *session)
+{
+    for (sql_table *table; (table = session->tables); free(table)) {
+        session->tables = table->next;
+        st_filter_free(table->filter);
+        st_source_close(table->source);
+    }
+}
+
+/* ---- identifiers ---- */
+
+typedef struct spelling {
+    const char *wanted, *found;
+    bool several;
+} spelling;
+
+static void offer(void *context, const char *name, bool edge)
+{
+    spelling *s = context;
+    (void)edge;
+    if (strcasecmp(name, s->wanted) != 0)
+        return;
+    s->several |= s->found && strcmp(s->found, name) != 0;
+    s->found = name;
+}
+
+sluice_status sql_find_table(sql_session *session, const char *name, size_t length, sql_table **ret_table,
+                             sluice_error *err)
+{
+    const st_schema *schema = st_snapshot_view(session->call->snapshot)->schema;
+    char exact[NAME_BYTES];
+    st_source *source = NULL;
+    *ret_table = NULL;
+    if (length >= sizeof exact)
+        return SLUICE_OK;
+    *(char *)mempcpy(exact, name, length) = '\0';
+    spelling s = {.wanted = exact};
+    for (uint32_t i = 0; i < schema->type_count; i++)
+        offer(&s, schema->types[i].name, false);
+    if (s.found)
+        return s.several ? SLUICE_OK : sql_open_table(session, s.found, ret_table, err);
+    s.wanted += exact[0] == ':';
+    st_each_label(schema, offer, &s);
+    if (s.found && !s.several)
+        memcpy(exact + (exact[0] == ':'), s.found, strlen(s.found) + 1);
+    if (!(*ret_table = find_opened(session, exact)))
+        PF_TRY(st_source_open_folded(session->call->snapshot, exact, &source, err));
+    return source ? add_table(session, source, ret_table, err) : SLUICE_OK;
+}
+
+static sluice_status name_scan(void *info, sql_session *session, const char *name, sluice_error *err)
+{
+    sql_table *table = NULL;
+    PF_TRY(sql_find_table(session, name, strlen(name), &table, err));
+    if (!table)
+        return SLUICE_OK;
+    void *argument = duck.create_varchar_length(table->source->name, strlen(table->source->name));
+    duck.replacement_scan_set_function_name(info, "scan");
+    duck.replacement_scan_add_parameter(info, argument);
+    duck.destroy_value(&argument);
+    return SLUICE_OK;
+}
+
+static void replace_table(void *info, const char *name, void *session)
+{
+    sluice_error error = {0};
+    sql_lock(session);
+    const sluice_status status = SQL_WITH_CALL(session, name_scan(info, session, name, &error), &error);
+    sql_unlock(session);
+    if (status != SLUICE_OK)
+        duck.replacement_scan_set_error(info, sql_note_failure(session, &error));
+}
+
+void sql_add_names(sql_session *session)
+{
+    duck.add_replacement_scan(session->db.database, replace_table, session, NULL);
+}
+
+/* ---- views ---- */
+
+static bool names_catalog(sql_token token)
+{
+    static const char *const prefixes[] = {"duckdb_", "information_schema", "pg_", "pragma", "sqlite_"};
+    for (size_t i = 0; i < sizeof prefixes / sizeof *prefixes; i++)
+        if (strncasecmp(token.text + (*token.text == '"' || *token.text == '\''), prefixes[i], strlen(prefixes[i])) ==
+            0)
+            return true;
+    return false;
+}
+
+static bool needs_catalog(const char *text)
+{
+    for (sql_token before = {"(", 1}, at = sql_first_token(text), next; at.length > 0; before = at, at = next) {
+        next = sql_next_token(at);
+        const bool lists = sql_token_in(before, "( ;") && sql_token_in(at, "SHOW DESCRIBE DESC") &&
+                           (sql_token_in(at, "SHOW") || next.length == 0 || sql_token_in(next, "TABLES ALL ) ;"));
+        const bool qualified = *next.text == '.' && sql_token_in(at, "main memory \"main\" \"memory\"") &&
+                               *sql_next_token(sql_next_token(next)).text == '.';
+        const bool like_a_file =
+            (*at.text == '"' || sql_token_in(before, "FROM JOIN")) && memchr(at.text, '.', at.length);
+        if (lists || qualified || like_a_file || names_catalog(at) || (*next.text == '(' && sql_token_in(at, "query")))
+            return true;
+    }
+    return false;
+}
+
+static sluice_status create_view(sql_session *session, const st_schema *schema, const st_type_def *type, pf_buffer *sql,
+                                 sluice_error *err)
+{
+    for (uint32_t i = 0; i < schema->type_count; i++)
+        if (&schema->types[i] != type && strcasecmp(schema->types[i].name, type->name) == 0)
+            return SLUICE_OK; /* SQL could not tell the two apart; scan() can */
+    sql->length = 0;
+    PF_TRY(pf_buffer_append_text(sql, "CREATE VIEW ", err));
+    PF_TRY(pf_duck_quote(sql, '"', type->name, err));
+    PF_TRY(pf_buffer_append_text(sql, " AS FROM scan(", err));
+    PF_TRY(pf_duck_quote(sql, '\'', type->name, err));
+    PF_TRY(pf_buffer_append(sql, ")", 2, err));
+    return pf_duck_execute(session->db.connection, (const char *)sql->data, err);
+}
+
+sluice_status sql_add_views(sql_session *session, const char *text, sluice_error *err)
+{
+    const st_schema *schema = st_snapshot_view(session->call->snapshot)->schema;
+    pf_buffer sql = {0};
+    sluice_status status = SLUICE_OK;
+    if (session->exports || !needs_catalog(text))
+        return SLUICE_OK;
+    session->shared = false;
+    for (uint32_t i = 0; i < schema->type_count && status == SLUICE_OK; i++)
+        status = create_view(session, schema, &schema->types[i], &sql, err);
+    pf_buffer_free(&sql);
+    return status;
+}
