@@ -44,6 +44,7 @@ typedef struct scan_plan {
     const st_column_spec **printed_specs;
     const st_column **columns;         /* of the batch at hand, by number */
     const st_column **printed_columns; /* the same, as printed */
+    bool as_text;
     st_where *where;
     const char *parameters; /* of the filter; may point into `storage` */
     pf_buffer storage;
@@ -123,7 +124,7 @@ static sluice_status open_source(op_call *call, scan_plan *scan, sluice_error *e
 {
     scan->source = NULL;
     PF_TRY(st_source_open(call->snapshot, op_text(call, "type"), ST_WANT_ANY, &scan->source, err));
-    PF_TRY(st_source_describe(scan->source, err));
+    PF_TRY(scan->as_text ? st_source_describe_text(scan->source, err) : st_source_describe(scan->source, err));
     return st_source_where(scan->source, op_text(call, "where"), scan->parameters, &scan->where, err);
 }
 
@@ -367,7 +368,7 @@ static sluice_status run_scan(op_call *call, sluice_error *err)
 {
     op_format format =
         call->detail || op_given(call, "format") ? (op_format)op_number(call, "format") : OP_FORMAT_JSONL;
-    scan_plan scan = {0};
+    scan_plan scan = {.as_text = format == OP_FORMAT_CSV || format == OP_FORMAT_JSONL};
     op_csv csv = {.spreadsheet = op_given(call, "spreadsheet")};
     sluice_status status;
     if (op_given(call, "order-by") || op_given(call, "memory"))

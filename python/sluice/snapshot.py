@@ -296,7 +296,7 @@ class Snapshot:
 
     def _warn_of_omissions(self, type: str, names: Container[str], *, unlimited: bool) -> None:
         if "_extra" in names or (unlimited and type[0] != ":" and ("_id" in names or "_labels" in names)):
-            self._run_apart("scan", {"type": type, "limit": 0}).warn()  # a stream has no warnings
+            self._run_apart("scan", {"type": type, "limit": 0, "format": "arrow"}).warn()  # a stream has no warnings
 
     def scan(self, type: str, *, columns: Sequence[str] | None = None, where: str | None = None,
              parameters: Mapping[str, Any] | None = None, limit: int | None = None,

@@ -91,6 +91,8 @@ sluice_status st_source_row(st_source *source, const st_type_def *type, uint64_t
 
 /* Chooses the columns, once. It reads `_extra`, shared types, and the columns of properties that have several types. */
 sluice_status st_source_describe(st_source *source, sluice_error *err);
+/* The same for CSV and JSON, which need no common type: a type's column becomes json instead of wider, so 10 stays 10. */
+sluice_status st_source_describe_text(st_source *source, sluice_error *err);
 /* Instead, for a source that names a type: its columns as they are stored, which is what an export needs. */
 sluice_status st_source_describe_stored(st_source *source, sluice_error *err);
 /* USAGE, with the nearest name, if a described source has no such column. */

@@ -277,21 +277,28 @@ static void place_empty_lists(property *p)
         *empty = others ? p->tallies[--p->count] : (st_tally){.type = ST_LIST_OF(ST_STRING)};
 }
 
+static bool keeps_kinds(const st_source *source, const property *p)
+{
+    return source->type && source->state->for_text && p->tallies->varies && st_type_kind(p->first) != ST_DECIMAL;
+}
+
 /* Does the property's column in a source that names a type keep its type, although its own family needs another? */
 static bool stays_stored(const st_source *source, const property *p)
 {
-    return source->type && (p->tallies->inexact || (p->tallies->varies && st_vector_length(p->first) > 0));
+    return source->type && !keeps_kinds(source, p) &&
+           (p->tallies->inexact || (p->tallies->varies && st_vector_length(p->first) > 0));
 }
 
 static bool has_facets(const st_source *source, const property *p)
 {
-    return (p->count > 1 || p->tallies->inexact || stays_stored(source, p)) && !(source->type && p->first == ST_JSON);
+    return (p->count > 1 || p->tallies->inexact || stays_stored(source, p) || keeps_kinds(source, p)) &&
+           !(source->type && p->first == ST_JSON);
 }
 
 static sluice_status choose_spec(st_source *source, const property *p, st_column_spec *spec, sluice_error *err)
 {
     spec->type = p->count == 0 || stays_stored(source, p) ? p->first : st_tally_type(p->tallies);
-    if (source->type) {
+    if (source->type && !keeps_kinds(source, p)) {
         source->omitted = !source->omitted && has_facets(source, p) ? p->name : source->omitted;
         return SLUICE_OK;
     }
@@ -432,6 +439,12 @@ sluice_status st_source_describe(st_source *source, sluice_error *err)
     st_converter_free(&s.scratch);
     pf_arena_free(&s.arena);
     return status;
+}
+
+sluice_status st_source_describe_text(st_source *source, sluice_error *err)
+{
+    source->state->for_text = true;
+    return st_source_describe(source, err);
 }
 
 sluice_status st_source_column(const st_source *source, const char *name, size_t length, uint32_t *ret_column,

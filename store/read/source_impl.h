@@ -26,7 +26,8 @@ typedef struct st_source_state {
     PF_ARRAY(st_filter *) filters; /* all that the source owns */
     uint32_t *starts;              /* the number of each part's first fragment, and then their count */
     st_part only;
-    bool folds; /* the case of an alias does not matter */
+    bool for_text; /* st_source_describe_text */
+    bool folds;    /* the case of an alias does not matter */
 } st_source_state;
 
 static inline const char *st_source_member(const st_source *source, uint32_t column)

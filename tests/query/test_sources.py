@@ -61,6 +61,8 @@ class Sources(ProgramTest):
         for graph in self.graphs(PEOPLE, budgets=(100,)):
             with self.assertWarnsRegex(RuntimeWarning, '":Person"'):
                 self.assertEqual(self.column(graph, "SELECT price FROM Person ORDER BY 1"), [9.99, 10])
+            lines = graph._run("scan", type="Person", where="price > 9.5").lines
+            self.assertEqual(sorted(repr(line["price"]) for line in lines), ["10", "9.99"])
             self.assertIn("City", self.column(graph, "SHOW TABLES"))
             for text in ("SELECT main.City.size FROM main.City", "SELECT size FROM main.City"):
                 self.assertEqual(self.column(graph, text), [1])
