@@ -140,7 +140,9 @@ static bool needs_catalog(const char *text)
                                *sql_next_token(sql_next_token(next)).text == '.';
         const bool like_a_file =
             (*at.text == '"' || sql_token_in(before, "FROM JOIN")) && memchr(at.text, '.', at.length);
-        if (lists || qualified || like_a_file || names_catalog(at) || (*next.text == '(' && sql_token_in(at, "query")))
+        const bool is_view = sql_token_in(before, "DROP ALTER") && sql_token_in(at, "VIEW");
+        if (lists || is_view || qualified || like_a_file || names_catalog(at) ||
+            (*next.text == '(' && sql_token_in(at, "query")))
             return true;
     }
     return false;
