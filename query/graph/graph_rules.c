@@ -345,13 +345,18 @@ done:
     return status;
 }
 
-/* A vector index without dimensions takes those of a column. */
+/* A vector index without dimensions takes those of a column, or of an index that differs in nothing else. */
 static uint32_t find_dimensions(const st_schema *schema, const st_rule *rule)
 {
     uint32_t column[ST_KEY_MEMBERS_MAX] = {0}, found = 0;
     for (uint32_t i = 0; i < schema->type_count && !found; i++)
         if (st_rule_extent(rule, &schema->types[i]) != ST_NO_ROWS && find_columns(rule, &schema->types[i], column))
             found = st_vector_length(schema->types[i].properties[*column].type);
+    for (uint32_t i = 0; i < schema->rule_count && !found; i++) {
+        st_rule like = *rule;
+        like.dimensions = schema->rules[i].dimensions;
+        found = like.dimensions && st_rules_find(schema, &like, schema->rules[i].name) ? like.dimensions : 0;
+    }
     return found;
 }
 

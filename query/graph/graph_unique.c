@@ -1,8 +1,12 @@
 /* See graph_unique.h. */
 #include "query/graph/graph_unique.h"
 #include "query/graph/graph_impl.h"
+#include "query/graph/graph_statistics.h"
 #include "store/read/key_text.h"
 #include "store/read/rule_check.h"
+
+#define DEFINITION_ROWS  100000u /* a host checks them again for each later statement of the transaction */
+#define HASHED_ROW_BYTES 128u
 
 typedef struct check { /* of one row against one rule */
     qy_graph *graph;
@@ -230,8 +234,12 @@ static sluice_status check_any_row(qy_graph *graph, qy_ref row, void *context, b
     return check_rule(c, c->added, false);
 }
 
+/* Many rows are left to the commit: without room for a hash table, each lookup would scan. */
 static sluice_status check_definition(check *c, const qy_rule_command *command)
 {
+    const uint64_t rows = qy_graph_most_elements(c->graph, command->edges, &command->labels);
+    if (rows > DEFINITION_ROWS || !qy_may_cache(c->graph, rows * HASHED_ROW_BYTES))
+        return SLUICE_OK;
     const char *properties[ST_KEY_MEMBERS_MAX];
     st_rule like = {.kind = ST_RULE_UNIQUE,
                     .scope = {command->edges, .count = 1, .labels = &command->labels.items->text},

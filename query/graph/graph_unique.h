@@ -10,7 +10,7 @@
 
 #include "query/graph/graph_rules.h"
 
-/* If the statement adds this as a constraint, all rows are checked against it. It must outlive the check. */
+/* If the statement adds this as a constraint, all rows are checked, unless they are many. It must outlive the check. */
 void qy_graph_note_definition(qy_graph *graph, const qy_rule_command *command);
 /* Before qy_graph_end. If the commit follows at once, it reports duplicates, and this only relaxes the declared tuples that
  * would refuse an allowed one (st_rules_relax). */

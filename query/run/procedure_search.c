@@ -36,7 +36,7 @@ static bool changes_answer(const qy_table *table, const qy_pending *row, bool fi
 {
     if (row->deleted || row->ref.id & QY_NEW_ROW)
         return true;
-    for (uint32_t i = 0; i < row->width; i++) {
+    for (uint32_t i = 0; i < row->width && i < table->type->property_count; i++) {
         const st_type type = table->type->properties[i].type;
         if (row->cells[i].kind != QY_KINDS && (filtered || type == ST_STRING || st_type_is_nested(type)))
             return true;
