@@ -8,6 +8,7 @@
 #include "store/schema/grow.h"
 #include "store/schema/renames.h"
 #include "store/schema/rules.h"
+#include "store/schema/weakening.h"
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -411,8 +412,8 @@ static sluice_status compare_indexes(comparison *c, const st_type_def *type, con
 static sluice_status compare_rules(comparison *c, const st_schema *schema, const st_schema *other, st_step_kind kind)
 {
     for (uint32_t i = 0; i < schema->rule_count && schema->rules[i].listed; i++) {
-        const st_rule *rule = &schema->rules[i];
-        if (!st_rules_find(other, rule, rule->name))
+        const st_rule *rule = &schema->rules[i], *same = st_rules_find(other, rule, rule->name);
+        if (!same || same->scope.type) /* which covers one type, not the label */
             PF_TRY(add_step(c, (st_step){.kind = kind, .property_before = -1, .property_after = -1, .rule = rule},
                             ":%s: the %s %s %s is %s", rule->scope.labels[0], st_rule_kind_name(rule->kind),
                             st_rule_is_constraint(rule) ? "constraint" : "index", rule->name,
@@ -509,6 +510,7 @@ sluice_status st_schema_evolve(const st_schema *older, st_schema *newer, st_evol
     *ret_evolution = (st_evolution){0};
     PF_GOTO(status, failed, pair_types(&c, newer));
     PF_GOTO(status, failed, st_schema_follow_renames(older, newer, err));
+    PF_GOTO(status, failed, st_schema_keep_reach(older, newer, err));
     for (uint32_t i = 0; i < newer->type_count; i++) {
         st_type_def *type = &newer->types[i];
         static const st_type_def nothing;

@@ -122,6 +122,39 @@ static st_weakening find_in_type(const type_pair *pair)
     return (st_weakening){type->edge ? weakened_in_edge(pair) : NULL, type->name, NULL};
 }
 
+/* Can a type of the closed schema have the rule's labels without a member that enforces it? */
+static bool escapes(const st_schema *closed, const st_rule *rule)
+{
+    for (uint32_t i = 0; i < closed->type_count; i++) {
+        const st_type_def *type = &closed->types[i];
+        if (st_rule_extent(rule, type) == ST_NO_ROWS || st_rule_is_key(rule, type) ||
+            (rule->home && strcmp(rule->home, type->name) == 0))
+            continue;
+        const st_unique *tuple = st_rule_tuple(rule, type);
+        if (!tuple || tuple->lookup)
+            return true;
+    }
+    return false;
+}
+
+static bool is_narrowed(const st_schema *newer, const st_rule *rule)
+{
+    return !newer->open && rule->kind == ST_RULE_UNIQUE && !rule->scope.type && !keeps_rule(newer, rule) &&
+           escapes(newer, rule);
+}
+
+sluice_status st_schema_keep_reach(const st_schema *older, st_schema *newer, sluice_error *err)
+{
+    for (uint32_t i = 0; i < older->rule_count; i++) {
+        const st_rule *rule = &older->rules[i];
+        if (!is_narrowed(newer, rule) || !st_rules_find(newer, rule, NULL))
+            continue;
+        PF_TRY(st_rules_list(newer, rule, err));
+        PF_TRY(st_rules_imply(newer, err));
+    }
+    return SLUICE_OK;
+}
+
 st_weakening st_schema_find_weakening(const st_schema *older, const st_schema *newer)
 {
     st_weakening found = {.constraint = newer->open && !older->open ? "the closed schema" : NULL};
@@ -131,9 +164,9 @@ st_weakening st_schema_find_weakening(const st_schema *older, const st_schema *n
             pair.after = NULL;
         found = find_in_type(&pair);
     }
-    for (uint32_t i = 0; !found.constraint && i < older->rule_count && older->rules[i].listed; i++) {
+    for (uint32_t i = 0; !found.constraint && i < older->rule_count; i++) {
         const st_rule *rule = &older->rules[i];
-        if (st_rule_is_constraint(rule) && !keeps_rule(newer, rule))
+        if (rule->listed ? st_rule_is_constraint(rule) && !keeps_rule(newer, rule) : is_narrowed(newer, rule))
             found = (st_weakening){"a unique constraint", rule->scope.labels[0], rule->properties[0]};
     }
     return found;

@@ -25,5 +25,8 @@ typedef struct st_weakening {
 
 /* The first constraint of `older` that `newer` does not keep. */
 st_weakening st_schema_find_weakening(const st_schema *older, const st_schema *newer);
+/* In a closed schema, a unique list covers only its type. This lists the rules of `older` that the schema file `newer` keeps in that
+ * form although they reach other types. The caller renews the derived members. */
+sluice_status st_schema_keep_reach(const st_schema *older, st_schema *newer, sluice_error *err);
 
 #endif

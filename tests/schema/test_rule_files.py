@@ -1,7 +1,9 @@
 #!/usr/bin/env python3
 """Rules in schema files: what `schema show` prints can be applied again, and edits of it have the expected effect."""
 
+import json
 import os
+import subprocess
 import tempfile
 import unittest
 
@@ -57,6 +59,39 @@ class RuleFiles(unittest.TestCase):
             for _ in range(2):
                 graph.apply_schema(schema)
                 self.assertEqual(self.rows(graph, "MATCH (n:P) RETURN count(n)"), [[2]])
+
+    def test_closing_keeps_a_constraint_across_types(self):
+        graph = self.create("CREATE (:P:X {id: 1})", "CREATE CONSTRAINT FOR (n:P) REQUIRE n.id IS UNIQUE",
+                            "CREATE CONSTRAINT FOR (n:Q) REQUIRE n.id IS UNIQUE")
+        closed, commits = {**graph.schema(), "open": False}, len(graph.log())
+        for _ in range(2):
+            graph.apply_schema(closed)
+            self.assertEqual((graph.schema()["rules"], len(graph.log())), ([{**RULE, "name": "P_id"}], commits + 1))
+            self.assertRaisesRegex(sluice.SluiceError, "must be unique", graph.query, "CREATE (:P:X {id: 1})")
+        del closed["nodes"]["P"]["unique"]
+        graph.apply_schema(closed)
+        graph.query("CREATE (:P:X {id: 1})")
+
+    def test_listing_the_constraint_of_a_closed_type_adds_a_rule(self):
+        node = {"labels": ["P"], "properties": {"id": "int64"}}
+        schema = {"nodes": {"P": {**node, "unique": [["id"]]}, "X": {**node, "labels": ["P", "X"]}}}
+        graph = self.create("CREATE (:P {id: 1}), (:P:X {id: 1})", schema=schema)
+        schema["rules"] = [{**RULE, "name": "P_id"}]
+        self.assertRaisesRegex(sluice.SluiceError, "CONSTRAINT_UNIQUE", graph.apply_schema, schema)
+        graph.query("MATCH (n:X) DELETE n")
+        command = [os.environ["SLUICE"], "schema", "plan", os.path.join(self.directory, "g"), "-"]
+        self.assertIn("P_id is added", subprocess.check_output(command, input=json.dumps(schema), text=True))
+
+    def test_a_vector_index_exists_whichever_type_its_column_has(self):
+        index = "CREATE VECTOR INDEX IF NOT EXISTS FOR (n:P) ON n.e"
+        graph = self.create(index + " OPTIONS {indexConfig: {`vector.dimensions`: 2}}",
+                            index, "CREATE (:P {e: [0.5, 1.0]})", index)
+        self.assertEqual(self.rows(graph, "SHOW INDEXES YIELD name"), [["P_e_vector"]])
+
+    def test_the_commit_checks_a_new_constraint_on_rows_that_do_not_fit_in_memory(self):
+        transaction = self.create("UNWIND range(0, 3000) AS i CREATE (:P {id: i % 3000})").transaction()
+        transaction.query("CREATE CONSTRAINT FOR (n:P) REQUIRE n.id IS UNIQUE", memory=1 << 20)
+        self.assertRaisesRegex(sluice.SluiceError, "CONSTRAINT_UNIQUE", transaction.commit)
 
     def test_an_invalid_rule_is_refused_with_its_place(self):
         for change, text in (({"kind": "key"}, "a rule needs"), ({"edges": "R"}, "either"), ({"on": []}, "1 to 16 properties"),

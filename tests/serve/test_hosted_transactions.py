@@ -77,8 +77,10 @@ class Transactions(ApiTest):
 
         made = {"query": "CREATE (:Q)", "mark": send("CREATE (:Q)").lines[-1]["mark"]}
         self.assertEqual(send("COMMIT", "G-read", statements=[made]).outcome, (403, "PERMISSION"))
+        self.assertEqual(send(unique, schema=True).outcome, (403, "PERMISSION"))
         for members, code in (
             ({"statements": [{**made, "query": unique}]}, "PERMISSION"),
+            ({"statements": [{**made, "query": unique}], "schema": True}, "PERMISSION"),
             ({"statements": [{**made, "query": "CREATE (:Q), (:Q)"}]}, "WRITE_CONFLICT"),
             ({"statements": [{**made, "mark": "x"}]}, "USAGE"),
             ({"statements": [7]}, "USAGE"),

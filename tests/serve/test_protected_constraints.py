@@ -112,6 +112,20 @@ class ProtectedConstraints(ApiTest):
         self.open()
         self.reverts_and_merges()
 
+    def test_the_rules_of_labels(self) -> None:
+        node = {"properties": {"k": "int64?"}}
+        closed = {"nodes": {"P": {**node, "unique": [["k"]]}, "X": {**node, "labels": ["P", "X"]}}}
+        self.open(closed)
+        confined = self.head()
+        self.admin.apply_schema({**closed, "open": True})
+        declared = self.head()
+        self.denied("P.k", self.writer.revert, confined)
+        self.writer.query("CREATE (:P {k: 'text'})")  # relaxes the tuple
+        self.writer.create_branch("loose")
+        self.admin.query("DROP CONSTRAINT P_k", branch="loose")
+        self.denied("P.k", self.writer.merge, "loose")
+        self.assertEqual(self.writer.revert(declared).deleted, 1)
+
     def test_an_object_store(self) -> None:
         store = shared_server()
         self.environment = {**without_aws(self.environment), **store.environment}
