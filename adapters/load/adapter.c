@@ -19,7 +19,9 @@
 #include "adapters/load/load_redo.h"
 #include "adapters/registry.h"
 #include "coord/effects.h"
+#include "coord/stages/validate.h"
 #include "store/graph/transaction.h"
+#include "store/read/rule_check.h"
 
 static sluice_status stage_payload(void *context, co_write *write, sluice_error *err)
 {
@@ -37,6 +39,7 @@ static sluice_status stage_payload(void *context, co_write *write, sluice_error 
     PF_TRY(co_write_set_request(write, &job->request, &done, err));
     if (done)
         return SLUICE_OK;
+    PF_TRY(load_basis_check(job->spec->options->basis, st_snapshot_view(write->base), err));
     PF_TRY(load_payload_begin(job, st_snapshot_view(write->base), err));
     PF_TRY(load_rows_run(job, err));
     write->attempt->litter |= job->names.set_count > 0; /* names are staged and not kept */
@@ -70,13 +73,32 @@ static sluice_status run_full_pass(load_job *job, co_write *write, sluice_error 
     return options->index && !options->dry_run && !job->plan.covered ? load_index_run(job, err) : SLUICE_OK;
 }
 
+/* Only the validator needs its edits. Its rows have been counted otherwise. */
+static sluice_status declare_dry_run(load_job *job, co_write *write, sluice_error *err)
+{
+    st_commit *commit = &write->delta.commit;
+    const uint64_t inserted = commit->inserted, updated = commit->updated, deleted = commit->deleted;
+    bool validated = false;
+
+    for (uint32_t i = 0; job->spec->options->mode != CO_LOAD_DELETE && i < job->spec->input_count && !validated; i++)
+        validated = st_type_needs_validation(job->payload.schema, job->files[i].columns.type);
+    if (validated)
+        PF_TRY(load_declare(job, write, err));
+    commit->inserted = inserted;
+    commit->updated = updated;
+    commit->deleted = deleted;
+    return SLUICE_OK;
+}
+
 static sluice_status declare(load_job *job, co_write *write, sluice_error *err)
 {
     const bool rewrites = write->delta.edit_count > 0;
 
     write->delta.commit.rejected = job->plan.rejected;
+    if (job->spec->options->evolved)
+        co_write_set_schema(write, job->payload.schema);
     if (job->spec->options->dry_run)
-        return SLUICE_OK;
+        return declare_dry_run(job, write, err);
     if (job->spec->options->evolved)
         PF_TRY(stage_schema(job, write, err));
     PF_TRY(load_declare(job, write, err));
@@ -92,8 +114,10 @@ static sluice_status make_plan(void *context, co_write *write, sluice_error *err
     bool redone = false;
 
     job->older = write->delta.schema_identity;
+    PF_TRY(load_basis_check(job->spec->options->basis, st_snapshot_view(stored), err));
     if (job->spec->options->evolved)
         PF_TRY(load_rewrite_run(job, write, err));
+    PF_TRY(load_basis_read(job->spec->options->basis, write, err));
     PF_TRY(load_redo_run(job, write, &redone, err));
     if (!redone) {
         PF_TRY(load_discard_plan(job, err));

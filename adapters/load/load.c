@@ -457,7 +457,7 @@ static sluice_status tell(st_graph *graph, const load_spec *spec, const load_ans
         status = rows_of_dry_run(spec, &spec->job.spool, ret_result, err);
     if (status == SLUICE_OK)
         status = find_steps(graph, spec->options, answer, ret_result, err);
-    if (status == SLUICE_OK && spec->options->mode == CO_LOAD_SYNC)
+    if (status == SLUICE_OK && spec->options->mode == CO_LOAD_SYNC && !load_basis_overwrites(spec->options->basis))
         status = load_sync_read_emptied(&spec->job.spool, &answer->outcome, &ret_result->emptied, err);
     if (status != SLUICE_OK)
         pf_output_discard(rejects);
@@ -565,9 +565,10 @@ sluice_status co_load(const co_load_options *options, co_load_result *ret_result
     sluice_status status;
 
     PF_GOTO(status, done, load_spec_open(options, &spec, err));
-    PF_GOTO(status, done, co_graph_open(options->graph_path, PF_WRITE, &ad_registry, &graph, err));
+    if (!options->graph)
+        PF_GOTO(status, done, co_graph_open(options->graph_path, PF_WRITE, &ad_registry, &graph, err));
     spec.job.graph_path = options->graph_path;
-    status = load_run(graph, &spec, ret_result, err);
+    status = load_run(graph ? graph : options->graph, &spec, ret_result, err);
 done:
     st_graph_close(graph);
     load_spec_close(&spec);

@@ -44,6 +44,7 @@ typedef struct co_load_limit {
 
 typedef struct co_load_options {
     const char *graph_path;
+    st_graph *graph;    /* for co_load: that graph, open for writing; NULL: it opens it */
     const char *branch; /* NULL: main */
     bool create_branch; /* it must not be there, and is made with this load as its first commit */
     const char *from;   /* create_branch: a branch, or a commit of any branch; NULL: main */
@@ -67,7 +68,8 @@ typedef struct co_load_options {
     const pf_sha256 *request; /* identifies the request under `operation`; NULL: its options and bytes do */
     /* The commit also takes the steps between these two schemas, which only add and loosen (load_evolve.c). NULL: none. */
     const st_schema *evolved, *evolved_from;
-    bool loosens; /* it may change types that the branch has */
+    bool loosens;                   /* it may change types that the branch has */
+    const struct load_basis *basis; /* NULL: the inputs do not depend on the graph */
     const char *message;
     const char *actor; /* NULL: "cli" */
     void *progress_context;

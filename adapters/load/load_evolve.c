@@ -51,7 +51,11 @@ static sluice_status loosen_type(const co_load_options *options, const st_type_d
         const int at = st_type_find_property(type, property->name);
         const bool retyped = old < 0 || before->properties[old].type != property->type;
         const bool nullable = property->nullable && (old < 0 || !before->properties[old].nullable);
-        if (at >= 0)
+        if (at >= 0 && old >= 0 && retyped && before->properties[old].type == ST_STRING &&
+            type->properties[at].type == ST_STRING &&
+            st_property_may_retype(schema, type, (uint32_t)at, property->type)) /* it had no value */
+            PF_TRY(st_schema_retype_property(schema, type->table, (uint32_t)at, property->type, err));
+        else if (at >= 0)
             PF_TRY(wk_loosen(type, (uint32_t)at, retyped ? property->type : type->properties[at].type, nullable, err));
         else if ((retyped || nullable) && (property->nullable || !st_property_is_hidden(property)))
             PF_TRY(st_schema_add_property(schema, type->table, property->name, property->type, &(uint32_t){0}, err));
@@ -123,6 +127,17 @@ static sluice_status show(const co_load_options *options, const st_schema *loose
     return st_json_end(&json, true, err);
 }
 
+/* The plan tells which properties of a new type are inferred. Its file would go by their preliminary ids. */
+static void mark_inferred(const co_load_options *options, const st_schema *base, st_schema *schema)
+{
+    for (st_type_def *type = schema->types; type < schema->types + schema->type_count; type++) {
+        const st_type_def *planned =
+            is_added(options, base, type) ? st_schema_find(options->evolved, type->name) : NULL;
+        for (uint32_t i = 0; planned && i < type->property_count; i++)
+            type->properties[i].inferred = planned->properties[i].inferred;
+    }
+}
+
 sluice_status load_evolve(const co_load_options *options, const st_schema *base, st_schema **ret_schema,
                           st_evolution *ret_steps, sluice_error *err)
 {
@@ -131,12 +146,17 @@ sluice_status load_evolve(const co_load_options *options, const st_schema *base,
     sluice_status status;
 
     PF_ASSERT(options->evolved && options->evolved_from);
+    if (options->basis && options->basis->grown) {
+        PF_TRY(st_schema_copy(options->evolved, ret_schema, err));
+        return st_schema_compare(base, *ret_schema, ret_steps, err);
+    }
     PF_TRY(st_schema_copy(base, &loosened, err));
     for (uint32_t i = 0; i < options->evolved->type_count; i++)
         PF_GOTO(status, done, take_type(options, &options->evolved->types[i], loosened, err));
     PF_GOTO(status, done, take_head(options, loosened, err));
     PF_GOTO(status, done, show(options, loosened, &text, err));
     PF_GOTO(status, done, st_schema_parse((const char *)text.data, text.length, "the evolved schema", ret_schema, err));
+    mark_inferred(options, base, *ret_schema);
     status = st_schema_evolve(base, *ret_schema, ret_steps, err);
 done:
     pf_buffer_free(&text);

@@ -5,7 +5,7 @@
  *   before  ->  the checks, strict or skipping  ->  after  ->  declare, for each type
  *
  * After a conflict, `redo` may take the place of all but `declare` (load_redo.h).
- * A dry run ends before `declare`. Only `probes` and `declare` are required. Functions marked "any process" also run in
+ * A dry run calls `declare` only for the validator. Only `probes` and `declare` are required. Functions marked "any process" also run in
  * workers, so they must derive everything from the plan and from the results of phases that have run.
  */
 #ifndef ADAPTERS_LOAD_LOAD_MODE_H

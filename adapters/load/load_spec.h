@@ -5,6 +5,7 @@
 #define ADAPTERS_LOAD_LOAD_SPEC_H
 
 #include "adapters/load/load.h"
+#include "adapters/load/load_basis.h"
 #include "coord/branch/branch_impl.h"
 #include "coord/pool/job.h"
 

@@ -24,6 +24,10 @@
 /* Empty parts are usual, so a load in parts needs rows only in some input of the type. */
 static bool has_rows(const load_job *job, uint32_t input)
 {
+    for (uint32_t i = 0; job->spec->options->basis && i < job->spec->input_count;
+         i++) /* of one file, for several types */
+        if (job->spec->inputs[i].path == job->spec->inputs[input].path && load_input_records(job, i) > 0)
+            return true;
     if (!load_commits_parts(job))
         return load_input_records(job, input) > 0;
     for (uint32_t i = 0; i < job->catalogue.count; i++)
@@ -100,7 +104,8 @@ sluice_status load_sync_find_in_input(const load_sync_type *sync, const st_row_s
         PF_GOTO(status, done, st_row_cursor_load(&cursor, place, err));
         for (uint32_t i = 0; i < count; i++)
             columns[i] = &cursor.columns[i];
-        if (!sync->filter || st_filter_meets(sync->filter, columns, cursor.row))
+        if ((!sync->diff.covered || st_row_set_contains(sync->diff.covered, place)) &&
+            (!sync->filter || st_filter_meets(sync->filter, columns, cursor.row)))
             *ret_place = place;
         st_reader_limit_unpacked(cursor.reader, (uint32_t)(place >> 32), &row_bytes);
     }

@@ -13,6 +13,7 @@
 #include "store/arrow/bits.h"
 #include "store/read/row_cursor.h"
 #include "store/schema/extra.h"
+#include "store/schema/pattern_ids.h"
 #include "worker/load/absent.h"
 #include <stdio.h>
 
@@ -52,9 +53,12 @@ static int find_source(const st_type_def *type, const st_property *vector)
 uint32_t co_load_list_kept(const co_load_options *options, const st_type_def *type, wk_kept *kept)
 {
     const uint32_t first = endpoints_of(type);
+    const int twins = st_hidden_column(type, ST_PROPERTY_TWINS);
     uint32_t count = 0;
 
-    for (uint32_t i = 0; i < type->property_count; i++) {
+    if (twins >= 0)
+        kept[twins] = (wk_kept){true, (uint32_t)twins};
+    for (uint32_t i = 0; i < type->property_count && !load_basis_overwrites(options->basis); i++) {
         const int source = find_source(type, &type->properties[i]);
         if (source < 0)
             continue;

@@ -34,7 +34,7 @@ static sluice_status take_members(imp_job *job, imp_type *type, const char *name
 /* The same command may run every night, but it cannot change a key. */
 static sluice_status check_known(const imp_type *type, const st_type_def *known, sluice_error *err)
 {
-    bool same = known->identity == ST_EDGE_KEYED && known->key_count == type->key_count;
+    bool same = known->identity == ST_EDGE_KEYED && known->key_count == type->key_count + type->shared;
 
     for (uint32_t i = 0; same && i < type->key_count; i++)
         same = strcmp(known->properties[known->key[i]].name, type->key[i]->name) == 0;
@@ -69,7 +69,7 @@ void imp_report_edge_keys(imp_inference *in)
     const char *keyless = "";
 
     IMP_EACH (const imp_type, type, in->types) {
-        const char *key = "from, to";
+        const char *key = type->shared ? "from, to, _label" : "from, to";
         if (!type->edge || !type->first || (job->base && st_schema_find(job->base, type->first->pairs->name)))
             continue;
         for (uint32_t i = 0; i < type->key_count; i++)

@@ -3,9 +3,9 @@
  *
  * Inference puts each type that must change into the plan's schema. Binding the plan then loosens the graph's types to
  * hold the plan's: it adds nullable properties, allows nulls and widens (worker/ingest/widen.h), and never does the
- * reverse. So every stored row stays valid.
+ * reverse. An inferred column without a value takes any type. So every stored row stays valid.
  */
-#include "ops/import/infer.h"
+#include "ops/import/by_label.h"
 #include "store/schema/grow.h"
 #include "worker/ingest/widen.h"
 
@@ -23,6 +23,45 @@ bool imp_may_round(const imp_job *job)
     return false;
 }
 
+sluice_status imp_may_retype(imp_job *job, const st_type_def *type, const char *name, bool *ret_may, sluice_error *err)
+{
+    const int at = st_type_find_property(type, name);
+    st_snapshot *snapshot = NULL;
+
+    *ret_may = false;
+    if (at < 0 || !(imp_evolves(job) || (job->base->open && lab_has_index_or_tuple(type, (uint32_t)at))) ||
+        type->properties[at].type != ST_STRING || !type->properties[at].nullable ||
+        !st_property_is_inferred(&type->properties[at]))
+        return SLUICE_OK;
+    PF_TRY(imp_snapshot(job, &snapshot, err));
+    const sluice_status status = lab_is_provisional(snapshot, type->table, name, ret_may, err);
+    st_snapshot_close(snapshot);
+    return status;
+}
+
+sluice_status imp_find_provisional(imp_job *job, sluice_error *err)
+{
+    for (uint32_t t = 0; job->base && t < job->base->type_count; t++) {
+        const st_type_def *type = &job->base->types[t];
+        bool loaded = false;
+        for (uint32_t i = 0; i < job->table_count && !loaded; i++)
+            loaded = !job->as_loaded || strcmp(job->tables[i].given.type, type->name) == 0;
+        for (uint32_t i = 0; loaded && i < type->property_count && !job->retypes; i++)
+            PF_TRY(imp_may_retype(job, type, type->properties[i].name, &job->retypes, err));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status retype(imp_job *job, st_schema *schema, const st_type_def *type, uint32_t at, st_type wanted,
+                            sluice_error *err)
+{
+    bool may = false;
+
+    if (wanted != ST_STRING && st_property_may_retype(schema, type, at, wanted))
+        PF_TRY(imp_may_retype(job, type, type->properties[at].name, &may, err));
+    return may ? st_schema_retype_property(schema, type->table, at, wanted, err) : SLUICE_OK;
+}
+
 static st_type_def *find_type(st_schema *schema, const char *name)
 {
     const st_type_def *type = st_schema_find(schema, name);
@@ -33,7 +72,9 @@ static sluice_status add_property(st_schema *schema, const st_type_def *type, co
                                   sluice_error *err)
 {
     uint32_t index;
-    return st_type_find_property(type, name) < 0 && st_name_is_valid(name, strlen(name), type->edge)
+    const st_hidden *hidden = st_hidden_find(name);
+    return st_type_find_property(type, name) < 0 &&
+                   (hidden ? hidden->nullable && hidden->type == of : st_name_is_valid(name, strlen(name), type->edge))
                ? st_schema_add_property(schema, type->table, name, of, &index, err)
                : SLUICE_OK;
 }
@@ -99,10 +140,12 @@ static sluice_status add_target(imp_inference *in, imp_group *group, st_schema *
         const bool stored = property && property->end < 0 && !property->dropped;
         const int at = stored ? st_type_find_property(type, property->name) : -1;
         to->properties[i] = at < (int)known ? at : -1;
-        if (to->properties[i] >= 0)
+        if (to->properties[i] >= 0) {
             given[at] = true;
-        else if (stored && !in->job->options.ignore_unknown)
+            PF_TRY(retype(in->job, schema, type, (uint32_t)at, property->type, err));
+        } else if (stored && !in->job->options.ignore_unknown) {
             PF_TRY(add_property(schema, type, property->name, property->type, err));
+        }
     }
     for (uint32_t i = 0; i < known && group->rows > 0; i++)
         if (!given[i] && !wk_partition_find(table->given.remap.partitions, type->properties[i].name))
@@ -114,7 +157,8 @@ static sluice_status add_target(imp_inference *in, imp_group *group, st_schema *
 
 static bool has_changed(const st_type_def *before, const st_type_def *after)
 {
-    bool same = before->property_count == after->property_count;
+    bool same =
+        before->property_count == after->property_count && before->other_labels.count == after->other_labels.count;
     for (uint32_t i = 0; same && i < after->property_count; i++)
         same = before->properties[i].type == after->properties[i].type &&
                before->properties[i].nullable == after->properties[i].nullable;
@@ -128,11 +172,13 @@ sluice_status imp_find_growth(imp_inference *in, sluice_error *err)
 
     st_schema_free(job->grown);
     job->grown = NULL;
-    if (!imp_evolves(job))
+    if (!imp_evolves(job) && !job->retypes)
         return SLUICE_OK;
     PF_TRY(st_schema_copy(job->base, &job->grown, err));
     IMP_EACH (imp_group, group, in->groups) {
         group->work = NULL;
+        if (group->type->known && group->type->has_row_labels)
+            PF_TRY(imp_allow_labels(group, job->grown, err));
         if (!group->edge)
             PF_TRY(add_target(in, group, job->grown, group->type->name, &scratch, err));
         IMP_EACH (const imp_pair, pair, group->pairs)
@@ -165,6 +211,10 @@ static sluice_status take_property(imp_job *job, st_schema *schema, st_type_def 
     if (!text || !st_type_parse(imp_format(job, "%.*s", (int)strcspn(text, "?"), text), &wanted))
         return pf_fail_private(err, SLUICE_INPUT_SYNTAX, "the plan is invalid",
                                "the plan's schema: %s.%s has no valid type", type->name, node->name);
+    if (at >= 0)
+        PF_TRY(retype(job, schema, type, (uint32_t)at, wanted, err));
+    if (!imp_evolves(job))
+        return SLUICE_OK;
     if (at < 0)
         return add_property(schema, type, node->name, wanted, err);
     return wk_loosen(type, (uint32_t)at, wanted, strchr(text, '?') != NULL, err);
@@ -174,7 +224,7 @@ sluice_status imp_take_growth(imp_job *job, const st_node *planned, sluice_error
 {
     st_schema_free(job->grown);
     job->grown = NULL;
-    if (!imp_evolves(job))
+    if (!imp_evolves(job) && !job->retypes)
         return SLUICE_OK;
     PF_TRY(st_schema_copy(job->base, &job->grown, err));
     for (int edges = 0; edges < 2; edges++)
@@ -183,6 +233,10 @@ sluice_status imp_take_growth(imp_job *job, const st_node *planned, sluice_error
             IMP_EACH (const st_node, property, type ? op_member_first(node, "properties") : NULL)
                 if (property->name)
                     PF_TRY(take_property(job, job->grown, type, property, err));
+            IMP_EACH (const st_node, label,
+                      type && !type->edge && imp_evolves(job) ? op_member_first(node, "other_labels") : NULL)
+                PF_TRY(st_schema_allow_label(job->grown, type->table, label->kind == ST_NODE_STRING ? label->text : "",
+                                             err));
         }
     return SLUICE_OK;
 }
@@ -247,13 +301,13 @@ sluice_status imp_find_steps(imp_job *job, sluice_error *err)
 {
     st_evolution steps;
 
-    if (job->repeats || (!imp_evolves(job) && job->schema->type_count == job->base->type_count &&
+    if (job->repeats || (!imp_evolves(job) && !job->retypes && job->schema->type_count == job->base->type_count &&
                          job->schema->shared_labels.count == job->base->shared_labels.count))
         return SLUICE_OK;
     PF_TRY(st_schema_evolve(job->base, job->schema, &steps, err));
     job->options.evolved = steps.count > 0 ? job->schema : NULL;
     job->options.evolved_from = job->base;
-    job->options.loosens = imp_evolves(job);
+    job->options.loosens = imp_evolves(job) || job->retypes;
     st_evolution_free(&steps);
     return st_schema_derive_missing_ids(job->schema, err);
 }

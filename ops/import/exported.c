@@ -23,7 +23,7 @@ static size_t type_length(const char *name, const char *extension)
                : 0;
 }
 
-static bool has_inference_flag(const imp_job *job)
+bool imp_has_inference_flag(const imp_job *job)
 {
     for (int i = 0; i < op_field_index(job->call->op, "plan"); i++)
         if (job->call->values[i].given && i != op_field_index(job->call->op, "plan-out"))
@@ -145,7 +145,7 @@ static const char *find_misfit(imp_job *job, const co_load_input *inputs, size_t
     size_t directory = (size_t)(pf_path_name(schema_path) - schema_path);
     bool given[ST_SCHEMA_TYPES_MAX] = {0};
 
-    if (has_inference_flag(job))
+    if (imp_has_inference_flag(job))
         return "a flag asks for inference";
     for (size_t i = 0; i < count; i++) {
         const st_type_def *type = type_of(job, inputs[i].path, extension);
@@ -248,7 +248,7 @@ sluice_status imp_export_plan(imp_job *job, bool *ret_planned, sluice_error *err
 
     for (const imp_table *table = job->tables; table < job->tables + job->table_count; table++) {
         if (table->schema &&
-            (job->table_count > 1 || table->given.type[0] || (!job->schema_only && has_inference_flag(job))))
+            (job->table_count > 1 || table->given.type[0] || (!job->schema_only && imp_has_inference_flag(job))))
             return imp_fail(table, 0, SLUICE_USAGE, "import it alone, without TYPE= or flags of inference", err,
                             "this export has its own schema");
         schema = table->schema ? table->schema : schema;

@@ -65,6 +65,7 @@ typedef struct imp_table {
     uint32_t partition_columns; /* CSV: so many of the last columns are not in the file */
     struct imp_mapping *mappings;
     uint32_t mapping_count;
+    bool shared;                        /* inference takes its labelled edges for one group (sharing.c) */
     bool skip_other_rows;               /* that no mapping selects */
     bool sampled;                       /* inference has seen only its first rows */
     sluice_error *doubt;                /* the open question about its header row or delimiter; NULL */
@@ -96,7 +97,7 @@ typedef struct imp_mapping { /* rows of a table -> rows of a type */
     uint32_t where_count;
     bool distinct, if_missing, by_endpoints;
     bool as_is;          /* it has no columns: the loader goes by the file's own */
-    bool has_labels;     /* the last heading is _labels, made from a label column */
+    bool has_labels;     /* the last heading is _labels or _label, made from a label column */
     uint32_t keys[2];    /* the column of a node's key, or those of the endpoints */
     bool by_position[2]; /* the endpoint is the number of a node's row */
     uint32_t first_position[2];
@@ -113,9 +114,10 @@ typedef struct imp_key {
 struct imp_job {
     op_call *call;
     co_load_options options; /* of the request; after imp_split, of the load */
-    bool as_loaded;          /* load --evolve: the inputs are named and read as by `load` */
+    bool as_loaded;          /* a load without a plan: the inputs are named and read as by `load` */
     bool schema_only;        /* that, or --infer: the files are meant for a load without a plan */
     bool sampled;            /* the plan rests on the first rows of some table */
+    bool retypes;            /* a column without values may get another type */
     bool remapped;           /* a load without the plan would read the files differently */
     st_schema *base;         /* of the graph; NULL: there is none */
     pf_sha256 digest;        /* of an import that has an operation id */
@@ -140,7 +142,9 @@ struct imp_job {
     pf_buffer request, inputs, key;
     pf_s3_files s3;
     load_spec spec;
-    st_graph *graph; /* for reading */
+    load_basis basis;
+    st_labels shared_labels; /* of the edges that go to shared types */
+    st_graph *graph;         /* for reading */
     pf_scratch *scratch;
     imp_stream *streams;
     size_t pending; /* bytes that streams hold in memory */
@@ -155,9 +159,12 @@ struct imp_job {
 
 /* Opens the inputs of job->call, or of its plan. imp_close follows, also on failure. */
 sluice_status imp_open(imp_job *job, bool expand, sluice_error *err);
+/* Its last step, for inputs that are listed. job->spec may be open. */
+sluice_status imp_open_tables(imp_job *job, sluice_error *err);
 /* Only sets job->options.inputs. `expand`: directories and globs; `untyped`: as for op_read_inputs. */
 sluice_status imp_list_inputs(imp_job *job, bool expand, bool untyped, sluice_error *err);
 void imp_close(imp_job *job);
+bool imp_is_label_name(const char *name);                         /* :A or [:R], which no type can be called */
 const op_value *imp_option(const imp_job *job, const char *name); /* not given, if the operation has no such field */
 bool imp_replaces_types(
     const imp_job *job); /* the rows of the imported types are only those of the inputs afterwards */
@@ -220,6 +227,7 @@ sluice_status imp_convert(imp_job *job, imp_table *table, sluice_error *err);
 sluice_status imp_refuse_table_formats(imp_job *job, sluice_error *err); /* among job->inputs */
 /* Adds the schema file of an export to job->inputs, which holds the files of `given`, the request's first input. */
 sluice_status imp_list_export(imp_job *job, const co_load_input *given, sluice_error *err);
+bool imp_has_inference_flag(const imp_job *job);
 /* Takes that file out again. If the other inputs are the export's, gives them their types and sets job->exported. */
 sluice_status imp_open_export(imp_job *job, sluice_error *err);
 sluice_status imp_export_plan(imp_job *job, bool *ret_planned, sluice_error *err); /* job->plan, if it is an export */
@@ -245,6 +253,8 @@ void imp_keys_clear(imp_job *job);
 
 bool imp_evolves(const imp_job *job);   /* --evolve is given, and the graph exists */
 bool imp_may_round(const imp_job *job); /* and a load could succeed although a type is too narrow */
+/* Sets job->retypes. */
+sluice_status imp_find_provisional(imp_job *job, sluice_error *err);
 sluice_status imp_take_growth(imp_job *job, const st_node *planned, sluice_error *err); /* sets job->grown */
 /* Has the loader refuse values that the types of `schema` were not chosen for. It follows imp_split. */
 sluice_status imp_guard_values(imp_job *job, const st_schema *schema, sluice_error *err);
@@ -256,6 +266,8 @@ void imp_forget_steps(imp_job *job); /* before job->base or job->schema changes 
 
 /* Looks up the operation id, and sets job->options.request. Call it after each imp_read_base. */
 sluice_status imp_identify(imp_job *job, sluice_error *err);
+/* Only sets it, if there is an operation id. */
+sluice_status imp_digest_inputs(imp_job *job, sluice_error *err);
 /* The first receipt of an import that has no plan. */
 sluice_status imp_repeat(imp_job *job, co_load_result *result, sluice_error *err);
 

@@ -31,10 +31,10 @@ static void name_pair(imp_inference *in, const imp_type *type, imp_pair *pair)
 {
     const st_schema *base = in->job->base;
     const char *full = imp_format(in->job, "%s_%s_%s", pair->ends[0]->name, type->name, pair->ends[1]->name);
-    bool plain = !imp_type_find(in, type->name, false) && !(base && st_schema_find(base, full));
+    bool plain = !type->shared && !imp_type_find(in, type->name, false) && !(base && st_schema_find(base, full));
 
     IMP_EACH (const imp_group, group, in->groups)
-        IMP_EACH (const imp_pair, other, group->type == type ? group->pairs : NULL)
+        IMP_EACH (const imp_pair, other, plain && group->type == type ? group->pairs : NULL)
             plain &= other->ends[0] == pair->ends[0] && other->ends[1] == pair->ends[1];
     if (base && type->known)
         plain = pair->ends[0]->known == &base->types[type->known->from] &&
@@ -44,8 +44,28 @@ static void name_pair(imp_inference *in, const imp_type *type, imp_pair *pair)
 
 /* ---- the schema ---- */
 
+/* A column without values is a string only until --evolve finds some. */
+static void put_provisional(st_json *json, const imp_type *type)
+{
+    bool any = false;
+
+    IMP_EACH (const imp_property, property, type->properties) {
+        if (!is_stored(property) || property->declared || property->values.count > 0 || property->values.unnatural ||
+            !imp_is_nullable(type, property))
+            continue;
+        if (!any)
+            op_put_array(json, "inferred");
+        any = true;
+        st_json_text(json, property->name);
+    }
+    if (any)
+        st_json_array_end(json);
+}
+
 static void put_properties(imp_inference *in, st_json *json, const imp_type *type)
 {
+    if (type)
+        put_provisional(json, type);
     op_put_object(json, "properties");
     IMP_EACH (const imp_property, property, type ? type->properties : NULL) {
         bool nullable = type->implied || imp_is_nullable(type, property);
@@ -55,6 +75,8 @@ static void put_properties(imp_inference *in, st_json *json, const imp_type *typ
             op_put_text(json, property->name,
                         imp_format(in->job, "%s%s", st_type_name(property->type), nullable ? "?" : ""));
     }
+    if (type && type->shared)
+        op_put_text(json, ST_PROPERTY_LABEL, "string");
     if (type && type->has_row_labels)
         op_put_text(json, ST_PROPERTY_LABELS, "list<string>?");
     st_json_object_end(json);
@@ -66,6 +88,8 @@ static void put_key(st_json *json, const imp_type *type)
     op_put_array(json, "key");
     for (uint32_t i = 0; type && i < type->key_count; i++)
         st_json_text(json, type->key[i]->name);
+    if (type && type->shared)
+        st_json_text(json, ST_PROPERTY_LABEL);
     st_json_array_end(json);
 }
 
@@ -80,7 +104,9 @@ static sluice_status put_edge_type(imp_inference *in, st_json *json, const char 
     op_put_object(json, name);
     op_put_text(json, "from", from);
     op_put_text(json, "to", to);
-    if (type && strcmp(name, type->name) != 0 && !in->job->schema_only)
+    if (type && type->shared)
+        op_put_bool(json, "shared", true);
+    else if (type && strcmp(name, type->name) != 0 && !in->job->schema_only)
         op_put_text(json, "label", type->name);
     if (type ? type->keyed : imp_mode_needs_key(in->job))
         put_key(json, type);
@@ -91,6 +117,8 @@ static sluice_status put_edge_type(imp_inference *in, st_json *json, const char 
 static sluice_status put_schema(imp_inference *in, st_json *json, sluice_error *err)
 {
     op_put_object(json, "schema");
+    if (in->job->shared_labels.count > 0)
+        st_labels_write(json, "shared_labels", &in->job->shared_labels);
     op_put_object(json, "nodes");
     imp_put_growth(in->job, json, false);
     IMP_EACH (imp_type, type, in->types) {
@@ -145,7 +173,9 @@ static void begin_mapping(st_json *json, const imp_group *group, const char *typ
     op_put_text(json, "type", type);
     if (label != IMP_NONE || marker != IMP_NONE || required != IMP_NONE) {
         op_put_object(json, "where");
-        if (label != IMP_NONE)
+        if (label != IMP_NONE && group->type->shared)
+            op_put_bool(json, columns[label].name, true);
+        else if (label != IMP_NONE)
             op_put_text(json, columns[label].name, group->label.kind == WK_CELL_NULL ? NULL : group->label.text);
         if (marker != IMP_NONE && marker != label)
             op_put_json(json, columns[marker].name, group->edge ? "true" : NULL);
@@ -160,6 +190,8 @@ static void begin_mapping(st_json *json, const imp_group *group, const char *typ
             op_put_number(json, end ? "to_position" : "from_position", pair->ends[end]->first_position);
     if (group->type->has_row_labels && type == group->type->name && source->layout.labels[0] != IMP_NONE)
         op_put_text(json, "labels", columns[source->layout.labels[0]].name);
+    if (pair && group->type->shared && label != IMP_NONE)
+        op_put_text(json, "labels", columns[label].name);
     op_put_object(json, "columns");
 }
 
@@ -254,7 +286,9 @@ static void report_group(imp_inference *in, const imp_group *group, const char *
     IMP_EACH (const imp_property, property, type->properties)
         count += is_stored(property);
     const char *size = imp_format(in->job, "%u column%s", count, count == 1 ? "" : "s");
-    IMP_EACH (const imp_pair, pair, group->pairs)
+    if (type->shared)
+        REPORT(in, "%sedges of all labels share one type for each pair of node types, %s", indent, size);
+    IMP_EACH (const imp_pair, pair, type->shared ? NULL : group->pairs)
         REPORT(in, "%s%s: edges from %s to %s, %s besides %s and %s", indent, pair->name, pair->ends[0]->name,
                pair->ends[1]->name, size, columns[group->ends[0]].name, columns[group->ends[1]].name);
     for (uint32_t i = 0; i < type->key_count; i++)
@@ -404,14 +438,14 @@ static sluice_status check_options(imp_inference *in, sluice_error *err)
 sluice_status imp_infer(imp_job *job, bool sample, sluice_error *err)
 {
     imp_inference *in;
-    bool exported = false;
+    bool exported = false, again = false;
     st_json json;
 
     PF_TRY(imp_export_plan(job, &exported, err));
     if (exported)
         return SLUICE_OK;
     IMP_NEW(job, in, 1);
-    *in = (imp_inference){.job = job, .limit = sample ? SAMPLE_ROWS : IMP_ALL_ROWS};
+    *in = (imp_inference){.job = job, .limit = sample && job->shared_labels.count == 0 ? SAMPLE_ROWS : IMP_ALL_ROWS};
     job->inference = in;
     job->sampled = false;
     imp_keys_clear(job);
@@ -422,6 +456,9 @@ sluice_status imp_infer(imp_job *job, bool sample, sluice_error *err)
     PF_TRY(check_options(in, err));
     PF_TRY(imp_find_links(in, err));
     PF_TRY(imp_find_endpoints(in, err));
+    PF_TRY(imp_find_sharing(in, &again, err));
+    if (again)
+        return imp_infer(job, false, err);
     IMP_EACH (imp_group, group, in->groups)
         IMP_EACH (imp_pair, pair, group->pairs)
             name_pair(in, group->type, pair);

@@ -7,6 +7,7 @@
  *   nodes.c      keys; tables that turn out to be edges
  *   labels.c     the labels of node types and of their rows
  *   endpoints.c  the node types that edges join
+ *   sharing.c    edges of too many labels
  *   edge_keys.c  the keys of edges
  *   evolve.c     what the types of the graph must allow
  *   infer.c      the plan's text, and the report
@@ -61,6 +62,7 @@ typedef struct imp_type {
     bool implied;   /* endpoints that no input lists become its nodes */
     bool keyed;     /* edges: by their endpoints and `key`; set once the endpoints are known */
     bool referenced, keeps_label, label_lists;
+    bool shared;         /* edges of many labels */
     bool has_row_labels; /* its mappings fill _labels */
     uint64_t rows;
     imp_property *properties, *key[ST_KEY_MEMBERS_MAX]; /* the key may be _row_id, which is not stored */
@@ -99,6 +101,7 @@ typedef struct imp_pair {
 
 typedef struct imp_field { /* a column within a group */
     imp_values values;
+    uint64_t nulls; /* explicit ones */
     imp_property *property;
     const char *suffix; /* of its heading in the plan; NULL: it is not loaded */
 } imp_field;
@@ -206,11 +209,21 @@ void imp_suggest_edges(imp_inference *in, const imp_type *type);    /* if these 
 void imp_report_decisions(imp_job *job);
 
 /* labels.c */
+/* Adds the labels of a cell. *ret_fits becomes false at a text that is no label. */
+sluice_status imp_add_labels(wk_name text, st_labels *labels, bool *ret_fits, sluice_error *err);
+/* The graph's type for a group whose labels may have been in another order before; else `first`. */
+const char *imp_type_of_labels(const imp_job *job, const imp_group *group, const char *first);
+sluice_status imp_allow_labels(const imp_group *group, st_schema *schema, sluice_error *err); /* in its known type */
 sluice_status imp_note_labels(imp_job *job, imp_group *group, const wk_cell *cell, sluice_error *err);
 /* Sets type->has_row_labels. With `json`, it also writes the labels of a new type as members of its object. */
 sluice_status imp_find_labels(imp_inference *in, imp_type *type, st_json *json, sluice_error *err);
 /* Appends the JSON of a row's _labels, from its label column; nothing if it has only those of its type. */
 sluice_status imp_put_row_labels(const st_type_def *type, const wk_cell *cell, pf_buffer *text, sluice_error *err);
+wk_name imp_first_label(const wk_cell *cell);
+
+/* sharing.c */
+sluice_status imp_find_sharing(imp_inference *in, bool *ret_again, sluice_error *err); /* inference must start again */
+sluice_status imp_cover_shared(imp_job *job, sluice_error *err); /* a sync or overwrite spares the other labels */
 
 /* edge_keys.c */
 bool imp_mode_needs_key(const imp_job *job);
@@ -218,6 +231,8 @@ sluice_status imp_find_edge_keys(imp_inference *in, sluice_error *err);
 void imp_report_edge_keys(imp_inference *in);
 
 /* evolve.c */
+/* May this property of the graph take the type of its first values? Without --evolve, only if a rule made its column. */
+sluice_status imp_may_retype(imp_job *job, const st_type_def *type, const char *name, bool *ret_may, sluice_error *err);
 sluice_status imp_find_growth(imp_inference *in, sluice_error *err); /* sets job->grown */
 void imp_put_growth(imp_job *job, st_json *json, bool edges);        /* its changed types, as members of a schema */
 

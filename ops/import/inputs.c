@@ -192,6 +192,11 @@ static sluice_status add_export(listing *list, sluice_error *err)
     return SLUICE_OK;
 }
 
+bool imp_is_label_name(const char *name)
+{
+    return name[name[0] == '['] == ':';
+}
+
 static sluice_status list_files(listing *list, bool expand, bool untyped, sluice_error *err)
 {
     imp_job *job = list->job;
@@ -199,7 +204,7 @@ static sluice_status list_files(listing *list, bool expand, bool untyped, sluice
     for (uint32_t i = 0; i < job->options.input_count; i++) {
         const co_load_input *given = list->given = &job->options.inputs[i];
         const size_t before = list->files.count;
-        if ((untyped || job->schema_only) && given->type[0] &&
+        if ((untyped || job->schema_only) && given->type[0] && !imp_is_label_name(given->type) &&
             !st_name_is_valid(given->type, strlen(given->type), false))
             return pf_fail_private(err, SLUICE_INVALID_NAME, "invalid type name", "\"%s\" is not a valid type name",
                                    given->type);

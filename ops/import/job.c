@@ -5,6 +5,7 @@
 #include "platform/check.h"
 #include "platform/files/path.h"
 #include "platform/files/user_tree.h"
+#include "store/schema/labels.h"
 #include <stdio.h>
 
 #define PENDING_MAX ((size_t)4 << 20)
@@ -168,7 +169,16 @@ sluice_status imp_open(imp_job *job, bool expand, sluice_error *err)
         accept_json(job, &inputs[i]);
     job->options.inputs = inputs;
     job->options.input_count = count;
-    PF_TRY(load_spec_open(&job->options, &job->spec, err));
+    return imp_open_tables(job, err);
+}
+
+sluice_status imp_open_tables(imp_job *job, sluice_error *err)
+{
+    const co_load_input *inputs = job->options.inputs;
+    const uint32_t count = job->options.input_count;
+
+    if (!job->spec.inputs)
+        PF_TRY(load_spec_open(&job->options, &job->spec, err));
     IMP_NEW(job, job->tables, count);
     job->table_count = count;
     for (uint32_t i = 0; i < count; i++) {
@@ -184,7 +194,8 @@ sluice_status imp_open(imp_job *job, bool expand, sluice_error *err)
                                                              strcspn(pf_path_name(table->given.path), ".") + 1) == 0)
             op_note(job->call, "warning: %s and %s may hold the same rows; both are read", table[-1].given.path,
                     table->given.path);
-    if (job->exported)
+    if (job->exported ||
+        (job->as_loaded && !imp_option(job, "evolve")->given && !job->options.dialect.header_first_only))
         return SLUICE_OK;
     if (!job->entries)
         PF_TRY(imp_find_headers(job, err));
@@ -209,7 +220,10 @@ void imp_close(imp_job *job)
     st_schema_free(job->grown);
     st_schema_free(job->exported);
     st_schema_free(job->base);
-    st_graph_close(job->graph);
+    st_labels_free(&job->shared_labels);
+    load_basis_free(&job->basis);
+    if (job->graph != job->call->graph)
+        st_graph_close(job->graph);
     pf_buffer *buffers[] = {&job->plan, &job->schema_text, &job->request, &job->inputs, &job->key, &job->datum.buffer};
     for (size_t i = 0; i < sizeof buffers / sizeof *buffers; i++)
         pf_buffer_free(buffers[i]);

@@ -6,6 +6,8 @@
  */
 #include "store/schema/labels.h"
 #include "ops/import/infer.h"
+#include "store/schema/grow.h"
+#include "store/schema/scope.h"
 
 #define TEXTS_MAX 256u /* different ones in the label column of a group */
 
@@ -26,8 +28,14 @@ static bool next_label(wk_name text, size_t *at, wk_name *ret_label)
     return *at > start;
 }
 
-/* *ret_fits becomes false at a text that is no label. */
-static sluice_status add_labels(wk_name text, st_labels *labels, bool *ret_fits, sluice_error *err)
+wk_name imp_first_label(const wk_cell *cell)
+{
+    wk_name label;
+    (void)next_label((wk_name){cell->text, cell->length}, &(size_t){0}, &label); /* or it is empty */
+    return label;
+}
+
+sluice_status imp_add_labels(wk_name text, st_labels *labels, bool *ret_fits, sluice_error *err)
 {
     char copy[256];
     wk_name label;
@@ -88,13 +96,69 @@ static void put_labels(const imp_inference *in, st_json *json, const imp_type *t
     st_json_array_end(json);
 }
 
+/* With `own`, only the labels that all of its rows have count. */
+static bool holds_labels(const st_type_def *type, const char *text, bool own)
+{
+    char copy[256];
+    wk_name label;
+    for (size_t at = 0; next_label((wk_name){text, strlen(text)}, &at, &label);) {
+        (void)snprintf(copy, sizeof copy, "%.*s", (int)label.length, label.text);
+        if (!(own ? st_type_has_label : st_type_may_have_label)(type, copy))
+            return false;
+    }
+    return true;
+}
+
+const char *imp_type_of_labels(const imp_job *job, const imp_group *group, const char *first)
+{
+    const st_schema *base = group->edge || job->options.mode == CO_LOAD_INSERT ? NULL : job->base;
+    const st_type_def *named = base ? st_schema_find(base, first) : NULL;
+
+    /* A type without `_labels` may have its rows' further labels only as a property. */
+    if (!base || (named && (holds_labels(named, group->label.text, false) ||
+                            (st_label_column(named) < 0 && st_type_find_property(named, "label") >= 0))))
+        return first;
+    for (const st_type_def *type = base->types; type < base->types + base->type_count && !type->edge; type++)
+        if (text_has(group->label.text, type->name) && holds_labels(type, group->label.text, false) &&
+            st_type_find_property(type, ST_PROPERTY_ID) < 0)
+            return type->name;
+    return first;
+}
+
+sluice_status imp_allow_labels(const imp_group *group, st_schema *schema, sluice_error *err)
+{
+    st_labels labels = {0};
+    sluice_status status = SLUICE_OK;
+    IMP_EACH (const imp_text, text, group->label_texts)
+        PF_GOTO(status, done, imp_add_labels((wk_name){text->text, strlen(text->text)}, &labels, &(bool){true}, err));
+    for (uint32_t i = 0; i < labels.count; i++)
+        PF_GOTO(status, done, st_schema_allow_label(schema, group->type->known->table, labels.names[i], err));
+done:
+    st_labels_free(&labels);
+    return status;
+}
+
+static bool gains_labels(const imp_inference *in, const imp_type *type)
+{
+    bool gains = false, fits = imp_evolves(in->job);
+    IMP_EACH (const imp_group, group, in->groups)
+        IMP_EACH (const imp_text, text, group->type == type ? group->label_texts : NULL) {
+            wk_name label;
+            for (size_t at = 0; next_label((wk_name){text->text, strlen(text->text)}, &at, &label);)
+                fits &= !group->has_many_labels && st_label_is_valid(label.text, label.length);
+            gains |= !holds_labels(type->known, text->text, true);
+        }
+    return gains && fits;
+}
+
 sluice_status imp_find_labels(imp_inference *in, imp_type *type, st_json *json, sluice_error *err)
 {
     st_labels labels = {0};
     bool fits = !type->edge && type->keeps_label && !in->job->schema_only;
     sluice_status status;
     if (!fits || type->known) {
-        type->has_row_labels = fits && st_type_find_property(type->known, ST_PROPERTY_LABELS) >= 0;
+        type->has_row_labels =
+            fits && (st_type_find_property(type->known, ST_PROPERTY_LABELS) >= 0 || gains_labels(in, type));
         return SLUICE_OK;
     }
     IMP_EACH (const imp_group, group, in->groups)
@@ -104,7 +168,7 @@ sluice_status imp_find_labels(imp_inference *in, imp_type *type, st_json *json, 
     IMP_EACH (const imp_group, group, in->groups) {
         fits &= group->type != type || !group->has_many_labels;
         IMP_EACH (const imp_text, text, group->type == type ? group->label_texts : NULL)
-            PF_GOTO(status, done, add_labels((wk_name){text->text, strlen(text->text)}, &labels, &fits, err));
+            PF_GOTO(status, done, imp_add_labels((wk_name){text->text, strlen(text->text)}, &labels, &fits, err));
     }
     for (uint32_t i = 0; fits && i < labels.count; i++)
         type->has_row_labels |= strcmp(labels.names[i], type->name) != 0 && !all_rows_have(in, type, labels.names[i]);
@@ -126,7 +190,7 @@ sluice_status imp_put_row_labels(const st_type_def *type, const wk_cell *cell, p
     for (uint32_t i = 0; i < st_type_label_count(type); i++)
         PF_GOTO(status, done, st_labels_add(&labels, st_type_label(type, i), err));
     if (cell->kind > WK_CELL_NULL)
-        PF_GOTO(status, done, add_labels((wk_name){cell->text, cell->length}, &labels, &fits, err));
+        PF_GOTO(status, done, imp_add_labels((wk_name){cell->text, cell->length}, &labels, &fits, err));
     if (!fits) { /* for the loader to refuse, with its line */
         status = pf_buffer_append_text(text, "[\"\"]", err);
     } else if (labels.count > st_type_label_count(type)) {

@@ -364,7 +364,7 @@ const char *imp_type_name(imp_inference *in, imp_group *group)
         return group->source->type;
     if (label[0] && !(group->source->table->columns[column].name[0] == '@' &&
                       imp_is_one_of(label, strlen(label), IMP_GENERIC_NAMES)))
-        return label;
+        return imp_type_of_labels(in->job, group, label);
     if (in->job->base && st_schema_find(in->job->base, stem))
         return stem;
     const char *first = strchr(name, '_'), *last = strrchr(name, '_'), *shorter = name;

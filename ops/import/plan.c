@@ -301,6 +301,21 @@ done:
     return status;
 }
 
+/* Unlike a closed schema's file, a plan can call the properties of its new types inferred. Parsing has checked the list. */
+static void mark_inferred(imp_job *job, const st_node *planned)
+{
+    for (st_type_def *type = job->schema->types; type < job->schema->types + job->schema->type_count; type++) {
+        if (job->base && st_schema_find(job->base, type->name))
+            continue;
+        const st_node *node = op_member(op_member(planned, type->edge ? "edges" : "nodes"), type->name);
+        IMP_EACH (const st_node, name, op_member_first(node, "inferred")) {
+            const int at = st_type_find_property(type, name->text);
+            if (at >= 0)
+                type->properties[at].inferred = true;
+        }
+    }
+}
+
 /* The graph's types, and those of the plan that the graph lacks. */
 static sluice_status make_schema(imp_job *job, const st_node *planned, sluice_error *err)
 {
@@ -423,11 +438,12 @@ static sluice_status bind_mapping(imp_job *job, imp_table *table, const st_node 
         return SLUICE_OK;
     PF_TRY(bind_columns(job, table, op_member(node, "columns"), mapping, err));
     const st_node *labels = op_member(node, "labels");
-    if (labels && st_type_find_property(mapping->type, ST_PROPERTY_LABELS) < 0)
-        return refuse(job, labels, "the type has no property _labels", err);
+    const char *heading = mapping->type->edge ? ST_PROPERTY_LABEL : ST_PROPERTY_LABELS;
+    if (labels && st_label_column(mapping->type) < 0)
+        return refuse(job, labels, imp_format(job, "the type has no property %s", heading), err);
     if (labels) {
         mapping->has_labels = true;
-        mapping->headings[mapping->count] = (wk_name){ST_PROPERTY_LABELS, strlen(ST_PROPERTY_LABELS)};
+        mapping->headings[mapping->count] = (wk_name){heading, strlen(heading)};
         PF_TRY(bind_column(job, table, labels, NULL, &mapping->sources[mapping->count++], err));
     }
     if (mapping->if_missing && (mapping->type->edge || mapping->keys[0] == IMP_NONE))
@@ -473,6 +489,7 @@ sluice_status imp_plan_bind(imp_job *job, sluice_error *err)
         PF_TRY(parse(job, err));
     const st_node *root = st_tree_root(job->tree);
     PF_TRY(make_schema(job, op_member(root, "schema"), err));
+    mark_inferred(job, op_member(root, "schema"));
     PF_TRY(take_head(job, op_member(root, "schema"), err));
     IMP_EACH (const st_node, entry, job->entries ? NULL : op_member_first(root, "inputs"))
         PF_TRY(bind_input(job, &job->tables[entry->position], entry, err));

@@ -7,7 +7,7 @@
  *
  *   | the first attempt                        | its receipt has                        |
  *   | `load --evolve` without a plan           | the load's digest                      |
- *   | any other                                | the digest BY_CONTENT                  |
+ *   | any other, and a load by label           | the digest BY_CONTENT                  |
  *   | up to 0.3.0, added types or rewrote rows | the digest BY_PATH; it was a merge     |
  *   | up to 0.3.0, any other                   | the load's digest                      |
  */
@@ -86,6 +86,11 @@ static sluice_status digest_request(imp_job *job, digest_kind kind, sluice_error
     job->digest = pf_sha256_end(stream);
     job->options.request = &job->digest;
     return status;
+}
+
+sluice_status imp_digest_inputs(imp_job *job, sluice_error *err)
+{
+    return pf_id_is_nil(&job->options.operation) ? SLUICE_OK : digest_request(job, BY_CONTENT, err);
 }
 
 sluice_status imp_identify(imp_job *job, sluice_error *err)

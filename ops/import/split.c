@@ -4,6 +4,7 @@
  * edges, so a table is read at most twice however many types it holds.
  */
 #include "ops/import/infer.h"
+#include "store/schema/labels.h"
 #include "store/schema/scalar.h"
 #include "worker/ingest/rows.h"
 #include "worker/load/absent.h"
@@ -21,6 +22,11 @@ typedef struct splitter {
     numbered_rows *numbered; /* per type of the schema */
     uint32_t *key_sets;      /* per type of the schema; 0: nobody looks its keys up */
     uint32_t row_sets;       /* plus the type's number: its distinct rows */
+    struct sought {
+        uint64_t row;
+        uint32_t column;
+        bool found;
+    } (*sought)[2]; /* per type of the schema and endpoint: the last lookup */
     bool second_pass;
     uint64_t rows, duplicates;
     struct label_field {
@@ -138,6 +144,17 @@ static sluice_status put_cell(imp_job *job, const wk_cell *cell, st_type type, s
     return imp_put_field(&job->key, (const char *)text->data, text->length, true, err);
 }
 
+static sluice_status put_label(imp_job *job, const wk_cell *cell, sluice_error *err)
+{
+    const wk_name label = imp_first_label(cell);
+
+    if (job->entries && st_label_is_valid(label.text, label.length)) { /* else inference has listed it */
+        char copy[256] = "";
+        PF_TRY(st_labels_add(&job->shared_labels, memcpy(copy, label.text, label.length), err));
+    }
+    return imp_put_field(&job->key, label.text, label.length, false, err);
+}
+
 /* Few different texts fill most of a label column, so the fields of the first ones are kept. */
 static sluice_status put_labels(splitter *s, const st_type_def *type, const wk_cell *cell, sluice_error *err)
 {
@@ -228,6 +245,7 @@ static sluice_status extract(splitter *s, const imp_table *table, const imp_mapp
     if (s->key_sets[type] && imp_has_value(table, mapping->keys[0])) {
         PF_TRY(imp_key_set(job, &table->cells[mapping->keys[0]], key_type(mapping->type), err));
         PF_TRY(imp_key_add(job, s->key_sets[type], &added, err));
+        memset(s->sought[type], 0, sizeof *s->sought);
     }
     job->key.length = 0;
     if (!mapping->stream && s->numbered[type].wanted)
@@ -245,7 +263,7 @@ static sluice_status extract(splitter *s, const imp_table *table, const imp_mapp
         if (mapping->by_position[end] && mapping->sources[i] == mapping->keys[end])
             PF_TRY(put_numbered(s, table, mapping, end, err));
         else if (mapping->has_labels && i + 1 == mapping->count)
-            PF_TRY(put_labels(s, mapping->type, cell, err));
+            PF_TRY(mapping->type->edge ? put_label(job, cell, err) : put_labels(s, mapping->type, cell, err));
         else
             PF_TRY(put_cell(job, cell, table->graphml ? ST_STRING : mapping->types[i], err)); /* its json is text */
     }
@@ -309,10 +327,22 @@ static sluice_status count_endpoints(splitter *s, const imp_table *table, const 
 {
     for (int end = 0; end < 2; end++) {
         uint32_t node = end ? mapping->type->to : mapping->type->from;
-        PF_TRY(imp_key_set(s->job, &table->cells[mapping->keys[end]], key_type(&s->job->schema->types[node]), err));
-        *found += imp_key_find(s->job, s->key_sets[node]) != NULL;
+        struct sought *last = &s->sought[node][end];
+        if (last->row != s->rows || last->column != mapping->keys[end]) {
+            PF_TRY(imp_key_set(s->job, &table->cells[mapping->keys[end]], key_type(&s->job->schema->types[node]), err));
+            *last = (struct sought){s->rows, mapping->keys[end], imp_key_find(s->job, s->key_sets[node]) != NULL};
+        }
+        *found += last->found;
     }
     return SLUICE_OK;
+}
+
+/* A file can have thousands of shared types. This rules most of them out without a lookup. */
+static bool lacks_source(const splitter *s, const imp_mapping *mapping)
+{
+    const struct sought *last = &s->sought[mapping->type->from][0];
+    return mapping->by_endpoints && mapping->has_labels && last->row == s->rows && last->column == mapping->keys[0] &&
+           !last->found;
 }
 
 static void mark_used(imp_table *table, const imp_mapping *mapping, uint64_t row)
@@ -346,7 +376,7 @@ static sluice_status split_row(void *context, imp_table *table, sluice_error *er
     s->rows++;
     for (const imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++) {
         int found = 0;
-        if (!selects(s->job, table, m))
+        if (lacks_source(s, m) || !selects(s->job, table, m))
             continue;
         selected = true;
         mark_used(table, m, s->rows);
@@ -496,6 +526,7 @@ sluice_status imp_split(imp_job *job, sluice_error *err)
     job->missing_nodes = 0;
     imp_keys_clear(job);
     IMP_NEW(job, s.key_sets, job->schema->type_count);
+    IMP_NEW(job, s.sought, job->schema->type_count);
     IMP_NEW(job, s.numbered, job->schema->type_count);
     for (const imp_table *table = job->tables; table < job->tables + job->table_count; table++)
         for (const imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++)
@@ -517,6 +548,7 @@ sluice_status imp_split(imp_job *job, sluice_error *err)
         pf_buffer_free(&s.numbered[i].ends);
     }
     PF_TRY(status);
+    PF_TRY(imp_cover_shared(job, err));
     imp_note_unmapped(job);
     imp_keys_clear(job);
     job->options.inputs = (const void *)job->inputs.data;

@@ -2,6 +2,7 @@
  * The first pass of inference: sorts rows into groups, names their types, and gives each type its properties.
  */
 #include "ops/import/infer.h"
+#include "store/schema/labels.h"
 #include "worker/ingest/arrow_input.h"
 
 #define GROUPS_MAX     4096u      /* of a table */
@@ -128,6 +129,8 @@ static sluice_status group_of_row(imp_inference *in, imp_source *source, imp_gro
         *ret_group = source->groups[0];
         return SLUICE_OK;
     }
+    if (edge && table->shared && label.kind != WK_CELL_NULL)
+        label = (wk_cell){WK_CELL_BARE, "shared", strlen("shared")};
     PF_TRY(imp_key_set(in->job, &label, ST_STRING, err));
     PF_TRY(pf_buffer_append(&in->job->key, (bool[]){edge, label.kind == WK_CELL_NULL}, 2 * sizeof(bool), err));
     const imp_key *found = imp_key_find(in->job, source->set);
@@ -213,8 +216,10 @@ static sluice_status survey_row(void *context, imp_table *table, sluice_error *e
                         err, "this record is marked as an edge, but has no endpoints");
     PF_TRY(fit_fields(s->in, group, err));
     group->rows++;
-    for (uint32_t i = 0; i < table->count; i++)
+    for (uint32_t i = 0; i < table->count; i++) {
         imp_values_add(s->in->job, &group->fields[i].values, table, &table->cells[i]);
+        group->fields[i].nulls += table->cells[i].kind == WK_CELL_NULL;
+    }
     uint32_t label = s->source->layout.labels[group->edge];
     if (label != IMP_NONE && !group->edge)
         PF_TRY(imp_note_labels(s->in->job, group, &table->cells[label], err));
@@ -422,6 +427,25 @@ static void take_declaration(imp_job *job, imp_group *group, uint32_t column)
                             : imp_format(job, ":%s[]", st_type_name(st_type_item(type)));
 }
 
+/* Does a column without values set a property of the graph to null? */
+static bool clears_property(imp_job *job, const imp_group *group, uint32_t column)
+{
+    bool known = false;
+
+    if (job->options.mode != CO_LOAD_UPSERT || !job->base || group->fields[column].nulls < group->rows ||
+        !imp_heading_of(group->source->table, column).name.length)
+        return false;
+    const char *name = property_name(job, group, column);
+    for (const st_type_def *type = job->base->types; type < job->base->types + job->base->type_count; type++) {
+        if (type != group->type->known && !(group->edge && type->edge && st_type_has_label(type, group->type->name)))
+            continue;
+        const int at = st_type_find_property(type, name);
+        if (!(known = at >= 0 && (type->properties[at].nullable || imp_evolves(job))))
+            break;
+    }
+    return known;
+}
+
 static sluice_status map_column(imp_inference *in, imp_group *group, uint32_t column, sluice_error *err)
 {
     imp_job *job = in->job;
@@ -439,10 +463,12 @@ static sluice_status map_column(imp_inference *in, imp_group *group, uint32_t co
     if (imp_has_word(&heading, "IGNORE") || column == source->layout.kind || strcmp(from->name, "@section") == 0 ||
         (end >= 0 && table->envelope && column != group->ends[end]))
         return SLUICE_OK;
-    if (field->values.count == 0 && end < 0 && (source->group_count > 1 || table->converted || !from->heading[0]))
+    if (field->values.count == 0 && end < 0 && (source->group_count > 1 || table->converted || !from->heading[0]) &&
+        !clears_property(job, group, column))
         return table->sampled ? imp_need_all_rows(job, err) : SLUICE_OK;
     if (is_label && (!group->type->keeps_label || (job->schema_only && heading.typed))) {
-        if (source->group_count == 1 && (source->type || strcmp(group->label.text, group->type->name) == 0))
+        if (!group->type->shared && source->group_count == 1 &&
+            (source->type || strcmp(group->label.text, group->type->name) == 0))
             field->suffix = ":LABEL"; /* the loader checks it */
         return SLUICE_OK;
     }
@@ -478,7 +504,11 @@ static sluice_status map_column(imp_inference *in, imp_group *group, uint32_t co
 static sluice_status choose_type(imp_inference *in, const imp_type *type, imp_property *property, sluice_error *err)
 {
     int known = type->known ? st_type_find_property(type->known, property->name) : -1;
+    bool provisional = false;
 
+    if (known >= 0 && property->values.count > 0)
+        PF_TRY(imp_may_retype(in->job, type->known, property->name, &provisional, err));
+    known = provisional ? -1 : known;
     if (known >= 0)
         property->type = type->known->properties[known].type;
     if (known >= 0 || property->declared || property->name[0] == '_')
@@ -510,6 +540,21 @@ static bool label_says_more(const imp_group *group)
     return group->source->other_labels || text[length + strspn(text + length, "]\" \t\r\n")];
 }
 
+/* An earlier import that kept the label column decides, whatever labels this file has. */
+static void follow_known_labels(imp_job *job, const imp_group *group)
+{
+    imp_type *type = group->type;
+    const uint32_t column = group->source->layout.labels[0];
+
+    if (group->edge || !type->known || column == IMP_NONE || job->schema_only ||
+        st_type_find_property(type->known, ST_PROPERTY_LABELS) < 0)
+        return;
+    const int at = st_type_find_property(type->known, property_name(job, group, column));
+    type->keeps_label |= at >= 0;
+    type->label_lists |= at >= 0 && type->known->properties[at].type == ST_LIST_OF(ST_STRING) &&
+                         group->fields[column].values.kinds < 1u << WK_CELL_STORED;
+}
+
 sluice_status imp_assign_types(imp_inference *in, bool edges, sluice_error *err)
 {
     IMP_EACH (imp_group, group, in->groups) {
@@ -519,8 +564,10 @@ sluice_status imp_assign_types(imp_inference *in, bool edges, sluice_error *err)
         imp_type *type = group->type;
         type->first = type->first ? type->first : group;
         type->rows += group->rows;
+        type->shared |= edges && group->source->table->shared && group->label.length > 0;
         type->keeps_label |= label_says_more(group);
         type->label_lists |= group->source->label_lists && !edges;
+        follow_known_labels(in->job, group);
     }
     IMP_EACH (imp_group, group, in->groups)
         for (uint32_t i = 0; group->edge == edges && i < group->source->table->count; i++)

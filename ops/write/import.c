@@ -9,6 +9,7 @@
  * first, the import goes into that graph.
  */
 #include "ops/import/again.h"
+#include "ops/import/by_label.h"
 #include "ops/table.h"
 #include "ops/write/inputs.h"
 #include "ops/write/schema.h"
@@ -241,7 +242,7 @@ static bool blames_input(sluice_status status)
 /* Does a load fail if its rows contradict the schema? With these options it would skip or round them. */
 static bool detects_misfits(const imp_job *job)
 {
-    return !job->options.skip_bad_rows && !job->options.ignore_unknown && !imp_may_round(job);
+    return !job->options.skip_bad_rows && !job->options.ignore_unknown && !imp_may_round(job) && !job->retypes;
 }
 
 /* In the single and queued modes a load that fails on a sample would lose its admission. */
@@ -346,11 +347,124 @@ static sluice_status plan_and_load(imp_job *job, co_load_result *result, sluice_
     return imp_repeat(job, result, err);
 }
 
+/* A stream has been read, and a compressed file unpacked: the loader gets those copies. */
+static void use_copies(imp_job *job)
+{
+    co_load_input *inputs = (void *)job->inputs.data;
+
+    for (uint32_t i = 0; i < job->table_count; i++) {
+        if (!job->spec.inputs[i].spooled)
+            continue;
+        inputs[i] = job->tables[i].given;
+        inputs[i].dialect = job->tables[i].input.dialect;
+        inputs[i].format = NULL;
+    }
+}
+
+/* ---- loading by label ---- */
+
+typedef sluice_status load_fn(imp_job *job, co_load_result *result, sluice_error *err);
+
+static sluice_status load_as_given(imp_job *job, co_load_result *result, sluice_error *err)
+{
+    return op_load_run(job->call, &job->options, result, err);
+}
+
+static sluice_status open_tables(imp_job *job, sluice_error *err)
+{
+    if (job->tables)
+        return SLUICE_OK;
+    PF_TRY(imp_open_tables(job, err));
+    use_copies(job);
+    return SLUICE_OK;
+}
+
+/* The inputs may be read twice. */
+static sluice_status copy_streams(imp_job *job, sluice_error *err)
+{
+    if (job->tables)
+        return SLUICE_OK;
+    PF_TRY(load_spec_open(&job->options, &job->spec, err));
+    for (uint32_t i = 0; i < job->spec.input_count; i++)
+        if (!pf_input_is_regular(job->spec.inputs[i].file))
+            return open_tables(job, err);
+    load_spec_close(&job->spec);
+    return SLUICE_OK;
+}
+
+/* The receipt's digest tells how the first attempt was loaded (ops/import/retry.c). */
+static sluice_status repeat_load(imp_job *job, const pf_sha256 *first, load_fn *by_type, co_load_result *result,
+                                 sluice_error *err)
+{
+    if (!job->as_loaded)
+        return by_type(job, result, err);
+    PF_TRY(open_tables(job, err));
+    PF_TRY(imp_digest_inputs(job, err));
+    if (pf_sha256_equal(first, &job->digest))
+        return imp_repeat(job, result, err);
+    job->options.request = NULL;
+    return by_type(job, result, err);
+}
+
+/* Most inputs fit their types, and the workers read those much faster. So that is tried first wherever a misfit fails. */
+static sluice_status load_by_name(imp_job *job, load_fn *by_type, co_load_result *result, sluice_error *err)
+{
+    sluice_error failure = {0};
+    bool needed = false;
+    pf_sha256 first;
+    lab_need need;
+
+    PF_TRY(lab_find_need(job, &need, err));
+    if (need == LAB_NEVER)
+        return by_type(job, result, err);
+    PF_TRY(load_find_request(job->graph, &job->options, &job->repeats, &first, err));
+    if (job->repeats)
+        return repeat_load(job, &first, by_type, result, err);
+    PF_TRY(copy_streams(job, err));
+    if (need == LAB_AFTER_FAILURE || (need == LAB_BEFORE_EVOLVING && job->as_loaded && detects_misfits(job))) {
+        const sluice_status status = (need == LAB_AFTER_FAILURE ? by_type : load_unchanged)(job, result, err);
+        if (!blames_input(status))
+            return status;
+        failure = err ? *err : (sluice_error){.code = status};
+        forget_failure(job, result, err);
+    }
+    sluice_status status = open_tables(job, err);
+    if (status == SLUICE_OK)
+        status = lab_load(job, result, &needed, err);
+    else
+        needed = need != LAB_AFTER_FAILURE;
+    if (needed || (status != SLUICE_OK && !blames_input(status) && status != SLUICE_NOT_FOUND))
+        return status;
+    pf_error_clear(err);
+    if (need != LAB_AFTER_FAILURE)
+        return by_type(job, result, err);
+    if (err)
+        *err = failure;
+    return failure.code;
+}
+
+sluice_status op_load_listed(imp_job *job, co_load_result *result, sluice_error *err)
+{
+    op_call *call = job->call;
+
+    job->as_loaded = job->schema_only = true;
+    if ((call->owns_process ? op_graph_open(call->path, PF_WRITE, &job->graph, NULL) : op_open(call, PF_WRITE, NULL)) !=
+        SLUICE_OK)
+        return load_as_given(job, result, err); /* it reports the cause, after any fault of the request */
+    job->options.graph = job->graph = job->graph ? job->graph : call->graph;
+    return imp_read_base(job, NULL) == SLUICE_OK
+               ? load_by_name(job, load_as_given, result, err)
+               : load_as_given(job, result, err); /* it may have to recover the branch */
+}
+
+/* ---- the operations ---- */
+
 static sluice_status import(imp_job *job, co_load_result *result, sluice_error *err)
 {
     op_call *call = job->call;
-    sluice_status status = plan_and_load(job, result, err);
 
+    PF_TRY(imp_find_provisional(job, err));
+    const sluice_status status = load_by_name(job, plan_and_load, result, err);
     if (status == SLUICE_CONSTRAINT_TYPE && imp_evolves(job) && err && !pf_error_is(err, PF_REASON_UNFIT_PROPERTY))
         pf_hint(err, "%s",
                 imp_format(job, "%s%sif the value is right, change the property's type with `schema apply`", err->hint,
@@ -369,20 +483,6 @@ static sluice_status import(imp_job *job, co_load_result *result, sluice_error *
     if (op_given(call, "evolve"))
         put_steps(result, json);
     return op_end(call, err);
-}
-
-/* A stream has been read, and a compressed file unpacked: the loader gets those copies. */
-static void use_copies(imp_job *job)
-{
-    co_load_input *inputs = (void *)job->inputs.data;
-
-    for (uint32_t i = 0; i < job->table_count; i++) {
-        if (!job->spec.inputs[i].spooled)
-            continue;
-        inputs[i] = job->tables[i].given;
-        inputs[i].dialect = job->tables[i].input.dialect;
-        inputs[i].format = NULL;
-    }
 }
 
 sluice_status op_load_evolving(op_call *call, const co_load_options *options, sluice_error *err)

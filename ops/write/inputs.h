@@ -73,6 +73,9 @@ sluice_status op_load_sync_options(const op_call *call, co_load_options *options
 sluice_status op_load_options(op_call *call, co_load_options *ret_options, sluice_error *err); /* without inputs */
 sluice_status op_load_run(op_call *call, const co_load_options *options, co_load_result *ret_result, sluice_error *err);
 st_json *op_load_begin_report(op_call *call, const co_load_result *result); /* op_end follows */
+struct imp_job;
+/* Runs a load without a plan, whose inputs may name labels. */
+sluice_status op_load_listed(struct imp_job *job, co_load_result *result, sluice_error *err);
 sluice_status op_load_report(op_call *call, const co_load_result *result, sluice_error *err);
 sluice_status op_load_evolving(op_call *call, const co_load_options *options, sluice_error *err); /* with its report */
 sluice_status op_note_filesystem(op_call *call, sluice_error *err); /* opens a new graph, and warns of its risks */

@@ -208,7 +208,9 @@ static sluice_status run_load(op_call *call, sluice_error *err)
     if (op_given(call, "evolve"))
         return op_load_evolving(call, &job.options, err);
     PF_GOTO(status, done, read_inputs(&job, err));
-    PF_GOTO(status, done, op_load_run(call, &job.options, &result, err));
+    PF_GOTO(status, done,
+            op_given(call, "plan") ? op_load_run(call, &job.options, &result, err)
+                                   : op_load_listed(&job, &result, err));
     status = op_load_report(call, &result, err);
 done:
     co_load_result_free(&result);

@@ -1,7 +1,8 @@
 /*
  * Rows that a plan extracted from another input (ops/import/split.c): CSV without a header, whose last field is the
  * row's line in that input. A malformed source record is `"text","cause",!line`, so that it is rejected like any other.
- * For a sync, `line:2:5` says that the source record has no member for the fields 2 and 5, which are empty.
+ * `!line:code` gives it another error code. `=line` says that the first field of a row is its source record.
+ * For a sync or an upsert, `line:2:5` says that the source record has no member for the fields 2 and 5, which are empty.
  */
 #include "store/arrow/bits.h"
 #include "store/schema/scalar.h"
@@ -32,7 +33,7 @@ static sluice_status next(void *reader, wk_record **ret_record, sluice_error *er
     if (!record)
         return SLUICE_OK;
     size_t at = last_field(record);
-    at += record->text[at] == '!';
+    at += record->text[at] == '!' || record->text[at] == '=';
     if (!take_number(record, &at, &record->line))
         return pf_fail(err, SLUICE_IO, "a temporary file is damaged");
     return SLUICE_OK;
@@ -40,12 +41,16 @@ static sluice_status next(void *reader, wk_record **ret_record, sluice_error *er
 
 static sluice_status add(wk_rows *rows, wk_record *record, wk_fault *fault, sluice_error *err)
 {
-    size_t length;
-    if (record->text[last_field(record)] != '!')
+    size_t length, at = last_field(record);
+    uint64_t code;
+    if (record->text[at] != '!')
         return wk_csv_ops.add(rows, record, fault, err);
     const char *cause = wk_csv_ops.text(rows->input, record, 1, &length);
     fault->column = 0;
-    wk_fault_set(fault, SLUICE_INPUT_SYNTAX, "%.*s", (int)length, cause);
+    (void)take_number(record, &at, &code); /* the line */
+    wk_fault_set(fault,
+                 at < record->length && take_number(record, &at, &code) ? (sluice_status)code : SLUICE_INPUT_SYNTAX,
+                 "%.*s", (int)length, cause);
     return SLUICE_OK;
 }
 
@@ -64,7 +69,7 @@ static void mark_absent(const wk_record *record, uint8_t *bits)
 static sluice_status show(wk_record *record, pf_buffer *buffer, sluice_error *err)
 {
     size_t at = last_field(record);
-    if (record->text[at] != '!')
+    if (record->text[at] != '!' && record->text[at] != '=')
         return pf_buffer_append(buffer, record->text, at - 1, err);
     const uint8_t *text = record->text + record->fields[0].start;
     for (size_t i = 0; i < record->fields[0].length; i += text[i] == '"' ? 2 : 1)

@@ -337,7 +337,7 @@ static bool is_foreign(const resolver *r, const wk_name *whole)
     return !known;
 }
 
-static bool is_loosely(const wk_name *name, const char *word)
+bool wk_is_loosely(const wk_name *name, const char *word)
 {
     for (size_t i = 0; i < name->length; i++) {
         word += strspn(word, " _-");
@@ -354,7 +354,7 @@ static bool take_loosely(resolver *r, uint32_t field, const wk_name *name)
     uint32_t ends = r->type->edge ? 2 : 0, column = 0, matches = 0;
 
     for (uint32_t i = 0; i < 3 * ends + r->type->property_count; i++)
-        if (is_loosely(name, i < 3 * ends ? words[i] : r->type->properties[i - 3 * ends].name)) {
+        if (wk_is_loosely(name, i < 3 * ends ? words[i] : r->type->properties[i - 3 * ends].name)) {
             column = i < 3 * ends ? i % 2 : i - 2 * ends;
             matches++;
         }

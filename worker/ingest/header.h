@@ -67,6 +67,7 @@ typedef struct wk_name {
     const char *text;
     size_t length;
 } wk_name;
+bool wk_is_loosely(const wk_name *name, const char *word); /* equal but for case, spaces, "_" and "-" */
 
 /* The parts of `name:word[](space){options}`; each may be empty. */
 typedef struct wk_heading {

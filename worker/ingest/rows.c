@@ -7,7 +7,7 @@
 #include "store/format/utf8.h"
 #include "store/fragment/key.h"
 #include "store/read/snapshot.h"
-#include "store/schema/labels.h"
+#include "store/schema/extra.h"
 #include "worker/ingest/hints.h"
 #include "worker/ingest/natural.h"
 #include "worker/ingest/quick.h"
@@ -149,6 +149,8 @@ sluice_status wk_rows_make(const wk_input *input, const wk_columns *columns, wk_
         PF_GOTO(status, failed, st_column_builder_new(&rows->specs[i], &rows->builders[i], err));
         rows->row_bytes += bytes_of_slot(&rows->specs[i]);
     }
+    if ((rows->extra = st_hidden_column(columns->type, ST_PROPERTY_EXTRA)) >= 0)
+        PF_GOTO(status, failed, st_column_builder_new(&rows->specs[rows->extra], &rows->rest, err));
     PF_GOTO(status, failed, make_names(rows, err));
     PF_GOTO(status, failed, make_checks(rows, err));
     PF_GOTO(status, failed, make_groups(rows, err));
@@ -198,6 +200,7 @@ void wk_rows_free(wk_rows *rows)
     for (uint32_t i = 0; i < rows->group_count; i++)
         free(rows->groups[i].columns);
     free(rows->groups);
+    st_column_builder_free(rows->rest);
     free(rows->member_checks);
     free(rows->checks);
     free(rows->builders);
@@ -577,6 +580,32 @@ sluice_status wk_rows_resolve(wk_rows *rows, wk_naming which, const uint64_t *id
 
 /* ---- one record ---- */
 
+static bool has_value(const void *context, uint32_t column)
+{
+    const wk_rows *rows = context;
+    st_column view;
+
+    st_builder_view(rows->builders[column], &view);
+    return view.length > rows->length && !st_column_is_null(&view, rows->length);
+}
+
+/* A property has one value. Of two in a record, readers would see the column's. */
+static sluice_status drop_shadowed(wk_rows *rows, sluice_error *err)
+{
+    st_column_builder *extra = rows->builders[rows->extra];
+    bool changed = false;
+    st_column view;
+
+    st_builder_view(extra, &view);
+    st_builder_truncate(rows->rest, 0);
+    PF_TRY(st_extra_supersede(rows->columns->type, &view, rows->length, has_value, rows, rows->rest, &changed, err));
+    if (!changed)
+        return SLUICE_OK;
+    st_builder_view(rows->rest, &view);
+    st_builder_truncate(extra, rows->length);
+    return st_append_from(extra, &view, 0, err);
+}
+
 static sluice_status add_values(wk_rows *rows, wk_record *record, wk_fault *fault, sluice_error *err)
 {
     PF_TRY(rows->input->format->add(rows, record, fault, err));
@@ -584,6 +613,8 @@ static sluice_status add_values(wk_rows *rows, wk_record *record, wk_fault *faul
         wk_natural_check(rows, record, fault);
     if (fault->present)
         return SLUICE_OK;
+    if (rows->extra >= 0 && has_value(rows, (uint32_t)rows->extra))
+        PF_TRY(drop_shadowed(rows, err));
     if (!record->mapping->direct || rows->names[0]) {
         PF_TRY(add_names(rows, record, fault, err));
         if (fault->present)

@@ -41,8 +41,9 @@ typedef struct wk_diff {
     const st_type_def *type;
     const wk_catalogue *catalogue; /* its items are the staged fragments */
     st_table_reader *reader;
-    const st_filter *filter; /* NULL: all rows */
-    const bool *ignored;     /* per column: it is not compared */
+    const st_filter *filter;   /* NULL: all rows */
+    const st_row_set *covered; /* the places of the stored rows that are compared; NULL: all */
+    const bool *ignored;       /* per column: it is not compared */
     uint32_t plan;
     uint64_t seed, slice_rows;
     /* Set by wk_diff_open: */

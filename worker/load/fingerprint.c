@@ -172,6 +172,8 @@ static sluice_status select_rows(hashing *h, const batch_range *at, sluice_error
     PF_TRY(PF_ARRAY_RESERVE(&h->keep, at->high, err));
     uint8_t *keep = h->keep.items;
     st_row_set_mask(dead, at->position, at->high, keep);
+    for (uint32_t row = at->low; h->stored && h->diff->covered && row < at->high; row++)
+        keep[row] &= st_row_set_contains(h->diff->covered, wk_row_code(at->fragment, at->position + row));
     if (!h->diff->filter)
         return SLUICE_OK;
     PF_TRY(read_columns(h, at, true, err));
@@ -378,7 +380,8 @@ sluice_status wk_diff_each_row(const wk_diff *diff, st_table_reader *reader, con
         const uint32_t row = (uint32_t)((uint32_t)place - at.position);
         h.result.selected = 0;
         hash_group(&h, &row, 1, 0);
-        const bool selected = !diff->filter || st_filter_meets(diff->filter, h.pointers, row);
+        const bool selected = (!reader || !diff->covered || st_row_set_contains(diff->covered, place)) &&
+                              (!diff->filter || st_filter_meets(diff->filter, h.pointers, row));
         PF_GOTO(status, done, each(context, &(wk_diff_row){h.prints[0], h.buckets[0], selected, place}, err));
     }
 done:

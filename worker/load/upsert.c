@@ -259,11 +259,6 @@ static sluice_status compare_tuple(wk_upsert *upsert, wk_upsert_output *out, uin
     return status;
 }
 
-typedef struct staged_row {
-    const wk_upsert *upsert;
-    uint64_t position;
-} staged_row;
-
 static bool is_kept(const wk_upsert *upsert, uint64_t position, uint32_t column)
 {
     return is_absent(upsert, position, column) &&
@@ -277,41 +272,83 @@ static void note_replaced(const wk_upsert *upsert, uint64_t position, uint32_t c
         st_bit_set((uint8_t *)upsert->changed, upsert->count + column);
 }
 
-static bool supersede(const void *context, uint32_t column)
+/* For a record that lacks `_extra`. A stored member goes if the record gives its column. A load by label stages members
+ * nevertheless: each replaces the stored one, and a null removes it. */
+static sluice_status merge_extra(wk_upsert *upsert, uint64_t position, const st_extra *given, bool *ret_changed,
+                                 sluice_error *err)
 {
-    const staged_row *row = context;
-    if (is_kept(row->upsert, row->position, column))
-        return false;
-    note_replaced(row->upsert, row->position, column);
-    return true;
+    pf_buffer *json = &upsert->scratch;
+    sluice_status status = SLUICE_OK;
+    st_extra stored;
+
+    json->length = 0;
+    PF_TRY(st_extra_read(&upsert->stored[upsert->extra_column], 0, &stored, err));
+    for (const st_node *old = stored.first; old; old = old->next) {
+        const int property = st_extra_property(upsert->slice.type, old);
+        const st_node *new = st_extra_find(given, old->name, old->name_length);
+        bool same = true;
+        if (!new &&property >= 0 && !is_kept(upsert, position, (uint32_t)property + upsert->endpoints))
+            note_replaced(upsert, position, (uint32_t)property + upsert->endpoints);
+        else if (!new)
+            new = old;
+        if (new != old)
+            PF_GOTO(status, done, st_extra_same(old, new, &same, err));
+        *ret_changed |= !same;
+        if (new &&new->kind != ST_NODE_NULL)
+            PF_GOTO(status, done, st_extra_put(json, new, err));
+    }
+    for (const st_node *new = given->first; new; new = new->next)
+        if (new->kind != ST_NODE_NULL && !st_extra_find(&stored, new->name, new->name_length)) {
+            *ret_changed = true;
+            PF_GOTO(status, done, st_extra_put(json, new, err));
+        }
+done:
+    st_tree_free(stored.tree);
+    return status;
+}
+
+/* `given`: the staged members of `_extra`, each of which replaces the value in its column. */
+static sluice_status complete_columns(wk_upsert *upsert, uint64_t position, uint64_t row, const st_extra *given,
+                                      wk_upsert_output *out, bool *ret_changed, sluice_error *err)
+{
+    for (uint32_t i = 0; i < upsert->count; i++) {
+        const st_column *staged = &upsert->batch[i], *stored = &upsert->stored[i];
+        bool keep = upsert->in_key[i] || is_kept(upsert, position, i) || st_value_same(staged, row, stored, 0);
+        const char *name = upsert->specs[i].name;
+        bool replaced = given->first && !upsert->in_key[i] && name[0] != '_' && !st_column_is_null(stored, 0) &&
+                        st_extra_find(given, name, strlen(name));
+        st_datum value = {0};
+        if ((int)i == upsert->extra_column && is_kept(upsert, position, i)) {
+            PF_TRY(merge_extra(upsert, position, given, &replaced, err));
+            value = (st_datum){upsert->scratch.length ? upsert->scratch.data : NULL, upsert->scratch.length};
+            out->row_bytes += replaced ? value.length : 0;
+        }
+        PF_TRY(replaced ? st_append_datum(out->builders[i], value, err)
+                        : append(out, i, keep ? stored : staged, keep ? 0 : row, err));
+        if (!keep && !st_column_is_null(stored, 0))
+            note_replaced(upsert, position, i);
+        if (!keep || replaced) {
+            upsert->changed[i / 64] |= UINT64_C(1) << i % 64;
+            *ret_changed = true;
+        }
+    }
+    return SLUICE_OK;
 }
 
 sluice_status wk_upsert_complete(wk_upsert *upsert, uint64_t position, uint64_t place, wk_upsert_output *out,
                                  wk_upsert_change *ret_change, sluice_error *err)
 {
+    st_extra given = {0};
     uint64_t row = 0;
 
     *ret_change = (wk_upsert_change){.too_long = WK_UPSERT_NONE};
     PF_TRY(read_stored(upsert, place, err));
     PF_TRY(read_staged(upsert, position, &row, err));
-    for (uint32_t i = 0; i < upsert->count; i++) {
-        const st_column *staged = &upsert->batch[i], *stored = &upsert->stored[i];
-        bool keep = upsert->in_key[i] || is_kept(upsert, position, i) || st_value_same(staged, row, stored, 0);
-        bool superseded = false; /* a value that the record gives replaces one in `_extra` */
-        if ((int)i == upsert->extra_column && is_kept(upsert, position, i))
-            PF_TRY(st_extra_supersede(upsert->slice.type, stored, 0, supersede, &(staged_row){upsert, position},
-                                      out->builders[i], &superseded, err));
-        if (superseded)
-            out->row_bytes += st_column_datum(stored, 0).length;
-        else
-            PF_TRY(append(out, i, keep ? stored : staged, keep ? 0 : row, err));
-        if (!keep && !st_column_is_null(stored, 0))
-            note_replaced(upsert, position, i);
-        if (!keep || superseded) {
-            upsert->changed[i / 64] |= UINT64_C(1) << i % 64;
-            ret_change->any = true;
-        }
-    }
+    if (upsert->extra_column >= 0)
+        PF_TRY(st_extra_read(&upsert->batch[upsert->extra_column], row, &given, err));
+    const sluice_status status = complete_columns(upsert, position, row, &given, out, &ret_change->any, err);
+    st_tree_free(given.tree);
+    PF_TRY(status);
     for (uint32_t tuple = 0; ret_change->any && tuple < upsert->slice.type->unique_count; tuple++)
         PF_TRY(compare_tuple(upsert, out, tuple, ret_change, err));
     return SLUICE_OK;

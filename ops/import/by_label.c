@@ -1,0 +1,467 @@
+/* See by_label.h. */
+#include "ops/import/by_label.h"
+#include "ops/write/inputs.h"
+#include "platform/process/watch.h"
+#include "store/schema/grow.h"
+
+#define PASSES_MAX 32u /* each but the first follows a conflict */
+
+/* ---- which loads need the pass ---- */
+
+static const char *name_of(const imp_job *job, uint32_t input)
+{
+    if (!job->tables)
+        return job->options.inputs[input].type;
+    return job->tables[input].given.type[0] ? job->tables[input].given.type : job->tables[input].stem;
+}
+
+/* An import must find nothing in its files but what a load would. */
+static bool has_plain_inputs(const imp_job *job)
+{
+    if (job->entries || job->exported || (!job->as_loaded && imp_has_inference_flag(job)))
+        return false;
+    for (uint32_t i = 0; !job->as_loaded && i < job->table_count; i++) {
+        const imp_table *table = &job->tables[i];
+        imp_layout layout = {.labels = {IMP_NONE, IMP_NONE}, .kind = IMP_NONE};
+        imp_find_layout(job, table, &layout);
+        if (table->converted || table->envelope ||
+            (!table->given.type[0] && layout.labels[layout.ends[0] != IMP_NONE] != IMP_NONE))
+            return false;
+    }
+    return true;
+}
+
+bool lab_has_index_or_tuple(const st_type_def *type, uint32_t property)
+{
+    bool has = false;
+
+    for (uint32_t i = 0; i < type->unique_count; i++)
+        for (uint32_t k = 0; k < type->uniques[i].count; k++)
+            has |= type->uniques[i].properties[k] == property;
+    for (uint32_t i = 0; i < type->index_count; i++)
+        for (uint32_t k = 0; k < type->indexes[i].count; k++)
+            has |= type->indexes[i].properties[k] == property;
+    return has;
+}
+
+static bool has_spread_rule(const st_schema *schema, const st_type_def *type)
+{
+    for (const st_rule *rule = schema->rules; rule < schema->rules + schema->rule_count; rule++)
+        if (st_rule_is_constraint(rule) && st_rule_reaches(rule, type) && st_rule_is_spread(schema, rule))
+            return true;
+    return false;
+}
+
+static sluice_status need_of_type(imp_job *job, const st_type_def *type, lab_need *ret_need, sluice_error *err)
+{
+    const st_type_def *types = job->base->types;
+    bool loose = lab_has_id(type) || type->unique_count > 0 ||
+                 (type->edge && (lab_has_id(&types[type->from]) || lab_has_id(&types[type->to])));
+    bool provisional = false;
+    st_snapshot *snapshot = NULL;
+    sluice_status status = SLUICE_OK;
+
+    for (uint32_t i = 0; i < type->property_count && status == SLUICE_OK && !provisional; i++) {
+        const st_property *property = &type->properties[i];
+        loose |= st_property_is_inferred(property) && property->nullable;
+        if (!st_property_is_inferred(property) || property->type != ST_STRING || !lab_has_index_or_tuple(type, i))
+            continue;
+        if (!snapshot)
+            PF_TRY(imp_snapshot(job, &snapshot, err));
+        status = lab_is_provisional(snapshot, type->table, property->name, &provisional, err);
+    }
+    st_snapshot_close(snapshot);
+    if (imp_evolves(job) && !lab_has_id(type)) /* --evolve widens and retypes its columns */
+        *ret_need = loose ? LAB_AFTER_FAILURE : LAB_NEVER;
+    else if (provisional || (job->options.skip_bad_rows && (loose || has_spread_rule(job->base, type))))
+        *ret_need = LAB_FIRST;
+    else
+        *ret_need = imp_evolves(job) ? LAB_BEFORE_EVOLVING : loose ? LAB_AFTER_FAILURE : LAB_NEVER;
+    return status;
+}
+
+/* Where an unknown name adds a type, a label does too, unless a shared type has taken that type's place. */
+static sluice_status need_of_label(imp_job *job, const char *name, lab_need *ret_need, sluice_error *err)
+{
+    bool first = imp_is_label_name(name) || (job->as_loaded && !imp_evolves(job));
+    st_source *source = NULL;
+
+    PF_TRY(st_source_find(job->base, name, ST_WANT_ANY, &source, err));
+    for (uint32_t i = 0; source && i < source->part_count; i++)
+        first |= source->parts[i].type->shared;
+    if (source)
+        *ret_need = first ? LAB_FIRST : job->base->open ? LAB_AFTER_FAILURE : LAB_NEVER;
+    else
+        *ret_need = imp_is_label_name(name) ? LAB_FIRST : LAB_NEVER;
+    st_source_close(source);
+    return SLUICE_OK;
+}
+
+sluice_status lab_find_need(imp_job *job, lab_need *ret_need, sluice_error *err)
+{
+    bool adds_type = false, by_label = false;
+
+    *ret_need = LAB_NEVER;
+    for (uint32_t i = 0; job->base && i < job->options.input_count; i++) {
+        if (i > 0 && strcmp(name_of(job, i), name_of(job, i - 1)) == 0)
+            continue;
+        const st_type_def *type = st_schema_find(job->base, name_of(job, i));
+        lab_need need = LAB_NEVER;
+        if (!type)
+            PF_TRY(need_of_label(job, name_of(job, i), &need, err));
+        else if (job->base->open)
+            PF_TRY(need_of_type(job, type, &need, err));
+        adds_type |= !type && need == LAB_NEVER;
+        by_label |= !type && need == LAB_FIRST;
+        *ret_need = need > *ret_need ? need : *ret_need;
+    }
+    if (*ret_need != LAB_NEVER && ((adds_type && !by_label) || !has_plain_inputs(job)))
+        *ret_need = LAB_NEVER;
+    return SLUICE_OK;
+}
+
+/* ---- the rows that a sync covers ---- */
+
+sluice_status lab_each_row(imp_job *job, st_snapshot *snapshot, uint64_t table, lab_row_fn *each, void *context,
+                           sluice_error *err)
+{
+    st_table_reader *reader = NULL;
+
+    PF_TRY(st_table_reader_get(snapshot, table, &reader, err));
+    for (uint32_t i = 0; i < reader->list.count; i++) {
+        PF_TRY(op_check_cancelled(job->call, err));
+        for (uint64_t row = 0; row < reader->list.fragments[i].fragment.rows; row++)
+            if (!reader->list.dead[i] || !st_row_set_contains(reader->list.dead[i], row))
+                PF_TRY(each(context, (st_element){reader, ST_PLACE(i, row)}, err));
+    }
+    return SLUICE_OK;
+}
+
+typedef struct cover {
+    st_source *const *sources;
+    uint32_t count;
+    st_row_set *places;
+    bool partial;
+} cover;
+
+static sluice_status cover_row(void *context, st_element row, sluice_error *err)
+{
+    cover *c = context;
+    bool belongs = false;
+
+    for (uint32_t i = 0; i < c->count && !belongs; i++)
+        PF_TRY(st_source_has_row(c->sources[i], row.reader->type, row.place, &belongs, err));
+    c->partial |= !belongs;
+    return belongs ? st_row_set_add(c->places, row.place, err) : SLUICE_OK;
+}
+
+sluice_status lab_cover(imp_job *job, st_snapshot *snapshot, uint64_t table, st_source *const *sources, uint32_t count,
+                        sluice_error *err)
+{
+    co_load_options *options = &job->options;
+    cover c = {.sources = sources, .count = count};
+    load_basis_table *entry;
+
+    PF_TRY(load_basis_add(&job->basis, st_snapshot_view(snapshot), table, &entry, err));
+    if (entry->covered || !imp_replaces_types(job))
+        return SLUICE_OK;
+    PF_TRY(st_row_set_new(&c.places, err));
+    const sluice_status status = lab_each_row(job, snapshot, table, cover_row, &c, err);
+    if (status != SLUICE_OK || !c.partial) {
+        st_row_set_free(c.places);
+        return status;
+    }
+    entry->covered = c.places;
+    if (options->mode == CO_LOAD_SYNC)
+        return SLUICE_OK;
+    if (options->skip_bad_rows) {
+        (void)pf_fail(err, SLUICE_USAGE,
+                      "--mode overwrite takes no --on-error skip for a label that shares a type with others");
+        pf_hint(err, "remove the bad rows, which --mode upsert --dry-run --on-error skip lists");
+        return SLUICE_USAGE;
+    }
+    job->basis.overwrites = true;
+    options->mode = CO_LOAD_SYNC;
+    options->max_deleted = (co_load_limit){"100%", true, CO_LOAD_ALL};
+    return SLUICE_OK;
+}
+
+/* ---- inputs ---- */
+
+/* Of labels that the graph does not have yet. */
+static sluice_status open_new_source(lab_pass *pass, lab_input *input, sluice_error *err)
+{
+    const char *name = input->name + (input->name[0] == '[');
+    const bool bracketed = name != input->name;
+    bool valid = true;
+
+    if (!pass->base->open || pass->mode == CO_LOAD_DELETE ||
+        (!imp_is_label_name(input->name) && pass->job->as_loaded && !imp_evolves(pass->job)))
+        return st_source_open(pass->snapshot, input->name, ST_WANT_ANY, &input->source, err);
+    PF_TRY(imp_add_labels((wk_name){name, strlen(name) - bracketed}, &input->labels, &valid, err));
+    const st_scope scope = {bracketed || (input->edge && input->labels.count == 1), .count = input->labels.count,
+                            .labels = (const char *const *)input->labels.names};
+    if (!valid || scope.count == 0 || (bracketed && (scope.count > 1 || name[strlen(name) - 1] != ']')))
+        return pf_fail_private(err, SLUICE_INVALID_NAME, "invalid label",
+                               "\"%s\" is not :LABEL, :LABEL:LABEL or [:TYPE]", input->name);
+    return st_source_open_scope(pass->snapshot, &scope, &input->source, err);
+}
+
+/* *ret_source stays NULL if the name means nothing. */
+static sluice_status try_source(lab_pass *pass, const char *name, st_wanted wanted, st_source **ret_source,
+                                sluice_error *err)
+{
+    st_source *known = NULL;
+
+    PF_TRY(st_source_find(pass->base, name, wanted, &known, err));
+    if (!known)
+        return SLUICE_OK;
+    st_source_close(known);
+    return st_source_open(pass->snapshot, name, wanted, ret_source, err);
+}
+
+static sluice_status open_end(lab_pass *pass, lab_input *input, lab_role end, sluice_error *err)
+{
+    const st_source *source = input->source;
+    const wk_name space =
+        input->columns[end] == IMP_NONE ? (wk_name){0} : input->fields.items[input->columns[end]].parts.space;
+    const st_type_def *node = NULL;
+    bool fixed = source->type || !pass->base->open;
+
+    for (uint32_t i = 0; i < source->part_count; i++) {
+        const st_type_def *edge = source->parts[i].type,
+                          *other = &pass->base->types[end == LAB_TO ? edge->to : edge->from];
+        fixed &= !node || node == other;
+        node = other;
+    }
+    if (source->type && node && !lab_has_id(node) && (pass->mode == CO_LOAD_INSERT || !lab_has_id(source->type)))
+        return SLUICE_OK;
+    if (source->alias || (fixed && node))
+        return try_source(pass, source->alias ? source->ends[end]->name : node->name, ST_WANT_NODES, &input->ends[end],
+                          err);
+    if (space.length == 0)
+        return st_source_open_scope(pass->snapshot, &(st_scope){0}, &input->ends[end], err);
+    const char *label = imp_format(pass->job, "%.*s", (int)space.length, space.text);
+    return st_source_open_scope(pass->snapshot, &(st_scope){.count = 1, .labels = &label}, &input->ends[end], err);
+}
+
+static sluice_status open_input(lab_pass *pass, lab_input *input, sluice_error *err)
+{
+    const wk_dialect *dialect = &input->table->dialect;
+
+    pass->input = input;
+    if (input->table->format == WK_FORMAT_CSV && dialect->no_header && !dialect->columns)
+        return imp_fail(input->table, 0, SLUICE_USAGE, "add a header row, or --columns", err,
+                        "a load by label needs the names of the columns");
+    input->table->envelope = false; /* a load takes each member as it is */
+    PF_TRY(lab_survey(pass, err));
+    if (input->edge)
+        PF_TRY(try_source(pass, input->name, ST_WANT_EDGES, &input->source, err));
+    if (!input->source)
+        PF_TRY(try_source(pass, input->name, ST_WANT_ANY, &input->source, err));
+    if (!input->source)
+        PF_TRY(open_new_source(pass, input, err));
+    const st_source *source = input->source;
+    input->edge = source->scope.edges;
+    for (uint32_t i = 0; i < (source->type ? st_type_label_count(source->type) : source->scope.count); i++)
+        PF_TRY(st_labels_add(&input->labels, source->type ? st_type_label(source->type, i) : source->scope.labels[i],
+                             err));
+    for (lab_role end = LAB_FROM; input->edge && end <= LAB_TO; end++)
+        PF_TRY(open_end(pass, input, end, err));
+    return lab_bind_fields(pass, err);
+}
+
+static sluice_status take_row(void *context, imp_table *table, sluice_error *err)
+{
+    lab_pass *pass = context;
+    const lab_input *input = pass->input;
+
+    if (table->count != input->fields.count)
+        return imp_fail(table, table->line, SLUICE_INPUT_CHANGED, NULL, err, "the file changed while it was read");
+    if (table->fault)
+        return lab_put_reject(pass, table->fault, err);
+    pass->element.table = pass->labels.length = 0;
+    pass->exists = pass->fault.present = false;
+    for (uint32_t i = 0; i < table->count; i++)
+        if (input->fields.items[i].role == LAB_PROPERTY)
+            lab_read_value(pass, i);
+    const sluice_status status = input->edge ? lab_take_edge(pass, err) : lab_take_node(pass, err);
+    if (!pass->fault.present || !pass->job->options.skip_bad_rows)
+        return status;
+    pf_error_clear(err);
+    return lab_put_reject(pass, &pass->fault, err);
+}
+
+static sluice_status take_input(lab_pass *pass, lab_input *input, sluice_error *err)
+{
+    imp_job *job = pass->job;
+    const load_input *file = &job->spec.inputs[input->table->number];
+    const st_source *source = input->source;
+
+    pass->input = input;
+    PF_TRY(lab_prepare_matching(pass, err));
+    PF_TRY(imp_scan_run(&(imp_scan){job, input->table, IMP_ALL_ROWS, take_row, pass, job->options.skip_bad_rows}, err));
+    for (uint32_t i = 0; i < source->part_count; i++) {
+        const uint64_t table = source->parts[i].type->table;
+        if (pass->mode != CO_LOAD_INSERT)
+            PF_TRY(load_basis_add(&job->basis, st_snapshot_view(pass->snapshot), table, &(load_basis_table *){0}, err));
+        if (imp_replaces_types(job) || !input->routes || !input->routes->table)
+            PF_TRY(lab_route_get(pass, table, &(lab_route *){0}, err));
+    }
+    if (input->routes && !input->routes->table)
+        return imp_fail(input->table, 0, SLUICE_INPUT_SYNTAX, "without --on-error skip, the first one is reported", err,
+                        "all rows are bad");
+    return pf_input_check(file->file, &file->identity, err);
+}
+
+/* ---- the load ---- */
+
+static sluice_status translate(lab_pass *pass, sluice_error *err)
+{
+    imp_job *job = pass->job;
+    const pf_id random = pf_id_new();
+
+    pass->next_id = pf_xxh64_of(&random, sizeof random) >> 2;
+    PF_TRY(imp_snapshot(job, &pass->snapshot, err));
+    job->basis = load_basis_of(st_snapshot_view(pass->snapshot));
+    pass->base = st_snapshot_view(pass->snapshot)->schema;
+    PF_TRY(st_schema_copy(pass->base, &pass->schema, err));
+    IMP_NEW(job, pass->inputs, job->table_count);
+    for (uint32_t i = 0; i < job->table_count; i++) {
+        pass->inputs[i] = (lab_input){&job->tables[i], .name = name_of(job, i)};
+        pass->needed |= !st_schema_find(pass->base, name_of(job, i));
+    }
+    for (uint32_t i = 0; i < job->table_count; i++)
+        PF_TRY(open_input(pass, &pass->inputs[i], err));
+    for (int edges = 0; edges < 2; edges++)
+        for (uint32_t i = 0; i < job->table_count; i++)
+            if (pass->inputs[i].edge == edges)
+                PF_TRY(take_input(pass, &pass->inputs[i], err));
+    imp_keys_clear(job);
+    return imp_streams_flush(job, err);
+}
+
+static sluice_status set_options(lab_pass *pass, sluice_error *err)
+{
+    imp_job *job = pass->job;
+    co_load_options *options = &job->options;
+    st_source **sources;
+    co_load_input *inputs;
+    pf_sha256 identity;
+
+    IMP_NEW(job, sources, job->table_count);
+    options->input_count = 0;
+    for (uint32_t i = 0; i < job->table_count; i++) {
+        sources[i] = pass->inputs[i].source;
+        IMP_EACH (const lab_route, route, pass->inputs[i].routes)
+            options->input_count++;
+    }
+    IMP_NEW(job, inputs, options->input_count);
+    options->inputs = inputs;
+    for (pass->input = pass->inputs; pass->input < pass->inputs + job->table_count; pass->input++)
+        IMP_EACH (const lab_route, route, pass->input->routes) {
+            PF_TRY(lab_route_input(pass, route, inputs++, err));
+            if (pass->mode != CO_LOAD_INSERT && st_schema_find_table(pass->base, route->table))
+                PF_TRY(lab_cover(job, pass->snapshot, route->table, sources, job->table_count, err));
+        }
+    PF_TRY(st_schema_identity(pass->schema, &identity, err));
+    job->basis.grown = !pf_sha256_equal(&identity, &job->basis.schema);
+    options->basis = &job->basis;
+    options->evolved = job->basis.grown ? pass->schema : NULL;
+    options->evolved_from = pass->base;
+    return job->arena.failed ? pf_fail_memory(err) : imp_digest_inputs(job, err);
+}
+
+/* The loader counts by type. Where names share one, each gets at most its own rows, and the last one also the rest. */
+static sluice_status count_by_name(lab_pass *pass, co_load_result *result, sluice_error *err)
+{
+    const lab_input *end = pass->inputs + pass->job->table_count;
+    struct co_load_rows *named = NULL;
+    uint32_t count = 0;
+
+    for (uint32_t t = 0; t < result->type_count; t++) {
+        uint64_t rest = result->types[t].rows, *last = NULL;
+        for (lab_input *input = pass->inputs; input < end; input++)
+            IMP_EACH (const lab_route, route, input->routes) {
+                const uint64_t own = route->rows < rest || pass->job->basis.overwrites ? route->rows : rest;
+                if (route->table != result->types[t].table)
+                    continue;
+                *(last = &input->rows) += own;
+                rest = pass->job->basis.overwrites ? 0 : rest - own;
+            }
+        if (last)
+            *last += rest;
+    }
+    PF_TRY(PF_NEW(named, pass->job->table_count, err));
+    for (const lab_input *input = pass->inputs; input < end; input++) {
+        uint32_t at = 0;
+        while (at < count && strcmp(named[at].name, input->name) != 0)
+            at++;
+        count += at == count;
+        named[at] = (struct co_load_rows){input->name, .rows = named[at].rows + input->rows};
+        pass->job->loaded[input->edge] += input->rows;
+    }
+    free(result->types);
+    result->types = named;
+    result->type_count = count;
+    return SLUICE_OK;
+}
+
+static void close_pass(lab_pass *pass)
+{
+    pf_buffer *buffers[] = {&pass->keys, &pass->labels,      &pass->extra,       &pass->row,        &pass->value,
+                            &pass->text, &pass->element.key, &pass->ends[0].key, &pass->ends[1].key};
+
+    for (uint32_t i = 0; pass->inputs && i < pass->job->table_count; i++) {
+        lab_input *input = &pass->inputs[i];
+        for (size_t k = 0; k < input->fields.count; k++)
+            pf_buffer_free(&input->fields.items[k].room.buffer);
+        free(input->fields.items);
+        free(input->rules.items);
+        st_labels_free(&input->labels);
+        st_source_close(input->source);
+        st_source_close(input->ends[0]);
+        st_source_close(input->ends[1]);
+    }
+    for (size_t i = 0; i < sizeof buffers / sizeof *buffers; i++)
+        pf_buffer_free(buffers[i]);
+    free(pass->found.items);
+    imp_keys_clear(pass->job);
+    load_basis_free(&pass->job->basis);
+    st_schema_free(pass->schema);
+    st_snapshot_close(pass->snapshot);
+}
+
+static sluice_status run_pass(lab_pass *pass, co_load_result *result, sluice_error *err)
+{
+    imp_job *job = pass->job;
+
+    PF_TRY(translate(pass, err));
+    if (!pass->needed)
+        return SLUICE_OK;
+    PF_TRY(set_options(pass, err));
+    if (job->options.input_count > 0)
+        PF_TRY(op_load_run(job->call, &job->options, result, err));
+    job->inference = NULL;
+    job->unconnected = UINT64_MAX;
+    return count_by_name(pass, result, err);
+}
+
+sluice_status lab_load(imp_job *job, co_load_result *result, bool *ret_needed, sluice_error *err)
+{
+    const co_load_options options = job->options;
+
+    for (unsigned passes = 1;; passes++) {
+        lab_pass pass = {job, .mode = options.mode, .set = ++job->sets, .needed = passes > 1};
+        const sluice_status status = run_pass(&pass, result, err);
+        *ret_needed = pass.needed;
+        close_pass(&pass);
+        job->options = options;
+        if (status != SLUICE_READ_SET_CHANGED || passes == PASSES_MAX || options.mode == CO_LOAD_OVERWRITE ||
+            !pf_id_is_nil(&options.if_head))
+            return status;
+        if (job->call->owns_process)
+            pf_release_interrupts();
+        pf_error_clear(err);
+    }
+}

@@ -1,0 +1,158 @@
+/*
+ * Loading by label. The loader knows types, keys and columns. This pass translates inputs that name labels, identify elements
+ * by unique values, or have values that fit no column. It reads one snapshot, grows a copy of its schema as a statement would,
+ * and extracts each row for the type that holds it (worker/ingest/format_mapped.c).
+ *
+ *   by_label.c       which loads need the pass; its inputs, and the load that follows
+ *   label_values.c   what an input's columns mean, and how a value is read, whichever type will hold it
+ *   label_match.c    the element that a row or an endpoint names
+ *   label_routes.c   the extracted rows; a *route* has those of one input for one type
+ *
+ * Nodes come before edges, so an edge can name a node of the same load. The pass writes only temporary files, and the load
+ * commits only while its basis holds (adapters/load/load_basis.h).
+ */
+#ifndef OPS_IMPORT_BY_LABEL_H
+#define OPS_IMPORT_BY_LABEL_H
+
+#include "ops/import/infer.h"
+#include "store/read/rule_values.h"
+#include "store/read/source.h"
+
+typedef enum lab_need {
+    LAB_NEVER,
+    LAB_AFTER_FAILURE,   /* of the load or import as it is */
+    LAB_BEFORE_EVOLVING, /* which would convert the values that statements wrote */
+    LAB_FIRST            /* the load as it is could succeed with another result */
+} lab_need;
+
+sluice_status lab_find_need(imp_job *job, lab_need *ret_need, sluice_error *err);
+/* The job's tables are open. *ret_needed false: nothing was loaded, since the pass found nothing to translate before it ended. */
+sluice_status lab_load(imp_job *job, co_load_result *result, bool *ret_needed, sluice_error *err);
+bool lab_has_index_or_tuple(const st_type_def *type, uint32_t property);
+/* Is it an inferred string column without a value? */
+sluice_status lab_is_provisional(st_snapshot *snapshot, uint64_t table, const char *name, bool *ret_is,
+                                 sluice_error *err);
+/* Limits a sync or an overwrite of the table to the rows of these sources, in job->basis and job->options. */
+sluice_status lab_cover(imp_job *job, st_snapshot *snapshot, uint64_t table, st_source *const *sources, uint32_t count,
+                        sluice_error *err);
+
+/* ---- within the pass ---- */
+
+typedef enum lab_role {
+    LAB_FROM,
+    LAB_TO,
+    LAB_ID,
+    LAB_LABELS,
+    LAB_EXTRA,
+    LAB_PROPERTY, /* the roles above are also the fields that the pass adds to each row */
+    LAB_PASSED,   /* the loader interprets it */
+} lab_role;
+
+typedef struct lab_value {
+    st_type type;
+    st_datum datum; /* null also if only the loader can parse it */
+    bool present;
+} lab_value;
+
+typedef struct lab_field { /* a column of an input */
+    lab_role role;
+    const char *name;    /* of the property, which may be an endpoint's; else NULL */
+    const char *heading; /* for the loader */
+    wk_heading parts;    /* of the input's heading */
+    st_type type;        /* values are read as this if they can be */
+    bool exact;          /* but a JSON number or string keeps its kind */
+    imp_values values;
+    lab_value value; /* in the current row */
+    st_datum_room room;
+} lab_field;
+
+typedef struct lab_input {
+    imp_table *table;
+    const char *name;
+    st_source *source, *ends[2]; /* an end is NULL if the loader finds that endpoint */
+    bool edge;
+    st_labels labels; /* of each row */
+    PF_ARRAY(lab_field) fields;
+    uint32_t columns[LAB_PROPERTY];  /* the first with each role; IMP_NONE */
+    PF_ARRAY(const st_rule *) rules; /* the constraints that it has the properties of; a key first, then by column */
+    struct lab_route *routes;
+    uint64_t rows;
+} lab_input;
+
+typedef struct lab_element {
+    uint64_t table;    /* 0: none */
+    pf_buffer key;     /* its text; of an edge, only `_id` */
+    st_element stored; /* a node's row in the snapshot, if it was found there */
+} lab_element;
+
+typedef struct lab_pass {
+    imp_job *job;
+    st_snapshot *snapshot;
+    const st_schema *base;
+    st_schema *schema; /* grown */
+    co_load_mode mode;
+    lab_input *inputs;
+    uint32_t set; /* of all its keys, each of which starts with a tag */
+    uint64_t next_id;
+    uint64_t row_bytes; /* for st_reader_limit_unpacked */
+    pf_buffer keys;     /* the declared keys of remembered nodes, each after its length */
+    bool needed;
+
+    /* The current row */
+    lab_input *input;
+    lab_element element, ends[2];
+    bool exists; /* in the snapshot */
+    pf_buffer labels, extra, row, value, text;
+    st_elements found;
+    wk_fault fault;
+} lab_pass;
+
+static inline bool lab_has_id(const st_type_def *type)
+{
+    return type->key_count == 1 && strcmp(type->properties[type->key[0]].name, ST_PROPERTY_ID) == 0;
+}
+
+static inline const wk_cell *lab_cell(const lab_input *input, lab_role role) /* NULL without a value */
+{
+    return imp_has_value(input->table, input->columns[role]) ? &input->table->cells[input->columns[role]] : NULL;
+}
+
+/* Fails the current row, which --on-error skip then rejects. */
+#define LAB_REFUSE(pass, status, remedy, ...)                                                                          \
+    (wk_fault_set(&(pass)->fault, status, __VA_ARGS__),                                                                \
+     imp_fail((pass)->input->table, (pass)->input->table->line, status, remedy, err, "%s", (pass)->fault.text))
+
+/* by_label.c. Calls `each` for the live rows of a type. */
+typedef sluice_status lab_row_fn(void *context, st_element row, sluice_error *err);
+sluice_status lab_each_row(imp_job *job, st_snapshot *snapshot, uint64_t table, lab_row_fn *each, void *context,
+                           sluice_error *err);
+
+/* label_values.c */
+sluice_status lab_survey(lab_pass *pass, sluice_error *err); /* lists the fields, and guesses input->edge */
+sluice_status lab_bind_fields(lab_pass *pass, sluice_error *err);
+uint32_t lab_find_field(const lab_input *input, const char *property); /* IMP_NONE */
+bool lab_kind_fits(const imp_table *table, uint32_t column,
+                   st_type type); /* as the loader requires of the input's format */
+void lab_read_value(const lab_pass *pass, uint32_t column);
+/* Reads a CSV field as a string if it was read as something else, and the reverse. False if it cannot be both. */
+bool lab_reread_value(const lab_pass *pass, uint32_t column);
+sluice_status lab_put_member(lab_pass *pass, uint32_t column, sluice_error *err); /* into pass->extra */
+
+/* label_match.c */
+sluice_status lab_prepare_matching(lab_pass *pass, sluice_error *err);
+sluice_status lab_take_node(lab_pass *pass, sluice_error *err);
+sluice_status lab_take_edge(lab_pass *pass, sluice_error *err);
+
+/* label_routes.c */
+typedef struct lab_route {
+    struct lab_route *next;
+    uint64_t table, rows;
+    imp_stream *stream;
+    struct lab_target *targets; /* per field */
+} lab_route;
+sluice_status lab_route_get(lab_pass *pass, uint64_t table, lab_route **ret_route, sluice_error *err);
+sluice_status lab_put_row(lab_pass *pass, sluice_error *err);
+sluice_status lab_put_reject(lab_pass *pass, const wk_fault *fault, sluice_error *err);
+sluice_status lab_route_input(lab_pass *pass, const lab_route *route, co_load_input *ret_input, sluice_error *err);
+
+#endif

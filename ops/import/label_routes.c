@@ -1,0 +1,291 @@
+/*
+ * The rows that a load by label gives the loader (by_label.h). Each has the source record, if it may be rejected; then the
+ * input's own fields; then one field for each role before LAB_PROPERTY. The headings are chosen last, when the types are final.
+ *
+ * A value goes to its property's column if that has the value's type or is declared, and otherwise to `_extra`.
+ */
+#include "ops/import/by_label.h"
+#include "store/schema/extra.h"
+#include "store/schema/grow.h"
+#include "store/schema/placement.h"
+#include <inttypes.h>
+
+typedef struct lab_target {
+    bool settled; /* by the first value */
+    int property; /* -1: the type has no column for it */
+} lab_target;
+
+static st_type_def *type_of(const lab_pass *pass, const lab_route *route)
+{
+    return &pass->schema->types[st_schema_find_table(pass->schema, route->table) - pass->schema->types];
+}
+
+sluice_status lab_route_get(lab_pass *pass, uint64_t table, lab_route **ret_route, sluice_error *err)
+{
+    lab_route **at = &pass->input->routes;
+
+    while (*at && (*at)->table && (*at)->table != table)
+        at = &(*at)->next;
+    if (!*at) {
+        IMP_NEW(pass->job, *at, 1);
+        IMP_NEW(pass->job, (*at)->targets, pass->input->fields.count + 1);
+        PF_TRY(imp_stream_new(pass->job, &(*at)->stream, err));
+    }
+    (*at)->table = table;
+    *ret_route = *at;
+    return SLUICE_OK;
+}
+
+/* ---- columns ---- */
+
+static bool is_settled(const lab_pass *pass, uint64_t table, int property)
+{
+    for (const lab_input *input = pass->inputs; input < pass->inputs + pass->job->table_count; input++)
+        IMP_EACH (const lab_route, route, input->routes)
+            for (size_t i = 0; route->table == table && i < input->fields.count; i++)
+                if (route->targets[i].settled && route->targets[i].property == property)
+                    return true;
+    return false;
+}
+
+static sluice_status settle(lab_pass *pass, const st_type_def *type, const lab_field *field, lab_target *target,
+                            sluice_error *err)
+{
+    const st_type wanted = field->value.type;
+    const int at = st_type_find_property(type, field->name);
+    bool provisional = false;
+
+    if (at < 0 && (pass->base->open || imp_evolves(pass->job)) && st_type_takes_column(pass->schema, type, field->name))
+        PF_TRY(st_schema_add_property(pass->schema, type->table, field->name, wanted, &(uint32_t){0}, err));
+    if (at >= 0 && pass->base->open && type->properties[at].type != wanted && !is_settled(pass, type->table, at) &&
+        st_property_may_retype(pass->schema, type, (uint32_t)at, wanted))
+        PF_TRY(lab_is_provisional(pass->snapshot, type->table, field->name, &provisional, err));
+    *target = (lab_target){true, st_type_find_property(type, field->name)};
+    if (!provisional)
+        return SLUICE_OK;
+    pass->needed = true;
+    PF_TRY(load_basis_add(&pass->job->basis, st_snapshot_view(pass->snapshot), type->table, &(load_basis_table *){0},
+                          err));
+    return st_schema_retype_property(pass->schema, type->table, (uint32_t)at, wanted, err);
+}
+
+static bool spills(const lab_pass *pass, const st_type_def *type, int at, const lab_value *value)
+{
+    if (at < 0 || !pass->base->open)
+        return pass->base->open;
+    const st_property *property = &type->properties[at];
+    return property->type != value->type && (property->type != ST_INT64 || value->type != ST_INT32) &&
+           st_property_is_inferred(property) && !st_property_has_check(property) && !property->default_value.present &&
+           !st_vector_length(property->type) &&
+           (!st_property_has_rule(type, (uint32_t)at) || st_rules_can_relax(pass->schema, type, at));
+}
+
+static sluice_status put_text(lab_pass *pass, const pf_buffer *text, sluice_error *err)
+{
+    return imp_put_field(&pass->row, (const char *)text->data, text->length, text->length > 0, err);
+}
+
+static sluice_status put_nothing(lab_pass *pass, sluice_error *err)
+{
+    return pf_buffer_append(&pass->row, ",", 1, err);
+}
+
+static sluice_status put_cell(lab_pass *pass, const wk_cell *cell, sluice_error *err)
+{
+    return cell->kind <= WK_CELL_NULL
+               ? put_nothing(pass, err)
+               : imp_put_field(&pass->row, cell->text, cell->length, cell->kind > WK_CELL_BARE, err);
+}
+
+static sluice_status spill(lab_pass *pass, st_type_def *type, uint32_t column, int at, sluice_error *err)
+{
+    if (pass->job->options.keep_count > 0)
+        return LAB_REFUSE(pass, SLUICE_CONSTRAINT_TYPE, "omit --keep, or use --mode upsert",
+                          "column %s: a sync with --keep cannot store a value outside its property's column",
+                          pass->input->fields.items[column].name);
+    PF_TRY(lab_put_member(pass, column, err));
+    pass->needed = true;
+    if (at >= 0 && st_property_has_rule(type, (uint32_t)at))
+        PF_TRY(st_rules_relax(pass->schema, type, at, err));
+    return put_nothing(pass, err);
+}
+
+static sluice_status put_property(lab_pass *pass, st_type_def *type, lab_target *target, uint32_t column,
+                                  sluice_error *err)
+{
+    const imp_table *table = pass->input->table;
+    const lab_field *field = &pass->input->fields.items[column];
+    const wk_cell *cell = &table->cells[column];
+    char shown[WK_SHOWN_ROOM];
+
+    if (!field->value.present) {
+        if (pass->mode == CO_LOAD_UPSERT && pass->exists && cell->kind != WK_CELL_ABSENT &&
+            pass->input->columns[LAB_EXTRA] == IMP_NONE && st_type_find_property(type, field->name) < 0 &&
+            st_hidden_column(type, ST_PROPERTY_EXTRA) >= 0)
+            PF_TRY(lab_put_member(pass, column, err)); /* a null removes the stored member */
+        return put_nothing(pass, err);
+    }
+    if (!target->settled)
+        PF_TRY(settle(pass, type, field, target, err));
+    if (spills(pass, type, target->property, &field->value))
+        return spill(pass, type, column, target->property, err);
+    if (target->property < 0)
+        return LAB_REFUSE(pass, SLUICE_INPUT_SYNTAX, "--evolve adds such columns",
+                          "column \"%s\": type %s has no such property", field->name, type->name);
+    const st_type of = type->properties[target->property].type;
+    if (!lab_kind_fits(table, column, of) && !field->parts.options.length)
+        return LAB_REFUSE(pass, SLUICE_CONSTRAINT_TYPE, st_type_hint(of), "column %s: %s is not of type %s",
+                          field->name, wk_shown(cell->text, cell->length, shown), st_type_name(of));
+    if (of != ST_JSON || cell->kind != WK_CELL_STRING)
+        return put_cell(pass, cell, err);
+    pass->text.length = 0;
+    PF_TRY(st_datum_json(ST_STRING, (st_datum){cell->text, cell->length}, &pass->text, err));
+    return put_text(pass, &pass->text, err);
+}
+
+/* ---- rows ---- */
+
+static sluice_status begin_extra(lab_pass *pass, sluice_error *err)
+{
+    const wk_cell *cell = pass->mode == CO_LOAD_DELETE ? NULL : lab_cell(pass->input, LAB_EXTRA);
+    st_datum json = {0};
+
+    pass->extra.length = 0;
+    if (!cell)
+        return SLUICE_OK;
+    if (st_datum_parse(ST_JSON, (st_text_style){0}, cell->text, cell->length, &pass->job->datum, &json, NULL) !=
+            SLUICE_OK ||
+        (json.bytes && *(const char *)json.bytes != '{'))
+        return LAB_REFUSE(pass, SLUICE_CONSTRAINT_TYPE, NULL,
+                          "column " ST_PROPERTY_EXTRA ": the value is not a JSON object");
+    return json.length > 2 ? pf_buffer_append(&pass->extra, json.bytes, json.length, err) : SLUICE_OK;
+}
+
+/* The members of an absent `_extra` are merged with the stored ones (worker/load/upsert.c). */
+static sluice_status end_row(lab_pass *pass, sluice_error *err)
+{
+    const imp_table *table = pass->input->table;
+    const uint32_t extra = pass->input->columns[LAB_EXTRA];
+    const bool marks = pass->mode == CO_LOAD_UPSERT || pass->mode == CO_LOAD_SYNC;
+
+    PF_TRY(pf_buffer_append_format(&pass->row, err, "%s%" PRIu64, pass->row.data[0] == '"' ? "=" : "", table->line));
+    for (uint32_t i = 0; marks && i < table->count; i++)
+        if (table->cells[i].kind == WK_CELL_ABSENT)
+            PF_TRY(pf_buffer_append_format(&pass->row, err, ":%u", 1 + i));
+    if (marks && !pass->input->edge && pass->labels.length == 0)
+        PF_TRY(pf_buffer_append_format(&pass->row, err, ":%u", 1 + table->count + LAB_LABELS));
+    if (marks && (extra == IMP_NONE || table->cells[extra].kind == WK_CELL_ABSENT) &&
+        (pass->mode == CO_LOAD_UPSERT || pass->extra.length == 0))
+        PF_TRY(pf_buffer_append_format(&pass->row, err, ":%u", 1 + table->count + LAB_EXTRA));
+    return pf_buffer_append(&pass->row, "\n", 1, err);
+}
+
+static sluice_status put_record(lab_pass *pass, sluice_error *err)
+{
+    wk_name record = pass->job->options.skip_bad_rows ? pass->input->table->record : (wk_name){0};
+
+    while (record.length > 0 && strchr("\r\n", record.text[record.length - 1]))
+        record.length--;
+    pass->row.length = 0;
+    return imp_put_field(&pass->row, record.text, record.length, record.length > 0, err);
+}
+
+sluice_status lab_put_row(lab_pass *pass, sluice_error *err)
+{
+    lab_input *input = pass->input;
+    lab_route *route;
+
+    PF_TRY(lab_route_get(pass, pass->element.table, &route, err));
+    st_type_def *type = type_of(pass, route); /* no type is added before the row ends */
+    PF_TRY(put_record(pass, err));
+    PF_TRY(begin_extra(pass, err));
+    for (uint32_t i = 0; i < input->fields.count; i++)
+        PF_TRY(input->fields.items[i].role == LAB_PROPERTY && pass->mode != CO_LOAD_DELETE
+                   ? put_property(pass, type, &route->targets[i], i, err)
+                   : put_cell(pass, &input->table->cells[i], err));
+    if (pass->extra.length > 0 && st_hidden_column(type, ST_PROPERTY_EXTRA) < 0) {
+        if (!pass->base->open)
+            return LAB_REFUSE(pass, SLUICE_INPUT_SYNTAX, "remove the column",
+                              "type %s has no property " ST_PROPERTY_EXTRA, type->name);
+        PF_TRY(st_schema_add_property(pass->schema, type->table, ST_PROPERTY_EXTRA, ST_JSON, &(uint32_t){0}, err));
+    }
+    for (int end = 0; end < 2; end++)
+        PF_TRY(
+            imp_put_field(&pass->row, (const char *)pass->ends[end].key.data, pass->ends[end].key.length, true, err));
+    PF_TRY(put_text(pass, &pass->element.key, err));
+    PF_TRY(put_text(pass, &pass->labels, err));
+    PF_TRY(put_text(pass, &pass->extra, err));
+    PF_TRY(end_row(pass, err));
+    route->rows++;
+    return imp_stream_put(route->stream, pass->row.data, pass->row.length, err);
+}
+
+/* Any route can carry it. The first one takes over a stream that has only rejects so far. */
+sluice_status lab_put_reject(lab_pass *pass, const wk_fault *fault, sluice_error *err)
+{
+    lab_route *route = pass->input->routes;
+
+    if (!route)
+        PF_TRY(lab_route_get(pass, 0, &route, err));
+    PF_TRY(put_record(pass, err));
+    PF_TRY(imp_put_field(&pass->row, fault->text, strlen(fault->text), true, err));
+    PF_TRY(
+        pf_buffer_append_format(&pass->row, err, "!%" PRIu64 ":%u\n", pass->input->table->line, (unsigned)fault->code));
+    return imp_stream_put(route->stream, pass->row.data, pass->row.length, err);
+}
+
+/* ---- headings; NULL: the loader ignores the field ---- */
+
+static const char *own_heading(const lab_pass *pass, const st_type_def *type, const lab_field *field)
+{
+    const int at = field->role == LAB_PROPERTY ? st_type_find_property(type, field->name) : -1;
+    const bool stored = at >= 0 && (pass->mode != CO_LOAD_DELETE || st_type_key_has(type, (uint32_t)at));
+
+    if (stored && field->parts.array && !st_type_has_items(type->properties[at].type))
+        return field->name;
+    return stored || field->role == LAB_PASSED ? field->heading : NULL;
+}
+
+static const char *added_heading(const lab_pass *pass, const st_type_def *type, lab_role role)
+{
+    const lab_input *input = pass->input;
+    const char *name = role == LAB_EXTRA ? ST_PROPERTY_EXTRA : type->edge ? ST_PROPERTY_LABEL : ST_PROPERTY_LABELS;
+
+    if (role <= LAB_TO)
+        return !input->ends[role] ? NULL : role == LAB_TO ? "to" : "from";
+    if (role == LAB_ID) {
+        name = lab_has_id(type) || (!type->edge && type->key_count == 1) ? type->properties[type->key[0]].name : NULL;
+        return name && lab_find_field(input, name) == IMP_NONE ? name : NULL;
+    }
+    if (role == LAB_LABELS && input->source->type && imp_column_find(input->table, name, 0) != IMP_NONE)
+        return NULL;
+    return st_type_find_property(type, name) >= 0 ? name : NULL;
+}
+
+sluice_status lab_route_input(lab_pass *pass, const lab_route *route, co_load_input *ret_input, sluice_error *err)
+{
+    const imp_table *table = pass->input->table;
+    const st_type_def *type = type_of(pass, route);
+    const uint32_t count = 1 + table->count + LAB_PROPERTY + 1;
+    wk_dialect *dialect;
+    wk_name *headings;
+
+    IMP_NEW(pass->job, dialect, 1);
+    IMP_NEW(pass->job, headings, count);
+    *dialect = imp_extracted_dialect(table);
+    for (uint32_t i = 0; i < count; i++) {
+        const char *heading = i == 0 || i == count - 1 ? NULL
+                              : i <= table->count      ? own_heading(pass, type, &pass->input->fields.items[i - 1])
+                                                       : added_heading(pass, type, (lab_role)(i - 1 - table->count));
+        heading = heading ? heading : ":IGNORE";
+        headings[i] = (wk_name){heading, strlen(heading)};
+    }
+    *ret_input =
+        (co_load_input){type->name,
+                        table->given.path,
+                        pass->job->scratch,
+                        .dialect = dialect,
+                        .source = &route->stream->source,
+                        .remap = {headings, count, .extracted = true, .partitions = table->given.remap.partitions}};
+    return SLUICE_OK;
+}

@@ -1,0 +1,393 @@
+/*
+ * The columns and values of an input that is loaded by label (by_label.h).
+ *
+ * A text has no kind, so a column is read as the first of these: the type of the label's own column or first value, the type
+ * in the header row or the file, and the inferred one. Other labels of a shared type have no influence. A value that cannot be
+ * read so has its natural type.
+ */
+#include "ops/import/by_label.h"
+#include "store/arrow/list.h"
+#include "store/schema/extra.h"
+#include "store/schema/grow.h"
+
+/* ---- what the graph has ---- */
+
+typedef struct first_value {
+    st_element row;
+    pf_buffer json;
+} first_value;
+
+static sluice_status take_first(void *context, st_element row, st_datum value, sluice_error *err)
+{
+    first_value *first = context;
+
+    PF_TRY(st_canonical_to_json(value, true, &first->json, err));
+    first->row = row;
+    return SLUICE_CANCELLED; /* ends the scan */
+}
+
+/* Sets *ret_type only if there is a value, and to WK_UNTYPED if that is in `_extra` and no string. */
+static sluice_status find_first(st_snapshot *snapshot, const st_type_def *type, const st_scope *scope, const char *name,
+                                bool *ret_found, st_type *ret_type, sluice_error *err)
+{
+    const st_rule rule = {.kind = ST_RULE_UNIQUE, .scope = *scope, .properties = &name, .count = 1};
+    const int at = st_type_find_property(type, name);
+    st_row_cursor cursor = {0};
+    first_value first = {0};
+
+    PF_TRY(st_table_reader_get(snapshot, type->table, &cursor.reader, err));
+    sluice_status status = st_rule_scan(&rule, cursor.reader, NULL, (st_watch){0}, take_first, &first, err);
+    if ((*ret_found = first.row.reader != NULL)) {
+        *ret_type = first.json.data[0] == '"' ? ST_STRING : WK_UNTYPED;
+        status = st_row_cursor_load(&cursor, first.row.place, err);
+        if (status == SLUICE_OK && at >= 0 &&
+            !st_column_is_null(&cursor.columns[at + (type->edge ? 2 : 0)], cursor.row))
+            *ret_type = type->properties[at].type;
+    }
+    st_row_cursor_close(&cursor);
+    pf_buffer_free(&first.json);
+    return status;
+}
+
+sluice_status lab_is_provisional(st_snapshot *snapshot, uint64_t table, const char *name, bool *ret_is,
+                                 sluice_error *err)
+{
+    const st_schema *schema = st_snapshot_view(snapshot)->schema;
+    const st_type_def *type = st_schema_find_table(schema, table);
+    const int at = type ? st_type_find_property(type, name) : -1;
+    bool found = true;
+
+    if (at >= 0 && type->properties[at].type == ST_STRING && st_property_is_inferred(&type->properties[at]) &&
+        st_property_may_retype(schema, type, (uint32_t)at, ST_STRING))
+        PF_TRY(
+            find_first(snapshot, type, &(st_scope){type->edge, .type = type->name}, name, &found, &(st_type){0}, err));
+    *ret_is = !found;
+    return SLUICE_OK;
+}
+
+static sluice_status find_stored_type(lab_pass *pass, lab_field *field, bool *ret_known, sluice_error *err)
+{
+    const st_source *source = pass->input->source;
+    bool found = false;
+
+    field->type = WK_UNTYPED;
+    for (uint32_t i = 0; i < source->part_count && !found; i++) {
+        const st_type_def *type = source->parts[i].type;
+        const int at = st_type_find_property(type, field->name);
+        const bool own = at >= 0 && (source->type || !type->shared || !pass->base->open);
+        bool provisional = false;
+        if (own && pass->base->open)
+            PF_TRY(lab_is_provisional(pass->snapshot, type->table, field->name, &provisional, err));
+        if ((found = own && !provisional))
+            field->type = type->properties[at].type;
+        else if (!own)
+            PF_TRY(find_first(pass->snapshot, type, &source->scope, field->name, &found, &field->type, err));
+        field->exact = provisional || (!source->type && (at < 0 || st_property_is_inferred(&type->properties[at])));
+        *ret_known |= own || found;
+    }
+    return SLUICE_OK;
+}
+
+/* ---- columns ---- */
+
+static sluice_status survey_row(void *context, imp_table *table, sluice_error *err)
+{
+    const lab_pass *pass = context;
+    lab_input *input = pass->input;
+
+    while (input->fields.count < table->count) {
+        const char *heading = table->columns[input->fields.count].heading;
+        PF_TRY(PF_ARRAY_PUSH(&input->fields, err,
+                             (lab_field){.heading = heading, .parts = wk_heading_split(heading, strlen(heading))}));
+    }
+    for (uint32_t i = 0; i < table->count; i++)
+        imp_values_add(pass->job, &input->fields.items[i].values, table, &table->cells[i]);
+    return SLUICE_OK;
+}
+
+static bool names_end(const lab_field *field, lab_role end, bool by_synonym)
+{
+    const wk_name name = field->parts.name;
+    const char *dot = memchr(name.text, '.', name.length);
+
+    if (by_synonym)
+        return imp_is_one_of(name.text, name.length, end == LAB_TO ? "dst target" : "src source");
+    return imp_has_word(&field->parts, end == LAB_TO ? "END_ID" : "START_ID") ||
+           imp_is_one_of(name.text, dot ? (size_t)(dot - name.text) : name.length, end == LAB_TO ? "to" : "from");
+}
+
+sluice_status lab_survey(lab_pass *pass, sluice_error *err)
+{
+    lab_input *input = pass->input;
+
+    PF_TRY(imp_scan_run(&(imp_scan){pass->job, input->table, IMP_ALL_ROWS, survey_row, pass, false}, err));
+    PF_TRY(survey_row(pass, input->table, err)); /* it may have no row */
+    memset(input->columns, 0xff, sizeof input->columns);
+    for (lab_role end = LAB_FROM; end <= LAB_TO; end++)
+        for (int by_synonym = 0; by_synonym < 2; by_synonym++)
+            for (uint32_t i = 0; i < input->fields.count && input->columns[end] == IMP_NONE; i++)
+                if (names_end(&input->fields.items[i], end, by_synonym))
+                    input->columns[end] = i;
+    input->edge = input->columns[LAB_FROM] != IMP_NONE && input->columns[LAB_TO] != IMP_NONE;
+    return SLUICE_OK;
+}
+
+uint32_t lab_find_field(const lab_input *input, const char *property)
+{
+    for (uint32_t i = 0; i < input->fields.count; i++)
+        if (input->fields.items[i].role == LAB_PROPERTY && strcmp(input->fields.items[i].name, property) == 0)
+            return i;
+    return IMP_NONE;
+}
+
+/* With a type's name, a heading means what it does to the loader (worker/ingest/header.c). */
+static const char *property_of(const lab_pass *pass, const lab_field *field)
+{
+    const st_type_def *type = pass->input->source->type;
+    const char *name = imp_format(pass->job, "%.*s", (int)field->parts.name.length, field->parts.name.text);
+    const bool is_id = imp_has_word(&field->parts, "ID");
+
+    if (!type || st_type_find_property(type, name) >= 0)
+        return is_id && !name[0] ? "id" : name;
+    if (is_id)
+        return type->key_count == 1 ? type->properties[type->key[0]].name : "";
+    for (uint32_t i = 0; i < type->property_count && !pass->job->options.ignore_unknown; i++)
+        if (!st_property_is_hidden(&type->properties[i]) &&
+            wk_is_loosely(&field->parts.name, type->properties[i].name) &&
+            imp_column_find(pass->input->table, type->properties[i].name, 0) == IMP_NONE)
+            return type->properties[i].name;
+    return name;
+}
+
+static lab_role role_of(const lab_pass *pass, uint32_t column, lab_field *field)
+{
+    const lab_input *input = pass->input;
+    const char *name = field->name = property_of(pass, field);
+
+    for (lab_role end = LAB_FROM; input->edge && end <= LAB_TO; end++)
+        if (column == input->columns[end] || names_end(field, end, false)) {
+            field->name = strchr(name, '.') ? strchr(name, '.') + 1 : NULL;
+            return input->ends[end] ? end : LAB_PASSED;
+        }
+    if (imp_has_word(&field->parts, "LABEL TYPE") ||
+        strcmp(name, input->edge ? ST_PROPERTY_LABEL : ST_PROPERTY_LABELS) == 0)
+        return input->source->type ? LAB_PASSED : LAB_LABELS;
+    if (!name[0] ||
+        (field->parts.typed && !imp_has_word(&field->parts, "ID") && !wk_heading_type(&field->parts, &(st_type){0})))
+        return LAB_PASSED;
+    if (strcmp(name, ST_PROPERTY_ID) == 0)
+        return LAB_ID;
+    if (strcmp(name, ST_PROPERTY_EXTRA) == 0)
+        return LAB_EXTRA;
+    return st_hidden_find(name) || strcmp(name, "_row_id") == 0 ? LAB_PASSED : LAB_PROPERTY;
+}
+
+static bool has_rule(const lab_pass *pass, const char *name)
+{
+    for (const st_rule *rule = pass->base->rules; rule < pass->base->rules + pass->base->rule_count; rule++)
+        for (uint32_t i = 0; i < rule->count; i++)
+            if (strcmp(rule->properties[i], name) == 0 && st_scopes_shared(&rule->scope, &pass->input->source->scope))
+                return true;
+    return false;
+}
+
+static sluice_status bind_property(lab_pass *pass, uint32_t column, lab_field *field, sluice_error *err)
+{
+    const lab_input *input = pass->input;
+    const st_type stored = input->table->columns[column].stored;
+    const bool grows = imp_evolves(pass->job) || (pass->base->open && !input->source->type);
+    bool known = has_rule(pass, field->name);
+
+    if (lab_find_field(input, field->name) != column)
+        return imp_fail(input->table, 1, SLUICE_INPUT_SYNTAX, "remove one of them, or name it x:IGNORE", err,
+                        "column \"%s\" is named twice", field->name);
+    field->exact = !input->source->type;
+    PF_TRY(find_stored_type(pass, field, &known, err));
+    if (!known && pass->job->options.ignore_unknown) {
+        field->role = LAB_PASSED;
+        field->heading = input->source->type ? field->heading : ":IGNORE"; /* another label may have such a column */
+        return SLUICE_OK;
+    }
+    if (stored == WK_UNREADABLE)
+        return imp_fail(input->table, 1, SLUICE_CONSTRAINT_TYPE, "cast or remove it", err,
+                        "column \"%s\" has a type that no property can hold", field->name);
+    if (!known && !grows)
+        field->role = LAB_PASSED;
+    field->heading = imp_format(pass->job, "%s%s", field->name, field->heading + field->parts.name.length);
+    if (field->type != WK_UNTYPED || wk_heading_type(&field->parts, &field->type))
+        return SLUICE_OK;
+    field->type = stored != WK_UNTYPED ? stored : imp_values_type(&field->values);
+    if (field->type == WK_UNTYPED ||
+        (field->type == ST_JSON && stored == WK_UNTYPED && field->values.kinds < 1u << WK_CELL_OBJECT))
+        field->type = ST_STRING;
+    return SLUICE_OK;
+}
+
+sluice_status lab_bind_fields(lab_pass *pass, sluice_error *err)
+{
+    lab_input *input = pass->input;
+
+    for (uint32_t i = 0; i < input->fields.count; i++) {
+        lab_field *field = &input->fields.items[i];
+        field->role = role_of(pass, i, field);
+        if (field->role == LAB_PROPERTY)
+            PF_TRY(bind_property(pass, i, field, err));
+        else if (field->role < LAB_PROPERTY && input->columns[field->role] == IMP_NONE)
+            input->columns[field->role] = i;
+    }
+    return SLUICE_OK;
+}
+
+/* ---- values ---- */
+
+static bool is_time(st_type type)
+{
+    return type == ST_DATE || type == ST_TIMESTAMP;
+}
+
+bool lab_kind_fits(const imp_table *table, uint32_t column, st_type type)
+{
+    static const st_node_kind kinds[] = {[WK_CELL_STRING] = ST_NODE_STRING,
+                                         [WK_CELL_NUMBER] = ST_NODE_NUMBER,
+                                         [WK_CELL_BOOL] = ST_NODE_BOOL,
+                                         [WK_CELL_LIST] = ST_NODE_ARRAY,
+                                         [WK_CELL_OBJECT] = ST_NODE_OBJECT};
+    const wk_cell_kind kind = table->cells[column].kind;
+    const st_type stored = table->columns[column].stored;
+
+    if (kind != WK_CELL_STORED)
+        return kind < WK_CELL_STORED || st_type_accepts(type, kinds[kind]);
+    return stored == type || stored == ST_STRING || type == ST_JSON || (is_time(stored) && is_time(type)) ||
+           (st_type_is_number(stored) && st_type_is_number(type)) ||
+           (st_type_has_items(stored) && st_type_has_items(type));
+}
+
+static st_type natural_type(const imp_table *table, uint32_t column)
+{
+    const wk_cell *cell = &table->cells[column];
+
+    if (cell->kind == WK_CELL_STORED)
+        return table->columns[column].stored;
+    if (cell->kind == WK_CELL_STRING || cell->kind == WK_CELL_OBJECT)
+        return cell->kind == WK_CELL_STRING ? ST_STRING : ST_JSON;
+    const wk_nature nature = wk_nature_of(&table->dialect.spelling, cell);
+    const st_type type = imp_values_type(&(imp_values){~nature.natural, ~nature.possible, .kinds = 1u << cell->kind});
+    if (cell->kind == WK_CELL_NUMBER)
+        return type != WK_UNTYPED && !memchr(cell->text, '.', cell->length) ? type : ST_FLOAT64;
+    return nature.nested ? ST_JSON : type == WK_UNTYPED ? ST_STRING : type;
+}
+
+static bool parse_as(const lab_input *input, uint32_t column, st_type type)
+{
+    lab_field *field = &input->fields.items[column];
+    const wk_cell *cell = &input->table->cells[column];
+    const st_text_style style = {.separator = field->parts.array && cell->kind < WK_CELL_STORED ? ';' : 0};
+    char spelled[WK_SPELLED_MAX];
+    const size_t length =
+        type == ST_STRING ? 0 : wk_respell(&input->table->dialect.spelling, type, cell->text, cell->length, spelled);
+
+    field->value = (lab_value){type, .present = true};
+    if (st_datum_parse(type, style, length ? spelled : cell->text, length ? length : cell->length, &field->room,
+                       &field->value.datum, NULL) == SLUICE_OK)
+        return true;
+    field->value.datum = (st_datum){0};
+    return false;
+}
+
+/* Would the field's type make another value of it? --evolve also keeps codes such as 007, and long integers. */
+static bool is_changed(const lab_pass *pass, uint32_t column)
+{
+    const imp_table *table = pass->input->table;
+    const lab_field *field = &pass->input->fields.items[column];
+    const wk_cell *cell = &table->cells[column];
+    const st_type item = st_type_has_items(field->type) ? st_type_item(field->type) : field->type;
+
+    if (item != ST_INT64 && item != ST_FLOAT64 && item != ST_BOOL)
+        return false;
+    if (field->exact && cell->kind > WK_CELL_STORED)
+        return natural_type(table, column) != field->type;
+    return cell->kind != WK_CELL_STORED && item == field->type && imp_evolves(pass->job) &&
+           !(wk_nature_of(&table->dialect.spelling, cell).possible & (1u << item | 1u << ST_FLOAT64));
+}
+
+void lab_read_value(const lab_pass *pass, uint32_t column)
+{
+    const lab_input *input = pass->input;
+    lab_field *field = &input->fields.items[column];
+    const wk_cell *cell = &input->table->cells[column];
+
+    field->value = (lab_value){field->type, .present = cell->kind > WK_CELL_NULL};
+    if (!field->value.present || (field->parts.options.length > 0 && !imp_has_word(&field->parts, "ID")) ||
+        (field->type == ST_JSON && cell->kind == WK_CELL_STRING))
+        return;
+    if (lab_kind_fits(input->table, column, field->type) && !is_changed(pass, column) &&
+        parse_as(input, column, field->type))
+        return;
+    if (imp_is_null_word(cell))
+        field->value.present = false;
+    else
+        (void)parse_as(input, column, natural_type(input->table, column)); /* or it is refused where it is stored */
+}
+
+bool lab_reread_value(const lab_pass *pass, uint32_t column)
+{
+    const lab_input *input = pass->input;
+    const st_type type = input->fields.items[column].value.type;
+    const st_type other = type == ST_STRING ? natural_type(input->table, column) : ST_STRING;
+
+    return input->table->cells[column].kind < WK_CELL_STORED && other != type && parse_as(input, column, other);
+}
+
+/* Appends tagged JSON to pass->text. */
+static sluice_status put_tagged(lab_pass *pass, st_type type, st_datum value, sluice_error *err)
+{
+    pf_buffer *json = &pass->text;
+    size_t start = json->length;
+
+    if (!value.bytes || type == ST_JSON)
+        return st_datum_json(type, value, json, err);
+    if (st_type_has_items(type)) {
+        PF_TRY(pf_buffer_append_text(json, "[", err));
+        for (st_datum item; st_items_next(type, &value, &item);) {
+            PF_TRY(pf_buffer_append_text(json, json->length > start + 1 ? "," : "", err));
+            PF_TRY(put_tagged(pass, st_type_item(type), item, err));
+        }
+        return pf_buffer_append_text(json, "]", err);
+    }
+    pass->value.length = 0;
+    PF_TRY(st_canonical_datum(type, value, &pass->value, err));
+    PF_TRY(st_canonical_to_json(st_bytes_of(&pass->value), true, json, err));
+    while (start < json->length && strchr("-0123456789", json->data[start]))
+        start++;
+    return pf_buffer_append_text(json, (type == ST_FLOAT32 || type == ST_FLOAT64) && start == json->length ? ".0" : "",
+                                 err);
+}
+
+sluice_status lab_put_member(lab_pass *pass, uint32_t column, sluice_error *err)
+{
+    const lab_field *field = &pass->input->fields.items[column];
+    const wk_cell *cell = &pass->input->table->cells[column];
+    const lab_value *value = &field->value;
+    char shown[WK_SHOWN_ROOM];
+    st_tree *tree = NULL;
+
+    pass->text.length = 0;
+    PF_TRY(cell->kind == WK_CELL_LIST ? pf_buffer_append(&pass->text, cell->text, cell->length, err)
+                                      : put_tagged(pass, value->type, value->datum, err));
+    PF_TRY(st_tree_parse((const char *)pass->text.data, pass->text.length, ST_JSON_VALUE_NODES, &tree,
+                         &(const char *){0}, &(uint64_t){0}, err));
+    st_node member = *st_tree_root(tree);
+    bool valid = !value->present || (value->datum.bytes && (value->type != ST_JSON || member.kind != ST_NODE_OBJECT));
+    IMP_EACH (const st_node, item, value->type == ST_JSON ? member.first : NULL)
+        valid &= item->kind != ST_NODE_OBJECT && item->kind != ST_NODE_ARRAY;
+    member.name = field->name;
+    member.name_length = strlen(field->name);
+    const sluice_status status = valid ? st_extra_put(&pass->extra, &member, err)
+                                       : LAB_REFUSE(pass, SLUICE_CONSTRAINT_TYPE,
+                                                    "a map, or a value with options in its heading, needs a column of "
+                                                    "its type: add one with `schema apply`",
+                                                    "column %s: %s cannot be stored in this property", field->name,
+                                                    wk_shown(cell->text, cell->length, shown));
+    st_tree_free(tree);
+    return status;
+}
