@@ -194,7 +194,7 @@ class Statements(IndexTest):
         graph.query("CREATE INDEX by_year FOR (d:Doc) ON (d.year)")
         graph.query("CREATE FULLTEXT INDEX words FOR (d:Doc) ON EACH [d.title]")
         graph.query("CREATE VECTOR INDEX v FOR (d:Doc) ON d.v OPTIONS {indexConfig: {`vector.dimensions`: 2}}")
-        graph.query("CREATE index = (:Doc {year: 1962, title: 7, v: [0.1, 2.0]})")
+        graph.query("CREATE index = (:Doc {year: 1962, title: 7, v: [0.1, 2]})")
         properties = graph.schema()["nodes"]["Doc"]["properties"]
         self.assertEqual([properties[name] for name in ("year", "title", "v")], ["int64?", "string?", "list<float64>?"])
         self.assertEqual(graph.query("MATCH (d:Doc {year: 1962}) RETURN d.title").all(), [(7,)])
