@@ -2,7 +2,7 @@
  * Finding the duplicates that a statement makes, so that it fails itself and its transaction never reads them.
  *
  * The commit checks again, and alone decides: this may miss a duplicate, such as NaN, but reports none that is allowed.
- * In a closed schema without listed rules, a transaction may have duplicates until its commit.
+ * In a closed schema, a transaction may have duplicates until its commit.
  * A stored row that keeps its value and labels is not checked, since older releases could store duplicates.
  */
 #ifndef QUERY_GRAPH_GRAPH_UNIQUE_H

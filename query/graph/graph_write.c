@@ -46,7 +46,7 @@ static sluice_status touch(qy_graph *graph, qy_ref ref, qy_pending **ret_row, sl
 static sluice_status mark_unchecked(qy_graph *graph, qy_pending *row, sluice_error *err)
 {
     const st_schema *schema = graph->schema;
-    if (row->unchecked || !(schema->open || (schema->rule_count > 0 && schema->rules->listed)))
+    if (row->unchecked || !schema->open)
         return SLUICE_OK;
     row->unchecked = true;
     return PF_ARRAY_PUSH(&graph->unchecked, err, row);

@@ -9,6 +9,7 @@
  * | _id             | int64         | the generated key; always the type's whole key (of an edge: with its endpoints) |
  * | _labels         | list<string>? | of nodes; if not null, the row's whole set of labels instead of its type's    |
  * | _label          | string        | of a shared edge type, which has no label: the row's relationship type        |
+ * | _twins          | list<int64>?  | the elements that merges have fused with this one (pattern_ids.h)             |
  * | _extra          | json?         | an object with the properties whose name or value fits no column              |
  *
  * Invariant: every label in `_labels` is one of the type's `labels` or `other_labels`, and those two are disjoint.

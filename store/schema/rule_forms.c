@@ -83,8 +83,8 @@ static sluice_status parse_rule(const st_schema_parser *parser, const st_node *o
                                "a rule needs a \"name\", the \"kind\" unique, sorted, string, text or vector, labels "
                                "in either \"nodes\" or \"edges\", and properties in \"on\"");
     const char *option = option_name(rule.kind), *scope = scope_names[rule.scope.edges];
-    PF_TRY(st_schema_expect_members(parser, object,
-                                    (const char *[]){"name", "kind", scope, "on", "dimensions", option, NULL}));
+    PF_TRY(st_schema_expect_members(
+        parser, object, (const char *[]){"name", "kind", scope, "on", "dimensions", "declared", option, NULL}));
     PF_TRY(parse_texts(parser, st_node_member(object, "name"), 1, &rule.name, &(uint32_t){0}));
     PF_TRY(parse_texts(parser, option ? st_node_member(object, option) : NULL, 1, &rule.option, &(uint32_t){0}));
     PF_TRY(parse_texts(parser, st_node_member(object, scope), ST_RULE_LABELS_MAX, labels, &rule.scope.count));
@@ -96,8 +96,12 @@ static sluice_status parse_rule(const st_schema_parser *parser, const st_node *o
         return st_schema_fault(parser, dimensions, SLUICE_INPUT_SYNTAX, "an integer from 1 to %u was expected",
                                ST_VECTOR_LENGTH_MAX);
     rule.dimensions = (uint32_t)length;
+    const st_node *declared = st_node_member(object, "declared");
+    PF_TRY(declared ? st_schema_expect(parser, declared, ST_NODE_BOOL) : SLUICE_OK);
     if (st_rule_check(&rule, &cause) == SLUICE_OK)
-        return st_rules_list(schema, &rule, parser->err);
+        return declared && declared->boolean && !st_rules_find(schema, &rule, NULL)
+                   ? SLUICE_OK
+                   : st_rules_list(schema, &rule, parser->err);
     (void)st_schema_fault(parser, object, SLUICE_INPUT_SYNTAX, "%s", cause.text);
     pf_hint(parser->err, "%s", cause.hint);
     return SLUICE_INPUT_SYNTAX;
@@ -110,6 +114,7 @@ sluice_status st_rules_parse(const st_schema_parser *parser, const st_node *arra
     PF_TRY(st_schema_expect(parser, array, ST_NODE_ARRAY));
     if (array->count > ST_RULES_MAX)
         return st_schema_fault(parser, array, SLUICE_RESOURCE_LIMIT, "more than %u rules", ST_RULES_MAX);
+    PF_TRY(st_rules_imply(schema, parser->err));
     for (const st_node *rule = array->first; rule; rule = rule->next)
         PF_TRY(parse_rule(parser, rule, schema));
     return SLUICE_OK;
@@ -158,7 +163,7 @@ static void write_texts(st_json *json, const char *name, const char *const *text
     st_json_array_end(json);
 }
 
-void st_rule_write(st_json *json, const st_rule *rule)
+static void write_rule(st_json *json, const st_rule *rule, bool declared)
 {
     st_json_object(json);
     st_json_named_text(json, "name", rule->name);
@@ -171,16 +176,33 @@ void st_rule_write(st_json *json, const st_rule *rule)
         st_json_name(json, "dimensions");
         st_json_unsigned(json, rule->dimensions);
     }
+    st_schema_write_flag(json, "declared", declared);
     st_json_object_end(json);
 }
 
-void st_rules_write(st_json *json, const st_schema *schema)
+void st_rule_write(st_json *json, const st_rule *rule)
+{
+    write_rule(json, rule, false);
+}
+
+static bool names_tuple(const st_schema *schema, const st_rule *rule)
+{
+    for (uint32_t i = 0; i < schema->type_count && rule->kind == ST_RULE_UNIQUE; i++) {
+        const st_type_def *type = &schema->types[i];
+        const st_unique *unique = st_type_has_label(type, rule->scope.labels[0]) ? st_rule_tuple(rule, type) : NULL;
+        if (unique && !unique->lookup && st_rules_find_tuple(schema, type, unique) == rule)
+            return true;
+    }
+    return false;
+}
+
+void st_rules_write(st_json *json, const st_schema *schema, bool editable)
 {
     if (schema->rule_count == 0 || !schema->rules[0].listed)
         return;
     st_json_name(json, "rules");
     st_json_array(json);
     for (uint32_t i = 0; i < schema->rule_count && schema->rules[i].listed; i++)
-        st_rule_write(json, &schema->rules[i]);
+        write_rule(json, &schema->rules[i], editable && names_tuple(schema, &schema->rules[i]));
     st_json_array_end(json);
 }

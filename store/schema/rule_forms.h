@@ -16,6 +16,8 @@ sluice_status st_rule_check(st_rule *rule, sluice_error *err);
 sluice_status st_rules_parse(const st_schema_parser *parser, const st_node *array, st_schema *schema);
 sluice_status st_rules_decode(const cJSON *array, st_schema *schema, sluice_error *err);
 void st_rule_write(st_json *json, const st_rule *rule);
-void st_rules_write(st_json *json, const st_schema *schema); /* nothing if none is listed */
+/* Nothing if none is listed. In a file that is `editable`, a rule that only names a declared tuple is marked "declared", and
+ * such a rule is dropped with its tuple. */
+void st_rules_write(st_json *json, const st_schema *schema, bool editable);
 
 #endif

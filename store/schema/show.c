@@ -146,12 +146,17 @@ static void show_inferred(st_json *json, const st_type_def *type)
         st_json_array_end(json);
 }
 
-void st_schema_show_head(st_json *json, const st_schema *schema)
+static void show_head(st_json *json, const st_schema *schema, bool editable)
 {
     st_schema_write_flag(json, "open", schema->open);
-    st_rules_write(json, schema);
+    st_rules_write(json, schema, editable);
     if (schema->shared_labels.count > 0)
         st_labels_write(json, "shared_labels", &schema->shared_labels);
+}
+
+void st_schema_show_head(st_json *json, const st_schema *schema)
+{
+    show_head(json, schema, false);
 }
 
 void st_schema_show_type(st_json *json, const st_schema *schema, const st_type_def *type, pf_buffer *scratch)
@@ -264,7 +269,7 @@ sluice_status st_schema_format(const st_schema *schema, pf_buffer *buffer, sluic
     pf_buffer scratch = {0}, compact = {0};
     st_json_begin(&json, &compact);
     st_json_object(&json);
-    st_schema_show_head(&json, schema);
+    show_head(&json, schema, true);
     show_kind(&json, schema, "nodes", false, &scratch);
     show_kind(&json, schema, "edges", true, &scratch);
     st_json_object_end(&json);

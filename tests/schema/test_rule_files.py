@@ -28,15 +28,23 @@ class RuleFiles(unittest.TestCase):
         return [list(row) for row in graph.query(text)]
 
     def test_a_rule_is_listed_only_if_no_member_expresses_it(self):
-        graph = self.create("CREATE CONSTRAINT FOR (n:P) REQUIRE n.id IS UNIQUE", "CREATE INDEX FOR (n:P) ON (n.x)", "CREATE (:P:X {id: 1})")
+        graph = self.create(
+            "CREATE CONSTRAINT FOR (n:P) REQUIRE n.id IS UNIQUE",
+            "CREATE INDEX FOR (n:P) ON (n.x)",
+            "CREATE (:P:X {id: 1})",
+        )
         self.assertNotIn("rules", graph.schema())
         graph.query("CREATE (:P {id: 'a'})")
         self.assertEqual(graph.schema()["rules"], [{**RULE, "name": "P_id"}])
         self.assertNotIn("unique", graph.schema()["nodes"]["P"])
 
     def test_the_shown_schema_changes_nothing_and_makes_an_equal_graph(self):
-        graph = self.create("CREATE (:P {id: 1}), (:P:X {id: 2, x: 1})", "CREATE CONSTRAINT one FOR (n:P) REQUIRE n.id IS UNIQUE",
-                            "CREATE CONSTRAINT FOR (n:X) REQUIRE n.x IS UNIQUE", "CREATE INDEX FOR (n:P) ON (n.id, n.x)")
+        graph = self.create(
+            "CREATE (:P {id: 1}), (:P:X {id: 2, x: 1})",
+            "CREATE CONSTRAINT one FOR (n:P) REQUIRE n.id IS UNIQUE",
+            "CREATE CONSTRAINT FOR (n:X) REQUIRE n.x IS UNIQUE",
+            "CREATE INDEX FOR (n:P) ON (n.id, n.x)",
+        )
         commits = len(graph.log())
         graph.apply_schema(graph.schema())
         self.assertEqual(len(graph.log()), commits)
@@ -44,11 +52,24 @@ class RuleFiles(unittest.TestCase):
         self.assertEqual(copy.schema(), graph.schema())
         self.assertEqual(self.rows(copy, "CREATE (n:P {id: 2.0}) RETURN n.id / 4"), [[0.5]])
 
+    def test_a_named_constraint_is_dropped_with_its_tuple(self):
+        graph = self.create("CREATE CONSTRAINT one FOR (n:P) REQUIRE n.id IS UNIQUE")
+        schema = graph.schema()
+        del schema["nodes"]["P"]["unique"]
+        graph.apply_schema(schema)
+        self.assertEqual(self.rows(graph, "SHOW CONSTRAINTS"), [])
+
     def test_a_rule_follows_renames_also_if_the_file_is_applied_twice(self):
         graph = self.create("CREATE (:P {id: 1})", schema={"open": True, "rules": [RULE]})
         properties = {"_id": "int64", "code": {"type": "int64?", "renamed_from": "id"}}
         for _ in range(2):
-            graph.apply_schema({"open": True, "rules": [RULE], "nodes": {"Q": {"renamed_from": "P", "key": "_id", "properties": properties}}})
+            graph.apply_schema(
+                {
+                    "open": True,
+                    "rules": [RULE],
+                    "nodes": {"Q": {"renamed_from": "P", "key": "_id", "properties": properties}},
+                }
+            )
             self.assertEqual(graph.schema()["rules"], [{**RULE, "nodes": ["Q"], "on": ["code"]}])
 
     def test_a_renamed_type_keeps_a_label_that_other_rows_name(self):
@@ -61,12 +82,16 @@ class RuleFiles(unittest.TestCase):
                 self.assertEqual(self.rows(graph, "MATCH (n:P) RETURN count(n)"), [[2]])
 
     def test_closing_keeps_a_constraint_across_types(self):
-        graph = self.create("CREATE (:P:X {id: 1})", "CREATE CONSTRAINT FOR (n:P) REQUIRE n.id IS UNIQUE",
-                            "CREATE CONSTRAINT FOR (n:Q) REQUIRE n.id IS UNIQUE")
+        graph = self.create(
+            "CREATE (:P:X {id: 1})",
+            "CREATE CONSTRAINT FOR (n:P) REQUIRE n.id IS UNIQUE",
+            "CREATE CONSTRAINT FOR (n:Q) REQUIRE n.id IS UNIQUE",
+        )
         closed, commits = {**graph.schema(), "open": False}, len(graph.log())
         for _ in range(2):
             graph.apply_schema(closed)
-            self.assertEqual((graph.schema()["rules"], len(graph.log())), ([{**RULE, "name": "P_id"}], commits + 1))
+            self.assertEqual(graph.schema()["rules"], [{**RULE, "name": "P_id", "declared": True}])
+            self.assertEqual(len(graph.log()), commits + 1)
             self.assertRaisesRegex(sluice.SluiceError, "must be unique", graph.query, "CREATE (:P:X {id: 1})")
         del closed["nodes"]["P"]["unique"]
         graph.apply_schema(closed)
@@ -84,8 +109,9 @@ class RuleFiles(unittest.TestCase):
 
     def test_a_vector_index_exists_whichever_type_its_column_has(self):
         index = "CREATE VECTOR INDEX IF NOT EXISTS FOR (n:P) ON n.e"
-        graph = self.create(index + " OPTIONS {indexConfig: {`vector.dimensions`: 2}}",
-                            index, "CREATE (:P {e: [0.5, 1.0]})", index)
+        graph = self.create(
+            index + " OPTIONS {indexConfig: {`vector.dimensions`: 2}}", index, "CREATE (:P {e: [0.5, 1.0]})", index
+        )
         self.assertEqual(self.rows(graph, "SHOW INDEXES YIELD name"), [["P_e_vector"]])
 
     def test_the_commit_checks_a_new_constraint_on_rows_that_do_not_fit_in_memory(self):
@@ -94,9 +120,16 @@ class RuleFiles(unittest.TestCase):
         self.assertRaisesRegex(sluice.SluiceError, "CONSTRAINT_UNIQUE", transaction.commit)
 
     def test_an_invalid_rule_is_refused_with_its_place(self):
-        for change, text in (({"kind": "key"}, "a rule needs"), ({"edges": "R"}, "either"), ({"on": []}, "1 to 16 properties"),
-                             ({"on": ["a", "a"]}, "twice"), ({"name": ["a"]}, "a string"), ({"nodes": ["\n"]}, "control characters"),
-                             ({"dimensions": 2}, "only a vector"), ({"kind": "vector", "metric": "far"}, "not a metric")):
+        for change, text in (
+            ({"kind": "key"}, "a rule needs"),
+            ({"edges": "R"}, "either"),
+            ({"on": []}, "1 to 16 properties"),
+            ({"on": ["a", "a"]}, "twice"),
+            ({"name": ["a"]}, "a string"),
+            ({"nodes": ["\n"]}, "control characters"),
+            ({"dimensions": 2}, "only a vector"),
+            ({"kind": "vector", "metric": "far"}, "not a metric"),
+        ):
             with self.subTest(change), self.assertRaisesRegex(sluice.SluiceError, r"rules\[0\].*" + text):
                 self.create(schema={"open": True, "rules": [{**RULE, **change}]})
 
