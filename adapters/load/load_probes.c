@@ -56,10 +56,12 @@ uint32_t load_probe_tasks(const load_job *job, wk_rule rule)
 sluice_status load_probe_of_task(load_job *job, wk_rule rule, uint32_t task, wk_probe_run *ret_run, sluice_error *err)
 {
     PF_TRY(load_probes_get(job, err));
-    PF_ALWAYS(task < load_probe_tasks(job, rule));
     const wk_probe *probe = job->plan.probes;
-    for (; task >= ranges_of(probe, rule); probe++)
-        task -= ranges_of(probe, rule);
+    for (uint32_t ranges;; probe++, task -= ranges) {
+        PF_ALWAYS(probe < job->plan.probes + job->plan.probe_count);
+        if (task < (ranges = ranges_of(probe, rule)))
+            break;
+    }
     *ret_run = (wk_probe_run){.volume = job->runner.spool.volume,
                               .spool = &job->runner.spool,
                               .base = job->plan.base,

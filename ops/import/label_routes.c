@@ -110,6 +110,21 @@ static sluice_status spill(lab_pass *pass, st_type_def *type, uint32_t column, i
     return put_nothing(pass, err);
 }
 
+/* Does the row's own `_extra` have the property? `scan` prints such a number in both places. */
+static sluice_status has_member(const lab_pass *pass, const char *name, bool *ret_has, sluice_error *err)
+{
+    st_tree *tree = NULL;
+
+    if (pass->extra.length == 0 || !lab_cell(pass->input, LAB_EXTRA))
+        return SLUICE_OK;
+    PF_TRY(st_tree_parse((const char *)pass->extra.data, pass->extra.length, ST_JSON_VALUE_NODES, &tree,
+                         &(const char *){0}, &(uint64_t){0}, err));
+    const st_node *root = st_tree_root(tree);
+    *ret_has = op_member(root->count == 1 && op_member(root, "$map") ? root->first : root, name) != NULL;
+    st_tree_free(tree);
+    return SLUICE_OK;
+}
+
 static sluice_status put_property(lab_pass *pass, st_type_def *type, lab_target *target, uint32_t column,
                                   sluice_error *err)
 {
@@ -127,6 +142,12 @@ static sluice_status put_property(lab_pass *pass, st_type_def *type, lab_target 
     }
     if (!target->settled)
         PF_TRY(settle(pass, type, field, target, err));
+    bool repeated = false;
+    if (target->property < 0 || type->properties[target->property].type != field->value.type)
+        PF_TRY(has_member(pass, field->name, &repeated, err));
+    pass->needed |= repeated;
+    if (repeated)
+        return put_nothing(pass, err);
     if (spills(pass, type, target->property, &field->value))
         return spill(pass, type, column, target->property, err);
     if (target->property < 0)

@@ -109,7 +109,8 @@ class OwnTypes(ProgramTest):
         )
 
     def test_a_concurrent_write_is_matched_again_and_a_retry_is_not(self) -> None:
-        words = ["load", "G", ":P=" + self.write("p.csv", "name,n\na,7\n"), "--mode", "upsert", "--op-id", str(uuid.uuid4())]
+        self.write("p.csv", "name,n\na,7\n")
+        words = ["load", "G", ":P=p.csv", "--mode", "upsert", "--op-id", str(uuid.uuid4())]
         process = self.start(*words, env={"SLUICE_FAILPOINT": "load.after_edits=stop@1"})
         stopped = self.stopped_process(process)
         self.ask("MATCH (p:P {name: 'a'}) SET p.name = 'renamed'")
@@ -118,6 +119,13 @@ class OwnTypes(ProgramTest):
         self.ask("MATCH (p:P {name: 'a'}) SET p.n = p.n + 1")
         self.done(*words)
         self.assertEqual(self.nodes(), "P:a=8 P:renamed=1 PX:b=2 Q:a='text'")
+
+    def test_a_scan_loads_back_unchanged(self) -> None:
+        self.ask("CREATE (:S {i: 10, f: 1.5, l: [1]}), (:S {i: 9.99, f: 3, l: [1.5]})")
+        name, query = "S" if self.own_types else "shared", "MATCH (s:S) RETURN s.i, s.f, s.l ORDER BY s.i"
+        for form in ("csv", "jsonl"):
+            self.put(name, self.done("scan", "G", name, "--format", form).out, "sync")
+            self.assertEqual(repr(self.ask(query)), "[[9.99, 3, [1.5]], [10, 1.5, [1]]]")
 
     def test_rules_survive_an_export_and_evolving(self) -> None:
         self.done("export", "G", "files")

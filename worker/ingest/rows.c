@@ -7,6 +7,7 @@
 #include "store/format/utf8.h"
 #include "store/fragment/key.h"
 #include "store/read/snapshot.h"
+#include "store/schema/equality.h"
 #include "store/schema/extra.h"
 #include "worker/ingest/hints.h"
 #include "worker/ingest/natural.h"
@@ -589,14 +590,42 @@ static bool has_value(const void *context, uint32_t column)
     return view.length > rows->length && !st_column_is_null(&view, rows->length);
 }
 
-/* A property has one value. Of two in a record, readers would see the column's. */
+/* `scan` also shows a number of `_extra` in its column. Only the member tells 3 from 3.0. */
+static sluice_status drop_shown(wk_rows *rows, const st_node *member, sluice_error *err)
+{
+    const int property = st_extra_property(rows->columns->type, member);
+    pf_buffer *both = &rows->room.buffer;
+    st_column view;
+
+    if (property < 0 || !has_value(rows, rows->ends + (uint32_t)property))
+        return SLUICE_OK;
+    st_column_builder *column = rows->builders[rows->ends + (uint32_t)property];
+    st_builder_view(column, &view);
+    both->length = 0;
+    PF_TRY(st_canonical_datum(view.type, st_column_datum(&view, rows->length), both, err));
+    const size_t half = both->length;
+    PF_TRY(st_canonical_node(member, both, err));
+    if (both->length != 2 * half || memcmp(both->data, both->data + half, half) != 0)
+        return SLUICE_OK;
+    st_builder_truncate(column, rows->length);
+    return st_append_null(column, err); /* a required property has no members */
+}
+
+/* A property has one value. Of two different ones in a record, readers would see the column's. */
 static sluice_status drop_shadowed(wk_rows *rows, sluice_error *err)
 {
     st_column_builder *extra = rows->builders[rows->extra];
     bool changed = false;
     st_column view;
+    st_extra members;
+    sluice_status status = SLUICE_OK;
 
     st_builder_view(extra, &view);
+    PF_TRY(st_extra_read(&view, rows->length, &members, err));
+    for (const st_node *member = members.first; member && status == SLUICE_OK; member = member->next)
+        status = drop_shown(rows, member, err);
+    st_tree_free(members.tree);
+    PF_TRY(status);
     st_builder_truncate(rows->rest, 0);
     PF_TRY(st_extra_supersede(rows->columns->type, &view, rows->length, has_value, rows, rows->rest, &changed, err));
     if (!changed)
