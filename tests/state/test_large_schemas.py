@@ -114,8 +114,23 @@ class Large(ProgramTest):  # type: ignore[misc]
         self.assertEqual(graph.status()["features"], [])
         self.clean()
 
-    def test_a_writer_stores_its_schema_again_after_gc(self) -> None:
+    def test_gc_spares_a_schema_that_an_older_release_may_be_about_to_publish(self) -> None:
         graph = self.create(forced=False)
+        for i in (0, 0, 0, 0, 1, 2, 2, 3):
+            graph.query(f"CREATE (:L{i})")
+        self.run_program(*GROW, env={"SLUICE_FAILPOINT": "gates.after=kill"})
+        with graph.snapshot():
+            graph.gc(keep=1)
+        self.assertEqual(len(self.files("schema/*")), 2)
+        graph.gc()
+        self.assertEqual(len(self.files("schema/*")), 1)
+
+    def test_a_writer_stores_its_schema_again_after_gc(self) -> None:
+        self.create(forced=False).close()
+        self.done("query", "G", "CREATE (:First)", env=LARGE)  # which locks out 0.3.0
+        graph = self.enterContext(sluice.Graph.open(self.path("G"), write=True))
+        graph.query("MATCH (n:First) SET n.x = 1")
+        graph.query("MATCH (n) DELETE n")
         cases = (({}, "gates.after=stop", 1), ({}, "arm.after=stop", 2), ({}, "gates.after=stop,arm.after=kill", 1),
                  (LARGE, "gates.after=stop", 1))
         for number, (switches, failpoint, kept) in enumerate(cases):
