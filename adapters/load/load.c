@@ -430,9 +430,11 @@ static sluice_status find_steps(st_graph *graph, const co_load_options *options,
 {
     if (!options->evolved || result->receipt.repeated || !(result->receipt.committed || options->dry_run))
         return SLUICE_OK;
-    PF_TRY(options->dry_run || answer->job.found
-               ? st_schema_copy(options->evolved_from, &result->older, err)
-               : st_schema_fetch(st_graph_volume(graph), &answer->older, &result->older, err));
+    if (!options->dry_run && !answer->job.found)
+        PF_TRY(st_graph_fetch_past_schema(graph, result->receipt.incarnation, result->receipt.generation - 1,
+                                          &answer->older, &result->older, err));
+    if (!result->older) /* also if gc has removed the base's schema */
+        PF_TRY(st_schema_copy(options->evolved_from, &result->older, err));
     return load_evolve(options, result->older, &result->newer, &result->steps, err);
 }
 

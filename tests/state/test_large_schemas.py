@@ -147,6 +147,25 @@ class Large(ProgramTest):  # type: ignore[misc]
             self.assertEqual(self.value("MATCH (n) RETURN count(n)"), number + 1)
         self.clean()
 
+    def test_a_load_reports_its_steps_though_gc_has_removed_its_base(self) -> None:
+        graph = self.create(forced=False)
+        graph.query("CREATE (:A {k: 1})")
+        load = self.start("load", "G", "A=" + self.write("a.csv", "k,added\n2,3\n"), "--evolve", "--workers", "2",
+                          env={"SLUICE_FAILPOINT": "finalize.after_retire=stop"})
+        leader = self.stopped_process(load)
+        os.kill(load.pid, signal.SIGSTOP)
+        try:
+            os.kill(leader, signal.SIGCONT)
+            for _ in range(1000):  # until the leader has dropped its pin
+                graph.gc(keep=1)
+                if len(self.files("schema/*")) == 1:
+                    break
+        finally:
+            os.kill(load.pid, signal.SIGCONT)
+        result = self.finish(load)
+        self.assertEqual((result.code, len(self.files("schema/*"))), (0, 1), result.err)
+        self.assertIn("added", result.out + result.err)
+
     def test_backups_follow_schemas_that_come_and_go(self) -> None:
         graph = self.create()
         for i in range(2):
