@@ -3,6 +3,7 @@
  */
 #include "host/backup/archive.h"
 #include "ops/table.h"
+#include "platform/reason.h"
 #include <stdlib.h>
 
 static sluice_status ignore_document(void *context, const st_node *document, sluice_error *err)
@@ -16,6 +17,10 @@ static sluice_status verify_copy(const host_archive *archive, const char *key, s
     char *copy = host_archive_copy(archive, key);
     op_call call = {.op = &op_verify_def, .path = copy, .each = ignore_document};
     sluice_status status = copy ? op_run(&call, err) : pf_fail_memory(err);
+    if (status == SLUICE_CORRUPT && pf_detail(err, "only", &(size_t){0})) { /* a faithful copy of violated rules */
+        pf_error_clear(err);
+        status = SLUICE_OK;
+    }
     if (status == SLUICE_CORRUPT || status == SLUICE_NOT_FOUND)
         host_hint_at_damaged_copy(key, err);
     free(copy);

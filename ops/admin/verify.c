@@ -19,9 +19,10 @@ static const op_field fields[] = {
 typedef struct verifying {
     op_call *call;
     uint64_t problems;
-    char salvage[256]; /* a type whose rows are damaged; "": none */
-    bool derived;      /* is anything that `index` makes anew? */
-    bool incomplete;   /* a run that `index` replaces without its removal */
+    uint64_t violations; /* those that are no damage */
+    char salvage[256];   /* a type whose rows are damaged; "": none */
+    bool derived;        /* is anything that `index` makes anew? */
+    bool incomplete;     /* a run that `index` replaces without its removal */
     op_index_repairs repairs;
     op_work count;
     bool ref; /* a branch ref is damaged or lost */
@@ -41,7 +42,9 @@ static void note_damaged(verifying *state, const char *object, const char *type)
 static void hint_at_repair(const verifying *state, sluice_error *err)
 {
     char word[PF_WORD_BYTES];
-    if (state->salvage[0])
+    if (state->violations == state->problems)
+        pf_hint(err, "no file is damaged: change or delete the listed nodes and relationships with a statement");
+    else if (state->salvage[0])
         pf_hint(err,
                 "`sluice salvage GRAPH %s --into salvaged` copies the intact rows of a damaged table into a new graph; "
                 "or restore a backup",
@@ -77,7 +80,9 @@ static sluice_status note_problem(void *context, const char *object, const char 
 {
     verifying *state = context;
     state->ref |= strcmp(object, "refs") == 0;
-    if (type)
+    if (strstr(problem, ST_VERIFY_NO_DAMAGE))
+        state->violations++;
+    else if (type)
         note_damaged(state, object, type);
     return list_problem(state, object, type, problem, err);
 }
@@ -144,6 +149,8 @@ static sluice_status run_verify(op_call *call, sluice_error *err)
     call->explained = true;
     pf_fail(err, SLUICE_CORRUPT, "%llu problem%s found", (unsigned long long)state.problems,
             state.problems == 1 ? " was" : "s were");
+    if (state.violations == state.problems)
+        pf_details(err, "{\"only\":\"rules\"}");
     hint_at_repair(&state, err);
     return SLUICE_CORRUPT;
 }

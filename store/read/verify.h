@@ -9,6 +9,9 @@
 #include "store/state/gone.h"
 #include "store/state/seen.h"
 
+/* Ends the text of a problem that is a violated rule of a label, which releases up to 0.3.0 allowed. */
+#define ST_VERIFY_NO_DAMAGE " (no file is damaged)"
+
 typedef struct st_path_set {
     char **paths;
     uint64_t room, count;

@@ -26,6 +26,7 @@ typedef struct column_check {
     uint32_t columns[ST_RUN_COLUMNS_MAX];
     st_key_set *nodes; /* for endpoints */
     uint64_t problems;
+    const char *branch; /* for a violated rule */
 } column_check;
 
 static void fragment_path(const st_table_reader *reader, uint64_t place, char ret_path[160])
@@ -253,6 +254,8 @@ static sluice_status check_table(rows_check *check, const st_type_def *type, slu
 
 /* ---- the rules of labels ---- */
 
+#define VIOLATION_BYTES 350 /* leaves room for the end of the problem's text */
+
 static sluice_status report_violation(void *context, const st_violation *violation, sluice_error *err)
 {
     column_check *check = context;
@@ -260,20 +263,23 @@ static sluice_status report_violation(void *context, const st_violation *violati
     check->side.reader = violation->row.reader;
     if (++check->problems > NAMED_MAX)
         return SLUICE_OK;
+    int shown = (int)strnlen(violation->error->text, VIOLATION_BYTES);
+    while (shown > 0 && ((uint8_t)violation->error->text[shown] & 0xC0) == 0x80) /* inside a character */
+        shown--;
     fragment_path(violation->row.reader, violation->row.place, path);
-    return st_verify_report(check->verify, path, err, "row %u: %s (no file is damaged: a statement can repair this)",
-                            (uint32_t)violation->row.place, violation->error->text);
+    return st_verify_report(check->verify, path, err, "row %u, on branch %.100s: %.*s" ST_VERIFY_NO_DAMAGE,
+                            (uint32_t)violation->row.place, check->branch, shown, violation->error->text);
 }
 
-static sluice_status check_rules(const rows_check *rows, sluice_error *err)
+static sluice_status check_rules(const rows_check *rows, const char *branch, sluice_error *err)
 {
-    column_check check = {.verify = rows->verify};
+    column_check check = {.verify = rows->verify, .branch = branch};
     PF_TRY(st_validate(&(st_validation){.after = rows->snapshot,
                                         .watch = {keep_watching, rows->verify},
                                         .violated = report_violation,
                                         .context = &check},
                        err));
-    return report_more(&check, "a violated rule of a label", err);
+    return report_more(&check, "a violated rule of a label" ST_VERIFY_NO_DAMAGE, err);
 }
 
 sluice_status st_verify_rows(st_verify *verify, const char *branch, uint64_t incarnation, sluice_error *err)
@@ -294,7 +300,7 @@ sluice_status st_verify_rows(st_verify *verify, const char *branch, uint64_t inc
     }
     found = (sluice_error){0};
     if (status == SLUICE_OK && !verify->quick && verify->share.index == 0)
-        status = st_verify_judge(verify, "tables", check_rules(&check, &found), &found, err);
+        status = st_verify_judge(verify, "tables", check_rules(&check, branch, &found), &found, err);
     st_snapshot_close(check.snapshot);
     return status;
 }

@@ -116,6 +116,17 @@ class Losses(ManagedTest):
         down = self.say(self.start("count", self.url(), "--json", env={"SLUICE_TOKEN": "G-read"}))
         self.assertIn("check the URL", down.error["hint"])
 
+    def test_a_copy_of_rows_that_violate_a_rule_is_not_damaged(self):
+        self.manage(backup=BACKUP)
+        self.tenant("a")
+        self.host("backup", "bk")
+        copy = self.path("bk/graphs/" + self.operator.show("a")["entry"])
+        shutil.rmtree(copy)
+        fixture = os.environ["SLUICE_SOURCE_DIR"] + "/tests/golden/escaped-rules-1.tar.xz"
+        shutil.unpack_archive(fixture, self.path("old"))
+        os.rename(self.path("old/G"), copy)
+        self.assertEqual(self.command("host", "verify", "bk").out, "verified 1 graph\n")
+
     def test_a_damaged_copy_is_found_and_its_hint_repairs_it(self):
         self.manage(backup=BACKUP)
         token = self.tenant("a")
