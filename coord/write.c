@@ -6,6 +6,7 @@
 #include "coord/base/epoch.h"
 #include "coord/base/events.h"
 #include "coord/queue/combine.h"
+#include "coord/read_set/rule_reads.h"
 #include "coord/stages/features.h"
 #include "coord/stages/outcome.h"
 #include "coord/stages/speculate.h"
@@ -53,7 +54,7 @@ static sluice_status allow_restart(co_run *run, sluice_error *err)
         return co_fail_terminal(&run->found, err);
     if (!met && !pf_id_is_nil(&run->request.if_head))
         return co_fail_other_head(err);
-    if (!adapter->replays || (run->request.once && met))
+    if (!adapter->replays || (run->request.once && met && run->found.table < CO_RULE_TABLE_FIRST))
         return pf_fail(err, met ? SLUICE_WRITE_CONFLICT : SLUICE_READ_SET_CHANGED,
                        "another commit changed what this write read");
     if (run->restarts == 0)
@@ -83,6 +84,7 @@ static sluice_status keep_terminal_reads(co_run *run, sluice_error *err)
         return co_read_set_take_ends(&run->write.reads, &run->left, err);
     run->left = run->write.reads; /* a new schema must not hide a conflict */
     run->write.reads = (co_read_set){0};
+    co_drop_spread_reads(&run->left); /* the next plan is validated again */
     return SLUICE_OK;
 }
 

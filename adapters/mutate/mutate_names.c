@@ -3,6 +3,7 @@
  */
 #include "adapters/mutate/mutate_names.h"
 #include "coord/read_set/rule_reads.h"
+#include "store/read/schema_search.h"
 #include "store/read/semi_join.h"
 
 typedef enum fact_kind {
@@ -194,7 +195,7 @@ static sluice_status seek_value(void *context, const st_rule *rule, st_datum val
     match->rule =
         !match->by_value || (match->rule && strcmp(match->rule->properties[0], rule->properties[0]) == 0) ? rule : NULL;
     match->by_value = true;
-    PF_TRY(co_read_value(&names->reads, names->job->schema, rule, value, err));
+    PF_TRY(co_read_value(&names->reads, names->job->write->base, rule, value, err));
     PF_TRY(get_fact(names, NODE_WITH_VALUE, (uintptr_t)rule, value, &fact, err));
     if (fact->node)
         PF_TRY(offer_holder(search, rule, fact, fact->node, err));
@@ -254,11 +255,27 @@ static sluice_status set_value(mut_names *names, mut_node *node, const st_rule *
     return SLUICE_OK;
 }
 
+static bool constrains(const st_schema *schema, uint32_t type, uint32_t rule)
+{
+    return st_rule_is_constraint(&schema->rules[rule]) &&
+           st_scope_extent(&schema->rules[rule].scope, &schema->types[type]) != ST_NO_ROWS;
+}
+
+/* Skips the rules of other types, unless the schema has grown. */
+static uint32_t next_rule(const mut_names *names, const mut_node *node, uint32_t first)
+{
+    const st_schema *schema = names->job->schema;
+    if (names->schema != schema)
+        return first;
+    const uint32_t type = (uint32_t)(st_schema_find_table(schema, node->table) - schema->types);
+    return st_schema_search(names->job->write->base, constrains, type, first, schema->rule_count);
+}
+
 sluice_status mut_node_set(mut_names *names, mut_node *node, const st_node *values, bool is_conditional,
                            sluice_error *err)
 {
     const st_schema *schema = names->job->schema;
-    for (uint32_t i = 0; i < schema->rule_count; i++) {
+    for (uint32_t i = 0; (i = next_rule(names, node, i)) < schema->rule_count; i++) {
         bool is_in = false;
         if (st_rule_is_constraint(&schema->rules[i]))
             PF_TRY(is_in_scope(names, node, &schema->rules[i].scope, &is_in, err));

@@ -153,7 +153,7 @@ sluice_status ad_plan_effect(co_write *write, const qy_effect *effect, const co_
     const st_schema *schema = st_snapshot_view(write->base)->schema;
     for (size_t i = 0; i < effect->values.count; i++) {
         const qy_value_probe *probe = &effect->values.items[i];
-        PF_TRY(co_read_value(&write->reads, schema, &schema->rules[probe->rule], probe->value, err));
+        PF_TRY(co_read_value(&write->reads, write->base, &schema->rules[probe->rule], probe->value, err));
     }
     return SLUICE_OK;
 }

@@ -1,5 +1,7 @@
 /* See rule_reads.h. */
 #include "coord/read_set/rule_reads.h"
+#include "coord/read_set/read_join.h"
+#include "store/read/schema_search.h"
 #include "store/schema/grow.h"
 
 _Static_assert(CO_RULE_TABLE_FIRST >= 2 * ST_DERIVED_ID_FIRST, "no type has the table id of a rule");
@@ -61,6 +63,20 @@ sluice_status co_change_spread_value(st_changes *changes, const st_rule *rule, s
     return insert(&changes->items[changes->count - 1], hash_of(rule, value), err);
 }
 
+void co_drop_spread_reads(co_read_set *reads)
+{
+    uint32_t kept = 0;
+    co_open_runs_free(reads->open);
+    reads->open = NULL;
+    for (uint32_t i = 0; i < reads->count; i++) {
+        if (reads->reads[i].set.table < CO_RULE_TABLE_FIRST)
+            reads->reads[kept++] = reads->reads[i];
+        else
+            free(reads->reads[i].set.hashes);
+    }
+    reads->count = kept;
+}
+
 static sluice_status read_declared(co_read_set *reads, const st_type_def *type, const st_rule *rule, st_datum value,
                                    sluice_error *err)
 {
@@ -76,13 +92,19 @@ static sluice_status read_declared(co_read_set *reads, const st_type_def *type, 
     return status;
 }
 
-sluice_status co_read_value(co_read_set *reads, const st_schema *schema, const st_rule *rule, st_datum value,
+static bool is_spread(const st_schema *schema, uint32_t subject, uint32_t rule)
+{
+    (void)subject;
+    return st_rule_is_spread(schema, &schema->rules[rule]);
+}
+
+sluice_status co_read_value(co_read_set *reads, const st_snapshot *base, const st_rule *rule, st_datum value,
                             sluice_error *err)
 {
-    if (st_rule_is_spread(schema, rule))
+    const st_schema *schema = base->view->schema;
+    PF_ASSERT(rule >= schema->rules && rule < schema->rules + schema->rule_count);
+    if (st_schema_passes(base, is_spread, (uint32_t)(rule - schema->rules)))
         return co_read_spread_value(reads, rule, value, err);
-    for (uint32_t i = 0; i < schema->type_count; i++)
-        if (st_rule_reaches(rule, &schema->types[i]))
-            return read_declared(reads, &schema->types[i], rule, value, err);
-    return SLUICE_OK;
+    const uint32_t type = st_rule_next_type(base, rule, 0);
+    return type < schema->type_count ? read_declared(reads, &schema->types[type], rule, value, err) : SLUICE_OK;
 }

@@ -19,9 +19,10 @@ sluice_status co_read_hash(co_read_set *reads, co_read like, uint64_t hash, slui
 /* For a spread rule. */
 sluice_status co_read_spread_value(co_read_set *reads, const st_rule *rule, st_datum value, sluice_error *err);
 sluice_status co_change_spread_value(st_changes *changes, const st_rule *rule, st_datum value, sluice_error *err);
+void co_drop_spread_reads(co_read_set *reads);
 /* The plan relies on no further element's getting this value of a rule of the base's schema. The rows that it found with
  * the value are its own to read. */
-sluice_status co_read_value(co_read_set *reads, const st_schema *schema, const st_rule *rule, st_datum value,
+sluice_status co_read_value(co_read_set *reads, const st_snapshot *base, const st_rule *rule, st_datum value,
                             sluice_error *err);
 
 #endif

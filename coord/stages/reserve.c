@@ -1,5 +1,6 @@
 /* Reservations: their scopes, when a write takes one, and waiting for them (coord/stages/reserve.h). */
 #include "coord/stages/reserve.h"
+#include "coord/read_set/rule_reads.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/reason.h"
@@ -66,7 +67,7 @@ static sluice_status add_reads(co_scopes *scopes, const co_read_set *set, sluice
         /* A count is met in the table of the nodes, but only by an edit of its own table. */
         if (read->kind == CO_READ_WHOLE_TABLE || read->kind == CO_READ_COUNT)
             PF_TRY(add(scopes, scope_of(read->set.table, KIND_EDIT), err));
-        if (read->kind == CO_READ_EDGES_EMPTY)
+        if (read->kind == CO_READ_EDGES_EMPTY || read->set.table >= CO_RULE_TABLE_FIRST)
             PF_TRY(add(scopes, scope_of(ANY_TABLE, ST_SPACE_WHOLE_TABLE), err));
     }
     return SLUICE_OK;

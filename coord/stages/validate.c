@@ -6,9 +6,8 @@
 #include "coord/read_set/rule_reads.h"
 #include "coord/stages/run.h"
 #include "store/read/rule_check.h"
+#include "store/read/schema_search.h"
 #include "store/read/touched.h"
-
-#define KNOWN_TABLES 16u
 
 _Static_assert(offsetof(co_run, write) == 0, "a write is the start of its run");
 
@@ -55,28 +54,21 @@ static sluice_status check_run(void *context, uint64_t rows, sluice_error *err)
     return co_run_check(done->run, err);
 }
 
-/* The answer takes a pass over all rules and types, so the last ones are remembered. */
-static bool needs_validation(const st_view *base, uint64_t table)
+static bool needs_validation(const st_schema *schema, uint32_t subject, uint32_t type)
 {
-    static _Thread_local struct answer {
-        pf_sha256 schema;
-        uint64_t table;
-        bool needs;
-    } answers[KNOWN_TABLES];
-    struct answer *known = &answers[table % KNOWN_TABLES];
-    if (known->table != table || !pf_sha256_equal(&known->schema, &base->schema_identity)) {
-        const st_type_def *type = st_schema_find_table(base->schema, table);
-        *known = (struct answer){base->schema_identity, table, type && st_type_needs_validation(base->schema, type)};
-    }
-    return known->needs;
+    (void)subject;
+    return st_type_needs_validation(schema, &schema->types[type]);
 }
 
 /* A substitution only moves rows, and deleting rows violates nothing. */
 static bool adds_suspects(const co_write *write)
 {
+    const st_schema *schema = write->base->view->schema;
     for (uint32_t i = 0; i < write->delta.edit_count; i++) {
         const st_edit *edit = &write->delta.edits[i].edit;
-        if (edit->add_count > 0 && edit->out_count == 0 && needs_validation(write->base->view, edit->table))
+        const st_type_def *type =
+            edit->add_count > 0 && edit->out_count == 0 ? st_schema_find_table(schema, edit->table) : NULL;
+        if (type && st_schema_passes(write->base, needs_validation, (uint32_t)(type - schema->types)))
             return true;
     }
     return false;

@@ -14,6 +14,7 @@
  * Lock rule: these locks are only tried, so they are outside the lock order. Writers test them under their gates, and a
  * new holder passes those gates once. After that, no write that has missed the reservation is still on its way.
  */
+#include "coord/read_set/rule_reads.h"
 #include "coord/targets/targets.h"
 #include "platform/join.h"
 
@@ -138,6 +139,11 @@ static void drain(co_run *run, const co_scopes *scopes)
     pass_gate(run, LK_BYTE_SCHEMA, PF_LOCK_SHARED, deadline);
     for (size_t i = 0; i < scopes->count; i++) {
         const uint64_t table = co_scope_table(scopes->items[i]);
+        if (table >= CO_RULE_TABLE_FIRST) { /* these come last, and have no gates */
+            if (run->reservation.is_long)
+                pass_gate(run, LK_BYTE_BRANCH, PF_LOCK_EXCLUSIVE, deadline);
+            return;
+        }
         if (co_scope_is_branch(scopes->items[i]))
             pass_gate(run, LK_BYTE_BRANCH, PF_LOCK_EXCLUSIVE, deadline);
         else if (table != 0 && (i == 0 || table != co_scope_table(scopes->items[i - 1])))

@@ -178,8 +178,7 @@ static bool covers(const search *sought, const st_rule *rule)
         if (at == sought->properties->count || (sought->values && !is_canonical(sought->values[at])))
             return false;
     }
-    return st_rule_extent(rule, sought->table->stored) != ST_NO_ROWS &&
-           !st_rule_needs_scan(rule, sought->table->stored);
+    return st_rule_extent(rule, sought->table->stored) != ST_NO_ROWS && !st_rule_is_nested(rule, sought->table->stored);
 }
 
 /* An index into the snapshot's rules, or QY_ABSENT. */

@@ -2,7 +2,7 @@
  * See memos.h. The words of a memo:
  *
  *   of `_extra`     positions, ascending
- *   of its values   pairs of a hash's low word and a position, by hash
+ *   of its values   pairs of a hash's low word and a position, by hash; likewise of a nested column
  *   of a fragment   for each bucket, and once more: where its entries start; then the entries, each a position with bits
  *                   of its hash above it
  *   of the log      for each bucket: the number of its last link, from 1
@@ -95,7 +95,7 @@ typedef struct search {
     st_effort *effort;
     st_row_places *places;
     st_memo *memo;             /* being made */
-    st_datum name;             /* in `_extra` */
+    st_datum name;             /* in `_extra`; none for a nested column */
     PF_ARRAY(uint64_t) hashes; /* by position, of the fragment that was hashed last */
     pf_buffer *value;          /* room for a member's value, if those are hashed */
     st_filter *filter;
@@ -175,6 +175,23 @@ static sluice_status find_members(search *s, st_fragment *fragment, uint32_t bat
             status = note_member(s, member, first + row, err);
         st_tree_free(extra.tree);
         PF_TRY(status);
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status hash_values(search *s, st_fragment *fragment, uint32_t batch, uint64_t first, sluice_error *err)
+{
+    st_column column;
+    if (s->name.bytes)
+        return find_members(s, fragment, batch, first, err);
+    PF_TRY(st_table_reader_column(s->reader, fragment, batch, *s->sought.columns, &column, err));
+    for (uint64_t row = 0, rows = st_fragment_batch_rows(fragment, batch); row < rows; row++) {
+        if (st_column_is_null(&column, row))
+            continue;
+        s->value->length = 0;
+        PF_TRY(st_canonical_datum(column.type, st_column_datum(&column, row), s->value, err));
+        PF_TRY(PF_ARRAY_PUSH(&s->memo->words, err, (uint32_t)st_canonical_hash(st_bytes_of(s->value))));
+        PF_TRY(PF_ARRAY_PUSH(&s->memo->words, err, (uint32_t)(first + row)));
     }
     return SLUICE_OK;
 }
@@ -288,7 +305,7 @@ static sluice_status search_members(search *s, uint32_t i, st_memo *memo, uint32
     if (!memo->complete) {
         memo->words.count = 0;
         s->memo = memo;
-        PF_TRY(each_batch(s, i, find_members, err));
+        PF_TRY(each_batch(s, i, hash_values, err));
         pf_items_sort(memo->words.items, memo->words.count / 2, pair, pf_compare_u32);
         complete(memo);
     }
@@ -331,7 +348,7 @@ static sluice_status hash_members(search *s, uint32_t i, sluice_error *err)
     while (s->hashes.count < rows)
         s->hashes.items[s->hashes.count++] = 0;
     s->memo = &pairs;
-    const sluice_status status = each_batch(s, i, find_members, err);
+    const sluice_status status = each_batch(s, i, hash_values, err);
     for (size_t at = 0; at + 1 < pairs.words.count; at += 2)
         s->hashes.items[pairs.words.items[at + 1]] = (uint64_t)pairs.words.items[at] << 32;
     s->memo = NULL;
@@ -398,19 +415,28 @@ sluice_status st_select_equal(st_table_reader *reader, const st_equality *equali
     return status;
 }
 
+static sluice_status search_value(search s, pf_xxh128 key, st_datum value, sluice_error *err)
+{
+    pf_buffer room = {0};
+    s.value = &room;
+    const sluice_status status = search_table(&s, key, st_canonical_hash(value) << 32, err);
+    pf_buffer_free(&room);
+    free(s.hashes.items);
+    return status;
+}
+
 sluice_status st_select_extra_equal(st_table_reader *reader, const char *name, size_t length, st_datum value,
                                     st_effort *effort, st_row_places *places, sluice_error *err)
 {
     const int column = st_hidden_column(reader->type, ST_PROPERTY_EXTRA);
     const pf_xxh128 digests[2] = {pf_xxh128_of(name, length)}; /* gives another key than st_select_extra's */
-    pf_buffer room = {0};
-    search s = {reader,        {&(uint32_t){(uint32_t)column}, .count = 1}, effort, places, .name = {name, length},
-                .value = &room};
-    if (column < 0)
-        return SLUICE_OK;
-    const sluice_status status =
-        search_table(&s, pf_xxh128_of(digests, sizeof digests), st_canonical_hash(value) << 32, err);
-    pf_buffer_free(&room);
-    free(s.hashes.items);
-    return status;
+    const search s = {reader, {&(uint32_t){(uint32_t)column}, .count = 1}, effort, places, .name = {name, length}};
+    return column < 0 ? SLUICE_OK : search_value(s, pf_xxh128_of(digests, sizeof digests), value, err);
+}
+
+sluice_status st_select_nested_equal(st_table_reader *reader, uint32_t column, st_datum value, st_effort *effort,
+                                     st_row_places *places, sluice_error *err)
+{
+    const search s = {reader, {&column, .count = 1}, effort, .places = places};
+    return search_value(s, pf_xxh128_of(&column, sizeof column), value, err);
 }

@@ -30,6 +30,9 @@ sluice_status st_select_extra(st_table_reader *reader, const char *name, size_t 
 /* The same for a member with this value, as canonical bytes (store/schema/equality.h), by hash and in any order. */
 sluice_status st_select_extra_equal(st_table_reader *reader, const char *name, size_t length, st_datum value,
                                     st_effort *effort, st_row_places *places, sluice_error *err);
+/* The same for the value of a nested column of the layout. */
+sluice_status st_select_nested_equal(st_table_reader *reader, uint32_t column, st_datum value, st_effort *effort,
+                                     st_row_places *places, sluice_error *err);
 
 /* ---- for the reader ---- */
 

@@ -220,6 +220,17 @@ bool st_type_is_generated(const st_type_def *type)
     return type->key_count > 0 && st_property_is_hidden(&type->properties[type->key[0]]);
 }
 
+const st_type_def *st_declared_before(const st_validator *validator, const st_type_def *declared)
+{
+    const st_schema *older = validator->older, *schema = validator->schema;
+    const st_type_def *before = older && older->open ? st_schema_find_table(older, declared->table) : NULL;
+    const bool is_same =
+        before && st_type_has_same_labels(before, declared) &&
+        (!before->edge || (st_type_has_same_labels(&older->types[before->from], &schema->types[declared->from]) &&
+                           st_type_has_same_labels(&older->types[before->to], &schema->types[declared->to])));
+    return is_same ? before : NULL;
+}
+
 /* Have stored rows the same labels and values as before? They do if the type has only grown. */
 static bool keeps_meaning(const st_type_def *before, const st_type_def *after)
 {
@@ -236,6 +247,7 @@ static bool keeps_meaning(const st_type_def *before, const st_type_def *after)
 
 bool st_type_needs_validation(const st_schema *schema, const st_type_def *type)
 {
+    const uint32_t position = (uint32_t)(st_schema_find_table(schema, type->table) - schema->types);
     if (type->shared && type->edge)
         return true;
     for (uint32_t i = 0; i < schema->rule_count && (schema->open || schema->rules[i].listed); i++)
@@ -243,7 +255,7 @@ bool st_type_needs_validation(const st_schema *schema, const st_type_def *type)
             st_rule_is_spread(schema, &schema->rules[i]))
             return true;
     for (uint32_t i = 0; i < schema->type_count && schema->open; i++)
-        if (st_properties_reach(&schema->types[i], type) || st_limits_reach(schema, &schema->types[i], type))
+        if (st_properties_reach(schema, position, i) || st_limits_reach(schema, position, i))
             return true;
     return false;
 }
@@ -269,9 +281,50 @@ const st_suspect *st_suspect_of(const st_validator *validator, const st_type_def
     return NULL;
 }
 
-static void note_label(st_suspect *suspect, st_datum label)
+static uint32_t search_for_any(const st_validator *validator, const st_subjects *subjects, st_schema_test *test,
+                               uint32_t first, uint32_t end)
 {
+    uint32_t lowest = end;
+    if (validator->older != validator->schema || validator->job->before->recast || subjects->count > ST_FEW_SUBJECTS)
+        return first;
+    for (uint32_t i = 0; i < subjects->count; i++) {
+        const uint32_t found = st_schema_search(validator->job->before, test, subjects->items[i], first, end);
+        lowest = found < lowest ? found : lowest;
+    }
+    return lowest;
+}
+
+static bool has_label_bit(const st_schema *schema, uint32_t bit, uint32_t index)
+{
+    const st_rule *rule = &schema->rules[index];
+    return st_rule_is_constraint(rule) && !rule->scope.type &&
+           bit_of(rule->scope.labels[0], strlen(rule->scope.labels[0])) == bit;
+}
+
+uint32_t st_next_rule(const st_validator *validator, uint32_t first)
+{
+    return search_for_any(validator, &validator->label_bits, has_label_bit, first, validator->schema->rule_count);
+}
+
+uint32_t st_next_declared(const st_validator *validator, st_schema_test *reach, uint32_t first)
+{
+    return search_for_any(validator, &validator->types, reach, first, validator->schema->type_count);
+}
+
+static void add_subject(st_subjects *subjects, uint32_t subject)
+{
+    if (subjects->count < ST_FEW_SUBJECTS)
+        subjects->items[subjects->count] = subject;
+    subjects->count += subjects->count <= ST_FEW_SUBJECTS;
+}
+
+/* For the newest suspect. */
+static void note_label(st_validator *validator, st_datum label)
+{
+    st_suspect *suspect = &validator->suspects.items[validator->suspects.count - 1];
     const uint64_t bit = bit_of(label.bytes, label.length);
+    if (!st_bit(suspect->labels, bit))
+        add_subject(&validator->label_bits, (uint32_t)bit);
     suspect->labels[bit / 8] |= (uint8_t)(1u << bit % 8);
 }
 
@@ -301,11 +354,11 @@ static sluice_status read_labels(void *context, st_element row, bool is_written,
     st_datum labels =
         st_column_is_null(cell.storage, cell.row) ? (st_datum){"", 0} : st_column_datum(cell.storage, cell.row);
     if (suspect->type->edge) {
-        note_label(suspect, labels);
+        note_label(validator, labels);
         return check_label(validator, row, labels, err);
     }
     for (st_datum label; st_items_next(ST_LIST_OF(ST_STRING), &labels, &label);)
-        note_label(suspect, label);
+        note_label(validator, label);
     return SLUICE_OK;
 }
 
@@ -314,9 +367,10 @@ static sluice_status add_suspect(st_validator *validator, const st_type_def *typ
     const bool reads_rows = st_label_column(type) >= 0 && (type->edge || type->other_labels.count > FEW_LABELS);
     const uint32_t own = st_type_label_count(type);
     PF_TRY(PF_ARRAY_PUSH(&validator->suspects, err, (st_suspect){type, .entirely = entirely}));
+    add_subject(&validator->types, (uint32_t)(type - validator->schema->types));
     for (uint32_t i = 0; i < own + (reads_rows && !entirely ? 0 : type->other_labels.count); i++) {
         const char *label = i < own ? st_type_label(type, i) : type->other_labels.names[i - own];
-        note_label(&validator->suspects.items[validator->suspects.count - 1], (st_datum){label, strlen(label)});
+        note_label(validator, (st_datum){label, strlen(label)});
     }
     return reads_rows && (type->edge || !entirely)
                ? st_each_suspect(validator, type, entirely, read_labels, validator, err)

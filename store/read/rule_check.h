@@ -4,7 +4,7 @@
  * | violation              | meaning                                                                                     |
  * |------------------------|---------------------------------------------------------------------------------------------|
  * | CONSTRAINT_UNIQUE      | two elements have one value of a unique rule or key; not if a declared member covers both   |
- * | CONSTRAINT_CHECK, ...  | a node has the labels of another, declared type and breaks what that requires of a property |
+ * | CONSTRAINT_CHECK, ...  | a row has the labels of another, declared type and breaks what that requires of a property  |
  * | CONSTRAINT_CARDINALITY | relationships of several types together exceed the limit of a declared one                  |
  * | CONSTRAINT_TYPE        | `_label` is not one of the schema's shared labels                                           |
  *

@@ -58,12 +58,17 @@ static bool is_concerned(const limit_check *check, const st_schema *schema, cons
            st_scope_extent(&check->ends[1], type) == ST_SOME_ROWS;
 }
 
-bool st_limits_reach(const st_schema *schema, const st_type_def *declared, const st_type_def *type)
+bool st_cover_reaches(const st_schema *schema, const st_type_def *declared, const st_type_def *type)
 {
-    if (limit_of(declared, 0) == ST_NO_LIMIT && limit_of(declared, 1) == ST_NO_LIMIT)
-        return false;
     const limit_check check = begin(schema, declared);
     return is_concerned(&check, schema, type) && is_spread(&check, schema);
+}
+
+bool st_limits_reach(const st_schema *schema, uint32_t type, uint32_t declared)
+{
+    const st_type_def *edge = &schema->types[declared];
+    return (limit_of(edge, 0) != ST_NO_LIMIT || limit_of(edge, 1) != ST_NO_LIMIT) &&
+           st_cover_reaches(schema, edge, &schema->types[type]);
 }
 
 /* ---- following relationships ---- */
@@ -206,10 +211,12 @@ static sluice_status count_at(limit_check *check, st_element edge, st_element cu
     return refuse(check, node, count, culprit, err);
 }
 
-static sluice_status check_node(limit_check *check, st_element node, unsigned end, sluice_error *err)
+/* Sets check->incident. */
+static sluice_status list_gained(limit_check *check, st_element node, unsigned end, sluice_error *err)
 {
     st_element before = {0};
     bool is_in = false, was_in = false;
+    check->incident.count = 0;
     PF_TRY(st_element_in_scope(node, &check->ends[end], &is_in, err));
     if (is_in)
         PF_TRY(st_row_before(check->validator, node, &before, err));
@@ -218,8 +225,17 @@ static sluice_status check_node(limit_check *check, st_element node, unsigned en
     if (!is_in || was_in)
         return SLUICE_OK;
     PF_TRY(list_edges(check, check->validator->job, node, end, &check->incident, err));
-    if (before.reader || check->incident.count > 0) /* no other writer knows a new node */
-        PF_TRY(rely(check, err));
+    bool is_known = before.reader != NULL; /* to other writers; an overwrite gives such a node a new row id */
+    for (size_t i = 0; i < check->incident.count && !is_known; i++) {
+        PF_TRY(st_row_before(check->validator, check->incident.items[i], &before, err));
+        is_known = before.reader != NULL;
+    }
+    return is_known ? rely(check, err) : SLUICE_OK;
+}
+
+static sluice_status check_node(limit_check *check, st_element node, unsigned end, sluice_error *err)
+{
+    PF_TRY(list_gained(check, node, end, err));
     for (size_t i = 0; i < check->incident.count && (i == 0 || end != check->near); i++)
         PF_TRY(count_at(check, check->incident.items[i], node, err));
     return SLUICE_OK;
@@ -241,21 +257,12 @@ static sluice_status check_row(void *context, st_element row, bool is_written, s
     return count_at(check, row, row, err);
 }
 
-static bool is_new(const limit_check *check)
-{
-    const st_schema *older = check->validator->older, *schema = check->validator->schema;
-    const st_type_def *before = older && older->open ? st_schema_find_table(older, check->declared->table) : NULL;
-    return !before || limit_of(before, check->near) > check->most ||
-           !st_type_has_same_labels(before, check->declared) ||
-           !st_type_has_same_labels(end_type(older, before, 0), end_type(schema, check->declared, 0)) ||
-           !st_type_has_same_labels(end_type(older, before, 1), end_type(schema, check->declared, 1));
-}
-
 static sluice_status check_limit(limit_check *check, sluice_error *err)
 {
     const st_validator *validator = check->validator;
     const st_schema *schema = validator->schema;
-    check->is_new = is_new(check);
+    const st_type_def *before = st_declared_before(validator, check->declared);
+    check->is_new = !before || limit_of(before, check->near) > check->most;
     for (uint32_t i = 0; check->is_new && i < schema->type_count; i++)
         if (counts_type(check, schema, &schema->types[i]) && is_spread(check, schema))
             PF_TRY(st_each_suspect(validator, &schema->types[i], true, check_row, check, err));
@@ -268,21 +275,58 @@ static sluice_status check_limit(limit_check *check, sluice_error *err)
     return SLUICE_OK;
 }
 
+static sluice_status check_end(const st_validator *validator, const st_type_def *declared, unsigned end,
+                               sluice_error *err)
+{
+    limit_check check = begin(validator->schema, declared);
+    check.validator = validator;
+    check.near = end;
+    check.most = limit_of(declared, end);
+    const sluice_status status = check_limit(&check, err);
+    free(check.edges.items);
+    free(check.incident.items);
+    free(check.nodes.items);
+    return status;
+}
+
 sluice_status st_check_limits(const st_validator *validator, sluice_error *err)
 {
+    const st_schema *schema = validator->schema;
+    for (uint32_t i = 0; (i = st_next_declared(validator, st_limits_reach, i)) < schema->type_count; i++)
+        for (unsigned end = 0; end < 2; end++)
+            if (limit_of(&schema->types[i], end) != ST_NO_LIMIT)
+                PF_TRY(check_end(validator, &schema->types[i], end, err));
+    return SLUICE_OK;
+}
+
+/* ---- for the properties of relationships ---- */
+
+sluice_status st_is_covered(const st_validator *validator, const st_type_def *declared, st_element edge, bool is_before,
+                            bool *ret_covered, sluice_error *err)
+{
+    const st_validation before = {.after = validator->job->before};
+    limit_check check = begin(validator->schema, declared);
     sluice_status status = SLUICE_OK;
-    for (uint32_t i = 0; i < 2 * validator->schema->type_count && status == SLUICE_OK; i++) {
-        const st_type_def *declared = &validator->schema->types[i / 2];
-        if (limit_of(declared, i % 2) == ST_NO_LIMIT)
-            continue;
-        limit_check check = begin(validator->schema, declared);
-        check.validator = validator;
-        check.near = i % 2;
-        check.most = limit_of(declared, check.near);
-        status = check_limit(&check, err);
-        free(check.edges.items);
-        free(check.incident.items);
-        free(check.nodes.items);
+    *ret_covered = true;
+    for (unsigned end = 0; end < 2 && *ret_covered && status == SLUICE_OK; end++) {
+        st_element node = {0};
+        status = find_end(&check, is_before ? &before : validator->job, edge, end, &node, err);
+        *ret_covered = node.reader != NULL;
+        if (status == SLUICE_OK && !node.reader && !is_before)
+            status = st_rely_on_table(validator, end_type(edge.reader->schema, edge.reader->type, end), err);
     }
+    free(check.nodes.items);
+    return status;
+}
+
+sluice_status st_newly_covered(const st_validator *validator, const st_type_def *declared, st_element node,
+                               unsigned end, st_elements *edges, sluice_error *err)
+{
+    limit_check check = begin(validator->schema, declared);
+    check.validator = validator;
+    check.incident = *edges;
+    const sluice_status status = list_gained(&check, node, end, err);
+    *edges = check.incident;
+    free(check.nodes.items);
     return status;
 }

@@ -279,16 +279,14 @@ static sluice_status run_check(unique_check *check, sluice_error *err)
 {
     const st_schema *schema = check->validator->schema;
     const st_rule *rule = check->rule;
-    for (uint32_t i = 0; i < schema->type_count && (rule->scope.edges || !schema->types[i].edge); i++)
-        if (st_rule_reaches(rule, &schema->types[i]))
-            PF_TRY(add_sources(check, &schema->types[i], err));
-    for (uint32_t i = 0; i < schema->type_count && !check->by_value; i++)
-        if (st_rule_reaches(rule, &schema->types[i]))
-            PF_TRY(st_rely_on_table(check->validator, &schema->types[i], err));
+    const st_snapshot *after = check->validator->job->after;
+    for (uint32_t i = 0; (i = st_rule_next_type(after, rule, i)) < schema->type_count; i++)
+        PF_TRY(add_sources(check, &schema->types[i], err));
+    for (uint32_t i = 0; !check->by_value && (i = st_rule_next_type(after, rule, i)) < schema->type_count; i++)
+        PF_TRY(st_rely_on_table(check->validator, &schema->types[i], err));
     for (size_t i = 0; i < check->sources.count; i++) {
         source *from = &check->sources.items[i];
-        from->is_probed = !from->is_suspect && !st_rule_needs_scan(rule, from->part.reader->type) &&
-                          is_probing_cheaper(check->suspect_rows, &from->part.reader->list);
+        from->is_probed = !from->is_suspect && is_probing_cheaper(check->suspect_rows, &from->part.reader->list);
     }
     PF_TRY(st_sorter_open(NULL, NULL, 1, check->suspect_rows + 1, &check->sorter, err));
     PF_TRY(scan_sources(check, true, err));
@@ -336,17 +334,23 @@ static bool has_suspects(const st_validator *validator, const st_rule *rule)
     return false;
 }
 
+static bool needs_check(const st_schema *schema, uint32_t subject, uint32_t index)
+{
+    const st_rule *rule = &schema->rules[index];
+    (void)subject;
+    return st_rule_is_spread(schema, rule) && find_same(schema, rule, &(uint32_t){0}) == rule;
+}
+
 sluice_status st_check_unique(const st_validator *validator, sluice_error *err)
 {
     const st_schema *schema = validator->schema;
     uint32_t at = 0; /* rules mostly keep their order */
-    for (uint32_t i = 0; i < schema->rule_count; i++) {
+    for (uint32_t i = 0; (i = st_next_rule(validator, i)) < schema->rule_count; i++) {
         const st_rule *rule = &schema->rules[i];
         if (!st_rule_is_constraint(rule) || rule->scope.type)
             continue;
         const st_rule *older = validator->older == schema ? rule : find_same(validator->older, rule, &at);
-        if ((!older || has_suspects(validator, rule)) && st_rule_is_spread(schema, rule) &&
-            find_same(schema, rule, &(uint32_t){0}) == rule)
+        if ((!older || has_suspects(validator, rule)) && st_schema_passes(validator->job->after, needs_check, i))
             PF_TRY(check_rule(validator, rule, older, err));
     }
     return SLUICE_OK;

@@ -4,6 +4,7 @@
 #include "store/read/rule_values.h"
 #include "platform/process/memory.h"
 #include "store/read/memos.h"
+#include "store/read/schema_search.h"
 #include "store/schema/extra.h"
 
 #define WINDOW_BYTES 65536u /* of values that a scan reads ahead */
@@ -74,7 +75,23 @@ bool st_rule_is_spread(const st_schema *schema, const st_rule *rule)
     return false;
 }
 
-bool st_rule_needs_scan(const st_rule *rule, const st_type_def *type)
+static bool reaches_type(const st_schema *schema, uint32_t rule, uint32_t type)
+{
+    return st_rule_reaches(&schema->rules[rule], &schema->types[type]);
+}
+
+uint32_t st_rule_next_type(const st_snapshot *snapshot, const st_rule *rule, uint32_t first)
+{
+    const st_schema *schema = snapshot->view->schema;
+    const uintptr_t index = ((uintptr_t)rule - (uintptr_t)schema->rules) / sizeof *rule;
+    if (index < schema->rule_count) /* the caller has not made it up */
+        return st_schema_search(snapshot, reaches_type, (uint32_t)index, first, schema->type_count);
+    while (first < schema->type_count && !st_rule_reaches(rule, &schema->types[first]))
+        first++;
+    return first;
+}
+
+bool st_rule_is_nested(const st_rule *rule, const st_type_def *type)
 {
     for (uint32_t i = 0; i < rule->count; i++) {
         const int property = find_property(type, rule->properties[i]);
@@ -280,10 +297,16 @@ static sluice_status take_match(void *context, uint32_t fragment, uint64_t posit
     return PF_ARRAY_PUSH(&((lookup *)context)->candidates, err, ST_PLACE(fragment, position));
 }
 
-static sluice_status take_equal(void *context, st_element row, st_datum value, sluice_error *err)
+/* By the first nested column. */
+static sluice_status probe_nested(lookup *sought, sluice_error *err)
 {
-    lookup *sought = context;
-    return st_canonical_equal(value, sought->value) ? PF_ARRAY_PUSH(&sought->candidates, err, row.place) : SLUICE_OK;
+    const st_type_def *type = sought->bound->type;
+    const int *at = &sought->bound->at[MEMBERS];
+    st_datum rest = sought->value;
+    for (; *at < 0 || !st_type_is_nested(type->properties[*at - (int)ends_of(type)].type); at++)
+        (void)st_canonical_next(&rest);
+    return st_select_nested_equal(sought->reader, (uint32_t)*at, st_canonical_next(&rest), &(st_effort){0},
+                                  &sought->candidates, err);
 }
 
 static sluice_status probe_columns(lookup *sought, const st_key_values *key, sluice_error *err)
@@ -296,8 +319,6 @@ static sluice_status probe_columns(lookup *sought, const st_key_values *key, slu
     if (tuple)
         return st_table_each_match(sought->reader, ST_RUN_UNIQUE, tuple->id, key->columns, key->count, 0, take_match,
                                    sought, err);
-    if (st_rule_needs_scan(bound->rule, bound->type))
-        return st_rule_scan(bound->rule, sought->reader, NULL, (st_watch){0}, take_equal, sought, err);
     for (uint32_t i = 0; i < key->count; i++)
         columns[i] = (uint32_t)bound->at[MEMBERS + i];
     const st_equality equality = {columns, key->columns, key->count, pf_memory_part(MEMO_PART, 0, UINT64_MAX)};
@@ -350,12 +371,14 @@ sluice_status st_rule_find_in(const st_rule *rule, st_table_reader *reader, st_d
     const unsigned probed = reader->probed; /* a write reads the rule's value, not this table's runs */
     binding bound;
     lookup sought = {&bound, reader, value, {0}};
-    st_key_values key;
+    st_key_values key = {0};
     pf_buffer room = {0};
     sluice_status status;
     if (value.length == 0 || !bind(&bound, rule, reader->type))
         return SLUICE_OK;
-    PF_GOTO(status, done, st_rule_key(rule, reader->type, value, &key, err));
+    PF_GOTO(status, done,
+            st_rule_is_nested(rule, reader->type) ? probe_nested(&sought, err)
+                                                  : st_rule_key(rule, reader->type, value, &key, err));
     if (key.count > 0)
         PF_GOTO(status, done, probe_columns(&sought, &key, err));
     if (bound.at[EXTRA] >= 0 && !st_rule_is_declared(rule, reader->type))
@@ -373,10 +396,8 @@ sluice_status st_rule_find(const st_rule *rule, st_snapshot *snapshot, st_datum 
                            sluice_error *err)
 {
     const st_schema *schema = snapshot->view->schema;
-    for (uint32_t i = 0; i < schema->type_count && (rule->scope.edges || !schema->types[i].edge); i++) {
+    for (uint32_t i = 0; (i = st_rule_next_type(snapshot, rule, i)) < schema->type_count; i++) {
         st_table_reader *reader = NULL;
-        if (!st_rule_reaches(rule, &schema->types[i]))
-            continue;
         PF_TRY(st_table_reader_get(snapshot, schema->types[i].table, &reader, err));
         PF_TRY(st_rule_find_in(rule, reader, value, found, err));
     }

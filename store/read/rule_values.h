@@ -43,8 +43,10 @@ bool st_rule_reaches(const st_rule *rule, const st_type_def *type);
 bool st_rule_is_declared(const st_rule *rule, const st_type_def *type);
 /* A constraint is *spread* unless it reaches at most one type, which declares it. */
 bool st_rule_is_spread(const st_schema *schema, const st_rule *rule);
-/* Does st_rule_find_in have to scan the type? */
-bool st_rule_needs_scan(const st_rule *rule, const st_type_def *type);
+/* The first type from `first` on that the rule reaches, or else the number of types. */
+uint32_t st_rule_next_type(const st_snapshot *snapshot, const st_rule *rule, uint32_t first);
+/* Has the type a nested column for one of the properties, and therefore no tuple? */
+bool st_rule_is_nested(const st_rule *rule, const st_type_def *type);
 /* The value as the type's key or tuple has it, or else in the rule's order. ret_key->count is 0 if its columns cannot hold
  * it. Call st_key_values_free in any case. */
 sluice_status st_rule_key(const st_rule *rule, const st_type_def *type, st_datum value, st_key_values *ret_key,

@@ -120,6 +120,33 @@ class ReservationCases:
         self.must_wait("MATCH (p:P {id: 1}) SET p.n = 7")
         self.assertEqual(self.result_of(upsert)["restarts"], 1)
 
+    def load_under_a_rule(self, mode):
+        """The load has more values than a read set lists, so any new value in Q makes it lose."""
+        self.graph += "-labeled"
+        self.init({"nodes": {name: {**NODE, "labels": ["A", name]} for name in "PQ"}}, self.graph)
+        self.command("query", self.graph, "CREATE CONSTRAINT FOR (a:A) REQUIRE a.n IS UNIQUE")
+        self.change({"op": "insert", "node": "Q", "set": {"id": 0}})
+        rows = self.write("p.csv", "id,n\n" + "".join(f"{i},{i}\n" for i in range(17000)))
+        return "load", self.graph, "P=" + rows, "--mode", mode
+
+    def test_a_load_reserves_a_rule_that_spans_types(self):
+        stops = {**LASTING, "SLUICE_FAILPOINT": "prepare.after_plan=stop,reservation.after_take=stop"}
+        load = self.reserved(*self.load_under_a_rule("sync"), rival=update("Q", 0, -1), env=stops)
+        self.change({"op": "insert", "node": "Q", "set": {"id": 1}})
+        self.must_wait("MATCH (q:Q {id: 0}) SET q.n = -2")
+        self.assertEqual(self.result_of(load)["restarts"], 1)
+
+    def test_an_overwrite_fails_only_for_a_writer_of_its_own_type(self):
+        words, stop = self.load_under_a_rule("overwrite"), {**LASTING, "SLUICE_FAILPOINT": "prepare.after_plan=stop"}
+        load = self.planned(*words, env=stop)
+        self.change(update("Q", 0, -1))
+        self.assertEqual(self.result_of(load)["restarts"], 1)
+        load = self.planned(*words, env=stop)
+        self.change(update("Q", 0, -2))
+        self.change(update("P", 0, -3))
+        self.step(load)
+        self.assertEqual(self.finish(load).error["code"], "WRITE_CONFLICT")
+
     def test_a_mutation_that_has_waited_commits_on_top(self):
         statement = self.reserved("query", self.graph, ALL_OF_P)
         waiter = self.waiting(*self.mutation(update("P", 1, 7)), failpoint="prepare.after_plan")

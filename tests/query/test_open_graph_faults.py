@@ -108,12 +108,16 @@ class Merges(Case):
         self.graph.query(UNIQUE)
         plain = self.graph.schema()["nodes"]["P"]
         for members in (
-            {"properties": {"_id": "int64", "k": {"type": "string?", "default": "a"}}},
             {"properties": {"_id": "int64", "k": "string"}},
             {"checks": {"k": {"pattern": "a+"}}},
         ):
             self.graph.apply_schema({"open": True, "nodes": {"P": {**plain, **members}}})
             self.assertEqual(self.refusal("CREATE (:P {k: 1})").code, "CONSTRAINT_TYPE")
+        properties = {"_id": "int64", "k": {"type": "string?", "default": "a"}}  # a default is no check
+        self.graph.apply_schema({"open": True, "nodes": {"P": {**plain, "properties": properties}}})
+        self.graph.query("CREATE (:P {k: 1})")
+        self.assertEqual(self.values("MATCH (n:P) RETURN n.k"), [1])
+        self.assertEqual(self.graph.schema()["nodes"]["P"]["properties"]["k"], properties["k"])
 
 
 class HiddenProperties(Case):

@@ -157,6 +157,42 @@ class LabelRules(ProgramTest):
         self.graph.query("MATCH (:D {name: 'a'})-[r]->(:D), (x {name: 'x'}) DELETE r SET x:D")
         self.clean()
 
+    def test_properties_of_a_declared_edge_type(self) -> None:
+        edge = {"from": "D", "to": "D", "properties": {"w": "int32"}, "checks": {"w": {"min": 0}}}
+        node = {"key": "_id", "properties": {"_id": "int64"}}
+        self.create({"open": True, "nodes": {"D": node}, "edges": {"R": edge}})
+        self.graph.query("CREATE (d:D)-[:R {w: 1}]->(:D:X), (d)-[:R {w: -1}]->(:Y)")
+        self.done("query", "G", "CREATE (d:D)-[:R]->(:Z), (d)-[:S]->(:D:W)", env={"SLUICE_TEST_OWN_TYPES": "0"})
+        self.assertIn("R.w is required", self.fails("CONSTRAINT_NULL", "CREATE (:D)-[:R]->(:D:X)"))
+        self.fails("CONSTRAINT_TYPE", "CREATE (:D)-[:R {w: 'a'}]->(:D:W)")
+        self.fails("CONSTRAINT_CHECK", "MATCH ()-[r]->(:X) SET r.w = -1")
+        self.fails("CONSTRAINT_CHECK", "MATCH (n:Y) SET n:D")
+        self.fails("CONSTRAINT_NULL", "MATCH (n:Z) SET n:D")
+        self.graph.query("MATCH ()-[r]->(n:Y) SET n:D, r.w = 2")
+        stricter = self.graph.schema()
+        stricter["edges"]["R"]["checks"]["w"]["min"] = 2
+        self.assertIn("R.w is below", self.refused(4, "schema", "apply", "G", self.write("new.json", stricter)).err)
+        self.clean()
+
+    def test_a_list_in_a_tuple(self) -> None:
+        self.create()
+        self.graph.query("UNWIND range(1, 3000) AS i CREATE (:A {v: 'a', u: [i, 0]})")
+        self.graph.query("CREATE CONSTRAINT FOR (n:A) REQUIRE (n.v, n.u) IS UNIQUE")
+        self.graph.query("CREATE (:A {v: 'b', u: [7, 0]}), (:A {v: 'a', u: [0, 7]})")
+        for u in ([7, 0], [0, 7]):
+            self.fails("CONSTRAINT_UNIQUE", [{"op": "insert", "node": "A", "set": {"v": "a", "u": u}}])
+
+    def test_salvage_keeps_listed_rules(self) -> None:
+        self.create()
+        self.graph.query("CREATE (:A {u: 1}), (:A {u: 'x'}), (:A:B {u: 2})")
+        self.graph.query(UNIQUE)
+        self.done("salvage", "G", "A", "--into", "new")
+        rules = self.graph.schema()["rules"]
+        self.graph = self.enterContext(sluice.Graph.open(self.path("new")))
+        self.assertEqual((self.graph.schema()["rules"], self.graph.count("A")), (rules, 2))
+        self.fails("CONSTRAINT_UNIQUE", "CREATE (:A {u: 'x'})")
+        self.clean("new")
+
     def test_shared_types(self) -> None:
         self.create()
         labels = ", ".join(f"(:L{i} {{u: 1}})" for i in range(20))
@@ -187,6 +223,16 @@ class LabelRules(ProgramTest):
         problems = json.loads(self.run_program("verify", "G", "--json").out.splitlines()[0])["problems"]
         self.assertEqual(len(problems), 3, problems)
         self.graph = self.enterContext(sluice.Graph.open(self.path("G")))
+        self.done("backup", "G", "copy")
+        self.assertIn("hint: no file is damaged", self.run_program("verify", "copy").err)
+        self.done("export", "G", "files")
+        self.done("branch", "create", "G", "side")
+        self.done("query", "G", "MATCH (n) SET n.side = 1", "--branch", "side")
+        changed = self.graph.schema()
+        changed["nodes"]["D"]["checks"]["age"]["max"] = 200
+        changed["nodes"]["D"]["properties"]["age"] = "int64?"
+        self.graph.apply_schema(changed)
+        self.done("merge", "G", "side")
         for statement in ("MATCH (n) SET n.seen = 1", "MATCH ()-[r]->() SET r.seen = 1", "CREATE (:P {id: 2})", UNIQUE):
             self.graph.query(statement)
         self.graph.optimize(workers=0)
@@ -195,6 +241,8 @@ class LabelRules(ProgramTest):
         self.fails("CONSTRAINT_CARDINALITY", "MATCH (n:D:X) CREATE (n)-[:BOSS]->(n)")
         commit = self.graph.log(limit=1)[0].commit
         self.graph.query("MATCH (n:X) DETACH DELETE n")
+        self.assertIn("on branch side", self.run_program("verify", "G").out)
+        self.done("branch", "delete", "G", "side")
         self.clean()
         self.graph.revert(commit)
 

@@ -163,6 +163,21 @@ class Races(ProgramTest):
             "WRITE_CONFLICT",
         )
 
+    def test_a_required_property_of_relationships(self) -> None:
+        self.graph.apply_schema({**SCHEMA, "edges": {"R": {"from": "Own", "to": "Own", "properties": {"w": "int64"}}}})
+        self.graph.query("MATCH (n:Later {k: 0}) CREATE (n)-[:R]->(n)")
+        edges = [mutation(op="insert", edge="Later_R_Later", **{"from": k, "to": k}) for k in (1, 2)]
+        self.assert_refused(self.race(edges[0], WRITERS["label"](1)), "CONSTRAINT_NULL")
+        self.assert_refused(self.race(WRITERS["label"](2), edges[1]), "CONSTRAINT_NULL")
+
+    def test_the_intent_of_a_dead_load(self) -> None:
+        self.graph.query(UNIQUE)
+        waiting = self.begin(WRITERS["mutation"](7), "prepare.after_plan")
+        rows = "Real=" + self.write("rows.csv", "k,u\n" + "".join(f"{i},{i}\n" for i in range(17000)))
+        self.finish(self.start("load", "G", rows, env={"SLUICE_FAILPOINT": "arm.after=killpool"}))
+        self.assert_refused(self.end(waiting))
+        self.assertEqual(self.graph.count("Real"), 17000)
+
     def test_a_cardinality_across_types(self) -> None:
         edge = {"from": "Own", "to": "Own", "properties": {}, "cardinality": {"out": "0..1", "in": "0..*"}}
         self.graph.apply_schema({**SCHEMA, "edges": {"BOSS": edge}})

@@ -16,23 +16,6 @@ static bool is_float(st_type type)
     return type == ST_FLOAT32 || type == ST_FLOAT64;
 }
 
-static int compare_members(const void *a, const void *b)
-{
-    const st_value *const *left = a, *const *right = b;
-    return st_constant_compare(*left, *right);
-}
-
-static sluice_status sort_members(const st_property *property, wk_check *check, sluice_error *err)
-{
-    check->members = calloc(property->enumeration_count, sizeof(const st_value *));
-    if (check->members == NULL)
-        return pf_fail_memory(err);
-    for (uint32_t i = 0; i < property->enumeration_count; i++)
-        check->members[i] = &property->enumeration[i];
-    qsort(check->members, property->enumeration_count, sizeof(const st_value *), compare_members);
-    return SLUICE_OK;
-}
-
 sluice_status wk_check_make(const st_property *property, st_type type, bool is_key, wk_check *ret_check,
                             sluice_error *err)
 {
@@ -44,11 +27,7 @@ sluice_status wk_check_make(const st_property *property, st_type type, bool is_k
         return SLUICE_OK;
     ret_check->any |= property->minimum.present || property->maximum.present || property->has_min_length ||
                       property->has_max_length || property->pattern != NULL || property->enumeration_count > 0;
-    if (property->enumeration_count > 0)
-        PF_TRY(sort_members(property, ret_check, err));
-    if (property->pattern != NULL)
-        PF_TRY(st_pattern_compile(property->pattern, &ret_check->pattern, err));
-    return SLUICE_OK;
+    return st_checker_make(property, &ret_check->checker, err);
 }
 
 void wk_check_hidden(wk_check *check, const st_type_def *owner)
@@ -61,8 +40,7 @@ void wk_check_hidden(wk_check *check, const st_type_def *owner)
 
 void wk_check_free(wk_check *check)
 {
-    st_pattern_free(check->pattern);
-    free(check->members);
+    st_checker_free(&check->checker);
     memset(check, 0, sizeof *check);
 }
 
@@ -96,7 +74,7 @@ static bool refuse_other(wk_fault *fault, const char *name, const st_value *valu
     char list[sizeof fault->hint] = "", shown[WK_SHOWN_ROOM];
     size_t used = 0;
 
-    (void)refuse(fault, name, value, "not an allowed value", NULL);
+    (void)refuse(fault, name, value, st_check_result_text(ST_CHECK_ENUMERATION), NULL);
     for (uint32_t i = 0; i < property->enumeration_count && used < sizeof list; i++)
         used += (size_t)snprintf(list + used, sizeof list - used, "%s%s", i ? ", " : "",
                                  show(&property->enumeration[i], shown));
@@ -105,50 +83,35 @@ static bool refuse_other(wk_fault *fault, const char *name, const st_value *valu
     return false;
 }
 
-static bool check_length(const st_property *property, const char *name, const st_value *value, wk_fault *fault)
+static bool refuse_length(wk_fault *fault, const char *name, const st_value *value, uint64_t bound)
 {
     uint64_t length = st_constant_length(value);
     const char *unit = value->type == ST_STRING ? "characters" : value->type == ST_BYTES ? "bytes" : "items";
     char shown[WK_SHOWN_ROOM];
 
-    if (property->has_min_length && length < property->min_length)
-        wk_fault_set(fault, SLUICE_CONSTRAINT_CHECK, "column %s: %s has %" PRIu64 " %s, fewer than %" PRIu64, name,
-                     show(value, shown), length, unit, property->min_length);
-    else if (property->has_max_length && length > property->max_length)
-        wk_fault_set(fault, SLUICE_CONSTRAINT_CHECK, "column %s: %s has %" PRIu64 " %s, more than %" PRIu64, name,
-                     show(value, shown), length, unit, property->max_length);
-    else
-        return true;
+    wk_fault_set(fault, SLUICE_CONSTRAINT_CHECK, "column %s: %s has %" PRIu64 " %s, %s than %" PRIu64, name,
+                 show(value, shown), length, unit, length < bound ? "fewer" : "more", bound);
     return false;
 }
 
 static bool check_property(const wk_check *check, const char *name, const st_value *value, wk_fault *fault)
 {
     const st_property *property = check->property;
+    const st_check_result result = st_checker_test(&check->checker, value, check->watch);
 
-    if (isnan(value->f64) && (property->minimum.present || property->maximum.present))
-        return refuse(fault, name, value, "not between the bounds", NULL);
-    if (property->minimum.present && st_constant_compare(value, &property->minimum) < 0)
-        return refuse(fault, name, value, "below the minimum", &property->minimum);
-    if (property->maximum.present && st_constant_compare(value, &property->maximum) > 0)
-        return refuse(fault, name, value, "above the maximum", &property->maximum);
-    if (check->members != NULL &&
-        bsearch(&value, check->members, property->enumeration_count, sizeof(const st_value *), compare_members) == NULL)
+    if (result == ST_CHECK_PASSED)
+        return true;
+    if (result == ST_CHECK_ENUMERATION)
         return refuse_other(fault, name, value, property);
-    if ((property->has_min_length || property->has_max_length) && !check_length(property, name, value, fault))
-        return false;
-    if (check->pattern == NULL)
-        return true;
-    switch (st_pattern_match(check->pattern, value->bytes, value->length, check->watch)) {
-    case ST_MATCH_YES:
-        return true;
-    case ST_MATCH_LIMIT:
-        return refuse(fault, name, value, "too complex for the column's pattern (its match limit is reached)", NULL);
-    case ST_MATCH_NO:
-        break;
-    }
-    (void)refuse(fault, name, value, "not a match for the column's pattern", NULL);
-    wk_hint(fault, "the entire value must match %.200s", property->pattern);
+    if (result == ST_CHECK_MIN_LENGTH || result == ST_CHECK_MAX_LENGTH)
+        return refuse_length(fault, name, value,
+                             result == ST_CHECK_MIN_LENGTH ? property->min_length : property->max_length);
+    (void)refuse(fault, name, value, st_check_result_text(result),
+                 result == ST_CHECK_MINIMUM   ? &property->minimum
+                 : result == ST_CHECK_MAXIMUM ? &property->maximum
+                                              : NULL);
+    if (result == ST_CHECK_PATTERN)
+        wk_hint(fault, "the entire value must match %.200s", property->pattern);
     return false;
 }
 

@@ -5,17 +5,15 @@
 #ifndef WORKER_INGEST_CHECK_H
 #define WORKER_INGEST_CHECK_H
 
-#include "store/schema/pattern.h"
-#include "store/schema/schema.h"
+#include "store/schema/checker.h"
 #include "worker/ingest/fault.h"
 
 typedef struct wk_check {
     const st_property *property; /* NULL: only the rule for keys */
     bool is_key;                 /* a member of a node's key, of an end or of an edge's key */
     bool any;                    /* false: nothing to check */
-    st_pattern *pattern;
+    st_checker checker;
     st_match_watch *watch;    /* of the pattern; NULL unless the caller sets it */
-    const st_value **members; /* of the enumeration, sorted */
     const st_type_def *owner; /* of the hidden property _labels or _extra; else NULL */
 } wk_check;
 
