@@ -3,6 +3,7 @@
 #include "platform/check.h"
 #include "platform/reason.h"
 #include "store/bucket/bucket.h"
+#include "store/read/element_text.h"
 #include "store/read/row_json.h"
 #include "store/schema/constant.h"
 #include "store/schema/convert.h"
@@ -211,6 +212,7 @@ typedef struct telling {
     uint64_t skip, events; /* told before, by this or another process; counted so far */
     st_snapshot *from, *to;
     st_change_text text;
+    bool aliases; /* name the rows of the current table */
 } telling;
 
 static sluice_status tell(telling *what, st_feed_kind kind, bool row, sluice_error *err)
@@ -242,28 +244,66 @@ static sluice_status tell(telling *what, st_feed_kind kind, bool row, sluice_err
     return SLUICE_OK;
 }
 
-static sluice_status tell_row(void *context, const st_row_change *change, sluice_error *err)
+/* A row keeps its name from its insert to its delete. The alias of an edge would change with the labels of a shared node. */
+static bool has_aliases(const st_schema *schema, const st_type_def *type)
+{
+    return type->shared && !(type->edge && (schema->types[type->from].shared || schema->types[type->to].shared));
+}
+
+static sluice_status tell_change(telling *what, const st_row_change *change, sluice_error *err)
 {
     static const st_feed_kind kinds[] = {
         [ST_INSERTED] = ST_FEED_INSERT, [ST_UPDATED] = ST_FEED_UPDATE, [ST_DELETED] = ST_FEED_DELETE};
-    telling *what = context;
     if (++what->events <= what->skip)
         return SLUICE_OK;
     PF_TRY(st_change_text_put(&what->text, what->from, what->to, change, err));
+    if (what->text.type->shared && !what->aliases)
+        (void)snprintf(what->text.type_name, sizeof what->text.type_name, "%s", what->text.type->name);
     return tell(what, kinds[change->kind], true, err);
 }
 
-/* Does the commit give the table another key? Then its old rows are deleted, and its new ones inserted. */
+static sluice_status tell_row(void *context, const st_row_change *change, sluice_error *err)
+{
+    telling *what = context;
+    char names[2][ST_ALIAS_BYTES];
+    if (!what->aliases || change->kind != ST_UPDATED)
+        return tell_change(what, change, err);
+    st_row_change steps[] = {*change, *change};
+    steps[0].kind = ST_DELETED;
+    steps[1].kind = ST_INSERTED;
+    for (int i = 0; i < 2; i++)
+        PF_TRY(st_change_type_name(what->from, what->to, what->text.type, &steps[i], names[i], err));
+    if (strcmp(names[0], names[1]) == 0)
+        return tell_change(what, change, err);
+    PF_TRY(tell_change(what, &steps[0], err));
+    return tell_change(what, &steps[1], err);
+}
+
+static sluice_status begin_table(telling *what, st_snapshot *to, uint64_t table, sluice_error *err)
+{
+    PF_TRY(st_change_text_begin(&what->text, what->from, to, table, err));
+    what->aliases = what->text.type &&
+                    has_aliases(st_snapshot_view(what->text.newer.type ? to : what->from)->schema, what->text.type);
+    return SLUICE_OK;
+}
+
+/* Does the commit give the table another key, or other aliases? Then its old rows are deleted, and its new ones inserted. */
 static bool is_rekeyed(const telling *what, uint64_t table)
 {
     const st_schema *older = st_snapshot_view(what->from)->schema, *newer = st_snapshot_view(what->to)->schema;
     const st_type_def *before = st_schema_find_table(older, table), *after = st_schema_find_table(newer, table);
-    return before && after && !st_type_same_key(older, before, newer, after);
+    if (!before || !after)
+        return false;
+    if (!st_type_same_key(older, before, newer, after) || has_aliases(older, before) != has_aliases(newer, after))
+        return true;
+    return after->edge && has_aliases(newer, after) &&
+           (strcmp(older->types[before->from].name, newer->types[after->from].name) != 0 ||
+            strcmp(older->types[before->to].name, newer->types[after->to].name) != 0);
 }
 
 static sluice_status tell_table(telling *what, uint64_t table, sluice_error *err)
 {
-    sluice_status status = st_change_text_begin(&what->text, what->from, what->to, table, err);
+    sluice_status status = begin_table(what, what->to, table, err);
     if (status == SLUICE_OK && what->text.type)
         status = st_diff_table_with(is_rekeyed(what, table) ? NULL : what->from, what->to, table,
                                     &(st_diff_options){.conversions = true}, tell_row, what, err);
@@ -278,7 +318,7 @@ static sluice_status tell_old_keys(telling *what, sluice_error *err)
         if (!is_rekeyed(what, older->types[i].table) &&
             !st_type_is_displaced(&older->types[i], st_snapshot_view(what->to)->schema))
             continue;
-        PF_TRY(st_change_text_begin(&what->text, what->from, what->from, older->types[i].table, err));
+        PF_TRY(begin_table(what, what->from, older->types[i].table, err));
         PF_TRY(st_diff_table(what->from, NULL, older->types[i].table, tell_row, what, err));
     }
     return SLUICE_OK;

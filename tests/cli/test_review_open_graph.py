@@ -42,7 +42,8 @@ class Review(ProgramTest):
         counts = {row["type"]: row for row in self.lines(*diff)}
         self.assertEqual((counts["Person_OWNS_Cat"]["deleted"], counts["index: since"]["schema"]), (1, "added"))
         inserted = {row["type"] for row in self.done("changes", "G").lines if row["change"] == "insert"}
-        self.assertEqual(inserted, {"Person", "Cat", "Dog", "Person_OWNS_Cat"})
+        owns = "shared_shared_shared" if budget == "0" else "Person_OWNS_Cat"
+        self.assertEqual(inserted, {"Person", "Cat", "Dog", owns})
 
         describe = ("describe", "G", "--branch", "agent")
         labels = {row["label"]: row for row in self.lines(*describe, "--by", "label") if row["rows"]}
