@@ -68,7 +68,8 @@ static sluice_status tell_difference(void *context, const st_row_change *change,
 static sluice_status compare_table(change_walk *walk, uint64_t table, sluice_error *err)
 {
     PF_TRY(st_change_text_begin(&walk->text, walk->from, walk->to, table, err));
-    return st_diff_table(walk->from, walk->to, table, tell_difference, walk, err);
+    return st_diff_table_with(walk->from, walk->to, table, &(st_diff_options){.without_twins = true}, tell_difference,
+                              walk, err);
 }
 
 static sluice_status compare(change_walk *walk, sluice_error *err)

@@ -1,12 +1,14 @@
 /*
  * diff: the changes between two places, one document per type or per row.
  */
+#include "ops/history/diff.h"
 #include "ops/pool.h"
 #include "platform/files/spill.h"
 #include "store/read/element_text.h"
 #include "store/read/key_text.h"
 #include "store/read/row_json.h"
 #include "store/schema/extra.h"
+#include "store/schema/pattern_ids.h"
 #include "store/schema/rules.h"
 #include "store/state/ancestry.h"
 #include <stdio.h>
@@ -74,23 +76,21 @@ static sluice_status open_on_either(st_graph *graph, const char *const branches[
     return st_snapshot_open(graph, branches[0], id, ret_snapshot, err);
 }
 
-/* Replaces state->from by the merge base. */
-static sluice_status open_fork(comparison *state, const char *const branches[2], sluice_error *err)
+sluice_status op_open_fork(op_call *call, const char *const branches[2], st_snapshot *from, st_snapshot *to,
+                           st_snapshot **ret_fork, sluice_error *err)
 {
-    st_graph *graph = state->call->graph;
+    st_graph *graph = call->graph;
     st_history one = {0}, two = {0};
     st_reach *bases = NULL;
     uint32_t count = 0;
     sluice_status status;
-    PF_GOTO(status, done, st_history_of(graph, st_snapshot_view(state->from), &one, err));
-    PF_GOTO(status, done, st_history_of(graph, st_snapshot_view(state->to), &two, err));
+    PF_GOTO(status, done, st_history_of(graph, st_snapshot_view(from), &one, err));
+    PF_GOTO(status, done, st_history_of(graph, st_snapshot_view(to), &two, err));
     PF_GOTO(status, done, st_history_bases(graph, &one, &two, &bases, &count, err));
     PF_ALWAYS(count > 0);
     if (count > 1)
-        op_note(state->call, "warning: the places have %u merge bases, so both may have some of these changes", count);
-    st_snapshot_close(state->from);
-    state->from = NULL;
-    status = open_on_either(graph, branches, bases, &state->from, err);
+        op_note(call, "warning: the places have %u merge bases, so both may have some of these changes", count);
+    status = open_on_either(graph, branches, bases, ret_fork, err);
     if (status == SLUICE_NOT_FOUND)
         pf_hint(err, "the last shared commit has expired, or is on a third branch: compare without --since-fork");
 done:
@@ -242,7 +242,8 @@ static sluice_status compare_rows(comparison *state, const st_type_def *type, sl
 {
     state->type = type;
     return st_diff_table_with(state->from, state->to, type->table,
-                              &(st_diff_options){.watch = op_watch_rows(state->call)}, take_change, state, err);
+                              &(st_diff_options){.watch = op_watch_rows(state->call), .without_twins = true},
+                              take_change, state, err);
 }
 
 /* A type also takes the counts of the group with its name, so that no name appears twice. */
@@ -276,10 +277,13 @@ static sluice_status compare_definition(const st_schema *older, const st_schema 
     if (!types[0] || types[0] == type)
         return SLUICE_OK;
     for (unsigned i = 0; i < 2 && status == SLUICE_OK; i++) {
+        st_type_def shown = *types[i]; /* if `_twins` is the only new property, it is the last */
+        const int twins = st_type_find_property(&shown, ST_PROPERTY_TWINS);
+        shown.property_count -= twins >= 0 && (uint32_t)twins + 1 == shown.property_count;
         st_json json;
         st_json_begin(&json, &texts[i]);
         st_json_object(&json);
-        st_schema_show_type(&json, schemas[i], types[i], &scratch);
+        st_schema_show_type(&json, schemas[i], &shown, &scratch);
         st_json_object_end(&json);
         status = st_json_end(&json, false, err);
     }
@@ -336,8 +340,9 @@ static sluice_status count_type(const op_task *task, void *older, sluice_error *
     st_snapshot *from = NULL, *to = task->call->snapshot;
     tally counts = {0};
     PF_TRY(st_snapshot_open_commit(task->call->graph, older, &from, err));
-    sluice_status status = st_diff_table_with(from, to, st_snapshot_view(to)->schema->types[task->index].table,
-                                              &(st_diff_options){.watch = task->watch}, count_change, counts, err);
+    sluice_status status =
+        st_diff_table_with(from, to, st_snapshot_view(to)->schema->types[task->index].table,
+                           &(st_diff_options){.watch = task->watch, .without_twins = true}, count_change, counts, err);
     memcpy(task->result, counts, sizeof counts);
     st_snapshot_close(from);
     return status;
@@ -391,8 +396,12 @@ static sluice_status run_diff(op_call *call, sluice_error *err)
     PF_GOTO(status, done, open_place(call->graph, &branches[0], op_text(call, "from"), &state.from, err));
     PF_GOTO(status, done, open_place(call->graph, &branches[1], op_text(call, "to"), &call->snapshot, err));
     state.to = call->snapshot;
-    if (op_given(call, "since-fork"))
-        PF_GOTO(status, done, open_fork(&state, branches, err));
+    if (op_given(call, "since-fork")) {
+        st_snapshot *fork = NULL;
+        PF_GOTO(status, done, op_open_fork(call, branches, state.from, state.to, &fork, err));
+        st_snapshot_close(state.from);
+        state.from = fork;
+    }
     if (!state.keys)
         PF_GOTO(status, done, count_in_pool(&state, state.from, err));
     pf_spill_allow(call->owns_process && op_given(call, "memory")); /* for decompressed columns */

@@ -464,17 +464,22 @@ class Graph:
                        each["updated"], each["deleted"]) for each in self._run("log", branch=branch, limit=limit).lines]
 
     def diff(self, a: Place, b: Place, *, branch: str | None = None, memory: int | str | None = None,
-             progress: Progress | None = None) -> list[Change]:
-        """The changes between two places on a branch, or between the heads of two branches."""
+             progress: Progress | None = None, since_fork: bool = False) -> list[Change]:
+        """The changes between two places on a branch, or between the heads of two branches.
+
+        With `since_fork`, only those of `b` since the last commit that it shares with `a`.
+        """
         (older, at), (newer, to) = self._place_or_branch(branch, a), self._place_or_branch(branch, b)
-        done = self._run("snapshot_diff", branch=older, at=at, to_branch=newer, to=to, memory=memory, progress=progress)
+        done = self._run("snapshot_diff", branch=older, at=at, to_branch=newer, to=to, memory=memory, progress=progress,
+                         since_fork=bool(since_fork) or None)
         return list(map(change_from_json, done.lines))
 
     def diff_summary(self, a: Place, b: Place, *, branch: str | None = None, workers: int | None = None,
-                     memory: int | str | None = None, progress: Progress | None = None) -> dict[str, Difference]:
+                     memory: int | str | None = None, progress: Progress | None = None,
+                     since_fork: bool = False) -> dict[str, Difference]:
         """The counts of `diff` for each type whose rows or definition differ. It holds no rows in memory."""
         done = self._run("diff", from_=place(a), to=place(b), branch=branch, workers=workers, memory=memory,
-                         progress=progress)
+                         progress=progress, since_fork=bool(since_fork) or None)
         found: dict[str, Difference] = {}
         for each in done.lines:
             counts = Difference._make(map(each.get, Difference._fields))

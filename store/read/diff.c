@@ -12,6 +12,7 @@
 #include "store/read/semi_join.h"
 #include "store/read/touched.h"
 #include "store/schema/convert.h"
+#include "store/schema/pattern_ids.h"
 #include "store/schema/renames.h"
 #include <stdlib.h>
 #include <string.h>
@@ -43,7 +44,7 @@ typedef struct diff {
     st_row_set *matched; /* places in `from` */
     int *older;          /* per property of `to`'s type: its index in `from`'s type, or -1 */
     uint32_t *changed;
-    bool rekeyed, conversions, by_id;
+    bool rekeyed, conversions, by_id, without_twins;
     bool replaces; /* `older` pairs two different properties */
     st_converter converter;
     st_watch watch;
@@ -264,7 +265,7 @@ static sluice_status compare_rows(diff *diff_, const pair *rows, uint32_t *ret_c
                               diff_->from.type->properties[diff_->older[i]].id == diff_->to.type->properties[i].id;
         bool same = false;
         PF_TRY(compare_values(diff_, &before, row_before, &after, row_after, converts, &same, err));
-        if (!same)
+        if (!same && !(diff_->without_twins && strcmp(diff_->to.type->properties[i].name, ST_PROPERTY_TWINS) == 0))
             diff_->changed[(*ret_count)++] = i;
     }
     return SLUICE_OK;
@@ -409,6 +410,7 @@ sluice_status st_diff_table_with(st_snapshot *from, st_snapshot *to, uint64_t ta
                   .watch = options->watch,
                   .conversions = options->conversions,
                   .by_id = options->by_id,
+                  .without_twins = options->without_twins,
                   .each = each,
                   .context = context};
     return run(&diff_, from, to, table, err);

@@ -51,8 +51,9 @@ sluice_status st_diff_table(st_snapshot *from, st_snapshot *to, uint64_t table, 
 typedef struct st_diff_options {
     const st_row_set *from_rows, *to_rows; /* places (key_pass.h) of the only rows to compare; both or neither */
     st_watch watch;
-    bool conversions; /* a converted value counts as updated */
-    bool by_id;       /* a replaced property is one that was dropped and one that was added */
+    bool conversions;   /* a converted value counts as updated */
+    bool without_twins; /* `_twins`, which only merges use, is not compared */
+    bool by_id;         /* a replaced property is one that was dropped and one that was added */
 } st_diff_options;
 sluice_status st_diff_table_with(st_snapshot *from, st_snapshot *to, uint64_t table, const st_diff_options *options,
                                  st_row_change_fn *each, void *context, sluice_error *err);
