@@ -37,7 +37,6 @@ sluice_status sql_session_begin(op_call *call, uint64_t memory, bool shared, sql
     *session = (sql_session){.call = call,
                              .db = db,
                              .lock = PTHREAD_MUTEX_INITIALIZER,
-
                              .memory = memory,
                              .shared = shared,
                              .ready_ns = pf_monotonic_ns()};

@@ -2,6 +2,8 @@
 #include "ops/query/names.h"
 #include "ops/query/sql_text.h"
 #include "platform/array.h"
+#include "store/schema/rules.h"
+#include <stdio.h>
 #include <strings.h>
 
 #define NAME_BYTES 4096
@@ -163,11 +165,33 @@ static sluice_status create_view(sql_session *session, const st_schema *schema, 
     return pf_duck_execute(session->db.connection, (const char *)sql->data, err);
 }
 
+/* DuckDB's functions for vectors take only arrays, but a vector index may be on lists. Those for lists take both. */
+static sluice_status widen_array_functions(sql_session *session, const st_schema *schema, const char *text,
+                                           sluice_error *err)
+{
+    static const char *const names[] = {
+        "array_cosine_distance",       "array_cosine_similarity", "array_distance",
+        "array_dot_product",           "array_inner_product",     "array_negative_dot_product",
+        "array_negative_inner_product"};
+    bool has_lists = false;
+    for (uint32_t i = 0; i < schema->rule_count && schema->rules[i].listed; i++)
+        has_lists |= schema->rules[i].kind == ST_RULE_VECTOR;
+    for (size_t i = 0; i < sizeof names / sizeof *names && has_lists; i++) {
+        char sql[160];
+        if (!strcasestr(text, names[i]))
+            continue;
+        (void)snprintf(sql, sizeof sql, "CREATE TEMP MACRO %s(a, b) AS list%s(a, b)", names[i], strchr(names[i], '_'));
+        PF_TRY(pf_duck_execute(session->db.connection, sql, err)); /* it ends with the call's connection */
+    }
+    return SLUICE_OK;
+}
+
 sluice_status sql_add_views(sql_session *session, const char *text, sluice_error *err)
 {
     const st_schema *schema = st_snapshot_view(session->call->snapshot)->schema;
     pf_buffer sql = {0};
     sluice_status status = SLUICE_OK;
+    PF_TRY(widen_array_functions(session, schema, text, err));
     if (session->exports || !needs_catalog(text))
         return SLUICE_OK;
     session->shared = false;

@@ -15,9 +15,11 @@ from typing import TYPE_CHECKING, Any, Callable, Iterator, Mapping, Sequence
 
 from ._values import Document
 from .errors import SluiceError, batches, refusal
+from .table import text_type
 
 if TYPE_CHECKING:
     from .graph import Graph
+    from .snapshot import Snapshot
 
 Embedder = Callable[[list[str]], Any]
 
@@ -34,6 +36,16 @@ def _check_property(type: str, declared: Document, name: str, types: tuple[str, 
             if found is None
             else f"{type}.{name} is {found}, which embed cannot use",
         )
+
+
+def _declare_label(snapshot: Snapshot, label: str, property: str, marker: str) -> tuple[bool, Document]:
+    """Whether its rows are edges, and a type like it. A label has no column for a property without values."""
+    columns = {field.name: field.type for field in snapshot.scan(label, limit=0).schema}
+    if "_id" not in columns or snapshot.to_arrow(label, columns=["_id"], where="_id = null", limit=1).num_rows:
+        raise refusal("USAGE", "embed takes a label only if its keys are generated", "name each of its types")
+    types = {name: "string" if str(each) == "string" else text_type(each) for name, each in columns.items()}
+    properties = {property: "list<float64>", marker: "string", **types}
+    return list(columns)[:2] == ["from", "to"], {"key": "_id", "properties": properties, "new": marker not in types}
 
 
 def _key(declared: Document) -> list[str] | None:
@@ -92,15 +104,16 @@ def embed(
         snapshot.count(type)  # refuses an unknown type
         schema = snapshot.schema()
         is_edge = type in schema.get("edges", {})
-        declared = schema["edges" if is_edge else "nodes"][type]
+        declared = schema.get("edges" if is_edge else "nodes", {}).get(type)
+        if declared is None:
+            is_edge, declared = _declare_label(snapshot, type, property, marker)
         _check_property(type, declared, property, ("vector<", "list<float"), "vector<384>?")
         for name in (marker, *sources):
             _check_property(type, declared, name, ("string",), "string?")
         key = _key(declared)
         naming = ["_row_id"] if key is None else ["from", "to", *key] if is_edge else key
-        reader = snapshot.scan(
-            type, columns=list(dict.fromkeys([*naming, *sources, marker])), where=where, parameters=parameters
-        )
+        columns = dict.fromkeys([*naming, *sources, *([] if declared.get("new") else [marker])])
+        reader = snapshot.scan(type, columns=list(columns), where=where, parameters=parameters)
 
     def stale() -> Iterator[tuple[Document, str, str | None]]:
         for batch in batches(reader):
@@ -108,7 +121,7 @@ def embed(
                 for row in batch.slice(first, 1024).to_pylist():
                     text = "\n".join(row[name] for name in sources if row[name])
                     digest = hashlib.sha256(json.dumps([model, text]).encode()).hexdigest()[:32] if text else None
-                    if digest != row[marker]:
+                    if digest != row.get(marker):
                         yield row, text, digest
 
     updated, rows = 0, stale()

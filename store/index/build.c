@@ -4,6 +4,7 @@
  */
 #include "store/fragment/blocks.h"
 #include "store/index/internal.h"
+#include "store/index/vector.h"
 #include "store/state/layout.h"
 
 #define WANTED_ROWS  4096u
@@ -60,11 +61,17 @@ st_index st_index_of(st_graph *graph, const st_type_def *type, const st_index_de
         words[count++] = hash_text(st_type_name(property->type));
         words[count++] = hash_initial(property);
     }
+    const int extras = st_vector_extras(type, def);
+    if (extras >= 0) {
+        words[count++] = type->properties[extras].id;
+        words[count++] = hash_text(type->properties[def->properties[0]].name);
+    }
     return (st_index){graph, type, def, pf_xxh128_of(words, count * sizeof *words)};
 }
 
 typedef struct build {
     const st_index *index;
+    st_index_def reads; /* its properties, and `_extra` if it covers that */
     const st_index_methods *methods;
     void *builder;
     ix_sink *sink;
@@ -107,7 +114,7 @@ static sluice_status add_rows(build *b, const st_column *columns, uint64_t rows,
 
 static sluice_status add_batch(build *b, uint32_t batch, sluice_error *err)
 {
-    const st_index_def *def = b->index->def;
+    const st_index_def *def = &b->reads;
     const uint64_t rows = st_fragment_batch_rows(b->fragment, batch);
     st_column stored[ST_INDEX_PROPERTIES_MAX], columns[ST_INDEX_PROPERTIES_MAX];
 
@@ -133,8 +140,11 @@ static sluice_status add_batch(build *b, uint32_t batch, sluice_error *err)
 static sluice_status find_columns(build *b, sluice_error *err)
 {
     const st_type_def *type = b->index->type;
-    for (uint32_t i = 0; i < b->index->def->count; i++) {
-        const uint32_t property = b->index->def->properties[i], column = property + (type->edge ? 2 : 0);
+    const int extras = st_vector_extras(type, b->index->def);
+    if (extras >= 0)
+        b->reads.properties[b->reads.count++] = (uint32_t)extras;
+    for (uint32_t i = 0; i < b->reads.count; i++) {
+        const uint32_t property = b->reads.properties[i], column = property + (type->edge ? 2 : 0);
         b->at[i] = st_layout_find(type, b->fragment, column);
         if (b->at[i] >= 0)
             continue;
@@ -173,6 +183,7 @@ sluice_status ix_build(const st_index *index, const st_fragment_info *fragment, 
                        sluice_error *err)
 {
     build b = {.index = index,
+               .reads = *index->def,
                .methods = ix_kinds[index->def->kind],
                .sink = sink,
                .context = context,
@@ -182,7 +193,7 @@ sluice_status ix_build(const st_index *index, const st_fragment_info *fragment, 
 
     if (b.builder)
         b.methods->end(b.builder);
-    for (uint32_t i = 0; i < index->def->count; i++)
+    for (uint32_t i = 0; i < b.reads.count; i++)
         st_column_builder_free(b.initials[i]);
     st_fragment_close(b.fragment);
     pf_buffer_free(&b.part);

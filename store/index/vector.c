@@ -12,6 +12,8 @@
 #include "platform/bytes.h"
 #include "store/arrow/list.h"
 #include "store/index/vector_kernels.h"
+#include "store/schema/extra.h"
+#include "store/schema/scalar.h"
 #include <math.h>
 
 #ifdef __clang__
@@ -87,6 +89,11 @@ static sluice_status read_vector(const space *in, const st_column *column, uint6
     return SLUICE_OK;
 }
 
+static float round_double(double number)
+{
+    return fabs(number) <= 0x1.fffffep127 ? (float)number : NAN;
+}
+
 static float float_of(st_type type, st_datum item)
 {
     union {
@@ -99,19 +106,59 @@ static float float_of(st_type type, st_datum item)
         return NAN;
     memcpy(&as, item.bytes, item.length < sizeof as ? item.length : sizeof as);
     if (type == ST_FLOAT64)
-        return fabs(as.f64) <= 0x1.fffffep127 ? (float)as.f64 : NAN;
+        return round_double(as.f64);
     return type == ST_FLOAT32 ? as.f32 : (float)(type == ST_INT32 ? as.i32 : as.i64);
 }
 
 sluice_status st_vector_round(st_type type, st_datum list, size_t room, float *ret_floats, size_t *ret_count,
                               sluice_error *err)
 {
+    const uint8_t *at = list.bytes, step = 1 + sizeof(double); /* also the prefix of a float64 (list.h) */
+    const size_t most = type != ST_LIST_OF(ST_FLOAT64) ? 0 : list.length / step < room ? list.length / step : room;
     size_t count = 0;
+    for (double item; count < most && *at == step; at += step) {
+        memcpy(&item, at + 1, sizeof item);
+        ret_floats[count++] = round_double(item);
+    }
+    list = (st_datum){at, list.length - count * step};
     for (st_datum item; st_items_next(type, &list, &item); count++)
         if (count < room)
             ret_floats[count] = float_of(st_type_item(type), item);
     *ret_count = count;
     return st_items_end(list, err);
+}
+
+float st_vector_item(const st_node *item)
+{
+    double number = 0;
+    return item->kind == ST_NODE_NUMBER && st_parse_f64(item->text, item->length, &number) == ST_PARSE_OK
+               ? round_double(number)
+               : NAN;
+}
+
+sluice_status st_vector_round_member(const st_column *extras, uint64_t row, const char *name, size_t room,
+                                     float *ret_floats, size_t *ret_count, sluice_error *err)
+{
+    st_extra extra;
+    PF_TRY(st_extra_read(extras, row, &extra, err));
+    const st_node *list = st_extra_find(&extra, name, strlen(name));
+    size_t count = !list || list->kind == ST_NODE_NULL || list->kind == ST_NODE_ARRAY ? 0 : ST_NO_VECTOR;
+    for (const st_node *item = list ? list->first : NULL; item && count != ST_NO_VECTOR; item = item->next) {
+        if (count < room)
+            ret_floats[count] = st_vector_item(item);
+        count = item->kind == ST_NODE_NUMBER || item->kind == ST_NODE_NULL ? count + 1 : ST_NO_VECTOR;
+    }
+    st_tree_free(extra.tree);
+    *ret_count = count;
+    return SLUICE_OK;
+}
+
+int st_vector_extras(const st_type_def *type, const st_index_def *def)
+{
+    return def->kind == ST_INDEX_VECTOR && def->count == 1 &&
+                   !st_vector_length(type->properties[def->properties[0]].type)
+               ? st_type_find_property(type, ST_PROPERTY_EXTRA)
+               : -1;
 }
 
 /* The factor that the metric applies to a vector with this sum of squares; 0 if it is never a hit. */
@@ -139,6 +186,7 @@ static void put_float(uint8_t *bytes, size_t index, float value)
 typedef struct vector_builder {
     space in; /* zeroed until a part begins whose `dimensions` are known */
     const char *option;
+    const char *member; /* the property's name, if a second column has `_extra` */
     uint32_t rows, dimensions;
     bool of_lists;
     bool centered; /* the mean is fixed */
@@ -152,9 +200,12 @@ static sluice_status read_row(vector_builder *builder, const st_column *column, 
 {
     const uint32_t dimensions = builder->in.rotation.dimensions;
     *ret_items = 0;
-    if (!builder->of_lists || st_column_is_null(column, row))
+    const bool null = st_column_is_null(column, row);
+    if (!builder->of_lists || (null && !builder->member))
         return read_vector(&builder->in, column, row, ret_vector, err);
-    PF_TRY(st_vector_round(column->type, st_column_datum(column, row), dimensions, builder->floats, ret_items, err));
+    PF_TRY(null ? st_vector_round_member(column + 1, row, builder->member, dimensions, builder->floats, ret_items, err)
+                : st_vector_round(column->type, st_column_datum(column, row), dimensions, builder->floats, ret_items,
+                                  err));
     *ret_vector = *ret_items == dimensions ? builder->floats : NULL;
     if (builder->dimensions == 0 && *ret_items <= ST_VECTOR_LENGTH_MAX)
         builder->dimensions = (uint32_t)*ret_items;
@@ -321,6 +372,8 @@ static sluice_status begin_builder(const st_type_def *type, const st_index_def *
     PF_TRY(PF_NEW(builder, 1, err));
     *builder =
         (vector_builder){.option = def->option, .dimensions = fixed ? fixed : def->dimensions, .of_lists = fixed == 0};
+    if (st_vector_extras(type, def) >= 0)
+        builder->member = type->properties[def->properties[0]].name;
     *ret_builder = builder;
     return SLUICE_OK;
 }

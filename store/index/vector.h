@@ -12,9 +12,9 @@
  *   codes     per row: floats |r|^2 and step, then P bytes, where r_i is about (byte - 127.5) * step
  *
  * Lists of numbers are rounded to floats. A file encodes those of one length: the definition's, or else that of the first
- * list. A part of lists continues with
+ * list. Where the column is null, the list is the property's member of `_extra`. A part of lists continues with
  *
- *   others    per 64 rows a u64: the rows with a list that is neither encoded nor empty, which are always candidates
+ *   others    per 64 rows a u64: the rows with a value that is neither encoded nor empty, which are always candidates
  *   length    u32; 0 in a first part that ends at the first list's block, and has only these two sections
  *
  * A residual too large or too small for float arithmetic has an infinite error and step 0: it is always a candidate.
@@ -23,6 +23,7 @@
 #ifndef STORE_INDEX_VECTOR_H
 #define STORE_INDEX_VECTOR_H
 
+#include "store/format/tree.h"
 #include "store/index/index.h"
 
 /* A query vector with a metric. Distances are smaller for nearer rows: 2 - 2 * cosine, the square of l2, or -dot. */
@@ -31,6 +32,14 @@ typedef struct st_vector_query st_vector_query;
 /* Rounds the first `room` items of a list of numbers as a load into a vector would, and counts all. A null becomes NaN. */
 sluice_status st_vector_round(st_type type, st_datum list, size_t room, float *ret_floats, size_t *ret_count,
                               sluice_error *err);
+
+/* The same for a member of `_extra`. The count is 0 if it is absent, and ST_NO_VECTOR unless it is a list of numbers. */
+#define ST_NO_VECTOR SIZE_MAX
+sluice_status st_vector_round_member(const st_column *extras, uint64_t row, const char *name, size_t room,
+                                     float *ret_floats, size_t *ret_count, sluice_error *err);
+float st_vector_item(const st_node *item); /* NaN unless it is a number that a float can hold */
+/* The property `_extra` if the definition's files cover it, or -1. */
+int st_vector_extras(const st_type_def *type, const st_index_def *def);
 
 /* `vector` holds floats, and is copied. USAGE unless it could be a hit itself. */
 sluice_status st_vector_query_open(const char *option, st_datum vector, st_vector_query **ret_query, sluice_error *err);

@@ -78,6 +78,15 @@ static sluice_status add_index(st_search_run *run, const char *name, sluice_erro
     return SLUICE_OK;
 }
 
+/* The name of an index may contain commas. `names` may be NULL. */
+static bool names_one_index(const st_search_run *run, const char *names)
+{
+    for (uint32_t i = 0; names && i < run->schema->rule_count; i++)
+        if (strcmp(run->schema->rules[i].name, names) == 0 && relevance_of(run, &run->schema->rules[i]) != UNRELATED)
+            return true;
+    return false;
+}
+
 /* ---- properties ---- */
 
 static bool has_property(const st_rule *rule, const char *name)
@@ -261,7 +270,8 @@ sluice_status st_search_choose(st_search_run *run, sluice_error *err)
         return pf_fail(err, SLUICE_USAGE, "a search needs --text, --vector or both");
     if (request->rule)
         run->halves[request->rule->kind == ST_RULE_VECTOR].named = request->rule;
-    PF_TRY(each_name(run, request->using, add_index, err));
+    PF_TRY(names_one_index(run, request->using) ? add_index(run, request->using, err)
+                                                : each_name(run, request->using, add_index, err));
     PF_TRY(each_name(run, request->on, add_property, err));
     for (st_half *half = run->halves; half < run->halves + ST_HALVES; half++) {
         const st_index_kind kind = st_rule_index_kind(half->rule.kind);

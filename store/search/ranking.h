@@ -8,8 +8,9 @@
  *   text_search.c    BM25 and phrases
  *   vector_search.c  nearest vectors
  *
- * A row is loose if it has a searched value that no index could hold: in `_extra`, or in a column of another type. Such a
- * row is read and scored by itself, as uncommitted ones are, and whatever an index says about it is ignored.
+ * A row is loose if it has a searched value that no index could hold: in a column of another type, or in `_extra` (which a
+ * vector index on lists does cover). Such a row is read and scored by itself, as uncommitted ones are, and whatever an
+ * index says about it is ignored.
  *
  * Both kinds visit fragments and positions in ascending order. If an index file turns out to be damaged, the ranking
  * starts again, and the file then counts as missing.

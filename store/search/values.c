@@ -2,13 +2,12 @@
  * Where one type has the searched values (ranking.h): in the columns of an index, or in loose rows.
  */
 #include "store/arrow/list.h"
+#include "store/index/vector.h"
 #include "store/read/key_pass.h"
 #include "store/read/memos.h"
 #include "store/schema/extra.h"
-#include "store/schema/scalar.h"
 #include "store/schema/value.h"
 #include "store/search/ranking.h"
-#include <float.h>
 #include <stdio.h>
 
 static int find_column(const st_searcher *searcher, const char *name)
@@ -58,7 +57,6 @@ sluice_status st_searcher_bind(st_searcher *searcher, const st_rule *rule, uint3
     searcher->loose = NULL;
     for (uint32_t i = 0; i < rule->count && searcher->reader; i++) {
         const int column = find_column(searcher, rule->properties[i]);
-        PF_TRY(add_spilled(searcher, rule->properties[i], err));
         if (column < 0)
             continue;
         const st_type type = searcher->type->properties[column].type;
@@ -68,6 +66,9 @@ sluice_status st_searcher_bind(st_searcher *searcher, const st_rule *rule, uint3
         else
             PF_TRY(st_searcher_collect(searcher, (uint32_t)column, has_value, &searcher->loose, err));
     }
+    const bool covered = dimensions > 0 && st_vector_extras(searcher->type, def) >= 0;
+    for (uint32_t i = 0; i < rule->count && searcher->reader && !covered; i++)
+        PF_TRY(add_spilled(searcher, rule->properties[i], err));
     choose_index(searcher, dimensions);
     return searcher->loose && searcher->outside ? st_row_set_remove_set(searcher->loose, searcher->outside, err)
                                                 : SLUICE_OK;
@@ -86,14 +87,11 @@ void st_searcher_skip(const st_searcher *searcher, const char *property)
 
 static sluice_status put_item(st_searcher *searcher, const st_node *item, sluice_error *err)
 {
-    double number = NAN;
     if (searcher->def.kind == ST_INDEX_TEXT)
         return item->kind == ST_NODE_NULL
                    ? SLUICE_OK
                    : st_items_put(ST_LIST_OF(ST_STRING), (st_datum){item->text, item->length}, &searcher->value, err);
-    const bool fits = item->kind == ST_NODE_NUMBER && st_parse_f64(item->text, item->length, &number) == ST_PARSE_OK &&
-                      fabs(number) <= FLT_MAX;
-    return pf_buffer_append(&searcher->value, &(float){fits ? (float)number : NAN}, sizeof(float), err);
+    return pf_buffer_append(&searcher->value, &(float){st_vector_item(item)}, sizeof(float), err);
 }
 
 /* `node` may be NULL. */

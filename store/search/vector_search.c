@@ -10,6 +10,7 @@
 #include "store/search/ranking.h"
 
 #define CANDIDATES_MAX 16384u /* that wait for a lower limit */
+#define PARSE_COST     16u    /* of a list in `_extra`, in lists of a column */
 
 typedef struct candidate {
     double low;
@@ -26,6 +27,7 @@ typedef struct vector_search {
     uint32_t fragment; /* being probed */
     float *floats;     /* room for a list */
     bool of_lists;     /* the searcher's column has lists */
+    int extras;        /* st_vector_extras */
     uint32_t dimensions;
     size_t other_length; /* of a list that was skipped; 0: none */
 } vector_search;
@@ -54,6 +56,22 @@ static sluice_status rank_floats(void *context, st_hit row, st_datum floats, slu
     return SLUICE_OK;
 }
 
+/* Fills search->floats from `_extra`. */
+static sluice_status read_spilled(vector_search *search, st_hit row, size_t *ret_count, sluice_error *err)
+{
+    st_searcher *searcher = search->searcher;
+    const char *name = searcher->rule->properties[0];
+    st_stored stored;
+    PF_TRY(st_searcher_read(searcher, row.fragment, row.position, (uint32_t)search->extras, &stored, err));
+    PF_TRY(st_vector_round_member(&stored.column, row.position - stored.first, name, search->dimensions, search->floats,
+                                  ret_count, err));
+    if (*ret_count == ST_NO_VECTOR) {
+        st_searcher_skip(searcher, name);
+        *ret_count = 0;
+    }
+    return st_watch_step(searcher->request->watch, 1, err);
+}
+
 static sluice_status rank_row(vector_search *search, uint32_t fragment, uint64_t position, const st_stored *stored,
                               sluice_error *err)
 {
@@ -68,6 +86,8 @@ static sluice_status rank_row(vector_search *search, uint32_t fragment, uint64_t
     if (!st_column_is_null(column, position - stored->first))
         PF_TRY(st_vector_round(column->type, st_column_datum(column, position - stored->first), search->dimensions,
                                search->floats, &count, err));
+    else if (search->extras >= 0)
+        PF_TRY(read_spilled(search, row, &count, err));
     return count ? rank_floats(search, row, (st_datum){search->floats, count * sizeof(float)}, err) : SLUICE_OK;
 }
 
@@ -110,6 +130,31 @@ static sluice_status scan_fragment(vector_search *search, const uint64_t *allowe
     return SLUICE_OK;
 }
 
+/* Is `_extra` a large part of the first batch? Then a scan, which parses it, costs about as much as building a file. */
+static sluice_status spills_much(vector_search *search, bool *ret_spills, sluice_error *err)
+{
+    st_stored lists, extras;
+    uint64_t count = 0;
+    PF_TRY(st_searcher_read(search->searcher, search->fragment, 0, search->searcher->def.properties[0], &lists, err));
+    PF_TRY(st_searcher_read(search->searcher, search->fragment, 0, (uint32_t)search->extras, &extras, err));
+    for (uint64_t row = 0; row < lists.end; row++)
+        count += st_column_is_null(&lists.column, row) && !st_column_is_null(&extras.column, row);
+    *ret_spills = count * PARSE_COST > lists.end;
+    return SLUICE_OK;
+}
+
+/* *ret_file is NULL if the fragment is to be scanned. */
+static sluice_status open_index(vector_search *search, st_index_file **ret_file, sluice_error *err)
+{
+    const st_searcher *searcher = search->searcher;
+    const st_fragment_info *fragment = &searcher->list->fragments[search->fragment].fragment;
+    bool builds = false;
+    PF_TRY(st_index_open(&searcher->index, fragment, ret_file, err));
+    if (!*ret_file && search->extras >= 0 && searcher->def.name[0])
+        PF_TRY(spills_much(search, &builds, err));
+    return builds ? st_index_open_or_build(&searcher->index, fragment, ret_file, err) : SLUICE_OK;
+}
+
 static sluice_status search_fragment(vector_search *search, sluice_error *err)
 {
     st_searcher *searcher = search->searcher;
@@ -122,7 +167,7 @@ static sluice_status search_fragment(vector_search *search, sluice_error *err)
     if (!any)
         return SLUICE_OK;
     if (!searcher->request->exact)
-        PF_TRY(st_index_open(&searcher->index, &searcher->list->fragments[search->fragment].fragment, &file, err));
+        PF_TRY(open_index(search, &file, err));
     if (!file)
         return scan_fragment(search, allowed, err);
     const st_index_part *parts = st_index_parts(file, &count);
@@ -180,6 +225,7 @@ static sluice_status search_type(vector_search *search, const st_search_run *run
         PF_TRY(check_length(search, rule, "", st_vector_length(searcher->type->properties[column].type), err));
     PF_TRY(st_searcher_bind(searcher, rule, search->dimensions, err));
     PF_TRY(check_length(search, searcher->rule, "", searcher->rule->dimensions, err));
+    search->extras = st_vector_extras(searcher->type, &searcher->def);
     search->of_lists =
         searcher->def.count > 0 && !st_vector_length(searcher->type->properties[searcher->def.properties[0]].type);
     for (search->fragment = 0; search->fragment < searcher->list->count; search->fragment++)
