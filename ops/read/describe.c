@@ -182,6 +182,19 @@ static sluice_status outline_type(op_call *call, const st_type_def *type, sluice
     return op_end(call, err);
 }
 
+/* A shared type appears as the types that it stands in for. */
+static sluice_status describe_type(op_call *call, const st_type_def *type, sluice_error *err)
+{
+    pf_buffer names = {0};
+    sluice_status status = st_type_aliases(call->snapshot, type, &names, err);
+    if (status == SLUICE_OK && names.length == 0)
+        status = describe_source(call, type->name, err);
+    for (size_t at = 0; at < names.length && status == SLUICE_OK; at += strlen((const char *)names.data + at) + 1)
+        status = describe_source(call, (const char *)names.data + at, err);
+    pf_buffer_free(&names);
+    return status;
+}
+
 static sluice_status run_describe(op_call *call, sluice_error *err)
 {
     const char *type = op_text(call, "type");
@@ -194,8 +207,7 @@ static sluice_status run_describe(op_call *call, sluice_error *err)
     if (op_given(call, "by") ? op_number(call, "by") == 1 : call->detail && schema->open)
         return op_describe_labels(call, err);
     for (uint32_t i = 0; i < schema->type_count; i++)
-        PF_TRY(call->detail ? outline_type(call, &schema->types[i], err)
-                            : describe_source(call, schema->types[i].name, err));
+        PF_TRY((call->detail ? outline_type : describe_type)(call, &schema->types[i], err));
     return SLUICE_OK;
 }
 

@@ -5,6 +5,7 @@
 #include "ops/output/rows.h"
 #include "ops/query/statement.h"
 #include "ops/read/label_warning.h"
+#include "store/schema/labels.h"
 #include "store/search/search.h"
 #include <stdio.h>
 
@@ -39,6 +40,11 @@ static op_format format_of(const op_call *call)
     return call->detail || op_given(call, "format") ? (op_format)op_number(call, "format") : OP_FORMAT_JSONL;
 }
 
+static bool is_text(const op_call *call)
+{
+    return format_of(call) == OP_FORMAT_CSV || format_of(call) == OP_FORMAT_JSONL;
+}
+
 static sluice_status choose_column(op_found *found, const char *name, sluice_error *err)
 {
     uint32_t column = 0;
@@ -60,12 +66,9 @@ static bool is_vector(const st_schema *schema, const st_column_spec *spec)
     return st_vector_length(spec->type) > 0;
 }
 
-sluice_status op_search_plan(op_call *call, op_found *found, sluice_error *err)
+static sluice_status choose_columns(op_call *call, op_found *found, sluice_error *err)
 {
     const char *names = op_text(call, "columns");
-    PF_TRY(op_pin(call, err));
-    PF_TRY(st_source_open(call->snapshot, op_text(call, "type"), ST_WANT_ANY, &found->source, err));
-    PF_TRY(st_source_describe(found->source, err));
     const st_source *source = found->source;
     found->row_id = !names && source->row_ids;
     for (uint32_t i = 0; !names && i < source->count; i++)
@@ -79,6 +82,35 @@ sluice_status op_search_plan(op_call *call, op_found *found, sluice_error *err)
         at += length;
     }
     return PF_ARRAY_PUSH(&found->specs, err, &score_spec);
+}
+
+/* SQL needs the columns beforehand. Otherwise those of a type can wait for the hits, so that no other row is read. */
+static sluice_status plan(op_call *call, op_found *found, bool for_sql, sluice_error *err)
+{
+    PF_TRY(op_pin(call, err));
+    PF_TRY(st_source_open(call->snapshot, op_text(call, "type"), ST_WANT_ANY, &found->source, err));
+    const st_type_def *type = found->source->type;
+    if (!for_sql && type && !op_given(call, "where") && st_type_find_property(type, ST_PROPERTY_EXTRA) >= 0)
+        return SLUICE_OK;
+    PF_TRY((for_sql || !is_text(call) ? st_source_describe : st_source_describe_text)(found->source, err));
+    return choose_columns(call, found, err);
+}
+
+sluice_status op_search_plan(op_call *call, op_found *found, sluice_error *err)
+{
+    return plan(call, found, true, err);
+}
+
+static sluice_status plan_for_hits(op_call *call, const st_hits *hits, op_found *found, sluice_error *err)
+{
+    st_row_places places = {0};
+    PF_TRY(PF_ARRAY_RESERVE(&places, hits->count, err));
+    for (size_t i = 0; i < hits->count; i++)
+        places.items[places.count++] = (uint64_t)hits->items[i].fragment << 32 | hits->items[i].position;
+    const sluice_status status = st_source_describe_rows(found->source, &places, is_text(call), err);
+    free(places.items);
+    PF_TRY(status);
+    return choose_columns(call, found, err);
 }
 
 static sluice_status read_hits(const st_hits *hits, uint32_t *columns, op_found *found, sluice_error *err)
@@ -135,6 +167,8 @@ sluice_status op_search_read(op_call *call, op_found *found, sluice_error *err)
         PF_GOTO(status, done,
                 PF_ARRAY_PUSH(&collection.parts, err, (st_search_part){.type = found->source->parts[i].type}));
     PF_GOTO(status, done, st_search(call->snapshot, &collection, &request, &hits, err));
+    if (found->specs.count == 0)
+        PF_GOTO(status, done, plan_for_hits(call, &hits, found, err));
     PF_GOTO(status, done, PF_NEW(columns, found->specs.count, err));
     status = read_hits(&hits, columns, found, err);
 done:
@@ -163,7 +197,7 @@ static sluice_status run_search(op_call *call, sluice_error *err)
     op_found found = {0};
     op_rows rows = {0};
     sluice_status status;
-    PF_GOTO(status, done, op_search_plan(call, &found, err));
+    PF_GOTO(status, done, plan(call, &found, false, err));
     PF_GOTO(status, done, op_search_read(call, &found, err));
     PF_GOTO(status, done, op_warn_of_source(call, found.source, err));
     if (found.skipped.warning[0])

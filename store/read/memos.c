@@ -5,9 +5,12 @@
  *   of its values   pairs of a hash's low word and a position, by hash; likewise of a nested column
  *   of a fragment   for each bucket, and once more: where its entries start; then the entries, each a position with bits
  *                   of its hash above it
+ *   of shapes       for each run of rows with one shape: its start, and the word at which that shape's next run is, or 0;
+ *                   then the number of rows. `links` has each shape, with its first run as the place
  *   of the log      for each bucket: the number of its last link, from 1
  */
 #include "store/read/memos.h"
+#include "platform/number_map.h"
 #include "platform/process/memory.h"
 #include "store/fragment/fragment_columns.h"
 #include "store/read/filter_build.h"
@@ -42,7 +45,7 @@ static atomic_size_t held_bytes;
 
 static size_t bytes_of(const st_memo *memo)
 {
-    return memo->complete ? memo->words.count * sizeof *memo->words.items : 0;
+    return memo->complete ? memo->words.count * sizeof *memo->words.items + memo->links.count * sizeof(log_link) : 0;
 }
 
 static void complete(st_memo *memo)
@@ -98,6 +101,8 @@ typedef struct search {
     st_datum name;             /* in `_extra`; none for a nested column */
     PF_ARRAY(uint64_t) hashes; /* by position, of the fragment that was hashed last */
     pf_buffer *value;          /* room for a member's value, if those are hashed */
+    st_shape_fn *shape;
+    pf_number_map shapes; /* of the memo that is being made, to their links */
     st_filter *filter;
     st_selector *selector;
 } search;
@@ -215,6 +220,94 @@ sluice_status st_select_extra(st_table_reader *reader, const char *name, size_t 
             PF_TRY(offer(&s, i, s.memo->words.items[k], err));
     }
     return SLUICE_OK;
+}
+
+/* ---- shapes ---- */
+
+/* A link's `previous` is its last run. */
+static sluice_status begin_run(search *s, uint64_t shape, uint64_t position, sluice_error *err)
+{
+    st_memo *memo = s->memo;
+    const size_t known = pf_number_map_find(&s->shapes, shape);
+    const uint32_t run = (uint32_t)memo->words.count, words[] = {(uint32_t)position, 0};
+    PF_TRY(PF_ARRAY_EXTEND(&memo->words, words, 2, err));
+    if (known == PF_NO_POSITION) {
+        PF_TRY(pf_number_map_add(&s->shapes, shape, memo->links.count, err));
+        return PF_ARRAY_PUSH(&memo->links, err, (log_link){shape, run, run});
+    }
+    memo->words.items[memo->links.items[known].previous + 1] = run;
+    memo->links.items[known].previous = run;
+    return SLUICE_OK;
+}
+
+static sluice_status find_shapes(search *s, st_fragment *fragment, uint32_t batch, uint64_t first, sluice_error *err)
+{
+    const uint64_t rows = st_fragment_batch_rows(fragment, batch);
+    PF_TRY(PF_ARRAY_RESERVE(&s->hashes, rows + 1, err));
+    uint64_t *shapes = memset(s->hashes.items, 0, rows * sizeof *shapes);
+    for (uint32_t k = 0; k < s->sought.count; k++) {
+        st_column cells;
+        PF_TRY(st_table_reader_column(s->reader, fragment, batch, s->sought.columns[k], &cells, err));
+        cells.length = rows; /* that of an absent property may be longer */
+        PF_TRY(s->shape(s->reader->type, s->sought.columns[k], &cells, shapes, err));
+    }
+    for (uint64_t row = 0; row < rows; row++)
+        if (row == 0 || shapes[row] != shapes[row - 1])
+            PF_TRY(begin_run(s, shapes[row], first + row, err));
+    return SLUICE_OK;
+}
+
+static sluice_status offer_shape(const search *s, uint32_t i, const log_link *link, pf_number_map *found,
+                                 sluice_error *err)
+{
+    const uint32_t *words = s->memo->words.items;
+    const size_t before = s->places->count;
+    uint64_t run = link->place;
+    do {
+        for (uint32_t at = words[run]; at < words[run + 2]; at++) {
+            PF_TRY(offer(s, i, at, err));
+            if (s->places->count > before)
+                return pf_number_map_add(found, link->hash, 0, err);
+        }
+    } while ((run = words[run + 1]) != 0);
+    return SLUICE_OK;
+}
+
+static sluice_status search_shapes(search *s, uint32_t i, pf_xxh128 key, pf_number_map *found, sluice_error *err)
+{
+    PF_TRY(get_memo(&s->reader->opened[i].memos, key, &s->memo, err));
+    if (!s->memo->complete) {
+        s->memo->words.count = s->memo->links.count = 0;
+        pf_number_map_free(&s->shapes);
+        s->shapes = (pf_number_map){0};
+        PF_TRY(each_batch(s, i, find_shapes, err));
+        PF_TRY(PF_ARRAY_PUSH(&s->memo->words, err, (uint32_t)s->reader->list.fragments[i].fragment.rows));
+        complete(s->memo);
+    }
+    for (size_t k = 0; k < s->memo->links.count; k++)
+        if (pf_number_map_find(found, s->memo->links.items[k].hash) == PF_NO_POSITION)
+            PF_TRY(offer_shape(s, i, &s->memo->links.items[k], found, err));
+    if (held_bytes > pf_memory_part(4, 0, IDLE_BYTES))
+        free_list(&s->reader->opened[i].memos);
+    return SLUICE_OK;
+}
+
+sluice_status st_select_shapes(st_table_reader *reader, const uint32_t *columns, uint32_t count, st_shape_fn *shape,
+                               st_row_places *places, sluice_error *err)
+{
+    const pf_xxh128 digests[] = {pf_xxh128_of(columns, count * sizeof *columns), {(uintptr_t)shape, 0}};
+    const pf_xxh128 key = pf_xxh128_of(digests, sizeof digests);
+    st_effort effort = {0};
+    search s = {reader, {columns, .count = count}, &effort, places, .shape = shape};
+    pf_number_map found = {0};
+    sluice_status status = SLUICE_OK;
+    for (uint32_t i = 0; i < reader->list.count && status == SLUICE_OK; i++)
+        if (reader->list.dead_count[i] < reader->list.fragments[i].fragment.rows)
+            status = search_shapes(&s, i, key, &found, err);
+    pf_number_map_free(&found);
+    pf_number_map_free(&s.shapes);
+    free(s.hashes.items);
+    return status;
 }
 
 /* ---- hash tables ---- */

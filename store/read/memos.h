@@ -34,6 +34,13 @@ sluice_status st_select_extra_equal(st_table_reader *reader, const char *name, s
 sluice_status st_select_nested_equal(st_table_reader *reader, uint32_t column, st_datum value, st_effort *effort,
                                      st_row_places *places, sluice_error *err);
 
+/* Mixes what a caller needs to know of each cell into the row's shape. It must depend on nothing but the type and the cells. */
+typedef sluice_status st_shape_fn(const st_type_def *type, uint32_t column, const st_column *cells, uint64_t *shapes,
+                                  sluice_error *err);
+/* Appends the first live row of each shape that these columns of the layout give, in any order. */
+sluice_status st_select_shapes(st_table_reader *reader, const uint32_t *columns, uint32_t count, st_shape_fn *shape,
+                               st_row_places *places, sluice_error *err);
+
 /* ---- for the reader ---- */
 
 void st_memos_free(st_table_reader *reader);

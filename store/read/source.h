@@ -18,7 +18,7 @@
 #define STORE_READ_SOURCE_H
 
 #include "platform/arena.h"
-#include "store/read/selection.h"
+#include "store/read/memos.h"
 #include "store/schema/scope.h"
 
 typedef enum st_wanted { ST_WANT_ANY, ST_WANT_NODES, ST_WANT_EDGES } st_wanted; /* a type's name is always found */
@@ -80,6 +80,9 @@ sluice_status st_source_has_row(st_source *source, const st_type_def *type, uint
 #define ST_ALIAS_BYTES 256
 sluice_status st_row_type_name(st_snapshot *snapshot, const st_type_def *type, uint64_t place,
                                char ret_name[ST_ALIAS_BYTES], sluice_error *err);
+/* Sets `names` to an alias for each label set or relationship type of a shared type, each with a zero byte. It is empty
+ * unless they divide the type's rows among them. */
+sluice_status st_type_aliases(st_snapshot *snapshot, const st_type_def *type, pf_buffer *names, sluice_error *err);
 /* Adds a row of a part to the open object, with one member for each property. It needs no st_source_describe. */
 sluice_status st_source_row_json(st_source *source, const st_type_def *type, uint64_t place, struct st_json *json,
                                  sluice_error *err);
@@ -93,6 +96,8 @@ sluice_status st_source_row(st_source *source, const st_type_def *type, uint64_t
 sluice_status st_source_describe(st_source *source, sluice_error *err);
 /* The same for CSV and JSON, which need no common type: a type's column becomes json instead of wider, so 10 stays 10. */
 sluice_status st_source_describe_text(st_source *source, sluice_error *err);
+/* Either, for a source that names a type, if only these rows will be read. It reads no others. */
+sluice_status st_source_describe_rows(st_source *source, const st_row_places *places, bool for_text, sluice_error *err);
 /* Instead, for a source that names a type: its columns as they are stored, which is what an export needs. */
 sluice_status st_source_describe_stored(st_source *source, sluice_error *err);
 /* USAGE, with the nearest name, if a described source has no such column. */

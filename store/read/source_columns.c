@@ -3,8 +3,10 @@
  *
  * The schema settles a property that has one type in all parts. Any other is *doubtful*, and its values decide: a column
  * without a value in the source's rows has no influence. The first pass reads `_extra`, and the second the doubtful columns.
- * Both are repeated in the rare case that numbers need a decimal.
+ * Both need only one row of each shape (source_shapes.c). In the rare case that numbers need a decimal, they are repeated
+ * on all rows.
  */
+#include "store/read/element_text.h"
 #include "store/read/source_impl.h"
 #include "store/schema/nearest.h"
 #include <stdio.h>
@@ -28,6 +30,9 @@ typedef struct survey {
     st_source *source;
     PF_ARRAY(property *) found, sorted; /* in order of appearance, and by name */
     bool measuring;
+    const st_part *part;
+    uint32_t *columns, count; /* of the part's layout, that a pass reads */
+    property **owners;        /* of those; NULL for `_extra` */
     st_converter scratch;
     pf_buffer cached;
     pf_arena arena;
@@ -148,7 +153,7 @@ static sluice_status declare_part(survey *s, const st_type_def *type, sluice_err
     return SLUICE_OK;
 }
 
-/* ---- the first pass ---- */
+/* ---- the passes ---- */
 
 static sluice_status copy_name(st_source *source, const char *name, const char **once, sluice_error *err)
 {
@@ -174,91 +179,105 @@ static sluice_status observe_member(survey *s, const st_node *member, sluice_err
     return observe(s, tally_of(p, value.type), value, err);
 }
 
-static sluice_status observe_extras(survey *s, const st_batch *batch, sluice_error *err)
+/* `cells` are of the pass's column `i`, perhaps in a narrower type. */
+static sluice_status observe_cell(survey *s, uint32_t i, const st_column *cells, uint64_t row, sluice_error *err)
 {
+    property *p = s->owners[i];
     sluice_status status = SLUICE_OK;
-    for (uint64_t row = 0; row < batch->rows && batch->columns->nulls < batch->rows && status == SLUICE_OK; row++) {
-        st_extra extra;
-        if (st_column_is_null(batch->columns, row))
-            continue;
-        PF_TRY(st_extra_read(batch->columns, row, &extra, err));
+    st_extra extra;
+    if (st_column_is_null(cells, row))
+        return SLUICE_OK;
+    if (!p) {
+        PF_TRY(st_extra_read(cells, row, &extra, err));
         for (const st_node *member = extra.first; member && status == SLUICE_OK; member = member->next)
             status = observe_member(s, member, err);
         st_tree_free(extra.tree);
+        return status;
     }
-    return status;
-}
-
-static sluice_status read_extras(survey *s, const st_part *part, sluice_error *err)
-{
-    const int column = st_hidden_column(part->type, ST_PROPERTY_EXTRA);
-    st_scan *scan = NULL;
-    const st_batch *batch = NULL;
-    if (column < 0)
-        return SLUICE_OK;
-    sluice_status status = st_part_scan(s->source, part, &(uint32_t){(uint32_t)column}, 1, &scan, err);
-    while (status == SLUICE_OK && (status = st_scan_next(scan, &batch, err)) == SLUICE_OK && batch)
-        status = observe_extras(s, batch, err);
-    st_scan_close(scan);
-    return status;
-}
-
-/* ---- the second pass ---- */
-
-/* Sets *pending to NULL once further values cannot matter. */
-static sluice_status observe_column(survey *s, property **pending, const st_column *column, const st_type_def *end,
-                                    sluice_error *err)
-{
-    property *p = *pending;
-    if (!p || column->nulls == column->length)
-        return SLUICE_OK;
-    const st_type scalar = st_type_has_items(column->type) ? st_type_item(column->type) : column->type;
-    st_tally *tally = tally_of(p, column->type);
-    if (column->type == ST_STRUCT) {
+    const st_type type = st_stored_type(s->source->schema, s->part->type, s->columns[i]);
+    st_tally *tally = tally_of(p, type);
+    if (type == ST_STRUCT) {
+        const st_type_def *end = end_of(s->source->schema, s->part->type, s->columns[i]);
         tally->inexact |= p->end && p->end != end;
         p->end = end;
     }
-    if (s->measuring ? !st_tally_needs_digits(tally) : !p->several || (scalar != ST_INT64 && scalar != ST_UINT64)) {
-        *pending = NULL;
-        return observe(s, tally, (st_typed){.type = column->type}, err);
+    const bool by_value = type != ST_STRUCT && (s->measuring || (p->several && cells->type == type));
+    return observe(s, tally, by_value ? (st_typed){cells->type, st_cell(cells, row)} : (st_typed){.type = type}, err);
+}
+
+static sluice_status observe_all(survey *s, sluice_error *err)
+{
+    st_scan *scan = NULL;
+    const st_batch *batch = NULL;
+    sluice_status status = st_part_scan(s->source, s->part, s->columns, s->count, &scan, err);
+    while (status == SLUICE_OK && (status = st_scan_next(scan, &batch, err)) == SLUICE_OK && batch)
+        for (uint32_t i = 0; i < s->count; i++)
+            for (uint64_t row = 0; row < batch->rows && status == SLUICE_OK; row++)
+                status = observe_cell(s, i, &batch->columns[i], row, err);
+    st_scan_close(scan);
+    return status;
+}
+
+static sluice_status observe_rows(survey *s, const st_row_places *places, sluice_error *err)
+{
+    st_element element;
+    PF_TRY(st_table_reader_get(s->source->snapshot, s->part->type->table, &element.reader, err));
+    for (size_t k = 0; k < places->count; k++) {
+        bool belongs = false;
+        element.place = places->items[k];
+        PF_TRY(st_source_has_row(s->source, s->part->type, element.place, &belongs, err));
+        for (uint32_t i = 0; i < s->count && belongs; i++) {
+            st_column cells;
+            uint64_t row = 0;
+            PF_TRY(st_element_column(element, s->columns[i], &cells, &row, err));
+            PF_TRY(observe_cell(s, i, &cells, row, err));
+        }
     }
-    for (uint64_t row = 0; row < column->length; row++)
-        PF_TRY(observe(s, tally, (st_typed){column->type, st_cell(column, row)}, err));
     return SLUICE_OK;
 }
 
-static sluice_status read_columns(survey *s, const st_part *part, sluice_error *err)
+/* A source that names a type has counted its columns' types already. */
+static bool needs_cells(const survey *s, const property *p)
 {
+    return p && p->doubtful &&
+           (!s->source->type || s->measuring || (p->several && st_type_has_long_integers(p->first)));
+}
+
+static sluice_status read_part(survey *s, const st_part *part, bool extras, sluice_error *err)
+{
+    const st_source *source = s->source;
     const uint32_t width = st_layout_width(part->type);
-    uint32_t *columns = NULL, count = 0;
-    property **pending = NULL;
-    st_scan *scan = NULL;
-    const st_batch *batch = NULL;
-    PF_TRY(PF_ARENA_NEW(&s->arena, columns, width, err));
-    PF_TRY(PF_ARENA_NEW(&s->arena, pending, width, err));
-    for (uint32_t i = 0; i < width; i++)
-        if ((pending[count] = find_property(s, st_stored_name(part->type, i))) && pending[count]->doubtful)
-            columns[count++] = i;
-    bool more = count > 0;
-    sluice_status status = more ? st_part_scan(s->source, part, columns, count, &scan, err) : SLUICE_OK;
-    while (more && status == SLUICE_OK && (status = st_scan_next(scan, &batch, err)) == SLUICE_OK && batch) {
-        more = false;
-        for (uint32_t i = 0; i < count && status == SLUICE_OK; i++) {
-            status = observe_column(s, &pending[i], &batch->columns[i],
-                                    end_of(s->source->schema, part->type, columns[i]), err);
-            more |= pending[i] != NULL;
-        }
+    st_row_places examples = {0};
+    s->part = part;
+    s->count = 0;
+    PF_TRY(PF_ARENA_NEW(&s->arena, s->columns, width + 1, err));
+    PF_TRY(PF_ARENA_NEW(&s->arena, s->owners, width, err));
+    for (uint32_t i = 0; i < width; i++) {
+        const char *name = st_stored_name(part->type, i);
+        s->owners[s->count] = extras ? NULL : find_property(s, name);
+        if (extras ? strcmp(name, ST_PROPERTY_EXTRA) == 0 : needs_cells(s, s->owners[s->count]))
+            s->columns[s->count++] = i;
     }
-    st_scan_close(scan);
+    if (s->count == 0)
+        return SLUICE_OK;
+    if (source->state->sample)
+        return observe_rows(s, source->state->sample, err);
+    /* Shapes have neither digits nor the labels of endpoints. */
+    if (s->measuring || (source->alias && source->scope.edges && !(source->ends[0]->type && source->ends[1]->type)))
+        return observe_all(s, err);
+    sluice_status status = st_part_examples(source->snapshot, part, s->columns, s->count, &examples, err);
+    if (status == SLUICE_OK)
+        status = observe_rows(s, &examples, err);
+    free(examples.items);
     return status;
 }
 
 static sluice_status read_values(survey *s, sluice_error *err)
 {
     for (uint32_t i = 0; i < s->source->part_count; i++)
-        PF_TRY(read_extras(s, &s->source->parts[i], err));
+        PF_TRY(read_part(s, &s->source->parts[i], true, err));
     for (uint32_t i = 0; i < s->source->part_count; i++)
-        PF_TRY(read_columns(s, &s->source->parts[i], err));
+        PF_TRY(read_part(s, &s->source->parts[i], false, err));
     return SLUICE_OK;
 }
 
@@ -405,7 +424,7 @@ static sluice_status take_survey(survey *s, sluice_error *err)
         PF_TRY(read_values(s, err));
     if (st_source_shows_labels(source))
         PF_TRY(declare(s, ST_PROPERTY_LABELS, ST_LIST_OF(ST_STRING), false, err));
-    return remember(s, err);
+    return source->state->sample ? SLUICE_OK : remember(s, err);
 }
 
 sluice_status st_source_describe_stored(st_source *source, sluice_error *err)
@@ -429,8 +448,9 @@ sluice_status st_source_describe(st_source *source, sluice_error *err)
     if (source->type && st_hidden_column(source->type, ST_PROPERTY_EXTRA) < 0)
         return SLUICE_OK;
     source->specs = NULL;
-    sluice_status status =
-        st_source_recall(source, ST_FOUND_COLUMNS, &s.cached) ? recall(&s, err) : take_survey(&s, err);
+    sluice_status status = !source->state->sample && st_source_recall(source, ST_FOUND_COLUMNS, &s.cached)
+                               ? recall(&s, err)
+                               : take_survey(&s, err);
     if (status == SLUICE_OK)
         status = make_specs(&s, err);
     pf_buffer_free(&s.cached);
@@ -445,6 +465,16 @@ sluice_status st_source_describe_text(st_source *source, sluice_error *err)
 {
     source->state->for_text = true;
     return st_source_describe(source, err);
+}
+
+sluice_status st_source_describe_rows(st_source *source, const st_row_places *places, bool for_text, sluice_error *err)
+{
+    PF_ASSERT(source->type && !source->specs);
+    source->state->for_text = for_text;
+    source->state->sample = places;
+    const sluice_status status = st_source_describe(source, err);
+    source->state->sample = NULL;
+    return status;
 }
 
 sluice_status st_source_column(const st_source *source, const char *name, size_t length, uint32_t *ret_column,

@@ -25,6 +25,7 @@ typedef struct st_source_state {
     st_filter *ends;               /* of an alias of edges, on their layout */
     PF_ARRAY(st_filter *) filters; /* all that the source owns */
     uint32_t *starts;              /* the number of each part's first fragment, and then their count */
+    const st_row_places *sample;   /* during st_source_describe_rows */
     st_part only;
     bool for_text; /* st_source_describe_text */
     bool folds;    /* the case of an alias does not matter */
@@ -102,6 +103,13 @@ static inline st_datum st_cell(const st_column *column, uint64_t row)
 /* A scan of stored columns, in the rows of a part that belong to the source. Close it also on failure. */
 sluice_status st_part_scan(st_source *source, const st_part *part, const uint32_t *columns, uint32_t count,
                            st_scan **ret_scan, sluice_error *err);
+
+/* source_shapes.c: appends rows of the part's type, in order, such that every live row is like one of them in its labels and
+ * in what these columns mean for a source's types. `columns` has room for one more. */
+sluice_status st_part_examples(st_snapshot *snapshot, const st_part *part, uint32_t *columns, uint32_t count,
+                               st_row_places *places, sluice_error *err);
+/* Can a value of the type need more digits than a float64 has, although another does not? */
+bool st_type_has_long_integers(st_type type);
 
 /* source_cache.c: either may do nothing. st_source_recall appends. */
 typedef enum st_finding { ST_FOUND_COLUMNS, ST_FOUND_WARNING } st_finding;

@@ -194,9 +194,7 @@ sluice_status st_part_scan(st_source *source, const st_part *part, const uint32_
 
 /* ---- counts ---- */
 
-/* It may stop once it has counted `enough`. */
-static sluice_status count_part(st_source *source, const st_part *part, uint64_t enough, uint64_t *ret_rows,
-                                sluice_error *err)
+static sluice_status count_part(st_source *source, const st_part *part, uint64_t *ret_rows, sluice_error *err)
 {
     st_scan *scan = NULL;
     const st_batch *batch = NULL;
@@ -205,8 +203,7 @@ static sluice_status count_part(st_source *source, const st_part *part, uint64_t
         return SLUICE_OK;
     *ret_rows = 0;
     sluice_status status = st_part_scan(source, part, &(uint32_t){0}, 0, &scan, err);
-    while (status == SLUICE_OK && *ret_rows < enough && (status = st_scan_next(scan, &batch, err)) == SLUICE_OK &&
-           batch)
+    while (status == SLUICE_OK && (status = st_scan_next(scan, &batch, err)) == SLUICE_OK && batch)
         *ret_rows += batch->rows;
     st_scan_close(scan);
     return status;
@@ -217,22 +214,37 @@ sluice_status st_source_count(st_source *source, uint64_t *ret_rows, sluice_erro
     *ret_rows = 0;
     for (uint32_t i = 0; i < source->part_count; i++) {
         uint64_t rows = 0;
-        PF_TRY(count_part(source, &source->parts[i], UINT64_MAX, &rows, err));
+        PF_TRY(count_part(source, &source->parts[i], &rows, err));
         *ret_rows += rows;
     }
     return SLUICE_OK;
+}
+
+/* Has the part a row that belongs to the source, or else one that does not? */
+static sluice_status has_row(st_source *source, const st_part *part, bool belonging, bool *ret_has, sluice_error *err)
+{
+    st_row_places examples = {0};
+    uint64_t rows = 0;
+    sluice_status status = part->whole ? st_snapshot_count(source->snapshot, part->type, &rows, err)
+                                       : st_part_examples(source->snapshot, part, &(uint32_t){0}, 0, &examples, err);
+    *ret_has = belonging && rows > 0;
+    for (size_t i = 0; i < examples.count && status == SLUICE_OK && !*ret_has; i++) {
+        bool belongs = false;
+        status = st_source_has_row(source, part->type, examples.items[i], &belongs, err);
+        *ret_has = belongs == belonging;
+    }
+    free(examples.items);
+    return status;
 }
 
 /* The part in which the label differs from the type, or NULL. */
 static sluice_status find_difference(st_source *label, const st_type_def *type, const st_type_def **ret_other,
                                      sluice_error *err)
 {
-    uint64_t own = 0, rows = 0;
-    PF_TRY(st_snapshot_count(label->snapshot, type, &own, err));
     for (uint32_t i = 0; i < label->part_count && !*ret_other; i++) {
-        const uint64_t expected = label->parts[i].type == type ? own : 0;
-        PF_TRY(count_part(label, &label->parts[i], expected + 1, &rows, err));
-        *ret_other = rows == expected ? NULL : label->parts[i].type;
+        bool differs = false;
+        PF_TRY(has_row(label, &label->parts[i], label->parts[i].type != type, &differs, err));
+        *ret_other = differs ? label->parts[i].type : NULL;
     }
     return SLUICE_OK;
 }
