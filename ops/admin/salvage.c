@@ -5,7 +5,7 @@
 #include "ops/operation.h"
 
 static const op_field fields[] = {
-    OP_TYPE_FIELD(OP_REQUIRED),
+    {"type", 0, OP_TEXT, "TYPE", "a node or edge type", OP_OPERAND | OP_REQUIRED},
     {"into", 0, OP_TEXT, "NEWGRAPH", "the new graph, which must not exist", OP_REQUIRED | OP_OUTPUT},
     OP_READ_BRANCH_FIELD,
     {"workers", 0, OP_NUMBER, "N", "worker processes of the load", 0},
