@@ -96,6 +96,7 @@ static void drop_plan(mrg_job *job)
     drop_rows(job);
     mrg_conflicts_drop(job->result);
     job->result->inserted = job->result->updated = job->result->deleted = 0;
+    job->result->warning[0] = '\0';
     job->large = job->stages = job->is_reusable = false;
     job->fragments = job->attached_bytes = 0;
 }

@@ -50,9 +50,10 @@ static sluice_status put_row(writer *out, const mrg_move *move, sluice_error *er
     if (mrg_has_generated_key(type))
         cells[type->key[0]] = (st_datum){&move->id, sizeof move->id};
     for (uint32_t i = 0; i < ends; i++) {
+        st_column_builder *builder = out->builders[move->reversed ? 1 - i : i];
         PF_TRY(mrg_read_cell(out->reader, move->place, i, &end, err));
-        PF_TRY(move->rewired[i] ? st_append_i64(out->builders[i], (int64_t)move->ends[i], err)
-                                : st_append_from(out->builders[i], end.columns[0], end.row, err));
+        PF_TRY(move->rewired[i] ? st_append_i64(builder, (int64_t)move->ends[i], err)
+                                : st_append_from(builder, end.columns[0], end.row, err));
     }
     for (uint32_t i = 0; i < type->property_count; i++) {
         PF_TRY(st_append_datum(out->builders[ends + i], cells[i], err));

@@ -4,7 +4,8 @@
  * merge then goes by key and column.
  *
  * Invariants:
- *   1. The target is never rewritten, and a rewritten side means the same to a statement as before.
+ *   1. The target is never rewritten, and a rewritten side means the same to a statement as before, except that the
+ *      twin of an undirected MERGE takes its leader's direction.
  *   2. Rewritten rows are in memory only, so they are copied and never adopted. Nothing here is durable.
  *   3. A row that gets another key gets another row id.
  *   4. If the merged schema cannot hold a row, job->grown is set, and alignment starts again under that schema.
@@ -19,6 +20,7 @@ typedef struct mrg_move {
     uint32_t from, to; /* types of the merged schema */
     bool displaced;    /* some values are in columns that only the side's own schema has */
     bool rewired[2];   /* this endpoint gets the key in `ends` */
+    bool reversed;     /* after that, the endpoints change places */
     uint64_t place;
     uint64_t row_id, id, ends[2];
     uint64_t token; /* to add to `_twins`, or 0 */

@@ -5,13 +5,23 @@
  *   1. They have the same value of a unique rule.
  *   2. MERGE made them from the same labels and properties, which both still have (store/schema/pattern_ids.h).
  *   3. MERGE made them as the same node of equal paths, whose bound nodes are twins or the same.
+ *   4. As 2, for edges in opposite directions, if neither pattern had one.
  *
  * Each is a join on hashes, called claims. Those of the smaller side are held in memory, in several passes if necessary.
+ *
+ * An id does not say which terms were in its pattern, so 2 searches the subsets of those that both rows have, once their
+ * fingerprints are equal. With n such terms, a wrong subset fits with a probability of about 2^(min(n, 16) - 32).
+ * If the search gives up, or a type has no key to record patterns, the rows stay apart and the merge warns.
  */
 #include "adapters/merge/merge_twins.h"
 #include "store/read/rule_values.h"
 
-#define SUBSETS_MAX 32768u /* tried for one row, each also as its complement */
+#define SUBSETS_MAX 32768u /* tried for one row, each also with the labels and as its complement */
+#define KEYLESS_MAX 65536u /* rows added to a type without a key; more come from a load, and are not read */
+
+#define TOO_WIDE                                                                                                       \
+    "they have too many properties to tell whether one MERGE pattern made them; a unique constraint would decide"
+#define NO_KEY "the type has no key, so it does not record whether MERGE made them"
 
 typedef struct claim {
     uint64_t hash;
@@ -19,10 +29,22 @@ typedef struct claim {
 } claim;
 
 typedef struct path_link {
-    uint64_t hash;
-    uint64_t name;    /* of one of: */
-    mrg_ref nodes[2]; /* its new endpoints; the place of another is ST_NOWHERE */
+    mrg_ref row;
+    mrg_ref nodes[2];     /* its new endpoints; the place of another is ST_NOWHERE */
+    uint64_t name, bound; /* of a new endpoint, and of the other one if that is not new */
+    uint64_t pattern, hash;
+    bool gave_up;
+    size_t path;
+    struct path_link *next; /* in one of the lists of a path */
 } path_link;
+
+/* A path can begin at a node of another. Its hash then waits until that one has been matched. */
+typedef struct path {
+    uint64_t hash; /* the sum of its links' */
+    size_t unhashed;
+    path_link *hashed;  /* its own links */
+    path_link *waiting; /* those of other paths */
+} path;
 
 typedef struct matcher {
     mrg_twins *all;
@@ -31,10 +53,17 @@ typedef struct matcher {
     uint64_t part, parts;
     PF_ARRAY(claim) claims;
     PF_ARRAY(uint64_t) terms;
-    const st_rule *rule; /* being scanned, in the side and type of: */
+    uint64_t labels;        /* the sum of the terms that are labels */
+    bool gave_up;           /* the last search for a pattern */
+    bool has_undirected[2]; /* per side */
+    pf_number_map doubtful; /* from the hash of a link whose search gave up, to its side */
+    const st_rule *rule;    /* being scanned, in the side and type of: */
     mrg_ref row;
     PF_ARRAY(path_link) links;
-    mrg_sets paths; /* of the nodes that links connect; the value is the sum of the links' hashes */
+    mrg_sets nodes;         /* that links connect */
+    path *paths;            /* at the positions of their roots */
+    PF_ARRAY(size_t) ready; /* paths that have their hash */
+    size_t matched;         /* of those */
 } matcher;
 
 /* ---- does a row still match its pattern? ---- */
@@ -51,14 +80,16 @@ static sluice_status add_terms(matcher *m, mrg_ref row, int end, sluice_error *e
     for (size_t i = 0; i < element.count && element.items[i].kind != MRG_TWIN; i++) {
         uint64_t term;
         PF_TRY(mrg_item_term(room, &element.items[i], &term, err));
-        PF_TRY(PF_ARRAY_PUSH(&m->terms, err, end < 0 ? term : st_endpoint_term(term, (unsigned)end)));
+        term = end < 0 ? term : st_endpoint_term(term, (unsigned)end);
+        m->labels += element.items[i].kind == MRG_LABEL ? term : 0;
+        PF_TRY(PF_ARRAY_PUSH(&m->terms, err, term));
     }
     return SLUICE_OK;
 }
 
 typedef struct subsets {
     const uint64_t *terms;
-    uint64_t total, found;
+    uint64_t total, labels, found;
     uint32_t fingerprint, tried;
 } subsets;
 
@@ -68,6 +99,8 @@ static bool try_subsets(subsets *search, size_t count, size_t size, uint64_t sum
     if (size == 0) {
         search->tried++;
         search->found = (uint32_t)sum == search->fingerprint ? sum : search->total - sum;
+        if ((uint32_t)(sum + search->labels) == search->fingerprint)
+            search->found = sum + search->labels;
         return (uint32_t)search->found == search->fingerprint;
     }
     for (size_t last = size - 1; last < count && search->tried < SUBSETS_MAX; last++)
@@ -77,14 +110,15 @@ static bool try_subsets(subsets *search, size_t count, size_t size, uint64_t sum
 }
 
 /* An odd hash of the terms that have the id's fingerprint, or 0. A pattern usually has few of them, or nearly all. */
-static uint64_t find_pattern(const matcher *m, uint64_t id)
+static uint64_t find_pattern(matcher *m, uint64_t id)
 {
-    subsets search = {.terms = m->terms.items, .fingerprint = st_id_fingerprint(id)};
+    subsets search = {.terms = m->terms.items, .labels = m->labels, .fingerprint = st_id_fingerprint(id)};
     for (size_t i = 0; i < m->terms.count; i++)
         search.total += m->terms.items[i];
     for (size_t size = 0; 2 * size <= m->terms.count; size++)
         if (try_subsets(&search, m->terms.count, size, 0))
             return search.found | 1;
+    m->gave_up = search.tried == SUBSETS_MAX;
     return 0;
 }
 
@@ -92,15 +126,19 @@ static uint64_t find_pattern(const matcher *m, uint64_t id)
 static sluice_status share_pattern(matcher *m, mrg_ref a, mrg_ref b, uint64_t id, bool *ret_share, sluice_error *err)
 {
     size_t count = 0;
-    m->terms.count = 0;
+    m->terms.count = m->labels = 0;
     PF_TRY(add_terms(m, a, -1, err));
+    const uint64_t labels = m->labels;
     PF_TRY(add_terms(m, b, -1, err));
+    m->labels = m->labels == 2 * labels ? labels : 0;
     PF_ARRAY_SORT(&m->terms, pf_compare_u64);
     for (size_t i = 1; i < m->terms.count; i++)
         if (m->terms.items[i] == m->terms.items[i - 1])
             m->terms.items[count++] = m->terms.items[i];
     m->terms.count = count;
     *ret_share = find_pattern(m, id) != 0;
+    if (!*ret_share && m->gave_up)
+        mrg_doubt(m->all, a.type, TOO_WIDE);
     return SLUICE_OK;
 }
 
@@ -130,6 +168,10 @@ static sluice_status put_claim(matcher *m, claim own, uint64_t id, sluice_error 
         PF_TRY(mrg_is_new(m->all, other->row, &twin, err));
         if (twin && id)
             PF_TRY(share_pattern(m, own.row, other->row, id, &twin, err));
+        if (twin && mrg_is_keyless(&m->all->schema->types[own.row.type])) {
+            mrg_doubt(m->all, own.row.type, NO_KEY);
+            break;
+        }
         if (twin)
             return mrg_fuse(m->all, own.row, other->row, err);
     }
@@ -139,7 +181,7 @@ static sluice_status put_claim(matcher *m, claim own, uint64_t id, sluice_error 
 static uint64_t count_rows(const matcher *m, uint32_t side, uint32_t index, bool edges)
 {
     const st_type_def *type = &m->all->schema->types[index];
-    return type->edge == edges && mrg_has_generated_key(type) ? st_row_set_count(mrg_twin_rows(m->all, side, index)->to)
+    return type->edge == edges && mrg_has_generated_key(type) ? st_row_set_count(*mrg_added_rows(m->all, side, index))
                                                               : 0;
 }
 
@@ -147,7 +189,7 @@ static sluice_status visit_side(matcher *m, uint32_t side, bool edges, mrg_visit
 {
     for (uint32_t i = 0; i < m->all->schema->type_count; i++)
         if (count_rows(m, side, i, edges) > 0)
-            PF_TRY(mrg_visit(m->all, side, i, each, m, err));
+            PF_TRY(mrg_visit(m->all, side, i, *mrg_added_rows(m->all, side, i), each, m, err));
     return SLUICE_OK;
 }
 
@@ -189,7 +231,7 @@ static sluice_status claim_values(matcher *m, uint32_t side, sluice_error *err)
             if (!st_rule_is_constraint(m->rule) || st_rule_extent(m->rule, &schema->types[i]) == ST_NO_ROWS)
                 continue;
             PF_TRY(mrg_twin_reader(m->all, m->row, &reader, err));
-            PF_TRY(st_rule_scan(m->rule, reader, mrg_twin_rows(m->all, side, i)->to, m->all->job->options->watch,
+            PF_TRY(st_rule_scan(m->rule, reader, *mrg_added_rows(m->all, side, i), m->all->job->options->watch,
                                 claim_value, m, err));
         }
     }
@@ -198,10 +240,16 @@ static sluice_status claim_values(matcher *m, uint32_t side, sluice_error *err)
 
 /* ---- patterns ---- */
 
+static bool is_undirected(uint64_t id)
+{
+    return st_id_may_have_pattern(id) && (id & ST_ID_UNDIRECTED) != 0;
+}
+
 static sluice_status claim_pattern(void *context, mrg_ref row, const mrg_identity *identity, sluice_error *err)
 {
     matcher *m = context;
     const uint64_t id = identity->id;
+    m->has_undirected[row.side] |= m->edges && is_undirected(id);
     if (st_id_may_have_pattern(id))
         return put_claim(m, (claim){mrg_between(identity, st_id_fingerprint(id)), row}, id, err);
     return m->edges && st_id_may_be_link(id, &(st_pattern_link){0})
@@ -212,6 +260,58 @@ static sluice_status claim_pattern(void *context, mrg_ref row, const mrg_identit
 static sluice_status claim_patterns(matcher *m, uint32_t side, sluice_error *err)
 {
     return visit_side(m, side, m->edges, claim_pattern, err);
+}
+
+static sluice_status claim_opposite(void *context, mrg_ref row, const mrg_identity *identity, sluice_error *err)
+{
+    const uint64_t id = identity->id;
+    const uint64_t hash =
+        (row.side == MRG_TARGET ? mrg_between : mrg_between_reversed)(identity, st_id_fingerprint(id));
+    return is_undirected(id) ? put_claim(context, (claim){hash, row}, id, err) : SLUICE_OK;
+}
+
+static sluice_status claim_opposites(matcher *m, uint32_t side, sluice_error *err)
+{
+    return visit_side(m, side, true, claim_opposite, err);
+}
+
+/* ---- types without a key ---- */
+
+/* Edges are similar if they have the same endpoints, and nodes if they have the same values. */
+static sluice_status claim_similar(void *context, mrg_ref row, const mrg_identity *identity, sluice_error *err)
+{
+    matcher *m = context;
+    uint64_t sum = 0;
+    m->terms.count = 0;
+    if (m->all->job->result->warning[0])
+        return SLUICE_OK;
+    if (!m->edges)
+        PF_TRY(add_terms(m, row, -1, err));
+    for (size_t i = 0; i < m->terms.count; i++)
+        sum += m->terms.items[i];
+    return put_claim(m, (claim){mrg_between(identity, sum), row}, 0, err);
+}
+
+static sluice_status claim_keyless(matcher *m, uint32_t side, sluice_error *err)
+{
+    return mrg_visit(m->all, side, m->row.type, *mrg_added_rows(m->all, side, m->row.type), claim_similar, m, err);
+}
+
+static sluice_status doubt_keyless(matcher *m, sluice_error *err)
+{
+    m->parts = 1;
+    for (m->row.type = 0; m->row.type < m->all->schema->type_count; m->row.type++) {
+        const st_type_def *type = &m->all->schema->types[m->row.type];
+        const uint64_t ours = st_row_set_count(*mrg_added_rows(m->all, MRG_TARGET, m->row.type));
+        const uint64_t theirs = st_row_set_count(*mrg_added_rows(m->all, MRG_SOURCE, m->row.type));
+        bool by_value = false;
+        if (type->edge != m->edges || !mrg_is_keyless(type) || ours == 0 || ours > KEYLESS_MAX || theirs > KEYLESS_MAX)
+            continue;
+        PF_TRY(mrg_both_replaced(m->all->job, type, &by_value, err));
+        if (!by_value)
+            PF_TRY(join(m, claim_keyless, err));
+    }
+    return SLUICE_OK;
 }
 
 /* ---- paths ---- */
@@ -234,48 +334,109 @@ static sluice_status read_endpoint(matcher *m, mrg_ref row, st_table_reader *edg
     return add_terms(m, node, (int)end, err);
 }
 
+/* Warns if the search gave up for a link of each side with this hash. */
+static sluice_status doubt_link(matcher *m, mrg_ref row, uint64_t hash, sluice_error *err)
+{
+    const size_t side = pf_number_map_find(&m->doubtful, hash);
+    if (side == PF_NO_POSITION)
+        return pf_number_map_add(&m->doubtful, hash, row.side, err);
+    if (side != row.side)
+        mrg_doubt(m->all, row.type, TOO_WIDE);
+    return SLUICE_OK;
+}
+
 static sluice_status add_link(void *context, mrg_ref row, const mrg_identity *identity, sluice_error *err)
 {
     matcher *m = context;
-    path_link link = {.nodes = {{.place = ST_NOWHERE}, {.place = ST_NOWHERE}}};
-    mrg_identity bound = *identity;
+    path_link link = {.row = row, .nodes = {{.place = ST_NOWHERE}, {.place = ST_NOWHERE}}};
     st_pattern_link shape;
     if (!st_id_may_be_link(identity->id, &shape))
         return SLUICE_OK;
-    m->terms.count = 0;
+    m->terms.count = m->labels = 0;
     PF_TRY(add_terms(m, row, -1, err));
     for (unsigned end = 0; end < 2; end++) {
         if (shape.creates[end])
             PF_TRY(read_endpoint(m, row, identity->reader, end, &link.nodes[end], err));
-        if (link.nodes[end].place == ST_NOWHERE)
+        if (link.nodes[end].place == ST_NOWHERE) {
+            link.bound = identity->ends[end];
             continue;
-        if (link.name)
-            PF_TRY(mrg_sets_join(&m->paths, link.name, identity->ends[end], err));
-        link.name = identity->ends[end];
-        bound.ends[end] = 0;
+        }
+        link.name = link.name ? link.name : identity->ends[end];
+        PF_TRY(mrg_sets_join(&m->nodes, link.name, identity->ends[end], err));
     }
     if (!link.name)
         return SLUICE_OK;
-    const uint64_t pattern = find_pattern(m, identity->id); /* without it, its whole path equals no other */
-    link.hash = st_mix(pattern ? mrg_between(&bound, st_mix(pattern) + identity->id) : identity->name);
+    link.pattern = find_pattern(m, identity->id);
+    link.gave_up = !link.pattern && m->gave_up;
     return PF_ARRAY_PUSH(&m->links, err, link);
+}
+
+/* Once its bound endpoint has its leader. A link that has left its pattern makes its path equal to no other. */
+static sluice_status hash_link(matcher *m, path_link *link, sluice_error *err)
+{
+    path *own = &m->paths[link->path];
+    mrg_identity edge;
+    PF_TRY(mrg_step(m->all->job, m->all->steps++, err));
+    PF_TRY(mrg_identify(m->all, link->row, &edge, err));
+    for (unsigned end = 0; end < 2; end++)
+        edge.ends[end] = link->nodes[end].place == ST_NOWHERE ? edge.ends[end] : 0;
+    if (link->gave_up)
+        PF_TRY(doubt_link(m, link->row, mrg_between(&edge, edge.id), err));
+    link->hash = st_mix(link->pattern ? mrg_between(&edge, st_mix(link->pattern) + edge.id) : edge.name);
+    link->next = own->hashed;
+    own->hashed = link;
+    own->hash += link->hash;
+    return --own->unhashed == 0 ? PF_ARRAY_PUSH(&m->ready, err, link->path) : SLUICE_OK;
+}
+
+static sluice_status find_paths(matcher *m, sluice_error *err)
+{
+    PF_TRY(visit_side(m, m->build, true, add_link, err));
+    if (m->links.count == 0)
+        return SLUICE_OK;
+    PF_TRY(visit_side(m, m->build == MRG_TARGET ? MRG_SOURCE : MRG_TARGET, true, add_link, err));
+    PF_TRY(PF_NEW(m->paths, m->nodes.all.count, err));
+    for (path_link *link = m->links.items; link < m->links.items + m->links.count; link++) {
+        link->path = mrg_sets_find(&m->nodes, link->name)->parent;
+        m->paths[link->path].unhashed++;
+    }
+    for (path_link *link = m->links.items; link < m->links.items + m->links.count; link++) {
+        const mrg_set *start = mrg_sets_find(&m->nodes, link->bound);
+        if (start) {
+            link->next = m->paths[start->parent].waiting;
+            m->paths[start->parent].waiting = link;
+        } else {
+            PF_TRY(hash_link(m, link, err));
+        }
+    }
+    return SLUICE_OK;
 }
 
 static sluice_status claim_paths(matcher *m, uint32_t side, sluice_error *err)
 {
-    mrg_set *path;
-    m->links.count = m->paths.all.count = 0;
-    pf_number_map_clear(&m->paths.names);
-    PF_TRY(visit_side(m, side, true, add_link, err));
-    for (size_t i = 0; i < m->links.count; i++) {
-        PF_TRY(mrg_sets_root(&m->paths, m->links.items[i].name, &path, err));
-        path->value += m->links.items[i].hash;
+    for (size_t i = m->matched; i < m->ready.count; i++) {
+        const path *own = &m->paths[m->ready.items[i]];
+        for (const path_link *link = own->hashed; link && link->row.side == side; link = link->next)
+            for (unsigned end = 0; end < 2; end++)
+                if (link->nodes[end].place != ST_NOWHERE)
+                    PF_TRY(put_claim(m, (claim){st_mix(own->hash) + link->hash + end, link->nodes[end]}, 0, err));
+        PF_TRY(mrg_step(m->all->job, m->all->steps++, err));
     }
-    for (size_t i = 0; i < 2 * m->links.count; i++) {
-        const path_link *link = &m->links.items[i / 2];
-        PF_TRY(mrg_sets_root(&m->paths, link->name, &path, err));
-        if (link->nodes[i % 2].place != ST_NOWHERE)
-            PF_TRY(put_claim(m, (claim){st_mix(path->value) + link->hash + i % 2, link->nodes[i % 2]}, 0, err));
+    return SLUICE_OK;
+}
+
+/* In topological order, a level at a time. Equal paths are on the same level. */
+static sluice_status match_paths(matcher *m, sluice_error *err)
+{
+    m->parts = 1;
+    PF_TRY(find_paths(m, err));
+    while (m->matched < m->ready.count) {
+        PF_TRY(join(m, claim_paths, err));
+        for (const size_t end = m->ready.count; m->matched < end; m->matched++)
+            for (path_link *link = m->paths[m->ready.items[m->matched]].waiting, *next; link; link = next) {
+                next = link->next;
+                PF_TRY(hash_link(m, link, err));
+            }
     }
     return SLUICE_OK;
 }
@@ -291,21 +452,23 @@ static sluice_status match(matcher *m, sluice_error *err)
     m->parts = mrg_count_passes(2 * rows[m->build] * sizeof(claim));
     PF_TRY(join(m, claim_values, err));
     PF_TRY(join(m, claim_patterns, err));
-    m->parts = 1;
-    for (uint64_t fused = UINT64_MAX; !m->edges && fused != m->all->fused;) { /* a path can begin at another's node */
-        fused = m->all->fused;
-        PF_TRY(join(m, claim_paths, err));
-    }
-    return SLUICE_OK;
+    if (m->has_undirected[MRG_TARGET] && m->has_undirected[MRG_SOURCE])
+        PF_TRY(join(m, claim_opposites, err));
+    return m->edges ? SLUICE_OK : match_paths(m, err);
 }
 
 sluice_status mrg_match(mrg_twins *all, bool edges, sluice_error *err)
 {
     matcher m = {.all = all, .edges = edges};
-    const sluice_status status = match(&m, err);
+    sluice_status status = match(&m, err);
+    if (status == SLUICE_OK)
+        status = doubt_keyless(&m, err);
+    pf_number_map_free(&m.doubtful);
     PF_ARRAY_FREE(&m.claims);
     PF_ARRAY_FREE(&m.terms);
     PF_ARRAY_FREE(&m.links);
-    mrg_sets_free(&m.paths);
+    PF_ARRAY_FREE(&m.ready);
+    mrg_sets_free(&m.nodes);
+    free(m.paths);
     return status;
 }

@@ -1,13 +1,15 @@
 /* The classes of twins, and the moves that give each one key (merge_twins.h). */
 #include "adapters/merge/merge_twins.h"
+#include "adapters/common/deletes.h"
 #include "store/arrow/list.h"
 #include "store/schema/placement.h"
+#include <stdio.h>
 
 #define UNSTORED_BLOCK (UINT64_C(1) << 62) /* of row ids that no commit gets */
 
 /* ---- sets ---- */
 
-static mrg_set *find_root(const mrg_sets *sets, uint64_t name)
+mrg_set *mrg_sets_find(const mrg_sets *sets, uint64_t name)
 {
     mrg_set *all = sets->all.items;
     size_t at = pf_number_map_find(&sets->names, name);
@@ -21,7 +23,7 @@ static mrg_set *find_root(const mrg_sets *sets, uint64_t name)
 sluice_status mrg_sets_root(mrg_sets *sets, uint64_t name, mrg_set **ret_root, sluice_error *err)
 {
     const size_t at = sets->all.count;
-    if ((*ret_root = find_root(sets, name)))
+    if ((*ret_root = mrg_sets_find(sets, name)))
         return SLUICE_OK;
     PF_TRY(PF_ARRAY_PUSH(&sets->all, err, (mrg_set){.parent = at, .first = PF_NO_POSITION, .leader = PF_NO_POSITION}));
     *ret_root = &sets->all.items[at];
@@ -50,7 +52,7 @@ void mrg_sets_free(mrg_sets *sets)
 
 static size_t find_leader(const mrg_twins *all, uint64_t name)
 {
-    const mrg_set *root = find_root(&all->classes, name);
+    const mrg_set *root = mrg_sets_find(&all->classes, name);
     if (!root)
         return PF_NO_POSITION;
     return root->crowded ? all->classes.all.items[pf_number_map_find(&all->classes.names, name)].first : root->leader;
@@ -121,10 +123,9 @@ static bool is_rewired(const mrg_identity *row)
     return row->leaders[0] != PF_NO_POSITION || row->leaders[1] != PF_NO_POSITION;
 }
 
-sluice_status mrg_visit(mrg_twins *all, uint32_t side, uint32_t type, mrg_visit_fn *each, void *context,
-                        sluice_error *err)
+sluice_status mrg_visit(mrg_twins *all, uint32_t side, uint32_t type, const st_row_set *places, mrg_visit_fn *each,
+                        void *context, sluice_error *err)
 {
-    const st_row_set *places = mrg_twin_rows(all, side, type)->to;
     mrg_ref row = {.side = side, .type = type};
     uint64_t row_bytes = 0;
     if (st_row_set_count(places) == 0)
@@ -145,6 +146,8 @@ static sluice_status add_recorded(void *context, mrg_ref row, const mrg_identity
 {
     mrg_twins *all = context;
     const int column = st_hidden_column(identity->reader->type, ST_PROPERTY_TWINS);
+    const bool may_reverse = identity->reader->type->edge && mrg_has_generated_key(identity->reader->type) &&
+                             st_id_may_have_pattern(identity->id);
     st_row_key cell;
     uint64_t token;
     if (is_rewired(identity))
@@ -157,6 +160,8 @@ static sluice_status add_recorded(void *context, mrg_ref row, const mrg_identity
          st_items_next(cell.columns[0]->type, &rest, &item) && item.length == sizeof token;) {
         memcpy(&token, item.bytes, sizeof token);
         PF_TRY(mrg_sets_join(&all->classes, identity->name, mrg_between(identity, token), err));
+        if (may_reverse) /* a token has no direction */
+            PF_TRY(mrg_sets_join(&all->classes, identity->name, mrg_between_reversed(identity, token), err));
     }
     return SLUICE_OK;
 }
@@ -165,7 +170,7 @@ static sluice_status add_recorded(void *context, mrg_ref row, const mrg_identity
 static sluice_status add_member(void *context, mrg_ref row, const mrg_identity *identity, sluice_error *err)
 {
     mrg_twins *all = context;
-    mrg_set *root = find_root(&all->classes, identity->name);
+    mrg_set *root = mrg_sets_find(&all->classes, identity->name);
     uint64_t sides = UINT64_C(1) << row.side;
     if (!root)
         return SLUICE_OK;
@@ -183,7 +188,7 @@ sluice_status mrg_is_new(mrg_twins *all, mrg_ref row, bool *ret_new, sluice_erro
 {
     mrg_identity identity;
     PF_TRY(mrg_identify(all, row, &identity, err));
-    const mrg_set *root = find_root(&all->classes, identity.name);
+    const mrg_set *root = mrg_sets_find(&all->classes, identity.name);
     const st_join_side keys = {.reader = identity.reader, .use = ST_RUN_KEY};
     *ret_new = !root || (root->value == UINT64_C(1) << row.side && !root->crowded);
     for (mrg_ref other = {.type = row.type}; !root && *ret_new && other.side < all->side_count; other.side++) {
@@ -209,8 +214,16 @@ sluice_status mrg_fuse(mrg_twins *all, mrg_ref a, mrg_ref b, sluice_error *err)
         if (root->leader == PF_NO_POSITION)
             PF_TRY(add_member(all, rows[i], &identities[i], err));
     }
-    all->fused++;
     return mrg_sets_join(&all->classes, identities[0].name, identities[1].name, err);
+}
+
+void mrg_doubt(const mrg_twins *all, uint32_t type, const char *reason)
+{
+    co_merge_result *result = all->job->result;
+    if (!result->warning[0])
+        (void)snprintf(result->warning, sizeof result->warning,
+                       "both branches added similar rows to %s, and all are kept: %s", all->schema->types[type].name,
+                       reason);
 }
 
 static sluice_status find_classes(mrg_twins *all, bool edges, sluice_error *err)
@@ -221,11 +234,11 @@ static sluice_status find_classes(mrg_twins *all, bool edges, sluice_error *err)
         for (uint32_t i = 0; i < all->schema->type_count; i++)
             if (types[i].edge == edges &&
                 ((known > 0 && side != MRG_TARGET) || st_type_find_property(&types[i], ST_PROPERTY_TWINS) >= 0))
-                PF_TRY(mrg_visit(all, side, i, add_recorded, all, err));
+                PF_TRY(mrg_visit(all, side, i, mrg_twin_rows(all, side, i)->to, add_recorded, all, err));
     for (uint32_t side = 0; side < all->side_count && all->classes.all.count > known; side++)
         for (uint32_t i = 0; i < all->schema->type_count; i++)
             if (types[i].edge == edges)
-                PF_TRY(mrg_visit(all, side, i, add_member, all, err));
+                PF_TRY(mrg_visit(all, side, i, mrg_twin_rows(all, side, i)->to, add_member, all, err));
     return mrg_match(all, edges, err);
 }
 
@@ -281,7 +294,8 @@ static sluice_status add_move(mrg_twins *all, const mrg_member *member, mrg_move
         return SLUICE_OK;
     mrg_move move = {row.side, row.type, (uint32_t)(type - all->schema->types), .place = row.place, .id = leader.id};
     move.token = renumbered || token_of(type, leader.id) != own.token ? own.token : 0;
-    if (!move.token && !is_rewired(&own))
+    move.reversed = own.ends[0] != leader.ends[0];
+    if (!move.token && !move.reversed && !is_rewired(&own))
         return SLUICE_OK;
     for (unsigned i = 0; i < 2; i++)
         if ((move.rewired[i] = own.leaders[i] != PF_NO_POSITION))
@@ -312,15 +326,69 @@ static sluice_status find_differences(mrg_twins *all, uint32_t type, sluice_erro
     return SLUICE_OK;
 }
 
-static sluice_status find_moves(mrg_twins *all, mrg_moves *moves, sluice_error *err)
+/* The rows whose row ids the first merge base lacks. A row id never changes its key, so no other row is new. */
+static sluice_status find_added(mrg_twins *all, uint32_t side, uint32_t type, sluice_error *err)
+{
+    st_table_reader *base = NULL, *reader = NULL;
+    st_row_set *ids = NULL, *updated = NULL;
+    st_diff_rows rows = {0};
+    sluice_status status;
+    PF_GOTO(status, done,
+            st_diff_candidates(mrg_shown_side(all->job, MRG_ANCESTORS), mrg_shown_side(all->job, side),
+                               all->schema->types[type].table, &rows, err));
+    if (st_row_set_count(rows.from) > 0 && st_row_set_count(rows.to) > 0) {
+        PF_GOTO(status, done, mrg_side_reader(all->job, MRG_ANCESTORS, type, &base, err));
+        PF_GOTO(status, done, mrg_side_reader(all->job, side, type, &reader, err));
+        PF_GOTO(status, done, st_row_set_new(&ids, err));
+        PF_GOTO(status, done, st_row_set_new(&updated, err));
+        PF_GOTO(status, done, ad_row_ids(base, rows.from, ids, err));
+        PF_GOTO(status, done, ad_row_places(reader, 0, ids, updated, err));
+        PF_GOTO(status, done, st_row_set_remove_set(rows.to, updated, err));
+    }
+    *mrg_added_rows(all, side, type) = rows.to;
+    rows.to = NULL;
+done:
+    st_diff_rows_free(&rows);
+    st_row_set_free(ids);
+    st_row_set_free(updated);
+    return status;
+}
+
+static sluice_status find_rows(mrg_twins *all, uint32_t index, sluice_error *err)
+{
+    const st_type_def *type = &all->schema->types[index];
+    const st_diff_rows *apart = mrg_twin_rows(all, MRG_SOURCE, index);
+    const bool generated = mrg_has_generated_key(type);
+    if (may_move(all->schema, type))
+        PF_TRY(find_differences(all, index, err));
+    if (generated ? st_row_set_count(apart->to) > 0 : mrg_is_keyless(type))
+        PF_TRY(find_added(all, MRG_SOURCE, index, err));
+    if (st_row_set_count(generated ? apart->from : *mrg_added_rows(all, MRG_SOURCE, index)) > 0)
+        PF_TRY(find_added(all, MRG_TARGET, index, err));
+    return SLUICE_OK;
+}
+
+/* A rewritten table is taken as it is, so it gets no rows, and its endpoints must stay. Otherwise no row moves. */
+static void spare_rewritten(const mrg_twins *all, mrg_moves *moves)
 {
     for (uint32_t i = 0; i < all->schema->type_count; i++) {
-        if (!may_move(all->schema, &all->schema->types[i]))
-            continue;
-        if (all->job->rewritten[i]) /* its rows are taken as they are, so their endpoints must stay */
-            return SLUICE_OK;
-        PF_TRY(find_differences(all, i, err));
+        const st_type_def *type = &all->schema->types[i];
+        for (size_t k = 0; all->job->rewritten[i] && k < moves->count; k++) {
+            const mrg_move *move = &moves->items[k];
+            if (move->to == i || (type->edge && (move->from == type->from || move->from == type->to))) {
+                mrg_doubt(all, move->from, "the source changed a key or a property's type in their relationships");
+                moves->count = 0;
+            }
+        }
     }
+}
+
+static sluice_status find_moves(mrg_twins *all, mrg_moves *moves, sluice_error *err)
+{
+    PF_ASSERT(moves->count == 0);
+    for (uint32_t i = 0; i < all->schema->type_count; i++)
+        if (!all->job->rewritten[i])
+            PF_TRY(find_rows(all, i, err));
     PF_TRY(find_classes(all, false, err));
     PF_TRY(find_classes(all, true, err));
     for (size_t i = 0; i < all->members.count; i++) {
@@ -328,6 +396,7 @@ static sluice_status find_moves(mrg_twins *all, mrg_moves *moves, sluice_error *
             PF_TRY(add_move(all, &all->members.items[i], moves, err));
         PF_TRY(mrg_step(all->job, i, err));
     }
+    spare_rewritten(all, moves);
     return SLUICE_OK;
 }
 
@@ -339,9 +408,14 @@ sluice_status mrg_find_twins(mrg_job *job, mrg_moves *moves, sluice_error *err)
     PF_TRY(PF_NEW(all.rows, count, err));
     sluice_status status = PF_NEW(all.readers, count, err);
     if (status == SLUICE_OK)
+        status = PF_NEW(all.added, count, err);
+    if (status == SLUICE_OK)
         status = find_moves(&all, moves, err);
     for (size_t i = 0; i < count; i++)
         st_diff_rows_free(&all.rows[i]);
+    for (size_t i = 0; all.added && i < count; i++)
+        st_row_set_free(all.added[i]);
+    free(all.added);
     free(all.rows);
     free(all.readers);
     mrg_sets_free(&all.classes);

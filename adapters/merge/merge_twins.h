@@ -44,6 +44,7 @@ typedef struct mrg_sets { /* union-find */
     pf_number_map names;
     PF_ARRAY(mrg_set) all;
 } mrg_sets;
+mrg_set *mrg_sets_find(const mrg_sets *sets, uint64_t name); /* its root, or NULL */
 /* Both add names that are absent. */
 sluice_status mrg_sets_root(mrg_sets *sets, uint64_t name, mrg_set **ret_root, sluice_error *err);
 sluice_status mrg_sets_join(mrg_sets *sets, uint64_t a, uint64_t b, sluice_error *err);
@@ -60,9 +61,9 @@ typedef struct mrg_twins {
     uint32_t side_count;
     st_diff_rows *rows;        /* per type and side, from the target to it; the target's `to` unites all `from` */
     st_table_reader **readers; /* likewise, once used */
+    st_row_set **added;        /* per type, of the target and the source: places that include all new rows; or NULL */
     mrg_sets classes;
     PF_ARRAY(mrg_member) members;
-    uint64_t fused; /* pairs */
     uint64_t steps;
     mrg_room room;
 } mrg_twins;
@@ -72,20 +73,32 @@ static inline st_diff_rows *mrg_twin_rows(const mrg_twins *all, uint32_t side, u
     return &all->rows[(size_t)type * all->side_count + side];
 }
 
+static inline st_row_set **mrg_added_rows(const mrg_twins *all, uint32_t side, uint32_t type)
+{
+    PF_ASSERT(side < MRG_ANCESTORS);
+    return &all->added[(size_t)type * MRG_ANCESTORS + side];
+}
+
 /* The hash of a value together with the row's endpoints. */
 static inline uint64_t mrg_between(const mrg_identity *row, uint64_t value)
 {
     return value + st_mix(st_mix(row->ends[0]) + row->ends[1]);
 }
 
+static inline uint64_t mrg_between_reversed(const mrg_identity *row, uint64_t value)
+{
+    return mrg_between(&(mrg_identity){.ends = {row->ends[1], row->ends[0]}}, value);
+}
+
 sluice_status mrg_twin_reader(mrg_twins *all, mrg_ref row, st_table_reader **ret_reader, sluice_error *err);
 sluice_status mrg_identify(mrg_twins *all, mrg_ref row, mrg_identity *ret_identity, sluice_error *err);
 typedef sluice_status mrg_visit_fn(void *context, mrg_ref row, const mrg_identity *identity, sluice_error *err);
-/* The rows of a type on one side that some other side may lack or have differently. */
-sluice_status mrg_visit(mrg_twins *all, uint32_t side, uint32_t type, mrg_visit_fn *each, void *context,
-                        sluice_error *err);
+sluice_status mrg_visit(mrg_twins *all, uint32_t side, uint32_t type, const st_row_set *places, mrg_visit_fn *each,
+                        void *context, sluice_error *err);
 sluice_status mrg_is_new(mrg_twins *all, mrg_ref row, bool *ret_new, sluice_error *err);
 sluice_status mrg_fuse(mrg_twins *all, mrg_ref a, mrg_ref b, sluice_error *err); /* two new rows */
+/* Warns that rows of the type stay apart although they may be twins. The first reason is kept. */
+void mrg_doubt(const mrg_twins *all, uint32_t type, const char *reason);
 
 /* merge_match.c: fuses the new nodes, or the new edges. */
 sluice_status mrg_match(mrg_twins *all, bool edges, sluice_error *err);

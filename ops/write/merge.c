@@ -129,6 +129,8 @@ static sluice_status run_merge(op_call *call, sluice_error *err)
     sluice_status status =
         op_hint_at_memory(co_merge(call->graph, &options, &executor, &result, err), PF_SPILL_HINT, err);
     if (status == SLUICE_OK) {
+        if (result.warning[0])
+            op_note(call, "warning: %s", result.warning);
         call->receipt = result.receipt;
         call->receipt.inserted = result.inserted;
         call->receipt.updated = result.updated;

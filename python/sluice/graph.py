@@ -540,6 +540,9 @@ class Graph:
                 conflict.values = each["values"]
                 error.conflicts.append(conflict)
             raise
+        for text in done.info:  # a warning that a filter turns into an exception would hide the commit
+            if text.startswith("warning: "):
+                logging.getLogger("sluice.merge").warning("%s", text.removeprefix("warning: "))
         return MergeReceipt(done.document["outcome"], done.receipt, done.document.get("branch_deleted", False))
 
     def checkpoints(self) -> list[Checkpoint]:

@@ -25,7 +25,7 @@ sluice_status qy_graph_sum_terms(qy_graph *graph, qy_ref element, qy_value prope
 
 /* The random part counts up, so only a stored row can have the id already. */
 sluice_status qy_graph_record_pattern(qy_graph *graph, qy_ref element, uint64_t sum, const st_pattern_link *link,
-                                      sluice_error *err)
+                                      bool undirected, sluice_error *err)
 {
     const qy_table *table = qy_table_of(graph, element);
     uint64_t place = QY_NO_ROW;
@@ -33,7 +33,8 @@ sluice_status qy_graph_record_pattern(qy_graph *graph, qy_ref element, uint64_t 
     if (!graph->schema->open || !qy_has_hidden_key(table->type) || (link && link->count > ST_LINKS_MAX))
         return SLUICE_OK;
     do {
-        const uint64_t id = link ? st_link_id(sum, *link) : st_pattern_id(sum, graph->next_id++);
+        const uint64_t id =
+            link ? st_link_id(sum, *link) : st_pattern_id(sum, graph->next_id++) | (undirected ? ST_ID_UNDIRECTED : 0);
         PF_TRY(qy_put_cell(graph, element, (int)table->type->key[0], qy_integer((int64_t)id), err));
         PF_TRY(qy_locate_same_key(graph, element, &place, err));
         PF_TRY(qy_graph_step(graph, err));

@@ -113,7 +113,7 @@ static sluice_status record_relationship(qy_run *run, const qy_pattern *pattern,
     }
     const bool is_link = link->creates[0] || link->creates[1];
     PF_TRY(qy_graph_record_pattern(run->graph, qy_ref_of(run->frame[element->slot]), sum, is_link ? link : NULL,
-                                   run->cx.err));
+                                   element->direction == ST_BOTH, run->cx.err));
     link->position += is_link;
     return SLUICE_OK;
 }
@@ -136,7 +136,8 @@ static sluice_status create(qy_run *run, const qy_op *op, const qy_pattern *patt
         PF_TRY(sums ? record_relationship(run, pattern, i - 1, sums, &link) : SLUICE_OK);
     }
     if (sums && pattern->elements.count == 1)
-        PF_TRY(qy_graph_record_pattern(run->graph, qy_ref_of(run->frame[elements->slot]), *sums, NULL, run->cx.err));
+        PF_TRY(qy_graph_record_pattern(run->graph, qy_ref_of(run->frame[elements->slot]), *sums, NULL, false,
+                                       run->cx.err));
     return pattern->symbol ? qy_eval(run, pattern->path, &run->frame[pattern->slot]) : SLUICE_OK;
 }
 

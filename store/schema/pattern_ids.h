@@ -7,7 +7,7 @@
  *
  * | element                                      | bits 62 to 31: the fingerprint of           | bits 30 to 0                 |
  * |----------------------------------------------|---------------------------------------------|------------------------------|
- * | a lone node; a relationship of bound nodes   | its terms                                   | 0, then random               |
+ * | a lone node; a relationship of bound nodes   | its terms                                   | 0, undirected, then random   |
  * | a **link**: a relationship with a new node   | its terms, and those of its new endpoints   | mark, links, position, ends  |
  * | a new node of a path                         | random                                      | random                       |
  *
@@ -24,6 +24,8 @@
 
 #define ST_LINKS_MAX 63u /* of a pattern; with more, they get random ids */
 #define ST_LINK_MARK UINT64_C(0x1B5A7)
+
+#define ST_ID_UNDIRECTED (UINT64_C(1) << 29) /* the pattern matches a relationship in either direction */
 
 typedef struct st_pattern_link {
     uint32_t count, position; /* the pattern's links, and this one's number among them, from 0 */
@@ -44,7 +46,7 @@ static inline uint64_t st_endpoint_term(uint64_t term, unsigned end)
 
 static inline uint64_t st_pattern_id(uint64_t sum, uint64_t random)
 {
-    return (uint64_t)(uint32_t)~sum << 31 | (random & ((UINT64_C(1) << 30) - 1));
+    return (uint64_t)(uint32_t)~sum << 31 | (random & (ST_ID_UNDIRECTED - 1));
 }
 
 static inline uint64_t st_link_id(uint64_t sum, st_pattern_link link)

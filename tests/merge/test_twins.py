@@ -23,6 +23,7 @@ SERIAL = (
     ("", ADA + "SET a.k = 'Bo'", ADA),
     ("", ADA + "SET a.k = 'Bo';" + ADA + "SET a.x = 1", ADA + "SET a.y = 1"),
     ("", ADA + "REMOVE a:P", ADA),
+    ("", *[ADA + "MERGE (a)-[:R]->(b:B) MERGE (b)-[:R]->(c:C) MERGE (c)-[:R]->(:D)<-[:R]-(b)"] * 2),
     ("", TREE, TREE.replace("[1, 2]", "[2, 3]")),
     ("", "MERGE (:P {k: 1})-[:R]->(:P {k: 2})", "UNWIND [2, 3] AS i MERGE (:P {k: 1})-[:R]->(:P {k: i})"),
     (ADA, ADA + "MERGE (a)-[:R]->(c:C {open: true}) SET c.open = false", ADA + "MERGE (a)-[:R]->(:C {open: true})"),
@@ -148,6 +149,56 @@ class Twins(ProgramTest):
         for sides in ((a, b), (b, a)):
             self.expect(self.merged(*sides), ";".join(script))
         self.done("verify", self.path("declared"))
+
+    def test_an_undirected_pattern_has_twins_in_both_directions(self) -> None:
+        nodes = ADA + "MERGE (b:Q) "
+        for start in ("", nodes):
+            base = self.fork("main", start)
+            a, b = (self.fork(base, nodes + f"MERGE ({x})-[r:R]-({y}) SET r.{x} = 1") for x, y in ("ab", "ba"))
+            ab, ba, later = self.merged(b, a), self.merged(a, b), self.fork(b, "MATCH ()-[r]->() SET r.b = 2")
+            self.expect(self.merged(ba, ab), nodes + "CREATE (a)-[:R {a: 1, b: 1}]->(b)")
+            self.expect(self.merged(later, ab), nodes + "CREATE (a)-[:R {a: 1, b: 2}]->(b)")
+            self.expect(self.merged(ab, later), nodes + "CREATE (a)<-[:R {a: 1, b: 2}]-(b)")
+        directed = self.fork(base, nodes + "MERGE (b)-[:R]->(a)")
+        self.expect(self.merged(directed, a), nodes + "CREATE (a)-[:R {a: 1}]->(b)-[:R]->(a)")
+
+    def warning(self, source: str, target: str) -> str:
+        with mock.patch("logging.Logger.warning") as warn:
+            self.graph.merge(source, into=target)
+        return warn.call_args.args[1] if warn.called else ""
+
+    def test_wide_rows_are_fused_or_reported(self) -> None:
+        rest = " SET " + ", ".join(f"n.p{i} = {i}" for i in range(45))
+        for keys, path in itertools.product(("xyz", "uvwxyz"), ("", "-[:R]->(:Q)")):
+            script = "MERGE (n:P {" + ", ".join(f"{key}: 1" for key in keys) + "})" + path + rest
+            a, b = (self.fork("main", script) for _ in range(2))
+            outcome = "too many" in self.warning(b, a), len(list(self.graph.query("MATCH (n:P) RETURN 1", branch=a)))
+            self.assertEqual(outcome, (False, 1) if keys == "xyz" else (True, 2))
+
+    def test_similar_rows_without_a_key_are_reported(self) -> None:
+        schema = {"open": True, "nodes": {"N": {"properties": {"k": "int64"}}},
+                  "edges": {"R": {"from": "N", "to": "N"}}}
+        self.graph = self.enterContext(sluice.Graph.create(self.path("declared"), schema))
+        self.graph.query("CREATE (:N {k: 1}), (:N {k: 2})")
+        for name, script in (("N", "MERGE (:N {k: 1%d})"), ("R", "MATCH (n {k: %d}) MERGE (n)-[:R]->(n)")):
+            a, same, other = (self.fork("main", script % k) for k in (1, 1, 2))
+            self.assertEqual(self.warning(other, a), "")
+            self.assertIn(f"to {name}, and all are kept: the type has no key", self.warning(same, a))
+
+    def test_a_retyped_table_holds_back_only_its_own_endpoints(self) -> None:
+        def schema(kind: str) -> dict:
+            node = {"key": "_id", "properties": {"_id": "int64", "k": "string?"}}
+            edge = {"from": "Q", "to": "Q", "properties": {"w": kind}}
+            return {"open": True, "nodes": {"P": node, "Q": node}, "edges": {"R": edge}}
+
+        self.graph = self.enterContext(sluice.Graph.create(self.path("declared"), schema("int64")))
+        self.graph.query("CREATE (q:Q)-[:R {w: 1}]->(q)")
+        retyped = self.fork("main")
+        self.done("schema", "apply", self.path("declared"), self.write("s.json", schema("string")), "--branch", retyped)
+        for label, expected in (("P", (False, 2)), ("Q", (True, 3))):
+            a, b = (self.fork(start, f"MERGE (:{label} {{k: 'x'}})") for start in ("main", retyped))
+            outcome = "changed a key" in self.warning(b, a), len(list(self.graph.query("MATCH (n) RETURN 1", branch=a)))
+            self.assertEqual(outcome, expected)
 
     def test_eight_processes_give_the_result_of_one(self) -> None:
         path = os.path.join(os.environ["SLUICE_SOURCE_DIR"], "examples", "agents.py")
