@@ -346,7 +346,10 @@ static sluice_status put_reader(st_salvage *salvage, const st_type_def *type, st
     reader->type = type;
     reader->table = type->table;
     reader->list = *list;
-    readers[snapshot->reader_count++] = reader;
+    uint32_t at = snapshot->reader_count++;
+    for (; at > 0 && readers[at - 1]->table > reader->table; at--) /* st_table_reader_get needs them sorted */
+        readers[at] = readers[at - 1];
+    readers[at] = reader;
     return SLUICE_OK;
 }
 

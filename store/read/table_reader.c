@@ -136,18 +136,33 @@ static sluice_status reader_new(st_snapshot *snapshot, uint64_t table, st_table_
     return SLUICE_OK;
 }
 
+/* A snapshot's readers ascend by table. */
+static uint32_t position_of(const st_snapshot *snapshot, uint64_t table)
+{
+    uint32_t low = 0, high = snapshot->reader_count;
+    while (low < high) {
+        const uint32_t middle = low + (high - low) / 2;
+        if (snapshot->readers[middle]->table < table)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
 sluice_status st_table_reader_get(st_snapshot *snapshot, uint64_t table, st_table_reader **ret_reader,
                                   sluice_error *err)
 {
-    for (uint32_t i = 0; i < snapshot->reader_count; i++) {
-        if (snapshot->readers[i]->table == table) {
-            *ret_reader = snapshot->readers[i];
-            return SLUICE_OK;
-        }
+    const uint32_t at = position_of(snapshot, table);
+    if (at < snapshot->reader_count && snapshot->readers[at]->table == table) {
+        *ret_reader = snapshot->readers[at];
+        return SLUICE_OK;
     }
     PF_TRY(PF_RESIZE(snapshot->readers, (size_t)snapshot->reader_count + 1, err));
     PF_TRY(reader_new(snapshot, table, ret_reader, err));
-    snapshot->readers[snapshot->reader_count++] = *ret_reader;
+    memmove(snapshot->readers + at + 1, snapshot->readers + at,
+            (snapshot->reader_count++ - at) * sizeof(st_table_reader *));
+    snapshot->readers[at] = *ret_reader;
     return SLUICE_OK;
 }
 

@@ -366,7 +366,7 @@ static sluice_status place_pages(generation_build *build, uint64_t segment, slui
         uint32_t next = old + head->pages[p].entries;
         uint64_t low = p > 0 ? head->tables[old].id : 0;
         uint64_t high = next < head->table_count ? head->tables[next].id - 1 : UINT64_MAX;
-        uint32_t end = at;
+        uint32_t end = at + head->pages[p].entries; /* entries are never removed */
         while (end < build->entries.count && build->entries.items[end].id <= high)
             end++;
         if (head->pages[p].segment == segment && !any_changed(build, low, high)) {
@@ -416,7 +416,7 @@ static void keep_built(generation_build *build, st_graph *graph)
     st_record_built(graph, generation, &build->space->listed, build->bytes);
 }
 
-static sluice_status start(generation_build *build, uint32_t deltas, sluice_error *err)
+static sluice_status start(generation_build *build, st_graph *graph, uint32_t deltas, sluice_error *err)
 {
     const st_view *head = build->head;
     st_generation *generation = &build->generation;
@@ -429,13 +429,9 @@ static sluice_status start(generation_build *build, uint32_t deltas, sluice_erro
     generation->head_time_us = head->head_time_us;
     generation->merge = head->merge;
     generation->commits = calloc((size_t)deltas + 1, sizeof(*generation->commits));
-    build->entries.items = calloc((size_t)head->table_count + 1, sizeof(*build->entries.items));
-    if (!generation->commits || !build->entries.items)
+    if (!generation->commits)
         return pf_fail_memory(err);
-    for (uint32_t i = 0; i < head->table_count; i++) {
-        PF_TRY(st_table_entry_share(&head->tables[i], &build->entries.items[i], err));
-        build->entries.count++;
-    }
+    PF_TRY(st_head_copy_entries(graph, head, &build->entries.items, &build->entries.count, err));
     return st_skips_next(head->generation, &head->digest, head->skips, head->skip_count, &generation->skips,
                          &generation->skip_count, err);
 }
@@ -493,7 +489,7 @@ sluice_status st_generation_build(st_graph *graph, const st_view *head, st_delta
         return pf_fail_memory(err);
     build.space->listed.packed = build.in_rows;
     PF_GOTO(status, done, st_graph_log(graph, head->incarnation, &log, err));
-    PF_GOTO(status, done, start(&build, count, err));
+    PF_GOTO(status, done, start(&build, graph, count, err));
     PF_GOTO(status, done, choose_block(&build, deltas, count, new_row_block, err));
     PF_GOTO(status, done, adopt_schema(&build, graph, deltas, count, err));
     for (uint32_t i = 0; i < count; i++)

@@ -2,6 +2,7 @@
  * The edits and change sets of commits: attached to their record, or staged (state.h).
  */
 #include "store/state/commit_edit.h"
+#include "platform/array.h"
 #include "platform/check.h"
 #include "platform/reason.h"
 #include "store/graph/parent_log.h"
@@ -98,7 +99,7 @@ sluice_status st_commit_edit_read(st_graph *graph, const st_record *record, cons
 #define KEPT_NEWEST  16u   /* folded or not: writes that began before them are judged by them */
 #define KEPT_BYTES   ((size_t)1 << 20)  /* of one record at most, */
 #define KEPT_TOTAL   ((size_t)10 << 20) /* and of all */
-#define TRIM_TABLES  128u               /* entries that trimming visits for each commit, on average */
+#define TRIM_TABLES  32u                /* entries that trimming visits for each commit, on average */
 /* A *wide* record edits or packs many tables. Each table needs it again, so it has a budget of its own. */
 #define WIDE_EDITS  16u
 #define WIDE_TOTAL  ((size_t)64 << 20)
@@ -114,6 +115,7 @@ void st_record_forget(st_edit_record *read)
     for (uint32_t i = 0; read->changes && i < read->generation.commit_count; i++)
         st_changes_free(&read->changes[i].changes);
     free(read->changes);
+    free(read->by_table);
     st_generation_free(&read->generation);
     st_record_free(&read->record);
     st_attachments_free(&read->attachments);
@@ -388,12 +390,61 @@ static sluice_status open_needed(st_edit_reader *reader, const st_edit_place *pl
                    (unsigned long long)place->generation);
 }
 
-sluice_status st_edit_reader_generation(st_edit_reader *reader, const st_edit_place *place, uint64_t table,
-                                        const st_generation **ret_generation, sluice_error *err)
+typedef struct st_edit_position {
+    uint64_t table;
+    uint32_t index, at;
+} edit_position;
+
+static int compare_positions(const void *left, const void *right)
+{
+    const edit_position *a = left, *b = right;
+    if (a->table != b->table)
+        return a->table < b->table ? -1 : 1;
+    return a->index != b->index ? (a->index > b->index) - (a->index < b->index) : (a->at > b->at) - (a->at < b->at);
+}
+
+static sluice_status sort_edits(st_edit_record *read, sluice_error *err)
+{
+    const st_generation *generation = &read->generation;
+    size_t count = 0;
+    for (uint32_t i = 0; i < generation->commit_count; i++)
+        count += generation->commits[i].edit_count;
+    PF_TRY(PF_RESIZE(read->by_table, count + 1, err));
+    for (uint32_t i = 0; i < generation->commit_count; i++)
+        for (uint32_t at = 0; at < generation->commits[i].edit_count; at++)
+            read->by_table[read->edit_count++] = (edit_position){generation->commits[i].edits[at].table, i, at};
+    pf_items_sort(read->by_table, count, sizeof *read->by_table, compare_positions);
+    return SLUICE_OK;
+}
+
+static bool scan_edits(const st_generation *generation, st_edit_place *place, uint64_t table)
+{
+    for (; place->index < generation->commit_count; place->index++, place->at = 0)
+        for (; place->at < generation->commits[place->index].edit_count; place->at++)
+            if (generation->commits[place->index].edits[place->at].table == table)
+                return true;
+    return false;
+}
+
+sluice_status st_edit_reader_seek(st_edit_reader *reader, st_edit_place *place, uint64_t table, bool *ret_found,
+                                  sluice_error *err)
 {
     const st_edit_record *read = NULL;
     PF_TRY(open_needed(reader, place, table, &read, err));
-    *ret_generation = &read->generation;
+    st_edit_record *wide = is_wide(read) ? find_kept(reader->graph, place->incarnation, place->generation) : NULL;
+    if (!wide) {
+        *ret_found = scan_edits(&read->generation, place, table);
+        return SLUICE_OK;
+    }
+    if (!wide->by_table)
+        PF_TRY(sort_edits(wide, err));
+    const edit_position from = {table, place->index, place->at};
+    const size_t next = pf_items_lower_bound(wide->by_table, wide->edit_count, sizeof from, &from, compare_positions);
+    *ret_found = next < wide->edit_count && wide->by_table[next].table == table;
+    if (*ret_found) {
+        place->index = wide->by_table[next].index;
+        place->at = wide->by_table[next].at;
+    }
     return SLUICE_OK;
 }
 

@@ -15,6 +15,8 @@ typedef struct st_edit_record {   /* a generation, as read and decoded */
     st_generation generation;
     st_attachments attachments;
     struct st_decoded_changes *changes; /* per commit, as far as decoded; NULL: none is */
+    struct st_edit_position *by_table;  /* its edits, sorted; NULL: not needed yet */
+    uint32_t edit_count;
 } st_edit_record;
 
 /* The generation and attachments of a record, decoded once for all the commits of a group. They belong to the handle,
@@ -30,9 +32,9 @@ typedef struct st_edit_reader {
 /* The edit of `table` at this place, with its ids. The caller frees bound->edit. CORRUPT when it is not there. */
 sluice_status st_edit_reader_read(st_edit_reader *reader, const st_edit_place *place, uint64_t table,
                                   st_bound_edit *ret_bound, sluice_error *err);
-/* The generation of this place, which the table needs. It is good until the next record is read. */
-sluice_status st_edit_reader_generation(st_edit_reader *reader, const st_edit_place *place, uint64_t table,
-                                        const st_generation **ret_generation, sluice_error *err);
+/* Advances `index` and `at` of the place to the generation's next edit of the table, which may be the one that they name. */
+sluice_status st_edit_reader_seek(st_edit_reader *reader, st_edit_place *place, uint64_t table, bool *ret_found,
+                                  sluice_error *err);
 void st_edit_reader_close(st_edit_reader *reader);
 
 /* Takes over a generation that was built for the end of a log, and copies its attachments. If it is small, it is kept

@@ -3,13 +3,17 @@
  */
 #include "store/state/head.h"
 #include "store/state/commit_edit.h"
+#include "store/state/page.h"
+#include "platform/array.h"
 #include <stdlib.h>
 
 #define HEADS 4u
+#define REUSED_FROM 64u /* tables */
 
 typedef struct kept_heads {
     st_view *heads[HEADS];
     st_view *built; /* its digest and segment are not known yet */
+    st_view *former; /* a head of many tables that was replaced */
 } kept_heads;
 
 static void release_heads(void *data)
@@ -18,6 +22,7 @@ static void release_heads(void *data)
     for (uint32_t i = 0; i < HEADS; i++)
         st_view_free(kept->heads[i]);
     st_view_free(kept->built);
+    st_view_free(kept->former);
     free(kept);
 }
 
@@ -46,9 +51,38 @@ void st_head_keep(st_graph *graph, st_view *view)
         return;
     st_view **place = &kept->heads[view->incarnation % HEADS];
     view->shares++;
-    st_view_free(*place);
+    st_view_free(kept->former);
+    kept->former = *place && (*place)->table_count >= REUSED_FROM ? *place : NULL;
+    if (!kept->former)
+        st_view_free(*place);
     *place = view;
     st_records_trim(graph, view);
+}
+
+/* Counting an owner is a cache miss. So the former head's array is reused, in which most entries are counted already. */
+sluice_status st_head_copy_entries(st_graph *graph, const st_view *head, st_table_entry **ret_entries, uint32_t *ret_count, sluice_error *err)
+{
+    kept_heads *kept = of(graph);
+    st_view *former = kept ? kept->former : NULL;
+    if (former && former->shares == 0 && former->tables && former->table_count == head->table_count) {
+        *ret_entries = former->tables;
+        former->tables = NULL;
+        former->table_count = 0;
+    } else {
+        PF_TRY(PF_NEW(*ret_entries, (size_t)head->table_count + 1, err));
+    }
+    *ret_count = head->table_count;
+    for (uint32_t i = 0; i < head->table_count; i++) {
+        st_table_entry *entry = &(*ret_entries)[i];
+        if (entry->owners && entry->owners == head->tables[i].owners) {
+            entry->live = head->tables[i].live; /* all else changes only in an entry that shares nothing */
+            continue;
+        }
+        if (entry->name)
+            st_table_entry_free(entry);
+        PF_TRY(st_table_entry_share(&head->tables[i], entry, err));
+    }
+    return SLUICE_OK;
 }
 
 const st_view *st_head_last(st_graph *graph, uint64_t incarnation)

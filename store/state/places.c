@@ -66,17 +66,10 @@ static sluice_status each_in_generation(st_edit_reader *reader, uint64_t table, 
                                         st_edit_place_fn *each, void *context, sluice_error *err)
 {
     for (;;) {
-        const st_generation *generation = NULL; /* `each` may replace it */
-        PF_TRY(st_edit_reader_generation(reader, &place, table, &generation, err));
-        for (;; place.at++) {
-            for (; place.index < generation->commit_count && place.at == generation->commits[place.index].edit_count;
-                 place.index++)
-                place.at = 0;
-            if (place.index == generation->commit_count)
-                return SLUICE_OK;
-            if (generation->commits[place.index].edits[place.at].table == table)
-                break;
-        }
+        bool found = false;
+        PF_TRY(st_edit_reader_seek(reader, &place, table, &found, err));
+        if (!found)
+            return SLUICE_OK;
         PF_TRY(each(context, &place, err));
         place.at++;
     }

@@ -28,6 +28,11 @@ def finish_load(graph: sluice.Graph, path: str, began: float) -> None:
     show("time", "s", time.perf_counter() - began)
     show("processor time", "s", time.process_time())
     show_disk("disk", path)
+    for name, pattern in (("nodes of a label", "(x:L0)"), ("relationships", "()-[x]->()")):
+        began = time.perf_counter()
+        with sluice.Graph.open(path) as fresh:
+            fresh.query(f"MATCH {pattern} RETURN count(DISTINCT x)").single()
+        show(f"open and read the {name}", "s", time.perf_counter() - began)
     began = time.perf_counter()
     graph.optimize()
     graph.gc(keep=1)
