@@ -3,18 +3,12 @@
 #include "platform/test_switch.h"
 #include "store/schema/rules.h"
 
-#define LARGE_FROM 120u /* types and rules */
+#define LARGE_FROM 256u /* types and rules */
 
 bool st_schema_is_large(const st_schema *schema)
 {
-    if (!schema->open || pf_test_switch("SLUICE_TEST_LARGE_SCHEMAS", 0))
-        return schema->open;
-    if (schema->type_count + schema->rule_count < LARGE_FROM)
-        return false;
-    bool large = schema->shared_labels.count > 0 || (schema->rule_count > 0 && schema->rules[0].listed);
-    for (uint32_t i = 0; !large && i < schema->type_count && !schema->types[i].edge; i++)
-        large = schema->types[i].shared;
-    return large;
+    return schema->open &&
+           (schema->type_count + schema->rule_count >= LARGE_FROM || pf_test_switch("SLUICE_TEST_LARGE_SCHEMAS", 0));
 }
 
 /* Each of these replaces the borrowed members of a shallow copy by its own. A member without memory becomes empty and

@@ -1,5 +1,5 @@
 /*
- * A *large* schema is an open one with hundreds of types or rules that also needs format 5. It changes often, and most of its
+ * A *large* schema is an open one with hundreds of types or rules. It changes often, and most of its
  * tables are small. So it is stored differently, under the required feature "large-schemas":
  *
  *   its file is a patch                                 store/schema/files.h

@@ -4,13 +4,12 @@
 #include "store/schema/grow.h"
 #include "store/schema/rules.h"
 
-#define NODE_TYPES          120u
-#define EDGE_TYPES          128u /* at least */
-#define EDGE_TYPES_PER_NODE 4u
-#define COLUMNS             1000u
-#define SHARED_COLUMNS      32u /* each costs space in every row; properties with a rule may have as many again */
+#define NODE_TYPES     120u
+#define OWN_TYPES      1024u /* of both kinds: all that release 0.3.0 allows, whose programs may use their names */
+#define COLUMNS        1000u
+#define SHARED_COLUMNS 32u /* each costs space in every row; properties with a rule may have as many again */
 
-_Static_assert((NODE_TYPES + 1) * (NODE_TYPES + 2 + EDGE_TYPES_PER_NODE) <= ST_SCHEMA_TYPES_MAX, "every pair fits");
+_Static_assert((NODE_TYPES + 1) * (NODE_TYPES + 2) + OWN_TYPES <= ST_SCHEMA_TYPES_MAX, "every pair fits");
 
 static uint32_t budget(uint32_t usual)
 {
@@ -132,12 +131,12 @@ sluice_status st_schema_place_edge(st_schema *schema, const char *label, uint64_
                                    uint64_t *ret_table, sluice_error *err)
 {
     const st_type_def *type = choose_edge_type(schema, label, from, to);
-    const uint32_t nodes = count_node_types(schema), scaled = nodes * EDGE_TYPES_PER_NODE;
+    const uint32_t nodes = count_node_types(schema);
     if (!st_label_is_valid(label, strlen(label)))
         return pf_fail(err, SLUICE_INVALID_NAME, "a label has 1 to 255 bytes and no control characters");
     if (type)
         *ret_table = type->table;
-    else if (schema->type_count - nodes < budget(scaled > EDGE_TYPES ? scaled : EDGE_TYPES) &&
+    else if (schema->type_count - nodes < budget(nodes < OWN_TYPES ? OWN_TYPES - nodes : 0) &&
              !st_schema_find_table(schema, from)->shared && !st_schema_find_table(schema, to)->shared)
         return st_schema_add_edge_type(schema, label, from, to, ret_table, err);
     else
