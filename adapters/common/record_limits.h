@@ -4,6 +4,7 @@
 #ifndef ADAPTERS_COMMON_RECORD_LIMITS_H
 #define ADAPTERS_COMMON_RECORD_LIMITS_H
 
+#include "store/schema/large.h"
 #include "store/state/state.h"
 #include <stdlib.h>
 #include <string.h>
@@ -19,6 +20,12 @@ static inline bool ad_may_attach(uint64_t added_rows, uint64_t deleted_rows)
         return false;
 #endif
     return added_rows <= 2048 && deleted_rows <= ST_LISTED_ROWS_MAX;
+}
+
+/* What attached rows add to `all` below. Files would cost each small table of a large schema more than its rows. */
+static inline uint64_t ad_record_cost(const st_schema *schema, uint64_t bytes)
+{
+    return bytes <= ST_ATTACHED_EDIT_MAX / 4 && st_schema_is_large(schema) ? bytes / 64 : bytes;
 }
 
 /* By the bytes of attached rows: of one edit, which needs as many for itself, and of all edits. */

@@ -146,7 +146,7 @@ static sluice_status attach(copier *copy, uint32_t rows, st_edit_add *add, sluic
                                &add->fragment, err));
     for (uint32_t i = 0; i < written->add_count; i++)
         own += written->adds[i].fragment.bytes;
-    job->attached_bytes += add->fragment.bytes;
+    job->attached_bytes += ad_record_cost(mrg_schema(job), add->fragment.bytes);
     if (!ad_fits_record(own, job->attached_bytes)) {
         st_fragment_drop_content(&add->fragment);
         *add = (st_edit_add){0};

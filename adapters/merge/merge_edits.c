@@ -43,7 +43,10 @@ static sluice_status stage_adds(mrg_job *job, const mrg_table *table, st_edit *e
                                  .dead = all->dead + own,
                                  .dead_count = all->dead_count + own};
     (void)snprintf(keys, sizeof keys, "tables/%" PRIu64 "/keys", table->type->table);
-    if (table->written.add_count > 0)
+    bool has_runs = false; /* otherwise the table may have no directories yet */
+    for (uint32_t i = 0; i < table->written.add_count; i++)
+        has_runs |= table->written.adds[i].run_count > 0;
+    if (has_runs)
         PF_TRY(pf_sync_dir(st_graph_volume(job->graph), keys, err));
     ad_commit_stem(job->write, stem);
     PF_TRY(st_edit_adopt(job->graph, table->type->table, &added, stem, edit, err));

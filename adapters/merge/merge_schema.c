@@ -14,6 +14,7 @@
 #include "platform/reason.h"
 #include "store/graph/transaction.h"
 #include "store/read/key_text.h"
+#include "store/schema/large.h"
 #include "store/schema/merge.h"
 #include "store/schema/parse.h"
 #include <stdio.h>
@@ -287,7 +288,8 @@ sluice_status mrg_take_growth(mrg_job *job, sluice_error *err)
 {
     st_schema *grown = job->grown;
     for (uint32_t i = mrg_schema(job)->type_count; i < grown->type_count; i++) /* edge types, which come last */
-        PF_TRY(st_table_make_folders(st_graph_volume(job->graph), grown->types[i].table, err));
+        if (!st_schema_is_large(grown))
+            PF_TRY(st_table_make_folders(st_graph_volume(job->graph), grown->types[i].table, err));
     job->grown = NULL;
     mrg_drop_schema(job);
     job->schema = grown;

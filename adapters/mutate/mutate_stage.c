@@ -13,16 +13,12 @@
 #include "platform/join.h"
 #include "store/fragment/fragment_format.h"
 #include "store/fragment/row_block.h"
-#include "store/schema/large.h"
 #include "store/state/workspace.h"
 #include "worker/sink/sink.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#define SMALL_EDIT     16384u /* bytes of rows */
-#define SMALL_DISCOUNT 64u
 
 typedef struct table_edit {
     mut_job *job;
@@ -209,8 +205,7 @@ static sluice_status attach_all(table_edit *table, uint64_t *bytes, bool *ret_fi
     uint64_t own = 0;
     for (uint32_t i = 0; i < table->edit.add_count; i++)
         own += table->edit.adds[i].fragment.bytes;
-    /* Files would cost each small table of a large schema more than its rows. */
-    *bytes += own <= SMALL_EDIT && st_schema_is_large(table->job->schema) ? own / SMALL_DISCOUNT : own;
+    *bytes += ad_record_cost(table->job->schema, own);
     *ret_fits = ad_fits_record(own, *bytes);
     return SLUICE_OK;
 }

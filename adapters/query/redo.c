@@ -357,7 +357,8 @@ static sluice_status keep_edit(const redo *state, const st_edit *lost, st_edit *
     PF_ASSERT(kept >= delta->commit.updated - updated); /* an update deletes the old row */
     delta->commit.deleted += kept - (delta->commit.updated - updated);
     (void)snprintf(directory, sizeof directory, "tables/%" PRIu64 "/deletions", lost->table);
-    PF_TRY(pf_sync_dir(st_graph_volume(write->graph), directory, err));
+    if (lost->add_count > 0) /* otherwise the table may have no directories */
+        PF_TRY(pf_sync_dir(st_graph_volume(write->graph), directory, err));
     PF_TRY(ad_gate_table(write, lost->table, false, err));
     return st_row_set_count(gone) > 0 ? ad_commit_edit(write, edit, gone, err) : SLUICE_OK;
 }

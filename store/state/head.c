@@ -2,17 +2,17 @@
  * Kept heads (store/state/head.h): one for each of a few branches.
  */
 #include "store/state/head.h"
+#include "platform/array.h"
 #include "store/state/commit_edit.h"
 #include "store/state/page.h"
-#include "platform/array.h"
 #include <stdlib.h>
 
-#define HEADS 4u
+#define HEADS       4u
 #define REUSED_FROM 64u /* tables */
 
 typedef struct kept_heads {
     st_view *heads[HEADS];
-    st_view *built; /* its digest and segment are not known yet */
+    st_view *built;  /* its digest and segment are not known yet */
     st_view *former; /* a head of many tables that was replaced */
 } kept_heads;
 
@@ -60,7 +60,8 @@ void st_head_keep(st_graph *graph, st_view *view)
 }
 
 /* Counting an owner is a cache miss. So the former head's array is reused, in which most entries are counted already. */
-sluice_status st_head_copy_entries(st_graph *graph, const st_view *head, st_table_entry **ret_entries, uint32_t *ret_count, sluice_error *err)
+sluice_status st_head_copy_entries(st_graph *graph, const st_view *head, st_table_entry **ret_entries,
+                                   uint32_t *ret_count, sluice_error *err)
 {
     kept_heads *kept = of(graph);
     st_view *former = kept ? kept->former : NULL;

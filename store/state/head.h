@@ -19,6 +19,7 @@ void st_head_built(st_graph *graph, st_view *view);
 /* The state of the branch that was kept last, the newest or not; NULL: none. Good until another is kept. */
 const st_view *st_head_last(st_graph *graph, uint64_t incarnation);
 /* Gives the entries of `head` to the next generation, as copies that share their insides. The caller frees them, also on failure. */
-sluice_status st_head_copy_entries(st_graph *graph, const st_view *head, st_table_entry **ret_entries, uint32_t *ret_count, sluice_error *err);
+sluice_status st_head_copy_entries(st_graph *graph, const st_view *head, st_table_entry **ret_entries,
+                                   uint32_t *ret_count, sluice_error *err);
 
 #endif

@@ -51,7 +51,7 @@ def run_facts(path: str, count: int, per_commit: int, labels: int, types: int, s
 
     began = time.perf_counter()
     with sluice.Graph.create(path, SHARED if shared else None) as graph:
-        for label in range(labels):
+        for label in range(min(labels, count // 10)):
             graph.query(f"CREATE CONSTRAINT FOR (n:L{label}) REQUIRE n.name IS UNIQUE")
         for _ in range(count // per_commit):
             if per_commit == 1:
@@ -65,7 +65,7 @@ def run_facts(path: str, count: int, per_commit: int, labels: int, types: int, s
 
 
 def run_model(path: str, labels: int, writes: int) -> None:
-    """Four indexes for each label, and a node for each of three times as many combinations. Each statement is a commit."""
+    """Four indexes and three combinations for each label, with a node each. Each statement is a commit."""
     create = "CREATE (:%s {p0: $text, p1: $text, p2: $text, p3: $text})"
     began = time.perf_counter()
     with sluice.Graph.create(path) as graph:

@@ -79,6 +79,18 @@ class Large(ProgramTest):  # type: ignore[misc]
         self.assertEqual(self.value("MATCH (n) RETURN sum(n.v)"), sum(history[100].values()))
         self.clean()
 
+    def test_a_merge_makes_directories_only_if_it_stages(self) -> None:
+        graph = self.create()
+        graph.create_branch("side")
+        graph.query("CREATE (:Main)")
+        graph.query("CREATE " + ", ".join(f"(:L{i})" for i in range(200)), branch="side")
+        graph.merge("side")
+        self.assertEqual(self.files("tables/*"), [])
+        graph.query("CREATE (:Main), (:L2)", branch="side")
+        graph.query("UNWIND range(1, 2049) AS x CREATE (:L4)", branch="side")
+        graph.merge("side")
+        self.assertEqual(self.value("MATCH (n) RETURN count(n)"), 203 + 2049)
+
     def test_a_table_outgrows_its_pack_and_a_purge_erases_it(self) -> None:
         graph = self.create()
         graph.query("CREATE (:A {text: 'a secret'}), (:A {text: 'public'})")
