@@ -249,7 +249,8 @@ class OpenModel(unittest.TestCase):
         self.check_scripts(100)
 
     def test_some_labels_share_a_type(self):
-        self.check_scripts(2)
+        with mock.patch.dict(os.environ, SLUICE_TEST_LARGE_SCHEMAS="1"):
+            self.check_scripts(2)
 
     def test_all_labels_share_a_type(self):
         self.check_scripts(0)
