@@ -3,6 +3,7 @@
  * differs between kinds of write is in the adapter, and between destinations in the target (coord/stages/run.h).
  */
 #include "coord/write.h"
+#include "coord/advance.h"
 #include "coord/base/epoch.h"
 #include "coord/base/events.h"
 #include "coord/queue/combine.h"
@@ -125,6 +126,7 @@ static sluice_status restart(co_run *run, sluice_error *err)
 static sluice_status run_passes(co_run *run, sluice_error *err)
 {
     PF_TRY(co_run_call(run, run->target.begin, err));
+    PF_TRY(co_reservation_inherit(run, err));
     PF_TRY(co_epochs_void(run->write.graph, run->write.executor, co_run_deadline(run), err));
     for (;;) {
         sluice_status status = run_pass(run, err);
@@ -212,6 +214,46 @@ sluice_status co_admission_take(st_graph *graph, const co_request *request, wk_e
 done:
     co_run_close(&run);
     return status;
+}
+
+struct co_advance {
+    co_run run;
+    wk_executor executor;
+    lk_lockfile *admission;
+};
+
+sluice_status co_advance_take(st_graph *graph, const co_request *request, wk_executor *executor, const co_loss *loss,
+                              co_advance **ret_advance, sluice_error *err)
+{
+    PF_ASSERT(!request->creates);
+    PF_TRY(PF_NEW(*ret_advance, 1, err));
+    co_advance *advance = *ret_advance;
+    co_run *run = &advance->run;
+    init_run(run, graph, request);
+    advance->executor = *executor;
+    run->write.executor = &advance->executor;
+    if (st_graph_mode(graph) != ST_MODE_OPTIMISTIC)
+        return co_admission_take(graph, request, executor, &advance->admission, err);
+    PF_TRY(co_run_call(run, run->target.begin, err));
+    PF_TRY(co_stage_open(run, err));
+    return co_reservation_take_ahead(run, loss, err);
+}
+
+void co_advance_join(const co_advance *advance, co_request *request)
+{
+    request->operation = advance->run.request.operation;
+    request->admitted = advance->admission != NULL;
+    request->reserved = advance->run.reservation.held ? &advance->run.reservation : NULL;
+}
+
+void co_advance_close(co_advance *advance)
+{
+    if (!advance)
+        return;
+    lk_lockfile_close(advance->admission);
+    co_reservation_end(&advance->run);
+    co_run_close(&advance->run);
+    free(advance);
 }
 
 void co_write_not_begun(st_graph *graph, const co_request *request, sluice_error *err)

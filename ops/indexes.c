@@ -87,10 +87,10 @@ void op_follow_commit(op_call *call)
     follow(call, NULL);
 }
 
-void op_follow_statements(op_call *call, st_written before, int64_t timeout_ms)
+void op_follow_statements(op_call *call, st_fragment_totals before, int64_t timeout_ms)
 {
     const co_receipt *receipt = &call->receipt;
-    const st_written now = st_fragments_written();
+    const st_fragment_totals now = st_fragments_written();
     const st_fragment_info own = {.rows = now.rows - before.rows, .bytes = now.bytes - before.bytes};
     const uint64_t rows = receipt->inserted + receipt->updated;
     if (receipt->committed && pf_allowance_quota() == 0 &&

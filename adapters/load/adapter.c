@@ -39,7 +39,7 @@ static sluice_status stage_payload(void *context, co_write *write, sluice_error 
     PF_TRY(co_write_set_request(write, &job->request, &done, err));
     if (done)
         return SLUICE_OK;
-    PF_TRY(load_basis_check(job->spec->options->basis, st_snapshot_view(write->base), err));
+    PF_TRY(load_basis_check(job->spec->options->basis, write, err));
     PF_TRY(load_payload_begin(job, st_snapshot_view(write->base), err));
     PF_TRY(load_rows_run(job, err));
     write->attempt->litter |= job->names.set_count > 0; /* names are staged and not kept */
@@ -114,7 +114,7 @@ static sluice_status make_plan(void *context, co_write *write, sluice_error *err
     bool redone = false;
 
     job->older = write->delta.schema_identity;
-    PF_TRY(load_basis_check(job->spec->options->basis, st_snapshot_view(stored), err));
+    PF_TRY(load_basis_check(job->spec->options->basis, write, err));
     if (job->spec->options->evolved)
         PF_TRY(load_rewrite_run(job, write, err));
     PF_TRY(load_basis_read(job->spec->options->basis, write, err));

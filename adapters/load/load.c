@@ -185,6 +185,8 @@ void load_spec_init(const co_load_options *options, load_spec *ret_spec)
     request.dry_run = options->dry_run;
     request.once = mode->once;
     request.incremental = mode->redo != NULL;
+    if (options->basis && options->basis->advance)
+        co_advance_join(options->basis->advance, &request);
     *ret_spec = (load_spec){.options = options,
                             .mode = mode,
                             .mode_name = options->detach && options->mode == CO_LOAD_DELETE ? "detach"

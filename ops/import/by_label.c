@@ -1,10 +1,7 @@
 /* See by_label.h. */
 #include "ops/import/by_label.h"
 #include "ops/write/inputs.h"
-#include "platform/process/watch.h"
 #include "store/schema/grow.h"
-
-#define PASSES_MAX 32u /* each but the first follows a conflict */
 
 /* ---- which loads need the pass ---- */
 
@@ -129,7 +126,7 @@ sluice_status lab_each_row(imp_job *job, st_snapshot *snapshot, uint64_t table, 
 
     PF_TRY(st_table_reader_get(snapshot, table, &reader, err));
     for (uint32_t i = 0; i < reader->list.count; i++) {
-        PF_TRY(op_check_cancelled(job->call, err));
+        PF_TRY(imp_check_in(job, err));
         for (uint64_t row = 0; row < reader->list.fragments[i].fragment.rows; row++)
             if (!reader->list.dead[i] || !st_row_set_contains(reader->list.dead[i], row))
                 PF_TRY(each(context, (st_element){reader, ST_PLACE(i, row)}, err));
@@ -160,13 +157,19 @@ sluice_status lab_cover(imp_job *job, st_snapshot *snapshot, uint64_t table, st_
 {
     co_load_options *options = &job->options;
     cover c = {.sources = sources, .count = count};
-    load_basis_table *entry;
+    const st_view *view = st_snapshot_view(snapshot);
+    load_basis_table *entry = NULL;
 
-    PF_TRY(load_basis_add(&job->basis, st_snapshot_view(snapshot), table, &entry, err));
-    if (entry->covered || !imp_replaces_types(job))
+    PF_TRY(PF_ARRAY_PUSH(&job->basis.written, err, table));
+    if (options->mode == CO_LOAD_INSERT)
+        return SLUICE_OK;
+    PF_TRY(load_basis_match(&job->basis, view, st_schema_find_table(view->schema, table), NULL, 0, err));
+    if (load_basis_covered(&job->basis, table) || !lab_replaces(job))
         return SLUICE_OK;
     PF_TRY(st_row_set_new(&c.places, err));
-    const sluice_status status = lab_each_row(job, snapshot, table, cover_row, &c, err);
+    sluice_status status = lab_each_row(job, snapshot, table, cover_row, &c, err);
+    if (status == SLUICE_OK && c.partial)
+        status = load_basis_add(&job->basis, view, table, &entry, err);
     if (status != SLUICE_OK || !c.partial) {
         st_row_set_free(c.places);
         return status;
@@ -292,6 +295,32 @@ static sluice_status take_row(void *context, imp_table *table, sluice_error *err
     return lab_put_reject(pass, &pass->fault, err);
 }
 
+static sluice_status read_identities(lab_pass *pass, const st_type_def *type, sluice_error *err)
+{
+    const st_view *view = st_snapshot_view(pass->snapshot);
+
+    for (size_t i = 0; i < pass->input->rules.count; i++) {
+        const st_rule *rule = pass->input->rules.items[i];
+        PF_TRY(load_basis_match(&pass->job->basis, view, type, rule->properties, rule->count, err));
+    }
+    return load_basis_match(&pass->job->basis, view, type, NULL, 0, err);
+}
+
+/* An upsert that names a type also finds the other nodes of its label. */
+static sluice_status note_matched(lab_pass *pass, sluice_error *err)
+{
+    const lab_input *input = pass->input;
+
+    for (const st_type_def *type = pass->base->types; type < pass->base->types + pass->base->type_count; type++) {
+        bool searched = st_source_part(input->source, type->table) != NULL;
+        for (size_t i = 0; input->source->type && pass->mode == CO_LOAD_UPSERT && i < input->rules.count; i++)
+            searched |= st_rule_reaches(input->rules.items[i], type);
+        if (searched)
+            PF_TRY(read_identities(pass, type, err));
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status take_input(lab_pass *pass, lab_input *input, sluice_error *err)
 {
     imp_job *job = pass->job;
@@ -301,13 +330,11 @@ static sluice_status take_input(lab_pass *pass, lab_input *input, sluice_error *
     pass->input = input;
     PF_TRY(lab_prepare_matching(pass, err));
     PF_TRY(imp_scan_run(&(imp_scan){job, input->table, IMP_ALL_ROWS, take_row, pass, job->options.skip_bad_rows}, err));
-    for (uint32_t i = 0; i < source->part_count; i++) {
-        const uint64_t table = source->parts[i].type->table;
-        if (pass->mode != CO_LOAD_INSERT)
-            PF_TRY(load_basis_add(&job->basis, st_snapshot_view(pass->snapshot), table, &(load_basis_table *){0}, err));
-        if (imp_replaces_types(job) || !input->routes || !input->routes->table)
-            PF_TRY(lab_route_get(pass, table, &(lab_route *){0}, err));
-    }
+    if (pass->mode != CO_LOAD_INSERT)
+        PF_TRY(note_matched(pass, err));
+    for (uint32_t i = 0; i < source->part_count; i++)
+        if (lab_replaces(job) || !input->routes || !input->routes->table)
+            PF_TRY(lab_route_get(pass, source->parts[i].type->table, &(lab_route *){0}, err));
     if (input->routes && !input->routes->table)
         return imp_fail(input->table, 0, SLUICE_INPUT_SYNTAX, "without --on-error skip, the first one is reported", err,
                         "all rows are bad");
@@ -322,8 +349,6 @@ static sluice_status translate(lab_pass *pass, sluice_error *err)
     const pf_id random = pf_id_new();
 
     pass->next_id = pf_xxh64_of(&random, sizeof random) >> 2;
-    PF_TRY(imp_snapshot(job, &pass->snapshot, err));
-    job->basis = load_basis_of(st_snapshot_view(pass->snapshot));
     pass->base = st_snapshot_view(pass->snapshot)->schema;
     PF_TRY(st_schema_copy(pass->base, &pass->schema, err));
     IMP_NEW(job, pass->inputs, job->table_count);
@@ -361,12 +386,11 @@ static sluice_status set_options(lab_pass *pass, sluice_error *err)
     for (pass->input = pass->inputs; pass->input < pass->inputs + job->table_count; pass->input++)
         IMP_EACH (const lab_route, route, pass->input->routes) {
             PF_TRY(lab_route_input(pass, route, inputs++, err));
-            if (pass->mode != CO_LOAD_INSERT && st_schema_find_table(pass->base, route->table))
+            if (st_schema_find_table(pass->base, route->table))
                 PF_TRY(lab_cover(job, pass->snapshot, route->table, sources, job->table_count, err));
         }
     PF_TRY(st_schema_identity(pass->schema, &identity, err));
-    job->basis.grown = !pf_sha256_equal(&identity, &job->basis.schema);
-    options->basis = &job->basis;
+    job->basis.grown = !pf_sha256_equal(&identity, &job->basis.reads.schema_identity);
     options->evolved = job->basis.grown ? pass->schema : NULL;
     options->evolved_from = pass->base;
     return job->arena.failed ? pf_fail_memory(err) : imp_digest_inputs(job, err);
@@ -427,9 +451,7 @@ static void close_pass(lab_pass *pass)
         pf_buffer_free(buffers[i]);
     free(pass->found.items);
     imp_keys_clear(pass->job);
-    load_basis_free(&pass->job->basis);
     st_schema_free(pass->schema);
-    st_snapshot_close(pass->snapshot);
 }
 
 static sluice_status run_pass(lab_pass *pass, co_load_result *result, sluice_error *err)
@@ -447,21 +469,20 @@ static sluice_status run_pass(lab_pass *pass, co_load_result *result, sluice_err
     return count_by_name(pass, result, err);
 }
 
+static sluice_status match_and_load(imp_job *job, st_snapshot *snapshot, void *context, co_load_result *result,
+                                    sluice_error *err)
+{
+    bool *needed = context;
+    lab_pass pass = {job, snapshot, .mode = job->options.mode, .set = ++job->sets, .needed = *needed};
+
+    const sluice_status status = run_pass(&pass, result, err);
+    *needed = pass.needed;
+    close_pass(&pass);
+    return status;
+}
+
 sluice_status lab_load(imp_job *job, co_load_result *result, bool *ret_needed, sluice_error *err)
 {
-    const co_load_options options = job->options;
-
-    for (unsigned passes = 1;; passes++) {
-        lab_pass pass = {job, .mode = options.mode, .set = ++job->sets, .needed = passes > 1};
-        const sluice_status status = run_pass(&pass, result, err);
-        *ret_needed = pass.needed;
-        close_pass(&pass);
-        job->options = options;
-        if (status != SLUICE_READ_SET_CHANGED || passes == PASSES_MAX || options.mode == CO_LOAD_OVERWRITE ||
-            !pf_id_is_nil(&options.if_head))
-            return status;
-        if (job->call->owns_process)
-            pf_release_interrupts();
-        pf_error_clear(err);
-    }
+    *ret_needed = false;
+    return lab_run_passes(job, match_and_load, ret_needed, result, err);
 }

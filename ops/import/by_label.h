@@ -6,6 +6,7 @@
  *   by_label.c       which loads need the pass; its inputs, and the load that follows
  *   label_values.c   what an input's columns mean, and how a value is read, whichever type will hold it
  *   label_match.c    the element that a row or an endpoint names
+ *   label_passes.c   another pass after a conflict
  *   label_routes.c   the extracted rows; a *route* has those of one input for one type
  *
  * Nodes come before edges, so an edge can name a node of the same load. The pass writes only temporary files, and the load
@@ -35,6 +36,17 @@ sluice_status lab_is_provisional(st_snapshot *snapshot, uint64_t table, const ch
 /* Limits a sync or an overwrite of the table to the rows of these sources, in job->basis and job->options. */
 sluice_status lab_cover(imp_job *job, st_snapshot *snapshot, uint64_t table, st_source *const *sources, uint32_t count,
                         sluice_error *err);
+
+/* Prepares job->options and job->basis from the snapshot, and loads. The options are restored afterwards. */
+typedef sluice_status lab_pass_fn(imp_job *job, st_snapshot *snapshot, void *context, co_load_result *result,
+                                  sluice_error *err);
+sluice_status lab_run_passes(imp_job *job, lab_pass_fn *pass, void *context, co_load_result *result, sluice_error *err);
+
+/* Does the load delete stored rows that its inputs lack? A sync with --where does too. */
+static inline bool lab_replaces(const imp_job *job)
+{
+    return job->options.mode == CO_LOAD_OVERWRITE || job->options.mode == CO_LOAD_SYNC;
+}
 
 /* ---- within the pass ---- */
 

@@ -6,6 +6,7 @@
 #include "ops/import/questions.h"
 
 #define PROBED_ROWS  64u
+#define COUNTED_ROWS 2048u /* the types are counted after so many, and after each doubling */
 #define PROBED_BYTES 16384u
 
 typedef struct candidate {
@@ -34,7 +35,8 @@ static bool has_space(const imp_inference *in, const imp_type *node, const char 
         if (column != IMP_NONE && imp_equals(imp_heading_of(group->source->table, column).space, space))
             return true;
     }
-    return strcmp(node->name, space) == 0;
+    return strcmp(node->name, space) == 0 ||
+           (space[0] && strcmp(node->name, imp_shared_type(in->job, (wk_name){space, strlen(space)})) == 0);
 }
 
 typedef enum clue { BY_SPACE, BY_COLUMN, BY_NAME, BY_NAMED_KEY } clue;
@@ -252,6 +254,7 @@ typedef struct probe_batch {
     uint32_t count;
     pf_buffer keys;  /* imp_key, for each candidate of each endpoint with a value */
     pf_buffer texts; /* of those endpoints, for messages */
+    bool enough;     /* to know that the types are too many */
 } probe_batch;
 
 /* Consumes the row's keys and texts. */
@@ -295,10 +298,28 @@ static sluice_status finish_batch(imp_job *job, probe_batch *batch, sluice_error
     return SLUICE_OK;
 }
 
+/* While each endpoint is a key of exactly one type, every pair that was found becomes a type. */
+static bool has_final_pairs(const imp_inference *in)
+{
+    IMP_EACH (const imp_group, group, in->groups)
+        for (int end = 0; group->endpoints && end < 2; end++)
+            if (group->endpoints[end].shared || group->endpoints[end].missing.shown)
+                return false;
+    return true;
+}
+
 static sluice_status probe_row(imp_inference *in, imp_group *group, sluice_error *err)
 {
-    const imp_table *table = group->source->table;
+    imp_table *table = group->source->table;
     probe_batch *batch = group->work;
+
+    in->probed++;
+    if (!batch->enough && in->probed >= COUNTED_ROWS && (in->probed & (in->probed - 1)) == 0 && has_final_pairs(in))
+        PF_TRY(imp_count_types(in, &batch->enough, err));
+    if (batch->enough) {
+        table->stop = true;
+        return SLUICE_OK;
+    }
     struct probed_row *row = &batch->rows[batch->count++];
 
     *row = (struct probed_row){.group = group, .line = table->line};
@@ -327,7 +348,7 @@ static sluice_status probe_groups(imp_inference *in, probe_batch *batch, sluice_
         status = finish_batch(in->job, batch, err);
     pf_buffer_free(&batch->keys);
     pf_buffer_free(&batch->texts);
-    return status;
+    return status == SLUICE_OK && batch->enough ? imp_find_sharing(in, err) : status;
 }
 
 static bool has_candidates(const imp_group *group)
@@ -498,6 +519,8 @@ sluice_status imp_find_endpoints(imp_inference *in, sluice_error *err)
                 PF_TRY(imp_read_graph_keys(in, group->endpoints[end].candidates[i].node, err));
     }
     PF_TRY(probe_groups(in, batch, err));
+    if (in->again)
+        return SLUICE_OK;
     IMP_EACH (imp_group, group, in->groups)
         group->probed = group->work != NULL;
     IMP_EACH (imp_group, group, in->groups)

@@ -144,6 +144,7 @@ struct imp_job {
     load_spec spec;
     load_basis basis;
     st_labels shared_labels; /* of the edges that go to shared types */
+    st_labels shared_nodes;  /* the first labels of the nodes that do */
     st_graph *graph;         /* for reading */
     pf_scratch *scratch;
     imp_stream *streams;
@@ -164,7 +165,9 @@ sluice_status imp_open_tables(imp_job *job, sluice_error *err);
 /* Only sets job->options.inputs. `expand`: directories and globs; `untyped`: as for op_read_inputs. */
 sluice_status imp_list_inputs(imp_job *job, bool expand, bool untyped, sluice_error *err);
 void imp_close(imp_job *job);
-bool imp_is_label_name(const char *name);                         /* :A or [:R], which no type can be called */
+sluice_status imp_check_in(const imp_job *job,
+                           sluice_error *err); /* during long work: CANCELLED, or renews a reservation */
+bool imp_is_label_name(const char *name);      /* :A or [:R], which no type can be called */
 const op_value *imp_option(const imp_job *job, const char *name); /* not given, if the operation has no such field */
 bool imp_replaces_types(
     const imp_job *job); /* the rows of the imported types are only those of the inputs afterwards */
@@ -289,6 +292,8 @@ void imp_plan_put_options(st_json *json, const imp_table *table);
 sluice_status imp_plan_bind(imp_job *job, sluice_error *err);
 sluice_status imp_plan_indent(const imp_job *job, pf_buffer *text, sluice_error *err);
 sluice_status imp_split(imp_job *job, sluice_error *err);
+/* Loads its result. A sync or overwrite spares the other labels of shared types. */
+sluice_status imp_load_split(imp_job *job, co_load_result *result, sluice_error *err);
 /* Appends a CSV field and a comma. */
 sluice_status imp_put_field(pf_buffer *out, const char *text, size_t length, bool quoted, sluice_error *err);
 /* Runs the loader's row checks over the result of imp_split, without a graph. */

@@ -438,7 +438,7 @@ static sluice_status check_options(imp_inference *in, sluice_error *err)
 sluice_status imp_infer(imp_job *job, bool sample, sluice_error *err)
 {
     imp_inference *in;
-    bool exported = false, again = false;
+    bool exported = false;
     st_json json;
 
     PF_TRY(imp_export_plan(job, &exported, err));
@@ -456,8 +456,8 @@ sluice_status imp_infer(imp_job *job, bool sample, sluice_error *err)
     PF_TRY(check_options(in, err));
     PF_TRY(imp_find_links(in, err));
     PF_TRY(imp_find_endpoints(in, err));
-    PF_TRY(imp_find_sharing(in, &again, err));
-    if (again)
+    PF_TRY(imp_find_sharing(in, err));
+    if (in->again)
         return imp_infer(job, false, err);
     IMP_EACH (imp_group, group, in->groups)
         IMP_EACH (imp_pair, pair, group->pairs)

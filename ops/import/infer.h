@@ -7,7 +7,7 @@
  *   nodes.c      keys; tables that turn out to be edges
  *   labels.c     the labels of node types and of their rows
  *   endpoints.c  the node types that edges join
- *   sharing.c    edges of too many labels
+ *   sharing.c    shared types, for too many labels
  *   edge_keys.c  the keys of edges
  *   evolve.c     what the types of the graph must allow
  *   infer.c      the plan's text, and the report
@@ -63,6 +63,7 @@ typedef struct imp_type {
     bool keyed;     /* edges: by their endpoints and `key`; set once the endpoints are known */
     bool referenced, keeps_label, label_lists;
     bool shared;         /* edges of many labels */
+    bool shares_nodes;   /* of many labels */
     bool has_row_labels; /* its mappings fill _labels */
     uint64_t rows;
     imp_property *properties, *key[ST_KEY_MEMBERS_MAX]; /* the key may be _row_id, which is not stored */
@@ -139,6 +140,8 @@ typedef struct imp_inference {
     imp_type *types;
     uint32_t type_count;
     uint64_t fields;
+    uint64_t probed; /* rows whose endpoints were compared with keys */
+    bool again;      /* types are now shared, so inference must start again */
 } imp_inference;
 
 /* names.c. `words` are separated by spaces and match in any case. */
@@ -222,8 +225,12 @@ sluice_status imp_put_row_labels(const st_type_def *type, const wk_cell *cell, p
 wk_name imp_first_label(const wk_cell *cell);
 
 /* sharing.c */
-sluice_status imp_find_sharing(imp_inference *in, bool *ret_again, sluice_error *err); /* inference must start again */
-sluice_status imp_cover_shared(imp_job *job, sluice_error *err); /* a sync or overwrite spares the other labels */
+/* Would the pairs so far make imp_find_sharing set in->again? */
+sluice_status imp_count_types(imp_inference *in, bool *ret_too_many, sluice_error *err);
+sluice_status imp_find_sharing(imp_inference *in, sluice_error *err); /* may set in->again */
+const char *imp_shared_type(imp_job *job, wk_name space);             /* the name of the type for an id space */
+/* Replaces *name if the group's nodes go to a shared type. */
+sluice_status imp_place_nodes(imp_job *job, const imp_group *group, const char **name, sluice_error *err);
 
 /* edge_keys.c */
 bool imp_mode_needs_key(const imp_job *job);

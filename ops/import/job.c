@@ -5,6 +5,7 @@
 #include "platform/check.h"
 #include "platform/files/path.h"
 #include "platform/files/user_tree.h"
+#include "store/bucket/heartbeat.h"
 #include "store/schema/labels.h"
 #include <stdio.h>
 
@@ -46,6 +47,13 @@ bool imp_replaces_types(const imp_job *job)
 sluice_status imp_need_all_rows(const imp_job *job, sluice_error *err)
 {
     return job->sampled ? pf_fail(err, SLUICE_INPUT_SYNTAX, "a sample of the rows is not enough") : SLUICE_OK;
+}
+
+sluice_status imp_check_in(const imp_job *job, sluice_error *err)
+{
+    if (job->call->graph)
+        st_bucket_heartbeat(st_graph_volume(job->call->graph));
+    return op_check_cancelled(job->call, err);
 }
 
 /* ---- streams ---- */
@@ -99,7 +107,7 @@ sluice_status imp_streams_flush(imp_job *job, sluice_error *err)
         PF_TRY(pf_buffer_append(&stream->extents, &added, sizeof added, err));
     }
     job->pending = 0;
-    return op_check_cancelled(job->call, err);
+    return imp_check_in(job, err);
 }
 
 sluice_status imp_stream_put(imp_stream *stream, const void *bytes, size_t length, sluice_error *err)
@@ -221,6 +229,7 @@ void imp_close(imp_job *job)
     st_schema_free(job->exported);
     st_schema_free(job->base);
     st_labels_free(&job->shared_labels);
+    st_labels_free(&job->shared_nodes);
     load_basis_free(&job->basis);
     if (job->graph && job->graph != job->call->graph)
         st_graph_close(job->graph);

@@ -669,7 +669,7 @@ static sluice_status match_edge(lab_pass *pass, sluice_error *err)
     if (pass->mode == CO_LOAD_UPSERT && stored > 1)
         return LAB_REFUSE(pass, SLUICE_KEY_CONFLICT, "add the column _id, or a property with a unique constraint",
                           "several edges of %s join these nodes", pass->input->name);
-    if (imp_replaces_types(pass->job))
+    if (lab_replaces(pass->job))
         PF_TRY(count_edge(pass, TAKEN_COUNT, 1, &number, err));
     pass->exists = number < stored;
     do

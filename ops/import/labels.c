@@ -151,11 +151,30 @@ static bool gains_labels(const imp_inference *in, const imp_type *type)
     return gains && fits;
 }
 
+static sluice_status put_shared_labels(const imp_inference *in, const imp_type *type, st_json *json, sluice_error *err)
+{
+    st_labels labels = {0};
+    sluice_status status = SLUICE_OK;
+    IMP_EACH (const imp_group, group, in->groups)
+        if (group->type == type)
+            PF_GOTO(status, done,
+                    imp_add_labels((wk_name){group->label.text, group->label.length}, &labels, &(bool){true}, err));
+    op_put_bool(json, "shared", true);
+    st_labels_write(json, "other_labels", &labels);
+done:
+    st_labels_free(&labels);
+    return status;
+}
+
 sluice_status imp_find_labels(imp_inference *in, imp_type *type, st_json *json, sluice_error *err)
 {
     st_labels labels = {0};
     bool fits = !type->edge && type->keeps_label && !in->job->schema_only;
     sluice_status status;
+    if (type->shares_nodes) {
+        type->has_row_labels = true;
+        return json ? put_shared_labels(in, type, json, err) : SLUICE_OK;
+    }
     if (!fits || type->known) {
         type->has_row_labels =
             fits && (st_type_find_property(type->known, ST_PROPERTY_LABELS) >= 0 || gains_labels(in, type));

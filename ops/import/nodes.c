@@ -298,7 +298,8 @@ sluice_status imp_read_keys(imp_inference *in, sluice_error *err)
 
 sluice_status imp_read_graph_keys(imp_inference *in, imp_type *type, sluice_error *err)
 {
-    bool needed = type->known && type->key_count && !type->graph_read && !(type->first && imp_replaces_types(in->job));
+    bool needed = type->known && type->key_count && !type->graph_read &&
+                  !(type->first && !type->shares_nodes && imp_replaces_types(in->job));
     type->graph_read = true;
     return needed ? imp_keys_of_graph(in->job, type->name, type->set, err) : SLUICE_OK;
 }

@@ -144,14 +144,20 @@ static sluice_status put_cell(imp_job *job, const wk_cell *cell, st_type type, s
     return imp_put_field(&job->key, (const char *)text->data, text->length, true, err);
 }
 
+/* For a given plan; otherwise inference has listed it. */
+static sluice_status note_label(const imp_job *job, st_labels *labels, wk_name label, sluice_error *err)
+{
+    if (!job->entries || !st_label_is_valid(label.text, label.length))
+        return SLUICE_OK;
+    char copy[256] = "";
+    return st_labels_add(labels, memcpy(copy, label.text, label.length), err);
+}
+
 static sluice_status put_label(imp_job *job, const wk_cell *cell, sluice_error *err)
 {
     const wk_name label = imp_first_label(cell);
 
-    if (job->entries && st_label_is_valid(label.text, label.length)) { /* else inference has listed it */
-        char copy[256] = "";
-        PF_TRY(st_labels_add(&job->shared_labels, memcpy(copy, label.text, label.length), err));
-    }
+    PF_TRY(note_label(job, &job->shared_labels, label, err));
     return imp_put_field(&job->key, label.text, label.length, false, err);
 }
 
@@ -167,6 +173,8 @@ static sluice_status put_labels(splitter *s, const st_type_def *type, const wk_c
         if (known->type == type && known->cell.length == cell->length && cell->length &&
             memcmp(known->cell.text, cell->text, cell->length) == 0)
             return pf_buffer_append(&job->key, known->field.text, known->field.length, err);
+    if (type->shared)
+        PF_TRY(note_label(job, &job->shared_nodes, imp_first_label(cell), err));
     text->length = 0;
     PF_TRY(imp_put_row_labels(type, cell, text, err));
     PF_TRY(imp_put_field(&job->key, (const char *)text->data, text->length, text->length > 0, err));
@@ -407,7 +415,7 @@ static sluice_status need_keys(splitter *s, uint32_t number, sluice_error *err)
     if (s->key_sets[number])
         return SLUICE_OK;
     s->key_sets[number] = ++job->sets;
-    for (uint32_t t = 0; imp_replaces_types(job) && t < job->table_count; t++)
+    for (uint32_t t = 0; imp_replaces_types(job) && !type->shared && t < job->table_count; t++)
         for (uint32_t i = 0; i < job->tables[t].mapping_count; i++)
             if (job->tables[t].mappings[i].type == type)
                 return SLUICE_OK;
@@ -548,7 +556,6 @@ sluice_status imp_split(imp_job *job, sluice_error *err)
         pf_buffer_free(&s.numbered[i].ends);
     }
     PF_TRY(status);
-    PF_TRY(imp_cover_shared(job, err));
     imp_note_unmapped(job);
     imp_keys_clear(job);
     job->options.inputs = (const void *)job->inputs.data;

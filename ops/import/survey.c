@@ -560,10 +560,15 @@ sluice_status imp_assign_types(imp_inference *in, bool edges, sluice_error *err)
     IMP_EACH (imp_group, group, in->groups) {
         if (group->edge != edges)
             continue;
-        PF_TRY(imp_type_get(in, imp_type_name(in, group), edges, &group->type, err));
+        const char *own = imp_type_name(in, group), *name = own;
+        PF_TRY(imp_place_nodes(in->job, group, &name, err));
+        PF_TRY(imp_type_get(in, name, edges, &group->type, err));
         imp_type *type = group->type;
         type->first = type->first ? type->first : group;
         type->rows += group->rows;
+        type->shares_nodes |= name != own;
+        if (type->shares_nodes)
+            continue;
         type->shared |= edges && group->source->table->shared && group->label.length > 0;
         type->keeps_label |= label_says_more(group);
         type->label_lists |= group->source->label_lists && !edges;

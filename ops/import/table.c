@@ -178,7 +178,7 @@ static sluice_status read_records(imp_job *job, imp_table *table, const wk_input
             return imp_fail(table, record->open_line, SLUICE_INPUT_SYNTAX, WK_HINT_UNCLOSED, err,
                             "a quote opens here and is never closed");
         if (record->number % 4096 == 0)
-            PF_TRY(op_check_cancelled(job->call, err));
+            PF_TRY(imp_check_in(job, err));
         if (record->number > 0 || !input->format->has_header || input->dialect->no_header)
             PF_TRY(each(context, record, err));
     }
@@ -213,7 +213,7 @@ sluice_status imp_scan_deliver(const imp_scan *scan, const wk_fault *fault, slui
     if (table->stop)
         return SLUICE_OK;
     if (table->json && table->row % 4096 == 1)
-        PF_TRY(op_check_cancelled(scan->job->call, err));
+        PF_TRY(imp_check_in(scan->job, err));
     if (table->partitions)
         PF_TRY(imp_fill_partitions(scan->job, table, err));
     if (!fault->present || scan->with_malformed)

@@ -191,7 +191,7 @@ sluice_status op_statement_start(op_call *call, const char *parameters, op_state
                                       .snapshot = call->snapshot,
                                       .transaction = statement->transaction,
                                       .commit = commit_options(call, &executor)};
-    const st_written before = st_fragments_written();
+    const st_fragment_totals before = st_fragments_written();
     PF_TRY(co_query_start(call->graph, text, strlen(text), &options, &statement->result, err));
     const co_query_summary *summary = co_query_summary_of(statement->result);
     call->receipt = summary->receipt;
@@ -256,7 +256,7 @@ sluice_status op_transaction_commit(op_call *call, co_transaction *transaction, 
 {
     wk_executor executor;
     const co_commit_options options = commit_options(call, &executor);
-    const st_written before = st_fragments_written();
+    const st_fragment_totals before = st_fragments_written();
     PF_TRY(co_transaction_commit(transaction, &options, &call->receipt, err));
     op_follow_statements(call, before, 0);
     return SLUICE_OK;

@@ -19,6 +19,7 @@
 #include "platform/process/watch.h"
 #include "platform/reason.h"
 #include "platform/s3/s3.h"
+#include "store/bucket/bucket.h"
 #include "store/state/init.h"
 
 #define NAMES_SHOWN   64 /* bytes of type names after which a message lists no more */
@@ -177,7 +178,7 @@ static sluice_status load_missing_nodes(imp_job *job, co_load_result *result, sl
 {
     for (;;) {
         const uint64_t missing = job->missing_nodes;
-        const sluice_status status = op_load_run(job->call, &job->options, result, err);
+        const sluice_status status = imp_load_split(job, result, err);
         if (status != SLUICE_KEY_CONFLICT || missing == 0 || job->options.mode != CO_LOAD_INSERT)
             return status;
         sluice_error conflict = err ? *err : (sluice_error){0};
@@ -396,30 +397,27 @@ static sluice_status copy_streams(imp_job *job, sluice_error *err)
 static sluice_status repeat_load(imp_job *job, const pf_sha256 *first, load_fn *by_type, co_load_result *result,
                                  sluice_error *err)
 {
-    if (!job->as_loaded)
+    bool by_label = false;
+
+    for (uint32_t i = 0; i < job->table_count; i++)
+        by_label |= imp_is_label_name(job->tables[i].given.type);
+    if (!job->as_loaded && !by_label)
         return by_type(job, result, err);
     PF_TRY(open_tables(job, err));
     PF_TRY(imp_digest_inputs(job, err));
-    if (pf_sha256_equal(first, &job->digest))
+    if (by_label || pf_sha256_equal(first, &job->digest))
         return imp_repeat(job, result, err);
     job->options.request = NULL;
     return by_type(job, result, err);
 }
 
 /* Most inputs fit their types, and the workers read those much faster. So that is tried first wherever a misfit fails. */
-static sluice_status load_by_name(imp_job *job, load_fn *by_type, co_load_result *result, sluice_error *err)
+static sluice_status load_as_needed(imp_job *job, lab_need need, load_fn *by_type, co_load_result *result,
+                                    sluice_error *err)
 {
     sluice_error failure = {0};
     bool needed = false;
-    pf_sha256 first;
-    lab_need need;
 
-    PF_TRY(lab_find_need(job, &need, err));
-    if (need == LAB_NEVER)
-        return by_type(job, result, err);
-    PF_TRY(load_find_request(job->graph, &job->options, &job->repeats, &first, err));
-    if (job->repeats)
-        return repeat_load(job, &first, by_type, result, err);
     PF_TRY(copy_streams(job, err));
     if (need == LAB_AFTER_FAILURE || (need == LAB_BEFORE_EVOLVING && job->as_loaded && detects_misfits(job))) {
         const sluice_status status = (need == LAB_AFTER_FAILURE ? by_type : load_unchanged)(job, result, err);
@@ -443,6 +441,30 @@ static sluice_status load_by_name(imp_job *job, load_fn *by_type, co_load_result
     return failure.code;
 }
 
+static sluice_status load_by_name(imp_job *job, load_fn *by_type, co_load_result *result, sluice_error *err)
+{
+    pf_sha256 first;
+    lab_need need;
+
+    PF_TRY(lab_find_need(job, &need, err));
+    if (need == LAB_NEVER)
+        return by_type(job, result, err);
+    PF_TRY(load_find_request(job->graph, &job->options, &job->repeats, &first, err));
+    if (job->repeats)
+        return repeat_load(job, &first, by_type, result, err);
+    const sluice_status status = load_as_needed(job, need, by_type, result, err);
+    /* The first attempt may have committed meanwhile, also through the recovery that this one has run. */
+    if (pf_id_is_nil(&job->options.operation) ||
+        (status != SLUICE_IDEMPOTENCY_CONFLICT && status != SLUICE_NOT_FOUND && !blames_input(status)))
+        return status;
+    PF_TRY(st_bucket_refresh(st_graph_volume(job->graph), err));
+    PF_TRY(load_find_request(job->graph, &job->options, &job->repeats, &first, err));
+    if (!job->repeats)
+        return status;
+    forget_failure(job, result, err);
+    return repeat_load(job, &first, by_type, result, err);
+}
+
 sluice_status op_load_listed(imp_job *job, co_load_result *result, sluice_error *err)
 {
     op_call *call = job->call;
@@ -452,9 +474,12 @@ sluice_status op_load_listed(imp_job *job, co_load_result *result, sluice_error 
         SLUICE_OK)
         return load_as_given(job, result, err); /* it reports the cause, after any fault of the request */
     job->options.graph = job->graph = job->graph ? job->graph : call->graph;
-    return imp_read_base(job, NULL) == SLUICE_OK
-               ? load_by_name(job, load_as_given, result, err)
-               : load_as_given(job, result, err); /* it may have to recover the branch */
+    if (imp_read_base(job, NULL) != SLUICE_OK)
+        return load_as_given(job, result, err);             /* it may have to recover the branch */
+    st_bucket_set_fresh(st_graph_volume(job->graph), true); /* the next snapshot only prepares the write */
+    const sluice_status status = load_by_name(job, load_as_given, result, err);
+    st_bucket_set_fresh(st_graph_volume(job->graph), false);
+    return status;
 }
 
 /* ---- the operations ---- */

@@ -209,8 +209,7 @@ static sluice_status run_load(op_call *call, sluice_error *err)
         return op_load_evolving(call, &job.options, err);
     PF_GOTO(status, done, read_inputs(&job, err));
     PF_GOTO(status, done,
-            op_given(call, "plan") ? op_load_run(call, &job.options, &result, err)
-                                   : op_load_listed(&job, &result, err));
+            op_given(call, "plan") ? imp_load_split(&job, &result, err) : op_load_listed(&job, &result, err));
     status = op_load_report(call, &result, err);
 done:
     co_load_result_free(&result);

@@ -31,9 +31,9 @@ struct st_fragment_writer {
 
 static atomic_uint_fast64_t written_rows, written_bytes;
 
-st_written st_fragments_written(void)
+st_fragment_totals st_fragments_written(void)
 {
-    return (st_written){written_rows, written_bytes};
+    return (st_fragment_totals){written_rows, written_bytes};
 }
 
 static sluice_status put(void *context, const void *bytes, size_t length, sluice_error *err)

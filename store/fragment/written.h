@@ -7,9 +7,9 @@
 
 #include <stdint.h>
 
-typedef struct st_written {
+typedef struct st_fragment_totals {
     uint64_t rows, bytes;
-} st_written;
-st_written st_fragments_written(void);
+} st_fragment_totals;
+st_fragment_totals st_fragments_written(void);
 
 #endif

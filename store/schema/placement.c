@@ -55,6 +55,8 @@ static preference rate(const st_schema *schema, const st_type_def *type, const s
         if (st_type_declares_unique(type))
             return HAS_UNIQUE;
     }
+    if (schema->open && type->shared && type->key_count > 0 && !st_property_is_hidden(&type->properties[type->key[0]]))
+        return set->count > 0 && can_hold(type, set) ? HAS_KEY : UNSUITED; /* other labels need not have its key */
     if (!type->shared && is_exact(type, set))
         return EXACT_LABELS;
     return (schema->open ? type->shared : (set->count > 0 || type->shared) && can_hold(type, set)) ? OVERFLOW_TYPE

@@ -120,6 +120,41 @@ class OwnTypes(ProgramTest):
         self.done(*words)
         self.assertEqual(self.nodes(), "P:a=8 P:renamed=1 PX:b=2 Q:a='text'")
 
+    def load_beside(self, statement: str, *words: str, point: str = "load.after_edits") -> Any:
+        self.write("p.csv", "name,n\na,7\nb,2\nc,7\n")
+        process = self.start("load", "G", ":P=p.csv", "--json", *words, env={"SLUICE_FAILPOINT": point + "=stop@1"})
+        stopped = self.stopped_process(process)
+        self.ask(statement)
+        os.kill(stopped, signal.SIGCONT)
+        return self.finish(process)
+
+    def test_only_a_change_of_identities_costs_a_pass(self) -> None:
+        for statement, restarts in (("CREATE (:P {name: 'c'})", 1), ("MATCH (p:P {name: 'a'}) SET p.n = 0", 0)):
+            result = self.load_beside(statement, "--mode", "upsert", point="barrier.after")
+            self.assertEqual(result.document["restarts"], restarts)
+            self.assertEqual(self.nodes(), "P:a=7 P:c=7 PX:b=2 Q:a='text'")
+
+    def test_an_overwrite_survives_a_new_schema_but_not_a_change_of_its_rows(self) -> None:
+        result = self.load_beside("CREATE (:P {name: 'z'})", "--mode", "overwrite")
+        self.assertEqual(result.error["code"], "WRITE_CONFLICT")
+        self.load_beside("CREATE INDEX FOR (z:Z) ON (z.n)", "--mode", "overwrite")
+        self.assertEqual(self.nodes(), "P:a=7 P:c=7 PX:b=2 Q:a='text'")
+
+    def test_a_retry_finds_the_commit_that_it_recovers(self) -> None:
+        words = ["load", "G", "P=" + self.write("p.csv", "name,n\nc,1.5\n"), "--op-id", str(uuid.uuid4())]
+        scratch = self.path("scratch")
+        os.mkdir(scratch)
+        self.finish(self.start(*words, env={"SLUICE_FAILPOINT": "arm.after=killpool", "TMPDIR": str(scratch)}))
+        self.assertEqual((os.listdir(scratch), self.nodes()), ([], "P:a=1 PX:b=2 Q:a='text'"))
+        self.assertTrue(self.done(*words, "--json").document["repeated"])
+        self.assertEqual(self.nodes(), "P:a=1 P:c=1.5 PX:b=2 Q:a='text'")
+
+    def test_a_filtered_sync_spares_other_labels(self) -> None:
+        self.put(":P", "name,n\na,5\n", "sync", where="name = 'a'")
+        self.assertEqual(self.nodes(), "P:a=5 PX:b=2 Q:a='text'")
+        self.put("K", "from,to,w\na,b,1\na,b,2\n", "sync", where="w = null or w > 0")
+        self.assertEqual(self.edges(), "aKb=1 aKb=2 aLb=None")
+
     def test_a_scan_loads_back_unchanged(self) -> None:
         self.ask("CREATE (:S {i: 10, f: 1.5, l: [1]}), (:S {i: 9.99, f: 3, l: [1.5]})")
         name, query = "S" if self.own_types else "shared", "MATCH (s:S) RETURN s.i, s.f, s.l ORDER BY s.i"
@@ -143,6 +178,9 @@ class SharedTypes(OwnTypes):
         other = next(row["_id"] for row in self.rows("shared") if row["_labels"] == ["Q"])
         self.assertEqual(self.refusal("P", f"_id,name\n{other},z\n", "upsert"), "KEY_CONFLICT")
         self.assertEqual(self.refusal("P", f"_id\n{other}\n", "delete"), "NOT_FOUND")
+
+    def test_a_label_column_cannot_match_generated_keys(self) -> None:
+        self.refused(2, "import", "G", self.write("n.csv", "name:ID,:LABEL\nz,P\n"), "--mode", "sync")
 
     def test_a_property_has_one_value(self) -> None:
         key = next(row["_id"] for row in self.rows("shared") if row["_labels"] == ["P"])
@@ -184,15 +222,31 @@ class Imports(ProgramTest):
         header = ":START_ID,:END_ID,:TYPE\n"
         edges = "".join(f"{a},{b},R{i}\n" for i in range(260) for a in (1, 2) for b in (1, 2))
         self.take("id:ID,:LABEL\n1,A\n2,B\n", self.write("e.csv", header + edges))
-        self.assertEqual(len(json.loads(self.done("schema", "show", "G").out)["edges"]), 4)
+        self.assertEqual(len(json.loads(self.done("schema", "show", "G").out)["edges"]), 1)
         query = "MATCH (:A)-[r]->(:B) RETURN count(r), count(DISTINCT type(r))"
         self.take(header + "1,2,R7\n1,2,R7\n1,2,NEW\n", "--mode", "sync")
         self.assertEqual(self.ask(query), [[262, 261]])
         self.take(header + "1,2,R7\n", "--mode", "overwrite")
         self.assertEqual(self.ask(query), [[261, 261]])
         self.done("load", "G", "R8=" + self.write("r.csv", "from,to\n2,1\n"), "--mode", "sync")
-        self.assertEqual(self.ask("MATCH ()-[r]->() RETURN count(r)"), [[1038]])
+        self.assertEqual(self.ask("MATCH ()-[r]->() RETURN count(r)"), [[1035]])
         self.refused(2, "load", "G", "R8=r.csv", "--mode", "delete")
+
+    def test_many_labels_share_a_type_unless_their_values_clash(self) -> None:
+        header = "id:ID(S),:LABEL,v\n"
+        edges = "".join(f"{a},{b},R{i}\n" for i in range(250) for a in (1, 2, 3) for b in (1, 2, 3))
+        nodes = header + "1,A,1\n2,B;X,2\n3,C,x\n4,A,4\n"
+        file = self.write("e.csv", ":START_ID(S),:END_ID(S),:TYPE\n" + edges)
+        self.take(nodes, file)
+        self.assertEqual(sorted(json.loads(self.done("schema", "show", "G").out)["nodes"]), ["C", "shared_S"])
+        log = self.done("log", "G").out
+        self.take(nodes, file, "--mode", "sync")
+        self.assertEqual(self.done("log", "G").out, log)
+        self.take(header + "1,A;Y,5\n", "--mode", "sync", "--evolve")
+        self.assertEqual(
+            self.ask("MATCH (n) RETURN labels(n), n.v ORDER BY n.id"), [[["A", "Y"], 5], [["B", "X"], 2], [["C"], "x"]]
+        )
+        self.assertEqual(self.ask("MATCH ()-[r]->() RETURN count(r)"), [[2250]])
 
 
 main()

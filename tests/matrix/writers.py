@@ -212,6 +212,8 @@ WRITERS = [
            insert, pool=True, env=MANY, other={"P=bad.csv.gz": "P=new2.csv"}),
     Writer("upsert", ("load", "G", "P=up.csv", "K=upk.csv", "--mode", "upsert", "--workers", "2"), upsert, pool=True, env=MANY,
            **loading("P=up.csv")),
+    Writer("upsert-by-label", ("load", "G", ":P=up.csv", ":K=upk.csv", "--mode", "upsert", "--workers", "2"), upsert, pool=True,
+           **loading(":P=up.csv")),
     Writer("overwrite", ("load", "G", "P=over.csv", "--mode", "overwrite", "--workers", "2"), overwrite, pool=True, env=MANY,
            prepare=(("mutate", "G", "six.jsonl"),), other={"overwrite": "sync"}, bad={"P=over.csv": "P=two.csv"}),
     Writer("delete", ("load", "G", "P=six.csv", "--mode", "delete"), delete, pool=True, **loading("P=six.csv", "five.csv", "five.csv")),
