@@ -157,7 +157,7 @@ static sluice_status check_extra(st_snapshot *rows, const st_type_def *type, con
         return SLUICE_OK;
     pf_fail_private(err, SLUICE_CONSTRAINT_TYPE, "a unique property has values of several types",
                     "%s.%s cannot be unique: some of its values do not fit its column", type->name, name);
-    pf_hint(err, "convert them to the column's type first; nothing has changed");
+    pf_hint(err, "convert them to the column's type first, or use CREATE CONSTRAINT; nothing has changed");
     return SLUICE_CONSTRAINT_TYPE;
 }
 

@@ -305,7 +305,8 @@ static const char *remedy(const co_conflict *conflict)
     case CO_CONFLICT_VALUE:
         break;
     }
-    return "the merged rows would violate a constraint: change or delete them on one branch, then merge again";
+    return "the merged rows would violate a constraint: change or delete them on one branch, or DROP CONSTRAINT; then "
+           "merge again";
 }
 
 sluice_status mrg_fail_by_conflicts(const co_merge_result *result, sluice_error *err)

@@ -80,7 +80,7 @@ static sluice_status note_problem(void *context, const char *object, const char 
 {
     verifying *state = context;
     state->ref |= strcmp(object, "refs") == 0;
-    if (strstr(problem, ST_VERIFY_NO_DAMAGE))
+    if (strcmp(object, ST_VERIFY_RULES) == 0)
         state->violations++;
     else if (type)
         note_damaged(state, object, type);

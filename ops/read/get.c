@@ -41,9 +41,16 @@ static sluice_status find_node(st_source *source, const char *name, bool is_json
     if (is_key)
         status = find_key(source->snapshot, type, &key, &found, &place, err);
     st_key_values_free(&key);
-    if (!source->scope.edges && (!is_key || (status == SLUICE_OK && !found && name[0] == '{')))
-        return st_node_find(&(st_naming){source->snapshot, &source->scope, .json = is_json}, name, strlen(name),
-                            ret_node, err);
+    if (!source->scope.edges && (!is_key || (status == SLUICE_OK && !found && name[0] == '{'))) {
+        PF_TRY(st_node_find(&(st_naming){source->snapshot, &source->scope, .json = is_json}, name, strlen(name),
+                            ret_node, err));
+        if (ret_node->reader || !type || name[0] == '{' || st_snapshot_view(source->snapshot)->schema->open)
+            return SLUICE_OK;
+        key = (st_key_values){0}; /* in a closed schema, it is more likely a malformed key */
+        status = is_json ? st_key_parse_json(type, name, strlen(name), &key, err) : st_key_parse(type, name, &key, err);
+        st_key_values_free(&key);
+        return status;
+    }
     ret_node->place = ST_PLACE(place.fragment, place.position);
     return found ? st_table_reader_get(source->snapshot, type->table, &ret_node->reader, err) : status;
 }

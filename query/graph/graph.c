@@ -3,7 +3,7 @@
  */
 #include "query/graph/graph_impl.h"
 #include "store/arrow/list.h"
-#include "store/fragment/mix.h"
+#include "store/format/mix.h"
 
 #define CACHE_BYTES ((size_t)256 << 20)
 

@@ -3,7 +3,7 @@
 #include "platform/check.h"
 #include "query/graph/graph_impl.h"
 #include "store/bucket/bucket.h"
-#include "store/fragment/mix.h"
+#include "store/format/mix.h"
 
 #define MANY_TYPES 64u
 #define RANGES     16u

@@ -3,7 +3,7 @@
  * commit checks all rules on the net effect; graph_unique.c finds duplicates earlier.
  */
 #include "query/graph/graph_impl.h"
-#include "store/fragment/mix.h"
+#include "store/format/mix.h"
 
 /* The first id for the new rows of a table, if the statement shows their ids before a commit can assign any. It lies in
  * the upper half of a late block, which commits reach only after 2^39 rows, and below 2^53, so that JSON readers keep it

@@ -7,7 +7,7 @@
  */
 #include "platform/check.h"
 #include "query/run/run.h"
-#include "store/fragment/mix.h"
+#include "store/format/mix.h"
 
 #define NONE        UINT32_MAX
 #define LEAST_SLOTS 64

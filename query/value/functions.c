@@ -2,8 +2,8 @@
  * Finding and calling functions (functions.h).
  */
 #include "query/value/function_impl.h"
+#include "store/format/mix.h"
 #include "store/format/utf8.h"
-#include "store/fragment/mix.h"
 #include <stdio.h>
 
 static const struct table {

@@ -9,7 +9,7 @@
 #include "platform/check.h"
 #include "query/value/temporal.h"
 #include "query/value/vector.h"
-#include "store/fragment/mix.h"
+#include "store/format/mix.h"
 #include <math.h>
 #include <xxhash.h>
 

@@ -5,7 +5,7 @@
 
 #include "platform/array.h"
 #include "platform/check.h"
-#include "store/fragment/mix.h"
+#include "store/format/mix.h"
 
 struct qy_slot {
     uint32_t hash, number; /* the tuple's index + 1; 0: free */

@@ -9,9 +9,9 @@
 #include "platform/bytes.h"
 #include "platform/check.h"
 #include "store/arrow/bits.h"
+#include "store/format/mix.h"
 #include "store/fragment/adjacency_format.h"
 #include "store/fragment/blocks.h"
-#include "store/fragment/mix.h"
 #include "store/fragment/packed.h"
 #include <stdlib.h>
 #include <string.h>

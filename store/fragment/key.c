@@ -5,8 +5,8 @@
  * change without a new format version of runs.
  */
 #include "store/fragment/key.h"
+#include "store/format/mix.h"
 #include "store/fragment/key_set.h"
-#include "store/fragment/mix.h"
 
 #include "platform/bytes.h"
 #include "store/arrow/bits.h"

@@ -2,7 +2,7 @@
 
 #include "platform/bytes.h"
 #include "platform/check.h"
-#include "store/fragment/mix.h"
+#include "store/format/mix.h"
 #include "store/fragment/packed.h"
 #include "store/fragment/sealed.h"
 

@@ -1,7 +1,7 @@
 /* See census.h. */
 #include "store/read/census.h"
 #include "platform/number_map.h"
-#include "store/fragment/mix.h"
+#include "store/format/mix.h"
 #include "store/read/element_text.h"
 #include "store/schema/extra.h"
 

@@ -7,7 +7,7 @@
 #include "store/read/links.h"
 
 #include "platform/check.h"
-#include "store/fragment/mix.h"
+#include "store/format/mix.h"
 #include "store/read/attached_index.h"
 
 #define WRITE_LOOKUPS  64u /* before a write opens adjacency; its commit needs the runs anyway */

@@ -3,8 +3,8 @@
 #include "platform/check.h"
 #include "platform/process/memory.h"
 #include "platform/volume/mappings.h"
+#include "store/format/mix.h"
 #include "store/fragment/adjacency.h"
-#include "store/fragment/mix.h"
 #include <stdlib.h>
 #include <string.h>
 

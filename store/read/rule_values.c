@@ -30,7 +30,7 @@ static uint32_t ends_of(const st_type_def *type)
 }
 
 /* False if no row can have a value. */
-static bool bind(binding *bound, const st_rule *rule, const st_type_def *type)
+static bool bind_rule(binding *bound, const st_rule *rule, const st_type_def *type)
 {
     const st_extent extent = st_rule_extent(rule, type);
     PF_ASSERT(rule->count > 0 && rule->count <= ST_KEY_MEMBERS_MAX);
@@ -54,7 +54,7 @@ static bool bind(binding *bound, const st_rule *rule, const st_type_def *type)
 bool st_rule_reaches(const st_rule *rule, const st_type_def *type)
 {
     binding bound;
-    return bind(&bound, rule, type);
+    return bind_rule(&bound, rule, type);
 }
 
 bool st_rule_is_declared(const st_rule *rule, const st_type_def *type)
@@ -163,7 +163,7 @@ sluice_status st_rule_value(const st_rule *rule, st_element row, pf_buffer *valu
     binding bound;
     uint64_t at = 0;
     value->length = 0;
-    if (!bind(&bound, rule, row.reader->type))
+    if (!bind_rule(&bound, rule, row.reader->type))
         return SLUICE_OK;
     PF_TRY(load(&bound, row, &at, err));
     return append_value(&bound, at, value, err);
@@ -174,7 +174,7 @@ sluice_status st_rule_value_in(const st_rule *rule, const st_type_def *type, con
 {
     binding bound;
     value->length = 0;
-    if (!bind(&bound, rule, type))
+    if (!bind_rule(&bound, rule, type))
         return SLUICE_OK;
     for (uint32_t i = 0; i < MEMBERS + rule->count; i++)
         if (bound.at[i] >= 0)
@@ -235,7 +235,7 @@ sluice_status st_rule_scan(const st_rule *rule, st_table_reader *reader, const s
 {
     binding bound;
     value_scan scan = {&bound, reader, each, context, {0}};
-    if (!bind(&bound, rule, reader->type))
+    if (!bind_rule(&bound, rule, reader->type))
         return SLUICE_OK;
     const sluice_status status =
         st_hash_rows(&(st_hash_walk){reader, places, .batch = scan_batch, .context = &scan, .watch = watch}, err);
@@ -374,7 +374,7 @@ sluice_status st_rule_find_in(const st_rule *rule, st_table_reader *reader, st_d
     st_key_values key = {0};
     pf_buffer room = {0};
     sluice_status status;
-    if (value.length == 0 || !bind(&bound, rule, reader->type))
+    if (value.length == 0 || !bind_rule(&bound, rule, reader->type))
         return SLUICE_OK;
     PF_GOTO(status, done,
             st_rule_is_nested(rule, reader->type) ? probe_nested(&sought, err)

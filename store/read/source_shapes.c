@@ -4,7 +4,7 @@
  * A row's shape is a hash of its labels, and of the name and tally (families.h) of each value. Shapes are kept for each
  * fragment (memos.h), so after a commit only its own rows are read.
  */
-#include "store/fragment/mix.h"
+#include "store/format/mix.h"
 #include "store/read/source_impl.h"
 #include <float.h>
 

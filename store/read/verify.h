@@ -9,8 +9,8 @@
 #include "store/state/gone.h"
 #include "store/state/seen.h"
 
-/* Ends the text of a problem that is a violated rule of a label, which releases up to 0.3.0 allowed. */
-#define ST_VERIFY_NO_DAMAGE " (no file is damaged)"
+/* The object of a problem that is a violated rule of a label, which releases up to 0.3.0 allowed. */
+#define ST_VERIFY_RULES "rules"
 
 typedef struct st_path_set {
     char **paths;

@@ -259,16 +259,13 @@ static sluice_status check_table(rows_check *check, const st_type_def *type, slu
 static sluice_status report_violation(void *context, const st_violation *violation, sluice_error *err)
 {
     column_check *check = context;
-    char path[160];
-    check->side.reader = violation->row.reader;
     if (++check->problems > NAMED_MAX)
         return SLUICE_OK;
     int shown = (int)strnlen(violation->error->text, VIOLATION_BYTES);
     while (shown > 0 && ((uint8_t)violation->error->text[shown] & 0xC0) == 0x80) /* inside a character */
         shown--;
-    fragment_path(violation->row.reader, violation->row.place, path);
-    return st_verify_report(check->verify, path, err, "row %u, on branch %.100s: %.*s" ST_VERIFY_NO_DAMAGE,
-                            (uint32_t)violation->row.place, check->branch, shown, violation->error->text);
+    return st_verify_report(check->verify, ST_VERIFY_RULES, err, "on branch %.100s: %.*s", check->branch, shown,
+                            violation->error->text);
 }
 
 static sluice_status check_rules(const rows_check *rows, const char *branch, sluice_error *err)
@@ -279,7 +276,10 @@ static sluice_status check_rules(const rows_check *rows, const char *branch, slu
                                         .violated = report_violation,
                                         .context = &check},
                        err));
-    return report_more(&check, "a violated rule of a label" ST_VERIFY_NO_DAMAGE, err);
+    return check.problems <= NAMED_MAX
+               ? SLUICE_OK
+               : st_verify_report(check.verify, ST_VERIFY_RULES, err, "%" PRIu64 " more rows violate a rule",
+                                  check.problems - NAMED_MAX);
 }
 
 sluice_status st_verify_rows(st_verify *verify, const char *branch, uint64_t incarnation, sluice_error *err)

@@ -17,7 +17,7 @@
 #define STORE_SCHEMA_PATTERN_IDS_H
 
 #include "platform/digest.h"
-#include "store/fragment/mix.h"
+#include "store/format/mix.h"
 #include <stdbool.h>
 
 #define ST_PROPERTY_TWINS "_twins" /* hidden, list<int64>?: the rows that merges have fused with this one */

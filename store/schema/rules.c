@@ -3,7 +3,7 @@
  */
 #include "store/schema/rules.h"
 #include "platform/array.h"
-#include "store/fragment/mix.h"
+#include "store/format/mix.h"
 #include "store/schema/grow.h"
 
 static const struct {

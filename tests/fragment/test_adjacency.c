@@ -4,9 +4,9 @@
  * (LESSONS N-03).
  */
 #include "platform/bytes.h"
+#include "store/format/mix.h"
 #include "store/fragment/adjacency.h"
 #include "store/fragment/blocks.h"
-#include "store/fragment/mix.h"
 #include "table_dir.h"
 
 #include <stdio.h>

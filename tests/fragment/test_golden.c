@@ -6,9 +6,9 @@
  * DIR/tables/70 and prints what their edits would hold.
  */
 #include "sample.h"
+#include "store/format/mix.h"
 #include "store/fragment/adjacency.h"
 #include "store/fragment/deletion.h"
-#include "store/fragment/mix.h"
 #include "store/fragment/run.h"
 #include "table_dir.h"
 

@@ -1,5 +1,5 @@
 /* Packets of runs: what is packed is unpacked, from any entry to any other, at every width; any bytes are harmless. */
-#include "store/fragment/mix.h"
+#include "store/format/mix.h"
 #include "store/fragment/run_packet.h"
 #include "tests/support/csv_reference.h"
 #include "tests/support/test.h"

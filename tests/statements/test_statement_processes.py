@@ -110,7 +110,7 @@ class Processes(unittest.TestCase):
         self.assertEqual(list(graph.query(read)), [(0, None, None), (1, 1, "same"), (2, 2, "same")])
         self.assertEqual(list(graph.query(read, at="early")), [(0, None, None)])
 
-    def test_no_unique_constraint_covers_a_value_outside_its_column(self) -> None:
+    def test_no_declared_tuple_covers_a_value_outside_its_column(self) -> None:
         graph = self.create()
         graph.query("CREATE (:A {x: 1})")
         graph.create_branch("side")
@@ -119,9 +119,8 @@ class Processes(unittest.TestCase):
         with graph.snapshot(branch="side") as snapshot:
             schema = snapshot.schema()
         schema["nodes"]["A"]["unique"] = [["x"]]
-        with self.assertRaises(sluice.MergeConflict) as raised:
-            graph.merge("side")
-        self.assertIn("cannot be unique", str(raised.exception.conflicts))
+        graph.merge("side")
+        self.assertRaisesRegex(sluice.SluiceError, "must be unique", graph.query, "CREATE (:A {x: 'one'})")
         with self.assertRaisesRegex(sluice.SluiceError, "A.x cannot be unique"):
             graph.apply_schema(schema, branch="side")
         graph.query("MATCH (a:A {x: 'one'}) SET a.x = 2", branch="side")

@@ -1,9 +1,9 @@
 /*
- * The bijection of 64 bits between a key that is one number and its hash (key.h), for keys and for runs. Both are
+ * The bijection of 64 bits between a key that is one number and its hash (store/fragment/key.h), for keys and for runs. Both are
  * format: what is stored by one release is read by the next.
  */
-#ifndef STORE_FRAGMENT_MIX_H
-#define STORE_FRAGMENT_MIX_H
+#ifndef STORE_FORMAT_MIX_H
+#define STORE_FORMAT_MIX_H
 
 #include <stdint.h>
 
