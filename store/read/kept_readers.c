@@ -27,7 +27,8 @@
 
 #define FRAGMENTS_MAX 65536u               /* of all kept readers */
 #define ENTRIES_MAX   (1u << 19)           /* hashes of rows that they have made */
-#define ATTACHED_MAX  (UINT64_C(32) << 20) /* bytes of the rows of records in their lists */
+#define ATTACHED_MAX  (UINT64_C(16) << 20) /* bytes of the rows of records in their lists, */
+#define ATTACHED_EACH UINT64_C(4096)       /* and so many more for each table */
 #define MAPPED_MAX    (UINT64_C(4) << 30)  /* bytes of the fragments that they keep mapped; a million vectors fit */
 #define WINDOW        256u                 /* how far off a fragment is sought in the other list */
 #define SPARES_MAX    7u
@@ -108,10 +109,10 @@ static kept_reader *find(kept_readers *all, uint64_t table)
 
 /* ---- keeping ---- */
 
-static bool fits(budget taken, const budget *more)
+static bool fits(const kept_readers *all, budget taken, const budget *more)
 {
     return taken.fragments + more->fragments <= FRAGMENTS_MAX && taken.entries + more->entries <= ENTRIES_MAX &&
-           taken.attached + more->attached <= ATTACHED_MAX;
+           taken.attached + more->attached <= ATTACHED_MAX + ATTACHED_EACH * all->tables.count;
 }
 
 static void trim_spares(kept_readers *all, const kept_reader *now)
@@ -137,10 +138,10 @@ static bool make_room(kept_readers *all, st_table_reader *reader, kept_reader *n
     }
     now->takes = (budget){
         .fragments = (uint64_t)reader->list.count + 1, .entries = reader->entries, .attached = reader->attached_bytes};
-    if (!fits((budget){0}, &now->takes))
+    if (!fits(all, (budget){0}, &now->takes))
         return false;
     trim_spares(all, now);
-    while (!fits(all->taken, &now->takes))
+    while (!fits(all, all->taken, &now->takes))
         forget(all, all->oldest);
     return slot_of(all, now->table) ||
            (PF_ARRAY_PUSH(&all->tables, NULL, NULL) == SLUICE_OK &&
