@@ -12,6 +12,7 @@
 #include "ops/output/rows.h"
 #include "ops/output/table.h"
 #include "ops/query/database.h"
+#include "ops/query/mixed.h"
 #include "ops/query/names.h"
 #include "ops/query/parameters.h"
 #include "ops/query/parquet_names.h"
@@ -497,6 +498,9 @@ static sluice_status watched(query *q, sluice_status (*work)(void *, sluice_erro
             *err = q->session->failure;
     }
     sql_unlock(q->session);
+    char advice[SQL_ADVICE_BYTES];
+    if (status == SLUICE_USAGE && err && !err->hint[0] && sql_mixed_advice(q->session, q->text, advice))
+        pf_hint(err, "%s", advice);
     return status;
 }
 
@@ -598,8 +602,11 @@ static sluice_status print_rows(query *q, op_format format, op_rows *rows, op_cs
     }
 }
 
-static sluice_status warn_of_scanned(const sql_session *session, sluice_error *err)
+static sluice_status warn_of_scanned(sql_session *session, const char *text, sluice_error *err)
 {
+    char advice[SQL_ADVICE_BYTES];
+    if (sql_mixed_advice(session, text, advice))
+        op_note(session->call, "warning: %s", advice);
     for (const sql_table *table = session->tables; table; table = table->next)
         if (table->scanned)
             PF_TRY(op_warn_of_source(session->call, table->source, err));
@@ -645,7 +652,7 @@ static sluice_status run_query(op_call *call, query *q, op_csv *csv, pf_output *
 done:
     if (status == SLUICE_OK) {
         (void)close_statement(q, NULL);
-        status = q->parquet_names ? SLUICE_OK : warn_of_scanned(q->session, err);
+        status = q->parquet_names ? SLUICE_OK : warn_of_scanned(q->session, q->text, err);
         q->succeeded = status == SLUICE_OK;
     } else if (!end.abandoned && q->statement) { /* another thread may be in a function call */
         q->session->stopped = true;
