@@ -61,9 +61,7 @@ typedef struct listing {
     node_reader *readers; /* per type; NULL without --where and --columns */
     st_source *all;       /* nodes, once they are needed */
     st_where *all_where;
-    bool *tested;       /* by column of `all` */
-    bool needs_columns; /* some type has all of those */
-    st_extra extra;     /* of the node that was read last */
+    st_extra extra; /* of the node that was read last */
     st_converter scratch;
     char *name_text;
     op_value names; /* of --columns, in name_text */
@@ -80,30 +78,15 @@ static sluice_status describe_all(listing *list, sluice_error *err)
     return st_source_describe(list->all, err);
 }
 
-static bool has_tested(const listing *list, const st_type_def *type, const st_extra *extra)
-{
-    for (uint32_t i = 0; i < list->all->tested_count; i++) {
-        const char *name = list->all->specs[i].name;
-        if (list->tested[i] && st_type_find_property(type, name) < 0 && !st_extra_find(extra, name, strlen(name)))
-            return false;
-    }
-    return true;
-}
-
 static sluice_status parse_for_all(listing *list, sluice_error *err)
 {
     st_filter *filter = NULL;
     if (!list->schema->open || strstr(list->where, ST_PROPERTY_LABELS)) /* only a type shows its nulls */
         return SLUICE_OK;
     PF_TRY(describe_all(list, err));
-    PF_TRY(PF_NEW(list->tested, list->all->tested_count, err));
     if (st_filter_parse_with(list->where, list->parameters, list->all->specs, list->all->tested_count, &filter, NULL) ==
         SLUICE_RESOURCE_LIMIT)
         return pf_fail_memory(err);
-    if (filter)
-        st_filter_mark(filter, list->tested);
-    for (uint32_t i = 0; i < list->all->part_count && !list->needs_columns; i++)
-        list->needs_columns = has_tested(list, list->all->parts[i].type, &(st_extra){0});
     return st_source_adopt(list->all, filter, &list->all_where, err);
 }
 
@@ -138,11 +121,16 @@ static sluice_status check_filter(listing *list, const st_type_def *own, sluice_
     return any ? SLUICE_OK : reason.code;
 }
 
+static bool is_labels(const listing *list, const char *name)
+{
+    return list->schema->open && strcmp(name, ST_PROPERTY_LABELS) == 0;
+}
+
 /* Only a property without any column costs a pass over the nodes. */
 static sluice_status check_property(listing *list, const char *name, sluice_error *err)
 {
     for (uint32_t i = 0; i < list->schema->type_count && !list->schema->types[i].edge; i++)
-        if (st_type_find_property(&list->schema->types[i], name) >= 0)
+        if (is_labels(list, name) || st_type_find_property(&list->schema->types[i], name) >= 0)
             return SLUICE_OK;
     PF_TRY(describe_all(list, err));
     if (!st_hidden_find(name) && st_source_column(list->all, name, strlen(name), &(uint32_t){0}, NULL) == SLUICE_OK)
@@ -200,20 +188,27 @@ static sluice_status read_node(listing *list, const st_node_key *node, bool *ret
     if (where)
         PF_TRY(
             st_source_meets(list->all_where ? list->all : reader->source, where, node->type, place, ret_matches, err));
-    if (!*ret_matches)
-        return SLUICE_OK;
-    PF_TRY(read_row(list, node->type, place, err));
-    *ret_matches = !list->all_where || !list->needs_columns || has_tested(list, node->type, &list->extra);
-    return SLUICE_OK;
+    return *ret_matches ? read_row(list, node->type, place, err) : SLUICE_OK;
 }
 
 /* ---- output ---- */
 
-/* These two leave their result in list->text. */
+/* These three leave their result in list->text. */
 static sluice_status format_key(listing *list, const st_node_key *node, bool json, sluice_error *err)
 {
     list->text.length = 0;
     return (json ? st_key_to_json : st_key_to_text)(node->members, node->count, node->row, &list->text, err);
+}
+
+static sluice_status format_labels(listing *list, const st_type_def *type, sluice_error *err)
+{
+    PF_TRY(pf_buffer_append_text(&list->text, "[", err));
+    for (uint32_t i = 0; i < st_type_label_count(type); i++) {
+        const char *label = st_type_label(type, i);
+        PF_TRY(pf_buffer_append(&list->text, ",", i > 0, err));
+        PF_TRY(st_datum_json(ST_STRING, (st_datum){label, strlen(label)}, &list->text, err));
+    }
+    return pf_buffer_append_text(&list->text, "]", err);
 }
 
 static sluice_status format_property(listing *list, const st_hop *hop, uint64_t i, sluice_error *err)
@@ -228,6 +223,8 @@ static sluice_status format_property(listing *list, const st_hop *hop, uint64_t 
         st_builder_view(list->readers[hop->node.type - list->schema->types].row.builders[at], &column);
     if (at >= 0 && !st_column_is_null(&column, 0))
         return (list->format == DOCUMENTS ? st_value_json : st_value_text)(&column, 0, &list->text, err);
+    if (is_labels(list, name))
+        return format_labels(list, hop->node.type, err);
     if (!member || member->kind == ST_NODE_NULL)
         return pf_buffer_append_text(&list->text, "null", err);
     if (list->format == DOCUMENTS || member->kind == ST_NODE_ARRAY)
@@ -436,7 +433,6 @@ static sluice_status run_listing(listing list, const char *limit, uint32_t depth
     }
     free(list.readers);
     st_source_close(list.all);
-    free(list.tested);
     st_tree_free(list.extra.tree);
     st_converter_free(&list.scratch);
     free(list.name_text);

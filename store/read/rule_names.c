@@ -174,14 +174,17 @@ static sluice_status find_by_value(name_search *search, sluice_error *err)
 static sluice_status refuse_name(const name_search *search, sluice_error *err)
 {
     st_key_values key;
-    if (search->name[0] != '{') {
-        const sluice_status status = parse_key(search, search->readers.items[0]->type, &key, err);
+    const st_type_def *type = search->readers.items[0]->type;
+    const bool is_object = search->name[0] == '{';
+    if (!is_object && st_type_find_property(type, ST_PROPERTY_ID) < 0) {
+        const sluice_status status = parse_key(search, type, &key, err);
         st_key_values_free(&key);
         return status;
     }
-    pf_fail_private(err, SLUICE_USAGE, "a name is neither a key nor a unique value",
-                    "%.*s does not give exactly the properties of a key or a unique constraint", SHOWN_BYTES,
-                    search->name);
+    pf_fail_private(err, SLUICE_USAGE, "a name is neither a key nor a unique value", "%.*s %s", SHOWN_BYTES,
+                    search->name,
+                    is_object ? "does not give exactly the properties of a key or a unique constraint"
+                              : "is not an _id, and this label has no unique constraint on a single property");
     pf_hint(err, "SHOW CONSTRAINTS lists them, and CREATE CONSTRAINT adds one");
     return SLUICE_USAGE;
 }

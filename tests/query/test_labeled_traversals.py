@@ -58,7 +58,8 @@ class LabeledTraversals(ProgramTest):
         table = self.done("neighbors", "G", "Person", "Bob", "--columns", "price").out
         self.assertEqual(table.split()[-1], "free")
         for start, options, message in (
-            ((":Actor", "Ada"), {}, "not found"),
+            ((":Actor", "Ada"), {}, "no unique constraint"),
+            ((":Actor:Person", "Ada"), {}, "not found"),
             (("Person", "Ada"), {"edge": "KNOW"}, "KNOW"),
             (("Person", "Ada"), {"columns": ["prize"]}, "prize"),
             (("Person", "Ada"), {"where": "prize > 1"}, "prize"),
@@ -69,7 +70,7 @@ class LabeledTraversals(ProgramTest):
     def test_own_types(self) -> None:
         self.check()
         self.graph.query("MATCH (p {name: 'Ada'}) SET p.age = 36")
-        self.assertEqual(self.reached("Person", "Ada", where="age = null"), ["Bob"])  # a city has no such column
+        self.assertEqual(self.reached("Person", "Ada", where="age = null"), ["Bob", "Rome"])
         self.assertIn(":Person", self.run_program("neighbors", "G", "Person", "Cy").err)
 
     def test_some_shared_types_by_their_runs(self) -> None:
