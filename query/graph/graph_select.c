@@ -1,10 +1,11 @@
 /*
  * See graph_select.h. For each table the predicate becomes a filter on the stored columns. Rows whose values may be
- * elsewhere, because they are pending or have a tested property in `_extra`, are merged into its results.
+ * elsewhere, because they are pending or may pass by a value in `_extra`, are merged into its results.
  */
 #include "query/graph/graph_select.h"
 #include "platform/test_switch.h"
 #include "query/graph/graph_impl.h"
+#include "store/read/extra_order.h"
 #include "store/read/filter_build.h"
 #include <math.h>
 
@@ -29,11 +30,16 @@ int qy_stored_column(const qy_table *table, qy_name *name)
     return table->stored && (uint32_t)column < table->stored->property_count ? column : -1;
 }
 
+static bool may_spill(const qy_table *table, qy_name *name)
+{
+    const int column = qy_stored_column(table, name);
+    return table->extra_column >= 0 && (column < 0 || table->stored->properties[column].nullable);
+}
+
 sluice_status qy_table_extra_rows(qy_graph *graph, qy_table *table, qy_name *name, st_row_places *rows,
                                   sluice_error *err)
 {
-    const int column = qy_stored_column(table, name);
-    if (table->extra_column < 0 || (column >= 0 && !table->stored->properties[column].nullable))
+    if (!may_spill(table, name))
         return SLUICE_OK;
     return st_select_extra(table->reader, name->text, name->length, &(st_effort){.watch = graph->watch}, rows, err);
 }
@@ -59,6 +65,8 @@ typedef struct translation {
     const qy_table *table;
     st_filter *filter;
     bool without_values; /* for the access path */
+    bool of_extra;       /* the filter's columns are `members` */
+    PF_ARRAY(st_datum) members;
 } translation;
 
 static filter_kind kind_of(qy_operator op)
@@ -108,6 +116,54 @@ bool qy_compares_alike(st_type type, const qy_value *values, size_t count)
     return true;
 }
 
+/* Compares with those of the values that have the type. Integers are rounded, as the terms of members are. */
+static st_condition *compare_member(st_filter *filter, uint32_t column, st_type type, filter_kind kind,
+                                    const qy_value *values, size_t count)
+{
+    bool any = false;
+    for (const qy_value *value = values; count-- > 0; value++) {
+        if (type == ST_STRING ? value->kind != QY_STRING : !qy_has_kind(*value, QY_NUMBERS))
+            continue;
+        st_filter_push(filter, type == ST_STRING ? (st_datum){value->text, value->length}
+                                                 : (st_datum){&(double){qy_real(*value)}, sizeof(double)});
+        any = true;
+    }
+    return any ? st_filter_compare(filter, column, type, kind) : st_filter_never(filter);
+}
+
+static sluice_status translate_member(translation *t, const qy_predicate *test, st_condition **ret_condition)
+{
+    const bool listed = test->op == QY_IN && test->value.kind == QY_LIST, spills = may_spill(t->table, test->property);
+    const st_datum name = spills ? (st_datum){test->property->text, test->property->length} : (st_datum){0};
+    const qy_value *values = listed ? test->value.items : &test->value;
+    const size_t count = listed ? test->value.length : 1;
+    uint32_t column = 0;
+    while (column < t->members.count && (!spills || !t->members.items[column].bytes ||
+                                         st_datum_compare(ST_STRING, t->members.items[column], name) != 0))
+        column++;
+    if (column == t->members.count)
+        PF_TRY(PF_ARRAY_PUSH(&t->members, t->cx.err, name));
+    bool ordered = spills;
+    for (size_t i = 0; i < count && ordered; i++)
+        ordered = values[i].kind == QY_NULL || values[i].kind == QY_STRING ||
+                  (qy_has_kind(values[i], QY_NUMBERS) && test->op != QY_STARTS_WITH);
+    if (ordered) {
+        *ret_condition = st_filter_or(compare_member(t->filter, column, ST_FLOAT64, kind_of(test->op), values, count),
+                                      compare_member(t->filter, column, ST_STRING, kind_of(test->op), values, count));
+    } else { /* any member may match */
+        st_filter_push(t->filter, (st_datum){0});
+        *ret_condition = st_filter_compare(t->filter, column, ST_STRING, FILTER_NOT_EQUAL);
+    }
+    return qy_spend(t->cx.graph, column + count, t->cx.err);
+}
+
+/* A number is neither less nor greater than a string. */
+static bool is_unordered(st_type type, qy_value value)
+{
+    return type == ST_STRING ? qy_has_kind(value, QY_NUMBERS)
+                             : (type == ST_INT64 || type == ST_FLOAT64) && value.kind == QY_STRING;
+}
+
 static sluice_status translate_test(translation *t, const qy_predicate *test, st_condition **ret_condition)
 {
     static const uint8_t zeros[16];
@@ -117,6 +173,8 @@ static sluice_status translate_test(translation *t, const qy_predicate *test, st
     bool pushed = true;
     if (!t->without_values && listed && test->value.kind != QY_LIST && test->value.kind != QY_NULL)
         return SLUICE_OK; /* the caller's test reports that */
+    if (t->of_extra)
+        return translate_member(t, test, ret_condition);
     if (column < 0 || (!t->without_values && test->value.kind == QY_NULL)) {
         *ret_condition = st_filter_never(t->filter);
         return SLUICE_OK;
@@ -133,6 +191,8 @@ static sluice_status translate_test(translation *t, const qy_predicate *test, st
         PF_TRY(push_bound(t, type, values[i], &kind, &pushed));
     if (pushed || kind == FILTER_EQUAL) /* a value that the type cannot hold equals no row */
         *ret_condition = st_filter_compare(t->filter, (uint32_t)column + (t->table->type->edge ? 2 : 0), type, kind);
+    else if (kind != FILTER_NOT_EQUAL && is_unordered(type, test->value))
+        *ret_condition = st_filter_never(t->filter);
     return SLUICE_OK;
 }
 
@@ -162,7 +222,8 @@ static sluice_status make_filter(qy_graph *graph, const qy_table *table, const q
     if (!predicate || !table->stored || pf_test_without("selection"))
         return SLUICE_OK;
     PF_TRY(st_filter_new(filter, err));
-    translation t = {{.arena = &graph->scratch, .graph = graph, .err = err}, table, *filter, without_values};
+    translation t = {
+        {.arena = &graph->scratch, .graph = graph, .err = err}, table, *filter, .without_values = without_values};
     PF_TRY(translate(&t, predicate, 0, &root));
     return st_filter_finish(filter, root, err);
 }
@@ -232,14 +293,21 @@ void qy_cursor_reset(qy_cursor *cursor)
 static sluice_status add_extra_rows(qy_graph *graph, qy_table *table, const qy_predicate *predicate,
                                     st_row_places *rows, sluice_error *err)
 {
-    if (predicate->kind == QY_PREDICATE_TEST)
-        return qy_table_extra_rows(graph, table, predicate->property, rows, err);
-    for (const qy_predicate *term = predicate->first; term; term = term->next) {
-        PF_TRY(add_extra_rows(graph, table, term, rows, err));
-        PF_TRY(qy_spend(graph, rows->count, err));
-        qy_order_rows(rows);
-    }
-    return SLUICE_OK;
+    translation t = {{.arena = &graph->scratch, .graph = graph, .err = err}, table, .of_extra = true};
+    st_condition *root = NULL;
+    sluice_status status;
+    if (table->extra_column < 0)
+        return SLUICE_OK;
+    PF_TRY(st_filter_new(&t.filter, err));
+    PF_GOTO(status, done, translate(&t, predicate, 0, &root));
+    PF_GOTO(status, done, st_filter_finish(&t.filter, root, err));
+    PF_ALWAYS(t.filter); /* the columns have a filter, and it omits every term that this one does */
+    status =
+        st_select_extra_where(table->reader, t.filter, t.members.items, &(st_effort){.watch = graph->watch}, rows, err);
+done:
+    st_filter_free(t.filter);
+    free(t.members.items);
+    return status;
 }
 
 static sluice_status begin_table(qy_graph *graph, qy_table *table, const qy_predicate *predicate,

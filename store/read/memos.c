@@ -3,6 +3,7 @@
  *
  *   of `_extra`     positions, ascending
  *   of its values   pairs of a hash's low word and a position, by hash; likewise of a nested column
+ *   of its order    entries (extra_order.h), by term
  *   of a fragment   for each bucket, and once more: where its entries start; then the entries, each a position with bits
  *                   of its hash above it
  *   of shapes       for each run of rows with one shape: its start, and the word at which that shape's next run is, or 0;
@@ -13,6 +14,7 @@
 #include "platform/number_map.h"
 #include "platform/process/memory.h"
 #include "store/fragment/fragment_columns.h"
+#include "store/read/extra_order.h"
 #include "store/read/filter_build.h"
 #include "store/read/reader.h"
 #include "store/schema/equality.h"
@@ -20,6 +22,7 @@
 #include <stdatomic.h>
 
 #define IDLE_BYTES  ((size_t)256 << 20)
+#define ENTRY_WORDS (sizeof(st_member_entry) / sizeof(uint32_t))
 #define BUCKET_ROWS 4u
 #define SEARCH_ROWS 128u /* that are hashed in the time of a search that examines none */
 
@@ -101,6 +104,7 @@ typedef struct search {
     st_datum name;             /* in `_extra`; none for a nested column */
     PF_ARRAY(uint64_t) hashes; /* by position, of the fragment that was hashed last */
     pf_buffer *value;          /* room for a member's value, if those are hashed */
+    bool ordered;              /* members get entries */
     st_shape_fn *shape;
     pf_number_map shapes; /* of the memo that is being made, to their links */
     st_filter *filter;
@@ -152,6 +156,13 @@ static sluice_status offer(const search *s, uint32_t i, uint64_t position, sluic
 
 static sluice_status note_member(search *s, const st_node *member, uint64_t position, sluice_error *err)
 {
+    if (s->ordered) {
+        const union {
+            st_member_entry entry;
+            uint32_t words[ENTRY_WORDS];
+        } as = {st_member_entry_of(member, (uint32_t)position)};
+        return PF_ARRAY_EXTEND(&s->memo->words, as.words, ENTRY_WORDS, err);
+    }
     if (s->value) {
         s->value->length = 0;
         PF_TRY(st_canonical_node(member, s->value, err));
@@ -219,6 +230,28 @@ sluice_status st_select_extra(st_table_reader *reader, const char *name, size_t 
         for (size_t k = 0; k < s.memo->words.count; k++)
             PF_TRY(offer(&s, i, s.memo->words.items[k], err));
     }
+    return SLUICE_OK;
+}
+
+sluice_status st_ordered_members(st_table_reader *reader, uint32_t i, st_datum name, st_effort *effort,
+                                 const st_member_entry **ret_entries, size_t *ret_count, sluice_error *err)
+{
+    const pf_xxh128 digests[2] = {pf_xxh128_of(name.bytes, name.length), {1, 0}}; /* a key of its own */
+    st_memo *memo = NULL;
+    PF_TRY(get_memo(&reader->opened[i].memos, pf_xxh128_of(digests, sizeof digests), &memo, err));
+    if (!memo->complete) {
+        const uint32_t column = (uint32_t)st_hidden_column(reader->type, ST_PROPERTY_EXTRA);
+        search s = {reader, {&column, .count = 1}, effort, .memo = memo, .name = name, .ordered = true};
+        if (i > 0 && held_bytes > pf_memory_part(4, 0, IDLE_BYTES)) /* so a pass over a large table stays bounded */
+            free_list(&reader->opened[i - 1].memos);
+        memo->words.count = 0;
+        PF_TRY(each_batch(&s, i, find_members, err));
+        pf_items_sort(memo->words.items, memo->words.count / ENTRY_WORDS, sizeof **ret_entries,
+                      st_compare_member_entries);
+        complete(memo);
+    }
+    *ret_entries = (const st_member_entry *)memo->words.items;
+    *ret_count = memo->words.count / ENTRY_WORDS;
     return SLUICE_OK;
 }
 

@@ -5,6 +5,7 @@
  * that every passing row meets unless a tested value of that row is in `_extra`, so runs, indexes and bounds stay in use.
  * Where the stored columns are the source's, the translation is exact and is the whole filter.
  */
+#include "store/read/extra_order.h"
 #include "store/read/filter_impl.h"
 #include "store/read/source_impl.h"
 #include <math.h>
@@ -197,27 +198,25 @@ static bool set_nodes(part_test *test, bool spilled_too)
     return root != NULL;
 }
 
-/* The rows with tested values in `_extra` are all candidates, so a lookup that needs none of those properties is better. */
+/* A match in `_extra` is a candidate whatever its other values are, so a lookup that needs none of those properties is better. */
 static sluice_status narrow_spilled(part_test *test, const st_projection *projection, sluice_error *err)
 {
     const st_type_def *type = test->part->type;
     st_filter *filter = test->filter;
     st_table_reader *reader = NULL;
-    const char *last = NULL;
+    st_datum *members = NULL;
     const unsigned with = set_nodes(test, true) ? st_filter_access(filter, type).by : ST_BY_SCAN;
     const unsigned without = set_nodes(test, false) ? st_filter_access(filter, type).by : ST_BY_SCAN;
     if (without >= with || without >= ST_BY_VALUE)
         return SLUICE_OK;
     (void)set_nodes(test, true);
     PF_TRY(st_table_reader_get(test->source->snapshot, type->table, &reader, err));
+    PF_TRY(PF_ARENA_NEW(&filter->arena, members, test->source->tested_count, err));
     for (uint32_t i = 0; i < projection->count; i++) {
         const char *member = projection->columns[i].member;
-        if (member && member != last)
-            PF_TRY(st_select_extra(reader, member, strlen(member), &(st_effort){0}, &filter->unindexed, err));
-        last = member;
+        members[test->where->tested[i]] = (st_datum){member, member ? strlen(member) : 0};
     }
-    PF_ARRAY_SORT(&filter->unindexed, pf_compare_u64);
-    return SLUICE_OK;
+    return st_select_extra_where(reader, test->where->filter, members, &(st_effort){0}, &filter->unindexed, err);
 }
 
 static sluice_status build_filter(st_source *source, const st_where *where, const st_part *part,
