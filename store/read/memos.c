@@ -262,8 +262,9 @@ static sluice_status begin_run(search *s, uint64_t shape, uint64_t position, slu
 {
     st_memo *memo = s->memo;
     const size_t known = pf_number_map_find(&s->shapes, shape);
-    const uint32_t run = (uint32_t)memo->words.count, words[] = {(uint32_t)position, 0};
-    PF_TRY(PF_ARRAY_EXTEND(&memo->words, words, 2, err));
+    const uint32_t run = (uint32_t)memo->words.count;
+    PF_TRY(PF_ARRAY_PUSH(&memo->words, err, (uint32_t)position));
+    PF_TRY(PF_ARRAY_PUSH(&memo->words, err, 0));
     if (known == PF_NO_POSITION) {
         PF_TRY(pf_number_map_add(&s->shapes, shape, memo->links.count, err));
         return PF_ARRAY_PUSH(&memo->links, err, (log_link){shape, run, run});
@@ -556,7 +557,8 @@ sluice_status st_select_extra_equal(st_table_reader *reader, const char *name, s
 {
     const int column = st_hidden_column(reader->type, ST_PROPERTY_EXTRA);
     const pf_xxh128 digests[2] = {pf_xxh128_of(name, length)}; /* gives another key than st_select_extra's */
-    const search s = {reader, {&(uint32_t){(uint32_t)column}, .count = 1}, effort, places, .name = {name, length}};
+    const uint32_t extra = (uint32_t)column;
+    const search s = {reader, {&extra, .count = 1}, effort, places, .name = {name, length}};
     return column < 0 ? SLUICE_OK : search_value(s, pf_xxh128_of(digests, sizeof digests), value, err);
 }
 
