@@ -62,13 +62,19 @@ typedef struct mut_source {
 } mut_source;
 extern const mut_source mut_json_source;
 
+typedef enum mut_naming {
+    MUT_BY_TYPE,
+    MUT_BY_ALIAS, /* the name that a type would have; the record may use properties without a column */
+    MUT_BY_LABEL  /* and no inferred column converts its values */
+} mut_naming;
+
 typedef struct mut_text { /* the records of a mutation */
     const mut_source *source;
     const mut_typed *typed; /* instead of `bytes` */
     const char *bytes;
     size_t length;
-    mut_line *lines; /* of each record, from 1 */
-    bool *by_label;  /* for each record of a resolved text: it may use properties without a column */
+    mut_line *lines;    /* of each record, from 1 */
+    mut_naming *naming; /* for each record of a resolved text */
     uint32_t count;
 } mut_text;
 

@@ -138,6 +138,22 @@ static int property_of(mut_job *job, const mut_type *type, const st_node *member
     return -1;
 }
 
+/* The text within a tag if the type holds that value exactly, and otherwise the node. */
+static const st_node *untagged(st_type type, const st_node *node)
+{
+    pf_buffer value = {0};
+    st_datum_room room = {0};
+    st_datum datum = {0};
+    if (node->kind != ST_NODE_OBJECT || st_type_is_nested(type))
+        return node;
+    const bool holds = st_canonical_node(node, &value, NULL) == SLUICE_OK &&
+                       st_canonical_to_datum(st_bytes_of(&value), type, &room, &datum, NULL) == SLUICE_OK &&
+                       datum.bytes;
+    pf_buffer_free(&value);
+    pf_buffer_free(&room.buffer);
+    return holds ? node->first : node;
+}
+
 /* Appends a member's value to the pool of the property that it names, unless that is a fault. */
 static sluice_status pool_value(mut_job *job, const mut_type *type, const st_node *member, uint32_t *ret_property,
                                 sluice_error *err)
@@ -146,7 +162,8 @@ static sluice_status pool_value(mut_job *job, const mut_type *type, const st_nod
     if (property < 0)
         return SLUICE_OK;
     const uint32_t column = type->ends + (*ret_property = (uint32_t)property);
-    return add_value(job, &type->specs[column], member->name, member, type->pool[column], err);
+    return add_value(job, &type->specs[column], member->name, untagged(type->specs[column].type, member),
+                     type->pool[column], err);
 }
 
 /* ---- values outside their column ---- */
@@ -168,12 +185,27 @@ static bool fits(st_type type, const st_node *node)
     return can;
 }
 
-bool mut_spills(const st_type_def *type, const st_node *member, bool by_label)
+/* Of a value that fits: would the column give it another kind? */
+static bool converts(st_type type, const st_node *node)
+{
+    if (type == ST_JSON || st_vector_length(type))
+        return false;
+    for (const st_node *item = node->first; item && node->kind == ST_NODE_ARRAY; item = item->next)
+        if (converts(st_type_item(type), item))
+            return true;
+    if (node->kind == ST_NODE_NUMBER)
+        return (type == ST_FLOAT64 || type == ST_FLOAT32) && !strpbrk(node->text, ".eE");
+    return node->kind == ST_NODE_STRING && type != ST_STRING;
+}
+
+bool mut_spills(const st_type_def *type, const st_node *member, mut_naming naming)
 {
     const int at = st_type_find_property(type, member->name);
     const st_property *property = at >= 0 ? &type->properties[at] : NULL;
-    if (property ? !st_property_is_inferred(property) || st_property_has_check(property) || fits(property->type, member)
-                 : !(by_label || type->shared) || st_hidden_find(member->name))
+    if (property ? !st_property_is_inferred(property) || st_property_has_check(property) ||
+                       (fits(property->type, untagged(property->type, member)) &&
+                        !(naming == MUT_BY_LABEL && converts(property->type, member)))
+                 : (naming == MUT_BY_TYPE && !type->shared) || st_hidden_find(member->name))
         return false;
     for (const st_node *item = member->first; item && member->kind == ST_NODE_ARRAY; item = item->next)
         if (!is_simple(item))
@@ -181,16 +213,16 @@ bool mut_spills(const st_type_def *type, const st_node *member, bool by_label)
     return member->kind == ST_NODE_ARRAY || is_simple(member);
 }
 
-static bool is_by_label(const mut_job *job)
+static mut_naming naming_of(const mut_job *job)
 {
-    return job->text->by_label && job->text->by_label[job->record];
+    return job->text->naming ? job->text->naming[job->record] : MUT_BY_TYPE;
 }
 
 /* If the schema has no room for it, the member is a fault, which resolving then removes. */
 static bool spills(const mut_job *job, const st_type_def *type, const st_node *member)
 {
     if (!job->schema->open || (member->kind != ST_NODE_NULL && st_hidden_column(type, ST_PROPERTY_EXTRA) < 0) ||
-        !mut_spills(type, member, is_by_label(job)))
+        !mut_spills(type, member, naming_of(job)))
         return false;
     const int property = st_extra_property(type, member);
     return property < 0 || !st_property_has_rule(type, (uint32_t)property);
@@ -297,7 +329,7 @@ static sluice_status test_member(mut_job *job, const mut_object *object, const s
         st_builder_view(type->pool[type->ends + property], &view);
         cell = st_column_datum(&view, object->values[type->ends + property]);
     }
-    if ((stored && !cell.bytes) || (job->schema->open && mut_spills(type->def, member, is_by_label(job))))
+    if ((stored && !cell.bytes) || (job->schema->open && mut_spills(type->def, member, naming_of(job))))
         return compare_values(view.type, cell, stored, member, holds, err);
     PF_TRY(pool_value(job, type, member, &property, err));
     const uint32_t column = type->ends + property;

@@ -5,17 +5,21 @@
 #include "coord/read_set/rule_reads.h"
 #include "store/read/schema_search.h"
 #include "store/read/semi_join.h"
+#include "store/schema/extra.h"
 
 typedef enum fact_kind {
     NODE_WITH_KEY,   /* of a table */
     NODE_WITH_VALUE, /* of a rule: the last one to get it */
-    VALUE_OF_NODE    /* for a rule, in one life of the node */
+    VALUE_OF_NODE,   /* for a rule, in one life of the node */
+    EDGE_WITH_KEY,   /* of a table; without the `_id`, the first of a list */
+    EDGES_FROM       /* of a table: the base's edges from this key are listed */
 } fact_kind;
 
 typedef struct mut_fact {
     st_datum subject;
     mut_node *node;               /* NULL: nothing is known */
     const struct mut_fact *value; /* of VALUE_OF_NODE; NULL: none, or only a part of it was set */
+    bool listed;                  /* of EDGES_FROM */
 } mut_fact;
 
 void mut_names_free(mut_names *names)
@@ -81,7 +85,7 @@ static sluice_status get_node(mut_names *names, uint64_t table, const st_column 
         return SLUICE_OK;
     PF_TRY(st_table_reader_get(names->job->write->base, table, &node->row.reader, err));
     PF_TRY(st_table_find_key(node->row.reader, key, count, row, &node->exists, &fragment, &position, err));
-    node->row.place = ST_PLACE(fragment, position);
+    node->row = (st_element){node->exists ? node->row.reader : NULL, ST_PLACE(fragment, position)};
     return SLUICE_OK;
 }
 
@@ -122,6 +126,54 @@ sluice_status mut_node_by_key(mut_names *names, const st_type_def *type, const s
     return status;
 }
 
+/* The subject ends with the three texts, each terminated. */
+static sluice_status get_edge_fact(mut_names *names, uint64_t table, const char *const ends[2], const char *id,
+                                   mut_fact **ret_fact, sluice_error *err)
+{
+    names->json.length = 0;
+    for (int i = 0; i < 3; i++)
+        PF_TRY(pf_buffer_append(&names->json, i < 2 ? ends[i] : id, strlen(i < 2 ? ends[i] : id) + 1, err));
+    return get_fact(names, EDGE_WITH_KEY, table, st_bytes_of(&names->json), ret_fact, err);
+}
+
+sluice_status mut_edge_by_id(mut_names *names, uint64_t table, const char *const ends[2], const char *id,
+                             mut_node **ret_edge, sluice_error *err)
+{
+    mut_fact *fact = NULL, *list = NULL;
+    PF_TRY(get_edge_fact(names, table, ends, "", &list, err));
+    PF_TRY(get_edge_fact(names, table, ends, id, &fact, err));
+    if (!fact->node) {
+        const char *from = (const char *)fact->subject.bytes + fact->subject.length - names->json.length,
+                   *to = from + strlen(from) + 1;
+        PF_TRY(PF_ARENA_NEW(&names->arena, fact->node, 1, err));
+        *fact->node = (mut_node){table, to + strlen(to) + 1, .ends = {from, to}, .next = list->node};
+        list->node = fact->node;
+    }
+    *ret_edge = fact->node;
+    return SLUICE_OK;
+}
+
+static sluice_status get_stored_edge(mut_names *names, st_element row, mut_node **ret_edge, sluice_error *err)
+{
+    static const st_run_use uses[] = {ST_RUN_FROM, ST_RUN_TO, ST_RUN_KEY};
+    size_t starts[3];
+    names->value.length = 0;
+    for (int i = 0; i < 3; i++) {
+        st_join_value key;
+        PF_TRY(st_join_read(&(st_join_side){row.reader, .use = uses[i]}, row.place, &key, err));
+        const uint32_t first = i < 2 ? 0 : key.count - 1;
+        starts[i] = names->value.length;
+        PF_TRY(st_key_to_json(key.key.columns + first, key.count - first, key.key.row, &names->value, err));
+        PF_TRY(pf_buffer_append(&names->value, "", 1, err));
+    }
+    const char *text = (const char *)names->value.data;
+    PF_TRY(mut_edge_by_id(names, row.reader->table, (const char *[]){text, text + starts[1]}, text + starts[2],
+                          ret_edge, err));
+    (*ret_edge)->exists |= !(*ret_edge)->row.reader && (*ret_edge)->life == 0;
+    (*ret_edge)->row = row;
+    return SLUICE_OK;
+}
+
 /* ---- by name ---- */
 
 typedef struct name_search {
@@ -151,9 +203,13 @@ static sluice_status offer(const name_search *search, mut_node *node, sluice_err
     if (node)
         PF_TRY(is_in_scope(search->names, node, search->scope, &is_in, err));
     if (is_in && search->match->node && search->match->node != node) {
-        mut_fault(job, job->record, SLUICE_INPUT_SYNTAX, "the name matches several nodes");
-        mut_hint(job, "give the property too, as in {\"name\": \"Ada\"}; an endpoint can be {\"node\": \":Person\", "
-                      "\"key\": ...}");
+        mut_fault(job, job->record, SLUICE_INPUT_SYNTAX, "the name matches several %s",
+                  search->scope->edges ? "relationships" : "nodes");
+        mut_hint(job, "%s",
+                 search->scope->edges
+                     ? "give \"key\": an _id, which `sluice scan` shows, or a unique value, as in {\"id\": 7}"
+                     : "give the property too, as in {\"name\": \"Ada\"}; an endpoint can be {\"node\": \":Person\", "
+                       "\"key\": ...}");
     }
     if (is_in)
         search->match->node = node;
@@ -180,6 +236,12 @@ static sluice_status offer_row(const name_search *search, const st_rule *rule, c
 {
     st_join_value key;
     mut_node *node = NULL;
+    if (row.reader->type->edge) {
+        if (st_hidden_column(row.reader->type, ST_PROPERTY_ID) < 0)
+            return SLUICE_OK;
+        PF_TRY(get_stored_edge(search->names, row, &node, err));
+        return offer_holder(search, rule, value, node, err);
+    }
     PF_TRY(st_join_read(&(st_join_side){row.reader, .use = ST_RUN_KEY}, row.place, &key, err));
     PF_TRY(get_node(search->names, row.reader->table, key.key.columns, key.count, key.key.row, row, &node, err));
     return offer_holder(search, rule, value, node, err);
@@ -212,7 +274,7 @@ sluice_status mut_node_by_name(mut_names *names, const st_scope *scope, const st
 {
     name_search search = {names, scope, ret_match};
     *ret_match = (mut_match){0};
-    for (uint32_t i = 0; i < names->schema->type_count && !names->schema->types[i].edge; i++) {
+    for (uint32_t i = 0; !scope->edges && i < names->schema->type_count && !names->schema->types[i].edge; i++) {
         mut_node *node = NULL;
         if (st_scope_extent(scope, &names->schema->types[i]) != ST_NO_ROWS)
             PF_TRY(mut_node_by_key(names, &names->schema->types[i], name, false, &node, err));
@@ -228,6 +290,57 @@ sluice_status mut_node_by_values(mut_names *names, const st_scope *scope, const 
     *ret_match = (mut_match){0};
     return st_name_values(names->job->schema, scope, values, ST_NAME_PROPERTIES, seek_value,
                           &(name_search){names, scope, ret_match}, err);
+}
+
+/* ---- by endpoints ---- */
+
+typedef struct listing {
+    mut_names *names;
+    st_table_reader *reader;
+} listing;
+
+static sluice_status list_edge(void *context, uint32_t fragment, uint64_t position, bool *stop, sluice_error *err)
+{
+    listing *list = context;
+    *stop = false;
+    return get_stored_edge(list->names, (st_element){list->reader, ST_PLACE(fragment, position)}, &(mut_node *){0},
+                           err);
+}
+
+/* Once for each node. A concurrent edge from it restarts the plan. */
+static sluice_status list_edges(mut_names *names, const st_type_def *type, const char *from, sluice_error *err)
+{
+    const st_type_def *start = &names->job->schema->types[type->from];
+    listing list = {.names = names};
+    mut_fact *fact = NULL, *named = NULL;
+    st_join_value key;
+    PF_TRY(get_fact(names, EDGES_FROM, type->table, (st_datum){from, strlen(from)}, &fact, err));
+    PF_TRY(get_fact(names, NODE_WITH_KEY, start->table, (st_datum){from, strlen(from)}, &named, err));
+    PF_ASSERT(named->node);
+    const st_element node = named->node->row;
+    if (fact->listed || !node.reader)
+        return SLUICE_OK;
+    fact->listed = true;
+    const st_join_side nodes = {node.reader, .use = ST_RUN_KEY};
+    PF_TRY(st_join_read(&nodes, node.place, &key, err));
+    PF_TRY(co_read_hash(&names->reads, (co_read){CO_READ_COUNT, {.table = type->table}},
+                        st_key_hash_row(key.key.columns, key.count, key.key.row), err));
+    PF_TRY(st_table_reader_get(names->job->write->base, type->table, &list.reader, err));
+    return st_join_row(&nodes, node.place, &(st_join_side){list.reader, .use = ST_RUN_FROM}, list_edge, &list, err);
+}
+
+sluice_status mut_edges_between(mut_names *names, const st_scope *scope, uint64_t table, const char *const ends[2],
+                                const char *id, mut_match *ret_match, sluice_error *err)
+{
+    const st_type_def *type = st_schema_find_table(names->job->schema, table);
+    mut_fact *fact = NULL;
+    *ret_match = (mut_match){0};
+    if (type)
+        PF_TRY(list_edges(names, type, ends[0], err));
+    PF_TRY(get_edge_fact(names, table, ends, id ? id : "", &fact, err));
+    for (mut_node *edge = fact->node; edge; edge = id ? NULL : edge->next)
+        PF_TRY(offer(&(name_search){names, scope, ret_match}, edge, err));
+    return SLUICE_OK;
 }
 
 /* ---- changes ---- */

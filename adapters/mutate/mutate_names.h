@@ -14,7 +14,7 @@
 #include "platform/number_map.h"
 #include "store/read/rule_values.h"
 
-typedef struct mut_node {
+typedef struct mut_node { /* or an edge with `_id` */
     uint64_t table;
     const char *key; /* JSON */
     bool exists;
@@ -22,6 +22,8 @@ typedef struct mut_node {
     uint64_t life;          /* the record that created it last, or 0 */
     st_element row;         /* in the base */
     const st_scope *labels; /* of a created one; NULL: those of its type */
+    const char *ends[2];    /* of an edge: the keys of its endpoints */
+    struct mut_node *next;  /* between the same endpoints */
 } mut_node;
 
 typedef struct mut_names {
@@ -51,6 +53,12 @@ sluice_status mut_node_by_name(mut_names *names, const st_scope *scope, const st
 /* By any constraint whose properties the object has. */
 sluice_status mut_node_by_values(mut_names *names, const st_scope *scope, const st_node *values, mut_match *ret_match,
                                  sluice_error *err);
+/* The edge of a type with this `_id`, whether or not it exists. That is known only after mut_edges_between. */
+sluice_status mut_edge_by_id(mut_names *names, uint64_t table, const char *const ends[2], const char *id,
+                             mut_node **ret_edge, sluice_error *err);
+/* The edge of the scope and type between two keys. Without `id`, several are a fault. */
+sluice_status mut_edges_between(mut_names *names, const st_scope *scope, uint64_t table, const char *const ends[2],
+                                const char *id, mut_match *ret_match, sluice_error *err);
 /* Follows a record that sets these properties. */
 sluice_status mut_node_set(mut_names *names, mut_node *node, const st_node *values, bool is_conditional,
                            sluice_error *err);
@@ -66,6 +74,6 @@ typedef struct mut_resolved {
 sluice_status mut_resolve(mut_job *job, mut_resolved *resolved, sluice_error *err);
 void mut_resolved_free(mut_resolved *resolved);
 /* mutate_json.c: does the member belong in `_extra`, in an open schema? */
-bool mut_spills(const st_type_def *type, const st_node *member, bool by_label);
+bool mut_spills(const st_type_def *type, const st_node *member, mut_naming naming);
 
 #endif

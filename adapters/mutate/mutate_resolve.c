@@ -6,7 +6,9 @@
 #include "store/read/source.h"
 #include "store/schema/extra.h"
 #include "store/schema/grow.h"
+#include "store/schema/pattern_ids.h"
 #include "store/schema/placement.h"
+#include "store/schema/scalar.h"
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -24,7 +26,8 @@ typedef struct draft {
     st_node root, set; /* copies, whose members are copies too */
     const char *op;
     const st_source *source;
-    uint64_t table; /* 0: the record stays as it is */
+    uint64_t table;      /* 0: the record stays as it is */
+    const char *ends[2]; /* the keys of an edge's endpoints; NULL: not understood */
     bool is_dropped;
 } draft;
 
@@ -74,6 +77,13 @@ static bool is_op(const draft *record, const char *op)
 static bool makes(const draft *record)
 {
     return is_op(record, "insert") || is_op(record, "upsert");
+}
+
+static mut_naming naming_of(const st_source *source)
+{
+    if (!source || source->type)
+        return MUT_BY_TYPE;
+    return source->name[0] == ':' || (source->scope.edges && !source->alias) ? MUT_BY_LABEL : MUT_BY_ALIAS;
 }
 
 /* For a type of a closed schema, an invalid or missing key stays that fault. Only an object gives a unique value. */
@@ -144,9 +154,7 @@ static sluice_status refuse_missing(resolver *all, sluice_status code, const cha
     PF_TRY(st_node_write(name, RECORD_DEPTH, json, err));
     mut_fault(job, job->record, code, "%sthere is no %s %.*s", before, kind, (int)json->length,
               (const char *)json->data);
-    mut_hint(
-        job,
-        "a node is named by its key, or by a unique value that it has before this line; SHOW CONSTRAINTS lists those");
+    mut_hint(job, "give a key, or a unique value that the element has before this line; SHOW CONSTRAINTS lists those");
     return SLUICE_OK;
 }
 
@@ -192,7 +200,7 @@ static sluice_status keep_name(resolver *all, draft *record, const st_node *name
         return st_node_member(&record->set, rule->properties[0])
                    ? SLUICE_OK
                    : put(all, &record->set, rule->properties[0], *name, err);
-    mut_fault(job, job->record, SLUICE_INPUT_SYNTAX, "the new node has several unique properties");
+    mut_fault(job, job->record, SLUICE_INPUT_SYNTAX, "the new element has several unique properties");
     mut_hint(job, "say which one \"key\" gives, as in {\"name\": \"Ada\"}");
     return SLUICE_OK;
 }
@@ -230,9 +238,12 @@ static sluice_status follow(resolver *all, draft *record, mut_node *node, sluice
 {
     const bool is_conditional = st_node_member(&record->root, "if") != NULL;
     record->table = node->table;
-    if (makes(record) && !node->exists)
-        *node = (mut_node){node->table, node->key, true, .life = all->names.job->record,
-                           .labels = record->source->type ? NULL : &record->source->scope};
+    if (makes(record) && !node->exists) {
+        node->exists = true;
+        node->in_doubt = false;
+        node->life = all->names.job->record;
+        node->labels = record->source->type ? NULL : &record->source->scope;
+    }
     if (is_op(record, "delete")) {
         node->in_doubt |= is_conditional;
         node->exists &= is_conditional;
@@ -287,6 +298,7 @@ static sluice_status resolve_end(resolver *all, draft *record, unsigned end, uin
         PF_TRY(mut_node_by_key(&all->names, type, name, false, &match.node, err));
     if (type && (match.node || is_only_key(record, name))) {
         *ret_table = type->table;
+        record->ends[end] = match.node ? match.node->key : NULL;
         return SLUICE_OK;
     }
     if (!type && name->kind == ST_NODE_OBJECT && name->count == 2 && st_node_member(name, "key") &&
@@ -305,7 +317,96 @@ static sluice_status resolve_end(resolver *all, draft *record, unsigned end, uin
                                               name, err)
                                        : SLUICE_OK;
     *ret_table = match.node->table;
+    record->ends[end] = match.node->key;
     return put(all, &record->root, member, raw(match.node->key), err);
+}
+
+#define ID_BYTES 24
+
+/* The `_id` that the record gives, written to `room`, or NULL. */
+static const char *given_id(const draft *record, const st_node *key, char room[ID_BYTES])
+{
+    const st_node *id = key || !makes(record) ? key : &record->set;
+    int64_t number;
+    if (id && id->kind == ST_NODE_OBJECT)
+        id = st_node_member(id, ST_PROPERTY_ID);
+    else if (id && id->kind == ST_NODE_ARRAY && id->count == 1)
+        id = id->first;
+    if (!id || (id->kind != ST_NODE_NUMBER && id->kind != ST_NODE_STRING) ||
+        st_parse_i64(id->text, id->length, &number) != ST_PARSE_OK)
+        return NULL;
+    (void)snprintf(room, ID_BYTES, "%" PRId64, number);
+    return room;
+}
+
+/* By `_id`, a unique value or its endpoints, in this order. The endpoints must fit if they are given. */
+static sluice_status find_edge(resolver *all, const draft *record, const st_node *key, const char *id, mut_match *match,
+                               sluice_error *err)
+{
+    const st_scope *scope = &record->source->scope;
+    const char *const *ends = record->ends;
+    if (id && ends[0] && !is_op(record, "insert"))
+        PF_TRY(mut_edges_between(&all->names, scope, record->table, ends, id, match, err));
+    if (match->node || (id && (!key || naming_of(record->source) != MUT_BY_LABEL)))
+        return SLUICE_OK;
+    if (key)
+        PF_TRY(mut_node_by_name(&all->names, scope, key, match, err));
+    else if (is_op(record, "upsert"))
+        PF_TRY(mut_node_by_values(&all->names, scope, &record->set, match, err));
+    const mut_node *edge = match->node;
+    if (edge && ends[0] &&
+        (edge->table != record->table || strcmp(edge->ends[0], ends[0]) != 0 || strcmp(edge->ends[1], ends[1]) != 0))
+        match->node = NULL;
+    return key || match->by_value || !ends[0] || is_op(record, "insert")
+               ? SLUICE_OK
+               : mut_edges_between(&all->names, scope, record->table, ends, NULL, match, err);
+}
+
+/* An upsert by endpoints gives the `_id` that MERGE would. */
+static sluice_status create_edge(resolver *all, draft *record, const st_node *key, const char *id, mut_match *match,
+                                 sluice_error *err)
+{
+    uint64_t number = (uint64_t)mut_generated_id(all->names.job);
+    char text[ID_BYTES];
+    if (key && match->by_value)
+        PF_TRY(keep_name(all, record, key, match->rule, err));
+    if (!id && !match->by_value && is_op(record, "upsert")) {
+        const char *label =
+            record->source->type ? st_type_label(record->source->type, 0) : record->source->scope.labels[0];
+        number = st_pattern_id(st_pattern_term(label, strlen(label), NULL, 0), number);
+    }
+    (void)snprintf(text, sizeof text, "%" PRIu64, number);
+    PF_TRY(mut_edge_by_id(&all->names, record->table, record->ends, id && !match->by_value ? id : text, &match->node,
+                          err));
+    return put(all, &record->root, "op", string("insert"), err); /* an edge of another label may have the key */
+}
+
+/* The record has both endpoints or none. The model identifies the edges of a type without `_id`. */
+static sluice_status identify_edge(resolver *all, draft *record, sluice_error *err)
+{
+    const st_node *key = st_node_member(&record->root, "key");
+    const st_type_def *named = record->source->type;
+    char room[ID_BYTES];
+    const char *id = given_id(record, key, room);
+    mut_match match = {0};
+    if ((record->table && st_hidden_column(type_of(all, record->table), ST_PROPERTY_ID) < 0) ||
+        (named && !id && (named->shared || !all->names.schema->open) && !is_op(record, "insert")))
+        return SLUICE_OK;
+    PF_TRY(find_edge(all, record, key, id, &match, err));
+    all->helps |= !id && !is_op(record, "insert");
+    if (!match.node && (record->ends[0] ? key && !id && !match.by_value : !match.by_value || makes(record))) {
+        if (!record->table && record->source->part_count > 0 && !st_node_member(&record->root, "_row_id"))
+            record->table = record->source->parts->type->table; /* the model asks for the endpoints */
+        return SLUICE_OK;
+    }
+    if (!match.node && !makes(record))
+        return miss(all, record, "such relationship of the type", (st_node[]){string(record->source->name)}, err);
+    if (!match.node)
+        PF_TRY(create_edge(all, record, key, id, &match, err));
+    PF_TRY(put(all, &record->root, "from", raw(match.node->ends[0]), err));
+    PF_TRY(put(all, &record->root, "to", raw(match.node->ends[1]), err));
+    PF_TRY(put(all, &record->root, "key", raw(match.node->key), err));
+    return follow(all, record, match.node, err);
 }
 
 static sluice_status resolve_edge(resolver *all, draft *record, sluice_error *err)
@@ -313,6 +414,11 @@ static sluice_status resolve_edge(resolver *all, draft *record, sluice_error *er
     uint64_t ends[2] = {0};
     for (unsigned end = 0; end < 2; end++)
         PF_TRY(resolve_end(all, record, end, &ends[end], err));
+    const bool has_keys = record->ends[0] && record->ends[1];
+    if (has_keys
+            ? record->source->type != NULL
+            : !record->source->alias && !st_node_member(&record->root, "from") && !st_node_member(&record->root, "to"))
+        return identify_edge(all, record, err);
     if (record->source->type || !ends[0] || !ends[1])
         return SLUICE_OK;
     const char *label = record->source->scope.labels[0];
@@ -325,6 +431,8 @@ static sluice_status resolve_edge(resolver *all, draft *record, sluice_error *er
     } else {
         return miss(all, record, "relationship between such nodes of the type", (st_node[]){string(label)}, err);
     }
+    if (has_keys)
+        PF_TRY(identify_edge(all, record, err));
     return makes(record) && type_of(all, record->table)->shared
                ? put(all, &record->set, ST_PROPERTY_LABEL, string(label), err)
                : SLUICE_OK;
@@ -336,7 +444,7 @@ static sluice_status write_record(resolver *all, draft *record, sluice_error *er
 {
     st_node root = {.kind = ST_NODE_OBJECT};
     for (const st_node *member = record->set.first; member && all->names.schema->open; member = member->next)
-        if (member->kind != ST_NODE_NULL && mut_spills(type_of(all, record->table), member, !record->source->type))
+        if (member->kind != ST_NODE_NULL && mut_spills(type_of(all, record->table), member, naming_of(record->source)))
             PF_TRY(make_room(all, record->table, member, err));
     for (const st_node *member = record->root.first; member; member = member->next)
         if (member->kind != ST_NODE_NUMBER || member->length > 0)
@@ -393,7 +501,7 @@ static sluice_status resolve_line(resolver *all, const mut_line *line, sluice_er
         return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a mutation has at most 4 GiB once its names are replaced by keys");
     out->text.lines[++out->text.count] =
         (mut_line){(uint32_t)start, (uint32_t)(out->bytes.length - start), line->number, 0, MUT_NOT_JOINED};
-    out->text.by_label[out->text.count] = record.source && !record.source->type;
+    out->text.naming[out->text.count] = naming_of(record.source);
     return SLUICE_OK;
 }
 
@@ -406,7 +514,7 @@ static sluice_status resolve_range(mut_job *job, uint32_t first, uint32_t end, m
     job->fault = (wk_fault){0};
     resolved->text.source = &mut_json_source;
     PF_TRY(PF_NEW(resolved->text.lines, (size_t)end - first + 1, err));
-    PF_TRY(PF_NEW(resolved->text.by_label, (size_t)end - first + 1, err));
+    PF_TRY(PF_NEW(resolved->text.naming, (size_t)end - first + 1, err));
     for (job->record = first; job->record < end && status == SLUICE_OK && !mut_failed(job); job->record++) {
         status = resolve_line(&all, &job->text->lines[job->record], err);
         if (status == SLUICE_OK && job->record % ST_WATCH_ROWS == 0)
@@ -440,7 +548,7 @@ sluice_status mut_resolve(mut_job *job, mut_resolved *resolved, sluice_error *er
 void mut_resolved_free(mut_resolved *resolved)
 {
     free(resolved->text.lines);
-    free(resolved->text.by_label);
+    free(resolved->text.naming);
     pf_buffer_free(&resolved->bytes);
     st_schema_free(resolved->grown);
     co_read_set_free(&resolved->reads);

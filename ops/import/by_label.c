@@ -286,8 +286,10 @@ static sluice_status take_row(void *context, imp_table *table, sluice_error *err
     pass->element.table = pass->labels.length = 0;
     pass->exists = pass->fault.present = false;
     for (uint32_t i = 0; i < table->count; i++)
-        if (input->fields.items[i].role == LAB_PROPERTY)
+        if (input->fields.items[i].role == LAB_PROPERTY) {
             lab_read_value(pass, i);
+            PF_TRY(lab_read_tagged(pass, i, err));
+        }
     const sluice_status status = input->edge ? lab_take_edge(pass, err) : lab_take_node(pass, err);
     if (!pass->fault.present || !pass->job->options.skip_bad_rows)
         return status;

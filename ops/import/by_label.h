@@ -64,6 +64,7 @@ typedef struct lab_value {
     st_type type;
     st_datum datum; /* null also if only the loader can parse it */
     bool present;
+    bool tagged; /* it was tagged JSON; with the type json, only `_extra` can hold it */
 } lab_value;
 
 typedef struct lab_field { /* a column of an input */
@@ -73,6 +74,8 @@ typedef struct lab_field { /* a column of an input */
     wk_heading parts;    /* of the input's heading */
     st_type type;        /* values are read as this if they can be */
     bool exact;          /* but a JSON number or string keeps its kind */
+    bool literal;        /* and no JSON string is a date */
+    bool loose;          /* the property can have values of any type */
     imp_values values;
     lab_value value; /* in the current row */
     st_datum_room room;
@@ -148,7 +151,9 @@ bool lab_kind_fits(const imp_table *table, uint32_t column,
 void lab_read_value(const lab_pass *pass, uint32_t column);
 /* Reads a CSV field as a string if it was read as something else, and the reverse. False if it cannot be both. */
 bool lab_reread_value(const lab_pass *pass, uint32_t column);
-sluice_status lab_put_member(lab_pass *pass, uint32_t column, sluice_error *err); /* into pass->extra */
+sluice_status lab_read_tagged(lab_pass *pass, uint32_t column, sluice_error *err); /* after lab_read_value */
+bool lab_is_loose(const st_schema *schema, const st_type_def *type, int property); /* can `_extra` take its values? */
+sluice_status lab_put_member(lab_pass *pass, uint32_t column, sluice_error *err);  /* into pass->extra */
 
 /* label_match.c */
 sluice_status lab_prepare_matching(lab_pass *pass, sluice_error *err);

@@ -12,6 +12,7 @@
 #include "ops/import/by_label.h"
 #include "store/read/rule_check.h"
 #include "store/schema/grow.h"
+#include "store/schema/pattern_ids.h"
 #include "store/schema/placement.h"
 #include "store/schema/scalar.h"
 
@@ -230,6 +231,42 @@ static sluice_status read_value(lab_pass *pass, const st_rule *rule, sluice_erro
     return SLUICE_OK;
 }
 
+/* The text 7 stands for a number or a string. A bit of `choice` gives a property its second reading, if it has one. */
+static bool choose_reading(lab_pass *pass, const st_rule *rule, uint32_t choice)
+{
+    for (uint32_t i = 0; i < rule->count; i++) {
+        const uint32_t column = lab_find_field(pass->input, rule->properties[i]);
+        const lab_field *field = &pass->input->fields.items[column];
+        if (!field->value.tagged)
+            lab_read_value(pass, column);
+        if (choice >> i & 1 &&
+            (!field->value.present || (field->literal && wk_heading_type(&field->parts, &(st_type){0})) ||
+             !lab_reread_value(pass, column)))
+            return false;
+    }
+    return true;
+}
+
+/* Calls `has` with each reading in pass->value. The row keeps the one that finds an element, or else the first. */
+typedef sluice_status reading_fn(void *context, const st_rule *rule, bool *ret_found, sluice_error *err);
+static sluice_status try_readings(lab_pass *pass, const st_rule *rule, reading_fn *has, void *context,
+                                  sluice_error *err)
+{
+    uint32_t kept = 0;
+
+    for (uint32_t choice = 0; choice < 1u << rule->count; choice++) {
+        bool found = false;
+        if (!choose_reading(pass, rule, choice))
+            continue;
+        PF_TRY(read_value(pass, rule, err));
+        if (pass->value.length > 0)
+            PF_TRY(has(context, rule, &found, err));
+        kept = found ? choice : kept;
+    }
+    (void)choose_reading(pass, rule, kept);
+    return SLUICE_OK;
+}
+
 /* 0 for a key, else by its leftmost column; IMP_NONE if the input lacks one. */
 static uint32_t rank_of(const lab_input *input, const st_rule *rule)
 {
@@ -317,23 +354,14 @@ static sluice_status make_key(lab_pass *pass, const st_type_def *type, sluice_er
 
 /* ---- nodes ---- */
 
-static sluice_status search_own_value(search *s, const st_rule *rule, sluice_error *err)
+static sluice_status has_node(void *context, const st_rule *rule, bool *ret_found, sluice_error *err)
 {
-    lab_pass *pass = s->pass;
-    const uint32_t column = lab_find_field(pass->input, rule->properties[0]);
-    bool found = false;
+    search *s = context;
+    const bool had = s->result->table != 0;
 
-    PF_TRY(read_value(pass, rule, err));
-    if (pass->value.length == 0)
-        return SLUICE_OK;
-    pass->needed |= rule->kind != ST_RULE_KEY && pass->mode != CO_LOAD_OVERWRITE;
-    PF_TRY(search_value(s, rule, st_bytes_of(&pass->value), &found, err));
-    if (!found && rule->count == 1 && lab_reread_value(pass, column)) {
-        PF_TRY(read_value(pass, rule, err));
-        PF_TRY(search_value(s, rule, st_bytes_of(&pass->value), &found, err));
-    }
-    if (!found)
-        lab_read_value(pass, column);
+    s->pass->needed |= rule->kind != ST_RULE_KEY && s->pass->mode != CO_LOAD_OVERWRITE;
+    PF_TRY(search_value(s, rule, st_bytes_of(&s->pass->value), ret_found, err));
+    *ret_found &= !had;
     return SLUICE_OK;
 }
 
@@ -352,9 +380,9 @@ static sluice_status identify_node(search *s, sluice_error *err)
     for (size_t i = 0;
          !id && i < input->rules.count && (!s->by_value || rank_of(input, rules[i]) == rank_of(input, rules[i - 1]));
          i++)
-        PF_TRY(search_own_value(s, rules[i], err));
+        PF_TRY(try_readings(pass, rules[i], has_node, s, err));
     if (s->ambiguous)
-        return LAB_REFUSE(pass, SLUICE_KEY_CONFLICT, "name the type, and give its key",
+        return LAB_REFUSE(pass, SLUICE_KEY_CONFLICT, "give _id, or under :LABEL the column's type, as in code:string",
                           "the row matches several nodes of %s", input->name);
     if (id || s->by_value || pass->mode == CO_LOAD_OVERWRITE ||
         (input->source->type && !lab_has_id(input->source->type)))
@@ -616,6 +644,7 @@ static sluice_status read_identity(lab_pass *pass, sluice_error *err)
     return set_id(&pass->value, (uint64_t)number, err);
 }
 
+/* An edge that only its endpoints identify gets the `_id` that MERGE would give it. */
 static sluice_status place_edge(lab_pass *pass, sluice_error *err)
 {
     const st_source *source = pass->input->source;
@@ -639,7 +668,12 @@ static sluice_status place_edge(lab_pass *pass, sluice_error *err)
         !st_type_key_has(type, (uint32_t)st_type_find_property(type, ST_PROPERTY_LABEL)))
         return imp_fail(pass->input->table, 0, SLUICE_USAGE, "use --mode sync, or a statement", err,
                         "%s has no key that tells %s from its other relationship types", type->name, label);
-    return make_key(pass, type, err);
+    const st_labels *own = &pass->input->labels;
+    if ((pass->mode != CO_LOAD_UPSERT && pass->mode != CO_LOAD_SYNC) || !lab_has_id(type) || !pass->base->open ||
+        pass->value.length > 0 || own->count != 1)
+        return make_key(pass, type, err);
+    const uint64_t term = st_pattern_term(own->names[0], strlen(own->names[0]), NULL, 0);
+    return set_id(&pass->element.key, st_pattern_id(term, pass->next_id++), err);
 }
 
 static sluice_status take_numbered_edge(lab_pass *pass, int64_t number, sluice_error *err)
@@ -657,16 +691,31 @@ static sluice_status take_numbered_edge(lab_pass *pass, int64_t number, sluice_e
     return finish_row(pass, err);
 }
 
+static sluice_status has_edge(void *context, const st_rule *rule, bool *ret_found, sluice_error *err)
+{
+    search *s = context;
+
+    (void)rule;
+    PF_TRY(seek_edge(s->pass, 0, err));
+    *ret_found = imp_key_find(s->pass->job, s->pass->set) != NULL;
+    s->ambiguous |= *ret_found && s->by_value;
+    s->by_value |= *ret_found;
+    return SLUICE_OK;
+}
+
 static sluice_status match_edge(lab_pass *pass, sluice_error *err)
 {
     int64_t stored = 0, number = 0;
+    search s = {.pass = pass};
 
+    if (pass->input->columns[LAB_ID] == IMP_NONE && pass->input->rules.count > 0)
+        PF_TRY(try_readings(pass, pass->input->rules.items[0], has_edge, &s, err));
     PF_TRY(read_identity(pass, err));
     PF_TRY(seek_edge(pass, OF_OTHER_LABEL, err));
     if (imp_key_find(pass->job, pass->set))
         return refuse_taken(pass, err);
     PF_TRY(count_edge(pass, STORED_COUNT, 0, &stored, err));
-    if (pass->mode == CO_LOAD_UPSERT && stored > 1)
+    if (s.ambiguous || (pass->mode == CO_LOAD_UPSERT && stored > 1))
         return LAB_REFUSE(pass, SLUICE_KEY_CONFLICT, "add the column _id, or a property with a unique constraint",
                           "several edges of %s join these nodes", pass->input->name);
     if (lab_replaces(pass->job))

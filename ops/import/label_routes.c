@@ -69,15 +69,23 @@ static sluice_status settle(lab_pass *pass, const st_type_def *type, const lab_f
     return st_schema_retype_property(pass->schema, type->table, (uint32_t)at, wanted, err);
 }
 
+bool lab_is_loose(const st_schema *schema, const st_type_def *type, int property)
+{
+    if (property < 0 || !schema->open)
+        return schema->open;
+    const st_property *def = &type->properties[property];
+    return st_property_is_inferred(def) && !st_property_has_check(def) && !def->default_value.present &&
+           !st_vector_length(def->type) &&
+           (!st_property_has_rule(type, (uint32_t)property) || st_rules_can_relax(schema, type, property));
+}
+
 static bool spills(const lab_pass *pass, const st_type_def *type, int at, const lab_value *value)
 {
     if (at < 0 || !pass->base->open)
         return pass->base->open;
     const st_property *property = &type->properties[at];
     return property->type != value->type && (property->type != ST_INT64 || value->type != ST_INT32) &&
-           st_property_is_inferred(property) && !st_property_has_check(property) && !property->default_value.present &&
-           !st_vector_length(property->type) &&
-           (!st_property_has_rule(type, (uint32_t)at) || st_rules_can_relax(pass->schema, type, at));
+           lab_is_loose(pass->schema, type, at);
 }
 
 static sluice_status put_text(lab_pass *pass, const pf_buffer *text, sluice_error *err)
@@ -140,6 +148,8 @@ static sluice_status put_property(lab_pass *pass, st_type_def *type, lab_target 
             PF_TRY(lab_put_member(pass, column, err)); /* a null removes the stored member */
         return put_nothing(pass, err);
     }
+    if (field->value.tagged && field->value.type == ST_JSON)
+        return spill(pass, type, column, st_type_find_property(type, field->name), err);
     if (!target->settled)
         PF_TRY(settle(pass, type, field, target, err));
     bool repeated = false;
@@ -154,12 +164,16 @@ static sluice_status put_property(lab_pass *pass, st_type_def *type, lab_target 
         return LAB_REFUSE(pass, SLUICE_INPUT_SYNTAX, "--evolve adds such columns",
                           "column \"%s\": type %s has no such property", field->name, type->name);
     const st_type of = type->properties[target->property].type;
+    pass->text.length = 0;
+    if (field->value.tagged && of == field->value.type) {
+        PF_TRY(st_datum_text(of, field->value.datum, &pass->text, err));
+        return imp_put_field(&pass->row, (const char *)pass->text.data, pass->text.length, true, err);
+    }
     if (!lab_kind_fits(table, column, of) && !field->parts.options.length)
         return LAB_REFUSE(pass, SLUICE_CONSTRAINT_TYPE, st_type_hint(of), "column %s: %s is not of type %s",
                           field->name, wk_shown(cell->text, cell->length, shown), st_type_name(of));
     if (of != ST_JSON || cell->kind != WK_CELL_STRING)
         return put_cell(pass, cell, err);
-    pass->text.length = 0;
     PF_TRY(st_datum_json(ST_STRING, (st_datum){cell->text, cell->length}, &pass->text, err));
     return put_text(pass, &pass->text, err);
 }

@@ -3,9 +3,10 @@
  *
  * A text has no kind, so a column is read as the first of these: the type of the label's own column or first value, the type
  * in the header row or the file, and the inferred one. Other labels of a shared type have no influence. A value that cannot be
- * read so has its natural type.
+ * read so has its natural type. A *literal* field skips the first, so that no stored value decides what the input means.
  */
 #include "ops/import/by_label.h"
+#include "ops/write/inputs.h"
 #include "store/arrow/list.h"
 #include "store/schema/extra.h"
 #include "store/schema/grow.h"
@@ -83,6 +84,7 @@ static sluice_status find_stored_type(lab_pass *pass, lab_field *field, bool *re
         else if (!own)
             PF_TRY(find_first(pass->snapshot, type, &source->scope, field->name, &found, &field->type, err));
         field->exact = provisional || (!source->type && (at < 0 || st_property_is_inferred(&type->properties[at])));
+        field->loose = lab_is_loose(pass->base, type, at);
         *ret_known |= own || found;
     }
     return SLUICE_OK;
@@ -191,6 +193,24 @@ static bool has_rule(const lab_pass *pass, const char *name)
     return false;
 }
 
+/* Other names stand for types, which convert. Hidden columns mark the output of `scan`, which has no tags. */
+static bool is_literal(const lab_input *input)
+{
+    return !input->source->type && !input->source->alias && (input->edge || imp_is_label_name(input->name)) &&
+           imp_column_find(input->table, ST_PROPERTY_ID, 0) == IMP_NONE &&
+           imp_column_find(input->table, input->edge ? ST_PROPERTY_LABEL : ST_PROPERTY_LABELS, 0) == IMP_NONE;
+}
+
+static bool is_time(st_type type)
+{
+    return type == ST_DATE || type == ST_TIMESTAMP;
+}
+
+static bool is_number_or_bool(st_type type)
+{
+    return type == ST_INT64 || type == ST_FLOAT64 || type == ST_BOOL;
+}
+
 static sluice_status bind_property(lab_pass *pass, uint32_t column, lab_field *field, sluice_error *err)
 {
     const lab_input *input = pass->input;
@@ -202,7 +222,11 @@ static sluice_status bind_property(lab_pass *pass, uint32_t column, lab_field *f
         return imp_fail(input->table, 1, SLUICE_INPUT_SYNTAX, "remove one of them, or name it x:IGNORE", err,
                         "column \"%s\" is named twice", field->name);
     field->exact = !input->source->type;
+    field->loose = pass->base->open;
     PF_TRY(find_stored_type(pass, field, &known, err));
+    field->literal = field->loose && is_literal(input);
+    if (field->literal && (field->type == ST_STRING || is_time(field->type) || is_number_or_bool(field->type)))
+        field->type = WK_UNTYPED; /* inference finds no other type in a text */
     if (!known && pass->job->options.ignore_unknown) {
         field->role = LAB_PASSED;
         field->heading = input->source->type ? field->heading : ":IGNORE"; /* another label may have such a column */
@@ -217,8 +241,8 @@ static sluice_status bind_property(lab_pass *pass, uint32_t column, lab_field *f
     if (field->type != WK_UNTYPED || wk_heading_type(&field->parts, &field->type))
         return SLUICE_OK;
     field->type = stored != WK_UNTYPED ? stored : imp_values_type(&field->values);
-    if (field->type == WK_UNTYPED ||
-        (field->type == ST_JSON && stored == WK_UNTYPED && field->values.kinds < 1u << WK_CELL_OBJECT))
+    if (field->type == WK_UNTYPED || (field->type == ST_JSON && stored == WK_UNTYPED &&
+                                      (field->literal || field->values.kinds < 1u << WK_CELL_OBJECT)))
         field->type = ST_STRING;
     return SLUICE_OK;
 }
@@ -239,11 +263,6 @@ sluice_status lab_bind_fields(lab_pass *pass, sluice_error *err)
 }
 
 /* ---- values ---- */
-
-static bool is_time(st_type type)
-{
-    return type == ST_DATE || type == ST_TIMESTAMP;
-}
 
 bool lab_kind_fits(const imp_table *table, uint32_t column, st_type type)
 {
@@ -274,6 +293,8 @@ static st_type natural_type(const imp_table *table, uint32_t column)
     const st_type type = imp_values_type(&(imp_values){~nature.natural, ~nature.possible, .kinds = 1u << cell->kind});
     if (cell->kind == WK_CELL_NUMBER)
         return type != WK_UNTYPED && !memchr(cell->text, '.', cell->length) ? type : ST_FLOAT64;
+    if (type == ST_LIST_OF(ST_DATE) || type == ST_LIST_OF(ST_TIMESTAMP))
+        return nature.nested ? ST_JSON : ST_LIST_OF(ST_STRING);
     return nature.nested ? ST_JSON : type == WK_UNTYPED ? ST_STRING : type;
 }
 
@@ -294,7 +315,20 @@ static bool parse_as(const lab_input *input, uint32_t column, st_type type)
     return false;
 }
 
-/* Would the field's type make another value of it? --evolve also keeps codes such as 007, and long integers. */
+/* Under a type's name, the loader reads 007 as 7. It has no say in a value that identifies an element. */
+static bool keeps_codes(const lab_pass *pass, const lab_field *field)
+{
+    const lab_input *input = pass->input;
+    bool keeps = input->edge ? field->literal : imp_is_label_name(input->name);
+
+    if (pass->mode != CO_LOAD_INSERT && pass->mode != CO_LOAD_OVERWRITE && input->columns[LAB_ID] == IMP_NONE)
+        for (size_t i = 0; i < input->rules.count && input->rules.items[0]->kind != ST_RULE_KEY; i++)
+            for (uint32_t k = 0; k < input->rules.items[i]->count; k++)
+                keeps |= strcmp(input->rules.items[i]->properties[k], field->name) == 0;
+    return imp_evolves(pass->job) || (keeps && field->loose && !wk_heading_type(&field->parts, &(st_type){0}));
+}
+
+/* Would the field's type make another value of it? */
 static bool is_changed(const lab_pass *pass, uint32_t column)
 {
     const imp_table *table = pass->input->table;
@@ -302,11 +336,15 @@ static bool is_changed(const lab_pass *pass, uint32_t column)
     const wk_cell *cell = &table->cells[column];
     const st_type item = st_type_has_items(field->type) ? st_type_item(field->type) : field->type;
 
-    if (item != ST_INT64 && item != ST_FLOAT64 && item != ST_BOOL)
+    if (!is_number_or_bool(item) &&
+        !(field->literal && !field->parts.typed && cell->kind > WK_CELL_STORED && (is_time(item) || item == ST_BYTES)))
+        return false;
+    if (!field->literal && item == ST_FLOAT64 && cell->kind == WK_CELL_STRING &&
+        imp_is_one_of(cell->text, cell->length, "NaN Infinity -Infinity"))
         return false;
     if (field->exact && cell->kind > WK_CELL_STORED)
         return natural_type(table, column) != field->type;
-    return cell->kind != WK_CELL_STORED && item == field->type && imp_evolves(pass->job) &&
+    return cell->kind != WK_CELL_STORED && item == field->type && keeps_codes(pass, field) &&
            !(wk_nature_of(&table->dialect.spelling, cell).possible & (1u << item | 1u << ST_FLOAT64));
 }
 
@@ -336,6 +374,44 @@ bool lab_reread_value(const lab_pass *pass, uint32_t column)
     const st_type other = type == ST_STRING ? natural_type(input->table, column) : ST_STRING;
 
     return input->table->cells[column].kind < WK_CELL_STORED && other != type && parse_as(input, column, other);
+}
+
+static bool is_tagged(const st_node *node)
+{
+    bool any = node->kind == ST_NODE_OBJECT && node->count == 1 && node->first->name[0] == '$' &&
+               node->first->kind == ST_NODE_STRING;
+
+    IMP_EACH (const st_node, item, node->kind == ST_NODE_ARRAY ? node->first : NULL) {
+        if (item->kind == ST_NODE_ARRAY || (item->kind == ST_NODE_OBJECT && !is_tagged(item)))
+            return false;
+        any |= item->kind == ST_NODE_OBJECT;
+    }
+    return any;
+}
+
+sluice_status lab_read_tagged(lab_pass *pass, uint32_t column, sluice_error *err)
+{
+    static const st_type types[] = {ST_DATE, ST_TIMESTAMP, ST_FLOAT64, ST_BYTES};
+    lab_field *field = &pass->input->fields.items[column];
+    const st_datum json = field->value.datum;
+    st_tree *tree = NULL;
+
+    if (pass->input->source->type || field->value.type != ST_JSON || (field->type == ST_JSON && !field->loose) ||
+        !json.bytes || !memchr(json.bytes, '$', json.length))
+        return SLUICE_OK;
+    PF_TRY(st_tree_parse(json.bytes, json.length, ST_JSON_VALUE_NODES, &tree, &(const char *){0}, &(uint64_t){0}, err));
+    const bool tagged = is_tagged(st_tree_root(tree));
+    st_tree_free(tree);
+    field->value.tagged = tagged && field->loose;
+    pass->value.length = 0;
+    PF_TRY(st_canonical_json(json.bytes, json.length, &pass->value, err));
+    for (size_t i = 0; tagged && i < sizeof types / sizeof *types && field->value.type == ST_JSON; i++) {
+        st_datum datum;
+        PF_TRY(st_canonical_to_datum(st_bytes_of(&pass->value), types[i], &field->room, &datum, err));
+        if (datum.bytes)
+            field->value = (lab_value){types[i], datum, true, true};
+    }
+    return SLUICE_OK;
 }
 
 /* Appends tagged JSON to pass->text. */
@@ -382,12 +458,13 @@ sluice_status lab_put_member(lab_pass *pass, uint32_t column, sluice_error *err)
         valid &= item->kind != ST_NODE_OBJECT && item->kind != ST_NODE_ARRAY;
     member.name = field->name;
     member.name_length = strlen(field->name);
-    const sluice_status status = valid ? st_extra_put(&pass->extra, &member, err)
-                                       : LAB_REFUSE(pass, SLUICE_CONSTRAINT_TYPE,
-                                                    "a map, or a value with options in its heading, needs a column of "
-                                                    "its type: add one with `schema apply`",
-                                                    "column %s: %s cannot be stored in this property", field->name,
-                                                    wk_shown(cell->text, cell->length, shown));
+    const sluice_status status = valid || value->tagged
+                                     ? st_extra_put(&pass->extra, &member, err)
+                                     : LAB_REFUSE(pass, SLUICE_CONSTRAINT_TYPE,
+                                                  "a map, or a value with options in its heading, needs a column of "
+                                                  "its type: add one with `schema apply`",
+                                                  "column %s: %s cannot be stored in this property", field->name,
+                                                  wk_shown(cell->text, cell->length, shown));
     st_tree_free(tree);
     return status;
 }

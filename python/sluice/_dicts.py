@@ -15,6 +15,7 @@ from typing import Any, Callable, Iterable, Iterator, Mapping, Union
 
 from . import _frames
 from ._values import Document, to_json
+from .elements import _tag
 from .errors import SluiceError, refusal
 
 Target = Union[str, Mapping[str, Any], None]  # a property type, the targets of members by name, or unknown
@@ -31,6 +32,7 @@ _TAKERS = {
     "Decimal": ("decimal", "string", "json", *_NUMBERS),
 }
 _NEW = "new"  # the target of a column whose type will be inferred from its text
+_TAGGED = "tagged"  # the target of a property that no column converts
 _ENDPOINTS = {"from": ("from", "src", "source"), "to": ("to", "dst", "target")}
 _PLAIN = (str, int, float, bool, type(None))
 _plain_json = json.JSONEncoder(ensure_ascii=False, allow_nan=False).encode
@@ -72,6 +74,8 @@ def _text(value: Any, target: Target, column: str) -> str:
     if target is None or type(value) in _PLAIN:
         return to_json(value)
     kind = _kind(value)
+    if target == _TAGGED:
+        return to_json(value if kind == "dict" else _tag(value))
     if target == "json" and kind in ("dict", "list", "Decimal"):
         return _json(value)
     if kind == "dict" and isinstance(target, Mapping):
@@ -119,6 +123,7 @@ class Encoder:
     def __init__(self, read_schema: Callable[[], Document] | None, infers: bool = False) -> None:
         self._read_schema, self._infers = read_schema, infers
         self._columns: dict[str, dict[str, Target]] = {}
+        self._converted: dict[str, set[str] | None] = {}
 
     @functools.cached_property
     def _schema(self) -> Document:
@@ -139,6 +144,26 @@ class Encoder:
                     columns.update({f"{name}.{member}": each for name in names for member, each in key.items()})
             columns.update(_properties(definition))
         return self._columns[type]
+
+    def _under_label(self, name: str, values: Any) -> dict[str, Target] | None:
+        """The targets of properties if the name is a label of an open graph, where a JSON string stays a string."""
+        if name not in self._converted:
+            self._converted[name] = self._find_converted(name)
+        converted = self._converted[name]
+        if converted is None or not isinstance(values, Mapping):
+            return None
+        return {each: _TAGGED for each in values if str(each).partition(".")[0] not in converted}
+
+    def _find_converted(self, name: str) -> set[str] | None:
+        schema, labels = self._schema, set(name.strip("[:]").split(":"))
+        types = [each for part in ("nodes", "edges") for own, each in schema.get(part, {}).items()
+                 if labels.intersection(each.get("labels", [each.get("label", own)]))]
+        edge = any("from" in each for each in types) or labels.intersection(schema.get("shared_labels", ()))
+        if not schema.get("open") or self._definition(name) or not (edge or name.startswith((":", "["))):
+            return None
+        return {column for each in types for column, type in each.get("properties", {}).items()
+                if column not in each.get("inferred", ()) or not str(type).endswith("?")
+                }.union(_ENDPOINTS if edge or not types else ())
 
     def _is_new(self, type: str) -> bool:
         return self._infers and self._definition(type) is None
@@ -173,15 +198,16 @@ class Encoder:
         return _text(value, target(), "") if isinstance(value, Mapping) else text
 
     def row(self, type: str, row: Any) -> str:
-        return self._line(row, lambda: dict.fromkeys(row, _NEW) if self._is_new(type) else self._columns_of(type))
+        return self._line(row, lambda: self._under_label(type, row) or (
+            dict.fromkeys(row, _NEW) if self._is_new(type) else self._columns_of(type)))
 
     def _change_target(self, change: Mapping[str, Any]) -> Target:
         type = str(change.get("node") or change.get("edge"))
         columns = self._columns_of(type)
         return {
-            **dict.fromkeys(("set", "if", "equals"), columns),
+            **{part: self._under_label(type, change.get(part)) or columns for part in ("set", "if", "equals")},
             **{end: columns.get(end) for end in _ENDPOINTS},
-            "key": _key(self._definition(type) or {}),
+            "key": self._under_label(type, change.get("key")) or _key(self._definition(type) or {}),
         }
 
     def changes(self, changes: Iterable[Any]) -> Iterator[str]:

@@ -17,10 +17,12 @@ typedef struct reading {
     pf_buffer values[2]; /* as written, and with its strings interpreted */
 } reading;
 
-/* JSON has no dates, and a text no kinds at all. */
+/* JSON has no dates, and a text no kinds at all. A code such as 007 is no number. */
 static sluice_status interpret(const st_node *node, bool is_text, pf_buffer *value, sluice_error *err)
 {
     static const st_type types[] = {ST_DATE, ST_TIMESTAMP, ST_BOOL, ST_INT64, ST_UINT64, ST_FLOAT64};
+    if (node->kind == ST_NODE_STRING && node->length > 1 && node->text[0] == '0' && node->text[1] != '.')
+        is_text = false;
     for (size_t i = 0; node->kind == ST_NODE_STRING && i < (is_text ? sizeof types / sizeof *types : 2); i++) {
         st_datum_room room = {0}; /* these types need no buffer */
         st_datum datum;
@@ -64,7 +66,7 @@ uint32_t st_scopes_shared(const st_scope *a, const st_scope *b)
 /* `type` is the scope's, if it has one. A constraint of another label names only some of its nodes. */
 static bool names_nodes(const st_rule *rule, const st_scope *scope, const st_type_def *type, bool of_others)
 {
-    if (!st_rule_is_constraint(rule) || rule->scope.edges)
+    if (!st_rule_is_constraint(rule) || rule->scope.edges != scope->edges)
         return false;
     if (!type)
         return !of_others && (scope->count == 0 || st_scopes_shared(&rule->scope, scope) > 0);
