@@ -1,6 +1,7 @@
 /* See by_label.h. */
 #include "ops/import/by_label.h"
 #include "ops/write/inputs.h"
+#include "store/arrow/list.h"
 #include "store/schema/grow.h"
 
 /* ---- which loads need the pass ---- */
@@ -10,6 +11,32 @@ static const char *name_of(const imp_job *job, uint32_t input)
     if (!job->tables)
         return job->options.inputs[input].type;
     return job->tables[input].given.type[0] ? job->tables[input].given.type : job->tables[input].stem;
+}
+
+/* Of an imported file of nodes that names no type; otherwise IMP_NONE. */
+static uint32_t label_column_of(const imp_job *job, const imp_table *table)
+{
+    imp_layout layout = {.labels = {IMP_NONE, IMP_NONE}, .kind = IMP_NONE};
+
+    if (job->as_loaded || table->given.type[0] || table->converted || table->envelope)
+        return IMP_NONE;
+    imp_find_layout(job, table, &layout);
+    return layout.ends[0] == IMP_NONE ? layout.labels[0] : IMP_NONE;
+}
+
+/* An import cannot replace some nodes of a shared type with generated keys (sharing.c). The pass can. */
+static bool overwrites_label_sets(const imp_job *job)
+{
+    bool does = false;
+
+    if (job->options.mode != CO_LOAD_OVERWRITE || !job->base || job->as_loaded || job->entries || job->exported ||
+        job->options.skip_bad_rows || imp_has_inference_flag(job))
+        return false;
+    for (const st_type_def *type = job->base->types; type < job->base->types + job->base->type_count; type++)
+        does |= type->shared && !type->edge && lab_has_id(type);
+    for (uint32_t i = 0; does && i < job->table_count; i++)
+        does = label_column_of(job, &job->tables[i]) != IMP_NONE;
+    return does;
 }
 
 /* An import must find nothing in its files but what a load would. */
@@ -114,6 +141,8 @@ sluice_status lab_find_need(imp_job *job, lab_need *ret_need, sluice_error *err)
     }
     if (*ret_need != LAB_NEVER && ((adds_type && !by_label) || !has_plain_inputs(job)))
         *ret_need = LAB_NEVER;
+    if (overwrites_label_sets(job))
+        *ret_need = LAB_AFTER_FAILURE;
     return SLUICE_OK;
 }
 
@@ -138,25 +167,49 @@ typedef struct cover {
     st_source *const *sources;
     uint32_t count;
     st_row_set *places;
-    bool partial;
+    bool exactly, partial;
 } cover;
+
+/* A node of a type with labels counts as having those. */
+static sluice_status count_labels(st_element row, uint32_t *ret_count, sluice_error *err)
+{
+    const st_type_def *type = row.reader->type;
+    st_row_cursor cursor = {.reader = row.reader};
+
+    *ret_count = type->shared ? 0 : st_type_label_count(type);
+    if (!type->shared)
+        return SLUICE_OK;
+    const sluice_status status = st_row_cursor_load(&cursor, row.place, err);
+    st_datum labels =
+        status == SLUICE_OK ? st_column_datum(&cursor.columns[st_label_column(type)], cursor.row) : (st_datum){0};
+    while (labels.bytes && st_items_next(ST_LIST_OF(ST_STRING), &labels, &(st_datum){0}))
+        ++*ret_count;
+    free(cursor.columns);
+    return status;
+}
 
 static sluice_status cover_row(void *context, st_element row, sluice_error *err)
 {
     cover *c = context;
     bool belongs = false;
+    uint32_t labels = 0;
 
+    if (c->exactly)
+        PF_TRY(count_labels(row, &labels, err));
     for (uint32_t i = 0; i < c->count && !belongs; i++)
-        PF_TRY(st_source_has_row(c->sources[i], row.reader->type, row.place, &belongs, err));
+        if (!c->exactly ||
+            (labels == c->sources[i]->scope.count &&
+             (row.reader->type->shared || st_scope_has_row(&c->sources[i]->scope, row.reader->type, (st_datum){0}))))
+            PF_TRY(st_source_has_row(c->sources[i], row.reader->type, row.place, &belongs, err));
     c->partial |= !belongs;
     return belongs ? st_row_set_add(c->places, row.place, err) : SLUICE_OK;
 }
 
 sluice_status lab_cover(imp_job *job, st_snapshot *snapshot, uint64_t table, st_source *const *sources, uint32_t count,
-                        sluice_error *err)
+                        bool exactly, sluice_error *err)
 {
     co_load_options *options = &job->options;
-    cover c = {.sources = sources, .count = count};
+    cover c = {.sources = sources, .count = count, .exactly = exactly};
     const st_view *view = st_snapshot_view(snapshot);
     load_basis_table *entry = NULL;
 
@@ -283,6 +336,8 @@ static sluice_status take_row(void *context, imp_table *table, sluice_error *err
         return imp_fail(table, table->line, SLUICE_INPUT_CHANGED, NULL, err, "the file changed while it was read");
     if (table->fault)
         return lab_put_reject(pass, table->fault, err);
+    if (!lab_has_row(input))
+        return SLUICE_OK;
     pass->element.table = pass->labels.length = 0;
     pass->exists = pass->fault.present = false;
     for (uint32_t i = 0; i < table->count; i++)
@@ -345,6 +400,53 @@ static sluice_status take_input(lab_pass *pass, lab_input *input, sluice_error *
 
 /* ---- the load ---- */
 
+/* Adds an input for the row's labels, unless an earlier row has. pass->input is its template. */
+static sluice_status add_label_set(void *context, imp_table *table, sluice_error *err)
+{
+    lab_pass *pass = context;
+    lab_input input = *pass->input;
+    const wk_cell *cell = &table->cells[input.label_column];
+    st_labels labels = {0};
+    bool valid = imp_has_value(table, input.label_column);
+
+    for (uint32_t i = pass->input_count; valid && i-- > 0 && pass->inputs[i].table == table;)
+        if (lab_has_row(&pass->inputs[i]))
+            return SLUICE_OK;
+    const sluice_status status = imp_add_labels((wk_name){cell->text, cell->length}, &labels, &valid, err);
+    for (uint32_t i = 0; i < labels.count; i++) {
+        input.name = imp_format(pass->job, "%s:%s", input.name, labels.names[i]);
+        valid &= !strchr(labels.names[i], ':');
+        for (const st_type_def *type = pass->base->types; type < pass->base->types + pass->base->type_count; type++)
+            pass->needed |= type->shared && !type->edge && st_type_may_have_label(type, labels.names[i]) &&
+                            !st_schema_find(pass->base, labels.names[i]);
+    }
+    st_labels_free(&labels);
+    PF_TRY(status);
+    if (!valid || !input.name[0])
+        return imp_fail(table, table->line, SLUICE_USAGE, "put such rows into a separate import", err,
+                        "the row has no valid label");
+    input.only = imp_format(pass->job, "%.*s", (int)cell->length, cell->text);
+    return PF_APPEND(pass->inputs, pass->input_count, err, input);
+}
+
+static sluice_status list_inputs(lab_pass *pass, sluice_error *err)
+{
+    imp_job *job = pass->job;
+    const bool by_sets = overwrites_label_sets(job);
+
+    for (uint32_t i = 0; i < job->table_count; i++) {
+        imp_table *table = &job->tables[i];
+        IMP_NEW(job, pass->input, 1);
+        *pass->input = (lab_input){table, by_sets ? "" : name_of(job, i), .label_column = label_column_of(job, table)};
+        pass->needed |= !by_sets && !st_schema_find(pass->base, name_of(job, i));
+        PF_TRY(by_sets ? imp_scan_run(&(imp_scan){job, table, IMP_ALL_ROWS, add_label_set, pass, false}, err)
+                       : PF_APPEND(pass->inputs, pass->input_count, err, *pass->input));
+    }
+    if (by_sets && !pass->needed) /* the import's own failure stands */
+        pass->input_count = 0;
+    return SLUICE_OK;
+}
+
 static sluice_status translate(lab_pass *pass, sluice_error *err)
 {
     imp_job *job = pass->job;
@@ -353,15 +455,11 @@ static sluice_status translate(lab_pass *pass, sluice_error *err)
     pass->next_id = pf_xxh64_of(&random, sizeof random) >> 2;
     pass->base = st_snapshot_view(pass->snapshot)->schema;
     PF_TRY(st_schema_copy(pass->base, &pass->schema, err));
-    IMP_NEW(job, pass->inputs, job->table_count);
-    for (uint32_t i = 0; i < job->table_count; i++) {
-        pass->inputs[i] = (lab_input){&job->tables[i], .name = name_of(job, i)};
-        pass->needed |= !st_schema_find(pass->base, name_of(job, i));
-    }
-    for (uint32_t i = 0; i < job->table_count; i++)
+    PF_TRY(list_inputs(pass, err));
+    for (uint32_t i = 0; i < pass->input_count; i++)
         PF_TRY(open_input(pass, &pass->inputs[i], err));
     for (int edges = 0; edges < 2; edges++)
-        for (uint32_t i = 0; i < job->table_count; i++)
+        for (uint32_t i = 0; i < pass->input_count; i++)
             if (pass->inputs[i].edge == edges)
                 PF_TRY(take_input(pass, &pass->inputs[i], err));
     imp_keys_clear(job);
@@ -376,20 +474,21 @@ static sluice_status set_options(lab_pass *pass, sluice_error *err)
     co_load_input *inputs;
     pf_sha256 identity;
 
-    IMP_NEW(job, sources, job->table_count);
+    IMP_NEW(job, sources, pass->input_count);
     options->input_count = 0;
-    for (uint32_t i = 0; i < job->table_count; i++) {
+    for (uint32_t i = 0; i < pass->input_count; i++) {
         sources[i] = pass->inputs[i].source;
         IMP_EACH (const lab_route, route, pass->inputs[i].routes)
             options->input_count++;
     }
     IMP_NEW(job, inputs, options->input_count);
     options->inputs = inputs;
-    for (pass->input = pass->inputs; pass->input < pass->inputs + job->table_count; pass->input++)
+    for (pass->input = pass->inputs; pass->input < pass->inputs + pass->input_count; pass->input++)
         IMP_EACH (const lab_route, route, pass->input->routes) {
             PF_TRY(lab_route_input(pass, route, inputs++, err));
             if (st_schema_find_table(pass->base, route->table))
-                PF_TRY(lab_cover(job, pass->snapshot, route->table, sources, job->table_count, err));
+                PF_TRY(lab_cover(job, pass->snapshot, route->table, sources, pass->input_count,
+                                 pass->input->only != NULL, err));
         }
     PF_TRY(st_schema_identity(pass->schema, &identity, err));
     job->basis.grown = !pf_sha256_equal(&identity, &job->basis.reads.schema_identity);
@@ -401,7 +500,7 @@ static sluice_status set_options(lab_pass *pass, sluice_error *err)
 /* The loader counts by type. Where names share one, each gets at most its own rows, and the last one also the rest. */
 static sluice_status count_by_name(lab_pass *pass, co_load_result *result, sluice_error *err)
 {
-    const lab_input *end = pass->inputs + pass->job->table_count;
+    const lab_input *end = pass->inputs + pass->input_count;
     struct co_load_rows *named = NULL;
     uint32_t count = 0;
 
@@ -418,7 +517,7 @@ static sluice_status count_by_name(lab_pass *pass, co_load_result *result, sluic
         if (last)
             *last += rest;
     }
-    PF_TRY(PF_NEW(named, pass->job->table_count, err));
+    PF_TRY(PF_NEW(named, pass->input_count, err));
     for (const lab_input *input = pass->inputs; input < end; input++) {
         uint32_t at = 0;
         while (at < count && strcmp(named[at].name, input->name) != 0)
@@ -438,7 +537,7 @@ static void close_pass(lab_pass *pass)
     pf_buffer *buffers[] = {&pass->keys, &pass->labels,      &pass->extra,       &pass->row,        &pass->value,
                             &pass->text, &pass->element.key, &pass->ends[0].key, &pass->ends[1].key};
 
-    for (uint32_t i = 0; pass->inputs && i < pass->job->table_count; i++) {
+    for (uint32_t i = 0; i < pass->input_count; i++) {
         lab_input *input = &pass->inputs[i];
         for (size_t k = 0; k < input->fields.count; k++)
             pf_buffer_free(&input->fields.items[k].room.buffer);
@@ -451,6 +550,7 @@ static void close_pass(lab_pass *pass)
     }
     for (size_t i = 0; i < sizeof buffers / sizeof *buffers; i++)
         pf_buffer_free(buffers[i]);
+    free(pass->inputs);
     free(pass->found.items);
     imp_keys_clear(pass->job);
     st_schema_free(pass->schema);

@@ -33,9 +33,10 @@ bool lab_has_index_or_tuple(const st_type_def *type, uint32_t property);
 /* Is it an inferred string column without a value? */
 sluice_status lab_is_provisional(st_snapshot *snapshot, uint64_t table, const char *name, bool *ret_is,
                                  sluice_error *err);
-/* Limits a sync or an overwrite of the table to the rows of these sources, in job->basis and job->options. */
+/* Limits a sync or an overwrite of the table to the rows of these sources, in job->basis and job->options.
+ * `exactly`: to the nodes that have no further label. */
 sluice_status lab_cover(imp_job *job, st_snapshot *snapshot, uint64_t table, st_source *const *sources, uint32_t count,
-                        sluice_error *err);
+                        bool exactly, sluice_error *err);
 
 /* Prepares job->options and job->basis from the snapshot, and loads. The options are restored afterwards. */
 typedef sluice_status lab_pass_fn(imp_job *job, st_snapshot *snapshot, void *context, co_load_result *result,
@@ -84,6 +85,8 @@ typedef struct lab_field { /* a column of an input */
 typedef struct lab_input {
     imp_table *table;
     const char *name;
+    const char *only; /* if not NULL, its rows are those with this text in the table's `label_column` */
+    uint32_t label_column;
     st_source *source, *ends[2]; /* an end is NULL if the loader finds that endpoint */
     bool edge;
     st_labels labels; /* of each row */
@@ -107,6 +110,7 @@ typedef struct lab_pass {
     st_schema *schema; /* grown */
     co_load_mode mode;
     lab_input *inputs;
+    uint32_t input_count;
     uint32_t set; /* of all its keys, each of which starts with a tag */
     uint64_t next_id;
     uint64_t row_bytes; /* for st_reader_limit_unpacked */
@@ -130,6 +134,12 @@ static inline bool lab_has_id(const st_type_def *type)
 static inline const wk_cell *lab_cell(const lab_input *input, lab_role role) /* NULL without a value */
 {
     return imp_has_value(input->table, input->columns[role]) ? &input->table->cells[input->columns[role]] : NULL;
+}
+
+static inline bool lab_has_row(const lab_input *input)
+{
+    const wk_cell *cell = input->only ? &input->table->cells[input->label_column] : NULL;
+    return !cell || imp_equals((wk_name){cell->text, cell->length}, input->only);
 }
 
 /* Fails the current row, which --on-error skip then rejects. */

@@ -40,7 +40,7 @@ sluice_status lab_route_get(lab_pass *pass, uint64_t table, lab_route **ret_rout
 
 static bool is_settled(const lab_pass *pass, uint64_t table, int property)
 {
-    for (const lab_input *input = pass->inputs; input < pass->inputs + pass->job->table_count; input++)
+    for (const lab_input *input = pass->inputs; input < pass->inputs + pass->input_count; input++)
         IMP_EACH (const lab_route, route, input->routes)
             for (size_t i = 0; route->table == table && i < input->fields.count; i++)
                 if (route->targets[i].settled && route->targets[i].property == property)

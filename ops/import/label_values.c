@@ -102,7 +102,7 @@ static sluice_status survey_row(void *context, imp_table *table, sluice_error *e
         PF_TRY(PF_ARRAY_PUSH(&input->fields, err,
                              (lab_field){.heading = heading, .parts = wk_heading_split(heading, strlen(heading))}));
     }
-    for (uint32_t i = 0; i < table->count; i++)
+    for (uint32_t i = 0; i < table->count && lab_has_row(input); i++)
         imp_values_add(pass->job, &input->fields.items[i].values, table, &table->cells[i]);
     return SLUICE_OK;
 }
@@ -123,7 +123,8 @@ sluice_status lab_survey(lab_pass *pass, sluice_error *err)
     lab_input *input = pass->input;
 
     PF_TRY(imp_scan_run(&(imp_scan){pass->job, input->table, IMP_ALL_ROWS, survey_row, pass, false}, err));
-    PF_TRY(survey_row(pass, input->table, err)); /* it may have no row */
+    if (!input->only)
+        PF_TRY(survey_row(pass, input->table, err)); /* it may have no row */
     memset(input->columns, 0xff, sizeof input->columns);
     for (lab_role end = LAB_FROM; end <= LAB_TO; end++)
         for (int by_synonym = 0; by_synonym < 2; by_synonym++)
@@ -171,7 +172,7 @@ static lab_role role_of(const lab_pass *pass, uint32_t column, lab_field *field)
             field->name = strchr(name, '.') ? strchr(name, '.') + 1 : NULL;
             return input->ends[end] ? end : LAB_PASSED;
         }
-    if (imp_has_word(&field->parts, "LABEL TYPE") ||
+    if (imp_has_word(&field->parts, "LABEL TYPE") || (input->only && column == input->label_column) ||
         strcmp(name, input->edge ? ST_PROPERTY_LABEL : ST_PROPERTY_LABELS) == 0)
         return input->source->type ? LAB_PASSED : LAB_LABELS;
     if (!name[0] ||
@@ -196,7 +197,8 @@ static bool has_rule(const lab_pass *pass, const char *name)
 /* Other names stand for types, which convert. Hidden columns mark the output of `scan`, which has no tags. */
 static bool is_literal(const lab_input *input)
 {
-    return !input->source->type && !input->source->alias && (input->edge || imp_is_label_name(input->name)) &&
+    return !input->source->type && !input->source->alias && !input->only &&
+           (input->edge || imp_is_label_name(input->name)) &&
            imp_column_find(input->table, ST_PROPERTY_ID, 0) == IMP_NONE &&
            imp_column_find(input->table, input->edge ? ST_PROPERTY_LABEL : ST_PROPERTY_LABELS, 0) == IMP_NONE;
 }
@@ -319,7 +321,7 @@ static bool parse_as(const lab_input *input, uint32_t column, st_type type)
 static bool keeps_codes(const lab_pass *pass, const lab_field *field)
 {
     const lab_input *input = pass->input;
-    bool keeps = input->edge ? field->literal : imp_is_label_name(input->name);
+    bool keeps = input->edge ? field->literal : imp_is_label_name(input->name) && !input->only;
 
     if (pass->mode != CO_LOAD_INSERT && pass->mode != CO_LOAD_OVERWRITE && input->columns[LAB_ID] == IMP_NONE)
         for (size_t i = 0; i < input->rules.count && input->rules.items[0]->kind != ST_RULE_KEY; i++)

@@ -279,7 +279,7 @@ static sluice_status cover_and_load(imp_job *job, st_snapshot *snapshot, void *c
         const st_scope scope = {known->edge, true, labels->count, .labels = (const char *const *)labels->names};
         st_source *source = NULL;
         PF_TRY(st_source_open_scope(snapshot, &scope, &source, err));
-        const sluice_status status = lab_cover(job, snapshot, known->table, &source, scope.count > 0, err);
+        const sluice_status status = lab_cover(job, snapshot, known->table, &source, scope.count > 0, false, err);
         st_source_close(source);
         PF_TRY(status);
     }

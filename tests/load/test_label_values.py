@@ -3,6 +3,7 @@
 import datetime
 import json
 import os
+import uuid
 from typing import Any
 from unittest import mock
 
@@ -95,6 +96,17 @@ class OwnTypes(ProgramTest):
         self.graph.mutate([{"op": "delete", "edge": ":K", "key": {"id": 1}}, edge("delete"), edge("insert")])
         self.graph.mutate([edge("update", edge=":L", key=other, set={"w": 5}), edge("upsert", set={"w": 6})])
         self.assertCountEqual(self.ask("MATCH ()-[r]->() RETURN [type(r), r.w]"), [["L", 5], ["K", 6]])
+
+    def test_a_label_column_overwrites_its_label_sets(self) -> None:
+        self.ask("CREATE (:A {k: 'a'}), (:A:X {k: 'ax'}), (:B {k: 'b', v: 1})")
+        file, operation = self.write("n.csv", "k:ID,:LABEL,v\n1,A,\n2,B,02\n3,A,\n"), str(uuid.uuid4())
+        for _ in range(2):
+            self.done("import", "G", file, "--mode", "overwrite", "--op-id", operation)
+        self.assertEqual(
+            self.ask("MATCH (n) WHERE NOT n:P RETURN [labels(n), n.k, n.v] ORDER BY n.k"),
+            [[["A"], "1", None], [["B"], "2", 2], [["A"], "3", None], [["A", "X"], "ax", None]],
+        )
+        self.assertEqual(self.ask("MATCH (n:P) RETURN count(*)"), [3])
 
 
 class SharedStrings(OwnTypes):
