@@ -462,7 +462,7 @@ static sluice_status resolve_record(resolver *all, const st_node *root, draft *r
                   *edge = st_node_member(root, "edge");
     if (op && op->kind == ST_NODE_STRING && (!set || set->kind == ST_NODE_OBJECT))
         PF_TRY(find_source(all, edge ? edge : st_node_member(root, "node"), edge != NULL, &record->source, err));
-    if (!record->source)
+    if (!op || !record->source)
         return SLUICE_OK;
     record->op = op->text;
     record->table = record->source->type ? record->source->type->table : 0;

@@ -279,8 +279,8 @@ static sluice_status try_source(lab_pass *pass, const char *name, st_wanted want
 static sluice_status open_end(lab_pass *pass, lab_input *input, lab_role end, sluice_error *err)
 {
     const st_source *source = input->source;
-    const wk_name space =
-        input->columns[end] == IMP_NONE ? (wk_name){0} : input->fields.items[input->columns[end]].parts.space;
+    const wk_name none = {0};
+    const wk_name space = input->columns[end] == IMP_NONE ? none : input->fields.items[input->columns[end]].parts.space;
     const st_type_def *node = NULL;
     bool fixed = source->type || !pass->base->open;
 
