@@ -7,6 +7,7 @@
  * of this.
  */
 #include "adapters/merge/merge_job.h"
+#include "adapters/merge/merge_pairs.h"
 #include "adapters/registry.h"
 #include "coord/branch/branch_impl.h"
 #include "coord/recovery/recovery.h"
@@ -166,25 +167,48 @@ static sluice_status plan_rows(mrg_job *job, co_write *write, sluice_error *err)
     return add_lineage(job, write, err);
 }
 
+static sluice_status align_sides(mrg_job *job, sluice_error *err)
+{
+    PF_TRY(mrg_merge_schema(job, err));
+    return mrg_align(job, err);
+}
+
+/* Taking the source's state would give the target's twins the source's keys. So if there are any, and they can be aligned,
+ * the plan stays that of a three-way merge. */
+static sluice_status prepare_fast_forward(mrg_job *job, sluice_error *err)
+{
+    st_diff_pairs twins = {0};
+    const sluice_status status =
+        co_pair_twins(job->write->base, job->source.snapshot, job->options->watch, &twins, err);
+    free(twins.items);
+    PF_TRY(status);
+    if (twins.count > 0)
+        PF_TRY(align_sides(job, err));
+    if (job->aligned && job->result->conflicts_found == 0)
+        return SLUICE_OK;
+    mrg_drop_schema(job);
+    mrg_conflicts_drop(job->result);
+    job->retyped = job->aligned = false;
+    job->result->warning[0] = '\0';
+    job->result->outcome = CO_MERGE_FAST_FORWARD;
+    job->takes_schema = !pf_sha256_equal(&st_snapshot_view(job->source.snapshot)->schema_identity, &job->target_schema);
+    return SLUICE_OK;
+}
+
 static sluice_status plan_merge(mrg_job *job, co_write *write, const st_history *target, sluice_error *err)
 {
     if (st_history_has(target, &job->source_history.head)) {
         job->result->outcome = CO_MERGE_UP_TO_DATE;
         return SLUICE_OK;
     }
-    bool ahead = st_history_has(&job->source_history, &target->head);
-    job->result->outcome = ahead ? CO_MERGE_FAST_FORWARD : CO_MERGE_MERGED;
-    sluice_status status = mrg_open_base(job, target, err);
-    if (status == SLUICE_OK && ahead)
-        job->takes_schema = !pf_sha256_equal(&st_snapshot_view(job->source.snapshot)->schema_identity,
-                                             &st_snapshot_view(write->base)->schema_identity);
-    else if (status == SLUICE_OK)
-        status = mrg_merge_schema(job, err);
-    if (status == SLUICE_OK && !ahead)
-        status = mrg_align(job, err);
-    if (status == SLUICE_OK)
-        status = mrg_open_tables(job, err);
-    return status == SLUICE_OK ? plan_rows(job, write, err) : status;
+    const bool ahead = st_history_has(&job->source_history, &target->head);
+    job->result->outcome = CO_MERGE_MERGED;
+    PF_TRY(mrg_open_base(job, target, err));
+    PF_TRY(ahead ? prepare_fast_forward(job, err) : align_sides(job, err));
+    PF_TRY(mrg_open_tables(job, err));
+    PF_TRY(plan_rows(job, write, err));
+    job->result->outcome = ahead ? CO_MERGE_FAST_FORWARD : CO_MERGE_MERGED; /* by ancestry, as for a retry */
+    return SLUICE_OK;
 }
 
 sluice_status mrg_plan(void *context, co_write *write, sluice_error *err)

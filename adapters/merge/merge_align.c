@@ -1,5 +1,6 @@
 /* See merge_align.h. */
 #include "adapters/merge/merge_align.h"
+#include "store/schema/equality.h"
 #include "store/schema/merge.h"
 #include "store/state/workspace.h"
 #include <stdio.h>
@@ -35,6 +36,11 @@ static sluice_status read_row(writer *out, const mrg_move *move, sluice_error *e
     if (move->displaced)
         PF_TRY(st_table_reader_get(mrg_stored_side(out->job, move->side), out->reader->table, &stored, err));
     PF_TRY(mrg_element_read(&out->room, out->reader, stored, move->place, &out->element, err));
+    for (size_t i = out->element.count; i > 0 && out->element.items[i - 1].kind == MRG_TWIN; i--) {
+        mrg_item *item = &out->element.items[i - 1];
+        if (st_canonical_equal(item->name, (st_datum){&move->assumed, sizeof move->assumed}))
+            memmove(item, item + 1, (out->element.count-- - i) * sizeof *item);
+    }
     return move->token ? mrg_element_add_twin(&out->room, &out->element, move->token, err) : SLUICE_OK;
 }
 

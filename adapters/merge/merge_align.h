@@ -23,7 +23,8 @@ typedef struct mrg_move {
     bool reversed;     /* after that, the endpoints change places */
     uint64_t place;
     uint64_t row_id, id, ends[2];
-    uint64_t token; /* to add to `_twins`, or 0 */
+    uint64_t token;   /* to add to `_twins`, or 0 */
+    uint64_t assumed; /* the token of its new key, which `_twins` then need not list; or 0 */
 } mrg_move;
 typedef PF_ARRAY(mrg_move) mrg_moves;
 

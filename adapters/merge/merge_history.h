@@ -13,4 +13,8 @@ sluice_status mrg_both_synced(mrg_job *job, uint64_t table, bool *ret_both, slui
 /* Has the source, or else the target, a revert after which no `schema apply` can have retyped the table? */
 sluice_status mrg_was_reverted(mrg_job *job, bool source, uint64_t table, bool *ret_was, sluice_error *err);
 
+typedef PF_ARRAY(st_reach) mrg_commits;
+/* Appends the parent of each revert of the source, or else the target. */
+sluice_status mrg_find_reverted(mrg_job *job, bool source, mrg_commits *parents, sluice_error *err);
+
 #endif

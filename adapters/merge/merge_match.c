@@ -11,10 +11,12 @@
  *
  * An id does not say which terms were in its pattern, so 2 searches the subsets of those that both rows have, once their
  * fingerprints are equal. With n such terms, a wrong subset fits with a probability of about 2^(min(n, 16) - 32).
+ * An id that was made under the names of another side, before or after a rename, is first translated.
  * If the search gives up, or a type has no key to record patterns, the rows stay apart and the merge warns.
  */
 #include "adapters/merge/merge_twins.h"
 #include "store/read/rule_values.h"
+#include "store/schema/renames.h"
 
 #define SUBSETS_MAX 32768u /* tried for one row, each also with the labels and as its complement */
 #define KEYLESS_MAX 65536u /* rows added to a type without a key; more come from a load, and are not read */
@@ -32,7 +34,7 @@ typedef struct path_link {
     mrg_ref row;
     mrg_ref nodes[2];     /* its new endpoints; the place of another is ST_NOWHERE */
     uint64_t name, bound; /* of a new endpoint, and of the other one if that is not new */
-    uint64_t pattern, hash;
+    uint64_t id, pattern, hash;
     bool gave_up;
     size_t path;
     struct path_link *next; /* in one of the lists of a path */
@@ -46,6 +48,11 @@ typedef struct path {
     path_link *waiting; /* those of other paths */
 } path;
 
+typedef struct renamed_term {
+    size_t at;     /* in matcher.terms */
+    uint64_t gain; /* under its name in the merged schema */
+} renamed_term;
+
 typedef struct matcher {
     mrg_twins *all;
     bool edges;
@@ -53,6 +60,9 @@ typedef struct matcher {
     uint64_t part, parts;
     PF_ARRAY(claim) claims;
     PF_ARRAY(uint64_t) terms;
+    PF_ARRAY(const st_schema *) namings; /* of the sides whose names differ from those of the merged schema */
+    const st_schema *naming;             /* the one that add_terms uses, or NULL */
+    PF_ARRAY(renamed_term) renamed;
     uint64_t labels;        /* the sum of the terms that are labels */
     bool gave_up;           /* the last search for a pattern */
     bool has_undirected[2]; /* per side */
@@ -68,6 +78,34 @@ typedef struct matcher {
 
 /* ---- does a row still match its pattern? ---- */
 
+static const char *name_in(const st_schema *naming, const st_type_def *type, const mrg_item *item)
+{
+    const st_type_def *other = st_schema_find_table(naming, type->table);
+    const char *name = item->name.bytes;
+    if (other && item->kind == MRG_LABEL)
+        return st_type_label_count(type) == 1 && st_type_label_count(other) == 1 &&
+                       strcmp(name, st_type_label(type, 0)) == 0
+                   ? st_type_label(other, 0)
+                   : name;
+    const int own = st_type_find_property(type, name);
+    const int at = other && own >= 0 ? st_type_find_property_id(other, type->properties[own].id) : -1;
+    return at < 0 ? name : other->properties[at].name;
+}
+
+/* Replaces the next term by that under the item's name in m->naming. */
+static sluice_status rename_term(matcher *m, const st_type_def *type, mrg_item item, int end, uint64_t *term,
+                                 sluice_error *err)
+{
+    const char *name = name_in(m->naming, type, &item);
+    const uint64_t merged = *term;
+    if (strcmp(name, item.name.bytes) == 0)
+        return SLUICE_OK;
+    item.name = (st_datum){name, strlen(name)};
+    PF_TRY(mrg_item_term(&m->all->room, &item, term, err));
+    const uint64_t gain = end < 0 ? merged - *term : st_endpoint_term(merged - *term, (unsigned)end);
+    return PF_ARRAY_PUSH(&m->renamed, err, (renamed_term){m->terms.count, gain});
+}
+
 /* `end`: of a link that the row is, or -1. */
 static sluice_status add_terms(matcher *m, mrg_ref row, int end, sluice_error *err)
 {
@@ -80,6 +118,8 @@ static sluice_status add_terms(matcher *m, mrg_ref row, int end, sluice_error *e
     for (size_t i = 0; i < element.count && element.items[i].kind != MRG_TWIN; i++) {
         uint64_t term;
         PF_TRY(mrg_item_term(room, &element.items[i], &term, err));
+        if (m->naming)
+            PF_TRY(rename_term(m, reader->type, element.items[i], end, &term, err));
         term = end < 0 ? term : st_endpoint_term(term, (unsigned)end);
         m->labels += element.items[i].kind == MRG_LABEL ? term : 0;
         PF_TRY(PF_ARRAY_PUSH(&m->terms, err, term));
@@ -139,6 +179,75 @@ static sluice_status share_pattern(matcher *m, mrg_ref a, mrg_ref b, uint64_t id
     *ret_share = find_pattern(m, id) != 0;
     if (!*ret_share && m->gave_up)
         mrg_doubt(m->all, a.type, TOO_WIDE);
+    return SLUICE_OK;
+}
+
+/* Adds the terms of an endpoint that was made with its link. */
+static sluice_status read_endpoint(matcher *m, mrg_ref row, st_table_reader *edges, unsigned end, mrg_ref *ret_new,
+                                   sluice_error *err)
+{
+    const st_join_side link = {.reader = edges, .use = end ? ST_RUN_TO : ST_RUN_FROM};
+    mrg_ref node = {.side = row.side, .type = end ? edges->type->to : edges->type->from};
+    st_join_side nodes = {.use = ST_RUN_KEY};
+    bool is_new = false;
+    PF_TRY(mrg_twin_reader(m->all, node, &nodes.reader, err));
+    PF_TRY(st_join_first(&link, row.place, &nodes, &node.place, err));
+    if (node.place == ST_NOWHERE)
+        return pf_fail(err, SLUICE_CORRUPT, "an edge lacks an endpoint");
+    if (mrg_has_generated_key(nodes.reader->type))
+        PF_TRY(mrg_is_new(m->all, node, &is_new, err));
+    *ret_new = is_new ? node : *ret_new;
+    return add_terms(m, node, (int)end, err);
+}
+
+/* ---- renames ---- */
+
+static sluice_status find_namings(matcher *m, sluice_error *err)
+{
+    sluice_status status = SLUICE_OK;
+    for (uint32_t side = 0; side < m->all->side_count && status == SLUICE_OK; side++) {
+        const st_schema *schema = st_snapshot_view(mrg_stored_side(m->all->job, side))->schema;
+        pf_buffer renames = {0};
+        status = st_schema_renames(schema, m->all->schema, &renames, err);
+        if (status == SLUICE_OK && renames.length > 0)
+            status = PF_ARRAY_PUSH(&m->namings, err, schema);
+        pf_buffer_free(&renames);
+    }
+    return status;
+}
+
+/* A term is in the pattern if the pattern is still found once both have changed by the same amount. */
+static uint64_t rename_pattern(matcher *m, uint64_t id)
+{
+    for (size_t i = 0; i < m->renamed.count; i++) {
+        const renamed_term term = m->renamed.items[i];
+        const uint64_t sum = st_id_fingerprint(id);
+        const uint64_t renamed = id ^ st_pattern_id(sum, 0) ^ st_pattern_id(sum + term.gain, 0);
+        m->terms.items[term.at] += term.gain;
+        id = find_pattern(m, renamed) ? renamed : id;
+    }
+    return id;
+}
+
+/* The id that the row's MERGE would give it under the names of the merged schema. */
+static sluice_status translate_id(matcher *m, mrg_ref row, const mrg_identity *identity, uint64_t *ret_id,
+                                  sluice_error *err)
+{
+    st_pattern_link shape = {0};
+    const bool is_link = identity->reader->type->edge && st_id_may_be_link(identity->id, &shape);
+    *ret_id = identity->id;
+    for (size_t i = 0; i < m->namings.count && *ret_id == identity->id && (is_link || st_id_may_have_pattern(*ret_id));
+         i++) {
+        m->naming = m->namings.items[i];
+        m->terms.count = m->renamed.count = m->labels = 0;
+        PF_TRY(add_terms(m, row, -1, err));
+        for (unsigned end = 0; end < 2; end++)
+            if (is_link && shape.creates[end])
+                PF_TRY(read_endpoint(m, row, identity->reader, end, &(mrg_ref){0}, err));
+        if (m->renamed.count > 0 && find_pattern(m, identity->id))
+            *ret_id = rename_pattern(m, identity->id);
+    }
+    m->naming = NULL;
     return SLUICE_OK;
 }
 
@@ -248,7 +357,8 @@ static bool is_undirected(uint64_t id)
 static sluice_status claim_pattern(void *context, mrg_ref row, const mrg_identity *identity, sluice_error *err)
 {
     matcher *m = context;
-    const uint64_t id = identity->id;
+    uint64_t id;
+    PF_TRY(translate_id(m, row, identity, &id, err));
     m->has_undirected[row.side] |= m->edges && is_undirected(id);
     if (st_id_may_have_pattern(id))
         return put_claim(m, (claim){mrg_between(identity, st_id_fingerprint(id)), row}, id, err);
@@ -264,7 +374,8 @@ static sluice_status claim_patterns(matcher *m, uint32_t side, sluice_error *err
 
 static sluice_status claim_opposite(void *context, mrg_ref row, const mrg_identity *identity, sluice_error *err)
 {
-    const uint64_t id = identity->id;
+    uint64_t id;
+    PF_TRY(translate_id(context, row, identity, &id, err));
     const uint64_t hash =
         (row.side == MRG_TARGET ? mrg_between : mrg_between_reversed)(identity, st_id_fingerprint(id));
     return is_undirected(id) ? put_claim(context, (claim){hash, row}, id, err) : SLUICE_OK;
@@ -316,24 +427,6 @@ static sluice_status doubt_keyless(matcher *m, sluice_error *err)
 
 /* ---- paths ---- */
 
-/* Adds the terms of an endpoint that was made with its link. */
-static sluice_status read_endpoint(matcher *m, mrg_ref row, st_table_reader *edges, unsigned end, mrg_ref *ret_new,
-                                   sluice_error *err)
-{
-    const st_join_side link = {.reader = edges, .use = end ? ST_RUN_TO : ST_RUN_FROM};
-    mrg_ref node = {.side = row.side, .type = end ? edges->type->to : edges->type->from};
-    st_join_side nodes = {.use = ST_RUN_KEY};
-    bool is_new = false;
-    PF_TRY(mrg_twin_reader(m->all, node, &nodes.reader, err));
-    PF_TRY(st_join_first(&link, row.place, &nodes, &node.place, err));
-    if (node.place == ST_NOWHERE)
-        return pf_fail(err, SLUICE_CORRUPT, "an edge lacks an endpoint");
-    if (mrg_has_generated_key(nodes.reader->type))
-        PF_TRY(mrg_is_new(m->all, node, &is_new, err));
-    *ret_new = is_new ? node : *ret_new;
-    return add_terms(m, node, (int)end, err);
-}
-
 /* Warns if the search gave up for a link of each side with this hash. */
 static sluice_status doubt_link(matcher *m, mrg_ref row, uint64_t hash, sluice_error *err)
 {
@@ -352,6 +445,7 @@ static sluice_status add_link(void *context, mrg_ref row, const mrg_identity *id
     st_pattern_link shape;
     if (!st_id_may_be_link(identity->id, &shape))
         return SLUICE_OK;
+    PF_TRY(translate_id(m, row, identity, &link.id, err));
     m->terms.count = m->labels = 0;
     PF_TRY(add_terms(m, row, -1, err));
     for (unsigned end = 0; end < 2; end++) {
@@ -366,7 +460,7 @@ static sluice_status add_link(void *context, mrg_ref row, const mrg_identity *id
     }
     if (!link.name)
         return SLUICE_OK;
-    link.pattern = find_pattern(m, identity->id);
+    link.pattern = find_pattern(m, link.id);
     link.gave_up = !link.pattern && m->gave_up;
     return PF_ARRAY_PUSH(&m->links, err, link);
 }
@@ -381,8 +475,8 @@ static sluice_status hash_link(matcher *m, path_link *link, sluice_error *err)
     for (unsigned end = 0; end < 2; end++)
         edge.ends[end] = link->nodes[end].place == ST_NOWHERE ? edge.ends[end] : 0;
     if (link->gave_up)
-        PF_TRY(doubt_link(m, link->row, mrg_between(&edge, edge.id), err));
-    link->hash = st_mix(link->pattern ? mrg_between(&edge, st_mix(link->pattern) + edge.id) : edge.name);
+        PF_TRY(doubt_link(m, link->row, mrg_between(&edge, link->id), err));
+    link->hash = st_mix(link->pattern ? mrg_between(&edge, st_mix(link->pattern) + link->id) : edge.name);
     link->next = own->hashed;
     own->hashed = link;
     own->hash += link->hash;
@@ -450,6 +544,7 @@ static sluice_status match(matcher *m, sluice_error *err)
     if (rows[m->build] == 0)
         return SLUICE_OK;
     m->parts = mrg_count_passes(2 * rows[m->build] * sizeof(claim));
+    PF_TRY(find_namings(m, err));
     PF_TRY(join(m, claim_values, err));
     PF_TRY(join(m, claim_patterns, err));
     if (m->has_undirected[MRG_TARGET] && m->has_undirected[MRG_SOURCE])
@@ -466,6 +561,8 @@ sluice_status mrg_match(mrg_twins *all, bool edges, sluice_error *err)
     pf_number_map_free(&m.doubtful);
     PF_ARRAY_FREE(&m.claims);
     PF_ARRAY_FREE(&m.terms);
+    PF_ARRAY_FREE(&m.namings);
+    PF_ARRAY_FREE(&m.renamed);
     PF_ARRAY_FREE(&m.links);
     PF_ARRAY_FREE(&m.ready);
     mrg_sets_free(&m.nodes);

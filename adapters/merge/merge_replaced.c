@@ -25,6 +25,9 @@ typedef struct search {
     uint64_t table;
     sluice_status (*judge)(struct search *s, const st_record *record, const st_commit *commit, uint32_t index,
                            sluice_error *err);
+    st_log *log; /* of the commit that is judged */
+    uint64_t generation;
+    mrg_commits *parents;
     evidence found;
     bool was_empty;        /* at a base */
     bool synced, reverted; /* the kind of the commit that is certain */
@@ -73,11 +76,24 @@ static sluice_status judge_replacing(search *s, const st_record *record, const s
     return SLUICE_OK;
 }
 
+static sluice_status collect_reverted(search *s, const st_record *record, const st_commit *commit, uint32_t index,
+                                      sluice_error *err)
+{
+    st_reach parent = {st_log_incarnation(s->log), s->generation, index > 0 ? index - 1 : 0};
+    if (record->collected || strcmp(commit->kind, "revert") != 0)
+        return SLUICE_OK;
+    if (index == 0)
+        PF_TRY(st_commit_place(s->job->graph, s->log, s->generation - 1, &parent, err));
+    return PF_ARRAY_PUSH(s->parents, err, parent);
+}
+
 static sluice_status search_generation(search *s, st_log *log, uint64_t number, const st_history *own,
                                        const st_history *other, sluice_error *err)
 {
     st_record record = {0};
     st_generation generation = {0};
+    s->log = log;
+    s->generation = number;
     sluice_status status = st_generation_read(log, number, &record, &generation, err);
     for (uint32_t i = 0; status == SLUICE_OK && s->found != CERTAIN && i < generation.commit_count; i++) {
         const st_commit *commit = &generation.commits[i];
@@ -160,6 +176,11 @@ sluice_status mrg_was_reverted(mrg_job *job, bool source, uint64_t table, bool *
     PF_TRY(search_side(&s, source, err));
     *ret_was = s.reverted;
     return SLUICE_OK;
+}
+
+sluice_status mrg_find_reverted(mrg_job *job, bool source, mrg_commits *parents, sluice_error *err)
+{
+    return search_side(&(search){.job = job, .judge = collect_reverted, .parents = parents}, source, err);
 }
 
 static sluice_status may_have_added(const mrg_job *job, st_snapshot *side, uint64_t table, bool *ret_may,

@@ -1,6 +1,7 @@
 /* The classes of twins, and the moves that give each one key (merge_twins.h). */
 #include "adapters/merge/merge_twins.h"
 #include "adapters/common/deletes.h"
+#include "adapters/merge/merge_pairs.h"
 #include "store/arrow/list.h"
 #include "store/schema/placement.h"
 #include <stdio.h>
@@ -92,15 +93,16 @@ sluice_status mrg_twin_reader(mrg_twins *all, mrg_ref row, st_table_reader **ret
     return SLUICE_OK;
 }
 
-sluice_status mrg_identify(mrg_twins *all, mrg_ref row, mrg_identity *ret_identity, sluice_error *err)
+/* The reader may have any schema. */
+static sluice_status identify(mrg_twins *all, st_table_reader *reader, mrg_ref row, mrg_identity *ret_identity,
+                              sluice_error *err)
 {
-    const st_type_def *type = &all->schema->types[row.type];
+    const st_type_def *type = reader->type;
     const uint32_t ends = type->edge ? 2 : 0;
-    mrg_identity it = {.leaders = {PF_NO_POSITION, PF_NO_POSITION}};
-    PF_TRY(mrg_twin_reader(all, row, &it.reader, err));
+    mrg_identity it = {.reader = reader, .leaders = {PF_NO_POSITION, PF_NO_POSITION}};
     for (uint32_t i = 0; i < ends; i++) {
         PF_TRY(hash_cell(all, it.reader, row.place, i, &it.ends[i], err));
-        it.ends[i] = token_of(&all->schema->types[i ? type->to : type->from], it.ends[i]);
+        it.ends[i] = token_of(&reader->schema->types[i ? type->to : type->from], it.ends[i]);
         const size_t leader = find_leader(all, it.ends[i]);
         if (leader != PF_NO_POSITION && all->members.items[leader].name != it.ends[i]) {
             it.leaders[i] = leader;
@@ -116,6 +118,13 @@ sluice_status mrg_identify(mrg_twins *all, mrg_ref row, mrg_identity *ret_identi
     PF_ASSERT(type->edge || it.name == it.token);
     *ret_identity = it;
     return SLUICE_OK;
+}
+
+sluice_status mrg_identify(mrg_twins *all, mrg_ref row, mrg_identity *ret_identity, sluice_error *err)
+{
+    st_table_reader *reader = NULL;
+    PF_TRY(mrg_twin_reader(all, row, &reader, err));
+    return identify(all, reader, row, ret_identity, err);
 }
 
 static bool is_rewired(const mrg_identity *row)
@@ -152,9 +161,10 @@ static sluice_status add_recorded(void *context, mrg_ref row, const mrg_identity
     uint64_t token;
     if (is_rewired(identity))
         PF_TRY(mrg_sets_root(&all->classes, identity->name, &(mrg_set *){0}, err));
-    if (column >= 0)
-        PF_TRY(mrg_read_cell(identity->reader, row.place, (uint32_t)column, &cell, err));
-    if (column < 0 || st_column_is_null(cell.columns[0], cell.row))
+    if (column < 0)
+        return SLUICE_OK;
+    PF_TRY(mrg_read_cell(identity->reader, row.place, (uint32_t)column, &cell, err));
+    if (st_column_is_null(cell.columns[0], cell.row))
         return SLUICE_OK;
     for (st_datum rest = st_column_datum(cell.columns[0], cell.row), item;
          st_items_next(cell.columns[0]->type, &rest, &item) && item.length == sizeof token;) {
@@ -181,7 +191,7 @@ static sluice_status add_member(void *context, mrg_ref row, const mrg_identity *
     root->leader = root->leader == PF_NO_POSITION ? all->members.count : root->leader;
     root->crowded |= (root->value & sides) != 0;
     root->value |= sides;
-    return PF_ARRAY_PUSH(&all->members, err, (mrg_member){row, identity->id, identity->name});
+    return PF_ARRAY_PUSH(&all->members, err, (mrg_member){row, identity->id, .name = identity->name});
 }
 
 sluice_status mrg_is_new(mrg_twins *all, mrg_ref row, bool *ret_new, sluice_error *err)
@@ -226,20 +236,64 @@ void mrg_doubt(const mrg_twins *all, uint32_t type, const char *reason)
                        reason);
 }
 
+static bool records_twins(const st_snapshot *snapshot, uint64_t table)
+{
+    const st_type_def *type = st_schema_find_table(st_snapshot_view(snapshot)->schema, table);
+    return type && st_type_find_property(type, ST_PROPERTY_TWINS) >= 0;
+}
+
+/* Adds the twins that a table records in a snapshot which is no side. */
+static sluice_status recall_table(mrg_twins *all, st_snapshot *snapshot, uint64_t table, sluice_error *err)
+{
+    st_table_reader *reader = NULL;
+    st_diff_rows apart = {0};
+    mrg_ref row = {0};
+    sluice_status status;
+    PF_TRY(st_table_reader_get(snapshot, table, &reader, err));
+    PF_GOTO(status, done, st_diff_candidates(all->job->write->base, snapshot, table, &apart, err));
+    for (st_row_iterator rows = {.set = apart.to}; st_row_next(&rows, &row.place);) {
+        mrg_identity identity;
+        PF_GOTO(status, done, identify(all, reader, row, &identity, err));
+        PF_GOTO(status, done, add_recorded(all, row, &identity, err));
+        PF_GOTO(status, done, mrg_step(all->job, all->steps++, err));
+    }
+done:
+    st_diff_rows_free(&apart);
+    return status;
+}
+
+static sluice_status recall_commit(mrg_twins *all, const st_reach *commit, bool edges, sluice_error *err)
+{
+    const st_type_def *types = all->schema->types;
+    st_snapshot *snapshot = NULL;
+    sluice_status status = st_snapshot_open_commit(all->job->graph, commit, &snapshot, err);
+    if (status == SLUICE_NOT_FOUND) { /* it has expired */
+        pf_error_clear(err);
+        return SLUICE_OK;
+    }
+    for (uint32_t i = 0; status == SLUICE_OK && i < all->schema->type_count; i++)
+        if (types[i].edge == edges && records_twins(snapshot, types[i].table))
+            status = recall_table(all, snapshot, types[i].table, err);
+    st_snapshot_close(snapshot);
+    return status;
+}
+
 static sluice_status find_classes(mrg_twins *all, bool edges, sluice_error *err)
 {
     const st_type_def *types = all->schema->types;
     const size_t known = all->classes.all.count; /* of nodes */
+    for (size_t i = 0; i < all->reverted.count; i++)
+        PF_TRY(recall_commit(all, &all->reverted.items[i], edges, err));
     for (uint32_t side = 0; side < all->side_count; side++)
         for (uint32_t i = 0; i < all->schema->type_count; i++)
             if (types[i].edge == edges &&
-                ((known > 0 && side != MRG_TARGET) || st_type_find_property(&types[i], ST_PROPERTY_TWINS) >= 0))
+                ((known > 0 && side != MRG_TARGET) || records_twins(mrg_shown_side(all->job, side), types[i].table)))
                 PF_TRY(mrg_visit(all, side, i, mrg_twin_rows(all, side, i)->to, add_recorded, all, err));
     for (uint32_t side = 0; side < all->side_count && all->classes.all.count > known; side++)
         for (uint32_t i = 0; i < all->schema->type_count; i++)
             if (types[i].edge == edges)
                 PF_TRY(mrg_visit(all, side, i, mrg_twin_rows(all, side, i)->to, add_member, all, err));
-    return mrg_match(all, edges, err);
+    return SLUICE_OK;
 }
 
 /* ---- moves ---- */
@@ -279,12 +333,26 @@ static sluice_status take_row_id(mrg_twins *all, size_t leader, uint64_t *ret_id
     return SLUICE_OK;
 }
 
+/* A row that the source has as the only ancestor had it is never compared. */
+static bool is_compared(const mrg_twins *all, mrg_ref row)
+{
+    const st_diff_rows *changed = &all->changed[row.type];
+    return all->job->ancestor_count > 1 || all->job->retyped || !mrg_has_generated_key(&all->schema->types[row.type]) ||
+           st_row_set_contains(row.side == MRG_SOURCE ? changed->to : changed->from, row.place);
+}
+
+/* Edges come first, because a conflict names them by their endpoints. */
 static sluice_status add_move(mrg_twins *all, const mrg_member *member, mrg_moves *moves, sluice_error *err)
 {
     const size_t at = find_leader(all, member->name);
     const mrg_ref row = member->row, first = all->members.items[at].row;
     const st_type_def *type = &all->schema->types[first.type];
     mrg_identity own, leader;
+    if (!all->members.items[at].is_endpoint && !is_compared(all, row)) {
+        all->job->aligned |=
+            member->name != all->members.items[at].name; /* its absence from the target is no deletion */
+        return SLUICE_OK;
+    }
     PF_TRY(mrg_identify(all, row, &own, err));
     PF_TRY(mrg_identify(all, first, &leader, err));
     const bool renumbered = is_rewired(&leader) && mrg_is_keyless(type);
@@ -294,12 +362,15 @@ static sluice_status add_move(mrg_twins *all, const mrg_member *member, mrg_move
         return SLUICE_OK;
     mrg_move move = {row.side, row.type, (uint32_t)(type - all->schema->types), .place = row.place, .id = leader.id};
     move.token = renumbered || token_of(type, leader.id) != own.token ? own.token : 0;
+    move.assumed = move.token && mrg_has_generated_key(type) ? token_of(type, leader.id) : 0;
     move.reversed = own.ends[0] != leader.ends[0];
     if (!move.token && !move.reversed && !is_rewired(&own))
         return SLUICE_OK;
     for (unsigned i = 0; i < 2; i++)
-        if ((move.rewired[i] = own.leaders[i] != PF_NO_POSITION))
+        if ((move.rewired[i] = own.leaders[i] != PF_NO_POSITION)) {
             move.ends[i] = all->members.items[own.leaders[i]].id;
+            all->members.items[own.leaders[i]].is_endpoint = true;
+        }
     PF_TRY(is_rewired(&leader) ? take_row_id(all, at, &move.row_id, err)
                                : st_place_row_id(leader.reader, first.place, &move.row_id, err));
     return PF_ARRAY_PUSH(moves, err, move);
@@ -345,6 +416,10 @@ static sluice_status find_added(mrg_twins *all, uint32_t side, uint32_t type, sl
         PF_GOTO(status, done, ad_row_places(reader, 0, ids, updated, err));
         PF_GOTO(status, done, st_row_set_remove_set(rows.to, updated, err));
     }
+    if (mrg_has_generated_key(&all->schema->types[type])) {
+        all->adds[side] |= st_row_set_count(rows.to) > 0;
+        all->deletes[side] |= st_row_set_count(rows.from) > st_row_set_count(updated);
+    }
     *mrg_added_rows(all, side, type) = rows.to;
     rows.to = NULL;
 done:
@@ -361,9 +436,11 @@ static sluice_status find_rows(mrg_twins *all, uint32_t index, sluice_error *err
     const bool generated = mrg_has_generated_key(type);
     if (may_move(all->schema, type))
         PF_TRY(find_differences(all, index, err));
-    if (generated ? st_row_set_count(apart->to) > 0 : mrg_is_keyless(type))
+    PF_TRY(st_diff_candidates(mrg_shown_side(all->job, MRG_ANCESTORS), mrg_shown_side(all->job, MRG_SOURCE),
+                              type->table, &all->changed[index], err));
+    if (generated ? mrg_count_changes(apart) > 0 : mrg_is_keyless(type))
         PF_TRY(find_added(all, MRG_SOURCE, index, err));
-    if (st_row_set_count(generated ? apart->from : *mrg_added_rows(all, MRG_SOURCE, index)) > 0)
+    if (generated ? mrg_count_changes(apart) > 0 : st_row_set_count(*mrg_added_rows(all, MRG_SOURCE, index)) > 0)
         PF_TRY(find_added(all, MRG_TARGET, index, err));
     return SLUICE_OK;
 }
@@ -383,43 +460,135 @@ static void spare_rewritten(const mrg_twins *all, mrg_moves *moves)
     }
 }
 
+static bool compares_edges(const mrg_twins *all)
+{
+    for (uint32_t i = 0; i < all->schema->type_count; i++)
+        if (all->schema->types[i].edge && mrg_count_changes(&all->changed[i]) > 0)
+            return true;
+    return all->job->ancestor_count > 1;
+}
+
 static sluice_status find_moves(mrg_twins *all, mrg_moves *moves, sluice_error *err)
 {
     PF_ASSERT(moves->count == 0);
     for (uint32_t i = 0; i < all->schema->type_count; i++)
         if (!all->job->rewritten[i])
             PF_TRY(find_rows(all, i, err));
+    for (uint32_t side = 0; side < MRG_ANCESTORS; side++)
+        if (all->adds[side] && all->deletes[side]) /* as it seems of a twin */
+            PF_TRY(mrg_find_reverted(all->job, side == MRG_SOURCE, &all->reverted, err));
     PF_TRY(find_classes(all, false, err));
-    PF_TRY(find_classes(all, true, err));
-    for (size_t i = 0; i < all->members.count; i++) {
-        if (all->members.items[i].row.side != MRG_TARGET)
-            PF_TRY(add_move(all, &all->members.items[i], moves, err));
+    PF_TRY(mrg_match(all, false, err));
+    if (compares_edges(all)) {
+        PF_TRY(find_classes(all, true, err));
+        PF_TRY(mrg_match(all, true, err));
+    }
+    for (size_t i = all->members.count; i > 0; i--) {
+        if (all->members.items[i - 1].row.side != MRG_TARGET)
+            PF_TRY(add_move(all, &all->members.items[i - 1], moves, err));
         PF_TRY(mrg_step(all->job, i, err));
     }
     spare_rewritten(all, moves);
     return SLUICE_OK;
 }
 
-sluice_status mrg_find_twins(mrg_job *job, mrg_moves *moves, sluice_error *err)
+/* Call free_twins in any case. */
+static sluice_status begin_twins(mrg_job *job, mrg_twins *all, sluice_error *err)
 {
     _Static_assert(MRG_ANCESTORS + MRG_ANCESTORS_MAX <= 64, "a bit for each side");
-    mrg_twins all = {.job = job, .schema = mrg_schema(job), .side_count = MRG_ANCESTORS + job->ancestor_count};
-    const size_t count = (size_t)all.schema->type_count * all.side_count;
-    PF_TRY(PF_NEW(all.rows, count, err));
-    sluice_status status = PF_NEW(all.readers, count, err);
-    if (status == SLUICE_OK)
-        status = PF_NEW(all.added, count, err);
+    *all = (mrg_twins){.job = job, .schema = mrg_schema(job), .side_count = MRG_ANCESTORS + job->ancestor_count};
+    const size_t count = (size_t)all->schema->type_count * all->side_count;
+    PF_TRY(PF_NEW(all->rows, count, err));
+    PF_TRY(PF_NEW(all->readers, count, err));
+    PF_TRY(PF_NEW(all->changed, count, err));
+    return PF_NEW(all->added, count, err);
+}
+
+static void free_twins(mrg_twins *all)
+{
+    for (size_t i = 0; all->added && i < (size_t)all->schema->type_count * all->side_count; i++) {
+        st_diff_rows_free(&all->rows[i]);
+        st_diff_rows_free(&all->changed[i]);
+        st_row_set_free(all->added[i]);
+    }
+    free(all->added);
+    free(all->changed);
+    free(all->rows);
+    free(all->readers);
+    mrg_sets_free(&all->classes);
+    PF_ARRAY_FREE(&all->members);
+    PF_ARRAY_FREE(&all->reverted);
+    mrg_room_free(&all->room);
+}
+
+sluice_status mrg_find_twins(mrg_job *job, mrg_moves *moves, sluice_error *err)
+{
+    mrg_twins all;
+    sluice_status status = begin_twins(job, &all, err);
     if (status == SLUICE_OK)
         status = find_moves(&all, moves, err);
-    for (size_t i = 0; i < count; i++)
-        st_diff_rows_free(&all.rows[i]);
-    for (size_t i = 0; all.added && i < count; i++)
-        st_row_set_free(all.added[i]);
-    free(all.added);
-    free(all.rows);
-    free(all.readers);
-    mrg_sets_free(&all.classes);
-    PF_ARRAY_FREE(&all.members);
-    mrg_room_free(&all.room);
+    free_twins(&all);
+    return status;
+}
+
+/* ---- two snapshots (merge_pairs.h): `to` as the target, and `from` as the source ---- */
+
+static sluice_status add_pair(mrg_twins *all, const mrg_member *member, st_diff_pairs *pairs, sluice_error *err)
+{
+    const mrg_ref from = member->row, to = all->members.items[find_leader(all, member->name)].row;
+    mrg_identity own, leader;
+    mrg_element elements[2];
+    bool same = false;
+    if (from.side != MRG_SOURCE || to.side != MRG_TARGET)
+        return SLUICE_OK;
+    PF_TRY(mrg_identify(all, from, &own, err));
+    PF_TRY(mrg_identify(all, to, &leader, err));
+    if (own.name == leader.name && !is_rewired(&own))
+        return SLUICE_OK;
+    if (from.type == to.type)
+        return PF_ARRAY_PUSH(pairs, err, (st_diff_pair){own.reader->table, from.place, to.place});
+    pf_arena_reset(&all->room.arena); /* no update spans two types, so unequal rows stay a deletion and an insertion */
+    PF_TRY(mrg_element_read(&all->room, own.reader, NULL, from.place, &elements[0], err));
+    PF_TRY(mrg_element_read(&all->room, leader.reader, NULL, to.place, &elements[1], err));
+    PF_TRY(mrg_element_same(&all->room, &elements[0], &elements[1], &same, err));
+    PF_TRY(PF_ARRAY_PUSH(pairs, err, (st_diff_pair){own.reader->table, same ? from.place : ST_NOWHERE, ST_NOWHERE}));
+    return PF_ARRAY_PUSH(pairs, err, (st_diff_pair){leader.reader->table, ST_NOWHERE, same ? to.place : ST_NOWHERE});
+}
+
+static int compare_pairs(const void *a, const void *b)
+{
+    const st_diff_pair *one = a, *two = b;
+    return one->table != two->table ? pf_compare_u64(&one->table, &two->table) : pf_compare_u64(&one->to, &two->to);
+}
+
+static sluice_status find_pairs(mrg_twins *all, st_diff_pairs *pairs, sluice_error *err)
+{
+    const st_type_def *types = all->schema->types;
+    bool recorded = false;
+    for (uint32_t i = 0; i < 2 * all->schema->type_count && !recorded; i++)
+        recorded = records_twins(mrg_shown_side(all->job, i % 2), types[i / 2].table);
+    if (!recorded)
+        return SLUICE_OK;
+    for (uint32_t i = 0; i < all->schema->type_count; i++)
+        if (may_move(all->schema, &types[i]))
+            PF_TRY(find_differences(all, i, err));
+    PF_TRY(find_classes(all, false, err));
+    PF_TRY(find_classes(all, true, err));
+    for (size_t i = 0; i < all->members.count; i++) {
+        PF_TRY(add_pair(all, &all->members.items[i], pairs, err));
+        PF_TRY(mrg_step(all->job, i, err));
+    }
+    PF_ARRAY_SORT(pairs, compare_pairs);
+    return SLUICE_OK;
+}
+
+sluice_status co_pair_twins(st_snapshot *from, st_snapshot *to, st_watch watch, st_diff_pairs *pairs, sluice_error *err)
+{
+    mrg_job job = {.options = &(co_merge_options){.watch = watch}, .source.snapshot = from, .cast = to};
+    mrg_twins all;
+    sluice_status status = begin_twins(&job, &all, err);
+    if (status == SLUICE_OK)
+        status = find_pairs(&all, pairs, err);
+    free_twins(&all);
     return status;
 }

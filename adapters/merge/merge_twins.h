@@ -10,6 +10,7 @@
  *
  * A new row of the source and one of the target become twins by their values (merge_match.c). The merged row lists the
  * other's token in `_twins`. So they stay twins in every later merge, on any branch, whatever becomes of those values.
+ * A revert removes the tokens but not the twins, so the commit before it is read too.
  * If one side has two rows of a class, the class is ignored.
  *
  * Only rows in which the sides differ are read. Memory grows with the twins and the edges of those that change their key.
@@ -18,6 +19,7 @@
 #define ADAPTERS_MERGE_MERGE_TWINS_H
 
 #include "adapters/merge/merge_align.h"
+#include "adapters/merge/merge_history.h"
 #include "platform/number_map.h"
 
 typedef struct mrg_ref { /* a row */
@@ -53,6 +55,7 @@ void mrg_sets_free(mrg_sets *sets);
 typedef struct mrg_member {
     mrg_ref row;
     uint64_t id, name;
+    bool is_endpoint; /* of a leader: an edge that moves ends at its class */
 } mrg_member;
 
 typedef struct mrg_twins {
@@ -62,6 +65,9 @@ typedef struct mrg_twins {
     st_diff_rows *rows;        /* per type and side, from the target to it; the target's `to` unites all `from` */
     st_table_reader **readers; /* likewise, once used */
     st_row_set **added;        /* per type, of the target and the source: places that include all new rows; or NULL */
+    st_diff_rows *changed;     /* per type, from the first merge base to the source */
+    bool adds[MRG_ANCESTORS], deletes[MRG_ANCESTORS]; /* rows with a generated key, since that base */
+    mrg_commits reverted;
     mrg_sets classes;
     PF_ARRAY(mrg_member) members;
     uint64_t steps;

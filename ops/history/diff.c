@@ -2,6 +2,7 @@
  * diff: the changes between two places, one document per type or per row.
  */
 #include "ops/history/diff.h"
+#include "adapters/merge/merge_pairs.h"
 #include "ops/pool.h"
 #include "platform/files/spill.h"
 #include "store/read/element_text.h"
@@ -40,6 +41,7 @@ typedef struct group {         /* the rows that have one name (st_change_type_na
 typedef struct comparison {
     op_call *call;
     st_snapshot *from, *to;
+    st_diff_pairs twins;
     bool keys;
     pf_buffer name;
     const st_type_def *type; /* as the newer place has it, or the older one alone */
@@ -90,9 +92,11 @@ sluice_status op_open_fork(op_call *call, const char *const branches[2], st_snap
     PF_ALWAYS(count > 0);
     if (count > 1)
         op_note(call, "warning: the places have %u merge bases, so both may have some of these changes", count);
-    status = open_on_either(graph, branches, bases, ret_fork, err);
+    status = call->hosted ? open_on_either(graph, branches, bases, ret_fork, err)
+                          : st_snapshot_open_commit(graph, bases, ret_fork, err);
     if (status == SLUICE_NOT_FOUND)
-        pf_hint(err, "the last shared commit has expired, or is on a third branch: compare without --since-fork");
+        pf_hint(err, "the last shared commit has expired%s: compare without --since-fork",
+                call->hosted ? ", or is on a third branch" : "");
 done:
     st_history_free(&one);
     st_history_free(&two);
@@ -241,9 +245,10 @@ static sluice_status report_counts(const comparison *state, const char *name, co
 static sluice_status compare_rows(comparison *state, const st_type_def *type, sluice_error *err)
 {
     state->type = type;
-    return st_diff_table_with(state->from, state->to, type->table,
-                              &(st_diff_options){.watch = op_watch_rows(state->call), .without_twins = true},
-                              take_change, state, err);
+    return st_diff_table_with(
+        state->from, state->to, type->table,
+        &(st_diff_options){.pairs = state->twins, .watch = op_watch_rows(state->call), .without_twins = true},
+        take_change, state, err);
 }
 
 /* A type also takes the counts of the group with its name, so that no name appears twice. */
@@ -402,7 +407,8 @@ static sluice_status run_diff(op_call *call, sluice_error *err)
         st_snapshot_close(state.from);
         state.from = fork;
     }
-    if (!state.keys)
+    PF_GOTO(status, done, co_pair_twins(state.from, state.to, op_watch_rows(call), &state.twins, err));
+    if (!state.keys && state.twins.count == 0)
         PF_GOTO(status, done, count_in_pool(&state, state.from, err));
     pf_spill_allow(call->owns_process && op_given(call, "memory")); /* for decompressed columns */
     status = compare_types(&state, state.from, call->snapshot, err);
@@ -411,6 +417,7 @@ done:
     pf_buffer_free(&state.name);
     st_snapshot_close(state.from);
     free(state.groups.items);
+    free(state.twins.items);
     free(state.counted);
     return op_hint_at_memory(status, PF_SPILL_HINT, err);
 }

@@ -1,6 +1,7 @@
 /*
  * snapshot and snapshot_diff: what the library's snapshot handles offer, for a client that cannot hold one.
  */
+#include "adapters/merge/merge_pairs.h"
 #include "ops/history/diff.h"
 #include "store/read/element_text.h"
 #include "store/read/row_json.h"
@@ -32,6 +33,7 @@ static sluice_status run_snapshot(op_call *call, sluice_error *err)
 typedef struct comparison {
     op_call *call;
     st_snapshot *from, *to;
+    st_diff_pairs twins;
     st_change_text text;
 } comparison;
 
@@ -55,12 +57,14 @@ static sluice_status put_change(void *context, const st_row_change *change, slui
 static sluice_status compare_types(comparison *state, sluice_error *err)
 {
     const st_type_def *type;
+    PF_TRY(co_pair_twins(state->from, state->to, op_watch_rows(state->call), &state->twins, err));
     for (uint32_t at = 0; (type = st_diff_next_type(state->from, state->to, &at));) {
         const uint64_t table = type->table;
         PF_TRY(st_change_text_begin(&state->text, state->from, state->to, table, err));
-        PF_TRY(st_diff_table_with(state->from, state->to, table,
-                                  &(st_diff_options){.watch = op_watch_rows(state->call), .without_twins = true},
-                                  put_change, state, err));
+        PF_TRY(st_diff_table_with(
+            state->from, state->to, table,
+            &(st_diff_options){.pairs = state->twins, .watch = op_watch_rows(state->call), .without_twins = true},
+            put_change, state, err));
     }
     return SLUICE_OK;
 }
@@ -78,6 +82,7 @@ static sluice_status run_diff(op_call *call, sluice_error *err)
     state.from = fork ? fork : call->snapshot;
     if (status == SLUICE_OK)
         status = compare_types(&state, err);
+    PF_ARRAY_FREE(&state.twins);
     st_snapshot_close(fork);
     st_change_text_free(&state.text);
     st_snapshot_close(state.to);

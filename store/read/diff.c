@@ -46,6 +46,7 @@ typedef struct diff {
     uint32_t *changed;
     bool rekeyed, conversions, by_id, without_twins;
     bool replaces; /* `older` pairs two different properties */
+    st_diff_pairs pairs;
     st_converter converter;
     st_watch watch;
     uint64_t steps;
@@ -321,7 +322,7 @@ static sluice_status tell(void *context, uint64_t to, uint64_t from, sluice_erro
 {
     diff *diff_ = context;
     const pair rows = {row_at(from), row_at(to)};
-    if (from != ST_NOWHERE && to != ST_NOWHERE)
+    if (diff_->matched && from != ST_NOWHERE && to != ST_NOWHERE)
         PF_TRY(st_row_set_add(diff_->matched, from, err));
     PF_TRY(tell_change(diff_, &rows, err));
     if (from != ST_NOWHERE)
@@ -362,6 +363,31 @@ static sluice_status compare_candidates(diff *diff_, sluice_error *err)
     return SLUICE_OK;
 }
 
+/* Takes them out of the candidates. */
+static sluice_status compare_pairs(diff *diff_, uint64_t table, sluice_error *err)
+{
+    st_diff_rows paired = {0};
+    sluice_status status;
+    PF_ASSERT(diff_->from.own_rows && diff_->to.own_rows);
+    PF_GOTO(status, done, st_row_set_new(&paired.from, err));
+    PF_GOTO(status, done, st_row_set_new(&paired.to, err));
+    for (size_t i = PF_ARRAY_LOWER_BOUND(&diff_->pairs, &table, pf_compare_u64);
+         i < diff_->pairs.count && diff_->pairs.items[i].table == table; i++) {
+        const st_diff_pair *rows = &diff_->pairs.items[i];
+        if (rows->from != ST_NOWHERE)
+            PF_GOTO(status, done, st_row_set_add(paired.from, rows->from, err));
+        if (rows->to != ST_NOWHERE)
+            PF_GOTO(status, done, st_row_set_add(paired.to, rows->to, err));
+        if (rows->from != ST_NOWHERE && rows->to != ST_NOWHERE)
+            PF_GOTO(status, done, tell(diff_, rows->to, rows->from, err));
+    }
+    PF_GOTO(status, done, st_row_set_remove_set(diff_->from.own_rows, paired.from, err));
+    status = st_row_set_remove_set(diff_->to.own_rows, paired.to, err);
+done:
+    st_diff_rows_free(&paired);
+    return status;
+}
+
 static void free_side(side *side_)
 {
     free(side_->by_name);
@@ -396,6 +422,8 @@ static sluice_status open_sides(diff *diff_, st_snapshot *from, st_snapshot *to,
 static sluice_status run(diff *diff_, st_snapshot *from, st_snapshot *to, uint64_t table, sluice_error *err)
 {
     sluice_status status = open_sides(diff_, from, to, table, err);
+    if (status == SLUICE_OK && diff_->pairs.count > 0)
+        status = compare_pairs(diff_, table, err);
     if (status == SLUICE_OK)
         status = compare_candidates(diff_, err);
     free_diff(diff_);
@@ -407,6 +435,7 @@ sluice_status st_diff_table_with(st_snapshot *from, st_snapshot *to, uint64_t ta
 {
     diff diff_ = {.from.rows = options->from_rows,
                   .to.rows = options->to_rows,
+                  .pairs = options->pairs,
                   .watch = options->watch,
                   .conversions = options->conversions,
                   .by_id = options->by_id,

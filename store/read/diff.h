@@ -18,6 +18,7 @@
 #ifndef STORE_READ_DIFF_H
 #define STORE_READ_DIFF_H
 
+#include "platform/array.h"
 #include "store/read/snapshot.h"
 #include "store/read/watch.h"
 
@@ -48,7 +49,14 @@ typedef sluice_status st_row_change_fn(void *context, const st_row_change *chang
 sluice_status st_diff_table(st_snapshot *from, st_snapshot *to, uint64_t table, st_row_change_fn *each, void *context,
                             sluice_error *err);
 
+typedef struct st_diff_pair { /* rows that are the same although their keys differ */
+    uint64_t table;           /* first, to sort by */
+    uint64_t from, to;        /* places; if one is ST_NOWHERE, the other row is not reported */
+} st_diff_pair;
+typedef PF_ARRAY(st_diff_pair) st_diff_pairs;
+
 typedef struct st_diff_options {
+    st_diff_pairs pairs;                   /* sorted by table, and reported first; not together with from_rows */
     const st_row_set *from_rows, *to_rows; /* places (key_pass.h) of the only rows to compare; both or neither */
     st_watch watch;
     bool conversions;   /* a converted value counts as updated */

@@ -59,7 +59,7 @@ class Review(ProgramTest):
         self.done("merge", "G", "agent")
         self.assertEqual(self.lines(*diff), [])
 
-    def test_the_fork_is_never_read_from_a_third_branch(self) -> None:
+    def test_the_fork_may_be_on_a_third_branch(self) -> None:
         self.done("init", "G", "--open")
         for name in ("one", "two", "third"):
             self.done("branch", "create", "G", name)
@@ -67,7 +67,7 @@ class Review(ProgramTest):
         self.assertEqual(len(self.lines("diff", "G", "one", "two", "--since-fork", "--keys")), 1)
         for name in ("one", "two"):
             self.done("merge", "G", "third", "--into", name)
-        self.assertIn("third branch", self.refused(8, "diff", "G", "one", "two", "--since-fork").err)
+        self.assertEqual(len(self.lines("diff", "G", "one", "two", "--since-fork", "--keys")), 1)
 
     def test_types_of_their_own(self) -> None:
         self.review("64")

@@ -1,6 +1,7 @@
 """Branches of an open graph merge by meaning: twins, columns of two kinds, rules and the names of types."""
 
 import itertools
+import json
 import os
 import runpy
 import subprocess
@@ -119,6 +120,55 @@ class Twins(ProgramTest):
         self.done("optimize", self.path("g"), "--branch", a)
         for sides in ((a, third), (third, a)):
             self.expect(self.merged(*sides), "CREATE (a:P {k: 'Bo', x: 1})-[:R {w: 2}]->(a), (:P {k: 'Ada'})")
+
+    def test_a_branch_that_pulled_twins_shows_and_returns_only_its_changes(self) -> None:
+        ids = "MATCH (a)-[r]->(b) RETURN elementId(a) + elementId(r) + elementId(b) AS id ORDER BY id"
+        for budget in ("0", "100"):
+            with mock.patch.dict(os.environ, SLUICE_TEST_OWN_TYPES=budget):
+                agent = self.fork("main", TREE)
+            trunk = self.fork("main", TREE)
+            before = [row[0] for row in self.graph.query(ids, branch=trunk)]
+            self.graph.merge(trunk, into=agent)
+            self.assertEqual(list(self.graph.diff(trunk, agent)), [])
+            self.assertEqual(self.done("diff", self.path("g"), trunk, agent, "--since-fork", "--keys", "--json").out,
+                             "")
+            self.graph.query("MATCH (y:Y {k: 1}) SET y.k = 5", branch=agent)
+            self.assertCountEqual([each.change for each in self.graph.diff(trunk, agent, since_fork=True)],
+                                  ["insert", "delete"] if budget == "0" else ["update"])
+            self.graph.merge(agent, into=trunk)
+            self.assertEqual([row[0] for row in self.graph.query(ids, branch=trunk)], before)
+            self.assertEqual(content(self.graph, trunk), content(self.graph, agent))
+            self.assertIn("updated 0,", self.done("merge", self.path("g"), trunk, "--into", agent).out)
+
+    def test_a_conflict_names_unchanged_twins(self) -> None:
+        a, b = (self.fork("main", ADA + "MERGE (a)-[:R]->(a)") for _ in range(2))
+        a = self.fork(self.merged(b, a), "MATCH ()-[r]->() SET r.w = 1")
+        (conflict,) = self.conflicts(self.fork(b, "MATCH ()-[r]->() SET r.w = 2"), a)
+        self.assertIn('from {"k":"Ada"} to {"k":"Ada"}', conflict.text)
+
+    def test_twins_outlast_a_revert(self) -> None:
+        loop = ADA + "MERGE (a)-[r:R]->(a) "
+        a, b = self.fork("main", loop), self.fork("main", loop + "SET a.undone = 1")
+        self.done("checkpoint", "create", self.path("g"), "before", "--branch", a)
+        self.graph.merge(b, into=a)
+        self.done("revert", self.path("g"), "--to", "before", "--branch", a)
+        b = self.fork(b, loop + "SET a.z = 1, r.z = 1")
+        for sides in ((a, b), (b, a)):
+            self.expect(self.merged(*sides), loop + "SET a.z = 1, r.z = 1")
+
+    def test_patterns_follow_a_rename(self) -> None:
+        script = ("MERGE (:P {{{0}: {1}}}) MERGE (:P {{{0}: -{1}}})-[:R]->(:Q) "
+                  "MERGE (p:P {{k: {1}}}) SET p.{0} = 0;").format
+        base = self.fork("main", script("v", 1))
+        a, b = self.fork(base, script("v", 2)), self.fork(base, script("v", 2) + script("v", 3))
+        schema = json.loads(self.done("schema", "show", self.path("g"), "--branch", a).out)
+        node = schema["nodes"]["P"]
+        node["properties"]["w"] = {"type": node["properties"].pop("v"), "renamed_from": "v"}
+        node["inferred"] = ["k", "w"]
+        self.done("schema", "apply", self.path("g"), self.write("s.json", schema), "--branch", a)
+        a = self.fork(a, script("w", 3))
+        for sides in ((a, b), (b, a)):
+            self.assertEqual(content(self.graph, self.merged(*sides)), content(self.graph, a))
 
     def test_a_node_that_is_made_again_is_another(self) -> None:
         base = self.fork("main", ADA + "SET a.k = 'Bo'")

@@ -192,7 +192,7 @@ class Histories(ProgramTest):
         if theirs in ours.history:
             return True
         try:
-            model = None if ours in theirs.history else Merge(ours, theirs, rule)
+            model = Merge(ours, theirs, rule)
         except Undefined:
             return True
         script.append(f"merge {source} into {target}, {rule}")
@@ -201,12 +201,11 @@ class Histories(ProgramTest):
             graph.merge(source, into=target, on_conflict=rule)
         except sluice.MergeConflict as error:
             conflicts = error.conflicts
-        self.assertEqual(bool(conflicts), bool(model and model.conflicts), "\n".join([*script, str(conflicts)]))
+        self.assertEqual(bool(conflicts), bool(model.conflicts), "\n".join([*script, str(conflicts)]))
         self.seen.update(conflicts=bool(conflicts))
         if not conflicts:
-            heads[target] = Commit((model or theirs).state, (ours, theirs))
+            heads[target] = Commit(model.state, (ours, theirs))
             self.compare(graph, target, heads[target].state, script)
-        if model and not conflicts:
             self.seen.update(fused=model.fused, again=len(model.parent) > model.fused, bases=len(model.states) > 3)
         return not conflicts
 

@@ -90,6 +90,13 @@ class Limits(ManagedTest):
         self.assertEqual(reply.status == 403, error.get("details") == {"limited": True}, reply.body)
         return reply.status == 403
 
+    def test_the_fork_is_never_read_from_a_third_branch(self):
+        for name in ("job/1", "shared"):
+            self.ok("POST", "merge", token="all", source="secret", into=name)
+        reply = self.ask("POST", "snapshot_diff", token="job", branch="shared", to_branch="job/1", since_fork="true")
+        self.assertEqual(reply.status, 404, reply.body)
+        self.assertIn(b"third branch", reply.body)
+
     def test_every_route_and_parameter(self):
         paths = self.ok("GET", "/v1/openapi.json").document["paths"]
         routes = [route for verbs in paths.values() for route in verbs.values() if route["x-role"] != "operator"]
