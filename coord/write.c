@@ -3,11 +3,11 @@
  * differs between kinds of write is in the adapter, and between destinations in the target (coord/stages/run.h).
  */
 #include "coord/write.h"
-#include "coord/advance.h"
 #include "coord/base/epoch.h"
 #include "coord/base/events.h"
 #include "coord/queue/combine.h"
 #include "coord/read_set/rule_reads.h"
+#include "coord/stages/advance.h"
 #include "coord/stages/features.h"
 #include "coord/stages/outcome.h"
 #include "coord/stages/speculate.h"
@@ -225,7 +225,6 @@ struct co_advance {
 sluice_status co_advance_take(st_graph *graph, const co_request *request, wk_executor *executor, const co_loss *loss,
                               co_advance **ret_advance, sluice_error *err)
 {
-    PF_ASSERT(!request->creates);
     PF_TRY(PF_NEW(*ret_advance, 1, err));
     co_advance *advance = *ret_advance;
     co_run *run = &advance->run;

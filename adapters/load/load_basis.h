@@ -8,7 +8,7 @@
 #define ADAPTERS_LOAD_LOAD_BASIS_H
 
 #include "adapters/load/load.h"
-#include "coord/advance.h"
+#include "coord/stages/advance.h"
 #include "platform/array.h"
 #include "store/read/snapshot.h"
 

@@ -1,7 +1,7 @@
 /* Reservations: their scopes, when a write takes one, and waiting for them (coord/stages/reserve.h). */
 #include "coord/stages/reserve.h"
-#include "coord/advance.h"
 #include "coord/read_set/rule_reads.h"
+#include "coord/stages/advance.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/reason.h"

@@ -4,10 +4,10 @@
  * In the single and queued modes it takes admission. Otherwise it reserves (coord/stages/reserve.h), once a preparation has been
  * lost. Either lasts from before the caller's snapshot until after its write, which may run in a forked process.
  */
-#ifndef COORD_ADVANCE_H
-#define COORD_ADVANCE_H
+#ifndef COORD_STAGES_ADVANCE_H
+#define COORD_STAGES_ADVANCE_H
 
-#include "coord/write.h"
+#include "coord/stages/step.h"
 
 typedef struct co_loss {
     unsigned count;      /* of the lost preparations; the rest is about the last one */
