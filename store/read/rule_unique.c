@@ -88,8 +88,8 @@ static sluice_status add_sources(unique_check *check, const st_type_def *type, s
     check->by_value &= !entirely;
     PF_TRY(st_parts_of(check->validator->job, type, parts, err));
     for (const st_row_part *part = parts; part < parts + 2; part++) {
-        const source *last = check->sources.count > 0 ? &check->sources.items[check->sources.count - 1] : NULL;
-        const source next = {*part, last ? last->offset + ST_PLACE(last->part.end, 0) : 0,
+        const source last = check->sources.count > 0 ? check->sources.items[check->sources.count - 1] : (source){0};
+        const source next = {*part, last.offset + ST_PLACE(last.part.end, 0),
                              .is_suspect = entirely || part->is_written};
         for (uint32_t i = part->first; i < part->end && next.is_suspect; i++)
             check->suspect_rows += part->reader->list.fragments[i].fragment.rows;

@@ -323,7 +323,7 @@ static sluice_status choose_spec(st_source *source, const property *p, st_column
     }
     const bool mixed = has_facets(source, p) || (spec->type == ST_STRUCT && !p->end);
     *spec = (st_column_spec){p->name, mixed ? ST_JSON : spec->type, .nullable = true};
-    if (spec->type != ST_STRUCT)
+    if (!p->end || spec->type != ST_STRUCT)
         return SLUICE_OK;
     PF_TRY(PF_ARENA_NEW(&source->arena, spec->children, p->end->key_count, err));
     for (; spec->child_count < p->end->key_count; spec->child_count++) {
