@@ -92,7 +92,7 @@ static sluice_status need_of_type(imp_job *job, const st_type_def *type, lab_nee
             continue;
         if (!snapshot)
             PF_TRY(imp_snapshot(job, &snapshot, err));
-        status = lab_is_provisional(snapshot, type->table, property->name, &provisional, err);
+        status = lab_is_provisional(snapshot, type->table, property->name, false, &provisional, err);
     }
     st_snapshot_close(snapshot);
     if (imp_evolves(job) && !lab_has_id(type)) /* --evolve widens and retypes its columns */

@@ -30,8 +30,8 @@ sluice_status lab_find_need(imp_job *job, lab_need *ret_need, sluice_error *err)
 /* The job's tables are open. *ret_needed false: nothing was loaded, since the pass found nothing to translate before it ended. */
 sluice_status lab_load(imp_job *job, co_load_result *result, bool *ret_needed, sluice_error *err);
 bool lab_has_index_or_tuple(const st_type_def *type, uint32_t property);
-/* Is it an inferred string column without a value? */
-sluice_status lab_is_provisional(st_snapshot *snapshot, uint64_t table, const char *name, bool *ret_is,
+/* Is it an inferred string column without a value? By label, such a vector column counts too. */
+sluice_status lab_is_provisional(st_snapshot *snapshot, uint64_t table, const char *name, bool by_label, bool *ret_is,
                                  sluice_error *err);
 /* Limits a sync or an overwrite of the table to the rows of these sources, in job->basis and job->options.
  * `exactly`: to the nodes that have no further label. */

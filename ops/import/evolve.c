@@ -34,7 +34,7 @@ sluice_status imp_may_retype(imp_job *job, const st_type_def *type, const char *
         !st_property_is_inferred(&type->properties[at]))
         return SLUICE_OK;
     PF_TRY(imp_snapshot(job, &snapshot, err));
-    const sluice_status status = lab_is_provisional(snapshot, type->table, name, ret_may, err);
+    const sluice_status status = lab_is_provisional(snapshot, type->table, name, false, ret_may, err);
     st_snapshot_close(snapshot);
     return status;
 }

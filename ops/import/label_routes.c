@@ -59,7 +59,8 @@ static sluice_status settle(lab_pass *pass, const st_type_def *type, const lab_f
         PF_TRY(st_schema_add_property(pass->schema, type->table, field->name, wanted, &(uint32_t){0}, err));
     if (at >= 0 && pass->base->open && type->properties[at].type != wanted && !is_settled(pass, type->table, at) &&
         st_property_may_retype(pass->schema, type, (uint32_t)at, wanted))
-        PF_TRY(lab_is_provisional(pass->snapshot, type->table, field->name, &provisional, err));
+        PF_TRY(lab_is_provisional(pass->snapshot, type->table, field->name, !pass->input->source->type, &provisional,
+                                  err));
     *target = (lab_target){true, st_type_find_property(type, field->name)};
     if (!provisional)
         return SLUICE_OK;

@@ -50,7 +50,7 @@ static sluice_status find_first(st_snapshot *snapshot, const st_type_def *type, 
     return status;
 }
 
-sluice_status lab_is_provisional(st_snapshot *snapshot, uint64_t table, const char *name, bool *ret_is,
+sluice_status lab_is_provisional(st_snapshot *snapshot, uint64_t table, const char *name, bool by_label, bool *ret_is,
                                  sluice_error *err)
 {
     const st_schema *schema = st_snapshot_view(snapshot)->schema;
@@ -58,8 +58,9 @@ sluice_status lab_is_provisional(st_snapshot *snapshot, uint64_t table, const ch
     const int at = type ? st_type_find_property(type, name) : -1;
     bool found = true;
 
-    if (at >= 0 && type->properties[at].type == ST_STRING && st_property_is_inferred(&type->properties[at]) &&
-        st_property_may_retype(schema, type, (uint32_t)at, ST_STRING))
+    if (at >= 0 &&
+        (type->properties[at].type == ST_STRING || (by_label && st_vector_length(type->properties[at].type))) &&
+        st_property_is_inferred(&type->properties[at]) && st_property_may_retype(schema, type, (uint32_t)at, ST_STRING))
         PF_TRY(
             find_first(snapshot, type, &(st_scope){type->edge, .type = type->name}, name, &found, &(st_type){0}, err));
     *ret_is = !found;
@@ -78,13 +79,14 @@ static sluice_status find_stored_type(lab_pass *pass, lab_field *field, bool *re
         const bool own = at >= 0 && (source->type || !type->shared || !pass->base->open);
         bool provisional = false;
         if (own && pass->base->open)
-            PF_TRY(lab_is_provisional(pass->snapshot, type->table, field->name, &provisional, err));
+            PF_TRY(lab_is_provisional(pass->snapshot, type->table, field->name, !pass->input->source->type,
+                                      &provisional, err));
         if ((found = own && !provisional))
             field->type = type->properties[at].type;
         else if (!own)
             PF_TRY(find_first(pass->snapshot, type, &source->scope, field->name, &found, &field->type, err));
         field->exact = provisional || (!source->type && (at < 0 || st_property_is_inferred(&type->properties[at])));
-        field->loose = lab_is_loose(pass->base, type, at);
+        field->loose = provisional || lab_is_loose(pass->base, type, at);
         *ret_known |= own || found;
     }
     return SLUICE_OK;

@@ -59,6 +59,14 @@ class RuleFiles(unittest.TestCase):
         graph.apply_schema(schema)
         self.assertEqual(self.rows(graph, "SHOW CONSTRAINTS"), [])
 
+    def test_a_vector_index_changes_no_value_of_a_load_by_label(self):
+        graph = self.create("CREATE VECTOR INDEX FOR (n:P) ON n.v OPTIONS {indexConfig: {`vector.dimensions`: 2}}")
+        path = os.path.join(self.directory, "rows.jsonl")
+        with open(path, "w") as file:
+            file.write('{"v": [0.123456789012, 1.0]}\n{"v": 1}\n')
+        graph.load({":P": path})
+        self.assertEqual(self.rows(graph, "MATCH (n) RETURN n.v ORDER BY n.v"), [[[0.123456789012, 1.0]], [1]])
+
     def test_a_rule_follows_renames_also_if_the_file_is_applied_twice(self):
         graph = self.create("CREATE (:P {id: 1})", schema={"open": True, "rules": [RULE]})
         properties = {"_id": "int64", "code": {"type": "int64?", "renamed_from": "id"}}
