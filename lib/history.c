@@ -1,8 +1,8 @@
 /*
  * Differences and change feeds, over store/read/diff.h and feed.h.
  */
-#include "adapters/merge/merge_pairs.h"
 #include "lib/handle.h"
+#include "ops/history/diff.h"
 #include "store/read/feed.h"
 #include "store/read/row_json.h"
 #include <stdlib.h>
@@ -16,7 +16,6 @@ typedef struct change_walk {
     bool stopped;
     pf_buffer name; /* of the row, as an object */
     st_snapshot *from, *to;
-    st_diff_pairs twins;
     st_change_text text;
 } change_walk;
 
@@ -67,23 +66,6 @@ static sluice_status tell_difference(void *context, const st_row_change *change,
     return tell(walk, (const char *)walk->text.name.data, &told, err);
 }
 
-static sluice_status compare_table(change_walk *walk, uint64_t table, sluice_error *err)
-{
-    PF_TRY(st_change_text_begin(&walk->text, walk->from, walk->to, table, err));
-    return st_diff_table_with(walk->from, walk->to, table,
-                              &(st_diff_options){.pairs = walk->twins, .without_twins = true}, tell_difference, walk,
-                              err);
-}
-
-static sluice_status compare(change_walk *walk, sluice_error *err)
-{
-    const st_type_def *type;
-    PF_TRY(co_pair_twins(walk->from, walk->to, (st_watch){0}, &walk->twins, err));
-    for (uint32_t at = 0; (type = st_diff_next_type(walk->from, walk->to, &at));)
-        PF_TRY(compare_table(walk, type->table, err));
-    return SLUICE_OK;
-}
-
 sluice_status sluice_diff(sluice_snapshot *from, sluice_snapshot *to, sluice_change_fn *each, void *context,
                           sluice_error *err)
 {
@@ -101,8 +83,8 @@ sluice_status sluice_diff(sluice_snapshot *from, sluice_snapshot *to, sluice_cha
                         .context = context,
                         .from = from->snapshot,
                         .to = to->snapshot};
-    sluice_status status = compare(&walk, &failure);
-    PF_ARRAY_FREE(&walk.twins);
+    sluice_status status =
+        op_diff_rows(walk.from, walk.to, (st_watch){0}, &walk.text, tell_difference, &walk, &failure);
     return finish(&walk, status, &failure, err);
 }
 

@@ -33,7 +33,6 @@ static sluice_status run_snapshot(op_call *call, sluice_error *err)
 typedef struct comparison {
     op_call *call;
     st_snapshot *from, *to;
-    st_diff_pairs twins;
     st_change_text text;
 } comparison;
 
@@ -54,19 +53,20 @@ static sluice_status put_change(void *context, const st_row_change *change, slui
     return op_end(state->call, err);
 }
 
-static sluice_status compare_types(comparison *state, sluice_error *err)
+sluice_status op_diff_rows(st_snapshot *from, st_snapshot *to, st_watch watch, st_change_text *text,
+                           st_row_change_fn *each, void *context, sluice_error *err)
 {
+    st_diff_options options = {.watch = watch, .without_twins = true};
     const st_type_def *type;
-    PF_TRY(co_pair_twins(state->from, state->to, op_watch_rows(state->call), &state->twins, err));
-    for (uint32_t at = 0; (type = st_diff_next_type(state->from, state->to, &at));) {
-        const uint64_t table = type->table;
-        PF_TRY(st_change_text_begin(&state->text, state->from, state->to, table, err));
-        PF_TRY(st_diff_table_with(
-            state->from, state->to, table,
-            &(st_diff_options){.pairs = state->twins, .watch = op_watch_rows(state->call), .without_twins = true},
-            put_change, state, err));
+    sluice_status status;
+    PF_GOTO(status, done, co_pair_twins(from, to, watch, &options.pairs, err));
+    for (uint32_t at = 0; (type = st_diff_next_type(from, to, &at));) {
+        PF_GOTO(status, done, st_change_text_begin(text, from, to, type->table, err));
+        PF_GOTO(status, done, st_diff_table_with(from, to, type->table, &options, each, context, err));
     }
-    return SLUICE_OK;
+done:
+    free(options.pairs.items);
+    return status;
 }
 
 static sluice_status run_diff(op_call *call, sluice_error *err)
@@ -81,8 +81,7 @@ static sluice_status run_diff(op_call *call, sluice_error *err)
         op_given(call, "since-fork") ? op_open_fork(call, branches, call->snapshot, state.to, &fork, err) : SLUICE_OK;
     state.from = fork ? fork : call->snapshot;
     if (status == SLUICE_OK)
-        status = compare_types(&state, err);
-    PF_ARRAY_FREE(&state.twins);
+        status = op_diff_rows(state.from, state.to, op_watch_rows(call), &state.text, put_change, &state, err);
     st_snapshot_close(fork);
     st_change_text_free(&state.text);
     st_snapshot_close(state.to);
