@@ -238,8 +238,12 @@ static sluice_status name_type(const st_schema *schema, st_type_def *type, const
 static sluice_status insert_type(st_schema *schema, st_type_def *type, const pf_buffer *description,
                                  uint64_t *ret_table, sluice_error *err)
 {
-    if (schema->type_count == ST_SCHEMA_TYPES_MAX)
-        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "the schema would have more than %u types", ST_SCHEMA_TYPES_MAX);
+    if (schema->type_count == ST_SCHEMA_TYPES_MAX) {
+        pf_fail(err, SLUICE_RESOURCE_LIMIT, "the schema would have more than %u types", ST_SCHEMA_TYPES_MAX);
+        pf_hint(err,
+                "each connected pair of node types takes one; use a graph that has a shared node type from the start");
+        return SLUICE_RESOURCE_LIMIT;
+    }
     st_type_def *types = realloc(schema->types, ((size_t)schema->type_count + 1) * sizeof *types);
     if (!types)
         return pf_fail_memory(err);

@@ -4,12 +4,12 @@
 #include "store/schema/grow.h"
 #include "store/schema/rules.h"
 
-#define NODE_TYPES     120u
+#define NODE_TYPES     120u  /* at least */
 #define OWN_TYPES      1024u /* of both kinds: all that release 0.3.0 allows, whose programs may use their names */
 #define COLUMNS        1000u
 #define SHARED_COLUMNS 32u /* each costs space in every row; properties with a rule may have as many again */
 
-_Static_assert((NODE_TYPES + 1) * (NODE_TYPES + 2) + OWN_TYPES <= ST_SCHEMA_TYPES_MAX, "every pair fits");
+_Static_assert((NODE_TYPES + 1) * (NODE_TYPES + 2) + OWN_TYPES <= ST_SCHEMA_TYPES_MAX, "their pairs fit");
 
 static uint32_t budget(uint32_t usual)
 {
@@ -88,7 +88,7 @@ bool st_schema_shares_nodes(const st_schema *schema)
     for (uint32_t i = 0; i < count; i++)
         if (schema->types[i].shared)
             return true;
-    return count >= budget(NODE_TYPES);
+    return count >= budget(schema->type_count < OWN_TYPES ? OWN_TYPES : NODE_TYPES);
 }
 
 sluice_status st_schema_place_node(st_schema *schema, const char *const *labels, uint32_t count, uint64_t *ret_table,

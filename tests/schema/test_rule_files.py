@@ -67,6 +67,11 @@ class RuleFiles(unittest.TestCase):
         graph.load({":P": path})
         self.assertEqual(self.rows(graph, "MATCH (n) RETURN n.v ORDER BY n.v"), [[[0.123456789012, 1.0]], [1]])
 
+    def test_labels_have_their_own_types_up_to_the_released_limit(self):
+        graph = self.create("CREATE " + ", ".join(f"(:L{i})" for i in range(1026)))
+        self.assertEqual(list(graph.schema()["nodes"])[1023:], ["L1023", "shared"])
+        self.assertEqual(graph.count("L1025"), 1)
+
     def test_a_rule_follows_renames_also_if_the_file_is_applied_twice(self):
         graph = self.create("CREATE (:P {id: 1})", schema={"open": True, "rules": [RULE]})
         properties = {"_id": "int64", "code": {"type": "int64?", "renamed_from": "id"}}
