@@ -207,7 +207,7 @@ static sluice_status offer(const name_search *search, mut_node *node, sluice_err
                   search->scope->edges ? "relationships" : "nodes");
         mut_hint(job, "%s",
                  search->scope->edges
-                     ? "give \"key\": an _id, which `sluice scan` shows, or a unique value, as in {\"id\": 7}"
+                     ? "give \"key\": an _id, which a scan shows, or a unique value, as in {\"id\": 7}"
                      : "give the property too, as in {\"name\": \"Ada\"}; an endpoint can be {\"node\": \":Person\", "
                        "\"key\": ...}");
     }
