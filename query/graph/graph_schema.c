@@ -50,8 +50,10 @@ sluice_status qy_table_for(qy_graph *graph, uint64_t id, qy_table **ret_table, s
     return SLUICE_OK;
 }
 
-static sluice_status end_placement(qy_graph *graph, bool edge, sluice_status status, sluice_error *err)
+static sluice_status end_placement(qy_graph *graph, bool edge, const uint64_t *id, sluice_status status,
+                                   sluice_error *err)
 {
+    status = status == SLUICE_OK ? st_rules_inherit(graph->grown, *id, err) : status;
     return qy_schema_end(graph, status == SLUICE_OK ? qy_table_add(graph, edge, err) : status);
 }
 
@@ -109,7 +111,7 @@ sluice_status qy_allow_labels(qy_graph *graph, qy_table *table, qy_value labels,
                                     : qy_schema_begin(graph, err));
     for (uint32_t i = 0; i < labels.length; i++)
         PF_TRY(st_schema_allow_label(graph->grown, table->id, texts[i], err));
-    return qy_schema_end(graph, SLUICE_OK);
+    return qy_schema_end(graph, st_rules_inherit(graph->grown, table->id, err));
 }
 
 sluice_status qy_node_table(qy_graph *graph, qy_value labels, qy_table **ret_table, sluice_error *err)
@@ -125,7 +127,7 @@ sluice_status qy_node_table(qy_graph *graph, qy_value labels, qy_table **ret_tab
     if (!graph->schema->open)
         return fail_labels(graph, labels, texts, err);
     PF_TRY(qy_schema_begin(graph, err));
-    PF_TRY(end_placement(graph, false, st_schema_place_node(graph->grown, texts, labels.length, &id, err), err));
+    PF_TRY(end_placement(graph, false, &id, st_schema_place_node(graph->grown, texts, labels.length, &id, err), err));
     return qy_table_for(graph, id, ret_table, err);
 }
 
@@ -157,7 +159,7 @@ sluice_status qy_edge_table(qy_graph *graph, qy_table *from, const qy_name *labe
                                    to->type->name),
                            st_schema_find(graph->schema, *text) ? NULL : st_schema_nearest(graph->schema, *text), err);
     PF_TRY(qy_schema_begin(graph, err));
-    PF_TRY(end_placement(graph, true, st_schema_place_edge(graph->grown, *text, from->id, to->id, &id, err), err));
+    PF_TRY(end_placement(graph, true, &id, st_schema_place_edge(graph->grown, *text, from->id, to->id, &id, err), err));
     return qy_table_for(graph, id, ret_table, err);
 }
 

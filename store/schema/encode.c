@@ -198,8 +198,8 @@ static bool needs_format_5(const st_type_def *type, bool ids, bool indexes)
                  type->other_labels.count > FORMAT_4_COUNT_MAX || st_type_find_property(type, ST_PROPERTY_TWINS) >= 0;
     for (uint32_t i = 0; i < type->unique_count && ids; i++)
         needs |= type->uniques[i].lookup;
-    for (uint32_t i = 0; i < type->index_count && ids && indexes; i++)
-        needs |= type->indexes[i].derived;
+    for (uint32_t i = 0; i < type->index_count && indexes; i++)
+        needs |= type->indexes[i].derived ? ids : type->indexes[i].strings || type->indexes[i].dimensions;
     return needs;
 }
 

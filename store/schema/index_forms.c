@@ -1,6 +1,7 @@
 /* See index_forms.h. */
 #include "store/schema/index_forms.h"
 #include "store/schema/labels.h"
+#include "store/schema/scalar.h"
 
 static bool find_kind(const char *name, st_index_kind *ret_kind)
 {
@@ -43,9 +44,21 @@ static sluice_status parse_labels(const st_schema_parser *parser, const st_node 
     return SLUICE_OK;
 }
 
+sluice_status st_dimensions_parse(const st_schema_parser *parser, const st_node *object, uint32_t *ret_dimensions)
+{
+    const st_node *node = st_node_member(object, "dimensions");
+    uint64_t length = 0;
+    if (node && (node->kind != ST_NODE_NUMBER || st_parse_u64(node->text, node->length, &length) != ST_PARSE_OK ||
+                 length == 0 || length > ST_VECTOR_LENGTH_MAX))
+        return st_schema_fault(parser, node, SLUICE_INPUT_SYNTAX, "an integer from 1 to %u was expected",
+                               ST_VECTOR_LENGTH_MAX);
+    *ret_dimensions = (uint32_t)length;
+    return SLUICE_OK;
+}
+
 static sluice_status parse_index(const st_schema_parser *parser, const st_node *index, st_type_def *type)
 {
-    uint32_t properties[ST_INDEX_PROPERTIES_MAX], count = 0;
+    uint32_t properties[ST_INDEX_PROPERTIES_MAX], count = 0, dimensions = 0;
     st_index_kind kind = ST_INDEX_SORTED;
     st_index_def def;
     sluice_error cause = {0};
@@ -57,13 +70,19 @@ static sluice_status parse_index(const st_schema_parser *parser, const st_node *
     if (!word || word->kind != ST_NODE_STRING || !find_kind(word->text, &kind))
         return st_schema_fault(parser, word ? word : index, SLUICE_INPUT_SYNTAX,
                                "an index needs the \"kind\" sorted, text or vector");
-    const char *const members[] = {"kind", "on", "labels", st_index_option_name(kind), NULL};
+    const char *setting = st_index_option_name(kind);
+    const char *const members[] = {
+        "kind", "on", "labels", setting ? setting : "strings", kind == ST_INDEX_VECTOR ? "dimensions" : NULL, NULL};
     PF_TRY(st_schema_expect_members(parser, index, members));
     PF_TRY(parse_on(parser, index, type, properties, &count));
-    const st_node *option = members[3] ? st_node_member(index, members[3]) : NULL;
+    PF_TRY(st_dimensions_parse(parser, index, &dimensions));
+    const st_node *option = st_node_member(index, members[3]);
     if (option)
-        PF_TRY(st_schema_expect(parser, option, ST_NODE_STRING));
-    if (st_index_define(type, kind, properties, count, option ? option->text : NULL, &def, &cause) == SLUICE_OK) {
+        PF_TRY(st_schema_expect(parser, option, setting ? ST_NODE_STRING : ST_NODE_BOOL));
+    if ((dimensions ? st_index_define_search : st_index_define)(
+            type, kind, properties, count, setting && option ? option->text : NULL, &def, &cause) == SLUICE_OK) {
+        def.strings = !setting && option && option->boolean;
+        def.dimensions = st_vector_length(type->properties[def.properties[0]].type) ? 0 : dimensions;
         PF_TRY(parse_labels(parser, st_node_member(index, "labels"), &def));
         return st_type_add_index(type, index->name, &def, parser->err);
     }
@@ -106,13 +125,14 @@ static bool decode_index(const cJSON *index, const st_type_def *type, st_index_d
     }
     const char *option = st_index_option_name(kind);
     const bool derived = st_json_field(index, "derived") != NULL;
-    if ((derived ? st_index_define_search : st_index_define)(
+    const bool sized = st_json_get_u64(index, "dimensions", &id, NULL) == SLUICE_OK && id <= ST_VECTOR_LENGTH_MAX;
+    if ((derived || sized ? st_index_define_search : st_index_define)(
             type, kind, properties, count, option ? cJSON_GetStringValue(st_json_field(index, option)) : NULL, ret_def,
             NULL) != SLUICE_OK)
         return false;
     ret_def->derived = derived;
-    if (derived && st_json_get_u64(index, "dimensions", &id, NULL) == SLUICE_OK && id <= ST_VECTOR_LENGTH_MAX)
-        ret_def->dimensions = (uint32_t)id;
+    ret_def->dimensions = sized ? (uint32_t)id : 0;
+    ret_def->strings = kind == ST_INDEX_SORTED && st_json_field(index, "strings");
     const cJSON *labels = st_json_field(index, "labels");
     cJSON_ArrayForEach(item, labels)
     {
@@ -175,8 +195,9 @@ void st_indexes_write(st_json *json, const st_type_def *type, bool ids)
             st_json_named_text(json, st_index_option_name(def->kind), def->option);
         if (def->dimensions) {
             st_json_name(json, "dimensions");
-            st_json_u64(json, def->dimensions);
+            (ids ? st_json_u64 : st_json_unsigned)(json, def->dimensions);
         }
+        st_schema_write_flag(json, "strings", def->strings);
         st_schema_write_flag(json, "derived", def->derived);
         if (def->labels[0]) {
             st_json_name(json, "labels");

@@ -14,5 +14,7 @@ sluice_status st_indexes_parse(const st_schema_parser *parser, const st_node *ob
 sluice_status st_indexes_decode(const cJSON *object, st_type_def *type, sluice_error *err);
 /* Writes nothing for a type without indexes. Derived ones are written only with `ids`. */
 void st_indexes_write(st_json *json, const st_type_def *type, bool ids);
+/* The member "dimensions" of an index or a rule in a schema file; 0 if it is absent. */
+sluice_status st_dimensions_parse(const st_schema_parser *parser, const st_node *object, uint32_t *ret_dimensions);
 
 #endif

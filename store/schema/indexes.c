@@ -179,7 +179,7 @@ bool st_index_same(const st_type_def *a, const st_index_def *one, const st_type_
     if (!one || !two)
         return one == two;
     bool same = one->kind == two->kind && one->count == two->count && one->option == two->option &&
-                one->derived == two->derived && one->dimensions == two->dimensions &&
+                one->derived == two->derived && one->dimensions == two->dimensions && one->strings == two->strings &&
                 memcmp(one->labels, two->labels, sizeof one->labels) == 0;
     for (uint32_t i = 0; same && i < one->count; i++)
         same = a->properties[one->properties[i]].id == b->properties[two->properties[i]].id;

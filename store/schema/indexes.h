@@ -19,7 +19,7 @@
  *   kind     properties                                  option, with the default first
  *   sorted   one, of any type but json and vector        none
  *   text     one or more, string or list<string>         language: english, none, or another Snowball stemmer
- *   vector   one, vector<N>                              metric: cosine, l2, dot
+ *   vector   one, vector<N> or a list of numbers         metric: cosine, l2, dot
  */
 typedef enum st_index_kind { ST_INDEX_SORTED, ST_INDEX_TEXT, ST_INDEX_VECTOR, ST_INDEX_KINDS } st_index_kind;
 
@@ -29,7 +29,8 @@ typedef struct st_index_def {
     uint32_t properties[ST_INDEX_PROPERTIES_MAX]; /* indexes into the type's properties */
     uint32_t count;
     const char *option;  /* static; "" for a kind without one */
-    uint32_t dimensions; /* of a derived vector index on a list of numbers; 0: any */
+    uint32_t dimensions; /* of a vector index on a list of numbers; 0: any, for a derived one */
+    bool strings;        /* a sorted index that statements call TEXT */
     bool derived;        /* it serves rules (rules.h), which have the labels */
     char labels[1024];   /* each ends with a zero byte, and an empty one ends them all; read with st_index_label */
 } st_index_def;

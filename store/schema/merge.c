@@ -537,7 +537,7 @@ static sluice_status take_index(merging *m, const st_type_def *of, const st_inde
     st_index_def def = *index;
     for (uint32_t i = 0; i < def.count; i++) {
         const int at = st_type_find_property_id(into, of->properties[index->properties[i]].id);
-        if (at < 0 || !st_index_accepts(def.kind, into->properties[at].type))
+        if (at < 0 || !(def.dimensions ? st_search_accepts : st_index_accepts)(def.kind, into->properties[at].type))
             return clash(m, into->name, NULL, "an index needs a property that one of the branches dropped or retyped");
         def.properties[i] = (uint32_t)at;
     }

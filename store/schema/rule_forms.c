@@ -1,5 +1,6 @@
 /* See rule_forms.h. */
 #include "store/schema/rule_forms.h"
+#include "store/schema/index_forms.h"
 #include "store/schema/scalar.h"
 #include <string.h>
 
@@ -72,7 +73,6 @@ static sluice_status parse_rule(const st_schema_parser *parser, const st_node *o
     const char *properties[ST_KEY_MEMBERS_MAX], *labels[ST_RULE_LABELS_MAX], *kind = NULL;
     st_rule rule = {.properties = properties, .scope.labels = labels};
     sluice_error cause = {0};
-    uint64_t length = 0;
 
     PF_TRY(st_schema_expect(parser, object, ST_NODE_OBJECT));
     PF_TRY(parse_texts(parser, st_node_member(object, "kind"), 1, &kind, &(uint32_t){0}));
@@ -89,13 +89,7 @@ static sluice_status parse_rule(const st_schema_parser *parser, const st_node *o
     PF_TRY(parse_texts(parser, option ? st_node_member(object, option) : NULL, 1, &rule.option, &(uint32_t){0}));
     PF_TRY(parse_texts(parser, st_node_member(object, scope), ST_RULE_LABELS_MAX, labels, &rule.scope.count));
     PF_TRY(parse_texts(parser, st_node_member(object, "on"), ST_KEY_MEMBERS_MAX, properties, &rule.count));
-    const st_node *dimensions = st_node_member(object, "dimensions");
-    if (dimensions && (dimensions->kind != ST_NODE_NUMBER ||
-                       st_parse_u64(dimensions->text, dimensions->length, &length) != ST_PARSE_OK || length == 0 ||
-                       length > ST_VECTOR_LENGTH_MAX))
-        return st_schema_fault(parser, dimensions, SLUICE_INPUT_SYNTAX, "an integer from 1 to %u was expected",
-                               ST_VECTOR_LENGTH_MAX);
-    rule.dimensions = (uint32_t)length;
+    PF_TRY(st_dimensions_parse(parser, object, &rule.dimensions));
     const st_node *declared = st_node_member(object, "declared");
     PF_TRY(declared ? st_schema_expect(parser, declared, ST_NODE_BOOL) : SLUICE_OK);
     if (st_rule_check(&rule, &cause) == SLUICE_OK)

@@ -4,6 +4,7 @@
  */
 #include "platform/array.h"
 #include "store/schema/grow.h"
+#include "store/schema/placement.h"
 #include "store/schema/rules.h"
 #include <stdio.h>
 
@@ -60,16 +61,18 @@ sluice_status st_rule_declare_index(const st_rule *rule, st_type_def *type, slui
     uint32_t columns[ST_KEY_MEMBERS_MAX] = {0};
     st_index_def def, labeled = {0};
     drop_derived_indexes(type);
-    bool fits = !st_rule_is_constraint(rule) && rule->kind != ST_RULE_STRING &&
-                type->index_count < ST_SCHEMA_INDEXES_MAX && st_name_is_valid(rule->name, strlen(rule->name), false) &&
-                !st_type_find_index(type, rule->name) && find_columns(rule, type, columns) == rule->count &&
-                st_vector_length(type->properties[columns[0]].type) == rule->dimensions &&
-                st_index_define(type, st_rule_index_kind(rule->kind), columns, rule->count,
-                                rule->option[0] ? rule->option : NULL, &def, NULL) == SLUICE_OK;
+    bool fits = !st_rule_is_constraint(rule) && type->index_count < ST_SCHEMA_INDEXES_MAX &&
+                st_name_is_valid(rule->name, strlen(rule->name), false) && !st_type_find_index(type, rule->name) &&
+                find_columns(rule, type, columns) == rule->count &&
+                (rule->kind != ST_RULE_VECTOR || rule->dimensions) &&
+                st_index_define_search(type, st_rule_index_kind(rule->kind), columns, rule->count,
+                                       rule->option[0] ? rule->option : NULL, &def, NULL) == SLUICE_OK;
     for (uint32_t i = 0; i < rule->scope.count && fits; i++)
         fits = st_index_add_label(&labeled, rule->scope.labels[i], strlen(rule->scope.labels[i]), NULL) == SLUICE_OK;
     if (!fits)
         return SLUICE_OK;
+    def.strings = rule->kind == ST_RULE_STRING;
+    def.dimensions = st_vector_length(type->properties[columns[0]].type) ? 0 : rule->dimensions;
     st_index_take_labels(type, &def, type, &labeled);
     return st_type_add_index(type, rule->name, &def, err);
 }
@@ -129,4 +132,33 @@ sluice_status st_rules_derive(st_schema *schema, st_type_def *type, sluice_error
         if (type->uniques[i].lookup && !(needed >> i & 1))
             st_type_drop_unique(type, i);
     return SLUICE_OK;
+}
+
+static sluice_status inherit_index(st_schema *schema, st_type_def *type, const st_rule *rule, sluice_error *err)
+{
+    const st_type provisional = rule->dimensions ? ST_VECTOR_OF(rule->dimensions) : ST_STRING;
+    for (uint32_t i = 0; i < rule->count; i++) {
+        const int column = st_type_find_property(type, rule->properties[i]);
+        if (column >= 0 && !st_index_accepts(st_rule_index_kind(rule->kind), type->properties[column].type))
+            return SLUICE_OK;
+        if (column < 0 && st_type_takes_column(schema, type, rule->properties[i]))
+            PF_TRY(st_schema_add_property(schema, type->table, rule->properties[i], provisional, &(uint32_t){0}, err));
+    }
+    PF_TRY(st_rule_declare_index(rule, type, err));
+    return st_rules_derive(schema, type, err);
+}
+
+sluice_status st_rules_inherit(st_schema *schema, uint64_t table, sluice_error *err)
+{
+    st_type_def *type = &schema->types[st_schema_find_table(schema, table) - schema->types];
+    bool changed = false;
+    for (uint32_t i = 0; i < schema->rule_count && !type->shared; i++) {
+        const st_rule *rule = &schema->rules[i];
+        if (rule->listed || st_rule_is_constraint(rule) || st_rule_extent(rule, type) == ST_NO_ROWS)
+            continue;
+        PF_TRY(inherit_index(schema, type, rule, err));
+        changed = true;
+    }
+    /* The first type that declares an index decides its place among the rules. */
+    return changed ? st_rules_imply(schema, err) : SLUICE_OK;
 }

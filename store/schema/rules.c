@@ -201,7 +201,8 @@ static st_rule *draft_index(draft *room, const st_schema *schema, const st_type_
 {
     static const st_rule_kind implied[ST_INDEX_KINDS] = {ST_RULE_SORTED, ST_RULE_TEXT, ST_RULE_VECTOR};
     _Static_assert(sizeof def->labels / 2 <= ST_RULE_LABELS_MAX, "a draft holds the labels of any index");
-    st_rule *rule = draft_tuple(room, schema, type, implied[def->kind], def->properties, def->count);
+    st_rule *rule = draft_tuple(room, schema, type, def->strings ? ST_RULE_STRING : implied[def->kind], def->properties,
+                                def->count);
     uint32_t count = 0;
     while ((room->labels[count] = st_index_label(type, def, count)))
         count++;
@@ -210,7 +211,7 @@ static st_rule *draft_index(draft *room, const st_schema *schema, const st_type_
         rule->scope = (st_scope){.edges = type->edge, .any = true, .count = count, .labels = room->labels};
     rule->name = def->name;
     rule->option = def->option;
-    rule->dimensions = st_vector_length(type->properties[def->properties[0]].type);
+    rule->dimensions = def->dimensions ? def->dimensions : st_vector_length(type->properties[def->properties[0]].type);
     rule->digest = digest_of(rule);
     return rule;
 }
@@ -355,15 +356,21 @@ sluice_status st_rules_relax(st_schema *schema, st_type_def *type, int property,
 sluice_status st_rules_before_retype(st_schema *schema, st_type_def *type, uint32_t property, st_type wanted,
                                      sluice_error *err)
 {
+    const uint32_t length = st_vector_length(wanted);
     draft room;
     for (uint32_t i = type->index_count; i-- > 0;) {
-        const st_index_def *def = &type->indexes[i];
-        if (!has_member(def->properties, def->count, (int)property) ||
-            (def->kind != ST_INDEX_VECTOR && st_index_accepts(def->kind, wanted)))
+        st_index_def *def = &type->indexes[i];
+        if (!has_member(def->properties, def->count, (int)property))
             continue;
+        const st_rule *rule = draft_index(&room, schema, type, def);
+        if (st_search_accepts(def->kind, wanted) && (length == 0 || length == rule->dimensions)) {
+            def->dimensions = length ? 0 : rule->dimensions;
+            continue;
+        }
         if (!def->derived)
-            PF_TRY(st_rules_list(schema, draft_index(&room, schema, type, def), err));
+            PF_TRY(st_rules_list(schema, rule, err));
         st_type_drop_index(type, def);
     }
+    type->properties[property].type = wanted;
     return st_type_is_nested(wanted) ? st_rules_relax(schema, type, (int)property, err) : st_rules_imply(schema, err);
 }

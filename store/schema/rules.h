@@ -79,6 +79,8 @@ sluice_status st_rules_drop(st_schema *schema, const st_rule *rule, sluice_error
 sluice_status st_rules_relax(st_schema *schema, st_type_def *type, int property, sluice_error *err);
 /* Would that change anything? Never in a closed schema, or in a type without labels. */
 bool st_rules_can_relax(const st_schema *schema, const st_type_def *type, int property);
+/* A type that is new or has gained a label declares the indexes that other types declare for its labels, and gets their columns. */
+sluice_status st_rules_inherit(st_schema *schema, uint64_t table, sluice_error *err);
 /* Renews the implied rules and all derived members, after any other change than those of grow.h. */
 sluice_status st_rules_settle(st_schema *schema, sluice_error *err);
 
@@ -90,7 +92,7 @@ sluice_status st_rules_imply(st_schema *schema, sluice_error *err);
 void st_rules_remove(st_schema *schema, uint32_t index);                              /* from the array alone */
 sluice_status st_rules_copy(const st_schema *from, st_schema *to, sluice_error *err); /* `to` has none */
 void st_rules_free(st_schema *schema);
-/* Before the property gets this type: lists the rules that their members could then no longer express. */
+/* Gives the property this type, before it gets its new id. Lists the rules that their members can no longer express. */
 sluice_status st_rules_before_retype(st_schema *schema, st_type_def *type, uint32_t property, st_type wanted,
                                      sluice_error *err);
 /* rule_members.c: renews the derived members of one type; declares an index if the type can express it. */

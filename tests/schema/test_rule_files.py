@@ -38,6 +38,24 @@ class RuleFiles(unittest.TestCase):
         self.assertEqual(graph.schema()["rules"], [{**RULE, "name": "P_id"}])
         self.assertNotIn("unique", graph.schema()["nodes"]["P"])
 
+    def test_text_and_vector_indexes_stay_members_of_their_types(self):
+        graph = self.create(
+            "CREATE TEXT INDEX t FOR (n:P) ON (n.t)",
+            "CREATE VECTOR INDEX v FOR (n:P) ON n.v OPTIONS {indexConfig: {`vector.dimensions`: 2}}",
+            "CREATE (:P {t: 'a', v: [0.1, 0.2]}), (:P:X {v: [0.3, 0.4]})",
+        )
+        indexes = {
+            "t": {"kind": "sorted", "on": "t", "strings": True},
+            "v": {"kind": "vector", "on": "v", "metric": "cosine", "dimensions": 2},
+        }
+        for each in (graph, self.create(name="copy", schema=graph.schema())):
+            self.assertNotIn("rules", each.schema())
+            self.assertEqual(each.schema()["nodes"]["P"]["indexes"], indexes)
+            self.assertEqual(sorted(each.schema()["nodes"]["P_X"]["indexes"]), ["t", "v"])
+            self.assertEqual(self.rows(each, "SHOW INDEXES YIELD name, type"), [["t", "TEXT"], ["v", "VECTOR"]])
+        graph.query("DROP INDEX v")
+        self.assertEqual([list(each["indexes"]) for each in graph.schema()["nodes"].values()], [["t"], ["t"]])
+
     def test_the_shown_schema_changes_nothing_and_makes_an_equal_graph(self):
         graph = self.create(
             "CREATE (:P {id: 1}), (:P:X {id: 2, x: 1})",

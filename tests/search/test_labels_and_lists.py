@@ -69,6 +69,10 @@ class Searches(unittest.TestCase):
                 want = self.column("MATCH (n:Doc) RETURN n.id ORDER BY n.v[1] LIMIT 3")
                 self.assertEqual(self.column(NEAR, k=len(want)), want)
         schema = graph.schema()
+        declared = {name: sorted(each["indexes"]) for name, each in schema["nodes"].items()}
+        self.assertEqual(declared, {"Doc": ["near", "words"], "Doc_Draft": ["near", "words"], "Old": ["words"]})
+        self.assertEqual(schema["nodes"]["Old"]["indexes"]["words"]["labels"], ["Doc"])
+        del schema["nodes"]["Doc_Draft"]["indexes"]
         graph.apply_schema(schema)
         graph.optimize()
         self.assertEqual(graph.schema(), schema)
@@ -91,6 +95,7 @@ class Searches(unittest.TestCase):
         graph.query("CREATE (:A)-[:R {t: 'wing'}]->(:B)")
         query = "CALL db.index.fulltext.queryRelationships('words', 'wing') YIELD relationship AS r RETURN r.t"
         self.assertEqual(self.column(query), ["wing", "wing tip"])
+        self.assertIn("words", graph.schema()["edges"]["A_R_B"]["indexes"])
 
     def test_skipped_values_get_a_warning(self) -> None:
         graph = self.create()
