@@ -23,7 +23,10 @@ clang_tests() { # scripts spend their time outside the compiled code
   CC=clang build clang && run_tests clang -R "$(any_of "$tests")" -E "$(any_of "${slow[@]}")"
 }
 
-sampled_tests() { test_only asan "${sampled[@]}"; }
+sampled_tests() { # HALF: 0 or 1
+  local size=$(((${#sampled[@]} + 1) / 2))
+  test_only asan "${sampled[@]:$1*size:size}"
+}
 
 ceph_tests() { scripts/setup --long && SLUICE_TEST_S3=ceph at_once=$jobs test_only dev s3; }
 
