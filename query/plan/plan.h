@@ -62,6 +62,7 @@ struct qy_op {
     /* Anchors. */
     qy_expr *narrowing;   /* AND and OR over `x.key op value`, which the conditions imply; may be NULL */
     qy_exprs comparisons; /* conditions of that form, tested for many elements at once */
+    qy_exprs computed;    /* further labels, which a filter tests too */
     qy_expr *hashed;      /* of a join without keys: what its value must equal; a filter tests that too */
     const char *index;    /* the name of a sorted index that it uses, or NULL */
     bool in_list;         /* the last of its values is a list of values to seek */
@@ -79,6 +80,7 @@ struct qy_op {
     bool into;                             /* `slot` is bound already */
     qy_exprs each_relationship, each_node; /* quantifiers whose conditions prune a path */
     bool binds_path;                       /* something reads the path or its relationships */
+    PF_ARRAY(struct qy_section) route;     /* of a group or a path selector (query/run/route.h) */
     bool prunes;                           /* trails, by their distance from the bound end */
 };
 

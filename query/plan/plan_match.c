@@ -155,6 +155,22 @@ static sluice_status join_by_expression(matcher *m, const slot_set *bound, qy_op
     return SLUICE_OK;
 }
 
+/* Labels that are computed from the input row choose the tables to read. */
+static sluice_status narrow_labels(matcher *m, const slot_set *bound, qy_op *op)
+{
+    QY_EACH (c, m->conditions) {
+        const qy_expr *e = c->expr;
+        slot_set needs = {0};
+        if (e->kind != QY_X_HAS_COMPUTED || e->variant != QY_ALL_OF || e->flags ||
+            !is_variable(e->args.items[0], op->slot))
+            continue;
+        qy_match_needs(m, &needs, e->args.items[1]);
+        if (includes(bound, &needs))
+            PF_TRY(QY_PUSH(m, &op->computed, e->args.items[1]));
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status add_anchor(matcher *m, const slot_set *bound, const move *step)
 {
     bool alone = false;
@@ -162,7 +178,9 @@ static sluice_status add_anchor(matcher *m, const slot_set *bound, const move *s
     qy_op *op = m->p->last;
     op->slot = step->to->slot;
     op->labels = step->to->names;
-    op->may_hash = step->path.by == QY_BY_SCAN && !m->p->writing && !pf_test_without("hash_join");
+    PF_TRY(step->edge ? SLUICE_OK : narrow_labels(m, bound, op));
+    op->may_hash =
+        step->path.by == QY_BY_SCAN && !op->computed.count && !m->p->writing && !pf_test_without("hash_join");
     op->strict = m->bit_count == 1 && m->rest == m->clauses + 1;
     if (step->path.index && !(op->index = pf_arena_format(m->arena, "%s", step->path.index)))
         return pf_fail_memory(m->err); /* the plan outlives the schema */

@@ -4,6 +4,7 @@
 #include "query/run/run.h"
 
 #include "platform/check.h"
+#include "query/run/labels.h"
 
 #define COMPACT_BYTES ((size_t)64 << 10)
 
@@ -46,23 +47,6 @@ static sluice_status eval_property(qy_run *run, qy_expr *e, qy_value *ret)
     if (qy_has_kind(subject, QY_ENTITIES))
         return qy_graph_property(run->graph, qy_ref_of(subject), &e->name, run->cx.arena, ret, run->cx.err);
     return qy_apply(&run->cx, QY_INDEX, subject, qy_string(e->name.text, e->name.length), ret);
-}
-
-static sluice_status eval_has_labels(qy_run *run, qy_expr *e, qy_value *ret)
-{
-    qy_value subject;
-    bool has = true;
-    PF_TRY(qy_eval_as(run, e->args.items[0], e->variant ? QY_IS(QY_NODE) : QY_ENTITIES, "a node", &subject));
-    if (subject.kind == QY_NODE) {
-        PF_TRY(qy_graph_has_labels(run->graph, qy_ref_of(subject), &e->labels, &has, run->cx.err));
-    } else if (subject.kind == QY_RELATIONSHIP) {
-        qy_value type;
-        PF_TRY(qy_graph_type(run->graph, qy_ref_of(subject), &type, run->cx.err));
-        QY_EACH (label, e->labels)
-            has = has && qy_compare_text(type, qy_string(label->text, label->length)) == 0;
-    }
-    *ret = subject.kind == QY_NULL ? qy_null() : qy_boolean(has);
-    return SLUICE_OK;
 }
 
 static sluice_status eval_binary(qy_run *run, const qy_expr *e, qy_value *ret)
@@ -306,7 +290,8 @@ static sluice_status evaluate(qy_run *run, qy_expr *e, qy_value *ret)
     case QY_X_PROPERTY:
         return eval_property(run, e, ret);
     case QY_X_HAS_LABELS:
-        return eval_has_labels(run, e, ret);
+    case QY_X_HAS_COMPUTED:
+        return qy_eval_label_test(run, e, ret);
     case QY_X_BINARY:
         return eval_binary(run, e, ret);
     case QY_X_CHAIN:

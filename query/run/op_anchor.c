@@ -7,7 +7,7 @@
  */
 #include "platform/check.h"
 #include "query/graph/graph_statistics.h"
-#include "query/run/run.h"
+#include "query/run/labels.h"
 #include "query/value/convert.h"
 
 #define BATCH       1024
@@ -21,7 +21,8 @@ typedef struct entry {
 
 typedef struct anchor_state {
     qy_refs batch, spare;
-    size_t next; /* in the batch; a relationship counts twice: from its start node, and from its end node */
+    size_t next;     /* in the batch; a relationship counts twice: from its start node, and from its end node */
+    qy_names labels; /* with the computed ones */
     qy_selection selection;
     qy_cursor cursor;
     bool scanning;
@@ -71,9 +72,9 @@ sluice_status qy_make_predicate(qy_run *run, qy_expr *e, pf_arena *arena, qy_pre
     return SLUICE_OK;
 }
 
-static qy_selection whole_table(const qy_op *op)
+static qy_selection whole_table(const qy_op *op, const anchor_state *a)
 {
-    return (qy_selection){op->relationship != NULL, op->relationship ? &op->step.types : &op->labels, NULL};
+    return (qy_selection){op->relationship != NULL, op->relationship ? &op->step.types : &a->labels, NULL};
 }
 
 /* If a value fails, nothing narrows the scan, and its conditions report the error. */
@@ -86,7 +87,7 @@ static sluice_status start_scan(qy_run *run, const qy_op *op, anchor_state *a)
     a->batch.count = a->probe = a->seeks = 0;
     if (op->narrowing)
         PF_TRY(qy_defer(run, qy_make_predicate(run, op->narrowing, run->cx.arena, &predicate, run->cx.err), &failed));
-    a->selection = whole_table(op);
+    a->selection = whole_table(op, a);
     a->selection.predicate = failed ? NULL : predicate;
     return SLUICE_OK;
 }
@@ -134,7 +135,7 @@ static sluice_status read_keys(qy_run *run, const qy_op *op, qy_state *s, qy_ref
 
 static sluice_status build_table(qy_run *run, const qy_op *op, qy_state *s, anchor_state *a, uint32_t most)
 {
-    const qy_selection all = whole_table(op);
+    const qy_selection all = whole_table(op, a);
     uint32_t count = 0;
     while (a->mask < most / 4)
         a->mask = 2 * a->mask + 1;
@@ -173,7 +174,7 @@ static sluice_status consider_table(qy_run *run, const qy_op *op, qy_state *s, a
 {
     if (!op->may_hash || a->build_tried || a->wasted == 0)
         return SLUICE_OK;
-    const uint64_t most = qy_graph_most_elements(run->graph, op->relationship != NULL, whole_table(op).names);
+    const uint64_t most = qy_graph_most_elements(run->graph, op->relationship != NULL, whole_table(op, a).names);
     bool failed = false;
     a->build_tried = a->wasted > JOIN_PASSES * most && most < UINT32_MAX;
     return a->build_tried ? qy_defer(run, build_table(run, op, s, a, (uint32_t)most), &failed) : SLUICE_OK;
@@ -241,7 +242,7 @@ static sluice_status seek_next(qy_run *run, const qy_op *op, qy_state *s, anchor
     }
     if (op->relationship || op->hashed)
         return start_scan(run, op, a);
-    return qy_graph_find(run->graph, &op->labels, &op->keys, a->values, &a->batch, run->cx.err);
+    return qy_graph_find(run->graph, &a->labels, &op->keys, a->values, &a->batch, run->cx.err);
 }
 
 /* Datetimes in different zones are distinct items of an IN list, yet can equal one timestamp. */
@@ -319,6 +320,9 @@ static sluice_status anchor_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
               !(op->relationship && op->in_list));
     a->next = a->batch.count = a->seeks = 0;
     s->unchecked = false;
+    PF_TRY(qy_defer(run, qy_eval_names(run, op->labels, &op->computed, &a->labels), &s->unchecked));
+    if (s->unchecked)
+        a->labels = op->labels;
     if (op->values.count) {
         const sluice_status status = start_seek(run, op, s, a);
         if (status == SLUICE_OK || op->strict)

@@ -3,7 +3,7 @@
  */
 #include "query/graph/graph_merge.h"
 #include "query/graph/graph_unique.h"
-#include "query/run/run.h"
+#include "query/run/labels.h"
 
 #define AN_ELEMENT "a node or relationship"
 
@@ -61,23 +61,36 @@ static sluice_status initialize(qy_run *run, qy_ref made, qy_value properties, u
 static sluice_status create_node(qy_run *run, const qy_op *op, const qy_element *element, uint64_t *sum)
 {
     qy_value *slot = &run->frame[element->slot], properties;
+    qy_names labels;
     qy_ref node;
     if (!element->declares)
         return slot->kind == QY_NODE ? SLUICE_OK
                                      : qy_fail_kind(run, "a node at the end of the new relationship", *slot);
     PF_TRY(eval_properties(run, op, element, &properties));
-    PF_TRY(qy_graph_create_node(run->graph, &element->names, &node, run->cx.err));
+    PF_TRY(qy_eval_names(run, element->names, &element->computed, &labels));
+    PF_TRY(qy_graph_create_node(run->graph, &labels, &node, run->cx.err));
     *slot = qy_node(node);
     return initialize(run, node, properties, sum);
+}
+
+static sluice_status eval_type(qy_run *run, const qy_element *element, qy_names *ret)
+{
+    PF_TRY(qy_eval_names(run, element->names, &element->computed, ret));
+    if (ret->count == 1)
+        return SLUICE_OK;
+    return qy_fail(run->cx.err, QY_ARGUMENT_ERROR, "NoSingleRelationshipType",
+                   "a new relationship needs exactly one type, but the list has %zu", ret->count);
 }
 
 static sluice_status create_relationship(qy_run *run, const qy_op *op, const qy_element *element, uint64_t *sum)
 {
     int ahead = element->direction == ST_IN ? -1 : 1;
     qy_value properties;
+    qy_names type;
     qy_ref made;
+    PF_TRY(eval_type(run, element, &type));
     PF_TRY(eval_properties(run, op, element, &properties));
-    PF_TRY(qy_graph_create_relationship(run->graph, qy_ref_of(run->frame[element[-ahead].slot]), element->names.items,
+    PF_TRY(qy_graph_create_relationship(run->graph, qy_ref_of(run->frame[element[-ahead].slot]), type.items,
                                         qy_ref_of(run->frame[element[ahead].slot]), &made, run->cx.err));
     run->frame[element->slot] = qy_relationship(made);
     return initialize(run, made, properties, sum);
@@ -208,10 +221,11 @@ static sluice_status set_labels(qy_run *run, const qy_update *update)
 {
     qy_value node;
     PF_TRY(qy_eval_as(run, update->target, QY_IS(QY_NODE), "a node", &node));
+    qy_names labels = {0};
     if (node.kind == QY_NODE)
-        QY_EACH (label, update->names)
-            PF_TRY(
-                qy_graph_set_label(run->graph, qy_ref_of(node), label, update->kind == QY_U_ADD_LABELS, run->cx.err));
+        PF_TRY(qy_eval_names(run, update->names, &update->computed, &labels));
+    QY_EACH (label, labels)
+        PF_TRY(qy_graph_set_label(run->graph, qy_ref_of(node), label, update->kind == QY_U_ADD_LABELS, run->cx.err));
     return SLUICE_OK;
 }
 
@@ -278,6 +292,16 @@ static sluice_status update_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
 
 const qy_op_type qy_op_update = {"Update", .row = update_row};
 
+/* An empty list of types would match any relationship. */
+static sluice_status merge_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
+{
+    const qy_pattern *pattern = op->clause->patterns.items;
+    qy_names type;
+    for (size_t i = 1; i < pattern->elements.count; i += 2)
+        PF_TRY(eval_type(run, &pattern->elements.items[i], &type));
+    return qy_start_inner(run, op, s, keep);
+}
+
 /* Each input row is matched against the graph as the earlier rows have left it. */
 static sluice_status merge_step(qy_run *run, qy_op *op, qy_state *s, bool *found)
 {
@@ -290,4 +314,4 @@ static sluice_status merge_step(qy_run *run, qy_op *op, qy_state *s, bool *found
     return apply_updates(run, op, updates);
 }
 
-const qy_op_type qy_op_merge = {"Merge", .row = qy_start_inner, .step = merge_step};
+const qy_op_type qy_op_merge = {"Merge", .row = merge_row, .step = merge_step};

@@ -53,7 +53,7 @@ static bool is_local_update(const qy_run *run, const qy_clause *clause)
 {
     bool local = clause->kind == QY_C_UPDATE;
     QY_EACH (update, clause->updates)
-        local = local && is_local(update->target) && is_local(update->value) &&
+        local = local && is_local(update->target) && is_local(update->value) && !update->computed.count &&
                 is_subject(run, update->kind == QY_U_SET_PROPERTY ? update->target->args.items[0] : update->target);
     return local;
 }

@@ -54,6 +54,8 @@ enum {
     QY_X_COMPREHENSION, /* variable, list, condition, result */
     QY_X_QUANTIFIER,    /* variable, list, condition */
     QY_X_REDUCE,        /* variable, list, accumulator, initial value, result */
+    QY_X_HAS_COMPUTED,  /* subject, labels or types (none for %); the variant is QY_ALL_OF or QY_ANY_OF */
+    QY_X_REPETITIONS,   /* a condition that holds in each repetition of a group, the group's relationships */
     QY_X_PATH,          /* node, relationship or list of them, node... */
     QY_X_SUBQUERY       /* bound: the outer variables that it reads */
 };
@@ -73,6 +75,7 @@ struct qy_expr {
         qy_value value;
         qy_name name;
         qy_names labels;
+        const struct qy_element *group;
         const qy_function *function;
         qy_query *query;
     };
@@ -80,17 +83,21 @@ struct qy_expr {
 
 #define QY_UNBOUNDED UINT32_MAX
 
-/* A node or a relationship in a pattern. */
+/* A node or a relationship in a pattern. A *group*, or quantified path pattern, is a relationship of variable length with
+ * a body. Its types and direction admit each relationship of the body, and its lengths count relationships. The slots after
+ * its own hold one list for each element of the body, whose own slots are local to one repetition. */
 typedef struct qy_element {
     uint32_t at, end, symbol;
     qy_names names;      /* labels or types */
+    qy_exprs computed;   /* further ones: $(names) */
     qy_expr *properties; /* a map or a parameter; may be NULL */
     qy_expr *condition;  /* an inner WHERE or a label expression; may be NULL */
     st_direction direction;
     bool variable_length;
     uint32_t least, most;
-    uint32_t slot; /* bound */
-    bool declares; /* bound: this is its variable's first appearance */
+    struct qy_pattern *body; /* of a group, or NULL */
+    uint32_t slot;           /* bound */
+    bool declares;           /* bound: this is its variable's first appearance */
 } qy_element;
 
 enum { QY_EVERY_PATH, QY_SHORTEST_PATH, QY_ALL_SHORTEST_PATHS };
@@ -98,7 +105,10 @@ enum { QY_EVERY_PATH, QY_SHORTEST_PATH, QY_ALL_SHORTEST_PATHS };
 typedef struct qy_pattern {
     PF_ARRAY(qy_element) elements; /* node, relationship, node... */
     uint8_t selector;
-    uint32_t at, symbol;
+    uint64_t quota;       /* of SHORTEST or ANY: paths, or groups of them, for each pair of end nodes; otherwise 0 */
+    qy_element *span;     /* with a quota: all between the end nodes, as one relationship of variable length */
+    qy_exprs postfilters; /* bound, with a quota: the conjuncts of WHERE that must follow the selection */
+    uint32_t at, symbol, alias;
     uint32_t slot; /* bound, with a symbol */
     qy_expr *path; /* bound, with a symbol */
 } qy_pattern;
@@ -122,6 +132,7 @@ typedef struct qy_update {
     qy_pattern *pattern;
     qy_expr *target, *value;
     qy_names names;
+    qy_exprs computed; /* further names */
     struct qy_rule_command *rule;
 } qy_update;
 typedef PF_ARRAY(qy_update) qy_updates;

@@ -29,6 +29,7 @@ static sluice_status bind_update(qy_binder *b, qy_update *update)
         return qy_bind_typed(b, update->value, QY_ENTITIES | QY_IS(QY_MAP), "SET of all properties");
     case QY_U_ADD_LABELS:
     case QY_U_REMOVE_LABELS:
+        PF_TRY(qy_bind_names(b, &update->computed));
         return qy_bind_typed(b, target, QY_IS(QY_NODE), "a change of labels");
     case QY_U_DELETE:
     case QY_U_DETACH_DELETE:

@@ -281,6 +281,10 @@ static sluice_status bind_by_kind(qy_binder *b, qy_expr *e)
         return bind_variable(b, e);
     case QY_X_PROPERTY:
         return bind_property(b, e);
+    case QY_X_HAS_COMPUTED:
+        e->kinds = BOOLEAN;
+        PF_TRY(qy_bind_typed(b, e->args.items[0], QY_ENTITIES, "a label test"));
+        return qy_bind_names(b, &(qy_exprs){e->args.items + 1, e->args.count - 1, 1});
     case QY_X_HAS_LABELS:
         e->kinds = BOOLEAN;
         PF_TRY(qy_bind_typed(b, e->args.items[0], QY_ENTITIES, "a label test"));

@@ -32,7 +32,7 @@ static sluice_status declare_node(qy_binder *b, const qy_pattern *pattern, qy_el
     node->declares = node->slot == QY_ABSENT;
     if (node->declares)
         PF_TRY(qy_declare(b, node->symbol, NODE, QY_ANY, &node->slot));
-    else if (plain && (pattern->elements.count == 1 || node->names.count || node->properties))
+    else if (plain && (pattern->elements.count == 1 || node->names.count || node->computed.count || node->properties))
         return qy_fail_declared(b, node->at, node->symbol);
     qy_variable *variable = &b->ast->variables.items[node->slot];
     if (!node->declares)
@@ -88,7 +88,7 @@ static sluice_status check_creatable(qy_binder *b, const qy_pattern *pattern, bo
             return qy_fail_declared(b, e->at, e->symbol);
         if (e->variable_length)
             return QY_INVALID(b, e->at, "CreatingVarLength", "a variable-length relationship cannot be created");
-        if (e->names.count != 1)
+        if (e->names.count + e->computed.count != 1)
             return QY_INVALID(b, e->at, "NoSingleRelationshipType",
                               "a new relationship needs exactly one type, as in -[:KNOWS]->");
         if (e->direction == ST_BOTH && !merge)
@@ -98,8 +98,16 @@ static sluice_status check_creatable(qy_binder *b, const qy_pattern *pattern, bo
     return SLUICE_OK;
 }
 
-static sluice_status bind_new_properties(qy_binder *b, const qy_element *element)
+sluice_status qy_bind_names(qy_binder *b, const qy_exprs *computed)
 {
+    QY_EACH (e, *computed)
+        PF_TRY(qy_bind_typed(b, *e, QY_IS(QY_STRING) | QY_IS(QY_LIST), "a label or type"));
+    return SLUICE_OK;
+}
+
+static sluice_status bind_new_element(qy_binder *b, const qy_element *element)
+{
+    PF_TRY(qy_bind_names(b, &element->computed));
     return element->properties ? qy_bind_expression(b, element->properties) : SLUICE_OK;
 }
 
@@ -109,12 +117,12 @@ sluice_status qy_bind_create(qy_binder *b, qy_pattern *pattern)
     PF_TRY(check_creatable(b, pattern, false));
     for (size_t i = 0; i < pattern->elements.count; i += 2) {
         qy_element *node = &pattern->elements.items[i];
-        PF_TRY(bind_new_properties(b, node));
+        PF_TRY(bind_new_element(b, node));
         PF_TRY(declare_node(b, pattern, node, true));
         if (i == 0)
             continue;
         qy_element *relationship = node - 1;
-        PF_TRY(bind_new_properties(b, relationship));
+        PF_TRY(bind_new_element(b, relationship));
         if (qy_lookup(b, relationship->symbol) != QY_ABSENT)
             return qy_fail_declared(b, relationship->at, relationship->symbol);
         PF_TRY(qy_declare(b, relationship->symbol, RELATIONSHIP, QY_ANY, &relationship->slot));
@@ -146,27 +154,45 @@ static sluice_status read_element(qy_binder *b, const qy_element *element, uint3
     return qy_read_slot(b, slot, element->at, element->end, ret);
 }
 
-/* element.key = value; for a variable length, all(x IN element WHERE x.key = value). */
-static sluice_status add_property(qy_binder *b, qy_clause *clause, const qy_element *element, const qy_expr *key,
-                                  qy_expr *value)
+/* Adds a test of the slot `self`; for a variable length, as all(self IN element WHERE test). */
+static sluice_status add_test(qy_binder *b, qy_clause *clause, const qy_element *element, qy_expr *test)
 {
-    qy_expr *test, *all, *list;
-    uint32_t slot = element->slot;
-    if (element->variable_length)
-        PF_TRY(qy_add_slot(b, 0, RELATIONSHIP, QY_ANY, &slot));
-    PF_TRY(qy_read_slot(b, slot, key->at, key->end, &test));
-    all = test;
-    PF_TRY(wrap(b, QY_X_PROPERTY, 0, &test, NULL));
-    test->name = (qy_name){.text = key->value.text, .length = key->value.length};
-    PF_TRY(qy_mention_names(b, QY_NAME_PROPERTY, &test->name, clause->kind == QY_C_MATCH));
-    PF_TRY(wrap(b, QY_X_BINARY, QY_EQUAL, &test, value));
+    qy_expr *all, *list;
     if (!element->variable_length)
         return add_condition(b, clause, test);
+    PF_TRY(qy_read_slot(b, b->scope.self, test->at, test->end, &all));
     PF_TRY(read_element(b, element, element->slot, &list));
     PF_TRY(wrap(b, QY_X_QUANTIFIER, QY_ALL_OF, &all, list));
     PF_TRY(QY_PUSH(b, &all->args, test));
     all->flags = test->flags;
     return add_condition(b, clause, all);
+}
+
+static sluice_status add_property(qy_binder *b, qy_clause *clause, const qy_element *element, const qy_expr *key,
+                                  qy_expr *value)
+{
+    qy_expr *test;
+    PF_TRY(qy_read_slot(b, b->scope.self, key->at, key->end, &test));
+    PF_TRY(wrap(b, QY_X_PROPERTY, 0, &test, NULL));
+    test->name = (qy_name){.text = key->value.text, .length = key->value.length};
+    PF_TRY(qy_mention_names(b, QY_NAME_PROPERTY, &test->name, clause->kind == QY_C_MATCH));
+    PF_TRY(wrap(b, QY_X_BINARY, QY_EQUAL, &test, value));
+    return add_test(b, clause, element, test);
+}
+
+static sluice_status add_computed(qy_binder *b, qy_clause *clause, const qy_element *element)
+{
+    PF_TRY(qy_bind_names(b, &element->computed));
+    QY_EACH (names, element->computed) {
+        qy_expr *test;
+        if (clause->kind == QY_C_MERGE && qy_expr_reads(*names, clause->first_slot, clause->pattern_end))
+            return QY_REFUSE(b, (*names)->at, "a label or type in MERGE that reads a variable of the same pattern");
+        PF_TRY(read_element(b, element, b->scope.self, &test));
+        PF_TRY(wrap(b, QY_X_HAS_COMPUTED, QY_ALL_OF, &test, *names));
+        test->end = element->end;
+        PF_TRY(add_test(b, clause, element, test));
+    }
+    return SLUICE_OK;
 }
 
 static sluice_status add_properties(qy_binder *b, qy_clause *clause, const qy_element *element)
@@ -231,13 +257,20 @@ static sluice_status add_element(qy_binder *b, qy_clause *clause, const qy_patte
     }
     if (!node && !element->declares)
         PF_TRY(add_known_relationship(b, clause, element));
+    b->scope.self = element->slot;
+    if (element->variable_length)
+        PF_TRY(qy_add_slot(b, 0, RELATIONSHIP, QY_ANY, &b->scope.self));
+    PF_TRY(add_computed(b, clause, element));
     if (element->properties)
         PF_TRY(add_properties(b, clause, element));
     if (!element->condition)
         return SLUICE_OK;
-    b->scope.self = element->slot;
+    const size_t outer = b->bindings.count;
+    if (element->variable_length) /* within the brackets, its variable is one relationship */
+        PF_TRY(qy_push_binding(b, element->symbol, b->scope.self, b->scope.level));
     PF_TRY(qy_bind_condition(b, element->condition));
-    return add_condition(b, clause, element->condition);
+    qy_pop_bindings(b, outer);
+    return add_test(b, clause, element, element->condition);
 }
 
 static sluice_status declare_pattern(qy_binder *b, const qy_clause *clause, qy_pattern *pattern)

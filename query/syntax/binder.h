@@ -69,6 +69,7 @@ sluice_status qy_bind_typed(qy_binder *b, qy_expr *e, qy_kinds wanted, const cha
 sluice_status qy_bind_query(qy_binder *b, qy_query *query, uint8_t imports, const qy_exprs *listed, bool must_conclude);
 /* The patterns and WHERE of MATCH or MERGE. */
 sluice_status qy_bind_match(qy_binder *b, qy_clause *clause);
+sluice_status qy_bind_names(qy_binder *b, const qy_exprs *computed);
 sluice_status qy_bind_create(qy_binder *b, qy_pattern *pattern);
 sluice_status qy_bind_projection(qy_binder *b, qy_clause *clause);
 

@@ -106,16 +106,6 @@ static sluice_status parse_create(qy_parser *p, qy_clause *clause)
     return SLUICE_OK;
 }
 
-static sluice_status parse_label_list(qy_parser *p, qy_names *labels)
-{
-    while (qy_accept(p, ':')) {
-        qy_name label;
-        PF_TRY(qy_parse_name(p, "a label", &label));
-        PF_TRY(qy_names_add(p->arena, labels, label, p->err));
-    }
-    return SLUICE_OK;
-}
-
 static sluice_status parse_change(qy_parser *p, bool remove, qy_update *update)
 {
     PF_TRY(qy_parse_postfix(p, &update->target));
@@ -124,9 +114,9 @@ static sluice_status parse_change(qy_parser *p, bool remove, qy_update *update)
         update->kind = QY_U_SET_PROPERTY;
         if (remove)
             return qy_literal(p, qy_null(), &update->value);
-    } else if (target->kind == QY_X_VARIABLE && p->token->kind == ':') {
+    } else if (target->kind == QY_X_VARIABLE && (p->token->kind == ':' || qy_is_words(p, p->token, "IS"))) {
         update->kind = remove ? QY_U_REMOVE_LABELS : QY_U_ADD_LABELS;
-        return parse_label_list(p, &update->names);
+        return qy_parse_changed_labels(p, update);
     } else if (target->kind == QY_X_VARIABLE && !remove) {
         update->kind = qy_accept(p, QY_T_PLUS_EQUAL) ? QY_U_EXTEND : QY_U_REPLACE;
     } else {

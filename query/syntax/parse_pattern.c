@@ -19,9 +19,16 @@ bool qy_starts_pattern(const qy_parser *p, const qy_token *token)
     return t->kind == '-' && (t[1].kind == '>' || t[1].kind == '(');
 }
 
-static sluice_status parse_element_variable(qy_parser *p, qy_element *element)
+/* The variable, which may be named IS, and the labels or types. */
+static sluice_status parse_element_start(qy_parser *p, bool types, qy_element *element)
 {
-    return qy_is_name(p->token) ? qy_parse_symbol(p, &element->symbol) : SLUICE_OK;
+    const qy_token *t = p->token;
+    const bool is_keyword = qy_is_words(p, t, "IS") && !qy_is_words(p, t + 1, "WHERE") &&
+                            !qy_is_words(p, t + 1, "IS") &&
+                            (qy_is_name(t + 1) || t[1].kind == '!' || t[1].kind == '%' || t[1].kind == '(');
+    if (qy_is_name(t) && !is_keyword)
+        PF_TRY(qy_parse_symbol(p, &element->symbol));
+    return qy_parse_element_labels(p, types, element);
 }
 
 /* The properties, the inner WHERE and the closing bracket. */
@@ -48,16 +55,7 @@ static sluice_status parse_node(qy_parser *p, qy_element *node)
         return qy_unexpected(p, "a node in parentheses, such as (n:Person)");
     if (p->token->kind == '(')
         return QY_REFUSE(p, node->at, "a parenthesized or quantified path pattern");
-    PF_TRY(parse_element_variable(p, node));
-    if (p->token->kind == ':') {
-        qy_expr *self, *test;
-        PF_TRY(qy_variable_expr(p, 0, &self));
-        PF_TRY(qy_parse_labels(p, self, &test));
-        if (test->kind == QY_X_HAS_LABELS)
-            node->names = test->labels;
-        else
-            node->condition = test;
-    }
+    PF_TRY(parse_element_start(p, false, node));
     PF_TRY(parse_element_rest(p, node, ')'));
     node->end = p->token[-1].end;
     return SLUICE_OK;
@@ -94,29 +92,13 @@ static sluice_status parse_length(qy_parser *p, qy_element *relationship)
     return SLUICE_OK;
 }
 
-static sluice_status parse_types(qy_parser *p, qy_element *relationship)
-{
-    if (p->token->kind != ':')
-        return SLUICE_OK;
-    do {
-        qy_name type;
-        qy_accept(p, ':');
-        if (p->token->kind == '!' || p->token->kind == '%' || p->token->kind == '$')
-            return QY_REFUSE(p, p->token->at, "an expression or parameter as a relationship type");
-        PF_TRY(qy_parse_name(p, "a relationship type", &type));
-        PF_TRY(qy_names_add(p->arena, &relationship->names, type, p->err));
-    } while (qy_accept(p, '|'));
-    return SLUICE_OK;
-}
-
 static sluice_status parse_relationship(qy_parser *p, qy_element *relationship)
 {
     *relationship = (qy_element){.at = p->token->at, .least = 1, .most = 1};
     bool left = qy_accept(p, '<');
     PF_TRY(qy_expect(p, '-'));
     if (qy_accept(p, '[')) {
-        PF_TRY(parse_element_variable(p, relationship));
-        PF_TRY(parse_types(p, relationship));
+        PF_TRY(parse_element_start(p, true, relationship));
         PF_TRY(parse_length(p, relationship));
         PF_TRY(parse_element_rest(p, relationship, ']'));
     }

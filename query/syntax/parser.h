@@ -68,8 +68,14 @@ sluice_status qy_parse_expression(qy_parser *p, qy_expr **ret);
 /* An atom with its properties and subscripts, without labels. */
 sluice_status qy_parse_postfix(qy_parser *p, qy_expr **ret);
 sluice_status qy_parse_atom(qy_parser *p, qy_expr **ret);
+
+/* ---- label expressions (parse_label.c) ---- */
+
 /* From the colon on. A plain conjunction of labels gives one QY_X_HAS_LABELS. */
 sluice_status qy_parse_labels(qy_parser *p, qy_expr *subject, qy_expr **ret);
+/* The labels or types of an element, if a colon or IS follows. */
+sluice_status qy_parse_element_labels(qy_parser *p, bool types, qy_element *element);
+sluice_status qy_parse_changed_labels(qy_parser *p, qy_update *update); /* of SET or REMOVE */
 
 /* ---- patterns and clauses (parse_pattern.c, parse_clause.c) ---- */
 
