@@ -57,7 +57,7 @@ static bool is_continuation(char byte)
 
 void qy_locate(sluice_error *err, const char *statement, size_t length, size_t at)
 {
-    if (!is_classified(err) || pf_has_detail(err, "line", NULL))
+    if (!statement || !is_classified(err) || pf_has_detail(err, "line", NULL))
         return;
     at = at < length ? at : length;
     size_t line = 1, column = 1, start = 0;

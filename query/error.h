@@ -32,7 +32,7 @@ typedef enum qy_error_class {
 sluice_status qy_fail(sluice_error *err, qy_error_class error_class, const char *detail, const char *fmt, ...)
     PF_PRINTF(4, 5);
 /* Adds the place to an error made by qy_fail: line and column, and in its text that line with a caret under byte `at`.
- * Has no effect on other errors, or a second time. */
+ * Has no effect on other errors, without a statement, or a second time. */
 void qy_locate(sluice_error *err, const char *statement, size_t length, size_t at);
 /* Sets the phase of an error made by qy_fail to "compile". */
 void qy_mark_compile_time(sluice_error *err);

@@ -231,15 +231,9 @@ static sluice_status bind_parameters(qy_run *run)
     return SLUICE_OK;
 }
 
-sluice_status qy_start(qy_statement *statement, qy_graph *graph, const qy_options *options, qy_run **ret_run,
-                       sluice_error *err)
+static sluice_status start_run(qy_statement *statement, qy_graph *graph, const qy_options *options, qy_run **ret_run,
+                               sluice_error *err)
 {
-    *ret_run = NULL;
-    qy_pacer planning = {.options = options};
-    qy_graph_begin(graph, (st_watch){qy_pace, &planning});
-    sluice_status status = refresh_plan(statement, graph, options, err);
-    qy_graph_watch(graph, (st_watch){0});
-    PF_TRY(status);
     qy_plan *plan = statement->plan;
     size_t values = plan->slot_count + statement->description.column_count;
     qy_run *run = calloc(1, sizeof *run + plan->op_count * sizeof *run->states + values * sizeof *run->frame);
@@ -257,12 +251,24 @@ sluice_status qy_start(qy_statement *statement, qy_graph *graph, const qy_option
     run->printing.options = &run->options;
     plan->owners++;
     qy_limit_memory(run);
-    status = run->ast->explain && !run->ast->profile ? SLUICE_OK : bind_parameters(run);
+    const sluice_status status = run->ast->explain && !run->ast->profile ? SLUICE_OK : bind_parameters(run);
     if (status == SLUICE_OK)
         *ret_run = run;
     else
         qy_finish(run);
     return status;
+}
+
+sluice_status qy_start(qy_statement *statement, qy_graph *graph, const qy_options *options, qy_run **ret_run,
+                       sluice_error *err)
+{
+    *ret_run = NULL;
+    qy_pacer planning = {.options = options};
+    qy_graph_begin(graph, (st_watch){qy_pace, &planning});
+    sluice_status status = refresh_plan(statement, graph, options, err);
+    qy_graph_watch(graph, (st_watch){0});
+    PF_TRY(status);
+    return start_run(statement, graph, options, ret_run, err);
 }
 
 static sluice_status next_row(qy_run *run, bool *found)
@@ -334,17 +340,86 @@ const char *const *qy_warnings(qy_run *run, size_t *count)
     return warnings;
 }
 
-void qy_finish(qy_run *run)
+static void free_run(qy_run *run)
 {
-    if (!run)
-        return;
     run->plan->stale |= run->plan->has_guesses && ((double)run->steps > 4 * run->plan->cost + OVERRUN_STEPS ||
                                                    (run->ast->parameters.count && run->steps > LONG_STEPS));
     for (uint32_t i = 0; i < run->plan->op_count; i++)
         qy_state_free(&run->states[i]);
-    qy_graph_watch(run->graph, (st_watch){0});
     qy_context_free(&run->cx);
     pf_arena_free(&run->arena);
     release_plan(run->plan);
     free(run);
+}
+
+void qy_finish(qy_run *run)
+{
+    if (!run)
+        return;
+    qy_graph_watch(run->graph, (st_watch){0});
+    free_run(run);
+}
+
+/* ---- nested runs. The graph keeps the watch of the outermost run, which so counts their steps. ---- */
+
+typedef struct nested {
+    qy_graph *graph;
+    qy_run *run; /* NULL while it is planned */
+    uint64_t reported;
+} nested;
+
+static sluice_status report_steps(void *context, sluice_error *err)
+{
+    nested *inner = context;
+    const uint64_t steps = inner->run ? inner->run->steps - inner->reported : 0;
+    inner->reported += steps;
+    return qy_spend(inner->graph, steps, err);
+}
+
+static sluice_status collect_rows(qy_context *cx, qy_run *run, qy_value *ret)
+{
+    for (qy_values rows = {0};;) {
+        bool found;
+        qy_value row;
+        PF_TRY(next_row(run, &found));
+        if (!found)
+            return qy_list(cx, rows.items, rows.count, ret);
+        PF_TRY(qy_list(cx, run->row, run->ast->query->columns.count, &row));
+        PF_TRY(qy_copy(cx->graph, cx->arena, row, &row, cx->err));
+        PF_TRY(QY_PUSH(cx, &rows, row));
+    }
+}
+
+static sluice_status run_nested(qy_context *cx, qy_statement *statement, qy_value parameters, qy_value *rows)
+{
+    nested inner = {.graph = cx->graph};
+    const qy_options options = {parameters,         cx->arena->limit,      .now_ns = cx->now_us * 1000,
+                                .seed = cx->random, .check = report_steps, .context = &inner};
+    if (!statement->plan) /* it lives no longer than the outer run, so a replay makes the same one */
+        PF_TRY(refresh_plan(statement, cx->graph, &options, cx->err));
+    PF_TRY(start_run(statement, cx->graph, &options, &inner.run, cx->err));
+    qy_ast unlocated = statement->ast; /* an error shows the place of the call */
+    unlocated.text = NULL;
+    inner.run->ast = &unlocated;
+    inner.run->cx.statements = cx->statements;
+    sluice_status status = collect_rows(cx, inner.run, rows);
+    if (status == SLUICE_RESOURCE_LIMIT)
+        qy_explain_memory(inner.run);
+    if (status == SLUICE_OK)
+        status = report_steps(&inner, cx->err);
+    cx->random = inner.run->cx.random;
+    inner.run->cx.statements = NULL;
+    free_run(inner.run);
+    return status;
+}
+
+sluice_status qy_run_nested(qy_context *cx, qy_value text, qy_value parameters, qy_value *rows)
+{
+    qy_statement *statement;
+    if (!cx->statements)
+        PF_TRY(qy_cache_create(NULL, 0, &cx->statements, cx->err));
+    PF_TRY(qy_prepare(cx->statements, text.text, text.length, &statement, cx->err));
+    const sluice_status status = run_nested(cx, statement, parameters, rows);
+    qy_release(statement);
+    return status;
 }

@@ -26,11 +26,14 @@ typedef struct qy_cache qy_cache;
 typedef struct qy_statement qy_statement;
 typedef struct qy_run qy_run;
 
+/* The most that a statement can do, in rising order. EXPLAIN only reads. */
+typedef enum qy_access { QY_READS, QY_DELETES, QY_WRITES, QY_DEFINES } qy_access;
+
 /* A procedure for CALL. The built-in ones need no registration. */
 typedef struct qy_procedure_field {
     const char *name;
-    /* "INTEGER", "FLOAT", "NUMBER", "STRING", "BOOLEAN", "LIST", "MAP" or "ANY"; null fits each. An output may also be
-     * "NODE" or "RELATIONSHIP", which only its signature shows. */
+    /* "INTEGER", "FLOAT", "NUMBER", "STRING", "BOOLEAN", "LIST", "MAP", "NODE", "RELATIONSHIP", "PATH" or "ANY";
+     * null fits each. */
     const char *type;
 } qy_procedure_field;
 typedef struct qy_procedure {
@@ -43,6 +46,9 @@ typedef struct qy_procedure {
     void *context;
     /* Of a built-in one, for dbms.procedures(): one sentence, and a statement that scripts/reference runs. */
     const char *description, *example;
+    size_t optional_count; /* so many of the last inputs may be omitted, and are then null */
+    qy_access access;
+    const char *body; /* for qy_call_body */
 } qy_procedure;
 
 /* Keeps the most recently used statements, by text. `procedures` may be NULL; it must outlive the cache's statements. */
@@ -58,8 +64,6 @@ sluice_status qy_prepare(qy_cache *cache, const char *text, size_t length, qy_st
 /* After its runs are finished. NULL is allowed. */
 void qy_release(qy_statement *statement);
 
-/* The most that a statement can do, in rising order. EXPLAIN only reads. */
-typedef enum qy_access { QY_READS, QY_DELETES, QY_WRITES, QY_DEFINES } qy_access;
 /* Only parses the text, up to its first syntax error. False if memory ran out. */
 bool qy_classify(const char *text, size_t length, qy_access *access);
 /* Copies the text as one line, without comments and with ? for each literal. `masked` needs length + 1 bytes. */
@@ -104,6 +108,10 @@ sluice_status qy_next(qy_run *run, const qy_value **row, sluice_error *err);
 const char *const *qy_warnings(qy_run *run, size_t *count);
 /* At any time. NULL is allowed. */
 void qy_finish(qy_run *run);
+
+/* Runs a statement to its end inside the one that `cx` belongs to, with that one's graph, clock and limits, and sets `rows`
+ * to a list of lists in cx->arena. The text must be the product's own: its access and its nesting are not checked. */
+sluice_status qy_run_nested(qy_context *cx, qy_value text, qy_value parameters, qy_value *rows);
 
 /* For a shell or a script: the length of the first statement with its semicolon, or 0 if the text has no semicolon
  * outside of strings, quoted names and comments. */

@@ -137,6 +137,11 @@ uint64_t *qy_graph_reads(qy_graph *graph)
     return &graph->reads;
 }
 
+qy_context *qy_caller_context(const qy_graph *graph)
+{
+    return graph->caller.cx;
+}
+
 void qy_graph_set_caller(qy_graph *graph, qy_caller caller)
 {
     graph->caller = caller;

@@ -136,7 +136,7 @@ static sluice_status procedure_row(qy_run *run, qy_op *op, qy_state *s, bool *ke
         if (arguments[i].kind == QY_INTEGER && strcmp(input->type, "FLOAT") == 0)
             arguments[i] = qy_float(qy_real(arguments[i]));
     }
-    qy_graph_set_caller(run->graph, (qy_caller){run->options.parameters, &run->arena, &run->warning});
+    qy_graph_set_caller(run->graph, (qy_caller){run->options.parameters, &run->arena, &run->warning, &run->cx});
     PF_TRY(procedure->call(procedure, run->graph, arguments, &s->row, &s->value, run->cx.err));
     s->next = 0;
     s->count = procedure->output_count ? s->value.length : 1;

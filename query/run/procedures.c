@@ -1,7 +1,9 @@
 #include "query/run/procedures.h"
+#include "platform/check.h"
 #include "query/graph/graph_rules.h"
 #include "query/run/procedure_listing.h"
 #include "query/run/procedure_search.h"
+#include <math.h>
 
 /* One row for each name. */
 static sluice_status list_names(qy_graph *graph, qy_name_kind kind, pf_arena *arena, qy_value *rows, sluice_error *err)
@@ -69,7 +71,71 @@ static sluice_status call_about(const qy_procedure *self, qy_graph *graph, const
     return qy_list(&cx, &values[3], 1, rows);
 }
 
+sluice_status qy_call_body(const qy_procedure *self, qy_graph *graph, const qy_value *arguments, pf_arena *arena,
+                           qy_value *rows, sluice_error *err)
+{
+    qy_context *cx = qy_caller_context(graph);
+    qy_entry *entries;
+    qy_value parameters;
+    PF_TRY(PF_ARENA_NEW(arena, entries, self->input_count, err));
+    for (size_t i = 0; i < self->input_count; i++)
+        entries[i] = (qy_entry){qy_cstring(self->inputs[i].name), arguments[i]};
+    PF_TRY(qy_map(cx, entries, self->input_count, &parameters));
+    PF_TRY(qy_run_nested(cx, qy_cstring(self->body), parameters, rows));
+    PF_ASSERT(rows->length == 0 || rows->items[0].length >= self->output_count);
+    return SLUICE_OK;
+}
+
+static sluice_status set_vector(const qy_procedure *self, qy_graph *graph, const qy_value *arguments, pf_arena *arena,
+                                qy_value *rows, sluice_error *err)
+{
+    qy_value vector = arguments[2], *items;
+    (void)rows;
+    for (size_t i = 0; i < self->input_count; i++)
+        if (arguments[i].kind == QY_NULL)
+            return qy_fail(err, QY_ARGUMENT_ERROR, "InvalidArgumentValue", "the %s of %s must not be null",
+                           self->inputs[i].name, self->name);
+    PF_TRY(PF_ARENA_NEW(arena, items, vector.length, err));
+    for (size_t i = 0; i < vector.length; i++) {
+        if (!qy_has_kind(vector.items[i], QY_NUMBERS) || !isfinite(qy_real(vector.items[i])))
+            return qy_fail(err, QY_ARGUMENT_ERROR, "InvalidArgumentValue",
+                           "item %zu of the vector must be a finite number", i);
+        items[i] = qy_float(qy_real(vector.items[i]));
+    }
+    PF_TRY(qy_list(qy_caller_context(graph), items, vector.length, &vector));
+    return qy_graph_set(graph, qy_ref_of(arguments[0]),
+                        &(qy_name){.text = arguments[1].text, .length = arguments[1].length}, vector, err);
+}
+
+/* A search scans the rows that no index file covers yet, so an index is usable as soon as it is declared. */
+static sluice_status await_index(const qy_procedure *self, qy_graph *graph, const qy_value *arguments, pf_arena *arena,
+                                 qy_value *rows, sluice_error *err)
+{
+    if (!self->body)
+        return SLUICE_OK;
+    PF_TRY(qy_call_body(self, graph, arguments, arena, rows, err));
+    if (rows->length)
+        return SLUICE_OK;
+    const qy_value name = arguments[0].kind == QY_NULL ? qy_cstring("null") : arguments[0];
+    return qy_fail(err, QY_PROCEDURE_ERROR, "IndexNotFound", "there is no index `%.*s`; SHOW INDEXES lists them",
+                   (int)name.length, name.text);
+}
+
 static const qy_procedure procedures[] = {
+    {"db.create.setNodeVectorProperty", QY_INPUTS({"node", "NODE"}, {"key", "STRING"}, {"vector", "LIST"}),
+     .access = QY_WRITES, .call = set_vector, .description = "Sets a property to a list of floats.",
+     .example = "MATCH (f:Film) CALL db.create.setNodeVectorProperty(f, 'theme', [1, 1])"},
+    {"db.create.setRelationshipVectorProperty",
+     QY_INPUTS({"relationship", "RELATIONSHIP"}, {"key", "STRING"}, {"vector", "LIST"}), .access = QY_WRITES,
+     .call = set_vector, .description = "Sets a property to a list of floats.",
+     .example = "MATCH ()-[r]->() CALL db.create.setRelationshipVectorProperty(r, 'mood', [1, 1])"},
+    {"db.awaitIndex", QY_INPUTS({"indexName", "STRING"}, {"timeOutSeconds", "INTEGER"}), .optional_count = 1,
+     .call = await_index,
+     .body = "CALL db.indexes() YIELD name WHERE name = $indexName RETURN name UNION "
+             "CALL db.constraints() YIELD name WHERE name = $indexName RETURN name",
+     .description = "Fails unless the index exists.", .example = "CALL db.awaitIndex('plots')"},
+    {"db.awaitIndexes", QY_INPUTS({"timeOutSeconds", "INTEGER"}), .optional_count = 1, .call = await_index,
+     .description = "Returns at once, since indexes are always usable.", .example = "CALL db.awaitIndexes()"},
     {"db.ping", .outputs = &ping_field, .output_count = 1, .call = call_about,
      .description = "Returns true, so that a client can test its connection.", .example = "CALL db.ping()"},
     {"dbms.components", .outputs = component_fields, .output_count = 3, .call = call_about,
@@ -108,9 +174,11 @@ qy_kinds qy_field_kinds(const qy_procedure_field *field)
     static const struct {
         const char *name;
         qy_kinds kinds;
-    } types[] = {{"INTEGER", QY_IS(QY_INTEGER)}, {"FLOAT", QY_NUMBERS},          {"NUMBER", QY_NUMBERS},
-                 {"STRING", QY_IS(QY_STRING)},   {"BOOLEAN", QY_IS(QY_BOOLEAN)}, {"LIST", QY_IS(QY_LIST)},
-                 {"MAP", QY_IS(QY_MAP)}};
+    } types[] = {{"INTEGER", QY_IS(QY_INTEGER)}, {"FLOAT", QY_NUMBERS},
+                 {"NUMBER", QY_NUMBERS},         {"STRING", QY_IS(QY_STRING)},
+                 {"BOOLEAN", QY_IS(QY_BOOLEAN)}, {"LIST", QY_IS(QY_LIST)},
+                 {"MAP", QY_IS(QY_MAP)},         {"NODE", QY_IS(QY_NODE)},
+                 {"PATH", QY_IS(QY_PATH)},       {"RELATIONSHIP", QY_IS(QY_RELATIONSHIP)}};
     for (size_t i = 0; i < sizeof types / sizeof *types; i++)
         if (strcmp(field->type, types[i].name) == 0)
             return types[i].kinds;

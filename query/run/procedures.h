@@ -11,8 +11,22 @@ typedef struct qy_caller {
     qy_value parameters;  /* a map, or null */
     pf_arena *arena;      /* lives as long as the run */
     const char **warning; /* NULL until a procedure sets it, to a text in that arena */
+    qy_context *cx;       /* with the arena and the error of the call */
 } qy_caller;
 void qy_graph_set_caller(qy_graph *graph, qy_caller caller); /* before each call */
+qy_context *qy_caller_context(const qy_graph *graph);        /* until the procedure runs a nested statement */
+
+typedef sluice_status qy_procedure_call(const qy_procedure *self, qy_graph *graph, const qy_value *arguments,
+                                        pf_arena *arena, qy_value *rows, sluice_error *err);
+/* Runs the procedure's `body`, a statement that has the inputs as parameters and returns the outputs in their order. */
+qy_procedure_call qy_call_body;
+
+/* Members of a table's row. */
+#define QY_FIELDS(...) ((const qy_procedure_field[]){__VA_ARGS__})
+#define QY_INPUTS(...)                                                                                                 \
+    .inputs = QY_FIELDS(__VA_ARGS__), .input_count = sizeof QY_FIELDS(__VA_ARGS__) / sizeof(qy_procedure_field)
+#define QY_OUTPUTS(...)                                                                                                \
+    .outputs = QY_FIELDS(__VA_ARGS__), .output_count = sizeof QY_FIELDS(__VA_ARGS__) / sizeof(qy_procedure_field)
 
 /* Each in turn; NULL after the last. */
 const qy_procedure *qy_procedure_at(size_t index);

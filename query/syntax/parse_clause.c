@@ -289,13 +289,21 @@ static sluice_status parse_arguments(qy_parser *p, qy_clause *clause)
     return qy_expect(p, ')');
 }
 
+static void require_access(qy_parser *p, qy_clause *clause, qy_access access)
+{
+    clause->writes = access != QY_READS;
+    if ((!p->ast->explain || p->ast->profile) && access > p->ast->access)
+        p->ast->access = access;
+}
+
 static sluice_status parse_procedure(qy_parser *p, qy_clause *clause)
 {
     qy_name name;
     uint32_t at = p->token->at;
     PF_TRY(qy_parse_dotted_name(p, "a procedure, or a subquery in braces", &name));
     PF_TRY(find_procedure(p, at, name.text, &clause->procedure));
-    size_t inputs = clause->procedure->input_count;
+    require_access(p, clause, clause->procedure->access);
+    const size_t most = clause->procedure->input_count, inputs = most - clause->procedure->optional_count;
     bool implicit = !qy_accept(p, '(');
     if (!implicit)
         PF_TRY(parse_arguments(p, clause));
@@ -307,9 +315,18 @@ static sluice_status parse_procedure(qy_parser *p, qy_clause *clause)
         PF_TRY(qy_parameter(p, at, clause->procedure->inputs[i].name, &parameter));
         PF_TRY(QY_PUSH(p, &clause->arguments, parameter));
     }
-    if (clause->arguments.count != inputs)
-        return QY_INVALID(p, at, "InvalidNumberOfArguments", "%s takes %zu argument%s, not %zu", name.text, inputs,
-                          inputs == 1 ? "" : "s", clause->arguments.count);
+    const size_t given = clause->arguments.count, bound = given < inputs ? inputs : most;
+    if (given < inputs || given > most)
+        return QY_INVALID(p, at, "InvalidNumberOfArguments", "%s takes %s%zu argument%s, not %zu", name.text,
+                          inputs == most   ? ""
+                          : given < inputs ? "at least "
+                                           : "at most ",
+                          bound, bound == 1 ? "" : "s", given);
+    while (clause->arguments.count < most) {
+        qy_expr *omitted;
+        PF_TRY(qy_literal(p, qy_null(), &omitted));
+        PF_TRY(QY_PUSH(p, &clause->arguments, omitted));
+    }
     return SLUICE_OK;
 }
 
@@ -445,9 +462,7 @@ static sluice_status parse_clauses(qy_parser *p, qy_query **query)
             return QY_INVALID(p, p->token->at, "InvalidClauseComposition", "%s must start a statement", form->words);
         PF_TRY(qy_add_clause(p, query, form->kind, &clause));
         qy_accept_words(p, form->words);
-        clause->writes = form->access != QY_READS;
-        if ((!p->ast->explain || p->ast->profile) && form->access > p->ast->access)
-            p->ast->access = form->access;
+        require_access(p, clause, form->access);
         PF_TRY(form->parse(p, clause));
         clause->end = p->token[-1].end;
         (*query)->writes |= clause->writes;

@@ -26,7 +26,7 @@ typedef struct qy_function {
     uint8_t flags;
     uint8_t variant; /* distinguishes the functions that share an implementation */
     /* For dbms.functions(), from which scripts/reference writes the manual: */
-    const char *argument_names[3];
+    const char *argument_names[4];
     const char *description; /* one sentence */
     const char *example;     /* an expression that always has the same value, over that script's variables */
 } qy_function;

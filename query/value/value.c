@@ -6,6 +6,7 @@
  */
 #include "query/value/value.h"
 #include "platform/array.h"
+#include "query/query.h"
 #include "query/value/temporal.h"
 #include "store/schema/pattern.h"
 
@@ -16,7 +17,8 @@ void qy_context_free(qy_context *cx)
     st_pattern_free(cx->regex);
     free(cx->regex_text);
     qy_zones_free(cx->zones);
-    cx->regex = NULL, cx->regex_text = NULL, cx->zones = NULL;
+    qy_cache_free(cx->statements);
+    cx->regex = NULL, cx->regex_text = NULL, cx->zones = NULL, cx->statements = NULL;
 }
 
 const char *qy_kind_name(qy_kind kind)

@@ -96,7 +96,8 @@ typedef struct qy_context {
     uint64_t random;          /* the state of rand() and randomUUID() */
     struct st_pattern *regex; /* the last regular expression, compiled */
     char *regex_text;
-    struct qy_zone *zones; /* the time zones read so far */
+    struct qy_zone *zones;       /* the time zones read so far */
+    struct qy_cache *statements; /* of qy_run_nested */
 } qy_context;
 /* Frees the caches. Values do not point into them. */
 void qy_context_free(qy_context *cx);
