@@ -1,10 +1,9 @@
 /*
  * Functions of strings. Positions and lengths count code points.
  */
-#define PCRE2_CODE_UNIT_WIDTH 8
 #include "query/value/function_impl.h"
 #include "store/format/utf8.h"
-#include <pcre2.h>
+#include "store/index/unicode.h"
 #include <stdio.h>
 
 enum { LEFT = 1, RIGHT = 2 };
@@ -67,20 +66,42 @@ static sluice_status trim(const qy_call *call, qy_value *ret)
     return SLUICE_OK;
 }
 
-/* PCRE2 has Unicode's case tables, and unlike towupper it needs no locale. */
+/* Frees the buffer, which work that gave `status` has filled. */
+static sluice_status take_buffer(qy_context *cx, sluice_status status, pf_buffer *text, qy_value *ret)
+{
+    if (status == SLUICE_OK)
+        status = qy_string_copy(cx, text->length ? (const char *)text->data : "", text->length, ret);
+    pf_buffer_free(text);
+    return status;
+}
+
 static sluice_status change_unicode_case(qy_context *cx, qy_value string, bool upper, qy_value *ret)
 {
-    char *text = NULL;
-    PCRE2_SIZE length = 2 * (size_t)string.length, offset;
-    int code;
-    PF_TRY(qy_string_new(cx, length, &text, ret));
-    pcre2_code *all = pcre2_compile((PCRE2_SPTR) ".+", 2, PCRE2_UTF | PCRE2_UCP | PCRE2_DOTALL, &code, &offset, NULL);
-    code = !all ? -1
-                : pcre2_substitute(all, (PCRE2_SPTR)string.text, string.length, 0, PCRE2_SUBSTITUTE_EXTENDED, NULL,
-                                   NULL, (PCRE2_SPTR)(upper ? "\\U$0" : "\\L$0"), 4, (PCRE2_UCHAR *)text, &length);
-    pcre2_code_free(all);
-    ret->length = (uint32_t)length;
-    return code < 0 ? pf_fail_memory(cx->err) : SLUICE_OK;
+    pf_buffer text = {0};
+    return take_buffer(cx, st_unicode_change_case((st_datum){string.text, string.length}, upper, &text, cx->err), &text,
+                       ret);
+}
+
+static sluice_status normalize(const qy_call *call, qy_value *ret)
+{
+    static const char *const forms[] = {[ST_NFC] = "nfc", [ST_NFD] = "nfd", [ST_NFKC] = "nfkc", [ST_NFKD] = "nfkd"};
+    const st_datum string = {call->arguments[0].text, call->arguments[0].length};
+    pf_buffer text = {0};
+    for (st_normal_form form = ST_NFC; form <= ST_NFKD; form++)
+        if (call->count == 1 || st_ascii_is(call->arguments[1].text, call->arguments[1].length, forms[form]))
+            return take_buffer(call->cx, st_unicode_normalize(string, form, &text, call->cx->err), &text, ret);
+    return qy_fail(call->cx->err, QY_ARGUMENT_ERROR, "InvalidArgumentValue",
+                   "the normal form must be NFC, NFD, NFKC or NFKD");
+}
+
+static sluice_status is_normalized(const qy_call *call, qy_value *ret)
+{
+    *ret = qy_null();
+    if (call->arguments[0].kind == QY_STRING) {
+        PF_TRY(normalize(call, ret));
+        *ret = qy_boolean(qy_compare_text(*ret, call->arguments[0]) == 0);
+    }
+    return SLUICE_OK;
 }
 
 static sluice_status change_case(const qy_call *call, qy_value *ret)
@@ -190,13 +211,17 @@ const qy_function qy_string_functions[] = {
     {"rtrim", 1, 2, {T(STRING), T(STRING)}, T(STRING), trim, 0, RIGHT, {"text", "characters"},
      "Removes white space, or else any of `characters`, from the end.", "rtrim('0070', '0')"},
     {"toLower", 1, 1, {T(STRING)}, T(STRING), change_case, 0, 0, {"text"},
-     "Converts each code point to lower case, whatever the locale.", "toLower('Graph')"},
+     "Converts to lower case, whatever the locale.", "toLower('Graph')"},
     {"lower", 1, 1, {T(STRING)}, T(STRING), change_case, 0, 0, {"text"},
      "Is another name for `toLower`.", "lower('Graph')"},
     {"toUpper", 1, 1, {T(STRING)}, T(STRING), change_case, 0, 1, {"text"},
-     "Converts each code point to upper case, whatever the locale.", "toUpper('Graph')"},
+     "Converts to upper case, whatever the locale.", "toUpper('Graph')"},
     {"upper", 1, 1, {T(STRING)}, T(STRING), change_case, 0, 1, {"text"},
      "Is another name for `toUpper`.", "upper('Graph')"},
+    {"normalize", 1, 2, {T(STRING), T(STRING)}, T(STRING), normalize, 0, 0, {"text", "form"},
+     "Converts to Unicode's normal form NFC (default), NFD, NFKC or NFKD.", "normalize('x²', 'NFKC')"},
+    {"isNormalized", 1, 2, {QY_ANY, T(STRING)}, T(BOOLEAN), is_normalized, 0, 0, {"value", "form"},
+     "Tests whether `normalize` keeps a string, and is null for other values.", "isNormalized('x²')"},
     {"split", 2, 2, {T(STRING), T(STRING) | T(LIST)}, T(LIST), split, 0, 0, {"text", "separator"},
      "Splits a string at a separator, or at any of a list of separators.", "split('a,b;c', [',', ';'])"},
     {"replace", 3, 3, {T(STRING), T(STRING), T(STRING)}, T(STRING), replace, 0, 0, {"text", "search", "replacement"},

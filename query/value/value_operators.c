@@ -3,8 +3,9 @@
  */
 #include "query/graph/graph.h"
 #include "query/value/convert.h"
+#include "query/value/regex.h"
 #include "query/value/temporal.h"
-#include "store/schema/pattern.h"
+#include "store/schema/pattern_java.h"
 #include <math.h>
 
 #define OP(name)   (1u << QY_##name)
@@ -140,28 +141,41 @@ static sluice_status watch_match(void *graph, uint64_t rows, sluice_error *err)
     return qy_spend(graph, ST_WATCH_ROWS, err);
 }
 
-static sluice_status matches(qy_context *cx, qy_value text, qy_value pattern, qy_value *ret)
+/* cx->regex_text is one byte for the use, then the pattern. */
+static sluice_status matches(qy_context *cx, qy_value text, qy_value pattern, st_pattern_use use, size_t from,
+                             qy_value *ret)
 {
     if (memchr(pattern.text, 0, pattern.length))
         return qy_fail(cx->err, QY_ARGUMENT_ERROR, "InvalidArgumentValue", "write U+0000 in a pattern as \\x00");
-    if (!cx->regex || qy_compare_text(qy_cstring(cx->regex_text), pattern) != 0) {
+    if (!cx->regex || cx->regex_text[0] != (char)use || qy_compare_text(qy_cstring(cx->regex_text + 1), pattern) != 0) {
         PF_TRY(qy_spend(cx->graph, pattern.length, cx->err));
         st_pattern_free(cx->regex);
         cx->regex = NULL;
-        PF_TRY(PF_RESIZE(cx->regex_text, (size_t)pattern.length + 1, cx->err));
-        memcpy(cx->regex_text, pattern.text, pattern.length);
-        cx->regex_text[pattern.length] = '\0';
-        sluice_status status = st_pattern_compile(cx->regex_text, &cx->regex, cx->err);
+        PF_TRY(PF_RESIZE(cx->regex_text, (size_t)pattern.length + 2, cx->err));
+        cx->regex_text[0] = (char)use;
+        memcpy(cx->regex_text + 1, pattern.text, pattern.length);
+        cx->regex_text[pattern.length + 1] = '\0';
+        sluice_status status = st_pattern_compile_java(cx->regex_text + 1, use, &cx->regex, cx->err);
         if (status == SLUICE_INPUT_SYNTAX && cx->err)
             return qy_fail(cx->err, QY_ARGUMENT_ERROR, "InvalidArgumentValue", "%s", cx->err->text);
         PF_TRY(status);
     }
     st_match_watch watch = {watch_match, cx->graph, cx->err, SLUICE_OK};
-    st_match match = st_pattern_match(cx->regex, text.text, text.length, &watch);
+    st_match match = st_pattern_match_from(cx->regex, text.text, text.length, from, &watch);
     PF_TRY(watch.status);
     if (match == ST_MATCH_LIMIT)
         return pf_fail(cx->err, SLUICE_RESOURCE_LIMIT, "a regular expression backtracks too much; simplify it");
     *ret = qy_boolean(match == ST_MATCH_YES);
+    return SLUICE_OK;
+}
+
+sluice_status qy_search_regex(qy_context *cx, qy_value text, qy_value pattern, size_t from, const size_t **ret_offsets,
+                              size_t *ret_groups)
+{
+    qy_value found = qy_null();
+    PF_ASSERT(from <= text.length);
+    PF_TRY(matches(cx, text, pattern, ST_PATTERN_SEARCH, from, &found));
+    *ret_groups = qy_is_true(found) ? st_pattern_groups(cx->regex, ret_offsets) : 0;
     return SLUICE_OK;
 }
 
@@ -237,7 +251,7 @@ sluice_status qy_apply(qy_context *cx, qy_operator op, qy_value a, qy_value b, q
         return membership(cx, a, b, ret);
     } else if (a.kind == QY_STRING && b.kind == QY_STRING) {
         if (op == QY_MATCHES)
-            return matches(cx, a, b, ret);
+            return matches(cx, a, b, ST_PATTERN_WHOLE, 0, ret);
         *ret = qy_boolean(has_substring(op, a, b));
     }
     return SLUICE_OK;

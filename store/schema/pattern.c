@@ -22,13 +22,14 @@
 #define FIRST_WORK     (1u << 17) /* steps times bytes: before the first poll, */
 #define POLL_WORK      (1u << 26) /* and between two polls */
 #define FIRST_STEPS    8u         /* enough for a simple pattern on a value of any length */
-#define OPTIONS        (PCRE2_UTF | PCRE2_ANCHORED | PCRE2_ENDANCHORED | PCRE2_NEVER_BACKSLASH_C)
+#define OPTIONS        (PCRE2_UTF | PCRE2_NEVER_BACKSLASH_C)
 
 struct st_pattern {
     pcre2_code *code;
     pcre2_code *with_callouts; /* compiled when first needed */
     pcre2_match_data *data;
     pcre2_match_context *context;
+    uint32_t options;
     size_t length;
     char text[];
 };
@@ -38,6 +39,7 @@ typedef struct matching {
     const void *value;
     size_t length;
     st_match_watch *watch;
+    size_t from;
     uint64_t limit;     /* of steps */
     uint64_t step_work; /* the bytes that one step may read */
     uint64_t work;      /* since the last poll */
@@ -47,15 +49,21 @@ typedef struct matching {
 
 sluice_status st_pattern_compile(const char *text, st_pattern **ret_pattern, sluice_error *err)
 {
+    return st_pattern_compile_for(text, ST_PATTERN_WHOLE, ret_pattern, err);
+}
+
+sluice_status st_pattern_compile_for(const char *text, st_pattern_use use, st_pattern **ret_pattern, sluice_error *err)
+{
     int code = 0;
     PCRE2_SIZE offset = 0;
     const size_t length = strlen(text);
     st_pattern *pattern = calloc(1, sizeof(*pattern) + length + 1);
     if (!pattern)
         return pf_fail_memory(err);
+    pattern->options = OPTIONS | (use == ST_PATTERN_WHOLE ? PCRE2_ANCHORED | PCRE2_ENDANCHORED : 0);
     pattern->length = length;
     memcpy(pattern->text, text, length + 1);
-    pattern->code = pcre2_compile((PCRE2_SPTR)text, length, OPTIONS, &code, &offset, NULL);
+    pattern->code = pcre2_compile((PCRE2_SPTR)text, length, pattern->options, &code, &offset, NULL);
     if (!pattern->code) {
         PCRE2_UCHAR reason[128] = {0};
         (void)pcre2_get_error_message(code, reason, sizeof(reason));
@@ -64,7 +72,8 @@ sluice_status st_pattern_compile(const char *text, st_pattern **ret_pattern, slu
                        (unsigned long long)st_utf8_code_points(text, offset) + 1);
     }
     (void)pcre2_jit_compile(pattern->code, PCRE2_JIT_COMPLETE); /* without it the interpreter matches */
-    pattern->data = pcre2_match_data_create(1, NULL);
+    pattern->data = use == ST_PATTERN_WHOLE ? pcre2_match_data_create(1, NULL)
+                                            : pcre2_match_data_create_from_pattern(pattern->code, NULL);
     pattern->context = pcre2_match_context_create(NULL);
     if (!pattern->data || !pattern->context) {
         st_pattern_free(pattern);
@@ -90,7 +99,8 @@ static int run(const matching *m, const pcre2_code *code, uint64_t steps, uint32
 {
     const st_pattern *pattern = m->pattern;
     (void)pcre2_set_match_limit(pattern->context, steps < INT32_MAX ? (uint32_t)steps : INT32_MAX);
-    return pcre2_match(code, m->value, m->length, 0, PCRE2_NO_UTF_CHECK | options, pattern->data, pattern->context);
+    return pcre2_match(code, m->value, m->length, m->from, PCRE2_NO_UTF_CHECK | options, pattern->data,
+                       pattern->context);
 }
 
 static bool is_stopped(st_match_watch *watch)
@@ -135,8 +145,8 @@ static int run_with_callouts(matching *m, uint32_t options)
     int got = 0;
     if (!pattern->with_callouts) {
         PCRE2_SIZE offset = 0;
-        pattern->with_callouts = pcre2_compile((PCRE2_SPTR)pattern->text, pattern->length, OPTIONS | PCRE2_AUTO_CALLOUT,
-                                               &got, &offset, NULL);
+        pattern->with_callouts = pcre2_compile((PCRE2_SPTR)pattern->text, pattern->length,
+                                               pattern->options | PCRE2_AUTO_CALLOUT, &got, &offset, NULL);
         if (!pattern->with_callouts)
             return PCRE2_ERROR_MATCHLIMIT;
         (void)pcre2_jit_compile(pattern->with_callouts, PCRE2_JIT_COMPLETE);
@@ -150,6 +160,9 @@ static int run_with_callouts(matching *m, uint32_t options)
 
 static int run_watched(matching *m, uint32_t options)
 {
+    /* A search gets its steps again at each starting point, so only callouts can interrupt that of a long value. */
+    if (m->watch && !(m->pattern->options & PCRE2_ANCHORED) && m->length - m->from > POLL_WORK / FIRST_WORK)
+        return run_with_callouts(m, options);
     for (uint64_t work = FIRST_WORK;; work = work < POLL_WORK ? POLL_WORK : 2 * work) {
         const uint64_t steps = m->watch ? FIRST_STEPS + work / m->step_work : m->limit;
         int got = run(m, m->pattern->code, steps < m->limit ? steps : m->limit, options);
@@ -162,11 +175,24 @@ static int run_watched(matching *m, uint32_t options)
 
 st_match st_pattern_match(st_pattern *pattern, const void *value, size_t length, st_match_watch *watch)
 {
+    return st_pattern_match_from(pattern, value, length, 0, watch);
+}
+
+size_t st_pattern_groups(const st_pattern *pattern, const size_t **ret_offsets)
+{
+    *ret_offsets = pcre2_get_ovector_pointer(pattern->data);
+    return pcre2_get_ovector_count(pattern->data);
+}
+
+st_match st_pattern_match_from(st_pattern *pattern, const void *value, size_t length, size_t from,
+                               st_match_watch *watch)
+{
     const uint64_t steps = MATCH_LIMIT + (uint64_t)STEPS_PER_BYTE * length;
     matching m = {pattern,
                   length ? value : "",
                   length,
                   watch,
+                  from,
                   .limit = steps < INT32_MAX ? steps : INT32_MAX,
                   .step_work = 1 + (uint64_t)length + pattern->length};
     int got = run_watched(&m, 0);

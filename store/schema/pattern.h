@@ -26,8 +26,15 @@ typedef struct st_match_watch {
 
 /* INPUT_SYNTAX with what is wrong and at which character. */
 sluice_status st_pattern_compile(const char *text, st_pattern **ret_pattern, sluice_error *err);
+typedef enum st_pattern_use { ST_PATTERN_WHOLE, ST_PATTERN_SEARCH } st_pattern_use;
+sluice_status st_pattern_compile_for(const char *text, st_pattern_use use, st_pattern **ret_pattern, sluice_error *err);
 void st_pattern_free(st_pattern *pattern); /* NULL allowed */
 /* `value` is valid UTF-8. Matches the whole of it. `watch` may be NULL. */
 st_match st_pattern_match(st_pattern *pattern, const void *value, size_t length, st_match_watch *watch);
+/* The same from the character at byte `from`. A pattern for ST_PATTERN_SEARCH finds its first match. */
+st_match st_pattern_match_from(st_pattern *pattern, const void *value, size_t length, size_t from,
+                               st_match_watch *watch);
+/* After such a search: the number of groups, with the whole match as the first. Each has two offsets, or SIZE_MAX twice. */
+size_t st_pattern_groups(const st_pattern *pattern, const size_t **ret_offsets);
 
 #endif
