@@ -46,7 +46,7 @@ def request(type: str, text: str | None = None, *, vector: Any = None, where: st
             parameters: Mapping[str, Any] | None = None, keys: Iterable[Any] | None = None, limit: int = 10,
             columns: Sequence[str] | None = None, using: str | Sequence[str] | None = None,
             on: str | Sequence[str] | None = None, language: str | None = None, metric: str | None = None,
-            literal: bool = False, exact: bool = False) -> Document:
+            literal: bool = False, lucene: bool = False, exact: bool = False) -> Document:
     if text is not None and not isinstance(text, str):
         raise TypeError("text is a str; numbers go in vector=")
     if isinstance(keys, (str, bytes, Mapping)):
@@ -57,7 +57,7 @@ def request(type: str, text: str | None = None, *, vector: Any = None, where: st
               "keys": None if keys is None else to_json(list(_as_list(keys))),
               "columns": None if columns is None else _names("columns", columns) or "_score",
               "using": _names("using", using), "on": _names("on", on), "language": language, "metric": metric,
-              "literal": bool(literal) or None, "exact": bool(exact) or None}
+              "literal": bool(literal) or None, "lucene": bool(lucene) or None, "exact": bool(exact) or None}
     return {name: value for name, value in fields.items() if value is not None}
 
 

@@ -231,7 +231,7 @@ class Snapshot:
         """The `limit` (default: 10) rows that best match `text`, `vector` or both, best first, with a column _score.
 
         `where`, with its `parameters`, and `keys` choose the rows before they are ranked. `columns`, `using`, `on`,
-        `language`, `metric`, `literal` and `exact` are the flags of `sluice search`.
+        `language`, `metric`, `literal`, `lucene` and `exact` are the flags of `sluice search`.
         """
         return search.hits(self._run("search", **search.request(type, text, **options)))
 

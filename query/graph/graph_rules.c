@@ -47,15 +47,10 @@ static sluice_status refuse_option(qy_value name, sluice_error *err)
 
 static void read_word(qy_value value, settings *into)
 {
-    static const char *const aliases[][2] = {
-        {"euclidean", "l2"}, {"standard", "none"}, {"standard-no-stop-words", "none"}};
     for (uint32_t i = 0; i < value.length; i++)
         into->word[i] = (char)(value.text[i] >= 'A' && value.text[i] <= 'Z' ? value.text[i] | 0x20 : value.text[i]);
     into->word[value.length] = '\0';
-    into->option = into->word;
-    for (size_t i = 0; i < sizeof aliases / sizeof *aliases; i++)
-        if (is_text(value, aliases[i][0]))
-            into->option = aliases[i][1];
+    into->option = is_text(value, "euclidean") ? "l2" : into->word;
 }
 
 static sluice_status read_setting(st_rule_kind kind, const qy_entry *entry, settings *into, sluice_error *err)

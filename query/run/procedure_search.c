@@ -8,6 +8,7 @@
 #include "query/error.h"
 #include "query/graph/graph_impl.h"
 #include "store/read/filter.h"
+#include "store/schema/analyzers.h"
 #include "store/search/search.h"
 
 #define BAD_ARGUMENT(err, ...) qy_fail(err, QY_ARGUMENT_ERROR, "InvalidArgumentValue", __VA_ARGS__)
@@ -23,6 +24,7 @@ typedef struct call_state {
     st_source *source;
     st_collection collection;
     qy_value elements; /* the option `keys`, if it is a list of them */
+    uint64_t skip;     /* of the request's limit */
     pf_buffer json;
     qy_value parameters;             /* the option `params` */
     PF_ARRAY(const st_rule *) rules; /* with the index's name */
@@ -160,12 +162,13 @@ static sluice_status search_collection(call_state *call)
 /* Rows of the element and its score. With three outputs, the element is the first or the second. */
 static sluice_status make_rows(call_state *call, size_t outputs, qy_value *ret_rows)
 {
-    const size_t count = call->found.count < call->request.limit ? call->found.count : call->request.limit;
+    const size_t end = call->found.count < call->request.limit ? call->found.count : call->request.limit;
+    const size_t count = end > call->skip ? end - call->skip : 0;
     qy_value *rows, *cells;
     PF_TRY(PF_ARENA_NEW(call->cx.arena, rows, count, call->cx.err));
     PF_TRY(PF_ARENA_NEW(call->cx.arena, cells, count * outputs, call->cx.err));
     for (size_t i = 0; i < count; i++, cells += outputs) {
-        const found_row *found = &call->found.items[i];
+        const found_row *found = &call->found.items[call->skip + i];
         cells[0] = cells[1] = qy_null();
         cells[found->element.kind == QY_NODE ? 0 : outputs - 2] = found->element;
         cells[outputs - 1] = qy_float(found->hit.score);
@@ -264,10 +267,11 @@ static sluice_status take_option(call_state *call, const char *name, qy_value va
         qy_kind kind;
         const char **text;
         bool *flag;
-    } options[] = {{"text", QY_STRING, .text = &request->text},         {"vector", QY_LIST, .text = &request->vector},
-                   {"where", QY_STRING, .text = &request->where},       {"metric", QY_STRING, .text = &request->metric},
-                   {"language", QY_STRING, .text = &request->language}, {"exact", QY_BOOLEAN, .flag = &request->exact},
-                   {"literal", QY_BOOLEAN, .flag = &request->literal}};
+    } options[] = {
+        {"text", QY_STRING, .text = &request->text},         {"vector", QY_LIST, .text = &request->vector},
+        {"where", QY_STRING, .text = &request->where},       {"metric", QY_STRING, .text = &request->metric},
+        {"language", QY_STRING, .text = &request->language}, {"exact", QY_BOOLEAN, .flag = &request->exact},
+        {"literal", QY_BOOLEAN, .flag = &request->literal},  {"lucene", QY_BOOLEAN, .flag = &request->lucene}};
     if (strcmp(name, "keys") == 0)
         return take_keys(call, value);
     if (strcmp(name, "limit") == 0)
@@ -295,8 +299,33 @@ static sluice_status take_option(call_state *call, const char *name, qy_value va
     }
     sluice_status status = BAD_ARGUMENT(call->cx.err, "sluice.search has no option \"%s\"", name);
     pf_hint(call->cx.err, "the options are text, vector, where, params, keys, limit, using, on, language, metric, "
-                          "literal and exact");
+                          "literal, lucene and exact");
     return status;
+}
+
+/* As in Neo4j, an unknown option is no error. */
+static sluice_status take_text_options(call_state *call, qy_value options)
+{
+    call->request.limit = INT64_MAX;
+    for (uint32_t i = 0; options.kind == QY_MAP && i < options.length; i++) {
+        const qy_value value = options.entries[i].value;
+        const char *name = "";
+        PF_TRY(take_string(call, "an option's name", options.entries[i].key, &name));
+        if (value.kind == QY_NULL)
+            continue;
+        if (strcmp(name, "limit") == 0)
+            PF_TRY(take_limit(call, value));
+        else if (strcmp(name, "analyzer") == 0)
+            PF_TRY(take_string(call, name, value, &call->request.analyzer));
+        else if (strcmp(name, "skip") != 0)
+            PF_TRY(warn(call, "a full-text search ignores options other than skip, limit and analyzer"));
+        else if (value.kind != QY_INTEGER || value.integer < 0)
+            return BAD_ARGUMENT(call->cx.err, "skip must be an Integer of at least 0");
+        else
+            call->skip = (uint64_t)value.integer;
+    }
+    call->request.limit += call->skip;
+    return SLUICE_OK;
 }
 
 /* ---- the procedures ---- */
@@ -376,8 +405,8 @@ static sluice_status search_index(call_state *call, qy_value index, st_rule_kind
             strcmp(schema->rules[i].name, name) == 0)
             PF_TRY(PF_ARRAY_PUSH(&call->rules, call->cx.err, &schema->rules[i]));
     if (call->rules.count == 0)
-        return BAD_ARGUMENT(call->cx.err, "no %s type has a %s index \"%s\"", edges ? "edge" : "node",
-                            st_rule_kind_name(kind), name);
+        return qy_fail(call->cx.err, QY_ARGUMENT_ERROR, "NoSuchIndex", "no %s type has a %s index \"%s\"",
+                       edges ? "edge" : "node", st_rule_kind_name(kind), name);
     for (size_t i = 0; i < call->rules.count; i++)
         PF_TRY(search_rules(call, i));
     PF_ARRAY_SORT(&call->found, st_compare_hits);
@@ -385,7 +414,8 @@ static sluice_status search_index(call_state *call, qy_value index, st_rule_kind
 }
 
 static const qy_procedure_field type_inputs[] = {{"type", "STRING"}, {"options", "MAP"}};
-static const qy_procedure_field text_inputs[] = {{"indexName", "STRING"}, {"queryString", "STRING"}};
+static const qy_procedure_field text_inputs[] = {
+    {"indexName", "STRING"}, {"queryString", "STRING"}, {"options", "MAP"}};
 static const qy_procedure_field vector_inputs[] = {
     {"indexName", "STRING"}, {"numberOfNearestNeighbours", "INTEGER"}, {"query", "LIST"}};
 static const qy_procedure_field node_outputs[] = {{"node", "NODE"}, {"score", "FLOAT"}};
@@ -397,7 +427,8 @@ static sluice_status search(const qy_procedure *self, call_state *call, const qy
     if (self->inputs == type_inputs)
         return search_type(call, arguments);
     if (self->inputs == text_inputs) {
-        call->request.limit = UINT64_MAX;
+        call->request.lucene = true;
+        PF_TRY(take_text_options(call, arguments[2]));
         PF_TRY(take_string(call, "the search text", arguments[1], &call->request.text));
         return search_index(call, arguments[0], ST_RULE_TEXT, edges);
     }
@@ -422,19 +453,49 @@ static sluice_status call_search(const qy_procedure *self, qy_graph *graph, cons
     return status;
 }
 
+static const qy_procedure_field analyzer_outputs[] = {
+    {"analyzer", "STRING"}, {"description", "STRING"}, {"stopwords", "LIST"}};
+
+/* No analyzer leaves stop words out of its index. */
+static sluice_status list_analyzers(const qy_procedure *self, qy_graph *graph, const qy_value *arguments,
+                                    pf_arena *arena, qy_value *rows, sluice_error *err)
+{
+    qy_context cx = {.arena = arena, .graph = graph, .err = err};
+    size_t names = 0, aliases = 0;
+    qy_value *items, *cells;
+    (void)arguments;
+    while (st_analyzer_names[names])
+        names++;
+    while (st_analyzer_aliases[aliases][0])
+        aliases++;
+    PF_TRY(PF_ARENA_NEW(arena, items, names + aliases, err));
+    for (size_t i = 0; i < names + aliases; i++) {
+        PF_TRY(PF_ARENA_NEW(arena, cells, self->output_count, err));
+        cells[0] = qy_cstring(i < names ? st_analyzer_names[i] : st_analyzer_aliases[i - names][0]);
+        cells[1] = qy_cstring(st_analyzer_find(cells[0].text));
+        PF_TRY(qy_list(&cx, cells, 0, &cells[2]));
+        PF_TRY(qy_list(&cx, cells, self->output_count, &items[i]));
+    }
+    return qy_list(&cx, items, names + aliases, rows);
+}
+
 static const qy_procedure procedures[] = {
     {"sluice.search", type_inputs, outputs, 2, 3, .call = call_search,
      .description =
          "Ranks the nodes or relationships of a type or label by text, a vector or both, with the options of the "
          "command `search` except `columns`.",
      .example = "CALL sluice.search('Film', {text: 'houses', limit: 3}) YIELD node, score RETURN node.title, score"},
-    {"db.index.fulltext.queryNodes", text_inputs, node_outputs, 2, 2, .call = call_search,
-     .description = "Returns all nodes that match the words in a text index, with the best BM25 score first.",
+    {"db.index.fulltext.queryNodes", text_inputs, node_outputs, 3, 2, .optional_count = 1, .call = call_search,
+     .description = "Returns all nodes that match a Lucene query in a text index, with the best BM25 score first.",
      .example = "CALL db.index.fulltext.queryNodes('plots', 'houses') YIELD node, score RETURN node.title, score"},
-    {"db.index.fulltext.queryRelationships", text_inputs, outputs + 1, 2, 2, .call = call_search,
-     .description = "Returns all relationships that match the words in a text index, with the best BM25 score first.",
+    {"db.index.fulltext.queryRelationships", text_inputs, outputs + 1, 3, 2, .optional_count = 1, .call = call_search,
+     .description =
+         "Returns all relationships that match a Lucene query in a text index, with the best BM25 score first.",
      .example =
          "CALL db.index.fulltext.queryRelationships('reviews', 'funny') YIELD relationship AS r RETURN r.review"},
+    {"db.index.fulltext.listAvailableAnalyzers", NULL, analyzer_outputs, 0, 3, .call = list_analyzers,
+     .description = "Lists the names of analyzers, with the one that each selects as `description`.",
+     .example = "CALL db.index.fulltext.listAvailableAnalyzers() YIELD analyzer RETURN analyzer LIMIT 2"},
     {"db.index.vector.queryNodes", vector_inputs, node_outputs, 3, 2, .call = call_search,
      .description = "Returns the nodes nearest to a vector in a vector index, with the nearest first.",
      .example = "CALL db.index.vector.queryNodes('themes', 2, [1, 0]) YIELD node, score RETURN node.title, score"},

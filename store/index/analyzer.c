@@ -1,5 +1,5 @@
 /*
- * The analyzer (see store/index/analyzer.h). A change to its terms needs a new layout version in text.c.
+ * The analyzer (see store/index/analyzer.h). A change to its terms needs a new fingerprint.
  */
 #include "store/index/analyzer.h"
 #include "platform/array.h"
@@ -7,31 +7,36 @@
 #include "platform/library.h"
 #include "store/arrow/list.h"
 #include "store/format/utf8.h"
+#include "store/index/unicode.h"
+#include "store/schema/analyzers.h"
 #include <libstemmer.h>
 #include <pthread.h>
-#include <utf8proc.h>
+#include <stdio.h>
 
-#define EXPANSION_MAX 32 /* code points that one decomposes into; Unicode's longest has 18 */
-#define MARKS_MAX     30 /* that are reordered, as in Unicode's stream-safe format; bounds the time */
-#define FOLDING       (UTF8PROC_STABLE | UTF8PROC_COMPAT | UTF8PROC_COMPOSE | UTF8PROC_CASEFOLD | UTF8PROC_IGNORE)
+#define MARKS_MAX 30 /* that are reordered, as in Unicode's stream-safe format; bounds the time */
+#define FOLDING   (UTF8PROC_STABLE | UTF8PROC_COMPAT | UTF8PROC_COMPOSE | UTF8PROC_CASEFOLD | UTF8PROC_IGNORE)
+
+#define UNSTEMMED "-unstemmed" /* ends a name that no schema has */
+
+typedef enum tokenizer { PROSE, LETTERS, CODE, WHITESPACE, KEYWORD, TOKENIZERS } tokenizer;
 
 struct st_analyzer {
-    struct sb_stemmer *stemmer; /* NULL: the language is none */
-    bool english;
-    PF_ARRAY(int32_t) points;
+    const char *name;
+    struct sb_stemmer *stemmer; /* may be NULL */
+    tokenizer tokenizer;
+    bool english, turkish, folding;
+    st_points points;
+    pf_buffer folded;
 };
 
 /* ---- the libraries ---- */
 
 #define STEMMER_FUNCTIONS(X)                                                                                           \
     X(sb_stemmer_list) X(sb_stemmer_new) X(sb_stemmer_delete) X(sb_stemmer_stem) X(sb_stemmer_length)
-#define UNICODE_FUNCTIONS(X)                                                                                           \
-    X(utf8proc_decompose_char) X(utf8proc_normalize_utf32) X(utf8proc_get_property) X(utf8proc_unicode_version)
 
 static struct {
 #define DECLARE(name) __typeof__(name) *name; /* NOLINT(bugprone-macro-parentheses) */
     STEMMER_FUNCTIONS(DECLARE)
-    UNICODE_FUNCTIONS(DECLARE)
 #undef DECLARE
     bool loaded;
 } lib;
@@ -44,17 +49,11 @@ static sluice_status load_stemmer(const char *file)
     return SLUICE_OK;
 }
 
-static sluice_status load_unicode(const char *file)
-{
-    UNICODE_FUNCTIONS(FIND)
-    return SLUICE_OK;
-}
-
 /* Distributions differ in the names, but not in these functions. */
 static void load(void)
 {
-    lib.loaded = (load_stemmer("libstemmer.so.0d") == SLUICE_OK || load_stemmer("libstemmer.so.0") == SLUICE_OK) &&
-                 (load_unicode("libutf8proc.so.2") == SLUICE_OK || load_unicode("libutf8proc.so.3") == SLUICE_OK);
+    lib.loaded = st_unicode_load(NULL) == SLUICE_OK &&
+                 (load_stemmer("libstemmer.so.0d") == SLUICE_OK || load_stemmer("libstemmer.so.0") == SLUICE_OK);
 }
 
 sluice_status st_analyzer_load(sluice_error *err)
@@ -69,11 +68,21 @@ sluice_status st_analyzer_load(sluice_error *err)
 
 sluice_status st_analyzer_open(const char *language, st_analyzer **ret_analyzer, sluice_error *err)
 {
+    static const char *const tokenizers[TOKENIZERS] = {"none", "simple", "code", "whitespace", "keyword"};
     st_analyzer *analyzer = NULL;
+    char base[32];
     PF_TRY(st_analyzer_load(err));
     PF_TRY(PF_NEW(analyzer, 1, err));
-    analyzer->english = strcmp(language, "english") == 0 || strcmp(language, "porter") == 0;
-    if (strcmp(language, "none") != 0 && !(analyzer->stemmer = lib.sb_stemmer_new(language, "UTF_8"))) {
+    (void)snprintf(base, sizeof base, "%.*s", (int)strcspn(language, "-"), language);
+    analyzer->name = language;
+    analyzer->english = strcmp(base, "english") == 0 || strcmp(base, "porter") == 0;
+    analyzer->turkish = strcmp(base, "turkish") == 0;
+    analyzer->folding = strstr(language, ST_FOLDING) != NULL;
+    bool stems = strcmp(base, "standard") != 0 && !strstr(language, UNSTEMMED);
+    for (tokenizer i = PROSE; i < TOKENIZERS; i++)
+        if (strcmp(base, tokenizers[i]) == 0)
+            analyzer->tokenizer = i, stems = false;
+    if (stems && !(analyzer->stemmer = lib.sb_stemmer_new(base, "UTF_8"))) {
         free(analyzer);
         pf_fail(err, SLUICE_IO, "libstemmer has no stemmer for %s", language);
         pf_hint(err, "install Snowball 2.2 or later");
@@ -90,6 +99,7 @@ void st_analyzer_close(st_analyzer *analyzer)
     if (analyzer->stemmer)
         lib.sb_stemmer_delete(analyzer->stemmer);
     free(analyzer->points.items);
+    pf_buffer_free(&analyzer->folded);
     free(analyzer);
 }
 
@@ -117,23 +127,37 @@ typedef enum point_class { SEPARATOR, SPACED, UNSPACED } point_class;
 
 static point_class class_of(int32_t point)
 {
-    int category = lib.utf8proc_get_property(point)->category;
+    int category = st_unicode.utf8proc_get_property(point)->category;
     if (category < UTF8PROC_CATEGORY_LU || category > UTF8PROC_CATEGORY_NO)
         return SEPARATOR;
     return is_unspaced(point) ? UNSPACED : SPACED;
 }
 
-/* Moves a combining mark to its canonical place among those before it. */
-static void reorder(int32_t *points, size_t at)
+/* The marks of Latin, Greek, Cyrillic, Hebrew and Arabic. Those of other scripts, and the breve of й, make other letters. */
+static bool is_accent(int32_t point, int32_t base)
 {
-    const int32_t point = points[at];
-    const int order = lib.utf8proc_get_property(point)->combining_class;
-    for (size_t moved = 0; order > 0 && at > 0 && moved < MARKS_MAX; moved++, at--) {
-        if (lib.utf8proc_get_property(points[at - 1])->combining_class <= order)
-            break;
-        points[at] = points[at - 1];
+    return point >= 0x300 && point < 0x700 && !(point == 0x306 && base == u'и') &&
+           st_unicode.utf8proc_get_property(point)->category == UTF8PROC_CATEGORY_MN;
+}
+
+/* Of one character, whose decomposition starts at `first`. */
+static sluice_status remove_accents(st_points *points, size_t first, sluice_error *err)
+{
+    static const int32_t plain[][3] = {{u'æ', 'a', 'e'}, {u'œ', 'o', 'e'}, {u'þ', 't', 'h'}, {u'ø', 'o'},
+                                       {u'ð', 'd'},      {u'đ', 'd'},      {u'ħ', 'h'},      {u'ı', 'i'},
+                                       {u'ł', 'l'},      {u'ŋ', 'n'},      {u'ŧ', 't'}};
+    size_t kept = first;
+    for (size_t i = first; i < points->count; i++)
+        if (!is_accent(points->items[i], kept ? points->items[kept - 1] : 0))
+            points->items[kept++] = points->items[i];
+    points->count = kept;
+    for (size_t i = 0; kept > first && i < sizeof plain / sizeof *plain; i++) {
+        if (points->items[kept - 1] == plain[i][0]) {
+            points->items[kept - 1] = plain[i][1];
+            return plain[i][2] ? PF_ARRAY_PUSH(points, err, plain[i][2]) : SLUICE_OK;
+        }
     }
-    points[at] = point;
+    return SLUICE_OK;
 }
 
 static sluice_status normalize(st_analyzer *analyzer, const uint8_t *at, const uint8_t *end, sluice_error *err)
@@ -144,15 +168,16 @@ static sluice_status normalize(st_analyzer *analyzer, const uint8_t *at, const u
         size_t left = (size_t)(end - at);
         at += st_utf8_sequence(at, left) ? st_utf8_get(at, left, &point) : 1;
         point = point == 0x200B ? ' ' : point; /* the zero-width space is ignorable, but separates words */
-        PF_TRY(PF_ARRAY_RESERVE(&analyzer->points, EXPANSION_MAX, err));
-        utf8proc_ssize_t count = lib.utf8proc_decompose_char(
-            (int32_t)point, analyzer->points.items + analyzer->points.count, EXPANSION_MAX, FOLDING, NULL);
-        PF_ALWAYS(count >= 0 && count <= EXPANSION_MAX);
-        while (count-- > 0)
-            reorder(analyzer->points.items, analyzer->points.count++);
+        if (analyzer->turkish && point == 'I' && end - at >= 2 && memcmp(at, "\u0307", 2) == 0)
+            point = 'i', at += 2;
+        else if (analyzer->turkish && (point == 'I' || point == u'İ'))
+            point = point == 'I' && (at == end || *at != 0xCC) ? u'ı' : 'i'; /* 0xCC starts an accent, as of Î */
+        const size_t first = analyzer->points.count;
+        PF_TRY(st_unicode_decompose(&analyzer->points, point, FOLDING, MARKS_MAX, &(bool){false}, err));
+        PF_TRY(analyzer->folding ? remove_accents(&analyzer->points, first, err) : SLUICE_OK);
     }
-    analyzer->points.count =
-        (size_t)lib.utf8proc_normalize_utf32(analyzer->points.items, (utf8proc_ssize_t)analyzer->points.count, FOLDING);
+    analyzer->points.count = (size_t)st_unicode.utf8proc_normalize_utf32(
+        analyzer->points.items, (utf8proc_ssize_t)analyzer->points.count, FOLDING);
     return SLUICE_OK;
 }
 
@@ -185,30 +210,93 @@ static sluice_status split_unicode(st_analyzer *analyzer, const uint8_t *from, c
     return SLUICE_OK;
 }
 
-static inline bool is_word_byte(uint8_t byte)
-{
-    return (unsigned)((byte | 32) - 'a') < 26 || (unsigned)(byte - '0') < 10 || byte >= 128;
-}
-
-sluice_status st_analyzer_split(st_analyzer *analyzer, st_datum text, st_word_fn *each, void *context,
-                                sluice_error *err)
+static sluice_status split_prose(st_analyzer *analyzer, st_datum text, st_word_fn *each, void *context,
+                                 sluice_error *err)
 {
     const uint8_t *bytes = text.bytes;
     uint8_t word[ST_WORD_MAX];
     for (size_t at = 0; at < text.length; at++) {
         const size_t first = at;
         unsigned seen = 0;
-        for (; at < text.length && is_word_byte(bytes[at]); at++) {
+        for (; at < text.length && st_is_word_byte(bytes[at]); at++) {
             seen |= bytes[at];
             if (at - first < ST_WORD_MAX)
                 word[at - first] = bytes[at] | 32; /* digits have this bit already */
         }
-        if (seen >= 128)
+        if (seen >= 128 || (analyzer->turkish && at > first))
             PF_TRY(split_unicode(analyzer, bytes + first, bytes + at, each, context, err));
         else if (at > first)
             PF_TRY(each(context, (st_datum){word, at - first < ST_WORD_MAX ? at - first : ST_WORD_MAX}, err));
     }
     return SLUICE_OK;
+}
+
+/* Of the character at `at`. The end of the text, and bytes that are not UTF-8, count as spaces. */
+static int category_at(st_datum text, size_t at, size_t *ret_bytes)
+{
+    uint32_t point = ' ';
+    *ret_bytes = 1;
+    if (at < text.length && st_utf8_sequence((const uint8_t *)text.bytes + at, text.length - at))
+        *ret_bytes = st_utf8_get((const uint8_t *)text.bytes + at, text.length - at, &point);
+    return st_unicode.utf8proc_get_property(point >= '\t' && point <= '\r' ? ' ' : (int32_t)point)->category;
+}
+
+/* The bytes of a name such as C++ or F# at `at`, or 0. */
+static size_t symbol_name(const uint8_t *bytes, size_t at, size_t length)
+{
+    if ((at > 0 && st_is_word_byte(bytes[at - 1])) || (unsigned)((bytes[at] | 32) - 'a') >= 26)
+        return 0;
+    return length - at > 2 && memcmp(bytes + at + 1, "++", 2) == 0 ? 3
+           : length - at > 1 && bytes[at + 1] == '#'               ? 2
+                                                                   : 0;
+}
+
+/* Splits get|HTTP|Response|2 further than prose. For LETTERS it only drops the digits. */
+static sluice_status split_identifiers(st_analyzer *analyzer, st_datum text, st_word_fn *each, void *context,
+                                       sluice_error *err)
+{
+    const uint8_t *bytes = text.bytes;
+    const bool code = analyzer->tokenizer == CODE;
+    int last = UTF8PROC_CATEGORY_ZS;
+    for (size_t at = 0, first = 0, step = 0; at <= text.length; at += step) {
+        const int category = category_at(text, at, &step);
+        const size_t name = code && at < text.length ? symbol_name(bytes, at, text.length) : 0;
+        const bool hump = code && category == UTF8PROC_CATEGORY_LU &&
+                          (last != category || category_at(text, at + step, &(size_t){0}) == UTF8PROC_CATEGORY_LL);
+        if (hump || name || at == text.length || (category == UTF8PROC_CATEGORY_ND) != (last == UTF8PROC_CATEGORY_ND)) {
+            if (at > first && (code || last != UTF8PROC_CATEGORY_ND))
+                PF_TRY(split_prose(analyzer, (st_datum){bytes + first, at - first}, each, context, err));
+            first = at + name;
+        }
+        if (name)
+            PF_TRY(each(context, (st_datum){(uint8_t[]){bytes[at] | 32, bytes[at + 1], '+'}, step = name}, err));
+        last = category;
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status split_verbatim(st_analyzer *analyzer, st_datum text, st_word_fn *each, void *context,
+                                    sluice_error *err)
+{
+    for (size_t at = 0, first = 0, length = 0, step = 0; at <= text.length; at += step) {
+        const int category = category_at(text, at, &step);
+        if (at < text.length &&
+            (analyzer->tokenizer == KEYWORD || category < UTF8PROC_CATEGORY_ZS || category > UTF8PROC_CATEGORY_ZP)) {
+            length += at + step - first <= ST_WORD_MAX ? step : 0;
+            continue;
+        }
+        PF_TRY(length ? each(context, (st_datum){(const uint8_t *)text.bytes + first, length}, err) : SLUICE_OK);
+        first = at + step, length = 0;
+    }
+    return SLUICE_OK;
+}
+
+sluice_status st_analyzer_split(st_analyzer *analyzer, st_datum text, st_word_fn *each, void *context,
+                                sluice_error *err)
+{
+    if (analyzer->tokenizer == PROSE)
+        return split_prose(analyzer, text, each, context, err);
+    return (analyzer->tokenizer <= CODE ? split_identifiers : split_verbatim)(analyzer, text, each, context, err);
 }
 
 static sluice_status split_string(st_analyzer *analyzer, st_datum text, st_word_fn *each, void *context,
@@ -265,6 +353,46 @@ bool st_analyzer_is_stop_word(const st_analyzer *analyzer, st_datum word)
     return analyzer->english && memmem(words, sizeof words - 1, spaced, word.length + 2);
 }
 
+/* ---- for queries ---- */
+
+sluice_status st_analyzer_fold(st_analyzer *analyzer, st_datum text, st_datum *ret_text, sluice_error *err)
+{
+    *ret_text = text;
+    if (analyzer->tokenizer > CODE || text.length == 0)
+        return SLUICE_OK;
+    analyzer->folded.length = 0;
+    PF_TRY(normalize(analyzer, text.bytes, (const uint8_t *)text.bytes + text.length, err));
+    PF_TRY(st_unicode_encode(analyzer->points.items, analyzer->points.count, &analyzer->folded, err));
+    *ret_text = (st_datum){analyzer->folded.data, analyzer->folded.length};
+    return SLUICE_OK;
+}
+
+const char *st_analyzer_without_stemmer(const st_analyzer *analyzer)
+{
+    if (!analyzer->stemmer)
+        return analyzer->name;
+    if (analyzer->folding)
+        return st_analyzer_find("standard" ST_FOLDING);
+    return analyzer->turkish ? "turkish" UNSTEMMED : st_analyzer_find("none");
+}
+
+bool st_analyzer_keeps_initial(const st_analyzer *analyzer)
+{
+    return analyzer->english;
+}
+
+bool st_analyzer_is_half_pair(const st_analyzer *analyzer, st_datum word)
+{
+    uint32_t point = 0;
+    return analyzer->tokenizer <= CODE && st_utf8_get(word.bytes, word.length, &point) == word.length &&
+           is_unspaced((int32_t)point);
+}
+
+bool st_analyzer_is_for_prose(const st_analyzer *analyzer)
+{
+    return analyzer->tokenizer < CODE;
+}
+
 /* ---- the fingerprint ---- */
 
 typedef struct fingerprint {
@@ -302,7 +430,9 @@ uint64_t st_analyzer_fingerprint(const char *language)
         return last.hash;
     if (st_analyzer_open(language, &print.analyzer, NULL) != SLUICE_OK)
         return 0;
-    mix(&print, lib.utf8proc_unicode_version(), strlen(lib.utf8proc_unicode_version()));
+    mix(&print, st_unicode.utf8proc_unicode_version(), strlen(st_unicode.utf8proc_unicode_version()));
+    if (print.analyzer->turkish) /* 0.3 folded I to i */
+        mix(&print, "ı", strlen("ı"));
     for (const char **name = lib.sb_stemmer_list(); print.analyzer->stemmer && *name; name++)
         mix(&print, *name, strlen(*name));
     sluice_status status =

@@ -3,6 +3,7 @@
  *
  * Text is brought to NFKC and case-folded. A word is a run of letters, marks and digits, truncated to ST_WORD_MAX bytes.
  * Scripts that are written without spaces give overlapping pairs of characters instead. A term is a word's stem.
+ * That is the analysis of prose; docs/guides/search.md describes the other analyzers.
  *
  * libstemmer and utf8proc are loaded on first use. One thread uses an analyzer at a time.
  */
@@ -35,5 +36,21 @@ sluice_status st_analyzer_split_row(st_analyzer *analyzer, const st_column *colu
 sluice_status st_analyzer_stem(st_analyzer *analyzer, st_datum word, st_datum *ret_term, sluice_error *err);
 /* Stop words are indexed like all others; only queries drop them. */
 bool st_analyzer_is_stop_word(const st_analyzer *analyzer, st_datum word);
+
+/* ---- for queries ---- */
+
+/* Normalizes like a word, but does not split. The result is valid until the next call. */
+sluice_status st_analyzer_fold(st_analyzer *analyzer, st_datum text, st_datum *ret_text, sluice_error *err);
+/* The static name of the analyzer whose terms are this one's words. */
+const char *st_analyzer_without_stemmer(const st_analyzer *analyzer);
+bool st_analyzer_keeps_initial(const st_analyzer *analyzer); /* a stem surely has its word's first byte */
+bool st_analyzer_is_half_pair(const st_analyzer *analyzer,
+                              st_datum word);               /* one character of a script without spaces */
+bool st_analyzer_is_for_prose(const st_analyzer *analyzer); /* words consist of word bytes */
+
+static inline bool st_is_word_byte(uint8_t byte)
+{
+    return (unsigned)((byte | 32) - 'a') < 26 || (unsigned)(byte - '0') < 10 || byte >= 128;
+}
 
 #endif

@@ -6,6 +6,7 @@
  */
 #include "platform/check.h"
 #include "store/format/json.h"
+#include "store/schema/analyzers.h"
 #include "store/schema/constant.h"
 #include "store/schema/index_forms.h"
 #include "store/schema/pattern_ids.h"
@@ -199,7 +200,9 @@ static bool needs_format_5(const st_type_def *type, bool ids, bool indexes)
     for (uint32_t i = 0; i < type->unique_count && ids; i++)
         needs |= type->uniques[i].lookup;
     for (uint32_t i = 0; i < type->index_count && indexes; i++)
-        needs |= type->indexes[i].derived ? ids : type->indexes[i].strings || type->indexes[i].dimensions;
+        needs |= type->indexes[i].derived ? ids
+                                          : type->indexes[i].strings || type->indexes[i].dimensions ||
+                                                st_analyzer_needs_format_5(type->indexes[i].option);
     return needs;
 }
 

@@ -5,6 +5,7 @@
  */
 #include "store/schema/indexes.h"
 #include "platform/array.h"
+#include "store/schema/analyzers.h"
 #include "store/schema/labels.h"
 #include <stdio.h>
 
@@ -25,11 +26,6 @@ static bool is_vector(st_type type)
 
 static const char *const no_options[] = {"", NULL};
 static const char *const metrics[] = {"cosine", "l2", "dot", NULL};
-static const char *const languages[] = {"english", "none",      "arabic",     "armenian", "basque",  "catalan",
-                                        "danish",  "dutch",     "finnish",    "french",   "german",  "greek",
-                                        "hindi",   "hungarian", "indonesian", "irish",    "italian", "lithuanian",
-                                        "nepali",  "norwegian", "portuguese", "romanian", "russian", "serbian",
-                                        "spanish", "swedish",   "tamil",      "turkish",  "yiddish", NULL};
 
 static const struct kind_rules {
     const char *name, *option;
@@ -39,7 +35,8 @@ static const struct kind_rules {
     const char *types;
 } rules[ST_INDEX_KINDS] = {
     [ST_INDEX_SORTED] = {"sorted", NULL, no_options, 1, is_ordered, "any type but json and vector<N>"},
-    [ST_INDEX_TEXT] = {"text", "language", languages, ST_INDEX_PROPERTIES_MAX, is_text, "string or list<string>"},
+    [ST_INDEX_TEXT] = {"text", "language", st_analyzer_names, ST_INDEX_PROPERTIES_MAX, is_text,
+                       "string or list<string>"},
     [ST_INDEX_VECTOR] = {"vector", "metric", metrics, 1, is_vector, "vector<N>"},
 };
 
@@ -75,15 +72,18 @@ sluice_status st_index_find_option(st_index_kind index, const char *option, cons
     char all[400] = "";
     size_t length = 0;
     PF_ASSERT(kind->option || !option);
+    if (index == ST_INDEX_TEXT && option && (*ret_option = st_analyzer_find(option)))
+        return SLUICE_OK;
     for (const char *const *known = kind->options; *known; known++) {
         *ret_option = *known;
         if (!option || strcmp(option, *known) == 0)
             return SLUICE_OK;
     }
-    for (const char *const *known = kind->options; *known && length < sizeof all; known++)
+    for (const char *const *known = kind->options; *known && !strstr(*known, ST_FOLDING) && length < sizeof all;
+         known++)
         length += (size_t)snprintf(all + length, sizeof all - length, "%s%s", length ? ", " : "", *known);
     pf_fail_private(err, SLUICE_USAGE, "an unknown option of an index", "\"%s\" is not a %s", option, kind->option);
-    pf_hint(err, "choose one of %s", all);
+    pf_hint(err, "choose one of %s%s", all, index == ST_INDEX_TEXT ? ", standard-folding or LANGUAGE-folding" : "");
     return SLUICE_USAGE;
 }
 

@@ -89,7 +89,7 @@ static bool names_one_index(const st_search_run *run, const char *names)
 
 /* ---- properties ---- */
 
-static bool has_property(const st_rule *rule, const char *name)
+bool st_search_has_property(const st_rule *rule, const char *name)
 {
     for (uint32_t i = 0; i < rule->count; i++)
         if (strcmp(rule->properties[i], name) == 0)
@@ -114,7 +114,7 @@ static bool suits_schema(const st_search_run *run, st_rule_kind kind, const char
     }
     for (uint32_t i = 0; i < run->schema->rule_count; i++) {
         const st_rule *rule = &run->schema->rules[i];
-        if (rule->kind == kind && has_property(rule, name) && relevance_of(run, rule) != UNRELATED)
+        if (rule->kind == kind && st_search_has_property(rule, name) && relevance_of(run, rule) != UNRELATED)
             return true;
     }
     return false;
@@ -159,7 +159,7 @@ static sluice_status add_property(st_search_run *run, const char *name, sluice_e
     }
     if (!suits)
         return fail_property(run, name, err);
-    if (has_property(&to->rule, name))
+    if (st_search_has_property(&to->rule, name))
         return pf_fail_private(err, SLUICE_USAGE, "--on names a property twice", "\"%s\" appears twice", name);
     if (to->rule.kind == ST_RULE_VECTOR && to->rule.count > 0)
         return pf_fail(err, SLUICE_USAGE, "--on names two vector properties: choose one");
@@ -191,7 +191,7 @@ static bool same_properties(const st_rule *a, const st_rule *b)
 {
     bool same = a->count == b->count;
     for (uint32_t i = 0; same && i < a->count; i++)
-        same = has_property(b, a->properties[i]);
+        same = st_search_has_property(b, a->properties[i]);
     return same;
 }
 

@@ -5,7 +5,7 @@
  *   choice.c         the properties to search, and the language or metric
  *   values.c         where one type has their values
  *   ranking.c        the best hits so far; which rows are allowed; their stored values
- *   text_search.c    BM25 and phrases
+ *   text_search.c    BM25, for a query of text_query.h
  *   vector_search.c  nearest vectors
  *
  * A row is loose if it has a searched value that no index could hold: in a column of another type, or in `_extra` (which a
@@ -80,6 +80,7 @@ typedef struct st_search_run {
 
 /* Completes the rule of each half that has a query. */
 sluice_status st_search_choose(st_search_run *run, sluice_error *err);
+bool st_search_has_property(const st_rule *rule, const char *name);
 
 void st_searcher_free(st_searcher *searcher);
 /* These make the set if it is NULL. The second adds the rows, deleted ones too, whose cell passes; a null has no bytes. */
@@ -91,7 +92,7 @@ sluice_status st_searcher_collect(st_searcher *searcher, uint32_t property, st_c
 sluice_status st_searcher_bind(st_searcher *searcher, const st_rule *rule, uint32_t dimensions, sluice_error *err);
 void st_searcher_skip(const st_searcher *searcher, const char *property); /* sets the request's `skipped` */
 
-/* `value` is not empty: a packed list of all the row's strings, or its vector as floats. */
+/* `value` is not empty: a packed list of the row's strings with a null after each property, or its vector as floats. */
 typedef sluice_status st_loose_fn(void *context, st_hit row, st_datum value, sluice_error *err);
 /* Visits the live ones among the allowed rows (NULL: all), and clears their bits. */
 sluice_status st_searcher_each_loose(st_searcher *searcher, uint32_t fragment, uint64_t *allowed, st_loose_fn *each,

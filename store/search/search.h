@@ -38,19 +38,21 @@ typedef struct st_collection { /* the rows that are ranked together, and from wh
 void st_collection_free(st_collection *collection); /* with its parts' sets and builders; it is then empty */
 
 typedef struct st_skipped {
-    char warning[640]; /* empty if all searched values had a suitable type and length */
+    char warning[640]; /* about values of an unsuitable type or length, or about the text; may be empty */
 } st_skipped;
 
 /* Zero or NULL: not given. Everything is borrowed. Errors call the members by their flags. */
 typedef struct st_search_request {
     const char *text;
     bool literal;       /* quotation marks in the text make no phrases */
+    bool lucene;        /* the text is in Lucene's classic syntax */
     const char *vector; /* a JSON array, or little-endian floats in base64 */
     bool exact;         /* compare with every row */
     /* Where to search, by default the collection's only index of each kind. Names are separated by commas. */
     const char *using, *on;
     const char *language, *metric;
-    const st_rule *rule; /* instead of those four */
+    const st_rule *rule;  /* instead of those four */
+    const char *analyzer; /* instead of the index's */
     st_skipped *skipped;
     /* Which rows may be hits. They do not change any score. */
     const char *where, *parameters; /* as for st_source_where, but an unbound $name is an error */

@@ -1,51 +1,45 @@
 /*
- * Text search: BM25 with Lucene's formula, and phrases.
+ * Text search: BM25 with Lucene's formula.
  *
  * A first pass counts documents, words and each term's documents over the live rows of the collection. A second pass adds
  * up the scores, one term at a time within a window of rows. Terms are always added in the query's order, so a score does
- * not depend on where fragments and parts end. A row that has all terms of the phrases, and would enter the ranking, is
- * checked against its stored text.
+ * not depend on where fragments and parts end. Unless the query is flat, that sum is only an upper bound: a row that
+ * would enter the ranking is matched against the clauses, by its stored text if phrases or properties decide.
+ *
+ * Patterns apply to whole words. With a stemmer, a query that has one reads an index without stems, which has the same
+ * lengths, and is built in memory unless the type declares it.
  */
 #include "store/arrow/list.h"
 #include "store/format/utf8.h"
-#include "store/index/analyzer.h"
 #include "store/index/text.h"
 #include "store/search/ranking.h"
+#include "store/search/text_query.h"
+#include <stdio.h>
 
 #define K1          1.2
 #define B           0.75
 #define WINDOW_ROWS 2048u
-#define NO_TERM     UINT32_MAX
 
 typedef struct query_term {
-    uint32_t text, length; /* in the query's `texts` */
-    uint32_t uses;         /* in the query, not counting those as a stop word */
-    bool required;         /* by a phrase */
-    uint32_t frequency;    /* in the last loose row */
+    st_query_term *of;
     uint64_t documents;
-    double weight;
-    st_postings postings;
-    bool active; /* `postings` is at a row that is not scored yet */
+    double rarity;
+    pf_buffer merged;               /* the postings of all its words in the current part */
+    st_postings postings, matching; /* the second follows, up to the row that is matched */
+    bool active;                    /* `postings` is at a row that is not scored yet */
 } query_term;
-
-typedef struct phrase_word {
-    uint32_t term;
-    bool last; /* of its phrase */
-} phrase_word;
 
 typedef struct text_search {
     const st_search_request *request;
     st_searcher *searcher;
     st_ranking *ranking;
-    st_analyzer *analyzer;
-    pf_buffer texts;
-    PF_ARRAY(query_term) terms;
-    PF_ARRAY(phrase_word) phrases;
-    bool in_phrase, keeps_stop_words; /* while parsing */
+    st_text_query query;
+    PF_ARRAY(query_term) terms; /* the needed ones */
+    bool unstemmed;             /* the index lacks the analyzer's stemmer */
     uint32_t required;
     uint64_t documents, words;
     double per_word;
-    PF_ARRAY(uint32_t) row_terms; /* of the row whose phrases are checked */
+    PF_ARRAY(uint32_t) frequencies; /* by row, while postings are merged */
     uint32_t fragment;
     const uint64_t *allowed;
     /* The window; all zero between two of them. */
@@ -54,124 +48,78 @@ typedef struct text_search {
     uint16_t matched[WINDOW_ROWS]; /* required terms */
 } text_search;
 
-/* ---- the query ---- */
+/* ---- postings ---- */
 
-static uint32_t find_term(const text_search *search, st_datum text)
+/* What all words with the term start with. */
+static st_datum prefix_of(const text_search *search, const st_query_term *term)
 {
-    for (uint32_t i = 0; i < search->terms.count; i++) {
-        const query_term *term = &search->terms.items[i];
-        if (term->length == text.length && memcmp(search->texts.data + term->text, text.bytes, text.length) == 0)
-            return i;
-    }
-    return NO_TERM;
+    size_t length = term->kind == ST_TERM_STEM && st_analyzer_keeps_initial(search->query.analyzer);
+    if (term->kind == ST_TERM_WILDCARD || term->kind == ST_TERM_CHARACTER)
+        length = strcspn(term->text.bytes, (const char[]){ST_ANY_TEXT, ST_ANY_CHARACTER, 0});
+    return (st_datum){term->text.bytes, length};
 }
 
-static sluice_status add_word(void *context, st_datum word, sluice_error *err)
+static sluice_status add_frequencies(text_search *search, const st_query_term *term, const st_term *word,
+                                     sluice_error *err)
 {
-    text_search *search = context;
-    const bool scores = search->keeps_stop_words || !st_analyzer_is_stop_word(search->analyzer, word);
-    if (!scores && !search->in_phrase)
+    st_postings postings;
+    uint32_t fit = 0;
+    if (word->length == 0 || word->length > ST_WORD_MAX || !st_utf8_is_valid(word->text, word->length))
+        return st_index_fail(word->dictionary->part, err);
+    PF_TRY(st_term_fit(&search->query, term, (st_datum){word->text, word->length}, &fit, err));
+    if (fit == 0)
         return SLUICE_OK;
-    PF_TRY(st_analyzer_stem(search->analyzer, word, &word, err));
-    uint32_t number = find_term(search, word);
-    if (number == NO_TERM) {
-        number = (uint32_t)search->terms.count;
-        PF_TRY(PF_ARRAY_PUSH(&search->terms, err,
-                             (query_term){.text = (uint32_t)search->texts.length, .length = (uint32_t)word.length}));
-        PF_TRY(pf_buffer_append(&search->texts, word.bytes, word.length, err));
+    PF_TRY(st_term_postings(word, &postings, err));
+    while (st_postings_next(&postings))
+        st_term_count(term, fit, postings.frequency, &search->frequencies.items[postings.row]);
+    return st_postings_end(word, &postings, err);
+}
+
+static sluice_status merge_postings(text_search *search, const st_text_part *text, query_term *term, sluice_error *err)
+{
+    const uint32_t rows = text->dictionary.part->rows;
+    const st_datum prefix = prefix_of(search, term->of);
+    pf_buffer *merged = &term->merged;
+    uint32_t count = 0;
+    st_term word;
+    PF_TRY(PF_ARRAY_RESERVE(&search->frequencies, (size_t)rows + 1, err));
+    memset(search->frequencies.items, 0, rows * sizeof(uint32_t));
+    PF_TRY(st_dictionary_seek(&text->dictionary, prefix.bytes, prefix.length, &word, NULL, err));
+    while (word.rows > 0 && word.length >= prefix.length && memcmp(word.text, prefix.bytes, prefix.length) == 0) {
+        PF_TRY(add_frequencies(search, term->of, &word, err));
+        PF_TRY(st_term_next(&word, err));
     }
-    query_term *term = &search->terms.items[number];
-    term->uses += scores;
-    if (search->in_phrase) {
-        search->required += !term->required;
-        term->required = true;
-        PF_TRY(PF_ARRAY_PUSH(&search->phrases, err, (phrase_word){.term = number}));
-    }
-    if (search->terms.count > ST_SEARCH_TERMS_MAX || search->phrases.count > ST_SEARCH_TERMS_MAX)
-        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "the search text has more than %u %s: shorten it",
-                       ST_SEARCH_TERMS_MAX,
-                       search->terms.count > ST_SEARCH_TERMS_MAX ? "distinct words" : "words in phrases");
-    return SLUICE_OK;
-}
-
-static bool is_space(char byte)
-{
-    return byte == ' ' || (byte >= '\t' && byte <= '\r');
-}
-
-/* The closing mark, if `at` opens a phrase. Marks must enclose words and stand between spaces, unlike those in 5", a="b"
- * or f("b"). A sentence's punctuation may come between a mark and its space. */
-static const char *phrase_end(const char *text, const char *at)
-{
-    if (*at != '"' || is_space(at[1]))
-        return NULL;
-    const char *before = at > text && at[-1] == '(' ? at - 1 : at;
-    const char *end = before == text || is_space(before[-1]) ? strchr(at + 1, '"') : NULL;
-    if (!end || is_space(end[-1]))
-        return NULL;
-    const char *after = end + 1 + strspn(end + 1, ".,;:!?)");
-    return *after == '\0' || is_space(*after) ? end : NULL;
-}
-
-static sluice_status add_text(text_search *search, const char *from, const char *to, bool phrase, sluice_error *err)
-{
-    search->in_phrase = phrase;
-    PF_TRY(st_analyzer_split(search->analyzer, (st_datum){from, (size_t)(to - from)}, add_word, search, err));
-    if (search->phrases.count > 0)
-        search->phrases.items[search->phrases.count - 1].last = true;
-    return SLUICE_OK;
-}
-
-static sluice_status split_query(text_search *search, const char *text, bool *ret_scores, sluice_error *err)
-{
-    const char *rest = text, *at = text;
-    search->terms.count = search->phrases.count = search->texts.length = search->required = 0;
-    for (; *at; at++) {
-        const char *end = search->request->literal ? NULL : phrase_end(text, at);
-        if (!end)
+    merged->length = 0;
+    for (uint32_t row = 0, last = 0; row < rows; row++) {
+        if (search->frequencies.items[row] == 0)
             continue;
-        PF_TRY(add_text(search, rest, at, false, err));
-        PF_TRY(add_text(search, at, end, true, err));
-        rest = at = end;
+        PF_TRY(pf_buffer_reserve(merged, ST_POSTING_MAX, err));
+        merged->length =
+            (size_t)(st_posting_put(merged->data + merged->length, row - last, search->frequencies.items[row]) -
+                     merged->data);
+        last = row;
+        count++;
     }
-    PF_TRY(add_text(search, rest, at, false, err));
-    for (size_t i = 0; i < search->terms.count; i++)
-        *ret_scores |= search->terms.items[i].uses > 0;
+    if (count > 0)
+        term->postings = (st_postings){merged->data, merged->data + merged->length, .left = count, .rows = rows};
     return SLUICE_OK;
 }
 
-static sluice_status parse_query(text_search *search, const char *text, sluice_error *err)
+/* Sets term->postings. Without `read`, only their number is valid. */
+static sluice_status find_postings(text_search *search, const st_text_part *text, query_term *term, bool read,
+                                   sluice_error *err)
 {
-    const size_t length = strnlen(text, ST_SEARCH_TEXT_MAX + 1);
-    bool scores = false;
-    if (length > ST_SEARCH_TEXT_MAX)
-        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "the search text is longer than %u bytes: shorten it",
-                       ST_SEARCH_TEXT_MAX);
-    if (!st_utf8_is_valid(text, length))
-        return pf_fail(err, SLUICE_USAGE, "the search text is not UTF-8");
-    PF_TRY(split_query(search, text, &scores, err));
-    search->keeps_stop_words = !scores; /* "to be or not to be" */
-    if (!scores)
-        PF_TRY(split_query(search, text, &scores, err));
-    if (scores)
-        return SLUICE_OK;
-    pf_fail(err, SLUICE_USAGE, "the search text has no words");
-    pf_hint(err, "a word consists of letters or digits; punctuation and symbols are not indexed");
-    return SLUICE_USAGE;
+    st_term found;
+    bool equal = false;
+    term->postings = (st_postings){0};
+    if (term->of->kind != ST_TERM_STEM || search->unstemmed)
+        return merge_postings(search, text, term, err);
+    PF_TRY(st_dictionary_seek(&text->dictionary, term->of->text.bytes, term->of->text.length, &found, &equal, err));
+    term->postings.left = equal ? found.rows : 0;
+    return equal && read ? st_term_postings(&found, &term->postings, err) : SLUICE_OK;
 }
 
 /* ---- statistics ---- */
-
-/* ret_found->rows is 0 if the part lacks the term. */
-static sluice_status seek_term(const text_search *search, const st_text_part *text, const query_term *term,
-                               st_term *ret_found, sluice_error *err)
-{
-    bool equal = false;
-    PF_TRY(
-        st_dictionary_seek(&text->dictionary, search->texts.data + term->text, term->length, ret_found, &equal, err));
-    ret_found->rows = equal ? ret_found->rows : 0;
-    return SLUICE_OK;
-}
 
 /* Marks the part's rows that are in a set, and takes them out of the totals. `first` stands for its row 0 in the set. The
  * bitmap stays NULL if there are none; the caller frees it. */
@@ -200,19 +148,15 @@ static sluice_status subtract_rows(text_search *search, const st_index_part *par
     return SLUICE_OK;
 }
 
-static sluice_status count_term(const text_search *search, const st_text_part *text, const uint64_t *dead,
-                                query_term *term, sluice_error *err)
+static sluice_status count_term(text_search *search, const st_text_part *text, const uint64_t *dead, query_term *term,
+                                sluice_error *err)
 {
-    st_term found;
-    st_postings postings;
-    PF_TRY(seek_term(search, text, term, &found, err));
-    term->documents += found.rows;
-    if (!dead || found.rows == 0)
-        return SLUICE_OK;
-    PF_TRY(st_term_postings(&found, &postings, err));
-    while (st_postings_next(&postings))
+    PF_TRY(find_postings(search, text, term, dead != NULL, err));
+    st_postings postings = term->postings;
+    term->documents += postings.left;
+    while (dead && st_postings_next(&postings))
         term->documents -= dead[postings.row / 64] >> postings.row % 64 & 1;
-    return st_postings_end(&found, &postings, err);
+    return dead && postings.left > 0 ? st_index_fail(text->dictionary.part, err) : SLUICE_OK;
 }
 
 static sluice_status count_part(text_search *search, const st_index_part *part, const st_text_part *text,
@@ -227,90 +171,101 @@ static sluice_status count_part(text_search *search, const st_index_part *part, 
         status = subtract_rows(search, part, text, i ? search->searcher->loose : search->searcher->outside,
                                (uint64_t)search->fragment << 32 | part->first, &dead, err);
     for (size_t i = 0; i < search->terms.count && status == SLUICE_OK; i++)
-        if (search->terms.items[i].uses > 0)
+        if (search->terms.items[i].of->boost > 0 && search->terms.items[i].of->kind <= ST_TERM_FUZZY)
             status = count_term(search, text, dead, &search->terms.items[i], err);
     free(dead);
     return status;
 }
 
-/* ---- phrases ---- */
-
-static sluice_status add_row_term(void *context, st_datum word, sluice_error *err)
-{
-    text_search *search = context;
-    if (word.length > 0)
-        PF_TRY(st_analyzer_stem(search->analyzer, word, &word, err));
-    return PF_ARRAY_PUSH(&search->row_terms, err, find_term(search, word));
-}
-
-/* Each string's terms end with NO_TERM, so a comparison stops there. */
-static bool has_phrase(const text_search *search, const phrase_word *phrase)
-{
-    for (size_t first = 0; first < search->row_terms.count; first++)
-        for (size_t i = 0; search->row_terms.items[first + i] == phrase[i].term; i++)
-            if (phrase[i].last)
-                return true;
-    return false;
-}
-
-static bool has_phrases(const text_search *search)
-{
-    const phrase_word *words = search->phrases.items;
-    for (size_t i = 0; i < search->phrases.count; i++)
-        if ((i == 0 || words[i - 1].last) && !has_phrase(search, &words[i]))
-            return false;
-    return true;
-}
-
-static sluice_status check_phrases(text_search *search, uint64_t position, bool *ret_has, sluice_error *err)
-{
-    search->row_terms.count = 0;
-    for (uint32_t i = 0; i < search->searcher->def.count; i++) {
-        st_stored stored;
-        PF_TRY(st_searcher_read(search->searcher, search->fragment, position, search->searcher->def.properties[i],
-                                &stored, err));
-        PF_TRY(st_analyzer_split_row(search->analyzer, &stored.column, position - stored.first, add_row_term, search,
-                                     err));
-    }
-    *ret_has = has_phrases(search);
-    return SLUICE_OK;
-}
-
 /* ---- scores ---- */
 
-static double score_of(const query_term *term, double frequency, double per_word, uint32_t words)
+static double bm25(double weight, double frequency, double per_word, uint32_t words)
 {
     const double length = per_word * words;
-    return term->weight * frequency / (frequency + K1 * (1 - B) + length);
+    return weight * frequency / (frequency + K1 * (1 - B) + length);
+}
+
+/* As in Lucene, a fuzzy term loses the share of its characters that are edited, and other patterns score their boost. */
+static double score_of(const query_term *term, double boost, uint32_t frequency, double per_word, uint32_t words)
+{
+    const st_query_term *of = term->of;
+    if (of->kind != ST_TERM_FUZZY)
+        return of->kind < ST_TERM_FUZZY ? bm25(boost * term->rarity, frequency, per_word, words) : boost;
+    const double length = fmax((double)st_utf8_code_points(of->text.bytes, of->text.length), ST_EDITS_MAX + 1);
+    return bm25(boost * term->rarity * (1 - (of->edits + 1 - frequency) / length), 1, per_word, words);
+}
+
+/* Of the row that was matched last. */
+static double credited_score(const text_search *search, uint32_t words)
+{
+    double score = 0;
+    for (const query_term *term = search->terms.items; term < search->terms.items + search->terms.count; term++)
+        if (term->of->frequency > 0)
+            score += score_of(term, term->of->credit, term->of->frequency, search->per_word, words);
+    return score;
+}
+
+/* The rows of a part must come in ascending order. */
+static sluice_status match_row(text_search *search, const st_index_part *part, uint32_t row, st_verdict *ret_verdict,
+                               sluice_error *err)
+{
+    st_searcher *searcher = search->searcher;
+    st_text_query *query = &search->query;
+    for (query_term *term = search->terms.items; term < search->terms.items + search->terms.count; term++) {
+        while (term->matching.row < row)
+            if (!st_postings_next(&term->matching))
+                term->matching.row = UINT32_MAX;
+        term->of->frequency = term->matching.row == row ? term->matching.frequency : 0;
+    }
+    PF_TRY(st_query_match(query, false, ret_verdict, err));
+    if (*ret_verdict != ST_UNDECIDED)
+        return SLUICE_OK;
+    query->row.count = query->row_text.length = 0;
+    for (uint32_t i = 0; i < searcher->def.count; i++) {
+        st_stored stored;
+        query->property = searcher->type->properties[searcher->def.properties[i]].name;
+        PF_TRY(
+            st_searcher_read(searcher, search->fragment, part->first + row, searcher->def.properties[i], &stored, err));
+        PF_TRY(st_analyzer_split_row(query->analyzer, &stored.column, part->first + row - stored.first,
+                                     st_query_add_row_word, query, err));
+    }
+    return st_query_match(query, true, ret_verdict, err);
 }
 
 static void score_term(text_search *search, const st_text_part *text, query_term *term, uint32_t first)
 {
-    const double per_word = search->per_word;
+    const double per_word = search->per_word, weight = term->of->boost * term->rarity;
+    const bool required = term->of->required, pattern = term->of->kind >= ST_TERM_FUZZY;
     st_postings postings = term->postings;
     bool active = term->active;
     for (; active && postings.row - first < WINDOW_ROWS; active = st_postings_next(&postings)) {
-        const uint32_t slot = postings.row - first;
-        search->scores[slot] += score_of(term, postings.frequency, per_word, st_text_length(text, postings.row));
-        search->matched[slot] = (uint16_t)(search->matched[slot] + term->required);
+        const uint32_t slot = postings.row - first, words = st_text_length(text, postings.row);
+        search->scores[slot] += pattern ? score_of(term, term->of->boost, postings.frequency, per_word, words)
+                                        : bm25(weight, postings.frequency, per_word, words);
+        search->matched[slot] = (uint16_t)(search->matched[slot] + required);
         search->touched[slot / 64] |= UINT64_C(1) << slot % 64;
     }
     term->postings = postings;
     term->active = active;
 }
 
-static sluice_status rank_window(text_search *search, uint64_t first, sluice_error *err)
+static sluice_status rank_window(text_search *search, const st_text_part *text, uint32_t row, sluice_error *err)
 {
+    const uint64_t first = text->dictionary.part->first + row;
     double threshold = st_ranking_threshold(search->ranking);
     for (uint32_t word = 0; word < WINDOW_ROWS / 64; word++) {
         for (uint64_t bits = search->touched[word]; bits; bits &= bits - 1) {
             const uint32_t slot = 64 * word + (uint32_t)__builtin_ctzll(bits);
-            const double score = search->scores[slot];
+            double score = search->scores[slot];
             bool hit = score >= threshold && search->matched[slot] == search->required &&
                        st_is_allowed(search->allowed, first + slot);
             search->scores[slot] = search->matched[slot] = 0;
-            if (hit && search->phrases.count > 1)
-                PF_TRY(check_phrases(search, first + slot, &hit, err));
+            if (hit && !search->query.flat) {
+                st_verdict verdict = ST_FAILS;
+                PF_TRY(match_row(search, text->dictionary.part, row + slot, &verdict, err));
+                hit = verdict == ST_HOLDS;
+                score = hit ? credited_score(search, st_text_length(text, row + slot)) : 0;
+            }
             if (!hit)
                 continue;
             PF_TRY(st_searcher_rank(search->searcher, search->ranking, search->fragment, first + slot, score, err));
@@ -326,14 +281,11 @@ static sluice_status score_part(text_search *search, const st_index_part *part, 
 {
     query_term *const terms = search->terms.items, *const end = terms + search->terms.count;
     for (query_term *term = terms; term < end; term++) {
-        st_term found;
-        term->postings = (st_postings){0};
-        PF_TRY(seek_term(search, text, term, &found, err));
-        if (found.rows > 0)
-            PF_TRY(st_term_postings(&found, &term->postings, err));
-        else if (term->required)
+        PF_TRY(find_postings(search, text, term, true, err));
+        if (term->postings.left == 0 && term->of->required)
             return SLUICE_OK;
         term->active = st_postings_next(&term->postings);
+        term->matching = term->active ? term->postings : (st_postings){.row = UINT32_MAX};
     }
     for (;;) {
         uint32_t first = UINT32_MAX;
@@ -347,28 +299,25 @@ static sluice_status score_part(text_search *search, const st_index_part *part, 
             return SLUICE_OK;
         for (query_term *term = terms; term < end; term++)
             score_term(search, text, term, first);
-        PF_TRY(rank_window(search, part->first + first, err));
+        PF_TRY(rank_window(search, text, first, err));
     }
 }
 
 /* ---- loose rows ---- */
 
-/* Sets row_terms, and each term's frequency. */
+/* Sets the query's row, and each term's frequency. */
 static sluice_status analyze(text_search *search, st_datum strings, uint32_t *ret_words, sluice_error *err)
 {
-    size_t ends = 0;
-    search->row_terms.count = 0;
-    for (st_datum item; st_items_next(ST_LIST_OF(ST_STRING), &strings, &item); ends++) {
-        PF_TRY(st_analyzer_split(search->analyzer, item, add_row_term, search, err));
-        PF_TRY(PF_ARRAY_PUSH(&search->row_terms, err, NO_TERM));
+    st_text_query *query = &search->query;
+    uint32_t property = 0;
+    query->row.count = query->row_text.length = 0;
+    for (st_datum item; st_items_next(ST_LIST_OF(ST_STRING), &strings, &item); property += !item.bytes) {
+        PF_ASSERT(property < search->searcher->rule->count);
+        query->property = search->searcher->rule->properties[property];
+        PF_TRY(st_analyzer_split(query->analyzer, item, st_query_add_row_word, query, err));
+        PF_TRY(st_query_add_row_word(query, (st_datum){"", 0}, err));
     }
-    for (size_t i = 0; i < search->terms.count; i++)
-        search->terms.items[i].frequency = 0;
-    for (size_t i = 0; i < search->row_terms.count; i++)
-        if (search->row_terms.items[i] != NO_TERM)
-            search->terms.items[search->row_terms.items[i]].frequency++;
-    *ret_words = (uint32_t)(search->row_terms.count - ends);
-    return SLUICE_OK;
+    return st_query_count_row(query, ret_words, err);
 }
 
 static sluice_status count_loose(void *context, st_hit row, st_datum strings, sluice_error *err)
@@ -380,7 +329,7 @@ static sluice_status count_loose(void *context, st_hit row, st_datum strings, sl
     search->words += words;
     search->documents += words > 0;
     for (size_t i = 0; i < search->terms.count; i++)
-        search->terms.items[i].documents += search->terms.items[i].frequency > 0;
+        search->terms.items[i].documents += search->terms.items[i].of->frequency > 0;
     return SLUICE_OK;
 }
 
@@ -388,16 +337,13 @@ static sluice_status score_loose(void *context, st_hit row, st_datum strings, sl
 {
     text_search *search = context;
     uint32_t words = 0;
-    bool any = false;
+    st_verdict verdict = ST_FAILS;
     PF_TRY(analyze(search, strings, &words, err));
-    for (size_t i = 0; i < search->terms.count; i++) {
-        const query_term *term = &search->terms.items[i];
-        any |= term->frequency > 0;
-        row.score += score_of(term, term->frequency, search->per_word, words);
-    }
-    return any && has_phrases(search)
-               ? st_searcher_rank(search->searcher, search->ranking, row.fragment, row.position, row.score, err)
-               : SLUICE_OK;
+    PF_TRY(st_query_match(&search->query, true, &verdict, err));
+    if (verdict != ST_HOLDS)
+        return SLUICE_OK;
+    return st_searcher_rank(search->searcher, search->ranking, row.fragment, row.position,
+                            credited_score(search, words), err);
 }
 
 /* ---- the two passes ---- */
@@ -447,10 +393,46 @@ static sluice_status score_type(text_search *search, sluice_error *err)
     return st_searcher_each_unstored(search->searcher, score_loose, search, err);
 }
 
-static sluice_status rank(text_search *search, const st_search_run *run, const st_rule *rule, sluice_error *err)
+static void warn_of_query(const st_text_query *query, const st_rule *rule, st_skipped *to)
 {
-    PF_TRY(st_analyzer_open(rule->option, &search->analyzer, err));
-    PF_TRY(parse_query(search, search->request->text, err));
+    if (query->problem)
+        (void)snprintf(to->warning, sizeof to->warning,
+                       "the text was searched as words, because it is not in Lucene's syntax: %s", query->problem);
+    for (size_t i = 0; i < query->clauses.count; i++) {
+        const char *name = query->clauses.items[i].property;
+        if (name && !st_search_has_property(rule, name))
+            (void)snprintf(to->warning, sizeof to->warning,
+                           "\"%s:\" matches nothing, because it is not a searched property; write \\: for a colon",
+                           strlen(name) <= UINT8_MAX ? name : "...");
+    }
+}
+
+static sluice_status prepare(text_search *search, st_rule *rule, sluice_error *err)
+{
+    st_text_query *query = &search->query;
+    const char *option = rule->option;
+    if (search->request->analyzer)
+        PF_TRY(st_index_find_option(ST_INDEX_TEXT, search->request->analyzer, &option, err));
+    query->watch = search->request->watch;
+    PF_TRY(st_analyzer_open(option, &query->analyzer, err));
+    PF_TRY(st_query_parse(query, search->request, err));
+    if (search->request->skipped)
+        warn_of_query(query, rule, search->request->skipped);
+    rule->option = query->needs_words ? st_analyzer_without_stemmer(query->analyzer) : option;
+    search->unstemmed = rule->option != option;
+    for (size_t i = 0; i < query->terms.count; i++) {
+        search->required += query->terms.items[i].required;
+        if (query->terms.items[i].needed)
+            PF_TRY(PF_ARRAY_PUSH(&search->terms, err, (query_term){.of = &query->terms.items[i]}));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status rank(text_search *search, const st_search_run *run, st_rule *rule, sluice_error *err)
+{
+    PF_TRY(prepare(search, rule, err));
+    if (search->terms.count == 0)
+        return SLUICE_OK;
     for (search->searcher = run->searchers; search->searcher < run->end; search->searcher++) {
         PF_TRY(st_searcher_bind(search->searcher, rule, 0, err));
         PF_TRY(count_type(search, err));
@@ -461,7 +443,7 @@ static sluice_status rank(text_search *search, const st_search_run *run, const s
     for (size_t i = 0; i < search->terms.count; i++) {
         query_term *term = &search->terms.items[i];
         const double with = (double)term->documents, without = (double)search->documents - with;
-        term->weight = term->uses * log(1 + (without + 0.5) / (with + 0.5));
+        term->rarity = log(1 + (without + 0.5) / (with + 0.5));
     }
     for (search->searcher = run->searchers; search->searcher < run->end; search->searcher++)
         PF_TRY(score_type(search, err));
@@ -474,12 +456,14 @@ sluice_status st_rank_text(const st_search_run *run, st_half *half, sluice_error
     PF_TRY(PF_NEW(search, 1, err));
     search->request = run->request;
     search->ranking = &half->ranking;
+    const char *option = half->rule.option;
     sluice_status status = rank(search, run, &half->rule, err);
-    st_analyzer_close(search->analyzer);
-    pf_buffer_free(&search->texts);
+    half->rule.option = option; /* for another attempt */
+    st_query_free(&search->query);
+    for (size_t i = 0; i < search->terms.count; i++)
+        pf_buffer_free(&search->terms.items[i].merged);
     free(search->terms.items);
-    free(search->phrases.items);
-    free(search->row_terms.items);
+    free(search->frequencies.items);
     free(search);
     return status;
 }

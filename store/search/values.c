@@ -51,8 +51,8 @@ static sluice_status add_spilled(st_searcher *searcher, const char *name, sluice
 sluice_status st_searcher_bind(st_searcher *searcher, const st_rule *rule, uint32_t dimensions, sluice_error *err)
 {
     st_index_def *def = &searcher->def;
-    searcher->rule = rule = searcher->part->rule ? searcher->part->rule : rule;
     *def = (st_index_def){.kind = st_rule_index_kind(rule->kind), .option = rule->option};
+    searcher->rule = rule = searcher->part->rule ? searcher->part->rule : rule;
     st_row_set_free(searcher->loose);
     searcher->loose = NULL;
     for (uint32_t i = 0; i < rule->count && searcher->reader; i++) {
@@ -151,17 +151,22 @@ static sluice_status visit(st_searcher *searcher, st_hit row, const st_stored *e
                            sluice_error *err)
 {
     st_extra extra = {0};
+    bool any = false;
     sluice_status status = SLUICE_OK;
     PF_TRY(st_watch_step(searcher->request->watch, 1, err));
     if (extras)
         PF_TRY(st_extra_read(&extras->column, row.position - extras->first, &extra, err));
     searcher->value.length = 0;
-    for (uint32_t i = 0; i < searcher->rule->count && status == SLUICE_OK; i++)
+    for (uint32_t i = 0; i < searcher->rule->count && status == SLUICE_OK; i++) {
+        const size_t before = searcher->value.length;
         status = put_property(searcher, row, &extra, searcher->rule->properties[i], err);
+        any |= searcher->value.length > before;
+        if (status == SLUICE_OK && searcher->def.kind == ST_INDEX_TEXT)
+            status = st_items_put(ST_LIST_OF(ST_STRING), (st_datum){0}, &searcher->value, err);
+    }
     st_tree_free(extra.tree);
     PF_TRY(status);
-    return searcher->value.length ? each(context, row, (st_datum){searcher->value.data, searcher->value.length}, err)
-                                  : SLUICE_OK;
+    return any ? each(context, row, (st_datum){searcher->value.data, searcher->value.length}, err) : SLUICE_OK;
 }
 
 sluice_status st_searcher_each_loose(st_searcher *searcher, uint32_t fragment, uint64_t *allowed, st_loose_fn *each,

@@ -17,7 +17,7 @@ import sluice  # noqa: E402
 RANKS = " YIELD node, score RETURN node.id, score ORDER BY node.id"
 SEARCHES = (
     "CALL db.index.fulltext.queryNodes('my words', 'wing tail')" + RANKS,
-    "CALL db.index.fulltext.queryNodes('my words', '\"wing tip\" tail')" + RANKS,
+    "CALL db.index.fulltext.queryNodes('my words', '+\"wing tip\" tail')" + RANKS,
     "CALL sluice.search(':Doc', {text: 'wing', on: ['t', '_u']})" + RANKS,
     "CALL db.index.vector.queryNodes('near', 3, [1, 0.1])" + RANKS,
     "CALL db.index.fulltext.queryRelationships('why', 'wing') YIELD relationship AS r, score RETURN r.t, score",

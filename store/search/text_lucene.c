@@ -1,0 +1,280 @@
+/*
+ * Lucene's classic query syntax (see text_query.h).
+ *
+ *   query    clause { [AND | && | OR | "||"] clause }
+ *   clause   [+ | - | ! | NOT] [term ":"] value [~[number]] [^number]
+ *   value    term | "phrase" | /regex/ | "(" query ")" | ("[" | "{") bound TO bound ("]" | "}")
+ *
+ * There is no precedence: AND makes both its neighbors required, unless they are prohibited, and OR changes nothing.
+ * A clause without words is dropped.
+ */
+#include "store/format/utf8.h"
+#include "store/search/text_query.h"
+#include <math.h>
+
+#define DEPTH_MAX  32u
+#define NUMBER_MAX 1e9 /* so that the product of nested boosts is finite */
+#define TERM_ENDS  "!():^[]\"{}~/"
+
+static const char wildcards[] = {ST_ANY_TEXT, ST_ANY_CHARACTER, 0};
+
+typedef struct parser {
+    st_text_query *query;
+    const char *text, *at;
+    char *free;        /* room for the rest of the text without its escapes */
+    bool has_operator; /* so far */
+    sluice_error *err;
+} parser;
+
+/* ---- tokens ---- */
+
+static sluice_status expected(const parser *p, const char *what)
+{
+    pf_fail(p->err, SLUICE_INPUT_SYNTAX, "expected %s at character %llu", what,
+            (unsigned long long)st_utf8_code_points(p->text, (size_t)(p->at - p->text)) + 1);
+    return SLUICE_INPUT_SYNTAX;
+}
+
+static size_t space_at(const char *at)
+{
+    return *at && (uint8_t)*at <= ' ' ? 1 : strncmp(at, "\u3000", 3) == 0 ? 3 : 0;
+}
+
+static char peek(parser *p)
+{
+    while (space_at(p->at))
+        p->at += space_at(p->at);
+    return *p->at;
+}
+
+static bool take(parser *p, char mark)
+{
+    const bool found = peek(p) == mark;
+    p->at += found;
+    return found;
+}
+
+/* A sign before a space is punctuation. */
+static bool take_sign(parser *p, char sign)
+{
+    return peek(p) == sign && !space_at(p->at + 1) && take(p, sign);
+}
+
+static bool take_word(parser *p, const char *word)
+{
+    const size_t length = strlen(word);
+    const bool found =
+        peek(p) && strncmp(p->at, word, length) == 0 && (space_at(p->at + length) || strchr(TERM_ENDS, p->at[length]));
+    p->at += found ? length : 0;
+    return found;
+}
+
+static bool take_number(parser *p, double *number)
+{
+    if (*p->at < '0' || *p->at > '9')
+        return false;
+    double scale = 1;
+    for (*number = 0; *p->at >= '0' && *p->at <= '9'; p->at++)
+        *number = fmin(*number * 10 + (*p->at - '0'), NUMBER_MAX);
+    if (*p->at == '.')
+        for (p->at++; *p->at >= '0' && *p->at <= '9'; p->at++)
+            *number += (*p->at - '0') / (scale *= 10);
+    return true;
+}
+
+/* After the backslash. */
+static sluice_status read_escape(parser *p)
+{
+    char digits[5] = "";
+    if (!*p->at)
+        return expected(p, "a character after \\");
+    if (*p->at != 'u') {
+        *p->free++ = *p->at++;
+        return SLUICE_OK;
+    }
+    memcpy(digits, p->at + 1, strnlen(p->at + 1, 4));
+    const uint32_t point = strspn(digits, "0123456789abcdefABCDEF") == 4 ? (uint32_t)strtoul(digits, NULL, 16) : 0;
+    if (point == 0 || (point >= 0xD800 && point <= 0xDFFF))
+        return expected(p, "four hexadecimal digits of a character");
+    p->free += st_utf8_put(point, (uint8_t *)p->free);
+    p->at += 5;
+    return SLUICE_OK;
+}
+
+/* Up to one of `ends`. A bare text also ends at a space, is not empty, and has wildcards. A zero byte follows the result. */
+static sluice_status read_text(parser *p, const char *ends, bool bare, st_datum *ret_text)
+{
+    const char *first = p->free;
+    while (!strchr(ends, *p->at) && !(bare && space_at(p->at))) {
+        const char byte = *p->at++;
+        if (byte == '\\')
+            PF_TRY(read_escape(p));
+        else
+            *p->free++ = (char)(bare && byte == '*' ? ST_ANY_TEXT : bare && byte == '?' ? ST_ANY_CHARACTER : byte);
+    }
+    *ret_text = (st_datum){first, (size_t)(p->free++ - first)};
+    if (bare)
+        return ret_text->length > 0 ? SLUICE_OK : expected(p, "a term");
+    return take(p, '"') ? SLUICE_OK : expected(p, "a closing quotation mark");
+}
+
+static bool is_star(st_datum text)
+{
+    return text.length == 1 && *(const char *)text.bytes == ST_ANY_TEXT;
+}
+
+/* `tilde` is set to its number, or to `preset` if it has none. */
+static sluice_status read_suffixes(parser *p, uint32_t clause, double preset, double *tilde)
+{
+    for (bool boosted = false;;) {
+        if (tilde && take(p, '~')) {
+            if (!take_number(p, tilde))
+                *tilde = preset;
+            tilde = NULL;
+        } else if (!boosted && take(p, '^')) {
+            boosted = take_number(p, &p->query->clauses.items[clause].boost);
+            PF_TRY(boosted ? SLUICE_OK : expected(p, "a number"));
+        } else {
+            return SLUICE_OK;
+        }
+    }
+}
+
+/* ---- values; each fills the last clause ---- */
+
+static sluice_status add_pattern(parser *p, st_query_term term)
+{
+    PF_TRY(st_analyzer_fold(p->query->analyzer, term.text, &term.text, p->err));
+    return st_query_add_term(p->query, term, p->err);
+}
+
+/* Lucene keeps "o'neil" and "user_id" in one token. Here they are adjacent words, so their pattern is a phrase. */
+static sluice_status add_joined_pattern(parser *p, const char *text, st_query_term term)
+{
+    const char *joiners = st_analyzer_is_for_prose(p->query->analyzer) ? "._'" : "";
+    for (; *(text += strspn(text, joiners)); text += term.text.length) {
+        term.text = (st_datum){text, strcspn(text, joiners)};
+        PF_TRY(add_pattern(p, term));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status parse_term(parser *p, uint32_t clause, st_datum text)
+{
+    const size_t literal = strcspn(text.bytes, wildcards);
+    double edits = -1;
+    PF_TRY(read_suffixes(p, clause, ST_EDITS_MAX, &edits));
+    if (literal < text.length) {
+        /* The mark that ends a question of three or more words must not lose its last word. */
+        if (literal == text.length - 1 && ((const char *)text.bytes)[literal] == ST_ANY_CHARACTER && !p->has_operator &&
+            p->query->words.count >= 2)
+            return st_query_add_words(p->query, clause, (st_datum){text.bytes, literal}, true, p->err);
+        return add_joined_pattern(p, text.bytes, (st_query_term){.kind = ST_TERM_WILDCARD});
+    }
+    if (edits < 0)
+        return st_query_add_words(p->query, clause, text, true, p->err);
+    if (edits > 0 && edits < 1) /* a similarity, which Lucene reads as a float */
+        edits = (1 - (double)(float)edits) * (double)st_utf8_code_points(text.bytes, text.length);
+    return add_joined_pattern(p, text.bytes,
+                              (st_query_term){ST_TERM_FUZZY, .edits = (uint32_t)fmin(edits, ST_EDITS_MAX)});
+}
+
+static sluice_status parse_phrase(parser *p, uint32_t clause)
+{
+    st_datum text;
+    double slop = 0;
+    PF_TRY(read_text(p, "\"", false, &text));
+    PF_TRY(read_suffixes(p, clause, 0, &slop));
+    p->query->clauses.items[clause].slop = (uint32_t)slop;
+    p->query->clauses.items[clause].quoted = true;
+    return st_query_add_phrase(p->query, text, p->err);
+}
+
+/* Lucene's own operators would mean something else to PCRE2. */
+static sluice_status parse_regex(parser *p)
+{
+    const char *first = p->at;
+    while (!strchr("/@&~#<\"", *p->at))
+        p->at += *p->at == '\\' && p->at[1] ? 2 : 1;
+    if (!take(p, '/'))
+        return expected(p, *p->at ? "a regular expression without @ & ~ # < \"" : "a closing /");
+    return add_pattern(p, (st_query_term){ST_TERM_REGEX, .text = {first, (size_t)(p->at - 1 - first)}});
+}
+
+static sluice_status read_bound(parser *p, st_datum *ret_bound)
+{
+    const bool quoted = take(p, '"');
+    PF_TRY(read_text(p, quoted ? "\"" : "]}", !quoted, ret_bound));
+    PF_TRY(st_analyzer_fold(p->query->analyzer, is_star(*ret_bound) ? (st_datum){0} : *ret_bound, ret_bound, p->err));
+    ret_bound->bytes = pf_arena_copy(&p->query->arena, ret_bound->length ? ret_bound->bytes : "", ret_bound->length);
+    return ret_bound->bytes ? SLUICE_OK : pf_fail_memory(p->err);
+}
+
+static sluice_status parse_range(parser *p)
+{
+    st_query_term term = {ST_TERM_RANGE, .with_lower = p->at[-1] == '['};
+    PF_TRY(read_bound(p, &term.text));
+    PF_TRY(take_word(p, "TO") ? read_bound(p, &term.upper) : expected(p, "TO"));
+    term.with_upper = take(p, ']');
+    return term.with_upper || take(p, '}') ? st_query_add_term(p->query, term, p->err) : expected(p, "] or }");
+}
+
+/* ---- clauses ---- */
+
+static sluice_status parse_group(parser *p, uint32_t group, uint32_t depth);
+
+static sluice_status parse_value(parser *p, uint32_t clause, uint32_t depth, bool named)
+{
+    st_datum text;
+    if (take(p, '"'))
+        return parse_phrase(p, clause);
+    if (take(p, '(')) {
+        PF_TRY(depth < DEPTH_MAX ? parse_group(p, clause, depth + 1) : expected(p, "fewer nested parentheses"));
+        return take(p, ')') ? read_suffixes(p, clause, 0, NULL) : expected(p, ")");
+    }
+    if (take(p, '/') || take(p, '[') || take(p, '{')) {
+        PF_TRY(p->at[-1] == '/' ? parse_regex(p) : parse_range(p));
+        return read_suffixes(p, clause, 0, NULL);
+    }
+    if (take(p, '+') || take(p, '-') || take(p, '!'))
+        return space_at(p->at) ? SLUICE_OK : expected(p, "one operator, not two,");
+    if (take_word(p, "AND") || take_word(p, "OR") || take_word(p, "NOT") || take_word(p, "&&") || take_word(p, "||"))
+        return expected(p, "a term before the operator that ends");
+    PF_TRY(read_text(p, TERM_ENDS, true, &text));
+    if (named || !take(p, ':'))
+        return parse_term(p, clause, text);
+    p->query->clauses.items[clause].property = is_star(text) ? NULL : text.bytes;
+    p->has_operator = true;
+    return parse_value(p, clause, depth, true);
+}
+
+static sluice_status parse_group(parser *p, uint32_t group, uint32_t depth)
+{
+    st_text_query *query = p->query;
+    uint32_t previous = 0;
+    for (bool first = true; first || (peek(p) && *p->at != ')'); first = false) {
+        const bool conjunction = !first && (take_word(p, "AND") || take_word(p, "&&"));
+        const bool disjunction = !first && !conjunction && (take_word(p, "OR") || take_word(p, "||"));
+        const bool negated = take_sign(p, '-') || take_sign(p, '!') || take_word(p, "NOT");
+        const st_occur occur = negated ? ST_MUST_NOT : take_sign(p, '+') || conjunction ? ST_MUST : ST_SHOULD;
+        const uint32_t clause = (uint32_t)query->clauses.count;
+        if (conjunction && previous && query->clauses.items[previous].occur == ST_SHOULD)
+            query->clauses.items[previous].occur = ST_MUST;
+        p->has_operator |= disjunction || occur != ST_SHOULD;
+        PF_TRY(st_query_add_clause(query, group, occur, p->err));
+        PF_TRY(parse_value(p, clause, depth, false));
+        if (query->clauses.items[clause].first < query->words.count)
+            previous = clause;
+        else
+            query->clauses.count = clause;
+    }
+    return SLUICE_OK;
+}
+
+sluice_status st_query_parse_lucene(st_text_query *query, const char *text, sluice_error *err)
+{
+    parser p = {query, text, text, .err = err};
+    PF_TRY(PF_ARENA_NEW(&query->arena, p.free, 2 * strlen(text) + 1, err));
+    PF_TRY(peek(&p) ? parse_group(&p, 0, 0) : SLUICE_OK);
+    return peek(&p) ? expected(&p, "a term") : SLUICE_OK;
+}
