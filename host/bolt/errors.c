@@ -9,6 +9,8 @@
 
 #define CLIENT(name)    "Neo.ClientError." name
 #define TRANSIENT(name) "Neo.TransientError." name
+#define DETAIL(name)    .detail = "detail", .value = name
+#define SCHEMA(name)    DETAIL(name), .code = CLIENT("Schema." name)
 #define VIOLATION       CLIENT("Schema.ConstraintValidationFailed")
 
 /* The first row that fits applies. */
@@ -25,14 +27,16 @@ static const struct {
     {SLUICE_WRITER_BUSY, .code = TRANSIENT("General.DatabaseUnavailable")},
     {SLUICE_QUEUE_FULL, .code = TRANSIENT("Request.NoThreadsAvailable")},
     {SLUICE_INPUT_SYNTAX, .detail = "class", .value = "SemanticError", .code = CLIENT("Statement.SemanticError")},
-    {SLUICE_INPUT_SYNTAX, .detail = "detail", .value = "ProcedureNotFound",
-     .code = CLIENT("Procedure.ProcedureNotFound")},
+    {SLUICE_INPUT_SYNTAX, DETAIL("ProcedureNotFound"), .code = CLIENT("Procedure.ProcedureNotFound")},
     {SLUICE_INPUT_SYNTAX, .detail = "class", .value = "ProcedureError",
      .code = CLIENT("Procedure.ProcedureCallFailed")},
+    {SLUICE_INPUT_SYNTAX, DETAIL("AdministrationCommand"),
+     .code = CLIENT("Statement.UnsupportedAdministrationCommand")},
     {SLUICE_INPUT_SYNTAX, .code = CLIENT("Statement.SyntaxError")},
     {SLUICE_USAGE, .detail = "class", .value = "ParameterMissing", .code = CLIENT("Statement.ParameterMissing")},
     {SLUICE_USAGE, .code = CLIENT("Statement.ArgumentError")},
     {SLUICE_INVALID_NAME, .code = CLIENT("Statement.ArgumentError")},
+    {SLUICE_CONSTRAINT_TYPE, DETAIL("NoSuchIndex"), .code = CLIENT("Procedure.ProcedureCallFailed")},
     {SLUICE_CONSTRAINT_TYPE, .detail = "class", .value = "TypeError", .code = CLIENT("Statement.TypeError")},
     {SLUICE_CONSTRAINT_TYPE, .detail = "class", .value = "ArgumentError", .code = CLIENT("Statement.ArgumentError")},
     {SLUICE_CONSTRAINT_TYPE, .detail = "class", .value = "ArithmeticError",
@@ -46,7 +50,12 @@ static const struct {
     {SLUICE_KEY_CONFLICT, .code = VIOLATION},
     {SLUICE_NOT_FOUND, PF_REASON_NO_BRANCH, .code = CLIENT("Database.DatabaseNotFound")},
     {SLUICE_NOT_FOUND, PF_REASON_NO_COMMIT, .code = CLIENT("Database.DatabaseNotFound")},
+    {SLUICE_NOT_FOUND, DETAIL("IndexNotFound"), .code = "Neo.DatabaseError.Schema.IndexDropFailed"},
+    {SLUICE_NOT_FOUND, DETAIL("ConstraintNotFound"), .code = "Neo.DatabaseError.Schema.ConstraintDropFailed"},
     {SLUICE_NOT_FOUND, .code = CLIENT("Statement.EntityNotFound")},
+    {SLUICE_ALREADY_EXISTS, SCHEMA("IndexAlreadyExists")},
+    {SLUICE_ALREADY_EXISTS, SCHEMA("IndexWithNameAlreadyExists")},
+    {SLUICE_ALREADY_EXISTS, SCHEMA("ConstraintAlreadyExists")},
     {SLUICE_ALREADY_EXISTS, .code = CLIENT("Schema.EquivalentSchemaRuleAlreadyExists")},
     {SLUICE_PERMISSION, .code = CLIENT("Security.Forbidden")},
     {SLUICE_TIMEOUT, .code = CLIENT("Transaction.TransactionTimedOut")},

@@ -6,6 +6,7 @@
  */
 #include "host/bolt/session.h"
 #include "ops/query/statement.h"
+#include "query/explained.h"
 #include <stdio.h>
 
 #define MESSAGE_MAX    ((size_t)1 << 20) /* more fits no request */
@@ -109,7 +110,7 @@ static bolt_job kind_of(const bolt_transaction *transaction)
     return transaction->begun ? BOLT_STEP : BOLT_ALONE;
 }
 
-static sluice_status prepare(bolt_session *session)
+static sluice_status prepare(bolt_session *session, const char **ret_explained)
 {
     bolt_transaction *transaction = &session->transaction;
     pf_buffer parameters = {0};
@@ -119,6 +120,7 @@ static sluice_status prepare(bolt_session *session)
     PF_TRY(copy_text(session, session->fields[0], &text));
     const op_def *op = op_query_def_for(text);
     PF_TRY(check_statement(session, op));
+    PF_TRY(op == &op_query_def ? qy_explained_kind(text, ret_explained, &session->error) : SLUICE_OK);
     transaction->bytes += session->received;
     if (!transaction->begun && op == &op_query_def)
         transaction->operation = (pf_id){0};
@@ -136,16 +138,20 @@ done:
 sluice_status bolt_run(bolt_session *session)
 {
     bolt_transaction *transaction = &session->transaction;
-    const char *columns = NULL;
+    const char *columns = NULL, *explained = NULL;
     size_t length = 0;
-    PF_TRY(prepare(session));
+    PF_TRY(prepare(session, &explained));
     bolt_release_message(session);
     bolt_cursor *cursor = &transaction->cursors[transaction->cursor_count++];
     *cursor = (bolt_cursor){.number = transaction->count};
     PF_TRY(bolt_run_job(session, kind_of(transaction), &cursor->result));
     const st_node *summary = st_tree_root(cursor->result.summary);
     PF_TRY(bolt_result_next(&cursor->result, &columns, &length, &session->error));
-    cursor->type = !op_member(summary, "changes") ? "r" : changes_schema(transaction) ? "s" : length > 2 ? "rw" : "w";
+    cursor->type = explained                        ? explained
+                   : !op_member(summary, "changes") ? "r"
+                   : changes_schema(transaction)    ? "s"
+                   : length > 2                     ? "rw"
+                                                    : "w";
     transaction->count++;
     st_json_name(&session->reply, "fields");
     st_json_raw(&session->reply, columns, length);

@@ -134,6 +134,23 @@ static const char *text_of(const qy_name *name)
     return strlen(name->text) == name->length ? name->text : "";
 }
 
+/* *ret is NULL for a rule without a name. */
+static sluice_status take_name(const qy_rule_command *command, const qy_value *given, char room[ST_RULE_TEXT_MAX + 1],
+                               const char **ret, sluice_error *err)
+{
+    *ret = given ? room : command->name.text;
+    if (!given)
+        return SLUICE_OK;
+    if (given->kind != QY_STRING || given->length == 0 || given->length > ST_RULE_TEXT_MAX ||
+        memchr(given->text, 0, given->length))
+        return qy_fail(err, QY_TYPE_ERROR, "InvalidArgumentType",
+                       "the name of a constraint or an index must be a string of 1 to %u bytes, without U+0000",
+                       ST_RULE_TEXT_MAX);
+    memcpy(room, given->text, given->length);
+    room[given->length] = '\0';
+    return SLUICE_OK;
+}
+
 bool qy_knows_constraint(const qy_graph *graph, const qy_name *name)
 {
     return graph->changes.constraints_removed > 0 || find_constraints(graph->schema, text_of(name), &(uint32_t){0});
@@ -167,11 +184,16 @@ static const st_rule *find_equivalent(const st_schema *schema, st_rule like)
     return st_rules_find(schema, &like, NULL);
 }
 
-static sluice_status refuse_existing(const st_rule *rule, sluice_error *err)
+static sluice_status refuse_existing(const st_rule *rule, bool same_name, bool same_definition, sluice_error *err)
 {
     const bool constraint = st_rule_is_constraint(rule);
     pf_fail_private(err, SLUICE_ALREADY_EXISTS, constraint ? "the constraint exists" : "the index exists",
                     "the %s %s exists", constraint ? "constraint" : "index", rule->name);
+    pf_details(err, "{\"detail\":\"%sAlreadyExists\"}",
+               !same_definition ? "IndexWithName"
+               : same_name      ? "EquivalentSchemaRule"
+               : constraint     ? "Constraint"
+                                : "Index");
     pf_hint(err, constraint ? "write CREATE CONSTRAINT IF NOT EXISTS"
                             : "write CREATE INDEX ... IF NOT EXISTS, or drop it first; SHOW INDEXES lists all");
     return SLUICE_ALREADY_EXISTS;
@@ -355,16 +377,22 @@ static uint32_t find_dimensions(const st_schema *schema, const st_rule *rule)
     return found;
 }
 
-sluice_status qy_graph_create_rule(qy_graph *graph, qy_rule_command *command, qy_value options, sluice_error *err)
+sluice_status qy_graph_create_rule(qy_graph *graph, const qy_rule_command *command, const qy_value *given_name,
+                                   qy_value options, sluice_error *err)
 {
-    const char *properties[ST_KEY_MEMBERS_MAX], *labels[ST_RULE_LABELS_MAX];
+    const char *properties[ST_KEY_MEMBERS_MAX], *labels[ST_RULE_LABELS_MAX], *name;
+    char room[ST_RULE_TEXT_MAX + 1];
+    PF_TRY(take_name(command, given_name, room, &name, err));
     st_rule rule = {.kind = command->kind,
-                    .name = command->name.text ? text_of(&command->name) : "unnamed",
+                    .name = name ? name : "unnamed",
                     .scope = {.edges = command->edges, .labels = labels},
                     .properties = properties};
     settings given = {0};
 
     PF_TRY(qy_check_writable(graph, err));
+    if (command->labels.count == 0)
+        return command->lenient ? SLUICE_OK
+                                : pf_fail(err, SLUICE_ALREADY_EXISTS, "a LOOKUP index is built in; add IF NOT EXISTS");
     PF_TRY(take_texts(&command->properties, ST_KEY_MEMBERS_MAX, properties, &rule.count, err));
     PF_TRY(take_texts(&command->labels, ST_RULE_LABELS_MAX, labels, &rule.scope.count, err));
     PF_TRY(read_options(rule.kind, options, &given, err));
@@ -372,21 +400,29 @@ sluice_status qy_graph_create_rule(qy_graph *graph, qy_rule_command *command, qy
     PF_TRY(st_rule_check(&rule, err));
     rule.dimensions =
         rule.kind == ST_RULE_VECTOR && !given.dimensions ? find_dimensions(graph->schema, &rule) : given.dimensions;
-    const st_rule *namesake =
-        command->name.text ? find_named(graph->schema, st_rule_is_constraint(&rule), rule.name) : NULL;
+    const st_rule *namesake = name ? find_named(graph->schema, st_rule_is_constraint(&rule), rule.name) : NULL;
     /* Released programs may give two constraints one name. The second gets its default name. */
     const st_rule *existing = namesake && rule.kind != ST_RULE_UNIQUE ? namesake : find_equivalent(graph->schema, rule);
-    if (existing)
-        return command->lenient ? SLUICE_OK : refuse_existing(existing, err);
-    return add_rule(graph, rule, command->name.text && !namesake, err);
+    if (!existing)
+        return add_rule(graph, rule, name && !namesake, err);
+    rule.option = existing->option; /* to Neo4j, options make no difference here */
+    rule.dimensions = existing->dimensions;
+    return command->lenient
+               ? SLUICE_OK
+               : refuse_existing(existing, !name || existing == namesake,
+                                 rule.kind == ST_RULE_UNIQUE || st_rules_find(graph->schema, &rule, existing->name),
+                                 err);
 }
 
 /* ---- DROP ---- */
 
-sluice_status qy_graph_drop_rule(qy_graph *graph, const qy_rule_command *command, sluice_error *err)
+sluice_status qy_graph_drop_rule(qy_graph *graph, const qy_rule_command *command, const qy_value *given_name,
+                                 sluice_error *err)
 {
     const bool constraint = command->kind == ST_RULE_UNIQUE;
-    const char *name = text_of(&command->name);
+    const char *name;
+    char room[ST_RULE_TEXT_MAX + 1];
+    PF_TRY(take_name(command, given_name, room, &name, err));
     uint32_t count = 1;
     const st_rule *rule =
         constraint ? find_constraints(graph->schema, name, &count) : find_named(graph->schema, false, name);
@@ -396,7 +432,7 @@ sluice_status qy_graph_drop_rule(qy_graph *graph, const qy_rule_command *command
         return status;
     if (!rule) {
         status = qy_fail(err, QY_ENTITY_NOT_FOUND, constraint ? "ConstraintNotFound" : "IndexNotFound",
-                         "there is no %s `%s`", constraint ? "constraint" : "index", command->name.text);
+                         "there is no %s `%s`", constraint ? "constraint" : "index", name);
         pf_hint(err, "SHOW %s lists the names", constraint ? "CONSTRAINTS" : "INDEXES");
         return status;
     }

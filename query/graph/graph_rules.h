@@ -13,12 +13,14 @@ typedef struct qy_rule_command {
     bool lenient;      /* IF NOT EXISTS, IF EXISTS */
     st_rule_kind kind; /* for DROP, only whether it is a constraint */
     bool edges;
-    qy_names labels, properties;
+    qy_names labels, properties; /* none for a LOOKUP index */
 } qy_rule_command;
 
-/* `options` is a map or null. */
-sluice_status qy_graph_create_rule(qy_graph *graph, qy_rule_command *command, qy_value options, sluice_error *err);
-sluice_status qy_graph_drop_rule(qy_graph *graph, const qy_rule_command *command, sluice_error *err);
+/* `name` is the value of the parameter that names the rule, or NULL. `options` is a map or null. */
+sluice_status qy_graph_create_rule(qy_graph *graph, const qy_rule_command *command, const qy_value *name,
+                                   qy_value options, sluice_error *err);
+sluice_status qy_graph_drop_rule(qy_graph *graph, const qy_rule_command *command, const qy_value *name,
+                                 sluice_error *err);
 /* A list of rows, each a list of name, type, entityType, labelsOrTypes, properties and, for an index, options. */
 sluice_status qy_graph_rules(qy_graph *graph, bool constraints, pf_arena *arena, qy_value *ret_rows, sluice_error *err);
 

@@ -241,6 +241,17 @@ static sluice_status delete_value(qy_run *run, qy_value value, bool detach)
     return SLUICE_OK;
 }
 
+static sluice_status change_rule(qy_run *run, const qy_update *update)
+{
+    qy_value options = qy_null(), given, *name = update->target ? &given : NULL;
+    PF_TRY(name ? qy_eval(run, update->target, name) : SLUICE_OK);
+    if (update->kind == QY_U_DROP_RULE)
+        return qy_graph_drop_rule(run->graph, update->rule, name, run->cx.err);
+    PF_TRY(update->value ? qy_eval(run, update->value, &options) : SLUICE_OK);
+    qy_graph_note_definition(run->graph, update->rule);
+    return qy_graph_create_rule(run->graph, update->rule, name, options, run->cx.err);
+}
+
 static sluice_status apply_update(qy_run *run, const qy_op *op, const qy_update *update)
 {
     qy_value value;
@@ -257,14 +268,8 @@ static sluice_status apply_update(qy_run *run, const qy_op *op, const qy_update 
     case QY_U_DETACH_DELETE:
         PF_TRY(qy_eval(run, update->target, &value));
         return delete_value(run, value, update->kind == QY_U_DETACH_DELETE);
-    case QY_U_CREATE_RULE:
-        value = qy_null();
-        if (update->value)
-            PF_TRY(qy_eval(run, update->value, &value));
-        qy_graph_note_definition(run->graph, update->rule);
-        return qy_graph_create_rule(run->graph, update->rule, value, run->cx.err);
     default:
-        return qy_graph_drop_rule(run->graph, update->rule, run->cx.err);
+        return change_rule(run, update);
     }
 }
 

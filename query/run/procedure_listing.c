@@ -33,6 +33,11 @@ static sluice_status append_kinds(pf_buffer *text, qy_kinds kinds, sluice_error 
     return SLUICE_OK;
 }
 
+static const char *separator_before(size_t argument, size_t required)
+{
+    return argument < required ? (argument ? ", " : "") : (argument ? " [, " : "[");
+}
+
 static sluice_status function_signature(pf_buffer *text, const qy_function *function, sluice_error *err)
 {
     const bool variadic = function->most == QY_ARGUMENTS_MAX;
@@ -40,9 +45,9 @@ static sluice_status function_signature(pf_buffer *text, const qy_function *func
     PF_ASSERT(named <= sizeof function->argument_names / sizeof *function->argument_names);
     PF_TRY(pf_buffer_append_format(text, err, "%s(", function->name));
     for (size_t i = 0; i < named; i++) {
-        const char *before = i < function->least ? (i ? ", " : "") : (i ? " [, " : "[");
         PF_ASSERT(function->argument_names[i]);
-        PF_TRY(pf_buffer_append_format(text, err, "%s%s", before, function->argument_names[i]));
+        PF_TRY(pf_buffer_append_format(text, err, "%s%s", separator_before(i, function->least),
+                                       function->argument_names[i]));
         PF_TRY(append_kinds(text, qy_argument_kinds(function, i), err));
     }
     for (size_t i = function->least; i < named; i++)
@@ -52,11 +57,14 @@ static sluice_status function_signature(pf_buffer *text, const qy_function *func
 }
 
 static sluice_status append_fields(pf_buffer *text, const char *before, const qy_procedure_field *fields, size_t count,
-                                   sluice_error *err)
+                                   size_t optional, sluice_error *err)
 {
     PF_TRY(pf_buffer_append_format(text, err, "%s(", before));
     for (size_t i = 0; i < count; i++)
-        PF_TRY(pf_buffer_append_format(text, err, "%s%s :: %s", i ? ", " : "", fields[i].name, fields[i].type));
+        PF_TRY(pf_buffer_append_format(text, err, "%s%s :: %s", separator_before(i, count - optional), fields[i].name,
+                                       fields[i].type));
+    for (size_t i = 0; i < optional; i++)
+        PF_TRY(pf_buffer_append_text(text, "]", err));
     return pf_buffer_append_text(text, ")", err);
 }
 
@@ -87,8 +95,9 @@ static sluice_status procedure_row(qy_context *cx, size_t index, pf_buffer *sign
 {
     const qy_procedure *procedure = qy_procedure_at(index);
     const char *texts[] = {procedure->name, NULL, procedure->description, procedure->example};
-    PF_TRY(append_fields(signature, procedure->name, procedure->inputs, procedure->input_count, cx->err));
-    PF_TRY(append_fields(signature, " :: ", procedure->outputs, procedure->output_count, cx->err));
+    PF_TRY(append_fields(signature, procedure->name, procedure->inputs, procedure->input_count,
+                         procedure->optional_count, cx->err));
+    PF_TRY(append_fields(signature, " :: ", procedure->outputs, procedure->output_count, 0, cx->err));
     return make_row(cx, texts, QY_PROCEDURE_FIELDS, signature, ret);
 }
 

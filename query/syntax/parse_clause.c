@@ -3,8 +3,6 @@
  *
  *   REMOVE n.name              SET n.name = null
  *   FOREACH (x IN list | c)    CALL (*) { UNWIND list AS x CALL (*) { c } }
- *   SHOW CONSTRAINTS           CALL db.constraints()
- *   SHOW INDEXES               CALL db.indexes()
  *   a CALL that stands alone   the same, with a RETURN of its fields
  */
 #include "query/syntax/parser.h"
@@ -70,7 +68,7 @@ static sluice_status parse_sort_key(qy_parser *p, qy_clause *clause)
     return QY_PUSH(p, &clause->order, key);
 }
 
-static sluice_status parse_projection(qy_parser *p, qy_clause *clause)
+sluice_status qy_parse_projection(qy_parser *p, qy_clause *clause)
 {
     clause->distinct = qy_accept_words(p, "DISTINCT");
     clause->star = qy_accept(p, '*');
@@ -330,18 +328,6 @@ static sluice_status parse_procedure(qy_parser *p, qy_clause *clause)
     return SLUICE_OK;
 }
 
-static sluice_status parse_show_constraints(qy_parser *p, qy_clause *clause)
-{
-    PF_TRY(find_procedure(p, clause->at, "db.constraints", &clause->procedure));
-    return parse_yield(p, clause);
-}
-
-static sluice_status parse_show_indexes(qy_parser *p, qy_clause *clause)
-{
-    PF_TRY(find_procedure(p, clause->at, "db.indexes", &clause->procedure));
-    return parse_yield(p, clause);
-}
-
 static sluice_status parse_call(qy_parser *p, qy_clause *clause)
 {
     if (p->token->kind != '(' && p->token->kind != '{')
@@ -381,8 +367,8 @@ typedef struct clause_form {
 
 static const clause_form forms[] = {
     {"MATCH", qy_parse_match, .kind = QY_C_MATCH},
-    {"RETURN", parse_projection, .kind = QY_C_RETURN},
-    {"WITH", parse_projection, .kind = QY_C_WITH},
+    {"RETURN", qy_parse_projection, .kind = QY_C_RETURN},
+    {"WITH", qy_parse_projection, .kind = QY_C_WITH},
     {"OPTIONAL MATCH", parse_optional_match, .kind = QY_C_MATCH},
     {"UNWIND", parse_unwind, .kind = QY_C_UNWIND},
     {"CREATE CONSTRAINT", qy_parse_create_constraint, QY_C_UPDATE, .access = QY_DEFINES, .command = true},
@@ -391,6 +377,9 @@ static const clause_form forms[] = {
     {"CREATE TEXT INDEX", qy_parse_create_index, QY_C_UPDATE, .access = QY_DEFINES, .command = true},
     {"CREATE FULLTEXT INDEX", qy_parse_create_index, QY_C_UPDATE, .access = QY_DEFINES, .command = true},
     {"CREATE VECTOR INDEX", qy_parse_create_index, QY_C_UPDATE, .access = QY_DEFINES, .command = true},
+    {"CREATE LOOKUP INDEX", qy_parse_create_index, QY_C_UPDATE, .access = QY_DEFINES, .command = true},
+    {"CREATE POINT INDEX", .hint = "store the coordinates as numbers, and index those"},
+    {"CREATE BTREE INDEX", .hint = "write CREATE INDEX"},
     {"CREATE NODE TABLE", .hint = "an open graph needs no declarations; for others, apply a schema"},
     {"CREATE REL TABLE", .hint = "an open graph needs no declarations; for others, apply a schema"},
     {"CREATE", parse_create, QY_C_UPDATE, .access = QY_WRITES},
@@ -401,10 +390,7 @@ static const clause_form forms[] = {
     {"DETACH DELETE", parse_delete, QY_C_UPDATE, .access = QY_DELETES},
     {"FOREACH", parse_foreach, QY_C_SUBQUERY, .access = QY_DELETES},
     {"CALL", parse_call, .kind = QY_C_PROCEDURE},
-    {"SHOW CONSTRAINTS", parse_show_constraints, QY_C_PROCEDURE, .command = true},
-    {"SHOW INDEXES", parse_show_indexes, QY_C_PROCEDURE, .command = true},
-    {"SHOW INDEX", parse_show_indexes, QY_C_PROCEDURE, .command = true},
-    {"SHOW", .hint = "only SHOW CONSTRAINTS and SHOW INDEXES are; see also CALL db.labels()"},
+    {"SHOW", qy_parse_show, QY_C_WITH, .command = true},
     {"DROP CONSTRAINT", qy_parse_drop_rule, QY_C_UPDATE, .access = QY_DEFINES, .command = true},
     {"DROP INDEX", qy_parse_drop_rule, QY_C_UPDATE, .access = QY_DEFINES, .command = true},
     {"DROP", .hint = "change the schema with `sluice schema apply GRAPH FILE`"},
@@ -504,6 +490,7 @@ static sluice_status parse_statement(qy_parser *p)
     PF_TRY(qy_intern(p, "", 0, &none));
     p->ast->profile = qy_accept_words(p, "PROFILE");
     p->ast->explain = p->ast->profile || qy_accept_words(p, "EXPLAIN");
+    PF_TRY(qy_refuse_administration(p));
     PF_TRY(qy_parse_query(p, &p->ast->query));
     const qy_clause *first = p->ast->query->branches.items[0].clauses.items[0];
     if (first->kind == QY_C_PROCEDURE && first->items.count && first->end == p->token[-1].end) {

@@ -2,16 +2,18 @@
  * The rest of these commands, in Neo4j's syntax:
  *
  *   CREATE [RANGE | TEXT | FULLTEXT | VECTOR] INDEX [name] [IF NOT EXISTS] FOR pattern ON properties [OPTIONS map]
- *   CREATE CONSTRAINT [name] [IF NOT EXISTS] FOR pattern REQUIRE properties IS UNIQUE
+ *   CREATE LOOKUP INDEX [name] [IF NOT EXISTS] FOR (n) ON EACH labels(n), or FOR ()-[r]-() ON EACH type(r)
+ *   CREATE CONSTRAINT [name] [IF NOT EXISTS] FOR pattern REQUIRE properties IS UNIQUE [OPTIONS map]
  *   DROP INDEX | CONSTRAINT name [IF EXISTS]
  *
+ *   name         a name, or a parameter, which becomes the update's target
  *   pattern      (n:Label) or ()-[r:TYPE]-(), with any direction; the alternatives of an index are joined by |
  *   properties   n.a, (n.a, ...) or EACH [n.a, ...]
  */
 #include "query/graph/graph_rules.h"
 #include "query/syntax/parser.h"
 
-static sluice_status parse_target(qy_parser *p, qy_rule_command *command, uint32_t *ret_symbol)
+static sluice_status parse_target(qy_parser *p, qy_rule_command *command, bool labeled, uint32_t *ret_symbol)
 {
     PF_TRY(qy_expect(p, '('));
     command->edges = qy_accept(p, ')');
@@ -21,12 +23,12 @@ static sluice_status parse_target(qy_parser *p, qy_rule_command *command, uint32
         PF_TRY(qy_expect(p, '['));
     }
     PF_TRY(qy_parse_symbol(p, ret_symbol));
-    PF_TRY(qy_expect(p, ':'));
-    do {
+    PF_TRY(labeled ? qy_expect(p, ':') : SLUICE_OK);
+    for (bool more = labeled; more; more = command->kind != ST_RULE_UNIQUE && qy_accept(p, '|')) {
         qy_name label;
         PF_TRY(qy_parse_name(p, command->edges ? "a relationship type" : "a label", &label));
         PF_TRY(qy_names_add(p->arena, &command->labels, label, p->err));
-    } while (command->kind != ST_RULE_UNIQUE && qy_accept(p, '|'));
+    }
     if (command->edges) {
         PF_TRY(qy_expect(p, ']'));
         PF_TRY(qy_expect(p, '-'));
@@ -55,18 +57,42 @@ static sluice_status parse_properties(qy_parser *p, uint32_t variable, qy_names 
     return closing ? qy_expect(p, closing) : SLUICE_OK;
 }
 
-static sluice_status parse_new_name(qy_parser *p, const char *expected, qy_rule_command *command)
+static sluice_status parse_rule_name(qy_parser *p, qy_update *update)
 {
-    if (qy_is_name(p->token) && !qy_is_words(p, p->token, "IF NOT") && p->token[1].kind != '(')
-        PF_TRY(qy_parse_name(p, expected, &command->name));
-    command->lenient = qy_accept_words(p, "IF NOT EXISTS");
+    const char *expected = update->rule->kind == ST_RULE_UNIQUE ? "the name of a constraint" : "the name of an index";
+    return p->token->kind == '$' ? qy_parse_atom(p, &update->target) : qy_parse_name(p, expected, &update->rule->name);
+}
+
+static sluice_status parse_new_name(qy_parser *p, qy_update *update)
+{
+    if (p->token->kind == '$' ||
+        (qy_is_name(p->token) && !qy_is_words(p, p->token, "IF NOT") && p->token[1].kind != '('))
+        PF_TRY(parse_rule_name(p, update));
+    update->rule->lenient = qy_accept_words(p, "IF NOT EXISTS");
     return SLUICE_OK;
+}
+
+static sluice_status parse_options(qy_parser *p, qy_clause *clause, qy_update *update)
+{
+    if (qy_accept_words(p, "OPTIONS"))
+        PF_TRY(qy_parse_atom(p, &update->value));
+    return QY_PUSH(p, &clause->updates, *update);
+}
+
+static sluice_status parse_lookup(qy_parser *p, bool edges)
+{
+    qy_accept_words(p, "EACH");
+    PF_TRY(qy_expect_words(p, edges ? "TYPE" : "LABELS"));
+    PF_TRY(qy_expect(p, '('));
+    PF_TRY(qy_parse_symbol(p, &(uint32_t){0}));
+    return qy_expect(p, ')');
 }
 
 sluice_status qy_parse_create_index(qy_parser *p, qy_clause *clause)
 {
     qy_update update = {.kind = QY_U_CREATE_RULE};
     const qy_token *word = p->token - 2;
+    const bool lookup = qy_is_words(p, word, "LOOKUP");
     uint32_t variable;
 
     PF_TRY(QY_NEW(p, update.rule));
@@ -77,14 +103,12 @@ sluice_status qy_parse_create_index(qy_parser *p, qy_clause *clause)
     if (qy_is_words(p, p->token, "ON") && p->token[1].kind == ':')
         return QY_HINT(p, QY_REFUSE(p, p->token->at, "CREATE INDEX ON"),
                        "write CREATE INDEX FOR (n:Label) ON (n.name)");
-    PF_TRY(parse_new_name(p, "the name of an index", update.rule));
+    PF_TRY(parse_new_name(p, &update));
     PF_TRY(qy_expect_words(p, "FOR"));
-    PF_TRY(parse_target(p, update.rule, &variable));
+    PF_TRY(parse_target(p, update.rule, !lookup, &variable));
     PF_TRY(qy_expect_words(p, "ON"));
-    PF_TRY(parse_properties(p, variable, &update.rule->properties));
-    if (qy_accept_words(p, "OPTIONS"))
-        PF_TRY(qy_parse_atom(p, &update.value));
-    return QY_PUSH(p, &clause->updates, update);
+    PF_TRY(lookup ? parse_lookup(p, update.rule->edges) : parse_properties(p, variable, &update.rule->properties));
+    return parse_options(p, clause, &update);
 }
 
 sluice_status qy_parse_create_constraint(qy_parser *p, qy_clause *clause)
@@ -94,17 +118,17 @@ sluice_status qy_parse_create_constraint(qy_parser *p, qy_clause *clause)
 
     PF_TRY(QY_NEW(p, update.rule));
     update.rule->kind = ST_RULE_UNIQUE;
-    PF_TRY(parse_new_name(p, "the name of a constraint", update.rule));
+    PF_TRY(parse_new_name(p, &update));
     if (!qy_accept_words(p, "ON"))
         PF_TRY(qy_expect_words(p, "FOR"));
-    PF_TRY(parse_target(p, update.rule, &variable));
+    PF_TRY(parse_target(p, update.rule, true, &variable));
     if (!qy_accept_words(p, "ASSERT"))
         PF_TRY(qy_expect_words(p, "REQUIRE"));
     PF_TRY(parse_properties(p, variable, &update.rule->properties));
     if (qy_accept_words(p, "IS UNIQUE") ||
         (update.rule->edges ? qy_accept_words(p, "IS RELATIONSHIP UNIQUE") || qy_accept_words(p, "IS REL UNIQUE")
                             : qy_accept_words(p, "IS NODE UNIQUE")))
-        return QY_PUSH(p, &clause->updates, update);
+        return parse_options(p, clause, &update);
     return QY_REFUSE(p, p->token->at, "a constraint other than IS UNIQUE");
 }
 
@@ -117,8 +141,8 @@ sluice_status qy_parse_drop_rule(qy_parser *p, qy_clause *clause)
                        "give the name that SHOW CONSTRAINTS lists");
     PF_TRY(QY_NEW(p, update.rule));
     update.rule->kind = constraint ? ST_RULE_UNIQUE : ST_RULE_SORTED;
-    PF_TRY(qy_parse_name(p, constraint ? "the name of a constraint" : "the name of an index", &update.rule->name));
+    PF_TRY(parse_rule_name(p, &update));
     update.rule->lenient = qy_accept_words(p, "IF EXISTS");
-    update.names = (qy_names){&update.rule->name, constraint && update.rule->lenient};
+    update.names = (qy_names){&update.rule->name, constraint && update.rule->lenient && !update.target};
     return QY_PUSH(p, &clause->updates, update);
 }

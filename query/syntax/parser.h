@@ -84,6 +84,7 @@ bool qy_starts_pattern(const qy_parser *p, const qy_token *token);
 sluice_status qy_parse_pattern(qy_parser *p, qy_pattern *ret);
 /* One or more patterns, and an optional WHERE. */
 sluice_status qy_parse_match(qy_parser *p, qy_clause *clause);
+sluice_status qy_parse_projection(qy_parser *p, qy_clause *clause); /* after WITH or RETURN */
 sluice_status qy_parse_query(qy_parser *p, qy_query **ret);
 /* Appends a clause to the last branch. If *query is NULL, it is made first. */
 sluice_status qy_add_clause(qy_parser *p, qy_query **query, uint8_t kind, qy_clause **ret);
@@ -93,5 +94,12 @@ sluice_status qy_add_clause(qy_parser *p, qy_query **query, uint8_t kind, qy_cla
 sluice_status qy_parse_create_index(qy_parser *p, qy_clause *clause);
 sluice_status qy_parse_create_constraint(qy_parser *p, qy_clause *clause);
 sluice_status qy_parse_drop_rule(qy_parser *p, qy_clause *clause);
+
+/* ---- parse_show.c ---- */
+
+/* After SHOW. `last` is the statement's only clause so far, and others are inserted before it. */
+sluice_status qy_parse_show(qy_parser *p, qy_clause *last);
+/* Fails if a command for users, roles or databases starts here. */
+sluice_status qy_refuse_administration(qy_parser *p);
 
 #endif

@@ -1,0 +1,150 @@
+/*
+ * SHOW [filter] INDEXES | CONSTRAINTS | PROCEDURES | FUNCTIONS [EXECUTABLE [BY user]] [YIELD projection | WHERE condition]
+ *
+ * It becomes CALL listing() YIELD every column, WITH projection, and a RETURN of those columns unless a clause follows.
+ * Administration commands are recognized here too, only to be refused.
+ */
+#include "query/run/show.h"
+#include "query/syntax/parser.h"
+
+#define RULE_COLUMNS "name type entityType labelsOrTypes properties"
+
+/* Without YIELD or a filter, indexes and constraints have just the columns that released programs unpack. */
+static const struct {
+    const char *one, *many, *columns;
+} nouns[] = {[QY_SHOW_INDEXES] = {"INDEX", "INDEXES", RULE_COLUMNS " options"},
+             [QY_SHOW_CONSTRAINTS] = {"CONSTRAINT", "CONSTRAINTS", RULE_COLUMNS},
+             [QY_SHOW_PROCEDURES] = {"PROCEDURE", "PROCEDURES", "name description mode worksOnSystem"},
+             [QY_SHOW_FUNCTIONS] = {"FUNCTION", "FUNCTIONS", "name category description"}};
+
+enum { EITHER, NODES, RELATIONSHIPS };
+#define CLASSES(nodes, relationships)                                                                                  \
+    {                                                                                                                  \
+        " " nodes " " relationships " ", " " nodes " ", " " relationships " "                                          \
+    }
+
+static const struct filter {
+    qy_shown shown;
+    const char *words, *classes[3]; /* NULL: no row is of that kind */
+} filters[] = {
+    {QY_SHOW_INDEXES, "RANGE", {" RANGE "}},
+    {QY_SHOW_INDEXES, "TEXT", {" TEXT "}},
+    {QY_SHOW_INDEXES, "FULLTEXT", {" FULLTEXT "}},
+    {QY_SHOW_INDEXES, "VECTOR", {" VECTOR "}},
+    {QY_SHOW_INDEXES, "POINT", {NULL}},
+    {QY_SHOW_INDEXES, "LOOKUP", {NULL}},
+    {QY_SHOW_CONSTRAINTS, "UNIQUE", CLASSES("UNIQUENESS", "RELATIONSHIP_UNIQUENESS")},
+    {QY_SHOW_CONSTRAINTS, "UNIQUENESS", CLASSES("UNIQUENESS", "RELATIONSHIP_UNIQUENESS")},
+    {QY_SHOW_CONSTRAINTS, "KEY", CLASSES("NODE_KEY", "RELATIONSHIP_KEY")},
+    {QY_SHOW_CONSTRAINTS, "EXIST", {NULL}},
+    {QY_SHOW_CONSTRAINTS, "EXISTENCE", {NULL}},
+    {QY_SHOW_CONSTRAINTS, "TYPE", {NULL}},
+    {QY_SHOW_FUNCTIONS, "BUILT IN", {" BUILT_IN "}},
+    {QY_SHOW_FUNCTIONS, "USER DEFINED", {" USER_DEFINED "}},
+};
+
+/* Names the command by the text from `at` up to the next token. */
+static sluice_status refuse(qy_parser *p, uint32_t at)
+{
+    return QY_FAIL_AT(p, at, QY_UNSUPPORTED, "AdministrationCommand", "%.*s is not supported",
+                      (int)(p->token[-1].end - at), p->ast->text + at);
+}
+
+sluice_status qy_refuse_administration(qy_parser *p)
+{
+    static const char *const verbs[] = {"CREATE OR REPLACE", "CREATE", "ALTER", "DROP", "RENAME", "START", "STOP"};
+    static const char *const objects[] = {"USER", "CURRENT USER", "ROLE", "DATABASE", "COMPOSITE DATABASE", "ALIAS"};
+    const qy_token *first = p->token;
+    bool found = qy_accept_words(p, "GRANT") || qy_accept_words(p, "DENY") || qy_accept_words(p, "REVOKE") ||
+                 qy_accept_words(p, "TERMINATE");
+    for (size_t i = 0; i < sizeof verbs / sizeof *verbs && p->token == first; i++)
+        qy_accept_words(p, verbs[i]);
+    for (size_t i = 0; i < sizeof objects / sizeof *objects && p->token != first && !found; i++)
+        found = qy_accept_words(p, objects[i]);
+    if (found && p->token->kind != '=') /* CREATE user = (a) names a path */
+        return QY_HINT(p, refuse(p, first->at),
+                       "a host has tokens instead of users and roles, and graphs and branches instead of databases");
+    p->token = first;
+    return SLUICE_OK;
+}
+
+/* *ret_columns: those of the result without YIELD, or NULL for all. */
+static sluice_status parse_listing(qy_parser *p, qy_clause *call, const char **ret_columns)
+{
+    const qy_token *first = p->token;
+    const int entity = qy_accept_words(p, "NODE")                                        ? NODES
+                       : qy_accept_words(p, "REL") || qy_accept_words(p, "RELATIONSHIP") ? RELATIONSHIPS
+                                                                                         : EITHER;
+    const bool qualified = qy_accept_words(p, "PROPERTY") || entity != EITHER;
+    const struct filter *filter = NULL;
+    for (size_t i = 0; i < sizeof filters / sizeof *filters && !filter; i++)
+        if ((!qualified || filters[i].shown == QY_SHOW_CONSTRAINTS) && qy_accept_words(p, filters[i].words))
+            filter = &filters[i];
+    if (!filter)
+        qy_accept_words(p, "ALL");
+    for (qy_shown shown = 0; shown < sizeof nouns / sizeof *nouns; shown++) {
+        if ((filter ? filter->shown != shown : qualified) ||
+            !(qy_accept_words(p, nouns[shown].one) || qy_accept_words(p, nouns[shown].many)))
+            continue;
+        const char *classes = !filter ? NULL : filter->classes[entity] ? filter->classes[entity] : "";
+        *ret_columns = shown >= QY_SHOW_PROCEDURES || p->token == first + 1 ? nouns[shown].columns : NULL;
+        if (shown >= QY_SHOW_PROCEDURES && qy_accept_words(p, "EXECUTABLE") && qy_accept_words(p, "BY") &&
+            !qy_accept_words(p, "CURRENT USER"))
+            PF_TRY(qy_parse_name(p, "the name of a user", &(qy_name){0}));
+        return qy_show_procedure(shown, classes, p->arena, &call->procedure, p->err);
+    }
+    p->token += qy_is_words(p, p->token, "CURRENT USER") ? 2 : qy_is_name(p->token);
+    return QY_HINT(p, refuse(p, call->at),
+                   "SHOW lists INDEXES, CONSTRAINTS, PROCEDURES and FUNCTIONS; see also CALL db.labels()");
+}
+
+static sluice_status add_column(qy_parser *p, qy_clause *clause, uint32_t symbol)
+{
+    qy_item column = {.at = clause->at, .symbol = symbol, .named = true};
+    PF_TRY(qy_variable_expr(p, symbol, &column.expr));
+    return QY_PUSH(p, &clause->items, column);
+}
+
+static sluice_status parse_columns(qy_parser *p, const qy_clause *call, const char *names, qy_clause *with)
+{
+    if (qy_accept_words(p, "YIELD")) {
+        PF_TRY(qy_parse_projection(p, with));
+        if (!with->star)
+            return SLUICE_OK;
+        with->star = false; /* it would sort the columns by name */
+        names = NULL;
+    } else if (qy_accept_words(p, "WHERE")) {
+        PF_TRY(qy_parse_expression(p, &with->where));
+    }
+    for (size_t i = 0; !names && i < call->items.count; i++)
+        PF_TRY(add_column(p, with, call->items.items[i].symbol));
+    for (size_t length; names && (length = strcspn(names, " ")); names += length + (names[length] == ' ')) {
+        uint32_t symbol;
+        PF_TRY(qy_intern(p, names, length, &symbol));
+        PF_TRY(add_column(p, with, symbol));
+    }
+    return SLUICE_OK;
+}
+
+sluice_status qy_parse_show(qy_parser *p, qy_clause *last)
+{
+    qy_branch *branch = p->ast->query->branches.items;
+    qy_clause *call, *with;
+    const char *columns = NULL;
+    branch->clauses.count--; /* `last` moves to the end */
+    PF_TRY(qy_add_clause(p, &p->ast->query, QY_C_PROCEDURE, &call));
+    call->at = call->end = last->at;
+    PF_TRY(parse_listing(p, call, &columns));
+    for (uint32_t i = 0; i < call->procedure->output_count; i++) {
+        const char *name = call->procedure->outputs[i].name;
+        qy_item field = {.at = call->at, .field = i};
+        PF_TRY(qy_intern(p, name, strlen(name), &field.symbol));
+        PF_TRY(QY_PUSH(p, &call->items, field));
+    }
+    PF_TRY(qy_add_clause(p, &p->ast->query, QY_C_WITH, &with));
+    PF_TRY(parse_columns(p, call, columns, with));
+    last->kind = p->token->kind == QY_T_END || p->token->kind == ';' ? QY_C_RETURN : QY_C_WITH;
+    QY_EACH (column, with->items)
+        PF_TRY(add_column(p, last, column->symbol));
+    return QY_PUSH(p, &branch->clauses, last);
+}
