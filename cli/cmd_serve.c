@@ -1,16 +1,26 @@
 /*
- * serve: hosts several graphs until it is told to end (host/serve.h does the work).
+ * serve: hosts one graph over Bolt, or those of a configuration, until it is stopped (host/serve.h does the work).
  */
 #include "cli/error.h"
 #include "cli/hosted.h"
 #include "cli/output.h"
 #include "cli/words.h"
+#include "host/access/access.h"
+#include "ops/remote/remote.h"
+#include "ops/table.h"
+#include <stdio.h>
+#include <stdlib.h>
 
-enum { SERVE_CONFIG, SERVE_CHECK, SERVE_OPTIONS };
+#define BOLT_PORT 7687
+
+enum { SERVE_CONFIG, SERVE_CHECK, SERVE_PORT, SERVE_AS_NEO4J, SERVE_OPTIONS };
 static const op_field serve_options[SERVE_OPTIONS] = {
     [SERVE_CONFIG] = {"config", 'c', OP_TEXT, "FILE", "the configuration file (see docs/reference/configuration.md)",
                       0},
     [SERVE_CHECK] = {"check", 0, OP_FLAG, NULL, "validate the configuration and exit", 0},
+    [SERVE_PORT] = {"port", 0, OP_NUMBER, "N", "serve GRAPH on this port of 127.0.0.1 (default 7687; 0: any free one)",
+                    0},
+    [SERVE_AS_NEO4J] = {"as-neo4j", 0, OP_FLAG, NULL, "give Neo4j's name to drivers that refuse other servers", 0},
 };
 
 static void warn(const char *what, const char *path)
@@ -35,22 +45,101 @@ static sluice_status check(cli_run *run, const char *file, sluice_error *err)
     return cli_json_end(run, &document, err);
 }
 
+typedef struct single {
+    cli_run *run;
+    char token[HOST_SECRET_BYTES]; /* empty if it is the user's own, which is not printed */
+    bool created;
+} single;
+
+static sluice_status announce(void *context, uint16_t port, sluice_error *err)
+{
+    const single *served = context;
+    cli_run *run = served->run;
+    cli_json document;
+    char url[32];
+    (void)snprintf(url, sizeof url, "bolt://127.0.0.1:%u", port);
+    if (run->arguments.json) {
+        cli_json_begin(&document);
+        st_json_object(&document.json);
+        op_put_text(&document.json, "url", url);
+        op_put_text(&document.json, "user", "neo4j");
+        op_put_text(&document.json, "token", *served->token ? served->token : NULL);
+        op_put_bool(&document.json, "created", served->created);
+        st_json_object_end(&document.json);
+        PF_TRY(cli_json_end(run, &document, err));
+    } else {
+        PF_TRY(cli_print(run, err, "address:  %s\nuser:     neo4j\npassword: %s\nServing %s%s; Ctrl-C stops.%s\n", url,
+                         *served->token ? served->token : "the value of SLUICE_TOKEN",
+                         served->created ? "the new graph " : "", run->arguments.operands[0],
+                         *served->token ? " Set SLUICE_TOKEN to keep one password across starts." : ""));
+    }
+    return pf_output_flush(run->out, err);
+}
+
+static sluice_status open_or_create(const char *path, bool *ret_created, sluice_error *err)
+{
+    st_graph *graph = NULL;
+    sluice_status status = op_graph_open(path, PF_WRITE, &graph, err);
+    st_graph_close(graph);
+    if (status != SLUICE_NOT_FOUND)
+        return status;
+    pf_error_clear(err);
+    op_call init = {.op = &op_init_def, .path = path};
+    op_set_number(&init, "open", 1);
+    *ret_created = true;
+    return op_run(&init, err);
+}
+
+static sluice_status serve_graph(cli_run *run, sluice_error *err)
+{
+    const op_value *port = cli_option_value(run, SERVE_PORT);
+    const char *path = run->arguments.operands[0], *token = getenv("SLUICE_TOKEN");
+    single served = {.run = run};
+    if (port->number > UINT16_MAX)
+        return pf_fail(err, SLUICE_USAGE, "--port is at most %u", UINT16_MAX);
+    if (op_is_url(path))
+        return pf_fail(err, SLUICE_USAGE, "serve takes a directory or an s3:// address");
+    if (setenv("SLUICE_LOG", "error", 0) != 0) /* clients get the errors of their statements */
+        return pf_fail_memory(err);
+    if (!token || !*token) {
+        host_token_make(served.token, (char[PF_SHA256_TEXT]){0});
+        token = served.token;
+    }
+    PF_TRY(open_or_create(path, &served.created, err));
+    const bolt_guest_options options = {.graph = path,
+                                        .token = token,
+                                        .port = port->given ? (uint16_t)port->number : BOLT_PORT,
+                                        .as_neo4j = cli_option_value(run, SERVE_AS_NEO4J)->given,
+                                        .run_words = cli_run_words,
+                                        .ready = announce,
+                                        .context = &served};
+    const sluice_status status = bolt_serve_guest(&options, err);
+    if (status == SLUICE_ALREADY_EXISTS)
+        pf_hint(err, "choose another --port");
+    return status;
+}
+
 static sluice_status run_serve(cli_run *run, sluice_error *err)
 {
     const char *file = cli_text_or(run, SERVE_CONFIG, NULL);
-    if (!file) {
-        (void)pf_fail(err, SLUICE_USAGE, "serve: --config is missing");
-        pf_hint(err, "usage: sluice serve --config FILE");
+    const bool has_graph = run->arguments.operand_count > 0;
+    if (has_graph ? file || cli_option_value(run, SERVE_CHECK)->given
+                  : !file || cli_option_value(run, SERVE_PORT)->given || cli_option_value(run, SERVE_AS_NEO4J)->given) {
+        (void)pf_fail(err, SLUICE_USAGE, "serve takes either a graph or --config, each with its own flags");
+        pf_hint(err, "usage: sluice serve GRAPH [--port N] [--as-neo4j], or: sluice serve --config FILE [--check]");
         return SLUICE_USAGE;
     }
+    if (has_graph)
+        return serve_graph(run, err);
     return cli_option_value(run, SERVE_CHECK)->given ? check(run, file, err) : co_serve(file, cli_run_words, err);
 }
 
-const cli_command cli_serve = {.name = "serve",
-                               .operands = "--config FILE",
-                               .summary = "Host several graphs for many clients, with fair scheduling and isolation.",
-                               .options = serve_options,
-                               .option_count = SERVE_OPTIONS,
-                               .least = 0,
-                               .most = 0,
-                               .run = run_serve};
+const cli_command cli_serve = {
+    .name = "serve",
+    .operands = "GRAPH | --config FILE",
+    .summary = "Serve one graph over Bolt, creating it if needed, or host several for many clients.",
+    .options = serve_options,
+    .option_count = SERVE_OPTIONS,
+    .least = 0,
+    .most = 1,
+    .run = run_serve};

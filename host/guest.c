@@ -1,7 +1,7 @@
 /*
- * `sluice ui`: the configuration and the session of its guest host (host/explorer/explorer.h).
+ * The guest hosts of `sluice serve GRAPH` and `sluice ui`: their configurations, and the explorer's session (host/explorer/explorer.h).
  *
- * It creates no file, so even SIGKILL leaves nothing behind: the control socket is abstract, and the kernel ends the
+ * A guest creates no file, so even SIGKILL leaves nothing behind: the control socket is abstract, and the kernel ends the
  * gateway and the runners with their parent.
  */
 #include "host/explorer/explorer.h"
@@ -17,6 +17,16 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+/* A format for the port, the gateway's further members, and the token's name, role and digest. */
+#define CONFIG(gateway, settings)                                                                                      \
+    "{\"socket\": \"/\", \"" gateway                                                                                   \
+    "\": {\"listen\": \"127.0.0.1:%u\"%s}, \"graphs\": [{\"path\": \"/\", \"name\": \"" UI_GRAPH "\", " settings       \
+    "\"tokens\": [{\"name\": \"%s\", \"role\": \"%s\", \"sha256\": \"%s\"}]}]}"
+/* Drivers pool up to 100 connections each, and nothing else would compact the graph or build its index files. */
+#define BOLT_SETTINGS                                                                                                  \
+    "\"queue\": 1024, \"maintenance\": {\"every_seconds\": 60, \"optimize\": {\"fragments\": 64, \"edits\": 48}}, "
+#define BOLT_MEMBERS ", \"connections\": 1024"
 
 typedef struct ui_guest {
     const ui_options *options;
@@ -53,21 +63,15 @@ static sluice_status replace(char **text, const char *first, const char *second,
 }
 
 /* The parser supplies the defaults. The two paths are set afterwards, since they need not be valid in a file. */
-static sluice_status configure(const ui_options *options, const char *digest, host_config *config, sluice_error *err)
+static sluice_status configure(const char *text, const char *graph, host_config *config, sluice_error *err)
 {
-    char text[512], name[32], *directory = NULL;
-    (void)snprintf(text, sizeof text,
-                   "{\"socket\": \"/\", \"api\": {\"listen\": \"127.0.0.1:%u\"}, \"graphs\": [{\"path\": \"/\", "
-                   "\"name\": \"" UI_GRAPH "\", \"tokens\": [{\"name\": \"explorer\", \"role\": \"%s\", "
-                   "\"sha256\": \"%s\"}]}]}",
-                   options->port, host_role_names[options->writes ? HOST_WRITER : HOST_READER], digest);
-    PF_TRY(host_config_parse("ui", "/", text, strlen(text), config, err));
-    config->graphs[0].read_only = !options->writes;
+    char name[32], *directory = NULL;
+    PF_TRY(host_config_parse("guest", "/", text, strlen(text), config, err));
     (void)snprintf(name, sizeof name, "%016llx", (unsigned long long)pf_random_u64());
     PF_TRY(replace(&config->socket, PF_SOCKET_ABSTRACT, name, err));
-    if (options->graph[0] != '/' && !pf_is_s3_url(options->graph))
+    if (graph[0] != '/' && !pf_is_s3_url(graph))
         PF_TRY(pf_path_folder("file", &directory, err));
-    sluice_status status = replace(&config->graphs[0].path, directory ? directory : "", options->graph, err);
+    sluice_status status = replace(&config->graphs[0].path, directory ? directory : "", graph, err);
     free(directory);
     return status;
 }
@@ -85,7 +89,7 @@ sluice_status ui_serve(const ui_options *options, sluice_error *err)
     ui_guest guest = {.options = options};
     host_config config = {0};
     pf_shared_memory memory;
-    char digest[PF_SHA256_TEXT];
+    char digest[PF_SHA256_TEXT], text[512];
     PF_TRY(check(options->graph, err));
     PF_TRY(pf_shared_memory_make(sizeof(ui_session), &memory, err));
     ui_session *session = memory.address;
@@ -94,11 +98,31 @@ sluice_status ui_serve(const ui_options *options, sluice_error *err)
     host_token_make(guest.ticket, digest);
     PF_ALWAYS(pf_sha256_parse(digest, &session->ticket));
     host_token_make(session->token, digest); /* runners inherit it, but they have this one graph anyway */
-    sluice_status status = configure(options, digest, &config, err);
-    config.api.session = session;
-    if (status == SLUICE_OK)
+    (void)snprintf(text, sizeof text, CONFIG("api", ""), options->port, "", "explorer",
+                   host_role_names[options->writes ? HOST_WRITER : HOST_READER], digest);
+    sluice_status status = configure(text, options->graph, &config, err);
+    if (status == SLUICE_OK) {
+        config.api.session = session;
+        config.graphs[0].read_only = !options->writes;
         status = co_serve_guest(&config, options->run_words, announce, &guest, err);
+    }
     host_config_free(&config);
     pf_shared_memory_free(&memory);
+    return status;
+}
+
+sluice_status bolt_serve_guest(const bolt_guest_options *options, sluice_error *err)
+{
+    const pf_sha256 hash = pf_sha256_of(options->token, strlen(options->token));
+    host_config config = {0};
+    char digest[PF_SHA256_TEXT], text[512];
+    pf_sha256_text(&hash, digest);
+    (void)snprintf(text, sizeof text, CONFIG("bolt", BOLT_SETTINGS), options->port,
+                   options->as_neo4j ? BOLT_MEMBERS ", \"server_agent\": \"Neo4j/5.26.0\"" : BOLT_MEMBERS, "bolt",
+                   host_role_names[HOST_ADMIN], digest);
+    sluice_status status = configure(text, options->graph, &config, err);
+    if (status == SLUICE_OK)
+        status = co_serve_guest(&config, options->run_words, options->ready, options->context, err);
+    host_config_free(&config);
     return status;
 }

@@ -280,7 +280,10 @@ static sluice_status serve(const char *config_file, host_config *config, co_host
     if (status == SLUICE_OK)
         status = open_host(host, err);
     if (status == SLUICE_OK && ready)
-        status = ready(context, pf_socket_port(host->gateways[HOST_HTTP].listener), err);
+        status = ready(
+            context,
+            pf_socket_port(host->gateways[host->gateways[HOST_HTTP].listener < 0 ? HOST_BOLT : HOST_HTTP].listener),
+            err);
     while (status == SLUICE_OK && !is_done(host))
         status = turn(host, err);
     close_host(host);

@@ -15,7 +15,7 @@
 /* Serves until SIGTERM or SIGINT: the first drains, the second ends at once. `check`: reads the configuration only. */
 sluice_status co_serve(const char *config_file, co_host_words_fn *run_words, sluice_error *err);
 /* The same as a guest, which keeps no lock, hint or ledger in its graphs, and so can run beside their host. It takes
- * `config` over, admits only its own user to the socket, and ends on SIGHUP too. `ready` gets the port of the API. */
+ * `config` over, admits only its own user to the socket, and ends on SIGHUP too. `ready` gets the port of the API, or else of Bolt. */
 typedef sluice_status co_ready_fn(void *context, uint16_t port, sluice_error *err);
 sluice_status co_serve_guest(struct host_config *config, co_host_words_fn *run_words, co_ready_fn *ready, void *context,
                              sluice_error *err);
@@ -36,5 +36,19 @@ typedef struct ui_options {
 
 /* Serves until SIGINT, SIGTERM or SIGHUP. */
 sluice_status ui_serve(const ui_options *options, sluice_error *err);
+
+/* ---- sluice serve GRAPH ---- */
+
+typedef struct bolt_guest_options {
+    const char *graph, *token; /* the token gets the role admin */
+    uint16_t port;             /* 0: any */
+    bool as_neo4j;
+    co_host_words_fn *run_words;
+    co_ready_fn *ready;
+    void *context;
+} bolt_guest_options;
+
+/* Serves an existing graph over Bolt on loopback, until SIGINT, SIGTERM or SIGHUP. */
+sluice_status bolt_serve_guest(const bolt_guest_options *options, sluice_error *err);
 
 #endif

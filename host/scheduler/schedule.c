@@ -3,7 +3,7 @@
  *
  * cache/maintenance says by the wall clock when the next round is due, and how many rounds in a row have failed, so
  * that neither a pause nor a back-off begins anew with each start. It is a hint like all of cache/: one that is
- * missing, torn or not believable (a clock that was set) costs one pause, and nothing else. Never synced.
+ * missing, torn or not believable (a clock that was set) costs one pause, and nothing else. Never synced. A guest keeps none.
  */
 #include "host/scheduler/scheduler.h"
 #include "store/format/document.h"
@@ -21,6 +21,8 @@ void host_schedule_keep(host_graph *graph)
     pf_buffer text = {0};
     pf_file *file = NULL;
     st_json json;
+    if (!graph->volume)
+        return;
     st_json_begin(&json, &text);
     st_json_object(&json);
     st_json_name(&json, "format");
@@ -70,7 +72,7 @@ bool host_schedule_read(host_graph *graph)
 {
     host_maintenance *own = &graph->maintenance;
     uint64_t due_us = 0, failures = 0, now_us = (uint64_t)pf_wall_us();
-    if (read_schedule(graph, &due_us, &failures) != SLUICE_OK)
+    if (!graph->volume || read_schedule(graph, &due_us, &failures) != SLUICE_OK)
         return false;
     own->failures = (unsigned)(failures < FAILURES_MAX ? failures : FAILURES_MAX);
     uint64_t pause_us = host_maintenance_pause(graph) * 1000000;
