@@ -242,6 +242,8 @@ static sluice_status digest_request(const co_merge_options *options, pf_sha256 *
     pf_sha256_add(stream, into, strlen(into) + 1);
     pf_sha256_add(stream, flags, sizeof flags);
     pf_sha256_add(stream, options->if_head.bytes, sizeof options->if_head.bytes);
+    for (size_t i = 0; i < options->pair_count; i++)
+        pf_sha256_add(stream, options->pairs[i], strlen(options->pairs[i]) + 1);
     *ret_digest = pf_sha256_end(stream);
     return SLUICE_OK;
 }

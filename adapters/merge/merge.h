@@ -44,6 +44,8 @@ typedef struct co_merge_options {
     const char *source; /* a branch */
     const char *into;   /* NULL: main */
     co_merge_rule rule;
+    const char *const *pairs; /* patterns by which new rows are twins (merge_named.h) */
+    size_t pair_count;
     bool delete_source;
     bool dry_run;    /* say the outcome, counts and conflicts, and change nothing */
     pf_id operation; /* nil: none given */

@@ -1,5 +1,6 @@
 /* See merge_align.h. */
 #include "adapters/merge/merge_align.h"
+#include "adapters/merge/merge_named.h"
 #include "store/schema/equality.h"
 #include "store/schema/merge.h"
 #include "store/state/workspace.h"
@@ -58,7 +59,7 @@ static sluice_status put_row(writer *out, const mrg_move *move, sluice_error *er
     for (uint32_t i = 0; i < ends; i++) {
         st_column_builder *builder = out->builders[move->reversed ? 1 - i : i];
         PF_TRY(mrg_read_cell(out->reader, move->place, i, &end, err));
-        PF_TRY(move->rewired[i] ? st_append_i64(builder, (int64_t)move->ends[i], err)
+        PF_TRY(move->rewired[i] ? st_append_datum(builder, (st_datum){&move->ends[i], sizeof *move->ends}, err)
                                 : st_append_from(builder, end.columns[0], end.row, err));
     }
     for (uint32_t i = 0; i < type->property_count; i++) {
@@ -191,9 +192,9 @@ sluice_status mrg_find_values(const mrg_job *job, st_table_reader *reader, uint3
 static sluice_status find_displaced(mrg_job *job, uint32_t side, uint32_t index, st_row_set *places, sluice_error *err)
 {
     const st_type_def *type = &mrg_schema(job)->types[index];
-    const st_type_def *own = st_schema_find_table(st_snapshot_view(mrg_stored_side(job, side))->schema, type->table);
-    for (uint32_t i = 0; own && i < type->property_count; i++) {
-        const int rival = st_property_rival(own, type, i);
+    const st_schema *own = st_snapshot_view(mrg_stored_side(job, side))->schema;
+    for (uint32_t i = 0; i < type->property_count; i++) {
+        const int rival = st_property_rival(mrg_schema(job), type, i, own);
         st_table_reader *stored = NULL, *shown = NULL;
         if (rival < 0)
             continue;
@@ -253,6 +254,8 @@ sluice_status mrg_align(mrg_job *job, sluice_error *err)
 {
     mrg_moves moves = {0};
     sluice_status status = SLUICE_OK;
+    for (size_t i = 0; i < job->options->pair_count && job->result->conflicts_found == 0; i++)
+        PF_TRY(mrg_named_parse(mrg_schema(job), job->options->pairs[i], &(mrg_named){0}, err));
     while (status == SLUICE_OK && job->result->conflicts_found == 0) {
         status = align_once(job, &moves, err);
         if (status != SLUICE_OK || !job->grown)

@@ -40,6 +40,12 @@ static int compare_items(const void *a, const void *b)
     return one->kind != two->kind ? (int)one->kind - (int)two->kind : st_datum_compare(ST_BYTES, one->name, two->name);
 }
 
+const mrg_item *mrg_element_find(const mrg_element *element, mrg_item_kind kind, const char *name)
+{
+    const mrg_item item = {.kind = kind, .name = text_of(name)};
+    return element->count > 0 ? bsearch(&item, element->items, element->count, sizeof item, compare_items) : NULL;
+}
+
 /* ---- reading ---- */
 
 /* Adds a copy. Of two items with one name, that of a column counts. */
@@ -124,7 +130,7 @@ sluice_status mrg_element_read(mrg_room *room, st_table_reader *reader, st_table
     bool has_labels = false;
     *ret_element = (mrg_element){.exists = place != ST_NOWHERE};
     for (uint32_t i = 0; i < type->property_count && ret_element->exists; i++) {
-        const int rival = stored ? st_property_rival(stored->type, type, i) : -1;
+        const int rival = stored ? st_property_rival(reader->schema, type, i, stored->schema) : -1;
         st_table_reader *from = rival < 0 ? reader : stored;
         const uint32_t property = rival < 0 ? i : (uint32_t)rival;
         st_row_key cell;
@@ -132,7 +138,9 @@ sluice_status mrg_element_read(mrg_room *room, st_table_reader *reader, st_table
         if (st_column_is_null(cell.columns[0], cell.row))
             continue;
         has_labels |= strcmp(type->properties[i].name, ST_PROPERTY_LABELS) == 0;
-        PF_TRY(add_cell(room, ret_element, &from->type->properties[property], &cell, err));
+        st_property shown = from->type->properties[property];
+        shown.name = type->properties[i].name;
+        PF_TRY(add_cell(room, ret_element, &shown, &cell, err));
     }
     for (uint32_t i = 0; i < st_type_label_count(type) && ret_element->exists && !has_labels; i++)
         PF_TRY(add(room, ret_element, (mrg_item){.kind = MRG_LABEL, .name = text_of(st_type_label(type, i))}, err));

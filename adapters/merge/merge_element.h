@@ -39,6 +39,7 @@ void mrg_room_free(mrg_room *room);
 /* `stored` may be NULL. It reads the same table under its own schema, for the columns that the merge has displaced. */
 sluice_status mrg_element_read(mrg_room *room, st_table_reader *reader, st_table_reader *stored, uint64_t place,
                                mrg_element *ret_element, sluice_error *err);
+const mrg_item *mrg_element_find(const mrg_element *element, mrg_item_kind kind, const char *name); /* or NULL */
 sluice_status mrg_element_add_twin(mrg_room *room, mrg_element *element, uint64_t token, sluice_error *err);
 /* One cell for each property of the type; that of `_id` is null. The type must be able to hold the element. */
 sluice_status mrg_element_cells(mrg_room *room, const mrg_element *element, const st_type_def *type,

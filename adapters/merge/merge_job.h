@@ -11,6 +11,7 @@
  *   merge_align.c     the other sides of an open graph, with the target's keys and columns
  *   merge_twins.c     rows with different keys that are one element
  *   merge_match.c     which new rows are such twins
+ *   merge_named.c     patterns of twins that the caller names
  *   merge_tables.c    all tables, in this process or in workers
  *   merge_rows.c      the source's changes of a table, a block at a time, and the target's rows with the same keys
  *   merge_redo.c      after a conflict, the decisions that still hold
@@ -171,6 +172,11 @@ static inline bool mrg_is_keyless(const st_type_def *type)
     return type->edge ? type->identity == ST_EDGE_PARALLEL : type->key_count == 0;
 }
 
+static inline bool mrg_may_have_twins(const st_type_def *type)
+{
+    return mrg_has_generated_key(type) || mrg_is_keyless(type);
+}
+
 /* Progress and cancellation, in a loop over rows. */
 static inline sluice_status mrg_step(const mrg_job *job, uint64_t row, sluice_error *err)
 {
@@ -240,6 +246,9 @@ sluice_status mrg_check_restored(mrg_job *job, st_snapshot *side, const st_step 
 sluice_status mrg_choose_rewritten(mrg_job *job, sluice_error *err);
 sluice_status mrg_adopt_rewritten(mrg_job *job, sluice_error *err); /* adds the edits for those of the source */
 
+/* Sets *found if the diff of the table has a change of these kinds: a bit for each st_difference. */
+sluice_status mrg_seek_change(const mrg_job *job, st_snapshot *from, st_snapshot *to, uint64_t table, unsigned kinds,
+                              bool *found, sluice_error *err);
 /* Has `side` a row of the table that a merge base lacks? */
 sluice_status mrg_has_inserted(const mrg_job *job, st_snapshot *side, uint64_t table, bool *ret_has, sluice_error *err);
 

@@ -1,33 +1,40 @@
 /*
- * Which new rows of the source and the target are twins (merge_twins.h). Both have a generated key, edges have the same
+ * Which new rows of the source and the target are twins (merge_twins.h). Neither has a declared key, edges have the same
  * endpoints, and the first of these that applies decides:
  *
  *   1. They have the same value of a unique rule.
  *   2. MERGE made them from the same labels and properties, which both still have (store/schema/pattern_ids.h).
- *   3. MERGE made them as the same node of equal paths, whose bound nodes are twins or the same.
- *   4. As 2, for edges in opposite directions, if neither pattern had one.
+ *   3. They agree in a pattern that the caller has named (merge_named.h).
+ *   4. MERGE made them as the same node of equal paths, whose bound nodes are twins or the same.
+ *   5. As 2, for edges in opposite directions, if neither pattern had one.
  *
  * Each is a join on hashes, called claims. Those of the smaller side are held in memory, in several passes if necessary.
  *
  * An id does not say which terms were in its pattern, so 2 searches the subsets of those that both rows have, once their
  * fingerprints are equal. With n such terms, a wrong subset fits with a probability of about 2^(min(n, 16) - 32).
  * An id that was made under the names of another side, before or after a rename, is first translated.
- * If the search gives up, or a type has no key to record patterns, the rows stay apart and the merge warns.
+ * If the search gives up, or similar rows record no pattern, the rows stay apart and the merge warns.
  */
+#include "adapters/merge/merge_named.h"
 #include "adapters/merge/merge_twins.h"
 #include "store/read/rule_values.h"
+#include "store/schema/merge.h"
+#include "store/schema/merge_renames.h"
 #include "store/schema/renames.h"
 
 #define SUBSETS_MAX 32768u /* tried for one row, each also with the labels and as its complement */
-#define KEYLESS_MAX 65536u /* rows added to a type without a key; more come from a load, and are not read */
+#define SIMILAR_MAX 65536u /* rows added to a type; more come from a load, and are not read for a warning */
 
 #define TOO_WIDE                                                                                                       \
-    "they have too many properties to tell whether one MERGE pattern made them; a unique constraint would decide"
-#define NO_KEY "the type has no key, so it does not record whether MERGE made them"
+    "they have too many properties to tell whether one MERGE pattern made them; a unique constraint or --pair would "  \
+    "decide"
+#define NO_KEY     "the type has no key, so it does not record whether MERGE made them; --pair unites such rows"
+#define NO_PATTERN "they record no common MERGE, and those of 0.3.0 never do; --pair unites such rows"
 
 typedef struct claim {
     uint64_t hash;
     mrg_ref row;
+    size_t spent; /* in the first with its hash: so many of them, from this one, are no longer new */
 } claim;
 
 typedef struct path_link {
@@ -67,7 +74,9 @@ typedef struct matcher {
     bool gave_up;           /* the last search for a pattern */
     bool has_undirected[2]; /* per side */
     pf_number_map doubtful; /* from the hash of a link whose search gave up, to its side */
-    const st_rule *rule;    /* being scanned, in the side and type of: */
+    const char *doubt;      /* if set, rows with equal claims only cause this warning */
+    mrg_named named;
+    const st_rule *rule; /* being scanned, in the side and type of: */
     mrg_ref row;
     PF_ARRAY(path_link) links;
     mrg_sets nodes;         /* that links connect */
@@ -78,17 +87,19 @@ typedef struct matcher {
 
 /* ---- does a row still match its pattern? ---- */
 
-static const char *name_in(const st_schema *naming, const st_type_def *type, const mrg_item *item)
+static const char *name_in(const matcher *m, const st_type_def *type, const mrg_item *item)
 {
-    const st_type_def *other = st_schema_find_table(naming, type->table);
+    const st_type_def *other = st_schema_find_table(m->naming, type->table);
     const char *name = item->name.bytes;
-    if (other && item->kind == MRG_LABEL)
-        return st_type_label_count(type) == 1 && st_type_label_count(other) == 1 &&
-                       strcmp(name, st_type_label(type, 0)) == 0
-                   ? st_type_label(other, 0)
-                   : name;
+    if (other && item->kind == MRG_LABEL) {
+        const char *own = st_type_only_label(type, other), *former = st_type_only_label(other, type);
+        return own && former && strcmp(name, own) == 0 ? former : name;
+    }
     const int own = st_type_find_property(type, name);
-    const int at = other && own >= 0 ? st_type_find_property_id(other, type->properties[own].id) : -1;
+    if (!other || own < 0)
+        return name;
+    const int rival = st_property_rival(m->all->schema, type, (uint32_t)own, m->naming);
+    const int at = rival < 0 ? st_type_find_property_id(other, type->properties[own].id) : rival;
     return at < 0 ? name : other->properties[at].name;
 }
 
@@ -96,7 +107,7 @@ static const char *name_in(const st_schema *naming, const st_type_def *type, con
 static sluice_status rename_term(matcher *m, const st_type_def *type, mrg_item item, int end, uint64_t *term,
                                  sluice_error *err)
 {
-    const char *name = name_in(m->naming, type, &item);
+    const char *name = name_in(m, type, &item);
     const uint64_t merged = *term;
     if (strcmp(name, item.name.bytes) == 0)
         return SLUICE_OK;
@@ -110,16 +121,13 @@ static sluice_status rename_term(matcher *m, const st_type_def *type, mrg_item i
 static sluice_status add_terms(matcher *m, mrg_ref row, int end, sluice_error *err)
 {
     mrg_room *room = &m->all->room;
-    st_table_reader *reader = NULL;
     mrg_element element;
-    pf_arena_reset(&room->arena);
-    PF_TRY(mrg_twin_reader(m->all, row, &reader, err));
-    PF_TRY(mrg_element_read(room, reader, NULL, row.place, &element, err));
+    PF_TRY(mrg_twin_element(m->all, row, &element, err));
     for (size_t i = 0; i < element.count && element.items[i].kind != MRG_TWIN; i++) {
         uint64_t term;
         PF_TRY(mrg_item_term(room, &element.items[i], &term, err));
         if (m->naming)
-            PF_TRY(rename_term(m, reader->type, element.items[i], end, &term, err));
+            PF_TRY(rename_term(m, &m->all->schema->types[row.type], element.items[i], end, &term, err));
         term = end < 0 ? term : st_endpoint_term(term, (unsigned)end);
         m->labels += element.items[i].kind == MRG_LABEL ? term : 0;
         PF_TRY(PF_ARRAY_PUSH(&m->terms, err, term));
@@ -194,7 +202,7 @@ static sluice_status read_endpoint(matcher *m, mrg_ref row, st_table_reader *edg
     PF_TRY(st_join_first(&link, row.place, &nodes, &node.place, err));
     if (node.place == ST_NOWHERE)
         return pf_fail(err, SLUICE_CORRUPT, "an edge lacks an endpoint");
-    if (mrg_has_generated_key(nodes.reader->type))
+    if (mrg_may_have_twins(nodes.reader->type))
         PF_TRY(mrg_is_new(m->all, node, &is_new, err));
     *ret_new = is_new ? node : *ret_new;
     return add_terms(m, node, (int)end, err);
@@ -259,46 +267,51 @@ static int compare_claims(const void *a, const void *b)
 }
 
 /* `id`: the row's, if its pattern is to be verified; else 0. */
-static sluice_status put_claim(matcher *m, claim own, uint64_t id, sluice_error *err)
+static sluice_status put_claim(matcher *m, mrg_ref row, uint64_t hash, uint64_t id, sluice_error *err)
 {
+    const claim own = {.hash = hash, .row = row};
     bool fits = false;
-    if (st_mix(own.hash) % m->parts != m->part)
+    if (st_mix(hash) % m->parts != m->part)
         return SLUICE_OK;
-    if (own.row.side == m->build)
+    if (row.side == m->build)
         return PF_ARRAY_PUSH(&m->claims, err, own);
-    const claim *other = m->claims.items + PF_ARRAY_LOWER_BOUND(&m->claims, &own, compare_claims);
+    claim *first = m->claims.items + PF_ARRAY_LOWER_BOUND(&m->claims, &own, compare_claims);
     const claim *end = m->claims.items + m->claims.count;
-    if (other < end && other->hash == own.hash)
-        PF_TRY(mrg_is_new(m->all, own.row, &fits, err));
-    if (fits && id && other + 1 < end && other[1].hash == own.hash) /* many rows may have left one pattern */
-        PF_TRY(share_pattern(m, own.row, own.row, id, &fits, err));
-    for (; fits && other < end && other->hash == own.hash; other++) {
+    if (first == end || first->hash != hash)
+        return SLUICE_OK;
+    PF_TRY(mrg_is_new(m->all, row, &fits, err));
+    if (fits && id && first + 1 < end && first[1].hash == hash) /* many rows may have left one pattern */
+        PF_TRY(share_pattern(m, row, row, id, &fits, err));
+    for (const claim *other = first + first->spent; fits && other < end && other->hash == hash; other++) {
         bool twin = false;
         PF_TRY(mrg_is_new(m->all, other->row, &twin, err));
+        first->spent += !twin && other == first + first->spent;
         if (twin && id)
-            PF_TRY(share_pattern(m, own.row, other->row, id, &twin, err));
-        if (twin && mrg_is_keyless(&m->all->schema->types[own.row.type])) {
-            mrg_doubt(m->all, own.row.type, NO_KEY);
-            break;
-        }
+            PF_TRY(share_pattern(m, row, other->row, id, &twin, err));
+        if (twin && m->doubt)
+            mrg_doubt(m->all, row.type, m->doubt);
         if (twin)
-            return mrg_fuse(m->all, own.row, other->row, err);
+            return m->doubt ? SLUICE_OK : mrg_fuse(m->all, row, other->row, err);
     }
     return SLUICE_OK;
 }
 
 static uint64_t count_rows(const matcher *m, uint32_t side, uint32_t index, bool edges)
 {
-    const st_type_def *type = &m->all->schema->types[index];
-    return type->edge == edges && mrg_has_generated_key(type) ? st_row_set_count(*mrg_added_rows(m->all, side, index))
-                                                              : 0;
+    return m->all->schema->types[index].edge == edges ? st_row_set_count(*mrg_added_rows(m->all, side, index)) : 0;
 }
 
+static sluice_status visit_type(matcher *m, uint32_t side, uint32_t type, mrg_visit_fn *each, sluice_error *err)
+{
+    return mrg_visit(m->all, side, type, *mrg_added_rows(m->all, side, type), each, m, err);
+}
+
+/* The rows whose keys can record a pattern. */
 static sluice_status visit_side(matcher *m, uint32_t side, bool edges, mrg_visit_fn *each, sluice_error *err)
 {
     for (uint32_t i = 0; i < m->all->schema->type_count; i++)
-        if (count_rows(m, side, i, edges) > 0)
-            PF_TRY(mrg_visit(m->all, side, i, *mrg_added_rows(m->all, side, i), each, m, err));
+        if (count_rows(m, side, i, edges) > 0 && mrg_has_generated_key(&m->all->schema->types[i]))
+            PF_TRY(visit_type(m, side, i, each, err));
     return SLUICE_OK;
 }
 
@@ -325,7 +338,7 @@ static sluice_status claim_value(void *context, st_element row, st_datum value, 
     m->row.place = row.place;
     if (m->edges)
         PF_TRY(mrg_identify(m->all, m->row, &identity, err));
-    return put_claim(m, (claim){mrg_between(&identity, hash), m->row}, 0, err);
+    return put_claim(m, m->row, mrg_between(&identity, hash), 0, err);
 }
 
 static sluice_status claim_values(matcher *m, uint32_t side, sluice_error *err)
@@ -361,9 +374,9 @@ static sluice_status claim_pattern(void *context, mrg_ref row, const mrg_identit
     PF_TRY(translate_id(m, row, identity, &id, err));
     m->has_undirected[row.side] |= m->edges && is_undirected(id);
     if (st_id_may_have_pattern(id))
-        return put_claim(m, (claim){mrg_between(identity, st_id_fingerprint(id)), row}, id, err);
+        return put_claim(m, row, mrg_between(identity, st_id_fingerprint(id)), id, err);
     return m->edges && st_id_may_be_link(id, &(st_pattern_link){0})
-               ? put_claim(m, (claim){mrg_between(identity, id), row}, 0, err)
+               ? put_claim(m, row, mrg_between(identity, id), 0, err)
                : SLUICE_OK;
 }
 
@@ -378,7 +391,7 @@ static sluice_status claim_opposite(void *context, mrg_ref row, const mrg_identi
     PF_TRY(translate_id(context, row, identity, &id, err));
     const uint64_t hash =
         (row.side == MRG_TARGET ? mrg_between : mrg_between_reversed)(identity, st_id_fingerprint(id));
-    return is_undirected(id) ? put_claim(context, (claim){hash, row}, id, err) : SLUICE_OK;
+    return is_undirected(id) ? put_claim(context, row, hash, id, err) : SLUICE_OK;
 }
 
 static sluice_status claim_opposites(matcher *m, uint32_t side, sluice_error *err)
@@ -386,41 +399,58 @@ static sluice_status claim_opposites(matcher *m, uint32_t side, sluice_error *er
     return visit_side(m, side, true, claim_opposite, err);
 }
 
-/* ---- types without a key ---- */
+/* ---- rows that record no pattern ---- */
 
-/* Edges are similar if they have the same endpoints, and nodes if they have the same values. */
+static sluice_status claim_named(void *context, mrg_ref row, const mrg_identity *identity, sluice_error *err)
+{
+    matcher *m = context;
+    mrg_element element;
+    uint64_t hash;
+    PF_TRY(mrg_twin_element(m->all, row, &element, err));
+    PF_TRY(mrg_named_hash(&m->named, &m->all->room, &element, &hash, err));
+    return hash ? put_claim(m, row, mrg_between(identity, hash), 0, err) : SLUICE_OK;
+}
+
+static sluice_status claim_all_named(matcher *m, uint32_t side, sluice_error *err)
+{
+    for (uint32_t i = 0; i < m->all->schema->type_count; i++)
+        if (count_rows(m, side, i, m->edges) > 0 && mrg_named_fits(&m->named, &m->all->schema->types[i]))
+            PF_TRY(visit_type(m, side, i, claim_named, err));
+    return SLUICE_OK;
+}
+
+/* Edges without a key are similar if they have the same endpoints, unless patterns are named; other rows need the same values too. */
 static sluice_status claim_similar(void *context, mrg_ref row, const mrg_identity *identity, sluice_error *err)
 {
     matcher *m = context;
+    const mrg_set *known = mrg_sets_find(&m->all->classes, identity->name);
     uint64_t sum = 0;
     m->terms.count = 0;
-    if (m->all->job->result->warning[0])
+    if (m->all->job->result->warning[0] || (known && known->value != UINT64_C(1) << row.side))
         return SLUICE_OK;
-    if (!m->edges)
+    if (!m->edges || !mrg_is_keyless(identity->reader->type) || m->all->job->options->pair_count > 0)
         PF_TRY(add_terms(m, row, -1, err));
     for (size_t i = 0; i < m->terms.count; i++)
         sum += m->terms.items[i];
-    return put_claim(m, (claim){mrg_between(identity, sum), row}, 0, err);
+    return put_claim(m, row, mrg_between(identity, sum), 0, err);
 }
 
-static sluice_status claim_keyless(matcher *m, uint32_t side, sluice_error *err)
+static sluice_status claim_all_similar(matcher *m, uint32_t side, sluice_error *err)
 {
-    return mrg_visit(m->all, side, m->row.type, *mrg_added_rows(m->all, side, m->row.type), claim_similar, m, err);
+    return visit_type(m, side, m->row.type, claim_similar, err);
 }
 
-static sluice_status doubt_keyless(matcher *m, sluice_error *err)
+/* Equal nodes with generated keys are common, as the new nodes of different paths. */
+static sluice_status doubt_similar(matcher *m, sluice_error *err)
 {
     m->parts = 1;
     for (m->row.type = 0; m->row.type < m->all->schema->type_count; m->row.type++) {
-        const st_type_def *type = &m->all->schema->types[m->row.type];
-        const uint64_t ours = st_row_set_count(*mrg_added_rows(m->all, MRG_TARGET, m->row.type));
-        const uint64_t theirs = st_row_set_count(*mrg_added_rows(m->all, MRG_SOURCE, m->row.type));
-        bool by_value = false;
-        if (type->edge != m->edges || !mrg_is_keyless(type) || ours == 0 || ours > KEYLESS_MAX || theirs > KEYLESS_MAX)
-            continue;
-        PF_TRY(mrg_both_replaced(m->all->job, type, &by_value, err));
-        if (!by_value)
-            PF_TRY(join(m, claim_keyless, err));
+        const bool keyless = mrg_is_keyless(&m->all->schema->types[m->row.type]);
+        const uint64_t ours = count_rows(m, MRG_TARGET, m->row.type, m->edges);
+        const uint64_t theirs = count_rows(m, MRG_SOURCE, m->row.type, m->edges);
+        m->doubt = keyless ? NO_KEY : NO_PATTERN;
+        if ((keyless || m->edges) && ours > 0 && theirs > 0 && ours <= SIMILAR_MAX && theirs <= SIMILAR_MAX)
+            PF_TRY(join(m, claim_all_similar, err));
     }
     return SLUICE_OK;
 }
@@ -513,7 +543,7 @@ static sluice_status claim_paths(matcher *m, uint32_t side, sluice_error *err)
         for (const path_link *link = own->hashed; link && link->row.side == side; link = link->next)
             for (unsigned end = 0; end < 2; end++)
                 if (link->nodes[end].place != ST_NOWHERE)
-                    PF_TRY(put_claim(m, (claim){st_mix(own->hash) + link->hash + end, link->nodes[end]}, 0, err));
+                    PF_TRY(put_claim(m, link->nodes[end], st_mix(own->hash) + link->hash + end, 0, err));
         PF_TRY(mrg_step(m->all->job, m->all->steps++, err));
     }
     return SLUICE_OK;
@@ -547,17 +577,21 @@ static sluice_status match(matcher *m, sluice_error *err)
     PF_TRY(find_namings(m, err));
     PF_TRY(join(m, claim_values, err));
     PF_TRY(join(m, claim_patterns, err));
+    for (size_t i = 0; i < m->all->job->options->pair_count; i++) {
+        PF_TRY(mrg_named_parse(m->all->schema, m->all->job->options->pairs[i], &m->named, err));
+        PF_TRY(join(m, claim_all_named, err));
+    }
     if (m->has_undirected[MRG_TARGET] && m->has_undirected[MRG_SOURCE])
         PF_TRY(join(m, claim_opposites, err));
-    return m->edges ? SLUICE_OK : match_paths(m, err);
+    if (!m->edges)
+        PF_TRY(match_paths(m, err));
+    return doubt_similar(m, err);
 }
 
 sluice_status mrg_match(mrg_twins *all, bool edges, sluice_error *err)
 {
     matcher m = {.all = all, .edges = edges};
-    sluice_status status = match(&m, err);
-    if (status == SLUICE_OK)
-        status = doubt_keyless(&m, err);
+    const sluice_status status = match(&m, err);
     pf_number_map_free(&m.doubtful);
     PF_ARRAY_FREE(&m.claims);
     PF_ARRAY_FREE(&m.terms);

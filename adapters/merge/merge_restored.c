@@ -10,19 +10,6 @@
 #include "store/state/places.h"
 #include <string.h>
 
-typedef struct search {
-    st_difference kind;
-    bool found;
-} search;
-
-static sluice_status note_change(void *context, const st_row_change *change, sluice_error *err)
-{
-    search *sought = context;
-    (void)err;
-    sought->found |= change->kind == sought->kind;
-    return SLUICE_OK;
-}
-
 static bool has_type(const st_snapshot *snapshot, uint64_t table)
 {
     return st_schema_find_table(st_snapshot_view(snapshot)->schema, table) != NULL;
@@ -32,12 +19,9 @@ static bool has_type(const st_snapshot *snapshot, uint64_t table)
 static sluice_status seek_change(const mrg_job *job, st_snapshot *base, st_snapshot *side, uint64_t table,
                                  st_difference kind, bool *disturbed, sluice_error *err)
 {
-    search sought = {.kind = kind};
-    if (!*disturbed && has_type(base, table) && has_type(side, table))
-        PF_TRY(st_diff_table_with(base, side, table, &(st_diff_options){.watch = job->options->watch, .by_id = true},
-                                  note_change, &sought, err));
-    *disturbed |= sought.found;
-    return SLUICE_OK;
+    return has_type(base, table) && has_type(side, table)
+               ? mrg_seek_change(job, base, side, table, 1u << kind, disturbed, err)
+               : SLUICE_OK;
 }
 
 sluice_status mrg_has_inserted(const mrg_job *job, st_snapshot *side, uint64_t table, bool *ret_has, sluice_error *err)

@@ -52,21 +52,23 @@ static sluice_status note_change(void *context, const st_row_change *change, slu
     return SLUICE_OK;
 }
 
-static sluice_status seek(const mrg_job *job, st_snapshot *from, st_snapshot *to, uint64_t table, search *sought,
-                          sluice_error *err)
+sluice_status mrg_seek_change(const mrg_job *job, st_snapshot *from, st_snapshot *to, uint64_t table, unsigned kinds,
+                              bool *found, sluice_error *err)
 {
     const st_diff_options options = {.watch = job->options->watch, .by_id = true};
-    return sought->found ? SLUICE_OK : st_diff_table_with(from, to, table, &options, note_change, sought, err);
+    search sought = {kinds, *found};
+    PF_TRY(*found ? SLUICE_OK : st_diff_table_with(from, to, table, &options, note_change, &sought, err));
+    *found = sought.found;
+    return SLUICE_OK;
 }
 
 /* Has the side such a change since any merge base? */
 static sluice_status has_changed(const mrg_job *job, st_snapshot *side, uint64_t table, unsigned kinds, bool *ret_has,
                                  sluice_error *err)
 {
-    search sought = {.kinds = kinds};
+    *ret_has = false;
     for (uint32_t i = 0; i < job->base_count; i++)
-        PF_TRY(seek(job, job->bases[i].snapshot, side, table, &sought, err));
-    *ret_has = sought.found;
+        PF_TRY(mrg_seek_change(job, job->bases[i].snapshot, side, table, kinds, ret_has, err));
     return SLUICE_OK;
 }
 
@@ -178,7 +180,7 @@ static sluice_status note_omitted(void *context, const st_row_change *change, sl
 
 /* A diff ignores the properties that only its first side has, so their values need one in the opposite direction. */
 static sluice_status seek_omitted(const mrg_job *job, st_snapshot *taken, st_snapshot *other, const st_type_def *type,
-                                  search *unequal, sluice_error *err)
+                                  bool *unequal, sluice_error *err)
 {
     const st_diff_options options = {.watch = job->options->watch, .by_id = true};
     omission sought = {st_schema_find_table(st_snapshot_view(taken)->schema, type->table),
@@ -186,34 +188,33 @@ static sluice_status seek_omitted(const mrg_job *job, st_snapshot *taken, st_sna
     bool any = false;
     for (uint32_t i = 0; sought.taken && sought.other && i < sought.other->property_count; i++)
         any |= is_omitted(&sought, i);
-    if (any && !unequal->found)
+    if (any && !*unequal)
         PF_TRY(st_diff_table_with(taken, other, type->table, &options, note_omitted, &sought, err));
-    unequal->found |= sought.found;
+    *unequal |= sought.found;
     return SLUICE_OK;
 }
 
 /* Only the target's rows are kept for being equal by value: its edges may name their row ids. */
-static sluice_status seek_unequal(const group *g, bool source, const st_type_def *type, search *unequal,
+static sluice_status seek_unequal(const group *g, bool source, const st_type_def *type, bool *unequal,
                                   sluice_error *err)
 {
     st_snapshot *taken = mrg_stored_side(g->job, source), *other = mrg_stored_side(g->job, !source);
     pf_xxh128 sums[2] = {0};
 
     if (source || !mrg_is_keyless(type) || co_schema_outdates(st_snapshot_view(other), g->schema, type)) {
-        PF_TRY(seek(g->job, other, taken, type->table, unequal, err));
+        PF_TRY(mrg_seek_change(g->job, other, taken, type->table, ANY_CHANGE, unequal, err));
         return seek_omitted(g->job, taken, other, type, unequal, err);
     }
     PF_TRY(sum_rows(g, taken, type, &sums[0], err));
     PF_TRY(sum_rows(g, other, type, &sums[1], err));
-    unequal->found |= sums[0].low != sums[1].low || sums[0].high != sums[1].high;
+    *unequal |= sums[0].low != sums[1].low || sums[0].high != sums[1].high;
     return SLUICE_OK;
 }
 
 static sluice_status may_take(const group *g, bool source, bool *ret_may, sluice_error *err)
 {
     st_snapshot *taken = mrg_stored_side(g->job, source), *other = mrg_stored_side(g->job, !source);
-    search unequal = {.kinds = ANY_CHANGE};
-    bool changed = false;
+    bool changed = false, unequal = false;
 
     *ret_may = true;
     PF_TRY(check_schema(g, taken, ret_may, err));
@@ -223,7 +224,7 @@ static sluice_status may_take(const group *g, bool source, bool *ret_may, sluice
     for (uint32_t i = 0; i < g->schema->type_count && changed; i++)
         if (g->has[i])
             PF_TRY(seek_unequal(g, source, &g->schema->types[i], &unequal, err));
-    *ret_may &= !unequal.found;
+    *ret_may &= !unequal;
     return source ? check_endpoints(g, ret_may, err) : SLUICE_OK;
 }
 

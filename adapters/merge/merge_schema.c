@@ -209,12 +209,12 @@ static sluice_status cast_all(mrg_job *job, const pf_sha256 *identity, sluice_er
 /* ---- do the rows of a side fit? ---- */
 
 /* Does the step only exchange a column for its rival? merge_align.c then moves the values. */
-static bool displaces(const st_step *step)
+static bool displaces(const st_schema *before, const st_schema *after, const st_step *step)
 {
     if (step->kind == ST_STEP_ADD_PROPERTY)
-        return st_property_rival(step->before, step->after, (uint32_t)step->property_after) >= 0;
+        return st_property_rival(after, step->after, (uint32_t)step->property_after, before) >= 0;
     return step->kind == ST_STEP_DROP_PROPERTY &&
-           st_property_rival(step->after, step->before, (uint32_t)step->property_before) >= 0;
+           st_property_rival(before, step->before, (uint32_t)step->property_before, after) >= 0;
 }
 
 /* What leads from a side's schema to that of the merge: whatever its rows make impossible. */
@@ -223,7 +223,7 @@ static sluice_status judge_side(mrg_job *job, st_snapshot *side, const st_evolut
     for (uint32_t i = 0; i < changes->count; i++) {
         const st_step *step = &changes->steps[i];
         co_schema_step judged;
-        if (job->schema->open && displaces(step))
+        if (job->schema->open && displaces(st_snapshot_view(side)->schema, job->schema, step))
             continue;
         if (step->kind == ST_STEP_DROP_TYPE || step->kind == ST_STEP_DROP_PROPERTY)
             PF_TRY(mrg_check_dropped(job, side, step, err));

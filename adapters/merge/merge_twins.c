@@ -6,19 +6,24 @@
 #include "store/schema/placement.h"
 #include <stdio.h>
 
-#define UNSTORED_BLOCK (UINT64_C(1) << 62) /* of row ids that no commit gets */
+#define UNSTORED_BLOCK (UINT64_C(1) << 62)    /* of row ids that no commit gets */
+#define FOCUS_MAX      (16 * mrg_many_rows()) /* changed edges */
 
 /* ---- sets ---- */
 
-mrg_set *mrg_sets_find(const mrg_sets *sets, uint64_t name)
+static mrg_set *root_of(const mrg_sets *sets, size_t at)
 {
     mrg_set *all = sets->all.items;
-    size_t at = pf_number_map_find(&sets->names, name);
     if (at == PF_NO_POSITION)
         return NULL;
     for (; all[at].parent != at; at = all[at].parent)
         all[at].parent = all[all[at].parent].parent;
     return &all[at];
+}
+
+mrg_set *mrg_sets_find(const mrg_sets *sets, uint64_t name)
+{
+    return root_of(sets, pf_number_map_find(&sets->names, name));
 }
 
 sluice_status mrg_sets_root(mrg_sets *sets, uint64_t name, mrg_set **ret_root, sluice_error *err)
@@ -51,12 +56,12 @@ void mrg_sets_free(mrg_sets *sets)
 
 /* ---- rows ---- */
 
-static size_t find_leader(const mrg_twins *all, uint64_t name)
+static size_t leader_of(const mrg_twins *all, size_t set)
 {
-    const mrg_set *root = mrg_sets_find(&all->classes, name);
+    const mrg_set *root = root_of(&all->classes, set);
     if (!root)
         return PF_NO_POSITION;
-    return root->crowded ? all->classes.all.items[pf_number_map_find(&all->classes.names, name)].first : root->leader;
+    return root->crowded ? all->classes.all.items[set].first : root->leader;
 }
 
 static uint64_t token_of(const st_type_def *type, uint64_t id)
@@ -64,7 +69,7 @@ static uint64_t token_of(const st_type_def *type, uint64_t id)
     return st_mix(st_mix(type->table) + id);
 }
 
-/* Adds one column to the hash of a key, which starts at 0. That of a single int64 is its value. */
+/* Adds one column to the hash of a key, which starts at 0. That of a single integer or row id is its value. */
 static sluice_status hash_cell(mrg_twins *all, st_table_reader *reader, uint64_t place, uint32_t column, uint64_t *hash,
                                sluice_error *err)
 {
@@ -73,9 +78,10 @@ static sluice_status hash_cell(mrg_twins *all, st_table_reader *reader, uint64_t
     PF_TRY(mrg_read_cell(reader, place, column, &cell, err));
     const void *values = cell.columns[0]->values;
     *hash = st_mix(*hash);
-    if (cell.columns[0]->type == ST_INT64 || cell.columns[0]->type == ST_INT32) {
-        *hash += (uint64_t)(cell.columns[0]->type == ST_INT64 ? ((const int64_t *)values)[cell.row]
-                                                              : ((const int32_t *)values)[cell.row]);
+    const st_type type = cell.columns[0]->type;
+    if (type == ST_INT64 || type == ST_ROW_ID || type == ST_INT32) {
+        *hash +=
+            (uint64_t)(type == ST_INT32 ? ((const int32_t *)values)[cell.row] : ((const int64_t *)values)[cell.row]);
         return SLUICE_OK;
     }
     bytes->length = 0;
@@ -93,6 +99,23 @@ sluice_status mrg_twin_reader(mrg_twins *all, mrg_ref row, st_table_reader **ret
     return SLUICE_OK;
 }
 
+sluice_status mrg_twin_element(mrg_twins *all, mrg_ref row, mrg_element *ret_element, sluice_error *err)
+{
+    st_table_reader *reader = NULL;
+    pf_arena_reset(&all->room.arena);
+    PF_TRY(mrg_twin_reader(all, row, &reader, err));
+    return mrg_element_read(&all->room, reader, NULL, row.place, ret_element, err);
+}
+
+static sluice_status name_endpoint(mrg_twins *all, st_table_reader *reader, uint64_t place, uint32_t end,
+                                   uint64_t *ret_name, sluice_error *err)
+{
+    uint64_t key = 0;
+    PF_TRY(hash_cell(all, reader, place, end, &key, err));
+    *ret_name = token_of(&reader->schema->types[end ? reader->type->to : reader->type->from], key);
+    return SLUICE_OK;
+}
+
 /* The reader may have any schema. */
 static sluice_status identify(mrg_twins *all, st_table_reader *reader, mrg_ref row, mrg_identity *ret_identity,
                               sluice_error *err)
@@ -101,9 +124,8 @@ static sluice_status identify(mrg_twins *all, st_table_reader *reader, mrg_ref r
     const uint32_t ends = type->edge ? 2 : 0;
     mrg_identity it = {.reader = reader, .leaders = {PF_NO_POSITION, PF_NO_POSITION}};
     for (uint32_t i = 0; i < ends; i++) {
-        PF_TRY(hash_cell(all, it.reader, row.place, i, &it.ends[i], err));
-        it.ends[i] = token_of(&reader->schema->types[i ? type->to : type->from], it.ends[i]);
-        const size_t leader = find_leader(all, it.ends[i]);
+        PF_TRY(name_endpoint(all, reader, row.place, i, &it.ends[i], err));
+        const size_t leader = leader_of(all, pf_number_map_find(&all->classes.names, it.ends[i]));
         if (leader != PF_NO_POSITION && all->members.items[leader].name != it.ends[i]) {
             it.leaders[i] = leader;
             it.ends[i] = all->members.items[leader].name;
@@ -180,18 +202,19 @@ static sluice_status add_recorded(void *context, mrg_ref row, const mrg_identity
 static sluice_status add_member(void *context, mrg_ref row, const mrg_identity *identity, sluice_error *err)
 {
     mrg_twins *all = context;
-    mrg_set *root = mrg_sets_find(&all->classes, identity->name);
+    const size_t set = pf_number_map_find(&all->classes.names, identity->name);
+    mrg_set *root = root_of(&all->classes, set);
     uint64_t sides = UINT64_C(1) << row.side;
     if (!root)
         return SLUICE_OK;
     for (uint32_t side = MRG_SOURCE; side < all->side_count && row.side == MRG_TARGET; side++)
         sides |= (uint64_t)!st_row_set_contains(mrg_twin_rows(all, side, row.type)->from, row.place) << side;
-    mrg_set *own = &all->classes.all.items[pf_number_map_find(&all->classes.names, identity->name)];
+    mrg_set *own = &all->classes.all.items[set];
     own->first = own->first == PF_NO_POSITION ? all->members.count : own->first;
     root->leader = root->leader == PF_NO_POSITION ? all->members.count : root->leader;
     root->crowded |= (root->value & sides) != 0;
     root->value |= sides;
-    return PF_ARRAY_PUSH(&all->members, err, (mrg_member){row, identity->id, .name = identity->name});
+    return PF_ARRAY_PUSH(&all->members, err, (mrg_member){row, identity->id, identity->name, .set = set});
 }
 
 sluice_status mrg_is_new(mrg_twins *all, mrg_ref row, bool *ret_new, sluice_error *err)
@@ -278,6 +301,12 @@ static sluice_status recall_commit(mrg_twins *all, const st_reach *commit, bool 
     return status;
 }
 
+static bool may_be_rewired(const st_schema *schema, const st_type_def *type)
+{
+    return type->edge &&
+           (mrg_may_have_twins(&schema->types[type->from]) || mrg_may_have_twins(&schema->types[type->to]));
+}
+
 static sluice_status find_classes(mrg_twins *all, bool edges, sluice_error *err)
 {
     const st_type_def *types = all->schema->types;
@@ -287,7 +316,8 @@ static sluice_status find_classes(mrg_twins *all, bool edges, sluice_error *err)
     for (uint32_t side = 0; side < all->side_count; side++)
         for (uint32_t i = 0; i < all->schema->type_count; i++)
             if (types[i].edge == edges &&
-                ((known > 0 && side != MRG_TARGET) || records_twins(mrg_shown_side(all->job, side), types[i].table)))
+                ((known > 0 && side != MRG_TARGET && may_be_rewired(all->schema, &types[i])) ||
+                 records_twins(mrg_shown_side(all->job, side), types[i].table)))
                 PF_TRY(mrg_visit(all, side, i, mrg_twin_rows(all, side, i)->to, add_recorded, all, err));
     for (uint32_t side = 0; side < all->side_count && all->classes.all.count > known; side++)
         for (uint32_t i = 0; i < all->schema->type_count; i++)
@@ -311,12 +341,11 @@ static sluice_status place_edge(mrg_twins *all, mrg_ref row, const mrg_identity 
     *ret_type = own;
     if (ends[0] == own->from && ends[1] == own->to)
         return SLUICE_OK;
-    pf_arena_reset(&all->room.arena);
-    PF_TRY(mrg_element_read(&all->room, edge->reader, NULL, row.place, &element, err));
+    PF_TRY(mrg_twin_element(all, row, &element, err));
     PF_ALWAYS(element.count > 0 && element.items[0].kind == MRG_LABEL);
     const char *label = element.items[0].name.bytes;
     const st_type_def *type = st_edge_type_for(all->schema, label, types[ends[0]].table, types[ends[1]].table);
-    *ret_type = type && (mrg_has_generated_key(type) || mrg_is_keyless(type)) ? type : NULL;
+    *ret_type = type && mrg_may_have_twins(type) ? type : NULL;
     if (type)
         return SLUICE_OK;
     PF_TRY(mrg_begin_growth(all->job, err));
@@ -344,7 +373,7 @@ static bool is_compared(const mrg_twins *all, mrg_ref row)
 /* Edges come first, because a conflict names them by their endpoints. */
 static sluice_status add_move(mrg_twins *all, const mrg_member *member, mrg_moves *moves, sluice_error *err)
 {
-    const size_t at = find_leader(all, member->name);
+    const size_t at = leader_of(all, member->set);
     const mrg_ref row = member->row, first = all->members.items[at].row;
     const st_type_def *type = &all->schema->types[first.type];
     mrg_identity own, leader;
@@ -362,7 +391,7 @@ static sluice_status add_move(mrg_twins *all, const mrg_member *member, mrg_move
         return SLUICE_OK;
     mrg_move move = {row.side, row.type, (uint32_t)(type - all->schema->types), .place = row.place, .id = leader.id};
     move.token = renumbered || token_of(type, leader.id) != own.token ? own.token : 0;
-    move.assumed = move.token && mrg_has_generated_key(type) ? token_of(type, leader.id) : 0;
+    move.assumed = move.token && (mrg_has_generated_key(type) || !is_rewired(&leader)) ? token_of(type, leader.id) : 0;
     move.reversed = own.ends[0] != leader.ends[0];
     if (!move.token && !move.reversed && !is_rewired(&own))
         return SLUICE_OK;
@@ -376,12 +405,72 @@ static sluice_status add_move(mrg_twins *all, const mrg_member *member, mrg_move
     return PF_ARRAY_PUSH(moves, err, move);
 }
 
+/* ---- the focus ---- */
+
+static sluice_status add_to_focus(void *context, mrg_ref row, const mrg_identity *edge, sluice_error *err)
+{
+    mrg_twins *all = context;
+    (void)row;
+    PF_TRY(pf_number_map_add(&all->focus, edge->ends[0], 0, err));
+    return pf_number_map_add(&all->focus, edge->ends[1], 0, err);
+}
+
+static bool is_in_focus(const mrg_twins *all, uint64_t name)
+{
+    return pf_number_map_find(&all->focus, name) != PF_NO_POSITION;
+}
+
+static sluice_status narrow_edges(mrg_twins *all, mrg_ref row, sluice_error *err)
+{
+    st_row_set *places = mrg_twin_rows(all, row.side, row.type)->to, *outside = NULL;
+    st_table_reader *reader = NULL;
+    uint64_t row_bytes = 0, name;
+    sluice_status status;
+    if (!all->schema->types[row.type].edge || st_row_set_count(places) == 0)
+        return SLUICE_OK;
+    PF_TRY(mrg_twin_reader(all, row, &reader, err));
+    PF_TRY(st_row_set_new(&outside, err));
+    for (st_row_iterator rows = {.set = places}; st_row_next(&rows, &row.place);) {
+        PF_GOTO(status, done, name_endpoint(all, reader, row.place, 0, &name, err));
+        if (is_in_focus(all, name))
+            PF_GOTO(status, done, name_endpoint(all, reader, row.place, 1, &name, err));
+        if (!is_in_focus(all, name))
+            PF_GOTO(status, done, st_row_set_add(outside, row.place, err));
+        st_reader_limit_unpacked(reader, (uint32_t)(row.place >> 32), &row_bytes);
+        PF_GOTO(status, done, mrg_step(all->job, all->steps++, err));
+    }
+    PF_GOTO(status, done, st_row_set_remove_set(places, outside, err));
+    if (row.side == MRG_TARGET && *mrg_added_rows(all, MRG_TARGET, row.type))
+        status = st_row_set_remove_set(*mrg_added_rows(all, MRG_TARGET, row.type), outside, err);
+done:
+    st_row_set_free(outside);
+    return status;
+}
+
+/* Once the nodes have their classes. */
+static sluice_status narrow_to_focus(mrg_twins *all, sluice_error *err)
+{
+    const mrg_member *members = all->members.items;
+    PF_ASSERT(all->job->ancestor_count == 1);
+    for (uint32_t i = 0; i < all->schema->type_count; i++)
+        if (all->schema->types[i].edge) {
+            PF_TRY(mrg_visit(all, MRG_ANCESTORS, i, all->changed[i].from, add_to_focus, all, err));
+            PF_TRY(mrg_visit(all, MRG_SOURCE, i, all->changed[i].to, add_to_focus, all, err));
+        }
+    for (size_t i = 0; i < all->members.count; i++)
+        if (is_in_focus(all, members[leader_of(all, members[i].set)].name))
+            PF_TRY(pf_number_map_add(&all->focus, members[i].name, 0, err));
+    for (mrg_ref row = {0}; row.type < all->schema->type_count; row.type++)
+        for (row.side = 0; row.side < all->side_count; row.side++)
+            PF_TRY(narrow_edges(all, row, err));
+    return SLUICE_OK;
+}
+
 /* ---- all types ---- */
 
 static bool may_move(const st_schema *schema, const st_type_def *type)
 {
-    return mrg_has_generated_key(type) || (type->edge && (mrg_has_generated_key(&schema->types[type->from]) ||
-                                                          mrg_has_generated_key(&schema->types[type->to])));
+    return mrg_may_have_twins(type) || may_be_rewired(schema, type);
 }
 
 static sluice_status find_differences(mrg_twins *all, uint32_t type, sluice_error *err)
@@ -416,10 +505,8 @@ static sluice_status find_added(mrg_twins *all, uint32_t side, uint32_t type, sl
         PF_GOTO(status, done, ad_row_places(reader, 0, ids, updated, err));
         PF_GOTO(status, done, st_row_set_remove_set(rows.to, updated, err));
     }
-    if (mrg_has_generated_key(&all->schema->types[type])) {
-        all->adds[side] |= st_row_set_count(rows.to) > 0;
-        all->deletes[side] |= st_row_set_count(rows.from) > st_row_set_count(updated);
-    }
+    all->adds[side] |= st_row_set_count(rows.to) > 0;
+    all->deletes[side] |= st_row_set_count(rows.from) > st_row_set_count(updated);
     *mrg_added_rows(all, side, type) = rows.to;
     rows.to = NULL;
 done:
@@ -429,20 +516,36 @@ done:
     return status;
 }
 
+/* The rows that replace a table without a key only seem new. merge_values.c and merge_successors.c match them. */
+static sluice_status spare_replaced(mrg_twins *all, uint32_t index, sluice_error *err)
+{
+    const st_type_def *type = &all->schema->types[index];
+    bool replaced = false;
+    for (uint32_t side = 0; side < MRG_ANCESTORS; side++)
+        if (st_row_set_count(*mrg_added_rows(all, side, index)) == 0)
+            return SLUICE_OK;
+    PF_TRY(mrg_both_replaced(all->job, type, &replaced, err));
+    for (uint32_t side = 0; side < MRG_ANCESTORS && !replaced && st_row_set_count(all->changed[index].from) > 0; side++)
+        PF_TRY(mrg_has_replaced(all->job, side == MRG_SOURCE, type->table, &replaced, err));
+    for (uint32_t side = 0; side < MRG_ANCESTORS && replaced; side++) {
+        st_row_set_free(*mrg_added_rows(all, side, index));
+        *mrg_added_rows(all, side, index) = NULL;
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status find_rows(mrg_twins *all, uint32_t index, sluice_error *err)
 {
     const st_type_def *type = &all->schema->types[index];
-    const st_diff_rows *apart = mrg_twin_rows(all, MRG_SOURCE, index);
-    const bool generated = mrg_has_generated_key(type);
     if (may_move(all->schema, type))
         PF_TRY(find_differences(all, index, err));
     PF_TRY(st_diff_candidates(mrg_shown_side(all->job, MRG_ANCESTORS), mrg_shown_side(all->job, MRG_SOURCE),
                               type->table, &all->changed[index], err));
-    if (generated ? mrg_count_changes(apart) > 0 : mrg_is_keyless(type))
-        PF_TRY(find_added(all, MRG_SOURCE, index, err));
-    if (generated ? mrg_count_changes(apart) > 0 : st_row_set_count(*mrg_added_rows(all, MRG_SOURCE, index)) > 0)
-        PF_TRY(find_added(all, MRG_TARGET, index, err));
-    return SLUICE_OK;
+    if (!mrg_may_have_twins(type) || mrg_count_changes(mrg_twin_rows(all, MRG_SOURCE, index)) == 0)
+        return SLUICE_OK;
+    PF_TRY(find_added(all, MRG_SOURCE, index, err));
+    PF_TRY(find_added(all, MRG_TARGET, index, err));
+    return mrg_is_keyless(type) ? spare_replaced(all, index, err) : SLUICE_OK;
 }
 
 /* A rewritten table is taken as it is, so it gets no rows, and its endpoints must stay. Otherwise no row moves. */
@@ -460,12 +563,20 @@ static void spare_rewritten(const mrg_twins *all, mrg_moves *moves)
     }
 }
 
-static bool compares_edges(const mrg_twins *all)
+static sluice_status match_edges(mrg_twins *all, sluice_error *err)
 {
+    uint64_t changed = 0;
     for (uint32_t i = 0; i < all->schema->type_count; i++)
-        if (all->schema->types[i].edge && mrg_count_changes(&all->changed[i]) > 0)
-            return true;
-    return all->job->ancestor_count > 1;
+        changed += all->schema->types[i].edge ? mrg_count_changes(&all->changed[i]) : 0;
+    if (all->job->ancestor_count == 1 && changed == 0)
+        return SLUICE_OK;
+    bool has_twins = all->members.count > 0; /* otherwise few edges are read anyway */
+    for (uint32_t i = 0; i < all->schema->type_count && !has_twins; i++)
+        has_twins = st_type_find_property(&all->schema->types[i], ST_PROPERTY_TWINS) >= 0;
+    if (all->job->ancestor_count == 1 && changed <= FOCUS_MAX && has_twins && !all->job->retyped)
+        PF_TRY(narrow_to_focus(all, err));
+    PF_TRY(find_classes(all, true, err));
+    return mrg_match(all, true, err);
 }
 
 static sluice_status find_moves(mrg_twins *all, mrg_moves *moves, sluice_error *err)
@@ -479,10 +590,7 @@ static sluice_status find_moves(mrg_twins *all, mrg_moves *moves, sluice_error *
             PF_TRY(mrg_find_reverted(all->job, side == MRG_SOURCE, &all->reverted, err));
     PF_TRY(find_classes(all, false, err));
     PF_TRY(mrg_match(all, false, err));
-    if (compares_edges(all)) {
-        PF_TRY(find_classes(all, true, err));
-        PF_TRY(mrg_match(all, true, err));
-    }
+    PF_TRY(match_edges(all, err));
     for (size_t i = all->members.count; i > 0; i--) {
         if (all->members.items[i - 1].row.side != MRG_TARGET)
             PF_TRY(add_move(all, &all->members.items[i - 1], moves, err));
@@ -516,6 +624,7 @@ static void free_twins(mrg_twins *all)
     free(all->rows);
     free(all->readers);
     mrg_sets_free(&all->classes);
+    pf_number_map_free(&all->focus);
     PF_ARRAY_FREE(&all->members);
     PF_ARRAY_FREE(&all->reverted);
     mrg_room_free(&all->room);
@@ -535,7 +644,7 @@ sluice_status mrg_find_twins(mrg_job *job, mrg_moves *moves, sluice_error *err)
 
 static sluice_status add_pair(mrg_twins *all, const mrg_member *member, st_diff_pairs *pairs, sluice_error *err)
 {
-    const mrg_ref from = member->row, to = all->members.items[find_leader(all, member->name)].row;
+    const mrg_ref from = member->row, to = all->members.items[leader_of(all, member->set)].row;
     mrg_identity own, leader;
     mrg_element elements[2];
     bool same = false;
@@ -547,8 +656,8 @@ static sluice_status add_pair(mrg_twins *all, const mrg_member *member, st_diff_
         return SLUICE_OK;
     if (from.type == to.type)
         return PF_ARRAY_PUSH(pairs, err, (st_diff_pair){own.reader->table, from.place, to.place});
-    pf_arena_reset(&all->room.arena); /* no update spans two types, so unequal rows stay a deletion and an insertion */
-    PF_TRY(mrg_element_read(&all->room, own.reader, NULL, from.place, &elements[0], err));
+    /* No update spans two types, so unequal rows stay a deletion and an insertion. */
+    PF_TRY(mrg_twin_element(all, from, &elements[0], err));
     PF_TRY(mrg_element_read(&all->room, leader.reader, NULL, to.place, &elements[1], err));
     PF_TRY(mrg_element_same(&all->room, &elements[0], &elements[1], &same, err));
     PF_TRY(PF_ARRAY_PUSH(pairs, err, (st_diff_pair){own.reader->table, same ? from.place : ST_NOWHERE, ST_NOWHERE}));

@@ -13,7 +13,8 @@
  * A revert removes the tokens but not the twins, so the commit before it is read too.
  * If one side has two rows of a class, the class is ignored.
  *
- * Only rows in which the sides differ are read. Memory grows with the twins and the edges of those that change their key.
+ * Only rows in which the sides differ are read. Memory grows with the twins among nodes. Edges of one class have the same
+ * endpoints, so edges count only between nodes of the **focus**: the endpoints of those that the source has changed.
  */
 #ifndef ADAPTERS_MERGE_MERGE_TWINS_H
 #define ADAPTERS_MERGE_MERGE_TWINS_H
@@ -55,6 +56,7 @@ void mrg_sets_free(mrg_sets *sets);
 typedef struct mrg_member {
     mrg_ref row;
     uint64_t id, name;
+    size_t set;       /* of its name */
     bool is_endpoint; /* of a leader: an edge that moves ends at its class */
 } mrg_member;
 
@@ -66,10 +68,11 @@ typedef struct mrg_twins {
     st_table_reader **readers; /* likewise, once used */
     st_row_set **added;        /* per type, of the target and the source: places that include all new rows; or NULL */
     st_diff_rows *changed;     /* per type, from the first merge base to the source */
-    bool adds[MRG_ANCESTORS], deletes[MRG_ANCESTORS]; /* rows with a generated key, since that base */
+    bool adds[MRG_ANCESTORS], deletes[MRG_ANCESTORS]; /* rows without a declared key, since that base */
     mrg_commits reverted;
     mrg_sets classes;
     PF_ARRAY(mrg_member) members;
+    pf_number_map focus; /* the names of those nodes, on all sides */
     uint64_t steps;
     mrg_room room;
 } mrg_twins;
@@ -97,6 +100,8 @@ static inline uint64_t mrg_between_reversed(const mrg_identity *row, uint64_t va
 }
 
 sluice_status mrg_twin_reader(mrg_twins *all, mrg_ref row, st_table_reader **ret_reader, sluice_error *err);
+/* The element is valid until the next call. */
+sluice_status mrg_twin_element(mrg_twins *all, mrg_ref row, mrg_element *ret_element, sluice_error *err);
 sluice_status mrg_identify(mrg_twins *all, mrg_ref row, mrg_identity *ret_identity, sluice_error *err);
 typedef sluice_status mrg_visit_fn(void *context, mrg_ref row, const mrg_identity *identity, sluice_error *err);
 sluice_status mrg_visit(mrg_twins *all, uint32_t side, uint32_t type, const st_row_set *places, mrg_visit_fn *each,

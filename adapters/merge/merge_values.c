@@ -14,6 +14,7 @@
 #include "adapters/merge/merge_history.h"
 #include "platform/check.h"
 #include "platform/process/memory.h"
+#include "store/schema/pattern_ids.h"
 #include "store/schema/value.h"
 #include <stdlib.h>
 
@@ -80,6 +81,8 @@ sluice_status mrg_hash_values(const mrg_table *table, const st_row_cursor *at, p
     scratch->length = 0;
     for (uint32_t i = 0; i < table->count; i++) {
         const st_column *column = &at->columns[i];
+        if (column->type == ST_LIST_OF(ST_INT64) && strcmp(table->specs[i].name, ST_PROPERTY_TWINS) == 0)
+            continue;
         if (column->type == ST_FLOAT32 && !st_column_is_null(column, at->row)) { /* a newer fragment may be wider */
             const double wide = (double)((const float *)column->values)[at->row];
             PF_TRY(st_datum_json(ST_FLOAT64, (st_datum){&wide, sizeof wide}, scratch, err));

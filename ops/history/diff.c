@@ -407,13 +407,13 @@ static sluice_status run_diff(op_call *call, sluice_error *err)
         st_snapshot_close(state.from);
         state.from = fork;
     }
+    pf_spill_allow(call->owns_process && op_given(call, "memory")); /* for twins and decompressed columns */
     PF_GOTO(status, done, co_pair_twins(state.from, state.to, op_watch_rows(call), &state.twins, err));
     if (!state.keys && state.twins.count == 0)
         PF_GOTO(status, done, count_in_pool(&state, state.from, err));
-    pf_spill_allow(call->owns_process && op_given(call, "memory")); /* for decompressed columns */
     status = compare_types(&state, state.from, call->snapshot, err);
-    pf_spill_allow(false);
 done:
+    pf_spill_allow(false);
     pf_buffer_free(&state.name);
     st_snapshot_close(state.from);
     free(state.groups.items);

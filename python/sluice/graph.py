@@ -524,14 +524,16 @@ class Graph:
     def merge(self, source: str, *, into: str | None = None, on_conflict: str = "fail", delete_source: bool = False,
               message: str | None = None, operation: str | None = None, if_head: str | None = None,
               workers: int | None = None, memory: int | str | None = None,
-              progress: Progress | None = None, dry_run: bool = False) -> MergeReceipt:
+              progress: Progress | None = None, dry_run: bool = False, pair: str | Iterable[str] = ()) -> MergeReceipt:
         """Merges a branch into another (default: main), as one commit, or raises MergeConflict.
 
         dry_run=True gives the same outcome, counts or conflicts, and changes nothing.
+        `pair` names what identifies new rows of an open graph, such as "KNOWS" or "Person.name".
         """
         try:
             done = self._run("merge", source=source, into=into, message=message, op_id=operation, if_head=if_head,
                              on_conflict=choice(on_conflict, ("fail", "ours", "theirs")), dry_run=bool(dry_run),
+                             pair=[pair] if isinstance(pair, str) else list(pair) or None,
                              delete_source=bool(delete_source), workers=workers, memory=memory, progress=progress)
         except MergeConflict as error:
             error.conflicts = []

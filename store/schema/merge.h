@@ -38,9 +38,9 @@ typedef sluice_status st_schema_clash_fn(void *context, const char *type, const 
 /* Tells every clash; *ret_merged (owned by the caller) stays NULL when there was one. */
 sluice_status st_schema_merge(const st_schema_sides *sides, st_schema_clash_fn *clash, void *context,
                               st_schema **ret_merged, sluice_error *err);
-/* Of one table in two schemas. Rivals are inferred columns without checks that have one name and different ids. Returns the
- * rival in `other` of this property of `type`, or -1. */
-int st_property_rival(const st_type_def *other, const st_type_def *type, uint32_t property);
+/* Rivals are inferred columns of one table, without checks, that have different ids and one name, up to a rename
+ * (merge_renames.h). Returns the rival that this property of a type of `schema` has in `other`, or -1. */
+int st_property_rival(const st_schema *schema, const st_type_def *type, uint32_t property, const st_schema *other);
 /* Gives its constants the property's type, after that was widened. */
 void st_property_widen_constants(st_property *property);
 

@@ -4,6 +4,7 @@
 #include "store/format/utf8.h"
 #include "store/schema/extra.h"
 #include "store/schema/grow.h"
+#include "store/schema/merge_renames.h"
 #include <stdio.h>
 
 #define NAME_STEM_MAX 240u
@@ -24,19 +25,29 @@ static bool may_give_way(const st_type_def *type, uint32_t index, const st_type_
            (!property->initial.present || property->initial.is_null);
 }
 
-int st_property_rival(const st_type_def *other, const st_type_def *type, uint32_t property)
+int st_property_rival(const st_schema *schema, const st_type_def *type, uint32_t property, const st_schema *other)
 {
-    const int rival =
-        may_give_way(type, property, other) ? st_type_find_property(other, type->properties[property].name) : -1;
-    return rival >= 0 && may_give_way(other, (uint32_t)rival, type) ? rival : -1;
+    const st_type_def *there = st_schema_find_table(other, type->table);
+    const char *name = type->properties[property].name;
+    if (!there || !may_give_way(type, property, there))
+        return -1;
+    const int namesake = st_type_find_property(there, name);
+    if (namesake >= 0)
+        return may_give_way(there, (uint32_t)namesake, type) ? namesake : -1;
+    for (uint32_t i = 0; i < there->property_count; i++)
+        if (may_give_way(there, i, type) && st_type_find_property(type, there->properties[i].name) < 0 &&
+            st_is_renamed_for_label(schema, type, name, other, there->properties[i].name))
+            return (int)i;
+    return -1;
 }
 
-static sluice_status impose_column(st_schema **schemas, const st_type_def *winner, uint32_t property, sluice_error *err)
+static sluice_status impose_column(st_schema **schemas, const st_schema *owner, const st_type_def *winner,
+                                   uint32_t property, sluice_error *err)
 {
     const st_property *kept = &winner->properties[property];
     for (; *schemas; schemas++) {
         st_type_def *type = find_table(*schemas, winner->table);
-        const int rival = type ? st_property_rival(type, winner, property) : -1;
+        const int rival = type ? st_property_rival(owner, winner, property, *schemas) : -1;
         if (rival < 0)
             continue;
         if (st_property_may_retype(*schemas, type, (uint32_t)rival, kept->type)) /* else an index or tuple clashes */
@@ -51,13 +62,14 @@ static sluice_status unify_columns(const st_schema_sides *sides, void *context, 
                                    const st_type_def *ours, const st_type_def *theirs, sluice_error *err)
 {
     for (uint32_t i = 0; i < ours->property_count; i++) {
-        const int rival = st_property_rival(theirs, ours, i);
+        const int rival = st_property_rival(all[0], ours, i, all[1]);
         bool keeps = true;
         /* The target's files may hold the remains of a column that it has retired. */
         if (rival >= 0 && sides->has_values && !st_schema_is_retired(all[0], theirs->properties[rival].id))
             PF_TRY(sides->has_values(context, ours->table, i, &keeps, err));
         if (rival >= 0)
-            PF_TRY(keeps ? impose_column(all, ours, i, err) : impose_column(all, theirs, (uint32_t)rival, err));
+            PF_TRY(keeps ? impose_column(all, all[0], ours, i, err)
+                         : impose_column(all, all[1], theirs, (uint32_t)rival, err));
     }
     return SLUICE_OK;
 }
@@ -136,6 +148,8 @@ sluice_status st_merge_prepare(const st_schema_sides *sides, void *context, st_m
     for (uint32_t i = 0; i < sides->base_count + 2; i++)
         PF_TRY(st_schema_copy(i == 0 ? sides->ours : i == 1 ? sides->theirs : sides->bases[i - 2], &all[i], err));
     copies->sides = (st_schema_sides){all[0], all[1], (const st_schema *const *)all + 2, sides->base_count, NULL};
+    for (unsigned side = 0; side < 2 && st_merge_is_open(sides) && sides->base_count == 1; side++)
+        PF_TRY(st_merge_spread_renames(sides->bases[0], side ? sides->ours : sides->theirs, all[side], err));
     for (uint32_t i = 0; i < all[1]->type_count && st_merge_is_open(sides); i++) {
         st_type_def *theirs = &all[1]->types[i];
         const st_type_def *ours = st_schema_find_table(all[0], theirs->table);

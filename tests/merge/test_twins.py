@@ -59,7 +59,7 @@ def content(graph: sluice.Graph, branch: str = "main") -> list:
     )
 
 
-class Twins(ProgramTest):
+class TwinsTest(ProgramTest):
     def setUp(self) -> None:
         super().setUp()
         self.graph = self.enterContext(sluice.Graph.create(self.path("g")))
@@ -85,6 +85,13 @@ class Twins(ProgramTest):
     def expect(self, branch: str, script: str) -> None:
         self.assertEqual(content(self.graph, branch), content(self.graph, self.fork("main", script)))
 
+    def warning(self, source: str, target: str) -> str:
+        with mock.patch("logging.Logger.warning") as warn:
+            self.graph.merge(source, into=target)
+        return warn.call_args.args[1] if warn.called else ""
+
+
+class Twins(TwinsTest):
     def test_a_merge_equals_the_statements_in_order(self) -> None:
         for start, first, second in SERIAL:
             with self.subTest(start=start, first=first, second=second):
@@ -211,11 +218,6 @@ class Twins(ProgramTest):
             self.expect(self.merged(ab, later), nodes + "CREATE (a)<-[:R {a: 1, b: 2}]-(b)")
         directed = self.fork(base, nodes + "MERGE (b)-[:R]->(a)")
         self.expect(self.merged(directed, a), nodes + "CREATE (a)-[:R {a: 1}]->(b)-[:R]->(a)")
-
-    def warning(self, source: str, target: str) -> str:
-        with mock.patch("logging.Logger.warning") as warn:
-            self.graph.merge(source, into=target)
-        return warn.call_args.args[1] if warn.called else ""
 
     def test_wide_rows_are_fused_or_reported(self) -> None:
         rest = " SET " + ", ".join(f"n.p{i} = {i}" for i in range(45))

@@ -1,0 +1,105 @@
+"""Twins where no key records a pattern; and twins beside renames, syncs and kills."""
+
+import json
+import signal
+
+from support.program import main
+from test_twins import ADA, UNIQUE, TwinsTest, content
+
+import sluice
+
+KEYLESS = {
+    "open": True,
+    "nodes": {"P": {"properties": {"k": "string"}}},
+    "edges": {"R": {"from": "P", "to": "P", "properties": {"n": "int64?"}}},
+}
+NODES = ADA + "MERGE (b:P {k: 'Bo'}) "
+FACT = NODES + "MERGE (a)-[r:R]->(b) "
+
+
+class TwinLimits(TwinsTest):
+    def paired(self, source: str, target: str, *pair: str) -> str:
+        name = self.fork(target)
+        self.graph.merge(source, into=name, pair=pair)
+        return name
+
+    def test_rows_without_a_key_pair_and_stay_paired(self) -> None:
+        self.graph = self.enterContext(sluice.Graph.create(self.path("declared"), KEYLESS))
+        for start, pair in (("", ("P.k", "R")), (UNIQUE, (":R",)), (NODES, ("R",))):
+            with self.subTest(start=start):
+                steps = [start, f"{NODES};{FACT}SET a.x = 1, r.x = 1 MERGE (a)-[:S]->(:Q)",
+                         f"{NODES};{FACT}SET a.y = 1, r.y = 1 MERGE (a)-[:S]->(:Q) MERGE (b)-[:R]->(a)",
+                         FACT + "SET b.k = 'Cy', r.n = 2", "MATCH (b {k: 'Cy'}) DETACH DELETE b"]
+                base = self.fork("main", start)
+                a, b = self.fork(base, steps[1]), self.fork(base, steps[2])
+                a, ba = self.paired(b, a, *pair), self.paired(a, b, *pair)
+                self.assertEqual(list(self.graph.diff(a, ba)), [])
+                self.expect(self.merged(a, ba), ";".join(steps[:3]))
+                b = self.fork(b, steps[3])
+                for merged in (b := self.merged(a, b), a := self.merged(b, a)):
+                    self.expect(merged, ";".join(steps[:4]))
+                self.expect(self.merged(self.fork(b, steps[4]), a), ";".join(steps))
+        self.graph.verify()
+
+    def test_relationships_without_a_pattern_are_reported_or_paired(self) -> None:
+        script = (ADA + "WITH a UNWIND %s AS n CREATE (a)-[:R {n: n}]->(a)").__mod__
+        a, b, other = (self.fork("main", script(n)) for n in ("[1, 1, 2, null]", "[1, 1, 1, 3, null]", "[4]"))
+        self.expect(self.paired(b, a, "R.n"), script("[1, 1, 1, 2, 3, null, null]"))
+        self.assertEqual(self.warning(other, a), "")
+        self.assertIn("pair unites", self.warning(b, a))
+        self.expect(a, script("[1, 1, 2, null, 1, 1, 1, 3, null, 4]"))
+
+    def test_a_wrong_pattern_is_refused(self) -> None:
+        a, b = (self.fork("main", FACT) for _ in range(2))
+        for pair in ("", "P", "S", "P.", "P.k,", "P.typo", "P." + "k" * 256, "P.k" + ",k" * 99):
+            with self.subTest(pair=pair), self.assertRaisesRegex(sluice.SluiceError, "^pair .*USAGE"):
+                self.graph.merge(b, into=a, pair=pair)
+        self.graph.merge(b, into=a, pair="R", operation="once")
+        self.graph.merge(b, into=a, pair="R", operation="once")
+        with self.assertRaises(sluice.SluiceError):
+            self.graph.merge(b, into=a, pair="P.k", operation="once")
+
+    def test_new_types_follow_a_rename(self) -> None:
+        script = "CREATE (:{0} {{{1}: 1}});MERGE (:{0}:X {{{1}: 2}}) MERGE (:X {{v: 3}})".format
+        first, second = script("P", "v").split(";")
+        base = self.fork("main", first)
+        for label in ("P", "Person"):
+            a, b = self.fork(base), self.fork(base, second)
+            node = {"key": "_id", "properties": {"_id": "int64", "w": {"type": "int64?", "renamed_from": "v"}},
+                    "inferred": ["w"], **({"renamed_from": "P"} if label != "P" else {})}
+            self.done("schema", "apply", "g", self.write("s.json", {"open": True, "nodes": {label: node}}), "--branch", a)
+            for renamed in (a, self.fork(a, f"MERGE (:{label}:X {{w: 2}})")):
+                for sides in ((renamed, b), (b, renamed)):
+                    with self.subTest(label=label, sides=sides):
+                        merged = self.merged(*sides)
+                        self.expect(merged, script(label, "w"))
+                        later = self.fork(b, "MATCH (n:P:X) SET n.v = 5")
+                        self.expect(self.merged(later, merged), script(label, "w").replace("2", "5"))
+
+    def test_twins_outlast_a_sync(self) -> None:
+        a, b = (self.fork("main", UNIQUE + ";" + ADA + "SET a.x = 1") for _ in range(2))
+        a = self.merged(b, a)
+        self.done("load", "g", ":P=" + self.write("p.csv", "k,x\nAda,2\n"), "--mode", "sync", "--branch", a)
+        self.expect(self.merged(self.fork(b, ADA + "SET a.k = 'Bo'"), a), UNIQUE + ";CREATE (:P {k: 'Bo', x: 2})")
+
+    def test_a_killed_merge_of_twins_is_whole_or_absent(self) -> None:
+        a, b = self.fork("main", FACT), self.fork("main", FACT + "SET r.x = 1 MERGE (b)-[:S]->(a)")
+        before, after = content(self.graph, a), content(self.graph, b)
+        later = self.fork(b, FACT + "SET a.k = 'Cy'")
+        # The first record is of control/: it takes row ids for the rewired relationship.
+        for point, committed in (("publish.after_log_record_sync=kill@1", False), ("prepare.after_plan=kill", False),
+                                 ("arm.after=kill", True), ("publish.after_log_record_sync=kill@2", True)):
+            with self.subTest(point=point):
+                target = self.fork(a)
+                merge = ("merge", "g", self.fork(b), "--into", target, "--delete-source", "--op-id", point)
+                self.assertEqual(self.run_program(*merge, env={"SLUICE_FAILPOINT": point}).code, -signal.SIGKILL)
+                self.done("recover", "g")
+                self.assertEqual(content(self.graph, target), after if committed else before)
+                self.assertEqual("_twins" in json.dumps(self.graph.schema(branch=target)), committed)
+                self.done(*merge)
+                self.assertEqual(content(self.graph, self.merged(later, target)), content(self.graph, later))
+        self.graph.verify()
+
+
+if __name__ == "__main__":
+    main()
