@@ -1,5 +1,5 @@
 /*
- * What a host's runner gives to a mutation or a statement, beyond its request.
+ * What a host's runner gives to an operation, beyond its request.
  */
 #ifndef OPS_HOSTING_H
 #define OPS_HOSTING_H
@@ -14,6 +14,7 @@ typedef struct op_hosting {
     bool carries;         /* companions wait for this write */
     bool on_trial;        /* the statement may return to the queue, so it prints nothing before its end */
     bool crowded;         /* earlier jobs have left caches, so a lack of memory may not be its own fault */
+    bool reads_all;       /* the client may read every branch */
     pf_deadline deadline; /* of a statement, whose timeout includes its time in the queue */
     struct op_kept *kept; /* the open transactions on call->graph (ops/query/kept.h); NULL: none are kept */
     bool has_turn;        /* its transaction is kept however cheap it is, so that the client reports its end */

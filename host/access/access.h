@@ -32,6 +32,7 @@ void host_token_make(char ret_secret[HOST_SECRET_BYTES], char ret_digest[PF_SHA2
 sluice_status host_access_check(const host_token *token, const op_def *op, const st_node *params, sluice_error *err);
 /* Does the job's submitter have the rights of the role admin now? A local user who may write has them. */
 bool host_access_is_admin(const host_job *job);
+bool host_access_reads_all(const host_job *job); /* likewise, the right to read every branch */
 bool host_token_has_expired(const host_token *token);
 sluice_status host_token_check_valid(const host_token *token, sluice_error *err);
 host_token *host_token_find(const host_tokens *tokens, const pf_sha256 *digest);

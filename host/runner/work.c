@@ -221,10 +221,11 @@ static int run(work_state *worker, const st_node *params)
                          .hosting = {.deadline = worker->order.deadline,
                                      .kept = worker->graph ? &worker->kept : NULL,
                                      .has_turn = worker->order.has_turn,
+                                     .reads_all = worker->order.reads_all,
                                      .on_trial = worker->order.on_trial,
                                      .crowded = worker->order.crowded}};
     int exit = 1;
-    worker->executor.impatient = worker->order.impatient != 0;
+    worker->executor.impatient = worker->order.impatient;
     if (list) {
         if (is_true(params, "folder") && !foreign && !task.looks)
             (void)pf_working_folder_set(worker->descriptors[input_count], NULL); /* else the path is told to be wrong */

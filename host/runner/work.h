@@ -21,8 +21,8 @@ typedef struct host_order {
     uint32_t attempt, workers;
     bool foreign, admin, on_trial, has_turn;
     uint32_t stopped_seconds;
-    uint16_t impatient; /* it returns to the queue instead of waiting for a reservation */
-    bool crowded;
+    bool impatient; /* it returns to the queue instead of waiting for a reservation */
+    bool crowded, reads_all;
     bool looks; /* for what became of the job, instead of running it */
     char actor[HOST_ACTOR_BYTES];
 } host_order;

@@ -255,6 +255,7 @@ sluice_status host_runner_start(host_server *host, host_job *job, sluice_error *
                         .workers = job->workers,
                         .foreign = job->user != pf_user(),
                         .admin = host_access_is_admin(job),
+                        .reads_all = host_access_reads_all(job),
                         .stopped_seconds = host->config.stopped_seconds,
                         .looks = job->fates > 0};
     memcpy(order.actor, job->actor, sizeof order.actor);

@@ -3,6 +3,7 @@
  */
 #include "ops/history/diff.h"
 #include "adapters/merge/merge_pairs.h"
+#include "ops/hosting.h"
 #include "ops/pool.h"
 #include "platform/files/spill.h"
 #include "store/read/element_text.h"
@@ -82,6 +83,7 @@ sluice_status op_open_fork(op_call *call, const char *const branches[2], st_snap
                            st_snapshot **ret_fork, sluice_error *err)
 {
     st_graph *graph = call->graph;
+    const bool limited = call->hosted && !(call->hosting && call->hosting->reads_all);
     st_history one = {0}, two = {0};
     st_reach *bases = NULL;
     uint32_t count = 0;
@@ -92,11 +94,11 @@ sluice_status op_open_fork(op_call *call, const char *const branches[2], st_snap
     PF_ALWAYS(count > 0);
     if (count > 1)
         op_note(call, "warning: the places have %u merge bases, so both may have some of these changes", count);
-    status = call->hosted ? open_on_either(graph, branches, bases, ret_fork, err)
-                          : st_snapshot_open_commit(graph, bases, ret_fork, err);
+    status = limited ? open_on_either(graph, branches, bases, ret_fork, err)
+                     : st_snapshot_open_commit(graph, bases, ret_fork, err);
     if (status == SLUICE_NOT_FOUND)
         pf_hint(err, "the last shared commit has expired%s: compare without --since-fork",
-                call->hosted ? ", or is on a third branch" : "");
+                limited ? ", or is on a third branch and the token is limited" : "");
 done:
     st_history_free(&one);
     st_history_free(&two);

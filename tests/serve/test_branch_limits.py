@@ -96,6 +96,10 @@ class Limits(ManagedTest):
         reply = self.ask("POST", "snapshot_diff", token="job", branch="shared", to_branch="job/1", since_fork="true")
         self.assertEqual(reply.status, 404, reply.body)
         self.assertIn(b"third branch", reply.body)
+        self.ok("POST", "mutate", insert(777), token="all", branch="job/1")
+        for token in ("all", "writer"):
+            reply = self.ok("POST", "snapshot_diff", token=token, branch="shared", to_branch="job/1", since_fork="true")
+            self.assertEqual((b'"id":777' in reply.body, b'"id":666' in reply.body), (True, False))
 
     def test_every_route_and_parameter(self):
         paths = self.ok("GET", "/v1/openapi.json").document["paths"]
