@@ -5,6 +5,7 @@
  *   match_study.c    the access paths that its conditions offer, and their selectivities
  *   match_sample.c   selectivities from sampled rows
  *   match_order.c    the cheapest order of moves
+ *   match_route.c    the steps of groups and path selectors
  *   plan_match.c     moves to operators
  *
  * A *move* binds more of the pattern: it *anchors* a node or a relationship by a seek, a scan or a semi-join, or expands
@@ -79,7 +80,7 @@ typedef struct element { /* a node, or a relationship of fixed length */
 typedef struct edge {
     const qy_clause *clause; /* within which relationships are unique */
     const qy_pattern *pattern;
-    const qy_element *syntax;
+    const qy_element *syntax; /* under a path selector, the pattern is one edge: its span */
     element self, *ends[2];
     double degree[2]; /* rows for each node at that end */
 } edge;
@@ -157,9 +158,19 @@ static inline bool is_shortest(const edge *e)
     return e->pattern->selector != QY_EVERY_PATH;
 }
 
-static inline st_direction direction_from(const edge *e, int side)
+/* Is its shape beyond a plain breadth-first search? */
+static inline bool needs_route(const edge *e)
 {
-    st_direction direction = e->syntax->direction;
+    const qy_element *first = &e->pattern->elements.items[1];
+    if (!e->pattern->quota)
+        return e->syntax->body;
+    return e->pattern->quota > 1 || e->pattern->elements.count > 3 || first->body || !first->variable_length ||
+           first->least > 1;
+}
+
+static inline st_direction direction_from(const qy_element *syntax, int side)
+{
+    st_direction direction = syntax->direction;
     return side == 0 || direction == ST_BOTH ? direction : direction == ST_OUT ? ST_IN : ST_OUT;
 }
 
@@ -187,6 +198,11 @@ path_test qy_match_path_test(const matcher *m, const slot_set *bound, const edge
 
 /* Measures the shares of the conditions on this element alone, or notes in the plan that they are guesses. */
 sluice_status qy_match_sample(matcher *m, element *x);
+
+/* ---- match_route.c ---- */
+
+/* Gives the last operator its route. */
+sluice_status qy_match_route(matcher *m, const slot_set *bound, const edge *e);
 
 /* ---- match_order.c; an interruption shows at the next qy_plan_tick ---- */
 

@@ -48,7 +48,7 @@ static size_t size_of(const qy_clause *clause)
     QY_EACH (pattern, clause->patterns) {
         size += pattern->symbol != 0;
         QY_EACH (x, pattern->elements)
-            size += x->declares || (x - pattern->elements.items) % 2;
+            size += x->body ? 1 + x->body->elements.count : x->declares || (x - pattern->elements.items) % 2;
     }
     return size;
 }
@@ -85,6 +85,8 @@ static bool may_merge(const qy_ast *ast, const qy_clause *clause)
         may = may && !qy_match_is_unbounded(ast, *e);
     QY_EACH (item, clause->items)
         may = may && item->expr->kind == QY_X_VARIABLE;
+    QY_EACH (pattern, clause->patterns)
+        may = may && !pattern->postfilters.count; /* they are no conditions, yet may read an earlier path */
     QY_EACH (pattern, clause->patterns)
         for (size_t i = 0; may && i < pattern->elements.count; i += 2)
             may = !(ast->variables.items[pattern->elements.items[i].slot].kinds & ~(QY_IS(QY_NODE) | QY_IS(QY_NULL)));

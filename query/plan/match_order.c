@@ -16,11 +16,19 @@
 #define SUBQUERY_COST 8
 #define FEW_ROWS      1000 /* for which it pays to compare degrees */
 
+static void add_element(const matcher *m, slot_set *bound, const qy_element *x)
+{
+    for (uint32_t i = 0; i <= (x->body ? x->body->elements.count : 0); i++)
+        add_slot(m, bound, x->slot + i);
+}
+
 slot_set qy_match_after(const matcher *m, slot_set bound, const move *step)
 {
     add_slot(m, &bound, step->to->slot);
     if (step->edge) {
-        add_slot(m, &bound, step->edge->self.slot);
+        for (size_t i = 0; step->edge->pattern->quota && i < step->edge->pattern->elements.count; i++)
+            add_element(m, &bound, &step->edge->pattern->elements.items[i]);
+        add_element(m, &bound, step->edge->syntax);
         add_slot(m, &bound, step->edge->ends[0]->slot);
         add_slot(m, &bound, step->edge->ends[1]->slot);
     }
@@ -176,25 +184,33 @@ static move expansion(const matcher *m, const slot_set *bound, edge *e, int side
     return estimate(m, bound, step, step.found);
 }
 
-/* A search from both ends visits about the square root of what one from a single end does. */
+static double search_work(const edge *e, int side)
+{
+    return e->syntax->most > e->syntax->least + PRICED_HOPS ? e->self.count : fmin(e->degree[side], e->self.count);
+}
+
+/* A search from both ends visits about the square root of what one from a single end does. A route is followed from one. */
 static move shortest_between(edge *e)
 {
-    return (move){EXPAND, e->ends[1], e, .work = 4 * sqrt(fmin(e->degree[0], e->self.count)), .found = 1, .kept = 1};
+    const double work = needs_route(e) ? search_work(e, 0) / 2 : 4 * sqrt(fmin(e->degree[0], e->self.count));
+    return (move){EXPAND, e->ends[1], e, .work = work, .found = 1, .kept = 1};
 }
 
 /* One search for all ends, if it completes the pattern and costs less than a search for each node that `far` finds. */
 static move shortest_to_all(const matcher *m, const slot_set *bound, edge *e, const move *far)
 {
     const int side = far->to == e->ends[0];
-    bool possible = far->to == e->ends[!side] && e->ends[0] != e->ends[1] && e->syntax->least <= 1;
+    bool possible =
+        far->to == e->ends[!side] && e->ends[0] != e->ends[1] && (e->syntax->least <= 1 || e->pattern->quota);
+    const slot_set ends = qy_match_after(m, *bound, far);
     QY_EACH (v, m->vertices)
         possible = possible && (v == far->to || has_slot(m, bound, v->slot));
     QY_EACH (other, m->edges)
         possible = possible && (other == e || has_slot(m, bound, other->self.slot));
     QY_EACH (c, m->conditions)
-        possible = possible && qy_match_path_test(m, bound, e, c) != ON_WHOLE_PATH;
-    const double work =
-        e->syntax->most > e->syntax->least + PRICED_HOPS ? e->self.count : fmin(e->degree[side], e->self.count);
+        possible = possible && (e->pattern->quota ? !has_slot(m, &c->needs, far->to->slot) || includes(&ends, &c->needs)
+                                                  : qy_match_path_test(m, bound, e, c) != ON_WHOLE_PATH);
+    const double work = search_work(e, side);
     if (!possible || work > far->work + far->kept * (START_COST + shortest_between(e).work) ||
         pf_test_without("breadth_first"))
         return *far;

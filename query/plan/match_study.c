@@ -220,7 +220,7 @@ path_test qy_match_path_test(const matcher *m, const slot_set *bound, const edge
     const bool nodes = qy_expr_calls(list, "nodes");
     const bool of_path = (nodes || qy_expr_calls(list, "relationships")) && e->pattern->symbol &&
                          is_variable(list->args.items[0], e->pattern->slot);
-    if (!includes(bound, &needs) || (!of_path && !is_variable(list, e->self.slot)))
+    if (!includes(bound, &needs) || (!of_path && (needs_route(e) || !is_variable(list, e->self.slot))))
         return ON_WHOLE_PATH;
     return nodes ? ON_EACH_NODE : ON_EACH_RELATIONSHIP;
 }
@@ -232,7 +232,7 @@ static double estimate_degree(const matcher *m, const edge *e, int side)
     const qy_element *syntax = e->syntax;
     const qy_names *near = e->ends[side]->likely;
     const qy_names *far = qy_graph_has_many_types(m->p->graph) ? e->ends[!side]->likely : &e->ends[!side]->names;
-    double degree = qy_graph_estimate_degree(m->p->graph, near, &syntax->names, direction_from(e, side),
+    double degree = qy_graph_estimate_degree(m->p->graph, near, &syntax->names, direction_from(syntax, side),
                                              syntax->variable_length ? NULL : far);
     double total = 0;
     for (uint64_t length = syntax->least; length <= syntax->most && length <= (uint64_t)syntax->least + PRICED_HOPS;
@@ -295,6 +295,12 @@ static bool is_worth_studying(const matcher *m, const edge *e)
     return is_tested && bit_of(m, e->ends[0]->slot) && bit_of(m, e->ends[1]->slot);
 }
 
+/* From one node of the pattern to the next that the planner orders. */
+static size_t stride(const qy_pattern *pattern)
+{
+    return pattern->quota ? pattern->elements.count - 1 : 2;
+}
+
 static sluice_status add_elements(matcher *m)
 {
     if (m->joined) {
@@ -303,17 +309,18 @@ static sluice_status add_elements(matcher *m)
             PF_TRY(qy_names_add(m->arena, &m->vertices.items->names, *label, m->err));
     }
     QY_EACH (pattern, m->patterns)
-        for (size_t i = 0; i < (*pattern)->elements.count; i += 2)
+        for (size_t i = 0; i < (*pattern)->elements.count; i += stride(*pattern))
             if (!find_element(m, (*pattern)->elements.items[i].slot))
                 PF_TRY(QY_PUSH(m, &m->vertices, (element){.slot = (*pattern)->elements.items[i].slot}));
     for (qy_clause *const *clause = m->clauses; clause < m->rest; clause++)
         QY_EACH (pattern, (*clause)->patterns)
-            for (size_t i = 1; i < pattern->elements.count; i += 2) {
-                const qy_element *syntax = &pattern->elements.items[i];
+            for (size_t i = 1; i < pattern->elements.count; i += stride(pattern)) {
+                const qy_element *left = &pattern->elements.items[i - 1],
+                                 *syntax = pattern->quota ? pattern->span : left + 1;
                 const edge e = {
                     *clause, pattern, syntax,
                     .self = {syntax->slot, true, .names = syntax->names, .count = QY_MAX_ESTIMATE, .correlation = 1},
-                    .ends = {find_element(m, syntax[-1].slot), find_element(m, syntax[1].slot)}};
+                    .ends = {find_element(m, left->slot), find_element(m, left[stride(pattern)].slot)}};
                 PF_TRY(QY_PUSH(m, &m->edges, e));
             }
     return SLUICE_OK;

@@ -4,6 +4,7 @@
 #include "platform/check.h"
 #include "platform/test_switch.h"
 #include "query/plan/match.h"
+#include "query/run/route.h"
 
 #include <math.h>
 
@@ -34,7 +35,7 @@ static sluice_status set_edge(matcher *m, const slot_set *bound, const edge *e, 
         op->labels = e->ends[!side]->names;
     if (!has_slot(m, bound, op->from))
         op->from_labels = e->ends[side]->names;
-    op->step = (qy_step){.types = e->self.names, .direction = direction_from(e, side)};
+    op->step = (qy_step){.types = e->self.names, .direction = direction_from(e->syntax, side)};
     *ret_alone = true;
     QY_EACH (other, m->edges) {
         PF_TRY(qy_plan_tick(m->p));
@@ -48,13 +49,35 @@ static sluice_status set_edge(matcher *m, const slot_set *bound, const edge *e, 
     return SLUICE_OK;
 }
 
+/* A plain breadth-first search finds one shortest cycle, but not all. So for ALL SHORTEST it serves only different ends. */
+static sluice_status choose_selection(matcher *m, const slot_set *bound, const edge *e, bool stepwise)
+{
+    qy_op *op = m->p->last;
+    op->type = &qy_op_shortest;
+    if (stepwise && (e->pattern->selector == QY_SHORTEST_PATH || e->syntax->least == 0))
+        return SLUICE_OK;
+    if (stepwise && op->into) {
+        PF_TRY(qy_add_op(m->p, op->type));
+        qy_op *inner = m->p->last;
+        const uint32_t id = inner->id;
+        *inner = *op;
+        inner->id = id;
+        inner->input = NULL;
+        m->p->last = op;
+        PF_TRY(QY_PUSH(m, &op->inner, inner));
+    }
+    op->type = &qy_op_select_paths;
+    return qy_match_route(m, bound, e);
+}
+
 /* A breadth-first search can observe only the conditions on each step, and no least length above 1. */
 static sluice_status choose_search(matcher *m, const slot_set *bound, const edge *e, bool alone)
 {
     qy_op *op = m->p->last;
-    const bool partial = e->pattern->symbol && e->pattern->elements.count > 3; /* a Project builds the path */
+    const bool partial =
+        e->pattern->symbol && e->pattern->elements.count > 3 && !e->pattern->quota; /* a Project builds the path */
     const bool searches = !pf_test_without("breadth_first");
-    bool stepwise = e->syntax->least <= 1;
+    bool stepwise = e->syntax->least <= 1 && !needs_route(e);
     QY_EACH (c, m->conditions) {
         const path_test test = c->planned ? NOT_ON_PATH : qy_match_path_test(m, bound, e, c);
         stepwise &= test != ON_WHOLE_PATH;
@@ -67,17 +90,19 @@ static sluice_status choose_search(matcher *m, const slot_set *bound, const edge
     const path_use list = qy_match_later_use(m, e->self.slot);
     const path_use path = e->pattern->symbol ? qy_match_later_use(m, e->pattern->slot) : PATH_UNUSED;
     op->prunes = op->into && searches;
+    op->binds_path = true;
+    if (e->pattern->quota)
+        return choose_selection(m, bound, e, stepwise && searches);
     if (is_shortest(e)) {
         op->type = stepwise ? &qy_op_shortest : &qy_op_shortest_trails;
-        op->binds_path = true;
     } else if (searches && stepwise && alone && list != PATH_USED && path != PATH_USED) {
         op->type = &qy_op_reach;
         op->binds_path = partial || list != PATH_UNUSED || path != PATH_UNUSED;
     } else {
         op->type = &qy_op_trails;
-        op->binds_path = !alone || m->p->ast->variables.items[e->self.slot].last_read;
+        op->binds_path = !alone || e->syntax->body || m->p->ast->variables.items[e->self.slot].last_read;
     }
-    return SLUICE_OK;
+    return e->syntax->body ? qy_match_route(m, bound, e) : SLUICE_OK;
 }
 
 static sluice_status add_expansion(matcher *m, const slot_set *bound, const move *step)
@@ -281,7 +306,7 @@ static sluice_status add_paths(matcher *m, slot_set *bound)
         if (!includes(bound, &needs))
             continue;
         add_slot(m, bound, pattern->slot);
-        if (pattern->elements.count == 3 && pattern->elements.items[1].variable_length)
+        if (pattern->quota || (pattern->elements.count == 3 && pattern->elements.items[1].variable_length))
             continue; /* its operator builds it */
         PF_TRY(qy_add_op(m->p, &qy_op_project));
         PF_TRY(QY_PUSH(m, &m->p->last->items,
@@ -343,5 +368,10 @@ sluice_status qy_plan_match(qy_planner *p, qy_clause *const **clause, qy_clause 
         return SLUICE_OK;
     p->last->completes = true;
     /* The filters of later clauses must not change which paths are the shortest. */
-    return p->last->type == &qy_op_shortest_trails ? qy_add_op(p, &qy_op_filter) : SLUICE_OK;
+    if (p->last->type == &qy_op_shortest_trails || p->last->type == &qy_op_select_paths)
+        PF_TRY(qy_add_op(p, &qy_op_filter));
+    QY_EACH (pattern, m.patterns)
+        QY_EACH (e, (*pattern)->postfilters)
+            PF_TRY(qy_add_filter(p, *e));
+    return SLUICE_OK;
 }

@@ -5,6 +5,7 @@
 
 #include "platform/check.h"
 #include "query/run/labels.h"
+#include "query/run/route.h"
 
 #define COMPACT_BYTES ((size_t)64 << 10)
 
@@ -328,6 +329,8 @@ static sluice_status evaluate(qy_run *run, qy_expr *e, qy_value *ret)
     case QY_X_QUANTIFIER:
     case QY_X_REDUCE:
         return eval_iteration(run, e, ret);
+    case QY_X_REPETITIONS:
+        return qy_eval_repetitions(run, e, ret);
     case QY_X_PATH:
         return eval_path(run, e, ret);
     case QY_X_SUBQUERY:

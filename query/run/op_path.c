@@ -1,12 +1,12 @@
 /*
  * Relationship patterns of variable length. A trail is a path that uses no relationship twice.
  *
- * One operator lists trails depth first. The other searches breadth first, for shortest paths and wherever one shortest
+ * One operator lists trails depth first, also of a group. The other searches breadth first, for shortest paths and wherever one shortest
  * trail to each node is enough. Both test all() and none() at each step. Neither recurses, so a path may be as long as
  * memory allows.
  */
 #include "platform/check.h"
-#include "query/run/run.h"
+#include "query/run/route.h"
 #include "store/format/mix.h"
 
 #define NONE        UINT32_MAX
@@ -93,31 +93,6 @@ static void path_free(void *own)
 
 /* ---- steps and paths ---- */
 
-/* Does the item satisfy each all() or none() in the list? */
-static sluice_status satisfies(qy_run *run, qy_state *s, const qy_exprs *quantifiers, qy_value item, bool *passes)
-{
-    for (size_t i = 0; *passes && i < quantifiers->count; i++) {
-        const qy_expr *e = quantifiers->items[i];
-        qy_value truth = qy_null();
-        if (s->scratch.used)
-            pf_arena_reset(&s->scratch);
-        run->cx.arena = &s->scratch;
-        run->frame[e->args.items[0]->slot] = item;
-        const sluice_status status = qy_eval_condition(run, e->args.items[2], &truth);
-        PF_TRY(qy_defer(run, status, &s->unchecked));
-        *passes = status != SLUICE_OK || (truth.kind == QY_BOOLEAN && truth.boolean == (e->variant == QY_ALL_OF));
-    }
-    return SLUICE_OK;
-}
-
-static inline sluice_status may_take(qy_run *run, const qy_op *op, qy_state *s, const qy_hop *hop, bool *passes)
-{
-    *passes = !op->used.count || !qy_is_used(run, op, hop->relationship);
-    if (op->each_relationship.count)
-        PF_TRY(satisfies(run, s, &op->each_relationship, qy_relationship(hop->relationship), passes));
-    return op->each_node.count ? satisfies(run, s, &op->each_node, qy_node(hop->node), passes) : SLUICE_OK;
-}
-
 static sluice_status extend_path(qy_run *run, path_state *x, qy_ref relationship, qy_ref node)
 {
     PF_TRY(PF_ARRAY_PUSH(&x->path, run->cx.err, qy_relationship(relationship)));
@@ -127,33 +102,23 @@ static sluice_status extend_path(qy_run *run, path_state *x, qy_ref relationship
 /* Binds the pattern's list of relationships, and its path if the pattern has no other part. */
 static sluice_status bind_path(qy_run *run, const qy_op *op, path_state *x)
 {
-    const size_t count = x->path.count, length = count / 2;
+    const size_t count = x->path.count, length = count / 2, room = length * (op->route.count ? QY_LISTED_PER_HOP : 1);
     PF_ASSERT(count % 2 == 1);
     PF_TRY(qy_tick(run, length / 8));
-    PF_TRY(PF_ARRAY_RESERVE(&x->bindings, length + (op->reversed ? count : 1), run->cx.err));
-    qy_value *list = x->bindings.items, *path = op->reversed ? list + length : x->path.items;
+    PF_TRY(PF_ARRAY_RESERVE(&x->bindings, room + (op->reversed ? count : 1), run->cx.err));
+    qy_value *list = x->bindings.items, *path = op->reversed ? list + room : x->path.items;
     for (size_t i = 0; op->reversed && i < count; i++)
         path[i] = x->path.items[count - 1 - i];
-    for (size_t i = 0; i < length; i++)
-        list[i] = path[2 * i + 1];
     if (op->pattern->symbol && op->pattern->elements.count == 3)
         run->frame[op->pattern->slot] = qy_path(path, count);
-    return qy_list(&run->cx, list, length, &run->frame[op->relationship->slot]);
-}
-
-static sluice_status accept_end(qy_run *run, const qy_op *op, qy_ref node, bool *found)
-{
-    if (!op->into)
-        run->frame[op->slot] = qy_node(node);
-    *found = qy_is_element(run->frame[op->slot], node);
-    return op->labels.count ? qy_graph_has_labels(run->graph, node, &op->labels, found, run->cx.err) : SLUICE_OK;
+    return qy_bind_section(run, op->relationship, path, length, list);
 }
 
 /* With a free end, the operator's filters are the conditions on that end. */
 static sluice_status refuse_same_ends(qy_run *run, const qy_op *op, qy_state *s)
 {
     bool same = false;
-    PF_TRY(accept_end(run, op, qy_ref_of(run->frame[op->from]), &same));
+    PF_TRY(qy_accept_end(run, op, qy_ref_of(run->frame[op->from]), &same));
     if (same && !op->into)
         PF_TRY(qy_test_pattern(run, op, s, &same));
     if (!same)
@@ -223,7 +188,7 @@ static sluice_status note_cycle(qy_run *run, const qy_op *op, qy_state *s, const
                                                x->sides[0].links.items[near->link].relationship);
     if (!closes || length > op->relationship->most || (x->cycle.length && length >= x->cycle.length))
         return SLUICE_OK;
-    PF_TRY(may_take(run, op, s, hop, &closes));
+    PF_TRY(qy_may_take(run, op, s, hop, &closes));
     if (closes)
         x->cycle = (__typeof__(x->cycle)){true, length, from, to, hop->relationship};
     return SLUICE_OK;
@@ -245,7 +210,7 @@ static sluice_status expand_visit(qy_run *run, const qy_op *op, qy_state *s, int
         bool passes = *slot == NONE || (x->all && side->visits.items[*slot].depth == depth);
         PF_TRY(qy_tick(run, 1));
         if (passes)
-            PF_TRY(may_take(run, op, s, hop, &passes));
+            PF_TRY(qy_may_take(run, op, s, hop, &passes));
         else if (x->cycle.wanted)
             PF_TRY(note_cycle(run, op, s, hop, from, *slot));
         if (!passes)
@@ -324,11 +289,11 @@ static sluice_status start_paths(qy_run *run, const qy_op *op, qy_state *s, bool
     *keep = op->relationship->least <= op->relationship->most;
     if (*keep)
         PF_TRY(qy_bound_ends(run, op, keep));
-    if (*keep && op->pattern->selector != QY_EVERY_PATH && op->relationship->least > 0)
+    if (*keep && op->pattern->selector != QY_EVERY_PATH && !op->pattern->quota && op->relationship->least > 0)
         PF_TRY(refuse_same_ends(run, op, s));
-    PF_TRY(satisfies(run, s, &op->each_node, run->frame[op->from], keep));
+    PF_TRY(qy_satisfies(run, s, &op->each_node, run->frame[op->from], keep));
     if (*keep && op->into) {
-        PF_TRY(satisfies(run, s, &op->each_node, run->frame[op->slot], keep));
+        PF_TRY(qy_satisfies(run, s, &op->each_node, run->frame[op->slot], keep));
         PF_TRY(start_search(run, op, x, 1));
     }
     return PF_ARRAY_PUSH(&x->path, run->cx.err, run->frame[op->from]);
@@ -363,7 +328,7 @@ static sluice_status search_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
     x->met = op->into && qy_is_element(run->frame[op->slot], node_of(&x->sides[0], 0));
     x->two_sided = op->into && !(x->met && op->relationship->least > 0);
     x->candidate = x->two_sided ? 0 : op->relationship->least;
-    x->cycle.wanted = x->candidate > 0 && op->pattern->selector == QY_EVERY_PATH;
+    x->cycle.wanted = x->candidate > 0 && (op->pattern->selector == QY_EVERY_PATH || op->pattern->quota);
     x->cycle.length = x->sides[1].chosen.count = 0;
     x->last = 0;
     x->on_path = false;
@@ -394,7 +359,7 @@ static sluice_status try_candidate(qy_run *run, const qy_op *op, qy_state *s, bo
     if (*found)
         PF_TRY(choose_end(run, &x->sides[!x->last], other));
     if (!x->two_sided)
-        PF_TRY(accept_end(run, op, node, found));
+        PF_TRY(qy_accept_end(run, op, node, found));
     return *found && (op->binds_path || s->unchecked) ? choose_end(run, &x->sides[x->last], index) : SLUICE_OK;
 }
 
@@ -408,7 +373,7 @@ static sluice_status search_step(qy_run *run, qy_op *op, qy_state *s, bool *foun
         PF_TRY(qy_tick(run, 1));
         if (x->cycle.wanted && x->cycle.length && x->cycle.length <= 2 * radius(side) + 1) { /* none can be shorter */
             x->cycle.wanted = false;
-            PF_TRY(accept_end(run, op, node_of(side, 0), found));
+            PF_TRY(qy_accept_end(run, op, node_of(side, 0), found));
             if ((x->on_path = *found))
                 return bind_cycle(run, op, x);
         } else if (x->candidate < side->visits.count &&
@@ -457,15 +422,25 @@ static sluice_status arrive(qy_run *run, qy_op *op, qy_state *s, bool *found)
     path_state *x = s->own;
     const qy_ref node = qy_ref_of(x->path.items[x->path.count - 1]);
     const size_t length = x->path.count / 2;
+    const qy_section *group = op->route.items;
+    const size_t leg = group ? length % group->leg_count : 0;
     x->arrived = false;
+    if (group && length) {
+        const size_t last = (length - 1) % group->leg_count;
+        bool passes = true;
+        PF_TRY(qy_test_leg(run, op, s, group, 0, last, &x->path.items[2 * (length - 1 - last)], &passes));
+        if (!passes)
+            return SLUICE_OK;
+    }
     x->truncated |= length == x->most;
     if (length < x->most) {
         PF_TRY(PF_ARRAY_PUSH(&x->heights, run->cx.err, x->untried.count));
-        PF_TRY(qy_graph_expand(run->graph, node, &op->step, NULL, &x->untried, run->cx.err));
+        PF_TRY(qy_graph_expand(run->graph, node, group ? &group->legs[leg].step : &op->step, NULL, &x->untried,
+                               run->cx.err));
         *run->reads += x->untried.count - x->heights.items[length];
     }
-    if (length >= x->least)
-        PF_TRY(accept_end(run, op, node, found));
+    if (length >= x->least && leg == 0)
+        PF_TRY(qy_accept_end(run, op, node, found));
     return *found && (op->binds_path || s->unchecked) ? bind_path(run, op, x) : SLUICE_OK;
 }
 
@@ -497,7 +472,7 @@ static sluice_status trails_step(qy_run *run, qy_op *op, qy_state *s, bool *foun
         } else {
             const qy_hop hop = x->untried.items[--x->untried.count];
             x->path.count = 2 * x->heights.count - 1;
-            PF_TRY(may_take(run, op, s, &hop, &x->arrived));
+            PF_TRY(qy_may_take(run, op, s, &hop, &x->arrived));
             for (size_t i = 1; x->arrived && i < x->path.count; i += 2)
                 x->arrived = !qy_is_element(x->path.items[i], hop.relationship);
             if (x->arrived && op->prunes)

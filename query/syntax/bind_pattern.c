@@ -1,7 +1,7 @@
 /*
  * Patterns. For MATCH and MERGE, all that restricts a pattern but its shape, its types and the labels of its new nodes
  * becomes a list of conditions. Each relationship pattern gets a slot of its own: a variable from an earlier clause
- * becomes conditions too.
+ * becomes conditions too. So does a repeated node variable within a group or between the end nodes under a selector.
  */
 #include "query/syntax/binder.h"
 
@@ -72,7 +72,25 @@ static sluice_status declare_path(qy_binder *b, qy_pattern *pattern)
         pattern->path->end = element->end;
     }
     pattern->path->at = pattern->at;
-    return qy_declare(b, pattern->symbol, QY_IS(QY_PATH), QY_ANY, &pattern->slot);
+    PF_TRY(qy_declare(b, pattern->symbol, QY_IS(QY_PATH), QY_ANY, &pattern->slot));
+    if (qy_lookup(b, pattern->alias) != QY_ABSENT)
+        return qy_fail_declared(b, pattern->at, pattern->alias);
+    return qy_push_binding(b, pattern->alias, pattern->slot, b->scope.level);
+}
+
+/* Outside a group, each of its variables is a list. */
+static sluice_status declare_lists(qy_binder *b, const qy_element *group)
+{
+    QY_EACH (e, group->body->elements) {
+        const qy_kinds kind = is_node(group->body, e) ? NODE : RELATIONSHIP;
+        uint32_t slot = qy_lookup(b, e->symbol);
+        e->declares = slot == QY_ABSENT;
+        if (!e->declares && (slot < group->slot || kind != NODE || b->ast->variables.items[slot].item_kinds != NODE))
+            return QY_HINT(b, qy_fail_declared(b, e->at, e->symbol),
+                           "a variable in a quantified path pattern becomes a list; use another name");
+        PF_TRY(qy_declare(b, e->declares ? e->symbol : 0, QY_IS(QY_LIST), kind, &slot));
+    }
+    return SLUICE_OK;
 }
 
 static sluice_status check_creatable(qy_binder *b, const qy_pattern *pattern, bool merge)
@@ -220,15 +238,15 @@ static sluice_status call_on(qy_binder *b, const char *function, qy_expr *argume
     return SLUICE_OK;
 }
 
-/* A relationship from an earlier clause must equal the pattern's. Its endpoints give the planner nodes to start from. */
-static sluice_status add_known_relationship(qy_binder *b, qy_clause *clause, const qy_element *element)
+/* The element must equal its variable. The endpoints of a relationship give the planner nodes to start from. */
+static sluice_status add_known(qy_binder *b, qy_clause *clause, const qy_element *element, bool node)
 {
     qy_expr *known, *test, *ends[2];
     PF_TRY(read_element(b, element, qy_lookup(b, element->symbol), &known));
     PF_TRY(read_element(b, element, element->slot, &test));
     PF_TRY(wrap(b, QY_X_BINARY, QY_EQUAL, &test, known));
     PF_TRY(add_condition(b, clause, test));
-    if (element->variable_length)
+    if (node || element->variable_length)
         return SLUICE_OK;
     PF_TRY(call_on(b, "startNode", known, &ends[0]));
     PF_TRY(call_on(b, "endNode", known, &ends[1]));
@@ -255,8 +273,8 @@ static sluice_status add_element(qy_binder *b, qy_clause *clause, const qy_patte
         test->labels = element->names;
         PF_TRY(add_condition(b, clause, test));
     }
-    if (!node && !element->declares)
-        PF_TRY(add_known_relationship(b, clause, element));
+    if (element->symbol && qy_lookup(b, element->symbol) != element->slot)
+        PF_TRY(add_known(b, clause, element, node));
     b->scope.self = element->slot;
     if (element->variable_length)
         PF_TRY(qy_add_slot(b, 0, RELATIONSHIP, QY_ANY, &b->scope.self));
@@ -273,14 +291,69 @@ static sluice_status add_element(qy_binder *b, qy_clause *clause, const qy_patte
     return add_test(b, clause, element, element->condition);
 }
 
+static sluice_status add_group(qy_binder *b, qy_clause *clause, const qy_element *group)
+{
+    const size_t outer = b->bindings.count, first = clause->conditions.count;
+    QY_EACH (e, group->body->elements)
+        PF_TRY(qy_declare(b, e->declares ? e->symbol : 0, is_node(group->body, e) ? NODE : RELATIONSHIP, QY_ANY,
+                          &e->slot));
+    QY_EACH (e, group->body->elements)
+        PF_TRY(add_element(b, clause, group->body, e));
+    qy_pop_bindings(b, outer);
+    for (size_t i = first; i < clause->conditions.count; i++) {
+        qy_expr **test = &clause->conditions.items[i], *list;
+        PF_TRY(qy_read_slot(b, group->slot, (*test)->at, (*test)->end, &list));
+        PF_TRY(wrap(b, QY_X_REPETITIONS, 0, test, list));
+        (*test)->group = group;
+    }
+    return SLUICE_OK;
+}
+
+/* WHERE follows a selector. Only a conjunct on the end nodes may precede it, as it removes all of their paths or none. */
+static sluice_status add_where(qy_binder *b, qy_clause *clause, qy_expr *e)
+{
+    qy_pattern *pattern = clause->patterns.items;
+    if (!pattern->quota)
+        return add_condition(b, clause, e);
+    if (e->kind == QY_X_AND) {
+        QY_EACH (arg, e->args)
+            PF_TRY(add_where(b, clause, *arg));
+        return SLUICE_OK;
+    }
+    const qy_element *last = &pattern->elements.items[pattern->elements.count - 1];
+    const uint32_t end = last->declares ? last->slot : clause->pattern_end;
+    const bool follows = (e->flags & QY_HAS_RANDOM) || qy_expr_reads(e, pattern->span->slot, end) ||
+                         qy_expr_reads(e, end + 1, clause->pattern_end);
+    return follows ? QY_PUSH(b, &pattern->postfilters, e) : add_condition(b, clause, e);
+}
+
+static sluice_status declare_element(qy_binder *b, const qy_clause *clause, const qy_pattern *pattern, qy_element *e)
+{
+    const qy_element *first = pattern->elements.items, *last = first + pattern->elements.count - 1;
+    if (!is_node(pattern, e)) {
+        PF_TRY(declare_relationship(b, clause, e));
+        return e->body ? declare_lists(b, e) : SLUICE_OK;
+    }
+    PF_TRY(declare_node(b, pattern, e, clause->kind == QY_C_MERGE));
+    if (!pattern->quota || e->declares || e == first || (e == last && e->slot < first[1].slot))
+        return SLUICE_OK;
+    e->declares = true;
+    return qy_add_slot(b, 0, NODE, QY_ANY, &e->slot);
+}
+
 static sluice_status declare_pattern(qy_binder *b, const qy_clause *clause, qy_pattern *pattern)
 {
-    bool merge = clause->kind == QY_C_MERGE;
-    if (merge)
+    if (clause->kind == QY_C_MERGE)
         PF_TRY(check_creatable(b, pattern, true));
+    if (pattern->quota && clause->patterns.count > 1)
+        return QY_HINT(
+            b,
+            QY_INVALID(b, pattern->at, "UnexpectedSyntax", "a pattern with a path selector must be alone in its MATCH"),
+            "put the other patterns in another MATCH");
     QY_EACH (element, pattern->elements)
-        PF_TRY(is_node(pattern, element) ? declare_node(b, pattern, element, merge)
-                                         : declare_relationship(b, clause, element));
+        PF_TRY(declare_element(b, clause, pattern, element));
+    if (pattern->quota)
+        pattern->span->slot = pattern->elements.items[1].slot;
     return declare_path(b, pattern);
 }
 
@@ -294,12 +367,13 @@ sluice_status qy_bind_match(qy_binder *b, qy_clause *clause)
     clause->pattern_end = qy_slot_count(b);
     QY_EACH (pattern, clause->patterns)
         QY_EACH (element, pattern->elements)
-            PF_TRY(add_element(b, clause, pattern, element));
+            PF_TRY(element->body ? add_group(b, clause, element) : add_element(b, clause, pattern, element));
     if (clause->where) {
         PF_TRY(qy_bind_condition(b, clause->where));
-        PF_TRY(add_condition(b, clause, clause->where));
+        PF_TRY(add_where(b, clause, clause->where));
     }
-    if (elements <= QY_MAX_PATTERN && clause->conditions.count <= QY_MAX_CONDITIONS)
+    if (elements <= QY_MAX_PATTERN && clause->pattern_end - clause->first_slot <= QY_MAX_PATTERN &&
+        clause->conditions.count <= QY_MAX_CONDITIONS)
         return SLUICE_OK;
     pf_fail(b->err, SLUICE_RESOURCE_LIMIT, "a pattern has more than %d nodes and relationships, or %d conditions",
             QY_MAX_PATTERN, QY_MAX_CONDITIONS);

@@ -1,0 +1,58 @@
+/*
+ * A *route* is what an operator follows for a group (ast.h) or a path selector, in its order of travel. It has a *section*
+ * for each relationship pattern or group. One repetition of a section has a *leg* for each relationship.
+ *
+ * The conditions of legs and sections are among the operator's `enforced` ones, so after an error a step just passes.
+ */
+#ifndef QUERY_RUN_ROUTE_H
+#define QUERY_RUN_ROUTE_H
+
+#include "query/run/run.h"
+
+#define QY_LISTED_PER_HOP 4 /* the most values that the lists of a section take for each relationship */
+
+typedef struct qy_leg {
+    qy_step step;
+    qy_exprs each[3]; /* all() and none() that its near node, its relationship and its far node must satisfy */
+    qy_exprs tests;   /* they read no slot of a later leg; under a selector, none of an earlier one either */
+} qy_leg;
+
+typedef struct qy_section {
+    const qy_element *syntax;
+    qy_leg *legs;
+    uint32_t leg_count;
+    qy_slots slots;     /* of one repetition: node, relationship, node... */
+    uint32_t end;       /* the slot of the node that follows it, */
+    qy_exprs end_tests; /* and the conditions on that node */
+    bool counted;       /* its greatest length does not follow from that of the route */
+} qy_section;
+
+/* op_select.c. Its inner chain, if any, finds the same paths faster between two different bound nodes. */
+extern const qy_op_type qy_op_select_paths;
+
+/* ---- route.c; a test can only clear *passes ---- */
+
+/* Does the item satisfy each all() or none() in the list? */
+sluice_status qy_satisfies(qy_run *run, qy_state *s, const qy_exprs *quantifiers, qy_value item, bool *passes);
+/* Tests the conditions with these values in these slots. */
+sluice_status qy_test_with(qy_run *run, const qy_op *op, qy_state *s, const qy_exprs *tests, const uint32_t *slots,
+                           const qy_value *values, size_t count, bool *passes);
+/* `path` holds the legs from `first` to `last` of one repetition. Tests the last. */
+sluice_status qy_test_leg(qy_run *run, const qy_op *op, qy_state *s, const qy_section *section, size_t first,
+                          size_t last, const qy_value *path, bool *passes);
+/* Binds a relationship pattern or a group to a path in the order of the pattern. Its lists are built in `room`. */
+sluice_status qy_bind_section(qy_run *run, const qy_element *syntax, const qy_value *path, size_t length,
+                              qy_value *room);
+sluice_status qy_eval_repetitions(qy_run *run, const qy_expr *e, qy_value *ret);
+/* Can a path end at the node? Binds it if the end is free. */
+sluice_status qy_accept_end(qy_run *run, const qy_op *op, qy_ref node, bool *found);
+
+static inline sluice_status qy_may_take(qy_run *run, const qy_op *op, qy_state *s, const qy_hop *hop, bool *passes)
+{
+    *passes = !op->used.count || !qy_is_used(run, op, hop->relationship);
+    if (op->each_relationship.count)
+        PF_TRY(qy_satisfies(run, s, &op->each_relationship, qy_relationship(hop->relationship), passes));
+    return op->each_node.count ? qy_satisfies(run, s, &op->each_node, qy_node(hop->node), passes) : SLUICE_OK;
+}
+
+#endif
