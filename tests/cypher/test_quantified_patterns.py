@@ -20,7 +20,7 @@ Path = tuple[int, ...]  # the ids of a node, a relationship, a node...
 Edges = list[tuple[int, int]]
 Test = Callable[[Path], bool]
 
-# The text, with # for the section's number; the directions of one repetition; a test of it; the position of its variable v.
+# The text, with # for the section's number; the directions of one repetition; a test of it; the position of v.
 SHAPES: list[tuple[str, str, Test, int]] = [
     ("-[v#]-", "-", lambda p: True, 1),
     ("-[v#]->", ">", lambda p: True, 1),
