@@ -55,7 +55,7 @@ static qy_exprs *place_condition(const matcher *m, const slot_set *bound, qy_sec
     if (op->pattern->quota && reads_only(m, *bound, &section->end, 1, e))
         return &section->end_tests;
     if (!section->syntax->variable_length)
-        return reads_only(m, *bound, section->slots.items, 3, e) ? &section->legs->tests : NULL;
+        return reads_only(m, *bound, section->slots.items, section->slots.count, e) ? &section->legs->tests : NULL;
     const bool on_each = e->kind == QY_X_QUANTIFIER && (e->variant == QY_ALL_OF || e->variant == QY_NONE_OF);
     return on_each && reads_only(m, *bound, NULL, 0, args[2]) ? place_quantifier(op, section, args[1]) : NULL;
 }

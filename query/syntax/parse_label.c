@@ -61,6 +61,8 @@ static sluice_status join(qy_parser *p, uint8_t kind, const qy_expr *subject, qy
             PF_TRY(qy_names_add(p->arena, &(*left)->labels, *label, p->err));
     } else if (subject->kind != QY_X_VARIABLE) {
         return QY_REFUSE(p, subject->at, "a label expression on anything but a variable");
+    } else if ((*left)->args.count == QY_MAX_NESTING) {
+        return pf_fail(p->err, SLUICE_RESOURCE_LIMIT, "a label expression has more than %d operands", QY_MAX_NESTING);
     } else {
         PF_TRY((*left)->kind == kind ? QY_PUSH(p, &(*left)->args, right)
                                      : qy_expr_new(p->arena, kind, *left, right, left, p->err));
