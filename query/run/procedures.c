@@ -1,5 +1,6 @@
 #include "query/run/procedures.h"
 #include "platform/check.h"
+#include "query/apoc/apoc.h"
 #include "query/graph/graph_rules.h"
 #include "query/run/procedure_listing.h"
 #include "query/run/procedure_search.h"
@@ -136,6 +137,9 @@ static const qy_procedure procedures[] = {
      .description = "Fails unless the index exists.", .example = "CALL db.awaitIndex('plots')"},
     {"db.awaitIndexes", QY_INPUTS({"timeOutSeconds", "INTEGER"}), .optional_count = 1, .call = await_index,
      .description = "Returns at once, since indexes are always usable.", .example = "CALL db.awaitIndexes()"},
+    {"db.index.fulltext.awaitEventuallyConsistentIndexRefresh", .call = await_index,
+     .description = "Returns at once, since searches see every commit.",
+     .example = "CALL db.index.fulltext.awaitEventuallyConsistentIndexRefresh()"},
     {"db.ping", .outputs = &ping_field, .output_count = 1, .call = call_about,
      .description = "Returns true, so that a client can test its connection.", .example = "CALL db.ping()"},
     {"dbms.components", .outputs = component_fields, .output_count = 3, .call = call_about,
@@ -166,7 +170,15 @@ static const qy_procedure procedures[] = {
 const qy_procedure *qy_procedure_at(size_t index)
 {
     const size_t count = sizeof procedures / sizeof *procedures;
-    return index < count ? &procedures[index] : qy_search_procedure_at(index - count);
+    static const qy_procedure *const tables[] = {qy_apoc_writers, qy_apoc_paths, qy_apoc_schemas};
+    if (index < count)
+        return &procedures[index];
+    index -= count;
+    for (size_t i = 0; i < sizeof tables / sizeof *tables; i++)
+        for (const qy_procedure *row = tables[i]; row->name; row++)
+            if (index-- == 0)
+                return row;
+    return qy_search_procedure_at(index);
 }
 
 qy_kinds qy_field_kinds(const qy_procedure_field *field)

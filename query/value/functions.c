@@ -1,23 +1,42 @@
 /*
  * Finding and calling functions (functions.h).
  */
-#include "query/value/function_impl.h"
+#include "query/apoc/apoc.h"
 #include "store/format/mix.h"
 #include "store/format/utf8.h"
 #include <stdio.h>
 
+#define TABLE(category, rows)                                                                                          \
+    {                                                                                                                  \
+        category, (const qy_function *)(rows), sizeof *(rows)                                                          \
+    }
+
 static const struct table {
     const char *category;
     const qy_function *rows;
-} tables[] = {{"Aggregating", qy_aggregate_functions}, {"Graph", qy_graph_functions},
-              {"List and null", qy_list_functions},    {"Conversion", qy_cast_functions},
-              {"String", qy_string_functions},         {"Numeric", qy_number_functions},
-              {"Temporal", qy_temporal_functions},     {0}};
+    size_t row_size; /* a row starts with its function */
+} tables[] = {TABLE("Aggregating", qy_aggregate_functions),
+              TABLE("Graph", qy_graph_functions),
+              TABLE("List and null", qy_list_functions),
+              TABLE("Conversion", qy_cast_functions),
+              TABLE("String", qy_string_functions),
+              TABLE("Numeric", qy_number_functions),
+              TABLE("Temporal", qy_temporal_functions),
+              TABLE("APOC", qy_apoc_lists),
+              TABLE("APOC", qy_apoc_maps),
+              TABLE("APOC", qy_apoc_texts),
+              TABLE("APOC", qy_apoc_values),
+              {0}};
+
+static const qy_function *next_row(const struct table *table, const qy_function *row)
+{
+    return (const void *)((const char *)row + table->row_size);
+}
 
 const qy_function *qy_function_find(const char *name, size_t length)
 {
     for (const struct table *table = tables; table->rows; table++)
-        for (const qy_function *function = table->rows; function->name; function++)
+        for (const qy_function *function = table->rows; function->name; function = next_row(table, function))
             if (st_ascii_is(name, length, function->name))
                 return function;
     return NULL;
@@ -26,7 +45,7 @@ const qy_function *qy_function_find(const char *name, size_t length)
 const qy_function *qy_function_at(size_t index)
 {
     for (const struct table *table = tables; table->rows; table++)
-        for (const qy_function *function = table->rows; function->name; function++)
+        for (const qy_function *function = table->rows; function->name; function = next_row(table, function))
             if (index-- == 0)
                 return function;
     return NULL;
@@ -35,7 +54,7 @@ const qy_function *qy_function_at(size_t index)
 const char *qy_function_category(const qy_function *function)
 {
     for (const struct table *table = tables; table->rows; table++)
-        for (const qy_function *row = table->rows; row->name; row++)
+        for (const qy_function *row = table->rows; row->name; row = next_row(table, row))
             if (row == function)
                 return table->category;
     return NULL;

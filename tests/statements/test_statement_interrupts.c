@@ -50,6 +50,13 @@ static void long_steps_poll(void **state)
         "UNWIND range(1, 15000) AS i RETURN percentileDisc(-i, 0.5)",
         "UNWIND range(1, 100) AS i RETURN count(EXISTS { UNWIND range(3000, 1, -1) AS k RETURN k })",
         "MATCH (n:P) UNWIND range(1, 500) AS i RETURN count(n.j[0])",
+        LONG_TEXT "RETURN apoc.text.distance(s, left(s, 100))",
+        LONG_TEXT "RETURN size(apoc.text.replace(s, '(a)', ''))",
+        "RETURN apoc.coll.indexOf(range(1, 100000), 0)",
+        "CREATE (n:L) FOREACH (i IN range(1, 8) | CREATE (n)-[:T]->(n)) WITH n "
+        "CALL apoc.path.expandConfig(n, {minLevel: 9}) YIELD path RETURN path",
+        SHARED "RETURN size(apoc.coll.flatten(l, true))",
+        SHARED "RETURN size(apoc.convert.toJson(l))",
         SHARED "RETURN l = l",
         SHARED "RETURN l < l",
         SHARED "RETURN l IN [l]",

@@ -1,0 +1,72 @@
+/*
+ * What the tables of query/apoc share (apoc.h).
+ */
+#include "query/apoc/apoc.h"
+#include "platform/check.h"
+
+static sluice_status first_value(qy_context *cx, const char *statement, qy_entry *entries, size_t count, qy_value *ret)
+{
+    qy_value parameters, rows;
+    PF_TRY(qy_map(cx, entries, count, &parameters));
+    PF_TRY(qy_run_nested(cx, qy_cstring(statement), parameters, &rows));
+    *ret = rows.length ? rows.items[0].items[0] : qy_null();
+    return SLUICE_OK;
+}
+
+sluice_status qy_body(const qy_call *call, qy_value *ret)
+{
+    const qy_function *function = call->function;
+    qy_entry entries[sizeof function->argument_names / sizeof *function->argument_names];
+    for (size_t i = 0; i < function->most; i++)
+        entries[i] =
+            (qy_entry){qy_cstring(function->argument_names[i]), i < call->count ? call->arguments[i] : qy_null()};
+    PF_TRY(first_value(call->cx, ((const qy_apoc_function *)function)->body, entries, function->most, ret));
+    PF_ASSERT(qy_has_kind(*ret, function->result | T(NULL)));
+    return SLUICE_OK;
+}
+
+sluice_status qy_apoc_evaluate(qy_context *cx, const char *statement, qy_value x, qy_value *ret)
+{
+    return first_value(cx, statement, &(qy_entry){qy_cstring("x"), x}, 1, ret);
+}
+
+static sluice_status add_elements(qy_context *cx, qy_kind kind, qy_value value, qy_values *elements)
+{
+    static const char *const lookups[2][2] = {
+        {"MATCH ()-[e]->() WHERE id(e) = $x RETURN e LIMIT 1",
+         "MATCH ()-[e]->() WHERE elementId(e) = $x RETURN e LIMIT 1"},
+        {"MATCH (e) WHERE id(e) = $x RETURN e LIMIT 1", "MATCH (e) WHERE elementId(e) = $x RETURN e"}};
+    PF_TRY(qy_visit(cx->graph, value, cx->err));
+    for (size_t i = 0; value.kind == QY_LIST && i < value.length; i++)
+        PF_TRY(add_elements(cx, kind, value.items[i], elements));
+    if (qy_has_kind(value, T(LIST) | T(NULL)))
+        return SLUICE_OK;
+    if (qy_has_kind(value, T(INTEGER) | T(STRING)))
+        PF_TRY(qy_apoc_evaluate(cx, lookups[kind == QY_NODE][value.kind == QY_STRING], value, &value));
+    if (value.kind == QY_NULL)
+        return qy_fail(cx->err, QY_ENTITY_NOT_FOUND, "UnknownId", "no %s has the given id", qy_kind_name(kind));
+    if (value.kind != kind)
+        return APOC_FAIL(cx, "expected a %s or its id, not %s", qy_kind_name(kind), qy_kind_name(value.kind));
+    return QY_PUSH(cx, elements, value);
+}
+
+sluice_status qy_apoc_elements(qy_context *cx, qy_kind kind, qy_value value, qy_value *ret)
+{
+    qy_values elements = {0};
+    PF_TRY(add_elements(cx, kind, value, &elements));
+    return qy_list(cx, elements.items, elements.count, ret);
+}
+
+sluice_status qy_apoc_join(qy_context *cx, const qy_values *parts, qy_value *ret)
+{
+    uint64_t length = 0;
+    char *text;
+    QY_EACH (part, *parts)
+        length += part->length;
+    PF_TRY(qy_string_new(cx, length, &text, ret));
+    QY_EACH (part, *parts) {
+        memcpy(text, part->text, part->length);
+        text += part->length;
+    }
+    return SLUICE_OK;
+}

@@ -1,0 +1,41 @@
+/*
+ * The functions and procedures that have the names of Neo4j's APOC library. Most are a table row whose body is a
+ * statement, which qy_run_nested runs with the arguments as parameters. An omitted argument is null there.
+ *
+ * Invariants:
+ *   1. Nothing here reaches a file or the network, or runs a text that the caller supplies.
+ *   2. No body calls itself, also not through others, so nesting is bounded.
+ *   3. A function reads no element but its arguments and their endpoints; query/run/row_local.h relies on that.
+ */
+#ifndef QUERY_APOC_APOC_H
+#define QUERY_APOC_APOC_H
+
+#include "query/run/procedures.h"
+#include "query/run/run.h"
+#include "query/value/function_impl.h"
+
+typedef struct qy_apoc_function {
+    qy_function function;
+    const char *body; /* returns one value, or no row for null; NULL if the function is written in C */
+} qy_apoc_function;
+
+/* Each table ends with a row without a name. */
+extern const qy_apoc_function qy_apoc_lists[], qy_apoc_maps[], qy_apoc_texts[], qy_apoc_values[];
+extern const qy_procedure qy_apoc_writers[], qy_apoc_paths[], qy_apoc_schemas[];
+
+/* The `call` of a function that has a body. */
+sluice_status qy_body(const qy_call *call, qy_value *ret);
+/* The first value that a statement returns for the parameter $x, or null. */
+sluice_status qy_apoc_evaluate(qy_context *cx, const char *statement, qy_value x, qy_value *ret);
+/* The list of nodes or relationships that `value` names: an element, its id or element id, null, or a list of those. */
+sluice_status qy_apoc_elements(qy_context *cx, qy_kind kind, qy_value value, qy_value *ret);
+/* Concatenates strings. */
+sluice_status qy_apoc_join(qy_context *cx, const qy_values *parts, qy_value *ret);
+
+#define APOC_FAIL(cx, ...) qy_fail((cx)->err, QY_ARGUMENT_ERROR, "InvalidArgumentValue", __VA_ARGS__)
+
+/* Parts of bodies. */
+#define POSITIONS(list)                    "range(0, size(" list ") - 1)"
+#define REFUSE(condition, message, values) "CALL apoc.util.validate(" condition ", '" message "', [" values "]) "
+
+#endif

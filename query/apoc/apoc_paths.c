@@ -1,0 +1,292 @@
+/*
+ * The procedures of apoc.path: one traversal, which grows a tree of paths from its start nodes.
+ *
+ * Labels and lists of nodes filter independently, and a node must pass both. In each, the first row that applies decides:
+ *
+ *   the node is                    its path is returned                 and extended
+ *   DENIED                         no                                   no
+ *   TERMINAL                       yes                                  only below minLevel
+ *   END                            yes                                  yes
+ *   ALLOWED, or nothing is         unless something is TERMINAL or END  yes
+ *   otherwise                      no                                   no
+ */
+#include "query/apoc/apoc.h"
+#include "store/format/utf8.h"
+
+enum { DENIED, TERMINAL, END, ALLOWED, ROLES };
+enum { RELATIONSHIP_PATH, NODE_PATH, RELATIONSHIP_GLOBAL, NODE_GLOBAL, NONE };
+
+typedef struct branch {
+    qy_value relationship, node;
+    const struct branch *parent; /* NULL at a start node */
+    int64_t depth;
+} branch;
+
+typedef struct traversal {
+    qy_context *cx;
+    qy_value config;
+    int64_t least, most, limit; /* negative: none */
+    bool breadth_first, filters_start, returns_nodes;
+    unsigned uniqueness;
+    PF_ARRAY(qy_step) steps;
+    PF_ARRAY(qy_names) labels[ROLES];
+    qy_set nodes[ROLES], visited;
+    PF_ARRAY(const branch *) waiting;
+    qy_hops hops; /* the only member that is not in the arena */
+    qy_values rows;
+} traversal;
+
+/* ---- the configuration ---- */
+
+static qy_value entry_of(const traversal *t, const char *name)
+{
+    const qy_value *value = t->config.kind == QY_MAP ? qy_map_find(t->config, qy_cstring(name)) : NULL;
+    return value ? *value : qy_null();
+}
+
+static sluice_status read_option(const traversal *t, const char *name, qy_value fallback, qy_value *ret)
+{
+    const qy_value value = entry_of(t, name);
+    *ret = value.kind == QY_NULL ? fallback : value;
+    if (ret->kind == QY_FLOAT && fallback.kind == QY_INTEGER && qy_truncate(ret->real, &fallback.integer))
+        *ret = fallback; /* JavaScript's numbers */
+    if (ret->kind != fallback.kind)
+        return APOC_FAIL(t->cx, "the option %s must be %s, not %s", name, qy_kind_name(fallback.kind), qy_kind_name(ret->kind));
+    if (ret->kind == QY_STRING && memchr(ret->text, ',', ret->length))
+        return APOC_FAIL(t->cx, "sequences in %s are not supported; use a quantified path pattern", name);
+    return SLUICE_OK;
+}
+
+static qy_value strip(qy_value text, const char *characters)
+{
+    while (text.length && strchr(characters, text.text[0]))
+        text.text++, text.length--;
+    while (text.length && strchr(characters, text.text[text.length - 1]))
+        text.length--;
+    return text;
+}
+
+/* Takes the next part that is not empty. */
+static bool take_part(qy_value *rest, char separator, qy_value *part)
+{
+    for (*part = qy_cstring(""); rest->length && !part->length;) {
+        const char *found = memchr(rest->text, separator, rest->length);
+        const size_t length = found ? (size_t)(found - rest->text) : rest->length, used = length + (found != NULL);
+        *part = strip(qy_string(rest->text, length), " `");
+        *rest = qy_string(rest->text + used, rest->length - used);
+    }
+    return part->length > 0;
+}
+
+static sluice_status read_names(qy_context *cx, qy_value text, qy_names *ret)
+{
+    PF_ARRAY(qy_name) names = {0};
+    for (qy_value name; take_part(&text, ':', &name);)
+        PF_TRY(QY_PUSH(cx, &names, (qy_name){.text = name.text, .length = name.length}));
+    *ret = (qy_names){names.items, names.count};
+    return names.count > QY_MAX_NAMES ? APOC_FAIL(cx, "a filter joins more than %d names", QY_MAX_NAMES) : SLUICE_OK;
+}
+
+static sluice_status read_filters(traversal *t)
+{
+    static const char signs[ROLES] = {'-', '/', '>', '+'};
+    qy_value rest, part;
+    if (entry_of(t, "sequence").kind != QY_NULL)
+        return APOC_FAIL(t->cx, "the option sequence is not supported; use a quantified path pattern");
+    PF_TRY(read_option(t, "relationshipFilter", qy_cstring(""), &rest));
+    while (take_part(&rest, '|', &part) || !t->steps.count) {
+        qy_step step = {.direction = memchr(part.text, '<', part.length) ? ST_IN : memchr(part.text, '>', part.length) ? ST_OUT : ST_BOTH};
+        PF_TRY(read_names(t->cx, strip(part, "<>"), &step.types));
+        PF_TRY(QY_PUSH(t->cx, &t->steps, step));
+    }
+    PF_TRY(read_option(t, "labelFilter", qy_cstring(""), &rest));
+    while (take_part(&rest, '|', &part)) {
+        const char *sign = memchr(signs, part.text[0], ROLES);
+        qy_names labels;
+        PF_TRY(read_names(t->cx, strip(sign ? qy_string(part.text + 1, part.length - 1) : part, "*"), &labels));
+        PF_TRY(QY_PUSH(t->cx, &t->labels[sign ? sign - signs : ALLOWED], labels));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status read_node_lists(traversal *t)
+{
+    static const char *const names[ROLES][2] = {{"denylistNodes", "blacklistNodes"}, {"terminatorNodes"}, {"endNodes"}, {"allowlistNodes", "whitelistNodes"}};
+    for (unsigned role = 0; role < ROLES; role++) {
+        qy_value nodes = qy_null();
+        t->nodes[role] = t->visited;
+        for (size_t i = 0; i < 2 && names[role][i] && !nodes.length; i++)
+            PF_TRY(qy_apoc_elements(t->cx, QY_NODE, entry_of(t, names[role][i]), &nodes));
+        for (size_t i = 0; i < nodes.length; i++)
+            PF_TRY(qy_set_add(&t->nodes[role], &nodes.items[i], &(uint32_t){0}, t->cx->err));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status read_options(traversal *t)
+{
+    static const char *const kinds[] = {"RELATIONSHIP_PATH", "NODE_PATH", "RELATIONSHIP_GLOBAL", "NODE_GLOBAL", "NONE"};
+    qy_value least, most, limit, bfs, start, kind;
+    PF_TRY(read_option(t, "minLevel", qy_integer(-1), &least));
+    PF_TRY(read_option(t, "maxLevel", qy_integer(-1), &most));
+    PF_TRY(read_option(t, "limit", qy_integer(-1), &limit));
+    PF_TRY(read_option(t, "bfs", qy_boolean(true), &bfs));
+    PF_TRY(read_option(t, "filterStartNode", qy_boolean(false), &start));
+    PF_TRY(read_option(t, "uniqueness", qy_cstring(*kinds), &kind));
+    t->least = least.integer, t->most = most.integer, t->limit = limit.integer;
+    t->breadth_first = bfs.boolean, t->filters_start = start.boolean;
+    for (t->uniqueness = 0; t->uniqueness <= NONE; t->uniqueness++)
+        if (st_ascii_is(kind.text, kind.length, kinds[t->uniqueness]))
+            return SLUICE_OK;
+    return APOC_FAIL(t->cx, "the uniqueness %.*s is not supported; use NODE_PATH or NODE_GLOBAL", (int)kind.length, kind.text);
+}
+
+/* ---- the traversal ---- */
+
+/* With a global uniqueness, it also marks the element as visited. */
+static sluice_status check_unique(traversal *t, const branch *b, bool *unique)
+{
+    const bool by_node = t->uniqueness == NODE_PATH || t->uniqueness == NODE_GLOBAL;
+    const qy_value element = by_node ? b->node : b->relationship;
+    uint32_t known = t->visited.count, index;
+    *unique = !b->parent || qy_order(b->relationship, b->parent->relationship) != 0; /* no path turns straight back */
+    if (!*unique || t->uniqueness == NONE || element.kind == QY_NULL)
+        return SLUICE_OK;
+    if (t->uniqueness >= RELATIONSHIP_GLOBAL) {
+        PF_TRY(qy_set_add(&t->visited, &element, &index, t->cx->err));
+        *unique = index == known;
+        return SLUICE_OK;
+    }
+    for (const branch *earlier = b->parent; earlier && *unique; earlier = earlier->parent)
+        *unique = qy_order(element, by_node ? earlier->node : earlier->relationship) != 0;
+    return qy_spend(t->cx->graph, (uint64_t)b->depth, t->cx->err);
+}
+
+/* Applies the table above, and clears what it rules out. */
+static sluice_status filter(traversal *t, const branch *b, bool by_label, bool *returns, bool *extends)
+{
+    const bool exempt = !b->parent && !t->filters_start;
+    bool listed[ROLES], has[ROLES] = {0};
+    for (unsigned role = 0; role < ROLES; role++) {
+        listed[role] = by_label ? t->labels[role].count : t->nodes[role].count;
+        if (exempt || !listed[role])
+            continue;
+        has[role] = !by_label && qy_set_find(&t->nodes[role], &b->node) != QY_ABSENT;
+        for (size_t i = 0; by_label && !has[role] && i < t->labels[role].count; i++)
+            PF_TRY(qy_graph_has_labels(t->cx->graph, qy_ref_of(b->node), &t->labels[role].items[i], &has[role], t->cx->err));
+        PF_TRY(qy_spend(t->cx->graph, t->labels[role].count, t->cx->err));
+    }
+    const bool ends = has[TERMINAL] || has[END], passes = !has[DENIED] && (ends || exempt || has[ALLOWED] || !listed[ALLOWED]);
+    *returns &= passes && (ends || !(listed[TERMINAL] || listed[END]));
+    *extends &= passes && (!has[TERMINAL] || b->depth < t->least);
+    return SLUICE_OK;
+}
+
+/* Without a branch, the row holds null. */
+static sluice_status add_row(traversal *t, const branch *b)
+{
+    const size_t count = b && !t->returns_nodes ? 2 * (size_t)b->depth + 1 : 0;
+    qy_value *values, row; /* the row's value, and then the items of its path */
+    PF_TRY(PF_ARENA_NEW(t->cx->arena, values, 1 + count, t->cx->err));
+    const branch *each = b;
+    for (size_t i = count; count && each; i -= 2, each = each->parent)
+        values[i] = each->node, values[i - 1] = each->relationship;
+    if (b)
+        *values = count ? qy_path(values + 1, count) : b->node;
+    PF_TRY(qy_spend(t->cx->graph, count, t->cx->err));
+    PF_TRY(qy_list(t->cx, values, 1, &row));
+    return QY_PUSH(t->cx, &t->rows, row);
+}
+
+/* A breadth-first search visits branches in the order in which it finds them, so it need not keep those that repeat. */
+static sluice_status offer(traversal *t, branch b)
+{
+    bool unique = true;
+    branch *kept;
+    if (t->breadth_first)
+        PF_TRY(check_unique(t, &b, &unique));
+    if (!unique)
+        return SLUICE_OK;
+    PF_TRY(QY_NEW(t->cx, kept));
+    *kept = b;
+    return QY_PUSH(t->cx, &t->waiting, kept);
+}
+
+static sluice_status extend(traversal *t, const branch *b)
+{
+    QY_EACH (step, t->steps) {
+        t->hops.count = 0;
+        PF_TRY(qy_graph_expand(t->cx->graph, qy_ref_of(b->node), step, NULL, &t->hops, t->cx->err));
+        PF_TRY(qy_spend(t->cx->graph, 1 + t->hops.count, t->cx->err));
+        *qy_graph_reads(t->cx->graph) += t->hops.count;
+        QY_EACH (hop, t->hops)
+            PF_TRY(offer(t, (branch){qy_relationship(hop->relationship), qy_node(hop->node), b, b->depth + 1}));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status traverse(traversal *t, qy_value starts)
+{
+    for (size_t i = 0; i < starts.length; i++)
+        PF_TRY(offer(t, (branch){.node = starts.items[t->breadth_first ? i : starts.length - 1 - i]}));
+    for (size_t first = 0; first < t->waiting.count && (int64_t)t->rows.count != t->limit;) {
+        const branch *b = t->waiting.items[t->breadth_first ? first++ : --t->waiting.count];
+        bool unique = true, returns = b->depth >= t->least, extends = b->depth != t->most;
+        if (!t->breadth_first)
+            PF_TRY(check_unique(t, b, &unique));
+        if (!unique)
+            continue;
+        PF_TRY(filter(t, b, true, &returns, &extends));
+        PF_TRY(filter(t, b, false, &returns, &extends));
+        PF_TRY(returns ? add_row(t, b) : SLUICE_OK);
+        PF_TRY(extends ? extend(t, b) : SLUICE_OK);
+    }
+    return !t->rows.count && qy_is_true(entry_of(t, "optional")) ? add_row(t, NULL) : SLUICE_OK;
+}
+
+static sluice_status expand(const qy_procedure *self, qy_graph *graph, const qy_value *arguments, pf_arena *arena, qy_value *rows, sluice_error *err)
+{
+    traversal t = {qy_caller_context(graph), arguments[1], .returns_nodes = qy_field_kinds(self->outputs) == T(NODE), .visited = {.arena = arena, .width = 1}};
+    qy_value starts;
+    (void)err;
+    PF_TRY(qy_apoc_elements(t.cx, QY_NODE, arguments[0], &starts));
+    PF_TRY(read_options(&t));
+    PF_TRY(read_filters(&t));
+    PF_TRY(read_node_lists(&t));
+    if (t.returns_nodes)
+        t.uniqueness = NODE_GLOBAL;
+    const sluice_status status = traverse(&t, starts);
+    PF_ARRAY_FREE(&t.hops);
+    PF_TRY(status);
+    return qy_list(t.cx, t.rows.items, t.rows.count, rows);
+}
+
+/* clang-format off */
+const qy_procedure qy_apoc_paths[] = {
+    {"apoc.path.expandConfig", QY_INPUTS({"start", "ANY"}, {"config", "MAP"}), QY_OUTPUTS({"path", "PATH"}),
+     .call = expand, .description = "Lists the paths that pass the filters. Sequences are not supported.",
+     .example = "MATCH (p:Person) CALL apoc.path.expandConfig(p, {labelFilter: '/Film', limit: 5}) YIELD path "
+                "RETURN length(path)"},
+    {"apoc.path.expand", QY_INPUTS({"start", "ANY"}, {"relFilter", "STRING"}, {"labelFilter", "STRING"},
+     {"minDepth", "INTEGER"}, {"maxDepth", "INTEGER"}), QY_OUTPUTS({"path", "PATH"}), .call = qy_call_body,
+     .description = "Lists the paths that pass the filters.",
+     .example = "MATCH (p:Person) CALL apoc.path.expand(p, 'RATED>', '+Film', 1, 2) YIELD path RETURN length(path)",
+     .body = "CALL apoc.path.expandConfig($start, {relationshipFilter: $relFilter, labelFilter: $labelFilter, "
+             "minLevel: $minDepth, maxLevel: $maxDepth})"},
+    {"apoc.path.spanningTree", QY_INPUTS({"start", "ANY"}, {"config", "MAP"}), QY_OUTPUTS({"path", "PATH"}),
+     .call = qy_call_body, .description = "Lists one path to each reachable node.",
+     .example = "MATCH (p:Person) CALL apoc.path.spanningTree(p, {minLevel: 1}) YIELD path RETURN length(path)",
+     .body = "CALL apoc.path.expandConfig($start, apoc.map.setKey($config, 'uniqueness', 'NODE_GLOBAL'))"},
+    {"apoc.path.subgraphNodes", QY_INPUTS({"start", "ANY"}, {"config", "MAP"}), QY_OUTPUTS({"node", "NODE"}),
+     .call = expand, .description = "Lists the reachable nodes.",
+     .example = "MATCH (p:Person) CALL apoc.path.subgraphNodes(p, {minLevel: 1}) YIELD node RETURN node.title"},
+    {"apoc.path.subgraphAll", QY_INPUTS({"start", "ANY"}, {"config", "MAP"}), QY_OUTPUTS({"nodes", "LIST"},
+     {"relationships", "LIST"}), .call = qy_call_body,
+     .description = "Returns the reachable nodes and all relationships between them.",
+     .example = "MATCH (p:Person) CALL apoc.path.subgraphAll(p, {maxLevel: 2}) YIELD nodes RETURN size(nodes)",
+     .body = "CALL apoc.path.subgraphNodes($start, $config) YIELD node WITH collect(node) AS nodes "
+             "RETURN nodes, apoc.coll.intersection(COLLECT { UNWIND nodes AS n MATCH (n)-[r]->() RETURN r }, "
+             "COLLECT { UNWIND nodes AS n MATCH (n)<-[r]-() RETURN r })"},
+    {0},
+};
+/* clang-format on */

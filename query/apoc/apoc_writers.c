@@ -1,0 +1,200 @@
+/*
+ * apoc.create, apoc.merge and apoc.refactor. They write only through clauses, and so have their checks, counts and
+ * recorded reads.
+ */
+#include "query/apoc/apoc.h"
+#include "platform/check.h"
+
+static sluice_status validate(const qy_procedure *self, qy_graph *graph, const qy_value *arguments, pf_arena *arena, qy_value *rows, sluice_error *err)
+{
+    if (!qy_is_true(arguments[0]))
+        return SLUICE_OK;
+    PF_TRY(qy_call_body(self, graph, arguments, arena, rows, err));
+    const qy_value message = rows->items[0].items[0];
+    return qy_fail(err, QY_ARGUMENT_ERROR, "InvalidArgumentValue", "%.*s", (int)message.length, message.text);
+}
+
+/* Runs the body with its first argument as a list of elements, of the output's kind. */
+static sluice_status on_elements(const qy_procedure *self, qy_graph *graph, const qy_value *arguments, pf_arena *arena, qy_value *rows, sluice_error *err)
+{
+    qy_value given[3];
+    PF_ASSERT(self->input_count <= sizeof given / sizeof *given);
+    memcpy(given, arguments, self->input_count * sizeof *given);
+    PF_TRY(qy_apoc_elements(qy_caller_context(graph), qy_field_kinds(self->outputs) == T(NODE) ? QY_NODE : QY_RELATIONSHIP, *arguments, given));
+    return qy_call_body(self, graph, given, arena, rows, err);
+}
+
+/* Appends `before` and the quoted name, which cannot end its quotes. */
+static sluice_status add_name(qy_context *cx, const char *before, qy_value name, qy_values *parts)
+{
+    qy_value quoted;
+    char *text;
+    if (name.kind != QY_STRING || name.length == 0 || memchr(name.text, 0, name.length))
+        return APOC_FAIL(cx, "a label, type or key must be a string that is not empty and has no U+0000");
+    PF_TRY(qy_string_new(cx, 2 * (uint64_t)name.length + 2, &text, &quoted));
+    size_t length = 0;
+    text[length++] = '`';
+    for (size_t i = 0; i < name.length; i++)
+        if ((text[length++] = name.text[i]) == '`')
+            text[length++] = '`';
+    text[length++] = '`';
+    PF_TRY(QY_PUSH(cx, parts, qy_cstring(before)));
+    return QY_PUSH(cx, parts, qy_string(text, length));
+}
+
+/* MERGE plans its search from the keys in its text. So the names and keys are written in place of the body's `?`. */
+static sluice_status merge(const qy_procedure *self, qy_graph *graph, const qy_value *arguments, pf_arena *arena, qy_value *rows, sluice_error *err)
+{
+    qy_context *cx = qy_caller_context(graph);
+    const bool is_node = qy_field_kinds(self->outputs) == T(NODE);
+    const qy_value identity = arguments[is_node ? 1 : 2];
+    const char *gap = strchr(self->body, '?');
+    qy_procedure complete = *self;
+    qy_values parts = {0};
+    qy_value text;
+    if (is_node && identity.length == 0)
+        return APOC_FAIL(cx, "%s needs at least one identifying property", self->name);
+    PF_TRY(QY_PUSH(cx, &parts, qy_string(self->body, (size_t)(gap - self->body))));
+    for (size_t i = 0; i < (is_node ? arguments[0].length : 1); i++)
+        PF_TRY(add_name(cx, ":", is_node ? arguments[0].items[i] : arguments[1], &parts));
+    for (size_t i = 0; i < identity.length; i++) {
+        PF_TRY(add_name(cx, i ? ", " : " {", identity.entries[i].key, &parts));
+        PF_TRY(add_name(cx, ": $identProps.", identity.entries[i].key, &parts));
+    }
+    PF_TRY(QY_PUSH(cx, &parts, qy_cstring(identity.length ? "}" : "")));
+    PF_TRY(QY_PUSH(cx, &parts, qy_string(gap + 1, strlen(gap)))); /* with the zero byte */
+    PF_TRY(qy_apoc_join(cx, &parts, &text));
+    complete.body = text.text;
+    return qy_call_body(&complete, graph, arguments, arena, rows, err);
+}
+
+/* clang-format off */
+#define MERGE_ACTIONS \
+    "ON CREATE SET e += coalesce($onCreateProps, {}) ON MATCH SET e += coalesce($onMatchProps, {}) RETURN e"
+#define SET_EACH(list)    "UNWIND " list " AS e FOREACH (i IN " POSITIONS("$keys") " | SET e[$keys[i]] = $values[i]) RETURN e"
+#define REMOVE_EACH(list) "UNWIND " list " AS e FOREACH (k IN $keys | SET e[k] = null) RETURN e"
+
+/* Binds `group` to the distinct elements, `kept` to the first, and `merged` to the properties that it is to get. In a map
+ * of policies, a property's own name comes first, and then the longest pattern that matches it. */
+#define COMBINED(list, default_policy) \
+    REFUSE("$config.countMerge", "the option countMerge is not supported", "") \
+    "WITH apoc.coll.toSet(" list ") AS group WHERE size(group) > 0 " \
+    "CALL (group) { " \
+    "  UNWIND group AS e UNWIND keys(e) AS k WITH k, collect(e[k]) AS values " \
+    "  WITH *, coalesce(apoc.convert.toMap($config.properties), " \
+    "    {`.*`: coalesce($config.properties, '" default_policy "')}) AS policies " \
+    "  WITH *, toLower(coalesce(policies[k], COLLECT { UNWIND keys(policies) AS p WITH p WHERE k =~ p " \
+    "    RETURN policies[p] ORDER BY size(p) DESC }[0], 'overwrite')) AS policy " \
+    REFUSE("NOT policy IN ['discard', 'overwrite', 'override', 'combine']", \
+           "the policy must be discard, overwrite or combine, not %s", "policy") \
+    "  WITH *, CASE WHEN policy = 'combine' AND size(values) > 1 " \
+    "    THEN apoc.coll.toSet(apoc.coll.flatten(values)) END AS items " \
+    "  RETURN apoc.map.fromPairs(collect([k, CASE WHEN policy = 'discard' THEN values[0] " \
+    "    WHEN items IS NULL THEN last(values) " \
+    "    WHEN size(items) <> 1 OR $config.singleElementAsArray THEN items ELSE items[0] END])) AS merged } " \
+    "WITH *, group[0] AS kept "
+/* clang-format on */
+
+/* clang-format off */
+const qy_procedure qy_apoc_writers[] = {
+    {"apoc.util.validate", QY_INPUTS({"predicate", "BOOLEAN"}, {"message", "STRING"}, {"params", "LIST"}),
+     .call = validate, .description = "Fails with the formatted message if the predicate is true.",
+     .example = "CALL apoc.util.validate(1 > 2, '%d is too large', [1])",
+     .body = "RETURN coalesce(apoc.text.format($message, nullIf($params, [])), $message, 'validation failed')"},
+    {"apoc.merge.node", QY_INPUTS({"labels", "LIST"}, {"identProps", "MAP"}, {"onCreateProps", "MAP"},
+     {"onMatchProps", "MAP"}), QY_OUTPUTS({"node", "NODE"}), .optional_count = 2, .access = QY_WRITES, .call = merge,
+     .description = "Matches or creates a node.",
+     .example = "CALL apoc.merge.node(['Person'], {name: 'Ann'}) YIELD node RETURN node.born",
+     .body = "MERGE (e?) " MERGE_ACTIONS},
+    {"apoc.merge.relationship", QY_INPUTS({"startNode", "NODE"}, {"relType", "STRING"}, {"identProps", "MAP"},
+     {"onCreateProps", "MAP"}, {"endNode", "NODE"}, {"onMatchProps", "MAP"}), QY_OUTPUTS({"rel", "RELATIONSHIP"}),
+     .optional_count = 1, .access = QY_WRITES, .call = merge, .description = "Matches or creates a relationship.",
+     .example = "MATCH (a)-->(b) CALL apoc.merge.relationship(a, 'RATED', {}, {}, b) YIELD rel RETURN rel.review",
+     .body = "WITH $startNode AS a, $endNode AS b MERGE (a)-[e?]->(b) " MERGE_ACTIONS},
+    {"apoc.create.node", QY_INPUTS({"labels", "LIST"}, {"props", "MAP"}), QY_OUTPUTS({"node", "NODE"}),
+     .access = QY_WRITES, .call = qy_call_body, .description = "Creates a node.",
+     .example = "CALL apoc.create.node(['Film'], {title: 'Big'}) YIELD node RETURN node.title",
+     .body = "CREATE (e:$(coalesce($labels, [])) $props) RETURN e"},
+    {"apoc.create.nodes", QY_INPUTS({"labels", "LIST"}, {"props", "LIST"}), QY_OUTPUTS({"node", "NODE"}),
+     .access = QY_WRITES, .call = qy_call_body, .description = "Creates a node for each map.",
+     .example = "CALL apoc.create.nodes(['Film'], [{title: 'Big'}]) YIELD node RETURN node.title",
+     .body = "UNWIND $props AS props CALL apoc.create.node($labels, props) YIELD node RETURN node"},
+    {"apoc.create.relationship", QY_INPUTS({"from", "NODE"}, {"relType", "STRING"}, {"props", "MAP"}, {"to", "NODE"}),
+     QY_OUTPUTS({"rel", "RELATIONSHIP"}), .access = QY_WRITES, .call = qy_call_body,
+     .description = "Creates a relationship.",
+     .example = "MATCH (a)-->(b) CALL apoc.create.relationship(a, 'SAW', {}, b) YIELD rel RETURN type(rel)",
+     .body = "WITH $from AS a, $to AS b CREATE (a)-[e:$($relType) $props]->(b) RETURN e"},
+    {"apoc.create.addLabels", QY_INPUTS({"nodes", "ANY"}, {"labels", "LIST"}), QY_OUTPUTS({"node", "NODE"}),
+     .access = QY_WRITES, .call = on_elements, .description = "Adds labels.",
+     .example = "MATCH (p:Person) CALL apoc.create.addLabels(p, ['Fan']) YIELD node RETURN labels(node)",
+     .body = "UNWIND $nodes AS e SET e:$(coalesce($labels, [])) RETURN e"},
+    {"apoc.create.removeLabels", QY_INPUTS({"nodes", "ANY"}, {"labels", "LIST"}), QY_OUTPUTS({"node", "NODE"}),
+     .access = QY_WRITES, .call = on_elements, .description = "Removes labels.",
+     .example = "MATCH (p:Person) CALL apoc.create.removeLabels(p, ['Person']) YIELD node RETURN labels(node)",
+     .body = "UNWIND $nodes AS e REMOVE e:$(coalesce($labels, [])) RETURN e"},
+    {"apoc.create.setLabels", QY_INPUTS({"nodes", "ANY"}, {"labels", "LIST"}), QY_OUTPUTS({"node", "NODE"}),
+     .access = QY_WRITES, .call = on_elements, .description = "Replaces all labels.",
+     .example = "MATCH (p:Person) CALL apoc.create.setLabels(p, ['Fan']) YIELD node RETURN labels(node)",
+     .body = "UNWIND $nodes AS e REMOVE e:$(apoc.coll.subtract(labels(e), $labels)) SET e:$($labels) RETURN e"},
+    {"apoc.create.setProperty", QY_INPUTS({"nodes", "ANY"}, {"key", "STRING"}, {"value", "ANY"}),
+     QY_OUTPUTS({"node", "NODE"}), .access = QY_WRITES, .call = on_elements, .description = "Sets a property.",
+     .example = "MATCH (p:Person) CALL apoc.create.setProperty(p, 'age', 36) YIELD node RETURN node.age",
+     .body = "UNWIND $nodes AS e SET e[$key] = $value RETURN e"},
+    {"apoc.create.setRelProperty", QY_INPUTS({"rels", "ANY"}, {"key", "STRING"}, {"value", "ANY"}),
+     QY_OUTPUTS({"rel", "RELATIONSHIP"}), .access = QY_WRITES, .call = on_elements, .description = "Sets a property.",
+     .example = "MATCH ()-[r]->() CALL apoc.create.setRelProperty(r, 'stars', 5) YIELD rel RETURN rel.stars",
+     .body = "UNWIND $rels AS e SET e[$key] = $value RETURN e"},
+    {"apoc.create.setProperties", QY_INPUTS({"nodes", "ANY"}, {"keys", "LIST"}, {"values", "LIST"}),
+     QY_OUTPUTS({"node", "NODE"}), .access = QY_WRITES, .call = on_elements, .description = "Sets properties.",
+     .example = "MATCH (p:Person) CALL apoc.create.setProperties(p, ['age'], [36]) YIELD node RETURN node.age",
+     .body = SET_EACH("$nodes")},
+    {"apoc.create.setRelProperties", QY_INPUTS({"rels", "ANY"}, {"keys", "LIST"}, {"values", "LIST"}),
+     QY_OUTPUTS({"rel", "RELATIONSHIP"}), .access = QY_WRITES, .call = on_elements, .description = "Sets properties.",
+     .example = "MATCH ()-[r]->() CALL apoc.create.setRelProperties(r, ['stars'], [5]) YIELD rel RETURN rel.stars",
+     .body = SET_EACH("$rels")},
+    {"apoc.create.removeProperties", QY_INPUTS({"nodes", "ANY"}, {"keys", "LIST"}), QY_OUTPUTS({"node", "NODE"}),
+     .access = QY_WRITES, .call = on_elements, .description = "Removes properties.",
+     .example = "MATCH (p:Person) CALL apoc.create.removeProperties(p, ['born']) YIELD node RETURN keys(node)",
+     .body = REMOVE_EACH("$nodes")},
+    {"apoc.create.removeRelProperties", QY_INPUTS({"rels", "ANY"}, {"keys", "LIST"}),
+     QY_OUTPUTS({"rel", "RELATIONSHIP"}), .access = QY_WRITES, .call = on_elements,
+     .description = "Removes properties.",
+     .example = "MATCH ()-[r]->() CALL apoc.create.removeRelProperties(r, ['mood']) YIELD rel RETURN keys(rel)",
+     .body = REMOVE_EACH("$rels")},
+    {"apoc.convert.setJsonProperty", QY_INPUTS({"node", "NODE"}, {"key", "STRING"}, {"value", "ANY"}),
+     .access = QY_WRITES, .call = qy_call_body, .description = "Stores a value as JSON text.",
+     .example = "MATCH (p:Person) CALL apoc.convert.setJsonProperty(p, 'settings', {dark: true})",
+     .body = "WITH $node AS e SET e[$key] = apoc.convert.toJson($value)"},
+    {"apoc.refactor.mergeRelationships", QY_INPUTS({"rels", "LIST"}, {"config", "MAP"}),
+     QY_OUTPUTS({"rel", "RELATIONSHIP"}), .optional_count = 1, .access = QY_WRITES, .call = on_elements,
+     .description = "Merges parallel relationships into the first.",
+     .example = "MATCH (a)-[r]->(b) CREATE (a)-[s:RATED {stars: 5}]->(b) WITH * CALL "
+                "apoc.refactor.mergeRelationships([r, s]) YIELD rel RETURN rel.stars",
+     .body = COMBINED("$rels", "combine")
+             REFUSE("any(r IN group WHERE startNode(r) <> startNode(kept) OR endNode(r) <> endNode(kept))",
+                    "the relationships must have the same endpoints", "")
+             "FOREACH (r IN tail(group) | DELETE r) SET kept += merged RETURN kept"},
+    {"apoc.refactor.mergeNodes", QY_INPUTS({"nodes", "LIST"}, {"config", "MAP"}), QY_OUTPUTS({"node", "NODE"}),
+     .optional_count = 1, .access = QY_WRITES, .call = on_elements,
+     .description = "Merges nodes, with their labels and relationships, into the first.",
+     .example = "MATCH (f:Film) WITH f ORDER BY f.title WITH collect(f) AS films CALL "
+                "apoc.refactor.mergeNodes(films, {properties: 'combine', mergeRels: true}) YIELD node RETURN "
+                "node.title",
+     .body = COMBINED("$nodes", "overwrite")
+             "WITH *, apoc.coll.toSet(apoc.coll.flatten([n IN group | labels(n)])) AS names "
+             
+             REFUSE("NOT $config.preserveExistingSelfRels", "the option preserveExistingSelfRels must be true", "")
+             "CALL (group, kept) { UNWIND tail(group) AS n MATCH (n)-[r]-() WITH DISTINCT r "
+             "WITH r, type(r) AS type, properties(r) AS props, startNode(r) = endNode(r) AS loop, "
+             "[n IN [startNode(r), endNode(r)] | CASE WHEN n IN $nodes THEN kept ELSE n END] AS ends "
+             "WHERE loop OR ends[0] <> ends[1] OR coalesce($config.produceSelfRel, true) DELETE r "
+             "WITH * CALL apoc.create.relationship(ends[0], type, props, ends[1]) YIELD rel RETURN count(*) AS "
+             "moved } "
+             "FOREACH (n IN tail(group) | DETACH DELETE n) SET kept += merged, kept:$(names) "
+             "WITH * CALL (group, kept) { WITH * WHERE $config.mergeRels AND size(group) > 1 MATCH (kept)-[r]-() "
+             "WITH [startNode(r), type(r), endNode(r)] AS link, collect(DISTINCT r) AS rels WHERE size(rels) > 1 "
+             "CALL apoc.refactor.mergeRelationships(rels, $config) YIELD rel RETURN count(*) AS joined } "
+             "RETURN kept"},
+    {0},
+};
+/* clang-format on */

@@ -1,0 +1,38 @@
+"""A procedure that writes is guarded, counted and checked for conflicts as a clause is."""
+
+from typing import Any
+
+import neo4j
+from bolting import BoltTest
+from neo4j.exceptions import ClientError, TransientError
+from support.program import main
+
+MERGE = "CALL apoc.merge.node(['A'], {k: 1}, {id: apoc.create.uuid()}) YIELD node RETURN node.id"
+
+
+class WritingProcedures(BoltTest):
+    def session(self, token: str, **settings: Any) -> Any:
+        address = f"bolt://127.0.0.1:{self.port}"
+        driver = neo4j.GraphDatabase.driver(address, auth=("neo4j", token), telemetry_disabled=True)
+        self.addCleanup(driver.close)
+        return driver.session(**settings)
+
+    def test_guards_and_conflicts(self) -> None:
+        self.host("G")
+        with self.session("G-read") as reader, self.session("G-write", default_access_mode="READ") as reading:
+            self.assertRaisesRegex(ClientError, "Security.Forbidden", reader.run, MERGE)
+            self.assertRaisesRegex(ClientError, "AccessMode", reading.run, MERGE)
+            self.assertEqual(reader.run("CALL apoc.meta.stats()").value("nodeCount"), [0])
+        with self.session("G-write") as first, self.session("G-write") as second:
+            first.run(MERGE.replace("1", "0")).consume()
+            winner, loser = first.begin_transaction(), second.begin_transaction()
+            ids = winner.run(MERGE).value()
+            self.assertEqual(loser.run(MERGE).consume().counters.nodes_created, 1)
+            winner.commit()
+            self.assertRaises(TransientError, loser.commit)
+            self.assertEqual(second.run(MERGE).value(), ids)
+        self.end()
+
+
+if __name__ == "__main__":
+    main()
