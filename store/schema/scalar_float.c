@@ -2,7 +2,8 @@
  * Floats and decimals as text (scalar.h): exact both ways and without locale.
  *
  * Reading: short decimals, whose digits and power of ten are both exact floats, take one exact operation (Clinger's
- * fast path: one correctly rounded multiplication or division of exact operands); anything else goes to strtod in the C
+ * fast path: one correctly rounded multiplication or division of exact operands), and float64 fractions of up to 19 digits one
+ * integer division; anything else goes to strtod in the C
  * locale, which rounds correctly. float32 is read as float32, never through a double. Writing: the least number of
  * digits that reads back equal, laid out here, since printf's decimal point follows the locale.
  */
@@ -17,6 +18,7 @@
 
 #define TEXT_ON_STACK 128
 #define POWERS        23 /* of ten that are doubles */
+#define FIVES_MAX     27 /* the greatest power of five below 2^63 */
 
 static const double powers[POWERS] = {1e0,  1e1,  1e2,  1e3,  1e4,  1e5,  1e6,  1e7,  1e8,  1e9,  1e10, 1e11,
                                       1e12, 1e13, 1e14, 1e15, 1e16, 1e17, 1e18, 1e19, 1e20, 1e21, 1e22};
@@ -102,6 +104,17 @@ static bool convert(const char *text, size_t length, bool narrow, double *ret_va
     return done;
 }
 
+/* digits / 10^places. The quotient by 5^places gets over 62 bits, of which the last is set if there is a remainder. So its
+ * conversion is the only rounding. */
+static double divide_exactly(uint64_t digits, int places)
+{
+    const uint64_t root = (uint64_t)powers[places / 2] >> places / 2;
+    const uint64_t fives = root * root * (places % 2 ? 5 : 1);
+    const int shift = __builtin_clzll(digits) + 63 - __builtin_clzll(fives);
+    const unsigned __int128 dividend = (unsigned __int128)digits << shift, quotient = dividend / fives;
+    return ldexp((double)((uint64_t)quotient | (quotient * fives != dividend)), -shift - places);
+}
+
 st_parse st_parse_f64(const char *text, size_t length, double *ret_value)
 {
     decimal number;
@@ -114,7 +127,9 @@ st_parse st_parse_f64(const char *text, size_t length, double *ret_value)
         return ST_PARSE_OK;
     }
     double value = 0;
-    if (!convert(text, length, false, &value) || isinf(value))
+    if (number.exact && number.digits > 0 && number.power < 0 && number.power >= -FIVES_MAX)
+        value = divide_exactly(number.digits, (int)-number.power) * (number.minus ? -1 : 1);
+    else if (!convert(text, length, false, &value) || isinf(value))
         return ST_PARSE_RANGE;
     *ret_value = value;
     return ST_PARSE_OK;
