@@ -145,7 +145,7 @@ sluice_status co_unique_in_extra(st_snapshot *rows, const st_type_def *type, con
 {
     *ret_name = NULL;
     for (uint32_t i = 0; i < unique->count && !*ret_name; i++)
-        PF_TRY(st_extra_search(rows, type, type->properties[unique->properties[i]].name, ret_name, err));
+        PF_TRY(st_extra_search(rows, type, type->properties[unique->properties[i]].name, ret_name, NULL, err));
     return SLUICE_OK;
 }
 

@@ -21,6 +21,7 @@ typedef struct co_schema_step {
     uint64_t rows;
     sluice_status code; /* refused: as what */
     const char *why;    /* refused: static storage */
+    bool in_extra; /* it renames or drops members of `_extra`; only a writer that rewrites the type may accept it */
 } co_schema_step;
 
 typedef struct co_schema_plan {

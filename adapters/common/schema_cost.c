@@ -89,27 +89,38 @@ bool co_schema_misses_extra(const st_step *step)
            step->kind == ST_STEP_TIGHTEN_CHECKS || step->kind == ST_STEP_RETYPE_PROPERTY;
 }
 
-static sluice_status find_extra(st_snapshot *base, const st_step *step, const char **ret_name, sluice_error *err)
+static sluice_status judge_extra(st_snapshot *base, const st_step *step, co_schema_step *judged, sluice_error *err)
 {
-    const char *names[] = {step->property_before < 0 ? NULL : step->before->properties[step->property_before].name,
-                           step->property_after < 0 ? NULL : step->after->properties[step->property_after].name};
-    for (unsigned i = 0; i < 2 && !*ret_name; i++)
-        if (names[i] && names[i][0] != '_')
-            PF_TRY(st_extra_search(base, step->before, names[i], ret_name, err));
+    const char *old = step->property_before < 0 ? NULL : step->before->properties[step->property_before].name;
+    const char *name = step->property_after < 0 ? NULL : step->after->properties[step->property_after].name;
+    const bool renames = step->kind == ST_STEP_RENAME_PROPERTY, drops = step->kind == ST_STEP_DROP_PROPERTY;
+    const char *missed = NULL, *hidden = NULL;
+    uint64_t members = 0;
+    if (old && old[0] != '_')
+        PF_TRY(st_extra_search(base, step->before, old, &missed, drops ? &members : NULL, err));
+    if (name && name[0] != '_' &&
+        !(renames && st_type_find_property(step->before, name) >= 0)) /* that has a step too */
+        PF_TRY(st_extra_search(base, step->before, name, &hidden, NULL, err));
+    if (!missed && !hidden)
+        return SLUICE_OK;
+    *judged = refused(SLUICE_CONSTRAINT_TYPE, "some values of this property are in _extra, not in a column: "
+                                              "first convert them with SET, or REMOVE them");
+    if (hidden || !(renames || drops))
+        return SLUICE_OK;
+    if (drops)
+        PF_TRY(count_values(base, step->before, step->property_before, &judged->rows, err));
+    judged->rows += drops ? members : count_rows(base, step->before);
+    judged->in_extra = true;
     return SLUICE_OK;
 }
 
 sluice_status co_schema_judge(st_snapshot *base, const st_step *step, co_schema_step *ret_step, sluice_error *err)
 {
-    const char *outside = NULL;
     *ret_step = (co_schema_step){.cost = CO_COST_METADATA};
     if (co_schema_misses_extra(step))
-        PF_TRY(find_extra(base, step, &outside, err));
-    if (outside) {
-        *ret_step = refused(SLUICE_CONSTRAINT_TYPE, "some values of this property are in _extra, not in a column: "
-                                                    "first convert them with SET, or REMOVE them");
+        PF_TRY(judge_extra(base, step, ret_step, err));
+    if (ret_step->cost == CO_COST_REFUSED)
         return SLUICE_OK;
-    }
     switch (step->kind) {
     case ST_STEP_ADD_PROPERTY:
         *ret_step = judge_added(base, step);

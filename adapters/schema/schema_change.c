@@ -42,8 +42,13 @@ void co_schema_plan_free(co_schema_plan *plan)
 static sluice_status judge_steps(st_snapshot *base, co_schema_plan *plan, sluice_error *err)
 {
     PF_TRY(PF_NEW(plan->steps, (size_t)plan->evolution.count + 1, err));
-    for (uint32_t i = 0; i < plan->evolution.count; i++)
+    for (uint32_t i = 0; i < plan->evolution.count; i++) {
         PF_TRY(co_schema_judge(base, &plan->evolution.steps[i], &plan->steps[i], err));
+        if (plan->steps[i].in_extra)
+            plan->steps[i] = (co_schema_step){plan->evolution.steps[i].kind == ST_STEP_DROP_PROPERTY ? CO_COST_LOSES
+                                                                                                     : CO_COST_REWRITES,
+                                              plan->steps[i].rows, .in_extra = true};
+    }
     return SLUICE_OK;
 }
 

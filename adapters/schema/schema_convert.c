@@ -3,6 +3,7 @@
 #include "adapters/common/schema_check.h"
 #include "platform/array.h"
 #include "store/read/row_cursor.h"
+#include "store/schema/extra.h"
 
 typedef struct span { /* the rows at hand */
     schema_conversion *conversion;
@@ -61,10 +62,12 @@ static sluice_status append_value(const span *at, uint64_t owner, const char *na
 static sluice_status append_column(const span *at, const char *name, const st_column *column,
                                    st_column_builder *builder, sluice_error *err)
 {
-    if (st_type_reads_as(column->type, builder->type))
+    const bool members = strcmp(name, ST_PROPERTY_EXTRA) == 0;
+    if (!members && st_type_reads_as(column->type, builder->type))
         return st_append_slice(builder, column, at->first, at->rows, err);
     for (uint64_t row = at->first; row < at->first + at->rows; row++)
-        PF_TRY(append_value(at, row, name, column, row, builder, err));
+        PF_TRY(members ? st_extra_follow(at->conversion->before, at->conversion->after, column, row, builder, err)
+                       : append_value(at, row, name, column, row, builder, err));
     return SLUICE_OK;
 }
 

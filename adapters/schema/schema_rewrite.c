@@ -48,6 +48,9 @@ void schema_rewrite_forget(schema_rewrite *rewrite)
 
 bool schema_rewrites(const st_snapshot *base, const co_schema_plan *plan, const st_type_def *type)
 {
+    for (uint32_t i = 0; i < plan->evolution.count; i++)
+        if (plan->steps[i].in_extra && plan->evolution.steps[i].after == type)
+            return true;
     return co_schema_outdates(st_snapshot_view(base), plan->newer, type);
 }
 
@@ -102,9 +105,10 @@ static void give_up_edges(schema_rewrite *rewrite, const st_schema *older, const
     }
 }
 
-static sluice_status drop_useless_parts(schema_rewrite *rewrite, st_snapshot *base, const st_schema *newer,
+static sluice_status drop_useless_parts(schema_rewrite *rewrite, st_snapshot *base, const co_schema_plan *plan,
                                         sluice_error *err)
 {
+    const st_schema *newer = plan->newer;
     uint32_t kept = 0;
 
     for (uint32_t i = 0; i < rewrite->part_count; i++) {
@@ -118,7 +122,7 @@ static sluice_status drop_useless_parts(schema_rewrite *rewrite, st_snapshot *ba
             dead += reader->list.dead_count[part->fragments[k]];
         if (!usable || dead != part->dead)
             give_up_edges(rewrite, reader->schema, newer, st_schema_find_table(newer, part->table));
-        part->useless |= !usable;
+        part->useless |= !usable || !schema_rewrites(base, plan, st_schema_find_table(newer, part->table));
         part->dead = dead;
     }
     for (uint32_t i = 0; i < rewrite->part_count; i++)
@@ -225,7 +229,7 @@ static sluice_status make_parts(schema_rewrite *rewrite, co_write *write, const 
     static const co_task_phase phase = {"rewrite", rewrite_part, collect_part, .worker_work = PART_ROWS};
     uint64_t work = 0;
 
-    PF_TRY(drop_useless_parts(rewrite, write->base, plan->newer, err));
+    PF_TRY(drop_useless_parts(rewrite, write->base, plan, err));
     const uint32_t kept = rewrite->part_count;
     for (uint32_t i = 0; i < plan->newer->type_count; i++)
         if (needs_parts(rewrite, write->base, plan, &plan->newer->types[i]))

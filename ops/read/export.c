@@ -272,7 +272,7 @@ static sluice_status report_files(op_call *call, bool one_file, const exported *
 static sluice_status warn_of_extra(op_call *call, const st_type_def *type, sluice_error *err)
 {
     const char *name = NULL;
-    PF_TRY(st_extra_search(call->snapshot, type, NULL, &name, err));
+    PF_TRY(st_extra_search(call->snapshot, type, NULL, &name, NULL, err));
     if (name)
         op_note(call,
                 "warning: some values of %s.%s do not fit its column and read as null here; they are in _extra, which "

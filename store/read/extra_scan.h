@@ -8,8 +8,9 @@
 #include "store/schema/extra.h"
 
 /* Has any row of the type a member with this name or, if `name` is NULL, with that of any of its columns? *ret_found is
- * `name`, or the column's name in `type`, or NULL. Reads nothing if the type has no `_extra`. */
+ * `name`, or the column's name in `type`, or NULL. Reads nothing if the type has no `_extra`. With `rows_found`, it
+ * reads on and counts them there. */
 sluice_status st_extra_search(st_snapshot *rows, const st_type_def *type, const char *name, const char **ret_found,
-                              sluice_error *err);
+                              uint64_t *rows_found, sluice_error *err);
 
 #endif

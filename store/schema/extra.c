@@ -109,3 +109,28 @@ sluice_status st_extra_supersede(const st_type_def *type, const st_column *colum
     st_tree_free(extra.tree);
     return status;
 }
+
+sluice_status st_extra_follow(const st_type_def *before, const st_type_def *after, const st_column *column,
+                              uint64_t row, st_column_builder *builder, sluice_error *err)
+{
+    st_extra extra;
+    pf_buffer json = {0};
+    bool changed = false;
+    sluice_status status = st_extra_read(column, row, &extra, err);
+    for (const st_node *member = extra.first; member && status == SLUICE_OK; member = member->next) {
+        const int old = st_extra_property(before, member);
+        const int now = old < 0 ? -1 : st_type_find_property_id(after, before->properties[old].id);
+        st_node renamed = *member;
+        if (now >= 0)
+            renamed.name_length = strlen(renamed.name = after->properties[now].name);
+        changed |= old >= 0 && (now < 0 || strcmp(renamed.name, member->name) != 0);
+        if (old < 0 || now >= 0)
+            status = st_extra_put(&json, &renamed, err);
+    }
+    if (status == SLUICE_OK)
+        status = changed ? st_append_datum(builder, (st_datum){json.data, json.length}, err)
+                         : st_append_from(builder, column, row, err);
+    pf_buffer_free(&json);
+    st_tree_free(extra.tree);
+    return status;
+}

@@ -40,5 +40,8 @@ typedef bool st_extra_written_fn(const void *context, uint32_t column);
 sluice_status st_extra_supersede(const st_type_def *type, const st_column *column, uint64_t row,
                                  st_extra_written_fn *written, const void *context, st_column_builder *builder,
                                  bool *ret_appended, sluice_error *err);
+/* Appends the cell for a row of `after`: members follow their properties to new names, and are dropped with them. */
+sluice_status st_extra_follow(const st_type_def *before, const st_type_def *after, const st_column *column,
+                              uint64_t row, st_column_builder *builder, sluice_error *err);
 
 #endif

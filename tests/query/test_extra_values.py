@@ -117,8 +117,6 @@ class Columns(Case):
         self.ids = {row["k"]: row["_id"] for row in self.rows("P", "G")}
 
     def test_schema_changes_that_would_miss_members(self) -> None:
-        for change in ({"x": None}, {"x": None, "y": {"type": "int64?", "renamed_from": "x"}}):
-            self.fails("_extra", "schema", "apply", "G", self.schema(change), "--allow-data-loss")
         checked = self.done("schema", "show", "G").document
         checked["nodes"]["P"]["checks"] = {"x": {"min": 0}}
         self.fails("_extra", "schema", "apply", "G", self.write("s.json", checked))
