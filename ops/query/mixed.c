@@ -1,46 +1,242 @@
 /* See mixed.h. */
 #include "ops/query/mixed.h"
+#include "ops/query/parameters.h"
 #include "ops/query/sql_text.h"
+#include "platform/array.h"
 #include <stdio.h>
 #include <strings.h>
 
-static bool is_used_uncast(const char *text, const char *name)
+#define MARGIN        6 /* empty tokens before and after the query's */
+#define ARITHMETIC    "+ - * / %"
+#define COMPARISONS   "= == != <> < <= > >="
+#define STARTS        "( , SELECT DISTINCT WHERE HAVING QUALIFY ON BY AND OR NOT WHEN THEN ELSE" /* precede an expression */
+#define SET_OPERATORS "UNION EXCEPT INTERSECT"
+#define MACRO         "CREATE TEMP MACRO " /* it ends with the call's connection */
+
+/* A cast stands in for error(), which windows refuse as volatile. */
+static const char macros[] =
+    MACRO "mixed_kind(x) AS CASE WHEN typeof(x) <> 'JSON' THEN "
+          "('a column has the name of a property with values of several kinds: give it an alias')::INT "
+          "WHEN x IS NOT NULL THEN CASE json_type(x) WHEN 'OBJECT' THEN 0 WHEN 'ARRAY' THEN 0 WHEN 'VARCHAR' THEN 1 "
+          "WHEN 'BOOLEAN' THEN 2 ELSE 3 END END;" MACRO "as_number(x, other) AS CASE WHEN mixed_kind(x) = 3 THEN "
+          "x::DOUBLE WHEN x IS NOT NULL AND other THEN 'NaN' END;" MACRO
+          "as_string(x, other) AS CASE WHEN mixed_kind(x) = 1 THEN x->>'$' WHEN other THEN chr(0) || x END;" MACRO
+          "by_kind(x) AS CASE WHEN x IS NOT NULL THEN row(mixed_kind(x), as_number(x, false), "
+          "CASE WHEN mixed_kind(x) < 3 THEN x->>'$' END) END";
+
+typedef struct token {
+    sql_token is;
+    st_type constant; /* float64 for any number, string, or else json */
+    sql_token clause; /* the last keyword of a clause at its depth */
+    size_t bracket;   /* the index of the one around it */
+} token;
+
+typedef struct rewriter {
+    PF_ARRAY(token) tokens;
+    const sql_session *session;
+    sql_mixed *result;
+    const char *rest;           /* has not been copied */
+    bool by_position, has_sets; /* an order or group may be given without a name; there is a set operator */
+} rewriter;
+
+static bool is(const token *t, const char *words)
 {
-    const size_t length = strlen(name);
-    sql_token previous = {text, 0};
-    for (sql_token token = sql_first_token(text); token.length > 0; previous = token, token = sql_next_token(token)) {
-        const size_t quotes = token.text[0] == '"';
-        if (token.length != length + 2 * quotes || strncasecmp(token.text + quotes, name, length) != 0)
-            continue;
-        const sql_token next = sql_next_token(token);
-        const bool cast = strncmp(next.text, "->", 2) == 0 || strncmp(next.text, "::", 2) == 0 ||
-                          (sql_token_in(next, "AS") && sql_token_in(sql_next_token(sql_next_token(next)), "( )"));
-        if (!cast && !sql_token_in(previous, "AS") && !sql_token_in(next, "IS . ("))
-            return true;
-    }
-    return false;
+    return sql_token_in(t->is, words);
 }
 
-/* Exactly the mixed columns of a label have a facet of type json. */
-static const char *find_mixed(const st_source *source, const char *text)
+static bool names(const token *t, const char *name)
+{
+    const size_t quotes = t->is.text[0] == '"', length = strlen(name);
+    return t->is.length == length + 2 * quotes && strncasecmp(t->is.text + quotes, name, length) == 0 &&
+           !is(t + 1, ". (");
+}
+
+static st_type constant_type(sql_token at, unsigned long position, const op_value *parameters)
+{
+    char name[SQL_NAME_BYTES];
+    sql_value value = {0};
+    if (!sql_is_parameter(at))
+        return *at.text == '\'' ? ST_STRING : *at.text >= '0' && *at.text <= '9' ? ST_FLOAT64 : ST_JSON;
+    sql_parameter_name(at, position, name);
+    const st_type type = sql_compared_value(parameters, name, &value) ? value.type : ST_JSON;
+    sql_value_free(&value);
+    return st_type_is_number(type) ? ST_FLOAT64 : type == ST_STRING ? type : ST_JSON;
+}
+
+static sluice_status read_tokens(rewriter *r, const op_value *parameters, sluice_error *err)
+{
+    token t = {{r->rest, 0}, ST_JSON, {"", 0}, 0};
+    unsigned long position = 0;
+    for (unsigned empty = 0; empty < 2 * MARGIN;) {
+        PF_TRY(PF_ARRAY_PUSH(&r->tokens, err, t));
+        if ((empty += t.is.length == 0) < MARGIN)
+            continue;
+        const sql_token last = t.is, next = sql_next_token(last);
+        if (is(&t, "( [ {"))
+            t = (token){.clause = last, .bracket = r->tokens.count - 1};
+        if (sql_token_in(next, ") ] }"))
+            t = r->tokens.items[t.bracket];
+        t.is = next;
+        t.clause = is(&t, "WITH SELECT FROM WHERE GROUP HAVING ORDER LIMIT") ? next : t.clause;
+        t.constant = constant_type(next, sql_parameter_position(next, &position), parameters);
+        r->by_position |= sql_token_in(t.clause, "ORDER GROUP") && sql_token_in(last, "BY ,") &&
+                          (t.constant == ST_FLOAT64 || is(&t, "ALL"));
+        r->has_sets |= is(&t, SET_OPERATORS);
+    }
+    return SLUICE_OK;
+}
+
+/* ---- columns ---- */
+
+/* Exactly the mixed columns of a label have a facet of type json. Without a token, any of them is found. */
+static const char *find_mixed(const st_source *source, const token *t)
 {
     for (uint32_t i = source->count; !source->type && i < source->tested_count; i++)
-        if (source->specs[i].type == ST_JSON && is_used_uncast(text, source->specs[i].name))
+        if (source->specs[i].type == ST_JSON && (!t || names(t, source->specs[i].name)))
             return source->specs[i].name;
     return NULL;
 }
 
-bool sql_mixed_advice(sql_session *session, const char *text, char ret_advice[SQL_ADVICE_BYTES])
+static const char *find_in_tables(const sql_session *session, const token *t)
 {
     const char *name = NULL;
-    sql_lock(session);
     for (const sql_table *table = session->tables; table && !name; table = table->next)
-        name = find_mixed(table->source, text);
-    if (name)
-        (void)snprintf(ret_advice, SQL_ADVICE_BYTES,
-                       "%.255s has values of several kinds, so SQL compares and sorts it as JSON text; use "
-                       "TRY_CAST(\"%.255s\" AS DOUBLE) for numbers, or (\"%.255s\"->>'$') for strings",
-                       name, name, name);
-    sql_unlock(session);
-    return name != NULL;
+        name = find_mixed(table->source, t);
+    return name;
+}
+
+/* As in `x AS v`, `x v`, `v: x` and `WITH t(v)`. `outer` is the clause around its bracket. */
+static bool may_be_alias(const token *t, sql_token outer)
+{
+    return !is(t - 1, ". " STARTS " " ARITHMETIC " " COMPARISONS) || (is(t + 1, ":") && !is(t + 2, ":")) ||
+           (sql_token_in(t->clause, "(") && sql_token_in(outer, "WITH FROM") && is(t - 1, "( ,") && is(t + 1, ", )"));
+}
+
+/* Does the name mean only mixed columns, whose numbers a DOUBLE holds? */
+static bool can_rewrite(const rewriter *r, const token *use, const char *name)
+{
+    for (const sql_table *table = r->session->tables; table; table = table->next)
+        for (uint32_t i = 0; i < table->source->tested_count; i++) {
+            const st_column_spec *spec = &table->source->specs[i];
+            if (names(use, spec->name) &&
+                (!find_mixed(table->source, use) || (st_type_is_number(spec->type) && spec->type != ST_FLOAT64)))
+                return false;
+        }
+    for (const token *t = r->tokens.items + MARGIN; t->is.length > 0; t++)
+        if (names(t, name) && may_be_alias(t, r->tokens.items[t->bracket].clause))
+            return false;
+    return true;
+}
+
+/* ---- uses: `first` to `t` is a column, perhaps with its table ---- */
+
+/* The kind of the constants that it is compared with, or else json. */
+static st_type compared_kind(const token *first, const token *t, bool *ret_equality)
+{
+    const bool before = is(first - 1, COMPARISONS);
+    const token *sign = before ? first - 1 : t + 1 + is(t + 1, "NOT"), *value = sign + 1;
+    *ret_equality = is(sign, "= == != <> IN");
+    if (before)
+        return is(sign - 2, ". - " STARTS) && !is(t + 1, "|") ? sign[-1].constant : ST_JSON;
+    if (!is(first - 1, STARTS) || !is(sign, COMPARISONS " IN BETWEEN LIKE ILIKE"))
+        return ST_JSON;
+    while (is(value, "( - ."))
+        value++;
+    for (const token *item = value; is(sign, "IN") && !is(item, ")"); item++)
+        if (item->is.length == 0 || (item->constant != value->constant && !is(item, ", - .")))
+            return ST_JSON;
+    return is(value + 1, ":") ? ST_JSON : value->constant;
+}
+
+static bool is_selected(const token *first, const token *t)
+{
+    return sql_token_in(first->clause, "SELECT") && is(first - 1, "SELECT ,") &&
+           (is(t + 1, ", FROM ;") || t[1].is.length == 0);
+}
+
+/* Copies the text up to the end of a token, and continues with `added`. */
+static sluice_status put_after(rewriter *r, const token *t, const char *added, sluice_error *err)
+{
+    const char *from = r->rest;
+    r->rest = t->is.text + t->is.length;
+    PF_ALWAYS(from <= r->rest);
+    return pf_buffer_append_format(&r->result->text, err, "%.*s%s", (int)(r->rest - from), from, added);
+}
+
+static sluice_status wrap(rewriter *r, const token *first, const token *t, const char *start, const char *end,
+                          sluice_error *err)
+{
+    PF_TRY(put_after(r, first - 1, start, err));
+    return put_after(r, t, end, err);
+}
+
+/* The result keeps the name that DuckDB would have given it. */
+static sluice_status rewrite_aggregate(rewriter *r, const token *first, const token *t, sluice_error *err)
+{
+    const int length = (int)(t->is.text + t->is.length - first->is.text);
+    const token *function = first - 2;
+    char name[2 * SQL_NAME_BYTES];
+    if (is(function, "min max")) {
+        PF_TRY(wrap(r, first - 1, t, "_by", ", ", err));
+        PF_TRY(pf_buffer_append_format(&r->result->text, err, "by_kind(%.*s)", length, first->is.text));
+    } else {
+        PF_TRY(wrap(r, first, t, "as_number(", ", false)", err));
+    }
+    if (!is_selected(function, t + 1))
+        return SLUICE_OK;
+    (void)snprintf(name, sizeof name, "%.*s(%.*s)", (int)function->is.length, function->is.text, length,
+                   first->is.text);
+    for (size_t i = 0; i < function->is.length; i++)
+        name[i] |= 0x20;
+    PF_TRY(put_after(r, t + 1, " AS ", err));
+    return pf_duck_quote(&r->result->text, '"', name, err);
+}
+
+static sluice_status rewrite_use(rewriter *r, const token *t, const char *name, sluice_error *err)
+{
+    const token *first = is(t - 1, ".") ? t - 2 : t;
+    bool equality = false;
+    if (is(t + 1, "-> ->> : [ IS") || is(t - 1, "AS") || (is(t + 1, "AS") && is(t + 3, "( )")) ||
+        (is_selected(first, t) && !r->by_position && !r->has_sets))
+        return SLUICE_OK;
+    st_type kind = is(first - 1, ARITHMETIC) || is(t + 1, ARITHMETIC) ? ST_FLOAT64 : compared_kind(first, t, &equality);
+    const bool can = first[-1].is.text >= r->rest && !is(first - 1, ".") && can_rewrite(r, t, name);
+    if (can && kind != ST_JSON)
+        return wrap(r, first, t, kind == ST_STRING ? " as_string(" : " as_number(", equality ? ", true)" : ", false)",
+                    err);
+    if (can && first[-2].is.text >= r->rest && is(first - 2, "min max sum avg median stddev abs round") &&
+        is(first - 1, "(") && is(t + 1, ")"))
+        return rewrite_aggregate(r, first, t, err);
+    if (can && !r->has_sets && sql_token_in(t->clause, "ORDER") && is(first - 1, "BY ,") &&
+        (is(t + 1, ", ) ; ASC DESC NULLS LIMIT OFFSET ROWS") || t[1].is.length == 0))
+        return wrap(r, first, t, " by_kind(", ")", err);
+    (void)snprintf(r->result->advice, SQL_ADVICE_BYTES,
+                   "%.255s has values of several kinds, which this query compares or sorts as JSON text; use "
+                   "TRY_CAST(\"%.255s\" AS DOUBLE) for numbers, or (\"%.255s\"->>'$') for strings",
+                   name, name, name);
+    return SLUICE_OK;
+}
+
+sluice_status sql_mixed_rewrite(sql_session *session, const char *text, const op_value *parameters, sql_mixed *mixed,
+                                sluice_error *err)
+{
+    rewriter r = {.session = session, .result = mixed, .rest = text};
+    mixed->text.length = 0;
+    mixed->advice[0] = '\0';
+    if (!find_in_tables(session, NULL))
+        return SLUICE_OK;
+    sluice_status status = read_tokens(&r, parameters, err);
+    for (size_t i = MARGIN; i + MARGIN < r.tokens.count && status == SLUICE_OK && !session->stopped; i++) {
+        const char *name = find_in_tables(session, &r.tokens.items[i]);
+        if (name)
+            status = rewrite_use(&r, &r.tokens.items[i], name, err);
+    }
+    free(r.tokens.items);
+    if (status != SLUICE_OK || mixed->text.length == 0)
+        return status;
+    PF_TRY(pf_buffer_append(&mixed->text, r.rest, strlen(r.rest) + 1, err));
+    if (mixed->has_macros)
+        return SLUICE_OK;
+    mixed->has_macros = true;
+    return pf_duck_execute(session->db.connection, macros, err);
 }

@@ -69,6 +69,7 @@ typedef struct query {
     pf_buffer parquet_path;                 /* as an SQL string */
     const sql_parquet_names *parquet_names; /* of an export */
     pf_buffer sql;
+    sql_mixed mixed;
     void *statement;
     duck_result result;
     bool is_plan, at_end, succeeded;
@@ -356,6 +357,24 @@ static sluice_status refuse_statement(const query *q, sluice_error *err)
     return SLUICE_USAGE;
 }
 
+/* Preparing opens the tables, even if it then fails. Their mixed columns may change q->text. */
+static sluice_status prepare_query(query *q, sluice_error *err)
+{
+    const char *given = q->text;
+    for (;;) {
+        const sluice_status status = prepare(q, q->text, err);
+        if (status != SLUICE_OK && status != SLUICE_USAGE)
+            return status;
+        PF_TRY(SQL_WITH_CALL(q->session, sql_mixed_rewrite(q->session, given, &q->parameters, &q->mixed, err), err));
+        const char *text = q->mixed.text.length ? (const char *)q->mixed.text.data : given;
+        if (strcmp(text, q->text) == 0)
+            return status;
+        pf_error_clear(err);
+        if (!(q->text = pf_arena_copy(&q->arena, text, strlen(text))))
+            return pf_fail_memory(err);
+    }
+}
+
 static sluice_status start(query *q, sluice_error *err)
 {
     /* Only for the message: DuckDB's would be about views. The statement's type decides, below. */
@@ -363,7 +382,7 @@ static sluice_status start(query *q, sluice_error *err)
         return refuse_statement(q, err);
     PF_TRY(SQL_WITH_CALL(q->session, sql_add_views(q->session, q->text, err), err));
     PF_TRY(SQL_WITH_CALL(q->session, sql_push_down(q->session, q->text, &q->parameters, err), err));
-    PF_TRY(prepare(q, q->text, err));
+    PF_TRY(prepare_query(q, err));
     int kind = duck.prepared_statement_type(q->statement);
     q->is_plan = kind == DUCK_EXPLAIN;
     if (kind != DUCK_SELECT && !q->is_plan)
@@ -409,6 +428,7 @@ static void free_query(void *context)
     pf_scratch_close(q->parquet);
     pf_buffer_free(&q->parquet_path);
     pf_buffer_free(&q->sql);
+    pf_buffer_free(&q->mixed.text);
     free(q);
 }
 
@@ -498,9 +518,8 @@ static sluice_status watched(query *q, sluice_status (*work)(void *, sluice_erro
             *err = q->session->failure;
     }
     sql_unlock(q->session);
-    char advice[SQL_ADVICE_BYTES];
-    if (status == SLUICE_USAGE && err && !err->hint[0] && sql_mixed_advice(q->session, q->text, advice))
-        pf_hint(err, "%s", advice);
+    if (status == SLUICE_USAGE && err && !err->hint[0] && q->mixed.advice[0])
+        pf_hint(err, "%s", q->mixed.advice);
     return status;
 }
 
@@ -602,10 +621,9 @@ static sluice_status print_rows(query *q, op_format format, op_rows *rows, op_cs
     }
 }
 
-static sluice_status warn_of_scanned(sql_session *session, const char *text, sluice_error *err)
+static sluice_status warn_of_scanned(sql_session *session, const char *advice, sluice_error *err)
 {
-    char advice[SQL_ADVICE_BYTES];
-    if (sql_mixed_advice(session, text, advice))
+    if (advice[0])
         op_note(session->call, "warning: %s", advice);
     for (const sql_table *table = session->tables; table; table = table->next)
         if (table->scanned)
@@ -652,7 +670,7 @@ static sluice_status run_query(op_call *call, query *q, op_csv *csv, pf_output *
 done:
     if (status == SLUICE_OK) {
         (void)close_statement(q, NULL);
-        status = q->parquet_names ? SLUICE_OK : warn_of_scanned(q->session, q->text, err);
+        status = q->parquet_names ? SLUICE_OK : warn_of_scanned(q->session, q->mixed.advice, err);
         q->succeeded = status == SLUICE_OK;
     } else if (!end.abandoned && q->statement) { /* another thread may be in a function call */
         q->session->stopped = true;

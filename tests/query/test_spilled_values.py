@@ -51,10 +51,10 @@ class SpilledValues(ProgramTest):
         graph = self.graph_of("G", 10, [9.99, 100, "n/a"])
         number, string = 'TRY_CAST("v" AS DOUBLE)', "(\"v\"->>'$')"
         with self.assertWarnsRegex(RuntimeWarning, re.escape(number)):
-            graph.sql('SELECT min(p.V) FROM ":P" p')
+            graph.sql('SELECT p.V FROM ":P" p ORDER BY 1')
         for cast, test, count in ((number, "> 9", 3), (string, "= 'n/a'", 1)):
             with self.assertRaises(sluice.SluiceError) as caught:
-                graph.sql(f'FROM ":P" WHERE v {test}')
+                graph.sql('FROM ":P" WHERE v > abs(9)')
             self.assertIn(cast, caught.exception.hint or "")
             with warnings.catch_warnings():
                 warnings.simplefilter("error")
