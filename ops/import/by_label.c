@@ -363,15 +363,18 @@ static sluice_status read_identities(lab_pass *pass, const st_type_def *type, sl
     return load_basis_match(&pass->job->basis, view, type, NULL, 0, err);
 }
 
-/* An upsert that names a type also finds the other nodes of its label. */
+/* An upsert finds nodes wherever its constraints reach, and so does the search for duplicates to skip. */
 static sluice_status note_matched(lab_pass *pass, sluice_error *err)
 {
     const lab_input *input = pass->input;
+    const bool skips = pass->mode == CO_LOAD_INSERT && pass->job->options.skip_bad_rows;
 
     for (const st_type_def *type = pass->base->types; type < pass->base->types + pass->base->type_count; type++) {
-        bool searched = st_source_part(input->source, type->table) != NULL;
-        for (size_t i = 0; input->source->type && pass->mode == CO_LOAD_UPSERT && i < input->rules.count; i++)
-            searched |= st_rule_reaches(input->rules.items[i], type);
+        bool searched = pass->mode != CO_LOAD_INSERT && st_source_part(input->source, type->table);
+        for (size_t i = 0; i < input->rules.count; i++)
+            searched |=
+                st_rule_reaches(input->rules.items[i], type) &&
+                (pass->mode == CO_LOAD_UPSERT || (skips && st_rule_is_spread(pass->base, input->rules.items[i])));
         if (searched)
             PF_TRY(read_identities(pass, type, err));
     }
@@ -387,8 +390,7 @@ static sluice_status take_input(lab_pass *pass, lab_input *input, sluice_error *
     pass->input = input;
     PF_TRY(lab_prepare_matching(pass, err));
     PF_TRY(imp_scan_run(&(imp_scan){job, input->table, IMP_ALL_ROWS, take_row, pass, job->options.skip_bad_rows}, err));
-    if (pass->mode != CO_LOAD_INSERT)
-        PF_TRY(note_matched(pass, err));
+    PF_TRY(note_matched(pass, err));
     for (uint32_t i = 0; i < source->part_count; i++)
         if (lab_replaces(job) || !input->routes || !input->routes->table)
             PF_TRY(lab_route_get(pass, source->parts[i].type->table, &(lab_route *){0}, err));

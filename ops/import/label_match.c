@@ -354,12 +354,20 @@ static sluice_status make_key(lab_pass *pass, const st_type_def *type, sluice_er
 
 /* ---- nodes ---- */
 
+/* An upsert of :A:B gives B to the node of A that has the row's unique value. */
+static bool adds_labels(const lab_pass *pass)
+{
+    return pass->mode == CO_LOAD_UPSERT && !pass->input->source->type && !pass->input->source->alias;
+}
+
 static sluice_status has_node(void *context, const st_rule *rule, bool *ret_found, sluice_error *err)
 {
     search *s = context;
     const bool had = s->result->table != 0;
 
     s->pass->needed |= rule->kind != ST_RULE_KEY && s->pass->mode != CO_LOAD_OVERWRITE;
+    if (adds_labels(s->pass))
+        s->among = rule->scope.type ? s->pass->input->source : NULL;
     PF_TRY(search_value(s, rule, st_bytes_of(&s->pass->value), ret_found, err));
     *ret_found &= !had;
     return SLUICE_OK;
@@ -388,7 +396,7 @@ static sluice_status identify_node(search *s, sluice_error *err)
         (input->source->type && !lab_has_id(input->source->type)))
         return SLUICE_OK;
     return LAB_REFUSE(pass, SLUICE_CONSTRAINT_NULL,
-                      "give _id, or the properties of a unique constraint; CREATE CONSTRAINT adds one",
+                      "give _id, or the properties of a unique constraint (case matters); CREATE CONSTRAINT adds one",
                       "no key or unique value identifies this node of %s", input->name);
 }
 
@@ -426,25 +434,67 @@ static sluice_status place_labels(lab_pass *pass, const st_labels *labels, sluic
     return st_json_end(&json, false, err);
 }
 
+/* Another input may name the node too, and must not undo the labels that this row gives it. */
+static sluice_status remember_labels(lab_pass *pass, sluice_error *err)
+{
+    if (pass->mode != CO_LOAD_UPSERT || pass->labels.length == 0 || pass->input + 1 == pass->inputs + pass->input_count)
+        return SLUICE_OK;
+    PF_TRY(seek(pass, ~pass->element.table, st_bytes_of(&pass->element.key), err));
+    return remember(pass, &(lab_element){pass->element.table, .key = pass->labels}, err);
+}
+
+/* Sets pass->labels to those that the found node has so far; none stand for its type's. */
+static sluice_status recall_labels(lab_pass *pass, sluice_error *err)
+{
+    const st_element stored = pass->element.stored;
+    lab_element last = {.key = pass->labels};
+
+    PF_TRY(seek(pass, ~pass->element.table, st_bytes_of(&pass->element.key), err));
+    const sluice_status status = recall(pass, &last, err);
+    pass->labels = last.key;
+    return status != SLUICE_OK || last.table || !pass->exists
+               ? status
+               : read_text(stored, st_label_column(stored.reader->type), &pass->labels, err);
+}
+
+static sluice_status list_labels(const lab_pass *pass, st_labels *labels, sluice_error *err)
+{
+    const st_type_def *type = st_schema_find_table(pass->schema, pass->element.table);
+    sluice_status status = SLUICE_OK;
+    st_tree *tree = NULL;
+
+    for (uint32_t i = 0; pass->labels.length == 0 && i < st_type_label_count(type); i++)
+        PF_TRY(st_labels_add(labels, st_type_label(type, i), err));
+    if (pass->labels.length > 0)
+        PF_TRY(st_tree_parse((const char *)pass->labels.data, pass->labels.length, UINT32_MAX, &tree,
+                             &(const char *){0}, &(uint64_t){0}, err));
+    for (const st_node *item = tree ? st_tree_root(tree)->first : NULL; item && status == SLUICE_OK; item = item->next)
+        status = item->kind == ST_NODE_STRING ? st_labels_add(labels, item->text, err) : SLUICE_OK;
+    st_tree_free(tree);
+    return status;
+}
+
 /* A stored node keeps its labels, unless the row lists them. */
 static sluice_status place_node(lab_pass *pass, sluice_error *err)
 {
     const lab_input *input = pass->input;
-    const st_element stored = pass->element.stored;
+    const bool gains = pass->element.table && adds_labels(pass) && (!pass->exists || input->labels.count > 1);
     const wk_cell *cell = lab_cell(input, LAB_LABELS);
     st_labels labels = {0};
     sluice_status status;
     bool valid = true;
 
-    if (pass->exists)
-        PF_TRY(read_text(stored, st_label_column(stored.reader->type), &pass->labels, err));
+    if (pass->element.table)
+        PF_TRY(recall_labels(pass, err));
     if (input->source->type && !pass->element.table)
         pass->element.table = input->source->type->table;
-    if (input->source->type || pass->mode == CO_LOAD_DELETE || (pass->exists && !cell))
+    if (input->source->type || pass->mode == CO_LOAD_DELETE || (pass->exists && !cell && !gains))
         return SLUICE_OK;
-    if (!cell)
+    if (!cell && !gains)
         return place_labels(pass, &input->labels, err);
-    PF_GOTO(status, done, imp_add_labels((wk_name){cell->text, cell->length}, &labels, &valid, err));
+    PF_GOTO(status, done,
+            cell ? imp_add_labels((wk_name){cell->text, cell->length}, &labels, &valid, err)
+                 : list_labels(pass, &labels, err));
     for (uint32_t i = 0; i < input->labels.count; i++)
         PF_GOTO(status, done, st_labels_add(&labels, input->labels.names[i], err));
     status = valid ? place_labels(pass, &labels, err)
@@ -477,6 +527,7 @@ sluice_status lab_take_node(lab_pass *pass, sluice_error *err)
     if (!found && given && !named && pass->mode != CO_LOAD_INSERT)
         PF_TRY(find_key(pass, node->table, st_bytes_of(&node->key), &other, err));
     PF_TRY(other.reader ? refuse_taken(pass, err) : finish_row(pass, err));
+    PF_TRY(remember_labels(pass, err));
     PF_TRY(seek(pass, node->table, st_bytes_of(&node->key), err));
     return given && !found ? remember(pass, node, err) : SLUICE_OK;
 }

@@ -152,6 +152,13 @@ static const char *property_of(const lab_pass *pass, const lab_field *field)
     const char *name = imp_format(pass->job, "%.*s", (int)field->parts.name.length, field->parts.name.text);
     const bool is_id = imp_has_word(&field->parts, "ID");
 
+    if (!type && pass->input->table->format == WK_FORMAT_CSV &&
+        imp_column_find(pass->input->table, ST_PROPERTY_ID, 0) == IMP_NONE) { /* `scan` writes names exactly */
+        size_t length = strlen(name += strspn(name, " \t"));
+        while (length > 0 && strchr(" \t", name[length - 1]))
+            length--;
+        name = imp_format(pass->job, "%.*s", (int)length, name);
+    }
     if (!type || st_type_find_property(type, name) >= 0)
         return is_id && !name[0] ? "id" : name;
     if (is_id)
@@ -248,6 +255,9 @@ static sluice_status bind_property(lab_pass *pass, uint32_t column, lab_field *f
     if (field->type == WK_UNTYPED || (field->type == ST_JSON && stored == WK_UNTYPED &&
                                       (field->literal || field->values.kinds < 1u << WK_CELL_OBJECT)))
         field->type = ST_STRING;
+    if (pass->needed && !input->only && input->table->format == WK_FORMAT_CSV && pass->mode != CO_LOAD_DELETE)
+        imp_report_values(pass->job, &(imp_type){.name = input->name},
+                          &(imp_property){.name = field->name, .values = field->values, .type = field->type});
     return SLUICE_OK;
 }
 

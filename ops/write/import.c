@@ -418,7 +418,6 @@ static sluice_status load_as_needed(imp_job *job, lab_need need, load_fn *by_typ
     sluice_error failure = {0};
     bool needed = false;
 
-    PF_TRY(copy_streams(job, err));
     if (need == LAB_AFTER_FAILURE || (need == LAB_BEFORE_EVOLVING && job->as_loaded && detects_misfits(job))) {
         const sluice_status status = (need == LAB_AFTER_FAILURE ? by_type : load_unchanged)(job, result, err);
         if (!blames_input(status))
@@ -434,6 +433,8 @@ static sluice_status load_as_needed(imp_job *job, lab_need need, load_fn *by_typ
     if (needed || (status != SLUICE_OK && !blames_input(status) && status != SLUICE_NOT_FOUND))
         return status;
     pf_error_clear(err);
+    if (need == LAB_FIRST && job->options.skip_bad_rows) /* a duplicate may be committed after the pass */
+        return load_as_needed(job, LAB_AFTER_FAILURE, by_type, result, err);
     if (need != LAB_AFTER_FAILURE)
         return by_type(job, result, err);
     if (err)
@@ -452,6 +453,7 @@ static sluice_status load_by_name(imp_job *job, load_fn *by_type, co_load_result
     PF_TRY(load_find_request(job->graph, &job->options, &job->repeats, &first, err));
     if (job->repeats)
         return repeat_load(job, &first, by_type, result, err);
+    PF_TRY(copy_streams(job, err));
     const sluice_status status = load_as_needed(job, need, by_type, result, err);
     /* The first attempt may have committed meanwhile, also through the recovery that this one has run. */
     if (pf_id_is_nil(&job->options.operation) ||
