@@ -5,7 +5,9 @@
 #include "lib/value.h"
 #include "platform/array.h"
 #include "platform/check.h"
+#include "store/read/element_text.h"
 #include "store/read/links.h"
+#include "store/schema/scalar.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -17,8 +19,10 @@ struct sluice_rows {
     st_table_reader *reader;
     uint32_t *columns; /* properties */
     uint32_t width, fragments;
+    bool spills;
     int32_t *places;  /* per fragment and column: where it stands there; NOT_LOOKED_UP, ABSENT */
     pf_buffer *texts; /* per column: the text of a decimal or list */
+    pf_arena kept;    /* texts that lie in no column, but are promised until the handle is closed */
     lib_key key;
     lib_closer closer;
 };
@@ -69,6 +73,7 @@ static void destroy_rows(void *handle)
     for (uint32_t i = 0; rows->texts && i < rows->width; i++)
         pf_buffer_free(&rows->texts[i]);
     free(rows->texts);
+    pf_arena_free(&rows->kept);
     free(rows);
 }
 
@@ -92,6 +97,7 @@ sluice_status sluice_rows_open(sluice_snapshot *snapshot, const char *type, cons
     PF_GOTO(status, failed, st_table_reader_get(snapshot->snapshot, rows->type->table, &rows->reader, err));
     rows->fragments = st_table_reader_fragments(rows->reader);
     PF_GOTO(status, failed, make_places(rows, err));
+    rows->spills = st_type_find_property(rows->type, ST_PROPERTY_EXTRA) >= 0;
     rows->snapshot = snapshot;
     lib_snapshot_hold(snapshot);
     *ret_rows = rows;
@@ -144,6 +150,30 @@ static sluice_status read_value(sluice_rows *rows, uint32_t fragment, st_fragmen
     return SLUICE_OK;
 }
 
+/* A value that does not fit its column is a number, a bool, or else its text form. */
+static sluice_status read_spilled(sluice_rows *rows, uint64_t place, uint32_t i, sluice_value *value, sluice_error *err)
+{
+    const st_property *property = &rows->type->properties[rows->columns[i]];
+    pf_buffer *buffer = &rows->texts[i];
+    st_type type;
+    buffer->length = 0;
+    PF_TRY(st_element_spilled((st_element){rows->reader, place}, property->name, property->type == ST_JSON, buffer,
+                              &type, err));
+    const char *text = buffer->length ? (const char *)buffer->data : "";
+    if (type == ST_BOOL)
+        *value = (sluice_value){SLUICE_BOOL, .boolean = text[0] == 't'};
+    else if (type == ST_INT64 && st_parse_i64(text, buffer->length, &value->int64) == ST_PARSE_OK)
+        value->kind = SLUICE_INT64;
+    else if (type == ST_FLOAT64 && st_parse_f64(text, buffer->length, &value->real) == ST_PARSE_OK)
+        value->kind = SLUICE_REAL;
+    else if (type != ST_KINDS)
+        *value = (sluice_value){SLUICE_TEXT, (uint32_t)buffer->length, .text = text};
+    if (value->kind == SLUICE_TEXT && st_type_has_offsets(property->type) && st_type_kind(property->type) != ST_LIST &&
+        !(value->text = pf_arena_copy(&rows->kept, text, buffer->length)))
+        return pf_fail_memory(err);
+    return SLUICE_OK;
+}
+
 sluice_status sluice_rows_get(sluice_rows *rows, const sluice_value *key, size_t members, sluice_value *ret_values,
                               bool *ret_found, sluice_error *err)
 {
@@ -162,8 +192,11 @@ sluice_status sluice_rows_get(sluice_rows *rows, const sluice_value *key, size_t
     PF_TRY(lib_need(ret_values, "ret_values", err));
     PF_TRY(st_table_reader_fragment(rows->reader, fragment, &opened, err));
     st_fragment_locate(opened, position, &batch, &row);
-    for (uint32_t i = 0; i < rows->width; i++)
+    for (uint32_t i = 0; i < rows->width; i++) {
         PF_TRY(read_value(rows, fragment, opened, batch, row, i, &ret_values[i], err));
+        if (rows->spills && ret_values[i].kind == SLUICE_NULL)
+            PF_TRY(read_spilled(rows, ST_PLACE(fragment, position), i, &ret_values[i], err));
+    }
     return SLUICE_OK;
 }
 

@@ -492,6 +492,12 @@ static sluice_status open_element(reader *r, const char *name, const char **attr
     tag parent = r->frames[r->depth].tag;
     frame *f = &r->frames[++r->depth];
     f->tag = tag_of(r, name, parent);
+    if (r->table->schema && (f->tag == KEY || f->tag == DATA) &&
+        strncmp(attribute(attributes, f->tag == KEY ? "id" : "key", ""), OP_GRAPHML_COPY, strlen(OP_GRAPHML_COPY)) ==
+            0) {
+        f->tag = SKIPPED;
+        return SLUICE_OK;
+    }
     if (f->tag == NODE || f->tag == EDGE)
         return begin_record(r, f, attributes);
     if (f->tag == KEY)

@@ -1,6 +1,10 @@
 #include "ops/output/graphml.h"
 
 #include "ops/output/rows.h"
+#include "platform/array.h"
+#include "store/read/element_text.h"
+#include "store/schema/extra.h"
+#include "store/schema/families.h"
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -17,11 +21,21 @@ typedef struct writer {
     pf_buffer keys, text;
     size_t key_count;
     const char *type, *property; /* being written, for errors */
+    PF_ARRAY(key) copies;        /* sorted by compare_copies */
+    bool surveying;              /* copies are listed, and nothing is written */
+    st_converter scratch;
+    pf_arena arena;
 } writer;
 
 static sluice_status put(writer *w, const char *markup, sluice_error *err)
 {
     return pf_output_write(w->out, markup, strlen(markup), err);
+}
+
+static bool starts_forbidden(const uint8_t *text, size_t length)
+{
+    return text[0] < ' ' ? text[0] != '\t' && text[0] != '\n' && text[0] != '\r'
+                         : text[0] == 0xEF && length > 2 && text[1] == 0xBF && text[2] >= 0xBE;
 }
 
 /* Also escapes white space other than blanks, which a reader would normalize. */
@@ -38,7 +52,7 @@ static sluice_status put_escaped(writer *w, const char *before, const void *byte
             PF_TRY(pf_output_write(w->out, text + start, i - start, err));
             PF_TRY(put(w, escapes[text[i]], err));
             start = i + 1;
-        } else if (text[i] < ' ' || (text[i] == 0xEF && length - i > 2 && text[i + 1] == 0xBF && text[i + 2] >= 0xBE)) {
+        } else if (starts_forbidden(text + i, length - i)) {
             (void)pf_fail_private(err, SLUICE_UNSUPPORTED_FORMAT, "a text has a character that XML cannot hold",
                                   "%s: %s has the character U+%04X, which XML cannot hold", w->type, w->property,
                                   text[i] < ' ' ? text[i] : 0xFF40u + text[i + 2]);
@@ -62,10 +76,18 @@ static const char *attribute_type(st_type type)
                                                       : "string";
 }
 
+static sluice_status put_key(writer *w, const char *prefix, size_t number, key declared, sluice_error *err)
+{
+    char markup[128];
+
+    (void)snprintf(markup, sizeof markup, "<key id=\"%s%zu\" for=\"%s\" attr.type=\"%s\" attr.name=\"", prefix, number,
+                   declared.edge ? "edge" : "node", declared.type);
+    PF_TRY(put_escaped(w, markup, declared.name, strlen(declared.name), err));
+    return put(w, "\"/>\n", err);
+}
+
 static sluice_status put_keys(writer *w, sluice_error *err)
 {
-    char markup[96];
-
     for (uint32_t t = 0; t < w->schema->type_count; t++)
         for (uint32_t i = 0; i < w->schema->types[t].property_count; i++) {
             const st_property *property = &w->schema->types[t].properties[i];
@@ -81,13 +103,88 @@ static sluice_status put_keys(writer *w, sluice_error *err)
         while (++i < count && compare_keys(&merged, &keys[i]) == 0)
             merged.type = strcmp(merged.type, keys[i].type) == 0 ? merged.type : "string";
         keys[w->key_count] = merged;
-        (void)snprintf(markup, sizeof markup, "<key id=\"d%zu\" for=\"%s\" attr.type=\"%s\" attr.name=\"", w->key_count,
-                       merged.edge ? "edge" : "node", merged.type);
-        PF_TRY(put_escaped(w, markup, merged.name, strlen(merged.name), err));
-        PF_TRY(put(w, "\"/>\n", err));
+        PF_TRY(put_key(w, "d", w->key_count, merged, err));
+    }
+    for (size_t i = 0; i < w->copies.count; i++)
+        PF_TRY(put_key(w, OP_GRAPHML_COPY, i, w->copies.items[i], err));
+    return SLUICE_OK;
+}
+
+/* ---- copies: labels and values that other tools would not find in the stored columns ---- */
+
+static int compare_copies(const void *left, const void *right)
+{
+    const int order = compare_keys(left, right);
+    return order ? order : strcmp(((const key *)left)->type, ((const key *)right)->type);
+}
+
+static bool fits_xml(const void *text, size_t length)
+{
+    for (size_t i = 0; i < length; i++)
+        if (starts_forbidden((const uint8_t *)text + i, length - i))
+            return false;
+    return true;
+}
+
+/* Of w->text. What is skipped is still in its stored column. */
+static sluice_status put_copy(writer *w, key copy, sluice_error *err)
+{
+    const size_t at = PF_ARRAY_LOWER_BOUND(&w->copies, &copy, compare_copies);
+    const bool known = at < w->copies.count && compare_copies(&copy, &w->copies.items[at]) == 0;
+    char markup[64];
+
+    if (!w->surveying) {
+        (void)snprintf(markup, sizeof markup, "</data><data key=\"" OP_GRAPHML_COPY "%zu\">", at);
+        return known && fits_xml(w->text.data, w->text.length)
+                   ? put_escaped(w, markup, w->text.data, w->text.length, err)
+                   : SLUICE_OK;
+    }
+    if (known || w->copies.count == ST_SCHEMA_PROPERTIES_MAX)
+        return SLUICE_OK;
+    if (!(copy.name = pf_arena_copy(&w->arena, copy.name, strlen(copy.name))))
+        return pf_fail_memory(err);
+    PF_TRY(PF_ARRAY_RESERVE(&w->copies, 1, err));
+    memmove(w->copies.items + at + 1, w->copies.items + at, (w->copies.count++ - at) * sizeof copy);
+    w->copies.items[at] = copy;
+    return SLUICE_OK;
+}
+
+static sluice_status copy_members(writer *w, bool edge, const st_node *member, sluice_error *err)
+{
+    for (st_typed value; member; member = member->next) {
+        if (member->kind == ST_NODE_NULL || !member->name[0] || st_hidden_find(member->name) ||
+            !fits_xml(member->name, member->name_length))
+            continue;
+        w->text.length = 0;
+        PF_TRY(st_member_value(&w->scratch, member, &value, err));
+        PF_TRY(member->kind == ST_NODE_ARRAY ? st_member_json(member, &w->text, err)
+                                             : st_datum_text(value.type, value.datum, &w->text, err));
+        PF_TRY(put_copy(w, (key){member->name, attribute_type(value.type), edge}, err));
     }
     return SLUICE_OK;
 }
+
+static sluice_status put_copies(writer *w, const st_type_def *type, const st_batch *batch, uint64_t row,
+                                sluice_error *err)
+{
+    const int labels = st_label_column(type), members = st_hidden_column(type, ST_PROPERTY_EXTRA);
+    st_extra extra;
+
+    if (labels < 0 || st_column_is_null(&batch->columns[labels], row)) {
+        w->text.length = 0;
+        PF_TRY(type->edge ? pf_buffer_append_text(&w->text, st_type_label(type, 0), err)
+                          : st_type_labels_json(type, &w->text, err));
+        PF_TRY(put_copy(w, (key){type->edge ? ST_PROPERTY_LABEL : ST_PROPERTY_LABELS, "string", type->edge}, err));
+    }
+    if (members < 0)
+        return SLUICE_OK;
+    PF_TRY(st_extra_read(&batch->columns[members], row, &extra, err));
+    const sluice_status status = copy_members(w, type->edge, extra.first, err);
+    st_tree_free(extra.tree);
+    return status;
+}
+
+/* ---- rows ---- */
 
 /* The same text as that of an endpoint column that refers to the node. */
 static sluice_status node_key(const st_type_def *type, const st_batch *batch, uint64_t row, pf_buffer *text,
@@ -132,6 +229,8 @@ static sluice_status put_row(writer *w, const st_type_def *type, const st_batch 
         PF_TRY(st_value_text(column, row, &w->text, err));
         PF_TRY(put_escaped(w, markup, w->text.data, w->text.length, err));
     }
+    if (w->schema->open)
+        PF_TRY(put_copies(w, type, batch, row, err));
     return put(w, type->edge ? "</data></edge>\n" : "</data></node>\n", err);
 }
 
@@ -143,11 +242,24 @@ static sluice_status put_rows(writer *w, const st_type_def *type, st_scan *scan,
         if (!batch)
             return SLUICE_OK;
         for (uint64_t row = 0; row < batch->rows; row++)
-            PF_TRY(put_row(w, type, batch, row, err));
-        w->count.done += batch->rows;
+            PF_TRY((w->surveying ? put_copies : put_row)(w, type, batch, row, err));
+        w->count.done += w->surveying ? 0 : batch->rows;
         w->count.bytes = pf_output_bytes(w->out);
         PF_TRY(op_progress(w->call, &w->count, err));
     }
+}
+
+static sluice_status put_types(writer *w, bool surveying, sluice_error *err)
+{
+    w->surveying = surveying;
+    for (uint32_t i = 0; i < w->schema->type_count; i++) {
+        st_scan *scan = NULL;
+        PF_TRY(st_scan_open(w->call->snapshot, &w->schema->types[i], NULL, 0, &scan, err));
+        sluice_status status = put_rows(w, &w->schema->types[i], scan, err);
+        st_scan_close(scan);
+        PF_TRY(status);
+    }
+    return SLUICE_OK;
 }
 
 static sluice_status put_document(writer *w, sluice_error *err)
@@ -161,15 +273,11 @@ static sluice_status put_document(writer *w, sluice_error *err)
                "</desc>\n<key id=\"labelV\" for=\"node\" attr.type=\"string\" attr.name=\"labelV\"/>\n"
                "<key id=\"labelE\" for=\"edge\" attr.type=\"string\" attr.name=\"labelE\"/>\n",
                err));
+    if (w->schema->open)
+        PF_TRY(put_types(w, true, err));
     PF_TRY(put_keys(w, err));
     PF_TRY(put(w, "<graph edgedefault=\"directed\">\n", err));
-    for (uint32_t i = 0; i < w->schema->type_count; i++) {
-        st_scan *scan = NULL;
-        PF_TRY(st_scan_open(w->call->snapshot, &w->schema->types[i], NULL, 0, &scan, err));
-        sluice_status status = put_rows(w, &w->schema->types[i], scan, err);
-        st_scan_close(scan);
-        PF_TRY(status);
-    }
+    PF_TRY(put_types(w, false, err));
     return put(w, "</graph>\n</graphml>\n", err);
 }
 
@@ -183,6 +291,9 @@ sluice_status op_write_graphml(op_call *call, uint64_t total, pf_output *out, sl
                 .property = "a name or constant"};
     sluice_status status = put_document(&w, err);
     pf_buffer_free(&w.keys);
+    free(w.copies.items);
+    st_converter_free(&w.scratch);
+    pf_arena_free(&w.arena);
     pf_buffer_free(&w.text);
     return status;
 }

@@ -8,6 +8,7 @@
 
 /* Starts the document's <desc>; the schema follows. */
 #define OP_GRAPHML_SCHEMA "Sluice schema:"
+#define OP_GRAPHML_COPY   "copy" /* starts the id of a key that is only for other tools */
 
 /* Writes call->snapshot, of `total` rows. UNSUPPORTED_FORMAT: a text has a character that XML 1.0 forbids. */
 sluice_status op_write_graphml(op_call *call, uint64_t total, pf_output *out, sluice_error *err);

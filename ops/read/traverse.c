@@ -11,9 +11,8 @@
 #include "ops/read/walk.h"
 #include "platform/files/spill.h"
 #include "platform/reason.h"
+#include "store/read/element_text.h"
 #include "store/read/row_json.h"
-#include "store/schema/extra.h"
-#include "store/schema/families.h"
 #include <stdlib.h>
 
 /* clang-format off */
@@ -55,14 +54,14 @@ typedef struct listing {
     op_call *call;
     const st_schema *schema;
     bool is_path, begun;
+    bool captions; /* a generated key means nothing to a person */
     uint64_t format;
     const char *where, *parameters;
     op_walk walk;
     node_reader *readers; /* per type; NULL without --where and --columns */
     st_source *all;       /* nodes, once they are needed */
     st_where *all_where;
-    st_extra extra; /* of the node that was read last */
-    st_converter scratch;
+    st_element node; /* that was read last */
     char *name_text;
     op_value names; /* of --columns, in name_text */
     op_table table;
@@ -161,18 +160,12 @@ static sluice_status choose_properties(listing *list, const char *columns, sluic
 static sluice_status read_row(listing *list, const st_type_def *type, uint64_t place, sluice_error *err)
 {
     st_row_json *row = &list->readers[type - list->schema->types].row;
-    const int extra = st_hidden_column(type, ST_PROPERTY_EXTRA);
-    st_column column;
-    st_tree_free(list->extra.tree);
-    list->extra = (st_extra){0};
+    list->node.place = place;
     if (!row->type)
         PF_TRY(st_row_json_begin(list->schema, type, row, err));
     PF_TRY(st_row_json_read(row, list->call->snapshot,
                             &(st_row_place){.fragment = (uint32_t)(place >> 32), .position = (uint32_t)place}, err));
-    if (extra < 0)
-        return SLUICE_OK;
-    st_builder_view(row->builders[extra], &column);
-    return st_extra_read(&column, 0, &list->extra, err);
+    return st_table_reader_get(list->call->snapshot, type->table, &list->node.reader, err);
 }
 
 static sluice_status read_node(listing *list, const st_node_key *node, bool *ret_matches, sluice_error *err)
@@ -193,44 +186,37 @@ static sluice_status read_node(listing *list, const st_node_key *node, bool *ret
 
 /* ---- output ---- */
 
-/* These three leave their result in list->text. */
+/* These leave their result in list->text. */
 static sluice_status format_key(listing *list, const st_node_key *node, bool json, sluice_error *err)
 {
     list->text.length = 0;
     return (json ? st_key_to_json : st_key_to_text)(node->members, node->count, node->row, &list->text, err);
 }
 
-static sluice_status format_labels(listing *list, const st_type_def *type, sluice_error *err)
-{
-    PF_TRY(pf_buffer_append_text(&list->text, "[", err));
-    for (uint32_t i = 0; i < st_type_label_count(type); i++) {
-        const char *label = st_type_label(type, i);
-        PF_TRY(pf_buffer_append(&list->text, ",", i > 0, err));
-        PF_TRY(st_datum_json(ST_STRING, (st_datum){label, strlen(label)}, &list->text, err));
-    }
-    return pf_buffer_append_text(&list->text, "]", err);
-}
-
 static sluice_status format_property(listing *list, const st_hop *hop, uint64_t i, sluice_error *err)
 {
     const char *name = list->names.items[i];
     const int at = st_type_find_property(hop->node.type, name);
-    const st_node *member = st_hidden_find(name) ? NULL : st_extra_find(&list->extra, name, strlen(name));
     st_column column;
-    st_typed value;
+    st_type type;
     list->text.length = 0;
     if (at >= 0)
         st_builder_view(list->readers[hop->node.type - list->schema->types].row.builders[at], &column);
     if (at >= 0 && !st_column_is_null(&column, 0))
         return (list->format == DOCUMENTS ? st_value_json : st_value_text)(&column, 0, &list->text, err);
     if (is_labels(list, name))
-        return format_labels(list, hop->node.type, err);
-    if (!member || member->kind == ST_NODE_NULL)
-        return pf_buffer_append_text(&list->text, "null", err);
-    if (list->format == DOCUMENTS || member->kind == ST_NODE_ARRAY)
-        return st_member_json(member, &list->text, err);
-    PF_TRY(st_member_value(&list->scratch, member, &value, err));
-    return st_datum_text(value.type, value.datum, &list->text, err);
+        return st_type_labels_json(hop->node.type, &list->text, err);
+    PF_TRY(st_element_spilled(list->node, name, list->format == DOCUMENTS, &list->text, &type, err));
+    return type == ST_KINDS ? pf_buffer_append_text(&list->text, "null", err) : SLUICE_OK;
+}
+
+static sluice_status format_caption(listing *list, const st_node_key *key, sluice_error *err)
+{
+    st_element node;
+    list->text.length = 0;
+    PF_TRY(op_walk_locate(&list->walk, key, &node.place, err));
+    PF_TRY(st_table_reader_get(list->call->snapshot, key->type->table, &node.reader, err));
+    return st_node_pattern(node, &list->visible, &list->text, err);
 }
 
 static sluice_status put_document(listing *list, const st_hop *hop, sluice_error *err)
@@ -278,8 +264,8 @@ static sluice_status put_row(listing *list, const st_hop *hop, sluice_error *err
         PF_TRY(op_table_text(table, name ? name : "", err));
         PF_TRY(op_table_text(table, !hop->edge ? "" : hop->backward ? "in" : "out", err));
     }
-    for (uint64_t i = 0; i < list->names.number; i++) {
-        PF_TRY(format_property(list, hop, i, err));
+    for (uint64_t i = 0; i < list->names.number + list->captions; i++) {
+        PF_TRY(list->captions ? format_caption(list, &hop->node, err) : format_property(list, hop, i, err));
         PF_TRY(op_table_cell(table, list->text.data, list->text.length, err));
     }
     return SLUICE_OK;
@@ -311,6 +297,14 @@ static sluice_status put_dot_node(listing *list, const char *syntax, const st_no
     return put_dot(list, ": ", list->text.data, list->text.length, err); /* no type's name has a colon */
 }
 
+static sluice_status put_dot_caption(listing *list, const st_node_key *node, sluice_error *err)
+{
+    PF_TRY(put_dot_node(list, "  \"", node, err));
+    PF_TRY(format_caption(list, node, err));
+    PF_TRY(put_dot(list, "\" [label=\"", list->text.data, list->text.length, err));
+    return put_dot(list, "\"];\n", "", 0, err);
+}
+
 static sluice_status put_dot_hop(listing *list, const st_hop *hop, sluice_error *err)
 {
     if (list->names.number > 0) {
@@ -323,6 +317,8 @@ static sluice_status put_dot_hop(listing *list, const st_hop *hop, sluice_error 
     }
     if (!hop->edge)
         return SLUICE_OK;
+    if (list->captions)
+        PF_TRY(put_dot_caption(list, &hop->node, err));
     PF_TRY(put_dot_node(list, "  \"", hop->backward ? &hop->node : &hop->previous, err));
     PF_TRY(put_dot_node(list, "\" -> \"", hop->backward ? &hop->previous : &hop->node, err));
     const char *name = NULL;
@@ -342,13 +338,14 @@ static sluice_status begin_output(listing *list, sluice_error *err)
         return SLUICE_OK;
     if (list->format == DOT) {
         PF_TRY(put_dot_node(list, "digraph {\n  \"", &list->walk.start.key, err));
-        return put_dot(list, "\" [style=bold];\n", "", 0, err);
+        PF_TRY(put_dot(list, "\" [style=bold];\n", "", 0, err));
+        return list->captions ? put_dot_caption(list, &list->walk.start.key, err) : SLUICE_OK;
     }
-    PF_TRY(op_table_begin(list->call->out, count, &list->table, err));
+    PF_TRY(op_table_begin(list->call->out, count + list->captions, &list->table, err));
     op_table_right(&list->table, 2);
     for (uint32_t i = 0; i < count; i++)
         PF_TRY(op_table_text(&list->table, i < fixed ? heads[i] : list->names.items[i - fixed], err));
-    return SLUICE_OK;
+    return list->captions ? op_table_text(&list->table, "node", err) : SLUICE_OK;
 }
 
 static sluice_status report_hop(void *context, const st_hop *hop, sluice_error *err)
@@ -405,6 +402,8 @@ static sluice_status traverse(listing *list, const char *limit, uint32_t depth, 
     if (list->is_path)
         PF_TRY(find_node(list, "to-type", "to-key", &list->walk.goal, err));
     PF_TRY(choose_properties(list, op_text(call, "columns"), err));
+    for (uint32_t i = 0; !list->names.number && i < list->schema->type_count && !list->schema->types[i].edge; i++)
+        list->captions |= st_has_generated_key(&list->schema->types[i]);
     const op_value *edges = op_arg(call, "edge");
     PF_TRY(op_walk_run(&list->walk, edges->items, edges->number, how, err));
     for (size_t i = 0; i < list->walk.edges.count; i++)
@@ -433,8 +432,6 @@ static sluice_status run_listing(listing list, const char *limit, uint32_t depth
     }
     free(list.readers);
     st_source_close(list.all);
-    st_tree_free(list.extra.tree);
-    st_converter_free(&list.scratch);
     free(list.name_text);
     free(list.names.items);
     op_walk_free(&list.walk);

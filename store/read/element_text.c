@@ -33,6 +33,17 @@ sluice_status st_row_labels(const st_type_def *type, const st_column *column, ui
     return st_items_end(cell, err);
 }
 
+sluice_status st_type_labels_json(const st_type_def *type, pf_buffer *json, sluice_error *err)
+{
+    PF_TRY(pf_buffer_append_text(json, "[", err));
+    for (uint32_t i = 0; i < st_type_label_count(type); i++) {
+        const char *label = st_type_label(type, i);
+        PF_TRY(pf_buffer_append(json, ",", i > 0, err));
+        PF_TRY(st_datum_json(ST_STRING, (st_datum){label, strlen(label)}, json, err));
+    }
+    return pf_buffer_append_text(json, "]", err);
+}
+
 sluice_status st_element_column(st_element element, uint32_t column, st_column *ret_column, uint64_t *ret_row,
                                 sluice_error *err)
 {
@@ -128,7 +139,7 @@ static sluice_status put_members(const st_node *first, pf_buffer *text, sluice_e
     return pf_buffer_append_text(text, first ? "})" : ")", err);
 }
 
-static sluice_status put_node(st_element node, pf_buffer *scratch, pf_buffer *text, sluice_error *err)
+sluice_status st_node_pattern(st_element node, pf_buffer *scratch, pf_buffer *text, sluice_error *err)
 {
     st_tree *tree = NULL;
     PF_TRY(pf_buffer_append_text(text, "(", err));
@@ -156,12 +167,12 @@ static sluice_status put_edge(st_snapshot *snapshot, st_element edge, pf_buffer 
         }
         PF_TRY(st_element_column(edge, end, &keys, &row, err));
         PF_TRY(st_edge_node(snapshot, edge.reader->type, end, &keys, row, &node, err));
-        PF_TRY(put_node(node, scratch, text, err));
+        PF_TRY(st_node_pattern(node, scratch, text, err));
     }
     return SLUICE_OK;
 }
 
-static bool has_generated_key(const st_type_def *type)
+bool st_has_generated_key(const st_type_def *type)
 {
     return type->key_count > 0 && st_property_is_hidden(&type->properties[type->key[0]]);
 }
@@ -176,10 +187,10 @@ sluice_status st_change_caption(st_snapshot *from, st_snapshot *to, uint64_t tab
     const st_column *leaves[ST_KEY_LEAVES_MAX];
     pf_buffer text = {0}, scratch = {0};
     sluice_status status;
-    if (!has_generated_key(type) &&
-        !(type->edge && (has_generated_key(&types[type->from]) || has_generated_key(&types[type->to]))))
+    if (!st_has_generated_key(type) &&
+        !(type->edge && (st_has_generated_key(&types[type->from]) || st_has_generated_key(&types[type->to]))))
         return SLUICE_OK;
-    if (has_generated_key(type) && change->row_id == 0) {
+    if (st_has_generated_key(type) && change->row_id == 0) {
         PF_GOTO(status, done, pf_buffer_append_format(&scratch, err, "%s:", type->name));
         PF_GOTO(status, done,
                 st_key_to_json(leaves, find_leaves(change->key, change->key_count, leaves), change->key_row, &scratch,
@@ -188,7 +199,7 @@ sluice_status st_change_caption(st_snapshot *from, st_snapshot *to, uint64_t tab
         st_json_lossy_text(json, scratch.data, scratch.length);
     }
     PF_GOTO(status, done,
-            type->edge ? put_edge(snapshot, row, &scratch, &text, err) : put_node(row, &scratch, &text, err));
+            type->edge ? put_edge(snapshot, row, &scratch, &text, err) : st_node_pattern(row, &scratch, &text, err));
     st_json_name(json, "caption");
     st_json_lossy_text(json, text.data, text.length);
 done:

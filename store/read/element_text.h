@@ -19,9 +19,18 @@ sluice_status st_element_column(st_element element, uint32_t column, st_column *
 sluice_status st_row_labels(const st_type_def *type, const st_column *column, uint64_t row, pf_buffer *labels,
                             sluice_error *err);
 sluice_status st_element_labels(st_element element, pf_buffer *labels, sluice_error *err);
+sluice_status st_type_labels_json(const st_type_def *type, pf_buffer *json, sluice_error *err); /* appends an array */
 #define ST_EACH_LABEL(label, labels)                                                                                   \
     for (const char *(label) = (const char *)(labels)->data;                                                           \
          (label) && (label) < (const char *)(labels)->data + (labels)->length; (label) += strlen(label) + 1)
+
+/* Appends a property's value, as JSON or in its text form, if the row has it outside its columns. *ret_type is then the
+ * value's type, and otherwise ST_KINDS. */
+sluice_status st_element_spilled(st_element element, const char *name, bool json, pf_buffer *text, st_type *ret_type,
+                                 sluice_error *err);
+/* Appends a pattern such as (:Person {name: "Ada"}). */
+sluice_status st_node_pattern(st_element node, pf_buffer *scratch, pf_buffer *text, sluice_error *err);
+bool st_has_generated_key(const st_type_def *type);
 
 /* The node whose key is in an edge's column `from` (end 0) or `to`. It may release the columns of that node's table. */
 sluice_status st_edge_node(st_snapshot *snapshot, const st_type_def *edge, uint32_t end, const st_column *keys,

@@ -23,6 +23,7 @@ typedef struct parser {
     bool mixed, wants_null; /* the column is a facet; it was to equal null */
     bool lenient;           /* values of another type are skipped */
     st_datum_room room;
+    st_filter_names names;
 } parser;
 
 /* ---- words ---- */
@@ -186,6 +187,22 @@ static sluice_status check_comparable(const filter_node *node, sluice_error *err
                : SLUICE_OK;
 }
 
+/* A name without a number is added as null, which no endpoint is. */
+static sluice_status add_named(parser *p, filter_node *node, st_datum name, bool *ret_named, sluice_error *err)
+{
+    pf_buffer number = {0};
+    st_datum value = {0};
+    *ret_named = false;
+    if (!p->names.find || !name.bytes || node->kind > FILTER_NOT_EQUAL || !st_type_is_number(node->type))
+        return SLUICE_OK;
+    sluice_status status = p->names.find(p->names.context, node->column, name, ret_named, &number, err);
+    if (status == SLUICE_OK && number.length > 0)
+        status = st_datum_parse(node->type, (st_text_style){0}, (const char *)number.data, number.length, &p->room,
+                                &value, err);
+    pf_buffer_free(&number);
+    return status == SLUICE_OK && *ret_named ? add_value(p, node, value, err) : status;
+}
+
 static sluice_status add_literal(parser *p, filter_node *node, sluice_error *err)
 {
     const char *text = (const char *)p->word.data;
@@ -196,6 +213,10 @@ static sluice_status add_literal(parser *p, filter_node *node, sluice_error *err
     if (!p->quoted)
         PF_TRY(check_bare(text, node->type, err));
     PF_TRY(check_comparable(node, err));
+    bool named;
+    PF_TRY(add_named(p, node, (st_datum){text, p->word.length - 1}, &named, err));
+    if (named)
+        return SLUICE_OK;
     sluice_status status =
         st_datum_parse(node->type, (st_text_style){0}, text, p->word.length - 1, &p->room, &value, err);
     if (status == SLUICE_OK || status == SLUICE_RESOURCE_LIMIT)
@@ -227,6 +248,10 @@ static sluice_status add_parameter(parser *p, filter_node *node, const st_node *
         return add_value(p, node, value, err);
     PF_TRY(check_comparable(node, err));
     json = node->type == ST_JSON ? json : untagged(json);
+    bool named;
+    PF_TRY(add_named(p, node, (st_datum){json->text, json->length}, &named, err));
+    if (named)
+        return SLUICE_OK;
     if (st_type_accepts(node->type, json->kind))
         status = st_datum_from_node(node->type, json, &p->room, &value, NULL);
     else if (json->text && node->type == ST_STRING)
@@ -481,13 +506,13 @@ static sluice_status parse_parameters(const char *text, st_tree **ret_tree, slui
     return status;
 }
 
-sluice_status st_filter_parse_with(const char *text, const char *parameters, const st_column_spec *specs,
-                                   uint32_t count, st_filter **ret_filter, sluice_error *err)
+sluice_status st_filter_parse_named(const char *text, const char *parameters, const st_column_spec *specs,
+                                    uint32_t count, st_filter_names names, st_filter **ret_filter, sluice_error *err)
 {
     st_tree *tree = NULL;
     sluice_status status;
     st_condition *root = NULL;
-    parser p = {.at = text, .specs = specs, .spec_count = count};
+    parser p = {.at = text, .specs = specs, .spec_count = count, .names = names};
     PF_TRY(st_filter_new(&p.filter, err));
     if (parameters) {
         PF_GOTO(status, done, parse_parameters(parameters, &tree, err));
@@ -504,6 +529,12 @@ done:
     pf_buffer_free(&p.word);
     pf_buffer_free(&p.room.buffer);
     return status;
+}
+
+sluice_status st_filter_parse_with(const char *text, const char *parameters, const st_column_spec *specs,
+                                   uint32_t count, st_filter **ret_filter, sluice_error *err)
+{
+    return st_filter_parse_named(text, parameters, specs, count, (st_filter_names){0}, ret_filter, err);
 }
 
 sluice_status st_filter_parse(const char *text, const st_column_spec *specs, uint32_t count, st_filter **ret_filter,

@@ -36,4 +36,14 @@ struct st_filter {
     st_row_places unindexed; /* ascending */
 };
 
+/* Lets `=`, `!=` and `in` take names for the numbers in a column. `find` may set *named, and then appends the number's
+ * text, or nothing if the name has none. */
+typedef struct st_filter_names {
+    sluice_status (*find)(void *context, uint32_t column, st_datum name, bool *named, pf_buffer *number,
+                          sluice_error *err);
+    void *context;
+} st_filter_names;
+sluice_status st_filter_parse_named(const char *text, const char *parameters, const st_column_spec *specs,
+                                    uint32_t count, st_filter_names names, st_filter **ret_filter, sluice_error *err);
+
 #endif

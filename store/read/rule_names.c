@@ -196,7 +196,8 @@ static sluice_status find_node(name_search *search, sluice_error *err)
     const st_schema *schema = search->schema;
     for (uint32_t i = 0; i < schema->type_count && !schema->types[i].edge; i++) {
         st_table_reader *reader = NULL;
-        if (st_scope_extent(search->naming->scope, &schema->types[i]) == ST_NO_ROWS)
+        if ((search->naming->types && !search->naming->types[i]) ||
+            st_scope_extent(search->naming->scope, &schema->types[i]) == ST_NO_ROWS)
             continue;
         PF_TRY(st_table_reader_get(search->naming->snapshot, schema->types[i].table, &reader, err));
         PF_TRY(PF_ARRAY_PUSH(&search->readers, err, reader));

@@ -62,6 +62,7 @@ typedef struct st_naming {
     /* Optional: is told each unique value that was sought, for a read set. */
     sluice_status (*sought)(void *context, const st_rule *rule, st_datum value, sluice_error *err);
     void *context;
+    const bool *types; /* optional, by the schema's types: only these are searched */
 } st_naming;
 
 /* The node of the scope with this key (key_text.h), or else with this value of a constraint on one property: the text 3

@@ -5,9 +5,11 @@
  * that every passing row meets unless a tested value of that row is in `_extra`, so runs, indexes and bounds stay in use.
  * Where the stored columns are the source's, the translation is exact and is the whole filter.
  */
+#include "store/read/element_text.h"
 #include "store/read/extra_order.h"
 #include "store/read/filter_impl.h"
 #include "store/read/source_impl.h"
+#include "store/schema/scalar.h"
 #include <math.h>
 
 typedef struct part_test {
@@ -46,13 +48,43 @@ sluice_status st_source_adopt(st_source *source, st_filter *filter, st_where **r
     return SLUICE_OK;
 }
 
+/* A unique value stands for the generated key of an endpoint. An integer stays a key wherever it may be a declared one,
+ * and under a type's name. */
+static sluice_status find_endpoint(void *context, uint32_t column, st_datum name, bool *named, pf_buffer *id,
+                                   sluice_error *err)
+{
+    const st_source *source = context;
+    const bool to = strcmp(source->specs[column].name, "to") == 0;
+    bool generated = false, declared = source->type != NULL, *types = NULL;
+    st_element node = {0};
+    st_column keys;
+    uint64_t row = 0;
+    if (!source->scope.edges || (!to && strcmp(source->specs[column].name, "from") != 0))
+        return SLUICE_OK;
+    PF_TRY(PF_NEW(types, source->schema->type_count + 1, err));
+    for (const st_part *part = source->parts; part < source->parts + source->part_count; part++) {
+        const uint32_t end = to ? part->type->to : part->type->from;
+        generated |= types[end] = st_has_generated_key(&source->schema->types[end]);
+        declared |= !types[end];
+    }
+    *named = generated && !(declared && st_parse_i64(name.bytes, name.length, &(int64_t){0}) == ST_PARSE_OK);
+    const st_naming naming = {source->snapshot, &(st_scope){0}, .types = types};
+    const sluice_status status = *named ? st_node_find(&naming, name.bytes, name.length, &node, err) : SLUICE_OK;
+    free(types);
+    if (status != SLUICE_OK || !node.reader)
+        return status;
+    PF_TRY(st_element_column(node, node.reader->type->key[0], &keys, &row, err));
+    return st_value_text(&keys, row, id, err);
+}
+
 sluice_status st_source_where(st_source *source, const char *text, const char *parameters, st_where **ret_where,
                               sluice_error *err)
 {
     st_filter *filter = NULL;
     if (text) {
         PF_TRY(st_source_describe(source, err));
-        PF_TRY(st_filter_parse_with(text, parameters, source->specs, source->tested_count, &filter, err));
+        PF_TRY(st_filter_parse_named(text, parameters, source->specs, source->tested_count,
+                                     (st_filter_names){find_endpoint, source}, &filter, err));
     }
     return st_source_adopt(source, filter, ret_where, err);
 }

@@ -1,0 +1,133 @@
+"""SQL, schema changes, loads and exports treat a value alike, whether or not it fits its column."""
+
+from __future__ import annotations
+
+import ctypes
+import json
+import os
+import random
+import signal
+import struct
+import warnings
+from typing import Any
+from xml.etree import ElementTree
+
+import support.package
+from support.program import ProgramTest, main
+
+import sluice
+
+VALUES = [10, 9.99, 100, "n/a", -3, "10", True, None, 10.0, ""]
+
+
+class MixedValues(ProgramTest):
+    def setUp(self) -> None:
+        super().setUp()
+        self.graph = sluice.Graph.create(self.path("G"))
+        self.addCleanup(self.graph.close)
+        self.ask("CREATE CONSTRAINT FOR (p:P) REQUIRE p.k IS UNIQUE")
+        self.graph.query("UNWIND range(0, 9) AS i CREATE (:P {k: 'k' + i, v: $v[i]})", {"v": VALUES})
+
+    def ask(self, text: str) -> list[Any]:
+        return [row[0] for row in self.graph.query(text)]
+
+    def test_sql_agrees_with_statements(self) -> None:
+        tests = ["p.v > 9.995", "-4 < p.v", "p.v = 10", "p.v <> 10", "NOT p.v < 10", "p.v = '10'", "p.v <> ''"]
+        tests += ["p.v >= 'a' OR p.v<-1", "p.v IN (-3, 9.99)"]
+        cases = [(test, "k") for test in tests] + [("true", "p.v, k"), ("p.v IS NOT NULL", "p.v DESC, k")]
+        with warnings.catch_warnings():
+            warnings.simplefilter("error")
+            for test, order in cases:
+                found = self.graph.sql(f'SELECT k, v FROM ":P" p WHERE {test} ORDER BY {order}')["k"].to_pylist()
+                listed = test.replace("(", "[").replace(")", "]")
+                self.assertEqual(found, self.ask(f"MATCH (p:P) WHERE {listed} RETURN p.k AS k ORDER BY {order}"), test)
+        text = 'SELECT MIN(v), max(v), sum(v * 2) s FROM ":P" WHERE v > $x'
+        row = json.loads(self.done("sql", "G", text, "--param", "x=0", "--json").out)
+        self.assertEqual(row, {"min(v)": 9.99, "max(v)": 100, "s": 259.98})
+        with self.assertWarnsRegex(RuntimeWarning, "several kinds"):  # an alias hides the property
+            self.assertEqual(self.graph.sql('SELECT k v FROM ":P" ORDER BY v')["v"][0].as_py(), "k0")
+
+    def test_rename_and_drop(self) -> None:
+        schema = json.loads(self.done("schema", "show", "G").out)
+        node = schema["nodes"]["P"]
+        node["properties"]["w"] = {"type": node["properties"].pop("v"), "renamed_from": "v"}
+        node["inferred"] = ["k"]
+        self.done("schema", "apply", "G", self.write("s.json", schema))
+        self.assertEqual(repr(self.ask("MATCH (p:P) WHERE p.v IS NULL RETURN p.w ORDER BY p.k")), repr(VALUES))
+        del node["properties"]["w"]
+        self.assertIn("9 values", self.run_program("schema", "apply", "G", self.write("s.json", schema)).err)
+        self.done("schema", "apply", "G", "s.json", "--allow-data-loss")
+        self.assertEqual(self.ask("MATCH (p:P) RETURN DISTINCT keys(p)"), [["k"]])
+        self.done("verify", "G")
+
+    def test_an_upsert_adds_labels(self) -> None:
+        self.ask("MATCH (p:P {k: 'k1'}) SET p:`x;y`")
+        self.write("p.csv", "k\nk0\nk1\nnew\n")
+        self.done("load", "G", ":P:A=p.csv", ":P:B=p.csv", ":P=p.csv", "--mode", "upsert")
+        found = self.ask("MATCH (p:A) RETURN labels(p) + p.k ORDER BY p.k")
+        self.assertEqual(list(map("".join, found)), ["ABPk0", "ABPx;yk1", "ABPnew"])
+
+    def test_a_load_reports_numbers_that_stay_text(self) -> None:
+        result = self.run_program("load", "G", ":P=" + self.write("p.csv", "k , v\na,1\nb,2\nc,about 3\n"))
+        self.assertIn(':P.v is a string because of "about 3"', result.err)
+        self.assertEqual(self.ask("MATCH (p:P {k: 'a'}) RETURN p.v"), ["1"])
+
+    def test_a_concurrent_duplicate_is_skipped(self) -> None:
+        self.ask("CREATE (:P:X {k: 'x'})")
+        for name in ("P", ":P"):
+            self.write("p.csv", f"k\n{name}1\n{name}2\n")
+            stop = {"SLUICE_FAILPOINT": "load.after_edits=stop@1"}
+            process = self.start("load", "G", name + "=p.csv", "--on-error", "skip", env=stop)
+            stopped = self.stopped_process(process)
+            self.ask(f"CREATE (:P:X {{k: '{name}1'}})")
+            os.kill(stopped, signal.SIGCONT)
+            result = self.finish(process)
+            found = self.ask(f"MATCH (p:P) WHERE p.k STARTS WITH '{name}' RETURN p:X ORDER BY p.k")
+            self.assertEqual(found, [True, False], result.err)
+
+    def test_endpoints_have_names(self) -> None:
+        self.ask("MATCH (p:P {k: 'k0'}) CREATE (p)-[:K]->(:P:X {k: 7})-[:K]->(p)-[:K]->(p)")
+        counts = {"from = k0": 2, "to = 7": 1, "from in (k0, 7, no)": 3, "to = no": 0, "to != no": 3, "to != $k": 1}
+        for where, count in counts.items():
+            self.assertEqual(self.graph.to_arrow(":K", where=where, parameters={"k": "k0"}).num_rows, count, where)
+        self.assertIn("(:P:X {k: 7})", self.done("neighbors", "G", ":P", "k0").out)
+        self.assertIn('label="(:P:X {k: 7})"', self.done("path", "G", ":P", "k0", ":P", "7", "--format", "dot").out)
+
+    def test_graphml_shows_labels_and_values(self) -> None:
+        self.ask("MATCH (p:P {k: 'k0'}) CREATE (p)-[:K]->(:P:X {k: 'x'}) SET p.v = '\\u0001'")
+        self.done("export", "G", "out", "--format", "graphml")
+        root = ElementTree.parse(self.path("out/graph.graphml"))
+        keys = {key.get("id"): (key.get("attr.name"), key.get("attr.type")) for key in root.iterfind("{*}key")}
+        found = {(*keys[data.get("key")], data.text) for data in root.iterfind(".//{*}data")}
+        wanted = {("v", "double", "9.99"), ("_label", "string", "K"), ("_labels", "string", '["P","X"]')}
+        self.assertLessEqual(wanted, found)
+        self.done("import", "H", "out/graph.graphml")
+        self.assertEqual(*(sorted(self.done("scan", graph, "P", "--json").out.splitlines()) for graph in "GH"))
+
+    def test_lookups_in_c(self) -> None:
+        library = ctypes.CDLL(support.package.LIBRARY)
+        graph, snapshot, rows = (ctypes.c_void_p() for _ in range(3))
+        self.assertEqual(library.sluice_open(os.fsencode(self.path("G")), 0, ctypes.byref(graph), None), 0)
+        self.addCleanup(library.sluice_close, graph)
+        self.assertEqual(library.sluice_snapshot_open(graph, None, None, ctypes.byref(snapshot), None), 0)
+        self.addCleanup(library.sluice_snapshot_close, snapshot)
+        one, value = ctypes.c_size_t(1), ctypes.create_string_buffer(16)
+        library.sluice_rows_open(snapshot, b"P", (ctypes.c_char_p * 1)(b"v"), one, ctypes.byref(rows), None)
+        self.addCleanup(library.sluice_rows_close, rows)
+        found = []
+        for key in self.graph.to_arrow(":P").sort_by("k")["_id"].to_pylist():
+            library.sluice_rows_get(rows, struct.pack("IIq", 2, 0, key), one, value, (ctypes.c_bool * 1)(), None)
+            kind, length, item = struct.unpack_from("II" + "q?qQdP"[value.raw[0]], value)
+            found.append(ctypes.string_at(item, length).decode() if kind == 5 else item if kind else None)
+        self.assertEqual(repr(found), repr(VALUES))
+
+    def test_long_fractions_are_rounded_once(self) -> None:
+        draw = random.Random(1).randrange
+        texts = [f"{draw(-(10**19), 10**19) >> draw(12)}e-{draw(1, 30)}" for _ in range(3000)]
+        texts += [f"{2**52 + i}.{tail}" for i in (0, 1) for tail in ("499", "5", "501")]
+        self.done("load", "G", ":F=" + self.write("f.csv", "\n".join(["x:double", *texts])))
+        self.assertEqual(self.ask("MATCH (f:F) RETURN f.x ORDER BY f.x"), sorted(map(float, texts)))
+
+
+if __name__ == "__main__":
+    main()
