@@ -31,20 +31,20 @@ typedef struct translation {
 /* clang-format off */
 static const struct named_class {
     const char *names;           /* in lower case, without "Is" or "java" */
-    const char *unicode, *ascii; /* the inside of a class */
+    const char *unicode, *ascii; /* the inside of a class; PCRE2 misreads [:punct:] after \W */
 } classes[] = {
     {" lower lowercase ", "\\p{Ll}", "a-z"},
     {" upper uppercase ", "\\p{Lu}", "A-Z"},
     {" alpha ", "\\p{Alphabetic}", "a-zA-Z"},
     {" digit ", "\\p{Nd}", "0-9"},
-    {" alnum ", "\\p{Alphabetic}\\p{Nd}", "[:alnum:]"},
-    {" punct punctuation ", "\\p{P}", "[:punct:]"},
-    {" graph ", "\\p{L}\\p{M}\\p{N}\\p{P}\\p{S}\\p{Cf}\\p{Co}", "[:graph:]"},
-    {" print ", "\\p{L}\\p{M}\\p{N}\\p{P}\\p{S}\\p{Cf}\\p{Co}\\p{Zs}", "[:print:]"},
-    {" blank ", "\\t\\p{Zs}", "[:blank:]"},
-    {" cntrl control ", "\\p{Cc}", "[:cntrl:]"},
+    {" alnum ", "\\p{Alphabetic}\\p{Nd}", "a-zA-Z0-9"},
+    {" punct punctuation ", "\\p{P}", "!-/:-@\\[-`{-~"},
+    {" graph ", "\\p{L}\\p{M}\\p{N}\\p{P}\\p{S}\\p{Cf}\\p{Co}", "!-~"},
+    {" print ", "\\p{L}\\p{M}\\p{N}\\p{P}\\p{S}\\p{Cf}\\p{Co}\\p{Zs}", "\\x20-~"},
+    {" blank ", "\\t\\p{Zs}", "\\t\\x20"},
+    {" cntrl control ", "\\p{Cc}", "\\x00-\\x1f\\x7f"},
     {" space whitespace white_space ", "\\t-\\r\\x85\\p{Z}", "\\s"},
-    {" xdigit hex_digit ", "\\p{Nd}a-fA-Fａ-ｆＡ-Ｆ", "[:xdigit:]"},
+    {" xdigit hex_digit ", "\\p{Nd}a-fA-Fａ-ｆＡ-Ｆ", "0-9a-fA-F"},
     {" word ", WORD, NULL},
     {" letter ", "\\p{L}", NULL},
     {" letterordigit ld ", "\\p{L}\\p{Nd}", NULL},

@@ -19,6 +19,7 @@ JAVA = (  # pattern, a text that matches, one that does not
     (r"\p{Alnum}\p{Punct}\P{Upper}", "a$É", "é$É"),
     (r"\p{IsHan}\p{IsLu}\p{IsAlphabetic}", "中Éé", "、Éé"),
     (r"\p{InCyrillic}\p{javaLowerCase}", "яé", "яÉ"),
+    (r"[\W\p{Punct}]+", "中_", "a"),
     (r"[a-z&&[^aeiou]]+", "xyz", "xaz"),
     (r"[^a[b-d]\P{Alpha}]", "e", "c"),
     (r"(?U)\w+\b.", "हिन्दी!", "éé"),
