@@ -205,7 +205,9 @@ static sluice_status read_bound(parser *p, st_datum *ret_bound)
 {
     const bool quoted = take(p, '"');
     PF_TRY(read_text(p, quoted ? "\"" : "]}", !quoted, ret_bound));
-    PF_TRY(st_analyzer_fold(p->query->analyzer, is_star(*ret_bound) ? (st_datum){0} : *ret_bound, ret_bound, p->err));
+    if (is_star(*ret_bound))
+        ret_bound->length = 0;
+    PF_TRY(st_analyzer_fold(p->query->analyzer, *ret_bound, ret_bound, p->err));
     ret_bound->bytes = pf_arena_copy(&p->query->arena, ret_bound->length ? ret_bound->bytes : "", ret_bound->length);
     return ret_bound->bytes ? SLUICE_OK : pf_fail_memory(p->err);
 }

@@ -53,7 +53,9 @@ class Unicode(unittest.TestCase):
             wanted[f"normalize($t, '{form}')"] = unicodedata.normalize(form, text)
         for call, want in wanted.items():
             got = self.graph.query("RETURN " + call, {"t": text}).all()[0][0]
-            self.assertTrue(got == want, got == want or [(call, a, b) for a, b in zip(got.split(), want.split()) if a != b][:9])
+            self.assertTrue(
+                got == want, got == want or [(call, a, b) for a, b in zip(got.split(), want.split()) if a != b][:9]
+            )
 
     def test_normal_forms(self) -> None:
         query = "RETURN normalize(''), isNormalized('é'), isNormalized('é', 'NFD'), isNormalized(1)"
