@@ -1,7 +1,7 @@
 /*
  * shell: reads statements in openCypher or SQL, and runs each as the command `query` or `sql` would.
  *
- * It keeps nothing of the graph between statements, so it blocks nobody while it waits. Interrupts are held while a
+ * Outside a transaction it keeps nothing of the graph, so it blocks nobody while it waits. Interrupts are held while a
  * statement runs: the statement sees them and ends, and the shell discards them afterwards.
  */
 #include "cli/error.h"
@@ -11,6 +11,7 @@
 #include "ops/query/sql.h"
 #include "ops/query/sql_text.h"
 #include "ops/query/statement.h"
+#include "ops/remote/remote.h"
 #include "platform/process/terminal.h"
 #include "platform/process/watch.h"
 #include <ctype.h>
@@ -25,6 +26,8 @@ static const op_field options[SHELL_SETTINGS] = {
     [SHELL_FORMAT] = {"format", 0, OP_CHOICE, "table|csv|jsonl", "output format (default: table)", 0},
     [SHELL_MEMORY] = {"memory", 0, OP_SIZE, "SIZE", "memory limit of a statement (default: half of RAM)", 0},
     [SHELL_TIMEOUT] = {"timeout", 0, OP_NUMBER, "SECONDS", "fail a statement that takes longer", 0},
+    [SHELL_IMPORT_DIR] = {"import-dir", 0, OP_TEXT, "DIR",
+                          "LOAD CSV reads only below it (default: the current directory)", 0},
 };
 
 static const char help[] =
@@ -33,6 +36,9 @@ static const char help[] =
     "\n"
     ":schema            print the schema\n"
     ":param NAME=VALUE  bind $NAME; without an argument, list the parameters\n"
+    ":param NAME => EXPRESSION, :param {NAME: EXPRESSION, ...}, :param clear\n"
+    ":begin, :commit, :rollback\n"
+    "                   run the openCypher statements between them as one transaction\n"
     ":branch B, :at PLACE, :format table|csv|jsonl, :memory SIZE, :timeout SECONDS\n"
     "                   as the flags of the command query; without an argument, return to the default\n"
     ":timing on|off     print the time of each statement\n"
@@ -45,15 +51,20 @@ static bool begins_with(const char *text, const char *word)
     return strncasecmp(text, word, strlen(word)) == 0 && !isalnum((unsigned char)text[strlen(word)]);
 }
 
-/* Past spaces, and lines that are comments in either language. */
+/* Past spaces, a byte order mark, and the complete comments of either language. */
 static const char *skip_blanks(const char *text)
 {
-    text += strspn(text, SPACES);
-    while (strncmp(text, "//", 2) == 0 || strncmp(text, "--", 2) == 0) {
-        text += strcspn(text, "\n");
+    for (const char *end;;) {
         text += strspn(text, SPACES);
+        if (strncmp(text, "//", 2) == 0 || strncmp(text, "--", 2) == 0)
+            text += strcspn(text, "\r\n");
+        else if (strncmp(text, "/*", 2) == 0 && (end = strstr(text + 2, "*/")))
+            text = end + 2;
+        else if (strncmp(text, "\xEF\xBB\xBF", 3) == 0)
+            text += 3;
+        else
+            return text;
     }
-    return text;
 }
 
 static bool is_sql(const char *text)
@@ -62,10 +73,23 @@ static bool is_sql(const char *text)
            begins_with(text, "SUMMARIZE") || begins_with(text, "SQL");
 }
 
-/* Of the first statement or command; 0 if it is incomplete. */
-static size_t statement_length(const char *text)
+/* Of the first statement or command of a text with `length` bytes; 0 if it is incomplete. The splitter keeps the place,
+ * since scanning a long statement again at each of its lines would take quadratic time. */
+static size_t statement_length(qy_splitter *splitter, const char *text, size_t length)
 {
-    return *text == ':' ? strlen(text) : is_sql(text) ? sql_statement_length(text) : op_query_length(text);
+    if (is_sql(text)) {
+        for (sql_token token = sql_first_token(text + splitter->at); token.length > 0; token = sql_next_token(token)) {
+            splitter->at = (size_t)(token.text - text); /* the last one may be incomplete */
+            if (*token.text == ';')
+                return splitter->at + 1;
+        }
+        return 0;
+    }
+    splitter->by_line = *text == ':';
+    if (*text == ':' && !(strncmp(text, ":param", strlen(":param")) == 0 &&
+                          cli_shell_param_is_expression(text + strcspn(text, SPACES))))
+        return strcspn(text, "\r\n");
+    return op_query_split(splitter, text, length) ? splitter->at : 0;
 }
 
 /* SQL refuses a parameter that its statement lacks. */
@@ -92,7 +116,7 @@ static sluice_status run_command(cli_shell_state *shell, const char *command, co
     if (shell->run->arguments.json)
         ADD("--json");
     for (unsigned i = 0; i < settings; i++)
-        if (shell->settings[i])
+        if (shell->settings[i] && (i != SHELL_IMPORT_DIR || strcmp(command, "query") == 0))
             ADD("--%s=%s", options[i].name, shell->settings[i]);
     for (size_t i = 0; text && i < shell->parameters.count; i++)
         if (strcmp(command, "sql") != 0 || mentions(text, shell->parameters.items[i]))
@@ -105,13 +129,23 @@ static sluice_status run_command(cli_shell_state *shell, const char *command, co
     sluice_status status = arena.failed ? pf_fail_memory(err) : SLUICE_OK;
     if (status == SLUICE_OK) {
         pf_hold_interrupts();
-        shell->run->exit_status = cli_run_words(command, words, count, NULL);
+        op_held *held = text && shell->held.graph ? &shell->held : NULL;
+        shell->run->exit_status = cli_run_words_with((cli_run){.held = held}, command, words, count);
         if (shell->terminal)
             pf_drop_interrupts();
         pf_release_interrupts();
     }
     pf_arena_free(&arena);
     return status;
+}
+
+static sluice_status check_no_transaction(const cli_shell_state *shell, const char *what, sluice_error *err)
+{
+    if (!shell->held.graph)
+        return SLUICE_OK;
+    pf_fail(err, SLUICE_USAGE, "%s is not possible inside a transaction", what);
+    pf_hint(err, "end it with :commit or :rollback");
+    return SLUICE_USAGE;
 }
 
 static sluice_status run_statement(cli_shell_state *shell, const char *text, sluice_error *err)
@@ -121,10 +155,15 @@ static sluice_status run_statement(cli_shell_state *shell, const char *text, slu
     if (strcmp(text, ";") == 0)
         return SLUICE_OK;
     pf_editor_remember(shell->editor, text);
+    if (shell->held.graph && strcmp(text, OP_COMMIT_TEXT) == 0)
+        text = OP_COMMIT_TEXT ";"; /* only :commit commits */
+    PF_TRY(is_sql(text) ? check_no_transaction(shell, "SQL", err) : SLUICE_OK);
     const char *statement = begins_with(text, "SQL") ? text + strlen("SQL") : text;
     if (strcmp(statement, "-") == 0) /* the command would read standard input */
         statement = "- ";
     PF_TRY(run_command(shell, is_sql(text) ? "sql" : "query", NULL, SHELL_SETTINGS, statement, err));
+    if (shell->held.graph && shell->run->exit_status != 0) /* the others must not commit without it */
+        op_transaction_abort(shell->held.transaction);
     (void)snprintf(took, sizeof took, "time: %.1f ms", (double)(pf_monotonic_ns() - began) / 1e6);
     if (shell->timing && shell->run->exit_status == 0)
         cli_say(took);
@@ -150,27 +189,36 @@ static sluice_status change_setting(cli_shell_state *shell, unsigned which, char
     changed.settings[which] = *value ? value : NULL;
     if (*value)
         PF_TRY(op_parse_value(&options[which], value, &(op_value){0}, err));
-    if (which <= SHELL_AT)
+    if (which <= SHELL_AT) {
+        PF_TRY(check_no_transaction(shell, "changing the branch or place", err));
         PF_TRY(cli_shell_schema(&changed, NULL, NULL, err));
+    }
     return replace(&shell->settings[which], changed.settings[which], err);
 }
 
-static sluice_status bind_parameter(cli_shell_state *shell, const char *parameter, sluice_error *err)
+static sluice_status begin(cli_shell_state *shell, sluice_error *err)
 {
-    size_t length = strcspn(parameter, ":="), at = 0;
-    for (size_t i = 0; !*parameter && i < shell->parameters.count; i++)
-        PF_TRY(cli_print(shell->run, err, "%s\n", shell->parameters.items[i]));
-    if (!*parameter)
+    PF_TRY(check_no_transaction(shell, ":begin", err));
+    if (shell->settings[SHELL_AT])
+        return pf_fail(err, SLUICE_USAGE, "a transaction starts at the head; :at alone returns there");
+    const sluice_status status =
+        op_is_url(shell->run->graph)
+            ? pf_fail(err, SLUICE_USAGE, ":begin is not supported through a host")
+            : op_held_begin(&shell->held, shell->run->graph, shell->settings[SHELL_BRANCH], err);
+    if (status == SLUICE_OK)
         return SLUICE_OK;
-    if (length == 0 || !strchr(parameter, '=') || strcspn(parameter, SPACES "$") < length)
-        return pf_fail(err, SLUICE_USAGE, ":param needs NAME=VALUE, without $ or spaces around the name");
-    while (at < shell->parameters.count && (strcspn(shell->parameters.items[at], ":=") != length ||
-                                            strncmp(shell->parameters.items[at], parameter, length) != 0))
-        at++;
-    if (at == shell->parameters.count)
-        PF_TRY(PF_ARRAY_PUSH(&shell->parameters, err, NULL));
-    sluice_status status = replace(&shell->parameters.items[at], parameter, err);
-    shell->parameters.count -= shell->parameters.items[at] == NULL;
+    op_held_close(&shell->held);
+    pf_hint(err, ":begin needs to write the graph's files; through a host, use a Bolt client or Python");
+    return status;
+}
+
+static sluice_status end_transaction(cli_shell_state *shell, bool commits, sluice_error *err)
+{
+    if (!shell->held.graph)
+        return pf_fail(err, SLUICE_USAGE, "there is no open transaction; :begin starts one");
+    const sluice_status status =
+        commits ? run_command(shell, "query", NULL, SHELL_SETTINGS, OP_COMMIT_TEXT, err) : SLUICE_OK;
+    op_held_close(&shell->held);
     return status;
 }
 
@@ -183,11 +231,15 @@ static sluice_status run_own(cli_shell_state *shell, char *line, sluice_error *e
     if (*argument)
         *argument++ = '\0';
     argument += strspn(argument, SPACES);
-    for (unsigned i = 0; i < SHELL_SETTINGS; i++)
+    for (unsigned i = 0; i < SHELL_IMPORT_DIR; i++) /* a script cannot choose what it may read */
         if (strcmp(name, options[i].name) == 0)
             return change_setting(shell, i, argument, err);
-    if (strcmp(name, "param") == 0)
-        return bind_parameter(shell, argument, err);
+    if (strcmp(name, "param") == 0 || strcmp(name, "params") == 0)
+        return cli_shell_param(shell, argument, err);
+    if (strcasecmp(name, "begin") == 0 && !*argument)
+        return begin(shell, err);
+    if ((strcasecmp(name, "commit") == 0 || strcasecmp(name, "rollback") == 0) && !*argument)
+        return end_transaction(shell, strcasecmp(name, "commit") == 0, err);
     if (strcmp(name, "schema") == 0 && !*argument)
         return run_command(shell, "schema", "show", SHELL_AT + 1, NULL, err);
     if (strcmp(name, "help") == 0)
@@ -207,25 +259,45 @@ static sluice_status run_own(cli_shell_state *shell, char *line, sluice_error *e
 
 /* ---- the loop ---- */
 
+static size_t count_lines(const char *text, const char *end)
+{
+    size_t count = 0;
+    for (; text < end; text++)
+        count += *text == '\n' || (*text == '\r' && text[1] != '\n');
+    return count;
+}
+
 /* Runs the complete statements and commands of `pending`, which ends with a zero byte, and keeps the rest. A failure
  * discards the rest too. */
 static sluice_status run_pending(cli_shell_state *shell, pf_buffer *pending, bool at_end, sluice_error *err)
 {
-    char *text = (char *)pending->data;
+    char *text = (char *)pending->data, *const limit = text + pending->length - 1;
     shell->run->exit_status = 0;
-    for (text += skip_blanks(text) - text; *text; text += skip_blanks(text) - text) {
-        size_t length = statement_length(text);
-        if (length == 0 && !at_end)
+    pending->length = 0;
+    while (at_end || !shell->ended) {
+        const size_t blanks = (size_t)(skip_blanks(text) - text);
+        shell->lines += count_lines(text, text + blanks);
+        text += blanks;
+        if (blanks > 0)
+            shell->splitter = (qy_splitter){0};
+        const size_t length = statement_length(&shell->splitter, text, (size_t)(limit - text));
+        if (text == limit || (length == 0 && !at_end))
             break;
-        char *end = text + (length ? length : strlen(text)), next = *end;
+        char *end = length ? text + length : limit, next = *end;
+        const size_t lines = count_lines(text, end);
         *end = '\0';
         PF_TRY(*text == ':' ? run_own(shell, text, err) : run_statement(shell, text, err));
         PF_TRY(pf_output_flush(shell->run->out, err));
-        *end = shell->run->exit_status == 0 ? next : '\0';
+        if (shell->run->exit_status != 0)
+            return SLUICE_OK;
+        shell->splitter = (qy_splitter){0};
+        shell->lines += lines;
+        *end = next;
         text = end;
     }
-    pending->length = strlen(text);
-    memmove(pending->data, text, pending->length);
+    pending->length = (size_t)(limit - text);
+    if (text != (char *)pending->data)
+        memmove(pending->data, text, pending->length);
     return SLUICE_OK;
 }
 
@@ -234,15 +306,19 @@ static sluice_status step(cli_shell_state *shell, pf_buffer *pending, sluice_err
     const char *branch = shell->settings[SHELL_BRANCH], *at = shell->settings[SHELL_AT];
     size_t before = pending->length;
     char prompt[128];
-    (void)snprintf(prompt, sizeof prompt, "%.60s%s%.40s> ", branch ? branch : "main", at ? "@" : "", at ? at : "");
+    (void)snprintf(prompt, sizeof prompt, "%.60s%s%.40s%c ", branch ? branch : "main", at ? "@" : "", at ? at : "",
+                   shell->held.graph ? '#' : '>');
+    if (before == 0)
+        shell->splitter = (qy_splitter){0};
     PF_TRY(pf_editor_read(shell->editor, before ? "...> " : prompt, OP_QUERY_MAX, pending, err));
     shell->ended = pending->length == before;
     if (shell->ended && shell->terminal) /* Ctrl-D abandons an unfinished statement; a script's last one may run */
         return cli_write(shell->run, "\n", 1, err);
     if (pending->length > before && memchr(pending->data + before, '\0', pending->length - before))
         return pf_fail(err, SLUICE_USAGE, "the input contains a zero byte: save it as UTF-8");
-    /* Scanning a long statement again at each of its lines would take quadratic time. */
-    bool may_end = before == 0 || shell->ended || memchr(pending->data + before, ';', pending->length - before);
+    bool may_end = before == 0 || shell->ended || pending->data[0] == ':' ||
+                   memchr(pending->data + before, ';', pending->length - before) ||
+                   (pending->data[0] == '/' && memmem(pending->data + before, pending->length - before, "*/", 2));
     if (!may_end)
         return SLUICE_OK;
     PF_TRY(pf_buffer_append(pending, "", 1, err));
@@ -267,7 +343,12 @@ static sluice_status loop(cli_shell_state *shell, sluice_error *err)
         shell->run->exit_status = 0;
     }
     pf_buffer_free(&pending);
-    return status;
+    const bool failed = status != SLUICE_OK || shell->run->exit_status != 0;
+    if (failed && shell->lines > 0 && !shell->terminal && !shell->run->arguments.json)
+        cli_note("the script stops at the statement on its line %zu", shell->lines + 1);
+    return failed || !shell->held.graph
+               ? status
+               : pf_fail(err, SLUICE_USAGE, "the input ends without :commit, so the open transaction was rolled back");
 }
 
 /* The cursor is in a string, a quoted name or a comment if a semicolon there would not end the statement. */
@@ -280,7 +361,7 @@ static bool complete(void *context, const char *line, size_t *ret_length, pf_buf
     const char *text = ended;
     do {
         text = skip_blanks(text + length);
-        length = statement_length(text);
+        length = statement_length(&(qy_splitter){0}, text, strlen(text));
     } while (length > 0 && text[length]);
     const bool completes = length > 0 && !(*text == ':' && strchr(text, '=')); /* nor in the value of :param */
     free(ended);
@@ -315,6 +396,7 @@ static sluice_status run_shell(cli_run *run, sluice_error *err)
         cli_note("there is no line editing or history: install libedit");
     status = loop(&shell, err);
 done:
+    op_held_close(&shell.held);
     pf_editor_close(shell.editor);
     for (unsigned i = 0; i < SHELL_SETTINGS; i++)
         free(shell.settings[i]);

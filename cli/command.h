@@ -60,6 +60,7 @@ struct cli_run {
     int exit_status;             /* of a command that succeeded, but ran another that failed and said so */
     const char *graph;           /* as the user named it; NULL: none */
     pf_buffer text;              /* an input that was read for a host */
+    struct op_held *held;        /* the shell's open transaction; NULL: none */
     struct co_host_task *hosted; /* this is a host's runner, with this task; NULL: a command line */
 };
 

@@ -236,10 +236,12 @@ static sluice_status hand_over(cli_run *run, co_call *connection, cli_handover *
     return status;
 }
 
-/* A read of a graph whose files are accessible bypasses the host, so it waits for nobody. So does an import. */
+/* A read of a graph whose files are accessible bypasses the host, so it waits for nobody. So do an import and
+ * LOAD CSV. */
 static bool prefers_files(const op_call *call)
 {
     return !(call->op->traits & OP_WRITES) || call->op == &op_import_def ||
+           (call->op->fields == op_query_def.fields && op_given(call, "import-dir")) ||
            (call->op == &op_schema_apply_def && op_given(call, "dry-run"));
 }
 

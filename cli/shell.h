@@ -5,21 +5,31 @@
 #define CLI_SHELL_H
 
 #include "cli/command.h"
+#include "ops/query/statement.h"
 #include "platform/array.h"
 #include "platform/process/line_editor.h"
 
-/* Settings are flags of `query` and `sql`. Each is an option of the shell, and a command in it. */
-enum { SHELL_BRANCH, SHELL_AT, SHELL_FORMAT, SHELL_MEMORY, SHELL_TIMEOUT, SHELL_SETTINGS };
-#define SHELL_COMMANDS ":at :branch :exit :format :help :memory :param :quit :schema :timeout :timing"
+/* Settings are flags of `query` and options of the shell. All but the last are also flags of `sql`, and commands. */
+enum { SHELL_BRANCH, SHELL_AT, SHELL_FORMAT, SHELL_MEMORY, SHELL_TIMEOUT, SHELL_IMPORT_DIR, SHELL_SETTINGS };
+#define SHELL_COMMANDS                                                                                                 \
+    ":at :begin :branch :commit :exit :format :help :memory :param :quit :rollback :schema :timeout :timing"
 
 typedef struct cli_shell_state {
     cli_run *run;
     pf_editor *editor;
     char *settings[SHELL_SETTINGS]; /* NULL: the default */
     PF_ARRAY(char *) parameters;    /* as --param takes them */
+    op_held held;                   /* between :begin and its end */
+    qy_splitter splitter;           /* within the first pending statement */
+    size_t lines;                   /* before that statement */
     bool terminal, timing, ended;
 } cli_shell_state;
 
+/* Runs the call on the shell's graph, branch and place, and appends its output. */
+sluice_status cli_shell_capture(const cli_shell_state *shell, const op_call *call, pf_buffer *text, sluice_error *err);
+/* :param (shell_parameters.c). An argument that is an expression may continue over several lines. */
+sluice_status cli_shell_param(cli_shell_state *shell, const char *argument, sluice_error *err);
+bool cli_shell_param_is_expression(const char *argument);
 /* Passes the schema of the shell's branch, in the user's form, to `each`. */
 sluice_status cli_shell_schema(const cli_shell_state *shell, op_document_fn *each, void *context, sluice_error *err);
 /* As a pf_complete_fn, for a cursor outside strings. Its context is the shell. */

@@ -8,6 +8,7 @@
 #include "cli/help.h"
 #include "cli/hosted.h"
 #include "cli/render.h"
+#include "ops/query/statement.h"
 #include "platform/failpoint.h"
 #include "platform/process/terminal.h"
 #include "store/schema/nearest.h"
@@ -113,7 +114,9 @@ static sluice_status run_operation(cli_run *run, sluice_error *err)
     run->call.owns_process = true;
     run->call.progress = (!(run->call.op->traits & OP_SHORT) || (run->call.op == &op_mutate_def && !run->hosted)) &&
                          (run->arguments.json || (run->hosted ? run->hosted->terminal : pf_is_terminal(2)));
-    sluice_status status = run->hosted ? host_task_run(run->hosted, &run->call, err) : cli_dispatch(run, err);
+    sluice_status status = run->hosted ? host_task_run(run->hosted, &run->call, err)
+                           : run->held ? op_held_run(run->held, &run->call, err)
+                                       : cli_dispatch(run, err);
     cli_progress_clear(&run->progress);
     return status == SLUICE_OK ? cli_render_end(run, err) : status;
 }
@@ -199,8 +202,12 @@ static int finish(cli_run *run, sluice_status status, sluice_error *err)
 
 int cli_run_words(const char *command, char *const *words, uint32_t count, co_host_task *task)
 {
+    return cli_run_words_with((cli_run){.hosted = task}, command, words, count);
+}
+
+int cli_run_words_with(cli_run run, const char *command, char *const *words, uint32_t count)
+{
     sluice_error err = {0};
-    cli_run run = {.hosted = task};
     const char **operands = NULL;
     sluice_status status = pf_output_open("-", PF_OUTPUT_REPLACE, &run.out, &err);
     if (status != SLUICE_OK) {

@@ -72,7 +72,7 @@ static sluice_status check_options(const sluice_graph *graph, const sluice_query
     return options->timeout_ms < 0 ? pf_fail(err, SLUICE_USAGE, "the timeout is negative") : SLUICE_OK;
 }
 
-static sluice_status query(sluice_graph *graph, const char *text, const char *parameters,
+static sluice_status query(sluice_graph *graph, const char *text, const char *parameters, const char *directory,
                            const sluice_query_options *options, sluice_result **ret_result, sluice_error *err)
 {
     static const sluice_query_options defaults = {.size = sizeof defaults};
@@ -85,6 +85,8 @@ static sluice_status query(sluice_graph *graph, const char *text, const char *pa
     PF_TRY(lib_begin_write(graph, &options->write, &s.call, NULL, err));
     op_set_text(&s.call, "query", text);
     op_set_text(&s.call, "at", options->at);
+    if (directory)
+        op_set_text(&s.call, "import-dir", directory);
     op_set_number(&s.call, "memory", options->memory);
     s.call.snapshot = options->snapshot ? options->snapshot->snapshot : NULL;
     op_query_route(&s.call);
@@ -104,7 +106,14 @@ static sluice_status query(sluice_graph *graph, const char *text, const char *pa
 sluice_status sluice_query(sluice_graph *graph, const char *text, const char *parameters,
                            const sluice_query_options *options, sluice_result **ret_result, sluice_error *err)
 {
-    const sluice_status status = query(graph, text, parameters, options, ret_result, err);
+    return sluice_query_importing(graph, text, parameters, NULL, options, ret_result, err);
+}
+
+sluice_status sluice_query_importing(sluice_graph *graph, const char *text, const char *parameters,
+                                     const char *directory, const sluice_query_options *options,
+                                     sluice_result **ret_result, sluice_error *err)
+{
+    const sluice_status status = query(graph, text, parameters, directory, options, ret_result, err);
     if (status == SLUICE_OK || status == SLUICE_USAGE || !options || options->size != sizeof *options ||
         !options->transaction)
         return status;

@@ -7,6 +7,7 @@
 #include "platform/reason.h"
 #include "query/graph/graph_statistics.h"
 #include "store/format/utf8.h"
+#include <strings.h>
 
 #define CACHE_SETS    64
 #define CACHE_WAYS    4
@@ -79,7 +80,7 @@ static sluice_status describe(qy_statement *statement, sluice_error *err)
         columns[i] = ast->explain ? "plan" : ast->symbols.items[ast->query->columns.items[i].symbol];
     statement->description =
         (qy_description){columns,    count,       ast->parameters.items, ast->parameters.count, ast->access != QY_READS,
-                         ast->sorts, ast->access, ast->explain};
+                         ast->sorts, ast->access, ast->explain,          .loads = ast->loads};
     return SLUICE_OK;
 }
 
@@ -107,16 +108,44 @@ static sluice_status compile(qy_statement *statement, const qy_cache *cache, con
     return describe(statement, err);
 }
 
-bool qy_classify(const char *text, size_t length, qy_access *access)
+/* Leaves only the flags of the tree valid. */
+static bool classify(const char *text, size_t length, qy_ast *ast)
 {
     PF_ERROR(error); /* qy_prepare reports it */
     pf_arena arena = {.limit = COMPILE_BYTES};
-    qy_ast ast = {.text = text, .length = length};
+    *ast = (qy_ast){.text = text, .length = length};
     const bool parses = length <= QY_MAX_TEXT_BYTES && st_utf8_is_valid(text, length);
-    const bool failed = parses && qy_parse(&ast, NULL, 0, &arena, &error) != SLUICE_OK;
+    const bool failed = parses && qy_parse(ast, NULL, 0, &arena, &error) != SLUICE_OK;
     pf_arena_free(&arena);
-    *access = ast.access;
     return !failed || !pf_error_is(&error, PF_REASON_NO_MEMORY);
+}
+
+bool qy_classify(const char *text, size_t length, qy_access *access)
+{
+    qy_ast ast;
+    const bool known = classify(text, length, &ast);
+    *access = ast.access;
+    return known;
+}
+
+static bool has_word(const char *text, const char *word)
+{
+    while (*text && ((*text & ~32) != *word || strncasecmp(text, word, strlen(word)) != 0))
+        text++;
+    return *text;
+}
+
+bool qy_loads(const char *text)
+{
+    qy_ast ast;
+    return has_word(text, "CSV") && classify(text, strlen(text), &ast) && ast.loads;
+}
+
+void qy_profile_to_analyze(char *text)
+{
+    qy_ast ast;
+    if (has_word(text, "PROFILE") && classify(text, strlen(text), &ast) && ast.profile)
+        memcpy(text + ast.mode_at, "ANALYZE", sizeof "ANALYZE" - 1);
 }
 
 /* Puts the statement first in its set, in place of the one at `way`. */
@@ -212,9 +241,17 @@ static sluice_status refresh_plan(qy_statement *statement, qy_graph *graph, cons
     return status;
 }
 
-static sluice_status bind_parameters(qy_run *run)
+static sluice_status bind_inputs(qy_run *run)
 {
     qy_value given = run->options.parameters;
+    if (run->ast->loads && !run->options.csv) {
+        (void)qy_fail(run->cx.err, QY_UNSUPPORTED, "NotImplemented",
+                      "LOAD CSV is not supported without an import directory");
+        qy_locate(run->cx.err, run->ast->text, run->ast->length, run->ast->load_at);
+        pf_hint(run->cx.err, "name one with --import-dir. A host has none: use the command load, or pass the rows as a "
+                             "parameter to UNWIND");
+        return SLUICE_INPUT_SYNTAX;
+    }
     for (size_t i = 0; i < run->ast->parameters.count; i++) {
         const char *name = run->ast->parameters.items[i];
         const qy_value *value = given.kind == QY_MAP ? qy_map_find(given, qy_cstring(name)) : NULL;
@@ -251,7 +288,7 @@ static sluice_status start_run(qy_statement *statement, qy_graph *graph, const q
     run->printing.options = &run->options;
     plan->owners++;
     qy_limit_memory(run);
-    const sluice_status status = run->ast->explain && !run->ast->profile ? SLUICE_OK : bind_parameters(run);
+    const sluice_status status = run->ast->explain && !run->ast->profile ? SLUICE_OK : bind_inputs(run);
     if (status == SLUICE_OK)
         *ret_run = run;
     else
@@ -306,6 +343,12 @@ sluice_status qy_next(qy_run *run, const qy_value **row, sluice_error *err)
         qy_explain_memory(run);
     *row = status == SLUICE_OK && found ? run->row : NULL;
     return status;
+}
+
+sluice_status qy_analysis(qy_run *run, qy_value *ret_lines)
+{
+    *ret_lines = qy_null();
+    return run->ast->profile && !run->ast->explain ? qy_explain(run, ret_lines) : SLUICE_OK;
 }
 
 const char *const *qy_warnings(qy_run *run, size_t *count)

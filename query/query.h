@@ -66,6 +66,9 @@ void qy_release(qy_statement *statement);
 
 /* Only parses the text, up to its first syntax error. False if memory ran out. */
 bool qy_classify(const char *text, size_t length, qy_access *access);
+/* These too only parse. The second replaces the keyword PROFILE by ANALYZE, which has the same length. */
+bool qy_loads(const char *text); /* has it LOAD CSV? */
+void qy_profile_to_analyze(char *text);
 /* Copies the text as one line, without comments and with ? for each literal. `masked` needs length + 1 bytes. */
 void qy_mask(const char *text, size_t length, char *masked);
 
@@ -78,6 +81,7 @@ typedef struct qy_description {
     bool sorts;  /* it has an ORDER BY, so the order of its rows is part of its result */
     qy_access access;
     bool is_plan; /* its rows may differ between runs on one snapshot */
+    bool loads;   /* it has LOAD CSV */
 } qy_description;
 /* Lives as long as the statement. */
 const qy_description *qy_describe(const qy_statement *statement);
@@ -94,6 +98,7 @@ typedef struct qy_options {
     /* Called every few thousand steps. Its error (TIMEOUT, CANCELLED) ends the run. May be NULL. */
     sluice_status (*check)(void *context, sluice_error *err);
     void *context;
+    const struct qy_csv_reader *csv; /* NULL: LOAD CSV is refused */
 } qy_options;
 
 /* Plans the statement for the graph, or reuses its last plan. It may sample rows. `graph` must outlive the run, which
@@ -106,6 +111,8 @@ sluice_status qy_start(qy_statement *statement, qy_graph *graph, const qy_option
 sluice_status qy_next(qy_run *run, const qy_value **row, sluice_error *err);
 /* Warnings about labels, types and properties that the graph does not have. They live as long as the run. */
 const char *const *qy_warnings(qy_run *run, size_t *count);
+/* After the last row: the lines of the plan of ANALYZE, as a list that lives as long as the run; otherwise null. */
+sluice_status qy_analysis(qy_run *run, qy_value *ret_lines);
 /* At any time. NULL is allowed. */
 void qy_finish(qy_run *run);
 
@@ -116,5 +123,13 @@ sluice_status qy_run_nested(qy_context *cx, qy_value text, qy_value parameters, 
 /* For a shell or a script: the length of the first statement with its semicolon, or 0 if the text has no semicolon
  * outside of strings, quoted names and comments. */
 size_t qy_statement_length(const char *text, size_t length);
+/* The same for a text that grows by whole lines, in linear time. Start zeroed. True: the length is `at`. */
+typedef struct qy_splitter {
+    bool by_line; /* the end of a line outside brackets counts as a semicolon */
+    size_t at;
+    int inside; /* a quote, the second character of a comment, or 0 */
+    int64_t depth;
+} qy_splitter;
+bool qy_split(qy_splitter *splitter, const char *text, size_t length);
 
 #endif

@@ -155,7 +155,8 @@ static sluice_status plan_offer(co_write *write, offered *offer, ad_writer *writ
     if (writer->effect.schema || ad_effect_scans(&writer->effect))
         return pf_fail(err, SLUICE_USAGE, "a queued statement may neither scan nor grow the schema");
     const note reply = {st_snapshot_view(write->base)->generation,
-                        summary->column_count == 0 && summary->warning_count == 0, summary->changes};
+                        summary->column_count == 0 && summary->warning_count == 0 && !summary->analysis.length,
+                        summary->changes};
     write->note.length = sizeof reply;
     memcpy(write->note.bytes, &reply, sizeof reply);
     return ad_plan_effect(write, &writer->effect, &(co_caller){0}, (st_watch){ad_limits_step, writer->limits}, err);
@@ -233,7 +234,7 @@ static sluice_status recover_outcome(ad_writer *writer, st_datum text, const co_
     co_query_summary *summary = &result->outcome.summary;
     const qy_description *description = qy_describe(result->statement.compiled);
     const bool is_retry = receipt->repeated && !writer->options->rerun; /* which itself has changed nothing */
-    note reply = {.complete = is_retry && description->column_count == 0};
+    note reply = {.complete = is_retry && description->column_count == 0 && !description->loads};
     st_reach before = ad_place_before(receipt);
     if (receipt->note.length == sizeof reply) {
         memcpy(&reply, receipt->note.bytes, sizeof reply);
@@ -262,7 +263,7 @@ static sluice_status commit_text(co_query_result *result, ad_writer *writer, co_
     co_receipt receipt = {0};
     PF_TRY(ad_session_of(result->handle, &session, err));
     uint64_t *slow = &session->slow[text_hash % (sizeof session->slow / sizeof *session->slow)];
-    request->unqueued = *slow == text_hash;
+    request->unqueued = *slow == text_hash || qy_describe(result->statement.compiled)->loads;
     PF_TRY(ad_commit(result->handle, writer, request,
                      (st_datum){request->text + CLOCK_BYTES, request->text_length - CLOCK_BYTES}, &receipt, err));
     if (ad_effect_scans(&writer->effect))

@@ -37,13 +37,14 @@ typedef struct co_commit_options {
 typedef struct co_query_options {
     const char *parameters; /* a tagged JSON object (query/value/convert.h); NULL: none */
     size_t parameters_length;
-    co_row_fn *encode;   /* NULL: a tagged JSON array and a newline */
-    uint64_t memory;     /* bytes; 0: no limit */
-    int64_t timeout_ms;  /* from the start, for all attempts; 0: none */
-    st_watch watch;      /* may cancel; must outlive the result */
-    bool unstreamed;     /* the first fetch of a read returns all its rows */
-    bool read_only;      /* a statement that writes is refused with PERMISSION */
-    bool no_constraints; /* and likewise one that adds or drops a constraint */
+    co_row_fn *encode;            /* NULL: a tagged JSON array and a newline */
+    uint64_t memory;              /* bytes; 0: no limit */
+    int64_t timeout_ms;           /* from the start, for all attempts; 0: none */
+    st_watch watch;               /* may cancel; must outlive the result */
+    bool unstreamed;              /* the first fetch of a read returns all its rows */
+    bool read_only;               /* a statement that writes is refused with PERMISSION */
+    bool no_constraints;          /* and likewise one that adds or drops a constraint */
+    const char *import_directory; /* LOAD CSV reads below it; NULL: it is refused */
     /* At most one of these; without any, the head of commit.branch. The first two cannot be written to. */
     const char *at;
     st_snapshot *snapshot; /* must outlive the result */
@@ -56,6 +57,7 @@ typedef struct co_query_summary {
     size_t column_count;
     const char *const *warnings; /* complete after the last row */
     size_t warning_count;
+    qy_value analysis; /* likewise: qy_analysis */
     bool writes;
     qy_changes changes;
     qy_index_changes indexes;

@@ -78,6 +78,9 @@ sluice_status ad_statement_make(st_graph *handle, const char *text, size_t lengt
     const sluice_status status = qy_prepare(session->statements, text, length, &ret_statement->compiled, err);
     qy_cache_watch(session->statements, (st_watch){0});
     PF_TRY(status);
+    if (options->import_directory && qy_describe(ret_statement->compiled)->loads &&
+        !(ret_statement->import_directory = pf_arena_format(&ret_statement->arena, "%s", options->import_directory)))
+        return pf_fail_memory(err);
     return options->parameters ? read_parameters(ret_statement, options, err) : SLUICE_OK;
 }
 
@@ -126,6 +129,8 @@ sluice_status ad_run_begin(ad_run *run, ad_limits *limits, sluice_error *err)
     qy_options options = run->statement->options;
     options.check = check_limits;
     options.context = limits;
+    run->csv = ad_csv_reader(run);
+    options.csv = run->statement->import_directory ? &run->csv : NULL;
     limits->checks = 0;
     run->outcome->summary = (co_query_summary){
         .columns = description->columns, .column_count = description->column_count, .writes = description->writes};
@@ -147,10 +152,12 @@ sluice_status ad_run_summarize(ad_run *run, sluice_error *err)
     run->outcome->is_row_local = summary->writes && qy_is_row_local(run->run);
     summary->warnings = copies;
     summary->warning_count = count;
+    PF_TRY(qy_analysis(run->run, &summary->analysis));
+    PF_TRY(qy_copy(NULL, &run->outcome->arena, summary->analysis, &summary->analysis, err));
     summary->indexes = qy_graph_index_changes(run->graph);
     PF_TRY(qy_graph_check_unique(run->graph, run->statement->commits_alone, err));
     PF_TRY(qy_graph_end(run->graph, &summary->changes, err));
-    run->outcome->digest += pf_xxh64_of(&summary->changes, sizeof summary->changes);
+    run->outcome->digest += run->records + pf_xxh64_of(&summary->changes, sizeof summary->changes);
     if (run->statement->no_constraints && summary->indexes.added + summary->indexes.removed > 0)
         return pf_fail(err, SLUICE_PERMISSION, "the statement changes an index, but this access may only write rows");
     if (run->statement->no_constraints && summary->changes.constraints_added + summary->changes.constraints_removed > 0)

@@ -8,6 +8,7 @@
  *   effect.c       an effect as a mutation, a new schema and a read set
  *   redo.c         after a conflict, a plan that repeats only the changed rows
  *   repeat.c       the outcome of statements that are already committed
+ *   csv.c          the files of LOAD CSV
  *   transaction.c  several statements in one commit
  */
 #ifndef ADAPTERS_QUERY_STATEMENT_H
@@ -17,6 +18,7 @@
 #include "platform/clock.h"
 #include "query/graph/catalog.h"
 #include "query/graph/effect.h"
+#include "query/run/csv_reader.h"
 
 typedef struct ad_limits {
     pf_deadline deadline;
@@ -40,7 +42,8 @@ typedef struct ad_statement { /* all that decides an outcome, beside the graph *
     qy_statement *compiled;
     qy_options options;
     co_row_fn *encode;
-    qy_catalog *catalog; /* the session's */
+    qy_catalog *catalog;          /* the session's */
+    const char *import_directory; /* NULL unless it has LOAD CSV and may read files */
     bool no_constraints;
     bool commits_alone; /* so the commit reports its duplicates */
     pf_arena arena;     /* parameters */
@@ -54,6 +57,8 @@ typedef struct ad_run { /* a statement that is running */
     qy_run *run;
     pf_arena arena; /* of one row */
     pf_buffer json; /* that row for the digest, if the statement has another format */
+    qy_csv_reader csv;
+    uint64_t records; /* a digest of those that it has read */
 } ad_run;
 
 struct co_query_result {
@@ -89,6 +94,10 @@ sluice_status ad_execute(const ad_statement *statement, qy_graph *graph, ad_limi
  * from the outcome's counts and `matches`. */
 sluice_status ad_run_summarize(ad_run *run, sluice_error *err);
 sluice_status ad_run_return_matches(ad_run *run, sluice_error *err);
+
+/* ---- csv.c ---- */
+
+qy_csv_reader ad_csv_reader(ad_run *run);
 
 /* ---- query.c ---- */
 

@@ -258,7 +258,8 @@ static sluice_status run_again(const co_transaction *transaction, qy_graph *grap
         if (status != SLUICE_OK && !depends_on_rows(status))
             return status;
         pf_error_clear(err);
-        return fail_changed("another commit", i + 1, err);
+        return fail_changed(
+            first->statement.import_directory ? "another commit or a write to its file" : "another commit", i + 1, err);
     }
     return SLUICE_OK;
 }
@@ -299,7 +300,7 @@ static sluice_status record(co_transaction *transaction, co_query_result *result
     transaction->access = description->access > transaction->access ? description->access : transaction->access;
     transaction->bytes +=
         sizeof *result + result->statement.arena.bytes + result->outcome.arena.bytes + COMPILED_FACTOR * length;
-    transaction->returns_rows |= description->column_count > 0;
+    transaction->returns_rows |= description->column_count > 0 || description->loads;
     transaction->digest = ad_digest_add(transaction->digest, result->outcome.digest);
     return SLUICE_OK;
 }

@@ -118,6 +118,7 @@ static sluice_status prepare(bolt_session *session, const char **ret_explained)
     sluice_status status;
     PF_TRY(transaction->begun ? SLUICE_OK : open_transaction(session, session->fields[2]));
     PF_TRY(copy_text(session, session->fields[0], &text));
+    qy_profile_to_analyze(text); /* drivers expect the rows, and the plan in the summary */
     const op_def *op = op_query_def_for(text);
     PF_TRY(check_statement(session, op));
     PF_TRY(op == &op_query_def ? qy_explained_kind(text, ret_explained, &session->error) : SLUICE_OK);
@@ -205,6 +206,21 @@ static void put_counters(st_json *json, const st_node *counters)
     }
 }
 
+/* The lines of the plan become the children of one operator. */
+static void put_operator(st_json *json, const char *name, const st_node *children)
+{
+    op_put_text(json, "operatorType", name);
+    op_put_json(json, "args", "{}");
+    op_put_json(json, "identifiers", "[]");
+    op_put_array(json, "children");
+    for (; children; children = children->next) {
+        st_json_object(json);
+        put_operator(json, children->text, NULL);
+    }
+    st_json_array_end(json);
+    st_json_object_end(json);
+}
+
 static void put_summary(bolt_session *session, const bolt_cursor *cursor)
 {
     const st_node *summary = st_tree_root(cursor->result.summary);
@@ -218,6 +234,10 @@ static void put_summary(bolt_session *session, const bolt_cursor *cursor)
         put_counters(json, op_member_first(summary, "changes"));
         put_counters(json, op_member_first(summary, "index_changes"));
         st_json_object_end(json);
+    }
+    if (op_member(summary, "profile")) {
+        op_put_object(json, "profile");
+        put_operator(json, "ProduceResults", op_member_first(summary, "profile"));
     }
     if (!op_member(summary, "warnings") || session->transaction.mute.severity || session->transaction.mute.category)
         return;

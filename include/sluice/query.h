@@ -38,6 +38,10 @@ typedef struct sluice_query_options {
  * result is read, and pins its snapshot until the result is closed. Compiled statements are cached by their text. */
 sluice_status sluice_query(sluice_graph *graph, const char *text, const char *parameters,
                            const sluice_query_options *options, sluice_result **ret_result, sluice_error *err);
+/* The same, but LOAD CSV may read the files below `directory`. With NULL it is refused, as by sluice_query. */
+sluice_status sluice_query_importing(sluice_graph *graph, const char *text, const char *parameters,
+                                     const char *directory, const sluice_query_options *options,
+                                     sluice_result **ret_result, sluice_error *err);
 /* The next complete lines of the result in the format "typed": an array of the column names, an array for each row,
  * then an object with the summary. *ret_length is 0 at the end. The text is not terminated, and is valid until the next
  * call. After an error the result can only be closed. */

@@ -1,6 +1,7 @@
 /*
  * query: one openCypher statement, which reads a snapshot or writes one commit.
  */
+#include "ops/indexes.h"
 #include "ops/output/rows.h"
 #include "ops/query/statement.h"
 #include "ops/summary.h"
@@ -19,6 +20,7 @@ static const op_field fields[] = {
     OP_DRY_RUN_FIELD,
     OP_COMMIT_FIELDS,
     {"transaction", 0, OP_TEXT, "JSON", "for clients of a host: the transaction of this statement", OP_OBJECT},
+    {"import-dir", 0, OP_TEXT, "DIR", "LOAD CSV reads only below it (the command's default: the current directory)", 0},
     {0},
 };
 
@@ -51,6 +53,8 @@ static sluice_status describe_write(void *context, const st_node *summary, sluic
         PF_TRY(pf_buffer_append_text(line, "already committed; ", err));
     if (commit)
         return pf_buffer_append_format(line, err, "commit %s", commit);
+    if (!op_member(summary, "dry_run")) /* it has no receipt */
+        return pf_buffer_append_text(line, "not yet committed", err);
     return pf_buffer_append_text(
         line, op_member_bool(summary, "dry_run") ? "dry run: nothing was changed" : "nothing was changed", err);
 }
@@ -86,6 +90,8 @@ static sluice_status print_result(op_call *call, op_statement *statement, uint64
     PF_TRY(op_query_print(call, statement, format, err));
     for (size_t i = 0; i < summary->warning_count; i++)
         op_note(call, "warning: %s", summary->warnings[i]);
+    for (size_t i = 0; i < summary->analysis.length; i++)
+        op_note(call, "%.*s", (int)summary->analysis.items[i].length, summary->analysis.items[i].text);
     return summary->writes ? report_write(call, statement, format, err) : SLUICE_OK;
 }
 
@@ -111,10 +117,11 @@ static sluice_status read_long_text(op_call *call, pf_buffer *text, sluice_error
     return SLUICE_OK;
 }
 
-static sluice_status run_query(op_call *call, sluice_error *err)
+static sluice_status run_in(op_call *call, co_transaction *transaction, sluice_error *err)
 {
     const uint64_t format = call->detail || op_given(call, "format") ? op_number(call, "format") : OP_FORMAT_JSONL;
-    op_statement statement = {.encode = format == TYPED ? NULL : op_query_encoder(format),
+    op_statement statement = {.transaction = transaction,
+                              .encode = format == TYPED ? NULL : op_query_encoder(format),
                               .timeout_ms = timeout_of(call)};
     pf_buffer storage = {0}, text = {0};
     const char *parameters = NULL;
@@ -138,6 +145,54 @@ done:
     pf_buffer_free(&storage);
     pf_buffer_free(&text);
     return op_hint_at_memory(status, "narrow the statement, or increase --memory", err);
+}
+
+static sluice_status run_query(op_call *call, sluice_error *err)
+{
+    return run_in(call, NULL, err);
+}
+
+static sluice_status run_held(op_call *call, sluice_error *err)
+{
+    co_transaction *transaction = ((const op_held *)call->op)->transaction;
+    char line[64] = "commit ";
+    if (strcmp(op_text(call, "query"), OP_COMMIT_TEXT) != 0)
+        return run_in(call, transaction, err);
+    PF_TRY(op_transaction_commit(call, transaction, err));
+    if (co_transaction_access(transaction) == QY_DEFINES && call->receipt.committed)
+        op_follow_commit(call);
+    if (!call->detail) {
+        op_begin(call);
+        op_put_statement_receipt(call);
+        return op_end(call, err);
+    }
+    pf_id_text(&call->receipt.commit, line + strlen(line));
+    op_on_info(call, call->receipt.committed ? line : "nothing was changed");
+    return SLUICE_OK;
+}
+
+sluice_status op_held_begin(op_held *held, const char *path, const char *branch, sluice_error *err)
+{
+    op_call call = {.path = path, .owns_process = true};
+    PF_TRY(op_open(&call, PF_WRITE, err));
+    held->graph = call.graph;
+    return co_transaction_begin(held->graph, branch, NULL, &held->transaction, err);
+}
+
+sluice_status op_held_run(op_held *held, op_call *call, sluice_error *err)
+{
+    held->op = *call->op;
+    held->op.run = run_held;
+    call->op = &held->op;
+    call->graph = held->graph;
+    return op_run(call, err);
+}
+
+void op_held_close(op_held *held)
+{
+    co_transaction_close(held->transaction);
+    st_graph_close(held->graph);
+    *held = (op_held){0};
 }
 
 const op_def op_query_def = {.name = "query", .fields = fields, .run = run_query};

@@ -42,6 +42,16 @@ size_t op_query_length(const char *text)
     return qy_statement_length(text, strlen(text));
 }
 
+bool op_query_split(qy_splitter *splitter, const char *text, size_t length)
+{
+    return qy_split(splitter, text, length);
+}
+
+bool op_query_loads(const char *text)
+{
+    return qy_loads(text);
+}
+
 void op_query_route(op_call *call)
 {
     if (call->op == &op_query_def && op_given(call, "query") && !call->snapshot && !op_given(call, "at"))
@@ -73,8 +83,14 @@ void op_put_statement_receipt(op_call *call)
     op_put_number(&call->json, "time_us", (uint64_t)call->receipt.time_us);
 }
 
-static void put_warnings(st_json *json, const co_query_summary *summary)
+static void put_remarks(st_json *json, const co_query_summary *summary)
 {
+    if (summary->analysis.length > 0) {
+        op_put_array(json, "profile");
+        for (size_t i = 0; i < summary->analysis.length; i++)
+            st_json_lossy_text(json, summary->analysis.items[i].text, summary->analysis.items[i].length);
+        st_json_array_end(json);
+    }
     if (summary->warning_count == 0)
         return;
     op_put_array(json, "warnings");
@@ -104,7 +120,7 @@ static sluice_status summarize_write(op_call *call, op_statement *statement, slu
     if (!statement->transaction)
         op_put_statement_receipt(call);
     put_mark(json, statement);
-    put_warnings(json, summary);
+    put_remarks(json, summary);
     st_json_object_end(json);
     return st_json_end(json, true, err);
 }
@@ -187,6 +203,8 @@ sluice_status op_statement_start(op_call *call, const char *parameters, op_state
                                       .unstreamed = call->hosting && call->hosting->on_trial,
                                       .read_only = !writes && !pinned, /* those have their own refusal */
                                       .no_constraints = call->op == &op_query_write_def,
+                                      .import_directory =
+                                          call->hosted || call->hosting ? NULL : op_text(call, "import-dir"),
                                       .at = op_text(call, "at"),
                                       .snapshot = call->snapshot,
                                       .transaction = statement->transaction,
@@ -229,7 +247,7 @@ sluice_status op_statement_read(op_statement *statement, sluice_error *err)
     st_json_begin(&json, &statement->text);
     st_json_object(&json);
     put_mark(&json, statement);
-    put_warnings(&json, summary);
+    put_remarks(&json, summary);
     st_json_object_end(&json);
     return st_json_end(&json, true, err);
 }

@@ -32,6 +32,8 @@ extern const op_def op_query_write_def, op_query_schema_def;
 const op_def *op_query_def_for(const char *text);
 /* The length of the first statement with its semicolon; 0 if there is none yet. */
 size_t op_query_length(const char *text);
+bool op_query_split(qy_splitter *splitter, const char *text, size_t length); /* qy_split */
+bool op_query_loads(const char *text);                                       /* qy_loads */
 /* No effect on other operations, or on a read of a snapshot. */
 void op_query_route(op_call *call);
 
@@ -73,6 +75,16 @@ sluice_status op_transaction_begin(op_call *call, co_transaction **ret_transacti
 sluice_status op_transaction_commit(op_call *call, co_transaction *transaction, sluice_error *err);
 void op_transaction_abort(co_transaction *transaction);
 void op_transaction_close(co_transaction *transaction);
+/* A transaction with its own handle, over several calls of `query`. Zeroed, it has not begun. */
+typedef struct op_held {
+    op_def op; /* of the running call; first, so that it leads to the rest */
+    st_graph *graph;
+    co_transaction *transaction;
+} op_held;
+/* Call op_held_close after a failure too; it discards what is not committed. */
+sluice_status op_held_begin(op_held *held, const char *path, const char *branch, sluice_error *err);
+sluice_status op_held_run(op_held *held, op_call *call, sluice_error *err); /* as op_run; OP_COMMIT_TEXT commits */
+void op_held_close(op_held *held);
 /* Finds or rebuilds the transaction of the field "transaction" for op_statement_start; `timeout_ms` must be set. If the
  * text is COMMIT or ROLLBACK, it does that instead, prints the result and sets statement->done. */
 sluice_status op_transaction_resume(op_call *call, op_statement *statement, sluice_error *err);

@@ -7,14 +7,19 @@
 #include "platform/files/user_file.h"
 
 #include "platform/check.h"
+#include "platform/files/confined.h"
 #include "platform/files/path.h"
 #include "platform/linux/kernel.h"
 #include "platform/s3/s3.h"
+#ifdef __linux__
+#include "platform/volume/volume_posix.h"
+#endif
 
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <poll.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -214,23 +219,53 @@ done:
     return status;
 }
 
+/* Takes over the descriptor of a regular file, or reports errno if it is -1. */
+static sluice_status adopt(int fd, const char *name, pf_input **ret_input, sluice_error *err)
+{
+    *ret_input = NULL;
+    if (fd < 0)
+        return fail_input(errno, name, err);
+    char *copy = strdup(name);
+    if (copy == NULL || (*ret_input = malloc(sizeof **ret_input)) == NULL) {
+        free(copy);
+        (void)close(fd);
+        return pf_fail_memory(err);
+    }
+    **ret_input = (pf_input){.fd = fd, .regular = true, .nameless = true, .name = copy};
+    return SLUICE_OK;
+}
+
+/* A resolved path has no links, so one that appears in it now was put there since. */
+static int open_resolved(const char *path)
+{
+#ifdef __linux__
+    return pf_posix_openat2(AT_FDCWD, path, O_RDONLY | O_NOCTTY | O_NONBLOCK, RESOLVE_NO_SYMLINKS);
+#else
+    return open_input(path, -1, false);
+#endif
+}
+
+sluice_status pf_input_open_below(const char *directory, const char *name, pf_input **ret_input, sluice_error *err)
+{
+    char root[PATH_MAX], joined[PATH_MAX], path[PATH_MAX];
+    struct stat st;
+
+    if (!realpath(directory, root))
+        return fail_input(errno, directory, err);
+    const size_t length = strlen(root) - (root[strlen(root) - 1] == '/');
+    if ((size_t)snprintf(joined, sizeof joined, "%s/%s", root, name) >= sizeof joined || !realpath(joined, path) ||
+        strncmp(path, root, length) != 0 || path[length] != '/' || stat(path, &st) != 0 || !S_ISREG(st.st_mode)) {
+        (void)pf_fail_private(err, SLUICE_USAGE, "an input file does not exist", "%s: no such file below %s", name,
+                              root);
+        pf_hint(err, "the name is relative to that directory, and links may not lead out of it");
+        return SLUICE_USAGE;
+    }
+    return adopt(open_resolved(path), name, ret_input, err);
+}
+
 sluice_status pf_scratch_input(const pf_scratch *scratch, const char *name, pf_input **ret_input, sluice_error *err)
 {
-    pf_input *input = calloc(1, sizeof *input);
-
-    *ret_input = NULL;
-    if (input == NULL)
-        return pf_fail_memory(err);
-    input->regular = input->nameless = true;
-    input->name = strdup(name);
-    input->fd = fcntl(pf_scratch_descriptor(scratch), F_DUPFD_CLOEXEC, 3);
-    if (input->name != NULL && input->fd >= 0) {
-        *ret_input = input;
-        return SLUICE_OK;
-    }
-    sluice_status status = input->name == NULL ? pf_fail_memory(err) : fail_input(errno, name, err);
-    pf_input_close(input);
-    return status;
+    return adopt(fcntl(pf_scratch_descriptor(scratch), F_DUPFD_CLOEXEC, 3), name, ret_input, err);
 }
 
 void pf_input_close(pf_input *input)

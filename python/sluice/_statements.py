@@ -23,7 +23,7 @@ from .errors import from_c, refusal
 from .result import Pieces, Result
 from .results import Receipt
 
-_query, _read, _close = lib.sluice_query, lib.sluice_result_read, lib.sluice_result_close
+_query, _read, _close = lib.sluice_query_importing, lib.sluice_result_read, lib.sluice_result_close
 _unpack, _NULL = ffi.unpack, ffi.NULL
 _WRITE_OPTIONS = ("branch", "message", "actor", "operation", "if_head")
 
@@ -90,7 +90,8 @@ class Session:
         if status:
             raise from_c(self._err)
 
-    def run(self, text: str, parameters: Mapping[str, Any] | None, options: Any, pool: Sessions | None) -> Result:
+    def run(self, text: str, parameters: Mapping[str, Any] | None, options: Any, pool: Sessions | None,
+            directory: Any = _NULL) -> Result:
         """Returns this session to `pool` once the statement has ended."""
         slot, err, lines, length = self._result, self._err, self._lines, self._length
         streams = False
@@ -99,7 +100,7 @@ class Session:
                 raise ValueError("the statement contains U+0000")
             values = _NULL if parameters is None else parameters_text(parameters).encode()
             options = self._defaults if options is None else options
-            status = (_query(self.graph, text.encode(), values, options, slot, err)
+            status = (_query(self.graph, text.encode(), values, directory, options, slot, err)
                       or _read(slot[0], lines, length, err))
             if status or self._interrupt.args:
                 self.check(status)
@@ -162,11 +163,12 @@ class Sessions(Pool[Session]):
             return session.run(text, parameters, None, self)
         kept: list[Any] = []
         try:
+            directory = c_text(options.pop("import_dir")) if "import_dir" in options else _NULL
             converted = session.options(kept, **options)
         except BaseException:
             self.put(session)
             raise
-        return session.run(text, parameters, converted, self)
+        return session.run(text, parameters, converted, self, directory)
 
 
 class Transaction:

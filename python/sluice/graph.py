@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     import polars
     import pyarrow
 
-_NO_OPTIONS = (*[None] * 8, False)
+_NO_OPTIONS = (*[None] * 8, False, None)
 _MODES = {"optimistic": lib.SLUICE_OPTIMISTIC, "single": lib.SLUICE_SINGLE, "queued": lib.SLUICE_QUEUED}
 
 
@@ -224,13 +224,17 @@ class Graph:
     def query(self, text: str, parameters: Mapping[str, Any] | None = None, *, branch: str | None = None,
               at: Place | None = None, memory: int | str | None = None, timeout: float | None = None,
               message: str | None = None, actor: str | None = None, operation: str | None = None,
-              if_head: str | None = None, dry_run: bool = False) -> Result:
-        """Runs one openCypher statement. `parameters` bind $name. A write is one commit, durable when this returns."""
-        if (branch, at, memory, timeout, message, actor, operation, if_head, dry_run) == _NO_OPTIONS:
+              if_head: str | None = None, dry_run: bool = False, import_dir: Path | None = None) -> Result:
+        """Runs one openCypher statement. `parameters` bind $name. A write is one commit, durable when this returns.
+
+        LOAD CSV reads only below `import_dir`.
+        """
+        if (branch, at, memory, timeout, message, actor, operation, if_head, dry_run, import_dir) == _NO_OPTIONS:
             return self._query(text, parameters, None)
         return self._query(text, parameters, {
             "branch": branch, "at": place(at), "memory": memory, "timeout": timeout, "message": message, "actor": actor,
-            "operation": operation, "if_head": if_head, "dry_run": bool(dry_run)})
+            "operation": operation, "if_head": if_head, "dry_run": bool(dry_run),
+            **({} if import_dir is None else {"import_dir": os.fspath(import_dir)})})
 
     def transaction(self, *, branch: str | None = None, message: str | None = None, actor: str | None = None,
                     operation: str | None = None, retry: bool = False) -> Transaction:

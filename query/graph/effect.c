@@ -67,6 +67,8 @@ static sluice_status add_write(gathering *all, const qy_table *table, const qy_p
     pf_arena_reset(&all->graph->scratch);
     for (uint32_t i = 0; i < width; i++)
         written += row->cells[i].kind != QY_KINDS;
+    if (kind == QY_WRITE_UPDATE && written == 0) /* after a rollback */
+        return SLUICE_OK;
     PF_TRY(PF_ARENA_NEW(&all->effect->arena, fields, written, all->err));
     for (uint32_t i = 0; i < width; i++)
         if (row->cells[i].kind != QY_KINDS && !st_type_key_has(table->type, i))

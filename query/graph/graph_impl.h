@@ -133,7 +133,8 @@ struct qy_graph {
     uint64_t next_id, statement;
     qy_changes changes;
     qy_index_changes index_changes;
-    qy_refs undetached; /* nodes that this statement has deleted without their relationships */
+    struct qy_savepoint *savepoint; /* NULL until the first one (graph_undo.h) */
+    qy_refs undetached;             /* nodes that this statement has deleted without their relationships */
     /* Reused from call to call: */
     st_link_array links;
     qy_hops hops;

@@ -3,6 +3,8 @@
  * commit checks all rules on the net effect; graph_unique.c finds duplicates earlier.
  */
 #include "query/graph/graph_impl.h"
+#include "query/graph/graph_undo.h"
+#include "query/graph/graph_unique.h"
 #include "store/format/mix.h"
 
 /* The first id for the new rows of a table, if the statement shows their ids before a commit can assign any. It lies in
@@ -26,6 +28,41 @@ sluice_status qy_fail_null(const st_type_def *type, uint32_t column, sluice_erro
 }
 
 /* ---- rows and cells ---- */
+
+#define EXISTENCE (-1) /* as the column of an undo record: the row was created or deleted */
+
+typedef struct undo_record {
+    qy_pending *row;
+    int column;
+    qy_value old;
+} undo_record;
+
+typedef struct qy_savepoint {
+    bool active;
+    qy_changes changes;
+    PF_ARRAY(undo_record) log; /* in the graph's arena */
+} qy_savepoint;
+
+/* Before the change. */
+static sluice_status log_undo(qy_graph *graph, qy_pending *row, int column, sluice_error *err)
+{
+    qy_savepoint *point = graph->savepoint;
+    if (!point || !point->active)
+        return SLUICE_OK;
+    PF_TRY(PF_ARENA_RESERVE(&graph->arena, &point->log, 1, err));
+    const bool is_null = column == EXISTENCE || (row->ref.id & QY_NEW_ROW && !qy_written_cell(row, column));
+    point->log.items[point->log.count++] = (undo_record){row, column, is_null ? qy_null() : row->cells[column]};
+    return SLUICE_OK;
+}
+
+static sluice_status mark_stale(qy_graph *graph, qy_pending *row, sluice_error *err)
+{
+    qy_table *table = qy_table_of(graph, row->ref);
+    if (!table->indexes || row->stale)
+        return SLUICE_OK;
+    row->stale = true;
+    return PF_ARRAY_PUSH(&table->stale, err, row);
+}
 
 static sluice_status add_row(qy_graph *graph, qy_table *table, uint64_t id, qy_pending **ret_row, sluice_error *err)
 {
@@ -67,10 +104,8 @@ sluice_status qy_put_cell(qy_graph *graph, qy_ref ref, int column, qy_value valu
         row->cells = cells;
         row->width = width;
     }
-    if (table->indexes && !row->stale) {
-        PF_TRY(PF_ARRAY_PUSH(&table->stale, err, row));
-        row->stale = true;
-    }
+    PF_TRY(mark_stale(graph, row, err));
+    PF_TRY(log_undo(graph, row, column, err));
     return qy_copy(graph, &graph->arena, value, &row->cells[column], err);
 }
 
@@ -96,6 +131,7 @@ static sluice_status create(qy_graph *graph, qy_table *table, qy_pending **ret_r
 {
     const st_type_def *type = table->type;
     PF_TRY(add_row(graph, table, QY_NEW_ROW | table->pending.count, ret_row, err));
+    PF_TRY(log_undo(graph, *ret_row, EXISTENCE, err));
     PF_TRY(mark_unchecked(graph, *ret_row, err));
     const qy_ref ref = (*ret_row)->ref;
     for (uint32_t i = 0; i < type->property_count; i++)
@@ -312,6 +348,7 @@ sluice_status qy_graph_delete(qy_graph *graph, qy_ref element, bool detach, slui
     PF_TRY(touch(graph, element, &row, err));
     if (row->deleted)
         return SLUICE_OK;
+    PF_TRY(log_undo(graph, row, EXISTENCE, err));
     row->deleted = qy_table_of(graph, row->ref)->has_deleted = true;
     *(edge ? &graph->changes.relationships_deleted : &graph->changes.nodes_deleted) += 1;
     if (!edge && !detach)
@@ -319,19 +356,69 @@ sluice_status qy_graph_delete(qy_graph *graph, qy_ref element, bool detach, slui
     return qy_graph_step(graph, err);
 }
 
-sluice_status qy_graph_end(qy_graph *graph, qy_changes *ret_changes, sluice_error *err)
+static sluice_status check_undetached(qy_graph *graph, sluice_error *err)
 {
     qy_step any_step = {.direction = ST_BOTH};
     uint64_t left = 0;
     while (graph->undetached.count > 0 && left == 0)
         PF_TRY(qy_graph_degree(graph, graph->undetached.items[--graph->undetached.count], &any_step, &left, err));
-    *ret_changes = graph->changes;
-    graph->changes = (qy_changes){0};
-    graph->index_changes = (qy_index_changes){0};
     if (left == 0)
         return SLUICE_OK;
     sluice_status status =
         qy_fail(err, QY_CONSTRAINT_FAILED, "DeleteConnectedNode", "a deleted node still has relationships");
     pf_hint(err, "DETACH DELETE deletes them with it");
     return status;
+}
+
+sluice_status qy_graph_end(qy_graph *graph, qy_changes *ret_changes, sluice_error *err)
+{
+    *ret_changes = graph->changes;
+    graph->changes = (qy_changes){0};
+    graph->index_changes = (qy_index_changes){0};
+    return check_undetached(graph, err);
+}
+
+/* ---- the savepoint ---- */
+
+sluice_status qy_graph_release(qy_graph *graph, sluice_error *err)
+{
+    PF_TRY(qy_graph_check_unique(graph, false, err));
+    PF_TRY(check_undetached(graph, err));
+    graph->savepoint->active = false;
+    graph->savepoint->log.count = 0;
+    return SLUICE_OK;
+}
+
+sluice_status qy_graph_savepoint(qy_graph *graph, sluice_error *err)
+{
+    if (!graph->savepoint)
+        PF_TRY(PF_ARENA_NEW(&graph->arena, graph->savepoint, 1, err));
+    if (graph->savepoint->active) /* through a procedure that runs a statement */
+        return qy_fail(err, QY_UNSUPPORTED, "NotImplemented", "ON ERROR inside another is not supported");
+    PF_TRY(qy_graph_release(graph, err));
+    graph->savepoint->active = true;
+    graph->savepoint->changes = graph->changes;
+    return SLUICE_OK;
+}
+
+sluice_status qy_graph_rollback(qy_graph *graph, sluice_error *err)
+{
+    qy_savepoint *point = graph->savepoint;
+    PF_ASSERT(point && point->active);
+    while (point->log.count > 0) {
+        const undo_record *record = &point->log.items[--point->log.count];
+        if (record->column == EXISTENCE) {
+            record->row->deleted = !record->row->deleted;
+            qy_table_of(graph, record->row->ref)->has_deleted = true;
+        } else {
+            record->row->cells[record->column] = record->old;
+        }
+        PF_TRY(mark_stale(graph, record->row, err));
+    }
+    while (graph->unchecked.count > 0)
+        graph->unchecked.items[--graph->unchecked.count]->unchecked = false;
+    graph->undetached.count = 0;
+    graph->changes = point->changes;
+    point->active = false;
+    return SLUICE_OK;
 }

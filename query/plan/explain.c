@@ -98,7 +98,7 @@ static sluice_status print_details(printer *x, const qy_op *op)
         return print_expr(x, " ", op->values.items[0]);
     if (type == &qy_op_scan || type == &qy_op_index_scan || op->values.count || op->relationship)
         return print_match(x, op);
-    if (type == &qy_op_update || type == &qy_op_merge || type == &qy_op_procedure)
+    if (type == &qy_op_update || type == &qy_op_merge || type == &qy_op_procedure || type == &qy_op_load_csv)
         return print_source(x, ": ", clause->at, clause->end);
     if (type == &qy_op_aggregate) {
         PF_TRY(print_items(x, " ", &clause->aggregates));

@@ -12,6 +12,7 @@
 
 #define SUBQUERY_RUNS 100 /* assumed for a subquery in an expression */
 #define LIST_ITEMS    10
+#define FILE_RECORDS  10000
 #define COSTLY        1000 /* steps, beside which a sample is cheap */
 
 static sluice_status plan_query(qy_planner *p, const qy_query *query);
@@ -139,6 +140,29 @@ static sluice_status add_outer(qy_planner *p, const qy_op_type *type, qy_planner
     return QY_PUSH(p, &p->last->inner, inner->last);
 }
 
+static sluice_status plan_procedure(qy_planner *p, const qy_clause *clause)
+{
+    p->rows = fmin(p->rows * LIST_ITEMS, QY_MAX_ESTIMATE);
+    PF_TRY(qy_add_op(p, &qy_op_procedure));
+    return clause->where ? qy_add_filter(p, clause->where) : SLUICE_OK;
+}
+
+static sluice_status plan_call(qy_planner *p, qy_planner *inner, const qy_clause *clause, uint32_t base)
+{
+    const qy_items *columns = &clause->query->columns;
+    PF_TRY(plan_query(inner, clause->query));
+    if (clause->on_error == QY_ON_ERROR_FAIL)
+        return add_outer(p,
+                         !columns->count    ? &qy_op_for_each
+                         : clause->optional ? &qy_op_optional
+                                            : &qy_op_apply,
+                         inner);
+    PF_TRY(add_outer(p, &qy_op_batches, inner));
+    PF_TRY(keep_live(p, base, clause->first_slot, clause->time));
+    PF_TRY(keep_items(p, columns, 0));
+    return keep_items(p, &clause->items, 0);
+}
+
 /* Moves *each to the last clause that it has planned. */
 static sluice_status plan_clause(qy_planner *p, qy_clause *const **each, qy_clause *const *end, uint32_t base)
 {
@@ -161,9 +185,12 @@ static sluice_status plan_clause(qy_planner *p, qy_clause *const **each, qy_clau
         }
         return add_outer(p, &qy_op_merge, &inner);
     case QY_C_SUBQUERY:
-        PF_TRY(plan_query(&inner, clause->query));
-        return add_outer(p, clause->query->columns.count ? &qy_op_apply : &qy_op_for_each, &inner);
+        return plan_call(p, &inner, clause, base);
     case QY_C_UNWIND:
+        if (clause->delimiter) {
+            p->rows = fmin(p->rows * FILE_RECORDS, QY_MAX_ESTIMATE);
+            return qy_add_op(p, &qy_op_load_csv);
+        }
         p->rows = fmin(p->rows * qy_estimate_items(p, clause->items.items[0].expr), QY_MAX_ESTIMATE);
         PF_TRY(qy_add_op(p, &qy_op_unwind));
         p->last->slot = clause->items.items[0].slot;
@@ -172,9 +199,8 @@ static sluice_status plan_clause(qy_planner *p, qy_clause *const **each, qy_clau
     case QY_C_UPDATE:
         return qy_add_op(p, &qy_op_update);
     case QY_C_PROCEDURE:
-        p->rows = fmin(p->rows * LIST_ITEMS, QY_MAX_ESTIMATE);
-        PF_TRY(qy_add_op(p, &qy_op_procedure));
-        return clause->where ? qy_add_filter(p, clause->where) : SLUICE_OK;
+        PF_TRY(plan_procedure(clause->optional ? &inner : p, clause));
+        return clause->optional ? add_outer(p, &qy_op_optional, &inner) : SLUICE_OK;
     default:
         return plan_projection(p, clause, base);
     }
@@ -207,7 +233,7 @@ static sluice_status plan_branch(qy_planner *p, const qy_branch *branch)
 
 static sluice_status plan_query(qy_planner *p, const qy_query *query)
 {
-    if (query->branches.count == 1)
+    if (query->branches.count == 1 && !query->copies)
         return plan_branch(p, query->branches.items);
     p->clause = query->branches.items[0].clauses.items[0];
     PF_TRY(qy_add_op(p, &qy_op_union));

@@ -26,7 +26,9 @@ extern const qy_op_type qy_op_trails, qy_op_reach, qy_op_shortest, qy_op_shortes
 extern const qy_op_type qy_op_filter, qy_op_project, qy_op_unwind, qy_op_distinct, qy_op_slice, qy_op_procedure,
     qy_op_apply, qy_op_optional, qy_op_for_each, qy_op_union;
 /* op_gather.c */
-extern const qy_op_type qy_op_eager, qy_op_sort, qy_op_aggregate;
+extern const qy_op_type qy_op_eager, qy_op_sort, qy_op_aggregate, qy_op_batches;
+/* op_csv.c */
+extern const qy_op_type qy_op_load_csv;
 /* op_write.c */
 extern const qy_op_type qy_op_update, qy_op_merge;
 

@@ -125,10 +125,12 @@ static sluice_status eval_case(qy_run *run, const qy_expr *e, qy_value *ret)
     size_t i = e->variant;
     if (e->variant)
         PF_TRY(qy_eval(run, e->args.items[0], &subject));
+    if (e->variant == 2)
+        run->frame[e->args.items[1]->slot] = subject;
     for (; i + 1 < e->args.count; i += 2) {
         PF_TRY(qy_tick(run, 1));
         PF_TRY(e->variant ? qy_eval(run, e->args.items[i], &test) : qy_eval_condition(run, e->args.items[i], &test));
-        if (e->variant)
+        if (e->variant == 1)
             PF_TRY(qy_equals(&run->cx, subject, test, &test));
         if (qy_is_true(test))
             return qy_eval(run, e->args.items[i + 1], ret);

@@ -7,6 +7,10 @@
 #include "query/run/gather.h"
 
 #include "platform/check.h"
+#include "platform/reason.h"
+#include "query/graph/graph_undo.h"
+#include "store/format/utf8.h"
+#include <stdio.h>
 
 /* Vectors of one row, through which a row of the frame takes the path of many. */
 typedef struct single_row {
@@ -84,6 +88,127 @@ static sluice_status eager_step(qy_run *run, qy_op *op, qy_state *s, bool *found
 
 const qy_op_type qy_op_eager = {"Eager",         eager_start, eager_row,
                                 start_returning, eager_step,  .own_size = sizeof(kept_rows)};
+
+/* ---- CALL { ... } IN TRANSACTIONS that survives errors ----
+ * Each batch of input rows runs under a savepoint. Input and output rows have the same slots. */
+
+typedef struct batching {
+    kept_rows output; /* first, for eager_step */
+    kept_rows input;
+} batching;
+
+static void clear_columns(qy_run *run, const qy_clause *clause, qy_value report)
+{
+    QY_EACH (column, clause->query->columns)
+        run->frame[column->slot] = qy_null();
+    QY_EACH (item, clause->items)
+        run->frame[item->slot] = report;
+}
+
+static sluice_status batches_start(qy_run *run, qy_op *op, qy_state *s)
+{
+    *(batching *)s->own = (batching){0};
+    PF_TRY(qy_eval(run, op->clause->batch, &s->value));
+    if (s->value.kind != QY_INTEGER || s->value.integer < 1)
+        return qy_fail(run->cx.err, QY_ARGUMENT_ERROR, "InvalidArgumentValue", "OF needs an integer from 1 up");
+    s->limit = (uint64_t)s->value.integer;
+    return SLUICE_OK;
+}
+
+static sluice_status batches_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
+{
+    (void)keep;
+    clear_columns(run, op->clause, qy_null());
+    return keep_slots(run, op, s, &((batching *)s->own)->input);
+}
+
+/* Appends the output of the batch at input.next. It runs only if it is `started` and has no `error`. */
+static sluice_status add_batch(qy_run *run, qy_op *op, qy_state *s, bool started, const char *error)
+{
+    batching *all = s->own;
+    const size_t first = all->input.next;
+    const bool runs = started && !error, returns = op->clause->query->columns.count > 0;
+    char id[32];
+    (void)snprintf(id, sizeof id, "batch-%zu", (size_t)(first / s->limit + 1));
+    qy_entry entries[] = {{qy_cstring("committed"), qy_boolean(runs)},
+                          {qy_cstring("errorMessage"), error ? qy_cstring(error) : qy_null()},
+                          {qy_cstring("started"), qy_boolean(started)},
+                          {qy_cstring("transactionId"), started ? qy_cstring(id) : qy_null()}};
+    qy_value report;
+    PF_TRY(qy_map(&run->cx, entries, sizeof entries / sizeof *entries, &report));
+    for (size_t i = first; i < all->input.count && i - first < s->limit; i++) {
+        const size_t before = all->output.count;
+        PF_TRY(qy_tick(run, 1));
+        restore_slots(run, op, &all->input, i * op->slots.count);
+        clear_columns(run, op->clause, report);
+        qy_rewind(run, op->inner.items[0]);
+        for (bool found = runs; found;) {
+            PF_TRY(qy_pull(run, op->inner.items[0], &found));
+            PF_TRY(found && returns ? keep_slots(run, op, s, &all->output) : SLUICE_OK);
+        }
+        if (all->output.count == before && (!runs || !returns || op->clause->optional))
+            PF_TRY(keep_slots(run, op, s, &all->output));
+    }
+    return runs ? qy_graph_release(run->graph, run->cx.err) : SLUICE_OK;
+}
+
+/* Limits, cancellation and damage end the statement. */
+static bool is_recoverable(sluice_status status, const sluice_error *err)
+{
+    return (status == SLUICE_NOT_FOUND && pf_has_detail(err, "class", NULL)) ||
+           pf_has_detail(err, "class", "SemanticError") || status == SLUICE_CONSTRAINT_TYPE ||
+           status == SLUICE_CONSTRAINT_NULL || status == SLUICE_CONSTRAINT_CHECK ||
+           status == SLUICE_CONSTRAINT_ENDPOINT || status == SLUICE_CONSTRAINT_UNIQUE || status == SLUICE_KEY_CONFLICT;
+}
+
+static sluice_status undo_batch(qy_run *run, qy_op *op, qy_state *s, size_t earlier_rows)
+{
+    batching *all = s->own;
+    const char *text = run->cx.err->text;
+    size_t length = strcspn(text, "\n");
+    while (!st_utf8_is_valid(text, length)) /* it may be truncated inside a character */
+        length--;
+    pf_arena_reset(&s->row);
+    const char *error = pf_arena_copy(&s->row, text, length);
+    pf_error_clear(run->cx.err);
+    if (error && !run->warning)
+        run->warning = pf_arena_format(&run->arena, "failed batches were undone; the first error: %s", error);
+    if (!error || !run->warning)
+        return pf_fail_memory(run->cx.err);
+    PF_TRY(qy_graph_rollback(run->graph, run->cx.err));
+    all->output.count = earlier_rows;
+    all->output.values.count = earlier_rows * op->slots.count;
+    return add_batch(run, op, s, true, error);
+}
+
+static sluice_status run_batches(qy_run *run, qy_op *op, qy_state *s)
+{
+    batching *all = s->own;
+    for (bool starts = true; all->input.next < all->input.count; all->input.next += s->limit) {
+        const size_t earlier_rows = all->output.count;
+        PF_TRY(starts ? qy_graph_savepoint(run->graph, run->cx.err) : SLUICE_OK);
+        const sluice_status status = add_batch(run, op, s, starts, NULL);
+        if (status == SLUICE_OK)
+            continue;
+        PF_TRY(is_recoverable(status, run->cx.err) ? undo_batch(run, op, s, earlier_rows) : status);
+        starts = op->clause->on_error == QY_ON_ERROR_CONTINUE;
+    }
+    return SLUICE_OK;
+}
+
+/* The result must not depend on whether the caller wants errors described. */
+static sluice_status batches_finish(qy_run *run, qy_op *op, qy_state *s)
+{
+    PF_ERROR(unreported);
+    sluice_error *given = run->cx.err;
+    run->cx.err = given ? given : &unreported;
+    const sluice_status status = run_batches(run, op, s);
+    run->cx.err = given;
+    return status;
+}
+
+const qy_op_type qy_op_batches = {"Batches",      batches_start, batches_row,
+                                  batches_finish, eager_step,    .own_size = sizeof(batching)};
 
 /* ---- ORDER BY, with its SKIP and LIMIT ----
  * The sort is stable. With a limit, the rows are cut down to it whenever there are twice as many. */

@@ -48,7 +48,7 @@ enum {
     QY_X_LIST,          /* items */
     QY_X_MAP,           /* key, value, key, value... */
     QY_X_PROJECTION,    /* subject, map; the variant is 1 with .* */
-    QY_X_CASE,          /* subject if the variant is 1; when, then, when, then...; else */
+    QY_X_CASE,          /* subject if the variant is 1; if 2, also a variable for it; when, then...; else */
     QY_X_FUNCTION,      /* arguments */
     QY_X_AGGREGATE,     /* arguments, none for count(*); the variant is 1 with DISTINCT */
     QY_X_COMPREHENSION, /* variable, list, condition, result */
@@ -149,6 +149,7 @@ typedef PF_ARRAY(qy_item) qy_items;
 
 enum { QY_C_MATCH, QY_C_UNWIND, QY_C_WITH, QY_C_RETURN, QY_C_UPDATE, QY_C_MERGE, QY_C_PROCEDURE, QY_C_SUBQUERY };
 enum { QY_IMPORT_BY_WITH, QY_IMPORT_LISTED, QY_IMPORT_ALL };
+enum { QY_ON_ERROR_FAIL, QY_ON_ERROR_CONTINUE, QY_ON_ERROR_BREAK };
 
 typedef struct qy_clause {
     uint8_t kind, imports;
@@ -162,6 +163,10 @@ typedef struct qy_clause {
     const qy_procedure *procedure;
     qy_exprs arguments; /* of the procedure; the listed imports of a subquery */
     qy_query *query;
+    qy_expr *batch; /* the rows of a batch of IN TRANSACTIONS; an item is for REPORT STATUS */
+    uint8_t on_error;
+    char delimiter; /* not 0: this UNWIND is LOAD CSV, and its expression names the file */
+    bool has_header;
 
     /* Bound. */
     uint32_t time;                 /* clauses are numbered from 1 in the order of the text */
@@ -178,6 +183,7 @@ typedef struct qy_branch {
 struct qy_query {
     PF_ARRAY(qy_branch) branches; /* joined by UNION */
     bool distinct, writes;
+    bool copies;      /* its columns need slots of their own, as those of a UNION do */
     qy_items columns; /* bound: symbols and slots; none without RETURN */
 };
 
@@ -200,7 +206,10 @@ typedef struct qy_ast {
     qy_query *query;
     st_watch watch; /* only while it is compiled */
     qy_access access;
-    bool explain, profile; /* the result is the plan; with PROFILE, after the statement has run */
+    bool explain, profile; /* the result is the plan; it runs and counts. ANALYZE sets only the second. */
+    uint32_t mode_at;      /* of that keyword */
+    bool loads;            /* it has LOAD CSV */
+    uint32_t load_at;      /* of the last one */
     bool sorts;            /* some clause has ORDER BY */
     PF_ARRAY(const char *) symbols, parameters;
     qy_slots parameter_places;       /* where the text first uses each */

@@ -59,6 +59,7 @@ static sluice_status bind_procedure(qy_binder *b, qy_clause *clause)
         PF_TRY(qy_bind_typed(b, clause->arguments.items[i], qy_field_kinds(&procedure->inputs[i]), procedure->name));
     QY_EACH (item, clause->items)
         PF_TRY(declare_item(b, item, QY_ANY));
+    clause->pattern_end = qy_slot_count(b);
     return clause->where ? qy_bind_condition(b, clause->where) : SLUICE_OK;
 }
 
@@ -77,7 +78,18 @@ static sluice_status bind_call(qy_binder *b, qy_clause *clause)
             return qy_fail_declared(b, column->at, column->symbol);
         PF_TRY(qy_push_binding(b, column->symbol, column->slot, b->scope.level));
     }
-    return SLUICE_OK;
+    clause->pattern_end = qy_slot_count(b);
+    QY_EACH (status, clause->items)
+        PF_TRY(declare_item(b, status, QY_IS(QY_MAP)));
+    return clause->on_error == QY_ON_ERROR_FAIL ? SLUICE_OK : qy_bind_count(b, clause->batch, "OF");
+}
+
+static sluice_status bind_load_csv(qy_binder *b, qy_clause *clause)
+{
+    PF_TRY(qy_bind_typed(b, clause->items.items->expr, QY_IS(QY_STRING), "LOAD CSV"));
+    PF_TRY(declare_item(b, clause->items.items, QY_IS(clause->has_header ? QY_MAP : QY_LIST)));
+    PF_TRY(qy_add_slot(b, 0, QY_IS(QY_INTEGER), QY_ANY, &b->scope.line_slot));
+    return qy_add_slot(b, 0, QY_IS(QY_STRING), QY_ANY, &(uint32_t){0});
 }
 
 static sluice_status bind_clause(qy_binder *b, qy_clause *clause)
@@ -87,6 +99,8 @@ static sluice_status bind_clause(qy_binder *b, qy_clause *clause)
         return qy_bind_match(b, clause);
     case QY_C_UNWIND: {
         qy_item *item = clause->items.items;
+        if (clause->delimiter)
+            return bind_load_csv(b, clause);
         PF_TRY(qy_bind_expression(b, item->expr));
         qy_kinds kinds = item->expr->kinds == QY_IS(QY_LIST) ? item->expr->item_kinds : QY_ANY;
         return declare_item(b, item, kinds);
@@ -135,7 +149,7 @@ static sluice_status bind_branch(qy_binder *b, const qy_branch *branch, bool mus
     }
     const qy_clause *last = branch->clauses.items[branch->clauses.count - 1];
     bool returns_nothing = last->kind == QY_C_PROCEDURE  ? !last->procedure->output_count
-                           : last->kind == QY_C_SUBQUERY ? !last->query->columns.count
+                           : last->kind == QY_C_SUBQUERY ? !last->query->columns.count && !last->items.count
                                                          : last->writes;
     if (must_conclude && last->kind != QY_C_RETURN && !returns_nothing)
         return QY_HINT(b,
@@ -174,6 +188,7 @@ sluice_status qy_bind_query(qy_binder *b, qy_query *query, uint8_t imports, cons
     size_t bindings = b->bindings.count;
     QY_EACH (branch, query->branches) {
         PF_TRY(enter_branch(b, branch, imports, listed));
+        b->scope.line_slot = must_conclude ? outer.line_slot : 0; /* an expression captures only variables */
         PF_TRY(bind_branch(b, branch, must_conclude));
         qy_pop_bindings(b, bindings);
         b->scope = outer;
@@ -181,7 +196,7 @@ sluice_status qy_bind_query(qy_binder *b, qy_query *query, uint8_t imports, cons
     const qy_clause *result = qy_branch_return(query->branches.items);
     for (size_t i = 0; result && i < result->items.count; i++) {
         qy_item column = result->items.items[i];
-        if (query->branches.count > 1)
+        if (query->branches.count > 1 || query->copies)
             PF_TRY(qy_add_slot(b, column.symbol, QY_ANY, QY_ANY, &column.slot));
         PF_TRY(QY_PUSH(b, &query->columns, column));
     }

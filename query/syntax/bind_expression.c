@@ -208,17 +208,42 @@ static sluice_status bind_container(qy_binder *b, qy_expr *e)
     return list ? qy_list(&cx, parts, count, &e->value) : qy_map(&cx, (qy_entry *)parts, count / 2, &e->value);
 }
 
+static sluice_status declare_local(qy_binder *b, qy_expr *variable, qy_kinds kinds)
+{
+    PF_TRY(qy_declare(b, variable->symbol, kinds, QY_ANY, &variable->slot));
+    b->ast->variables.items[variable->slot].local = true;
+    return SLUICE_OK;
+}
+
 static sluice_status bind_case(qy_binder *b, qy_expr *e)
 {
+    const size_t outer = b->bindings.count;
     for (size_t i = 0; i < e->args.count; i++) {
         bool condition = !e->variant && i % 2 == 0 && i + 1 < e->args.count;
-        PF_TRY(condition ? qy_bind_condition(b, e->args.items[i]) : qy_bind_expression(b, e->args.items[i]));
+        if (e->variant == 2 && i == 1)
+            PF_TRY(declare_local(b, e->args.items[i], QY_ANY));
+        else
+            PF_TRY(condition ? qy_bind_condition(b, e->args.items[i]) : qy_bind_expression(b, e->args.items[i]));
     }
+    qy_pop_bindings(b, outer);
+    return SLUICE_OK;
+}
+
+/* linenumber() and file() read slots of LOAD CSV. */
+static sluice_status bind_record_place(qy_binder *b, qy_expr *e)
+{
+    if (!b->scope.line_slot)
+        return QY_HINT(b, QY_INVALID(b, e->at, "UndefinedVariable", "%s() has no record here", e->function->name),
+                       "call it in a WITH right after LOAD CSV, and use its alias");
+    read_slot(b, e, b->scope.line_slot + qy_expr_calls(e, "file"));
+    e->kind = QY_X_VARIABLE;
     return SLUICE_OK;
 }
 
 static sluice_status bind_function(qy_binder *b, qy_expr *e)
 {
+    if (b->ast->loads && (qy_expr_calls(e, "linenumber") || qy_expr_calls(e, "file")))
+        return bind_record_place(b, e);
     for (size_t i = 0; i < e->args.count; i++)
         PF_TRY(qy_bind_typed(b, e->args.items[i], qy_argument_kinds(e->function, i), e->function->name));
     e->kinds = e->function->result;
@@ -239,13 +264,6 @@ static sluice_status bind_aggregate(qy_binder *b, qy_expr *e)
     b->scope.in_aggregate = true;
     PF_TRY(bind_function(b, e));
     b->scope.in_aggregate = false;
-    return SLUICE_OK;
-}
-
-static sluice_status declare_local(qy_binder *b, qy_expr *variable, qy_kinds kinds)
-{
-    PF_TRY(qy_declare(b, variable->symbol, kinds, QY_ANY, &variable->slot));
-    b->ast->variables.items[variable->slot].local = true;
     return SLUICE_OK;
 }
 

@@ -201,7 +201,7 @@ static sluice_status bind_columns(qy_binder *b, qy_clause *clause)
     return SLUICE_OK;
 }
 
-static sluice_status bind_count(qy_binder *b, qy_expr *e, const char *keyword)
+sluice_status qy_bind_count(qy_binder *b, qy_expr *e, const char *keyword)
 {
     uint32_t earlier = qy_slot_count(b);
     if (!e)
@@ -248,13 +248,15 @@ sluice_status qy_bind_projection(qy_binder *b, qy_clause *clause)
         PF_TRY(rewrite(&(rewriter){b, clause, false, key->expr->flags & QY_HAS_AGGREGATE}, &key->expr));
     }
     b->scope.may_aggregate = false;
-    PF_TRY(bind_count(b, clause->skip, "SKIP"));
-    PF_TRY(bind_count(b, clause->limit, "LIMIT"));
+    PF_TRY(qy_bind_count(b, clause->skip, "SKIP"));
+    PF_TRY(qy_bind_count(b, clause->limit, "LIMIT"));
     if (clause->where) {
         PF_TRY(qy_bind_condition(b, clause->where));
         PF_TRY(rewrite(&(rewriter){b, clause, false, false}, &clause->where));
     }
     b->scope.floor = floor;
+    if (clause->distinct || clause->aggregates.count)
+        b->scope.line_slot = 0;
     QY_EACH (item, clause->items)
         if (clause->kind == QY_C_WITH && !item->named)
             return QY_INVALID(b, item->at, "NoExpressionAlias", "an expression in WITH needs a name; add AS name");

@@ -21,6 +21,7 @@ typedef struct qy_scope {
     uint32_t level;                /* of nested queries */
     uint32_t base;                 /* the slots below it are constant while this query runs */
     uint32_t self;                 /* the slot of the node whose label expression is being bound */
+    uint32_t line_slot;            /* of linenumber() while the rows are records of LOAD CSV; otherwise 0 */
     bool may_aggregate, in_aggregate;
 } qy_scope;
 
@@ -71,6 +72,8 @@ sluice_status qy_bind_query(qy_binder *b, qy_query *query, uint8_t imports, cons
 sluice_status qy_bind_match(qy_binder *b, qy_clause *clause);
 sluice_status qy_bind_names(qy_binder *b, const qy_exprs *computed);
 sluice_status qy_bind_create(qy_binder *b, qy_pattern *pattern);
+/* The number after LIMIT and the like; `e` may be NULL. */
+sluice_status qy_bind_count(qy_binder *b, qy_expr *e, const char *keyword);
 sluice_status qy_bind_projection(qy_binder *b, qy_clause *clause);
 
 #endif

@@ -67,10 +67,12 @@ static void skip_blanks(lexer *l)
         const char *body = l->text + l->at + 2;
         size_t rest = l->length - l->at - 2;
         bool line = peek(l, 1) == '/';
-        const char *end = line ? memchr(body, '\n', rest) : memmem(body, rest, "*/", 2);
-        if (!end && !line)
+        const char *end = line ? body : memmem(body, rest, "*/", 2);
+        if (!end)
             return;
-        l->at = end ? (size_t)(end - l->text) + (line ? 1 : 2) : l->length;
+        while (line && end < body + rest && *end != '\n' && *end != '\r')
+            end++;
+        l->at = (size_t)(end - l->text) + (line ? 0 : 2);
     }
 }
 
@@ -193,13 +195,35 @@ void qy_mask(const char *text, size_t length, char *masked)
     *masked = '\0';
 }
 
+bool qy_split(qy_splitter *s, const char *text, size_t length)
+{
+    while (s->at < length) {
+        const int c = text[s->at++], next = s->at < length ? text[s->at] : 0;
+        if (s->inside == '/') {
+            s->inside = c == '\n' || c == '\r' ? 0 : '/';
+            s->at -= !s->inside;
+        } else if (s->inside == '*') {
+            s->inside = c == '*' && next == '/' ? 0 : '*';
+            s->at += !s->inside;
+        } else if (s->inside) {
+            s->at += c == '\\' && s->inside != '`';
+            s->inside = c == s->inside ? 0 : s->inside;
+        } else if (c == '/' && (next == '/' || next == '*')) {
+            s->inside = next;
+            s->at++;
+        } else if (c == '\'' || c == '"' || c == '`') {
+            s->inside = c;
+        } else if (c == ';' || (s->by_line && s->depth <= 0 && (c == '\n' || c == '\r'))) {
+            return true;
+        } else {
+            s->depth += (c == '(' || c == '[' || c == '{') - (c == ')' || c == ']' || c == '}');
+        }
+    }
+    return false;
+}
+
 size_t qy_statement_length(const char *text, size_t length)
 {
-    lexer l = {text, length, 0};
-    for (;;) {
-        skip_blanks(&l);
-        uint32_t kind = next_token(&l);
-        if (kind == ';' || kind == QY_T_END)
-            return kind == ';' ? l.at : 0;
-    }
+    qy_splitter splitter = {0};
+    return qy_split(&splitter, text, length) ? splitter.at : 0;
 }

@@ -3,6 +3,8 @@
  *
  *   REMOVE n.name              SET n.name = null
  *   FOREACH (x IN list | c)    CALL (*) { UNWIND list AS x CALL (*) { c } }
+ *   a lone ORDER BY or LIMIT   WITH * ORDER BY ...
+ *   FINISH                     RETURN without columns
  *   a CALL that stands alone   the same, with a RETURN of its fields
  */
 #include "query/syntax/parser.h"
@@ -28,22 +30,19 @@ sluice_status qy_add_clause(qy_parser *p, qy_query **query, uint8_t kind, qy_cla
 static sluice_status parse_optional_match(qy_parser *p, qy_clause *clause)
 {
     clause->optional = true;
-    return qy_parse_match(p, clause);
+    return qy_parse_hinted_match(p, clause);
 }
 
 static sluice_status parse_unwind(qy_parser *p, qy_clause *clause)
 {
-    qy_item item = {0};
-    PF_TRY(qy_parse_expression(p, &item.expr));
-    PF_TRY(qy_expect_words(p, "AS"));
-    item.at = p->token->at;
-    PF_TRY(qy_parse_symbol(p, &item.symbol));
-    return QY_PUSH(p, &clause->items, item);
+    qy_expr *list;
+    PF_TRY(qy_parse_expression(p, &list));
+    return qy_parse_alias(p, clause, list);
 }
 
 static sluice_status parse_column(qy_parser *p, qy_clause *clause)
 {
-    qy_item item = {.at = p->token->at, .named = true};
+    qy_item item = {.at = p->token->at, .field = (uint32_t)(p->token - p->tokens), .named = true};
     PF_TRY(qy_parse_expression(p, &item.expr));
     if (qy_accept_words(p, "AS")) {
         PF_TRY(qy_parse_symbol(p, &item.symbol));
@@ -60,12 +59,76 @@ static sluice_status parse_column(qy_parser *p, qy_clause *clause)
 
 static sluice_status parse_sort_key(qy_parser *p, qy_clause *clause)
 {
-    qy_item key = {.at = p->token->at};
+    qy_item key = {.at = p->token->at, .field = (uint32_t)(p->token - p->tokens)};
     PF_TRY(qy_parse_expression(p, &key.expr));
     key.descending = qy_accept_words(p, "DESC") || qy_accept_words(p, "DESCENDING");
     if (!key.descending && !qy_accept_words(p, "ASC"))
         qy_accept_words(p, "ASCENDING");
     return QY_PUSH(p, &clause->order, key);
+}
+
+/* The tokens of the item's expression, from the one whose index is item->field, each followed by a space. */
+static sluice_status spell_item(qy_parser *p, const qy_item *item, qy_value *ret)
+{
+    char *text;
+    PF_TRY(PF_ARENA_NEW(p->symbols.arena, text, 2 * (size_t)(item->expr->end - item->at), p->err));
+    *ret = qy_string(text, 0);
+    for (const qy_token *t = &p->tokens[item->field]; t < p->token && t->end <= item->expr->end; t++) {
+        memcpy(text + ret->length, p->ast->text + t->at, t->end - t->at);
+        ret->length += t->end - t->at;
+        text[ret->length++] = ' ';
+    }
+    return SLUICE_OK;
+}
+
+/* A sort key that repeats a column's expression means that column, even if an alias hides the variables in it. */
+static sluice_status alias_sort_keys(qy_parser *p, qy_clause *clause)
+{
+    qy_set spellings = {.arena = p->symbols.arena, .width = 1};
+    qy_value spelling;
+    uint32_t *aliases, index;
+    PF_TRY(PF_ARENA_NEW(spellings.arena, aliases, clause->items.count, p->err));
+    QY_EACH (item, clause->items)
+        if (item->expr->kind > QY_X_VARIABLE && !(item->expr->flags & QY_HAS_RANDOM)) {
+            PF_TRY(spell_item(p, item, &spelling));
+            PF_TRY(qy_set_add(&spellings, &spelling, &index, p->err));
+            aliases[index] = item->symbol;
+        }
+    QY_EACH (key, clause->order) {
+        PF_TRY(spell_item(p, key, &spelling));
+        if ((index = qy_set_find(&spellings, &spelling)) != QY_ABSENT && aliases[index])
+            *key->expr =
+                (qy_expr){.kind = QY_X_VARIABLE, .at = key->at, .end = key->expr->end, .symbol = aliases[index]};
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status parse_modifiers(qy_parser *p, qy_clause *clause)
+{
+    if (qy_accept_words(p, "ORDER BY")) {
+        p->ast->sorts = true;
+        do
+            PF_TRY(parse_sort_key(p, clause));
+        while (qy_accept(p, ','));
+        PF_TRY(alias_sort_keys(p, clause));
+    }
+    if (qy_accept_words(p, "SKIP") || qy_accept_words(p, "OFFSET"))
+        PF_TRY(qy_parse_expression(p, &clause->skip));
+    return qy_accept_words(p, "LIMIT") ? qy_parse_expression(p, &clause->limit) : SLUICE_OK;
+}
+
+static sluice_status parse_lone_modifiers(qy_parser *p, qy_clause *clause)
+{
+    while (p->token->at > clause->at)
+        p->token--;
+    clause->star = true;
+    return parse_modifiers(p, clause);
+}
+
+static sluice_status parse_finish(qy_parser *p, qy_clause *clause)
+{
+    (void)p, (void)clause;
+    return SLUICE_OK;
 }
 
 sluice_status qy_parse_projection(qy_parser *p, qy_clause *clause)
@@ -76,16 +139,7 @@ sluice_status qy_parse_projection(qy_parser *p, qy_clause *clause)
         PF_TRY(parse_column(p, clause));
     while (qy_accept(p, ','))
         PF_TRY(parse_column(p, clause));
-    if (qy_accept_words(p, "ORDER BY")) {
-        p->ast->sorts = true;
-        do
-            PF_TRY(parse_sort_key(p, clause));
-        while (qy_accept(p, ','));
-    }
-    if (qy_accept_words(p, "SKIP") || qy_accept_words(p, "OFFSET"))
-        PF_TRY(qy_parse_expression(p, &clause->skip));
-    if (qy_accept_words(p, "LIMIT"))
-        PF_TRY(qy_parse_expression(p, &clause->limit));
+    PF_TRY(parse_modifiers(p, clause));
     if (clause->kind == QY_C_WITH && qy_accept_words(p, "WHERE"))
         PF_TRY(qy_parse_expression(p, &clause->where));
     return SLUICE_OK;
@@ -246,7 +300,7 @@ static sluice_status parse_field(qy_parser *p, qy_clause *clause)
 /* Does the statement end here, with the clause as its only one? */
 static bool stands_alone(const qy_parser *p, const qy_clause *clause)
 {
-    return clause->at == p->tokens[p->ast->explain].at && (p->token->kind == QY_T_END || p->token->kind == ';');
+    return clause->at == p->first->at && (p->token->kind == QY_T_END || p->token->kind == ';');
 }
 
 static sluice_status parse_yield(qy_parser *p, qy_clause *clause)
@@ -341,17 +395,15 @@ static sluice_status parse_call(qy_parser *p, qy_clause *clause)
     PF_TRY(qy_parse_query(p, &clause->query));
     clause->writes = clause->query->writes;
     PF_TRY(qy_expect(p, '}'));
-    /* Batches bound the memory of other systems' transactions. Here the statement stays one commit. */
-    const uint32_t at = p->token->at;
-    const bool batched = qy_accept_words(p, "IN TRANSACTIONS");
-    if (batched && qy_accept_words(p, "OF")) {
-        PF_TRY(qy_parse_atom(p, &(qy_expr *){NULL}));
-        PF_TRY(qy_accept_words(p, "ROW") ? SLUICE_OK : qy_expect_words(p, "ROWS"));
-    }
-    if (batched ? qy_is_words(p, p->token, "ON") || qy_is_words(p, p->token, "REPORT") : qy_is_words(p, p->token, "IN"))
-        return QY_HINT(p, QY_REFUSE(p, at, "CALL ... IN TRANSACTIONS with options"),
-                       "a statement is one commit; send large inputs in several statements");
+    PF_TRY(qy_parse_batches(p, clause));
+    clause->query->copies = clause->optional || clause->on_error != QY_ON_ERROR_FAIL; /* they may be set to null */
     return SLUICE_OK;
+}
+
+static sluice_status parse_optional_call(qy_parser *p, qy_clause *clause)
+{
+    clause->optional = true;
+    return parse_call(p, clause);
 }
 
 /* ---- queries ---- */
@@ -366,7 +418,7 @@ typedef struct clause_form {
 } clause_form;
 
 static const clause_form forms[] = {
-    {"MATCH", qy_parse_match, .kind = QY_C_MATCH},
+    {"MATCH", qy_parse_hinted_match, .kind = QY_C_MATCH},
     {"RETURN", qy_parse_projection, .kind = QY_C_RETURN},
     {"WITH", qy_parse_projection, .kind = QY_C_WITH},
     {"OPTIONAL MATCH", parse_optional_match, .kind = QY_C_MATCH},
@@ -394,9 +446,20 @@ static const clause_form forms[] = {
     {"DROP CONSTRAINT", qy_parse_drop_rule, QY_C_UPDATE, .access = QY_DEFINES, .command = true},
     {"DROP INDEX", qy_parse_drop_rule, QY_C_UPDATE, .access = QY_DEFINES, .command = true},
     {"DROP", .hint = "change the schema with `sluice schema apply GRAPH FILE`"},
-    {"LOAD CSV", .hint = "use the command load, or pass the rows as a parameter to UNWIND"},
-    {"OPTIONAL CALL", .hint = "use OPTIONAL MATCH inside the subquery"},
-    {"USING", .hint = "leave out the planner hint"},
+    {"LOAD CSV", qy_parse_load_csv, .kind = QY_C_UNWIND},
+    {"OPTIONAL CALL", parse_optional_call, .kind = QY_C_PROCEDURE},
+    {"INSERT INTO", .hint = "this is openCypher, as in CREATE (:Person {name: 'Ann'})"},
+    {"INSERT", parse_create, QY_C_UPDATE, .access = QY_WRITES},
+    {"NODETACH DELETE", parse_delete, QY_C_UPDATE, .access = QY_DELETES},
+    {"ORDER BY", parse_lone_modifiers, .kind = QY_C_WITH},
+    {"SKIP", parse_lone_modifiers, .kind = QY_C_WITH},
+    {"OFFSET", parse_lone_modifiers, .kind = QY_C_WITH},
+    {"LIMIT", parse_lone_modifiers, .kind = QY_C_WITH},
+    {"FINISH", parse_finish, .kind = QY_C_RETURN},
+    {"FILTER", .hint = "write WITH * WHERE condition"},
+    {"LET", .hint = "write WITH *, value AS name"},
+    {"NEXT", .hint = "replace the RETURN before it by WITH"},
+    {"WHEN", .hint = "use a UNION of parts with opposite conditions"},
     {"USE", .hint = "a statement runs on the graph and branch that it is sent to"},
 };
 
@@ -409,7 +472,6 @@ static sluice_status expected_clause(qy_parser *p, const char *expected)
     st_nearest nearest;
     st_nearest_begin(&nearest, word.text);
     st_nearest_offer(&nearest, "WHERE");
-    st_nearest_offer(&nearest, "LIMIT");
     for (size_t i = 0; i < sizeof forms / sizeof *forms; i++)
         if (forms[i].parse)
             st_nearest_offer(&nearest, forms[i].words);
@@ -444,7 +506,7 @@ static sluice_status parse_clauses(qy_parser *p, qy_query **query)
         uint32_t before = p->subquery_count;
         if (!form->parse)
             return QY_HINT(p, QY_REFUSE(p, p->token->at, form->words), "%s", form->hint);
-        if (form->command && p->token != &p->tokens[p->ast->explain])
+        if (form->command && p->token != p->first)
             return QY_INVALID(p, p->token->at, "InvalidClauseComposition", "%s must start a statement", form->words);
         PF_TRY(qy_add_clause(p, query, form->kind, &clause));
         qy_accept_words(p, form->words);
@@ -474,7 +536,7 @@ sluice_status qy_parse_query(qy_parser *p, qy_query **ret)
     *ret = NULL;
     PF_TRY(parse_clauses(p, ret));
     while (qy_accept_words(p, "UNION")) {
-        bool distinct = !qy_accept_words(p, "ALL");
+        bool distinct = qy_accept_words(p, "DISTINCT") || !qy_accept_words(p, "ALL");
         if ((*ret)->branches.count > 1 && distinct != (*ret)->distinct)
             return QY_INVALID(p, p->token[-1].at, "InvalidClauseComposition", "UNION and UNION ALL cannot be mixed");
         (*ret)->distinct = distinct;
@@ -488,8 +550,7 @@ static sluice_status parse_statement(qy_parser *p)
 {
     uint32_t none;
     PF_TRY(qy_intern(p, "", 0, &none));
-    p->ast->profile = qy_accept_words(p, "PROFILE");
-    p->ast->explain = p->ast->profile || qy_accept_words(p, "EXPLAIN");
+    qy_parse_prefix(p);
     PF_TRY(qy_refuse_administration(p));
     PF_TRY(qy_parse_query(p, &p->ast->query));
     const qy_clause *first = p->ast->query->branches.items[0].clauses.items[0];
@@ -506,7 +567,10 @@ static sluice_status parse_statement(qy_parser *p)
         return QY_HINT(p, qy_unexpected(p, "the end of the text"), "send one statement at a time");
     if (p->token->kind == QY_T_END)
         return SLUICE_OK;
-    if (find_form(p))
+    const clause_form *form = find_form(p);
+    if (form && !form->parse)
+        return QY_HINT(p, QY_REFUSE(p, p->token->at, form->words), "%s", form->hint);
+    if (form && form->parse != parse_lone_modifiers)
         return QY_HINT(p, qy_unexpected(p, "the end of the statement"), "RETURN ends a query; use WITH to go on");
     return expected_clause(p, "another clause or the end of the statement");
 }
@@ -514,7 +578,7 @@ static sluice_status parse_statement(qy_parser *p)
 sluice_status qy_parse(qy_ast *ast, const qy_procedure *procedures, size_t count, pf_arena *arena, sluice_error *err)
 {
     qy_tokens tokens = {0};
-    pf_arena scratch = {0};
+    pf_arena scratch = {.limit = arena->limit};
     sluice_status status = qy_tokenize(ast->text, ast->length, &tokens, err);
     qy_parser p = {.ast = ast,
                    .arena = arena,

@@ -3,6 +3,7 @@
  */
 #include "query/syntax/parser.h"
 
+#include "query/value/value_type.h"
 #include "store/schema/nearest.h"
 
 typedef enum precedence { OR = 1, XOR, AND, NOT, COMPARISON, PREDICATE, SUM, PRODUCT, POWER, SIGN } precedence;
@@ -34,9 +35,14 @@ static const infix infixes[] = {
     {"STARTS WITH", QY_T_NAME, PREDICATE, QY_X_BINARY, QY_STARTS_WITH},
     {"ENDS WITH", QY_T_NAME, PREDICATE, QY_X_BINARY, QY_ENDS_WITH},
     {"CONTAINS", QY_T_NAME, PREDICATE, QY_X_BINARY, QY_CONTAINS},
-    {"IS NULL", QY_T_NAME, PREDICATE, QY_X_IS_NULL, 0},
-    {"IS NOT NULL", QY_T_NAME, PREDICATE, QY_X_IS_NULL, 1},
+    {"IS", QY_T_NAME, PREDICATE, QY_X_IS_NULL, 0}, /* and the other tests of parse_test */
+    {NULL, ':', PREDICATE, QY_X_IS_NULL, 0},
 };
+
+static const char *const normal_forms[] = {"NFC", "NFD", "NFKC", "NFKD", NULL};
+
+static const infix *find_infix(const qy_parser *p, precedence least);
+static sluice_status parse_infixes(qy_parser *p, precedence least, qy_expr **ret);
 
 sluice_status qy_begin_expr(qy_parser *p, uint8_t kind, qy_expr **ret)
 {
@@ -275,19 +281,51 @@ static sluice_status parse_map(qy_parser *p, qy_expr *subject, qy_expr **ret)
     return subject ? wrap(p, QY_X_PROJECTION, all, ret, map) : SLUICE_OK;
 }
 
+/* The operands of one WHEN as conditions on the variable `subject`. Clears *is_plain unless there is just one value. */
+static sluice_status add_operands(qy_parser *p, qy_expr *e, uint32_t subject, bool *is_plain)
+{
+    qy_expr *any, *test, *value;
+    PF_TRY(qy_begin_expr(p, QY_X_OR, &any));
+    do {
+        const infix *op = find_infix(p, COMPARISON);
+        PF_TRY(qy_variable_expr(p, subject, &test));
+        if (op && op->precedence <= PREDICATE && (!op->words || qy_is_keyword(p, p->token, op->words))) {
+            *is_plain = false;
+            PF_TRY(parse_infixes(p, COMPARISON, &test));
+        } else {
+            PF_TRY(qy_parse_expression(p, &value));
+            PF_TRY(wrap(p, QY_X_BINARY, QY_EQUAL, &test, value));
+        }
+        PF_TRY(add(p, any, test));
+    } while (qy_accept(p, ','));
+    *is_plain &= any->args.count == 1;
+    return add(p, e, any->args.count == 1 ? test : any);
+}
+
 static sluice_status parse_case(qy_parser *p, qy_expr **ret)
 {
     PF_TRY(qy_begin_expr(p, QY_X_CASE, ret));
-    qy_expr *e = *ret;
-    e->variant = !qy_is_words(p, p->token, "WHEN");
-    if (e->variant)
+    qy_expr *e = *ret, *subject = NULL;
+    bool is_plain = true;
+    if (!qy_is_words(p, p->token, "WHEN")) {
         PF_TRY(add_expression(p, e));
+        PF_TRY(qy_variable_expr(p, 0, &subject));
+        PF_TRY(qy_intern(p, " case", strlen(" case"), &subject->symbol));
+        PF_TRY(add(p, e, subject));
+        e->variant = 2;
+    }
     PF_TRY(qy_expect_words(p, "WHEN"));
     do {
-        PF_TRY(add_expression(p, e));
+        PF_TRY(subject ? add_operands(p, e, subject->symbol, &is_plain) : add_expression(p, e));
         PF_TRY(qy_expect_words(p, "THEN"));
         PF_TRY(add_expression(p, e));
     } while (qy_accept_words(p, "WHEN"));
+    if (subject && is_plain) { /* it needs only the values */
+        e->variant = 1;
+        for (size_t i = 2; i < e->args.count; i++)
+            e->args.items[i - 1] = i % 2 ? e->args.items[i] : e->args.items[i]->args.items[1];
+        e->args.count--;
+    }
     PF_TRY(qy_accept_words(p, "ELSE") ? add_expression(p, e) : add_literal(p, e, qy_null()));
     return qy_expect_words(p, "END");
 }
@@ -346,6 +384,42 @@ static sluice_status unknown_function(qy_parser *p, uint32_t at, const char *nam
     return SLUICE_INPUT_SYNTAX;
 }
 
+/* The arguments of trim([BOTH | LEADING | TRAILING] [characters] FROM text), which becomes btrim, ltrim or rtrim. */
+static sluice_status add_trim_arguments(qy_parser *p, qy_expr *e)
+{
+    const char *sided = qy_is_keyword(p, p->token, "BOTH")       ? "btrim"
+                        : qy_is_keyword(p, p->token, "LEADING")  ? "ltrim"
+                        : qy_is_keyword(p, p->token, "TRAILING") ? "rtrim"
+                                                                 : NULL;
+    qy_expr *first = NULL;
+    p->token += sided != NULL;
+    if (sided ? !qy_is_words(p, p->token, "FROM") : !qy_is_keyword(p, p->token, "FROM"))
+        PF_TRY(qy_parse_expression(p, &first));
+    if (sided || qy_is_words(p, p->token, "FROM")) {
+        e->function = qy_function_find(sided ? sided : "btrim", strlen("btrim"));
+        PF_TRY(qy_expect_words(p, "FROM"));
+        PF_TRY(add_expression(p, e));
+    }
+    return first ? add(p, e, first) : SLUICE_OK;
+}
+
+/* With the closing parenthesis. */
+static sluice_status add_arguments(qy_parser *p, qy_expr *e)
+{
+    const bool trims = qy_expr_calls(e, "trim");
+    if (p->token->kind == ')' || !(trims || qy_expr_calls(e, "normalize")))
+        return add_expressions(p, e, ')');
+    PF_TRY(trims ? add_trim_arguments(p, e) : add_expression(p, e));
+    for (const char *const *form = normal_forms; !trims && *form; form++)
+        if (p->token->kind == ',' && qy_is_keyword(p, p->token + 1, *form)) {
+            p->token += 2;
+            PF_TRY(add_literal(p, e, qy_cstring(*form)));
+        }
+    while (qy_accept(p, ','))
+        PF_TRY(add_expression(p, e));
+    return qy_expect(p, ')');
+}
+
 static sluice_status parse_call(qy_parser *p, qy_expr **ret)
 {
     qy_name name;
@@ -362,10 +436,12 @@ static sluice_status parse_call(qy_parser *p, qy_expr **ret)
         if (qy_expr_calls(e, "count") && qy_accept(p, '*'))
             return qy_expect(p, ')');
         e->variant = qy_accept_words(p, "DISTINCT");
+        p->token += !e->variant && qy_is_keyword(p, p->token, "ALL") && p->token[1].kind != '(';
     }
     if (f->flags & QY_RANDOM)
         e->flags |= QY_HAS_RANDOM;
-    PF_TRY(add_expressions(p, e, ')'));
+    PF_TRY(add_arguments(p, e));
+    f = e->function;
     if (e->args.count >= f->least && e->args.count <= f->most)
         return SLUICE_OK;
     unsigned bound = e->args.count < f->least ? f->least : f->most;
@@ -399,11 +475,8 @@ static bool is_stray_keyword(const qy_parser *p)
     static const char *const keywords[] = {"MATCH", "RETURN", "WHERE", "WITH",  "UNWIND", "CREATE",
                                            "MERGE", "SET",    "AND",   "OR",    "AS",     "WHEN",
                                            "THEN",  "ELSE",   "ORDER", "LIMIT", "DELETE"};
-    qy_value name = qy_string(p->ast->text + p->token->at, p->token->end - p->token->at);
-    if (qy_set_find(&p->symbols, &name) != QY_ABSENT)
-        return false;
     for (size_t i = 0; i < sizeof keywords / sizeof *keywords; i++)
-        if (qy_is_words(p, p->token, keywords[i]))
+        if (qy_is_keyword(p, p->token, keywords[i]))
             return true;
     return false;
 }
@@ -524,20 +597,46 @@ static sluice_status parse_operand(qy_parser *p, precedence least, qy_expr **ret
         PF_TRY(wrap(p, QY_X_NEGATE, t->kind == '+', ret, NULL));
     } else {
         PF_TRY(qy_parse_postfix(p, ret));
-        if (p->token->kind == ':')
+        if (p->token->kind == ':' && p->token[1].kind != ':')
             PF_TRY(qy_parse_labels(p, *ret, ret));
     }
     (*ret)->at = t->at;
     return SLUICE_OK;
 }
 
-static const infix *accept_infix(qy_parser *p, precedence least)
+static const infix *find_infix(const qy_parser *p, precedence least)
 {
     for (const infix *op = infixes; op < infixes + sizeof infixes / sizeof *infixes; op++)
         if (op->token == p->token->kind && op->precedence >= least &&
-            (op->words ? qy_accept_words(p, op->words) : qy_accept(p, op->token)))
+            (op->words ? qy_is_words(p, p->token, op->words) > 0 : op->token != ':' || p->token[1].kind == ':'))
             return op;
     return NULL;
+}
+
+/* IS [NOT] NULL, IS [NOT] [form] NORMALIZED, IS [NOT] TYPED type, or [IS [NOT]] :: type. */
+static sluice_status parse_test(qy_parser *p, qy_expr **e)
+{
+    const bool negated = qy_accept_words(p, "IS") && qy_accept_words(p, "NOT");
+    const qy_function *function = &qy_is_typed;
+    const char *const *form = normal_forms;
+    qy_value argument;
+    if (qy_accept_words(p, "NULL"))
+        return wrap(p, QY_X_IS_NULL, negated, e, NULL);
+    if (qy_accept_words(p, "TYPED") || qy_accept(p, ':')) {
+        PF_TRY(p->token[-1].kind == ':' ? qy_expect(p, ':') : SLUICE_OK);
+        PF_TRY(qy_parse_type(p, &argument));
+    } else {
+        while (*form && !qy_accept_words(p, *form))
+            form++;
+        if (!qy_accept_words(p, "NORMALIZED"))
+            return qy_unexpected(p, *form ? "NORMALIZED" : "NULL, NORMALIZED or :: and a type");
+        argument = qy_cstring(*form ? *form : "NFC");
+        function = qy_function_find("isNormalized", strlen("isNormalized"));
+    }
+    PF_TRY(wrap(p, QY_X_FUNCTION, 0, e, NULL));
+    (*e)->function = function;
+    PF_TRY(add_literal(p, *e, argument));
+    return negated ? wrap(p, QY_X_NOT, 0, e, NULL) : SLUICE_OK;
 }
 
 /* Turns a < b, or a longer chain, into a chain with one more comparison. */
@@ -553,33 +652,41 @@ static sluice_status extend_chain(qy_parser *p, qy_expr *e, uint8_t comparison, 
     return add(p, e, right);
 }
 
-static sluice_status parse_operators(qy_parser *p, precedence least, qy_expr **ret)
+/* Continues after the operand *ret. */
+static sluice_status parse_infixes(qy_parser *p, precedence least, qy_expr **ret)
 {
-    PF_TRY(qy_descend(p));
-    PF_TRY(parse_operand(p, least, ret));
-    for (const infix *op, *previous = NULL; (op = accept_infix(p, least)); previous = op) {
-        qy_expr *right = NULL;
+    for (const infix *op, *previous = NULL; (op = find_infix(p, least)); previous = op) {
+        qy_expr *right;
         bool repeated = previous && previous->precedence == op->precedence;
-        if (op->kind != QY_X_IS_NULL)
-            PF_TRY(parse_operators(p, op->precedence + 1, &right));
-        if (right && repeated && op->precedence <= AND)
+        if (op->kind == QY_X_IS_NULL) {
+            PF_TRY(parse_test(p, ret));
+            continue;
+        }
+        p->token += op->words ? qy_is_words(p, p->token, op->words) : 1;
+        PF_TRY(parse_operators(p, op->precedence + 1, &right));
+        if (repeated && op->precedence <= AND)
             PF_TRY(add(p, *ret, right));
-        else if (right && repeated && op->precedence == COMPARISON)
+        else if (repeated && op->precedence == COMPARISON)
             PF_TRY(extend_chain(p, *ret, op->variant, right));
         else
             PF_TRY(wrap(p, op->kind, op->variant, ret, right));
         (*ret)->end = p->token[-1].end;
     }
-    if (least <= PREDICATE && qy_accept_words(p, "IS")) {
-        qy_accept_words(p, "NOT");
-        bool typed = p->token->kind == ':' || qy_is_words(p, p->token, "TYPED");
-        return typed ? QY_REFUSE(p, p->token->at, "the type predicate IS ::") : qy_unexpected(p, "NULL");
-    }
+    return SLUICE_OK;
+}
+
+static sluice_status parse_operators(qy_parser *p, precedence least, qy_expr **ret)
+{
+    PF_TRY(qy_descend(p));
+    PF_TRY(parse_operand(p, least, ret));
+    PF_TRY(parse_infixes(p, least, ret));
     p->depth--;
     return SLUICE_OK;
 }
 
 sluice_status qy_parse_expression(qy_parser *p, qy_expr **ret)
 {
-    return parse_operators(p, OR, ret);
+    PF_TRY(parse_operators(p, OR, ret));
+    (*ret)->end = p->token[-1].end;
+    return SLUICE_OK;
 }

@@ -15,6 +15,7 @@ typedef struct qy_parser {
     pf_arena *arena;
     sluice_error *err;
     const qy_token *tokens, *token; /* all of them, and the next one */
+    const qy_token *first;          /* of the first clause */
     uint32_t depth, subquery_count;
     const qy_token *bar; /* the | that ends the current part of a comprehension, and so is no label operator */
     qy_set symbols, parameters;
@@ -38,6 +39,8 @@ static inline bool qy_accept(qy_parser *p, uint32_t kind)
 
 /* `words` are keywords in upper case, separated by spaces. Returns the number of their tokens, or 0. */
 size_t qy_is_words(const qy_parser *p, const qy_token *token, const char *words);
+/* The same for words that could also start an expression: false if a variable so far has the name of the first. */
+bool qy_is_keyword(const qy_parser *p, const qy_token *token, const char *words);
 bool qy_accept_words(qy_parser *p, const char *words);
 sluice_status qy_expect(qy_parser *p, char kind);
 sluice_status qy_expect_words(qy_parser *p, const char *words);
@@ -88,6 +91,15 @@ sluice_status qy_parse_projection(qy_parser *p, qy_clause *clause); /* after WIT
 sluice_status qy_parse_query(qy_parser *p, qy_query **ret);
 /* Appends a clause to the last branch. If *query is NULL, it is made first. */
 sluice_status qy_add_clause(qy_parser *p, qy_query **query, uint8_t kind, qy_clause **ret);
+
+/* ---- parse_option.c, parse_type.c ---- */
+
+void qy_parse_prefix(qy_parser *p); /* up to p->first */
+sluice_status qy_parse_hinted_match(qy_parser *p, qy_clause *clause);
+sluice_status qy_parse_alias(qy_parser *p, qy_clause *clause, qy_expr *value); /* AS name, as an item */
+sluice_status qy_parse_batches(qy_parser *p, qy_clause *clause);               /* an optional IN TRANSACTIONS */
+sluice_status qy_parse_load_csv(qy_parser *p, qy_clause *clause);
+sluice_status qy_parse_type(qy_parser *p, qy_value *ret);
 
 /* ---- parse_rule.c: after the word INDEX ---- */
 

@@ -3,6 +3,7 @@
  */
 #include "query/value/convert.h"
 #include "query/value/function_impl.h"
+#include "query/value/value_type.h"
 #include "store/format/utf8.h"
 #include "store/schema/scalar.h"
 #include <math.h>
@@ -78,6 +79,14 @@ static sluice_status cast_items(const qy_call *call, qy_value *ret)
     return qy_list(call->cx, items, list.length, ret);
 }
 
+/* The binder replaces these calls in a statement with LOAD CSV. */
+static sluice_status without_record(const qy_call *call, qy_value *ret)
+{
+    (void)call;
+    *ret = qy_null();
+    return SLUICE_OK;
+}
+
 /* clang-format off */
 #define CASTS(name, kind, description, value)                                                                          \
     {name, 1, 1, {TO_##kind}, T(kind), cast_value, 0, QY_##kind, {"value"}, description, name "(" value ")"},          \
@@ -94,5 +103,12 @@ const qy_function qy_cast_functions[] = {
           "'-2.9'"),
     CASTS("toFloat", FLOAT, "Converts to a float; text that is not a number gives null.", "'2.5'"),
     CASTS("toString", STRING, "Converts to text, in ISO 8601 for a temporal value.", "2.5"),
+    /* clang-format off */
+    {"valueType", 1, 1, {QY_ANY}, T(STRING), qy_value_type, QY_TAKES_NULL, 0, {"value"},
+     "Returns the narrowest type, as `IS ::` spells it.", "valueType([1, null])"},
+    {"linenumber", 0, 0, {0}, T(INTEGER), without_record, 0, 0, {0},
+     "Returns the number of the record of `LOAD CSV`, counting a header.", "linenumber()"},
+    {"file", 0, 0, {0}, T(STRING), without_record, 0, 0, {0}, "Returns the name that `LOAD CSV` was given.", "file()"},
+    /* clang-format on */
     {0},
 };

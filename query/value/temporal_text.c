@@ -184,10 +184,12 @@ static bool read_offset(cursor *c, int32_t *ret_offset)
 static sluice_status read_zone_name(qy_context *cx, cursor *c, qy_moment *moment)
 {
     const char *start = c->at;
-    while (take(c, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789/_+-"))
+    while (take(c, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789/_+- "))
         ;
     c->bad |= c->at == start || c->at - start > QY_ZONE_NAME_MAX;
-    moment->zone = pf_arena_copy(cx->arena, start, (size_t)(c->at - start));
+    char *name = pf_arena_copy(cx->arena, start, (size_t)(c->at - start));
+    for (moment->zone = name; name && (name = strchr(name, ' '));)
+        *name = '_';
     return moment->zone ? SLUICE_OK : pf_fail_memory(cx->err);
 }
 

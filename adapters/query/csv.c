@@ -1,0 +1,156 @@
+/*
+ * The reader of LOAD CSV (query/run/csv_reader.h): the loader's record reader, on files below the import directory.
+ *
+ * A statement may run several times, and each run reads the file as it is then. A file that changes while it is open is
+ * INPUT_CHANGED. Each record enters the outcome's digest, so neither a transaction nor a retry mistakes other records for
+ * those of an earlier run.
+ */
+#include "worker/ingest/csv.h"
+#include "adapters/query/statement.h"
+#include "platform/files/confined.h"
+#include "store/format/utf8.h"
+#include "worker/ingest/unpack.h"
+#include <ctype.h>
+#include <inttypes.h>
+#include <strings.h>
+
+#define PIECE_BYTES ((size_t)256 << 10)
+
+struct qy_csv {
+    ad_run *run;
+    char *name;
+    pf_input *input;
+    pf_input_identity identity;
+    pf_scratch *unpacked; /* NULL unless it is compressed */
+    wk_source source;
+    wk_lexer lexer;
+    wk_csv *records;
+};
+
+/* Turns "file:///a%20b.csv" into "a b.csv", in place. A name without a scheme stays as it is. */
+static sluice_status decode_name(char *name, sluice_error *err)
+{
+    const bool is_file = strncasecmp(name, "file:", 5) == 0;
+    const size_t slashes = is_file ? strspn(name + 5, "/") : 0;
+    if (is_file ? slashes == 2 : strstr(name, "://") != NULL) {
+        const sluice_status status =
+            qy_fail(err, QY_UNSUPPORTED, "NotImplemented", "LOAD CSV from a host is not supported");
+        pf_hint(err, "put the file into the import directory, and write 'file:///NAME'");
+        return status;
+    }
+    if (!is_file)
+        return SLUICE_OK;
+    for (const char *at = name + 5 + slashes; *at;) {
+        const bool escaped = *at == '%' && isxdigit((unsigned char)at[1]) && isxdigit((unsigned char)at[2]);
+        const long byte = escaped ? strtol((char[]){at[1], at[2], '\0'}, NULL, 16) : 0;
+        *name++ = (char)(byte ? byte : *at);
+        at += byte ? 3 : 1;
+    }
+    *name = '\0';
+    return SLUICE_OK;
+}
+
+static sluice_status take_packed(void *context, void *bytes, size_t length, size_t *ret_got, sluice_error *err)
+{
+    return pf_input_read(((qy_csv *)context)->input, bytes, length, ret_got, err);
+}
+
+static sluice_status give_unpacked(void *context, const void *bytes, size_t length, sluice_error *err)
+{
+    const qy_csv *file = context;
+    PF_TRY(qy_spend(file->run->graph, length / QY_STEP_BYTES, err));
+    return pf_scratch_append(file->unpacked, bytes, length, err);
+}
+
+static sluice_status read_piece(void *context, uint64_t offset, void *bytes, size_t length, size_t *ret_got,
+                                sluice_error *err)
+{
+    const qy_csv *file = context;
+    PF_TRY(file->unpacked ? pf_scratch_read_at(file->unpacked, offset, bytes, length, ret_got, err)
+                          : pf_input_read_at(file->input, offset, bytes, length, ret_got, err));
+    PF_TRY(qy_spend(file->run->graph, *ret_got / QY_STEP_BYTES, err));
+    return pf_input_check(file->input, &file->identity, err);
+}
+
+static sluice_status open_file(void *context, qy_value name, char delimiter, qy_csv **ret_file, sluice_error *err)
+{
+    ad_run *run = context;
+    const uint64_t memory = run->statement->options.memory_bytes;
+    wk_csv_start start = {
+        .line = 1, .piece = PIECE_BYTES, .fields = WK_FIELDS_MAX, .record_max = memory < WK_RECORD_MAX ? memory : 0};
+    wk_dialect dialect;
+    wk_packing packing;
+    if (memchr(name.text, '\0', name.length))
+        return pf_fail(err, SLUICE_USAGE, "the name of a file cannot contain U+0000");
+    PF_TRY(PF_NEW(*ret_file, 1, err));
+    qy_csv *file = *ret_file;
+    file->run = run;
+    if (!(file->name = strndup(name.text, name.length)))
+        return pf_fail_memory(err);
+    PF_TRY(decode_name(file->name, err));
+    PF_TRY(pf_input_open_below(run->statement->import_directory, file->name, &file->input, err));
+    PF_TRY(pf_input_identify(file->input, &file->identity, err));
+    PF_TRY(wk_dialect_resolve(&(wk_dialect){.delimiter = delimiter, .format = "csv"}, file->name, &dialect,
+                              &(wk_format){0}, &packing, err));
+    file->source = (wk_source){.context = file, .size = file->identity.size, .read = read_piece};
+    if (packing != WK_PACKING_NONE) {
+        PF_TRY(pf_scratch_open(&file->unpacked, err));
+        PF_TRY(wk_unpack(packing, &(wk_flow){file, file->name, take_packed, give_unpacked}, err));
+        file->source.size = pf_scratch_bytes(file->unpacked);
+    }
+    wk_lexer_make(&file->lexer, &dialect);
+    PF_TRY(wk_source_skip_mark(&file->source, &start.offset, err));
+    return wk_csv_open(&file->lexer, &file->source, &start, &file->records, err);
+}
+
+static const char *find_fault(const wk_record *record)
+{
+    unsigned flags = 0;
+    for (uint32_t i = 0; i < record->kept; i++)
+        flags |= record->fields[i].flags;
+    return !st_utf8_is_valid((const char *)record->text, record->length)
+               ? "the text is not UTF-8; convert or unpack the file"
+           : record->unclosed             ? "a quote is never closed"
+           : record->count > record->kept ? "the record has too many fields"
+           : flags & WK_FIELD_JUNK        ? "text follows a closing quote; inside quotes, write a quote twice"
+           : flags & WK_FIELD_BARE_CR     ? "a carriage return is outside quotes; end lines with LF or CR LF"
+                                          : NULL;
+}
+
+static sluice_status next_record(qy_csv *file, qy_context *cx, qy_value *ret_fields)
+{
+    wk_record *record = NULL;
+    qy_value *fields;
+    *ret_fields = qy_null();
+    PF_TRY(wk_csv_next(file->records, &record, cx->err));
+    if (!record)
+        return SLUICE_OK;
+    const char *fault = find_fault(record);
+    if (fault)
+        return pf_fail_private(cx->err, SLUICE_INPUT_SYNTAX, fault, "%s:%" PRIu64 ": %s", file->name, record->line,
+                               fault);
+    file->run->records += ad_chain(record->number, pf_xxh64_of(record->text, record->length));
+    PF_TRY(PF_ARENA_NEW(cx->arena, fields, record->kept, cx->err));
+    for (uint32_t i = 0; i < record->kept; i++) {
+        size_t length = 0;
+        const char *text = wk_csv_text(&file->lexer, record, i, &length);
+        fields[i] = length || record->fields[i].flags & WK_FIELD_QUOTED ? qy_string(text, length) : qy_null();
+    }
+    return qy_list(cx, fields, record->kept, ret_fields);
+}
+
+static void close_file(qy_csv *file)
+{
+    if (!file)
+        return;
+    wk_csv_close(file->records);
+    pf_scratch_close(file->unpacked);
+    pf_input_close(file->input);
+    free(file->name);
+    free(file);
+}
+
+qy_csv_reader ad_csv_reader(ad_run *run)
+{
+    return (qy_csv_reader){open_file, next_record, close_file, run};
+}

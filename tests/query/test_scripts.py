@@ -1,0 +1,165 @@
+"""LOAD CSV, and scripts that were written for cypher-shell."""
+
+from __future__ import annotations
+
+import gzip
+import os
+import subprocess
+from typing import Any
+
+import support.package  # noqa: F401
+from support.program import ProgramTest, main
+
+import sluice
+
+LOAD = "LOAD CSV FROM 'file:///a.csv' AS r CREATE (:A {v: r[0]})"
+DUMP = """\ufeff/* an export;
+*/
+:begin
+CREATE RANGE INDEX FOR (n:Person) ON (n.born);
+CREATE CONSTRAINT UNIQUE_IMPORT_NAME FOR (node:`UNIQUE IMPORT LABEL`) REQUIRE (node.`UNIQUE IMPORT ID`) IS UNIQUE;
+:commit
+:param rows => [{_id:0, properties:{name:"A;n\\"n", born:date('1990-01-02')}},
+  {_id:1, properties:{name:"Bo"}}]
+:begin
+UNWIND $rows AS row
+CREATE (n:`UNIQUE IMPORT LABEL`{`UNIQUE IMPORT ID`: row._id}) SET n += row.properties SET n:Person;
+UNWIND [{start: {_id:0}, end: {_id:1}, properties:{since:2.0}}] AS row
+MATCH (start:`UNIQUE IMPORT LABEL`{`UNIQUE IMPORT ID`: row.start._id})
+MATCH (end:`UNIQUE IMPORT LABEL`{`UNIQUE IMPORT ID`: row.end._id})
+CREATE (start)-[r:KNOWS]->(end) SET r += row.properties;
+:commit
+:begin
+MATCH (n:`UNIQUE IMPORT LABEL`)  WITH n LIMIT 20000 REMOVE n:`UNIQUE IMPORT LABEL` REMOVE n.`UNIQUE IMPORT ID`;
+:commit
+:begin
+DROP CONSTRAINT UNIQUE_IMPORT_NAME;
+:commit
+"""
+
+
+class Case(ProgramTest):
+    def setUp(self) -> None:
+        super().setUp()
+        self.graph = sluice.Graph.create(self.path("G"))
+        self.addCleanup(self.graph.close)
+        os.mkdir(self.path("in"))
+
+    def ask(self, text: str, **parameters: Any) -> list[list[Any]]:
+        return [list(row) for row in self.graph.query(text, parameters, import_dir=self.path("in"))]
+
+
+class LoadCsv(Case):
+    def test_records(self) -> None:
+        content = '\ufeffb;a\r\n"x;""\ny";é\n\n;""\n1\n2;3;4'.encode()
+        self.write("in/a b.csv", content)
+        self.write("in/a.csv.gz", gzip.compress(content))
+        self.write("in/empty.csv", "")
+        rows = [{"b": 'x;"\ny', "a": "é"}, {"b": None, "a": ""}, {"b": "1", "a": None}, {"b": "2", "a": "3"}]
+        names = ["file:///a%20b.csv", "empty.csv", "a.csv.gz"]
+        self.assertEqual(
+            self.ask("UNWIND $names AS name LOAD CSV WITH HEADERS FROM name AS r FIELDTERMINATOR ';' "
+                     "CREATE () WITH r RETURN file(), linenumber(), r", names=names),
+            [[name, i, row] for name in names[::2] for i, row in enumerate(rows, 2)])
+        self.assertEqual(self.ask("LOAD CSV FROM 'a b.csv' AS r FIELDTERMINATOR ';' RETURN r SKIP 4"), [[["2", "3", "4"]]])
+
+    def test_rows_outlive_the_buffer(self) -> None:
+        self.write("in/a.csv", "k\n" + "".join(f"{i:0200}\n" for i in range(3000)))
+        load = "LOAD CSV WITH HEADERS FROM 'a.csv' AS r "
+        self.ask(load + "CALL (r) { MERGE (:A {k: r.k})-[:R]->(:B {line: linenumber()}) } IN TRANSACTIONS")
+        self.assertEqual(self.ask(load + "MATCH (:A {k: r.k})-->(b) WHERE b.line = linenumber() RETURN count(DISTINCT r.k)"), [[3000]])
+
+    def test_malformed_records_commit_nothing(self) -> None:
+        for record, said in (b'"a', "never closed"), (b'"a"b', "closing quote"), (b"\xe9", "UTF-8"), (b"a\rb", "CR"):
+            self.write("in/a.csv", b"good\n" + record)
+            with self.assertRaisesRegex(sluice.SluiceError, f"a.csv:2: .*{said}"):
+                self.ask(LOAD)
+        self.assertEqual(self.ask("MATCH (n) RETURN n"), [])
+
+    def test_only_files_below_the_directory(self) -> None:
+        text = "LOAD CSV FROM $name AS r RETURN r[0]"
+        outside = self.path(self.write("in.csv", "outside"))
+        self.write("in/a.csv", "inside")
+        for name, target in ("out", outside), ("up", ".."), ("link", "a.csv"):
+            os.symlink(target, self.path("in/" + name))
+        os.mkfifo(self.path("in/pipe"))
+        self.assertEqual(self.ask(text, name="link"), [["inside"]])
+        for name in "../in.csv", "file:///%2e%2e/in.csv", outside, "out", "up/in.csv", "pipe", "", "-", "file:a.csv%00":
+            with self.assertRaisesRegex(sluice.SluiceError, "no such file below"):
+                self.ask(text, name=name)
+        with self.assertRaisesRegex(sluice.SluiceError, "from a host"):
+            self.ask(text, name="scheme:///a.csv")
+        with self.assertRaisesRegex(sluice.SluiceError, "without an import directory"):
+            self.graph.query(text, {"name": "in.csv"})
+        self.assertIn("outside", self.done("query", "G", text, "--param", "name=in.csv").out)
+        self.refused(2, "query", "G", text, "--param", "name=in.csv", "--import-dir", "in")
+
+    def test_a_retry_notices_other_records(self) -> None:
+        self.write("a.csv", "1")
+        self.done("query", "G", LOAD, "--op-id", "once")
+        self.assertIn("already committed", self.done("query", "G", LOAD, "--op-id", "once").out)
+        self.write("a.csv", "2")
+        self.assertIn("ALREADY_EXISTS", self.run_program("query", "G", LOAD, "--op-id", "once").err)
+        self.assertEqual(self.ask("MATCH (a) RETURN a.v"), [["1"]])
+
+    def test_a_file_that_changes_while_it_is_read(self) -> None:
+        self.write("in/a.csv", ("x" * 999 + "\n") * 1000)
+        result = self.graph.query("LOAD CSV FROM 'a.csv' AS r RETURN r", import_dir=self.path("in"))
+        self.write("in/a.csv", ("y" * 999 + "\n") * 1001)
+        with self.assertRaises(sluice.SluiceError) as caught:
+            list(result)
+        self.assertEqual(caught.exception.code, "INPUT_CHANGED")
+
+    def test_a_transaction_commits_the_records_that_it_read(self) -> None:
+        for later, conflicts in ("2", True), ("1", False):
+            self.write("a.csv", "1")
+            shell = self.start("shell", "G", stdin=subprocess.PIPE)
+            os.write(shell.stdin.fileno(), f":begin\n{LOAD};\n".encode())
+            shell.stdout.readline()
+            self.write("a.csv", later)
+            self.ask("CREATE (:B)")
+            os.write(shell.stdin.fileno(), b":commit\n")
+            self.assertEqual("WRITE_CONFLICT" in self.finish(shell).err, conflicts)
+        self.assertEqual(self.ask("MATCH (a:A) RETURN a.v"), [["1"]])
+
+
+class Shell(Case):
+    def script(self, text: str) -> Any:
+        with open(self.path(self.write("script", text.encode()))) as file:
+            return self.run_program("shell", "G", "--format", "csv", stdin=file)
+
+    def test_a_dump(self) -> None:
+        result = self.script(DUMP)
+        self.assertEqual(result.code, 0, result.err)
+        self.assertEqual(self.ask("MATCH (a)-[r]->(b) RETURN labels(a), a.name, a.born.year, r.since, properties(b)"),
+                         [[["Person"], 'A;n"n', 1990, 2.0, {"name": "Bo"}]])
+
+    def test_a_transaction_that_does_not_commit(self) -> None:
+        for rest, code, said in (
+            (":rollback", 0, "not yet committed"),
+            ("", 2, "rolled back"),
+            ("\nRETURN nobody;\n:commit", 4, "its line 5"),
+            (":begin", 2, "inside a transaction"),
+            (":branch main", 2, "inside a transaction"),
+            ("SELECT 1;", 2, "inside a transaction"),
+            (":rollback\n:commit", 2, "no open transaction"),
+            (":import-dir ..", 2, "not a command"),
+        ):
+            result = self.script(":begin\r\nCREATE ();\r\nRETURN COUNT { () } AS n;\n" + rest)
+            self.assertEqual((result.code, result.out), (code, "n\n1\n"), result.err)
+            self.assertIn(said, result.err)
+        self.assertEqual(self.ask("MATCH (n) RETURN n"), [])
+
+    def test_parameters(self) -> None:
+        script = ("// first\n:param gone=1\n:param clear\n:param a='Bo'\n:param b=>1 // one\n:params {c: $b + 1,\nd: '}'};\n"
+                  ":param `e f`: 1.0\n:param g=it's\n:param\nRETURN // last\n$c AS c; /* end */")
+        for end in "\n", "\r\n", "\r":
+            result = self.script(script.replace("\n", end))
+            self.assertEqual((result.out, result.err), ('a="Bo"\nb=1\nc=2\nd="}"\ne f=1.0\ng=it\'s\nc\n2\n', ""))
+
+    def test_semicolons_on_many_lines(self) -> None:
+        self.assertEqual(self.script("RETURN size('" + "\\';\n" * 200000 + "') AS n;").out, "n\n600000\n")
+
+
+if __name__ == "__main__":
+    main()
