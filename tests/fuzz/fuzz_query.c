@@ -3,6 +3,7 @@
  */
 #include "adapters/registry.h"
 #include "query/query.h"
+#include "query/syntax/lexer.h"
 #include "query/value/convert.h"
 #include "store/state/init.h"
 #include "support.h"
@@ -69,13 +70,25 @@ done:
     return status;
 }
 
+/* The shell's splitter must stop at the lexer's first semicolon. */
+static void check_splitter(const char *text, size_t size)
+{
+    qy_tokens tokens = {0};
+    fuzz_demand(qy_tokenize(text, size, &tokens, NULL) == SLUICE_OK);
+    const qy_token *token = tokens.items;
+    while (token->kind != ';' && token->kind != QY_T_END)
+        token++;
+    fuzz_demand(qy_statement_length(text, size) == (token->kind == ';' ? token->end : 0));
+    PF_ARRAY_FREE(&tokens);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     st_snapshot *snapshot = empty_snapshot();
     const pf_id operation = {0};
     qy_graph *graph = NULL;
     sluice_error err = {0};
-    fuzz_demand(qy_statement_length((const char *)data, size) <= size);
+    check_splitter((const char *)data, size);
     fuzz_demand(qy_graph_open(snapshot, &operation, &graph, &err) == SLUICE_OK);
     fuzz_demand(execute(graph, setup, sizeof setup - 1, &err) == SLUICE_OK);
     sluice_status status = execute(graph, (const char *)data, size, &err);

@@ -19,6 +19,7 @@ DUMP = """\ufeff/* an export;
 CREATE RANGE INDEX FOR (n:Person) ON (n.born);
 CREATE CONSTRAINT UNIQUE_IMPORT_NAME FOR (node:`UNIQUE IMPORT LABEL`) REQUIRE (node.`UNIQUE IMPORT ID`) IS UNIQUE;
 :commit
+CALL db.awaitIndexes(300);
 :param rows => [{_id:0, properties:{name:"A;n\\"n", born:date('1990-01-02')}},
   {_id:1, properties:{name:"Bo"}}]
 :begin
