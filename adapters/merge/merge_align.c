@@ -1,6 +1,7 @@
 /* See merge_align.h. */
 #include "adapters/merge/merge_align.h"
 #include "adapters/merge/merge_named.h"
+#include "store/read/extra_scan.h"
 #include "store/schema/equality.h"
 #include "store/schema/merge.h"
 #include "store/state/workspace.h"
@@ -188,6 +189,23 @@ sluice_status mrg_find_values(const mrg_job *job, st_table_reader *reader, uint3
     return st_hash_rows(&walk, err);
 }
 
+/* Has the side members of `_extra` under a name that the target has changed? The source's renames arrive as updates. */
+static sluice_status has_renamed_members(mrg_job *job, uint32_t side, const st_type_def *type, const char *name,
+                                         bool *ret_has, sluice_error *err)
+{
+    const st_schema *own = st_snapshot_view(mrg_stored_side(job, side))->schema;
+    const st_type_def *stored = st_schema_find_table(own, type->table);
+    const char *former = mrg_name_in(mrg_schema(job), type, name, own), *found = NULL;
+    if (strcmp(former, name) != 0 && st_hidden_column(stored, ST_PROPERTY_EXTRA) >= 0 &&
+        strcmp(mrg_name_in(mrg_schema(job), type, name, st_snapshot_view(job->write->base)->schema), name) == 0)
+        PF_TRY(st_extra_search(mrg_stored_side(job, side), stored, former, &found, NULL, err));
+    *ret_has = found != NULL;
+    if (found && side == MRG_SOURCE && job->rewritten[type - mrg_schema(job)->types])
+        return mrg_schema_conflict(job, type->name, NULL, name,
+                                   "one branch renamed it, the other one changed a key or type in its table", err);
+    return SLUICE_OK;
+}
+
 /* The rows with a value in a displaced column, or with the remains of a dropped one in the column that displaces it. */
 static sluice_status find_displaced(mrg_job *job, uint32_t side, uint32_t index, st_row_set *places, sluice_error *err)
 {
@@ -196,12 +214,19 @@ static sluice_status find_displaced(mrg_job *job, uint32_t side, uint32_t index,
     for (uint32_t i = 0; i < type->property_count; i++) {
         const int rival = st_property_rival(mrg_schema(job), type, i, own);
         st_table_reader *stored = NULL, *shown = NULL;
-        if (rival < 0)
+        bool renamed = false;
+        PF_TRY(has_renamed_members(job, side, type, type->properties[i].name, &renamed, err));
+        if (rival < 0 && !renamed)
             continue;
         PF_TRY(st_table_reader_get(mrg_stored_side(job, side), type->table, &stored, err));
         PF_TRY(mrg_side_reader(job, side, index, &shown, err));
         if (job->retyped && !st_table_list_same(&stored->list, &shown->list)) /* it shows another side's table */
             break;
+        if (renamed)
+            PF_TRY(mrg_find_values(job, stored, (uint32_t)st_type_find_property(stored->type, ST_PROPERTY_EXTRA),
+                                   places, err));
+        if (rival < 0)
+            continue;
         PF_TRY(mrg_find_values(job, stored, (uint32_t)rival, places, err));
         PF_TRY(mrg_find_values(job, shown, i, places, err));
     }

@@ -18,7 +18,7 @@
 typedef struct mrg_move {
     uint32_t side;     /* mrg_stored_side */
     uint32_t from, to; /* types of the merged schema */
-    bool displaced;    /* some values are in columns that only the side's own schema has */
+    bool displaced;    /* some values have columns or names that only the side's own schema has */
     bool rewired[2];   /* this endpoint gets the key in `ends` */
     bool reversed;     /* after that, the endpoints change places */
     uint64_t place;

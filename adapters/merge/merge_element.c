@@ -68,7 +68,19 @@ sluice_status mrg_element_add_twin(mrg_room *room, mrg_element *element, uint64_
     return add(room, element, (mrg_item){.kind = MRG_TWIN, .name = {&token, sizeof token}}, err);
 }
 
-static sluice_status add_members(mrg_room *room, mrg_element *element, const st_row_key *cell, sluice_error *err)
+const char *mrg_name_in(const st_schema *schema, const st_type_def *type, const char *name, const st_schema *other)
+{
+    const st_type_def *there = st_schema_find_table(other, type->table);
+    const int own = there ? st_type_find_property(type, name) : -1;
+    if (own < 0)
+        return name;
+    const int rival = st_property_rival(schema, type, (uint32_t)own, other);
+    const int at = rival < 0 ? st_type_find_property_id(there, type->properties[own].id) : rival;
+    return at < 0 ? name : there->properties[at].name;
+}
+
+static sluice_status add_members(mrg_room *room, mrg_element *element, const st_schema *schema,
+                                 const st_table_reader *stored, const st_row_key *cell, sluice_error *err)
 {
     st_extra extra;
     sluice_status status = SLUICE_OK;
@@ -76,8 +88,12 @@ static sluice_status add_members(mrg_room *room, mrg_element *element, const st_
     for (const st_node *member = extra.first; member && status == SLUICE_OK; member = member->next) {
         room->text.length = 0;
         status = st_node_write(member, ST_JSON_VALUE_DEPTH, &room->text, err);
-        const mrg_item item = {
+        mrg_item item = {
             MRG_PROPERTY, {member->name, member->name_length}, st_bytes_of(&room->text), ST_JSON, .tagged = true};
+        const int column = stored ? st_extra_property(stored->type, member) : -1;
+        if (column >= 0)
+            item.name =
+                text_of(mrg_name_in(stored->schema, stored->type, stored->type->properties[column].name, schema));
         if (status == SLUICE_OK && member->kind != ST_NODE_NULL)
             status = add(room, element, item, err);
     }
@@ -111,8 +127,6 @@ static sluice_status add_cell(mrg_room *room, mrg_element *element, const st_pro
     st_datum rest = st_column_datum(cell->columns[0], cell->row);
     if (!st_property_is_hidden(property))
         return add_property(room, element, property, cell, err);
-    if (strcmp(property->name, ST_PROPERTY_EXTRA) == 0)
-        return add_members(room, element, cell, err);
     if (strcmp(property->name, ST_PROPERTY_LABEL) == 0)
         return add(room, element, (mrg_item){.kind = MRG_LABEL, .name = rest}, err);
     mrg_item item = {.kind = strcmp(property->name, ST_PROPERTY_LABELS) == 0 ? MRG_LABEL : MRG_TWIN};
@@ -140,7 +154,9 @@ sluice_status mrg_element_read(mrg_room *room, st_table_reader *reader, st_table
         has_labels |= strcmp(type->properties[i].name, ST_PROPERTY_LABELS) == 0;
         st_property shown = from->type->properties[property];
         shown.name = type->properties[i].name;
-        PF_TRY(add_cell(room, ret_element, &shown, &cell, err));
+        PF_TRY(strcmp(shown.name, ST_PROPERTY_EXTRA) == 0
+                   ? add_members(room, ret_element, reader->schema, stored, &cell, err)
+                   : add_cell(room, ret_element, &shown, &cell, err));
     }
     for (uint32_t i = 0; i < st_type_label_count(type) && ret_element->exists && !has_labels; i++)
         PF_TRY(add(room, ret_element, (mrg_item){.kind = MRG_LABEL, .name = text_of(st_type_label(type, i))}, err));

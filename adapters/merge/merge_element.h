@@ -36,7 +36,9 @@ typedef struct mrg_room { /* zeroed at first */
 } mrg_room;
 void mrg_room_free(mrg_room *room);
 
-/* `stored` may be NULL. It reads the same table under its own schema, for the columns that the merge has displaced. */
+/* The name that a property of this type of `schema` has in `other`, where it may have a rival. Unchanged if it is absent. */
+const char *mrg_name_in(const st_schema *schema, const st_type_def *type, const char *name, const st_schema *other);
+/* `stored` may be NULL. It reads the same table under its own schema, for what the merge has displaced or renamed. */
 sluice_status mrg_element_read(mrg_room *room, st_table_reader *reader, st_table_reader *stored, uint64_t place,
                                mrg_element *ret_element, sluice_error *err);
 const mrg_item *mrg_element_find(const mrg_element *element, mrg_item_kind kind, const char *name); /* or NULL */

@@ -249,6 +249,9 @@ sluice_status mrg_adopt_rewritten(mrg_job *job, sluice_error *err); /* adds the 
 /* Sets *found if the diff of the table has a change of these kinds: a bit for each st_difference. */
 sluice_status mrg_seek_change(const mrg_job *job, st_snapshot *from, st_snapshot *to, uint64_t table, unsigned kinds,
                               bool *found, sluice_error *err);
+/* Has the side such a change since any merge base? */
+sluice_status mrg_has_changed(const mrg_job *job, st_snapshot *side, uint64_t table, unsigned kinds, bool *ret_has,
+                              sluice_error *err);
 /* Has `side` a row of the table that a merge base lacks? */
 sluice_status mrg_has_inserted(const mrg_job *job, st_snapshot *side, uint64_t table, bool *ret_has, sluice_error *err);
 

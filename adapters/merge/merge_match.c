@@ -18,7 +18,6 @@
 #include "adapters/merge/merge_named.h"
 #include "adapters/merge/merge_twins.h"
 #include "store/read/rule_values.h"
-#include "store/schema/merge.h"
 #include "store/schema/merge_renames.h"
 #include "store/schema/renames.h"
 
@@ -95,12 +94,7 @@ static const char *name_in(const matcher *m, const st_type_def *type, const mrg_
         const char *own = st_type_only_label(type, other), *former = st_type_only_label(other, type);
         return own && former && strcmp(name, own) == 0 ? former : name;
     }
-    const int own = st_type_find_property(type, name);
-    if (!other || own < 0)
-        return name;
-    const int rival = st_property_rival(m->all->schema, type, (uint32_t)own, m->naming);
-    const int at = rival < 0 ? st_type_find_property_id(other, type->properties[own].id) : rival;
-    return at < 0 ? name : other->properties[at].name;
+    return mrg_name_in(m->all->schema, type, name, m->naming);
 }
 
 /* Replaces the next term by that under the item's name in m->naming. */

@@ -62,9 +62,8 @@ sluice_status mrg_seek_change(const mrg_job *job, st_snapshot *from, st_snapshot
     return SLUICE_OK;
 }
 
-/* Has the side such a change since any merge base? */
-static sluice_status has_changed(const mrg_job *job, st_snapshot *side, uint64_t table, unsigned kinds, bool *ret_has,
-                                 sluice_error *err)
+sluice_status mrg_has_changed(const mrg_job *job, st_snapshot *side, uint64_t table, unsigned kinds, bool *ret_has,
+                              sluice_error *err)
 {
     *ret_has = false;
     for (uint32_t i = 0; i < job->base_count; i++)
@@ -100,11 +99,11 @@ static sluice_status check_endpoints(const group *g, bool *fits, sluice_error *e
         bool added = false, deleted = false;
         if (!edge->edge || g->has[i / 2] == g->has[node])
             continue;
-        PF_TRY(has_changed(g->job, mrg_stored_side(g->job, g->has[i / 2]), edge->table,
-                           ANY_CHANGE & ~(1u << ST_DELETED), &added, err));
+        PF_TRY(mrg_has_changed(g->job, mrg_stored_side(g->job, g->has[i / 2]), edge->table,
+                               ANY_CHANGE & ~(1u << ST_DELETED), &added, err));
         if (added)
-            PF_TRY(has_changed(g->job, mrg_stored_side(g->job, g->has[node]), g->schema->types[node].table,
-                               1u << ST_DELETED, &deleted, err));
+            PF_TRY(mrg_has_changed(g->job, mrg_stored_side(g->job, g->has[node]), g->schema->types[node].table,
+                                   1u << ST_DELETED, &deleted, err));
         *fits = !deleted;
     }
     return SLUICE_OK;
@@ -220,7 +219,7 @@ static sluice_status may_take(const group *g, bool source, bool *ret_may, sluice
     PF_TRY(check_schema(g, taken, ret_may, err));
     for (uint32_t i = 0; i < g->schema->type_count && *ret_may && !changed; i++)
         if (g->has[i])
-            PF_TRY(has_changed(g->job, other, g->schema->types[i].table, ANY_CHANGE, &changed, err));
+            PF_TRY(mrg_has_changed(g->job, other, g->schema->types[i].table, ANY_CHANGE, &changed, err));
     for (uint32_t i = 0; i < g->schema->type_count && changed; i++)
         if (g->has[i])
             PF_TRY(seek_unequal(g, source, &g->schema->types[i], &unequal, err));

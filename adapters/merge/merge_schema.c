@@ -20,6 +20,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#define IN_EXTRA                                                                                                       \
+    "one branch renamed or dropped it, the other one has values of it in _extra: make the same change there"
+
 void mrg_drop_schema(mrg_job *job)
 {
     st_evolution_free(&job->changes);
@@ -238,8 +241,13 @@ static sluice_status judge_side(mrg_job *job, st_snapshot *side, const st_evolut
         if (refused &&
             step->kind == ST_STEP_ADD_PROPERTY) /* the other side may have filled or deleted the older rows */
             PF_TRY(mrg_has_inserted(job, side, step->after->table, &refused, err));
+        if (judged.in_extra && step->kind == ST_STEP_RENAME_PROPERTY && job->schema->open && side != job->write->base)
+            continue;        /* merge_align.c renames the members */
+        if (judged.in_extra) /* the other side has rewritten the older rows */
+            PF_TRY(mrg_has_changed(job, side, step->after->table, 1u << ST_INSERTED | 1u << ST_UPDATED, &refused, err));
         if (refused)
-            PF_TRY(mrg_schema_conflict(job, step->after->name, NULL, property, judged.why, err));
+            PF_TRY(mrg_schema_conflict(job, step->after->name, NULL, property, judged.in_extra ? IN_EXTRA : judged.why,
+                                       err));
     }
     return SLUICE_OK;
 }

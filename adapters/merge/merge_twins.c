@@ -422,28 +422,29 @@ static bool is_in_focus(const mrg_twins *all, uint64_t name)
 
 static sluice_status narrow_edges(mrg_twins *all, mrg_ref row, sluice_error *err)
 {
-    st_row_set *places = mrg_twin_rows(all, row.side, row.type)->to, *outside = NULL;
+    st_row_set **inside = &mrg_twin_rows(all, row.side, row.type)->to, *places = *inside;
     st_table_reader *reader = NULL;
     uint64_t row_bytes = 0, name;
     sluice_status status;
     if (!all->schema->types[row.type].edge || st_row_set_count(places) == 0)
         return SLUICE_OK;
     PF_TRY(mrg_twin_reader(all, row, &reader, err));
-    PF_TRY(st_row_set_new(&outside, err));
+    *inside = NULL;
+    PF_GOTO(status, done, st_row_set_new(inside, err));
     for (st_row_iterator rows = {.set = places}; st_row_next(&rows, &row.place);) {
         PF_GOTO(status, done, name_endpoint(all, reader, row.place, 0, &name, err));
         if (is_in_focus(all, name))
             PF_GOTO(status, done, name_endpoint(all, reader, row.place, 1, &name, err));
-        if (!is_in_focus(all, name))
-            PF_GOTO(status, done, st_row_set_add(outside, row.place, err));
+        if (is_in_focus(all, name))
+            PF_GOTO(status, done, st_row_set_add(*inside, row.place, err));
         st_reader_limit_unpacked(reader, (uint32_t)(row.place >> 32), &row_bytes);
         PF_GOTO(status, done, mrg_step(all->job, all->steps++, err));
     }
-    PF_GOTO(status, done, st_row_set_remove_set(places, outside, err));
+    PF_GOTO(status, done, st_row_set_remove_set(places, *inside, err));
     if (row.side == MRG_TARGET && *mrg_added_rows(all, MRG_TARGET, row.type))
-        status = st_row_set_remove_set(*mrg_added_rows(all, MRG_TARGET, row.type), outside, err);
+        status = st_row_set_remove_set(*mrg_added_rows(all, MRG_TARGET, row.type), places, err);
 done:
-    st_row_set_free(outside);
+    st_row_set_free(places);
     return status;
 }
 

@@ -23,6 +23,15 @@ class TwinLimits(TwinsTest):
         self.graph.merge(source, into=name, pair=pair)
         return name
 
+    def rename(self, branch: str, label: str = "P") -> str:
+        """P.v becomes label.w."""
+        schema = self.graph.schema(branch=branch)
+        node = schema["nodes"][label] = schema["nodes"].pop("P")
+        node["properties"]["w"] = {"type": node["properties"].pop("v"), "renamed_from": "v"}
+        node.update(inferred=["w"], **({"renamed_from": "P"} if label != "P" else {}))
+        self.done("schema", "apply", "g", self.write("s.json", schema), "--branch", branch)
+        return branch
+
     def test_rows_without_a_key_pair_and_stay_paired(self) -> None:
         self.graph = self.enterContext(sluice.Graph.create(self.path("declared"), KEYLESS))
         for start, pair in (("", ("P.k", "R")), (UNIQUE, (":R",)), (NODES, ("R",))):
@@ -65,9 +74,7 @@ class TwinLimits(TwinsTest):
         base = self.fork("main", first)
         for label in ("P", "Person"):
             a, b = self.fork(base), self.fork(base, second)
-            node = {"key": "_id", "properties": {"_id": "int64", "w": {"type": "int64?", "renamed_from": "v"}},
-                    "inferred": ["w"], **({"renamed_from": "P"} if label != "P" else {})}
-            self.done("schema", "apply", "g", self.write("s.json", {"open": True, "nodes": {label: node}}), "--branch", a)
+            self.rename(a, label)
             for renamed in (a, self.fork(a, f"MERGE (:{label}:X {{w: 2}})")):
                 for sides in ((renamed, b), (b, renamed)):
                     with self.subTest(label=label, sides=sides):
@@ -75,6 +82,17 @@ class TwinLimits(TwinsTest):
                         self.expect(merged, script(label, "w"))
                         later = self.fork(b, "MATCH (n:P:X) SET n.v = 5")
                         self.expect(self.merged(later, merged), script(label, "w").replace("2", "5"))
+
+    def test_mixed_values_follow_a_rename(self) -> None:
+        start = "UNWIND [1, 'a', 'b', 'c'] AS i CREATE (:P {v: i});"
+        writes = "MATCH (a {v: 'a'}), (b {v: 'b'}) SET a.v = 2.5 REMOVE b.v CREATE (:P {v: true})"
+        base = self.fork("main", start)
+        renamed, idle, busy = self.rename(self.fork(base)), self.fork(base, "CREATE (:Q)"), self.fork(base, writes)
+        for sides in ((idle, renamed), (renamed, idle)):
+            self.expect(self.merged(*sides), start.replace("v", "w") + "CREATE (:Q)")
+        self.expect(self.merged(busy, renamed), (start + writes).replace("v", "w"))
+        self.assertIn("make the same change there", self.conflicts(renamed, busy)[0].text)
+        self.expect(self.merged(renamed, self.rename(busy)), (start + writes).replace("v", "w"))
 
     def test_twins_outlast_a_sync(self) -> None:
         a, b = (self.fork("main", UNIQUE + ";" + ADA + "SET a.x = 1") for _ in range(2))
