@@ -6,6 +6,7 @@
  *   1. Nothing here reaches a file or the network, or runs a text that the caller supplies.
  *   2. No body calls itself, also not through others, so nesting is bounded.
  *   3. A function reads no element but its arguments and their endpoints; query/run/row_local.h relies on that.
+ *   4. A procedure's first input of type ANY takes elements or their ids; the binder relies on that.
  */
 #ifndef QUERY_APOC_APOC_H
 #define QUERY_APOC_APOC_H

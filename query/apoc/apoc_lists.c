@@ -34,7 +34,8 @@ static sluice_status add_flattened(qy_context *cx, qy_value list, unsigned level
 {
     PF_TRY(qy_visit(cx->graph, list, cx->err));
     for (size_t i = 0; i < list.length; i++)
-        PF_TRY(levels && list.items[i].kind == QY_LIST ? add_flattened(cx, list.items[i], levels - 1, items) : QY_PUSH(cx, items, list.items[i]));
+        PF_TRY(levels && list.items[i].kind == QY_LIST ? add_flattened(cx, list.items[i], levels - 1, items)
+                                                       : QY_PUSH(cx, items, list.items[i]));
     return SLUICE_OK;
 }
 
@@ -47,10 +48,11 @@ static sluice_status flatten(const qy_call *call, qy_value *ret)
 }
 
 #define COUNTED "UNWIND $list AS x WITH x, count(*) AS n "
-#define SORTED_BY_KEY \
-    "WITH $key STARTS WITH '^' AS up UNWIND " POSITIONS("$list") " AS i " \
-    "WITH i, up, $list[i][substring($key, toInteger(up))] AS v " \
-    "ORDER BY (v IS NULL) XOR up, CASE WHEN up THEN v END, v DESC, i RETURN collect($list[i])"
+#define SORTED_BY_KEY                                                                                                  \
+    "WITH $key STARTS WITH '^' AS up UNWIND " POSITIONS(                                                               \
+        "$list") " AS i "                                                                                              \
+                 "WITH i, up, $list[i][substring($key, toInteger(up))] AS v "                                          \
+                 "ORDER BY (v IS NULL) XOR up, CASE WHEN up THEN v END, v DESC, i RETURN collect($list[i])"
 
 /* clang-format off */
 const qy_apoc_function qy_apoc_lists[] = {

@@ -41,15 +41,16 @@ static sluice_status add_leaves(qy_context *cx, qy_value map, qy_value prefix, q
 static sluice_status flatten(const qy_call *call, qy_value *ret)
 {
     entry_array leaves = {0};
-    const qy_value delimiter = call->count > 1 ? call->arguments[1] : qy_cstring(".");
+    const qy_value delimiter =
+        call->count > 1 && call->arguments[1].kind != QY_NULL ? call->arguments[1] : qy_cstring(".");
     PF_TRY(add_leaves(call->cx, call->arguments[0], qy_cstring(""), delimiter, &leaves));
     return qy_map(call->cx, leaves.items, leaves.count, ret);
 }
 
-#define PAIRS(map) "coalesce([k IN keys(" map ") | [k, " map "[k]]], [])"
+#define PAIRS(map)          "coalesce([k IN keys(" map ") | [k, " map "[k]]], [])"
 #define SELECTED(condition) "RETURN apoc.map.fromPairs([k IN keys($map) WHERE " condition " | [k, $map[k]]])"
-#define GROUPED "UNWIND $maps AS m WITH toString(m[$key]) AS k, collect(m) AS group WHERE k IS NOT NULL "
-#define SET_KEY "RETURN apoc.map.fromPairs(" PAIRS("$map") " + [[$key, $value]])"
+#define GROUPED             "UNWIND $maps AS m WITH toString(m[$key]) AS k, collect(m) AS group WHERE k IS NOT NULL "
+#define SET_KEY             "RETURN apoc.map.fromPairs(" PAIRS("$map") " + [[$key, $value]])"
 
 /* clang-format off */
 const qy_apoc_function qy_apoc_maps[] = {
@@ -118,7 +119,7 @@ const qy_apoc_function qy_apoc_maps[] = {
     {{"apoc.map.groupByMulti", 2, 2, {T(LIST), T(STRING)}, T(MAP), qy_body, QY_TAKES_NULL, 0, {"maps", "key"},
       "Maps each value of a key to its maps.", "apoc.map.groupByMulti([{a: 'x'}], 'a')"},
       GROUPED "RETURN apoc.map.fromPairs(collect([k, group]))"},
-    {{"apoc.map.flatten", 1, 2, {T(MAP), T(STRING)}, T(MAP), flatten, 0, 0, {"map", "delimiter"},
+    {{"apoc.map.flatten", 1, 2, {T(MAP), T(STRING)}, T(MAP), flatten, QY_TAKES_NULL, 0, {"map", "delimiter"},
       "Joins the keys of nested maps.", "apoc.map.flatten({a: {b: 1}}, '_')"}, NULL},
     {{"apoc.any.property", 2, 2, {MAPS, T(STRING)}, QY_ANY, qy_body, 0, 0, {"map", "key"}, "Returns a property.",
       "apoc.any.property(ann, 'born')"}, "RETURN $map[$key]"},

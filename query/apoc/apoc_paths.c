@@ -1,7 +1,7 @@
 /*
  * The procedures of apoc.path: one traversal, which grows a tree of paths from its start nodes.
  *
- * Labels and lists of nodes filter independently, and a node must pass both. In each, the first row that applies decides:
+ * Labels and lists of nodes filter independently, and a node must pass both. In each, the first matching row decides:
  *
  *   the node is                    its path is returned                 and extended
  *   DENIED                         no                                   no
@@ -51,7 +51,8 @@ static sluice_status read_option(const traversal *t, const char *name, qy_value 
     if (ret->kind == QY_FLOAT && fallback.kind == QY_INTEGER && qy_truncate(ret->real, &fallback.integer))
         *ret = fallback; /* JavaScript's numbers */
     if (ret->kind != fallback.kind)
-        return APOC_FAIL(t->cx, "the option %s must be %s, not %s", name, qy_kind_name(fallback.kind), qy_kind_name(ret->kind));
+        return APOC_FAIL(t->cx, "the option %s must be %s, not %s", name, qy_kind_name(fallback.kind),
+                         qy_kind_name(ret->kind));
     if (ret->kind == QY_STRING && memchr(ret->text, ',', ret->length))
         return APOC_FAIL(t->cx, "sequences in %s are not supported; use a quantified path pattern", name);
     return SLUICE_OK;
@@ -95,7 +96,9 @@ static sluice_status read_filters(traversal *t)
         return APOC_FAIL(t->cx, "the option sequence is not supported; use a quantified path pattern");
     PF_TRY(read_option(t, "relationshipFilter", qy_cstring(""), &rest));
     while (take_part(&rest, '|', &part) || !t->steps.count) {
-        qy_step step = {.direction = memchr(part.text, '<', part.length) ? ST_IN : memchr(part.text, '>', part.length) ? ST_OUT : ST_BOTH};
+        qy_step step = {.direction = memchr(part.text, '<', part.length)   ? ST_IN
+                                     : memchr(part.text, '>', part.length) ? ST_OUT
+                                                                           : ST_BOTH};
         PF_TRY(read_names(t->cx, strip(part, "<>"), &step.types));
         PF_TRY(QY_PUSH(t->cx, &t->steps, step));
     }
@@ -111,14 +114,16 @@ static sluice_status read_filters(traversal *t)
 
 static sluice_status read_node_lists(traversal *t)
 {
-    static const char *const names[ROLES][2] = {{"denylistNodes", "blacklistNodes"}, {"terminatorNodes"}, {"endNodes"}, {"allowlistNodes", "whitelistNodes"}};
+    static const char *const names[ROLES][2] = {
+        {"denylistNodes", "blacklistNodes"}, {"terminatorNodes"}, {"endNodes"}, {"allowlistNodes", "whitelistNodes"}};
     for (unsigned role = 0; role < ROLES; role++) {
         qy_value nodes = qy_null();
+        uint32_t index;
         t->nodes[role] = t->visited;
         for (size_t i = 0; i < 2 && names[role][i] && !nodes.length; i++)
             PF_TRY(qy_apoc_elements(t->cx, QY_NODE, entry_of(t, names[role][i]), &nodes));
         for (size_t i = 0; i < nodes.length; i++)
-            PF_TRY(qy_set_add(&t->nodes[role], &nodes.items[i], &(uint32_t){0}, t->cx->err));
+            PF_TRY(qy_set_add(&t->nodes[role], &nodes.items[i], &index, t->cx->err));
     }
     return SLUICE_OK;
 }
@@ -138,7 +143,8 @@ static sluice_status read_options(traversal *t)
     for (t->uniqueness = 0; t->uniqueness <= NONE; t->uniqueness++)
         if (st_ascii_is(kind.text, kind.length, kinds[t->uniqueness]))
             return SLUICE_OK;
-    return APOC_FAIL(t->cx, "the uniqueness %.*s is not supported; use NODE_PATH or NODE_GLOBAL", (int)kind.length, kind.text);
+    return APOC_FAIL(t->cx, "the uniqueness %.*s is not supported; use NODE_PATH or NODE_GLOBAL", (int)kind.length,
+                     kind.text);
 }
 
 /* ---- the traversal ---- */
@@ -173,10 +179,12 @@ static sluice_status filter(traversal *t, const branch *b, bool by_label, bool *
             continue;
         has[role] = !by_label && qy_set_find(&t->nodes[role], &b->node) != QY_ABSENT;
         for (size_t i = 0; by_label && !has[role] && i < t->labels[role].count; i++)
-            PF_TRY(qy_graph_has_labels(t->cx->graph, qy_ref_of(b->node), &t->labels[role].items[i], &has[role], t->cx->err));
+            PF_TRY(qy_graph_has_labels(t->cx->graph, qy_ref_of(b->node), &t->labels[role].items[i], &has[role],
+                                       t->cx->err));
         PF_TRY(qy_spend(t->cx->graph, t->labels[role].count, t->cx->err));
     }
-    const bool ends = has[TERMINAL] || has[END], passes = !has[DENIED] && (ends || exempt || has[ALLOWED] || !listed[ALLOWED]);
+    const bool ends = has[TERMINAL] || has[END],
+               passes = !has[DENIED] && (ends || exempt || has[ALLOWED] || !listed[ALLOWED]);
     *returns &= passes && (ends || !(listed[TERMINAL] || listed[END]));
     *extends &= passes && (!has[TERMINAL] || b->depth < t->least);
     return SLUICE_OK;
@@ -244,9 +252,11 @@ static sluice_status traverse(traversal *t, qy_value starts)
     return !t->rows.count && qy_is_true(entry_of(t, "optional")) ? add_row(t, NULL) : SLUICE_OK;
 }
 
-static sluice_status expand(const qy_procedure *self, qy_graph *graph, const qy_value *arguments, pf_arena *arena, qy_value *rows, sluice_error *err)
+static sluice_status expand(const qy_procedure *self, qy_graph *graph, const qy_value *arguments, pf_arena *arena,
+                            qy_value *rows, sluice_error *err)
 {
-    traversal t = {qy_caller_context(graph), arguments[1], .returns_nodes = qy_field_kinds(self->outputs) == T(NODE), .visited = {.arena = arena, .width = 1}};
+    traversal t = {qy_caller_context(graph), arguments[1], .returns_nodes = qy_field_kinds(self->outputs) == T(NODE),
+                   .visited = {.arena = arena, .width = 1}};
     qy_value starts;
     (void)err;
     PF_TRY(qy_apoc_elements(t.cx, QY_NODE, arguments[0], &starts));

@@ -3,6 +3,22 @@
  * layout never shows. There are no virtual elements: a map or a list stands for each.
  */
 #include "query/apoc/apoc.h"
+#include "query/graph/graph_unique.h"
+
+/* After its outputs, each row of the body has a schema command to run, or null. */
+static sluice_status run_commands(const qy_procedure *self, qy_graph *graph, const qy_value *arguments, pf_arena *arena,
+                                  qy_value *rows, sluice_error *err)
+{
+    qy_context *cx = qy_caller_context(graph);
+    PF_TRY(qy_call_body(self, graph, arguments, arena, rows, err));
+    for (size_t i = 0; i < rows->length; i++) {
+        const qy_value command = rows->items[i].items[self->output_count];
+        if (command.kind != QY_NULL)
+            PF_TRY(qy_run_nested(cx, command, qy_null(), &(qy_value){0}));
+    }
+    qy_graph_note_definition(graph, NULL); /* a nested statement may be freed; the commit checks the rows */
+    return SLUICE_OK;
+}
 
 /* clang-format off */
 #define LABEL_COUNTS \
@@ -15,12 +31,15 @@
     "UNWIND starts AS start UNWIND ends AS end WITH DISTINCT start, type, end ORDER BY start, type, end "
 #define RULES(procedure) "CALL " procedure "() YIELD name, type, entityType, labelsOrTypes, properties "
 #define RULED(procedure) \
-    "COLLECT { " RULES(procedure) "UNWIND labelsOrTypes AS l UNWIND properties AS p RETURN [toLower(entityType), l, p] }"
+    "COLLECT { " RULES(procedure) "UNWIND labelsOrTypes AS l UNWIND properties AS p " \
+    "RETURN [toLower(entityType), l, p] }"
 #define RULES_OF_LABEL(procedure, value) \
     "COLLECT { " RULES(procedure) "WHERE entityType = 'NODE' AND label IN labelsOrTypes RETURN " value " }"
+#define QUOTED(name) "'`' + replace(" name ", '`', '``') + '`'"
 #define KIND(value) "split(apoc.meta.cypher.type(" value "), ' ')[0]"
 #define CHOSEN(name, included, excluded) \
-    "coalesce(" name " IN nullIf($config." included ", []), true) AND coalesce(NOT " name " IN $config." excluded ", true) "
+    "coalesce(" name " IN nullIf($config." included ", []), true) " \
+    "AND coalesce(NOT " name " IN $config." excluded ", true) "
 
 #define META_GRAPH \
     "WITH [c IN " LABEL_COUNTS " WHERE " CHOSEN("c[0]", "includeLabels", "excludeLabels") "] AS labels, " \
@@ -128,6 +147,34 @@ const qy_procedure qy_apoc_schemas[] = {
              "CASE size(labelsOrTypes) WHEN 1 THEN labelsOrTypes[0] ELSE labelsOrTypes END, properties, "
              "CASE WHEN index THEN 'ONLINE' ELSE '' END, type, 'NO FAILURE', 100.0 * toInteger(index), size, "
              "CASE size WHEN 0 THEN 1.0 * toInteger(index) ELSE 1.0 * values / size END, name ORDER BY title, type"},
+    {"apoc.schema.assert", QY_INPUTS({"indexes", "MAP"}, {"constraints", "MAP"}, {"dropExisting", "BOOLEAN"}),
+     QY_OUTPUTS({"label", "ANY"}, {"key", "STRING"}, {"keys", "LIST"}, {"unique", "BOOLEAN"}, {"action", "STRING"}),
+     .optional_count = 1, .access = QY_DEFINES, .call = run_commands,
+     .description = "Creates these rules, and by default drops all others but keys and vector indexes.",
+     .example = "CALL apoc.schema.assert({Film: ['title']}, {Person: ['name']}, false)",
+     .body = "CALL () { UNWIND [false, true] AS unique WITH *, CASE WHEN unique THEN $constraints ELSE $indexes "
+             "END AS map "
+             "UNWIND keys(map) AS label UNWIND map[label] AS key "
+             "RETURN [label] AS labels, [] + key AS keys, unique, null AS name, null AS special "
+             "UNION " RULES("db.indexes") "WHERE type <> 'VECTOR' "
+             "RETURN labelsOrTypes AS labels, properties AS keys, false AS unique, name, "
+             "CASE WHEN type <> 'RANGE' OR entityType <> 'NODE' THEN name END AS special "
+             "UNION " RULES("db.constraints") "WHERE type ENDS WITH 'UNIQUENESS' "
+             "RETURN labelsOrTypes AS labels, properties AS keys, true AS unique, name, "
+             "CASE WHEN entityType <> 'NODE' THEN name END AS special } "
+             "WITH labels, keys, unique, special, collect(name) AS names, count(*) > count(name) AS wanted "
+             "WHERE wanted OR coalesce($dropExisting, true) UNWIND CASE WHEN wanted THEN [names[0]] ELSE names "
+             "END AS name "
+             "WITH *, CASE WHEN unique THEN 'CONSTRAINT ' ELSE 'INDEX ' END AS kind, "
+             "'(' + apoc.text.join([k IN keys | 'n.' + " QUOTED("k") "], ', ') + ')' AS tuple, "
+             "CASE WHEN name IS NULL THEN 'CREATED' WHEN wanted THEN 'KEPT' ELSE 'DROPPED' END AS action "
+             "RETURN CASE size(labels) WHEN 1 THEN labels[0] ELSE labels END, CASE size(keys) WHEN 1 THEN keys[0] "
+             "END, "
+             "keys, unique, action, CASE action WHEN 'DROPPED' THEN 'DROP ' + kind + " QUOTED("name") " + ' IF "
+             "EXISTS' "
+             "WHEN 'CREATED' THEN 'CREATE ' + kind + 'IF NOT EXISTS FOR (n:' + " QUOTED("labels[0]")
+             "+ CASE WHEN unique THEN ') REQUIRE ' + tuple + ' IS UNIQUE' ELSE ') ON ' + tuple END END "
+             "ORDER BY wanted, unique, labels, keys"},
     {"apoc.schema.properties.distinct", QY_INPUTS({"label", "STRING"}, {"key", "STRING"}),
      QY_OUTPUTS({"value", "LIST"}), .call = qy_call_body, .description = "Lists a property's distinct values.",
      .example = "CALL apoc.schema.properties.distinct('Film', 'title')",

@@ -19,7 +19,8 @@ static sluice_status join(const qy_call *call, qy_value *ret)
     for (size_t i = 0; i < list.length; i++) {
         const qy_value item = list.items[i].kind == QY_NULL ? qy_cstring("null") : list.items[i];
         if (item.kind != QY_STRING)
-            return APOC_FAIL(call->cx, "only strings can be joined, not %s; use toStringList()", qy_kind_name(item.kind));
+            return APOC_FAIL(call->cx, "only strings can be joined, not %s; use toStringList()",
+                             qy_kind_name(item.kind));
         if (i > 0)
             PF_TRY(QY_PUSH(call->cx, &parts, call->arguments[1]));
         PF_TRY(QY_PUSH(call->cx, &parts, item));
@@ -48,8 +49,8 @@ static sluice_status regex_groups(const qy_call *call, qy_value *ret)
             const size_t start = offsets[2 * i], end = offsets[2 * i + 1];
             if (start == SIZE_MAX)
                 continue;
-            if (offsets[0] < from || start > end || !st_utf8_is_valid(text.text + start, end - start))
-                return APOC_FAIL(cx, "a match is not a part of the text; remove \\K or \\C from the pattern");
+            if (offsets[0] < from || start > end)
+                return APOC_FAIL(cx, "a match is not a part of the text; remove \\K from the pattern");
             groups[i] = qy_string(text.text + start, end - start);
         }
         from = offsets[1];
@@ -134,6 +135,9 @@ static sluice_status format(const qy_call *call, qy_value *ret)
 {
     qy_context *cx = call->cx;
     const qy_value values = call->arguments[1];
+    *ret = call->arguments[0];
+    if (ret->kind == QY_NULL || values.kind == QY_NULL)
+        return SLUICE_OK;
     const char *at = call->arguments[0].text, *end = at + call->arguments[0].length;
     qy_values parts = {0};
     size_t used = 0;
@@ -185,15 +189,16 @@ static sluice_status base64(const qy_call *call, qy_value *ret)
     PF_TRY(qy_string_new(call->cx, (uint64_t)text.length / 3 * 4 + 5, &made, ret));
     if (call->function->variant)
         length = st_format_base64(text.text, text.length, made);
-    else if (st_parse_base64(text.text, text.length, (uint8_t *)made, &length) != ST_PARSE_OK || !st_utf8_is_valid(made, length))
+    else if (st_parse_base64(text.text, text.length, (uint8_t *)made, &length) != ST_PARSE_OK ||
+             !st_utf8_is_valid(made, length))
         return APOC_FAIL(call->cx, "the text is not UTF-8 in padded base64");
     *ret = qy_string(made, length);
     return SLUICE_OK;
 }
 
-#define PADDING "apoc.text.repeat(left(coalesce($pad, ' '), 1), $width - size($text))"
+#define PADDING             "apoc.text.repeat(left(coalesce($pad, ' '), 1), $width - size($text))"
 #define FIRST(change, text) change "(left(" text ", 1)) + substring(" text ", 1)"
-#define EACH_FIRST(change) "RETURN trim(apoc.text.join([w IN split($text, ' ') | " FIRST(change, "w") "], ' '))"
+#define EACH_FIRST(change)  "RETURN trim(apoc.text.join([w IN split($text, ' ') | " FIRST(change, "w") "], ' '))"
 
 /* clang-format off */
 const qy_apoc_function qy_apoc_texts[] = {
@@ -207,7 +212,7 @@ const qy_apoc_function qy_apoc_texts[] = {
       {"text", "regex", "replacement"}, "Replaces each match.", "apoc.text.regreplace('a1', '[0-9]', '')"}, NULL},
     {{"apoc.text.split", 2, 3, {T(STRING), T(STRING), T(INTEGER)}, T(LIST), split, 0, 0, {"text", "regex", "limit"},
       "Splits at each match.", "apoc.text.split('a, b,c', ', *', 2)"}, NULL},
-    {{"apoc.text.format", 2, 2, {T(STRING), T(LIST)}, T(STRING), format, 0, 0, {"format", "values"},
+    {{"apoc.text.format", 2, 2, {T(STRING), T(LIST)}, T(STRING), format, QY_TAKES_NULL, 0, {"format", "values"},
       "Fills in `%s` and `%d`.", "apoc.text.format('%s is %d', ['x', 1])"}, NULL},
     {{"apoc.text.indexOf", 2, 4, {T(STRING), T(STRING), T(INTEGER)}, T(INTEGER), qy_body, QY_TAKES_NULL, 0,
       {"text", "part", "from", "to"}, "Finds a part's first position, or -1.", "apoc.text.indexOf('banana', 'an', 2)"},

@@ -4,14 +4,16 @@
 #include "query/apoc/apoc.h"
 #include "query/value/convert.h"
 
-#define JSON_OF(x, members) "apoc.map.clean({id: toString(id(" x ")), properties: properties(" x "), " members "}, [], [{}, []])"
+#define JSON_OF(x, members)                                                                                            \
+    "apoc.map.clean({id: toString(id(" x ")), properties: properties(" x "), " members "}, [], [{}, []])"
 #define NODE_JSON(x) JSON_OF(x, "type: 'node', labels: labels(" x ")")
 
 /* Replaces each node and relationship by the map that APOC writes for it. */
 static sluice_status describe_elements(qy_context *cx, qy_value *value)
 {
     static const char node[] = "RETURN " NODE_JSON("$x");
-    static const char relationship[] = "WITH startNode($x) AS a, endNode($x) AS b RETURN " JSON_OF("$x", "type: 'relationship', label: type($x), start: " NODE_JSON("a") ", end: " NODE_JSON("b"));
+    static const char relationship[] = "WITH startNode($x) AS a, endNode($x) AS b RETURN " JSON_OF(
+        "$x", "type: 'relationship', label: type($x), start: " NODE_JSON("a") ", end: " NODE_JSON("b"));
     qy_value *parts;
     if (qy_has_kind(*value, QY_ENTITIES))
         return qy_apoc_evaluate(cx, value->kind == QY_NODE ? node : relationship, *value, value);
@@ -23,7 +25,8 @@ static sluice_status describe_elements(qy_context *cx, qy_value *value)
         parts[i] = value->items[i];
         PF_TRY(describe_elements(cx, &parts[i]));
     }
-    return value->kind == QY_MAP ? qy_map(cx, (qy_entry *)parts, value->length, value) : qy_list(cx, parts, value->length, value);
+    return value->kind == QY_MAP ? qy_map(cx, (qy_entry *)parts, value->length, value)
+                                 : qy_list(cx, parts, value->length, value);
 }
 
 static sluice_status to_json(const qy_call *call, qy_value *ret)
@@ -43,16 +46,36 @@ static sluice_status from_json(const qy_call *call, qy_value *ret)
     qy_context *cx = call->cx;
     if (call->arguments[0].length == 0)
         return SLUICE_OK;
-    const sluice_status status = qy_from_json(cx, call->arguments[0].text, call->arguments[0].length, QY_JSON_PLAIN, ret);
+    const sluice_status status =
+        qy_from_json(cx, call->arguments[0].text, call->arguments[0].length, QY_JSON_PLAIN, ret);
     if (status == SLUICE_INPUT_SYNTAX && cx->err)
         return APOC_FAIL(cx, "%s", cx->err->text);
     PF_TRY(status);
-    return qy_has_kind(*ret, call->function->result | T(NULL)) ? SLUICE_OK : APOC_FAIL(cx, "%s() cannot return the %s in this JSON text", call->function->name, qy_kind_name(ret->kind));
+    return qy_has_kind(*ret, call->function->result | T(NULL))
+               ? SLUICE_OK
+               : APOC_FAIL(cx, "%s() cannot return the %s in this JSON text", call->function->name,
+                           qy_kind_name(ret->kind));
 }
 
 static sluice_status type_name(const qy_call *call, qy_value *ret)
 {
-    static const char *const names[QY_KINDS] = {"NULL", "MAP", "NODE", "RELATIONSHIP", "LIST", "PATH", "LIST OF INTEGER", "DATE_TIME", "LOCAL_DATE_TIME", "DATE", "TIME", "LOCAL_TIME", "DURATION", "STRING", "BOOLEAN", "INTEGER", "FLOAT"};
+    static const char *const names[QY_KINDS] = {"NULL",
+                                                "MAP",
+                                                "NODE",
+                                                "RELATIONSHIP",
+                                                "LIST",
+                                                "PATH",
+                                                "LIST OF INTEGER",
+                                                "DATE_TIME",
+                                                "LOCAL_DATE_TIME",
+                                                "DATE",
+                                                "TIME",
+                                                "LOCAL_TIME",
+                                                "DURATION",
+                                                "STRING",
+                                                "BOOLEAN",
+                                                "INTEGER",
+                                                "FLOAT"};
     const qy_value value = call->arguments[0];
     *ret = qy_cstring(names[value.kind]);
     if (value.kind != QY_LIST)
@@ -60,7 +83,8 @@ static sluice_status type_name(const qy_call *call, qy_value *ret)
     bool uniform = value.length > 0;
     for (size_t i = 1; uniform && i < value.length; i++)
         uniform = value.items[i].kind == value.items[0].kind;
-    return qy_apply(call->cx, QY_ADD, qy_cstring("LIST OF "), qy_cstring(uniform ? names[value.items[0].kind] : "ANY"), ret);
+    return qy_apply(call->cx, QY_ADD, qy_cstring("LIST OF "), qy_cstring(uniform ? names[value.items[0].kind] : "ANY"),
+                    ret);
 }
 
 static sluice_status path_elements(const qy_call *call, qy_value *ret)

@@ -2,10 +2,11 @@
  * apoc.create, apoc.merge and apoc.refactor. They write only through clauses, and so have their checks, counts and
  * recorded reads.
  */
-#include "query/apoc/apoc.h"
 #include "platform/check.h"
+#include "query/apoc/apoc.h"
 
-static sluice_status validate(const qy_procedure *self, qy_graph *graph, const qy_value *arguments, pf_arena *arena, qy_value *rows, sluice_error *err)
+static sluice_status validate(const qy_procedure *self, qy_graph *graph, const qy_value *arguments, pf_arena *arena,
+                              qy_value *rows, sluice_error *err)
 {
     if (!qy_is_true(arguments[0]))
         return SLUICE_OK;
@@ -15,12 +16,14 @@ static sluice_status validate(const qy_procedure *self, qy_graph *graph, const q
 }
 
 /* Runs the body with its first argument as a list of elements, of the output's kind. */
-static sluice_status on_elements(const qy_procedure *self, qy_graph *graph, const qy_value *arguments, pf_arena *arena, qy_value *rows, sluice_error *err)
+static sluice_status on_elements(const qy_procedure *self, qy_graph *graph, const qy_value *arguments, pf_arena *arena,
+                                 qy_value *rows, sluice_error *err)
 {
     qy_value given[3];
     PF_ASSERT(self->input_count <= sizeof given / sizeof *given);
     memcpy(given, arguments, self->input_count * sizeof *given);
-    PF_TRY(qy_apoc_elements(qy_caller_context(graph), qy_field_kinds(self->outputs) == T(NODE) ? QY_NODE : QY_RELATIONSHIP, *arguments, given));
+    PF_TRY(qy_apoc_elements(qy_caller_context(graph),
+                            qy_field_kinds(self->outputs) == T(NODE) ? QY_NODE : QY_RELATIONSHIP, *arguments, given));
     return qy_call_body(self, graph, given, arena, rows, err);
 }
 
@@ -43,7 +46,8 @@ static sluice_status add_name(qy_context *cx, const char *before, qy_value name,
 }
 
 /* MERGE plans its search from the keys in its text. So the names and keys are written in place of the body's `?`. */
-static sluice_status merge(const qy_procedure *self, qy_graph *graph, const qy_value *arguments, pf_arena *arena, qy_value *rows, sluice_error *err)
+static sluice_status merge(const qy_procedure *self, qy_graph *graph, const qy_value *arguments, pf_arena *arena,
+                           qy_value *rows, sluice_error *err)
 {
     qy_context *cx = qy_caller_context(graph);
     const bool is_node = qy_field_kinds(self->outputs) == T(NODE);
@@ -71,10 +75,11 @@ static sluice_status merge(const qy_procedure *self, qy_graph *graph, const qy_v
 /* clang-format off */
 #define MERGE_ACTIONS \
     "ON CREATE SET e += coalesce($onCreateProps, {}) ON MATCH SET e += coalesce($onMatchProps, {}) RETURN e"
-#define SET_EACH(list)    "UNWIND " list " AS e FOREACH (i IN " POSITIONS("$keys") " | SET e[$keys[i]] = $values[i]) RETURN e"
+#define SET_EACH(list) \
+    "UNWIND " list " AS e FOREACH (i IN " POSITIONS("$keys") " | SET e[$keys[i]] = $values[i]) RETURN e"
 #define REMOVE_EACH(list) "UNWIND " list " AS e FOREACH (k IN $keys | SET e[k] = null) RETURN e"
 
-/* Binds `group` to the distinct elements, `kept` to the first, and `merged` to the properties that it is to get. In a map
+/* Binds `group` to the distinct elements, `kept` to the first, and `merged` to its new properties. In a map
  * of policies, a property's own name comes first, and then the longest pattern that matches it. */
 #define COMBINED(list, default_policy) \
     REFUSE("$config.countMerge", "the option countMerge is not supported", "") \
@@ -100,7 +105,7 @@ const qy_procedure qy_apoc_writers[] = {
     {"apoc.util.validate", QY_INPUTS({"predicate", "BOOLEAN"}, {"message", "STRING"}, {"params", "LIST"}),
      .call = validate, .description = "Fails with the formatted message if the predicate is true.",
      .example = "CALL apoc.util.validate(1 > 2, '%d is too large', [1])",
-     .body = "RETURN coalesce(apoc.text.format($message, nullIf($params, [])), $message, 'validation failed')"},
+     .body = "RETURN coalesce(apoc.text.format($message, nullIf($params, [])), 'validation failed')"},
     {"apoc.merge.node", QY_INPUTS({"labels", "LIST"}, {"identProps", "MAP"}, {"onCreateProps", "MAP"},
      {"onMatchProps", "MAP"}), QY_OUTPUTS({"node", "NODE"}), .optional_count = 2, .access = QY_WRITES, .call = merge,
      .description = "Matches or creates a node.",
@@ -174,6 +179,7 @@ const qy_procedure qy_apoc_writers[] = {
              REFUSE("any(r IN group WHERE startNode(r) <> startNode(kept) OR endNode(r) <> endNode(kept))",
                     "the relationships must have the same endpoints", "")
              "FOREACH (r IN tail(group) | DELETE r) SET kept += merged RETURN kept"},
+    /* The other nodes are deleted before the first gets their values, which may be unique. */
     {"apoc.refactor.mergeNodes", QY_INPUTS({"nodes", "LIST"}, {"config", "MAP"}), QY_OUTPUTS({"node", "NODE"}),
      .optional_count = 1, .access = QY_WRITES, .call = on_elements,
      .description = "Merges nodes, with their labels and relationships, into the first.",

@@ -257,7 +257,7 @@ static sluice_status check_definition(check *c, const qy_rule_command *command)
 
 sluice_status qy_graph_check_unique(qy_graph *graph, bool commits, sluice_error *err)
 {
-    const bool defines = graph->changes.constraints_added > 0 && !commits;
+    const bool defines = graph->changes.constraints_added > 0 && graph->definition && !commits;
     if (!defines && graph->unchecked.count == 0)
         return SLUICE_OK;
     check c = {.graph = graph, .err = err};

@@ -52,11 +52,30 @@ static sluice_status bind_updates(qy_binder *b, const qy_updates *updates, size_
     return SLUICE_OK;
 }
 
+/* Programs often pass APOC id(n) or [id(n)] for n, and finding an element by its id takes a scan. */
+static void pass_elements(qy_expr **argument)
+{
+    qy_expr *e = *argument;
+    if (qy_expr_calls(e, "id") && !(e->args.items[0]->kinds & ~(QY_ENTITIES | QY_IS(QY_NULL))))
+        *argument = e->args.items[0];
+    else if (e->kind == QY_X_LIST)
+        QY_EACH (item, e->args)
+            pass_elements(item);
+}
+
 static sluice_status bind_procedure(qy_binder *b, qy_clause *clause)
 {
     const qy_procedure *procedure = clause->procedure;
+    const qy_branch *top = b->ast->query->branches.items;
+    if (procedure->access == QY_DEFINES && (b->ast->query->branches.count > 1 || clause != top->clauses.items[0] ||
+                                            top->clauses.count != 2 || !qy_branch_return(top)))
+        return QY_INVALID(b, clause->at, "InvalidClauseComposition",
+                          "%s must start a statement, and only RETURN can follow", procedure->name);
     for (size_t i = 0; i < clause->arguments.count; i++)
         PF_TRY(qy_bind_typed(b, clause->arguments.items[i], qy_field_kinds(&procedure->inputs[i]), procedure->name));
+    if (strncmp(procedure->name, "apoc.", 5) == 0 && procedure->input_count &&
+        qy_field_kinds(procedure->inputs) == QY_ANY)
+        pass_elements(clause->arguments.items);
     QY_EACH (item, clause->items)
         PF_TRY(declare_item(b, item, QY_ANY));
     clause->pattern_end = qy_slot_count(b);

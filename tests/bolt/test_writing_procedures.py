@@ -24,6 +24,7 @@ class WritingProcedures(BoltTest):
             self.assertRaisesRegex(ClientError, "AccessMode", reading.run, MERGE)
             self.assertEqual(reader.run("CALL apoc.meta.stats()").value("nodeCount"), [0])
         with self.session("G-write") as first, self.session("G-write") as second:
+            self.assertRaisesRegex(ClientError, "Security.Forbidden", first.run, "CALL apoc.schema.assert({}, {})")
             first.run(MERGE.replace("1", "0")).consume()
             winner, loser = first.begin_transaction(), second.begin_transaction()
             ids = winner.run(MERGE).value()
