@@ -1,5 +1,6 @@
 /*
  * LOAD CSV. It holds one record at a time. The slots after its variable's are those of linenumber() and file().
+ * The clause's arguments are the expressions that read a column by its name.
  */
 #include "query/run/run.h"
 
@@ -22,6 +23,20 @@ static void close_file(void *own)
     pf_arena_free(&load->record);
 }
 
+/* Otherwise another delimiter, a title row or a misspelled name would silently give nulls. */
+static sluice_status warn_of_missing_column(qy_run *run, const qy_clause *clause, const loading *load)
+{
+    QY_EACH (read, clause->arguments) {
+        const qy_name *name = &(*read)->name;
+        if (run->warning || qy_map_find(load->header, qy_string(name->text, name->length)))
+            continue;
+        run->warning = pf_arena_format(&run->arena, "%.*s has no column `%s`; check its first row and FIELDTERMINATOR",
+                                       (int)load->name.length, load->name.text, name->text);
+        return run->warning ? SLUICE_OK : pf_fail_memory(run->cx.err);
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status open_file(qy_run *run, qy_op *op, qy_state *s, bool *keep)
 {
     loading *load = s->own;
@@ -41,7 +56,8 @@ static sluice_status open_file(qy_run *run, qy_op *op, qy_state *s, bool *keep)
     PF_TRY(PF_ARENA_NEW(&s->row, entries, names.length, run->cx.err));
     for (uint32_t i = 0; i < names.length; i++)
         entries[i] = (qy_entry){names.items[i].kind == QY_NULL ? qy_cstring("") : names.items[i], qy_integer(i)};
-    return qy_map(&run->cx, entries, names.length, &load->header);
+    PF_TRY(qy_map(&run->cx, entries, names.length, &load->header));
+    return warn_of_missing_column(run, op->clause, load);
 }
 
 static sluice_status next_record(qy_run *run, qy_op *op, qy_state *s, bool *found)

@@ -95,6 +95,7 @@ const qy_op_type qy_op_eager = {"Eager",         eager_start, eager_row,
 typedef struct batching {
     kept_rows output; /* first, for eager_step */
     kept_rows input;
+    bool warned;
 } batching;
 
 static void clear_columns(qy_run *run, const qy_clause *clause, qy_value report)
@@ -171,8 +172,9 @@ static sluice_status undo_batch(qy_run *run, qy_op *op, qy_state *s, size_t earl
     pf_arena_reset(&s->row);
     const char *error = pf_arena_copy(&s->row, text, length);
     pf_error_clear(run->cx.err);
-    if (error && !run->warning)
+    if (error && !all->warned) /* it matters more than an earlier warning */
         run->warning = pf_arena_format(&run->arena, "failed batches were undone; the first error: %s", error);
+    all->warned = true;
     if (!error || !run->warning)
         return pf_fail_memory(run->cx.err);
     PF_TRY(qy_graph_rollback(run->graph, run->cx.err));

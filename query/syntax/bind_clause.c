@@ -106,8 +106,9 @@ static sluice_status bind_call(qy_binder *b, qy_clause *clause)
 static sluice_status bind_load_csv(qy_binder *b, qy_clause *clause)
 {
     PF_TRY(qy_bind_typed(b, clause->items.items->expr, QY_IS(QY_STRING), "LOAD CSV"));
+    b->scope.load = clause;
     PF_TRY(declare_item(b, clause->items.items, QY_IS(clause->has_header ? QY_MAP : QY_LIST)));
-    PF_TRY(qy_add_slot(b, 0, QY_IS(QY_INTEGER), QY_ANY, &b->scope.line_slot));
+    PF_TRY(qy_add_slot(b, 0, QY_IS(QY_INTEGER), QY_ANY, &(uint32_t){0}));
     return qy_add_slot(b, 0, QY_IS(QY_STRING), QY_ANY, &(uint32_t){0});
 }
 
@@ -207,7 +208,7 @@ sluice_status qy_bind_query(qy_binder *b, qy_query *query, uint8_t imports, cons
     size_t bindings = b->bindings.count;
     QY_EACH (branch, query->branches) {
         PF_TRY(enter_branch(b, branch, imports, listed));
-        b->scope.line_slot = must_conclude ? outer.line_slot : 0; /* an expression captures only variables */
+        b->scope.load = must_conclude ? outer.load : NULL; /* an expression captures only variables */
         PF_TRY(bind_branch(b, branch, must_conclude));
         qy_pop_bindings(b, bindings);
         b->scope = outer;

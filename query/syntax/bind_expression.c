@@ -167,6 +167,8 @@ static sluice_status bind_property(qy_binder *b, qy_expr *e)
                          "InvalidArgumentType", "%s has no properties", kind_of(subject));
         return subject->kinds & QY_IS(QY_PATH) ? SLUICE_INPUT_SYNTAX : SLUICE_CONSTRAINT_TYPE;
     }
+    if (b->scope.load && subject->kind == QY_X_VARIABLE && subject->slot == b->scope.load->items.items->slot)
+        PF_TRY(QY_PUSH(b, &b->scope.load->arguments, e));
     return qy_mention_names(b, QY_NAME_PROPERTY, &e->name, !(subject->kinds & ~(QY_ENTITIES | QY_IS(QY_NULL))));
 }
 
@@ -232,10 +234,10 @@ static sluice_status bind_case(qy_binder *b, qy_expr *e)
 /* linenumber() and file() read slots of LOAD CSV. */
 static sluice_status bind_record_place(qy_binder *b, qy_expr *e)
 {
-    if (!b->scope.line_slot)
+    if (!b->scope.load)
         return QY_HINT(b, QY_INVALID(b, e->at, "UndefinedVariable", "%s() has no record here", e->function->name),
                        "call it in a WITH right after LOAD CSV, and use its alias");
-    read_slot(b, e, b->scope.line_slot + qy_expr_calls(e, "file"));
+    read_slot(b, e, b->scope.load->items.items->slot + 1 + qy_expr_calls(e, "file"));
     e->kind = QY_X_VARIABLE;
     return SLUICE_OK;
 }

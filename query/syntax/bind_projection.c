@@ -256,7 +256,7 @@ sluice_status qy_bind_projection(qy_binder *b, qy_clause *clause)
     }
     b->scope.floor = floor;
     if (clause->distinct || clause->aggregates.count)
-        b->scope.line_slot = 0;
+        b->scope.load = NULL;
     QY_EACH (item, clause->items)
         if (clause->kind == QY_C_WITH && !item->named)
             return QY_INVALID(b, item->at, "NoExpressionAlias", "an expression in WITH needs a name; add AS name");

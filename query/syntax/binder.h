@@ -21,7 +21,7 @@ typedef struct qy_scope {
     uint32_t level;                /* of nested queries */
     uint32_t base;                 /* the slots below it are constant while this query runs */
     uint32_t self;                 /* the slot of the node whose label expression is being bound */
-    uint32_t line_slot;            /* of linenumber() while the rows are records of LOAD CSV; otherwise 0 */
+    qy_clause *load;               /* the LOAD CSV whose records the rows still are, or NULL */
     bool may_aggregate, in_aggregate;
 } qy_scope;
 

@@ -59,6 +59,10 @@ static sluice_status skip_hint(qy_parser *p)
 
 sluice_status qy_parse_hinted_match(qy_parser *p, qy_clause *clause)
 {
+    if (qy_is_words(p, p->token, "REPEATABLE ELEMENTS"))
+        return QY_HINT(p, QY_REFUSE(p, p->token->at, "REPEATABLE ELEMENTS"),
+                       "separate MATCH clauses may repeat a relationship");
+    qy_accept_words(p, "DIFFERENT RELATIONSHIPS");
     PF_TRY(qy_parse_match(p, clause));
     while (!clause->where && qy_accept_words(p, "USING")) {
         PF_TRY(skip_hint(p));

@@ -25,7 +25,8 @@ size_t qy_is_words(const qy_parser *p, const qy_token *token, const char *words)
 bool qy_is_keyword(const qy_parser *p, const qy_token *token, const char *words)
 {
     const qy_value name = qy_string(p->ast->text + token->at, token->end - token->at);
-    return qy_is_words(p, token, words) && qy_set_find(&p->symbols, &name) == QY_ABSENT;
+    /* A condition in a pattern may read a property of a variable that comes later. */
+    return qy_is_words(p, token, words) && token[1].kind != '.' && qy_set_find(&p->symbols, &name) == QY_ABSENT;
 }
 
 bool qy_accept_words(qy_parser *p, const char *words)

@@ -81,7 +81,7 @@ static bool accept_bar(qy_parser *p)
     bool is_type = qy_is_keyword(p, next, "LIST") || qy_is_keyword(p, next, "ARRAY");
     for (const struct qy_type_name *name = qy_type_names; name->words; name++)
         is_type = is_type || (name->kinds && qy_is_keyword(p, next, name->words));
-    return is_type && next[1].kind != '(' && next[1].kind != '.' && qy_accept(p, '|');
+    return is_type && next[1].kind != '(' && qy_accept(p, '|');
 }
 
 static sluice_status parse_union(qy_parser *p, type_parts *type)

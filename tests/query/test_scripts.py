@@ -64,6 +64,12 @@ class LoadCsv(Case):
             [[name, i, row] for name in names[::2] for i, row in enumerate(rows, 2)])
         self.assertEqual(self.ask("LOAD CSV FROM 'a b.csv' AS r FIELDTERMINATOR ';' RETURN r SKIP 4"), [[["2", "3", "4"]]])
 
+    def test_a_missing_column_gives_a_warning(self) -> None:
+        for header in "a,b", "a;b":
+            self.write("a.csv", header + "\n1,2")
+            said = self.done("query", "G", "LOAD CSV WITH HEADERS FROM 'a.csv' AS r WITH r AS s RETURN s.b").err
+            self.assertEqual("a.csv has no column `b`" in said, header == "a;b")
+
     def test_rows_outlive_the_buffer(self) -> None:
         self.write("in/a.csv", "k\n" + "".join(f"{i:0200}\n" for i in range(3000)))
         load = "LOAD CSV WITH HEADERS FROM 'a.csv' AS r "
