@@ -11,7 +11,8 @@ class Hosted(BoltTest):
         self.host("G")
         address = f"bolt://127.0.0.1:{self.port}"
         with neo4j.GraphDatabase.driver(address, auth=("neo4j", "G-admin"), telemetry_disabled=True) as driver:
-            rows, summary, _ = driver.execute_query("CYPHER 5 profile UNWIND [1, 2] AS profile CREATE () RETURN profile")
+            text = "CYPHER 5 profile UNWIND [1, 2] AS profile CREATE () RETURN profile"
+            rows, summary, _ = driver.execute_query(text)
             self.assertEqual([row["profile"] for row in rows], [1, 2])
             self.assertRegex(str(summary.profile), "Unwind.*returned 2")
 

@@ -62,7 +62,8 @@ class LoadCsv(Case):
             self.ask("UNWIND $names AS name LOAD CSV WITH HEADERS FROM name AS r FIELDTERMINATOR ';' "
                      "CREATE () WITH r RETURN file(), linenumber(), r", names=names),
             [[name, i, row] for name in names[::2] for i, row in enumerate(rows, 2)])
-        self.assertEqual(self.ask("LOAD CSV FROM 'a b.csv' AS r FIELDTERMINATOR ';' RETURN r SKIP 4"), [[["2", "3", "4"]]])
+        self.assertEqual(self.ask("LOAD CSV FROM 'a b.csv' AS r FIELDTERMINATOR ';' RETURN r SKIP 4"),
+                         [[["2", "3", "4"]]])
 
     def test_a_missing_column_gives_a_warning(self) -> None:
         for header in "a,b", "a;b":
@@ -74,7 +75,8 @@ class LoadCsv(Case):
         self.write("in/a.csv", "k\n" + "".join(f"{i:0200}\n" for i in range(3000)))
         load = "LOAD CSV WITH HEADERS FROM 'a.csv' AS r "
         self.ask(load + "CALL (r) { MERGE (:A {k: r.k})-[:R]->(:B {line: linenumber()}) } IN TRANSACTIONS")
-        self.assertEqual(self.ask(load + "MATCH (:A {k: r.k})-->(b) WHERE b.line = linenumber() RETURN count(DISTINCT r.k)"), [[3000]])
+        self.assertEqual(self.ask(load + "MATCH (:A {k: r.k})-->(b) WHERE b.line = linenumber() "
+                                  "RETURN count(DISTINCT r.k)"), [[3000]])
 
     def test_malformed_records_commit_nothing(self) -> None:
         for record, said in (b'"a', "never closed"), (b'"a"b', "closing quote"), (b"\xe9", "UTF-8"), (b"a\rb", "CR"):
@@ -158,7 +160,8 @@ class Shell(Case):
         self.assertEqual(self.ask("MATCH (n) RETURN n"), [])
 
     def test_parameters(self) -> None:
-        script = ("// first\n:param gone=1\n:param clear\n:param a='Bo'\n:param b=>1 // one\n:params {c: $b + 1,\nd: '}'};\n"
+        script = ("// first\n:param gone=1\n:param clear\n:param a='Bo'\n:param b=>1 // one\n"
+                  ":params {c: $b + 1,\nd: '}'};\n"
                   ":param `e f`: 1.0\n:param g=it's\n:param\nRETURN // last\n$c AS c; /* end */")
         for end in "\n", "\r\n", "\r":
             result = self.script(script.replace("\n", end))
