@@ -98,10 +98,16 @@ static const char *hint_of(const sluice_error *error)
     return error->hint;
 }
 
+/* Programs recognize a duplicate by these words. */
+static const char *preface_of(const sluice_error *error)
+{
+    if (error->code == SLUICE_KEY_CONFLICT || error->code == SLUICE_CONSTRAINT_UNIQUE)
+        return "one already exists with label and value: ";
+    return error->code == SLUICE_ALREADY_EXISTS ? "There already exists an index or constraint: " : "";
+}
+
 void bolt_put_failure(st_json *json, const sluice_error *error, const char *code)
 {
-    /* Object mappers recognize a duplicate by these words. */
-    const bool duplicate = error->code == SLUICE_KEY_CONFLICT || error->code == SLUICE_CONSTRAINT_UNIQUE;
     const char *hint = hint_of(error);
     const char *outcome = error->committed == SLUICE_FALSE ? ""
                           : error->committed == SLUICE_TRUE
@@ -109,7 +115,7 @@ void bolt_put_failure(st_json *json, const sluice_error *error, const char *code
                               : "\nthe write may have been committed; its operation id is ";
     char text[sizeof error->text + sizeof error->hint + 256];
     (void)snprintf(text, sizeof text, "%s: %s%s%s%s%s%s", sluice_status_name(error->code),
-                   duplicate ? "one already exists with label and value: " : "",
+                   preface_of(error),
                    error->text[0] ? error->text : error->message, outcome, *outcome ? error->operation_id : "",
                    *hint ? "\nhint: " : "", hint);
     op_put_text(json, "code", code);

@@ -66,6 +66,7 @@ class SingleGraph(ProgramTest):
             with self.assertRaises(neo4j.exceptions.Neo4jError) as caught:
                 session.run(text, null=None)
             self.assertEqual(caught.exception.code, "Neo." + code, text)
+            self.assertEqual("already exists" in str(caught.exception), "AlreadyExists" in code)
         session.run("CREATE FULLTEXT INDEX `a``b` FOR ()-[r:R|S]-() ON EACH [r.a, r.b]")
         session.run("CREATE VECTOR INDEX v FOR (n:A) ON n.v OPTIONS {indexConfig: {`vector.dimensions`: 2}}")
         for kind, count in ("INDEX", 3), ("CONSTRAINT", 1):
