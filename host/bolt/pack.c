@@ -49,11 +49,25 @@ static span inside(span text)
     return text.length >= 2 ? (span){text.at + 1, text.length - 2} : (span){"", 0};
 }
 
+/* True if the eight bytes are like those of a list of numbers: below 0x40, with bit 3 or 4. No quote, backslash or bracket is. */
+static bool is_numeric(const char *text)
+{
+    const uint64_t each = UINT64_MAX / 0xFF;
+    uint64_t eight;
+    memcpy(&eight, text, sizeof eight);
+    return ((eight & each * 0xC0) | (~(eight | eight >> 1) & each * 0x08)) == 0;
+}
+
 /* Takes the next item of an array, or the next name or value of an object. Empty after the last. */
 static span next(span *rest)
 {
-    size_t at = 0, depth = 0;
+    const bool number = rest->length > 0 && *rest->at >= '-' && *rest->at <= '9';
+    const char *comma = number ? memchr(rest->at, ',', rest->length) : NULL;
+    size_t at = comma ? (size_t)(comma - rest->at) : 0, depth = 0;
     for (bool quoted = false; at < rest->length; at++) {
+        while (depth > 0 && rest->length - at > 8 &&
+               is_numeric(rest->at + at)) /* each enclosing level passes an embedding twice */
+            at += 8;
         const char c = rest->at[at];
         if (quoted && c == '\\' && at + 1 < rest->length)
             at++;

@@ -46,6 +46,8 @@ void host_job_output(host_server *host, host_job *job, unsigned stream, const ui
 {
     pf_buffer *kept = &job->output[stream];
     size_t room = kept->length < HOST_OUTPUT_KEPT ? HOST_OUTPUT_KEPT - kept->length : 0;
+    /* Only a guest's gateway knows its socket, and that asks for no streamed result again. */
+    job->truncated[stream] |= host_is_guest(host) && job->reads && job->waiters && job->waiters->streams;
     if (!job->truncated[stream])
         job->truncated[stream] =
             pf_buffer_append(kept, bytes, length < room ? length : room, NULL) != SLUICE_OK || length > room;

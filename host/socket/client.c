@@ -159,6 +159,8 @@ static void take_lines(host_server *host, host_client *client)
         memmove(client->in.data, client->in.data + start, client->in.length - start);
         client->in.length -= start;
     }
+    if (client->in.length == 0 && start > READ_STEP / 8) /* idle connections would keep its pages, in each runner too */
+        pf_buffer_free(&client->in);
     if (client->in.length == 0 || pending)
         client->begun_ns = 0;
     else if (start > 0 || client->begun_ns == 0)

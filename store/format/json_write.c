@@ -177,7 +177,7 @@ static void put_quoted(st_json *json, const uint8_t *bytes, size_t length, bool 
         size_t size = st_utf8_sequence(bytes + at, length - at);
         bool plain = size > 1 || (size == 1 && bytes[at] >= 0x20 && bytes[at] != '"' && bytes[at] != '\\');
         if (plain) {
-            at += size;
+            at += size > 1 ? size : st_plain_length(bytes + at, length - at);
             continue;
         }
         put(json, bytes + start, at - start);

@@ -163,6 +163,7 @@ static bool read_string(st_tokens *tokens, st_token *ret_token)
         if (!read_escape(tokens->at + 1, tokens->end, &point, &length, &tokens->problem))
             return false;
         tokens->at += 1 + length;
+        tokens->at += st_plain_length((const uint8_t *)tokens->at, (size_t)(tokens->end - tokens->at));
     }
     if (tokens->at == tokens->end)
         return fault(tokens, "the text ends inside a string");

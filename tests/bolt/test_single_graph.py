@@ -33,6 +33,8 @@ class SingleGraph(ProgramTest):
     def test_it_creates_the_graph_and_serves_it_again(self) -> None:
         self.assertRegex(self.serve().run("CREATE (:A)").consume().server.agent, "^Sluice/")
         first = self.served
+        nested = [{"a": ["1" * n + '"]\\', [0.25, -1] * n], "b": "é,:" + "2" * n} for n in range(18)] * 40
+        self.assertEqual(self.session(first["token"]).run("RETURN $x", x=nested).value(), [nested])
         self.stop()
         result = self.serve("--as-neo4j", token="my own").run("MATCH (n:A) RETURN count(n)")
         self.assertEqual((result.value(), result.consume().server.agent), ([1], "Neo4j/5.26.0"))
