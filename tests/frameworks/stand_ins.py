@@ -24,6 +24,12 @@ DOCUMENTS = ["Ada knows Bob. Bob visits Paris. Ada studies Logic.",
 QUESTIONS = ["Whom does Ada know?", "What is in Paris?", "Who studies Logic?"]
 WRITERS = ("North", "East", "South", "West")  # the last one is killed
 EACH = 4
+SERVERS: set[tuple[str, int]] = set()
+
+
+def allow(url: str) -> None:
+    """Lets the framework reach the test's own server."""
+    SERVERS.add(("127.0.0.1", int(url.rpartition(":")[2])))
 
 
 def require(framework: str) -> None:
@@ -32,9 +38,12 @@ def require(framework: str) -> None:
         print("skipped: slow")
         sys.exit(77)
     sys.path.insert(0, os.path.join(os.environ["SLUICE_SOURCE_DIR"], "build", framework))  # from scripts/setup --long
+    os.environ.update(GRAPHITI_TELEMETRY_ENABLED="false", LANGSMITH_TRACING="false", PIP_NO_INDEX="1", UV_OFFLINE="1")
 
     def audit(event: str, arguments: tuple[Any, ...]) -> None:
         if event in ("socket.connect", "socket.getaddrinfo"):
+            if (arguments[1] if event == "socket.connect" else arguments)[:2] in SERVERS:
+                return
             print("the framework tried the network:", event, arguments, file=sys.stderr, flush=True)
             os._exit(1)  # an exception might be swallowed
 
@@ -82,6 +91,11 @@ class FrameworkTest(ProgramTest):
         self.addCleanup(process.communicate)
         self.addCleanup(process.kill)
         return process
+
+    def launched(self, framework: str, **environment: str) -> Any:
+        words = [sys.executable, os.path.join(os.path.dirname(SCRIPT), "launched.py"), framework]
+        printed = subprocess.check_output(words, cwd=self.folder, env={**os.environ, **environment}, input=b"")
+        return json.loads(printed.splitlines()[-1])
 
     def answer(self, process: subprocess.Popen[str]) -> Any:
         assert process.stdout

@@ -237,6 +237,15 @@ class Cognee(stand_ins.FrameworkTest):
         self.assertGreaterEqual(len(sources), len(visitors))
         self.assertLessEqual(sources, set(json.loads(paris)))
 
+    def test_the_launcher_gives_its_own_server_a_graph(self) -> None:
+        paths = {name: self.path(name) for name in ("HOME", "COGNEE_ENV_FILE", "COGNEE_LOGS_DIR", "DATA_ROOT_DIRECTORY",
+                                                    "SYSTEM_ROOT_DIRECTORY", "CACHE_ROOT_DIRECTORY")}
+        open(paths["COGNEE_ENV_FILE"], "x").close()
+        health = self.launched("cognee", **OFFLINE, **paths, ENABLE_BACKEND_ACCESS_CONTROL="false",
+                               GRAPH_DATABASE_URL=self.path("G"))
+        self.assertEqual(health["health"], "healthy")
+        self.clean()
+
 
 if __name__ == "__main__":
     if sys.argv[1:3] == ["--child", "ingest"]:

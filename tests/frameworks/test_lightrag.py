@@ -273,6 +273,11 @@ class LightRag(stand_ins.FrameworkTest):
                 asyncio.run(self.storage(workspace=workspace).initialize())
         self.assertEqual(sorted(os.listdir(self.path("graphs"))), ["default", "w"])
 
+    def test_the_launcher_gives_its_own_server_the_graph(self) -> None:
+        self.answer(self.child("example"))
+        self.assertEqual(self.launched("lightrag", WORKING_DIR="rag", LLM_BINDING="openai", EMBEDDING_BINDING="openai",
+                                       EMBEDDING_DIM=str(stand_ins.DIMENSIONS)), ["Ada", "Bob"])
+
 
 if __name__ == "__main__":
     if sys.argv[1:3] == ["--child", "use"]:
