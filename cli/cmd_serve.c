@@ -7,7 +7,6 @@
 #include "cli/words.h"
 #include "host/access/access.h"
 #include "ops/remote/remote.h"
-#include "ops/table.h"
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -76,20 +75,6 @@ static sluice_status announce(void *context, uint16_t port, sluice_error *err)
     return pf_output_flush(run->out, err);
 }
 
-static sluice_status open_or_create(const char *path, bool *ret_created, sluice_error *err)
-{
-    st_graph *graph = NULL;
-    sluice_status status = op_graph_open(path, PF_WRITE, &graph, err);
-    st_graph_close(graph);
-    if (status != SLUICE_NOT_FOUND)
-        return status;
-    pf_error_clear(err);
-    op_call init = {.op = &op_init_def, .path = path};
-    op_set_number(&init, "open", 1);
-    *ret_created = true;
-    return op_run(&init, err);
-}
-
 static sluice_status serve_graph(cli_run *run, sluice_error *err)
 {
     const op_value *port = cli_option_value(run, SERVE_PORT);
@@ -105,7 +90,6 @@ static sluice_status serve_graph(cli_run *run, sluice_error *err)
         host_token_make(served.token, (char[PF_SHA256_TEXT]){0});
         token = served.token;
     }
-    PF_TRY(open_or_create(path, &served.created, err));
     const bolt_guest_options options = {.graph = path,
                                         .token = token,
                                         .port = port->given ? (uint16_t)port->number : BOLT_PORT,
@@ -113,10 +97,7 @@ static sluice_status serve_graph(cli_run *run, sluice_error *err)
                                         .run_words = cli_run_words,
                                         .ready = announce,
                                         .context = &served};
-    const sluice_status status = bolt_serve_guest(&options, err);
-    if (status == SLUICE_ALREADY_EXISTS)
-        pf_hint(err, "choose another --port");
-    return status;
+    return bolt_serve_guest(&options, &served.created, err);
 }
 
 static sluice_status run_serve(cli_run *run, sluice_error *err)

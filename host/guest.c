@@ -8,6 +8,7 @@
 #include "host/explorer/files.h"
 #include "host/serve.h"
 #include "ops/remote/remote.h"
+#include "ops/table.h"
 #include "platform/check.h"
 #include "platform/files/user_file.h"
 #include "platform/net/local_socket.h"
@@ -111,11 +112,26 @@ sluice_status ui_serve(const ui_options *options, sluice_error *err)
     return status;
 }
 
-sluice_status bolt_serve_guest(const bolt_guest_options *options, sluice_error *err)
+static sluice_status open_or_create(const char *path, bool *ret_created, sluice_error *err)
+{
+    st_graph *graph = NULL;
+    sluice_status status = op_graph_open(path, PF_WRITE, &graph, err);
+    st_graph_close(graph);
+    *ret_created = status == SLUICE_NOT_FOUND;
+    if (!*ret_created)
+        return status;
+    pf_error_clear(err);
+    op_call init = {.op = &op_init_def, .path = path};
+    op_set_number(&init, "open", 1);
+    return op_run(&init, err);
+}
+
+sluice_status bolt_serve_guest(const bolt_guest_options *options, bool *ret_created, sluice_error *err)
 {
     const pf_sha256 hash = pf_sha256_of(options->token, strlen(options->token));
     host_config config = {0};
     char digest[PF_SHA256_TEXT], text[512];
+    PF_TRY(open_or_create(options->graph, ret_created, err));
     pf_sha256_text(&hash, digest);
     (void)snprintf(text, sizeof text, CONFIG("bolt", BOLT_SETTINGS), options->port,
                    options->as_neo4j ? BOLT_MEMBERS ", \"server_agent\": \"Neo4j/5.26.0\"" : BOLT_MEMBERS, "bolt",
@@ -123,6 +139,8 @@ sluice_status bolt_serve_guest(const bolt_guest_options *options, sluice_error *
     sluice_status status = configure(text, options->graph, &config, err);
     if (status == SLUICE_OK)
         status = co_serve_guest(&config, options->run_words, options->ready, options->context, err);
+    if (status == SLUICE_ALREADY_EXISTS)
+        pf_hint(err, "choose another --port");
     host_config_free(&config);
     return status;
 }

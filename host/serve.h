@@ -48,7 +48,7 @@ typedef struct bolt_guest_options {
     void *context;
 } bolt_guest_options;
 
-/* Serves an existing graph over Bolt on loopback, until SIGINT, SIGTERM or SIGHUP. */
-sluice_status bolt_serve_guest(const bolt_guest_options *options, sluice_error *err);
+/* Serves a graph over Bolt on loopback, until SIGINT, SIGTERM or SIGHUP. *ret_created is set before `ready`. */
+sluice_status bolt_serve_guest(const bolt_guest_options *options, bool *ret_created, sluice_error *err);
 
 #endif

@@ -114,8 +114,7 @@ void bolt_put_failure(st_json *json, const sluice_error *error, const char *code
                               ? "\nthe write was committed; its operation id is "
                               : "\nthe write may have been committed; its operation id is ";
     char text[sizeof error->text + sizeof error->hint + 256];
-    (void)snprintf(text, sizeof text, "%s: %s%s%s%s%s%s", sluice_status_name(error->code),
-                   preface_of(error),
+    (void)snprintf(text, sizeof text, "%s: %s%s%s%s%s%s", sluice_status_name(error->code), preface_of(error),
                    error->text[0] ? error->text : error->message, outcome, *outcome ? error->operation_id : "",
                    *hint ? "\nhint: " : "", hint);
     op_put_text(json, "code", code);

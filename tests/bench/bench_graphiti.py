@@ -3,8 +3,8 @@
     bench_graphiti.py SLUICE|neo4j DIRECTORY [EPISODES]
 
 SLUICE is the command's path, DIRECTORY must be new, and EPISODES is per process. It needs `scripts/setup --long`, and
-the Neo4j of scripts/bench. Each process warms the server with a few episodes first. Memory is the sum of the proportional
-set sizes of the server's processes.
+the Neo4j of scripts/bench. Each process warms the server with a few episodes first. Memory is the sum of the
+proportional set sizes of the server's processes.
 """
 
 from __future__ import annotations
