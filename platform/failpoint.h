@@ -64,6 +64,8 @@
     X(INDEX_BEFORE_PUBLISH, "index.before_publish")                                                                    \
     X(INDEX_AFTER_PUBLISH, "index.after_publish")                                                                      \
     X(SCHEMA_AFTER_REWRITE, "schema.after_rewrite")                                                                    \
+    X(SCHEMA_AFTER_BASE, "schema.after_base")                                                                          \
+    X(TABLE_AFTER_DIRECTORIES, "table.after_directories")                                                              \
     X(PREPARE_AFTER_PLAN, "prepare.after_plan")                                                                        \
     X(RESERVATION_AFTER_TAKE, "reservation.after_take")                                                                \
     X(GATES_AFTER, "gates.after")                                                                                      \
@@ -104,6 +106,7 @@
     X(GC_AFTER_MOVE, "gc.after_move")                                                                                  \
     X(GC_AFTER_LINEAGE, "gc.after_lineage")                                                                            \
     X(GC_AFTER_SEGMENT, "gc.after_segment")                                                                            \
+    X(GC_AFTER_SCHEMAS, "gc.after_schemas")                                                                            \
     X(PURGE_AFTER_REWRITE, "purge.after_rewrite")                                                                      \
     X(PURGE_AFTER_FRAME, "purge.after_frame")                                                                          \
     X(PURGE_AFTER_SEGMENT, "purge.after_segment")                                                                      \

@@ -114,7 +114,7 @@ static sluice_status remove_files(const sweep *all, bool bases, sluice_error *er
     if (all->gc->options->dry_run)
         return SLUICE_OK;
     PF_TRY(pf_sync_dir(all->gc->volume, ST_SCHEMA_FOLDER, err));
-    return PF_FAILPOINT(GC_AFTER_MOVE, err);
+    return PF_FAILPOINT(GC_AFTER_SCHEMAS, err);
 }
 
 static sluice_status note_intent(void *found, const co_scope *scope, sluice_error *err)

@@ -1,5 +1,6 @@
 /* See table_files.h. */
 #include "store/fragment/table_files.h"
+#include "platform/failpoint.h"
 #include "store/schema/grow.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -40,5 +41,6 @@ sluice_status st_table_file_create(pf_volume *volume, const char *path, pf_file 
         return status;
     pf_error_clear(err);
     PF_TRY(st_table_directories_make(volume, table, err));
+    PF_TRY(PF_FAILPOINT(TABLE_AFTER_DIRECTORIES, err));
     return pf_create(volume, path, ret_file, err);
 }

@@ -5,6 +5,7 @@
  * ours of before a crash) does not know whether file and name are durable: both are synced before they are relied on.
  */
 #include "platform/check.h"
+#include "platform/failpoint.h"
 #include "store/format/document.h"
 #include "store/schema/files.h"
 #include <stdio.h>
@@ -227,6 +228,7 @@ static sluice_status prepare_patch(pf_volume *volume, const st_schema_text *text
     }
     st_schema_base_path(&base->digest, path);
     PF_TRY(create(volume, path, &base->bytes, &found, err));
+    PF_TRY(PF_FAILPOINT(SCHEMA_AFTER_BASE, err));
     return renews && found ? read_base(volume, base, err) : SLUICE_OK;
 }
 

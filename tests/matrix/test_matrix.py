@@ -23,6 +23,8 @@ DARK = {"gc.after_lineage": "a segment goes only behind many commits: tests/cli/
         **dict.fromkeys(("index.before_publish", "index.after_publish"), "needs an index: tests/index/test_upkeep.py strikes here"),
         "reservation.after_take": "needs a conflict: tests/coord/test_reservations.py strikes here",
         "cluster.after_reserve": "needs an object store: tests/python/test_parts_workers.py strikes here",
+        **dict.fromkeys(("schema.after_base", "table.after_directories", "gc.after_schemas"),
+                        "needs a large or expired open schema: tests/state/test_large_schemas.py strikes here"),
         "feature.after_list": "needs a list of features: tests/compat/test_features.py strikes here",
         **dict.fromkeys(("upgrade.after_format", "upgrade.after_log"), "needs an old graph: tests/compat/test_upgrade.py strikes here"),
         **dict.fromkeys(("bucket.after_claim", "bucket.after_upload", "bucket.after_image", "bucket.before_swap", "bucket.after_swap",

@@ -88,6 +88,8 @@ const char *sim_plan_why_not(pf_failpoint point)
         return "an object store has its own simulation (tests/sim/test_bucket.c)";
     if (point == PF_FP_FEATURE_AFTER_LIST)
         return "required features have their own simulation (tests/coord/test_required_features.c)";
+    if (point == PF_FP_SCHEMA_AFTER_BASE || point == PF_FP_TABLE_AFTER_DIRECTORIES || point == PF_FP_GC_AFTER_SCHEMAS)
+        return "large schemas have their own simulation (tests/statements/test_large_schema_crash.c)";
     if (point == PF_FP_SCHEMA_AFTER_REWRITE)
         return "a rewrite has its own simulation (tests/coord/test_schema_rewrite.c)";
     if (point >= PF_FP_PURGE_AFTER_REWRITE && point <= PF_FP_PURGE_AFTER_COMMIT)

@@ -209,6 +209,7 @@ class Large(ProgramTest):  # type: ignore[misc]
                 shutil.copytree(self.path("start"), self.path("G"))
                 killed = self.run_program(*command, env={"SLUICE_FAILPOINT": f"{failpoint}=kill@{passage}"})
                 if killed.code != -signal.SIGKILL:
+                    self.assertGreater(passage, 1, failpoint)
                     break
                 kills += 1
                 self.done(*(GROW if command[0] == "gc" else command))
@@ -217,17 +218,17 @@ class Large(ProgramTest):  # type: ignore[misc]
 
     def test_killed_while_storing_a_base_and_its_patch(self) -> None:
         self.create().close()
-        self.assertGreaterEqual(self.sweep(("volume.publish", "publish.before_append"), *GROW), 3)
+        self.assertGreaterEqual(self.sweep(("volume.publish", "schema.after_base", "publish.before_append"), *GROW), 4)
 
     def test_killed_while_making_the_directories_of_a_table(self) -> None:
         self.create().query("CREATE (:A {x: 0})")
         statement = "UNWIND range(1, 2049) AS x CREATE (:A {x: x})"
-        self.assertGreaterEqual(self.sweep(("volume.make_folder",), "query", "G", statement), 6)
+        self.assertGreaterEqual(self.sweep(("volume.make_folder", "table.after_directories"), "query", "G", statement), 7)
 
     def test_killed_while_removing_a_patch_and_its_base(self) -> None:
         self.create().close()
         self.run_program(*GROW, env={"SLUICE_FAILPOINT": "gates.after=kill"})
-        self.assertGreaterEqual(self.sweep(("volume.remove", "gc.after_move"), "gc", "G"), 4)
+        self.assertGreaterEqual(self.sweep(("volume.remove", "gc.after_schemas"), "gc", "G"), 4)
 
     def test_the_stored_fixture_opens(self) -> None:
         with tarfile.open(pathlib.Path(__file__).parents[1] / "golden/large-schemas.tar.xz") as archive:
