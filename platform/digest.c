@@ -91,10 +91,17 @@ void pf_sha256_add(pf_sha256_stream *stream, const void *bytes, size_t length)
     PF_ALWAYS(SHA256_Update(&stream->context, bytes, length) == 1);
 }
 
+pf_sha256 pf_sha256_with(const pf_sha256_stream *stream, const void *bytes, size_t length)
+{
+    SHA256_CTX context = stream->context;
+    pf_sha256 digest;
+    PF_ALWAYS(SHA256_Update(&context, bytes, length) == 1 && SHA256_Final(digest.bytes, &context) == 1);
+    return digest;
+}
+
 pf_sha256 pf_sha256_end(pf_sha256_stream *stream)
 {
-    pf_sha256 digest;
-    PF_ALWAYS(SHA256_Final(digest.bytes, &stream->context) == 1);
+    const pf_sha256 digest = pf_sha256_with(stream, "", 0);
     free(stream);
     return digest;
 }

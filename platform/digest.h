@@ -21,6 +21,8 @@ bool pf_sha256_parse(const char *text, pf_sha256 *ret_digest);               /* 
 bool pf_sha256_equal(const pf_sha256 *a, const pf_sha256 *b);
 sluice_status pf_sha256_begin(pf_sha256_stream **ret_stream, sluice_error *err);
 void pf_sha256_add(pf_sha256_stream *stream, const void *bytes, size_t length);
+/* The digest that the stream would have after these bytes. */
+pf_sha256 pf_sha256_with(const pf_sha256_stream *stream, const void *bytes, size_t length);
 pf_sha256 pf_sha256_end(pf_sha256_stream *stream); /* frees the stream */
 
 typedef struct pf_xxh128 {

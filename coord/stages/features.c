@@ -10,12 +10,11 @@
 #include "platform/check.h"
 #include "store/graph/schemas.h"
 #include "store/graph/transaction.h"
-#include "store/schema/large.h"
 
 static sluice_status store_marked(co_run *run, const st_schema *after, st_feature_set features, sluice_error *err)
 {
     st_schema *marked = NULL;
-    PF_TRY(st_schema_clone(after, &marked, err));
+    PF_TRY(st_schema_copy(after, &marked, err));
     sluice_status status = st_features_mark(marked, features, err);
     if (status == SLUICE_OK)
         status = st_graph_store_schema(run->write.graph, marked, &run->write.delta.new_schema, err);

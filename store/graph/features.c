@@ -4,6 +4,7 @@
 #include "platform/array.h"
 #include "platform/check.h"
 #include "store/graph/internal.h"
+#include "store/schema/copy.h"
 #include "store/schema/grow.h"
 #include "store/schema/large.h"
 #include <stdio.h>
@@ -46,7 +47,7 @@ static bool rewrites_types(const st_schema *before, const st_schema *after)
 {
     for (uint32_t t = 0; t < after->type_count; t++) {
         const st_type_def *old = st_schema_find_table(before, after->types[t].table);
-        if (old && is_rewritten(old, &after->types[t]))
+        if (old && !st_type_borrows(&after->types[t], old) && is_rewritten(old, &after->types[t]))
             return true;
     }
     return false;

@@ -75,6 +75,7 @@ struct st_graph {
     } ref;
     struct st_last_schema { /* schemas.c */
         st_schema_text text, base;
+        pf_sha256_stream *stream; /* NULL, or it has hashed the text up to the end of its last type */
         bool is_large;
         st_schema *decoded; /* NULL: not yet */
         pf_sha256 fetched;  /* the identity that was read last, whose base probably suits the next patch */

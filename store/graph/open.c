@@ -243,6 +243,8 @@ void st_graph_close(st_graph *graph)
     pf_buffer_free(&graph->last_schema.text.bytes);
     pf_buffer_free(&graph->last_schema.base.bytes);
     st_schema_free(graph->last_schema.decoded);
+    if (graph->last_schema.stream)
+        (void)pf_sha256_end(graph->last_schema.stream);
     st_control_free(&graph->now);
     free(graph);
 }

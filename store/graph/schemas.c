@@ -4,6 +4,7 @@
 #include "store/graph/internal.h"
 #include "store/graph/transaction.h"
 #include "store/schema/large.h"
+#include <string.h>
 
 #define WAIT_MS 30000
 
@@ -27,6 +28,27 @@ static sluice_status lock_and_write(void *context, sluice_error *err)
     return status;
 }
 
+/* The commonest change appends an edge type, so the hash resumes if the older text's types are a prefix. */
+static sluice_status make_text(struct st_last_schema *last, const st_schema *schema, const pf_buffer *older,
+                               sluice_error *err)
+{
+    const size_t tail = strlen("]}\n");
+    pf_buffer *text = &last->text.bytes;
+    PF_TRY(pf_buffer_reserve(text, older->length + older->length / 16, err));
+    PF_TRY(st_schema_encode(schema, text, err));
+    size_t hashed = older->length > tail && older->length <= text->length ? older->length - tail : 0;
+    if (hashed == 0 || memcmp(older->data, text->data, hashed) != 0) {
+        if (last->stream)
+            (void)pf_sha256_end(last->stream);
+        last->stream = NULL;
+        hashed = 0;
+        PF_TRY(pf_sha256_begin(&last->stream, err));
+    }
+    pf_sha256_add(last->stream, text->data + hashed, text->length - tail - hashed);
+    last->text.digest = pf_sha256_with(last->stream, text->data + text->length - tail, tail);
+    return SLUICE_OK;
+}
+
 sluice_status st_graph_store_schema(st_graph *graph, const st_schema *schema, pf_sha256 *ret_identity,
                                     sluice_error *err)
 {
@@ -34,10 +56,14 @@ sluice_status st_graph_store_schema(st_graph *graph, const st_schema *schema, pf
     st_schema_free(last->decoded);
     last->decoded = NULL;
     last->is_large = st_schema_is_large(schema);
-    last->text.digest = (pf_sha256){0};
-    last->text.bytes.length = 0;
-    PF_TRY(st_schema_encode(schema, &last->text.bytes, err));
-    last->text.digest = pf_sha256_of(last->text.bytes.data, last->text.bytes.length);
+    pf_buffer older = last->text.bytes;
+    last->text = (st_schema_text){0};
+    const sluice_status status = make_text(last, schema, &older, err);
+    pf_buffer_free(&older);
+    if (status != SLUICE_OK) {
+        last->text.bytes.length = 0; /* so the stream is not resumed */
+        return status;
+    }
     PF_TRY(st_graph_transact(graph, lock_and_write, graph, pf_deadline_in_ms(WAIT_MS), err));
     *ret_identity = last->text.digest;
     return SLUICE_OK;

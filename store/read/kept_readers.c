@@ -20,6 +20,7 @@
 #include "store/read/attached_index.h"
 #include "store/read/memos.h"
 #include "store/read/nearby.h"
+#include "store/schema/large.h"
 #include "store/state/page.h"
 #include "store/state/places.h"
 #include <stdlib.h>
@@ -42,7 +43,7 @@ typedef struct kept_reader {
     uint64_t table;
     st_table_reader *reader; /* its schema is nobody's any more */
     uint64_t incarnation;
-    pf_sha256 schema_identity;
+    pf_sha256 definition; /* see kept_table */
     st_list_ref *pages;
     uint32_t page_count;
     st_edit_place *edits;
@@ -53,14 +54,21 @@ typedef struct kept_reader {
     struct kept_reader *spare;         /* the next older one of its table */
 } kept_reader;
 
+/* A reader depends on the definitions of its type and of its endpoints' types. A large schema changes often, so there
+ * these are digested. Otherwise the schema's identity stands for them. */
+typedef struct kept_table {
+    kept_reader *newest; /* or NULL */
+    pf_sha256 schema_identity, definition;
+} kept_table;
+
 typedef struct kept_readers {
     kept_reader *oldest, *newest;
-    PF_ARRAY(kept_reader *) tables; /* the newest reader of each table that has ever had one, or NULL */
+    PF_ARRAY(kept_table) tables; /* each that has ever had a reader */
     pf_number_map positions;
     budget taken; /* by all */
 } kept_readers;
 
-static kept_reader **slot_of(kept_readers *all, uint64_t table)
+static kept_table *slot_of(kept_readers *all, uint64_t table)
 {
     const size_t at = all ? pf_number_map_find(&all->positions, table) : PF_NO_POSITION;
     return at == PF_NO_POSITION ? NULL : &all->tables.items[at];
@@ -68,7 +76,7 @@ static kept_reader **slot_of(kept_readers *all, uint64_t table)
 
 static void forget(kept_readers *all, kept_reader *kept)
 {
-    kept_reader **link = slot_of(all, kept->table);
+    kept_reader **link = &slot_of(all, kept->table)->newest;
     while (*link != kept)
         link = &(*link)->spare;
     *link = kept->spare;
@@ -103,8 +111,22 @@ static kept_readers *all_of(const st_snapshot *snapshot)
 
 static kept_reader *find(kept_readers *all, uint64_t table)
 {
-    kept_reader **slot = slot_of(all, table);
-    return slot ? *slot : NULL;
+    const kept_table *slot = slot_of(all, table);
+    return slot ? slot->newest : NULL;
+}
+
+static const pf_sha256 *definition_of(kept_readers *all, const st_view *view, uint64_t table)
+{
+    kept_table *slot = slot_of(all, table);
+    if (pf_sha256_equal(&slot->schema_identity, &view->schema_identity))
+        return &slot->definition;
+    const st_type_def *type = st_schema_is_large(view->schema) ? st_schema_find_table(view->schema, table) : NULL;
+    pf_buffer text = {0};
+    slot->definition = slot->schema_identity = view->schema_identity;
+    if (type && st_schema_encode_type(view->schema, type, &text, NULL) == SLUICE_OK)
+        slot->definition = pf_sha256_of(text.data, text.length);
+    pf_buffer_free(&text);
+    return &slot->definition;
 }
 
 /* ---- keeping ---- */
@@ -120,7 +142,7 @@ static void trim_spares(kept_readers *all, const kept_reader *now)
     uint32_t spares = 0;
     for (kept_reader *kept = find(all, now->table), *next; kept; kept = next) {
         next = kept->spare;
-        if (kept->incarnation != now->incarnation || !pf_sha256_equal(&kept->schema_identity, &now->schema_identity) ||
+        if (kept->incarnation != now->incarnation || !pf_sha256_equal(&kept->definition, &now->definition) ||
             ++kept->passed > SPARE_IDLE || ++spares > SPARES_MAX || all->taken.mapped > MAPPED_MAX / SPARES_MAX)
             forget(all, kept);
     }
@@ -143,9 +165,7 @@ static bool make_room(kept_readers *all, st_table_reader *reader, kept_reader *n
     trim_spares(all, now);
     while (!fits(all, all->taken, &now->takes))
         forget(all, all->oldest);
-    return slot_of(all, now->table) ||
-           (PF_ARRAY_PUSH(&all->tables, NULL, NULL) == SLUICE_OK &&
-            pf_number_map_add(&all->positions, now->table, all->tables.count - 1, NULL) == SLUICE_OK);
+    return true;
 }
 
 /* Returns the bytes that stay mapped. */
@@ -178,9 +198,14 @@ void st_reader_keep(st_snapshot *snapshot, st_table_reader *reader)
     const st_view *view = snapshot->view;
     kept_readers *all = all_of(snapshot);
     const st_table_entry *entry = all ? st_view_table(view, reader->table) : NULL;
-    kept_reader now = {
-        .table = reader->table, .incarnation = view->incarnation, .schema_identity = view->schema_identity};
-    if (entry && make_room(all, reader, &now)) {
+    kept_reader now = {.table = reader->table, .incarnation = view->incarnation};
+    const bool has_slot =
+        entry && (slot_of(all, now.table) ||
+                  (PF_ARRAY_PUSH(&all->tables, NULL, (kept_table){0}) == SLUICE_OK &&
+                   pf_number_map_add(&all->positions, now.table, all->tables.count - 1, NULL) == SLUICE_OK));
+    if (has_slot)
+        now.definition = *definition_of(all, view, now.table);
+    if (has_slot && make_room(all, reader, &now)) {
         now.pages = malloc(((size_t)entry->page_count + 1) * sizeof(*now.pages));
         now.edits = malloc(((size_t)entry->edit_count + 1) * sizeof(*now.edits));
     }
@@ -203,7 +228,7 @@ void st_reader_keep(st_snapshot *snapshot, st_table_reader *reader)
     all->taken.entries += now.takes.entries;
     all->taken.attached += now.takes.attached;
     all->taken.mapped += now.takes.mapped;
-    kept_reader **slot = slot_of(all, now.table);
+    kept_reader **slot = &slot_of(all, now.table)->newest;
     now.spare = *slot;
     now.older = all->newest;
     *kept = now;
@@ -277,7 +302,7 @@ st_table_reader *st_reader_kept(st_snapshot *snapshot, uint64_t table, const st_
     kept_readers *all = all_of(snapshot);
     kept_reader *kept = find(all, table);
     if (!entry || !kept || kept->incarnation != view->incarnation ||
-        !pf_sha256_equal(&kept->schema_identity, &view->schema_identity))
+        !pf_sha256_equal(&kept->definition, definition_of(all, view, table)))
         return NULL;
     if (!extend(snapshot->graph, kept, entry)) {
         kept->edit_count = UINT32_MAX; /* it leads nothing any more; what it has opened may still be of use */
@@ -321,7 +346,7 @@ void st_reader_inherit(st_snapshot *snapshot, st_table_reader *reader)
     kept_readers *all = all_of(snapshot);
     kept_reader *kept = find(all, reader->table);
     st_table_reader *old = kept ? kept->reader : NULL;
-    if (!old || !pf_sha256_equal(&kept->schema_identity, &snapshot->view->schema_identity))
+    if (!old || !pf_sha256_equal(&kept->definition, definition_of(all, snapshot->view, reader->table)))
         return;
     uint32_t at = 0;
     for (uint32_t i = 0; i < reader->list.count && at < old->list.count; i++) {

@@ -3,6 +3,7 @@
 #include "store/arrow/list.h"
 #include "store/read/rule_impl.h"
 #include "store/read/touched.h"
+#include "store/schema/copy.h"
 #include <stdio.h>
 
 #define UNBOUND_ROW (UINT64_C(1) << 63) /* from here on, ids stand in for those that the commit will assign */
@@ -386,7 +387,8 @@ static sluice_status find_suspects(st_validator *validator, sluice_error *err)
         if (older && (next == older->types + older->type_count || next->table != type->table))
             before = st_schema_find_table(older, type->table);
         next = before ? before + 1 : next;
-        if (before ? !keeps_meaning(before, type) : st_view_table(validator->job->after->view, type->table) != NULL)
+        if (before ? !st_type_borrows(type, before) && !keeps_meaning(before, type)
+                   : st_view_table(validator->job->after->view, type->table) != NULL)
             PF_TRY(add_suspect(validator, type, true, err));
     }
     const size_t reinterpreted = validator->suspects.count;

@@ -29,9 +29,9 @@ static bool is_checked(const st_property *property)
 
 static bool has_checks(const st_type_def *declared)
 {
-    for (uint32_t i = 0; i < declared->property_count; i++)
+    for (uint32_t i = 0; i < declared->property_count && st_type_label_count(declared) > 0; i++)
         if (is_checked(&declared->properties[i]))
-            return st_type_label_count(declared) > 0;
+            return true;
     return false;
 }
 
@@ -210,10 +210,18 @@ static sluice_status check_property(const st_validator *validator, const st_type
     return status;
 }
 
+static bool declares_checks(const st_schema *schema, uint32_t subject, uint32_t type)
+{
+    (void)subject;
+    return has_checks(&schema->types[type]);
+}
+
 sluice_status st_check_properties(const st_validator *validator, sluice_error *err)
 {
     const st_schema *schema = validator->schema;
-    for (uint32_t t = 0; (t = st_next_declared(validator, st_properties_reach, t)) < schema->type_count; t++) {
+    /* One search serves all written types, and in most large schemas it finds none. */
+    const uint32_t first = st_schema_search(validator->job->after, declares_checks, 0, 0, schema->type_count);
+    for (uint32_t t = first; (t = st_next_declared(validator, st_properties_reach, t)) < schema->type_count; t++) {
         const st_type_def *declared = &schema->types[t];
         for (uint32_t i = 0; i < declared->property_count && st_type_label_count(declared) > 0; i++)
             if (is_checked(&declared->properties[i]))

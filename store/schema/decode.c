@@ -2,6 +2,7 @@
  * Reading an accepted schema back (st_schema_decode). The bytes are hostile until proved otherwise: every field is
  * checked, references are resolved by id, and the decoded schema must encode to the same bytes again.
  */
+#include "platform/array.h"
 #include "platform/check.h"
 #include "store/format/canonical.h"
 #include "store/format/plain_json.h"
@@ -12,6 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define HINTED_FROM   4096u  /* types */
 #define STREAMED_FROM 32768u /* bytes of a schema */
 
 static sluice_status corrupt(sluice_error *err, const char *what)
@@ -410,7 +412,12 @@ static sluice_status write_schema(const void *schema, pf_buffer *buffer, sluice_
 static bool take_type(const cJSON *object, void *value)
 {
     st_schema *schema = value;
-    return schema->type_count < ST_SCHEMA_TYPES_MAX && read_type(object, schema, NULL) == SLUICE_OK;
+    const uint32_t count = schema->type_count;
+    if (count == ST_SCHEMA_TYPES_MAX ||
+        ((count & (count - 1)) == 0 && PF_RESIZE(schema->types, 2 * (size_t)count + 1, NULL) != SLUICE_OK))
+        return false;
+    schema->types[count] = (st_type_def){0};
+    return read_type(object, schema, NULL) == SLUICE_OK;
 }
 
 /* The checks of st_document_decode with read_schema, a type at a time: every command reads the schema, and the tree of
@@ -420,7 +427,7 @@ static st_schema *decode_streamed(const void *bytes, size_t length)
     pf_buffer again = {0};
     cJSON *head = NULL;
     st_schema *schema = calloc(1, sizeof(*schema));
-    if (schema && (schema->types = calloc(ST_SCHEMA_TYPES_MAX, sizeof(*schema->types))))
+    if (schema)
         head = st_json_stream_plain(bytes, length, "types", take_type, schema);
     bool valid = head && read_head(head, schema, NULL) == SLUICE_OK;
     free(head);
@@ -443,21 +450,14 @@ sluice_status st_schema_decode(const void *bytes, size_t length, st_schema **ret
             return pf_fail_memory(err);
         status = st_document_decode(bytes, length, read_schema, write_schema, schema, err);
     }
+    /* In this order each search takes one step, and leaves a hint for later ones. */
+    for (uint32_t i = 0; status == SLUICE_OK && schema->type_count >= HINTED_FROM && i < schema->type_count; i++)
+        (void)st_schema_find_table(schema, schema->types[i].table);
     if (status == SLUICE_OK)
         status = st_rules_imply(schema, err);
     if (status == SLUICE_OK)
         *ret_schema = schema;
     else
         st_schema_free(schema);
-    return status;
-}
-
-sluice_status st_schema_copy(const st_schema *schema, st_schema **ret_copy, sluice_error *err)
-{
-    pf_buffer bytes = {0};
-    sluice_status status = st_schema_encode(schema, &bytes, err);
-    if (status == SLUICE_OK)
-        status = st_schema_decode(bytes.data, bytes.length, ret_copy, err);
-    pf_buffer_free(&bytes);
     return status;
 }

@@ -8,6 +8,7 @@
 #include "store/format/json.h"
 #include "store/schema/analyzers.h"
 #include "store/schema/constant.h"
+#include "store/schema/copy.h"
 #include "store/schema/index_forms.h"
 #include "store/schema/pattern_ids.h"
 #include "store/schema/rule_forms.h"
@@ -186,11 +187,16 @@ static void write_type(st_json *json, const st_schema *schema, const st_type_def
     st_json_object_end(json);
 }
 
-/* NULL: all of the types; else this one and, of an edge, those of its ends. */
-static bool belongs(const st_schema *schema, const st_type_def *only, uint32_t i)
+/* The first type to encode from `first` on, or type_count. NULL: all types; else this one and, of an edge, its endpoints'. */
+static uint32_t next_type(const st_schema *schema, const st_type_def *only, uint32_t first)
 {
-    const st_type_def *type = &schema->types[i];
-    return !only || type == only || (only->edge && (i == only->from || i == only->to));
+    if (!only)
+        return first;
+    const uint32_t wanted[] = {(uint32_t)(only - schema->types), only->from, only->to};
+    uint32_t next = schema->type_count;
+    for (uint32_t i = 0; i < (only->edge ? 3u : 1u); i++)
+        next = wanted[i] >= first && wanted[i] < next ? wanted[i] : next;
+    return next;
 }
 
 static bool needs_format_5(const st_type_def *type, bool ids, bool indexes)
@@ -211,16 +217,14 @@ static const char *format_of(const st_schema *schema, const st_type_def *only, b
     if (!only && (schema->type_count > FORMAT_4_COUNT_MAX || schema->shared_labels.count > 0 ||
                   (schema->rule_count > 0 && schema->rules[0].listed)))
         return ST_SCHEMA_FORMAT_5;
-    for (uint32_t i = 0; i < schema->type_count; i++)
-        if (belongs(schema, only, i) && needs_format_5(&schema->types[i], ids, !only))
+    for (uint32_t i = 0; (i = next_type(schema, only, i)) < schema->type_count; i++)
+        if (needs_format_5(&schema->types[i], ids, !only))
             return ST_SCHEMA_FORMAT_5;
     if (!only && st_schema_has_indexes(schema)) /* a fragment's description of its type omits them */
         return ST_SCHEMA_FORMAT_4;
     bool extended = false, labels = !only && (schema->open || (ids && schema->retired_count > 0));
-    for (uint32_t i = 0; i < schema->type_count; i++) {
+    for (uint32_t i = 0; (i = next_type(schema, only, i)) < schema->type_count; i++) {
         const st_type_def *type = &schema->types[i];
-        if (!belongs(schema, only, i))
-            continue;
         labels |= type->labeled;
         for (uint32_t p = 0; p < type->property_count; p++) {
             extended |= st_type_is_extended(type->properties[p].type);
@@ -242,11 +246,46 @@ static void write_growth(st_json *json, const st_schema *schema, bool ids)
     st_json_array_end(json);
 }
 
+typedef struct type_line { /* of a lender's type_texts */
+    uint32_t type;
+    size_t offset;
+} type_line;
+
+static sluice_status append_line(st_schema *lender, type_line line, pf_buffer *scratch)
+{
+    st_json json;
+    st_json_begin(&json, &lender->type_texts);
+    write_type(&json, lender, &lender->types[line.type], true, true, scratch);
+    const sluice_status status = st_json_end(&json, true, NULL);
+    if (status != SLUICE_OK)
+        lender->type_texts.length = line.offset;
+    return status;
+}
+
+/* Copies the type's line, which is *line or a later one. */
+static void write_borrowed(st_json *json, st_schema *lender, const st_type_def *type, type_line *line,
+                           pf_buffer *scratch)
+{
+    const pf_buffer *texts = &lender->type_texts;
+    for (bool found = false; !found && json->status == SLUICE_OK; line->type++) {
+        PF_ALWAYS(line->type < lender->type_count);
+        if (line->offset == texts->length && (json->status = append_line(lender, *line, scratch)) != SLUICE_OK)
+            return;
+        const char *text = (const char *)texts->data + line->offset;
+        const size_t length = (size_t)((const char *)memchr(text, '\n', texts->length - line->offset) - text);
+        found = st_type_borrows(type, &lender->types[line->type]);
+        if (found)
+            st_json_raw(json, text, length);
+        line->offset += length + 1;
+    }
+}
+
 static sluice_status encode(const st_schema *schema, const st_type_def *only, bool ids, pf_buffer *buffer,
                             sluice_error *err)
 {
     st_json json;
     pf_buffer scratch = {0};
+    type_line line = {0};
     st_json_begin(&json, buffer);
     st_json_object(&json);
     st_json_name(&json, "format");
@@ -255,8 +294,10 @@ static sluice_status encode(const st_schema *schema, const st_type_def *only, bo
         write_growth(&json, schema, ids);
     st_json_name(&json, "types");
     st_json_array(&json);
-    for (uint32_t i = 0; i < schema->type_count; i++)
-        if (belongs(schema, only, i))
+    for (uint32_t i = 0; (i = next_type(schema, only, i)) < schema->type_count; i++)
+        if (schema->lender && schema->types[i].borrowed && ids && !only)
+            write_borrowed(&json, schema->lender, &schema->types[i], &line, &scratch);
+        else
             write_type(&json, schema, &schema->types[i], ids, !only, &scratch);
     st_json_array_end(&json);
     st_json_object_end(&json);

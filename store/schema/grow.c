@@ -7,6 +7,7 @@
 #include "store/schema/grow.h"
 #include "platform/check.h"
 #include "store/format/utf8.h"
+#include "store/schema/copy.h"
 #include "store/schema/extra.h"
 #include "store/schema/rules.h"
 #include <inttypes.h>
@@ -119,7 +120,8 @@ static sluice_status append_property(st_schema *schema, st_type_def *type, st_pr
 sluice_status st_schema_add_property(st_schema *schema, uint64_t table, const char *name, st_type type,
                                      uint32_t *ret_index, sluice_error *err)
 {
-    st_type_def *def = find_type(schema, table);
+    st_type_def *def;
+    PF_TRY(st_schema_own_type(schema, table, &def, err));
     const st_hidden *hidden = st_hidden_find(name);
     PF_ASSERT(hidden ? hidden->nullable && hidden->type == type : st_name_is_valid(name, strlen(name), def->edge));
     (void)hidden;
@@ -147,7 +149,8 @@ bool st_property_may_retype(const st_schema *schema, const st_type_def *type, ui
 sluice_status st_schema_retype_property(st_schema *schema, uint64_t table, uint32_t index, st_type type,
                                         sluice_error *err)
 {
-    st_type_def *def = find_type(schema, table);
+    st_type_def *def;
+    PF_TRY(st_schema_own_type(schema, table, &def, err));
     st_property *property = &def->properties[index];
     uint64_t old = property->id;
     PF_ASSERT(st_property_may_retype(schema, def, index, type));
@@ -161,7 +164,7 @@ sluice_status st_schema_retype_property(st_schema *schema, uint64_t table, uint3
 sluice_status st_type_add_unique(st_type_def *type, const uint32_t *properties, uint32_t count, bool lookup,
                                  sluice_error *err)
 {
-    PF_ASSERT(count > 0);
+    PF_ASSERT(count > 0 && !type->borrowed);
     if (type->unique_count == ST_SCHEMA_UNIQUES_MAX || count > ST_KEY_MEMBERS_MAX)
         return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a type has at most %u unique constraints of %u properties each",
                        ST_SCHEMA_UNIQUES_MAX, ST_KEY_MEMBERS_MAX);
@@ -197,8 +200,9 @@ static sluice_status add_label(st_labels *labels, const char *label, sluice_erro
 
 sluice_status st_schema_allow_label(st_schema *schema, uint64_t table, const char *label, sluice_error *err)
 {
-    st_type_def *type = find_type(schema, table);
+    st_type_def *type;
     uint32_t index = 0;
+    PF_TRY(st_schema_own_type(schema, table, &type, err));
     PF_ASSERT(!type->edge);
     if (st_type_find_property(type, ST_PROPERTY_LABELS) < 0)
         PF_TRY(st_schema_add_property(schema, table, ST_PROPERTY_LABELS, ST_LIST_OF(ST_STRING), &index, err));

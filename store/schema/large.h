@@ -1,5 +1,5 @@
 /*
- * A *large* schema is an open one with hundreds of types or rules. It changes often, and most of its
+ * A *large* schema is an open one with hundreds of types or listed rules. It changes often, and most of its
  * tables are small. So it is stored differently, under the required feature "large-schemas":
  *
  *   its file is a patch                                 store/schema/files.h
@@ -17,7 +17,5 @@
 
 /* In builds with failpoints, SLUICE_TEST_LARGE_SCHEMAS=1 makes every open schema large. */
 bool st_schema_is_large(const st_schema *schema);
-/* st_schema_copy without its checks and their cost: for a schema that was decoded, and perhaps grown (grow.h). */
-sluice_status st_schema_clone(const st_schema *schema, st_schema **ret_clone, sluice_error *err);
 
 #endif

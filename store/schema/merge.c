@@ -779,12 +779,16 @@ static sluice_status make_schema(merging *m, st_schema **ret_merged)
     for (uint32_t i = 0; i < m->count; i++)
         types[i] = m->types[i].def;
     st_schema merged = {.types = types, .type_count = m->count};
+    pf_buffer text = {0};
     merged.open = st_merge_is_open(m->sides);
     status = st_schema_inherit_retired(&merged, m->given->ours, &error);
     if (status == SLUICE_OK)
         status = st_schema_inherit_retired(&merged, m->given->theirs, &error);
     if (status == SLUICE_OK)
-        status = st_schema_copy(&merged, ret_merged, &error);
+        status = st_schema_encode(&merged, &text, &error);
+    if (status == SLUICE_OK) /* which checks the combined definitions */
+        status = st_schema_decode(text.data, text.length, ret_merged, &error);
+    pf_buffer_free(&text);
     free(merged.retired);
     free(types);
     if (status == SLUICE_OK || pf_error_is(&error, PF_REASON_NO_MEMORY)) {

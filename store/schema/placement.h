@@ -2,7 +2,7 @@
  * Which type holds a new node or relationship. The choice affects only speed, so two branches may choose differently.
  *
  * Each set of labels, and each relationship type between two node types, gets a type of its own while the schema has few.
- * Later ones go to shared types: one for nodes, and one for each pair of node types. Only a graph that connects over 120
+ * Later ones go to shared types: one for nodes, and one for each pair of node types. Only a graph that connects over 250
  * node types densely can reach ST_SCHEMA_TYPES_MAX. A schema that declares a shared type has it used from the start.
  */
 #ifndef STORE_SCHEMA_PLACEMENT_H

@@ -3,6 +3,7 @@
  * room for another member, goes without.
  */
 #include "platform/array.h"
+#include "store/schema/copy.h"
 #include "store/schema/grow.h"
 #include "store/schema/placement.h"
 #include "store/schema/rules.h"
@@ -51,6 +52,7 @@ static uint32_t find_columns(const st_rule *rule, const st_type_def *type, uint3
 
 static void drop_derived_indexes(st_type_def *type)
 {
+    PF_ASSERT(!type->borrowed);
     for (uint32_t i = type->index_count; i-- > 0;)
         if (type->indexes[i].derived)
             st_type_drop_index(type, &type->indexes[i]);
@@ -150,8 +152,9 @@ static sluice_status inherit_index(st_schema *schema, st_type_def *type, const s
 
 sluice_status st_rules_inherit(st_schema *schema, uint64_t table, sluice_error *err)
 {
-    st_type_def *type = &schema->types[st_schema_find_table(schema, table) - schema->types];
+    st_type_def *type;
     bool changed = false;
+    PF_TRY(st_schema_own_type(schema, table, &type, err));
     for (uint32_t i = 0; i < schema->rule_count && !type->shared; i++) {
         const st_rule *rule = &schema->rules[i];
         if (rule->listed || st_rule_is_constraint(rule) || st_rule_extent(rule, type) == ST_NO_ROWS)

@@ -3,12 +3,12 @@
  */
 #include "store/schema/schema.h"
 #include "platform/check.h"
+#include "store/format/mix.h"
 #include "store/format/utf8.h"
 #include "store/schema/constant.h"
 #include "store/schema/grow.h"
 #include "store/schema/nearest.h"
 #include "store/schema/rules.h"
-#include <limits.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
@@ -62,6 +62,8 @@ void st_schema_free(st_schema *schema)
     }
     for (uint32_t t = 0; t < schema->type_count; t++) {
         st_type_def *type = &schema->types[t];
+        if (type->borrowed)
+            continue;
         for (uint32_t i = 0; i < type->property_count; i++)
             property_free(&type->properties[i]);
         for (uint32_t i = 0; i < type->unique_count; i++)
@@ -75,6 +77,8 @@ void st_schema_free(st_schema *schema)
         st_labels_free(&type->labels);
         st_labels_free(&type->other_labels);
     }
+    st_schema_free(schema->lender);
+    pf_buffer_free(&schema->type_texts);
     st_rules_free(schema);
     st_labels_free(&schema->shared_labels);
     free(schema->retired);
@@ -96,15 +100,22 @@ void st_schema_assign_ids(st_schema *schema, uint64_t *next_table, uint64_t *nex
 }
 
 #define HINTED_FROM 32u /* types */
-#define HINT_BITS   16u
+#define HINTS       (1u << 18)
+#define HINT_WAYS   16u /* a cache line */
 
-/* The position at which a type with this id, or hash of its name, was last seen in any schema. A hint is always checked,
- * so code that edits a schema has no index to maintain. */
-static atomic_ushort *hint_of(uint64_t key)
+/* A hint has a tag in its high half, and in its low half the position at which a type with this hash of its id or name was
+ * last seen in any schema. It is always checked, so code that edits a schema has no index to maintain. */
+static atomic_uint *hint_of(uint64_t hash, uint32_t tag, uint32_t type_count)
 {
-    _Static_assert(ST_SCHEMA_TYPES_MAX <= USHRT_MAX, "a hint holds any position");
-    static atomic_ushort hints[1u << HINT_BITS];
-    return &hints[key % (1u << HINT_BITS)];
+    _Static_assert(ST_SCHEMA_TYPES_MAX <= UINT16_MAX, "a hint holds any position");
+    static atomic_uint hints[HINTS];
+    const uint64_t home = type_count < HINTS / 32 ? hash % (HINTS / 8) : hash % HINTS; /* few pages for few types */
+    for (uint32_t way = 0; way < HINT_WAYS; way++) {
+        const uint32_t hint = atomic_load_explicit(&hints[home ^ way], memory_order_relaxed);
+        if (hint == 0 || hint >> 16 == tag)
+            return &hints[home ^ way];
+    }
+    return &hints[home];
 }
 
 static inline bool is_type(const st_type_def *type, const char *name, uint64_t table)
@@ -112,12 +123,17 @@ static inline bool is_type(const st_type_def *type, const char *name, uint64_t t
     return name ? strcmp(type->name, name) == 0 : type->table == table;
 }
 
-/* By name unless that is NULL. It searches outwards from the hint, since a new node type moves the edge types by one. */
+/* By name unless that is NULL. It searches outwards from the hint, since a new node type moves the edge types by one. Without
+ * a hint it starts where the last such search ended, since most passes follow the schema's order. */
 static inline const st_type_def *find_type(const st_schema *schema, const char *name, uint64_t table)
 {
+    static atomic_uint last;
     const uint32_t count = schema->type_count;
-    atomic_ushort *hint = count < HINTED_FROM ? NULL : hint_of(name ? pf_xxh64_of(name, strlen(name)) : table);
-    uint32_t below = hint ? atomic_load_explicit(hint, memory_order_relaxed) % count : 0, found = count;
+    const uint64_t hash = count < HINTED_FROM ? 0 : name ? pf_xxh64_of(name, strlen(name)) : st_mix(table);
+    const uint32_t tag = (uint32_t)(hash >> 48) | 1;
+    atomic_uint *slot = count < HINTED_FROM ? NULL : hint_of(hash, tag, count);
+    const uint32_t hint = slot ? atomic_load_explicit(slot, memory_order_relaxed) : 0;
+    uint32_t below = slot ? (hint >> 16 == tag ? hint & UINT16_MAX : last) % count : 0, found = count;
     for (uint32_t above = below; found == count && (above < count || below > 0); above++) {
         if (above < count && is_type(&schema->types[above], name, table))
             found = above;
@@ -126,8 +142,10 @@ static inline const st_type_def *find_type(const st_schema *schema, const char *
     }
     if (found == count)
         return NULL;
-    if (hint)
-        atomic_store_explicit(hint, (unsigned short)found, memory_order_relaxed);
+    if (slot && hint >> 16 != tag)
+        last = found;
+    if (slot)
+        atomic_store_explicit(slot, tag << 16 | found, memory_order_relaxed);
     return &schema->types[found];
 }
 

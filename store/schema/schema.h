@@ -19,7 +19,7 @@ struct st_json;
 /* Limits of a schema file; RESOURCE_LIMIT beyond. */
 #define ST_SCHEMA_FILE_MAX       (16u << 20)
 #define ST_SCHEMA_VALUES_MAX     1000000u /* JSON values in the file */
-#define ST_SCHEMA_TYPES_MAX      16384u
+#define ST_SCHEMA_TYPES_MAX      65534u
 #define ST_SCHEMA_PROPERTIES_MAX 4096u /* of one type */
 #define ST_SCHEMA_UNIQUES_MAX    64u   /* of one type */
 #define ST_SCHEMA_ENUM_MAX       65536u
@@ -87,6 +87,7 @@ typedef struct st_type_def {
     uint64_t max_out, max_in;       /* edges; ST_NO_LIMIT for "*" */
     bool labeled;                   /* `labels` applies; otherwise the only label is the name */
     bool shared;                    /* it holds the elements that have no type of their own (placement.h) */
+    bool borrowed;                  /* its members belong to the schema's lender (copy.h) */
     st_labels labels, other_labels; /* the latter may also occur in the property _labels */
 } st_type_def;
 
@@ -99,7 +100,9 @@ typedef struct st_schema {
     uint32_t retired_count;
     struct st_rule *rules; /* rules.h */
     uint32_t rule_count;
-    st_labels shared_labels; /* the relationship types that shared edge types may hold */
+    st_labels shared_labels;  /* the relationship types that shared edge types may hold */
+    struct st_schema *lender; /* copy.h; or NULL */
+    pf_buffer type_texts;     /* of a lender: a line for each type, once a borrower was encoded */
 } st_schema;
 
 /* Parses a user's schema file. CONSTRAINT-like faults of the file are INPUT_SYNTAX (exit 4) with the JSON path and line
@@ -125,7 +128,7 @@ sluice_status st_schema_encode(const st_schema *schema, pf_buffer *buffer, sluic
 sluice_status st_schema_encode_type(const st_schema *schema, const st_type_def *type, pf_buffer *buffer,
                                     sluice_error *err);
 sluice_status st_schema_decode(const void *bytes, size_t length, st_schema **ret_schema, sluice_error *err);
-/* A deep copy of an accepted schema, made by encoding and decoding it. The caller frees it. */
+/* A deep copy of an accepted schema. The caller frees it. */
 sluice_status st_schema_copy(const st_schema *schema, st_schema **ret_copy, sluice_error *err);
 /* The user's form again, pretty-printed JSON (schema show). */
 sluice_status st_schema_format(const st_schema *schema, pf_buffer *buffer, sluice_error *err);

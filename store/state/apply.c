@@ -52,23 +52,18 @@ static sluice_status insert_entry(st_entries *entries, const st_type_def *type, 
     return SLUICE_OK;
 }
 
-sluice_status st_entries_make(st_entries *entries, const st_schema *schema, sluice_error *err)
-{
-    for (uint32_t i = 0; i < schema->type_count; i++) {
-        uint32_t at;
-        if (st_entries_find(entries, schema->types[i].table) < 0)
-            PF_TRY(insert_entry(entries, &schema->types[i], &at, err));
-    }
-    return SLUICE_OK;
-}
-
 sluice_status st_entries_adopt(st_entries *entries, const st_schema *schema, sluice_error *err)
 {
-    for (uint32_t i = 0; i < entries->count; i++) {
-        st_table_entry *entry = &entries->items[i];
-        const st_type_def *type = st_schema_find_table(schema, entry->id);
-        entry->live = type != NULL;
-        if (!entry->live || strcmp(entry->name, type->name) == 0)
+    for (uint32_t i = 0; i < entries->count; i++)
+        entries->items[i].live = false;
+    for (uint32_t i = 0; i < schema->type_count; i++) {
+        const st_type_def *type = &schema->types[i];
+        uint32_t at = lower_bound(entries, type->table);
+        if (at == entries->count || entries->items[at].id != type->table)
+            PF_TRY(insert_entry(entries, type, &at, err));
+        st_table_entry *entry = &entries->items[at];
+        entry->live = true;
+        if (strcmp(entry->name, type->name) == 0)
             continue;
         PF_TRY(st_table_entry_own(entry, err));
         char *name = strdup(type->name);
@@ -77,7 +72,7 @@ sluice_status st_entries_adopt(st_entries *entries, const st_schema *schema, slu
         free(entry->name);
         entry->name = name;
     }
-    return st_entries_make(entries, schema, err);
+    return SLUICE_OK;
 }
 
 bool st_edit_added(const st_edit *edit, uint64_t *ret_rows, uint64_t *ret_bytes)

@@ -20,8 +20,6 @@ int64_t st_entries_find(const st_entries *entries, uint64_t table);
  * knows the table. */
 sluice_status st_entries_apply(st_entries *entries, const st_schema *schema, const st_edit *edit,
                                const st_edit_place *place, uint32_t *ret_changed, bool *ret_made, sluice_error *err);
-/* Entries of all types of the schema, empty. */
-sluice_status st_entries_make(st_entries *entries, const st_schema *schema, sluice_error *err);
 /* Under another schema: entries of added types are made, of dropped ones tombstoned, of renamed ones renamed, of those
  * that a revert brings back live again. */
 sluice_status st_entries_adopt(st_entries *entries, const st_schema *schema, sluice_error *err);

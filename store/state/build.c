@@ -545,7 +545,7 @@ sluice_status st_generation_build_first(const st_schema *schema, const pf_sha256
                                              .next_row = row_block}};
     sluice_status status;
     PF_GOTO(status, done, first_commit(&build, commit, err));
-    PF_GOTO(status, done, st_entries_make(&build.entries, schema, err));
+    PF_GOTO(status, done, st_entries_adopt(&build.entries, schema, err));
     PF_GOTO(status, done, make_pages(&build, 0, build.entries.count, false, err));
     PF_GOTO(status, done, st_manifest_encode(&build.generation, NULL, &space.listed, ret_manifest, err));
 done:

@@ -24,7 +24,10 @@ static st_schema *accepted(const char *text)
 static st_schema *copy_of(const st_schema *schema)
 {
     st_schema *copy = NULL;
-    OK(st_schema_copy(schema, &copy, NULL));
+    pf_buffer text = {0};
+    OK(st_schema_encode(schema, &text, NULL));
+    OK(st_schema_decode(text.data, text.length, &copy, NULL));
+    pf_buffer_free(&text);
     return copy;
 }
 

@@ -1,0 +1,43 @@
+#!/usr/bin/env python3
+"""Changes of open schemas with many types or rules, in a process that keeps its readers."""
+
+from __future__ import annotations
+
+import os
+from unittest import mock
+
+import support.package  # noqa: F401
+from support.program import ProgramTest, main
+
+import sluice
+
+
+class Changes(ProgramTest):  # type: ignore[misc]
+    def test_rules_that_release_0_3_0_can_read_require_no_feature(self) -> None:
+        names = [f"p{i}" for i in range(32)]
+        node = {"properties": dict.fromkeys(names, "int64?"), "unique": [[name] for name in names]}
+        with sluice.Graph.create(self.path("G"), {"open": True, "nodes": {f"T{i}": node for i in range(9)}}) as graph:
+            graph.query("CREATE (:New)")
+            self.assertEqual(graph.status()["features"], [])
+
+    def test_a_kept_reader_follows_the_definition_of_its_type(self) -> None:
+        self.enterContext(mock.patch.dict(os.environ, SLUICE_TEST_LARGE_SCHEMAS="1"))
+        graph = self.enterContext(sluice.Graph.create(self.path("G")))
+
+        def expect(name: str, first: int) -> None:
+            for value in range(first, first + 20):  # often enough for a hash table of the column
+                self.assertEqual(graph.query(f"MATCH (n:A {{{name}: $v}}) RETURN count(n)", {"v": value}).single()[0], 1)
+
+        graph.query("UNWIND range(0, 499) AS i CREATE (:A {x: i, y: 1000 + i})")
+        expect("x", 0)
+        graph.query("CREATE (:B), (:A {x: -1})")
+        expect("x", -1)
+        schema = self.done("schema", "show", "G").document
+        del schema["nodes"]["A"]["properties"]["x"]  # so y takes its position
+        self.done("schema", "apply", "G", self.write("schema.json", schema), "--allow-data-loss")
+        expect("y", 1000)
+        self.clean()
+
+
+if __name__ == "__main__":
+    main()
