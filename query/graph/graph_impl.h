@@ -197,7 +197,7 @@ static inline bool qy_follows(st_direction direction, uint32_t end)
 /* ---- graph_tables.c ---- */
 
 sluice_status qy_tables_reserve(qy_graph *graph, sluice_error *err);
-/* After a change of the schema: the first if it may have gained one type, and then always the second. */
+/* After a change of the schema: the first if it may have gained one type; the second otherwise, or if that fails. */
 sluice_status qy_table_add(qy_graph *graph, bool edge, sluice_error *err);
 void qy_tables_rebind(qy_graph *graph);
 /* By the index of its type in the current schema, and in the snapshot's. */

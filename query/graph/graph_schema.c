@@ -61,7 +61,8 @@ static sluice_status end_placement(qy_graph *graph, bool edge, const uint64_t *i
                                    sluice_error *err)
 {
     status = status == SLUICE_OK ? st_rules_inherit(graph->grown, *id, err) : status;
-    return qy_schema_end(graph, status == SLUICE_OK ? qy_table_add(graph, edge, err) : status);
+    status = status == SLUICE_OK ? qy_table_add(graph, edge, err) : status;
+    return status == SLUICE_OK ? status : qy_schema_end(graph, status);
 }
 
 /* With zero bytes, in the scratch arena. */

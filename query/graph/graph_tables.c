@@ -103,12 +103,20 @@ qy_table *qy_table_at(qy_graph *graph, uint32_t type)
                             : graph->added[edge].items[ordinal - stored];
 }
 
+static void rebind(qy_graph *graph, size_t count)
+{
+    graph->stamp = new_stamp();
+    qy_catalog_clear(&graph->grown_catalog);
+    for (size_t i = 0; i < count; i++)
+        bind_table(graph, graph->tables.items[i], graph->tables.items[i]->ends[0].nodes != NULL);
+}
+
 sluice_status qy_table_add(qy_graph *graph, bool edge, sluice_error *err)
 {
     const uint32_t ordinal = count_tables(graph, edge), index = ordinal + count_tables(graph, !edge);
     qy_table *table;
     if (index == graph->schema->type_count)
-        return SLUICE_OK;
+        return qy_schema_end(graph, SLUICE_OK);
     PF_ASSERT(index + 1 == graph->schema->type_count);
     PF_TRY(PF_ARENA_NEW(&graph->arena, table, 1, err));
     PF_TRY(PF_RESIZE(graph->by_index, (size_t)index + 1, err));
@@ -121,15 +129,15 @@ sluice_status qy_table_add(qy_graph *graph, bool edge, sluice_error *err)
             last = &(*last)->ends[end].next;
         *last = nodes->linked[end] ? table : NULL;
     }
+    /* An edge type is appended, so the other types move only with their array. Its endpoints were bound before. */
+    rebind(graph,
+           edge && table->ends[0].nodes->type == &graph->schema->types[table->type->from] ? 0 : graph->tables.count);
     return SLUICE_OK;
 }
 
 void qy_tables_rebind(qy_graph *graph)
 {
-    graph->stamp = new_stamp();
-    qy_catalog_clear(&graph->grown_catalog);
-    for (size_t i = 0; i < graph->tables.count; i++)
-        bind_table(graph, graph->tables.items[i], graph->tables.items[i]->ends[0].nodes != NULL);
+    rebind(graph, graph->tables.count);
 }
 
 /* ---- searching ---- */

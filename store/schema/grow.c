@@ -248,7 +248,8 @@ static sluice_status insert_type(st_schema *schema, st_type_def *type, const pf_
                 "each connected pair of node types takes one; use a graph that has a shared node type from the start");
         return SLUICE_RESOURCE_LIMIT;
     }
-    st_type_def *types = realloc(schema->types, ((size_t)schema->type_count + 1) * sizeof *types);
+    st_type_def *types =
+        realloc(schema->types, ((size_t)(schema->type_count | 63) + 1) * sizeof *types); /* moves rarely */
     if (!types)
         return pf_fail_memory(err);
     schema->types = types;
