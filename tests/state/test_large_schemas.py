@@ -223,7 +223,8 @@ class Large(ProgramTest):  # type: ignore[misc]
     def test_killed_while_making_the_directories_of_a_table(self) -> None:
         self.create().query("CREATE (:A {x: 0})")
         statement = "UNWIND range(1, 2049) AS x CREATE (:A {x: x})"
-        self.assertGreaterEqual(self.sweep(("volume.make_folder", "table.after_directories"), "query", "G", statement), 7)
+        failpoints = ("volume.make_folder", "table.after_directories")
+        self.assertGreaterEqual(self.sweep(failpoints, "query", "G", statement), 7)
 
     def test_killed_while_removing_a_patch_and_its_base(self) -> None:
         self.create().close()

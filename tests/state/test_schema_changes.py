@@ -25,8 +25,8 @@ class Changes(ProgramTest):  # type: ignore[misc]
         graph = self.enterContext(sluice.Graph.create(self.path("G")))
 
         def expect(name: str, first: int) -> None:
-            for value in range(first, first + 20):  # often enough for a hash table of the column
-                self.assertEqual(graph.query(f"MATCH (n:A {{{name}: $v}}) RETURN count(n)", {"v": value}).single()[0], 1)
+            for v in range(first, first + 20):  # often enough for a hash table of the column
+                self.assertEqual(graph.query(f"MATCH (n:A {{{name}: $v}}) RETURN count(n)", {"v": v}).single()[0], 1)
 
         graph.query("UNWIND range(0, 499) AS i CREATE (:A {x: i, y: 1000 + i})")
         expect("x", 0)
