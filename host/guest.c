@@ -34,10 +34,17 @@ typedef struct ui_guest {
     char ticket[HOST_SECRET_BYTES];
 } ui_guest;
 
+static sluice_status check_graph(const char *path, pf_access access, sluice_error *err)
+{
+    st_graph *graph = NULL;
+    PF_TRY(op_graph_open(path, access, &graph, err));
+    st_graph_close(graph);
+    return SLUICE_OK;
+}
+
 /* So that these faults reach the terminal, and not the page. */
 static sluice_status check(const char *path, sluice_error *err)
 {
-    st_graph *graph = NULL;
     if (op_is_url(path)) {
         pf_fail(err, SLUICE_USAGE, "ui takes a directory or an s3:// address");
         pf_hint(err, "a host serves the explorer itself: open its path " UI_PATH " in a browser");
@@ -48,9 +55,7 @@ static sluice_status check(const char *path, sluice_error *err)
         pf_hint(err, "run scripts/setup --build, then build Sluice again");
         return SLUICE_UNSUPPORTED_FORMAT;
     }
-    PF_TRY(op_graph_open(path, PF_READ, &graph, err));
-    st_graph_close(graph);
-    return SLUICE_OK;
+    return check_graph(path, PF_READ, err);
 }
 
 static sluice_status replace(char **text, const char *first, const char *second, sluice_error *err)
@@ -114,16 +119,19 @@ sluice_status ui_serve(const ui_options *options, sluice_error *err)
 
 static sluice_status open_or_create(const char *path, bool *ret_created, sluice_error *err)
 {
-    st_graph *graph = NULL;
-    sluice_status status = op_graph_open(path, PF_WRITE, &graph, err);
-    st_graph_close(graph);
-    *ret_created = status == SLUICE_NOT_FOUND;
-    if (!*ret_created)
+    sluice_status status = check_graph(path, PF_WRITE, err);
+    *ret_created = false;
+    if (status != SLUICE_NOT_FOUND && status != SLUICE_UNSUPPORTED_FORMAT) /* the latter also for an empty directory */
         return status;
     pf_error_clear(err);
     op_call init = {.op = &op_init_def, .path = path};
     op_set_number(&init, "open", 1);
-    return op_run(&init, err);
+    status = op_run(&init, err);
+    *ret_created = status == SLUICE_OK;
+    if (status != SLUICE_ALREADY_EXISTS)
+        return status;
+    pf_error_clear(err);
+    return check_graph(path, PF_WRITE, err);
 }
 
 sluice_status bolt_serve_guest(const bolt_guest_options *options, bool *ret_created, sluice_error *err)

@@ -49,6 +49,7 @@ class SingleGraph(ProgramTest):
         self.assertFalse(os.path.exists(self.path("G")))
 
     def test_summaries_and_codes(self) -> None:
+        os.mkdir(self.path("G"))  # an empty directory becomes a graph too
         session = self.serve()
         for text, kind in (("MATCH (n) RETURN n", "r"), ("MATCH (n) DETACH DELETE n", "w"), (INDEX % ("i", "x"), "s"),
                            ("CALL { CREATE (n) } RETURN 1", "rw"), ("SHOW INDEXES", "r"), ("DROP INDEX i", "s"),
