@@ -3,6 +3,7 @@
  * in a private copy that the commit publishes.
  */
 #include "query/graph/graph_impl.h"
+#include "query/graph/graph_undo.h"
 #include "store/schema/copy.h"
 #include "store/schema/extra.h"
 #include "store/schema/grow.h"
@@ -234,7 +235,7 @@ static sluice_status settle_type(qy_graph *graph, qy_table *table, int column, q
         return SLUICE_OK;
     PF_TRY(check_empty(graph, table, column, &is_empty, err));
     table->settled = property->id;
-    if (!is_empty)
+    if (!is_empty || qy_graph_may_restore(graph, table->index, column))
         return SLUICE_OK;
     PF_TRY(qy_note_scan(graph, table, err));
     PF_TRY(begin_growth(graph, err));

@@ -401,6 +401,17 @@ sluice_status qy_graph_savepoint(qy_graph *graph, sluice_error *err)
     return SLUICE_OK;
 }
 
+bool qy_graph_may_restore(const qy_graph *graph, uint16_t table, int column)
+{
+    for (size_t i = 0; graph->savepoint && i < graph->savepoint->log.count; i++) {
+        const undo_record *record = &graph->savepoint->log.items[i];
+        if (record->row->ref.table == table &&
+            (record->row->deleted || (record->column == column && record->old.kind != QY_NULL)))
+            return true;
+    }
+    return false;
+}
+
 sluice_status qy_graph_rollback(qy_graph *graph, sluice_error *err)
 {
     qy_savepoint *point = graph->savepoint;
