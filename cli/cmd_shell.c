@@ -73,6 +73,16 @@ static bool is_sql(const char *text)
            begins_with(text, "SUMMARIZE") || begins_with(text, "SQL");
 }
 
+/* Dumps in the format neo4j-shell have these lines, without a colon or semicolon. */
+static bool is_bare_command(const char *text)
+{
+    static const char *const lines[] = {"BEGIN", OP_COMMIT_TEXT, "SCHEMA AWAIT"};
+    for (size_t i = 0; i < sizeof lines / sizeof *lines; i++)
+        if (begins_with(text, lines[i]) && strchr("\r\n", text[strlen(lines[i])]))
+            return true;
+    return false;
+}
+
 /* Of the first statement or command of a text with `length` bytes; 0 if it is incomplete. The splitter keeps the place,
  * since scanning a long statement again at each of its lines would take quadratic time. */
 static size_t statement_length(qy_splitter *splitter, const char *text, size_t length)
@@ -85,6 +95,8 @@ static size_t statement_length(qy_splitter *splitter, const char *text, size_t l
         }
         return 0;
     }
+    if (is_bare_command(text))
+        return strcspn(text, "\r\n");
     splitter->by_line = *text == ':';
     if (*text == ':' && !(strncmp(text, ":param", strlen(":param")) == 0 &&
                           cli_shell_param_is_expression(text + strcspn(text, SPACES))))
@@ -155,8 +167,6 @@ static sluice_status run_statement(cli_shell_state *shell, const char *text, slu
     if (strcmp(text, ";") == 0)
         return SLUICE_OK;
     pf_editor_remember(shell->editor, text);
-    if (shell->held.graph && strcmp(text, OP_COMMIT_TEXT) == 0)
-        text = OP_COMMIT_TEXT ";"; /* only :commit commits */
     PF_TRY(is_sql(text) ? check_no_transaction(shell, "SQL", err) : SLUICE_OK);
     const char *statement = begins_with(text, "SQL") ? text + strlen("SQL") : text;
     if (strcmp(statement, "-") == 0) /* the command would read standard input */
@@ -227,7 +237,7 @@ static sluice_status run_own(cli_shell_state *shell, char *line, sluice_error *e
     for (size_t end = strlen(line); strchr(SPACES ";", line[end - 1]);) /* it starts with a colon */
         line[--end] = '\0';
     pf_editor_remember(shell->editor, line);
-    char *name = line + 1, *argument = name + strcspn(name, SPACES);
+    char *name = line + (*line == ':'), *argument = name + strcspn(name, SPACES);
     if (*argument)
         *argument++ = '\0';
     argument += strspn(argument, SPACES);
@@ -240,6 +250,8 @@ static sluice_status run_own(cli_shell_state *shell, char *line, sluice_error *e
         return begin(shell, err);
     if ((strcasecmp(name, "commit") == 0 || strcasecmp(name, "rollback") == 0) && !*argument)
         return end_transaction(shell, strcasecmp(name, "commit") == 0, err);
+    if (strcasecmp(name, "schema") == 0 && strcasecmp(argument, "await") == 0) /* an index is usable at once */
+        return SLUICE_OK;
     if (strcmp(name, "schema") == 0 && !*argument)
         return run_command(shell, "schema", "show", SHELL_AT + 1, NULL, err);
     if (strcmp(name, "help") == 0)
@@ -286,7 +298,7 @@ static sluice_status run_pending(cli_shell_state *shell, pf_buffer *pending, boo
         char *end = length ? text + length : limit, next = *end;
         const size_t lines = count_lines(text, end);
         *end = '\0';
-        PF_TRY(*text == ':' ? run_own(shell, text, err) : run_statement(shell, text, err));
+        PF_TRY(*text == ':' || is_bare_command(text) ? run_own(shell, text, err) : run_statement(shell, text, err));
         PF_TRY(pf_output_flush(shell->run->out, err));
         if (shell->run->exit_status != 0)
             return SLUICE_OK;

@@ -416,6 +416,20 @@ sluice_status qy_graph_create_rule(qy_graph *graph, const qy_rule_command *comma
 
 /* ---- DROP ---- */
 
+static sluice_status find_by_pattern(const st_schema *schema, const qy_rule_command *command, const st_rule **ret,
+                                     sluice_error *err)
+{
+    const char *properties[ST_KEY_MEMBERS_MAX], *label = text_of(command->labels.items);
+    st_rule like = {.kind = ST_RULE_UNIQUE,
+                    .scope = {.edges = command->edges, .count = 1, .labels = &label},
+                    .properties = properties,
+                    .option = ""};
+    PF_TRY(take_texts(&command->properties, ST_KEY_MEMBERS_MAX, properties, &like.count, err));
+    *ret = find_equivalent(schema, like);
+    return *ret ? SLUICE_OK
+                : qy_fail(err, QY_ENTITY_NOT_FOUND, "ConstraintNotFound", "%s has no such constraint", label);
+}
+
 sluice_status qy_graph_drop_rule(qy_graph *graph, const qy_rule_command *command, const qy_value *given_name,
                                  sluice_error *err)
 {
@@ -424,8 +438,11 @@ sluice_status qy_graph_drop_rule(qy_graph *graph, const qy_rule_command *command
     char room[ST_RULE_TEXT_MAX + 1];
     PF_TRY(take_name(command, given_name, room, &name, err));
     uint32_t count = 1;
-    const st_rule *rule =
-        constraint ? find_constraints(graph->schema, name, &count) : find_named(graph->schema, false, name);
+    const st_rule *rule = NULL;
+    if (name)
+        rule = constraint ? find_constraints(graph->schema, name, &count) : find_named(graph->schema, false, name);
+    else
+        PF_TRY(find_by_pattern(graph->schema, command, &rule, err));
     sluice_status status = qy_check_writable(graph, err);
 
     if (status != SLUICE_OK || (!rule && command->lenient))
@@ -437,7 +454,7 @@ sluice_status qy_graph_drop_rule(qy_graph *graph, const qy_rule_command *command
         return status;
     }
     if (count > 1 || rule->kind == ST_RULE_KEY) {
-        status = qy_fail(err, QY_UNSUPPORTED, "ConstraintNotDroppable", "`%s` names %s", name,
+        status = qy_fail(err, QY_UNSUPPORTED, "ConstraintNotDroppable", "`%s` names %s", name ? name : rule->name,
                          count > 1 ? "several constraints" : "a key");
         pf_hint(err, "change the schema with `sluice schema apply GRAPH FILE`");
         return status;

@@ -85,9 +85,9 @@ static sluice_status bind_procedure(qy_binder *b, qy_clause *clause)
 static sluice_status bind_call(qy_binder *b, qy_clause *clause)
 {
     QY_EACH (import, clause->arguments) {
-        if ((*import)->kind != QY_X_VARIABLE)
-            return QY_INVALID(b, (*import)->at, "UnexpectedSyntax", "a subquery can only import variables");
         PF_TRY(qy_bind_expression(b, *import));
+        if ((*import)->kind != QY_X_VARIABLE || !(*import)->symbol)
+            return QY_INVALID(b, (*import)->at, "UnexpectedSyntax", "a subquery can only import variables");
     }
     PF_TRY(qy_bind_query(b, clause->query, clause->imports, &clause->arguments, true));
     QY_EACH (column, clause->query->columns) {

@@ -5,6 +5,8 @@
 #include "query/syntax/binder.h"
 
 #include "store/schema/nearest.h"
+#include <math.h>
+#include <strings.h>
 
 #define BOOLEAN QY_IS(QY_BOOLEAN)
 #define LIST    QY_IS(QY_LIST)
@@ -84,6 +86,14 @@ static sluice_status bind_variable(qy_binder *b, qy_expr *e)
         return SLUICE_OK;
     }
     const char *name = qy_symbol_name(b, e->symbol);
+    const bool is_nan = strcasecmp(name, "NaN") == 0;
+    /* These literals are not reserved, so only a name that no variable has can be one. */
+    if (!b->newest[e->symbol] && (is_nan || strcasecmp(name, "Inf") == 0 || strcasecmp(name, "Infinity") == 0)) {
+        e->kind = QY_X_LITERAL;
+        e->kinds = QY_IS(QY_FLOAT);
+        e->value = qy_float((double)(is_nan ? NAN : INFINITY));
+        return SLUICE_OK;
+    }
     st_nearest nearest;
     st_nearest_begin(&nearest, name);
     for (size_t i = b->scope.floor; i < b->bindings.count; i++)

@@ -53,7 +53,7 @@ static bool skip_class(lexer *l, character_class wanted)
 
 static void skip_digits(lexer *l)
 {
-    while (is_digit(peek(l, 0)))
+    while (is_digit(peek(l, 0)) || (peek(l, 0) == '_' && is_digit(peek(l, 1))))
         l->at++;
 }
 
@@ -198,7 +198,7 @@ void qy_mask(const char *text, size_t length, char *masked)
 bool qy_split(qy_splitter *s, const char *text, size_t length)
 {
     while (s->at < length) {
-        const int c = text[s->at++], next = s->at < length ? text[s->at] : 0;
+        const int c = (unsigned char)text[s->at++], next = s->at < length ? (unsigned char)text[s->at] : 0;
         if (s->inside == '/') {
             s->inside = c == '\n' || c == '\r' ? 0 : '/';
             s->at -= !s->inside;

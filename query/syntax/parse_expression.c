@@ -186,7 +186,8 @@ static sluice_status parse_subquery(qy_parser *p, uint8_t variant, qy_expr **ret
 {
     PF_TRY(begin_subquery(p, variant, ret));
     p->token += 2;
-    if (p->token->kind == '(' || (qy_is_name(p->token) && p->token[1].kind == '=')) {
+    if (p->token->kind == '(' || (qy_is_name(p->token) && p->token[1].kind == '=') ||
+        qy_is_words(p, p->token, "SHORTEST") || qy_is_words(p, p->token, "ANY") || qy_is_words(p, p->token, "ALL")) {
         qy_clause *match;
         PF_TRY(qy_add_clause(p, &(*ret)->query, QY_C_MATCH, &match));
         PF_TRY(qy_parse_match(p, match));
@@ -289,7 +290,8 @@ static sluice_status add_operands(qy_parser *p, qy_expr *e, uint32_t subject, bo
     do {
         const infix *op = find_infix(p, COMPARISON);
         PF_TRY(qy_variable_expr(p, subject, &test));
-        if (op && op->precedence <= PREDICATE && (!op->words || qy_is_keyword(p, p->token, op->words))) {
+        if (op && op->precedence <= PREDICATE && !qy_is_keyword(p, p->token + 1, "THEN") &&
+            (!op->words || qy_is_keyword(p, p->token, op->words))) {
             *is_plain = false;
             PF_TRY(parse_infixes(p, COMPARISON, &test));
         } else {
@@ -387,13 +389,15 @@ static sluice_status unknown_function(qy_parser *p, uint32_t at, const char *nam
 /* The arguments of trim([BOTH | LEADING | TRAILING] [characters] FROM text), which becomes btrim, ltrim or rtrim. */
 static sluice_status add_trim_arguments(qy_parser *p, qy_expr *e)
 {
-    const char *sided = qy_is_keyword(p, p->token, "BOTH")       ? "btrim"
+    const bool indexed = qy_is_name(p->token) && p->token[1].kind == '['; /* a variable, which may come later */
+    const char *sided = indexed                                  ? NULL
+                        : qy_is_keyword(p, p->token, "BOTH")     ? "btrim"
                         : qy_is_keyword(p, p->token, "LEADING")  ? "ltrim"
                         : qy_is_keyword(p, p->token, "TRAILING") ? "rtrim"
                                                                  : NULL;
     qy_expr *first = NULL;
     p->token += sided != NULL;
-    if (sided ? !qy_is_words(p, p->token, "FROM") : !qy_is_keyword(p, p->token, "FROM"))
+    if (sided ? !qy_is_words(p, p->token, "FROM") : indexed || !qy_is_keyword(p, p->token, "FROM"))
         PF_TRY(qy_parse_expression(p, &first));
     if (sided || qy_is_words(p, p->token, "FROM")) {
         e->function = qy_function_find(sided ? sided : "btrim", strlen("btrim"));
@@ -585,6 +589,19 @@ sluice_status qy_parse_postfix(qy_parser *p, qy_expr **ret)
 
 static sluice_status parse_operators(qy_parser *p, precedence least, qy_expr **ret);
 
+/* After a variable, IS stands for the colon unless it starts another test, or one that SQL has. */
+static bool starts_labels(const qy_parser *p, const qy_expr *subject)
+{
+    static const char *const tests[] = {"NULL", "NOT", "TYPED", "NORMALIZED", "TRUE", "FALSE"};
+    const qy_token *t = p->token;
+    bool is = subject->kind == QY_X_VARIABLE && qy_is_words(p, t, "IS");
+    for (size_t i = 0; is && i < sizeof tests / sizeof *tests; i++)
+        is = !qy_is_words(p, t + 1, tests[i]);
+    for (const char *const *form = normal_forms; is && *form; form++)
+        is = !qy_is_words(p, t + 1, *form);
+    return (is || t->kind == ':') && t[1].kind != ':';
+}
+
 static sluice_status parse_operand(qy_parser *p, precedence least, qy_expr **ret)
 {
     const qy_token *t = p->token;
@@ -597,7 +614,7 @@ static sluice_status parse_operand(qy_parser *p, precedence least, qy_expr **ret
         PF_TRY(wrap(p, QY_X_NEGATE, t->kind == '+', ret, NULL));
     } else {
         PF_TRY(qy_parse_postfix(p, ret));
-        if (p->token->kind == ':' && p->token[1].kind != ':')
+        if (starts_labels(p, *ret))
             PF_TRY(qy_parse_labels(p, *ret, ret));
     }
     (*ret)->at = t->at;

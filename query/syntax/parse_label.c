@@ -98,7 +98,7 @@ static sluice_status parse_union(qy_parser *p, const qy_expr *subject, bool type
 
 sluice_status qy_parse_labels(qy_parser *p, qy_expr *subject, qy_expr **ret)
 {
-    PF_TRY(qy_expect(p, ':'));
+    p->token++; /* the colon, or IS */
     return parse_union(p, subject, false, ret);
 }
 

@@ -16,6 +16,7 @@ static void skip_cypher_options(qy_parser *p)
         p->token += 3;
 }
 
+/* ANALYZE is internal: it is Bolt's PROFILE, in the text that workers run and transactions repeat. */
 void qy_parse_prefix(qy_parser *p)
 {
     qy_ast *ast = p->ast;

@@ -6,6 +6,11 @@
  *   CREATE CONSTRAINT [name] [IF NOT EXISTS] FOR pattern REQUIRE properties IS UNIQUE [OPTIONS map]
  *   DROP INDEX | CONSTRAINT name [IF EXISTS]
  *
+ * Dumps of Neo4j 3 and 4 have ON and ASSERT for FOR and REQUIRE, and these:
+ *
+ *   CREATE INDEX ON :Label(a, ...)
+ *   DROP CONSTRAINT ON pattern ASSERT properties IS UNIQUE
+ *
  *   name         a name, or a parameter, which becomes the update's target
  *   pattern      (n:Label) or ()-[r:TYPE]-(), with any direction; the alternatives of an index are joined by |
  *   properties   n.a, (n.a, ...) or EACH [n.a, ...]
@@ -88,6 +93,21 @@ static sluice_status parse_lookup(qy_parser *p, bool edges)
     return qy_expect(p, ')');
 }
 
+static sluice_status parse_old_index(qy_parser *p, qy_clause *clause, qy_update *update)
+{
+    qy_name name;
+    p->token += 2;
+    PF_TRY(qy_parse_name(p, "a label", &name));
+    PF_TRY(qy_names_add(p->arena, &update->rule->labels, name, p->err));
+    PF_TRY(qy_expect(p, '('));
+    do {
+        PF_TRY(qy_parse_name(p, "the name of a property", &name));
+        PF_TRY(qy_names_add(p->arena, &update->rule->properties, name, p->err));
+    } while (qy_accept(p, ','));
+    PF_TRY(qy_expect(p, ')'));
+    return QY_PUSH(p, &clause->updates, *update);
+}
+
 sluice_status qy_parse_create_index(qy_parser *p, qy_clause *clause)
 {
     qy_update update = {.kind = QY_U_CREATE_RULE};
@@ -100,9 +120,8 @@ sluice_status qy_parse_create_index(qy_parser *p, qy_clause *clause)
                         : qy_is_words(p, word, "VECTOR") ? ST_RULE_VECTOR
                         : qy_is_words(p, word, "TEXT")   ? ST_RULE_STRING
                                                          : ST_RULE_SORTED;
-    if (qy_is_words(p, p->token, "ON") && p->token[1].kind == ':')
-        return QY_HINT(p, QY_REFUSE(p, p->token->at, "CREATE INDEX ON"),
-                       "write CREATE INDEX FOR (n:Label) ON (n.name)");
+    if (!lookup && qy_is_words(p, p->token, "ON") && p->token[1].kind == ':')
+        return parse_old_index(p, clause, &update);
     PF_TRY(parse_new_name(p, &update));
     PF_TRY(qy_expect_words(p, "FOR"));
     PF_TRY(parse_target(p, update.rule, !lookup, &variable));
@@ -136,9 +155,11 @@ sluice_status qy_parse_drop_rule(qy_parser *p, qy_clause *clause)
 {
     const bool constraint = qy_is_words(p, p->token - 1, "CONSTRAINT");
     qy_update update = {.kind = QY_U_DROP_RULE};
-    if (constraint && qy_is_name(p->token) && p->token[1].kind == '(')
-        return QY_HINT(p, QY_REFUSE(p, p->token->at, "DROP CONSTRAINT with a pattern"),
-                       "give the name that SHOW CONSTRAINTS lists");
+    if (constraint && qy_is_name(p->token) && p->token[1].kind == '(') {
+        PF_TRY(qy_parse_create_constraint(p, clause));
+        clause->updates.items->kind = QY_U_DROP_RULE;
+        return SLUICE_OK;
+    }
     PF_TRY(QY_NEW(p, update.rule));
     update.rule->kind = constraint ? ST_RULE_UNIQUE : ST_RULE_SORTED;
     PF_TRY(parse_rule_name(p, &update));

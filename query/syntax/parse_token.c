@@ -179,12 +179,16 @@ static unsigned hex_digit(char c)
 static sluice_status parse_float(qy_parser *p, const qy_token *t, bool negative, qy_value *ret)
 {
     const char *text = p->ast->text + t->at;
-    int length = (int)(t->end - t->at);
-    const char *padded = pf_arena_format(p->arena, "%s%.*s", *text == '.' ? "0" : "", length, text);
+    size_t length = 0;
+    char *digits;
     double value;
-    if (!padded)
-        return pf_fail_memory(p->err);
-    if (st_parse_f64(padded, strlen(padded), &value) != ST_PARSE_OK || isinf(value))
+    PF_TRY(PF_ARENA_NEW(p->arena, digits, t->end - t->at + 2, p->err));
+    if (*text == '.')
+        digits[length++] = '0';
+    for (size_t i = 0; i < t->end - t->at; i++)
+        if (text[i] != '_')
+            digits[length++] = text[i];
+    if (st_parse_f64(digits, length, &value) != ST_PARSE_OK || isinf(value))
         return QY_INVALID(p, t->at, "FloatingPointOverflow", "%.*s is too large for a float", shown(p, t), text);
     *ret = qy_float(negative ? -value : value);
     return SLUICE_OK;
@@ -201,6 +205,7 @@ sluice_status qy_parse_number(qy_parser *p, bool negative, qy_value *ret)
     uint64_t value = 0, most = (uint64_t)INT64_MAX + negative;
     bool valid = digit < end, fits = true;
     for (; valid && digit < end; digit++) {
+        digit += *digit == '_' && digit + 1 < end;
         unsigned d = hex_digit(*digit);
         valid = d < base;
         fits = fits && value <= (most - d) / base;

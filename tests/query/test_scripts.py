@@ -143,6 +143,13 @@ class Shell(Case):
         self.assertEqual(self.ask("MATCH (a)-[r]->(b) RETURN labels(a), a.name, a.born.year, r.since, properties(b)"),
                          [[["Person"], 'A;n"n', 1990, 2.0, {"name": "Bo"}]])
 
+    def test_a_dump_for_neo4j_shell(self) -> None:
+        unique = "CONSTRAINT ON (node:`A B`) ASSERT node.`c d` IS UNIQUE;"
+        result = self.script(f"BEGIN\nCREATE (:P:`A B` {{`c d`:0}});\nCOMMIT\nbegin\r\nCREATE INDEX ON :P(a,b);\n"
+                             f"CREATE {unique}\ncommit\nSCHEMA AWAIT\nBEGIN\nDROP {unique}\nCOMMIT")
+        self.assertEqual(result.code, 0, result.err)
+        self.assertEqual(self.ask("SHOW CONSTRAINTS") + self.ask("SHOW INDEXES YIELD properties"), [[["a", "b"]]])
+
     def test_a_transaction_that_does_not_commit(self) -> None:
         for rest, code, said in (
             (":rollback", 0, "not yet committed"),
