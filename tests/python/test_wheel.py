@@ -56,6 +56,9 @@ class Installed(unittest.TestCase):
         self.assertEqual([name for name in outside if not MANYLINUX.match(name)], [])
         self.assertGreaterEqual(len(list(site.glob("sluice-*.dist-info/licenses/bundled/lib*"))),
                                 len(os.listdir(site / "sluice.libs")))
+        upper = subprocess.run([site / "sluice/sluice", "query", "g", "RETURN toUpper('é')"], cwd=self.folder,
+                               env={"LD_DEBUG": "libs"}, check=True, capture_output=True, text=True)
+        self.assertRegex(upper.stderr, r"calling init: \S+/sluice.libs/libutf8proc")
         self.explore(site)
         self.start_tls(site)
 
