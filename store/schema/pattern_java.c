@@ -193,10 +193,10 @@ static void put_literal(translation *t)
     put_character(t);
 }
 
-/* The bytes of PCRE2's [:alpha:], or 0. In Java it is a nested class, but nobody means that. */
+/* The bytes of PCRE2's [:alpha:] or [:<:], or 0. In Java it is a nested class, but nobody means that. */
 static size_t posix_class_at(const char *at)
 {
-    const size_t length = strncmp(at, "[:", 2) == 0 ? 2 + strspn(at + 2, "^abcdefghijklmnopqrstuvwxyz") : 0;
+    const size_t length = strncmp(at, "[:", 2) == 0 ? 2 + strspn(at + 2, "<>^abcdefghijklmnopqrstuvwxyz") : 0;
     return length > 2 && strncmp(at + length, ":]", 2) == 0 ? length + 2 : 0;
 }
 

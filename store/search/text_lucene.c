@@ -142,21 +142,43 @@ static sluice_status read_suffixes(parser *p, uint32_t clause, double preset, do
 
 /* ---- values; each fills the last clause ---- */
 
-static sluice_status add_pattern(parser *p, st_query_term term)
-{
-    PF_TRY(st_analyzer_fold(p->query->analyzer, term.text, &term.text, p->err));
-    return st_query_add_term(p->query, term, p->err);
-}
-
 /* Lucene keeps "o'neil" and "user_id" in one token. Here they are adjacent words, so their pattern is a phrase. */
 static sluice_status add_joined_pattern(parser *p, const char *text, st_query_term term)
 {
     const char *joiners = st_analyzer_is_for_prose(p->query->analyzer) ? "._'" : "";
-    for (; *(text += strspn(text, joiners)); text += term.text.length) {
-        term.text = (st_datum){text, strcspn(text, joiners)};
-        PF_TRY(add_pattern(p, term));
+    for (; *(text += strspn(text, joiners)); text += strcspn(text, joiners)) {
+        PF_TRY(st_analyzer_fold(p->query->analyzer, (st_datum){text, strcspn(text, joiners)}, &term.text, p->err));
+        PF_TRY(st_query_add_term(p->query, term, p->err));
     }
     return SLUICE_OK;
+}
+
+typedef struct prefix {
+    st_text_query *query;
+    char last[ST_WORD_MAX + 1]; /* the word that is not added yet */
+    st_query_term term;
+    bool several;
+} prefix;
+
+static sluice_status add_prefix_word(void *context, st_datum word, sluice_error *err)
+{
+    prefix *split = context;
+    split->several = split->term.text.length > 0;
+    PF_TRY(split->several ? st_query_add_term(split->query, split->term, err) : SLUICE_OK);
+    split->term.text = (st_datum){memcpy(split->last, word.bytes, word.length), word.length};
+    return SLUICE_OK;
+}
+
+/* A prefix of several words, such as getUser* in code, is a phrase too. `literal` bytes precede the first wildcard. */
+static sluice_status add_wildcard(parser *p, const char *text, size_t literal)
+{
+    prefix split = {p->query, .term = {.kind = ST_TERM_WILDCARD}};
+    if (text[literal] == ST_ANY_TEXT && !text[literal + 1])
+        PF_TRY(st_analyzer_split(p->query->analyzer, (st_datum){text, literal}, add_prefix_word, &split, p->err));
+    if (!split.several)
+        return add_joined_pattern(p, text, split.term);
+    split.last[split.term.text.length++] = ST_ANY_TEXT;
+    return st_query_add_term(p->query, split.term, p->err);
 }
 
 static sluice_status parse_term(parser *p, uint32_t clause, st_datum text)
@@ -169,7 +191,7 @@ static sluice_status parse_term(parser *p, uint32_t clause, st_datum text)
         if (literal == text.length - 1 && ((const char *)text.bytes)[literal] == ST_ANY_CHARACTER && !p->has_operator &&
             p->query->words.count >= 2)
             return st_query_add_words(p->query, clause, (st_datum){text.bytes, literal}, true, p->err);
-        return add_joined_pattern(p, text.bytes, (st_query_term){.kind = ST_TERM_WILDCARD});
+        return add_wildcard(p, text.bytes, literal);
     }
     if (edits < 0)
         return st_query_add_words(p->query, clause, text, true, p->err);
@@ -190,6 +212,20 @@ static sluice_status parse_phrase(parser *p, uint32_t clause)
     return st_query_add_phrase(p->query, text, p->err);
 }
 
+/* An escape keeps its case, since \D is the opposite of \d. */
+static sluice_status fold_regex(parser *p, const char *at, const char *end, pf_buffer *out)
+{
+    while (at < end) {
+        const bool escape = *at == '\\';
+        st_datum part = {at, escape ? 1 + st_utf8_sequence((const uint8_t *)at + 1, (size_t)(end - at - 1))
+                                    : strcspn(at, "\\/")};
+        at += part.length;
+        PF_TRY(escape ? SLUICE_OK : st_analyzer_fold(p->query->analyzer, part, &part, p->err));
+        PF_TRY(pf_buffer_append(out, part.bytes, part.length, p->err));
+    }
+    return SLUICE_OK;
+}
+
 /* Lucene's own operators would mean something else to PCRE2. */
 static sluice_status parse_regex(parser *p)
 {
@@ -198,7 +234,13 @@ static sluice_status parse_regex(parser *p)
         p->at += *p->at == '\\' && p->at[1] ? 2 : 1;
     if (!take(p, '/'))
         return expected(p, *p->at ? "a regular expression without @ & ~ # < \"" : "a closing /");
-    return add_pattern(p, (st_query_term){ST_TERM_REGEX, .text = {first, (size_t)(p->at - 1 - first)}});
+    pf_buffer regex = {0};
+    sluice_status status = fold_regex(p, first, p->at - 1, &regex);
+    if (status == SLUICE_OK)
+        status =
+            st_query_add_term(p->query, (st_query_term){ST_TERM_REGEX, .text = {regex.data, regex.length}}, p->err);
+    pf_buffer_free(&regex);
+    return status;
 }
 
 static sluice_status read_bound(parser *p, st_datum *ret_bound)

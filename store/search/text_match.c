@@ -49,12 +49,17 @@ static st_datum rest_of(st_datum word, uint32_t *ret_first)
     return (st_datum){(const uint8_t *)word.bytes + bytes, word.length - bytes};
 }
 
+static bool is_same(st_datum a, st_datum b)
+{
+    return a.length == b.length && memcmp(a.bytes, b.bytes, a.length) == 0;
+}
+
 /* An edit inserts, deletes or replaces a character, or swaps two adjacent ones. The recursion is `edits` deep. */
 static bool is_within(st_datum a, st_datum b, uint32_t edits)
 {
     uint32_t a0 = 0, b0 = 0, a1 = UINT32_MAX, b1 = UINT32_MAX;
     if (edits == 0)
-        return a.length == b.length && memcmp(a.bytes, b.bytes, a.length) == 0;
+        return is_same(a, b);
     while (a.length > 0 && b.length > 0) {
         const st_datum a_rest = rest_of(a, &a0), b_rest = rest_of(b, &b0);
         if (a0 != b0)
@@ -103,13 +108,14 @@ sluice_status st_query_add_row_word(void *context, st_datum word, sluice_error *
 {
     st_text_query *query = context;
     st_row_word added = {query->row_text.length, (uint32_t)word.length, UINT32_MAX, query->property};
-    if (word.length > 0) {
+    if (query->needs_text)
         PF_TRY(pf_buffer_append(&query->row_text, word.bytes, word.length, err));
+    if (word.length > 0 && query->initials[*(const uint8_t *)word.bytes]) {
         PF_TRY(st_analyzer_stem(query->analyzer, word, &word, err));
+        for (uint32_t i = 0; i < query->terms.count && added.term == UINT32_MAX; i++)
+            if (query->terms.items[i].kind == ST_TERM_STEM && is_same(query->terms.items[i].text, word))
+                added.term = i;
     }
-    for (uint32_t i = 0; i < query->terms.count; i++)
-        if (query->terms.items[i].kind == ST_TERM_STEM && is_within(query->terms.items[i].text, word, 0))
-            added.term = i;
     PF_TRY(spend(query, query->terms.count, err));
     return PF_ARRAY_PUSH(&query->row, err, added);
 }
@@ -128,13 +134,18 @@ sluice_status st_query_count_row(st_text_query *query, uint32_t *ret_words, slui
 {
     for (uint32_t i = 0, fit = 0; i < query->terms.count; i++) {
         st_query_term *term = &query->terms.items[i];
-        term->frequency = *ret_words = 0;
-        for (size_t k = 0; k < query->row.count; k++) {
-            *ret_words += query->row.items[k].length > 0;
+        term->frequency = 0;
+        for (size_t k = 0; k < query->row.count && term->kind != ST_TERM_STEM; k++) {
             PF_TRY(fit_row_word(query, i, &query->row.items[k], &fit, err));
             if (fit > 0)
                 st_term_count(term, fit, 1, &term->frequency);
         }
+    }
+    *ret_words = 0;
+    for (size_t k = 0; k < query->row.count; k++) {
+        *ret_words += query->row.items[k].length > 0;
+        if (query->row.items[k].term != UINT32_MAX)
+            query->terms.items[query->row.items[k].term].frequency++;
     }
     return SLUICE_OK;
 }

@@ -40,6 +40,8 @@ sluice_status st_query_add_term(st_text_query *query, st_query_term term, sluice
         term.text.bytes = pf_arena_copy(&query->arena, term.text.length ? term.text.bytes : "", term.text.length);
         term.upper.bytes = pf_arena_copy(&query->arena, term.upper.length ? term.upper.bytes : "", term.upper.length);
         PF_TRY(query->arena.failed ? pf_fail_memory(err) : PF_ARRAY_PUSH(&query->terms, err, term));
+        query->needs_text |= term.kind != ST_TERM_STEM;
+        query->initials[*(const uint8_t *)term.text.bytes] = true;
         if (term.kind == ST_TERM_REGEX)
             PF_TRY(st_pattern_compile(term.text.bytes, &query->terms.items[word.term].regex, err));
     }
@@ -119,6 +121,13 @@ static bool is_acronym(const st_text_query *query, const char *word, size_t leng
            !st_ascii_is(word, length, "not");
 }
 
+/* Other short words before an apostrophe carry the meaning, as in the Turkish "AB'nin". */
+static bool is_elided(const char *word, size_t length)
+{
+    return length == 1 ? strchr("cdjlmnst", *word | 32) != NULL
+                       : st_ascii_is(word, length, "qu") || st_ascii_is(word, length, "un");
+}
+
 /* A clitic is one or two letters that an apostrophe joins to a word, as in "Bob's" and "l'eau". */
 sluice_status st_query_add_words(st_text_query *query, uint32_t parent, st_datum text, bool joins, sluice_error *err)
 {
@@ -132,7 +141,8 @@ sluice_status st_query_add_words(st_text_query *query, uint32_t parent, st_datum
         while (joins && length && next < end && (*next == '.' || *next == '_') && word_length(next + 1, end))
             next += 1 + word_length(next + 1, end);
         const size_t mark = apostrophe_at(next, end), after = mark ? word_length(next + mark, end) : 0;
-        split.clitic = length <= 2 && (uint8_t)*at > '9' && (before >= length || after > length);
+        split.clitic =
+            mark ? after > length && is_elided(at, length) : length <= 2 && (uint8_t)*at > '9' && before >= length;
         split.acronym = is_acronym(query, at, length);
         if (next == at + length) {
             PF_TRY(st_analyzer_split(query->analyzer, (st_datum){at, length}, add_word, &split, err));
@@ -257,6 +267,7 @@ sluice_status st_query_parse(st_text_query *query, const st_search_request *requ
         return pf_fail(err, SLUICE_USAGE, "the search text is not UTF-8");
     if (request->lucene && request->literal)
         return pf_fail(err, SLUICE_USAGE, "--lucene and --literal exclude each other: give one");
+    memset(query->initials, !st_analyzer_keeps_initial(query->analyzer), sizeof query->initials);
     query->mixed_case = strpbrk(text, "abcdefghijklmnopqrstuvwxyz") != NULL;
     PF_TRY(st_query_add_clause(query, 0, ST_MUST, err));
     PF_TRY(request->lucene ? parse_lucene_or_plain(query, text, err) : parse_plain(query, text, request->literal, err));

@@ -80,10 +80,12 @@ typedef struct st_text_query { /* zero it, and set the first two members */
     PF_ARRAY(st_clause) clauses;
     size_t work; /* since the watch was last called */
     uint32_t patterns, phrase_words;
-    bool mixed_case;     /* its text has a lower-case letter */
-    bool needs_words;    /* an index of stems cannot answer it */
-    bool flat;           /* any term is a match, with full credit */
-    const char *problem; /* why the text is not in Lucene's syntax, and was read as words */
+    bool mixed_case;              /* its text has a lower-case letter */
+    bool needs_words;             /* an index of stems cannot answer it */
+    bool needs_text;              /* some term is no stem, so `row_text` is kept */
+    bool initials[UINT8_MAX + 1]; /* a word with another first byte has none of the stems */
+    bool flat;                    /* any term is a match, with full credit */
+    const char *problem;          /* why the text is not in Lucene's syntax, and was read as words */
     /* The current row: */
     PF_ARRAY(st_row_word) row;
     pf_buffer row_text;

@@ -30,6 +30,7 @@ JAVA = (  # pattern, a text that matches, one that does not
 )
 PCRE2 = (
     (r"[[:alpha:]_]+", "xy_", ":"),
+    (r".*[[:<:]]b[[:>:]]", "a b", "ab"),
     (r"[^][]+", "a", "["),
     (r"[a[]", "[", "b"),
     (r"(?P<x>[a&&b])\g1", "&&", "ab"),
