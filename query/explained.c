@@ -17,11 +17,10 @@ sluice_status qy_explained_kind(const char *text, const char **ret, sluice_error
     const sluice_status status = qy_parse(&ast, NULL, 0, &arena, &error);
     if (status == SLUICE_OK && ast.explain) {
         const qy_branch *branch = ast.query->branches.items;
-        const qy_updates *updates = &branch->clauses.items[0]->updates;
-        *ret = !ast.query->writes                       ? "r"
-               : updates->count && updates->items->rule ? "s"
-               : qy_branch_return(branch)               ? "rw"
-                                                        : "w";
+        const qy_clause *first = branch->clauses.items[0];
+        const bool defines = first->procedure ? first->procedure->access == QY_DEFINES
+                                              : first->updates.count && first->updates.items->rule;
+        *ret = !ast.query->writes ? "r" : defines ? "s" : qy_branch_return(branch) ? "rw" : "w";
     }
     pf_arena_free(&arena);
     /* Running the statement reports any other failure. */

@@ -30,30 +30,51 @@ sluice_status qy_apoc_evaluate(qy_context *cx, const char *statement, qy_value x
     return first_value(cx, statement, &(qy_entry){qy_cstring("x"), x}, 1, ret);
 }
 
-static sluice_status add_elements(qy_context *cx, qy_kind kind, qy_value value, qy_values *elements)
+static sluice_status add_leaves(qy_context *cx, qy_kind kind, qy_value value, qy_values *leaves)
 {
-    static const char *const lookups[2][2] = {
-        {"MATCH ()-[e]->() WHERE id(e) = $x RETURN e LIMIT 1",
-         "MATCH ()-[e]->() WHERE elementId(e) = $x RETURN e LIMIT 1"},
-        {"MATCH (e) WHERE id(e) = $x RETURN e LIMIT 1", "MATCH (e) WHERE elementId(e) = $x RETURN e"}};
     PF_TRY(qy_visit(cx->graph, value, cx->err));
     for (size_t i = 0; value.kind == QY_LIST && i < value.length; i++)
-        PF_TRY(add_elements(cx, kind, value.items[i], elements));
+        PF_TRY(add_leaves(cx, kind, value.items[i], leaves));
     if (qy_has_kind(value, T(LIST) | T(NULL)))
         return SLUICE_OK;
-    if (qy_has_kind(value, T(INTEGER) | T(STRING)))
-        PF_TRY(qy_apoc_evaluate(cx, lookups[kind == QY_NODE][value.kind == QY_STRING], value, &value));
-    if (value.kind == QY_NULL)
-        return qy_fail(cx->err, QY_ENTITY_NOT_FOUND, "UnknownId", "no %s has the given id", qy_kind_name(kind));
-    if (value.kind != kind)
+    if (!qy_has_kind(value, QY_IS(kind) | T(INTEGER) | T(STRING)))
         return APOC_FAIL(cx, "expected a %s or its id, not %s", qy_kind_name(kind), qy_kind_name(value.kind));
-    return QY_PUSH(cx, elements, value);
+    return QY_PUSH(cx, leaves, value);
+}
+
+#define LOOKUP(pattern, id)                                                                                            \
+    "MATCH " pattern " WHERE " id "(e) IN $x WITH e LIMIT size($x) "                                                   \
+    "WITH apoc.map.fromPairs(collect([toString(" id "(e)), e])) AS found RETURN [i IN $x | found[toString(i)]]"
+
+/* Replaces all ids of one kind by their elements at once, since finding them may take a scan. */
+static sluice_status resolve_ids(qy_context *cx, qy_kind kind, qy_kind id_kind, qy_values *elements)
+{
+    static const char *const lookups[2][2] = {{LOOKUP("()-[e]->()", "id"), LOOKUP("()-[e]->()", "elementId")},
+                                              {LOOKUP("(e)", "id"), LOOKUP("(e)", "elementId")}};
+    qy_values ids = {0};
+    qy_value list, found;
+    QY_EACH (element, *elements)
+        if (element->kind == id_kind)
+            PF_TRY(QY_PUSH(cx, &ids, *element));
+    if (ids.count == 0)
+        return SLUICE_OK;
+    PF_TRY(qy_list(cx, ids.items, ids.count, &list));
+    PF_TRY(qy_apoc_evaluate(cx, lookups[kind == QY_NODE][id_kind == QY_STRING], list, &found));
+    QY_EACH (element, *elements) {
+        if (element->kind == id_kind)
+            *element = *found.items++;
+        if (element->kind == QY_NULL)
+            return qy_fail(cx->err, QY_ENTITY_NOT_FOUND, "UnknownId", "no %s has the given id", qy_kind_name(kind));
+    }
+    return SLUICE_OK;
 }
 
 sluice_status qy_apoc_elements(qy_context *cx, qy_kind kind, qy_value value, qy_value *ret)
 {
     qy_values elements = {0};
-    PF_TRY(add_elements(cx, kind, value, &elements));
+    PF_TRY(add_leaves(cx, kind, value, &elements));
+    PF_TRY(resolve_ids(cx, kind, QY_INTEGER, &elements));
+    PF_TRY(resolve_ids(cx, kind, QY_STRING, &elements));
     return qy_list(cx, elements.items, elements.count, ret);
 }
 

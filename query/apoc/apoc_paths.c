@@ -1,5 +1,5 @@
 /*
- * The procedures of apoc.path: one traversal, which grows a tree of paths from its start nodes.
+ * The procedures of apoc.path: one traversal, which grows a tree of paths from its start nodes as rows are pulled.
  *
  * Labels and lists of nodes filter independently, and a node must pass both. In each, the first matching row decides:
  *
@@ -11,6 +11,7 @@
  *   otherwise                      no                                   no
  */
 #include "query/apoc/apoc.h"
+#include "query/run/procedure_cursor.h"
 #include "store/format/utf8.h"
 
 enum { DENIED, TERMINAL, END, ALLOWED, ROLES };
@@ -32,8 +33,10 @@ typedef struct traversal {
     PF_ARRAY(qy_names) labels[ROLES];
     qy_set nodes[ROLES], visited;
     PF_ARRAY(const branch *) waiting;
-    qy_hops hops; /* the only member that is not in the arena */
-    qy_values rows;
+    size_t first; /* of those that still wait */
+    qy_hops hops; /* the only member that is not in the arena; freed after each row */
+    int64_t returned;
+    qy_procedure_cursor cursor;
 } traversal;
 
 /* ---- the configuration ---- */
@@ -191,19 +194,19 @@ static sluice_status filter(traversal *t, const branch *b, bool by_label, bool *
 }
 
 /* Without a branch, the row holds null. */
-static sluice_status add_row(traversal *t, const branch *b)
+static sluice_status make_row(traversal *t, const branch *b, pf_arena *arena, const qy_value **row)
 {
     const size_t count = b && !t->returns_nodes ? 2 * (size_t)b->depth + 1 : 0;
-    qy_value *values, row; /* the row's value, and then the items of its path */
-    PF_TRY(PF_ARENA_NEW(t->cx->arena, values, 1 + count, t->cx->err));
+    qy_value *values; /* the row's value, and then the items of its path */
+    PF_TRY(PF_ARENA_NEW(arena, values, 1 + count, t->cx->err));
     const branch *each = b;
     for (size_t i = count; count && each; i -= 2, each = each->parent)
         values[i] = each->node, values[i - 1] = each->relationship;
     if (b)
         *values = count ? qy_path(values + 1, count) : b->node;
-    PF_TRY(qy_spend(t->cx->graph, count, t->cx->err));
-    PF_TRY(qy_list(t->cx, values, 1, &row));
-    return QY_PUSH(t->cx, &t->rows, row);
+    *row = values;
+    t->returned++;
+    return qy_spend(t->cx->graph, count, t->cx->err);
 }
 
 /* A breadth-first search visits branches in the order in which it finds them, so it need not keep those that repeat. */
@@ -233,12 +236,10 @@ static sluice_status extend(traversal *t, const branch *b)
     return SLUICE_OK;
 }
 
-static sluice_status traverse(traversal *t, qy_value starts)
+static sluice_status traverse(traversal *t, pf_arena *arena, const qy_value **row)
 {
-    for (size_t i = 0; i < starts.length; i++)
-        PF_TRY(offer(t, (branch){.node = starts.items[t->breadth_first ? i : starts.length - 1 - i]}));
-    for (size_t first = 0; first < t->waiting.count && (int64_t)t->rows.count != t->limit;) {
-        const branch *b = t->waiting.items[t->breadth_first ? first++ : --t->waiting.count];
+    for (*row = NULL; !*row && t->first < t->waiting.count && t->returned != t->limit;) {
+        const branch *b = t->waiting.items[t->breadth_first ? t->first++ : --t->waiting.count];
         bool unique = true, returns = b->depth >= t->least, extends = b->depth != t->most;
         if (!t->breadth_first)
             PF_TRY(check_unique(t, b, &unique));
@@ -246,29 +247,43 @@ static sluice_status traverse(traversal *t, qy_value starts)
             continue;
         PF_TRY(filter(t, b, true, &returns, &extends));
         PF_TRY(filter(t, b, false, &returns, &extends));
-        PF_TRY(returns ? add_row(t, b) : SLUICE_OK);
+        PF_TRY(returns ? make_row(t, b, arena, row) : SLUICE_OK);
         PF_TRY(extends ? extend(t, b) : SLUICE_OK);
     }
-    return !t->rows.count && qy_is_true(entry_of(t, "optional")) ? add_row(t, NULL) : SLUICE_OK;
+    return !t->returned && qy_is_true(entry_of(t, "optional")) ? make_row(t, NULL, arena, row) : SLUICE_OK;
 }
 
+static sluice_status next_row(void *state, pf_arena *arena, const qy_value **row)
+{
+    traversal *t = state;
+    const sluice_status status = traverse(t, arena, row);
+    PF_ARRAY_FREE(&t->hops);
+    return status;
+}
+
+/* A body returns the configuration. */
 static sluice_status expand(const qy_procedure *self, qy_graph *graph, const qy_value *arguments, pf_arena *arena,
                             qy_value *rows, sluice_error *err)
 {
-    traversal t = {qy_caller_context(graph), arguments[1], .returns_nodes = qy_field_kinds(self->outputs) == T(NODE),
-                   .visited = {.arena = arena, .width = 1}};
+    traversal *t;
     qy_value starts;
-    (void)err;
-    PF_TRY(qy_apoc_elements(t.cx, QY_NODE, arguments[0], &starts));
-    PF_TRY(read_options(&t));
-    PF_TRY(read_filters(&t));
-    PF_TRY(read_node_lists(&t));
-    if (t.returns_nodes)
-        t.uniqueness = NODE_GLOBAL;
-    const sluice_status status = traverse(&t, starts);
-    PF_ARRAY_FREE(&t.hops);
-    PF_TRY(status);
-    return qy_list(t.cx, t.rows.items, t.rows.count, rows);
+    PF_TRY(PF_ARENA_NEW(arena, t, 1, err));
+    *t = (traversal){qy_caller_context(graph), arguments[1], .returns_nodes = qy_field_kinds(self->outputs) == T(NODE),
+                     .visited = {.arena = arena, .width = 1}, .cursor = {next_row, t}};
+    if (self->body) {
+        PF_TRY(qy_call_body(self, graph, arguments, arena, rows, err));
+        t->config = rows->items[0].items[0];
+    }
+    PF_TRY(qy_apoc_elements(t->cx, QY_NODE, arguments[0], &starts));
+    PF_TRY(read_options(t));
+    PF_TRY(read_filters(t));
+    PF_TRY(read_node_lists(t));
+    if (t->returns_nodes)
+        t->uniqueness = NODE_GLOBAL;
+    for (size_t i = 0; i < starts.length; i++)
+        PF_TRY(offer(t, (branch){.node = starts.items[t->breadth_first ? i : starts.length - 1 - i]}));
+    *rows = qy_cursor_as_rows(&t->cursor);
+    return SLUICE_OK;
 }
 
 /* clang-format off */
@@ -278,15 +293,15 @@ const qy_procedure qy_apoc_paths[] = {
      .example = "MATCH (p:Person) CALL apoc.path.expandConfig(p, {labelFilter: '/Film', limit: 5}) YIELD path "
                 "RETURN length(path)"},
     {"apoc.path.expand", QY_INPUTS({"start", "ANY"}, {"relFilter", "STRING"}, {"labelFilter", "STRING"},
-     {"minDepth", "INTEGER"}, {"maxDepth", "INTEGER"}), QY_OUTPUTS({"path", "PATH"}), .call = qy_call_body,
+     {"minDepth", "INTEGER"}, {"maxDepth", "INTEGER"}), QY_OUTPUTS({"path", "PATH"}), .call = expand,
      .description = "Lists the paths that pass the filters.",
      .example = "MATCH (p:Person) CALL apoc.path.expand(p, 'RATED>', '+Film', 1, 2) YIELD path RETURN length(path)",
-     .body = "CALL apoc.path.expandConfig($start, {relationshipFilter: $relFilter, labelFilter: $labelFilter, "
-             "minLevel: $minDepth, maxLevel: $maxDepth})"},
+     .body = "RETURN {relationshipFilter: $relFilter, labelFilter: $labelFilter, "
+             "minLevel: $minDepth, maxLevel: $maxDepth}"},
     {"apoc.path.spanningTree", QY_INPUTS({"start", "ANY"}, {"config", "MAP"}), QY_OUTPUTS({"path", "PATH"}),
-     .call = qy_call_body, .description = "Lists one path to each reachable node.",
+     .call = expand, .description = "Lists one path to each reachable node.",
      .example = "MATCH (p:Person) CALL apoc.path.spanningTree(p, {minLevel: 1}) YIELD path RETURN length(path)",
-     .body = "CALL apoc.path.expandConfig($start, apoc.map.setKey($config, 'uniqueness', 'NODE_GLOBAL'))"},
+     .body = "RETURN apoc.map.setKey($config, 'uniqueness', 'NODE_GLOBAL')"},
     {"apoc.path.subgraphNodes", QY_INPUTS({"start", "ANY"}, {"config", "MAP"}), QY_OUTPUTS({"node", "NODE"}),
      .call = expand, .description = "Lists the reachable nodes.",
      .example = "MATCH (p:Person) CALL apoc.path.subgraphNodes(p, {minLevel: 1}) YIELD node RETURN node.title"},

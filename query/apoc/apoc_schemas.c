@@ -155,6 +155,8 @@ const qy_procedure qy_apoc_schemas[] = {
      .body = "CALL () { UNWIND [false, true] AS unique WITH *, CASE WHEN unique THEN $constraints ELSE $indexes "
              "END AS map "
              "UNWIND keys(map) AS label UNWIND map[label] AS key "
+             REFUSE("apoc.meta.cypher.type([] + key) <> 'LIST OF STRING'",
+                    "each rule of %s must be a property name or a list of them", "label")
              "RETURN [label] AS labels, [] + key AS keys, unique, null AS name, null AS special "
              "UNION " RULES("db.indexes") "WHERE type <> 'VECTOR' "
              "RETURN labelsOrTypes AS labels, properties AS keys, false AS unique, name, "

@@ -76,6 +76,7 @@ static sluice_status merge(const qy_procedure *self, qy_graph *graph, const qy_v
 #define MERGE_ACTIONS \
     "ON CREATE SET e += coalesce($onCreateProps, {}) ON MATCH SET e += coalesce($onMatchProps, {}) RETURN e"
 #define SET_EACH(list) \
+    REFUSE("size($keys) > coalesce(size($values), 0)", "each key needs a value", "") \
     "UNWIND " list " AS e FOREACH (i IN " POSITIONS("$keys") " | SET e[$keys[i]] = $values[i]) RETURN e"
 #define REMOVE_EACH(list) "UNWIND " list " AS e FOREACH (k IN $keys | SET e[k] = null) RETURN e"
 
@@ -188,7 +189,6 @@ const qy_procedure qy_apoc_writers[] = {
                 "node.title",
      .body = COMBINED("$nodes", "overwrite")
              "WITH *, apoc.coll.toSet(apoc.coll.flatten([n IN group | labels(n)])) AS names "
-             
              REFUSE("NOT $config.preserveExistingSelfRels", "the option preserveExistingSelfRels must be true", "")
              "CALL (group, kept) { UNWIND tail(group) AS n MATCH (n)-[r]-() WITH DISTINCT r "
              "WITH r, type(r) AS type, properties(r) AS props, startNode(r) = endNode(r) AS loop, "

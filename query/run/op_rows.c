@@ -3,6 +3,7 @@
  */
 #include "query/run/run.h"
 
+#include "query/run/procedure_cursor.h"
 #include "query/run/procedures.h"
 
 const qy_op_type qy_op_filter = {.name = "Filter"};
@@ -139,16 +140,22 @@ static sluice_status procedure_row(qy_run *run, qy_op *op, qy_state *s, bool *ke
     qy_graph_set_caller(run->graph, (qy_caller){run->options.parameters, &run->arena, &run->warning, &run->cx});
     PF_TRY(procedure->call(procedure, run->graph, arguments, &s->row, &s->value, run->cx.err));
     s->next = 0;
-    s->count = procedure->output_count ? s->value.length : 1;
+    s->count = procedure->output_count && !qy_cursor_of_rows(s->value) ? s->value.length : 1;
     return qy_tick(run, s->count);
 }
 
 static sluice_status procedure_step(qy_run *run, qy_op *op, qy_state *s, bool *found)
 {
-    *found = s->next < s->count;
+    const qy_procedure_cursor *cursor = qy_cursor_of_rows(s->value);
+    const qy_value *row = NULL;
+    if (cursor) {
+        pf_arena_reset(&s->kept);
+        PF_TRY(cursor->next(cursor->state, &s->kept, &row));
+    }
+    *found = cursor ? row != NULL : s->next < s->count;
     if (*found)
         QY_EACH (item, op->clause->items)
-            run->frame[item->slot] = s->value.items[s->next].items[item->field];
+            run->frame[item->slot] = (row ? row : s->value.items[s->next].items)[item->field];
     s->next++;
     return SLUICE_OK;
 }

@@ -85,7 +85,8 @@ static sluice_status extend_index(qy_context *cx, size_t index, qy_value *row)
 static sluice_status extend_procedure(qy_context *cx, size_t index, qy_value *row)
 {
     (void)cx;
-    row[MODE] = qy_cstring(qy_procedure_at(index)->access == QY_READS ? "READ" : "WRITE");
+    const qy_access access = qy_procedure_at(index)->access;
+    row[MODE] = qy_cstring(access == QY_READS ? "READ" : access == QY_DEFINES ? "SCHEMA" : "WRITE");
     row[DEPRECATED] = row[ON_SYSTEM] = row[ADMIN] = qy_boolean(false);
     return SLUICE_OK;
 }

@@ -56,7 +56,8 @@ static sluice_status bind_updates(qy_binder *b, const qy_updates *updates, size_
 static void pass_elements(qy_expr **argument)
 {
     qy_expr *e = *argument;
-    if (qy_expr_calls(e, "id") && !(e->args.items[0]->kinds & ~(QY_ENTITIES | QY_IS(QY_NULL))))
+    if ((qy_expr_calls(e, "id") || qy_expr_calls(e, "elementId")) &&
+        !(e->args.items[0]->kinds & ~(QY_ENTITIES | QY_IS(QY_NULL))))
         *argument = e->args.items[0];
     else if (e->kind == QY_X_LIST)
         QY_EACH (item, e->args)

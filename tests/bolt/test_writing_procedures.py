@@ -25,6 +25,8 @@ class WritingProcedures(BoltTest):
             self.assertEqual(reader.run("CALL apoc.meta.stats()").value("nodeCount"), [0])
         with self.session("G-write") as first, self.session("G-write") as second:
             self.assertRaisesRegex(ClientError, "Security.Forbidden", first.run, "CALL apoc.schema.assert({}, {})")
+            self.assertEqual(first.run("EXPLAIN CALL apoc.schema.assert({}, {})").consume().query_type, "s")
+            self.assertEqual(first.run("EXPLAIN " + MERGE).consume().query_type, "rw")
             first.run(MERGE.replace("1", "0")).consume()
             winner, loser = first.begin_transaction(), second.begin_transaction()
             ids = winner.run(MERGE).value()
