@@ -36,18 +36,24 @@ static sluice_status print_typed(op_call *call, op_statement *statement, sluice_
     return SLUICE_OK;
 }
 
-/* "nodes created: 2, properties set: 3; commit ID" */
-static sluice_status describe_write(void *context, const st_node *summary, sluice_error *err)
+static sluice_status add_counts(pf_buffer *line, const st_node *count, sluice_error *err)
 {
-    pf_buffer *line = context;
-    const char *commit = op_member_text(op_member(summary, "commit"), "id");
-    const char *counts = op_member(summary, "index_changes") ? "index_changes" : "changes";
-    for (const st_node *count = op_member_first(summary, counts); count; count = count->next) {
+    for (; count; count = count->next) {
         int first = (int)strcspn(count->name, "_");
         if (strcmp(count->text, "0") != 0)
             PF_TRY(pf_buffer_append_format(line, err, "%s%.*s %s: %s", line->length ? ", " : "", first, count->name,
                                            count->name + first + 1, count->text));
     }
+    return SLUICE_OK;
+}
+
+/* "nodes created: 2, properties set: 3; commit ID" */
+static sluice_status describe_write(void *context, const st_node *summary, sluice_error *err)
+{
+    pf_buffer *line = context;
+    const char *commit = op_member_text(op_member(summary, "commit"), "id");
+    PF_TRY(add_counts(line, op_member_first(summary, "changes"), err));
+    PF_TRY(add_counts(line, op_member_first(summary, "index_changes"), err));
     PF_TRY(pf_buffer_append_text(line, line->length ? "; " : "", err));
     if (op_member_bool(summary, "repeated"))
         PF_TRY(pf_buffer_append_text(line, "already committed; ", err));

@@ -121,11 +121,15 @@ const qy_procedure qy_apoc_schemas[] = {
      .call = qy_call_body, .description = "Restricts `apoc.meta.graph` to some labels or types.",
      .example = "CALL apoc.meta.subGraph({excludeLabels: ['Person']})", .body = META_GRAPH},
     {"apoc.meta.stats", QY_OUTPUTS({"labelCount", "INTEGER"}, {"relTypeCount", "INTEGER"}, {"nodeCount", "INTEGER"},
-     {"relCount", "INTEGER"}, {"labels", "MAP"}, {"relTypesCount", "MAP"}), .call = qy_call_body,
+     {"relCount", "INTEGER"}, {"labels", "MAP"}, {"relTypes", "MAP"}, {"relTypesCount", "MAP"}),
+     .call = qy_call_body,
      .description = "Counts nodes and relationships.", .example = "CALL apoc.meta.stats() YIELD labels, relCount",
      .body = "WITH " LABEL_COUNTS " AS labels, " TYPE_COUNTS " AS types "
              "RETURN size(labels), size(types), COUNT { MATCH () }, COUNT { ()-->() }, "
-             "apoc.map.fromPairs(labels), apoc.map.fromPairs(types)"},
+             "apoc.map.fromPairs(labels), apoc.map.fromPairs(COLLECT { MATCH (a)-[r]->(b) "
+             "WITH labels(a) AS starts, ')-[:' + type(r) + ']->(' AS link, labels(b) AS ends, count(*) AS n "
+             "UNWIND [link] + [l IN starts | ':' + l + link] + [l IN ends | link + ':' + l] AS key "
+             "WITH key, sum(n) AS n RETURN ['(' + key + ')', n] }), apoc.map.fromPairs(types)"},
     {"apoc.schema.nodes", QY_INPUTS({"config", "MAP"}), QY_OUTPUTS({"name", "STRING"}, {"label", "ANY"},
      {"properties", "LIST"}, {"status", "STRING"}, {"type", "STRING"}, {"failure", "STRING"},
      {"populationProgress", "FLOAT"}, {"size", "INTEGER"}, {"valuesSelectivity", "FLOAT"},

@@ -276,7 +276,9 @@ static sluice_status find_procedure(qy_parser *p, uint32_t at, const char *name,
         st_nearest_offer(&nearest, (*ret)->name);
     }
     (void)QY_FAIL_AT(p, at, QY_PROCEDURE_ERROR, "ProcedureNotFound", "unknown or unsupported procedure %s", name);
-    if (nearest.best)
+    if (strcmp(name, "apoc.periodic.iterate") == 0)
+        pf_hint(p->err, "join its two statements, as in MATCH (n) CALL (n) { ... } IN TRANSACTIONS");
+    else if (nearest.best)
         pf_hint(p->err, "did you mean %s?", nearest.best);
     return SLUICE_INPUT_SYNTAX;
 }

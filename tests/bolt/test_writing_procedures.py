@@ -35,6 +35,8 @@ class WritingProcedures(BoltTest):
             self.assertRaises(TransientError, loser.commit)
             self.assertEqual(second.run(MERGE).value(), ids)
         self.end()
+        both = self.done("query", "G", "CALL apoc.schema.assert({A: ['id']}, {A: ['k']})")
+        self.assertIn("constraints added: 1, indexes added: 1;", both.err)
 
 
 if __name__ == "__main__":
