@@ -300,6 +300,14 @@ sluice_status lk_take(lk_lockfile *lockfile, uint64_t byte, pf_lock_mode mode, p
     return SLUICE_OK;
 }
 
+bool lk_try_range(lk_lockfile *lockfile, uint64_t first, uint64_t count)
+{
+    bool no_waiter = false;
+    PF_ASSERT(first < LK_TURNSTILE && count < LK_TURNSTILE - first);
+    return pf_lock_is_free(lockfile->file, LK_TURNSTILE + first, count, &no_waiter, NULL) == SLUICE_OK && no_waiter &&
+           pf_lock(lockfile->file, first, count, PF_LOCK_EXCLUSIVE, PF_AT_ONCE, NULL) == SLUICE_OK;
+}
+
 void lk_look_again(lk_lockfile *lockfile)
 {
     lockfile->no_waiter = false;

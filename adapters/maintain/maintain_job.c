@@ -4,6 +4,7 @@
  */
 #include "adapters/maintain/maintain_job.h"
 #include "adapters/common/commit.h"
+#include "locks/held.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "store/state/fold.h"
@@ -15,6 +16,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+#define RANGE_MIN 128u /* tables */
 
 /* ---- fragments and runs ---- */
 
@@ -175,6 +178,19 @@ static sluice_status find_tables(maintain_job *job, st_snapshot *snapshot, sluic
     return SLUICE_OK;
 }
 
+/* The kernel searches a file's locks linearly, so a job on all of many tables takes ranges of them, with the unused ids in
+ * between. Returns how many tables it has locked from `first` on. */
+static uint32_t try_range(const maintain_job *job, uint32_t first)
+{
+    const uint64_t *tables = job->tables + first;
+    if (job->spec->options->type_count > 0)
+        return 0;
+    for (uint32_t count = job->table_count - first; count >= RANGE_MIN; count /= 2)
+        if (lk_try_range(job->folders, LK_FOLDER + tables[0], tables[count - 1] - tables[0] + 1))
+            return count;
+    return 0;
+}
+
 /* One folder a table: others who optimize or index it wait for their turn here, and folds pass it by, so that none of
  * them merges a fragment of the list that is chosen from. Taken before the base is pinned, held till the end of the
  * job.
@@ -186,7 +202,7 @@ static sluice_status take_folders(maintain_job *job, const st_schema *schema, sl
     st_branch_folder(job->incarnation, folder);
     (void)snprintf(path, sizeof path, "%s/locks", folder);
     PF_TRY(lk_lockfile_open(job->runner.spool.volume, path, &job->folders, err));
-    for (uint32_t i = 0; i < job->table_count; i++) {
+    for (uint32_t i = 0; (i += try_range(job, i)) < job->table_count; i++) {
         sluice_error busy = {0};
         sluice_status status = lk_take(job->folders, LK_FOLDER + job->tables[i], PF_LOCK_EXCLUSIVE, deadline, &busy);
         if (status == SLUICE_LIVE_WRITER_CONTENTION) {

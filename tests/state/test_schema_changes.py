@@ -4,6 +4,8 @@
 from __future__ import annotations
 
 import os
+import pathlib
+import signal
 from unittest import mock
 
 import support.package  # noqa: F401
@@ -19,6 +21,20 @@ class Changes(ProgramTest):  # type: ignore[misc]
         with sluice.Graph.create(self.path("G"), {"open": True, "nodes": {f"T{i}": node for i in range(9)}}) as graph:
             graph.query("CREATE (:New)")
             self.assertEqual(graph.status()["features"], [])
+
+    def test_optimize_locks_many_tables_as_one_range(self) -> None:
+        with sluice.Graph.create(self.path("G")) as graph:
+            graph.query("UNWIND range(1, 256) AS i CREATE (n:$('L' + i)) WITH n WHERE i > 1 DELETE n")
+        process = self.start("optimize", "G", env={"SLUICE_FAILPOINT": "maintain.after_list=stop"})
+        stopped = self.stopped_worker(process)
+        try:
+            lines = [line for file in pathlib.Path(f"/proc/{stopped}/fdinfo").iterdir()
+                     for line in file.read_text().splitlines() if line.startswith("lock:")]
+        finally:
+            os.kill(stopped, signal.SIGCONT)
+        self.assertEqual(self.finish(process).code, 0)
+        ranges = [[int(byte) - 2**61 for byte in line.split()[-2:]] for line in lines if "WRITE" in line]
+        self.assertEqual([last - first >= 255 for first, last in ranges if first > 0], [True])
 
     def test_a_kept_reader_follows_the_definition_of_its_type(self) -> None:
         self.enterContext(mock.patch.dict(os.environ, SLUICE_TEST_LARGE_SCHEMAS="1"))
