@@ -40,7 +40,7 @@ sluice_status mut_begin_task(const mut_bulk *bulk, const co_task *task, mut_job 
                          .write = task->write,
                          .schema = st_snapshot_view(task->write->base)->schema,
                          .detachments = bulk->detachments};
-    return mut_model_make(ret_job, NULL, err);
+    return mut_model_make(ret_job, st_snapshot_view(task->write->base)->schema, err);
 }
 
 void mut_take_fault(co_result *result, wk_fault *least)
@@ -275,6 +275,10 @@ sluice_status mut_plan_in_batches(mut_job *job, const co_caller *pool, sluice_er
                      .detachments = calloc((size_t)job->type_count + 1, sizeof *bulk.detachments)};
     const bool allocated = bulk.tables && bulk.detachments;
     sluice_status status = allocated ? plan(&bulk, err) : pf_fail_memory(err);
+    st_kept *model = st_graph_kept(job->graph, ST_KEPT_MODEL); /* the tasks', whose schema may change after the plan */
+    if (model->data)
+        model->release(model->data);
+    *model = (st_kept){0};
     for (uint32_t i = 0; allocated && i < job->type_count; i++) {
         st_edit_free(&bulk.tables[i].edit);
         for (unsigned k = 0; k < MUT_SETS; k++)

@@ -129,7 +129,7 @@ static void keep_model(const mut_job *job)
 {
     for (mut_type *type = NULL; mut_next_used(job, &type);) {
         job->model->used[type - job->types] = false;
-        if (type->ready && empty_small_builders(type->pool, type->count) &&
+        if (!job->detachments && type->ready && empty_small_builders(type->pool, type->count) &&
             empty_small_builders(type->keys, type->key_members))
             clear_objects(type);
         else
