@@ -189,18 +189,28 @@ sluice_status mrg_find_values(const mrg_job *job, st_table_reader *reader, uint3
     return st_hash_rows(&walk, err);
 }
 
-/* Has the side members of `_extra` under a name that the target has changed? The source's renames arrive as updates. */
+/* Sets *found if the snapshot has members of `_extra` under a former name of this property. */
+static sluice_status find_former(const mrg_job *job, st_snapshot *snapshot, const st_type_def *type, const char *name,
+                                 const char **found, sluice_error *err)
+{
+    const st_schema *own = st_snapshot_view(snapshot)->schema;
+    const st_type_def *stored = st_schema_find_table(own, type->table);
+    const char *former = mrg_name_in(mrg_schema(job), type, name, own);
+    return strcmp(former, name) != 0 && st_hidden_column(stored, ST_PROPERTY_EXTRA) >= 0
+               ? st_extra_search(snapshot, stored, former, found, NULL, err)
+               : SLUICE_OK;
+}
+
+/* Has the side members to rename? Not if the target has any: the source's renames must then arrive as updates. */
 static sluice_status has_renamed_members(mrg_job *job, uint32_t side, const st_type_def *type, const char *name,
                                          bool *ret_has, sluice_error *err)
 {
-    const st_schema *own = st_snapshot_view(mrg_stored_side(job, side))->schema;
-    const st_type_def *stored = st_schema_find_table(own, type->table);
-    const char *former = mrg_name_in(mrg_schema(job), type, name, own), *found = NULL;
-    if (strcmp(former, name) != 0 && st_hidden_column(stored, ST_PROPERTY_EXTRA) >= 0 &&
-        strcmp(mrg_name_in(mrg_schema(job), type, name, st_snapshot_view(job->write->base)->schema), name) == 0)
-        PF_TRY(st_extra_search(mrg_stored_side(job, side), stored, former, &found, NULL, err));
-    *ret_has = found != NULL;
-    if (found && side == MRG_SOURCE && job->rewritten[type - mrg_schema(job)->types])
+    const char *found = NULL, *in_target = NULL;
+    PF_TRY(find_former(job, mrg_stored_side(job, side), type, name, &found, err));
+    for (uint32_t i = 0; i < type->property_count && found && !in_target; i++)
+        PF_TRY(find_former(job, job->write->base, type, type->properties[i].name, &in_target, err));
+    *ret_has = found && !in_target;
+    if (*ret_has && side == MRG_SOURCE && job->rewritten[type - mrg_schema(job)->types])
         return mrg_schema_conflict(job, type->name, NULL, name,
                                    "one branch renamed it, the other one changed a key or type in its table", err);
     return SLUICE_OK;

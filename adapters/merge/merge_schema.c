@@ -13,6 +13,7 @@
 #include "platform/check.h"
 #include "platform/reason.h"
 #include "store/graph/transaction.h"
+#include "store/read/extra_scan.h"
 #include "store/read/key_text.h"
 #include "store/schema/large.h"
 #include "store/schema/merge.h"
@@ -220,6 +221,21 @@ static bool displaces(const st_schema *before, const st_schema *after, const st_
            st_property_rival(before, step->before, (uint32_t)step->property_before, after) >= 0;
 }
 
+/* A closed graph is not aligned, so the other side's rename would restore a member of `_extra` that this one has removed. */
+static sluice_status judge_bases(const mrg_job *job, const st_step *step, bool *in_extra, sluice_error *err)
+{
+    for (uint32_t i = 0; i < job->base_count && !*in_extra; i++) {
+        st_snapshot *base = job->bases[i].snapshot;
+        const st_type_def *type = st_schema_find_table(st_snapshot_view(base)->schema, step->before->table);
+        const char *found = NULL;
+        if (type && st_hidden_column(type, ST_PROPERTY_EXTRA) >= 0)
+            PF_TRY(
+                st_extra_search(base, type, step->before->properties[step->property_before].name, &found, NULL, err));
+        *in_extra = found != NULL;
+    }
+    return SLUICE_OK;
+}
+
 /* What leads from a side's schema to that of the merge: whatever its rows make impossible. */
 static sluice_status judge_side(mrg_job *job, st_snapshot *side, const st_evolution *changes, sluice_error *err)
 {
@@ -241,6 +257,8 @@ static sluice_status judge_side(mrg_job *job, st_snapshot *side, const st_evolut
         if (refused &&
             step->kind == ST_STEP_ADD_PROPERTY) /* the other side may have filled or deleted the older rows */
             PF_TRY(mrg_has_inserted(job, side, step->after->table, &refused, err));
+        if (!refused && step->kind == ST_STEP_RENAME_PROPERTY && !job->schema->open)
+            PF_TRY(judge_bases(job, step, &judged.in_extra, err));
         if (judged.in_extra && step->kind == ST_STEP_RENAME_PROPERTY && job->schema->open && side != job->write->base)
             continue;        /* merge_align.c renames the members */
         if (judged.in_extra) /* the other side has rewritten the older rows */

@@ -131,6 +131,45 @@ static sluice_status avoid_name(st_merge_copies *copies, st_type_def *theirs, sl
 
 /* ---- preparing ---- */
 
+static bool has_rule(const st_schema *schema, const st_rule *rule)
+{
+    return st_rules_find(schema, rule, rule->name) != NULL;
+}
+
+static bool is_old(const st_schema_sides *sides, const st_rule *rule)
+{
+    for (uint32_t i = 0; i < sides->base_count; i++)
+        if (!has_rule(sides->bases[i], rule))
+            return false;
+    return true;
+}
+
+static bool is_dropped(const st_schema_sides *sides, const st_rule *rule)
+{
+    return (!has_rule(sides->ours, rule) || !has_rule(sides->theirs, rule)) && is_old(sides, rule);
+}
+
+/* An index that a type has inherited since the base gives way if the other side has redefined it. */
+static sluice_status drop_superseded(const st_schema_sides *sides, st_type_def *type, const st_schema *other,
+                                     sluice_error *err)
+{
+    const st_type_def *base = st_schema_find_table(sides->bases[0], type->table);
+    const st_type_def *there = st_schema_find_table(other, type->table);
+    if (!there || there->index_count == 0 || type->index_count == 0)
+        return SLUICE_OK;
+    st_schema alone = {.open = true, .types = type, .type_count = 1};
+    const sluice_status status = st_rules_imply(&alone, err);
+    for (uint32_t i = 0; i < alone.rule_count; i++) {
+        const st_rule *rule = &alone.rules[i];
+        const st_index_def *old = st_type_find_index(base, rule->name);
+        if (!st_rule_is_constraint(rule) && (!old || old->derived) && st_type_find_index(there, rule->name) &&
+            is_dropped(sides, rule))
+            st_type_drop_index(type, st_type_find_index(type, rule->name));
+    }
+    st_rules_free(&alone);
+    return status;
+}
+
 static void drop_derived(st_type_def *type)
 {
     for (uint32_t i = type->index_count; i-- > 0;)
@@ -148,6 +187,9 @@ sluice_status st_merge_prepare(const st_schema_sides *sides, void *context, st_m
     for (uint32_t i = 0; i < sides->base_count + 2; i++)
         PF_TRY(st_schema_copy(i == 0 ? sides->ours : i == 1 ? sides->theirs : sides->bases[i - 2], &all[i], err));
     copies->sides = (st_schema_sides){all[0], all[1], (const st_schema *const *)all + 2, sides->base_count, NULL};
+    for (unsigned side = 0; side < 2 && st_merge_is_open(sides); side++)
+        for (uint32_t i = 0; i < all[side]->type_count; i++)
+            PF_TRY(drop_superseded(sides, &all[side]->types[i], all[1 - side], err));
     for (unsigned side = 0; side < 2 && st_merge_is_open(sides) && sides->base_count == 1; side++)
         PF_TRY(st_merge_spread_renames(sides->bases[0], side ? sides->ours : sides->theirs, all[side], err));
     for (uint32_t i = 0; i < all[1]->type_count && st_merge_is_open(sides); i++) {
@@ -171,24 +213,6 @@ void st_merge_copies_free(st_merge_copies *copies)
 }
 
 /* ---- rules ---- */
-
-static bool has_rule(const st_schema *schema, const st_rule *rule)
-{
-    return st_rules_find(schema, rule, rule->name) != NULL;
-}
-
-static bool is_old(const st_schema_sides *sides, const st_rule *rule)
-{
-    for (uint32_t i = 0; i < sides->base_count; i++)
-        if (!has_rule(sides->bases[i], rule))
-            return false;
-    return true;
-}
-
-static bool is_dropped(const st_schema_sides *sides, const st_rule *rule)
-{
-    return (!has_rule(sides->ours, rule) || !has_rule(sides->theirs, rule)) && is_old(sides, rule);
-}
 
 /* merge.c finds those that one type declares on both sides. */
 const st_rule *st_merge_contested_rule(const st_schema_sides *sides)

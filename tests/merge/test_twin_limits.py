@@ -94,6 +94,25 @@ class TwinLimits(TwinsTest):
         self.assertIn("make the same change there", self.conflicts(renamed, busy)[0].text)
         self.expect(self.merged(renamed, self.rename(busy)), (start + writes).replace("v", "w"))
 
+    def test_a_rename_does_not_restore_the_last_mixed_value(self) -> None:
+        start = "CREATE (:P {v: 1}), (:P {v: 'a'});"
+        base = self.fork("main", start)
+        renamed = self.rename(self.fork(base))
+        for write in ("REMOVE n.v", "SET n.v = 5", "DELETE n"):
+            script = "MATCH (n {v: 'a'}) " + write
+            self.expect(self.merged(renamed, self.fork(base, script)), (start + script).replace("v", "w"))
+        self.graph.apply_schema({**self.graph.schema(branch=base), "open": False}, branch=base)
+        removed = self.fork(base, "MATCH (n {v: 'a'}) REMOVE n.v")
+        self.assertIn("_extra", self.conflicts(self.rename(base), removed)[0].text)
+
+    def test_an_inherited_index_gives_way_to_its_new_definition(self) -> None:
+        index, write = "CREATE INDEX i FOR (n:P) ON (n.%s);", "CREATE (:P:X {v: 1, w: 2})"
+        base = self.fork("main", index % "v")
+        a, b = self.fork(base, write), self.fork(base, "DROP INDEX i;" + index % "w" + write)
+        for merged in (self.merged(a, b), self.merged(b, a)):
+            types = self.graph.schema(branch=merged)["nodes"].values()
+            self.assertEqual([each["indexes"]["i"]["on"] for each in types], ["w", "w"])
+
     def test_twins_outlast_a_sync(self) -> None:
         a, b = (self.fork("main", UNIQUE + ";" + ADA + "SET a.x = 1") for _ in range(2))
         a = self.merged(b, a)
