@@ -252,6 +252,8 @@ static sluice_status run_own(cli_shell_state *shell, char *line, sluice_error *e
         return end_transaction(shell, strcasecmp(name, "commit") == 0, err);
     if (strcasecmp(name, "schema") == 0 && strcasecmp(argument, "await") == 0) /* an index is usable at once */
         return SLUICE_OK;
+    if (strcmp(name, "use") == 0 && strcmp(argument, "neo4j") == 0) /* the default database is this graph */
+        return SLUICE_OK;
     if (strcmp(name, "schema") == 0 && !*argument)
         return run_command(shell, "schema", "show", SHELL_AT + 1, NULL, err);
     if (strcmp(name, "help") == 0)

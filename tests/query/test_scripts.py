@@ -15,6 +15,7 @@ import sluice
 LOAD = "LOAD CSV FROM 'file:///a.csv' AS r CREATE (:A {v: r[0]})"
 DUMP = """\ufeff/* an export;
 */
+:use neo4j
 :begin
 CREATE RANGE INDEX FOR (n:Person) ON (n.born);
 CREATE CONSTRAINT UNIQUE_IMPORT_NAME FOR (node:`UNIQUE IMPORT LABEL`) REQUIRE (node.`UNIQUE IMPORT ID`) IS UNIQUE;
