@@ -47,7 +47,7 @@ typedef struct mut_bulk {
     mut_detachments *detachments; /* likewise */
 } mut_bulk;
 
-bool mut_is_large(const mut_text *text);
+bool mut_is_large(const mut_text *text, const st_schema *schema);
 /* Fills the write's edits, change sets and reads, or notes a fault. */
 sluice_status mut_plan_in_batches(mut_job *job, const co_caller *pool, sluice_error *err);
 

@@ -5,13 +5,18 @@
  * first. New rows therefore keep the order of the text. The pass over the sorted hashes also finds each key in the runs
  * of the base, so that a batch need not search for it.
  */
+#include "adapters/common/record_limits.h"
 #include "adapters/mutate/mutate_bulk.h"
 #include "platform/check.h"
+#include "platform/process/memory.h"
 #include "store/fragment/sorter.h"
+#include "store/schema/large.h"
 #include "worker/load/stream.h"
 #include <stdlib.h>
 
-#define SMALL_RECORDS 16384u /* the most that one model plans */
+#define SMALL_RECORDS 16384u  /* the most that one model plans */
+#define WIDE_RECORDS  131072u /* likewise, if is_wide */
+#define WIDE_BYTES    4096u   /* of the process's memory, for each of those */
 #define BATCH_RECORDS 65536u
 #define BATCH_BYTES   (UINT32_C(16) << 20)
 
@@ -26,9 +31,24 @@ static uint32_t batch_records(const mut_text *text)
     return BATCH_RECORDS;
 }
 
-bool mut_is_large(const mut_text *text)
+/* Has each table of a large schema so few records that they may stay in the log? Batches would make files for all. */
+static bool is_wide(const mut_text *text, const st_schema *schema)
 {
-    return text->count > (batch_records(text) == BATCH_RECORDS ? SMALL_RECORDS : 0);
+    if (!text->typed || !st_schema_is_large(schema) || text->count > pf_memory_part(WIDE_BYTES, 0, WIDE_RECORDS))
+        return false;
+    uint32_t *counts = calloc(schema->type_count, sizeof *counts);
+    bool wide = counts != NULL;
+    for (uint32_t i = 0; i < text->count && wide; i++)
+        wide = ad_may_attach(++counts[text->typed[i].type], 0);
+    free(counts);
+    return wide;
+}
+
+bool mut_is_large(const mut_text *text, const st_schema *schema)
+{
+    if (batch_records(text) != BATCH_RECORDS)
+        return text->count > 0;
+    return text->count > SMALL_RECORDS && !is_wide(text, schema);
 }
 
 typedef struct record_key {

@@ -36,6 +36,14 @@ class Changes(ProgramTest):  # type: ignore[misc]
         ranges = [[int(byte) - 2**61 for byte in line.split()[-2:]] for line in lines if "WRITE" in line]
         self.assertEqual([last - first >= 255 for first, last in ranges if first > 0], [True])
 
+    def test_many_rows_in_small_tables_need_no_files(self) -> None:
+        self.enterContext(mock.patch.dict(os.environ, SLUICE_TEST_LARGE_SCHEMAS="1"))
+        with sluice.Graph.create(self.path("G")) as graph:
+            graph.query("UNWIND range(1, 16385) AS i CREATE (:$('L' + i % 32))")
+            self.assertEqual(graph.query("MATCH (n) RETURN count(n)").single()[0], 16385)
+        self.assertEqual(list(pathlib.Path(self.path("G")).glob("tables/*/fragments/*")), [])
+        self.clean()
+
     def test_a_kept_reader_follows_the_definition_of_its_type(self) -> None:
         self.enterContext(mock.patch.dict(os.environ, SLUICE_TEST_LARGE_SCHEMAS="1"))
         graph = self.enterContext(sluice.Graph.create(self.path("G")))
