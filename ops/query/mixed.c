@@ -21,12 +21,13 @@ static const char macros[] =
           "WHEN 'BOOLEAN' THEN 2 ELSE 3 END END;" MACRO "as_number(x, other) AS CASE WHEN mixed_kind(x) = 3 THEN "
           "x::DOUBLE WHEN x IS NOT NULL AND other THEN 'NaN' END;" MACRO
           "as_string(x, other) AS CASE WHEN mixed_kind(x) = 1 THEN x->>'$' WHEN other THEN chr(0) || x END;" MACRO
-          "by_kind(x) AS CASE WHEN x IS NOT NULL THEN row(mixed_kind(x), as_number(x, false), "
+          "as_bool(x, other) AS CASE WHEN mixed_kind(x) = 2 THEN x::BOOLEAN::INT WHEN x IS NOT NULL AND other THEN 2 "
+          "END;" MACRO "by_kind(x) AS CASE WHEN x IS NOT NULL THEN row(mixed_kind(x), as_number(x, false), "
           "CASE WHEN mixed_kind(x) < 3 THEN x->>'$' END) END";
 
 typedef struct token {
     sql_token is;
-    st_type constant; /* float64 for any number, string, or else json */
+    st_type constant; /* float64 for any number, string, bool, or else json */
     sql_token clause; /* the last keyword of a clause at its depth */
     size_t bracket;   /* the index of the one around it */
 } token;
@@ -35,8 +36,10 @@ typedef struct rewriter {
     PF_ARRAY(token) tokens;
     const sql_session *session;
     sql_mixed *result;
-    const char *rest;           /* has not been copied */
-    bool by_position, has_sets; /* an order or group may be given without a name; there is a set operator */
+    const char *rest; /* has not been copied */
+    bool by_position; /* a column may be used without its name */
+    bool has_star;    /* or be selected without it */
+    bool has_sets;
 } rewriter;
 
 static bool is(const token *t, const char *words)
@@ -55,12 +58,14 @@ static st_type constant_type(sql_token at, unsigned long position, const op_valu
 {
     char name[SQL_NAME_BYTES];
     sql_value value = {0};
+    if (sql_token_in(at, "TRUE FALSE"))
+        return ST_BOOL;
     if (!sql_is_parameter(at))
         return *at.text == '\'' ? ST_STRING : *at.text >= '0' && *at.text <= '9' ? ST_FLOAT64 : ST_JSON;
     sql_parameter_name(at, position, name);
     const st_type type = sql_compared_value(parameters, name, &value) ? value.type : ST_JSON;
     sql_value_free(&value);
-    return st_type_is_number(type) ? ST_FLOAT64 : type == ST_STRING ? type : ST_JSON;
+    return st_type_is_number(type) ? ST_FLOAT64 : type == ST_STRING || type == ST_BOOL ? type : ST_JSON;
 }
 
 static sluice_status read_tokens(rewriter *r, const op_value *parameters, sluice_error *err)
@@ -79,11 +84,23 @@ static sluice_status read_tokens(rewriter *r, const op_value *parameters, sluice
         t.is = next;
         t.clause = is(&t, "WITH SELECT FROM WHERE GROUP HAVING ORDER LIMIT") ? next : t.clause;
         t.constant = constant_type(next, sql_parameter_position(next, &position), parameters);
-        r->by_position |= sql_token_in(t.clause, "ORDER GROUP") && sql_token_in(last, "BY ,") &&
-                          (t.constant == ST_FLOAT64 || is(&t, "ALL"));
-        r->has_sets |= is(&t, SET_OPERATORS);
     }
     return SLUICE_OK;
+}
+
+static void find_unnamed_uses(rewriter *r)
+{
+    for (const token *t = r->tokens.items + MARGIN; t->is.length > 0; t++) {
+        const bool every = is(t, "COLUMNS SUMMARIZE NATURAL #");
+        const bool renames = sql_token_in(t->clause, "WITH FROM") && is(t + 1, "(") && is(t + 3, ", )") &&
+                             !is(t, "FROM IN USING") && t[2].constant == ST_JSON; /* as in `t(a, b)` */
+        r->by_position |= every || renames ||
+                          (sql_token_in(t->clause, "ORDER GROUP") && is(t - 1, "BY ,") &&
+                           (t->constant == ST_FLOAT64 || is(t, "ALL")));
+        r->has_star |= every || (is(t, "*") && is(t - 1, "SELECT DISTINCT , .")) ||
+                       (is(t, "FROM TABLE") && (!sql_token_in(t[-1].clause, "SELECT (") || is(t - 1, "(")));
+        r->has_sets |= is(t, SET_OPERATORS);
+    }
 }
 
 /* ---- columns ---- */
@@ -154,6 +171,34 @@ static bool is_selected(const token *first, const token *t)
            (is(t + 1, ", FROM ;") || t[1].is.length == 0);
 }
 
+static bool is_sort_key(const rewriter *r, const token *first, const token *t)
+{
+    return !r->has_sets && sql_token_in(t->clause, "ORDER") && is(first - 1, "BY ,") &&
+           (is(t + 1, ", ) ; ASC DESC NULLS LIMIT OFFSET ROWS") || t[1].is.length == 0);
+}
+
+/* Is it selected, perhaps under an alias, and used no further? */
+static bool is_only_shown(const rewriter *r, const token *first, const token *t)
+{
+    const token *last = is_selected(first, t) ? t : t + 1 + is(t + 1, "AS");
+    const size_t quotes = last->is.length > 1 && last->is.text[0] == '"';
+    char alias[SQL_NAME_BYTES];
+    (void)snprintf(alias, sizeof alias, "%.*s", (int)(last->is.length - 2 * quotes), last->is.text + quotes);
+    for (const token *other = r->tokens.items + MARGIN; last != t && other->is.length > 0; other++)
+        if (other != last && names(other, alias))
+            return false;
+    return is_selected(first, last) && (first->bracket == 0 || last != t || !is(t, ")")) && !r->by_position &&
+           !r->has_sets;
+}
+
+static void advise(rewriter *r, const char *name)
+{
+    (void)snprintf(r->result->advice, SQL_ADVICE_BYTES,
+                   "%.255s has values of several kinds, which this query may compare or sort as JSON text; use "
+                   "TRY_CAST(\"%.255s\" AS DOUBLE) for numbers, or (\"%.255s\"->>'$') for strings",
+                   name, name, name);
+}
+
 /* Copies the text up to the end of a token, and continues with `added`. */
 static sluice_status put_after(rewriter *r, const token *t, const char *added, sluice_error *err)
 {
@@ -171,12 +216,17 @@ static sluice_status wrap(rewriter *r, const token *first, const token *t, const
 }
 
 /* The result keeps the name that DuckDB would have given it. */
-static sluice_status rewrite_aggregate(rewriter *r, const token *first, const token *t, sluice_error *err)
+static sluice_status rewrite_aggregate(rewriter *r, const token *first, const token *t, const char *property,
+                                       sluice_error *err)
 {
     const int length = (int)(t->is.text + t->is.length - first->is.text);
     const token *function = first - 2;
     char name[2 * SQL_NAME_BYTES];
     if (is(function, "min max")) {
+        if (is_sort_key(r, function, t + 1))
+            return wrap(r, first, t, "by_kind(", ")", err);
+        if (!is(t + 2, "-> ->> :") && !is(function - 2, "CAST TRY_CAST") && !is_only_shown(r, function, t + 1))
+            advise(r, property); /* the result is mixed too */
         PF_TRY(wrap(r, first - 1, t, "_by", ", ", err));
         PF_TRY(pf_buffer_append_format(&r->result->text, err, "by_kind(%.*s)", length, first->is.text));
     } else {
@@ -196,24 +246,23 @@ static sluice_status rewrite_use(rewriter *r, const token *t, const char *name, 
 {
     const token *first = is(t - 1, ".") ? t - 2 : t;
     bool equality = false;
-    if (is(t + 1, "-> ->> : [ IS") || is(t - 1, "AS") || (is(t + 1, "AS") && is(t + 3, "( )")) ||
-        (is_selected(first, t) && !r->by_position && !r->has_sets))
+    if (is(t + 1, "-> ->> : [") || (is(t + 1, "IS") && !is(t + 2 + is(t + 2, "NOT"), "DISTINCT")) || is(t - 1, "AS") ||
+        (is(t + 1, "AS") && is(t + 3, "( )")) || is_only_shown(r, first, t))
         return SLUICE_OK;
     st_type kind = is(first - 1, ARITHMETIC) || is(t + 1, ARITHMETIC) ? ST_FLOAT64 : compared_kind(first, t, &equality);
     const bool can = first[-1].is.text >= r->rest && !is(first - 1, ".") && can_rewrite(r, t, name);
     if (can && kind != ST_JSON)
-        return wrap(r, first, t, kind == ST_STRING ? " as_string(" : " as_number(", equality ? ", true)" : ", false)",
-                    err);
+        return wrap(r, first, t,
+                    kind == ST_STRING ? " as_string("
+                    : kind == ST_BOOL ? " as_bool("
+                                      : " as_number(",
+                    equality ? ", true)" : ", false)", err);
     if (can && first[-2].is.text >= r->rest && is(first - 2, "min max sum avg median stddev abs round") &&
         is(first - 1, "(") && is(t + 1, ")"))
-        return rewrite_aggregate(r, first, t, err);
-    if (can && !r->has_sets && sql_token_in(t->clause, "ORDER") && is(first - 1, "BY ,") &&
-        (is(t + 1, ", ) ; ASC DESC NULLS LIMIT OFFSET ROWS") || t[1].is.length == 0))
+        return rewrite_aggregate(r, first, t, name, err);
+    if (can && is_sort_key(r, first, t))
         return wrap(r, first, t, " by_kind(", ")", err);
-    (void)snprintf(r->result->advice, SQL_ADVICE_BYTES,
-                   "%.255s has values of several kinds, which this query compares or sorts as JSON text; use "
-                   "TRY_CAST(\"%.255s\" AS DOUBLE) for numbers, or (\"%.255s\"->>'$') for strings",
-                   name, name, name);
+    advise(r, name);
     return SLUICE_OK;
 }
 
@@ -226,6 +275,10 @@ sluice_status sql_mixed_rewrite(sql_session *session, const char *text, const op
     if (!find_in_tables(session, NULL))
         return SLUICE_OK;
     sluice_status status = read_tokens(&r, parameters, err);
+    if (status == SLUICE_OK)
+        find_unnamed_uses(&r);
+    if (r.has_star && (r.by_position || r.has_sets))
+        advise(&r, find_in_tables(session, NULL));
     for (size_t i = MARGIN; i + MARGIN < r.tokens.count && status == SLUICE_OK && !session->stopped; i++) {
         const char *name = find_in_tables(session, &r.tokens.items[i]);
         if (name)
