@@ -19,14 +19,26 @@ struct sluice_rows {
     st_table_reader *reader;
     uint32_t *columns; /* properties */
     uint32_t width, fragments;
-    bool spills;
+    bool *any;        /* per column: its name ended in ANY_KIND */
     int32_t *places;  /* per fragment and column: where it stands there; NOT_LOOKED_UP, ABSENT */
     pf_buffer *texts; /* per column: the text of a decimal or list */
-    pf_arena kept;    /* texts that lie in no column, but are promised until the handle is closed */
     lib_key key;
     lib_closer closer;
 };
 enum { NOT_LOOKED_UP = -2, ABSENT = -1 };
+
+/* Other callers read the member of their column's kind, so they get null for a value that does not fit it. */
+#define ANY_KIND ":any"
+
+static int find_any_kind(const st_type_def *type, const char *name)
+{
+    for (uint32_t i = 0; i < type->property_count; i++) {
+        const size_t length = strlen(type->properties[i].name);
+        if (strncmp(name, type->properties[i].name, length) == 0 && strcmp(name + length, ANY_KIND) == 0)
+            return (int)i;
+    }
+    return -1;
+}
 
 static sluice_status choose_columns(sluice_rows *rows, const char *const *columns, size_t count, sluice_error *err)
 {
@@ -37,11 +49,14 @@ static sluice_status choose_columns(sluice_rows *rows, const char *const *column
     rows->columns = malloc(((size_t)rows->width + 1) * sizeof *rows->columns);
     if (!rows->columns)
         return pf_fail_memory(err);
+    PF_TRY(PF_NEW(rows->any, (size_t)rows->width + 1, err));
     for (uint32_t i = 0; i < rows->width; i++) {
         int found = (int)i;
         if (columns) {
             PF_TRY(lib_need(columns[i], "the name of a column", err));
             found = st_type_find_property(type, columns[i]);
+            if ((rows->any[i] = found < 0))
+                found = find_any_kind(type, columns[i]);
         }
         if (found < 0)
             return pf_fail_private(err, SLUICE_USAGE, "the type has no such property", "%s has no property \"%s\"",
@@ -73,7 +88,7 @@ static void destroy_rows(void *handle)
     for (uint32_t i = 0; rows->texts && i < rows->width; i++)
         pf_buffer_free(&rows->texts[i]);
     free(rows->texts);
-    pf_arena_free(&rows->kept);
+    free(rows->any);
     free(rows);
 }
 
@@ -97,7 +112,6 @@ sluice_status sluice_rows_open(sluice_snapshot *snapshot, const char *type, cons
     PF_GOTO(status, failed, st_table_reader_get(snapshot->snapshot, rows->type->table, &rows->reader, err));
     rows->fragments = st_table_reader_fragments(rows->reader);
     PF_GOTO(status, failed, make_places(rows, err));
-    rows->spills = st_type_find_property(rows->type, ST_PROPERTY_EXTRA) >= 0;
     rows->snapshot = snapshot;
     lib_snapshot_hold(snapshot);
     *ret_rows = rows;
@@ -168,9 +182,6 @@ static sluice_status read_spilled(sluice_rows *rows, uint64_t place, uint32_t i,
         value->kind = SLUICE_REAL;
     else if (type != ST_KINDS)
         *value = (sluice_value){SLUICE_TEXT, (uint32_t)buffer->length, .text = text};
-    if (value->kind == SLUICE_TEXT && st_type_has_offsets(property->type) && st_type_kind(property->type) != ST_LIST &&
-        !(value->text = pf_arena_copy(&rows->kept, text, buffer->length)))
-        return pf_fail_memory(err);
     return SLUICE_OK;
 }
 
@@ -194,7 +205,7 @@ sluice_status sluice_rows_get(sluice_rows *rows, const sluice_value *key, size_t
     st_fragment_locate(opened, position, &batch, &row);
     for (uint32_t i = 0; i < rows->width; i++) {
         PF_TRY(read_value(rows, fragment, opened, batch, row, i, &ret_values[i], err));
-        if (rows->spills && ret_values[i].kind == SLUICE_NULL)
+        if (rows->any[i] && ret_values[i].kind == SLUICE_NULL)
             PF_TRY(read_spilled(rows, ST_PLACE(fragment, position), i, &ret_values[i], err));
     }
     return SLUICE_OK;
