@@ -196,21 +196,19 @@ static sluice_status find_former(const mrg_job *job, st_snapshot *snapshot, cons
     const st_schema *own = st_snapshot_view(snapshot)->schema;
     const st_type_def *stored = st_schema_find_table(own, type->table);
     const char *former = mrg_name_in(mrg_schema(job), type, name, own);
-    return strcmp(former, name) != 0 && st_hidden_column(stored, ST_PROPERTY_EXTRA) >= 0
-               ? st_extra_search(snapshot, stored, former, found, NULL, err)
-               : SLUICE_OK;
+    return strcmp(former, name) != 0 ? st_extra_search(snapshot, stored, former, found, NULL, err) : SLUICE_OK;
 }
 
 /* Has the side members to rename? Not if the target has any: the source's renames must then arrive as updates. */
 static sluice_status has_renamed_members(mrg_job *job, uint32_t side, const st_type_def *type, const char *name,
-                                         bool *ret_has, sluice_error *err)
+                                         const char **ret_former, sluice_error *err)
 {
     const char *found = NULL, *in_target = NULL;
     PF_TRY(find_former(job, mrg_stored_side(job, side), type, name, &found, err));
     for (uint32_t i = 0; i < type->property_count && found && !in_target; i++)
         PF_TRY(find_former(job, job->write->base, type, type->properties[i].name, &in_target, err));
-    *ret_has = found && !in_target;
-    if (*ret_has && side == MRG_SOURCE && job->rewritten[type - mrg_schema(job)->types])
+    *ret_former = in_target ? NULL : found;
+    if (*ret_former && side == MRG_SOURCE && job->rewritten[type - mrg_schema(job)->types])
         return mrg_schema_conflict(job, type->name, NULL, name,
                                    "one branch renamed it, the other one changed a key or type in its table", err);
     return SLUICE_OK;
@@ -224,7 +222,7 @@ static sluice_status find_displaced(mrg_job *job, uint32_t side, uint32_t index,
     for (uint32_t i = 0; i < type->property_count; i++) {
         const int rival = st_property_rival(mrg_schema(job), type, i, own);
         st_table_reader *stored = NULL, *shown = NULL;
-        bool renamed = false;
+        const char *renamed = NULL;
         PF_TRY(has_renamed_members(job, side, type, type->properties[i].name, &renamed, err));
         if (rival < 0 && !renamed)
             continue;
@@ -233,8 +231,7 @@ static sluice_status find_displaced(mrg_job *job, uint32_t side, uint32_t index,
         if (job->retyped && !st_table_list_same(&stored->list, &shown->list)) /* it shows another side's table */
             break;
         if (renamed)
-            PF_TRY(mrg_find_values(job, stored, (uint32_t)st_type_find_property(stored->type, ST_PROPERTY_EXTRA),
-                                   places, err));
+            PF_TRY(st_extra_places(stored, renamed, job->options->watch, &places, err));
         if (rival < 0)
             continue;
         PF_TRY(mrg_find_values(job, stored, (uint32_t)rival, places, err));

@@ -37,7 +37,7 @@ sluice_status mrg_named_parse(const st_schema *schema, const char *text, mrg_nam
 bool mrg_named_fits(const mrg_named *named, const st_type_def *type)
 {
     for (uint32_t i = 1; i < named->count; i++)
-        if (st_type_find_property(type, named->names[i]) < 0 && st_hidden_column(type, ST_PROPERTY_EXTRA) < 0)
+        if (!st_type_may_have_property(type, named->names[i], strlen(named->names[i])))
             return false;
     return mrg_may_have_twins(type) && (type->edge || named->count > 1) &&
            st_type_may_have_label(type, named->names[0]);

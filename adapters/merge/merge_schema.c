@@ -228,7 +228,7 @@ static sluice_status judge_bases(const mrg_job *job, const st_step *step, bool *
         st_snapshot *base = job->bases[i].snapshot;
         const st_type_def *type = st_schema_find_table(st_snapshot_view(base)->schema, step->before->table);
         const char *found = NULL;
-        if (type && st_hidden_column(type, ST_PROPERTY_EXTRA) >= 0)
+        if (type)
             PF_TRY(
                 st_extra_search(base, type, step->before->properties[step->property_before].name, &found, NULL, err));
         *in_extra = found != NULL;

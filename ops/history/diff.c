@@ -9,7 +9,6 @@
 #include "store/read/element_text.h"
 #include "store/read/key_text.h"
 #include "store/read/row_json.h"
-#include "store/schema/extra.h"
 #include "store/schema/pattern_ids.h"
 #include "store/schema/rules.h"
 #include "store/state/ancestry.h"
@@ -129,50 +128,6 @@ static sluice_status append_name(const comparison *state, const st_row_change *c
     return pf_buffer_append_text(text, digits, err);
 }
 
-static sluice_status read_extra(st_snapshot *snapshot, uint64_t table, st_row_place place, st_extra *extra,
-                                sluice_error *err)
-{
-    const int at = st_hidden_column(st_schema_find_table(st_snapshot_view(snapshot)->schema, table), ST_PROPERTY_EXTRA);
-    st_element element = {.place = ST_PLACE(place.fragment, place.position)};
-    st_column column;
-    uint64_t row = 0;
-    if (at < 0)
-        return SLUICE_OK;
-    PF_TRY(st_table_reader_get(snapshot, table, &element.reader, err));
-    PF_TRY(st_element_column(element, (uint32_t)at, &column, &row, err));
-    return st_extra_read(&column, row, extra, err);
-}
-
-static bool updates(const st_row_change *change, int property)
-{
-    for (uint32_t i = 0; i < change->property_count; i++)
-        if ((int)change->properties[i] == property)
-            return true;
-    return false;
-}
-
-/* The names of the members of `_extra` that differ, except those whose columns do. */
-static sluice_status put_members(const comparison *state, const st_row_change *change, st_json *json, sluice_error *err)
-{
-    st_extra sides[2] = {0};
-    sluice_status status;
-    PF_GOTO(status, done, read_extra(state->from, state->type->table, change->from, &sides[0], err));
-    PF_GOTO(status, done, read_extra(state->to, state->type->table, change->to, &sides[1], err));
-    for (int i = 0; i < 2; i++) {
-        for (const st_node *member = sides[i].first; member; member = member->next) {
-            const st_node *other = st_extra_find(&sides[!i], member->name, member->name_length);
-            bool same = false;
-            PF_GOTO(status, done, st_extra_same(member, other, &same, err));
-            if (!same && !(i == 1 && other) && !updates(change, st_extra_property(state->type, member)))
-                st_json_bytes_text(json, member->name, member->name_length);
-        }
-    }
-done:
-    st_tree_free(sides[0].tree);
-    st_tree_free(sides[1].tree);
-    return status;
-}
-
 static int compare_groups(const void *a, const void *b)
 {
     return strcmp(a, b);
@@ -220,13 +175,11 @@ static sluice_status take_change(void *context, const st_row_change *change, slu
     PF_TRY(st_change_caption(state->from, state->to, state->type->table, change, json, err));
     if (change->kind == ST_UPDATED) {
         op_put_array(json, "properties");
-        for (uint32_t i = 0; i < change->property_count; i++) {
-            const char *name = state->type->properties[change->properties[i]].name;
-            if (state->call->detail && strcmp(name, ST_PROPERTY_EXTRA) == 0)
-                PF_TRY(put_members(state, change, json, err));
-            else
-                st_json_text(json, name);
-        }
+        if (state->call->detail)
+            PF_TRY(st_change_properties(state->from, state->to, state->type, change, json, err));
+        else
+            for (uint32_t i = 0; i < change->property_count; i++)
+                st_json_text(json, state->type->properties[change->properties[i]].name);
         st_json_array_end(json);
     }
     return op_end(state->call, err);

@@ -1,7 +1,7 @@
 /* See by_label.h. */
 #include "ops/import/by_label.h"
 #include "ops/write/inputs.h"
-#include "store/arrow/list.h"
+#include "store/read/element_text.h"
 #include "store/schema/grow.h"
 
 /* ---- which loads need the pass ---- */
@@ -174,17 +174,15 @@ typedef struct cover {
 static sluice_status count_labels(st_element row, uint32_t *ret_count, sluice_error *err)
 {
     const st_type_def *type = row.reader->type;
-    st_row_cursor cursor = {.reader = row.reader};
+    pf_buffer labels = {0};
 
     *ret_count = type->shared ? 0 : st_type_label_count(type);
     if (!type->shared)
         return SLUICE_OK;
-    const sluice_status status = st_row_cursor_load(&cursor, row.place, err);
-    st_datum labels =
-        status == SLUICE_OK ? st_column_datum(&cursor.columns[st_label_column(type)], cursor.row) : (st_datum){0};
-    while (labels.bytes && st_items_next(ST_LIST_OF(ST_STRING), &labels, &(st_datum){0}))
-        ++*ret_count;
-    free(cursor.columns);
+    const sluice_status status = st_element_labels(row, &labels, err);
+    for (size_t i = 0; i < labels.length; i++)
+        *ret_count += labels.data[i] == 0;
+    pf_buffer_free(&labels);
     return status;
 }
 

@@ -176,8 +176,7 @@ sluice_status imp_find_labels(imp_inference *in, imp_type *type, st_json *json, 
         return json ? put_shared_labels(in, type, json, err) : SLUICE_OK;
     }
     if (!fits || type->known) {
-        type->has_row_labels =
-            fits && (st_type_find_property(type->known, ST_PROPERTY_LABELS) >= 0 || gains_labels(in, type));
+        type->has_row_labels = fits && (st_label_column(type->known) >= 0 || gains_labels(in, type));
         return SLUICE_OK;
     }
     IMP_EACH (const imp_group, group, in->groups)

@@ -2,7 +2,7 @@
  * The first pass of inference: sorts rows into groups, names their types, and gives each type its properties.
  */
 #include "ops/import/infer.h"
-#include "store/schema/labels.h"
+#include "store/schema/scope.h"
 #include "worker/ingest/arrow_input.h"
 
 #define GROUPS_MAX     4096u      /* of a table */
@@ -546,8 +546,7 @@ static void follow_known_labels(imp_job *job, const imp_group *group)
     imp_type *type = group->type;
     const uint32_t column = group->source->layout.labels[0];
 
-    if (group->edge || !type->known || column == IMP_NONE || job->schema_only ||
-        st_type_find_property(type->known, ST_PROPERTY_LABELS) < 0)
+    if (group->edge || !type->known || column == IMP_NONE || job->schema_only || st_label_column(type->known) < 0)
         return;
     const int at = st_type_find_property(type->known, property_name(job, group, column));
     type->keeps_label |= at >= 0;

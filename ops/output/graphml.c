@@ -3,8 +3,6 @@
 #include "ops/output/rows.h"
 #include "platform/array.h"
 #include "store/read/element_text.h"
-#include "store/schema/extra.h"
-#include "store/schema/families.h"
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -23,7 +21,7 @@ typedef struct writer {
     const char *type, *property; /* being written, for errors */
     PF_ARRAY(key) copies;        /* sorted by compare_copies */
     bool surveying;              /* copies are listed, and nothing is written */
-    st_converter scratch;
+    bool edge;                   /* of the row whose copies are made */
     pf_arena arena;
 } writer;
 
@@ -76,13 +74,24 @@ static const char *attribute_type(st_type type)
                                                       : "string";
 }
 
-static sluice_status put_key(writer *w, const char *prefix, size_t number, key declared, sluice_error *err)
+/* igraph refuses two keys of one name. */
+static bool is_name_taken(const writer *w, size_t index)
+{
+    const key *copy = &w->copies.items[index];
+    return strcmp(copy->name, copy->edge ? "labelE" : "labelV") == 0 ||
+           (index > 0 && compare_keys(copy, copy - 1) == 0) ||
+           (w->key_count > 0 && bsearch(copy, w->keys.data, w->key_count, sizeof *copy, compare_keys));
+}
+
+static sluice_status put_key(writer *w, const char *prefix, size_t number, key declared, bool taken, sluice_error *err)
 {
     char markup[128];
 
     (void)snprintf(markup, sizeof markup, "<key id=\"%s%zu\" for=\"%s\" attr.type=\"%s\" attr.name=\"", prefix, number,
                    declared.edge ? "edge" : "node", declared.type);
     PF_TRY(put_escaped(w, markup, declared.name, strlen(declared.name), err));
+    (void)snprintf(markup, sizeof markup, " (%s)", declared.type);
+    PF_TRY(put(w, taken ? markup : "", err));
     return put(w, "\"/>\n", err);
 }
 
@@ -103,10 +112,10 @@ static sluice_status put_keys(writer *w, sluice_error *err)
         while (++i < count && compare_keys(&merged, &keys[i]) == 0)
             merged.type = strcmp(merged.type, keys[i].type) == 0 ? merged.type : "string";
         keys[w->key_count] = merged;
-        PF_TRY(put_key(w, "d", w->key_count, merged, err));
+        PF_TRY(put_key(w, "d", w->key_count, merged, false, err));
     }
     for (size_t i = 0; i < w->copies.count; i++)
-        PF_TRY(put_key(w, OP_GRAPHML_COPY, i, w->copies.items[i], err));
+        PF_TRY(put_key(w, OP_GRAPHML_COPY, i, w->copies.items[i], is_name_taken(w, i), err));
     return SLUICE_OK;
 }
 
@@ -127,8 +136,10 @@ static bool fits_xml(const void *text, size_t length)
 }
 
 /* Of w->text. What is skipped is still in its stored column. */
-static sluice_status put_copy(writer *w, key copy, sluice_error *err)
+static sluice_status put_copy(void *context, const char *name, st_type type, sluice_error *err)
 {
+    writer *w = context;
+    key copy = {name, attribute_type(type), w->edge};
     const size_t at = PF_ARRAY_LOWER_BOUND(&w->copies, &copy, compare_copies);
     const bool known = at < w->copies.count && compare_copies(&copy, &w->copies.items[at]) == 0;
     char markup[64];
@@ -139,7 +150,7 @@ static sluice_status put_copy(writer *w, key copy, sluice_error *err)
                    ? put_escaped(w, markup, w->text.data, w->text.length, err)
                    : SLUICE_OK;
     }
-    if (known || w->copies.count == ST_SCHEMA_PROPERTIES_MAX)
+    if (known || !fits_xml(name, strlen(name)) || w->copies.count == ST_SCHEMA_PROPERTIES_MAX)
         return SLUICE_OK;
     if (!(copy.name = pf_arena_copy(&w->arena, copy.name, strlen(copy.name))))
         return pf_fail_memory(err);
@@ -149,39 +160,14 @@ static sluice_status put_copy(writer *w, key copy, sluice_error *err)
     return SLUICE_OK;
 }
 
-static sluice_status copy_members(writer *w, bool edge, const st_node *member, sluice_error *err)
-{
-    for (st_typed value; member; member = member->next) {
-        if (member->kind == ST_NODE_NULL || !member->name[0] || st_hidden_find(member->name) ||
-            !fits_xml(member->name, member->name_length))
-            continue;
-        w->text.length = 0;
-        PF_TRY(st_member_value(&w->scratch, member, &value, err));
-        PF_TRY(member->kind == ST_NODE_ARRAY ? st_member_json(member, &w->text, err)
-                                             : st_datum_text(value.type, value.datum, &w->text, err));
-        PF_TRY(put_copy(w, (key){member->name, attribute_type(value.type), edge}, err));
-    }
-    return SLUICE_OK;
-}
-
 static sluice_status put_copies(writer *w, const st_type_def *type, const st_batch *batch, uint64_t row,
                                 sluice_error *err)
 {
-    const int labels = st_label_column(type), members = st_hidden_column(type, ST_PROPERTY_EXTRA);
-    st_extra extra;
-
-    if (labels < 0 || st_column_is_null(&batch->columns[labels], row)) {
-        w->text.length = 0;
-        PF_TRY(type->edge ? pf_buffer_append_text(&w->text, st_type_label(type, 0), err)
-                          : st_type_labels_json(type, &w->text, err));
-        PF_TRY(put_copy(w, (key){type->edge ? ST_PROPERTY_LABEL : ST_PROPERTY_LABELS, "string", type->edge}, err));
-    }
-    if (members < 0)
-        return SLUICE_OK;
-    PF_TRY(st_extra_read(&batch->columns[members], row, &extra, err));
-    const sluice_status status = copy_members(w, type->edge, extra.first, err);
-    st_tree_free(extra.tree);
-    return status;
+    w->edge = type->edge;
+    w->text.length = 0;
+    PF_TRY(st_row_labels_text(type, batch->columns, row, &w->text, err));
+    PF_TRY(put_copy(w, type->edge ? "typeE" : "labelsV", ST_STRING, err));
+    return st_row_each_spilled(type, batch->columns, row, &w->text, put_copy, w, err);
 }
 
 /* ---- rows ---- */
@@ -292,7 +278,6 @@ sluice_status op_write_graphml(op_call *call, uint64_t total, pf_output *out, sl
     sluice_status status = put_document(&w, err);
     pf_buffer_free(&w.keys);
     free(w.copies.items);
-    st_converter_free(&w.scratch);
     pf_arena_free(&w.arena);
     pf_buffer_free(&w.text);
     return status;

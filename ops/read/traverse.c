@@ -10,6 +10,7 @@
 #include "ops/read/label_warning.h"
 #include "ops/read/walk.h"
 #include "platform/files/spill.h"
+#include "platform/process/terminal.h"
 #include "platform/reason.h"
 #include "store/read/element_text.h"
 #include "store/read/row_json.h"
@@ -205,7 +206,7 @@ static sluice_status format_property(listing *list, const st_hop *hop, uint64_t 
     if (at >= 0 && !st_column_is_null(&column, 0))
         return (list->format == DOCUMENTS ? st_value_json : st_value_text)(&column, 0, &list->text, err);
     if (is_labels(list, name))
-        return st_type_labels_json(hop->node.type, &list->text, err);
+        return st_row_labels_text(hop->node.type, NULL, 0, &list->text, err);
     PF_TRY(st_element_spilled(list->node, name, list->format == DOCUMENTS, &list->text, &type, err));
     return type == ST_KINDS ? pf_buffer_append_text(&list->text, "null", err) : SLUICE_OK;
 }
@@ -404,6 +405,8 @@ static sluice_status traverse(listing *list, const char *limit, uint32_t depth, 
     PF_TRY(choose_properties(list, op_text(call, "columns"), err));
     for (uint32_t i = 0; !list->names.number && i < list->schema->type_count && !list->schema->types[i].edge; i++)
         list->captions |= st_has_generated_key(&list->schema->types[i]);
+    /* A script may split a table into its fields. */
+    list->captions &= list->format == DOT || (list->format == TABLE && pf_is_terminal(pf_output_descriptor(call->out)));
     const op_value *edges = op_arg(call, "edge");
     PF_TRY(op_walk_run(&list->walk, edges->items, edges->number, how, err));
     for (size_t i = 0; i < list->walk.edges.count; i++)

@@ -1,5 +1,6 @@
 /* See catalog.h. */
 #include "query/graph/catalog.h"
+#include "store/schema/extra.h"
 #include "store/schema/placement.h"
 #include "store/schema/rules.h"
 
@@ -35,15 +36,6 @@ bool qy_type_has_label(const st_type_def *type, qy_value label)
 
 /* ---- searches ---- */
 
-static bool may_have_property(const st_type_def *type, qy_value name)
-{
-    for (uint32_t i = 0; i < type->property_count; i++)
-        if (is_named(type->properties[i].name,
-                     st_property_is_hidden(&type->properties[i]) ? qy_cstring(ST_PROPERTY_EXTRA) : name))
-            return true;
-    return false;
-}
-
 static bool is_endpoint(uint32_t type, int64_t sought)
 {
     return sought == QY_ANY_TYPE || sought == type;
@@ -52,7 +44,7 @@ static bool is_endpoint(uint32_t type, int64_t sought)
 static bool is_answer(const st_type_def *type, qy_topic topic, qy_value subject)
 {
     if (topic == QY_TYPES_WITH)
-        return may_have_property(type, subject);
+        return st_type_may_have_property(type, subject.text, subject.length);
     if (type->edge == (topic == QY_NODES_WITH))
         return false;
     if (topic == QY_EDGES_BETWEEN)

@@ -33,15 +33,21 @@ sluice_status st_row_labels(const st_type_def *type, const st_column *column, ui
     return st_items_end(cell, err);
 }
 
-sluice_status st_type_labels_json(const st_type_def *type, pf_buffer *json, sluice_error *err)
+sluice_status st_row_labels_text(const st_type_def *type, const st_column *columns, uint64_t row, pf_buffer *text,
+                                 sluice_error *err)
 {
-    PF_TRY(pf_buffer_append_text(json, "[", err));
+    const int at = columns ? st_label_column(type) : -1;
+    if (at >= 0 && !st_column_is_null(&columns[at], row))
+        return st_value_text(&columns[at], row, text, err);
+    if (type->edge)
+        return pf_buffer_append_text(text, st_type_label(type, 0), err);
+    PF_TRY(pf_buffer_append_text(text, "[", err));
     for (uint32_t i = 0; i < st_type_label_count(type); i++) {
         const char *label = st_type_label(type, i);
-        PF_TRY(pf_buffer_append(json, ",", i > 0, err));
-        PF_TRY(st_datum_json(ST_STRING, (st_datum){label, strlen(label)}, json, err));
+        PF_TRY(pf_buffer_append(text, ",", i > 0, err));
+        PF_TRY(st_datum_json(ST_STRING, (st_datum){label, strlen(label)}, text, err));
     }
-    return pf_buffer_append_text(json, "]", err);
+    return pf_buffer_append_text(text, "]", err);
 }
 
 sluice_status st_element_column(st_element element, uint32_t column, st_column *ret_column, uint64_t *ret_row,

@@ -19,7 +19,9 @@ sluice_status st_element_column(st_element element, uint32_t column, st_column *
 sluice_status st_row_labels(const st_type_def *type, const st_column *column, uint64_t row, pf_buffer *labels,
                             sluice_error *err);
 sluice_status st_element_labels(st_element element, pf_buffer *labels, sluice_error *err);
-sluice_status st_type_labels_json(const st_type_def *type, pf_buffer *json, sluice_error *err); /* appends an array */
+/* Appends a node's labels as a JSON array, or a relationship's type. `columns` are all of the type; NULL gives its own labels. */
+sluice_status st_row_labels_text(const st_type_def *type, const st_column *columns, uint64_t row, pf_buffer *text,
+                                 sluice_error *err);
 #define ST_EACH_LABEL(label, labels)                                                                                   \
     for (const char *(label) = (const char *)(labels)->data;                                                           \
          (label) && (label) < (const char *)(labels)->data + (labels)->length; (label) += strlen(label) + 1)
@@ -28,6 +30,13 @@ sluice_status st_type_labels_json(const st_type_def *type, pf_buffer *json, slui
  * value's type, and otherwise ST_KINDS. */
 sluice_status st_element_spilled(st_element element, const char *name, bool json, pf_buffer *text, st_type *ret_type,
                                  sluice_error *err);
+/* Calls `each` for all such properties of a row, with the text form in `text`. */
+typedef sluice_status st_spilled_fn(void *context, const char *name, st_type type, sluice_error *err);
+sluice_status st_row_each_spilled(const st_type_def *type, const st_column *columns, uint64_t row, pf_buffer *text,
+                                  st_spilled_fn *each, void *context, sluice_error *err);
+/* Adds the names of an update's changed properties to the open array, wherever their values are stored. */
+sluice_status st_change_properties(st_snapshot *from, st_snapshot *to, const st_type_def *type,
+                                   const st_row_change *change, st_json *json, sluice_error *err);
 /* Appends a pattern such as (:Person {name: "Ada"}). */
 sluice_status st_node_pattern(st_element node, pf_buffer *scratch, pf_buffer *text, sluice_error *err);
 bool st_has_generated_key(const st_type_def *type);

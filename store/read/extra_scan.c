@@ -1,7 +1,9 @@
 /*
- * Finding values that lie in `_extra` instead of their column (extra_scan.h).
+ * Finding values that lie in `_extra` instead of their column (extra_scan.h), and showing them (element_text.h).
  */
 #include "store/read/extra_scan.h"
+#include "store/read/element_text.h"
+#include "store/schema/families.h"
 #include <string.h>
 
 static const char *find_member(const st_type_def *type, const st_extra *extra, const char *name)
@@ -46,4 +48,120 @@ sluice_status st_extra_search(st_snapshot *rows, const st_type_def *type, const 
 done:
     st_scan_close(scan);
     return status;
+}
+
+sluice_status st_extra_places(st_table_reader *reader, const char *name, st_watch watch, st_row_set **set,
+                              sluice_error *err)
+{
+    st_row_places places = {0};
+    sluice_status status = st_select_extra(reader, name, strlen(name), &(st_effort){.watch = watch}, &places, err);
+    if (status == SLUICE_OK && places.count > 0 && !*set)
+        status = st_row_set_new(set, err);
+    for (size_t i = 0; i < places.count && status == SLUICE_OK; i++)
+        status = st_row_set_add(*set, places.items[i], err);
+    free(places.items);
+    return status;
+}
+
+/* ---- single rows ---- */
+
+static sluice_status read_extra(st_element element, st_extra *extra, sluice_error *err)
+{
+    const int at = st_hidden_column(element.reader->type, ST_PROPERTY_EXTRA);
+    st_column column;
+    uint64_t row = 0;
+    if (at < 0)
+        return SLUICE_OK;
+    PF_TRY(st_element_column(element, (uint32_t)at, &column, &row, err));
+    return st_extra_read(&column, row, extra, err);
+}
+
+/* As st_element_spilled. `member` may be NULL. */
+static sluice_status put_member(const st_node *member, bool json, pf_buffer *text, st_type *ret_type, sluice_error *err)
+{
+    st_converter scratch = {0};
+    st_typed value = {.type = ST_KINDS};
+    sluice_status status = SLUICE_OK;
+    if (member && member->kind != ST_NODE_NULL && !st_hidden_find(member->name) &&
+        (status = st_member_value(&scratch, member, &value, err)) == SLUICE_OK)
+        status = json || member->kind == ST_NODE_ARRAY ? st_member_json(member, text, err)
+                                                       : st_datum_text(value.type, value.datum, text, err);
+    *ret_type = value.type;
+    st_converter_free(&scratch);
+    return status;
+}
+
+sluice_status st_element_spilled(st_element element, const char *name, bool json, pf_buffer *text, st_type *ret_type,
+                                 sluice_error *err)
+{
+    st_extra extra = {0};
+    PF_TRY(read_extra(element, &extra, err));
+    const sluice_status status = put_member(st_extra_find(&extra, name, strlen(name)), json, text, ret_type, err);
+    st_tree_free(extra.tree);
+    return status;
+}
+
+sluice_status st_row_each_spilled(const st_type_def *type, const st_column *columns, uint64_t row, pf_buffer *text,
+                                  st_spilled_fn *each, void *context, sluice_error *err)
+{
+    const int at = st_hidden_column(type, ST_PROPERTY_EXTRA);
+    st_extra extra = {0};
+    sluice_status status = at < 0 ? SLUICE_OK : st_extra_read(&columns[at], row, &extra, err);
+    for (const st_node *member = extra.first; member && status == SLUICE_OK; member = member->next) {
+        st_type kind;
+        text->length = 0;
+        status = put_member(member, false, text, &kind, err);
+        if (status == SLUICE_OK && kind != ST_KINDS && member->name[0] && strlen(member->name) == member->name_length)
+            status = each(context, member->name, kind, err);
+    }
+    st_tree_free(extra.tree);
+    return status;
+}
+
+static bool updates(const st_row_change *change, int property)
+{
+    for (uint32_t i = 0; i < change->property_count; i++)
+        if ((int)change->properties[i] == property)
+            return true;
+    return false;
+}
+
+/* The names of the members that differ, except those whose columns do. */
+static sluice_status put_changed(const st_type_def *type, const st_row_change *change, const st_element rows[2],
+                                 st_json *json, sluice_error *err)
+{
+    st_extra sides[2] = {0};
+    sluice_status status;
+    PF_GOTO(status, done, read_extra(rows[0], &sides[0], err));
+    PF_GOTO(status, done, read_extra(rows[1], &sides[1], err));
+    for (int i = 0; i < 2; i++) {
+        for (const st_node *member = sides[i].first; member; member = member->next) {
+            const st_node *other = st_extra_find(&sides[!i], member->name, member->name_length);
+            bool same = false;
+            PF_GOTO(status, done, st_extra_same(member, other, &same, err));
+            if (!same && !(i == 1 && other) && !updates(change, st_extra_property(type, member)))
+                st_json_bytes_text(json, member->name, member->name_length);
+        }
+    }
+done:
+    st_tree_free(sides[0].tree);
+    st_tree_free(sides[1].tree);
+    return status;
+}
+
+sluice_status st_change_properties(st_snapshot *from, st_snapshot *to, const st_type_def *type,
+                                   const st_row_change *change, st_json *json, sluice_error *err)
+{
+    st_element rows[2] = {{.place = ST_PLACE(change->from.fragment, change->from.position)},
+                          {.place = ST_PLACE(change->to.fragment, change->to.position)}};
+    PF_TRY(st_table_reader_get(from, type->table, &rows[0].reader, err));
+    PF_TRY(st_table_reader_get(to, type->table, &rows[1].reader, err));
+    for (uint32_t i = 0; i < change->property_count; i++) {
+        const char *name = type->properties[change->properties[i]].name;
+        if (strcmp(name, ST_PROPERTY_EXTRA) == 0)
+            PF_TRY(put_changed(type, change, rows, json, err));
+        else
+            st_json_text(json, name);
+    }
+    return SLUICE_OK;
 }

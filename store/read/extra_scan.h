@@ -4,7 +4,7 @@
 #ifndef STORE_READ_EXTRA_SCAN_H
 #define STORE_READ_EXTRA_SCAN_H
 
-#include "store/read/snapshot.h"
+#include "store/read/memos.h"
 #include "store/schema/extra.h"
 
 /* Has any row of the type a member with this name or, if `name` is NULL, with that of any of its columns? *ret_found is
@@ -12,5 +12,8 @@
  * reads on and counts them there. */
 sluice_status st_extra_search(st_snapshot *rows, const st_type_def *type, const char *name, const char **ret_found,
                               uint64_t *rows_found, sluice_error *err);
+/* Adds the rows of st_select_extra to *set, which it creates if that is NULL and there are any. */
+sluice_status st_extra_places(st_table_reader *reader, const char *name, st_watch watch, st_row_set **set,
+                              sluice_error *err);
 
 #endif

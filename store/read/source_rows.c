@@ -184,33 +184,6 @@ done:
     return status;
 }
 
-sluice_status st_element_spilled(st_element element, const char *name, bool json, pf_buffer *text, st_type *ret_type,
-                                 sluice_error *err)
-{
-    const int at = st_hidden_column(element.reader->type, ST_PROPERTY_EXTRA);
-    sluice_status status = SLUICE_OK;
-    st_converter scratch = {0};
-    st_column column;
-    st_extra extra;
-    st_typed value;
-    uint64_t row = 0;
-    *ret_type = ST_KINDS;
-    if (at < 0 || st_hidden_find(name))
-        return SLUICE_OK;
-    PF_TRY(st_element_column(element, (uint32_t)at, &column, &row, err));
-    PF_TRY(st_extra_read(&column, row, &extra, err));
-    const st_node *member = st_extra_find(&extra, name, strlen(name));
-    if (member && member->kind != ST_NODE_NULL &&
-        (status = st_member_value(&scratch, member, &value, err)) == SLUICE_OK) {
-        *ret_type = value.type;
-        status = json || member->kind == ST_NODE_ARRAY ? st_member_json(member, text, err)
-                                                       : st_datum_text(value.type, value.datum, text, err);
-    }
-    st_converter_free(&scratch);
-    st_tree_free(extra.tree);
-    return status;
-}
-
 /* ---- JSON ---- */
 
 typedef struct row_writer {
@@ -251,10 +224,7 @@ static sluice_status put_column(row_writer *w, uint32_t i, sluice_error *err)
 
 static sluice_status put_labels(row_writer *w, sluice_error *err)
 {
-    const int at = st_label_column(w->type);
-    if (at >= 0 && !st_column_is_null(w->row.columns[at], w->row.row))
-        return put_column(w, (uint32_t)at, err);
-    PF_TRY(st_type_labels_json(w->type, &w->value, err));
+    PF_TRY(st_row_labels_text(w->type, w->row.columns[0], w->row.row, &w->value, err)); /* the views are one array */
     put_value(w, ST_PROPERTY_LABELS);
     return SLUICE_OK;
 }

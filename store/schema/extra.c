@@ -3,6 +3,7 @@
  * wrapped in {"$map": ...}, so that it is not taken for a tag.
  */
 #include "store/schema/extra.h"
+#include "store/schema/equality.h"
 #include "store/schema/value.h"
 #include <string.h>
 
@@ -12,6 +13,17 @@ int st_hidden_column(const st_type_def *type, const char *name)
 {
     const int property = st_type_find_property(type, name);
     return property >= 0 && type->edge ? property + 2 : property;
+}
+
+bool st_type_may_have_property(const st_type_def *type, const char *name, size_t length)
+{
+    for (uint32_t i = 0; i < type->property_count; i++) {
+        const st_property *own = &type->properties[i];
+        if (st_property_is_hidden(own) ? strcmp(own->name, ST_PROPERTY_EXTRA) == 0
+                                       : strlen(own->name) == length && memcmp(own->name, name, length) == 0)
+            return true;
+    }
+    return false;
 }
 
 bool st_property_has_check(const st_property *property)
@@ -87,24 +99,47 @@ sluice_status st_extra_put(pf_buffer *json, const st_node *member, sluice_error 
     return pf_buffer_append_text(json, wrapped ? "}}" : "}", err);
 }
 
-sluice_status st_extra_supersede(const st_type_def *type, const st_column *column, uint64_t row,
-                                 st_extra_written_fn *written, const void *context, st_column_builder *builder,
-                                 bool *ret_appended, sluice_error *err)
+/* Of two different values, readers would see the column's, so the member goes. Of two equal ones it stays: `scan` shows
+ * a number in both places, and only the member tells 3 from 3.0. */
+static sluice_status settle_member(const st_node *member, st_column_builder *column, uint64_t row, pf_buffer *both,
+                                   bool *goes, sluice_error *err)
 {
-    st_extra extra;
+    st_column view;
+    st_builder_view(column, &view);
+    if (view.length <= row || st_column_is_null(&view, row))
+        return SLUICE_OK;
+    both->length = 0;
+    PF_TRY(st_canonical_datum(view.type, st_column_datum(&view, row), both, err));
+    const size_t half = both->length;
+    PF_TRY(st_canonical_node(member, both, err));
+    if ((*goes = both->length != 2 * half || memcmp(both->data, both->data + half, half) != 0))
+        return SLUICE_OK;
+    st_builder_truncate(column, row);
+    return st_append_null(column, err); /* a required property has no members */
+}
+
+sluice_status st_extra_settle(const st_type_def *type, st_column_builder *const *builders, uint32_t column,
+                              uint64_t row, pf_buffer *scratch, sluice_error *err)
+{
+    st_extra extra = {0};
+    st_column view;
     pf_buffer rest = {0};
-    sluice_status status = SLUICE_OK;
-    *ret_appended = false;
-    PF_TRY(st_extra_read(column, row, &extra, err));
+    bool changed = false;
+    st_builder_view(builders[column], &view);
+    sluice_status status = view.length > row ? st_extra_read(&view, row, &extra, err) : SLUICE_OK;
     for (const st_node *member = extra.first; member && status == SLUICE_OK; member = member->next) {
         const int property = st_extra_property(type, member);
-        if (property >= 0 && written(context, (uint32_t)property + (type->edge ? 2 : 0)))
-            *ret_appended = true;
-        else
+        bool goes = false;
+        if (property >= 0)
+            status = settle_member(member, builders[property + (type->edge ? 2 : 0)], row, scratch, &goes, err);
+        if (status == SLUICE_OK && !goes)
             status = st_extra_put(&rest, member, err);
+        changed |= goes;
     }
-    if (status == SLUICE_OK && *ret_appended)
-        status = st_append_datum(builder, (st_datum){rest.data, rest.length}, err);
+    if (status == SLUICE_OK && changed) {
+        st_builder_truncate(builders[column], row);
+        status = st_append_datum(builders[column], (st_datum){rest.data, rest.length}, err);
+    }
     pf_buffer_free(&rest);
     st_tree_free(extra.tree);
     return status;

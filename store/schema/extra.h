@@ -18,6 +18,8 @@ typedef struct st_extra { /* zeroed: no members */
 
 /* The position of a hidden property in the type's layout, or -1. */
 int st_hidden_column(const st_type_def *type, const char *name);
+/* Has it a column of that name, or `_extra`? */
+bool st_type_may_have_property(const st_type_def *type, const char *name, size_t length);
 /* Is the property required or checked? */
 bool st_property_has_check(const st_property *property);
 /* Is it that, or part of a declared unique tuple? */
@@ -34,12 +36,9 @@ sluice_status st_extra_same(const st_node *a, const st_node *b, bool *ret_same, 
 /* Adds a member to a buffer that starts empty and always holds a complete value. */
 sluice_status st_extra_put(pf_buffer *json, const st_node *member, sluice_error *err);
 
-/* If `written` is true of a column (by its position in the layout) that has a member in the cell, appends the cell without
- * those members to `builder`, which may be the one that `column` views. */
-typedef bool st_extra_written_fn(const void *context, uint32_t column);
-sluice_status st_extra_supersede(const st_type_def *type, const st_column *column, uint64_t row,
-                                 st_extra_written_fn *written, const void *context, st_column_builder *builder,
-                                 bool *ret_appended, sluice_error *err);
+/* Leaves each property one value in `row`, the last of the builders of a type's layout. `column` is that of `_extra`. */
+sluice_status st_extra_settle(const st_type_def *type, st_column_builder *const *builders, uint32_t column,
+                              uint64_t row, pf_buffer *scratch, sluice_error *err);
 /* Appends the cell for a row of `after`: members follow their properties to new names, and are dropped with them. */
 sluice_status st_extra_follow(const st_type_def *before, const st_type_def *after, const st_column *column,
                               uint64_t row, st_column_builder *builder, sluice_error *err);

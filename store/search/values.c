@@ -3,9 +3,8 @@
  */
 #include "store/arrow/list.h"
 #include "store/index/vector.h"
+#include "store/read/extra_scan.h"
 #include "store/read/key_pass.h"
-#include "store/read/memos.h"
-#include "store/schema/extra.h"
 #include "store/schema/value.h"
 #include "store/search/ranking.h"
 #include <stdio.h>
@@ -37,17 +36,6 @@ static bool has_value(const st_searcher *searcher, st_datum cell)
     return cell.bytes != NULL;
 }
 
-static sluice_status add_spilled(st_searcher *searcher, const char *name, sluice_error *err)
-{
-    st_row_places places = {0};
-    sluice_status status = st_select_extra(searcher->reader, name, strlen(name),
-                                           &(st_effort){.watch = searcher->request->watch}, &places, err);
-    for (size_t i = 0; i < places.count && status == SLUICE_OK; i++)
-        status = st_add_place(&searcher->loose, places.items[i], err);
-    free(places.items);
-    return status;
-}
-
 sluice_status st_searcher_bind(st_searcher *searcher, const st_rule *rule, uint32_t dimensions, sluice_error *err)
 {
     st_index_def *def = &searcher->def;
@@ -68,7 +56,7 @@ sluice_status st_searcher_bind(st_searcher *searcher, const st_rule *rule, uint3
     }
     const bool covered = dimensions > 0 && st_vector_extras(searcher->type, def) >= 0;
     for (uint32_t i = 0; i < rule->count && searcher->reader && !covered; i++)
-        PF_TRY(add_spilled(searcher, rule->properties[i], err));
+        PF_TRY(st_extra_places(searcher->reader, rule->properties[i], searcher->request->watch, &searcher->loose, err));
     choose_index(searcher, dimensions);
     return searcher->loose && searcher->outside ? st_row_set_remove_set(searcher->loose, searcher->outside, err)
                                                 : SLUICE_OK;

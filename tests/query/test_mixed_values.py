@@ -5,9 +5,11 @@ from __future__ import annotations
 import ctypes
 import json
 import os
+import pty
 import random
 import signal
 import struct
+import subprocess
 import warnings
 from typing import Any
 from xml.etree import ElementTree
@@ -33,7 +35,7 @@ class MixedValues(ProgramTest):
 
     def test_sql_agrees_with_statements(self) -> None:
         tests = ["p.v > 9.995", "-4 < p.v", "p.v = 10", "p.v <> 10", "NOT p.v < 10", "p.v = '10'", "p.v <> ''"]
-        tests += ["p.v >= 'a' OR p.v<-1", "p.v IN (-3, 9.99)"]
+        tests += ["p.v >= 'a' OR p.v<-1", "p.v IN (-3, 9.99)", "p.v = true", "p.v <> true"]
         cases = [(test, "k") for test in tests] + [("true", "p.v, k"), ("p.v IS NOT NULL", "p.v DESC, k")]
         with warnings.catch_warnings():
             warnings.simplefilter("error")
@@ -46,6 +48,19 @@ class MixedValues(ProgramTest):
         self.assertEqual(row, {"min(v)": 9.99, "max(v)": 100, "s": 259.98})
         with self.assertWarnsRegex(RuntimeWarning, "several kinds"):  # an alias hides the property
             self.assertEqual(self.graph.sql('SELECT k v FROM ":P" ORDER BY v')["v"][0].as_py(), "k0")
+
+    def test_sql_never_sorts_as_text_silently(self) -> None:
+        texts = ["SELECT * FROM @ ORDER BY 3", "FROM @ ORDER BY ALL", "SELECT v FROM @ ORDER BY #1"]
+        texts += ["SELECT x FROM (SELECT v FROM @) t(x) ORDER BY x", "SELECT max(COLUMNS('v')) FROM @"]
+        texts += ["SELECT max(v) m FROM @ GROUP BY k ORDER BY m", "FROM @ WHERE v IS DISTINCT FROM '10'"]
+        for text in texts:
+            with self.assertWarnsRegex(RuntimeWarning, "several kinds", msg=text):
+                self.graph.sql(text.replace("@", '":P"'))
+        with warnings.catch_warnings():
+            warnings.simplefilter("error")
+            self.graph.sql('SELECT k, count(*) FROM ":P" GROUP BY 1')
+            found = self.graph.sql('SELECT k, max(v) AS m FROM ":P" WHERE v > 0 GROUP BY k ORDER BY max(v), k')
+        self.assertEqual(found["k"].to_pylist(), ["k1", "k0", "k8", "k2"])
 
     def test_rename_and_drop(self) -> None:
         schema = json.loads(self.done("schema", "show", "G").out)
@@ -90,7 +105,15 @@ class MixedValues(ProgramTest):
         counts = {"from = k0": 2, "to = 7": 1, "from in (k0, 7, no)": 3, "to = no": 0, "to != no": 3, "to != $k": 1}
         for where, count in counts.items():
             self.assertEqual(self.graph.to_arrow(":K", where=where, parameters={"k": "k0"}).num_rows, count, where)
-        self.assertIn("(:P:X {k: 7})", self.done("neighbors", "G", ":P", "k0").out)
+        self.assertEqual(len(self.done("neighbors", "G", ":P", "k0").out.split()), 6)  # scripts get three fields
+        screen, terminal = pty.openpty()
+        self.addCleanup(os.close, screen)
+        subprocess.run([os.environ["SLUICE"], "neighbors", self.path("G"), ":P", "k0"], stdout=terminal, check=True)
+        os.close(terminal)
+        shown = b""
+        while shown.count(b"\n") < 2:
+            shown += os.read(screen, 4096)
+        self.assertIn(b"(:P:X {k: 7})", shown)
         self.assertIn('label="(:P:X {k: 7})"', self.done("path", "G", ":P", "k0", ":P", "7", "--format", "dot").out)
 
     def test_graphml_shows_labels_and_values(self) -> None:
@@ -99,7 +122,8 @@ class MixedValues(ProgramTest):
         root = ElementTree.parse(self.path("out/graph.graphml"))
         keys = {key.get("id"): (key.get("attr.name"), key.get("attr.type")) for key in root.iterfind("{*}key")}
         found = {(*keys[data.get("key")], data.text) for data in root.iterfind(".//{*}data")}
-        wanted = {("v", "double", "9.99"), ("_label", "string", "K"), ("_labels", "string", '["P","X"]')}
+        wanted = {("v (double)", "double", "9.99"), ("typeE", "string", "K"), ("labelsV", "string", '["P","X"]')}
+        self.assertEqual(len({(key.get("for"), key.get("attr.name")) for key in root.iterfind("{*}key")}), len(keys))
         self.assertLessEqual(wanted, found)
         self.done("import", "H", "out/graph.graphml")
         self.assertEqual(*(sorted(self.done("scan", graph, "P", "--json").out.splitlines()) for graph in "GH"))
@@ -111,13 +135,15 @@ class MixedValues(ProgramTest):
         self.addCleanup(library.sluice_close, graph)
         self.assertEqual(library.sluice_snapshot_open(graph, None, None, ctypes.byref(snapshot), None), 0)
         self.addCleanup(library.sluice_snapshot_close, snapshot)
-        one, value = ctypes.c_size_t(1), ctypes.create_string_buffer(16)
-        library.sluice_rows_open(snapshot, b"P", (ctypes.c_char_p * 1)(b"v"), one, ctypes.byref(rows), None)
+        one, value = ctypes.c_size_t(1), ctypes.create_string_buffer(32)
+        columns = (ctypes.c_char_p * 2)(b"v:any", b"v")
+        library.sluice_rows_open(snapshot, b"P", columns, ctypes.c_size_t(2), ctypes.byref(rows), None)
         self.addCleanup(library.sluice_rows_close, rows)
         found = []
         for key in self.graph.to_arrow(":P").sort_by("k")["_id"].to_pylist():
             library.sluice_rows_get(rows, struct.pack("IIq", 2, 0, key), one, value, (ctypes.c_bool * 1)(), None)
             kind, length, item = struct.unpack_from("II" + "q?qQdP"[value.raw[0]], value)
+            self.assertEqual(value.raw[16], 2 if kind == 2 else 0)  # the plain name keeps its column's kind
             found.append(ctypes.string_at(item, length).decode() if kind == 5 else item if kind else None)
         self.assertEqual(repr(found), repr(VALUES))
 

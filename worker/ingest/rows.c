@@ -7,7 +7,6 @@
 #include "store/format/utf8.h"
 #include "store/fragment/key.h"
 #include "store/read/snapshot.h"
-#include "store/schema/equality.h"
 #include "store/schema/extra.h"
 #include "worker/ingest/hints.h"
 #include "worker/ingest/natural.h"
@@ -150,8 +149,7 @@ sluice_status wk_rows_make(const wk_input *input, const wk_columns *columns, wk_
         PF_GOTO(status, failed, st_column_builder_new(&rows->specs[i], &rows->builders[i], err));
         rows->row_bytes += bytes_of_slot(&rows->specs[i]);
     }
-    if ((rows->extra = st_hidden_column(columns->type, ST_PROPERTY_EXTRA)) >= 0)
-        PF_GOTO(status, failed, st_column_builder_new(&rows->specs[rows->extra], &rows->rest, err));
+    rows->extra = st_hidden_column(columns->type, ST_PROPERTY_EXTRA);
     PF_GOTO(status, failed, make_names(rows, err));
     PF_GOTO(status, failed, make_checks(rows, err));
     PF_GOTO(status, failed, make_groups(rows, err));
@@ -201,7 +199,6 @@ void wk_rows_free(wk_rows *rows)
     for (uint32_t i = 0; i < rows->group_count; i++)
         free(rows->groups[i].columns);
     free(rows->groups);
-    st_column_builder_free(rows->rest);
     free(rows->member_checks);
     free(rows->checks);
     free(rows->builders);
@@ -581,60 +578,6 @@ sluice_status wk_rows_resolve(wk_rows *rows, wk_naming which, const uint64_t *id
 
 /* ---- one record ---- */
 
-static bool has_value(const void *context, uint32_t column)
-{
-    const wk_rows *rows = context;
-    st_column view;
-
-    st_builder_view(rows->builders[column], &view);
-    return view.length > rows->length && !st_column_is_null(&view, rows->length);
-}
-
-/* `scan` also shows a number of `_extra` in its column. Only the member tells 3 from 3.0. */
-static sluice_status drop_shown(wk_rows *rows, const st_node *member, sluice_error *err)
-{
-    const int property = st_extra_property(rows->columns->type, member);
-    pf_buffer *both = &rows->room.buffer;
-    st_column view;
-
-    if (property < 0 || !has_value(rows, rows->ends + (uint32_t)property))
-        return SLUICE_OK;
-    st_column_builder *column = rows->builders[rows->ends + (uint32_t)property];
-    st_builder_view(column, &view);
-    both->length = 0;
-    PF_TRY(st_canonical_datum(view.type, st_column_datum(&view, rows->length), both, err));
-    const size_t half = both->length;
-    PF_TRY(st_canonical_node(member, both, err));
-    if (both->length != 2 * half || memcmp(both->data, both->data + half, half) != 0)
-        return SLUICE_OK;
-    st_builder_truncate(column, rows->length);
-    return st_append_null(column, err); /* a required property has no members */
-}
-
-/* A property has one value. Of two different ones in a record, readers would see the column's. */
-static sluice_status drop_shadowed(wk_rows *rows, sluice_error *err)
-{
-    st_column_builder *extra = rows->builders[rows->extra];
-    bool changed = false;
-    st_column view;
-    st_extra members;
-    sluice_status status = SLUICE_OK;
-
-    st_builder_view(extra, &view);
-    PF_TRY(st_extra_read(&view, rows->length, &members, err));
-    for (const st_node *member = members.first; member && status == SLUICE_OK; member = member->next)
-        status = drop_shown(rows, member, err);
-    st_tree_free(members.tree);
-    PF_TRY(status);
-    st_builder_truncate(rows->rest, 0);
-    PF_TRY(st_extra_supersede(rows->columns->type, &view, rows->length, has_value, rows, rows->rest, &changed, err));
-    if (!changed)
-        return SLUICE_OK;
-    st_builder_view(rows->rest, &view);
-    st_builder_truncate(extra, rows->length);
-    return st_append_from(extra, &view, 0, err);
-}
-
 static sluice_status add_values(wk_rows *rows, wk_record *record, wk_fault *fault, sluice_error *err)
 {
     PF_TRY(rows->input->format->add(rows, record, fault, err));
@@ -642,8 +585,9 @@ static sluice_status add_values(wk_rows *rows, wk_record *record, wk_fault *faul
         wk_natural_check(rows, record, fault);
     if (fault->present)
         return SLUICE_OK;
-    if (rows->extra >= 0 && has_value(rows, (uint32_t)rows->extra))
-        PF_TRY(drop_shadowed(rows, err));
+    if (rows->extra >= 0)
+        PF_TRY(st_extra_settle(rows->columns->type, rows->builders, (uint32_t)rows->extra, rows->length,
+                               &rows->room.buffer, err));
     if (!record->mapping->direct || rows->names[0]) {
         PF_TRY(add_names(rows, record, fault, err));
         if (fault->present)
