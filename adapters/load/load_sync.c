@@ -12,6 +12,7 @@
  */
 #include "adapters/load/load_sync.h"
 #include "adapters/load/load_redo.h"
+#include "store/read/extra_scan.h"
 #include "store/read/semi_join.h"
 #include "worker/load/complete.h"
 #include <stdio.h>
@@ -32,7 +33,7 @@ static sluice_status open_filter(const load_job *job, const st_type_def *type, s
     st_type_columns_free(specs, count);
     if (status == SLUICE_USAGE && err && !err->hint[0])
         pf_hint(err, "--where applies to every type of the load; this is %.200s", type->name);
-    return status;
+    return status == SLUICE_OK ? st_filter_see_members(*ret_filter, type, err) : status;
 }
 
 static sluice_status open_types(load_job *job, sluice_error *err)

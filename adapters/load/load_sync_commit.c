@@ -15,6 +15,7 @@
 #include "adapters/load/load_carried.h"
 #include "adapters/load/load_sync.h"
 #include "platform/join.h"
+#include "store/read/extra_scan.h"
 #include "store/read/row_cursor.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -104,8 +105,10 @@ sluice_status load_sync_find_in_input(const load_sync_type *sync, const st_row_s
         PF_GOTO(status, done, st_row_cursor_load(&cursor, place, err));
         for (uint32_t i = 0; i < count; i++)
             columns[i] = &cursor.columns[i];
-        if ((!sync->diff.covered || st_row_set_contains(sync->diff.covered, place)) &&
-            (!sync->filter || st_filter_meets(sync->filter, columns, cursor.row)))
+        uint8_t keep = !sync->diff.covered || st_row_set_contains(sync->diff.covered, place);
+        if (sync->filter)
+            PF_GOTO(status, done, st_filter_decide(sync->filter, columns, cursor.row, 1, &keep, err));
+        if (keep)
             *ret_place = place;
         st_reader_limit_unpacked(cursor.reader, (uint32_t)(place >> 32), &row_bytes);
     }

@@ -22,6 +22,7 @@ typedef struct parser {
     bool quoted;
     bool mixed, wants_null; /* the column is a facet; it was to equal null */
     bool lenient;           /* values of another type are skipped */
+    bool exact;             /* as in `names`, and the facets have both kinds */
     st_datum_room room;
     st_filter_names names;
 } parser;
@@ -218,7 +219,9 @@ static sluice_status add_literal(parser *p, filter_node *node, sluice_error *err
     if (named)
         return SLUICE_OK;
     sluice_status status =
-        st_datum_parse(node->type, (st_text_style){0}, text, p->word.length - 1, &p->room, &value, err);
+        p->exact && p->quoted && st_type_is_number(node->type)
+            ? SLUICE_CONSTRAINT_TYPE
+            : st_datum_parse(node->type, (st_text_style){0}, text, p->word.length - 1, &p->room, &value, err);
     if (status == SLUICE_OK || status == SLUICE_RESOURCE_LIMIT)
         return status == SLUICE_OK ? add_value(p, node, value, err) : status;
     if (p->lenient)
@@ -247,6 +250,9 @@ static sluice_status add_parameter(parser *p, filter_node *node, const st_node *
     if (json->kind == ST_NODE_NULL)
         return add_value(p, node, value, err);
     PF_TRY(check_comparable(node, err));
+    if (p->exact && (json->kind == ST_NODE_STRING ? st_type_is_number(node->type)
+                                                  : json->kind == ST_NODE_NUMBER && node->type == ST_STRING))
+        return p->lenient ? SLUICE_OK : pf_fail(err, SLUICE_USAGE, "a parameter of the filter has the wrong type");
     json = node->type == ST_JSON ? json : untagged(json);
     bool named;
     PF_TRY(add_named(p, node, (st_datum){json->text, json->length}, &named, err));
@@ -420,6 +426,10 @@ static sluice_status take_mixed(parser *p, uint32_t whole, st_condition **ret_co
 {
     const char *start = p->at, *end = NULL;
     mixed_test test = {.whole = whole};
+    unsigned kinds = 0;
+    for (uint32_t i = whole + 1; i < p->spec_count && strcmp(p->specs[i].name, p->specs[whole].name) == 0; i++)
+        kinds += p->specs[i].type == ST_STRING || st_type_is_number(p->specs[i].type);
+    p->exact = p->names.exact && kinds == 2;
     p->mixed = true;
     p->wants_null = false;
     for (uint32_t i = whole + 1; i < p->spec_count && strcmp(p->specs[i].name, p->specs[whole].name) == 0; i++) {
@@ -438,7 +448,7 @@ static sluice_status take_mixed(parser *p, uint32_t whole, st_condition **ret_co
     if (!end) /* again, for its error */
         return take_test(p, &(filter_node){.kind = FILTER_EQUAL, .column = whole + 1}, ret_condition, err);
     p->at = end;
-    p->mixed = false;
+    p->mixed = p->exact = false;
     *ret_condition =
         p->wants_null ? st_filter_or(test.condition, compare_with_null(p, whole, FILTER_EQUAL)) : test.condition;
     return SLUICE_OK;

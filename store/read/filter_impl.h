@@ -42,6 +42,7 @@ typedef struct st_filter_names {
     sluice_status (*find)(void *context, uint32_t column, st_datum name, bool *named, pf_buffer *number,
                           sluice_error *err);
     void *context;
+    bool exact; /* among numbers and strings, a parameter or a quoted text equals only its own kind */
 } st_filter_names;
 sluice_status st_filter_parse_named(const char *text, const char *parameters, const st_column_spec *specs,
                                     uint32_t count, st_filter_names names, st_filter **ret_filter, sluice_error *err);

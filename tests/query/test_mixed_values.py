@@ -62,6 +62,18 @@ class MixedValues(ProgramTest):
             found = self.graph.sql('SELECT k, max(v) AS m FROM ":P" WHERE v > 0 GROUP BY k ORDER BY max(v), k')
         self.assertEqual(found["k"].to_pylist(), ["k1", "k0", "k8", "k2"])
 
+    def test_filters_keep_the_kind_of_a_parameter(self) -> None:
+        counts = {"v = $n": 2, "v = $s": 1, "v = '010'": 0, "v in ($s, -3)": 2, "v != $n": 7, "v = 10": 3}
+        for where, count in counts.items():
+            found = self.graph.to_arrow(":P", where=where, parameters={"n": 10, "s": "10"})
+            self.assertEqual(found.num_rows, count, where)
+
+    def test_a_sync_filters_by_all_values(self) -> None:
+        for where, rows, left in ("v = null", "", "012345689"), ("v > 0 and v <= 10 or v = 100", "k1,9.5\n", "134569"):
+            name = ":P=" + self.write("p.csv", "k,v\n" + rows)
+            self.done("load", "G", name, "--mode", "sync", "--where", where, "--max-deleted", "100%")
+            self.assertEqual(self.ask("MATCH (p:P) RETURN right(p.k, 1) ORDER BY p.k"), list(left))
+
     def test_rename_and_drop(self) -> None:
         schema = json.loads(self.done("schema", "show", "G").out)
         node = schema["nodes"]["P"]

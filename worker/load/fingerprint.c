@@ -8,6 +8,7 @@
 #include "platform/blocks.h"
 #include "platform/check.h"
 #include "store/arrow/bits.h"
+#include "store/read/extra_scan.h"
 #include "store/read/row_cursor.h"
 #include "worker/load/diff.h"
 
@@ -177,7 +178,7 @@ static sluice_status select_rows(hashing *h, const batch_range *at, sluice_error
     if (!h->diff->filter)
         return SLUICE_OK;
     PF_TRY(read_columns(h, at, true, err));
-    st_filter_apply(h->diff->filter, h->pointers, at->high, keep);
+    PF_TRY(st_filter_decide(h->diff->filter, h->pointers, 0, at->high, keep, err));
     const uint8_t *outside = h->stored ? NULL : memchr(keep + at->low, 0, at->high - at->low);
     if (outside && h->result.outside == WK_DIFF_NO_ROW)
         h->result.outside = wk_row_code(at->fragment, at->position + (uint64_t)(outside - keep));
@@ -380,8 +381,9 @@ sluice_status wk_diff_each_row(const wk_diff *diff, st_table_reader *reader, con
         const uint32_t row = (uint32_t)((uint32_t)place - at.position);
         h.result.selected = 0;
         hash_group(&h, &row, 1, 0);
-        const bool selected = (!reader || !diff->covered || st_row_set_contains(diff->covered, place)) &&
-                              (!diff->filter || st_filter_meets(diff->filter, h.pointers, row));
+        uint8_t selected = !reader || !diff->covered || st_row_set_contains(diff->covered, place);
+        if (diff->filter)
+            PF_GOTO(status, done, st_filter_decide(diff->filter, h.pointers, row, 1, &selected, err));
         PF_GOTO(status, done, each(context, &(wk_diff_row){h.prints[0], h.buckets[0], selected, place}, err));
     }
 done:
