@@ -80,8 +80,10 @@ class Merges(Case):
         self.query("CREATE (:P {k: 1, x: 1})")
         self.diverge("RETURN 1", "MATCH (n) SET n.x = 's'")
         self.done("schema", "apply", "G", self.schema({"x": None, "y": {"type": "int64?", "renamed_from": "x"}}))
-        self.fails("_extra", "merge", "G", "side")
         self.fails("_extra", "merge", "G", "main", "--into", "side")
+        self.done("merge", "G", "side")
+        found = self.done("query", "G", "MATCH (n) RETURN properties(n) AS p", "--json").document
+        self.assertEqual(found, {"p": {"k": 1, "y": "s"}})
 
 
 class Reverts(Case):
