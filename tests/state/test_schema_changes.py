@@ -44,6 +44,20 @@ class Changes(ProgramTest):  # type: ignore[misc]
         self.assertEqual(list(pathlib.Path(self.path("G")).glob("tables/*/fragments/*")), [])
         self.clean()
 
+    def test_an_emptied_unique_column_takes_another_type(self) -> None:
+        graph = self.enterContext(sluice.Graph.create(self.path("G")))
+        for statement in ("CREATE CONSTRAINT FOR (n:A) REQUIRE n.u IS UNIQUE", "CREATE (:A {u: 'a', k: 1}), (:A)",
+                          "MATCH (n:A) REMOVE n.u"):
+            graph.query(statement)
+        graph.create_branch("b")
+        graph.query("CREATE (:A {u: 1})")
+        graph.query("CREATE (:A {u: 2})", branch="b")
+        graph.merge("b")
+        for u in (1, 2):
+            with self.assertRaisesRegex(sluice.SluiceError, "CONSTRAINT_UNIQUE"):
+                graph.query("CREATE (:A {u: $u})", {"u": u})
+        self.clean()
+
     def test_a_kept_reader_follows_the_definition_of_its_type(self) -> None:
         self.enterContext(mock.patch.dict(os.environ, SLUICE_TEST_LARGE_SCHEMAS="1"))
         graph = self.enterContext(sluice.Graph.create(self.path("G")))
