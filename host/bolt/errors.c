@@ -10,10 +10,9 @@
 #define CLIENT(name)    "Neo.ClientError." name
 #define TRANSIENT(name) "Neo.TransientError." name
 #define DETAIL(name)    .detail = "detail", .value = name
-#define SCHEMA(name)    DETAIL(name), .code = CLIENT("Schema." name)
 #define VIOLATION       CLIENT("Schema.ConstraintValidationFailed")
 
-/* The first row that fits applies. */
+/* The first row that fits applies. Released programs catch these codes, so they stay even where Neo4j has finer ones. */
 static const struct {
     sluice_status status;
     pf_reason reason; /* NONE: any */
@@ -36,7 +35,6 @@ static const struct {
     {SLUICE_USAGE, .detail = "class", .value = "ParameterMissing", .code = CLIENT("Statement.ParameterMissing")},
     {SLUICE_USAGE, .code = CLIENT("Statement.ArgumentError")},
     {SLUICE_INVALID_NAME, .code = CLIENT("Statement.ArgumentError")},
-    {SLUICE_CONSTRAINT_TYPE, DETAIL("NoSuchIndex"), .code = CLIENT("Procedure.ProcedureCallFailed")},
     {SLUICE_CONSTRAINT_TYPE, .detail = "class", .value = "TypeError", .code = CLIENT("Statement.TypeError")},
     {SLUICE_CONSTRAINT_TYPE, .detail = "class", .value = "ArgumentError", .code = CLIENT("Statement.ArgumentError")},
     {SLUICE_CONSTRAINT_TYPE, .detail = "class", .value = "ArithmeticError",
@@ -51,11 +49,7 @@ static const struct {
     {SLUICE_NOT_FOUND, PF_REASON_NO_BRANCH, .code = CLIENT("Database.DatabaseNotFound")},
     {SLUICE_NOT_FOUND, PF_REASON_NO_COMMIT, .code = CLIENT("Database.DatabaseNotFound")},
     {SLUICE_NOT_FOUND, DETAIL("IndexNotFound"), .code = "Neo.DatabaseError.Schema.IndexDropFailed"},
-    {SLUICE_NOT_FOUND, DETAIL("ConstraintNotFound"), .code = "Neo.DatabaseError.Schema.ConstraintDropFailed"},
     {SLUICE_NOT_FOUND, .code = CLIENT("Statement.EntityNotFound")},
-    {SLUICE_ALREADY_EXISTS, SCHEMA("IndexAlreadyExists")},
-    {SLUICE_ALREADY_EXISTS, SCHEMA("IndexWithNameAlreadyExists")},
-    {SLUICE_ALREADY_EXISTS, SCHEMA("ConstraintAlreadyExists")},
     {SLUICE_ALREADY_EXISTS, .code = CLIENT("Schema.EquivalentSchemaRuleAlreadyExists")},
     {SLUICE_PERMISSION, .code = CLIENT("Security.Forbidden")},
     {SLUICE_TIMEOUT, .code = CLIENT("Transaction.TransactionTimedOut")},

@@ -138,7 +138,7 @@ static const char *text_of(const qy_name *name)
 static sluice_status take_name(const qy_rule_command *command, const qy_value *given, char room[ST_RULE_TEXT_MAX + 1],
                                const char **ret, sluice_error *err)
 {
-    *ret = given ? room : command->name.text;
+    *ret = given ? room : command->name.text ? text_of(&command->name) : NULL;
     if (!given)
         return SLUICE_OK;
     if (given->kind != QY_STRING || given->length == 0 || given->length > ST_RULE_TEXT_MAX ||
@@ -184,16 +184,11 @@ static const st_rule *find_equivalent(const st_schema *schema, st_rule like)
     return st_rules_find(schema, &like, NULL);
 }
 
-static sluice_status refuse_existing(const st_rule *rule, bool same_name, bool same_definition, sluice_error *err)
+static sluice_status refuse_existing(const st_rule *rule, sluice_error *err)
 {
     const bool constraint = st_rule_is_constraint(rule);
     pf_fail_private(err, SLUICE_ALREADY_EXISTS, constraint ? "the constraint exists" : "the index exists",
                     "the %s %s exists", constraint ? "constraint" : "index", rule->name);
-    pf_details(err, "{\"detail\":\"%sAlreadyExists\"}",
-               !same_definition ? "IndexWithName"
-               : same_name      ? "EquivalentSchemaRule"
-               : constraint     ? "Constraint"
-                                : "Index");
     pf_hint(err, constraint ? "write CREATE CONSTRAINT IF NOT EXISTS"
                             : "write CREATE INDEX ... IF NOT EXISTS, or drop it first; SHOW INDEXES lists all");
     return SLUICE_ALREADY_EXISTS;
@@ -405,13 +400,7 @@ sluice_status qy_graph_create_rule(qy_graph *graph, const qy_rule_command *comma
     const st_rule *existing = namesake && rule.kind != ST_RULE_UNIQUE ? namesake : find_equivalent(graph->schema, rule);
     if (!existing)
         return add_rule(graph, rule, name && !namesake, err);
-    rule.option = existing->option; /* to Neo4j, options make no difference here */
-    rule.dimensions = existing->dimensions;
-    return command->lenient
-               ? SLUICE_OK
-               : refuse_existing(existing, !name || existing == namesake,
-                                 rule.kind == ST_RULE_UNIQUE || st_rules_find(graph->schema, &rule, existing->name),
-                                 err);
+    return command->lenient ? SLUICE_OK : refuse_existing(existing, err);
 }
 
 /* ---- DROP ---- */

@@ -405,8 +405,8 @@ static sluice_status search_index(call_state *call, qy_value index, st_rule_kind
             strcmp(schema->rules[i].name, name) == 0)
             PF_TRY(PF_ARRAY_PUSH(&call->rules, call->cx.err, &schema->rules[i]));
     if (call->rules.count == 0)
-        return qy_fail(call->cx.err, QY_ARGUMENT_ERROR, "NoSuchIndex", "no %s type has a %s index \"%s\"",
-                       edges ? "edge" : "node", st_rule_kind_name(kind), name);
+        return BAD_ARGUMENT(call->cx.err, "no %s type has a %s index \"%s\"", edges ? "edge" : "node",
+                            st_rule_kind_name(kind), name);
     for (size_t i = 0; i < call->rules.count; i++)
         PF_TRY(search_rules(call, i));
     PF_ARRAY_SORT(&call->found, st_compare_hits);

@@ -58,13 +58,14 @@ class SingleGraph(ProgramTest):
         session.run(INDEX % ("$name", "x"), name="i").consume()
         session.run(UNIQUE % "$name", name="c").consume()
         for text, code in ((INDEX % ("i", "x"), "ClientError.Schema.EquivalentSchemaRuleAlreadyExists"),
-                           (INDEX % ("j", "x"), "ClientError.Schema.IndexAlreadyExists"),
-                           (INDEX % ("i", "y"), "ClientError.Schema.IndexWithNameAlreadyExists"),
+                           (INDEX % ("j", "x"), "ClientError.Schema.EquivalentSchemaRuleAlreadyExists"),
+                           (INDEX % ("i", "y"), "ClientError.Schema.EquivalentSchemaRuleAlreadyExists"),
                            (UNIQUE % "c", "ClientError.Schema.EquivalentSchemaRuleAlreadyExists"),
-                           (UNIQUE % "d", "ClientError.Schema.ConstraintAlreadyExists"),
+                           (UNIQUE % "d", "ClientError.Schema.EquivalentSchemaRuleAlreadyExists"),
                            (INDEX % ("$null", "y"), "ClientError.Statement.TypeError"),
                            ("DROP INDEX j", "DatabaseError.Schema.IndexDropFailed"),
-                           ("DROP CONSTRAINT d", "DatabaseError.Schema.ConstraintDropFailed"),
+                           ("DROP CONSTRAINT d", "ClientError.Statement.EntityNotFound"),
+                           ("CALL db.index.fulltext.queryNodes('j', 'x')", "ClientError.Statement.ArgumentError"),
                            ("CREATE DATABASE d", "ClientError.Statement.UnsupportedAdministrationCommand")):
             with self.assertRaises(neo4j.exceptions.Neo4jError) as caught:
                 session.run(text, null=None)
