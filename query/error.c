@@ -3,6 +3,7 @@
  */
 #include "query/error.h"
 #include "platform/reason.h"
+#include "query/password.h"
 #include "store/format/utf8.h"
 #include <stdarg.h>
 #include <stdio.h>
@@ -72,6 +73,7 @@ void qy_locate(sluice_error *err, const char *statement, size_t length, size_t a
     char excerpt[2 * EXCERPT_BYTES + 8];
     size_t used = 0;
     int indent = 0;
+    length = qy_password_offset(statement, length);
     for (size_t i = start; i < length && i < at + EXCERPT_BYTES && statement[i] != '\n';) {
         size_t step = st_utf8_sequence((const uint8_t *)statement + i, length - i);
         bool printable = step > 0 && (uint8_t)statement[i] >= ' ';

@@ -8,6 +8,7 @@
 #include "host/request/statement.h"
 #include "host/scheduler/scheduler.h"
 #include "platform/reason.h"
+#include "query/password.h"
 #include <inttypes.h>
 #include <strings.h>
 
@@ -52,7 +53,7 @@ static void describe_step(host_job *job, const st_node *request, const char *tex
 
 static void mask(host_statement *statement, const char *text)
 {
-    const size_t length = strnlen(text, MASKED_BYTES);
+    const size_t length = qy_password_offset(text, strnlen(text, MASKED_BYTES));
     statement->masked = malloc(length + 1);
     if (!statement->masked) /* the job is listed without it */
         return;

@@ -2,6 +2,7 @@
 #include "query/run/show.h"
 #include "platform/buffer.h"
 #include "platform/check.h"
+#include "query/graph/graph_impl.h"
 #include "query/graph/graph_rules.h"
 #include "query/run/procedure_listing.h"
 #include "query/run/procedures.h"
@@ -169,3 +170,14 @@ sluice_status qy_show_procedure(qy_shown shown, const char *classes, pf_arena *a
     *ret = &command->procedure;
     return SLUICE_OK;
 }
+
+static sluice_status warn_of_user(const qy_procedure *self, qy_graph *graph, const qy_value *arguments, pf_arena *arena,
+                                  qy_value *rows, sluice_error *err)
+{
+    (void)self, (void)arguments;
+    *graph->caller.warning =
+        "CREATE USER has no effect: no account or password was created. Sluice authenticates by token";
+    return qy_list(&(qy_context){.arena = arena, .err = err}, NULL, 0, rows);
+}
+
+const qy_procedure qy_create_user = {"CREATE USER", .call = warn_of_user};

@@ -553,10 +553,10 @@ static sluice_status parse_statement(qy_parser *p)
     uint32_t none;
     PF_TRY(qy_intern(p, "", 0, &none));
     qy_parse_prefix(p);
-    PF_TRY(qy_refuse_administration(p));
-    PF_TRY(qy_parse_query(p, &p->ast->query));
+    PF_TRY(qy_parse_command(p));
     const qy_clause *first = p->ast->query->branches.items[0].clauses.items[0];
-    if (first->kind == QY_C_PROCEDURE && first->items.count && first->end == p->token[-1].end) {
+    if (first->kind == QY_C_PROCEDURE && first->items.count && first->end == p->token[-1].end &&
+        !qy_is_words(p, p->first, "SHOW")) {
         qy_clause *result;
         PF_TRY(qy_add_clause(p, &p->ast->query, QY_C_RETURN, &result));
         QY_EACH (field, first->items) {

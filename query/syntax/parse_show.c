@@ -2,7 +2,7 @@
  * SHOW [filter] INDEXES | CONSTRAINTS | PROCEDURES | FUNCTIONS [EXECUTABLE [BY user]] [YIELD projection | WHERE condition]
  *
  * It becomes CALL listing() YIELD every column, WITH projection, and a RETURN of those columns unless a clause follows.
- * Administration commands are recognized here too, only to be refused.
+ * Administration commands are recognized here too, and refused. Only CREATE USER, which set-up scripts run, becomes a warning.
  */
 #include "query/run/show.h"
 #include "query/syntax/parser.h"
@@ -50,11 +50,47 @@ static sluice_status refuse(qy_parser *p, uint32_t at)
                       (int)(p->token[-1].end - at), p->ast->text + at);
 }
 
-sluice_status qy_refuse_administration(qy_parser *p)
+/* Its errors name no token, since any may be a misplaced password. Parameters are not read. */
+static sluice_status parse_create_user(qy_parser *p)
+{
+    static const char *const flags[] = {"IF NOT EXISTS",
+                                        "CHANGE REQUIRED",
+                                        "CHANGE NOT REQUIRED",
+                                        "SET PASSWORD CHANGE REQUIRED",
+                                        "SET PASSWORD CHANGE NOT REQUIRED",
+                                        "SET STATUS ACTIVE",
+                                        "SET STATUS SUSPENDED"};
+    const uint32_t end = p->token[-1].end;
+    qy_clause *call;
+    bool valid, password = false, has_password = false;
+    do {
+        const bool parameter = qy_accept(p, '$');
+        valid = p->token->kind == QY_T_STRING ? !parameter : qy_is_name(p->token) && (parameter || !password);
+        p->token += valid;
+        has_password |= password;
+        for (size_t i = 0; i < sizeof flags / sizeof *flags;)
+            i = qy_accept_words(p, flags[i]) ? 0 : i + 1;
+        password = qy_accept_words(p, "SET PASSWORD") || qy_accept_words(p, "SET PLAINTEXT PASSWORD") ||
+                   qy_accept_words(p, "SET ENCRYPTED PASSWORD");
+    } while (valid && (password || qy_accept_words(p, "SET HOME DATABASE")));
+    if (!valid || !has_password || p->token[p->token->kind == ';'].kind != QY_T_END)
+        return QY_INVALID(p, p->first->at, "UnexpectedSyntax",
+                          "expected CREATE USER name SET PASSWORD 'text', as a statement of its own");
+    PF_TRY(qy_add_clause(p, &p->ast->query, QY_C_PROCEDURE, &call));
+    call->procedure = &qy_create_user;
+    call->at = p->first->at;
+    call->end = end; /* a plan quotes only the keywords */
+    return SLUICE_OK;
+}
+
+sluice_status qy_parse_command(qy_parser *p)
 {
     static const char *const verbs[] = {"CREATE OR REPLACE", "CREATE", "ALTER", "DROP", "RENAME", "START", "STOP"};
     static const char *const objects[] = {"USER", "CURRENT USER", "ROLE", "DATABASE", "COMPOSITE DATABASE", "ALIAS"};
     const qy_token *first = p->token;
+    if ((qy_accept_words(p, "CREATE USER") || qy_accept_words(p, "CREATE OR REPLACE USER")) && p->token->kind != '=')
+        return parse_create_user(p);
+    p->token = first;
     bool found = qy_accept_words(p, "GRANT") || qy_accept_words(p, "DENY") || qy_accept_words(p, "REVOKE") ||
                  qy_accept_words(p, "TERMINATE");
     for (size_t i = 0; i < sizeof verbs / sizeof *verbs && p->token == first; i++)
@@ -65,7 +101,7 @@ sluice_status qy_refuse_administration(qy_parser *p)
         return QY_HINT(p, refuse(p, first->at),
                        "a host has tokens instead of users and roles, and graphs and branches instead of databases");
     p->token = first;
-    return SLUICE_OK;
+    return qy_parse_query(p, &p->ast->query);
 }
 
 /* *ret_columns: those of the result without YIELD, or NULL for all. */
@@ -133,8 +169,9 @@ sluice_status qy_parse_show(qy_parser *p, qy_clause *last)
     const char *columns = NULL;
     branch->clauses.count--; /* `last` moves to the end */
     PF_TRY(qy_add_clause(p, &p->ast->query, QY_C_PROCEDURE, &call));
-    call->at = call->end = last->at;
+    call->at = last->at;
     PF_TRY(parse_listing(p, call, &columns));
+    call->end = p->token[-1].end;
     for (uint32_t i = 0; i < call->procedure->output_count; i++) {
         const char *name = call->procedure->outputs[i].name;
         qy_item field = {.at = call->at, .field = i};

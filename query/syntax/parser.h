@@ -111,7 +111,7 @@ sluice_status qy_parse_drop_rule(qy_parser *p, qy_clause *clause);
 
 /* After SHOW. `last` is the statement's only clause so far, and others are inserted before it. */
 sluice_status qy_parse_show(qy_parser *p, qy_clause *last);
-/* Fails if a command for users, roles or databases starts here. */
-sluice_status qy_refuse_administration(qy_parser *p);
+/* The statement's query, or a command for users, roles or databases. */
+sluice_status qy_parse_command(qy_parser *p);
 
 #endif
