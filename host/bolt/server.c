@@ -12,11 +12,13 @@
 #include "ops/remote/protocol.h"
 #include "platform/check.h"
 #include "platform/net/connection.h"
+#include "platform/process/heap.h"
 #include <stdio.h>
 
 #define READ_STEP    16384u
 #define AHEAD_MAX    (UINT32_C(64) << 10) /* of input that is read while a job runs, and of the job's standard error */
 #define TICK_MS      200
+#define REST_MS      20 /* without input, after which a connection releases its memory: most of a driver's pool is idle */
 #define BUSY_MS      500 /* how often a connection with a transaction checks the time */
 #define FETCH_FACTOR 20  /* times `idle_seconds` between fetches: a driver's caller first works through 1,000 rows */
 #define HELD_FACTOR  32u /* times `max_statement` in the temporary files of one graph */
@@ -321,8 +323,13 @@ static bool take_turn(connection *c)
     const bool busy = bolt_session_is_busy(session);
     const int descriptors[] = {c->peer.socket, busy ? -1 : server.stop[0]};
     bool ready[2];
-    if (!pf_await_input(descriptors, -1, busy ? BUSY_MS : (int)server.config->idle_seconds * 1000, ready))
+    const int idle_ms = session->in.capacity ? REST_MS : (int)server.config->idle_seconds * 1000;
+    if (!pf_await_input(descriptors, -1, busy ? BUSY_MS : idle_ms, ready))
         return false;
+    if (!busy && !ready[0]) {
+        bolt_session_free_buffers(session);
+        pf_heap_flush_thread();
+    }
     if (!busy)
         session->active_ns = pf_monotonic_ns();
     else if (is_over(session->active_ns, bolt_session_awaits_fetch(session) && !server.stopping ? FETCH_FACTOR : 1))
@@ -394,6 +401,7 @@ sluice_status bolt_start(const host_api_config *config, const char *socket, int 
 void bolt_serve(void)
 {
     while (server.listener >= 0 || server.threads > 0) {
+        pf_heap_purge();
         pf_event event = {0};
         PF_ALWAYS(pf_watch_next(server.watch, pf_deadline_in_ms(server.listener >= 0 ? TICK_MS : 10), &event, NULL) ==
                   SLUICE_OK);

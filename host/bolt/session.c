@@ -322,6 +322,15 @@ static bool take_input(bolt_session *session)
     return true;
 }
 
+void bolt_session_free_buffers(bolt_session *session)
+{
+    pf_buffer *const buffers[] = {&session->in, &session->out, &session->reply_text, &session->packed};
+    for (size_t i = 0; i < sizeof buffers / sizeof(pf_buffer *); i++)
+        pf_buffer_free(buffers[i]);
+    bolt_spool_free(&session->message);
+    pf_arena_free(&session->arena);
+}
+
 void bolt_session_serve(bolt_session *session)
 {
     if (session->state == BOLT_HANDSHAKE && session->in.length >= HANDSHAKE_BYTES)
@@ -377,10 +386,6 @@ void bolt_session_expire(bolt_session *session)
 
 void bolt_session_free(bolt_session *session)
 {
-    pf_buffer *const buffers[] = {&session->in, &session->out, &session->reply_text, &session->packed};
-    for (size_t i = 0; i < sizeof buffers / sizeof(pf_buffer *); i++)
-        pf_buffer_free(buffers[i]);
     bolt_transaction_end(session);
-    bolt_spool_free(&session->message);
-    pf_arena_free(&session->arena);
+    bolt_session_free_buffers(session);
 }

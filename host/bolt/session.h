@@ -132,6 +132,7 @@ bool bolt_session_awaits_fetch(const bolt_session *session); /* has it unfetched
 void bolt_session_expire(bolt_session *session);             /* ends those */
 bool bolt_session_sees_reset(const bolt_session *session);   /* among the messages that follow the current one */
 uint64_t bolt_session_held(const bolt_session *session);     /* bytes of results in temporary files */
+void bolt_session_free_buffers(bolt_session *session);       /* only if it is not busy */
 void bolt_session_free(bolt_session *session);
 
 /* ---- between its files ---- */

@@ -181,16 +181,19 @@ sluice_status co_call_next(co_call *call, st_tree **ret_tree, sluice_error *err)
 {
     const char *problem = NULL;
     uint64_t number = 0;
-    const uint8_t *from = call->in.data + call->taken;
-    const uint8_t *end = call->in.length > call->taken ? memchr(from, '\n', call->in.length - call->taken) : NULL;
+    const uint8_t *from = call->in.length > call->taken ? call->in.data + call->taken : NULL;
+    const uint8_t *end = from ? memchr(from, '\n', call->in.length - call->taken) : NULL;
     *ret_tree = NULL;
     if (!end)
         return SLUICE_OK;
     call->taken += (size_t)(end - from) + 1;
-    if (st_tree_parse((const char *)from, (size_t)(end - from), UINT32_MAX, ret_tree, &problem, &number, err) ==
-        SLUICE_OK)
-        return SLUICE_OK;
-    return pf_fail(err, SLUICE_IO, "the supervisor's reply is not JSON");
+    const sluice_status status =
+        st_tree_parse((const char *)from, (size_t)(end - from), UINT32_MAX, ret_tree, &problem, &number, err);
+    if (call->taken == call->in.length) { /* a gateway has many idle links */
+        pf_buffer_free(&call->in);
+        call->taken = 0;
+    }
+    return status == SLUICE_OK ? SLUICE_OK : pf_fail(err, SLUICE_IO, "the supervisor's reply is not JSON");
 }
 
 sluice_status co_call_error(const st_node *error, sluice_error *err)

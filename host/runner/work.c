@@ -17,6 +17,7 @@
 #include "platform/failpoint.h"
 #include "platform/files/user_file.h"
 #include "platform/linux/confine.h"
+#include "platform/process/heap.h"
 #include "platform/process/memory.h"
 #include "platform/process/terminal.h"
 #include "platform/s3/cache_directory.h"
@@ -30,9 +31,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define HEAP_EVERY_MS 100
-#define TRIM_EVERY_MS 1000
-#define KEPT_PART     8u /* of a job's memory, for the open transactions of others */
+#define HEAP_EVERY_MS  100
+#define PURGE_AFTER_MS 20
+#define LONG_JOB_NS    500000 /* a shorter job frees little, and the wait for a purge would add a system call to it */
+#define TRIM_EVERY_MS  1000
+#define KEPT_PART      8u /* of a job's memory, for the open transactions of others */
 
 typedef struct work_state {
     const host_place *place;
@@ -54,6 +57,7 @@ typedef struct work_state {
     bool prints; /* the job's output has proved too long for its answer */
     int descriptors[PF_SOCKET_DESCRIPTORS_MAX];
     uint32_t descriptor_count;
+    bool worked_long;
 } work_state;
 
 static pf_access access_of(const work_state *worker)
@@ -85,6 +89,8 @@ static bool next_order(work_state *worker)
 {
     const int channel[2] = {worker->place->channel, -1};
     bool ready[2];
+    if (worker->worked_long && pf_await_input(channel, -1, PURGE_AFTER_MS, ready) && !ready[0])
+        pf_heap_purge();
     while (worker->kept.count > 0 && pf_await_input(channel, -1, TRIM_EVERY_MS, ready) && !ready[0])
         op_kept_trim(&worker->kept, NULL, UINT64_MAX);
     if (!receive(worker, &worker->order, sizeof worker->order))
@@ -413,7 +419,9 @@ int host_work(const host_place *place)
         }
         open_graph(&worker);
         uint64_t share = pf_memory_share();
+        const int64_t began_ns = pf_monotonic_ns();
         int exit = run_order(&worker);
+        worker.worked_long = pf_monotonic_ns() - began_ns > LONG_JOB_NS;
         if (exit < 0)
             return 1;
         pf_memory_bound_again(share);

@@ -9,9 +9,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define COSTLY_KIB 1024u /* open transactions that other jobs avoid, by their memory */
-#define COSTLY_MS  50u   /* or by the time of their replay */
-#define KEPT_PART  8u    /* of the host's memory, for the open transactions in idle runners */
+#define COSTLY_KIB     1024u /* open transactions that other jobs avoid, by their memory */
+#define COSTLY_MS      50u   /* or by the time of their replay */
+#define CROWDED_FACTOR 16u   /* times both, for a runner beyond max_jobs: each has its own caches of the graph */
+#define KEPT_PART      8u    /* of the host's memory, for the open transactions in idle runners */
 
 /* In the child. Never returns: what the supervisor has on its stack is not the runner's. */
 static _Noreturn void become_runner(host_server *host, const host_runner *runner, const int far[3])
@@ -110,9 +111,9 @@ static bool is_idle(const host_runner *runner, const host_graph *graph)
     return runner->state == HOST_RUNNER_IDLE && runner->graph == graph && runner->stays;
 }
 
-static bool is_costly(const host_runner *runner)
+static bool is_costly(const host_runner *runner, uint32_t factor)
 {
-    return runner->kept_kib > COSTLY_KIB || runner->kept_ms > COSTLY_MS;
+    return runner->kept_kib > factor * COSTLY_KIB || runner->kept_ms > factor * COSTLY_MS;
 }
 
 static bool has_free_seat(const host_graph *graph)
@@ -128,12 +129,13 @@ static bool has_free_seat(const host_graph *graph)
 static host_runner *find_idle(host_server *host, const host_graph *graph)
 {
     host_runner *best = graph->last_idle && is_idle(graph->last_idle, graph) ? graph->last_idle : NULL;
-    for (host_runner *each = host->runners; each < host->runners + HOST_RUNNERS_MAX && (!best || is_costly(best));
+    for (host_runner *each = host->runners; each < host->runners + HOST_RUNNERS_MAX && (!best || is_costly(best, 1));
          each++) {
-        if (is_idle(each, graph) && (!best || !is_costly(each) || each->kept_ms < best->kept_ms))
+        if (is_idle(each, graph) && (!best || !is_costly(each, 1) || each->kept_ms < best->kept_ms))
             best = each;
     }
-    return best && is_costly(best) && has_free_seat(graph) ? NULL : best;
+    const uint32_t factor = graph->runners < graph->config.max_jobs ? 1 : CROWDED_FACTOR;
+    return best && is_costly(best, factor) && has_free_seat(graph) ? NULL : best;
 }
 
 static host_runner *find_kept(host_server *host, const host_job *job)

@@ -159,7 +159,7 @@ static void take_lines(host_server *host, host_client *client)
         memmove(client->in.data, client->in.data + start, client->in.length - start);
         client->in.length -= start;
     }
-    if (client->in.length == 0 && start > READ_STEP / 8) /* idle connections would keep its pages, in each runner too */
+    if (client->in.length == 0) /* idle connections would keep its pages, in each runner too */
         pf_buffer_free(&client->in);
     if (client->in.length == 0 || pending)
         client->begun_ns = 0;
@@ -277,7 +277,7 @@ static void send_some(host_client *client)
     if (client->sent == client->out.length) {
         client->out.length = client->sent = 0;
         client->stalled_since_ns = 0;
-        if (client->out.capacity > READ_STEP)
+        if (client->out.capacity > READ_STEP / 16)
             pf_buffer_free(&client->out);
     } else if (client->sent >= client->out.length - client->sent) { /* a slow reader never empties the buffer */
         client->out.length -= client->sent;

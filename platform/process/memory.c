@@ -7,6 +7,7 @@
 #include "platform/process/memory.h"
 #include "platform/check.h"
 #include "platform/linux/cgroup.h"
+#include "platform/process/heap.h"
 #include <inttypes.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -68,6 +69,23 @@ static void give_back_promptly(void)
     (void)mallctl("arenas.muzzy_decay_ms", NULL, NULL, &at_once, sizeof at_once);
     (void)mallctl("arena.0.dirty_decay_ms", NULL, NULL, &at_once, sizeof at_once);
     (void)mallctl("arena.0.muzzy_decay_ms", NULL, NULL, &at_once, sizeof at_once);
+#endif
+}
+
+void pf_heap_flush_thread(void)
+{
+#if SLUICE_JEMALLOC
+    if (mallctl)
+        (void)mallctl("thread.tcache.flush", NULL, NULL, NULL, 0);
+#endif
+}
+
+void pf_heap_purge(void)
+{
+    pf_heap_flush_thread();
+#if SLUICE_JEMALLOC
+    if (mallctl)
+        (void)mallctl("arena.0.purge", NULL, NULL, NULL, 0);
 #endif
 }
 
