@@ -4,7 +4,7 @@
 
 SLUICE is the command's path, DIRECTORY must be new, and EPISODES is per process. It needs `scripts/setup --long`, and
 the Neo4j of scripts/bench. Each process warms the server with a few episodes first. Memory is the sum of the
-proportional set sizes of the server's processes.
+proportional set sizes of the server's processes. Use a release build: assertions add 50 KiB to each thread.
 """
 
 from __future__ import annotations
@@ -95,12 +95,13 @@ def main(subject: str, directory: str, episodes: str = "50") -> None:
                 samples.append(usage(pid))
         seconds = time.monotonic() - began
         with neo4j.GraphDatabase.driver(url, auth=("neo4j", token)) as driver:
-            counts, = driver.execute_query("RETURN COUNT { (:Episodic) } AS episodes, COUNT { (:Entity) } AS entities, "
+            counts, = driver.execute_query("RETURN COUNT { (:Episodic) } AS episodes, "
                                            "COUNT { ()-[:RELATES_TO]->() } AS facts").records
     if any(writer.exitcode for writer in writers) or counts["episodes"] != WRITERS * (WARMING + int(episodes)):
         sys.exit("episodes are missing")
-    print(json.dumps({"seconds": round(seconds, 2), "server_cpu": round(samples[-1][1] - samples[0][1], 2),
-                      "server_mib": round(max(samples)[0]), **counts}))
+    for measure, unit, value in (("wall", "s", seconds), ("server's cpu", "s", samples[-1][1] - samples[0][1]),
+                                 ("server's memory", "MiB", max(samples)[0]), ("facts", "", counts["facts"])):
+        print(json.dumps({"measure": measure, "unit": unit, "value": value}))
 
 
 if __name__ == "__main__":
