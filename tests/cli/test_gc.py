@@ -189,8 +189,9 @@ class Gc(ProgramTest):
         log = self.done("log", "G", "--json").out
         ends = set()
         on_object_stores = ("gc.after_expiry", "gc.after_delete")
+        on_open_graphs = ("gc.after_schemas",)
         points = [point for point in self.done("version", "--failpoints").out.split()
-                  if point.startswith("gc.") and point not in on_object_stores]
+                  if point.startswith("gc.") and point not in on_object_stores + on_open_graphs]
         self.assertEqual(len(points), 5)
         cells = [(point, "kill") for point in points] + [(point, "error") for point in points[1::2]]
         if self.done("version", "--json").document["build"]["sanitizers"]:

@@ -57,6 +57,8 @@ def entry_points(writer: Writer) -> set[str]:
     name = " ".join(words[: words.index("G")])
     if name == "sluice_parts_commit":
         return {name, "load begin", "load stage", "load commit", "load commit --mode " + words[2]}
+    if name == "sluice_query":  # it only calls the other
+        return {name, "sluice_query_importing"}
     if name == "sluice_parts_commit_with":
         return {name, "load task"}
     return {name, f"{name} --mode {words[words.index('--mode') + 1] if '--mode' in words else 'insert'}"}
