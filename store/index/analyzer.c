@@ -160,6 +160,11 @@ static sluice_status remove_accents(st_points *points, size_t first, sluice_erro
     return SLUICE_OK;
 }
 
+static bool is_superscript_digit(uint32_t point)
+{
+    return point == u'¹' || point == u'²' || point == u'³' || point == u'⁰' || (point >= u'⁴' && point <= u'⁹');
+}
+
 static sluice_status normalize(st_analyzer *analyzer, const uint8_t *at, const uint8_t *end, sluice_error *err)
 {
     analyzer->points.count = 0;
@@ -168,6 +173,8 @@ static sluice_status normalize(st_analyzer *analyzer, const uint8_t *at, const u
         size_t left = (size_t)(end - at);
         at += st_utf8_sequence(at, left) ? st_utf8_get(at, left, &point) : 1;
         point = point == 0x200B ? ' ' : point; /* the zero-width space is ignorable, but separates words */
+        if (analyzer->folding && is_superscript_digit(point)) /* stored indexes of other analyzers have "m2" for m² */
+            point = ' ';
         if (analyzer->turkish && point == 'I' && end - at >= 2 && memcmp(at, "\u0307", 2) == 0)
             point = 'i', at += 2;
         else if (analyzer->turkish && (point == 'I' || point == u'İ'))

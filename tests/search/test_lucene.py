@@ -49,6 +49,7 @@ ANALYZED = (  # analyzer, text, queries that find it, queries that do not
     ("simple", "abc123def", "def", "123"),
     ("whitespace", "Wi-Fi a.b", "Wi-Fi a.*", "wi-fi Wi"),
     ("keyword", "New York", "New*rk", "New"),
+    ("english-folding", "theorem¹⁴ 10² H₂O", "theorems 10 h2o", "102 theorem14"),
 )
 
 
