@@ -23,13 +23,15 @@ static const char macros[] =
           "as_string(x, other) AS CASE WHEN mixed_kind(x) = 1 THEN x->>'$' WHEN other THEN chr(0) || x END;" MACRO
           "as_bool(x, other) AS CASE WHEN mixed_kind(x) = 2 THEN x::BOOLEAN::INT WHEN x IS NOT NULL AND other THEN 2 "
           "END;" MACRO "by_kind(x) AS CASE WHEN x IS NOT NULL THEN row(mixed_kind(x), as_number(x, false), "
-          "CASE WHEN mixed_kind(x) < 3 THEN x->>'$' END) END";
+          "CASE WHEN mixed_kind(x) < 3 THEN x->>'$' END) END;" MACRO
+          "if_like(x, y) AS CASE WHEN mixed_kind(x) = mixed_kind(y) THEN by_kind(x) END";
 
 typedef struct token {
     sql_token is;
-    st_type constant; /* float64 for any number, string, bool, or else json */
-    sql_token clause; /* the last keyword of a clause at its depth */
-    size_t bracket;   /* the index of the one around it */
+    st_type constant;             /* float64 for any number, string, bool, or else json */
+    sql_token clause;             /* the last keyword of a clause at its depth */
+    size_t bracket;               /* the index of the one around it */
+    const struct token *selected; /* of a sort key that is a position or an alias: the mixed column in that item */
 } token;
 
 typedef struct rewriter {
@@ -70,7 +72,7 @@ static st_type constant_type(sql_token at, unsigned long position, const op_valu
 
 static sluice_status read_tokens(rewriter *r, const op_value *parameters, sluice_error *err)
 {
-    token t = {{r->rest, 0}, ST_JSON, {"", 0}, 0};
+    token t = {{r->rest, 0}, ST_JSON, {"", 0}, 0, NULL};
     unsigned long position = 0;
     for (unsigned empty = 0; empty < 2 * MARGIN;) {
         PF_TRY(PF_ARRAY_PUSH(&r->tokens, err, t));
@@ -83,6 +85,7 @@ static sluice_status read_tokens(rewriter *r, const op_value *parameters, sluice
             t = r->tokens.items[t.bracket];
         t.is = next;
         t.clause = is(&t, "WITH SELECT FROM WHERE GROUP HAVING ORDER LIMIT") ? next : t.clause;
+        r->has_sets |= is(&t, SET_OPERATORS);
         t.constant = constant_type(next, sql_parameter_position(next, &position), parameters);
     }
     return SLUICE_OK;
@@ -95,11 +98,10 @@ static void find_unnamed_uses(rewriter *r)
         const bool renames = sql_token_in(t->clause, "WITH FROM") && is(t + 1, "(") && is(t + 3, ", )") &&
                              !is(t, "FROM IN USING") && t[2].constant == ST_JSON; /* as in `t(a, b)` */
         r->by_position |= every || renames ||
-                          (sql_token_in(t->clause, "ORDER GROUP") && is(t - 1, "BY ,") &&
+                          (sql_token_in(t->clause, "ORDER GROUP") && is(t - 1, "BY ,") && !t->selected &&
                            (t->constant == ST_FLOAT64 || is(t, "ALL")));
         r->has_star |= every || (is(t, "*") && is(t - 1, "SELECT DISTINCT , .")) ||
                        (is(t, "FROM TABLE") && (!sql_token_in(t[-1].clause, "SELECT (") || is(t - 1, "(")));
-        r->has_sets |= is(t, SET_OPERATORS);
     }
 }
 
@@ -153,6 +155,11 @@ static st_type compared_kind(const token *first, const token *t, bool *ret_equal
     const bool before = is(first - 1, COMPARISONS);
     const token *sign = before ? first - 1 : t + 1 + is(t + 1, "NOT"), *value = sign + 1;
     *ret_equality = is(sign, "= == != <> IN");
+    if (is(first - 1, STARTS) && is(sign, "IS")) { /* [NOT] DISTINCT FROM */
+        value = sign + 3 + is(sign + 1, "NOT");
+        *ret_equality = true;
+        return is(value + 1, ":") ? ST_JSON : value->constant;
+    }
     if (before)
         return is(sign - 2, ". - " STARTS) && !is(t + 1, "|") ? sign[-1].constant : ST_JSON;
     if (!is(first - 1, STARTS) || !is(sign, COMPARISONS " IN BETWEEN LIKE ILIKE"))
@@ -185,10 +192,46 @@ static bool is_only_shown(const rewriter *r, const token *first, const token *t)
     char alias[SQL_NAME_BYTES];
     (void)snprintf(alias, sizeof alias, "%.*s", (int)(last->is.length - 2 * quotes), last->is.text + quotes);
     for (const token *other = r->tokens.items + MARGIN; last != t && other->is.length > 0; other++)
-        if (other != last && names(other, alias))
+        if (other != last && !other->selected && names(other, alias))
             return false;
     return is_selected(first, last) && (first->bracket == 0 || last != t || !is(t, ")")) && !r->by_position &&
            !r->has_sets;
+}
+
+static const token *column_at(const token *first)
+{
+    return is(first + 1, ".") ? first + 2 : first;
+}
+
+static bool is_rewritable(const rewriter *r, const token *t)
+{
+    const char *name = find_in_tables(r->session, t);
+    return name && can_rewrite(r, t, name);
+}
+
+/* The mixed column of the outermost query's item `v`, `min(v)` or `max(v)` that has this position or alias. */
+static const token *find_selected(const rewriter *r, const token *key)
+{
+    const unsigned long wanted =
+        strspn(key->is.text, "0123456789") == key->is.length ? strtoul(key->is.text, NULL, 10) : 0;
+    unsigned long position = 0;
+    for (const token *item = r->tokens.items + MARGIN; item < key; item++) {
+        if (wanted && (is(item, "COLUMNS UNNEST") || (is(item, "*") && is(item - 1, "SELECT DISTINCT ALL , . )"))))
+            return NULL; /* it may be several columns */
+        if (item->bracket != 0 || !sql_token_in(item->clause, "SELECT") || !is(item - 1, "SELECT ,"))
+            continue;
+        const bool aggregate = is(item, "min max") && is(item + 1, "(");
+        const token *t = column_at(item + (aggregate ? 2 : 0)), *end = t + aggregate;
+        position++;
+        if (end >= key || (aggregate && !is(end, ")")) || !is_rewritable(r, t))
+            continue;
+        const token *last = is_selected(item, end) ? end : end + 1 + is(end + 1, "AS");
+        if (is_selected(item, last) && !is(last, "ISNULL NOTNULL") &&
+            (position == wanted || (last != end && last->is.length == key->is.length &&
+                                    strncasecmp(last->is.text, key->is.text, key->is.length) == 0)))
+            return t;
+    }
+    return NULL;
 }
 
 static void advise(rewriter *r, const char *name)
@@ -242,6 +285,33 @@ static sluice_status rewrite_aggregate(rewriter *r, const token *first, const to
     return pf_duck_quote(&r->result->text, '"', name, err);
 }
 
+static sluice_status put_column(rewriter *r, const token *t, const char *end, sluice_error *err)
+{
+    const char *from = (is(t - 1, ".") ? t - 2 : t)->is.text;
+    return pf_buffer_append_format(&r->result->text, err, "%.*s%s", (int)(t->is.text + t->is.length - from), from, end);
+}
+
+static sluice_status rewrite_key(rewriter *r, const token *key, sluice_error *err)
+{
+    const token *t = key->selected, *function = t - (is(t - 1, ".") ? 4 : 2);
+    PF_TRY(put_after(r, key - 1,
+                     !is(t + 1, ")")       ? " (by_kind("
+                     : is(function, "min") ? " min(by_kind("
+                                           : " max(by_kind(",
+                     err));
+    r->rest = key->is.text + key->is.length;
+    return put_column(r, t, "))", err);
+}
+
+/* Two mixed columns. Values of different kinds are unequal, and have no order. */
+static sluice_status rewrite_pair(rewriter *r, const token *first, const token *t, bool equality, sluice_error *err)
+{
+    PF_TRY(wrap(r, first, t, equality ? " by_kind(" : " if_like(", equality ? ")" : ", ", err));
+    if (!equality)
+        PF_TRY(put_column(r, column_at(t + 2), ")", err));
+    return wrap(r, t + 2, column_at(t + 2), " by_kind(", ")", err);
+}
+
 static sluice_status rewrite_use(rewriter *r, const token *t, const char *name, sluice_error *err)
 {
     const token *first = is(t - 1, ".") ? t - 2 : t;
@@ -260,7 +330,11 @@ static sluice_status rewrite_use(rewriter *r, const token *t, const char *name, 
     if (can && first[-2].is.text >= r->rest && is(first - 2, "min max sum avg median stddev abs round") &&
         is(first - 1, "(") && is(t + 1, ")"))
         return rewrite_aggregate(r, first, t, name, err);
-    if (can && is_sort_key(r, first, t))
+    if (can && is(first - 1, STARTS) && is(t + 1, COMPARISONS) && is_rewritable(r, column_at(t + 2)) &&
+        !is(column_at(t + 2) + 1, "-> ->> : [ | ^ & COLLATE " ARITHMETIC))
+        return rewrite_pair(r, first, t, equality, err);
+    if (can && (is_sort_key(r, first, t) ||
+                (is(first - 3, "count") && is(first - 2, "(") && is(first - 1, "DISTINCT") && is(t + 1, ")"))))
         return wrap(r, first, t, " by_kind(", ")", err);
     advise(r, name);
     return SLUICE_OK;
@@ -275,13 +349,19 @@ sluice_status sql_mixed_rewrite(sql_session *session, const char *text, const op
     if (!find_in_tables(session, NULL))
         return SLUICE_OK;
     sluice_status status = read_tokens(&r, parameters, err);
+    for (size_t i = MARGIN; i + MARGIN < r.tokens.count && status == SLUICE_OK && !session->stopped; i++) {
+        token *t = &r.tokens.items[i];
+        t->selected = t->bracket == 0 && is_sort_key(&r, t, t) ? find_selected(&r, t) : NULL;
+    }
     if (status == SLUICE_OK)
         find_unnamed_uses(&r);
     if (r.has_star && (r.by_position || r.has_sets))
         advise(&r, find_in_tables(session, NULL));
     for (size_t i = MARGIN; i + MARGIN < r.tokens.count && status == SLUICE_OK && !session->stopped; i++) {
         const char *name = find_in_tables(session, &r.tokens.items[i]);
-        if (name)
+        if (r.tokens.items[i].selected)
+            status = rewrite_key(&r, &r.tokens.items[i], err);
+        else if (name && r.tokens.items[i].is.text >= r.rest)
             status = rewrite_use(&r, &r.tokens.items[i], name, err);
     }
     free(r.tokens.items);

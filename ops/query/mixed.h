@@ -5,6 +5,7 @@
  * | use                                  | becomes                                                    |
  * |--------------------------------------|------------------------------------------------------------|
  * | v > 9, v = 'a', BETWEEN, IN and LIKE | the value if it has the constant's kind; others are unequal |
+ * | a.v < b.v, count(DISTINCT v)         | a comparison within each kind, so 10 equals 10.0           |
  * | arithmetic, sum(v), avg(v)           | the value if it is a number, and otherwise null            |
  * | ORDER BY v, min(v), max(v)           | lists, then strings, bools and numbers                     |
  *
