@@ -337,6 +337,8 @@ static sluice_status take_row(void *context, imp_table *table, sluice_error *err
     if (!lab_has_row(input))
         return SLUICE_OK;
     pass->element.table = pass->labels.length = 0;
+    st_tree_free(pass->stored.tree);
+    pass->stored = (st_extra){0};
     pass->exists = pass->fault.present = false;
     for (uint32_t i = 0; i < table->count; i++)
         if (input->fields.items[i].role == LAB_PROPERTY) {
@@ -552,6 +554,8 @@ static void close_pass(lab_pass *pass)
         pf_buffer_free(buffers[i]);
     free(pass->inputs);
     free(pass->found.items);
+    st_tree_free(pass->stored.tree);
+    st_converter_free(&pass->scratch);
     imp_keys_clear(pass->job);
     st_schema_free(pass->schema);
 }

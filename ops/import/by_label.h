@@ -6,6 +6,7 @@
  *   by_label.c       which loads need the pass; its inputs, and the load that follows
  *   label_values.c   what an input's columns mean, and how a value is read, whichever type will hold it
  *   label_match.c    the element that a row or an endpoint names
+ *   label_stored.c   the stored values that a row repeats
  *   label_passes.c   another pass after a conflict
  *   label_routes.c   the extracted rows; a *route* has those of one input for one type
  *
@@ -18,6 +19,8 @@
 #include "ops/import/infer.h"
 #include "store/read/rule_values.h"
 #include "store/read/source.h"
+#include "store/schema/convert.h"
+#include "store/schema/extra.h"
 
 typedef enum lab_need {
     LAB_NEVER,
@@ -65,18 +68,25 @@ typedef struct lab_value {
     st_type type;
     st_datum datum; /* null also if only the loader can parse it */
     bool present;
-    bool tagged; /* it was tagged JSON; with the type json, only `_extra` can hold it */
+    bool tagged;  /* it was tagged JSON; with the type json, only `_extra` can hold it */
+    bool decoded; /* the cell does not have its text */
+    bool kept;    /* it is the stored value */
 } lab_value;
 
 typedef struct lab_field { /* a column of an input */
     lab_role role;
-    const char *name;    /* of the property, which may be an endpoint's; else NULL */
-    const char *heading; /* for the loader */
-    wk_heading parts;    /* of the input's heading */
-    st_type type;        /* values are read as this if they can be */
-    bool exact;          /* but a JSON number or string keeps its kind */
-    bool literal;        /* and no JSON string is a date */
-    bool loose;          /* the property can have values of any type */
+    const char *name;              /* of the property, which may be an endpoint's; else NULL */
+    const char *heading;           /* for the loader */
+    wk_heading parts;              /* of the input's heading */
+    st_type type;                  /* values are read as this if they can be */
+    bool exact;                    /* but a JSON number or string keeps its kind */
+    bool literal;                  /* and no JSON string is a date */
+    bool loose;                    /* the property can have values of any type */
+    bool by_cell;                  /* each CSV cell has its natural type instead of `type` */
+    bool warned;                   /* of a value with an unexpected type */
+    const st_column_spec *scanned; /* the property's column in a scan of the label, or NULL */
+    const char *member;            /* st_source_member of that */
+    bool was_text;                 /* the label has stored strings in it */
     imp_values values;
     lab_value value; /* in the current row */
     st_datum_room room;
@@ -89,6 +99,8 @@ typedef struct lab_input {
     uint32_t label_column;
     st_source *source, *ends[2]; /* an end is NULL if the loader finds that endpoint */
     bool edge;
+    bool from_scan;   /* it has the hidden columns of a label's scan */
+    bool warned;      /* of such a row that is not stored */
     st_labels labels; /* of each row */
     PF_ARRAY(lab_field) fields;
     uint32_t columns[LAB_PROPERTY];  /* the first with each role; IMP_NONE */
@@ -100,7 +112,7 @@ typedef struct lab_input {
 typedef struct lab_element {
     uint64_t table;    /* 0: none */
     pf_buffer key;     /* its text; of an edge, only `_id` */
-    st_element stored; /* a node's row in the snapshot, if it was found there */
+    st_element stored; /* its row in the snapshot, if it was found there */
 } lab_element;
 
 typedef struct lab_pass {
@@ -122,6 +134,8 @@ typedef struct lab_pass {
     lab_element element, ends[2];
     bool exists; /* in the snapshot */
     pf_buffer labels, extra, row, value, text;
+    st_extra stored; /* the members of the first element that lab_keep_stored read */
+    st_converter scratch;
     st_elements found;
     wk_fault fault;
 } lab_pass;
@@ -159,11 +173,22 @@ uint32_t lab_find_field(const lab_input *input, const char *property); /* IMP_NO
 bool lab_kind_fits(const imp_table *table, uint32_t column,
                    st_type type); /* as the loader requires of the input's format */
 void lab_read_value(const lab_pass *pass, uint32_t column);
+sluice_status lab_check_kind(lab_pass *pass, uint32_t column, sluice_error *err); /* of a value that will be stored */
 /* Reads a CSV field as a string if it was read as something else, and the reverse. False if it cannot be both. */
 bool lab_reread_value(const lab_pass *pass, uint32_t column);
 sluice_status lab_read_tagged(lab_pass *pass, uint32_t column, sluice_error *err); /* after lab_read_value */
 bool lab_is_loose(const st_schema *schema, const st_type_def *type, int property); /* can `_extra` take its values? */
 sluice_status lab_put_member(lab_pass *pass, uint32_t column, sluice_error *err);  /* into pass->extra */
+
+/* label_stored.c */
+static inline bool lab_keeps_stored(const lab_pass *pass)
+{
+    return !pass->input->source->type && !pass->input->only && pass->mode != CO_LOAD_INSERT &&
+           pass->mode != CO_LOAD_DELETE;
+}
+sluice_status lab_find_scanned(const lab_input *input, lab_field *field, const char *name, sluice_error *err);
+/* The element may be none. *ret_all: no value of the row is left to compare. */
+sluice_status lab_keep_stored(lab_pass *pass, st_element element, bool *ret_all, sluice_error *err);
 
 /* label_match.c */
 sluice_status lab_prepare_matching(lab_pass *pass, sluice_error *err);

@@ -237,7 +237,7 @@ static bool choose_reading(lab_pass *pass, const st_rule *rule, uint32_t choice)
     for (uint32_t i = 0; i < rule->count; i++) {
         const uint32_t column = lab_find_field(pass->input, rule->properties[i]);
         const lab_field *field = &pass->input->fields.items[column];
-        if (!field->value.tagged)
+        if (!field->value.tagged || field->by_cell)
             lab_read_value(pass, column);
         if (choice >> i & 1 &&
             (!field->value.present || (field->literal && wk_heading_type(&field->parts, &(st_type){0})) ||
@@ -304,8 +304,16 @@ static sluice_status refuse_duplicate(lab_pass *pass, const st_rule *rule, sluic
 
 static sluice_status finish_row(lab_pass *pass, sluice_error *err)
 {
-    const lab_input *input = pass->input;
+    lab_input *input = pass->input;
 
+    if (!pass->exists && input->from_scan && lab_cell(input, LAB_ID) && pass->base->open && !input->warned) {
+        op_note(pass->job->call,
+                "warning: %s adds rows; a label's scan lacks time zones and some types, which `export` keeps",
+                input->table->given.path);
+        input->warned = true;
+    }
+    if (pass->exists)
+        PF_TRY(lab_keep_stored(pass, pass->element.stored, &(bool){0}, err));
     for (size_t i = 0; pass->job->options.skip_bad_rows && i < input->rules.count; i++)
         PF_TRY(refuse_duplicate(pass, input->rules.items[i], err));
     PF_TRY(lab_put_row(pass, err));
@@ -625,7 +633,9 @@ static sluice_status find_end(lab_pass *pass, lab_role end, sluice_error *err)
 
 /* ---- edges ---- */
 
-enum { STORED_COUNT = -1, TAKEN_COUNT = -2, OF_OTHER_LABEL = -3, IS_LISTED = -4 };
+enum { STORED_COUNT = -1, TAKEN_COUNT = -2, OF_OTHER_LABEL = -3, IS_LISTED = -4, FIRST_PLACE = -5 /* and downwards */ };
+#define NO_ID          "\xff" /* in pass->value: neither an id nor a unique value */
+#define PARALLEL_TRIES 64     /* of the edges that a row without a key may repeat */
 
 /* Of the edges that have pass->ends and pass->value: the one with this number, or one of the facts above. */
 static sluice_status seek_edge(lab_pass *pass, int64_t number, sluice_error *err)
@@ -654,12 +664,50 @@ static sluice_status count_edge(lab_pass *pass, int64_t fact, unsigned more, int
     return SLUICE_OK;
 }
 
+static sluice_status remember_place(lab_pass *pass, int64_t number, st_element row, sluice_error *err)
+{
+    imp_key *entry;
+
+    if (number < 0 || !lab_keeps_stored(pass))
+        return SLUICE_OK;
+    PF_TRY(seek_edge(pass, FIRST_PLACE - number, err));
+    PF_TRY(imp_key_get(pass->job, pass->set, &entry, err));
+    entry->table = (uint64_t)(st_schema_find_table(pass->base, row.reader->type->table) - pass->base->types) & 0xFFFFFF;
+    entry->row_hash = row.place;
+    return SLUICE_OK;
+}
+
+static sluice_status keep_edge(lab_pass *pass, int64_t number, bool *ret_all, sluice_error *err)
+{
+    PF_TRY(seek_edge(pass, FIRST_PLACE - number, err));
+    const imp_key *entry = imp_key_find(pass->job, pass->set);
+    st_element row = {.place = entry ? entry->row_hash : 0};
+    if (entry)
+        PF_TRY(st_table_reader_get(pass->snapshot, pass->base->types[entry->table].table, &row.reader, err));
+    return lab_keep_stored(pass, row, ret_all, err);
+}
+
+/* The loader identifies an edge without `_id`. Its values are compared with the edges between its endpoints, in scan order. */
+static sluice_status keep_parallel(lab_pass *pass, sluice_error *err)
+{
+    int64_t stored = 0, first = 0;
+    bool all = false;
+
+    PF_TRY(set_text(&pass->value, NO_ID, sizeof NO_ID, err));
+    PF_TRY(count_edge(pass, STORED_COUNT, 0, &stored, err));
+    if (stored > 1)
+        PF_TRY(count_edge(pass, TAKEN_COUNT, 1, &first, err));
+    for (int64_t i = 0; i < stored && i < PARALLEL_TRIES && !all; i++)
+        PF_TRY(keep_edge(pass, (first + i) % stored, &all, err));
+    return SLUICE_OK;
+}
+
 static sluice_status list_edge(void *context, st_element row, sluice_error *err)
 {
     lab_pass *pass = context;
     const lab_input *input = pass->input;
     const st_type_def *type = row.reader->type;
-    const bool by_id = input->columns[LAB_ID] != IMP_NONE;
+    const bool by_id = input->columns[LAB_ID] != IMP_NONE && lab_has_id(type);
     int64_t number = OF_OTHER_LABEL;
     bool belongs = false;
 
@@ -672,12 +720,15 @@ static sluice_status list_edge(void *context, st_element row, sluice_error *err)
     }
     PF_TRY(read_element(pass, row, &pass->element, err));
     PF_TRY(set_text(&pass->value, pass->element.key.data, by_id ? pass->element.key.length : 0, err));
-    if (!by_id && input->rules.count > 0)
+    if (!lab_has_id(type))
+        PF_TRY(set_text(&pass->value, NO_ID, sizeof NO_ID, err));
+    else if (!by_id && input->rules.count > 0)
         PF_TRY(st_rule_value(input->rules.items[0], row, &pass->value, err));
     if (belongs)
         PF_TRY(count_edge(pass, STORED_COUNT, 1, &number, err));
+    PF_TRY(remember_place(pass, number, row, err));
     PF_TRY(seek_edge(pass, number, err));
-    return remember(pass, &pass->element, err);
+    return lab_has_id(type) ? remember(pass, &pass->element, err) : SLUICE_OK;
 }
 
 static sluice_status read_identity(lab_pass *pass, sluice_error *err)
@@ -737,6 +788,8 @@ static sluice_status take_numbered_edge(lab_pass *pass, int64_t number, sluice_e
         if (pass->mode == CO_LOAD_UPSERT) /* a later row may repeat it */
             PF_TRY(remember(pass, &pass->element, err));
     }
+    if (lab_keeps_stored(pass))
+        PF_TRY(pass->element.key.length > 0 ? keep_edge(pass, number, &(bool){0}, err) : keep_parallel(pass, err));
     pass->needed |=
         pass->input->columns[LAB_ID] == IMP_NONE && pass->element.key.length > 0 && pass->mode != CO_LOAD_OVERWRITE;
     return finish_row(pass, err);
@@ -837,7 +890,7 @@ sluice_status lab_prepare_matching(lab_pass *pass, sluice_error *err)
         return SLUICE_OK;
     PF_TRY(count_edge(pass, IS_LISTED, 1, &listed, err));
     for (uint32_t i = 0; !listed && i < input->source->part_count; i++)
-        if (lab_has_id(input->source->parts[i].type))
+        if (lab_has_id(input->source->parts[i].type) || (lab_keeps_stored(pass) && pass->base->open))
             PF_TRY(lab_each_row(pass->job, pass->snapshot, input->source->parts[i].type->table, list_edge, pass, err));
     return SLUICE_OK;
 }

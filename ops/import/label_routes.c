@@ -51,7 +51,9 @@ static bool is_settled(const lab_pass *pass, uint64_t table, int property)
 static sluice_status settle(lab_pass *pass, const st_type_def *type, const lab_field *field, lab_target *target,
                             sluice_error *err)
 {
-    const st_type wanted = field->value.type;
+    const bool mostly_text =
+        field->by_cell && field->type == ST_STRING && field->values.typed < field->values.count / 2;
+    const st_type wanted = mostly_text && !field->value.kept ? ST_STRING : field->value.type;
     const int at = st_type_find_property(type, field->name);
     bool provisional = false;
 
@@ -122,15 +124,12 @@ static sluice_status spill(lab_pass *pass, st_type_def *type, uint32_t column, i
 /* Does the row's own `_extra` have the property? `scan` prints such a number in both places. */
 static sluice_status has_member(const lab_pass *pass, const char *name, bool *ret_has, sluice_error *err)
 {
-    st_tree *tree = NULL;
+    st_extra given = {0};
 
-    if (pass->extra.length == 0 || !lab_cell(pass->input, LAB_EXTRA))
-        return SLUICE_OK;
-    PF_TRY(st_tree_parse((const char *)pass->extra.data, pass->extra.length, ST_JSON_VALUE_NODES, &tree,
-                         &(const char *){0}, &(uint64_t){0}, err));
-    const st_node *root = st_tree_root(tree);
-    *ret_has = op_member(root->count == 1 && op_member(root, "$map") ? root->first : root, name) != NULL;
-    st_tree_free(tree);
+    if (lab_cell(pass->input, LAB_EXTRA))
+        PF_TRY(st_extra_parse(st_bytes_of(&pass->extra), &given, err));
+    *ret_has = st_extra_find(&given, name, strlen(name)) != NULL;
+    st_tree_free(given.tree);
     return SLUICE_OK;
 }
 
@@ -149,6 +148,7 @@ static sluice_status put_property(lab_pass *pass, st_type_def *type, lab_target 
             PF_TRY(lab_put_member(pass, column, err)); /* a null removes the stored member */
         return put_nothing(pass, err);
     }
+    PF_TRY(lab_check_kind(pass, column, err));
     if (field->value.tagged && field->value.type == ST_JSON)
         return spill(pass, type, column, st_type_find_property(type, field->name), err);
     if (!target->settled)
@@ -166,8 +166,8 @@ static sluice_status put_property(lab_pass *pass, st_type_def *type, lab_target 
                           "column \"%s\": type %s has no such property", field->name, type->name);
     const st_type of = type->properties[target->property].type;
     pass->text.length = 0;
-    if (field->value.tagged && of == field->value.type) {
-        PF_TRY(st_datum_text(of, field->value.datum, &pass->text, err));
+    if (field->value.decoded && (of == field->value.type || field->value.kept)) {
+        PF_TRY(st_datum_text(field->value.type, field->value.datum, &pass->text, err));
         return imp_put_field(&pass->row, (const char *)pass->text.data, pass->text.length, true, err);
     }
     if (!lab_kind_fits(table, column, of) && !field->parts.options.length)
@@ -239,6 +239,8 @@ sluice_status lab_put_row(lab_pass *pass, sluice_error *err)
         PF_TRY(input->fields.items[i].role == LAB_PROPERTY && pass->mode != CO_LOAD_DELETE
                    ? put_property(pass, type, &route->targets[i], i, err)
                    : put_cell(pass, &input->table->cells[i], err));
+    if (pass->stored.first && lab_replaces(pass->job))
+        PF_TRY(st_extra_reorder(&pass->extra, &pass->stored, err));
     if (pass->extra.length > 0 && st_hidden_column(type, ST_PROPERTY_EXTRA) < 0) {
         if (!pass->base->open)
             return LAB_REFUSE(pass, SLUICE_INPUT_SYNTAX, "remove the column",

@@ -4,12 +4,16 @@
  * A text has no kind, so a column is read as the first of these: the type of the label's own column or first value, the type
  * in the header row or the file, and the inferred one. Other labels of a shared type have no influence. A value that cannot be
  * read so has its natural type. A *literal* field skips the first, so that no stored value decides what the input means.
+ *
+ * Where a property can have several kinds, nothing is inferred from a CSV cell's neighbours: one row in two files must name
+ * one node. The output of `scan` is read as the label's scan types it.
  */
 #include "ops/import/by_label.h"
 #include "ops/write/inputs.h"
 #include "store/arrow/list.h"
 #include "store/schema/extra.h"
 #include "store/schema/grow.h"
+#include <inttypes.h>
 
 /* ---- what the graph has ---- */
 
@@ -153,7 +157,7 @@ static const char *property_of(const lab_pass *pass, const lab_field *field)
     const bool is_id = imp_has_word(&field->parts, "ID");
 
     if (!type && pass->input->table->format == WK_FORMAT_CSV &&
-        imp_column_find(pass->input->table, ST_PROPERTY_ID, 0) == IMP_NONE) { /* `scan` writes names exactly */
+        !pass->input->from_scan) { /* `scan` writes names exactly */
         size_t length = strlen(name += strspn(name, " \t"));
         while (length > 0 && strchr(" \t", name[length - 1]))
             length--;
@@ -203,13 +207,11 @@ static bool has_rule(const lab_pass *pass, const char *name)
     return false;
 }
 
-/* Other names stand for types, which convert. Hidden columns mark the output of `scan`, which has no tags. */
+/* Other names stand for types, which convert. The output of `scan` has no tags. */
 static bool is_literal(const lab_input *input)
 {
     return !input->source->type && !input->source->alias && !input->only &&
-           (input->edge || imp_is_label_name(input->name)) &&
-           imp_column_find(input->table, ST_PROPERTY_ID, 0) == IMP_NONE &&
-           imp_column_find(input->table, input->edge ? ST_PROPERTY_LABEL : ST_PROPERTY_LABELS, 0) == IMP_NONE;
+           (input->edge || imp_is_label_name(input->name)) && !input->from_scan;
 }
 
 static bool is_time(st_type type)
@@ -220,6 +222,32 @@ static bool is_time(st_type type)
 static bool is_number_or_bool(st_type type)
 {
     return type == ST_INT64 || type == ST_FLOAT64 || type == ST_BOOL;
+}
+
+/* Under a type's name, only a rule's values, which may identify elements: the loader infers the others by column. */
+static bool reads_by_cell(const lab_pass *pass, const lab_field *field)
+{
+    const lab_input *input = pass->input;
+
+    if (input->table->format != WK_FORMAT_CSV || !field->loose || input->only)
+        return false;
+    if (field->literal || imp_is_label_name(input->name))
+        return true;
+    return (pass->mode == CO_LOAD_UPSERT || pass->mode == CO_LOAD_SYNC) &&
+           imp_column_find(input->table, ST_PROPERTY_ID, 0) == IMP_NONE &&
+           (input->source->type ? field->exact && lab_has_id(input->source->type) : has_rule(pass, field->name));
+}
+
+static void report_column(const lab_pass *pass, const lab_field *field)
+{
+    const char *name = pass->input->name;
+    imp_property property = {.name = field->name, .values = field->values, .type = field->type};
+
+    if (field->by_cell && field->type != ST_STRING && field->values.null_words > field->values.empty)
+        op_note(pass->job->call, "%s.%s reads NULL, NA or \\N as null; to keep the text, name the column %s:string",
+                name, field->name, field->name);
+    if (!field->by_cell || field->type != ST_STRING || field->values.typed == 0) /* else lab_check_kind reports */
+        imp_report_values(pass->job, &(imp_type){.name = name}, &property);
 }
 
 static sluice_status bind_property(lab_pass *pass, uint32_t column, lab_field *field, sluice_error *err)
@@ -235,6 +263,14 @@ static sluice_status bind_property(lab_pass *pass, uint32_t column, lab_field *f
     field->exact = !input->source->type;
     field->loose = pass->base->open;
     PF_TRY(find_stored_type(pass, field, &known, err));
+    if (lab_keeps_stored(pass))
+        PF_TRY(lab_find_scanned(input, field, field->name, err));
+    const bool mixed = input->from_scan && field->scanned && field->scanned->type == ST_JSON;
+    if (input->from_scan && field->scanned && field->loose && field->type != field->scanned->type)
+        field->type = mixed || st_type_kind(field->scanned->type) == ST_DECIMAL ? WK_UNTYPED : field->scanned->type;
+    if (input->from_scan && field->loose)
+        (void)wk_heading_type(&field->parts, &field->type);
+    field->was_text = field->type == ST_STRING;
     field->literal = field->loose && is_literal(input);
     if (field->literal && (field->type == ST_STRING || is_time(field->type) || is_number_or_bool(field->type)))
         field->type = WK_UNTYPED; /* inference finds no other type in a text */
@@ -253,11 +289,11 @@ static sluice_status bind_property(lab_pass *pass, uint32_t column, lab_field *f
         return SLUICE_OK;
     field->type = stored != WK_UNTYPED ? stored : imp_values_type(&field->values);
     if (field->type == WK_UNTYPED || (field->type == ST_JSON && stored == WK_UNTYPED &&
-                                      (field->literal || field->values.kinds < 1u << WK_CELL_OBJECT)))
+                                      (field->literal || mixed || field->values.kinds < 1u << WK_CELL_OBJECT)))
         field->type = ST_STRING;
-    if (pass->needed && !input->only && input->table->format == WK_FORMAT_CSV && pass->mode != CO_LOAD_DELETE)
-        imp_report_values(pass->job, &(imp_type){.name = input->name},
-                          &(imp_property){.name = field->name, .values = field->values, .type = field->type});
+    field->by_cell = reads_by_cell(pass, field) || (mixed && field->loose && input->table->format == WK_FORMAT_CSV);
+    if (pass->needed && !mixed && !input->only && input->table->format == WK_FORMAT_CSV && pass->mode != CO_LOAD_DELETE)
+        report_column(pass, field);
     return SLUICE_OK;
 }
 
@@ -265,8 +301,16 @@ sluice_status lab_bind_fields(lab_pass *pass, sluice_error *err)
 {
     lab_input *input = pass->input;
 
+    input->from_scan =
+        !input->source->type && !input->only &&
+        (imp_column_find(input->table, ST_PROPERTY_ID, 0) != IMP_NONE ||
+         imp_column_find(input->table, input->edge ? ST_PROPERTY_LABEL : ST_PROPERTY_LABELS, 0) != IMP_NONE);
     for (uint32_t i = 0; i < input->fields.count; i++) {
         lab_field *field = &input->fields.items[i];
+        if (input->from_scan)
+            PF_TRY(lab_find_scanned(input, field, field->heading, err));
+        if (field->scanned) /* a colon is part of its name */
+            field->parts = (wk_heading){.name = {field->heading, strlen(field->heading)}};
         field->role = role_of(pass, i, field);
         if (field->role == LAB_PROPERTY)
             PF_TRY(bind_property(pass, i, field, err));
@@ -362,6 +406,31 @@ static bool is_changed(const lab_pass *pass, uint32_t column)
            !(wk_nature_of(&table->dialect.spelling, cell).possible & (1u << item | 1u << ST_FLOAT64));
 }
 
+/* In CSV, a scan writes a property of several kinds as JSON. Only its strings and lists differ from their text. */
+static bool read_json(const lab_pass *pass, uint32_t column)
+{
+    const lab_input *input = pass->input;
+    lab_field *field = &input->fields.items[column];
+    const wk_cell *cell = &input->table->cells[column];
+    st_tree *tree = NULL;
+
+    if (!field->by_cell || !field->scanned || field->scanned->type != ST_JSON || cell->length == 0)
+        return false;
+    if (cell->text[0] == '[' && parse_as(input, column, ST_JSON))
+        return field->value.tagged = true;
+    if (cell->text[0] != '"' || st_tree_parse(cell->text, cell->length, ST_JSON_VALUE_NODES, &tree, &(const char *){0},
+                                              &(uint64_t){0}, NULL) != SLUICE_OK)
+        return false;
+    const st_node *text = st_tree_root(tree);
+    pf_buffer *copy = &field->room.buffer;
+    copy->length = 0;
+    const bool copied = pf_buffer_append(copy, text->text, text->length + 1, NULL) == SLUICE_OK;
+    field->value = (lab_value){ST_STRING, {copy->data, text->length}, .present = true, .decoded = true};
+    pass->job->arena.failed |= !copied;
+    st_tree_free(tree);
+    return copied;
+}
+
 void lab_read_value(const lab_pass *pass, uint32_t column)
 {
     const lab_input *input = pass->input;
@@ -372,7 +441,11 @@ void lab_read_value(const lab_pass *pass, uint32_t column)
     if (!field->value.present || (field->parts.options.length > 0 && !imp_has_word(&field->parts, "ID")) ||
         (field->type == ST_JSON && cell->kind == WK_CELL_STRING))
         return;
-    if (lab_kind_fits(input->table, column, field->type) && !is_changed(pass, column) &&
+    if (input->from_scan && read_json(pass, column))
+        return;
+    const bool own_type =
+        field->by_cell && field->values.typed > 0 && field->type != ST_UINT64 && !imp_is_null_word(cell);
+    if (!own_type && lab_kind_fits(input->table, column, field->type) && !is_changed(pass, column) &&
         parse_as(input, column, field->type))
         return;
     if (imp_is_null_word(cell))
@@ -381,13 +454,43 @@ void lab_read_value(const lab_pass *pass, uint32_t column)
         (void)parse_as(input, column, natural_type(input->table, column)); /* or it is refused where it is stored */
 }
 
+/* Among text, 12 may be a name and 1.10 a version. The first gets a warning; the second, which would lose text, an error. */
+sluice_status lab_check_kind(lab_pass *pass, uint32_t column, sluice_error *err)
+{
+    const imp_table *table = pass->input->table;
+    lab_field *field = &pass->input->fields.items[column];
+    const wk_cell *cell = &table->cells[column];
+    const st_type type = field->value.type, scanned = field->scanned ? field->scanned->type : WK_UNTYPED;
+    char shown[WK_SHOWN_ROOM];
+
+    if (!field->by_cell || field->value.kept || type == ST_STRING || (field->type != ST_STRING && !field->was_text) ||
+        (pass->input->from_scan && scanned == ST_JSON))
+        return SLUICE_OK;
+    pass->needed = true;
+    if (field->type == ST_STRING && wk_nature_of(&table->dialect.spelling, cell).changes & wk_changes_of(type))
+        return LAB_REFUSE(
+            pass, SLUICE_CONSTRAINT_TYPE,
+            "give its type in the header row, as in code:string or price:double; --null WORD reads a word as null",
+            "column %s is ambiguous: it has values of several kinds, and %s would lose its spelling as %s", field->name,
+            wk_shown(cell->text, cell->length, shown), st_type_name(type));
+    if (!field->warned)
+        op_note(pass->job->call,
+                "warning: %s:%" PRIu64
+                ": %s is read as %s, unlike other values of %s.%s; to keep all as text, name the column %s:string",
+                table->given.path, table->line, wk_shown(cell->text, cell->length, shown), st_type_name(type),
+                pass->input->name, field->name, field->name);
+    field->warned = true;
+    return SLUICE_OK;
+}
+
 bool lab_reread_value(const lab_pass *pass, uint32_t column)
 {
     const lab_input *input = pass->input;
     const st_type type = input->fields.items[column].value.type;
     const st_type other = type == ST_STRING ? natural_type(input->table, column) : ST_STRING;
 
-    return input->table->cells[column].kind < WK_CELL_STORED && other != type && parse_as(input, column, other);
+    return input->table->cells[column].kind < WK_CELL_STORED &&
+           (other != type ? parse_as(input, column, other) : read_json(pass, column));
 }
 
 static bool is_tagged(const st_node *node)
@@ -416,14 +519,14 @@ sluice_status lab_read_tagged(lab_pass *pass, uint32_t column, sluice_error *err
     PF_TRY(st_tree_parse(json.bytes, json.length, ST_JSON_VALUE_NODES, &tree, &(const char *){0}, &(uint64_t){0}, err));
     const bool tagged = is_tagged(st_tree_root(tree));
     st_tree_free(tree);
-    field->value.tagged = tagged && field->loose;
+    field->value.tagged |= tagged && field->loose;
     pass->value.length = 0;
     PF_TRY(st_canonical_json(json.bytes, json.length, &pass->value, err));
     for (size_t i = 0; tagged && i < sizeof types / sizeof *types && field->value.type == ST_JSON; i++) {
         st_datum datum;
         PF_TRY(st_canonical_to_datum(st_bytes_of(&pass->value), types[i], &field->room, &datum, err));
         if (datum.bytes)
-            field->value = (lab_value){types[i], datum, true, true};
+            field->value = (lab_value){types[i], datum, .present = true, .tagged = true, .decoded = true};
     }
     return SLUICE_OK;
 }
@@ -462,16 +565,16 @@ sluice_status lab_put_member(lab_pass *pass, uint32_t column, sluice_error *err)
     st_tree *tree = NULL;
 
     pass->text.length = 0;
-    PF_TRY(cell->kind == WK_CELL_LIST ? pf_buffer_append(&pass->text, cell->text, cell->length, err)
-                                      : put_tagged(pass, value->type, value->datum, err));
+    PF_TRY(cell->kind == WK_CELL_LIST && !value->decoded ? pf_buffer_append(&pass->text, cell->text, cell->length, err)
+                                                         : put_tagged(pass, value->type, value->datum, err));
     PF_TRY(st_tree_parse((const char *)pass->text.data, pass->text.length, ST_JSON_VALUE_NODES, &tree,
                          &(const char *){0}, &(uint64_t){0}, err));
     st_node member = *st_tree_root(tree);
     bool valid = !value->present || (value->datum.bytes && (value->type != ST_JSON || member.kind != ST_NODE_OBJECT));
     IMP_EACH (const st_node, item, value->type == ST_JSON ? member.first : NULL)
         valid &= item->kind != ST_NODE_OBJECT && item->kind != ST_NODE_ARRAY;
-    member.name = field->name;
-    member.name_length = strlen(field->name);
+    member.name = field->member ? field->member : field->name;
+    member.name_length = strlen(member.name);
     const sluice_status status = valid || value->tagged
                                      ? st_extra_put(&pass->extra, &member, err)
                                      : LAB_REFUSE(pass, SLUICE_CONSTRAINT_TYPE,

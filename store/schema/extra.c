@@ -43,10 +43,15 @@ bool st_property_has_rule(const st_type_def *type, uint32_t property)
 
 sluice_status st_extra_read(const st_column *column, uint64_t row, st_extra *ret_extra, sluice_error *err)
 {
+    return st_extra_parse(st_column_is_null(column, row) ? (st_datum){0} : st_column_datum(column, row), ret_extra,
+                          err);
+}
+
+sluice_status st_extra_parse(st_datum json, st_extra *ret_extra, sluice_error *err)
+{
     *ret_extra = (st_extra){0};
-    if (st_column_is_null(column, row))
+    if (json.length == 0)
         return SLUICE_OK;
-    const st_datum json = st_column_datum(column, row);
     PF_TRY(st_tree_parse(json.bytes, json.length, ST_JSON_VALUE_NODES, &ret_extra->tree, &(const char *){0},
                          &(uint64_t){0}, err));
     const st_node *root = st_tree_root(ret_extra->tree);
@@ -54,6 +59,14 @@ sluice_status st_extra_read(const st_column *column, uint64_t row, st_extra *ret
         root = root->first;
     ret_extra->first = root->kind == ST_NODE_OBJECT ? root->first : NULL;
     return SLUICE_OK;
+}
+
+sluice_status st_row_extra(const st_type_def *type, const st_column *columns, uint64_t row, st_extra *ret_extra,
+                           sluice_error *err)
+{
+    const int at = st_hidden_column(type, ST_PROPERTY_EXTRA);
+    *ret_extra = (st_extra){0};
+    return at < 0 ? SLUICE_OK : st_extra_read(&columns[at], row, ret_extra, err);
 }
 
 const st_node *st_extra_find(const st_extra *extra, const char *name, size_t length)
@@ -97,6 +110,23 @@ sluice_status st_extra_put(pf_buffer *json, const st_node *member, sluice_error 
     PF_TRY(pf_buffer_append_text(json, ":", err));
     PF_TRY(st_node_write(member, ST_JSON_VALUE_DEPTH, json, err));
     return pf_buffer_append_text(json, wrapped ? "}}" : "}", err);
+}
+
+sluice_status st_extra_reorder(pf_buffer *json, const st_extra *model, sluice_error *err)
+{
+    st_extra own;
+    sluice_status status = SLUICE_OK;
+    PF_TRY(st_extra_parse(st_bytes_of(json), &own, err));
+    json->length = 0;
+    for (const st_node *old = model->first; old && status == SLUICE_OK; old = old->next) {
+        const st_node *member = st_extra_find(&own, old->name, old->name_length);
+        status = member ? st_extra_put(json, member, err) : SLUICE_OK;
+    }
+    for (const st_node *member = own.first; member && status == SLUICE_OK; member = member->next)
+        if (!st_extra_find(model, member->name, member->name_length))
+            status = st_extra_put(json, member, err);
+    st_tree_free(own.tree);
+    return status;
 }
 
 /* Of two different values, readers would see the column's, so the member goes. Of two equal ones it stays: `scan` shows

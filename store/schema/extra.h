@@ -27,6 +27,10 @@ bool st_property_has_rule(const st_type_def *type, uint32_t property);
 
 /* The cell may be null. On success the caller frees `tree`. */
 sluice_status st_extra_read(const st_column *column, uint64_t row, st_extra *ret_extra, sluice_error *err);
+sluice_status st_extra_parse(st_datum json, st_extra *ret_extra, sluice_error *err); /* empty: no members */
+/* The same from all columns of a type, which need not have `_extra`. */
+sluice_status st_row_extra(const st_type_def *type, const st_column *columns, uint64_t row, st_extra *ret_extra,
+                           sluice_error *err);
 const st_node *st_extra_find(const st_extra *extra, const char *name, size_t length); /* NULL if absent */
 /* The index of the property whose column has the member's name, or -1. */
 int st_extra_property(const st_type_def *type, const st_node *member);
@@ -35,6 +39,8 @@ sluice_status st_extra_same(const st_node *a, const st_node *b, bool *ret_same, 
 
 /* Adds a member to a buffer that starts empty and always holds a complete value. */
 sluice_status st_extra_put(pf_buffer *json, const st_node *member, sluice_error *err);
+/* Gives such a buffer the order of `model`, with other members last, so that equal members are equal bytes. */
+sluice_status st_extra_reorder(pf_buffer *json, const st_extra *model, sluice_error *err);
 
 /* Leaves each property one value in `row`, the last of the builders of a type's layout. `column` is that of `_extra`. */
 sluice_status st_extra_settle(const st_type_def *type, st_column_builder *const *builders, uint32_t column,

@@ -42,7 +42,7 @@ class OwnTypes(ProgramTest):
         with self.assertRaisesRegex(sluice.SluiceError, "CONSTRAINT_ENDPOINT"):
             self.put(":L", "from,to\n007,a\n")
         self.put(":P", "name,v\n02134,1\n2134,1\n7,1\n")
-        self.assertCountEqual(self.ask("MATCH (p {v: 1}) RETURN p.name"), ["02134", "2134", 7])
+        self.assertCountEqual(self.ask("MATCH (p {v: 1}) RETURN p.name"), ["02134", 2134, 7])
 
     def test_json(self) -> None:
         day, time = datetime.date(2021, 1, 1), datetime.datetime(2021, 1, 1, 5, tzinfo=datetime.timezone.utc)

@@ -49,10 +49,27 @@ class MixedValues(ProgramTest):
         with self.assertWarnsRegex(RuntimeWarning, "several kinds"):  # an alias hides the property
             self.assertEqual(self.graph.sql('SELECT k v FROM ":P" ORDER BY v')["v"][0].as_py(), "k0")
 
+    def test_sql_follows_aliases_and_compares_columns(self) -> None:
+        ordered = "RETURN a.k ORDER BY a.v, a.k"
+        cases = {
+            "k, v FROM @ ORDER BY 2, k": ordered,
+            "k, a.v AS x FROM @ a ORDER BY x, k": ordered,
+            "k, max(v) m FROM @ GROUP BY k ORDER BY m, k": ordered,
+            "count(DISTINCT v) FROM @": "RETURN count(DISTINCT a.v)",
+            "count(*) FROM @ WHERE v IS DISTINCT FROM 10": "WHERE a.v IS NULL OR a.v <> 10 RETURN count(*)",
+        }
+        for test in "a.v = b.v", "a.v <> b.v", "a.v < b.v", "NOT a.v >= b.v":
+            cases[f"count(*) FROM @ a JOIN @ b ON {test}"] = f", (b:P) WHERE {test} RETURN count(*)"
+        with warnings.catch_warnings():
+            warnings.simplefilter("error")
+            for text, statement in cases.items():
+                found = self.graph.sql("SELECT " + text.replace("@", '":P"'))[0].to_pylist()
+                self.assertEqual(found, self.ask("MATCH (a:P) " + statement), text)
+
     def test_sql_never_sorts_as_text_silently(self) -> None:
         texts = ["SELECT * FROM @ ORDER BY 3", "FROM @ ORDER BY ALL", "SELECT v FROM @ ORDER BY #1"]
         texts += ["SELECT x FROM (SELECT v FROM @) t(x) ORDER BY x", "SELECT max(COLUMNS('v')) FROM @"]
-        texts += ["SELECT max(v) m FROM @ GROUP BY k ORDER BY m", "FROM @ WHERE v IS DISTINCT FROM '10'"]
+        texts += ["SELECT max(v) m FROM @ GROUP BY k HAVING m > '1'", "SELECT *, v FROM @ ORDER BY 3"]
         for text in texts:
             with self.assertWarnsRegex(RuntimeWarning, "several kinds", msg=text):
                 self.graph.sql(text.replace("@", '":P"'))
@@ -94,10 +111,10 @@ class MixedValues(ProgramTest):
         found = self.ask("MATCH (p:A) RETURN labels(p) + p.k ORDER BY p.k")
         self.assertEqual(list(map("".join, found)), ["ABPk0", "ABPx;yk1", "ABPnew"])
 
-    def test_a_load_reports_numbers_that_stay_text(self) -> None:
+    def test_a_load_reports_numbers_among_text(self) -> None:
         result = self.run_program("load", "G", ":P=" + self.write("p.csv", "k , v\na,1\nb,2\nc,about 3\n"))
-        self.assertIn(':P.v is a string because of "about 3"', result.err)
-        self.assertEqual(self.ask("MATCH (p:P {k: 'a'}) RETURN p.v"), ["1"])
+        self.assertIn('"1" is read as int64, unlike other values of :P.v', result.err)
+        self.assertEqual(self.ask("MATCH (p:P {k: 'a'}) RETURN p.v"), [1])
 
     def test_a_concurrent_duplicate_is_skipped(self) -> None:
         self.ask("CREATE (:P:X {k: 'x'})")
