@@ -1,6 +1,7 @@
 /* See load_basis.h. */
 #include "adapters/load/load_basis.h"
 #include "coord/commit/arbitrate.h"
+#include "store/schema/extra.h"
 #include "store/schema/labels.h"
 
 static uint64_t version_of(const st_view *view, uint64_t table)
@@ -61,7 +62,7 @@ sluice_status load_basis_match(load_basis *basis, const st_view *view, const st_
     if (basis->once || type->key_count == 0) /* no change set names new rows without a key */
         return load_basis_add(basis, view, type->table, &(load_basis_table *){0}, err);
     PF_TRY(read_property(basis, type, type->properties[type->key[0]].name, err));
-    PF_TRY(read_property(basis, type, type->edge ? ST_PROPERTY_LABEL : ST_PROPERTY_LABELS, err));
+    PF_TRY(read_property(basis, type, st_label_property(type->edge), err));
     for (uint32_t i = 0; i < count; i++)
         PF_TRY(read_property(basis, type, properties[i], err));
     return count > 0 ? read_property(basis, type, ST_PROPERTY_EXTRA, err) : SLUICE_OK;

@@ -287,7 +287,7 @@ static const char *own_heading(const lab_pass *pass, const st_type_def *type, co
 static const char *added_heading(const lab_pass *pass, const st_type_def *type, lab_role role)
 {
     const lab_input *input = pass->input;
-    const char *name = role == LAB_EXTRA ? ST_PROPERTY_EXTRA : type->edge ? ST_PROPERTY_LABEL : ST_PROPERTY_LABELS;
+    const char *name = role == LAB_EXTRA ? ST_PROPERTY_EXTRA : st_label_property(type->edge);
 
     if (role <= LAB_TO)
         return !input->ends[role] ? NULL : role == LAB_TO ? "to" : "from";

@@ -186,7 +186,7 @@ static lab_role role_of(const lab_pass *pass, uint32_t column, lab_field *field)
             return input->ends[end] ? end : LAB_PASSED;
         }
     if (imp_has_word(&field->parts, "LABEL TYPE") || (input->only && column == input->label_column) ||
-        strcmp(name, input->edge ? ST_PROPERTY_LABEL : ST_PROPERTY_LABELS) == 0)
+        strcmp(name, st_label_property(input->edge)) == 0)
         return input->source->type ? LAB_PASSED : LAB_LABELS;
     if (!name[0] ||
         (field->parts.typed && !imp_has_word(&field->parts, "ID") && !wk_heading_type(&field->parts, &(st_type){0})))
@@ -301,10 +301,9 @@ sluice_status lab_bind_fields(lab_pass *pass, sluice_error *err)
 {
     lab_input *input = pass->input;
 
-    input->from_scan =
-        !input->source->type && !input->only &&
-        (imp_column_find(input->table, ST_PROPERTY_ID, 0) != IMP_NONE ||
-         imp_column_find(input->table, input->edge ? ST_PROPERTY_LABEL : ST_PROPERTY_LABELS, 0) != IMP_NONE);
+    input->from_scan = !input->source->type && !input->only &&
+                       (imp_column_find(input->table, ST_PROPERTY_ID, 0) != IMP_NONE ||
+                        imp_column_find(input->table, st_label_property(input->edge), 0) != IMP_NONE);
     for (uint32_t i = 0; i < input->fields.count; i++) {
         lab_field *field = &input->fields.items[i];
         if (input->from_scan)

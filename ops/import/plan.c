@@ -3,6 +3,7 @@
  */
 #include "ops/import/infer.h"
 #include "platform/files/path.h"
+#include "store/schema/extra.h"
 #include "store/schema/rules.h"
 #include <inttypes.h>
 
@@ -438,7 +439,7 @@ static sluice_status bind_mapping(imp_job *job, imp_table *table, const st_node 
         return SLUICE_OK;
     PF_TRY(bind_columns(job, table, op_member(node, "columns"), mapping, err));
     const st_node *labels = op_member(node, "labels");
-    const char *heading = mapping->type->edge ? ST_PROPERTY_LABEL : ST_PROPERTY_LABELS;
+    const char *heading = st_label_property(mapping->type->edge);
     if (labels && st_label_column(mapping->type) < 0)
         return refuse(job, labels, imp_format(job, "the type has no property %s", heading), err);
     if (labels) {

@@ -8,8 +8,8 @@
 #include "ops/output/rows.h"
 #include "ops/pool.h"
 #include "ops/query/sql.h"
+#include "ops/read/label_warning.h"
 #include "platform/s3/s3_files.h"
-#include "store/read/extra_scan.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -268,19 +268,6 @@ static sluice_status report_files(op_call *call, bool one_file, const exported *
     return SLUICE_OK;
 }
 
-/* An export has the stored columns, so that importing it changes no value. */
-static sluice_status warn_of_extra(op_call *call, const st_type_def *type, sluice_error *err)
-{
-    const char *name = NULL;
-    PF_TRY(st_extra_search(call->snapshot, type, NULL, &name, NULL, err));
-    if (name)
-        op_note(call,
-                "warning: some values of %s.%s do not fit its column and read as null here; they are in _extra, which "
-                "an import reads too",
-                type->name, name);
-    return SLUICE_OK;
-}
-
 static sluice_status run_export(op_call *call, sluice_error *err)
 {
     export_job job = {.call = call,
@@ -306,7 +293,7 @@ static sluice_status run_export(op_call *call, sluice_error *err)
         return status;
     for (uint32_t i = 0; i < schema->type_count; i++) {
         PF_TRY(st_snapshot_count(call->snapshot, &schema->types[i], &rows, err));
-        PF_TRY(warn_of_extra(call, &schema->types[i], err));
+        PF_TRY(op_warn_of_export(call, &schema->types[i], err));
         job.count.total += rows;
     }
     exported *files = calloc((size_t)schema->type_count + 1, sizeof *files);

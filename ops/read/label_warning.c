@@ -1,14 +1,23 @@
 /* See label_warning.h. */
 #include "ops/read/label_warning.h"
+#include "store/read/extra_scan.h"
+
+#define OMITTED "warning: some values of %s.%s do not fit its column and read as null here; they are in _extra, "
+
+sluice_status op_warn_of_export(op_call *call, const st_type_def *type, sluice_error *err)
+{
+    const char *name = NULL;
+    PF_TRY(st_extra_search(call->snapshot, type, NULL, &name, NULL, err));
+    if (name)
+        op_note(call, OMITTED "which an import reads too", type->name, name);
+    return SLUICE_OK;
+}
 
 sluice_status op_warn_of_source(op_call *call, st_source *source, sluice_error *err)
 {
     char text[ST_WARNING_BYTES];
     if (source->omitted && source->type)
-        op_note(call,
-                "warning: some values of %s.%s do not fit its column and read as null here; they are in _extra, and "
-                "\":%s\" shows them all",
-                source->name, source->omitted,
+        op_note(call, OMITTED "and \":%s\" shows them all", source->name, source->omitted,
                 st_type_label_count(source->type) ? st_type_label(source->type, 0) : "LABEL");
     else if (source->omitted)
         op_note(call, "warning: %s has no column for the property \"%.255s\"; openCypher reads it", source->name,

@@ -8,5 +8,7 @@
 #include "store/read/source.h"
 
 sluice_status op_warn_of_source(op_call *call, st_source *source, sluice_error *err);
+/* An export has the stored columns, so that importing it changes no value. */
+sluice_status op_warn_of_export(op_call *call, const st_type_def *type, sluice_error *err);
 
 #endif

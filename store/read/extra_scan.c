@@ -195,9 +195,8 @@ sluice_status st_element_spilled(st_element element, const char *name, bool json
 sluice_status st_row_each_spilled(const st_type_def *type, const st_column *columns, uint64_t row, pf_buffer *text,
                                   st_spilled_fn *each, void *context, sluice_error *err)
 {
-    const int at = st_hidden_column(type, ST_PROPERTY_EXTRA);
-    st_extra extra = {0};
-    sluice_status status = at < 0 ? SLUICE_OK : st_extra_read(&columns[at], row, &extra, err);
+    st_extra extra;
+    sluice_status status = st_row_extra(type, columns, row, &extra, err);
     for (const st_node *member = extra.first; member && status == SLUICE_OK; member = member->next) {
         st_type kind;
         text->length = 0;

@@ -231,12 +231,10 @@ static sluice_status put_labels(row_writer *w, sluice_error *err)
 
 static sluice_status put_row(row_writer *w, uint64_t place, sluice_error *err)
 {
-    const int extra = st_hidden_column(w->type, ST_PROPERTY_EXTRA);
     char room[ST_ALIAS_BYTES];
     uint64_t id = 0;
     PF_TRY(st_stored_row_read(w->source->snapshot, w->type, place, NULL, &w->row, err));
-    if (extra >= 0)
-        PF_TRY(st_extra_read(w->row.columns[extra], w->row.row, &w->extra, err));
+    PF_TRY(st_row_extra(w->type, w->row.columns[0], w->row.row, &w->extra, err));
     if (!w->type->edge && w->type->key_count == 0) {
         PF_TRY(st_reader_row_id(w->row.reader, (uint32_t)(place >> 32), (uint32_t)place, &id, err));
         st_json_name(w->json, "_row_id");

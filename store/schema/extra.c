@@ -15,6 +15,11 @@ int st_hidden_column(const st_type_def *type, const char *name)
     return property >= 0 && type->edge ? property + 2 : property;
 }
 
+const char *st_label_property(bool edge)
+{
+    return edge ? ST_PROPERTY_LABEL : ST_PROPERTY_LABELS;
+}
+
 bool st_type_may_have_property(const st_type_def *type, const char *name, size_t length)
 {
     for (uint32_t i = 0; i < type->property_count; i++) {

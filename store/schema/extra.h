@@ -18,6 +18,8 @@ typedef struct st_extra { /* zeroed: no members */
 
 /* The position of a hidden property in the type's layout, or -1. */
 int st_hidden_column(const st_type_def *type, const char *name);
+/* The hidden property with the labels of a node, or the type of a relationship. */
+const char *st_label_property(bool edge);
 /* Has it a column of that name, or `_extra`? */
 bool st_type_may_have_property(const st_type_def *type, const char *name, size_t length);
 /* Is the property required or checked? */

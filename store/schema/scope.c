@@ -6,7 +6,7 @@
 
 int st_label_column(const st_type_def *type)
 {
-    return st_hidden_column(type, type->edge ? ST_PROPERTY_LABEL : ST_PROPERTY_LABELS);
+    return st_hidden_column(type, st_label_property(type->edge));
 }
 
 st_extent st_scope_extent(const st_scope *scope, const st_type_def *type)

@@ -54,7 +54,10 @@ class OwnTypes(ProgramTest):
 
     def test_unedited_scans(self) -> None:
         odd = "`a:int`: 'x', from: 1, _id: 2"
-        paths = (f"(n{i}:P {{name: {i or repr('x')}, {row}}})-[:K {{name: {i}, {row}, {odd}}}]->(n0)" for i, row in enumerate(ROWS))
+        paths = (
+            f"(n{i}:P {{name: {i or repr('x')}, {row}}})-[:K {{name: {i}, {row}, {odd}}}]->(n0)"
+            for i, row in enumerate(ROWS)
+        )
         self.ask("CREATE " + ", ".join(paths))
         self.round_trips(":P", "upsert overwrite sync")
         self.round_trips(":K", "sync upsert upsert")
