@@ -304,14 +304,8 @@ static sluice_status refuse_duplicate(lab_pass *pass, const st_rule *rule, sluic
 
 static sluice_status finish_row(lab_pass *pass, sluice_error *err)
 {
-    lab_input *input = pass->input;
+    const lab_input *input = pass->input;
 
-    if (!pass->exists && input->from_scan && lab_cell(input, LAB_ID) && pass->base->open && !input->warned) {
-        op_note(pass->job->call,
-                "warning: %s adds rows; a label's scan lacks time zones and some types, which `export` keeps",
-                input->table->given.path);
-        input->warned = true;
-    }
     if (pass->exists)
         PF_TRY(lab_keep_stored(pass, pass->element.stored, &(bool){0}, err));
     for (size_t i = 0; pass->job->options.skip_bad_rows && i < input->rules.count; i++)

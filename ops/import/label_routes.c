@@ -231,6 +231,12 @@ sluice_status lab_put_row(lab_pass *pass, sluice_error *err)
     lab_input *input = pass->input;
     lab_route *route;
 
+    if (!pass->exists && input->from_scan && lab_cell(input, LAB_ID) && pass->base->open && !input->warned) {
+        op_note(pass->job->call,
+                "warning: %s adds rows; a label's scan lacks time zones and some types, which `export` keeps",
+                input->table->given.path);
+        input->warned = true;
+    }
     PF_TRY(lab_route_get(pass, pass->element.table, &route, err));
     st_type_def *type = type_of(pass, route); /* no type is added before the row ends */
     PF_TRY(put_record(pass, err));

@@ -38,7 +38,8 @@ class OwnTypes(ProgramTest):
         return self.run_program("load", "G", f"{name}={self.write('p.csv', text)}", "--mode", "upsert", *words)
 
     def elements(self) -> list[str]:
-        text = "MATCH (n) OPTIONAL MATCH (n)-[r]->() UNWIND [n, r] AS e UNWIND keys(e) AS k RETURN [e.name, k, valueType(e[k]), e[k]]"
+        text = "MATCH (n) OPTIONAL MATCH (n)-[r]->() UNWIND [n, r] AS e UNWIND keys(e) AS k"
+        text += " RETURN [e.name, k, valueType(e[k]), e[k]]"
         return sorted(map(repr, self.ask(text)))
 
     def round_trips(self, name: str, modes: str, *words: str) -> None:
