@@ -76,8 +76,9 @@ sluice_status mut_plan_records(mut_job *job, co_write *write, const co_caller *p
                                sluice_error *err)
 {
     st_commit *commit = &write->delta.commit;
-    const bool large = mut_is_large(job->text, st_snapshot_view(write->base)->schema);
+    bool large = false;
     PF_TRY(begin_plan(job, write, err));
+    PF_TRY(mut_check_large(job, &large, err));
     if (!job->text->typed && job->text->count > CO_MUTATE_RECORDS_MAX)
         mut_fault(job, job->text->count, SLUICE_RESOURCE_LIMIT, "a file has at most %u mutations",
                   CO_MUTATE_RECORDS_MAX);

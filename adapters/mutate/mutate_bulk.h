@@ -47,7 +47,10 @@ typedef struct mut_bulk {
     mut_detachments *detachments; /* likewise */
 } mut_bulk;
 
-bool mut_is_large(const mut_text *text, const st_schema *schema);
+/* The bytes of rows that a wide commit (mutate_stage.c) of so many tables may keep in the log; 0 if it cannot be one. */
+uint64_t mut_wide_bytes(const mut_job *job, uint32_t tables);
+/* For a job whose model is empty and has no fault, and stays so. */
+sluice_status mut_check_large(mut_job *job, bool *ret_large, sluice_error *err);
 /* Fills the write's edits, change sets and reads, or notes a fault. */
 sluice_status mut_plan_in_batches(mut_job *job, const co_caller *pool, sluice_error *err);
 

@@ -5,20 +5,19 @@
  * first. New rows therefore keep the order of the text. The pass over the sorted hashes also finds each key in the runs
  * of the base, so that a batch need not search for it.
  */
-#include "adapters/common/record_limits.h"
 #include "adapters/mutate/mutate_bulk.h"
 #include "platform/check.h"
 #include "platform/process/memory.h"
 #include "store/fragment/sorter.h"
-#include "store/schema/large.h"
 #include "worker/load/stream.h"
 #include <stdlib.h>
 
-#define SMALL_RECORDS 16384u  /* the most that one model plans */
-#define WIDE_RECORDS  131072u /* likewise, if is_wide */
-#define WIDE_BYTES    4096u   /* of the process's memory, for each of those */
-#define BATCH_RECORDS 65536u
-#define BATCH_BYTES   (UINT32_C(16) << 20)
+#define SMALL_RECORDS   16384u /* the most that one model plans, except for a wide commit */
+#define MODEL_PART      4u     /* of the process's memory, for the model of a wide commit */
+#define MODEL_BYTES     512u   /* for each record, besides its values */
+#define LEAST_ROW_BYTES 32u    /* in a record, about */
+#define BATCH_RECORDS   65536u
+#define BATCH_BYTES     (UINT32_C(16) << 20)
 
 /* SLUICE_TEST_BULK=1 in builds with failpoints: every mutation is large, and has several batches. */
 static uint32_t batch_records(const mut_text *text)
@@ -31,24 +30,41 @@ static uint32_t batch_records(const mut_text *text)
     return BATCH_RECORDS;
 }
 
-/* Has each table of a large schema so few records that they may stay in the log? Batches would make files for all. */
-static bool is_wide(const mut_text *text, const st_schema *schema)
+/* Reads records until they name enough tables for a wide commit. A single model will find a faulty one again. */
+static sluice_status check_narrow(mut_job *job, bool *ret_narrow, sluice_error *err)
 {
-    if (!text->typed || !st_schema_is_large(schema) || text->count > pf_memory_part(WIDE_BYTES, 0, WIDE_RECORDS))
-        return false;
-    uint32_t *counts = calloc(schema->type_count, sizeof *counts);
-    bool wide = counts != NULL;
-    for (uint32_t i = 0; i < text->count && wide; i++)
-        wide = ad_may_attach(++counts[text->typed[i].type], 0);
-    free(counts);
-    return wide;
+    uint32_t tables = 0;
+    bool *named;
+    PF_TRY(PF_ARENA_NEW(&job->write->arena, named, job->type_count, err));
+    *ret_narrow = true;
+    for (job->record = 1; job->record <= job->text->count && *ret_narrow; job->record++) {
+        mut_record record;
+        const sluice_status status = job->text->source->read(job, &record, err);
+        st_tree_free(record.tree);
+        PF_TRY(status);
+        if (!mut_failed(job) && !named[record.type - job->types]) {
+            named[record.type - job->types] = true;
+            tables++;
+        }
+        *ret_narrow = !mut_failed(job) && mut_wide_bytes(job, tables) / LEAST_ROW_BYTES < job->text->count;
+        if (job->record % ST_WATCH_ROWS == 0)
+            PF_TRY(st_watch_step(job->watch, 0, err));
+    }
+    job->fault = (wk_fault){0};
+    return SLUICE_OK;
 }
 
-bool mut_is_large(const mut_text *text, const st_schema *schema)
+sluice_status mut_check_large(mut_job *job, bool *ret_large, sluice_error *err)
 {
-    if (batch_records(text) != BATCH_RECORDS)
-        return text->count > 0;
-    return text->count > SMALL_RECORDS && !is_wide(text, schema);
+    const mut_text *text = job->text;
+    const bool forced = batch_records(text) != BATCH_RECORDS;
+    *ret_large = text->count > (forced ? 0 : SMALL_RECORDS);
+    if (!*ret_large || forced || mut_wide_bytes(job, job->type_count) / LEAST_ROW_BYTES < text->count)
+        return SLUICE_OK;
+    uint64_t bytes = 0;
+    for (uint32_t i = 1; i <= text->count; i++)
+        bytes += text->lines[i].length + MODEL_BYTES;
+    return bytes > pf_memory_part(MODEL_PART, 0, UINT64_MAX) ? SLUICE_OK : check_narrow(job, ret_large, err);
 }
 
 typedef struct record_key {

@@ -4,21 +4,28 @@
  *
  * Small edits are attached to the record, rows and all, so that the commit is one flush and stages nothing. When one of
  * them is too large for that, all are staged like those of a load, and the write arms.
+ *
+ * That takes a dozen syncs for each table. So a *wide* commit, which edits many tables of a large schema, attaches edits of
+ * any size, within a bound on all the rows that its tables then have in the log.
  */
 #include "adapters/common/record_limits.h"
-#include "adapters/mutate/mutate_job.h"
+#include "adapters/mutate/mutate_bulk.h"
 #include "coord/pool/job.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/join.h"
 #include "store/fragment/fragment_format.h"
 #include "store/fragment/row_block.h"
+#include "store/graph/schemas.h"
 #include "store/state/workspace.h"
 #include "worker/sink/sink.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+#define WIDE_TABLES 16u
+#define WIDE_BYTES  (UINT64_C(32) << 20) /* with their change sets, they fit a handle's cache of records */
 
 typedef struct table_edit {
     mut_job *job;
@@ -192,10 +199,26 @@ done:
     return status;
 }
 
-static sluice_status attach_all(table_edit *table, uint64_t *bytes, bool *ret_fits, sluice_error *err)
+uint64_t mut_wide_bytes(const mut_job *job, uint32_t tables)
 {
-    *ret_fits = ad_may_attach(table->inserted_count + table->changed_count, table->gone_count);
-    if (!*ret_fits)
+    const uint64_t bytes = (uint64_t)tables * ST_ATTACHED_EDIT_MAX;
+    if (tables < WIDE_TABLES || !job->write->row_records || job->write->arms || !ad_may_attach(0, 0))
+        return 0;
+    const bool has_feature = st_delta_changes_schema(&job->write->delta) ? st_schema_is_large(job->schema)
+                                                                         : st_graph_is_large(job->graph, job->schema);
+    return !has_feature ? 0 : bytes < WIDE_BYTES ? bytes : WIDE_BYTES;
+}
+
+typedef struct record_size {
+    bool is_small, is_wide; /* the edits so far fit the record, by either rule */
+    uint64_t cost;          /* record_limits.h */
+    uint64_t bytes, earlier_bytes, wide_bytes;
+} record_size;
+
+static sluice_status attach_all(table_edit *table, record_size *size, sluice_error *err)
+{
+    size->is_small &= ad_may_attach(table->inserted_count + table->changed_count, table->gone_count);
+    if (!size->is_small && !size->is_wide)
         return SLUICE_OK;
     table->edit.adds = calloc(2, sizeof(*table->edit.adds));
     if (!table->edit.adds)
@@ -205,8 +228,14 @@ static sluice_status attach_all(table_edit *table, uint64_t *bytes, bool *ret_fi
     uint64_t own = 0;
     for (uint32_t i = 0; i < table->edit.add_count; i++)
         own += table->edit.adds[i].fragment.bytes;
-    *bytes += ad_record_cost(table->job->schema, own);
-    *ret_fits = ad_fits_record(own, *bytes);
+    size->cost += ad_record_cost(table->job->schema, own);
+    size->is_small &= ad_fits_record(own, size->cost);
+    const st_table_entry *entry =
+        size->is_wide ? st_view_table(st_snapshot_view(table->job->write->base), table->edit.table) : NULL;
+    for (uint32_t i = 0; entry && i < entry->edit_count; i++)
+        size->earlier_bytes += entry->edits[i].bytes;
+    size->bytes += own + table->gone_count * sizeof *table->gone;
+    size->is_wide &= size->bytes <= size->wide_bytes && size->earlier_bytes + size->bytes <= WIDE_BYTES;
     return SLUICE_OK;
 }
 
@@ -352,12 +381,15 @@ static sluice_status put_attached(table_edit *table, sluice_error *err)
 static sluice_status add_edits(mut_job *job, table_edit *tables, uint32_t count, sluice_error *err)
 {
     bool fits = !job->write->arms; /* an intent holds no rows */
-    uint64_t bytes = 0;
+    const uint64_t wide_bytes = mut_wide_bytes(job, count);
+    record_size size = {fits, wide_bytes > 0, .wide_bytes = wide_bytes};
     PF_ASSERT(!fits || !job->write->base->recast || job->write->row_records);
     for (uint32_t i = 0; i < count; i++)
         PF_TRY(gather(&tables[i], err));
-    for (uint32_t i = 0; i < count && fits; i++)
-        PF_TRY(attach_all(&tables[i], &bytes, &fits, err));
+    for (uint32_t i = 0; i < count && fits; i++) {
+        PF_TRY(attach_all(&tables[i], &size, err));
+        fits = size.is_small || size.is_wide;
+    }
     job->write->delta.in_rows = fits && job->write->row_records;
     if (!fits)
         PF_TRY(co_write_need_attempt(job->write, err));

@@ -313,6 +313,7 @@ static st_fold_need need_of(st_graph *graph, const st_view *view, const st_delta
     /* Every process that opens the table would check all of such a record again. One that stays has it at hand. */
     if ((tail.edits > 0 && delta->edit_count <= FEW_EDITS && st_records_published(graph) == 0 &&
          st_entry_needs_wide_record(graph, entry)) ||
+        (tail.row_bytes >= ST_ROW_RECORD_BYTES && st_graph_is_large(graph, view->schema)) ||
         (tail.edits >= BATCH_EDITS && tail.edits < ST_FOLD_AT && is_batch(delta, edit))) {
         *ret_mine = may_merge && may_merge(context, edit->table);
         return !may_merge || *ret_mine ? ST_FOLD_NOW : ST_FOLD_NOT_DUE;

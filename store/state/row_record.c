@@ -286,7 +286,7 @@ static sluice_status read_add(st_binary_reader *in, st_edit_add *add, sluice_err
     add->high = add->low + st_read_number(in, add->low > 0 ? UINT64_MAX - add->low : 0);
     fragment->explicit_ids = add->low > 0;
     fragment->attached = true;
-    fragment->bytes = st_read_number(in, ST_ATTACHED_EDIT_MAX);
+    fragment->bytes = st_read_count(in, 1);
     const uint8_t *content = st_read_span(in, fragment->bytes);
     if (!st_read_require(in, fragment->rows > 0 && fragment->bytes > 0 &&
                                  st_object_name_is_valid(fragment->name, sizeof fragment->name)))
@@ -307,7 +307,7 @@ sluice_status st_row_edit_decode(const void *bytes, size_t length, st_edit *edit
         return pf_fail_memory(err);
     while (edit->add_count < count)
         PF_TRY(read_add(in, &edit->adds[edit->add_count++], err));
-    count = (uint32_t)st_read_number(in, ST_LISTED_ROWS_MAX);
+    count = st_read_count(in, 1);
     if (count > 0 && !(edit->delete_rows = malloc(count * sizeof *edit->delete_rows)))
         return pf_fail_memory(err);
     for (uint64_t row = 0; edit->delete_count < count;) {
