@@ -1,15 +1,19 @@
-/* See placement.h. In builds with failpoints, SLUICE_TEST_OWN_TYPES=N replaces both budgets. */
+/* See placement.h. In builds with failpoints, SLUICE_TEST_OWN_TYPES=N replaces both budgets, and
+ * SLUICE_TEST_CROWDED_TYPES=N makes any schema of N types crowded. */
 #include "store/schema/placement.h"
 #include "platform/test_switch.h"
+#include "store/schema/extra.h"
 #include "store/schema/grow.h"
 #include "store/schema/rules.h"
 
 #define NODE_TYPES     120u  /* at least */
 #define OWN_TYPES      1024u /* of both kinds: all that release 0.3.0 allows, whose programs may use their names */
+#define PAIRED_TYPES   252u  /* node types whose pairs all fit */
+#define CROWDED_TYPES  8192u
 #define COLUMNS        1000u
 #define SHARED_COLUMNS 32u /* each costs space in every row; properties with a rule may have as many again */
 
-_Static_assert((NODE_TYPES + 1) * (NODE_TYPES + 2) + OWN_TYPES <= ST_SCHEMA_TYPES_MAX, "their pairs fit");
+_Static_assert((PAIRED_TYPES + 1) * (PAIRED_TYPES + 2) + OWN_TYPES <= ST_SCHEMA_TYPES_MAX, "their pairs fit");
 
 static uint32_t budget(uint32_t usual)
 {
@@ -44,6 +48,23 @@ static bool can_hold(const st_type_def *type, const st_scope *set)
     return is_exact(type, set) || (st_scope_extent(set, type) != ST_NO_ROWS && st_label_column(type) >= 0);
 }
 
+static bool is_crowded(const st_schema *schema)
+{
+    const int64_t forced = pf_test_switch("SLUICE_TEST_CROWDED_TYPES", 0);
+    return schema->open && (forced ? schema->type_count >= forced
+                                   : schema->type_count >= CROWDED_TYPES && !schema->types[PAIRED_TYPES].edge);
+}
+
+/* Would the shared type accept and store the same values? */
+static bool is_replaceable(const st_type_def *type)
+{
+    bool replaceable = !type->shared && type->key_count == 1 && st_property_is_hidden(&type->properties[type->key[0]]);
+    for (const st_property *at = type->properties; at < type->properties + type->property_count; at++)
+        replaceable &= st_property_is_hidden(at) || (st_property_is_inferred(at) && !st_property_has_check(at) &&
+                                                     !at->default_value.present && st_vector_length(at->type) == 0);
+    return replaceable;
+}
+
 /* A constraint is cheapest while one type has all nodes of its label. */
 typedef enum preference { UNSUITED, OVERFLOW_TYPE, EXACT_LABELS, HAS_UNIQUE, HAS_KEY } preference;
 
@@ -69,8 +90,10 @@ static const st_type_def *choose_node_type(const st_schema *schema, const st_sco
     preference best = UNSUITED;
     for (uint32_t i = 0; i < schema->type_count && !schema->types[i].edge; i++) {
         const preference rating = rate(schema, &schema->types[i], set);
-        chosen = rating > best ? &schema->types[i] : chosen;
-        best = rating > best ? rating : best;
+        if (rating <= best || (is_crowded(schema) && is_replaceable(&schema->types[i])))
+            continue;
+        chosen = &schema->types[i];
+        best = rating;
     }
     return chosen;
 }
@@ -88,7 +111,7 @@ bool st_schema_shares_nodes(const st_schema *schema)
     for (uint32_t i = 0; i < count; i++)
         if (schema->types[i].shared)
             return true;
-    return count >= budget(schema->type_count < OWN_TYPES ? OWN_TYPES : NODE_TYPES);
+    return is_crowded(schema) || count >= budget(schema->type_count < OWN_TYPES ? OWN_TYPES : NODE_TYPES);
 }
 
 sluice_status st_schema_place_node(st_schema *schema, const char *const *labels, uint32_t count, uint64_t *ret_table,

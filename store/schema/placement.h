@@ -2,8 +2,10 @@
  * Which type holds a new node or relationship. The choice affects only speed, so two branches may choose differently.
  *
  * Each set of labels, and each relationship type between two node types, gets a type of its own while the schema has few.
- * Later ones go to shared types: one for nodes, and one for each pair of node types. Only a graph that connects over 250
- * node types densely can reach ST_SCHEMA_TYPES_MAX. A schema that declares a shared type has it used from the start.
+ * Later ones go to shared types: one for nodes, and one for each pair of node types. A schema is *crowded* if it has
+ * thousands of types, and more pairs of node types than ST_SCHEMA_TYPES_MAX. Then new nodes of known labels go to the shared
+ * type too, so only relationships between older nodes can reach that limit. Doing so sooner gains no speed, and would hide nodes
+ * from readers that name a type. A schema that declares a shared type has it used from the start.
  */
 #ifndef STORE_SCHEMA_PLACEMENT_H
 #define STORE_SCHEMA_PLACEMENT_H
