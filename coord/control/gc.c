@@ -14,7 +14,7 @@
  *   5 in batches, under the reclaim lock alone: what was published since is marked too, the rest moves to trash/, both
  *     folders are synced. A publisher holds that lock shared from its look at its objects to its append
  *   6 only then are files deleted; then index files (gc_indexes.c), schemas (gc_schemas.c) and log segments that nothing kept points into; at
- *     the end the attempts' folders
+ *     the end the attempts' folders, and those of unused tables (gc_tables.c)
  * Killed anywhere it leaves more than it should, never less; the next run empties trash/ and goes on. A root that
  * cannot be read stops it with nothing removed. A dry run is the same up to 4, and publishes nothing.
  */
@@ -474,7 +474,8 @@ static sluice_status pass(gc_job *gc, sluice_error *err)
     PF_GOTO(status, done, gc_indexes(gc, err));
     PF_GOTO(status, done, gc_schemas(gc, mark_all, err));
     PF_GOTO(status, done, gc_segments(gc, err));
-    status = remove_attempts(gc, err);
+    PF_GOTO(status, done, remove_attempts(gc, err));
+    status = gc_tables(gc, err);
 done:
     end_pass(gc);
     return status;

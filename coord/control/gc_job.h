@@ -7,6 +7,7 @@
  *   gc_history.c  letting go of generations (the boundary), and of log segments that nothing kept points into
  *   gc_indexes.c  index files
  *   gc_schemas.c  files of open schemas
+ *   gc_tables.c   directories of tables that no schema has
  *   retention.c   the decision what is kept
  */
 #ifndef COORD_CONTROL_GC_JOB_H
@@ -69,6 +70,9 @@ sluice_status gc_indexes(gc_job *gc, sluice_error *err);
 
 /* gc_schemas.c: after marking. `mark_newer` marks the generations that were published since. */
 sluice_status gc_schemas(gc_job *gc, sluice_status (*mark_newer)(gc_job *, sluice_error *), sluice_error *err);
+
+/* gc_tables.c: after objects, schemas and attempts have been removed. */
+sluice_status gc_tables(gc_job *gc, sluice_error *err);
 
 /* gc_history.c */
 

@@ -101,7 +101,7 @@ static sluice_status list_folder(st_graph *graph, const char *path, pf_list_fn *
             *err = stat_error;
         return status;
     }
-    return pf_list(st_graph_volume(graph), path, each, context, err);
+    return pf_list_if_there(st_graph_volume(graph), path, each, context, err);
 }
 
 static sluice_status on_table(void *context, const char *name, pf_kind kind, sluice_error *err)

@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+static const char *const folders[] = {"keys", "deletions", "indexes", "lists", "fragments"};
+
 sluice_status st_directory_make(pf_volume *volume, const char *path, sluice_error *err)
 {
     sluice_error probe = {0};
@@ -17,9 +19,8 @@ sluice_status st_directory_make(pf_volume *volume, const char *path, sluice_erro
     return status;
 }
 
-sluice_status st_table_directories_make(pf_volume *volume, uint64_t table, sluice_error *err)
+static sluice_status make_directories(pf_volume *volume, uint64_t table, sluice_error *err)
 {
-    static const char *const folders[] = {"keys", "deletions", "indexes", "lists", "fragments"};
     char parent[48], path[64];
     (void)snprintf(parent, sizeof(parent), "tables/%llu", (unsigned long long)table);
     PF_TRY(st_directory_make(volume, parent, err));
@@ -29,6 +30,31 @@ sluice_status st_table_directories_make(pf_volume *volume, uint64_t table, sluic
     }
     PF_TRY(pf_sync_dir(volume, parent, err));
     return pf_sync_dir(volume, "tables", err);
+}
+
+sluice_status st_table_directories_make(pf_volume *volume, uint64_t table, sluice_error *err)
+{
+    const sluice_status status = make_directories(volume, table, err);
+    if (status != SLUICE_NOT_FOUND)
+        return status;
+    pf_error_clear(err); /* gc has just removed the parent (coord/control/gc_tables.c) */
+    return make_directories(volume, table, err);
+}
+
+sluice_status st_table_directories_remove(pf_volume *volume, uint64_t table, sluice_error *err)
+{
+    for (size_t i = sizeof folders / sizeof *folders + 1; i-- > 0;) {
+        char path[64];
+        (void)snprintf(path, sizeof path, "tables/%llu%s%s", (unsigned long long)table, i ? "/" : "",
+                       i ? folders[i - 1] : "");
+        const sluice_status status = pf_remove_folder(volume, path, err);
+        if (status != SLUICE_OK && status != SLUICE_NOT_FOUND && status != SLUICE_ALREADY_EXISTS)
+            return status;
+        pf_error_clear(err);
+        if (status == SLUICE_ALREADY_EXISTS)
+            break;
+    }
+    return SLUICE_OK;
 }
 
 sluice_status st_table_file_create(pf_volume *volume, const char *path, pf_file **ret_file, sluice_error *err)
