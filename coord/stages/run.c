@@ -132,6 +132,8 @@ sluice_status co_write_need_attempt(co_write *write, sluice_error *err)
         return SLUICE_OK;
     if (run->is_guest)
         return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a queued write cannot stage files");
+    if (run->speculative && !PF_SABOTAGE(speculation_believed)) /* it would start over after staging them */
+        return pf_fail(err, SLUICE_WRITE_CONFLICT, "a write needs a pinned base to stage files");
     PF_TRY(co_attempt_make(write->graph, &run->own, err));
     run->own.incarnation = run->incarnation;
     run->own.since = run->first_base;
