@@ -1,6 +1,7 @@
 /* See graph_rules.h. */
 #include "query/graph/graph_rules.h"
 #include "query/graph/graph_impl.h"
+#include "store/schema/copy.h"
 #include "store/schema/grow.h"
 #include "store/schema/placement.h"
 #include "store/schema/rule_forms.h"
@@ -318,9 +319,9 @@ static sluice_status declare_tuple(qy_graph *graph, const st_rule *rule, sluice_
     PF_TRY(qy_table_for(graph, home->table, &table, err));
     PF_TRY(table->labels_column < 0 && table->extra_column < 0 ? qy_note_scan(graph, table, err)
                                                                : qy_table_each(graph, table, survey_row, &rows, err));
-    return rows.is_regular
-               ? st_type_add_unique(&graph->grown->types[home - graph->grown->types], columns, rule->count, false, err)
-               : SLUICE_OK;
+    st_type_def *owned;
+    PF_TRY(st_schema_own_type(graph->grown, home->table, &owned, err));
+    return rows.is_regular ? st_type_add_unique(owned, columns, rule->count, false, err) : SLUICE_OK;
 }
 
 static sluice_status choose_name(const st_schema *schema, st_rule *rule, pf_buffer *name, sluice_error *err)

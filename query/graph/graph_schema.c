@@ -18,8 +18,8 @@ sluice_status qy_schema_end(qy_graph *graph, sluice_status status)
     return status;
 }
 
-/* For changes by table id (store/schema/copy.h). */
-static sluice_status begin_growth(qy_graph *graph, sluice_error *err)
+/* The copy borrows its types (store/schema/copy.h). */
+sluice_status qy_schema_begin(qy_graph *graph, sluice_error *err)
 {
     if (graph->grown)
         return SLUICE_OK;
@@ -28,15 +28,9 @@ static sluice_status begin_growth(qy_graph *graph, sluice_error *err)
     return qy_schema_end(graph, SLUICE_OK);
 }
 
-sluice_status qy_schema_begin(qy_graph *graph, sluice_error *err)
-{
-    PF_TRY(begin_growth(graph, err));
-    return st_schema_own_types(graph->grown, err);
-}
-
 static sluice_status add_column(qy_graph *graph, qy_table *table, const char *name, st_type type, sluice_error *err)
 {
-    PF_TRY(begin_growth(graph, err));
+    PF_TRY(qy_schema_begin(graph, err));
     return qy_schema_end(graph, st_schema_add_property(graph->grown, table->id, name, type, &(uint32_t){0}, err));
 }
 
@@ -117,7 +111,7 @@ sluice_status qy_allow_labels(qy_graph *graph, qy_table *table, qy_value labels,
     if (!graph->schema->open)
         return fail_labels(graph, labels, texts, err);
     PF_TRY(table->labels_column < 0 ? add_column(graph, table, ST_PROPERTY_LABELS, ST_LIST_OF(ST_STRING), err)
-                                    : begin_growth(graph, err));
+                                    : qy_schema_begin(graph, err));
     for (uint32_t i = 0; i < labels.length; i++)
         PF_TRY(st_schema_allow_label(graph->grown, table->id, texts[i], err));
     return qy_schema_end(graph, st_rules_inherit(graph->grown, table->id, err));
@@ -135,7 +129,7 @@ sluice_status qy_node_table(qy_graph *graph, qy_value labels, qy_table **ret_tab
     }
     if (!graph->schema->open)
         return fail_labels(graph, labels, texts, err);
-    PF_TRY(begin_growth(graph, err));
+    PF_TRY(qy_schema_begin(graph, err));
     PF_TRY(end_placement(graph, false, &id, st_schema_place_node(graph->grown, texts, labels.length, &id, err), err));
     return qy_table_for(graph, id, ret_table, err);
 }
@@ -167,7 +161,7 @@ sluice_status qy_edge_table(qy_graph *graph, qy_table *from, const qy_name *labe
                                    "the schema has no relationship %s from %s to %s", *text, from->type->name,
                                    to->type->name),
                            st_schema_find(graph->schema, *text) ? NULL : st_schema_nearest(graph->schema, *text), err);
-    PF_TRY(begin_growth(graph, err));
+    PF_TRY(qy_schema_begin(graph, err));
     PF_TRY(end_placement(graph, true, &id, st_schema_place_edge(graph->grown, *text, from->id, to->id, &id, err), err));
     return qy_table_for(graph, id, ret_table, err);
 }
@@ -253,7 +247,7 @@ static sluice_status settle_type(qy_graph *graph, qy_table *table, int column, q
     if (!is_empty || qy_graph_may_restore(graph, table->index, column))
         return SLUICE_OK;
     PF_TRY(qy_note_scan(graph, table, err));
-    PF_TRY(begin_growth(graph, err));
+    PF_TRY(qy_schema_begin(graph, err));
     PF_TRY(renew_tuples(graph, table->id, (uint32_t)column, err));
     return qy_schema_end(graph, st_schema_retype_property(graph->grown, table->id, (uint32_t)column, type, err));
 }

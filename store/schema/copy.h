@@ -10,7 +10,7 @@
 #include "store/schema/schema.h"
 
 /* Like st_schema_copy, for a schema that changes no more. Functions that take a table id (grow.h, placement.h) can change
- * the copy as it is. Before any other change, own the types that it may affect. */
+ * the copy as it is, as can st_rules_add, st_rules_drop and st_rules_relax. Before any other change, own the types that it may affect. */
 sluice_status st_schema_borrow(st_schema *schema, st_schema **ret_copy, sluice_error *err);
 /* The type exists, and keeps its address. After a failure the schema can only be freed. */
 sluice_status st_schema_own_type(st_schema *schema, uint64_t table, st_type_def **ret_type, sluice_error *err);

@@ -3,7 +3,9 @@
  */
 #include "store/schema/rules.h"
 #include "platform/array.h"
+#include "platform/number_map.h"
 #include "store/format/mix.h"
+#include "store/schema/copy.h"
 #include "store/schema/grow.h"
 
 static const struct {
@@ -238,7 +240,18 @@ static sluice_status imply_constraint(st_schema *schema, st_rule *rule, pf_buffe
     return insert(schema, schema->rule_count, *rule, err);
 }
 
-static sluice_status imply_type(st_schema *schema, const st_type_def *type, pf_buffer *name, sluice_error *err)
+/* `digests` has the position of the first rule with each digest. */
+static sluice_status imply_index(st_schema *schema, const st_rule *rule, pf_number_map *digests, sluice_error *err)
+{
+    for (size_t i = pf_number_map_find(digests, rule->digest); i < schema->rule_count; i++)
+        if (schema->rules[i].digest == rule->digest && strcmp(schema->rules[i].name, rule->name) == 0)
+            return SLUICE_OK;
+    PF_TRY(pf_number_map_add(digests, rule->digest, schema->rule_count, err));
+    return insert(schema, schema->rule_count, *rule, err);
+}
+
+static sluice_status imply_type(st_schema *schema, const st_type_def *type, pf_number_map *digests, pf_buffer *name,
+                                sluice_error *err)
 {
     draft room;
     if (has_declared_key(type))
@@ -251,22 +264,24 @@ static sluice_status imply_type(st_schema *schema, const st_type_def *type, pf_b
                                     draft_tuple(&room, schema, type, ST_RULE_UNIQUE, unique->properties, unique->count),
                                     name, err));
     }
-    for (uint32_t i = 0; i < type->index_count; i++) {
-        const st_index_def *def = &type->indexes[i];
-        if (!def->derived && !st_rules_find(schema, draft_index(&room, schema, type, def), def->name))
-            PF_TRY(insert(schema, schema->rule_count, room.rule, err));
-    }
+    for (uint32_t i = 0; i < type->index_count; i++)
+        if (!type->indexes[i].derived)
+            PF_TRY(imply_index(schema, draft_index(&room, schema, type, &type->indexes[i]), digests, err));
     return SLUICE_OK;
 }
 
 sluice_status st_rules_imply(st_schema *schema, sluice_error *err)
 {
     pf_buffer name = {0};
+    pf_number_map digests = {0};
     sluice_status status = SLUICE_OK;
     while (schema->rule_count > 0 && !schema->rules[schema->rule_count - 1].listed)
         st_rules_remove(schema, schema->rule_count - 1);
+    for (uint32_t i = 0; i < schema->rule_count && status == SLUICE_OK; i++)
+        status = pf_number_map_add(&digests, schema->rules[i].digest, i, err);
     for (uint32_t i = 0; i < schema->type_count && status == SLUICE_OK; i++)
-        status = imply_type(schema, &schema->types[i], &name, err);
+        status = imply_type(schema, &schema->types[i], &digests, &name, err);
+    pf_number_map_free(&digests);
     pf_buffer_free(&name);
     return status;
 }
@@ -285,10 +300,12 @@ sluice_status st_rules_add(st_schema *schema, const st_rule *rule, sluice_error 
 {
     bool may_be_implied = false;
     for (uint32_t i = 0; i < schema->type_count; i++) {
-        if (schema->types[i].shared || st_rule_extent(rule, &schema->types[i]) == ST_NO_ROWS)
+        st_type_def *type = &schema->types[i];
+        if (st_rule_extent(rule, type) == ST_NO_ROWS)
             continue;
-        PF_TRY(st_rule_declare_index(rule, &schema->types[i], err));
-        may_be_implied = true;
+        PF_TRY(type->borrowed ? st_schema_own_type(schema, type->table, &type, err) : SLUICE_OK);
+        PF_TRY(type->shared ? SLUICE_OK : st_rule_declare_index(rule, type, err));
+        may_be_implied |= !type->shared;
     }
     PF_TRY(may_be_implied ? st_rules_imply(schema, err) : SLUICE_OK);
     if (!st_rules_find(schema, rule, rule->name)) {
@@ -308,6 +325,7 @@ sluice_status st_rules_drop(st_schema *schema, const st_rule *rule, sluice_error
     PF_ASSERT(rule->kind != ST_RULE_KEY);
     if (!own)
         return SLUICE_OK;
+    PF_TRY(st_schema_own_types(schema, err));
     for (uint32_t t = 0; t < schema->type_count; t++) {
         st_type_def *type = &schema->types[t];
         const st_unique *unique = st_rule_tuple(own, type);
@@ -344,6 +362,7 @@ bool st_rules_can_relax(const st_schema *schema, const st_type_def *type, int pr
 
 sluice_status st_rules_relax(st_schema *schema, st_type_def *type, int property, sluice_error *err)
 {
+    PF_TRY(type->borrowed ? st_schema_own_type(schema, type->table, &type, err) : SLUICE_OK);
     for (int at; (at = find_relaxable(schema, type, property)) >= 0;) {
         const st_rule *rule = st_rules_find_tuple(schema, type, &type->uniques[at]);
         PF_ALWAYS(rule);
