@@ -230,6 +230,9 @@ path_test qy_match_path_test(const matcher *m, const slot_set *bound, const edge
 static double estimate_degree(const matcher *m, const edge *e, int side)
 {
     const qy_element *syntax = e->syntax;
+    if (qy_graph_has_many_types(m->p->graph) && m->p->clause->kind == QY_C_MERGE && m->edges.count == 1 &&
+        !bit_of(m, e->ends[0]->slot) && !bit_of(m, e->ends[1]->slot))
+        return 1; /* between two bound nodes there is no order to choose */
     const qy_names *near = e->ends[side]->likely;
     const qy_names *far = qy_graph_has_many_types(m->p->graph) ? e->ends[!side]->likely : &e->ends[!side]->names;
     double degree = qy_graph_estimate_degree(m->p->graph, near, &syntax->names, direction_from(syntax, side),

@@ -64,11 +64,16 @@ bool st_cover_reaches(const st_schema *schema, const st_type_def *declared, cons
     return is_concerned(&check, schema, type) && is_spread(&check, schema);
 }
 
+static bool declares_limits(const st_schema *schema, uint32_t subject, uint32_t type)
+{
+    (void)subject;
+    return limit_of(&schema->types[type], 0) != ST_NO_LIMIT || limit_of(&schema->types[type], 1) != ST_NO_LIMIT;
+}
+
 bool st_limits_reach(const st_schema *schema, uint32_t type, uint32_t declared)
 {
-    const st_type_def *edge = &schema->types[declared];
-    return (limit_of(edge, 0) != ST_NO_LIMIT || limit_of(edge, 1) != ST_NO_LIMIT) &&
-           st_cover_reaches(schema, edge, &schema->types[type]);
+    return declares_limits(schema, 0, declared) &&
+           st_cover_reaches(schema, &schema->types[declared], &schema->types[type]);
 }
 
 /* ---- following relationships ---- */
@@ -292,7 +297,8 @@ static sluice_status check_end(const st_validator *validator, const st_type_def 
 sluice_status st_check_limits(const st_validator *validator, sluice_error *err)
 {
     const st_schema *schema = validator->schema;
-    for (uint32_t i = 0; (i = st_next_declared(validator, st_limits_reach, i)) < schema->type_count; i++)
+    const uint32_t first = st_schema_search(validator->job->after, declares_limits, 0, 0, schema->type_count);
+    for (uint32_t i = first; (i = st_next_declared(validator, st_limits_reach, i)) < schema->type_count; i++)
         for (unsigned end = 0; end < 2; end++)
             if (limit_of(&schema->types[i], end) != ST_NO_LIMIT)
                 PF_TRY(check_end(validator, &schema->types[i], end, err));
