@@ -7,6 +7,7 @@ import json
 import os
 import pathlib
 import signal
+import tarfile
 from unittest import mock
 
 import support.package  # noqa: F401
@@ -35,7 +36,15 @@ class Tables(ProgramTest):  # type: ignore[misc]
         self.assertEqual(self.count("tables/*"), 0)
         graph.merge("main", into="side")
         for branch in ("main", "side"):
-            self.assertEqual(graph.query("MATCH (n) RETURN sum(n.x)", branch=branch).single()[0], sum(range(1100, 16400)))
+            self.assertEqual(graph.query("MATCH (n) RETURN sum(n.x)", branch=branch).single()[0],
+                             sum(range(1100, 16400)))
+        self.clean()
+
+    def test_the_stored_wide_commits_open(self) -> None:
+        with tarfile.open(pathlib.Path(__file__).parents[1] / "golden/wide-commits.tar.xz") as archive:
+            archive.extractall(self.folder)
+        statement = "MATCH (n) RETURN [count(n), sum(size(n.text))] AS v"
+        self.assertEqual(self.done("query", "G", statement, "--json").lines[0]["v"], [1040, 104000])
         self.clean()
 
     def test_a_table_with_megabytes_in_the_log_is_compacted_by_its_next_write(self) -> None:
@@ -70,7 +79,8 @@ class Tables(ProgramTest):  # type: ignore[misc]
         graph = self.leave_directories()
         graph.gc(dry_run=True)
         for left in range(10, 4, -1):
-            killed = self.run_program("gc", "G", env={"SLUICE_FAILPOINT": f"volume.remove_folder=kill@{max(11 - left, 2)}"})
+            killed = self.run_program("gc", "G",
+                                      env={"SLUICE_FAILPOINT": f"volume.remove_folder=kill@{max(11 - left, 2)}"})
             self.assertEqual((killed.code, self.count("tables/*/*")), (-signal.SIGKILL, left))
         graph.gc()
         self.assertEqual((self.count("tables/*"), self.count("tables/*/*")), (1, 5))

@@ -5,6 +5,7 @@
 #include "coord/control/gc.h"
 #include "statement_fixture.h"
 #include "store/schema/files.h"
+#include "store/schema/grow.h"
 #include "store/state/fold.h"
 
 static const char grow[] = "MERGE (:B {n: 100})", sum[] = "MATCH (a) RETURN sum(a.n)";
@@ -113,6 +114,23 @@ static void a_collection_that_dies_leaves_no_patch_without_its_base(void **state
     }
 }
 
+static void a_successor_completes_the_directories_that_a_collection_has_left(void **state)
+{
+    (void)state;
+    sluice_error err = {0};
+    st_schema *schema = NULL;
+    uint64_t table = 0;
+    pf_sim_disk *disk = small_disk(true);
+    st_graph *graph = statement_open(disk);
+    ASSERT_OK(st_schema_copy(&(st_schema){.open = true}, &schema, &err));
+    ASSERT_OK(st_schema_add_node_type(schema, &(const char *){"B"}, 1, &table, &err));
+    st_schema_free(schema);
+    collect(graph);
+    ASSERT_OK(st_table_make_folders(st_graph_volume(graph), table, &err));
+    st_graph_close(graph);
+    sweep(disk, collect);
+}
+
 static bool would_pack(pf_sim_disk *origin)
 {
     sluice_error err = {0};
@@ -148,6 +166,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_successor_makes_the_base_and_directories_that_it_finds_durable),
         cmocka_unit_test(a_collection_that_dies_leaves_no_patch_without_its_base),
+        cmocka_unit_test(a_successor_completes_the_directories_that_a_collection_has_left),
         cmocka_unit_test(a_commit_that_dies_with_a_pack_loses_no_row)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
