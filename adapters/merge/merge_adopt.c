@@ -9,6 +9,7 @@
  */
 #include "adapters/common/unique_ids.h"
 #include "adapters/merge/merge_job.h"
+#include "adapters/merge/merge_pairs.h"
 #include "platform/check.h"
 #include <stdlib.h>
 #include <string.h>
@@ -85,7 +86,8 @@ static sluice_status count_rows(mrg_job *job, uint64_t table, sluice_error *err)
 {
     st_diff_rows rows = {0};
     sluice_status status = st_diff_candidates(job->write->base, job->source.snapshot, table, &rows, err);
-    const st_diff_options options = {.from_rows = rows.from, .to_rows = rows.to, .watch = job->options->watch};
+    const st_diff_options options = {
+        .from_rows = rows.from, .to_rows = rows.to, .watch = job->options->watch, CO_DIFF_ELEMENTS};
     if (status == SLUICE_OK && st_row_set_count(rows.from) > 0 && st_row_set_count(rows.to) > 0) {
         status =
             st_diff_table_with(job->write->base, job->source.snapshot, table, &options, count_change, job->result, err);

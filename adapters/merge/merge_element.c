@@ -1,5 +1,6 @@
 /* See merge_element.h. */
 #include "adapters/merge/merge_element.h"
+#include "adapters/merge/merge_pairs.h"
 #include "store/arrow/list.h"
 #include "store/schema/equality.h"
 #include "store/schema/grow.h"
@@ -383,6 +384,29 @@ sluice_status mrg_element_same(mrg_room *room, const mrg_element *a, const mrg_e
     while (*ret_same && (any = next_items(both, 2, at, items)) && any->kind != MRG_TWIN)
         PF_TRY(same_value(room, items[0], items[1], true, ret_same, err));
     return SLUICE_OK;
+}
+
+sluice_status co_same_element(st_table_reader *from, st_table_reader *to, const st_row_change *change, bool *ret_same,
+                              sluice_error *err)
+{
+    bool hidden = *ret_same = false;
+    for (uint32_t i = 0; i < change->property_count && to->schema->open; i++) {
+        const char *name = st_changed_property(change, i)->name;
+        hidden |= strcmp(name, ST_PROPERTY_EXTRA) == 0 || strcmp(name, ST_PROPERTY_LABELS) == 0;
+    }
+    if (!hidden)
+        return SLUICE_OK;
+    mrg_room room = {0};
+    mrg_element before, after;
+    sluice_status status;
+    PF_GOTO(status, done,
+            mrg_element_read(&room, from, NULL, ST_PLACE(change->from.fragment, change->from.position), &before, err));
+    PF_GOTO(status, done,
+            mrg_element_read(&room, to, NULL, ST_PLACE(change->to.fragment, change->to.position), &after, err));
+    status = mrg_element_same(&room, &before, &after, ret_same, err);
+done:
+    mrg_room_free(&room);
+    return status;
 }
 
 /* CO_SIDE_BASE: they clash. */

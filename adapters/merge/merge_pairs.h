@@ -11,4 +11,8 @@
 sluice_status co_pair_twins(st_snapshot *from, st_snapshot *to, st_watch watch, st_diff_pairs *pairs,
                             sluice_error *err);
 
+/* The members of st_diff_options with which the columns of an open graph do not affect which rows are reported. */
+#define CO_DIFF_ELEMENTS .removals = true, .same = co_same_element
+st_same_row_fn co_same_element;
+
 #endif

@@ -23,22 +23,17 @@ typedef struct revert_job {
     st_snapshot *target; /* pinned once: what is reverted to never changes */
 } revert_job;
 
-typedef struct counter {
-    st_commit *commit;
-    const st_type_def *before, *after;
-} counter;
-
 /* Values that come back with their property are part of the schema change, and count as no update. */
 static sluice_status count_change(void *context, const st_row_change *change, sluice_error *err)
 {
-    const counter *count = context;
+    st_commit *commit = context;
     bool updated = false;
     (void)err;
     for (uint32_t i = 0; i < change->property_count; i++)
-        updated |= st_type_find_property_id(count->before, count->after->properties[change->properties[i]].id) >= 0;
-    count->commit->inserted += change->kind == ST_INSERTED;
-    count->commit->updated += updated;
-    count->commit->deleted += change->kind == ST_DELETED;
+        updated |= st_type_find_property_id(change->older, st_changed_property(change, i)->id) >= 0;
+    commit->inserted += change->kind == ST_INSERTED;
+    commit->updated += updated;
+    commit->deleted += change->kind == ST_DELETED;
     return SLUICE_OK;
 }
 
@@ -77,12 +72,13 @@ static sluice_status revert_table(revert_job *job, co_write *write, uint64_t tab
     PF_TRY(get_list(job->target, table, &after, err));
     const st_view *base = st_snapshot_view(write->base);
     const st_type_def *type = st_schema_find_table(schema, table);
-    counter count = {commit, st_schema_find_table(base->schema, table), type};
-    bool hides_rows = !count.before && st_view_table(base, table);
-    bool stale = type && (!ad_runs_stay_valid(before, count.before, type) || co_schema_outdates(base, schema, type));
+    const st_type_def *current = st_schema_find_table(base->schema, table);
+    bool hides_rows = !current && st_view_table(base, table);
+    bool stale = type && (!ad_runs_stay_valid(before, current, type) || co_schema_outdates(base, schema, type));
     if (!hides_rows && !stale && st_table_list_same(before, after))
         return SLUICE_OK;
-    PF_TRY(st_diff_table(write->base, job->target, table, count_change, &count, err));
+    PF_TRY(st_diff_table_with(write->base, job->target, table, &(st_diff_options){.removals = true}, count_change,
+                              commit, err));
     if (commit->inserted + commit->updated + commit->deleted == counted && !stale && !(type && restores(base, type)))
         return SLUICE_OK; /* the same rows, written again since */
     return type ? ad_commit_replace(write, table, after, err) : ad_commit_change_table(write, table, err);

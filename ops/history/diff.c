@@ -153,6 +153,21 @@ static sluice_status count_in_group(comparison *state, const char *name, const s
     return count_change(own->counts, change, err);
 }
 
+/* st_change_properties needs a type that has the removed properties too. */
+static sluice_status put_properties(const comparison *state, const st_row_change *change, st_json *json,
+                                    sluice_error *err)
+{
+    st_type_def both = *change->newer;
+    const uint32_t kept = both.property_count, older = change->older->property_count;
+    PF_TRY(PF_NEW(both.properties, (size_t)kept + older, err));
+    for (uint32_t i = 0; i < kept + older; i++)
+        both.properties[i] = i < kept ? change->newer->properties[i] : change->older->properties[i - kept];
+    both.property_count += older;
+    const sluice_status status = st_change_properties(state->from, state->to, &both, change, json, err);
+    free(both.properties);
+    return status;
+}
+
 static sluice_status take_change(void *context, const st_row_change *change, sluice_error *err)
 {
     comparison *state = context;
@@ -176,10 +191,10 @@ static sluice_status take_change(void *context, const st_row_change *change, slu
     if (change->kind == ST_UPDATED) {
         op_put_array(json, "properties");
         if (state->call->detail)
-            PF_TRY(st_change_properties(state->from, state->to, state->type, change, json, err));
+            PF_TRY(put_properties(state, change, json, err));
         else
             for (uint32_t i = 0; i < change->property_count; i++)
-                st_json_text(json, state->type->properties[change->properties[i]].name);
+                st_json_text(json, st_changed_property(change, i)->name);
         st_json_array_end(json);
     }
     return op_end(state->call, err);
@@ -202,7 +217,8 @@ static sluice_status compare_rows(comparison *state, const st_type_def *type, sl
     state->type = type;
     return st_diff_table_with(
         state->from, state->to, type->table,
-        &(st_diff_options){.pairs = state->twins, .watch = op_watch_rows(state->call), .without_twins = true},
+        &(st_diff_options){
+            .pairs = state->twins, .watch = op_watch_rows(state->call), .without_twins = true, CO_DIFF_ELEMENTS},
         take_change, state, err);
 }
 
@@ -300,9 +316,9 @@ static sluice_status count_type(const op_task *task, void *older, sluice_error *
     st_snapshot *from = NULL, *to = task->call->snapshot;
     tally counts = {0};
     PF_TRY(st_snapshot_open_commit(task->call->graph, older, &from, err));
-    sluice_status status =
-        st_diff_table_with(from, to, st_snapshot_view(to)->schema->types[task->index].table,
-                           &(st_diff_options){.watch = task->watch, .without_twins = true}, count_change, counts, err);
+    sluice_status status = st_diff_table_with(
+        from, to, st_snapshot_view(to)->schema->types[task->index].table,
+        &(st_diff_options){.watch = task->watch, .without_twins = true, CO_DIFF_ELEMENTS}, count_change, counts, err);
     memcpy(task->result, counts, sizeof counts);
     st_snapshot_close(from);
     return status;

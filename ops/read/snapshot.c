@@ -56,7 +56,7 @@ static sluice_status put_change(void *context, const st_row_change *change, slui
 sluice_status op_diff_rows(st_snapshot *from, st_snapshot *to, st_watch watch, st_change_text *text,
                            st_row_change_fn *each, void *context, sluice_error *err)
 {
-    st_diff_options options = {.watch = watch, .without_twins = true};
+    st_diff_options options = {.watch = watch, .without_twins = true, CO_DIFF_ELEMENTS};
     const st_type_def *type;
     sluice_status status;
     PF_GOTO(status, done, co_pair_twins(from, to, watch, &options.pairs, err));

@@ -3,8 +3,8 @@
  *
  * A candidate is a live row that the other side may lack or have differently: all live rows of a fragment that only one
  * side lists, or those of them that a commit in between touched; of a fragment that both list, the rows that only one
- * side has deleted. A property that only `to` has may have values in rows that no commit touched, since a revert restores
- * it, so all rows of a fragment that stores one are candidates. The keys of the candidates of `from` go into a key set, which those of `to` probe in their order.
+ * side has deleted. A property that only one side has may have values in rows that no commit touched, since a revert
+ * restores or removes it, so all rows of a fragment that stores one are candidates. The keys of the candidates of `from` go into a key set, which those of `to` probe in their order.
  * The candidates of `from` that no probe has found are reported last.
  */
 #include "store/read/diff.h"
@@ -12,6 +12,7 @@
 #include "store/read/semi_join.h"
 #include "store/read/touched.h"
 #include "store/schema/convert.h"
+#include "store/schema/grow.h"
 #include "store/schema/pattern_ids.h"
 #include "store/schema/renames.h"
 #include <stdlib.h>
@@ -29,7 +30,8 @@ typedef struct side {
     uint32_t columns[ST_RUN_COLUMNS_MAX], column_count; /* of the key; 0: row ids */
     const st_row_set *rows;                             /* places of its candidates */
     st_row_set *own_rows;
-    uint64_t row_bytes; /* st_reader_limit_unpacked */
+    uint64_t row_bytes;      /* st_reader_limit_unpacked */
+    PF_ARRAY(uint32_t) lone; /* the compared properties that the other side lacks */
 } side;
 
 #define NO_FRAGMENT UINT32_MAX
@@ -44,7 +46,8 @@ typedef struct diff {
     st_row_set *matched; /* places in `from` */
     int *older;          /* per property of `to`'s type: its index in `from`'s type, or -1 */
     uint32_t *changed;
-    bool rekeyed, conversions, by_id, without_twins;
+    bool rekeyed, conversions, by_id, without_twins, removals;
+    st_same_row_fn *same;
     bool replaces; /* `older` pairs two different properties */
     st_diff_pairs pairs;
     st_converter converter;
@@ -106,7 +109,7 @@ static sluice_status match_properties(diff *diff_, sluice_error *err)
 {
     const st_type_def *from = diff_->from.type, *to = diff_->to.type;
     diff_->older = malloc(((size_t)to->property_count + 1) * sizeof *diff_->older);
-    diff_->changed = malloc(((size_t)to->property_count + 1) * sizeof *diff_->changed);
+    diff_->changed = malloc(((size_t)to->property_count + from->property_count + 1) * sizeof *diff_->changed);
     if (!diff_->older || !diff_->changed)
         return pf_fail_memory(err);
     for (uint32_t i = 0; i < to->property_count; i++) {
@@ -114,30 +117,35 @@ static sluice_status match_properties(diff *diff_, sluice_error *err)
         const bool replaced = at >= 0 && from->properties[at].id != to->properties[i].id;
         diff_->older[i] = replaced && diff_->by_id ? -1 : at;
         diff_->replaces |= replaced && !diff_->by_id;
+        if (diff_->older[i] < 0)
+            PF_TRY(PF_ARRAY_PUSH(&diff_->to.lone, err, i));
+    }
+    for (uint32_t i = 0; diff_->removals && diff_->from.reader->schema->open && i < from->property_count; i++) {
+        const st_property *property = &from->properties[i];
+        if (property->id >= ST_DERIVED_ID_FIRST && property->nullable && st_property_predecessor(to, from, i) < 0 &&
+            st_type_find_property(to, property->name) < 0 && strcmp(property->name, ST_PROPERTY_TWINS) != 0)
+            PF_TRY(PF_ARRAY_PUSH(&diff_->from.lone, err, i));
     }
     return SLUICE_OK;
 }
 
 /* ---- candidates ---- */
 
-/* Marks the fragments that store a property which only `to` has. *ret_unshared: `from` does not list one of them. */
-static sluice_status mark_new_columns(diff *diff_, bool *ret_unshared, sluice_error *err)
+/* Marks the fragments that store one of the side's lone properties. *ret_unshared: the other does not list one of them. */
+static sluice_status mark_lone_columns(side *here, side *there, bool *ret_unshared, sluice_error *err)
 {
-    side *to = &diff_->to;
-    for (uint32_t i = 0; diff_->older && i < to->reader->list.count; i++) {
-        bool was_open = to->reader->opened[i].fragment != NULL;
+    for (uint32_t i = 0; here->lone.count > 0 && i < here->reader->list.count; i++) {
+        bool was_open = here->reader->opened[i].fragment != NULL;
         st_fragment *fragment = NULL;
-        for (uint32_t k = 0; k < to->type->property_count && !to->whole[i]; k++) {
-            if (diff_->older[k] >= 0)
-                continue;
-            PF_TRY(st_table_reader_fragment(to->reader, i, &fragment, err));
-            to->whole[i] = st_fragment_find_property(fragment, to->type->properties[k].id) >= 0;
+        for (size_t k = 0; k < here->lone.count && !here->whole[i]; k++) {
+            PF_TRY(st_table_reader_fragment(here->reader, i, &fragment, err));
+            here->whole[i] = st_fragment_find_property(fragment, here->type->properties[here->lone.items[k]].id) >= 0;
         }
-        if (fragment && !was_open && !to->whole[i])
-            st_table_reader_replace(to->reader, i, NULL);
-        if (to->whole[i] && to->counterpart[i] != NO_FRAGMENT)
-            diff_->from.whole[to->counterpart[i]] = true;
-        *ret_unshared |= to->whole[i] && to->counterpart[i] == NO_FRAGMENT;
+        if (fragment && !was_open && !here->whole[i])
+            st_table_reader_replace(here->reader, i, NULL);
+        if (here->whole[i] && here->counterpart[i] != NO_FRAGMENT)
+            there->whole[here->counterpart[i]] = true;
+        *ret_unshared |= here->whole[i] && here->counterpart[i] == NO_FRAGMENT;
     }
     return SLUICE_OK;
 }
@@ -202,7 +210,8 @@ static sluice_status find_candidates(diff *diff_, uint64_t table, sluice_error *
         memset(diff_->from.whole, true, diff_->from.reader->list.count);
         memset(diff_->to.whole, true, diff_->to.reader->list.count);
     }
-    PF_TRY(mark_new_columns(diff_, &unshared, err));
+    PF_TRY(mark_lone_columns(&diff_->to, &diff_->from, &unshared, err));
+    PF_TRY(mark_lone_columns(&diff_->from, &diff_->to, &unshared, err));
     uint64_t generations = unshared ? 0 : generations_worth_reading(diff_);
     st_row_set *touched =
         generations > 0 ? st_touched_rows(diff_->from.snapshot, diff_->to.snapshot, table, generations) : NULL;
@@ -215,19 +224,15 @@ static sluice_status find_candidates(diff *diff_, uint64_t table, sluice_error *
 
 /* ---- comparing values ---- */
 
-/* The value of a property of `to` in a row of either side: a column and a row in it. */
-static sluice_status value_at(diff *diff_, side *side_, const st_row_place *place, uint32_t property,
-                              st_column *ret_column, uint64_t *ret_row, sluice_error *err)
+/* The value of one of the side's properties: a column and a row in it. */
+static sluice_status value_at(side *side_, const st_row_place *place, uint32_t property, st_column *ret_column,
+                              uint64_t *ret_row, sluice_error *err)
 {
-    const int own = side_ == &diff_->from ? diff_->older[property] : (int)property;
     uint32_t batch = 0, ends = side_->type->edge ? 2 : 0;
     st_fragment *opened = NULL;
-    *ret_row = 0;
-    if (own < 0)
-        return st_reader_absent(diff_->to.reader, ends + property, ret_column, err);
     PF_TRY(st_table_reader_fragment(side_->reader, place->fragment, &opened, err));
     st_fragment_locate(opened, place->position, &batch, ret_row);
-    return st_table_reader_column(side_->reader, opened, batch, ends + (uint32_t)own, ret_column, err);
+    return st_table_reader_column(side_->reader, opened, batch, ends + property, ret_column, err);
 }
 
 static sluice_status compare_values(diff *diff_, const st_column *before, uint64_t row_before, const st_column *after,
@@ -260,14 +265,23 @@ static sluice_status compare_rows(diff *diff_, const pair *rows, uint32_t *ret_c
             continue; /* the join has compared it, though not the sign of a zero */
         st_column before, after;
         uint64_t row_before = 0, row_after = 0;
-        PF_TRY(value_at(diff_, &diff_->from, &rows->from, i, &before, &row_before, err));
-        PF_TRY(value_at(diff_, &diff_->to, &rows->to, i, &after, &row_after, err));
+        PF_TRY(diff_->older[i] < 0
+                   ? st_reader_absent(diff_->to.reader, (diff_->to.type->edge ? 2 : 0) + i, &before, err)
+                   : value_at(&diff_->from, &rows->from, (uint32_t)diff_->older[i], &before, &row_before, err));
+        PF_TRY(value_at(&diff_->to, &rows->to, i, &after, &row_after, err));
         const bool converts = !diff_->conversions && diff_->older[i] >= 0 &&
                               diff_->from.type->properties[diff_->older[i]].id == diff_->to.type->properties[i].id;
         bool same = false;
         PF_TRY(compare_values(diff_, &before, row_before, &after, row_after, converts, &same, err));
         if (!same && !(diff_->without_twins && strcmp(diff_->to.type->properties[i].name, ST_PROPERTY_TWINS) == 0))
             diff_->changed[(*ret_count)++] = i;
+    }
+    for (size_t i = 0; i < diff_->from.lone.count; i++) {
+        st_column before;
+        uint64_t row = 0;
+        PF_TRY(value_at(&diff_->from, &rows->from, diff_->from.lone.items[i], &before, &row, err));
+        if (!st_column_is_null(&before, row))
+            diff_->changed[(*ret_count)++] = diff_->to.type->property_count + diff_->from.lone.items[i];
     }
     return SLUICE_OK;
 }
@@ -294,14 +308,22 @@ static sluice_status tell_change(diff *diff_, const pair *rows, sluice_error *er
 {
     st_column storage[ST_RUN_COLUMNS_MAX];
     const st_column *key[ST_RUN_COLUMNS_MAX];
-    st_row_change change = {.kind = ST_UPDATED, .from = rows->from, .to = rows->to, .properties = diff_->changed};
+    st_row_change change = {.kind = ST_UPDATED,
+                            .from = rows->from,
+                            .to = rows->to,
+                            .properties = diff_->changed,
+                            .older = diff_->from.type,
+                            .newer = diff_->to.type};
     if (rows->from.fragment == NO_FRAGMENT)
         change.kind = ST_INSERTED;
     else if (rows->to.fragment == NO_FRAGMENT)
         change.kind = ST_DELETED;
     else
         PF_TRY(compare_rows(diff_, rows, &change.property_count, err));
-    if (change.kind == ST_UPDATED && change.property_count == 0)
+    bool same = change.kind == ST_UPDATED && change.property_count == 0;
+    if (change.property_count > 0 && diff_->same)
+        PF_TRY(diff_->same(diff_->from.reader, diff_->to.reader, &change, &same, err));
+    if (same)
         return SLUICE_OK;
     if (change.kind == ST_DELETED)
         PF_TRY(name_row(&diff_->from, &rows->from, storage, key, &change, err));
@@ -393,6 +415,7 @@ static void free_side(side *side_)
     free(side_->by_name);
     free(side_->counterpart);
     free(side_->whole);
+    free(side_->lone.items);
     st_row_set_free(side_->own_rows);
 }
 
@@ -440,6 +463,8 @@ sluice_status st_diff_table_with(st_snapshot *from, st_snapshot *to, uint64_t ta
                   .conversions = options->conversions,
                   .by_id = options->by_id,
                   .without_twins = options->without_twins,
+                  .removals = options->removals,
+                  .same = options->same,
                   .each = each,
                   .context = context};
     return run(&diff_, from, to, table, err);
@@ -469,7 +494,7 @@ const st_type_def *st_diff_next_type(const st_snapshot *from, const st_snapshot 
 sluice_status st_diff_candidates(st_snapshot *from, st_snapshot *to, uint64_t table, st_diff_rows *ret_rows,
                                  sluice_error *err)
 {
-    diff diff_ = {0};
+    diff diff_ = {.removals = true};
     sluice_status status = open_sides(&diff_, from, to, table, err);
     *ret_rows = (st_diff_rows){diff_.from.own_rows, diff_.to.own_rows};
     diff_.from.own_rows = diff_.to.own_rows = NULL;

@@ -171,7 +171,17 @@ static sluice_status put_properties(const st_change_text *text, const st_row_cha
     st_json_begin(&json, buffer);
     st_json_object(&json);
     for (uint32_t i = 0; i < change->property_count; i++) {
-        const st_property *property = &text->type->properties[change->properties[i]];
+        const st_property *property = st_changed_property(change, i);
+        if (change->properties[i] >= text->type->property_count) { /* a removal */
+            if (row == &text->older) {
+                PF_TRY(st_row_json_value(row, ends + change->properties[i] - text->type->property_count, property->name,
+                                         &json, err));
+            } else {
+                st_json_name(&json, property->name);
+                st_json_null(&json);
+            }
+            continue;
+        }
         int own = st_property_predecessor(row->type, text->type, change->properties[i]);
         PF_TRY(own < 0 ? put_absent(text, ends + change->properties[i], &json, err)
                        : st_row_json_value(row, ends + (uint32_t)own, property->name, &json, err));
