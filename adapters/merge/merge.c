@@ -234,7 +234,8 @@ sluice_status mrg_plan(void *context, co_write *write, sluice_error *err)
 static sluice_status digest_request(const co_merge_options *options, pf_sha256 *ret_digest, sluice_error *err)
 {
     const char *into = options->into ? options->into : ST_MAIN_BRANCH;
-    const uint8_t flags[] = {(uint8_t)options->rule, options->delete_source};
+    const uint8_t flags[] = {(uint8_t)(options->rule + (options->by_property ? CO_MERGE_THEIRS : 0)),
+                             options->delete_source};
     pf_sha256_stream *stream = NULL;
     PF_TRY(pf_sha256_begin(&stream, err));
     pf_sha256_add(stream, "sluice-merge-request/1", sizeof "sluice-merge-request/1");

@@ -44,6 +44,7 @@ typedef struct co_merge_options {
     const char *source; /* a branch */
     const char *into;   /* NULL: main */
     co_merge_rule rule;
+    bool by_property;         /* the rule decides only the properties that conflict, not their row */
     const char *const *pairs; /* patterns by which new rows are twins (merge_named.h) */
     size_t pair_count;
     bool delete_source;

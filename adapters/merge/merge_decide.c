@@ -10,7 +10,8 @@
  * | changed | changed | in both: property by property, by the same rules; one that both changed to    |
  * |         |         | different values is a conflict. In one: a conflict of delete against update   |
  *
- * `ours` and `theirs` settle such a conflict for the entire row. Values are compared typed, properties by their ids.
+ * `ours` and `theirs` settle such a conflict for the entire row, unless `by_property` is set.
+ * Values are compared typed, properties by their ids.
  *
  * Where columns cannot decide, a row of an open graph, or one with `_labels` or `_extra`, is merged as an element
  * (merge_element.h). If both sides of an open graph made it, `ours` and `theirs` settle only the properties that conflict.
@@ -305,7 +306,7 @@ static sluice_status decide_elements(comparing *with, sluice_error *err)
     PF_TRY(mrg_element_merge(&with->room, sides, settle_clash, with, &merged, err));
     const bool both_made = (!sides[CO_SIDE_BASE].exists && !sides[CO_SIDE_BASE].ambiguous) ||
                            (merged.count > 0 && merged.items[merged.count - 1].kind == MRG_TWIN);
-    if (with->clashed && !both_made)
+    if (with->clashed && !both_made && !with->job->options->by_property)
         merged = sides[with->job->options->rule == CO_MERGE_THEIRS ? CO_SIDE_THEIRS : CO_SIDE_OURS];
     PF_TRY(mrg_element_same(&with->room, &merged, &sides[CO_SIDE_OURS], &same, err));
     return same && merged.count == sides[CO_SIDE_OURS].count ? SLUICE_OK : blend(with, &merged, err);
@@ -318,16 +319,20 @@ static sluice_status decide_properties(comparing *with, sluice_error *err)
     const mrg_table *table = with->table;
     const co_merge_rule rule = with->job->options->rule;
     uint8_t *marks = mrg_marks(with->block, with->change);
+    const bool as_element =
+        with->has_elements && (with->base.exists || mrg_schema(with->job)->open || with->job->options->by_property);
     bool met[CLASH + 1] = {0};
     memset(marks, 0, with->block->stride);
     for (uint32_t i = table->ends; i < table->count; i++) {
-        const choice chosen = choose(i, &with->base, &with->target, &with->source);
+        choice chosen = choose(i, &with->base, &with->target, &with->source);
+        if (chosen == CLASH && with->job->options->by_property && !as_element)
+            chosen = rule == CO_MERGE_THEIRS ? TAKE : KEEP;
         met[chosen] = true;
         if (chosen == TAKE)
             st_bit_set(marks, i - table->ends);
     }
     /* A property's column and its member of `_extra` are one value. */
-    if (with->has_elements && (with->base.exists || mrg_schema(with->job)->open) && (met[CLASH] || with->has_extra))
+    if (as_element && (met[CLASH] || with->has_extra))
         return decide_elements(with, err);
     if (!met[CLASH] && met[TAKE])
         with->change->action = met[KEEP] ? MRG_COMBINE : MRG_TAKE;

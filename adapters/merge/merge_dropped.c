@@ -122,7 +122,8 @@ static sluice_status check_property(dropped *drop, const st_type_def *base_type,
     sluice_status status;
     drop->base_property = st_type_find_property_id(base_type, property->id);
     drop->successor = find_successor(drop->step);
-    if (drop->base_property < 0 || (drop->job->options->rule == drop_wins && !drop->successor))
+    if (drop->base_property < 0 ||
+        (drop->job->options->rule == drop_wins && !drop->job->options->by_property && !drop->successor))
         return SLUICE_OK;
     PF_GOTO(status, done, st_column_builder_new(&spec, &drop->fallback, err));
     PF_GOTO(status, done, st_value_append(&property->default_value, drop->fallback, err));

@@ -12,8 +12,8 @@
 static const op_field fields[] = {
     {"source", 0, OP_TEXT, "SOURCE", "the branch to merge", OP_OPERAND | OP_REQUIRED | OP_BRANCH},
     {"into", 0, OP_TEXT, "B", "the branch to merge into (default: main)", OP_BRANCH},
-    {"on-conflict", 0, OP_CHOICE, "fail|ours|theirs",
-     "if both sides changed an object: list it and fail, or keep the target's or the source's version", 0},
+    {"on-conflict", 0, OP_CHOICE, "fail|ours|theirs|ours-value|theirs-value",
+     "if both sides changed an object: fail, or keep the target's or source's row, or only its conflicting values", 0},
     {"pair", 0, OP_LIST, "LABEL[.P,...]",
      "in an open graph, unite new nodes or relationships that agree in these properties (repeatable)", 0},
     {"delete-source", 0, OP_FLAG, NULL, "delete the merged branch, unless it has changed since", 0},
@@ -109,9 +109,12 @@ static void fill_sink(op_merge_sink *sink, sluice_status status, const co_merge_
 
 static sluice_status run_merge(op_call *call, sluice_error *err)
 {
+    const uint64_t choice = op_number(call, "on-conflict");
+    const bool by_property = choice > CO_MERGE_THEIRS;
     co_merge_options options = {.source = op_text(call, "source"),
                                 .into = op_text(call, "into"),
-                                .rule = (co_merge_rule)op_number(call, "on-conflict"),
+                                .rule = (co_merge_rule)(by_property ? choice - CO_MERGE_THEIRS : choice),
+                                .by_property = by_property,
                                 .pairs = op_arg(call, "pair")->items,
                                 .pair_count = op_number(call, "pair"),
                                 .delete_source = op_given(call, "delete-source"),

@@ -536,8 +536,8 @@ class Graph:
         """
         try:
             done = self._run("merge", source=source, into=into, message=message, op_id=operation, if_head=if_head,
-                             on_conflict=choice(on_conflict, ("fail", "ours", "theirs")), dry_run=bool(dry_run),
-                             pair=[pair] if isinstance(pair, str) else list(pair) or None,
+                             on_conflict=choice(on_conflict, ("fail", "ours", "theirs", "ours-value", "theirs-value")),
+                             pair=[pair] if isinstance(pair, str) else list(pair) or None, dry_run=bool(dry_run),
                              delete_source=bool(delete_source), workers=workers, memory=memory, progress=progress)
         except MergeConflict as error:
             error.conflicts = []
