@@ -88,7 +88,7 @@ static void drop_rows(mrg_job *job)
     for (uint32_t i = 0; i < job->ancestor_count; i++)
         close_side(&job->bases[i]);
     job->base_count = job->ancestor_count = 0;
-    job->takes_schema = job->retyped = job->aligned = false;
+    job->takes_schema = job->retyped = job->aligned = job->revives = false;
 }
 
 static void drop_plan(mrg_job *job)
@@ -170,6 +170,7 @@ static sluice_status plan_rows(mrg_job *job, co_write *write, sluice_error *err)
 static sluice_status align_sides(mrg_job *job, sluice_error *err)
 {
     PF_TRY(mrg_merge_schema(job, err));
+    PF_TRY(mrg_revive(job, err));
     return mrg_align(job, err);
 }
 
@@ -188,7 +189,7 @@ static sluice_status prepare_fast_forward(mrg_job *job, sluice_error *err)
         return SLUICE_OK;
     mrg_drop_schema(job);
     mrg_conflicts_drop(job->result);
-    job->retyped = job->aligned = false;
+    job->retyped = job->aligned = job->revives = false;
     job->result->warning[0] = '\0';
     job->result->outcome = CO_MERGE_FAST_FORWARD;
     job->takes_schema = !pf_sha256_equal(&st_snapshot_view(job->source.snapshot)->schema_identity, &job->target_schema);

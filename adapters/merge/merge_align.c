@@ -148,7 +148,7 @@ static int compare_moves(const void *a, const void *b)
 
 static sluice_status move_rows(mrg_job *job, mrg_moves *moves, sluice_error *err)
 {
-    writer out = {.job = job};
+    writer out = {.job = job, .room.hides_remains = job->revives};
     sluice_status status = SLUICE_OK;
     for (size_t i = 0; i < moves->count; i++) {
         const mrg_move *move = &moves->items[i];
@@ -214,7 +214,7 @@ static sluice_status has_renamed_members(mrg_job *job, uint32_t side, const st_t
     return SLUICE_OK;
 }
 
-/* The rows with a value in a displaced column, or with the remains of a dropped one in the column that displaces it. */
+/* The rows with a value in a displaced column, or with the remains of a dropped one in a column of the merged schema. */
 static sluice_status find_displaced(mrg_job *job, uint32_t side, uint32_t index, st_row_set *places, sluice_error *err)
 {
     const st_type_def *type = &mrg_schema(job)->types[index];
@@ -224,7 +224,9 @@ static sluice_status find_displaced(mrg_job *job, uint32_t side, uint32_t index,
         st_table_reader *stored = NULL, *shown = NULL;
         const char *renamed = NULL;
         PF_TRY(has_renamed_members(job, side, type, type->properties[i].name, &renamed, err));
-        if (rival < 0 && !renamed)
+        const bool revived = job->revives && st_property_has_remains(&type->properties[i], own) &&
+                             st_schema_find_table(own, type->table);
+        if (rival < 0 && !renamed && !revived)
             continue;
         PF_TRY(st_table_reader_get(mrg_stored_side(job, side), type->table, &stored, err));
         PF_TRY(mrg_side_reader(job, side, index, &shown, err));
@@ -232,10 +234,10 @@ static sluice_status find_displaced(mrg_job *job, uint32_t side, uint32_t index,
             break;
         if (renamed)
             PF_TRY(st_extra_places(stored, renamed, job->options->watch, &places, err));
-        if (rival < 0)
-            continue;
-        PF_TRY(mrg_find_values(job, stored, (uint32_t)rival, places, err));
-        PF_TRY(mrg_find_values(job, shown, i, places, err));
+        if (rival >= 0)
+            PF_TRY(mrg_find_values(job, stored, (uint32_t)rival, places, err));
+        if (rival >= 0 || revived)
+            PF_TRY(mrg_find_values(job, shown, i, places, err));
     }
     return SLUICE_OK;
 }

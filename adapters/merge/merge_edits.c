@@ -25,9 +25,10 @@ sluice_status mrg_begin_staging(mrg_job *job, sluice_error *err)
 
 /* ---- edits ---- */
 
-static bool is_changed(const mrg_table *table)
+static bool is_changed(const mrg_job *job, const mrg_table *table)
 {
-    return st_row_set_count(table->gone) > 0 || st_row_set_count(table->inserted) > 0;
+    return st_row_set_count(table->gone) > 0 || st_row_set_count(table->inserted) > 0 ||
+           mrg_has_remains(job, MRG_TARGET, table->type);
 }
 
 /* Lists the fragments that the merged table has beyond the target's. Attached ones become files. */
@@ -49,17 +50,16 @@ static sluice_status stage_adds(mrg_job *job, const mrg_table *table, st_edit *e
     if (has_runs)
         PF_TRY(pf_sync_dir(st_graph_volume(job->graph), keys, err));
     ad_commit_stem(job->write, stem);
-    PF_TRY(st_edit_adopt(job->graph, table->type->table, &added, stem, edit, err));
-    edit->replace = false;
-    return SLUICE_OK;
+    return st_edit_adopt(job->graph, table->type->table, &added, stem, edit, err);
 }
 
 static sluice_status put_edit(mrg_job *job, mrg_table *table, sluice_error *err)
 {
     st_edit staged = {0}, *edit = job->stages ? &staged : &table->written;
-    if (job->stages)
+    if (job->stages && table->merged)
         PF_TRY(stage_adds(job, table, edit, err));
     edit->table = table->type->table;
+    edit->replace = mrg_has_remains(job, MRG_TARGET, table->type);
     return ad_commit_edit(job->write, edit, table->gone, err);
 }
 
@@ -127,14 +127,16 @@ static sluice_status put_changes(mrg_job *job, const mrg_table *table, sluice_er
 sluice_status mrg_put_rows(mrg_job *job, sluice_error *err)
 {
     mrg_table *end = job->tables + job->table_count;
-    for (const mrg_table *table = job->tables; table < end; table++)
-        if (is_changed(table) && (table->whole || !ad_may_attach(0, st_row_set_count(table->gone))))
+    for (mrg_table *table = job->tables; table < end; table++) {
+        table->whole |= mrg_has_remains(job, MRG_TARGET, table->type);
+        if (is_changed(job, table) && (table->whole || !ad_may_attach(0, st_row_set_count(table->gone))))
             PF_TRY(mrg_begin_staging(job, err));
+    }
     PF_TRY(ad_gate_branch(job->write, err));
     for (mrg_table *table = job->tables; table < end; table++) {
         if (table->gated || table->whole)
             PF_TRY(ad_gate_table(job->write, table->type->table, table->whole, err));
-        if (!is_changed(table))
+        if (!is_changed(job, table))
             continue;
         PF_TRY(put_changes(job, table, err));
         PF_TRY(put_edit(job, table, err));

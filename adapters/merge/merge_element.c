@@ -149,6 +149,8 @@ sluice_status mrg_element_read(mrg_room *room, st_table_reader *reader, st_table
         st_table_reader *from = rival < 0 ? reader : stored;
         const uint32_t property = rival < 0 ? i : (uint32_t)rival;
         st_row_key cell;
+        if (room->hides_remains && stored && rival < 0 && st_property_has_remains(&type->properties[i], stored->schema))
+            continue;
         PF_TRY(mrg_read_cell(from, place, ends + property, &cell, err));
         if (st_column_is_null(cell.columns[0], cell.row))
             continue;

@@ -33,6 +33,7 @@ typedef struct mrg_room { /* zeroed at first */
     qy_context cx;
     st_datum_room datum;
     pf_buffer text, cells[MRG_TWIN + 1];
+    bool hides_remains; /* mrg_element_read skips the columns that `stored` has dropped */
 } mrg_room;
 void mrg_room_free(mrg_room *room);
 

@@ -6,6 +6,7 @@
  *   merge_dropped.c   data written to a type or property that the other side dropped
  *   merge_adopt.c     tables that a fast-forward takes over as they are
  *   merge_restored.c  a type or property that one side restored by a revert
+ *   merge_revived.c   the types and columns of an open graph that a revert dropped
  *   merge_rewritten.c tables whose key, or the type of a property, has changed
  *   merge_schema.c    schemas that went apart
  *   merge_align.c     the other sides of an open graph, with the target's keys and columns
@@ -111,6 +112,7 @@ typedef struct mrg_job {
     bool takes_schema;                  /* the source's, with all tables */
     bool retyped;                       /* a side has changed a key or a property's type */
     bool aligned;                       /* a side shows rewritten rows (merge_align.h) */
+    bool revives;                       /* merge_revived.c */
     uint64_t row_block;                 /* of the ids for those; 0: none is taken yet */
     bool is_reusable;                   /* by the next plan */
     st_reach target;                    /* the plan's base */
@@ -241,6 +243,11 @@ sluice_status mrg_check_dropped(mrg_job *job, st_snapshot *side, const st_step *
 
 /* merge_restored.c: likewise for a step that adds one. */
 sluice_status mrg_check_restored(mrg_job *job, st_snapshot *side, const st_step *step, sluice_error *err);
+
+/* merge_revived.c */
+sluice_status mrg_revive(mrg_job *job, sluice_error *err); /* after mrg_merge_schema, which it may repeat */
+bool mrg_has_remains(const mrg_job *job, uint32_t side, const st_type_def *type);
+sluice_status mrg_hide_remains(mrg_job *job, sluice_error *err); /* before the cast sides are read */
 
 /* merge_rewritten.c: after mrg_merge_schema, chooses the side of each such table, or lists a conflict. */
 sluice_status mrg_choose_rewritten(mrg_job *job, sluice_error *err);

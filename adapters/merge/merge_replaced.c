@@ -31,6 +31,7 @@ typedef struct search {
     evidence found;
     bool was_empty;        /* at a base */
     bool synced, reverted; /* the kind of the commit that is certain */
+    bool applied;          /* a schema */
 } search;
 
 static bool adds_rows(const st_commit *commit, uint64_t table)
@@ -49,6 +50,15 @@ static sluice_status judge_retyping(search *s, const st_record *record, const st
     s->reverted = strcmp(commit->kind, "revert") == 0;
     if (s->reverted || (strcmp(commit->kind, "schema") == 0 && (s->was_empty || adds_rows(commit, s->table))))
         s->found = CERTAIN;
+    return SLUICE_OK;
+}
+
+static sluice_status judge_dropping(search *s, const st_record *record, const st_commit *commit, uint32_t index,
+                                    sluice_error *err)
+{
+    (void)record, (void)index, (void)err;
+    s->applied |= strcmp(commit->kind, "schema") == 0;
+    s->found = strcmp(commit->kind, "revert") == 0 ? CERTAIN : s->found;
     return SLUICE_OK;
 }
 
@@ -175,6 +185,15 @@ sluice_status mrg_was_reverted(mrg_job *job, bool source, uint64_t table, bool *
     search s = {.job = job, .table = table, .judge = judge_retyping};
     PF_TRY(search_side(&s, source, err));
     *ret_was = s.reverted;
+    return SLUICE_OK;
+}
+
+sluice_status mrg_drops_by_revert(mrg_job *job, bool *ret_may, sluice_error *err)
+{
+    search s = {.job = job, .judge = judge_dropping};
+    PF_TRY(search_side(&s, false, err));
+    PF_TRY(search_side(&s, true, err));
+    *ret_may = s.found == CERTAIN || !s.applied;
     return SLUICE_OK;
 }
 

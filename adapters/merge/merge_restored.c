@@ -6,6 +6,7 @@
  * changes, or its edges would lack endpoints, so it is a conflict.
  */
 #include "adapters/merge/merge_job.h"
+#include "store/schema/merge.h"
 #include "store/state/page.h"
 #include "store/state/places.h"
 #include <string.h>
@@ -88,10 +89,20 @@ done:
     return status;
 }
 
+/* Does revival hide any remains of the added property? The target's rows are not rewritten, so it must have none. */
+static bool is_hidden(const mrg_job *job, const st_snapshot *side, const st_step *step)
+{
+    const st_property *added = &step->after->properties[step->property_after];
+    return st_property_is_revivable(added) &&
+           !(side == job->write->base && st_property_has_remains(added, st_snapshot_view(side)->schema));
+}
+
 sluice_status mrg_check_restored(mrg_job *job, st_snapshot *side, const st_step *step, sluice_error *err)
 {
     const bool is_type = step->kind == ST_STEP_ADD_TYPE;
     bool disturbed = false;
+    if (job->revives && (is_type ? st_type_is_revivable(step->after) : is_hidden(job, side, step)))
+        return SLUICE_OK;
     for (uint32_t i = 0; i < job->ancestor_count && !disturbed; i++)
         PF_TRY(is_type ? check_type(job, job->bases[i].snapshot, side, step->after, &disturbed, err)
                        : check_property(job, job->bases[i].snapshot, side, step, &disturbed, err));

@@ -256,6 +256,20 @@ static sluice_status report(const group *g, const st_type_def *type, sluice_erro
     return SLUICE_OK;
 }
 
+/* A table that is taken as it is can neither hide the remains of a column nor give one a new id. */
+static bool has_revived(const group *g)
+{
+    bool has = false;
+    for (uint32_t i = 0; i < 2 * g->schema->type_count; i++) {
+        const st_type_def *type = &g->schema->types[i / 2];
+        const st_type_def *own =
+            st_schema_find_table(st_snapshot_view(mrg_stored_side(g->job, i % 2))->schema, type->table);
+        for (uint32_t k = 0; g->has[i / 2] && k < type->property_count; k++)
+            has |= !own || st_type_find_property_id(own, type->properties[k].id) < 0;
+    }
+    return has;
+}
+
 static sluice_status take_group(const group *g, sluice_error *err)
 {
     mrg_job *job = g->job;
@@ -270,7 +284,7 @@ static sluice_status take_group(const group *g, sluice_error *err)
     PF_TRY(may_take(g, false, &ours, err));
     if (!ours)
         PF_TRY(may_take(g, true, &theirs, err));
-    if (!ours && !theirs)
+    if ((!ours && !theirs) || (job->revives && has_revived(g)))
         return report(g, &g->schema->types[first], err);
     for (uint32_t i = first; i < g->schema->type_count; i++) {
         if (g->has[i])

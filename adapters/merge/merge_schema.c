@@ -71,7 +71,7 @@ static sluice_status base_schema(const mrg_job *job, mrg_operand operand, st_sch
         return SLUICE_OK;
     const mrg_virtual *merge = &job->virtuals[operand - MRG_VIRTUAL];
     const st_schema *bases[2] = {0};
-    st_schema_sides sides = {.bases = bases, .base_count = 1};
+    st_schema_sides sides = {.bases = bases, .base_count = 1, .revives = job->revives};
     PF_TRY(base_schema(job, merge->left, owned, &sides.ours, err));
     PF_TRY(base_schema(job, merge->right, owned, &sides.theirs, err));
     PF_TRY(base_schema(job, merge->base, owned, &bases[0], err));
@@ -141,7 +141,8 @@ static sluice_status merge_by_ids(mrg_job *job, sluice_error *err)
                              .theirs = st_snapshot_view(job->source.snapshot)->schema,
                              .bases = bases,
                              .base_count = 1,
-                             .has_values = has_values};
+                             .has_values = has_values,
+                             .revives = job->revives};
     sluice_status status;
     PF_GOTO(status, done, base_schema(job, job->base, owned, &bases[0], err));
     if (!bases[0]) {
@@ -207,7 +208,7 @@ static sluice_status cast_all(mrg_job *job, const pf_sha256 *identity, sluice_er
     for (uint32_t side = 0; mrg_stored_side(job, side); side++)
         if (!pf_sha256_equal(&st_snapshot_view(mrg_stored_side(job, side))->schema_identity, identity))
             PF_TRY(mrg_cast_side(job, side, err));
-    return SLUICE_OK;
+    return mrg_hide_remains(job, err);
 }
 
 /* ---- do the rows of a side fit? ---- */

@@ -395,7 +395,9 @@ static sluice_status merge_properties(merging *m, st_type_def *ours, st_type_def
     for (uint32_t i = 0; i < ours->property_count; i++) {
         st_property *property = &ours->properties[i];
         int at = st_type_find_property_id(theirs, property->id);
-        if (at < 0 && had_property(m, ours->table, property->id)) {
+        /* Only a type that the other side lacks has a nameless counterpart. */
+        const bool revived = m->given->revives && (!theirs->name || st_property_is_revivable(property));
+        if (at < 0 && !revived && had_property(m, ours->table, property->id)) {
             PF_TRY(judge_dropped(m, ours, property, theirs));
             continue;
         }
@@ -694,7 +696,7 @@ static sluice_status take_type(merging *m, const st_schema *schema, st_type_def 
 {
     static const st_type_def nothing;
     st_type_def none = nothing;
-    if (had_type(m, type->table))
+    if (had_type(m, type->table) && !(m->given->revives && st_type_is_revivable(type)))
         return type_as_base(m, schema, type)
                    ? SLUICE_OK
                    : clash(m, type->name, NULL, "one branch dropped it, the other one changed its schema");

@@ -28,7 +28,14 @@ typedef struct st_schema_sides {
     uint32_t base_count;
     /* Optional: has the target a value in this column? Otherwise it gives way to a rival. */
     sluice_status (*has_values)(void *context, uint64_t table, uint32_t property, bool *ret_has, sluice_error *err);
+    bool revives; /* revivable types and properties stay although one side has dropped them */
 } st_schema_sides;
+
+/* Did a statement or a load add it? A property must also be without checks and defaults. */
+bool st_type_is_revivable(const st_type_def *type);
+bool st_property_is_revivable(const st_property *property);
+/* Is it revivable, and has `other` dropped it? */
+bool st_property_has_remains(const st_property *property, const st_schema *other);
 
 /* `property` NULL: the type as a whole; `type` NULL: the schema as a whole. `same_name`: each branch has its own
  * type or property of this name. */
@@ -38,7 +45,7 @@ typedef sluice_status st_schema_clash_fn(void *context, const char *type, const 
 /* Tells every clash; *ret_merged (owned by the caller) stays NULL when there was one. */
 sluice_status st_schema_merge(const st_schema_sides *sides, st_schema_clash_fn *clash, void *context,
                               st_schema **ret_merged, sluice_error *err);
-/* Rivals are inferred columns of one table, without checks, that have different ids and one name, up to a rename
+/* Rivals are revivable columns of one table that have different ids and one name, up to a rename
  * (merge_renames.h). Returns the rival that this property of a type of `schema` has in `other`, or -1. */
 int st_property_rival(const st_schema *schema, const st_type_def *type, uint32_t property, const st_schema *other);
 /* Gives its constants the property's type, after that was widened. */

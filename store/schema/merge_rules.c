@@ -17,12 +17,26 @@ static st_type_def *find_table(st_schema *schema, uint64_t table)
 
 /* ---- rival columns ---- */
 
+bool st_type_is_revivable(const st_type_def *type)
+{
+    return type->table >= ST_DERIVED_ID_FIRST;
+}
+
+bool st_property_is_revivable(const st_property *property)
+{
+    return property->id >= ST_DERIVED_ID_FIRST && !st_property_has_check(property) &&
+           !property->default_value.present && (!property->initial.present || property->initial.is_null);
+}
+
+bool st_property_has_remains(const st_property *property, const st_schema *other)
+{
+    return st_property_is_revivable(property) && st_schema_is_retired(other, property->id);
+}
+
 static bool may_give_way(const st_type_def *type, uint32_t index, const st_type_def *other)
 {
-    const st_property *property = &type->properties[index];
-    return st_property_is_inferred(property) && st_type_find_property_id(other, property->id) < 0 &&
-           !st_property_has_check(property) && !property->default_value.present &&
-           (!property->initial.present || property->initial.is_null);
+    return st_property_is_revivable(&type->properties[index]) &&
+           st_type_find_property_id(other, type->properties[index].id) < 0;
 }
 
 int st_property_rival(const st_schema *schema, const st_type_def *type, uint32_t property, const st_schema *other)
@@ -54,6 +68,23 @@ static sluice_status impose_column(st_schema **schemas, const st_schema *owner, 
             PF_TRY(st_rules_before_retype(*schemas, type, (uint32_t)rival, kept->type, err));
         type->properties[rival].id = kept->id;
         type->properties[rival].type = kept->type;
+    }
+    return SLUICE_OK;
+}
+
+/* Adds again, as a statement would, the columns that the target has dropped. Each is then a rival of the source's. */
+static sluice_status revive_columns(st_schema **all, const st_type_def *ours, const st_type_def *theirs,
+                                    sluice_error *err)
+{
+    const st_type_def *base = st_schema_find_table(all[2], ours->table);
+    for (uint32_t i = 0; i < theirs->property_count; i++) {
+        const st_property *kept = &theirs->properties[i];
+        const int old = base ? st_type_find_property_id(base, kept->id) : -1;
+        if (!may_give_way(theirs, i, ours) || st_type_find_property(ours, kept->name) >= 0 ||
+            (old < 0 ? !st_schema_is_retired(all[0], kept->id) : strcmp(base->properties[old].name, kept->name) != 0))
+            continue;
+        PF_TRY(st_schema_retire(all[0], kept->id, err));
+        PF_TRY(st_schema_add_property(all[0], ours->table, kept->name, kept->type, &(uint32_t){0}, err));
     }
     return SLUICE_OK;
 }
@@ -120,6 +151,8 @@ static sluice_status avoid_name(st_merge_copies *copies, st_type_def *theirs, sl
     const st_schema_sides *sides = &copies->sides;
     const st_type_def *ours = st_schema_find(sides->ours, theirs->name);
     const st_type_def *base = ours ? st_schema_find_table(sides->bases[0], ours->table) : NULL;
+    if (ours && sides->revives && st_type_is_revivable(theirs) && st_type_find_property(theirs, ST_PROPERTY_ID) >= 0)
+        return give_free_name(sides, theirs, err);
     if (!ours || (base && strcmp(base->name, ours->name) == 0)) /* the source has renamed or dropped that one */
         return SLUICE_OK;
     if (is_generated(sides, theirs))
@@ -186,7 +219,8 @@ sluice_status st_merge_prepare(const st_schema_sides *sides, void *context, st_m
     st_schema **all = copies->all;
     for (uint32_t i = 0; i < sides->base_count + 2; i++)
         PF_TRY(st_schema_copy(i == 0 ? sides->ours : i == 1 ? sides->theirs : sides->bases[i - 2], &all[i], err));
-    copies->sides = (st_schema_sides){all[0], all[1], (const st_schema *const *)all + 2, sides->base_count, NULL};
+    copies->sides =
+        (st_schema_sides){all[0], all[1], (const st_schema *const *)all + 2, sides->base_count, NULL, sides->revives};
     for (unsigned side = 0; side < 2 && st_merge_is_open(sides); side++)
         for (uint32_t i = 0; i < all[side]->type_count; i++)
             PF_TRY(drop_superseded(sides, &all[side]->types[i], all[1 - side], err));
@@ -195,6 +229,8 @@ sluice_status st_merge_prepare(const st_schema_sides *sides, void *context, st_m
     for (uint32_t i = 0; i < all[1]->type_count && st_merge_is_open(sides); i++) {
         st_type_def *theirs = &all[1]->types[i];
         const st_type_def *ours = st_schema_find_table(all[0], theirs->table);
+        if (ours && sides->revives)
+            PF_TRY(revive_columns(all, ours, theirs, err));
         PF_TRY(ours ? unify_columns(sides, context, all, ours, theirs, err) : avoid_name(copies, theirs, err));
         if (ours && strcmp(ours->name, theirs->name) != 0 && is_generated(sides, theirs))
             PF_TRY(rename_type(theirs, ours->name, err));

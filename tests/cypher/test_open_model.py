@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Random scripts of rules, labels, mixed values, loads and merges on an open graph, against dictionaries.
+"""Random scripts of rules, labels, mixed values, loads, merges and reverts on an open graph, against dictionaries.
 
 A step must be refused exactly if the model would then break a constraint. The model knows neither indexes nor types.
 Each script runs with its indexes in other places and with other budgets of types, so neither may change a result.
@@ -68,6 +68,7 @@ class Script:
         self.test, self.directory, self.chance = test, directory, random.Random(seed)
         self.graph = sluice.Graph.create(os.path.join(directory, "g"))
         self.model, self.serial, self.branch, self.parity, self.log = Model(), 0, "main", None, []
+        self.history = []  # of main: commits and their models
 
     def run(self, text, **parameters):
         self.log.append(f"{self.branch}: {text} {parameters}")
@@ -147,24 +148,41 @@ class Script:
         self.log.append("optimize")
         self.graph.optimize()
 
+    def revert(self, model):
+        if self.history:
+            commit, older = self.chance.choice(self.history[-8:])
+            vars(model).update(vars(copy.deepcopy(older)))
+            self.log.append(f"{self.branch}: revert to {commit}")
+            self.graph.revert(commit, branch=self.branch)
+
+    def check_diff(self, a, b, before, after):
+        before, after = before.elements, after.elements
+        expected = [
+            "insert" if n not in before else "delete" if n not in after else "update"
+            for n in changed(before, after)
+        ]
+        self.test.assertEqual(sorted(row.change for row in self.graph.diff(a, b)), sorted(expected), (a, b))
+
     def merge(self, model):
-        """The sides change different elements. Twins, which would become one, are left to the tests of merges."""
-        base, sides = copy.deepcopy(model), []
+        """One side may revert. Conflicts, and twins, which would become one, are left to the tests of merges."""
+        base, sides, reverter = copy.deepcopy(model), [], self.chance.choice(["side", "main", None])
         self.graph.create_branch("side")
         for self.parity, self.branch in enumerate(["side", "main"]):
-            sides.append(base)
+            sides.append(self.attempt(base, self.revert) if self.branch == reverter else base)
             for step in self.chance.choices([self.create, self.relate, self.assign, self.relabel, self.load], k=3):
                 sides[-1] = self.attempt(sides[-1], step)
         self.parity = None
-        theirs = {
-            n: element for n, element in sides[0].elements.items() if exact(element) != exact(base.elements.get(n))
-        }
-        model.elements = {**sides[1].elements, **theirs}
-        if model.is_valid():
+        self.check_diff("side", "main", *sides)
+        theirs, ours = (changed(base.elements, side.elements) for side in sides)
+        model.elements = {n: element for n, element in {**sides[1].elements, **theirs}.items() if element}
+        model.constraints = sides[reverter != "side"].constraints
+        endpoints = {n for _, _, ends in model.elements.values() for n in ends}
+        if model.is_valid() and not theirs.keys() & ours.keys() and endpoints <= model.elements.keys():
             self.log.append("merge")
             self.graph.merge("side")
+            self.check_diff("main", "side", model, sides[0])
         else:
-            model.elements = sides[1].elements
+            vars(model).update(vars(sides[1]))
         self.graph.delete_branch("side")
 
     def attempt(self, before, step):
@@ -190,8 +208,11 @@ class Script:
             self.load,
             self.optimize,
             self.merge,
+            self.revert,
         ]
-        self.model = self.attempt(self.model, self.chance.choices(steps, [8, 5, 6, 5, 2, 5, 2, 1, 2])[0])
+        self.model = self.attempt(self.model, self.chance.choices(steps, [8, 5, 6, 5, 2, 5, 2, 1, 3, 1])[0])
+        self.history.append((self.graph.log(limit=1)[0].commit, self.model))
+        self.log.append(f"at {self.history[-1][0]}")
 
     def check(self):
         graph, equal = self.graph, self.test.assertEqual
@@ -215,6 +236,11 @@ class Script:
 
 def exact(element):
     return element and repr((sorted(element[0]), sorted(element[1].items()), tuple(element[2])))
+
+
+def changed(before, after):
+    """The elements of `after` that differ; None for a deleted one."""
+    return {n: after.get(n) for n in {**before, **after} if exact(before.get(n)) != exact(after.get(n))}
 
 
 class OpenModel(unittest.TestCase):

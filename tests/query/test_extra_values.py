@@ -108,7 +108,8 @@ class Reverts(Case):
             self.query("MATCH (p:P) CREATE (p)-[:R]->(:T {k: 3}), (:P {k: 2, x: 2})", branch)
             self.assertEqual(self.nodes(branch), [{"k": 1}, {"k": 2, "x": 2}, {"k": 3}, *more])
         self.query("CREATE (:T {k: 5})", "side")
-        self.fails("conflict", "merge", "G", "side")
+        self.done("merge", "G", "side")
+        self.assertEqual(self.nodes("main"), [{"k": 1}, {"k": 5}])
         self.clean()
 
 

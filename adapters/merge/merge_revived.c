@@ -1,0 +1,50 @@
+/*
+ * Revival. A revert drops the types and columns that statements have added to an open graph. To a user it only removes
+ * rows and values, so the other side may go on using them. If the schemas conflict, they are therefore merged once more,
+ * keeping all such types and columns (st_schema_sides.revives).
+ *
+ * Invariant: the remains of dropped data, which stay in a side's files, never reappear.
+ *
+ * | Remains of | In the target                                 | In another side                       |
+ * |------------|-----------------------------------------------|---------------------------------------|
+ * | a type     | shown empty; the commit replaces its list     | shown empty                           |
+ * | a column   | the column gets a new id, and so is a rival   | merge_align.c rewrites those rows     |
+ */
+#include "adapters/common/recast.h"
+#include "adapters/merge/merge_history.h"
+#include "store/read/reader.h"
+#include "store/schema/merge.h"
+
+sluice_status mrg_revive(mrg_job *job, sluice_error *err)
+{
+    PF_ASSERT(!job->revives);
+    if (job->result->conflicts_found == 0 || !st_snapshot_view(job->write->base)->schema->open ||
+        !st_snapshot_view(job->source.snapshot)->schema->open)
+        return SLUICE_OK;
+    PF_TRY(mrg_drops_by_revert(job, &job->revives, err));
+    if (!job->revives)
+        return SLUICE_OK;
+    mrg_drop_schema(job);
+    mrg_conflicts_drop(job->result);
+    return mrg_merge_schema(job, err);
+}
+
+bool mrg_has_remains(const mrg_job *job, uint32_t side, const st_type_def *type)
+{
+    const st_view *view = st_snapshot_view(mrg_stored_side(job, side));
+    return job->revives && st_type_is_revivable(type) && st_view_table(view, type->table) &&
+           !st_schema_find_table(view->schema, type->table);
+}
+
+sluice_status mrg_hide_remains(mrg_job *job, sluice_error *err)
+{
+    const st_schema *schema = mrg_schema(job);
+    for (uint32_t side = 0; mrg_stored_side(job, side); side++)
+        for (uint32_t i = 0; i < schema->type_count; i++)
+            if (mrg_has_remains(job, side, &schema->types[i])) {
+                PF_TRY(
+                    ad_recast_table(mrg_shown_side(job, side), schema->types[i].table, NULL, &job->write->arena, err));
+                job->aligned = mrg_shown_side(job, side)->rewritten = true;
+            }
+    return SLUICE_OK;
+}

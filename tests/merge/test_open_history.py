@@ -1,0 +1,63 @@
+"""Diffs, reverts and resolved conflicts do not depend on the types and columns of an open graph."""
+
+from support.program import main
+from test_twins import TwinsTest
+
+START = "CREATE (:T {k: 1})"
+FIRST_USE = "MATCH (t:T {k: 1}) SET t.n = 1, t:X, t._e = 1 CREATE (t)-[:R]->(:Q {k: 2}), (t)-[:S]->(t)"
+USE = "CREATE (t:T {k: %d, n: 5, _e: 2})-[:R]->(:Q) SET t:X"
+
+
+class History(TwinsTest):
+    def head(self, branch: str) -> str:
+        return self.graph.log(branch=branch, limit=1)[0].commit
+
+    def test_a_diff_has_values_without_a_column_on_one_side(self) -> None:
+        a = self.fork("main", START + ", (:T {k: 2})")
+        b = self.fork(a, "MATCH (t {k: 1}) SET t.n = 15, t:X, t._e = 1")
+        (forth,), (back,) = self.graph.diff(a, b), self.graph.diff(b, a)
+        self.assertEqual((back.before, back.after), (forth.after, dict.fromkeys(["n", "_labels", "_extra"])))
+        self.assertIn("(:T {k: 1})  n, _labels, _e", self.done("diff", "g", b, a, "--keys").out)
+        self.assertEqual(self.graph.diff_summary(b, a, workers=2)["T"].updated, 1)
+        behind = self.fork(b)
+        self.assertEqual(self.graph.revert(self.head(a), branch=b).updated, 1)
+        self.assertEqual(self.done("merge", "g", b, "--into", behind, "--json").document["updated"], 1)
+
+    def test_a_value_in_another_column_is_no_difference(self) -> None:
+        a, b = self.fork("main", "CREATE (:T {n: 1})"), self.fork("main", "CREATE (:T {n: 'x'})")
+        self.assertEqual(self.graph.diff(self.merged(a, b), self.merged(b, a)), [])
+
+    def test_a_rule_for_rows_or_for_values(self) -> None:
+        base = self.fork("main", START)
+        a, b = self.fork(base, "MATCH (t) SET t.v = 1, t.a = 1, t:A"), self.fork(base, "MATCH (t) SET t.v = 2, t.b = 2")
+        self.expect(self.merged(b, a, "theirs"), "CREATE (:T {k: 1, v: 2, b: 2})")
+        self.expect(self.merged(b, a, "theirs-value"), "CREATE (:T:A {k: 1, v: 2, a: 1, b: 2})")
+        self.expect(self.merged(b, a, "ours-value"), "CREATE (:T:A {k: 1, v: 1, a: 1, b: 2})")
+
+    def test_a_rule_for_values_in_a_closed_graph(self) -> None:
+        properties = {"k": "int64", **dict.fromkeys("vab", "int64?")}
+        self.graph.apply_schema({"open": False, "nodes": {"T": {"key": "k", "properties": properties}}})
+        base = self.fork("main", START)
+        a, b = self.fork(base, "MATCH (t) SET t.v = 1, t.a = 1"), self.fork(base, "MATCH (t) SET t.v = 2, t.b = 2")
+        self.expect(self.merged(b, a, "theirs-value"), "CREATE (:T {k: 1, v: 2, a: 1, b: 2})")
+        self.expect(self.merged(b, a, "ours-value"), "CREATE (:T {k: 1, v: 1, a: 1, b: 2})")
+
+    def test_a_reverted_first_use_merges_as_a_deletion(self) -> None:
+        start = self.fork("main", START)
+        used = self.fork(start, FIRST_USE)
+        undone = self.fork(used)
+        self.graph.revert(self.head(start), branch=undone)
+        heir = self.merged(undone, self.fork(used, "CREATE (:Z);MATCH (z:Z) DELETE z"))  # its files keep the values
+        for reverted, base, again in ((undone, start, ""), (undone, used, USE % 4), (heir, used, "")):
+            with self.subTest(reverted=reverted, base=base, again=again):
+                a, b = self.fork(reverted, again), self.fork(base, USE % 3)
+                both = self.merged(a, b), self.merged(b, a)
+                for branch in (*both, self.merged(*both)):
+                    self.expect(branch, ";".join([START, USE % 3, again]))
+        edited = self.fork(used, "MATCH (t:T), (q:Q) SET t.n = 2, q.k = 3")
+        self.assertEqual({each.kind for each in self.conflicts(edited, undone)}, {"divergent-update", "delete-update"})
+        self.graph.verify()
+
+
+if __name__ == "__main__":
+    main()
