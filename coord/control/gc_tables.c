@@ -16,7 +16,9 @@
 #include "store/schema/files.h"
 #include "store/schema/grow.h"
 
-#define BATCH 32u /* tables between two checks for writers */
+#define BATCH    32u /* tables between two checks for writers */
+#define HOLD_MS  1000
+#define PAUSE_MS 100 /* between holds, for writers that need the lock before they pin */
 
 typedef struct sweep {
     gc_job *gc;
@@ -103,9 +105,11 @@ static sluice_status remove_unused(sweep *all, sluice_error *err)
     const gc_job *gc = all->gc;
     PF_TRY(pf_list(gc->volume, "attempts", note_attempt, all, err));
     PF_TRY(st_ref_list(gc->graph, note_pins, all, err));
-    PF_TRY(all->is_busy ? SLUICE_OK : spare_used(all, err));
-    for (size_t first = 0; first < all->tables.count && !all->is_busy; first += BATCH) {
-        const size_t end = first + BATCH < all->tables.count ? first + BATCH : all->tables.count;
+    PF_TRY(all->is_busy ? SLUICE_OK : st_ref_list(gc->graph, spare_head, all, err));
+    const pf_deadline deadline = pf_deadline_in_ms(HOLD_MS);
+    while (all->tables.count > 0 && !all->is_busy && !pf_deadline_passed(deadline)) {
+        const size_t end = all->tables.count, first = end > BATCH ? end - BATCH : 0;
+        all->tables.count = first;
         PF_TRY(lk_claim_check(gc->claim, err));
         for (size_t i = first; i < end; i++)
             PF_TRY(st_table_directories_remove(gc->volume, all->tables.items[i], err));
@@ -126,12 +130,15 @@ static sluice_status collect(sweep *all, sluice_error *err)
     }
     PF_TRY(pf_list_if_there(gc->volume, "tables", note_table, all, err));
     PF_TRY(spare_used(all, err)); /* most runs are left with none, and need not stop the writers */
-    if (all->tables.count == 0)
-        return SLUICE_OK;
-    PF_TRY(lk_take(gc->graph_locks, LK_GRAPH_RECLAIM, PF_LOCK_EXCLUSIVE, pf_deadline_in_ms(CO_WAIT_MS), err));
-    const sluice_status status = remove_unused(all, err);
-    lk_release(gc->graph_locks, LK_GRAPH_RECLAIM);
-    return status;
+    while (all->tables.count > 0 && !all->is_busy) {
+        PF_TRY(lk_take(gc->graph_locks, LK_GRAPH_RECLAIM, PF_LOCK_EXCLUSIVE, pf_deadline_in_ms(CO_WAIT_MS), err));
+        const sluice_status status = remove_unused(all, err);
+        lk_release(gc->graph_locks, LK_GRAPH_RECLAIM);
+        PF_TRY(status);
+        if (all->tables.count > 0 && !all->is_busy)
+            pf_sleep_until(pf_deadline_in_ms(PAUSE_MS).monotonic_ns);
+    }
+    return SLUICE_OK;
 }
 
 sluice_status gc_tables(gc_job *gc, sluice_error *err)
