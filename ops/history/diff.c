@@ -153,21 +153,6 @@ static sluice_status count_in_group(comparison *state, const char *name, const s
     return count_change(own->counts, change, err);
 }
 
-/* st_change_properties needs a type that has the removed properties too. */
-static sluice_status put_properties(const comparison *state, const st_row_change *change, st_json *json,
-                                    sluice_error *err)
-{
-    st_type_def both = *change->newer;
-    const uint32_t kept = both.property_count, older = change->older->property_count;
-    PF_TRY(PF_NEW(both.properties, (size_t)kept + older, err));
-    for (uint32_t i = 0; i < kept + older; i++)
-        both.properties[i] = i < kept ? change->newer->properties[i] : change->older->properties[i - kept];
-    both.property_count += older;
-    const sluice_status status = st_change_properties(state->from, state->to, &both, change, json, err);
-    free(both.properties);
-    return status;
-}
-
 static sluice_status take_change(void *context, const st_row_change *change, sluice_error *err)
 {
     comparison *state = context;
@@ -191,7 +176,7 @@ static sluice_status take_change(void *context, const st_row_change *change, slu
     if (change->kind == ST_UPDATED) {
         op_put_array(json, "properties");
         if (state->call->detail)
-            PF_TRY(put_properties(state, change, json, err));
+            PF_TRY(st_change_properties(state->from, state->to, state->type, change, json, err));
         else
             for (uint32_t i = 0; i < change->property_count; i++)
                 st_json_text(json, st_changed_property(change, i)->name);

@@ -765,7 +765,7 @@ static sluice_status place_edge(lab_pass *pass, sluice_error *err)
         return imp_fail(pass->input->table, 0, SLUICE_USAGE, "use --mode sync, or a statement", err,
                         "%s has no key that tells %s from its other relationship types", type->name, label);
     const st_labels *own = &pass->input->labels;
-    if ((pass->mode != CO_LOAD_UPSERT && pass->mode != CO_LOAD_SYNC) || !lab_has_id(type) || !pass->base->open ||
+    if ((pass->mode != CO_LOAD_UPSERT && !lab_replaces(pass->job)) || !lab_has_id(type) || !pass->base->open ||
         pass->value.length > 0 || own->count != 1)
         return make_key(pass, type, err);
     const uint64_t term = st_pattern_term(own->names[0], strlen(own->names[0]), NULL, 0);

@@ -208,17 +208,17 @@ sluice_status st_row_each_spilled(const st_type_def *type, const st_column *colu
     return status;
 }
 
-static bool updates(const st_row_change *change, int property)
+static bool updates(const st_row_change *change, const char *name)
 {
     for (uint32_t i = 0; i < change->property_count; i++)
-        if ((int)change->properties[i] == property)
+        if (strcmp(st_changed_property(change, i)->name, name) == 0)
             return true;
     return false;
 }
 
 /* The names of the members that differ, except those whose columns do. */
-static sluice_status put_changed(const st_type_def *type, const st_row_change *change, const st_element rows[2],
-                                 st_json *json, sluice_error *err)
+static sluice_status put_changed(const st_row_change *change, const st_element rows[2], st_json *json,
+                                 sluice_error *err)
 {
     st_extra sides[2] = {0};
     sluice_status status;
@@ -229,7 +229,7 @@ static sluice_status put_changed(const st_type_def *type, const st_row_change *c
             const st_node *other = st_extra_find(&sides[!i], member->name, member->name_length);
             bool same = false;
             PF_GOTO(status, done, st_extra_same(member, other, &same, err));
-            if (!same && !(i == 1 && other) && !updates(change, st_extra_property(type, member)))
+            if (!same && !(i == 1 && other) && !updates(change, member->name))
                 st_json_bytes_text(json, member->name, member->name_length);
         }
     }
@@ -247,9 +247,9 @@ sluice_status st_change_properties(st_snapshot *from, st_snapshot *to, const st_
     PF_TRY(st_table_reader_get(from, type->table, &rows[0].reader, err));
     PF_TRY(st_table_reader_get(to, type->table, &rows[1].reader, err));
     for (uint32_t i = 0; i < change->property_count; i++) {
-        const char *name = type->properties[change->properties[i]].name;
+        const char *name = st_changed_property(change, i)->name;
         if (strcmp(name, ST_PROPERTY_EXTRA) == 0)
-            PF_TRY(put_changed(type, change, rows, json, err));
+            PF_TRY(put_changed(change, rows, json, err));
         else
             st_json_text(json, name);
     }

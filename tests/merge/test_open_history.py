@@ -1,7 +1,7 @@
 """Diffs, reverts and resolved conflicts do not depend on the types and columns of an open graph."""
 
 from support.program import main
-from test_twins import TwinsTest
+from test_twins import UNIQUE, TwinsTest
 
 START = "CREATE (:T {k: 1})"
 FIRST_USE = "MATCH (t:T {k: 1}) SET t.n = 1, t:X, t._e = 1 CREATE (t)-[:R]->(:Q {k: 2}), (t)-[:S]->(t)"
@@ -57,6 +57,18 @@ class History(TwinsTest):
         edited = self.fork(used, "MATCH (t:T), (q:Q) SET t.n = 2, q.k = 3")
         self.assertEqual({each.kind for each in self.conflicts(edited, undone)}, {"divergent-update", "delete-update"})
         self.graph.verify()
+
+    def test_one_overwrite_on_two_branches(self) -> None:
+        nodes = UNIQUE + ";CREATE (a:P {k: 'a'}), (b:P {k: 'b'})"
+        with open(self.path("k.csv"), "w") as file:
+            file.write("from,to\na,b\na,b\n")
+        for older in ("", ", (b)-[:K]->(a)", ", (a)-[:K]->(b)"):
+            base = self.fork("main", nodes + older)
+            sides = self.fork(base), self.fork(base)
+            for side in sides:
+                self.graph.load({":K": self.path("k.csv")}, mode="overwrite", branch=side, workers=0)
+            self.assertEqual(self.warning(*sides), "")
+            self.expect(sides[1], nodes + ", (a)-[:K]->(b)" * 2)
 
 
 if __name__ == "__main__":
