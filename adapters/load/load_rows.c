@@ -111,12 +111,15 @@ static bool is_end_of_earlier(const load_job *job, const st_type_def *type, uint
 }
 
 /* A strict load that has met a fault is lost; chunks behind that fault need not be read, except nodes that edges before
- * it may name. The mark is the first fault met, not the least; so what lies before the least is always read. */
+ * it may name. The mark is the first fault met, not the least; so what lies before the least is always read. So are
+ * updates of a type with unique values: a later row may release the value that an earlier one claims. */
 static sluice_status is_behind_stop(load_job *job, uint32_t input, uint32_t chunk, bool *ret_behind, sluice_error *err)
 {
     uint32_t stop[2] = {0};
 
     *ret_behind = false;
+    if (job->spec->mode->before && job->files[input].columns.type->unique_count > 0)
+        return SLUICE_OK;
     if (!job->spec->options->skip_bad_rows)
         PF_TRY(co_note_get(&job->runner.spool, STOP_NOTE, job->payload.number, stop, sizeof stop, ret_behind, err));
     *ret_behind = *ret_behind && (input > stop[0] || (input == stop[0] && chunk > stop[1])) &&
