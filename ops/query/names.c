@@ -174,8 +174,13 @@ static sluice_status widen_array_functions(sql_session *session, const st_schema
         "array_dot_product",           "array_inner_product",     "array_negative_dot_product",
         "array_negative_inner_product"};
     bool has_lists = false;
+    if (!strcasestr(text, "array_"))
+        return SLUICE_OK;
     for (uint32_t i = 0; i < schema->rule_count && schema->rules[i].listed; i++)
         has_lists |= schema->rules[i].kind == ST_RULE_VECTOR;
+    for (const st_type_def *type = schema->types; type < schema->types + schema->type_count; type++)
+        for (uint32_t i = 0; i < type->index_count; i++)
+            has_lists |= type->indexes[i].dimensions > 0;
     for (size_t i = 0; i < sizeof names / sizeof *names && has_lists; i++) {
         char sql[160];
         if (!strcasestr(text, names[i]))

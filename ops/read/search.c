@@ -61,7 +61,7 @@ static sluice_status choose_column(op_found *found, const char *name, sluice_err
 
 static bool is_vector(const st_schema *schema, const st_column_spec *spec)
 {
-    for (uint32_t i = 0; i < schema->rule_count && schema->rules[i].listed && st_type_is_nested(spec->type); i++)
+    for (uint32_t i = 0; i < schema->rule_count && st_type_is_nested(spec->type); i++)
         if (schema->rules[i].kind == ST_RULE_VECTOR && strcmp(schema->rules[i].properties[0], spec->name) == 0)
             return true;
     return st_vector_length(spec->type) > 0;
