@@ -14,7 +14,6 @@
 #include "ops/remote/remote.h"
 #include "platform/process/terminal.h"
 #include "platform/process/watch.h"
-#include "query/password.h"
 #include <ctype.h>
 #include <stdio.h>
 #include <strings.h>
@@ -167,7 +166,7 @@ static sluice_status run_statement(cli_shell_state *shell, const char *text, slu
     char took[64];
     if (strcmp(text, ";") == 0)
         return SLUICE_OK;
-    if (!text[qy_password_offset(text, strlen(text))])
+    if (!op_query_has_password(text))
         pf_editor_remember(shell->editor, text);
     PF_TRY(is_sql(text) ? check_no_transaction(shell, "SQL", err) : SLUICE_OK);
     const char *statement = begins_with(text, "SQL") ? text + strlen("SQL") : text;

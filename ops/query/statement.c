@@ -6,6 +6,7 @@
 #include "platform/process/interruption.h"
 #include "platform/process/memory.h"
 #include "platform/volume/allowance.h"
+#include "query/password.h"
 #include <stdatomic.h>
 #include <strings.h>
 
@@ -45,6 +46,11 @@ size_t op_query_length(const char *text)
 bool op_query_split(qy_splitter *splitter, const char *text, size_t length)
 {
     return qy_split(splitter, text, length);
+}
+
+bool op_query_has_password(const char *text)
+{
+    return text[qy_password_offset(text, strlen(text))] != '\0';
 }
 
 bool op_query_loads(const char *text)
