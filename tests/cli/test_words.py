@@ -22,7 +22,7 @@ class Words(ProgramTest):
         return [line.split()[0] for line in self.done("help").out.split("commands:\n")[1].split("\n\n")[0].splitlines()]
 
     def options(self, command):
-        return re.findall(r"^  (?:-\w, )?(--[a-z-]+)", self.done("help", command).out, re.M)
+        return re.findall(r"^  (?:-\w, )?(--[a-z0-9-]+)", self.done("help", command).out, re.M)
 
     def complete(self, *words):
         """What bash offers for the last of the words."""

@@ -224,7 +224,7 @@ class Transcripts(unittest.TestCase):
                 self.assertIn(words[0], names, "%s: sluice %s" % (document, quoted))
                 if words[0] not in helps:
                     helps[words[0]] = subprocess.run([PROGRAM, "help", words[0]], check=True, capture_output=True, text=True).stdout
-                for flag in re.findall(r"(?<![\w-])--[a-z][a-z-]*", quoted):
+                for flag in re.findall(r"(?<![\w-])--[a-z][a-z0-9-]*", quoted):
                     self.assertRegex(helps[words[0]], re.escape(flag) + r"(?![\w-])", "%s: sluice %s" % (document, quoted))
                 checked += 1
         self.assertGreater(checked, 20)

@@ -14,7 +14,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (!st_utf8_is_valid(data, size))
         return 0;
     char *text = strndup((const char *)data, size);
-    fuzz_demand(text != NULL);
+    if (!text)
+        abort();
     if (st_pattern_compile_java(text, ST_PATTERN_WHOLE, &pattern, NULL) == SLUICE_OK)
         (void)st_pattern_match(pattern, text, strlen(text), NULL);
     else
