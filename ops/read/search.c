@@ -59,11 +59,16 @@ static sluice_status choose_column(op_found *found, const char *name, sluice_err
     return PF_ARRAY_PUSH(&found->specs, err, &found->source->specs[column]);
 }
 
-static bool is_vector(const st_schema *schema, const st_column_spec *spec)
+static bool is_vector(const st_source *source, const st_column_spec *spec)
 {
-    for (uint32_t i = 0; i < schema->rule_count && st_type_is_nested(spec->type); i++)
-        if (schema->rules[i].kind == ST_RULE_VECTOR && strcmp(schema->rules[i].properties[0], spec->name) == 0)
-            return true;
+    for (uint32_t i = 0; i < source->schema->rule_count && st_type_is_nested(spec->type); i++) {
+        const st_rule *rule = &source->schema->rules[i];
+        if (rule->kind != ST_RULE_VECTOR || strcmp(rule->properties[0], spec->name) != 0)
+            continue;
+        for (uint32_t k = 0; k < source->part_count; k++)
+            if (st_rule_extent(rule, source->parts[k].type) != ST_NO_ROWS)
+                return true;
+    }
     return st_vector_length(spec->type) > 0;
 }
 
@@ -73,7 +78,7 @@ static sluice_status choose_columns(op_call *call, op_found *found, sluice_error
     const st_source *source = found->source;
     found->row_id = !names && source->row_ids;
     for (uint32_t i = 0; !names && i < source->count; i++)
-        if (format_of(call) != OP_FORMAT_TABLE || !is_vector(source->schema, &source->specs[i]))
+        if (format_of(call) != OP_FORMAT_TABLE || !is_vector(source, &source->specs[i]))
             PF_TRY(PF_ARRAY_PUSH(&found->specs, err, &source->specs[i]));
     for (const char *at = names && names[0] ? names : NULL; at; at = at[0] ? at + 1 : NULL) {
         const size_t length = strcspn(at, ",");

@@ -82,7 +82,11 @@ static sluice_status parse_index(const st_schema_parser *parser, const st_node *
     if ((dimensions ? st_index_define_search : st_index_define)(
             type, kind, properties, count, setting && option ? option->text : NULL, &def, &cause) == SLUICE_OK) {
         def.strings = !setting && option && option->boolean;
-        def.dimensions = st_vector_length(type->properties[def.properties[0]].type) ? 0 : dimensions;
+        const uint32_t length = st_vector_length(type->properties[def.properties[0]].type);
+        if (length && dimensions && length != dimensions)
+            return st_schema_fault(parser, index, SLUICE_INPUT_SYNTAX,
+                                   "the property has %u dimensions, not %u; remove \"dimensions\"", length, dimensions);
+        def.dimensions = length ? 0 : dimensions;
         PF_TRY(parse_labels(parser, st_node_member(index, "labels"), &def));
         return st_type_add_index(type, index->name, &def, parser->err);
     }
