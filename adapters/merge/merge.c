@@ -88,6 +88,7 @@ static void drop_rows(mrg_job *job)
     for (uint32_t i = 0; i < job->ancestor_count; i++)
         close_side(&job->bases[i]);
     job->base_count = job->ancestor_count = 0;
+    pf_number_map_free(&job->dropped);
     job->takes_schema = job->retyped = job->aligned = job->revives = false;
 }
 

@@ -35,6 +35,7 @@
 #include "adapters/merge/merge.h"
 #include "platform/arena.h"
 #include "platform/array.h"
+#include "platform/number_map.h"
 #include "store/read/diff.h"
 #include "store/read/semi_join.h"
 #include "store/schema/evolve.h"
@@ -113,6 +114,7 @@ typedef struct mrg_job {
     bool retyped;                       /* a side has changed a key or a property's type */
     bool aligned;                       /* a side shows rewritten rows (merge_align.h) */
     bool revives;                       /* merge_revived.c */
+    pf_number_map dropped;              /* st_schema_sides.dropped */
     uint64_t row_block;                 /* of the ids for those; 0: none is taken yet */
     bool is_reusable;                   /* by the next plan */
     st_reach target;                    /* the plan's base */

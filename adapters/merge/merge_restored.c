@@ -101,7 +101,9 @@ sluice_status mrg_check_restored(mrg_job *job, st_snapshot *side, const st_step 
 {
     const bool is_type = step->kind == ST_STEP_ADD_TYPE;
     bool disturbed = false;
-    if (job->revives && (is_type ? st_type_is_revivable(step->after) : is_hidden(job, side, step)))
+    const uint64_t id = is_type ? step->after->table : step->after->properties[step->property_after].id;
+    if (job->revives && pf_number_map_find(&job->dropped, id) == PF_NO_POSITION &&
+        (is_type ? st_type_is_revivable(step->after) : is_hidden(job, side, step)))
         return SLUICE_OK;
     for (uint32_t i = 0; i < job->ancestor_count && !disturbed; i++)
         PF_TRY(is_type ? check_type(job, job->bases[i].snapshot, side, step->after, &disturbed, err)

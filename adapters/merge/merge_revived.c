@@ -1,7 +1,7 @@
 /*
  * Revival. A revert drops the types and columns that statements have added to an open graph. To a user it only removes
  * rows and values, so the other side may go on using them. If the schemas conflict, they are therefore merged once more,
- * keeping all such types and columns (st_schema_sides.revives).
+ * keeping all such types and columns (st_schema_sides.revives), except those that `schema apply` dropped.
  *
  * Invariant: the remains of dropped data, which stay in a side's files, never reappear.
  *

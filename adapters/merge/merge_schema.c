@@ -71,7 +71,7 @@ static sluice_status base_schema(const mrg_job *job, mrg_operand operand, st_sch
         return SLUICE_OK;
     const mrg_virtual *merge = &job->virtuals[operand - MRG_VIRTUAL];
     const st_schema *bases[2] = {0};
-    st_schema_sides sides = {.bases = bases, .base_count = 1, .revives = job->revives};
+    st_schema_sides sides = {.bases = bases, .base_count = 1, .revives = job->revives, .dropped = &job->dropped};
     PF_TRY(base_schema(job, merge->left, owned, &sides.ours, err));
     PF_TRY(base_schema(job, merge->right, owned, &sides.theirs, err));
     PF_TRY(base_schema(job, merge->base, owned, &bases[0], err));
@@ -142,7 +142,8 @@ static sluice_status merge_by_ids(mrg_job *job, sluice_error *err)
                              .bases = bases,
                              .base_count = 1,
                              .has_values = has_values,
-                             .revives = job->revives};
+                             .revives = job->revives,
+                             .dropped = &job->dropped};
     sluice_status status;
     PF_GOTO(status, done, base_schema(job, job->base, owned, &bases[0], err));
     if (!bases[0]) {

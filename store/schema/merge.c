@@ -396,7 +396,9 @@ static sluice_status merge_properties(merging *m, st_type_def *ours, st_type_def
         st_property *property = &ours->properties[i];
         int at = st_type_find_property_id(theirs, property->id);
         /* Only a type that the other side lacks has a nameless counterpart. */
-        const bool revived = m->given->revives && (!theirs->name || st_property_is_revivable(property));
+        const bool revived = theirs->name
+                                 ? st_merge_revives(m->given, property->id) && st_property_is_revivable(property)
+                                 : m->given->revives;
         if (at < 0 && !revived && had_property(m, ours->table, property->id)) {
             PF_TRY(judge_dropped(m, ours, property, theirs));
             continue;
@@ -696,7 +698,10 @@ static sluice_status take_type(merging *m, const st_schema *schema, st_type_def 
 {
     static const st_type_def nothing;
     st_type_def none = nothing;
-    if (had_type(m, type->table) && !(m->given->revives && st_type_is_revivable(type)))
+    const bool revived = st_type_is_revivable(type) && st_merge_revives(m->given, type->table) &&
+                         (!type->edge || (st_merge_revives(m->given, schema->types[type->from].table) &&
+                                          st_merge_revives(m->given, schema->types[type->to].table)));
+    if (had_type(m, type->table) && !revived)
         return type_as_base(m, schema, type)
                    ? SLUICE_OK
                    : clash(m, type->name, NULL, "one branch dropped it, the other one changed its schema");

@@ -20,6 +20,7 @@
 #ifndef STORE_SCHEMA_MERGE_H
 #define STORE_SCHEMA_MERGE_H
 
+#include "platform/number_map.h"
 #include "store/schema/schema.h"
 
 typedef struct st_schema_sides {
@@ -28,8 +29,14 @@ typedef struct st_schema_sides {
     uint32_t base_count;
     /* Optional: has the target a value in this column? Otherwise it gives way to a rival. */
     sluice_status (*has_values)(void *context, uint64_t table, uint32_t property, bool *ret_has, sluice_error *err);
-    bool revives; /* revivable types and properties stay although one side has dropped them */
+    bool revives;                 /* revivable types and properties stay although one side has dropped them */
+    const pf_number_map *dropped; /* with `revives`: except these ids, which were dropped deliberately */
 } st_schema_sides;
+
+static inline bool st_merge_revives(const st_schema_sides *sides, uint64_t id)
+{
+    return sides->revives && pf_number_map_find(sides->dropped, id) == PF_NO_POSITION;
+}
 
 /* Did a statement or a load add it? A property must also be without checks and defaults. */
 bool st_type_is_revivable(const st_type_def *type);

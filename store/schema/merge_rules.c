@@ -73,14 +73,15 @@ static sluice_status impose_column(st_schema **schemas, const st_schema *owner, 
 }
 
 /* Adds again, as a statement would, the columns that the target has dropped. Each is then a rival of the source's. */
-static sluice_status revive_columns(st_schema **all, const st_type_def *ours, const st_type_def *theirs,
-                                    sluice_error *err)
+static sluice_status revive_columns(const st_schema_sides *sides, st_schema **all, const st_type_def *ours,
+                                    const st_type_def *theirs, sluice_error *err)
 {
     const st_type_def *base = st_schema_find_table(all[2], ours->table);
     for (uint32_t i = 0; i < theirs->property_count; i++) {
         const st_property *kept = &theirs->properties[i];
         const int old = base ? st_type_find_property_id(base, kept->id) : -1;
-        if (!may_give_way(theirs, i, ours) || st_type_find_property(ours, kept->name) >= 0 ||
+        if (!st_merge_revives(sides, kept->id) || !may_give_way(theirs, i, ours) ||
+            st_type_find_property(ours, kept->name) >= 0 ||
             (old < 0 ? !st_schema_is_retired(all[0], kept->id) : strcmp(base->properties[old].name, kept->name) != 0))
             continue;
         PF_TRY(st_schema_retire(all[0], kept->id, err));
@@ -219,8 +220,8 @@ sluice_status st_merge_prepare(const st_schema_sides *sides, void *context, st_m
     st_schema **all = copies->all;
     for (uint32_t i = 0; i < sides->base_count + 2; i++)
         PF_TRY(st_schema_copy(i == 0 ? sides->ours : i == 1 ? sides->theirs : sides->bases[i - 2], &all[i], err));
-    copies->sides =
-        (st_schema_sides){all[0], all[1], (const st_schema *const *)all + 2, sides->base_count, NULL, sides->revives};
+    copies->sides = (st_schema_sides){
+        all[0], all[1], (const st_schema *const *)all + 2, sides->base_count, NULL, sides->revives, sides->dropped};
     for (unsigned side = 0; side < 2 && st_merge_is_open(sides); side++)
         for (uint32_t i = 0; i < all[side]->type_count; i++)
             PF_TRY(drop_superseded(sides, &all[side]->types[i], all[1 - side], err));
@@ -230,7 +231,7 @@ sluice_status st_merge_prepare(const st_schema_sides *sides, void *context, st_m
         st_type_def *theirs = &all[1]->types[i];
         const st_type_def *ours = st_schema_find_table(all[0], theirs->table);
         if (ours && sides->revives)
-            PF_TRY(revive_columns(all, ours, theirs, err));
+            PF_TRY(revive_columns(sides, all, ours, theirs, err));
         PF_TRY(ours ? unify_columns(sides, context, all, ours, theirs, err) : avoid_name(copies, theirs, err));
         if (ours && strcmp(ours->name, theirs->name) != 0 && is_generated(sides, theirs))
             PF_TRY(rename_type(theirs, ours->name, err));

@@ -1,0 +1,56 @@
+"""A revert of an open graph merges as a deletion, also after a kill. A drop by `schema apply` stays a drop."""
+
+import signal
+
+from support.program import main
+from test_twins import TwinsTest, content
+
+USE = "CREATE (:T {n: 5})-[:R]->(:Q)"
+
+
+class Drops(TwinsTest):
+    def setUp(self) -> None:
+        super().setUp()
+        start = self.fork("main", "CREATE (:T {k: 1, old: 1}), (:Old)")
+        self.used = self.fork(start, "MATCH (t:T), (o:Old) SET t.n = 1 CREATE (t)-[:R]->(:Q)-[:R]->(o)")
+        self.undone = self.fork(self.used)
+        self.graph.revert(self.graph.log(branch=start, limit=1)[0].commit, branch=self.undone)
+
+    def drop(self) -> None:
+        schema = self.graph.schema(branch=self.undone)
+        del schema["nodes"]["Old"], schema["nodes"]["T"]["properties"]["old"]
+        self.graph.apply_schema(schema, branch=self.undone, allow_data_loss=True)
+
+    def test_a_drop_conflicts_with_a_write(self) -> None:
+        self.drop()
+        writers = [self.fork(self.used, write) for write in ("CREATE (:Old)", "CREATE (:T {old: 2})")]
+        for _ in range(2):
+            for writer in writers:
+                for sides in (writer, self.undone), (self.undone, writer):
+                    self.assertEqual({each.kind for each in self.conflicts(*sides)}, {"schema"})
+            self.graph.gc(keep=1)
+
+    def test_a_drop_is_merged_with_the_revert(self) -> None:
+        self.drop()
+        user = self.fork(self.used, USE)
+        for branch in self.merged(user, self.undone), self.merged(self.undone, user):
+            self.expect(branch, "CREATE (:T {k: 1});" + USE)
+            self.assertNotIn("'old'", repr(self.graph.schema(branch=branch)).lower())
+        self.graph.verify()
+
+    def test_a_killed_merge_across_a_revert_is_atomic(self) -> None:
+        user = self.fork(self.used, USE)
+        before, after = content(self.graph, self.undone), content(self.graph, self.fork(self.undone, USE))
+        for point, expected in ("prepare.after_plan", before), ("arm.after", after):
+            target = self.fork(self.undone)
+            merge = ("merge", "g", user, "--into", target)
+            self.assertEqual(self.run_program(*merge, env={"SLUICE_FAILPOINT": point + "=kill"}).code, -signal.SIGKILL)
+            self.done("recover", "g")
+            self.assertEqual(content(self.graph, target), expected)
+            self.done(*merge)
+            self.assertEqual(content(self.graph, target), after)
+        self.graph.verify()
+
+
+if __name__ == "__main__":
+    main()
