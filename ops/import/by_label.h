@@ -5,7 +5,8 @@
  *
  *   by_label.c       which loads need the pass; its inputs, and the load that follows
  *   label_values.c   what an input's columns mean, and how a value is read, whichever type will hold it
- *   label_match.c    the element that a row or an endpoint names
+ *   label_match.c    the node that a row or an endpoint names
+ *   label_edges.c    the edge that a row names
  *   label_stored.c   the stored values that a row repeats
  *   label_passes.c   another pass after a conflict
  *   label_routes.c   the extracted rows; a *route* has those of one input for one type
@@ -187,10 +188,8 @@ static inline bool lab_keeps_stored(const lab_pass *pass)
            pass->mode != CO_LOAD_DELETE;
 }
 sluice_status lab_find_scanned(const lab_input *input, lab_field *field, const char *name, sluice_error *err);
-/* The element may be none. *ret_all: no value of the row is left to compare. */
-sluice_status lab_keep_stored(lab_pass *pass, st_element element, bool *ret_all, sluice_error *err);
 
-/* label_match.c */
+/* label_match.c, label_edges.c */
 sluice_status lab_prepare_matching(lab_pass *pass, sluice_error *err);
 sluice_status lab_take_node(lab_pass *pass, sluice_error *err);
 sluice_status lab_take_edge(lab_pass *pass, sluice_error *err);

@@ -263,7 +263,7 @@ static sluice_status bind_property(lab_pass *pass, uint32_t column, lab_field *f
     field->exact = !input->source->type;
     field->loose = pass->base->open;
     PF_TRY(find_stored_type(pass, field, &known, err));
-    if (lab_keeps_stored(pass))
+    if (!input->only && pass->mode != CO_LOAD_INSERT)
         PF_TRY(lab_find_scanned(input, field, field->name, err));
     const bool mixed = input->from_scan && field->scanned && field->scanned->type == ST_JSON;
     if (input->from_scan && field->scanned && field->loose && field->type != field->scanned->type)
