@@ -6,13 +6,15 @@
  *
  * Lock rule: writers make directories without a lock, but under a pin or an attempt, and cannot name a file or a new schema
  * without the reclaim lock. So gc holds that lock, and starts only if there is neither. If a pin appears, it makes the
- * directories of its last batch again, and leaves the rest to the next run.
+ * directories of its last batch again, and leaves the rest to the next run. Release 0.3.0 fails if a directory vanishes
+ * even briefly, so nothing is removed from a graph that it can write.
  *
  * Crash rule: nothing is synced. Any subset of a table's directories is one that a dead writer could have left.
  */
 #include "coord/control/gc_job.h"
 #include "platform/array.h"
 #include "store/fragment/table_files.h"
+#include "store/graph/format.h"
 #include "store/schema/files.h"
 #include "store/schema/grow.h"
 
@@ -123,6 +125,10 @@ static sluice_status remove_unused(sweep *all, sluice_error *err)
 static sluice_status collect(sweep *all, sluice_error *err)
 {
     gc_job *gc = all->gc;
+    unsigned format = 0;
+    PF_TRY(st_format_read(gc->volume, &format, err));
+    if (format < ST_FORMAT_FEATURES)
+        return SLUICE_OK;
     for (size_t i = 0; i < gc->objects.count; i++) {
         const co_object *object = &gc->objects.items[i];
         if (object->named || object->kept)

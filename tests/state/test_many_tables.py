@@ -71,6 +71,7 @@ class Tables(ProgramTest):  # type: ignore[misc]
     def leave_directories(self) -> sluice.Graph:
         graph = self.create()
         graph.query("CREATE INDEX FOR (n:Empty) ON (n.x)")
+        self.done("query", "G", "CREATE (:Large)", env={"SLUICE_TEST_LARGE_SCHEMAS": "1"})  # locks out 0.3.0
         self.run_program("query", "G", "CREATE (:Lost)", env={"SLUICE_FAILPOINT": "gates.after=kill"})
         self.assertEqual(self.count("tables/*/*"), 10)
         return graph

@@ -1,0 +1,51 @@
+"""gc's removal of table directories with older writers and across its pause, and kills of a wide commit."""
+
+import os
+import signal
+import time
+
+from support.program import ProgramTest, main
+
+LARGE = {"SLUICE_TEST_LARGE_SCHEMAS": "1"}
+
+
+class Tables(ProgramTest):  # type: ignore[misc]
+    def setUp(self) -> None:
+        super().setUp()
+        self.done("init", "G", "--open")
+
+    def tables(self) -> int:
+        return len(os.listdir(self.path("G/tables")))
+
+    def test_gc_waits_for_the_format_and_checks_for_writers_after_its_pause(self) -> None:
+        self.run_program("query", "G", "UNWIND range(1, 40) AS i CREATE (:$('L' + i))",
+                         env={"SLUICE_FAILPOINT": "gates.after=kill"})
+        self.done("gc", "G")
+        self.assertEqual(self.tables(), 40)  # 0.3.0 can still write
+        self.done("query", "G", "CREATE (:Large)", env=LARGE)
+        gc = self.start("gc", "G", env={"SLUICE_FAILPOINT": "volume.remove_folder=stop@3"})
+        stopped = self.stopped_process(gc)
+        try:
+            os.mkdir(self.path("G/attempts/writer"))  # only seen when the lock is taken again
+            time.sleep(1)  # the longest hold
+        finally:
+            os.kill(stopped, signal.SIGCONT)
+        self.assertEqual((self.finish(gc).code, self.tables()), (0, 8))
+        os.rmdir(self.path("G/attempts/writer"))
+        self.done("gc", "G")
+        self.assertEqual(self.tables(), 0)
+
+    def test_a_killed_wide_commit_is_atomic(self) -> None:
+        write = ("query", "G", f"UNWIND range(1, 40) AS i CREATE (:$('L' + i) {{text: '{'x' * 40000}'}})")
+        self.done(*write, env=LARGE)
+        for point, rows in ("publish.before_append", 40), ("publish.after_log_record_sync", 80):
+            killed = self.run_program(*write, env={**LARGE, "SLUICE_FAILPOINT": point + "=kill"})
+            self.assertEqual(killed.code, -signal.SIGKILL)
+            self.done("recover", "G")
+            found = self.done("query", "G", "MATCH (n) RETURN sum(size(n.text)) AS v", "--json").lines[0]["v"]
+            self.assertEqual((found, self.tables()), (rows * 40000, 0))
+        self.clean()
+
+
+if __name__ == "__main__":
+    main()
