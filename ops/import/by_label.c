@@ -2,6 +2,7 @@
 #include "ops/import/by_label.h"
 #include "ops/write/inputs.h"
 #include "store/read/element_text.h"
+#include "store/read/source_impl.h"
 #include "store/schema/grow.h"
 
 /* ---- which loads need the pass ---- */
@@ -252,7 +253,20 @@ static sluice_status open_new_source(lab_pass *pass, lab_input *input, sluice_er
     if (!pass->base->open || pass->mode == CO_LOAD_DELETE ||
         (!imp_is_label_name(input->name) && pass->job->as_loaded && !imp_evolves(pass->job)))
         return st_source_open(pass->snapshot, input->name, ST_WANT_ANY, &input->source, err);
-    PF_TRY(imp_add_labels((wk_name){name, strlen(name) - bracketed}, &input->labels, &valid, err));
+    const bool spelled = name[0] == ':' && name[1] && !input->only; /* by the user, not by an imported file */
+    char *rest = spelled ? pf_arena_copy(&pass->job->arena, name + 1, strlen(name + 1) - bracketed) : NULL;
+    if (!rest)
+        PF_TRY(spelled ? pf_fail_memory(err)
+                       : imp_add_labels((wk_name){name, strlen(name) - bracketed}, &input->labels, &valid, err));
+    while (rest && valid) {
+        const char *label = st_take_label(&rest, bracketed);
+        valid = st_label_is_valid(label, strlen(label));
+        PF_TRY(valid ? st_labels_add(&input->labels, label, err) : SLUICE_OK);
+    }
+    if (spelled && input->edge && input->labels.count > 1 && !strchr(name, '`'))
+        return imp_fail(input->table, 1, SLUICE_INVALID_NAME,
+                        "write [:a:b] for a relationship type, or :`a`:`b` for nodes", err,
+                        "the input has endpoints, but %s names several labels", name);
     const st_scope scope = {bracketed || (input->edge && input->labels.count == 1), .count = input->labels.count,
                             .labels = (const char *const *)input->labels.names};
     if (!valid || scope.count == 0 || (bracketed && (scope.count > 1 || name[strlen(name) - 1] != ']')))

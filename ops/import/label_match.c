@@ -456,21 +456,35 @@ static sluice_status recall_labels(lab_pass *pass, sluice_error *err)
                : lab_read_text(stored, st_label_column(stored.reader->type), &pass->labels, err);
 }
 
-static sluice_status list_labels(const lab_pass *pass, st_labels *labels, sluice_error *err)
+/* A JSON list, as a scan writes it, is exact. Another text is read as an import reads it. */
+static sluice_status parse_labels(wk_name text, bool imported, st_labels *labels, bool *valid, sluice_error *err)
 {
-    const st_type_def *type = st_schema_find_table(pass->schema, pass->element.table);
-    sluice_status status = SLUICE_OK;
     st_tree *tree = NULL;
 
-    for (uint32_t i = 0; pass->labels.length == 0 && i < st_type_label_count(type); i++)
-        PF_TRY(st_labels_add(labels, st_type_label(type, i), err));
-    if (pass->labels.length > 0)
-        PF_TRY(st_tree_parse((const char *)pass->labels.data, pass->labels.length, UINT32_MAX, &tree,
-                             &(const char *){0}, &(uint64_t){0}, err));
-    for (const st_node *item = tree ? st_tree_root(tree)->first : NULL; item && status == SLUICE_OK; item = item->next)
-        status = item->kind == ST_NODE_STRING ? st_labels_add(labels, item->text, err) : SLUICE_OK;
+    if (imported || text.length == 0 || text.text[0] != '[')
+        return imp_add_labels(text, labels, valid, err);
+    sluice_status status =
+        st_tree_parse(text.text, text.length, UINT32_MAX, &tree, &(const char *){0}, &(uint64_t){0}, NULL);
+    *valid = status == SLUICE_OK;
+    if (!*valid)
+        return status == SLUICE_RESOURCE_LIMIT ? pf_fail_memory(err) : SLUICE_OK;
+    for (const st_node *item = st_tree_root(tree)->first; item && *valid && status == SLUICE_OK; item = item->next) {
+        *valid = item->kind == ST_NODE_STRING && st_label_is_valid(item->text, item->length);
+        status = *valid ? st_labels_add(labels, item->text, err) : SLUICE_OK;
+    }
     st_tree_free(tree);
     return status;
+}
+
+static sluice_status list_labels(const lab_pass *pass, st_labels *labels, bool *valid, sluice_error *err)
+{
+    const st_type_def *type = st_schema_find_table(pass->schema, pass->element.table);
+
+    if (pass->labels.length > 0)
+        return parse_labels((wk_name){(const char *)pass->labels.data, pass->labels.length}, false, labels, valid, err);
+    for (uint32_t i = 0; i < st_type_label_count(type); i++)
+        PF_TRY(st_labels_add(labels, st_type_label(type, i), err));
+    return SLUICE_OK;
 }
 
 /* A stored node keeps its labels, unless the row lists them. */
@@ -492,12 +506,12 @@ static sluice_status place_node(lab_pass *pass, sluice_error *err)
     if (!cell && !gains)
         return place_labels(pass, &input->labels, err);
     PF_GOTO(status, done,
-            cell ? imp_add_labels((wk_name){cell->text, cell->length}, &labels, &valid, err)
-                 : list_labels(pass, &labels, err));
+            cell ? parse_labels((wk_name){cell->text, cell->length}, input->only != NULL, &labels, &valid, err)
+                 : list_labels(pass, &labels, &valid, err));
     for (uint32_t i = 0; i < input->labels.count; i++)
         PF_GOTO(status, done, st_labels_add(&labels, input->labels.names[i], err));
     status = valid ? place_labels(pass, &labels, err)
-                   : LAB_REFUSE(pass, SLUICE_CONSTRAINT_CHECK, NULL,
+                   : LAB_REFUSE(pass, SLUICE_CONSTRAINT_CHECK, "write several as A;B or [\"A\", \"B\"]",
                                 "a label must be 1 to 255 bytes of UTF-8 without control characters");
 done:
     st_labels_free(&labels);

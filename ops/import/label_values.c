@@ -442,6 +442,9 @@ void lab_read_value(const lab_pass *pass, uint32_t column)
         return;
     if (input->from_scan && read_json(pass, column))
         return;
+    if (field->by_cell && (field->type == ST_STRING || field->was_text) &&
+        imp_is_one_of(cell->text, cell->length, "nan inf infinity") && parse_as(input, column, ST_STRING))
+        return; /* among text, these are names and codes */
     const bool own_type =
         field->by_cell && field->values.typed > 0 && field->type != ST_UINT64 && !imp_is_null_word(cell);
     if (!own_type && lab_kind_fits(input->table, column, field->type) && !is_changed(pass, column) &&

@@ -131,6 +131,18 @@ static label_use use_of(const st_schema *schema, const char *label, st_wanted wa
     return (label_use){label, use.nodes && wanted != ST_WANT_EDGES, use.edges && wanted != ST_WANT_NODES};
 }
 
+const char *st_take_label(char **rest, bool whole)
+{
+    char *label = *rest, *in = label + 1, *out = label;
+    if (label[0] != '`')
+        return strsep(rest, whole ? "" : ":");
+    for (; *in && (*in != '`' || in[1] == '`'); in += *in == '`' ? 2 : 1)
+        *out++ = *in;
+    *out = '\0';
+    *rest = *in && in[1] == ':' ? in + 2 : NULL;
+    return *rest || (*in && !in[1]) ? label : "";
+}
+
 /* This and the other try_ functions leave the source without a name if they do not apply. */
 static sluice_status try_labels(st_source *source, const char *name, st_wanted wanted, sluice_error *err)
 {
@@ -142,15 +154,18 @@ static sluice_status try_labels(st_source *source, const char *name, st_wanted w
     uint32_t count = 0;
     if (!rest)
         return pf_fail_memory(err);
-    const label_use use = use_of(source->schema, rest, bracketed ? ST_WANT_EDGES : wanted); /* it may contain a colon */
+    wanted = bracketed ? ST_WANT_EDGES : wanted;
+    label_use use = use_of(source->schema, rest, wanted); /* it may contain a colon */
     if (use.nodes || use.edges)
         return become_scope(source, name, &(st_scope){!use.nodes, .count = 1, .labels = labels}, err);
-    while (name[0] == ':' && rest && count < ALIAS_LABELS) {
-        labels[count] = strsep(&rest, ":");
-        if (!use_of(source->schema, labels[count++], wanted).nodes)
+    while (skipped && rest && count < ALIAS_LABELS) {
+        labels[count] = st_take_label(&rest, bracketed);
+        use = use_of(source->schema, labels[count++], wanted);
+        if (!use.nodes && (!use.edges || count > 1 || rest))
             return SLUICE_OK;
     }
-    return rest ? SLUICE_OK : become_scope(source, name, &(st_scope){.count = count, .labels = labels}, err);
+    return rest ? SLUICE_OK
+                : become_scope(source, name, &(st_scope){!use.nodes, .count = count, .labels = labels}, err);
 }
 
 /* ---- aliases ---- */

@@ -52,6 +52,10 @@ int st_stored_column(const st_type_def *type, const char *name);
 const char *st_stored_name(const st_type_def *type, uint32_t column);
 st_type st_stored_type(const st_schema *schema, const st_type_def *type, uint32_t column);
 bool st_source_shows(const st_source *source, const char *stored_name);
+/* Takes the first label off A:`b:c`, in place, as strsep does. It is empty if its backticks do not match.
+ * `whole`: a colon does not end a label without them. */
+const char *st_take_label(char **rest, bool whole);
+
 /* The name of a member's column: its own, unless a hidden column or an endpoint has that. NULL if it can have none. */
 const char *st_member_column(const st_source *source, const st_node *member, char room[ST_ALIAS_BYTES]);
 /* Appends one label or type name to an alias, which starts empty. */
