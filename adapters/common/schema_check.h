@@ -21,7 +21,7 @@ typedef struct co_schema_step {
     uint64_t rows;
     sluice_status code; /* refused: as what */
     const char *why;    /* refused: static storage */
-    bool in_extra; /* it renames or drops members of `_extra`; only a writer that rewrites the type may accept it */
+    bool in_extra;      /* it renames or drops spilled values; only a writer that rewrites the type may accept it */
 } co_schema_step;
 
 typedef struct co_schema_plan {
@@ -32,7 +32,7 @@ typedef struct co_schema_plan {
 
 /* Would existing rows have no value for this added property? */
 bool co_schema_lacks_value(const st_property *added);
-/* Would the step miss or hide values of its property that lie in `_extra`? It is refused if there are any. */
+/* Would the step miss or hide spilled values of its property? It is refused if there are any. */
 bool co_schema_misses_extra(const st_step *step);
 /* Has the view files of this type of `newer` that it cannot use (st_type_keeps_files)? */
 bool co_schema_outdates(const st_view *view, const st_schema *newer, const st_type_def *type);
@@ -47,7 +47,7 @@ sluice_status co_schema_check_rows(st_snapshot *rows, const co_schema_plan *plan
  * nothing if the snapshot lacks a member of that key. */
 sluice_status co_schema_check_key(st_snapshot *rows, const st_type_def *keyed, st_watch watch, sluice_error *err);
 
-/* A member of the tuple that a row's `_extra` holds, or NULL. The constraint and its lookups would miss the value. */
+/* A member of the tuple that has spilled values, or NULL. The constraint and its lookups would miss the value. */
 sluice_status co_unique_in_extra(st_snapshot *rows, const st_type_def *type, const st_unique *unique,
                                  const char **ret_name, sluice_error *err);
 /* For a message: "a" or "(a, b)", truncated to `size`. */

@@ -79,8 +79,7 @@ static co_schema_step judge_added(const st_snapshot *base, const st_step *step)
 
 bool co_schema_misses_extra(const st_step *step)
 {
-    if (!step->before || !step->after || st_hidden_column(step->before, ST_PROPERTY_EXTRA) < 0 ||
-        st_hidden_column(step->after, ST_PROPERTY_EXTRA) < 0)
+    if (!step->before || !step->after || !st_type_spills(step->before) || !st_type_spills(step->after))
         return false;
     if (step->kind == ST_STEP_ADD_PROPERTY)
         return step->after->properties[step->property_after].default_value.present ||

@@ -44,9 +44,8 @@ sluice_status load_basis_add(load_basis *basis, const st_view *view, uint64_t ta
     return co_read_set_add(&basis->reads, &(co_read){CO_READ_WHOLE_TABLE, {.table = table}}, err);
 }
 
-static sluice_status read_property(load_basis *basis, const st_type_def *type, const char *name, sluice_error *err)
+static sluice_status read_property(load_basis *basis, const st_type_def *type, int at, sluice_error *err)
 {
-    const int at = st_type_find_property(type, name);
     if (at < 0)
         return SLUICE_OK;
     const st_change set = {.table = type->table, .property = type->properties[at].id, .whole = true};
@@ -61,11 +60,11 @@ sluice_status load_basis_match(load_basis *basis, const st_view *view, const st_
 {
     if (basis->once || type->key_count == 0) /* no change set names new rows without a key */
         return load_basis_add(basis, view, type->table, &(load_basis_table *){0}, err);
-    PF_TRY(read_property(basis, type, type->properties[type->key[0]].name, err));
-    PF_TRY(read_property(basis, type, st_label_property(type->edge), err));
+    PF_TRY(read_property(basis, type, (int)type->key[0], err));
+    PF_TRY(read_property(basis, type, st_type_find_property(type, st_label_property(type->edge)), err));
     for (uint32_t i = 0; i < count; i++)
-        PF_TRY(read_property(basis, type, properties[i], err));
-    return count > 0 ? read_property(basis, type, ST_PROPERTY_EXTRA, err) : SLUICE_OK;
+        PF_TRY(read_property(basis, type, st_type_find_property(type, properties[i]), err));
+    return count > 0 ? read_property(basis, type, st_extra_index(type), err) : SLUICE_OK;
 }
 
 void load_basis_free(load_basis *basis)

@@ -66,7 +66,7 @@ uint32_t co_load_list_kept(const co_load_options *options, const st_type_def *ty
         kept[first + (uint32_t)source] = (wk_kept){true, first + i};
     }
     for (uint32_t i = 0; i < options->keep_count; i++) {
-        const int at = find_kept(type, options->keep[i]), extra = st_hidden_column(type, ST_PROPERTY_EXTRA);
+        const int at = find_kept(type, options->keep[i]), extra = st_extra_column(type);
         if (at >= 0)
             kept[first + (uint32_t)at] = (wk_kept){true, first + (uint32_t)at};
         if (at >= 0 && extra >= 0) /* it has the property's values of other types */
@@ -136,7 +136,7 @@ sluice_status load_sync_open_kept(load_job *job, load_sync_type *sync, sluice_er
 {
     const st_type_def *type = sync->diff.type;
     const uint32_t columns = endpoints_of(type) + type->property_count;
-    const int extra = st_hidden_column(type, ST_PROPERTY_EXTRA); /* may also have values that are not kept */
+    const int extra = st_extra_column(type); /* may also have values that are not kept */
     bool *ignored, *lacking = NULL;
 
     PF_TRY(PF_ARENA_NEW(&job->plan.arena, sync->kept, (size_t)columns + 1, err));

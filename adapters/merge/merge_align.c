@@ -55,7 +55,7 @@ static sluice_status put_row(writer *out, const mrg_move *move, sluice_error *er
     pf_id commit;
     PF_TRY(read_row(out, move, err));
     PF_TRY(mrg_element_cells(&out->room, &out->element, type, &cells, err));
-    if (mrg_has_generated_key(type))
+    if (st_has_generated_key(type))
         cells[type->key[0]] = (st_datum){&move->id, sizeof move->id};
     for (uint32_t i = 0; i < ends; i++) {
         st_column_builder *builder = out->builders[move->reversed ? 1 - i : i];
@@ -189,7 +189,7 @@ sluice_status mrg_find_values(const mrg_job *job, st_table_reader *reader, uint3
     return st_hash_rows(&walk, err);
 }
 
-/* Sets *found if the snapshot has members of `_extra` under a former name of this property. */
+/* Sets *found if the snapshot has spilled values under a former name of this property. */
 static sluice_status find_former(const mrg_job *job, st_snapshot *snapshot, const st_type_def *type, const char *name,
                                  const char **found, sluice_error *err)
 {
@@ -248,7 +248,7 @@ static sluice_status add_displaced(mrg_job *job, mrg_move move, mrg_moves *moves
     st_row_key key;
     PF_TRY(mrg_side_reader(job, move.side, move.from, &reader, err));
     PF_TRY(st_place_row_id(reader, move.place, &move.row_id, err));
-    if (mrg_has_generated_key(reader->type)) {
+    if (st_has_generated_key(reader->type)) {
         PF_TRY(mrg_read_cell(reader, move.place, (uint32_t)st_hidden_column(reader->type, ST_PROPERTY_ID), &key, err));
         move.id = ((const uint64_t *)key.columns[0]->values)[key.row];
     }

@@ -115,7 +115,7 @@ static sluice_status name_endpoint(const mrg_job *job, st_join_side edge, uint64
 {
     const st_type_def *own = edge.reader->type;
     const st_type_def *type = &edge.reader->schema->types[edge.use == ST_RUN_FROM ? own->from : own->to];
-    for (uint32_t side = 0; mrg_has_generated_key(type) && mrg_stored_side(job, side); side++) {
+    for (uint32_t side = 0; st_has_generated_key(type) && mrg_stored_side(job, side); side++) {
         st_element node;
         PF_TRY(st_table_reader_get(mrg_shown_side(job, side), type->table, &node.reader, err));
         PF_TRY(
@@ -131,7 +131,7 @@ static sluice_status name_endpoint(const mrg_job *job, st_join_side edge, uint64
 static sluice_status describe(const mrg_job *job, st_table_reader *reader, uint64_t place, const char *text,
                               pf_buffer *out, sluice_error *err)
 {
-    const bool generated = mrg_has_generated_key(reader->type);
+    const bool generated = st_has_generated_key(reader->type);
     PF_TRY(name_row(reader, ST_RUN_KEY, place, out, err));
     PF_TRY(pf_buffer_append(out, "", 1, err));
     PF_TRY(pf_buffer_append_text(out, text, err));

@@ -13,13 +13,14 @@
  * `ours` and `theirs` settle such a conflict for the entire row, unless `by_property` is set.
  * Values are compared typed, properties by their ids.
  *
- * Where columns cannot decide, a row of an open graph, or one with `_labels` or `_extra`, is merged as an element
+ * Where columns cannot decide, a row of an open graph, or one with own labels or spilled values, is merged as an element
  * (merge_element.h). If both sides of an open graph made it, `ours` and `theirs` settle only the properties that conflict.
  */
 #include "adapters/merge/merge_element.h"
 #include "platform/check.h"
 #include "store/arrow/bits.h"
 #include "store/schema/equality.h"
+#include "store/schema/scope.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -331,7 +332,7 @@ static sluice_status decide_properties(comparing *with, sluice_error *err)
         if (chosen == TAKE)
             st_bit_set(marks, i - table->ends);
     }
-    /* A property's column and its member of `_extra` are one value. */
+    /* A property's column and its spilled value are one value. */
     if (as_element && (met[CLASH] || with->has_extra))
         return decide_elements(with, err);
     if (!met[CLASH] && met[TAKE])
@@ -385,9 +386,9 @@ sluice_status mrg_decide(mrg_job *job, mrg_block *block, sluice_error *err)
     const mrg_table *table = block->table;
     comparing with = {
         .job = job, .block = block, .table = table, .cursors = {{.reader = table->source}, {.reader = table->target}}};
-    with.has_extra = st_hidden_column(table->type, ST_PROPERTY_EXTRA) >= 0;
+    with.has_extra = st_type_spills(table->type);
     with.has_elements =
-        mrg_schema(job)->open || with.has_extra || st_hidden_column(table->type, ST_PROPERTY_LABELS) >= 0;
+        mrg_schema(job)->open || with.has_extra || (!table->type->edge && st_label_column(table->type) >= 0);
     with.values = calloc((size_t)(ANCESTORS + job->ancestor_count) * table->count + 1, sizeof(st_row_cursor *));
     if (!with.values)
         return pf_fail_memory(err);

@@ -320,9 +320,7 @@ static sluice_status need_hidden(mrg_job *job, const st_type_def *type, mrg_item
     if (st_type_find_property(type, name) >= 0)
         return SLUICE_OK;
     PF_TRY(mrg_begin_growth(job, err));
-    if (st_type_find_property(st_schema_find_table(job->grown, type->table), name) >= 0)
-        return SLUICE_OK;
-    return st_schema_add_property(job->grown, type->table, name, st_hidden_find(name)->type, &(uint32_t){0}, err);
+    return st_schema_add_hidden(job->grown, type->table, name, err);
 }
 
 static sluice_status fit_property(mrg_job *job, mrg_room *room, const mrg_item *item, const st_type_def *type,
@@ -331,13 +329,10 @@ static sluice_status fit_property(mrg_job *job, mrg_room *room, const mrg_item *
     const int column = find_column(type, item);
     st_datum cell;
     PF_TRY(to_cell(room, item, type, &cell, err));
-    if (cell.bytes)
+    if (cell.bytes || !st_spill_needs_growth(mrg_schema(job), type, column))
         return SLUICE_OK;
-    if (column >= 0 && st_rules_can_relax(mrg_schema(job), type, column)) {
-        PF_TRY(mrg_begin_growth(job, err));
-        PF_TRY(st_rules_relax(job->grown, &job->grown->types[type - mrg_schema(job)->types], column, err));
-    }
-    return need_hidden(job, type, MRG_PROPERTY, err);
+    PF_TRY(mrg_begin_growth(job, err));
+    return st_schema_allow_spill(job->grown, type->table, column, err);
 }
 
 sluice_status mrg_element_fit(mrg_job *job, mrg_room *room, const mrg_element *element, const st_type_def *type,

@@ -17,7 +17,7 @@ typedef struct mrg_item {
     st_datum name; /* terminated; of a twin, its token (merge_twins.h) */
     st_datum value;
     st_type type;
-    bool tagged;    /* the value is JSON from `_extra` */
+    bool tagged;    /* the value is spilled, and so tagged JSON */
     bool ambiguous; /* of a virtual base: the ancestors conflict on it, and it equals nothing */
 } mrg_item;
 

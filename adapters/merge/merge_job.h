@@ -166,11 +166,6 @@ static inline sluice_status mrg_read_cell(st_table_reader *reader, uint64_t plac
     return st_row_key_read(reader, &column, 1, (uint32_t)(place >> 32), (uint32_t)place, ret_cell, err);
 }
 
-static inline bool mrg_has_generated_key(const st_type_def *type)
-{
-    return type->key_count > 0 && st_property_is_hidden(&type->properties[type->key[0]]);
-}
-
 static inline bool mrg_is_keyless(const st_type_def *type)
 {
     return type->edge ? type->identity == ST_EDGE_PARALLEL : type->key_count == 0;
@@ -178,7 +173,7 @@ static inline bool mrg_is_keyless(const st_type_def *type)
 
 static inline bool mrg_may_have_twins(const st_type_def *type)
 {
-    return mrg_has_generated_key(type) || mrg_is_keyless(type);
+    return st_has_generated_key(type) || mrg_is_keyless(type);
 }
 
 /* Progress and cancellation, in a loop over rows. */

@@ -304,7 +304,7 @@ static sluice_status visit_type(matcher *m, uint32_t side, uint32_t type, mrg_vi
 static sluice_status visit_side(matcher *m, uint32_t side, bool edges, mrg_visit_fn *each, sluice_error *err)
 {
     for (uint32_t i = 0; i < m->all->schema->type_count; i++)
-        if (count_rows(m, side, i, edges) > 0 && mrg_has_generated_key(&m->all->schema->types[i]))
+        if (count_rows(m, side, i, edges) > 0 && st_has_generated_key(&m->all->schema->types[i]))
             PF_TRY(visit_type(m, side, i, each, err));
     return SLUICE_OK;
 }

@@ -177,7 +177,7 @@ static sluice_status add_recorded(void *context, mrg_ref row, const mrg_identity
 {
     mrg_twins *all = context;
     const int column = st_hidden_column(identity->reader->type, ST_PROPERTY_TWINS);
-    const bool may_reverse = identity->reader->type->edge && mrg_has_generated_key(identity->reader->type) &&
+    const bool may_reverse = identity->reader->type->edge && st_has_generated_key(identity->reader->type) &&
                              st_id_may_have_pattern(identity->id);
     st_row_key cell;
     uint64_t token;
@@ -366,7 +366,7 @@ static sluice_status take_row_id(mrg_twins *all, size_t leader, uint64_t *ret_id
 static bool is_compared(const mrg_twins *all, mrg_ref row)
 {
     const st_diff_rows *changed = &all->changed[row.type];
-    return all->job->ancestor_count > 1 || all->job->retyped || !mrg_has_generated_key(&all->schema->types[row.type]) ||
+    return all->job->ancestor_count > 1 || all->job->retyped || !st_has_generated_key(&all->schema->types[row.type]) ||
            st_row_set_contains(row.side == MRG_SOURCE ? changed->to : changed->from, row.place);
 }
 
@@ -391,7 +391,7 @@ static sluice_status add_move(mrg_twins *all, const mrg_member *member, mrg_move
         return SLUICE_OK;
     mrg_move move = {row.side, row.type, (uint32_t)(type - all->schema->types), .place = row.place, .id = leader.id};
     move.token = renumbered || token_of(type, leader.id) != own.token ? own.token : 0;
-    move.assumed = move.token && (mrg_has_generated_key(type) || !is_rewired(&leader)) ? token_of(type, leader.id) : 0;
+    move.assumed = move.token && (st_has_generated_key(type) || !is_rewired(&leader)) ? token_of(type, leader.id) : 0;
     move.reversed = own.ends[0] != leader.ends[0];
     if (!move.token && !move.reversed && !is_rewired(&own))
         return SLUICE_OK;

@@ -210,7 +210,7 @@ sluice_status mut_record_read(mut_job *job, mut_record *ret_record, sluice_error
 sluice_status mut_condition(mut_job *job, mut_object *object, const st_node *members, bool *ret_holds,
                             sluice_error *err);
 
-/* After a record has set properties: each has one value, in its column or in `_extra`. */
+/* After a record has set properties: each has one value, in its column or spilled. */
 sluice_status mut_settle_extra(mut_job *job, const mut_record *record, mut_object *object, sluice_error *err);
 
 /* ---- mutate_value.c ---- */

@@ -221,7 +221,7 @@ static mut_naming naming_of(const mut_job *job)
 /* If the schema has no room for it, the member is a fault, which resolving then removes. */
 static bool spills(const mut_job *job, const st_type_def *type, const st_node *member)
 {
-    if (!job->schema->open || (member->kind != ST_NODE_NULL && st_hidden_column(type, ST_PROPERTY_EXTRA) < 0) ||
+    if (!job->schema->open || (member->kind != ST_NODE_NULL && !st_type_spills(type)) ||
         !mut_spills(type, member, naming_of(job)))
         return false;
     const int property = st_extra_property(type, member);
@@ -230,7 +230,7 @@ static bool spills(const mut_job *job, const st_type_def *type, const st_node *m
 
 static sluice_status read_extra(const mut_object *object, st_extra *ret_extra, sluice_error *err)
 {
-    const int column = st_hidden_column(object->type->def, ST_PROPERTY_EXTRA);
+    const int column = st_extra_column(object->type->def);
     st_column view;
     *ret_extra = (st_extra){0};
     if (column < 0)
@@ -241,10 +241,10 @@ static sluice_status read_extra(const mut_object *object, st_extra *ret_extra, s
 
 /* A member of the stored `_extra` gives way to the record's value. One of an `_extra` that the record gives replaces the column's. */
 static sluice_status settle_member(mut_job *job, const st_node *values, mut_object *object, const st_node *member,
-                                   bool *ret_stays, sluice_error *err)
+                                   const st_node *own, bool *ret_stays, sluice_error *err)
 {
     const mut_type *type = object->type;
-    const st_node *own = st_node_member(values, member->name), *given = st_node_member(values, ST_PROPERTY_EXTRA);
+    const st_node *given = st_node_member(values, ST_PROPERTY_EXTRA);
     const int property = st_extra_property(type->def, member);
     *ret_stays = !own || st_hidden_find(member->name) || (given && own->kind == ST_NODE_NULL);
     if (!*ret_stays || !given || property < 0 || st_property_has_rule(type->def, (uint32_t)property))
@@ -258,22 +258,16 @@ static sluice_status settle_extra(mut_job *job, const st_node *values, mut_objec
                                   pf_buffer *json, sluice_error *err)
 {
     const mut_type *type = object->type;
-    const uint32_t column = (uint32_t)st_hidden_column(type->def, ST_PROPERTY_EXTRA);
-    bool changes = false, stays = true;
-    for (const st_node *member = extra->first; member; member = member->next) {
-        const st_node *own = st_node_member(values, member->name);
-        PF_TRY(settle_member(job, values, object, member, &stays, err));
-        changes |= !stays;
-        if (stays || (own->kind != ST_NODE_NULL &&
-                      spills(job, type->def, own))) /* in place, so that an equal value is no update */
-            PF_TRY(st_extra_put(json, stays ? member : own, err));
-    }
-    for (const st_node *own = values->first; own; own = own->next) {
-        if (own->kind == ST_NODE_NULL || st_extra_find(extra, own->name, own->name_length) ||
-            !spills(job, type->def, own))
-            continue;
-        changes = true;
-        PF_TRY(st_extra_put(json, own, err));
+    const uint32_t column = (uint32_t)st_extra_column(type->def);
+    bool changes = false;
+    for (const st_node *pair[2] = {0}; st_extra_next_pair(extra, &(st_extra){.first = values->first}, pair);) {
+        bool stays = false;
+        if (pair[0])
+            PF_TRY(settle_member(job, values, object, pair[0], pair[1], &stays, err));
+        const bool sets = !stays && pair[1] && pair[1]->kind != ST_NODE_NULL && spills(job, type->def, pair[1]);
+        changes |= sets || (pair[0] && !stays);
+        if (stays || sets) /* in place, so that an equal value is no update */
+            PF_TRY(st_extra_put(json, pair[sets], err));
     }
     if (!changes)
         return SLUICE_OK;
@@ -286,7 +280,7 @@ sluice_status mut_settle_extra(mut_job *job, const mut_record *record, mut_objec
 {
     st_extra extra;
     pf_buffer json = {0};
-    if (!record->set || mut_failed(job) || st_hidden_column(object->type->def, ST_PROPERTY_EXTRA) < 0)
+    if (!record->set || mut_failed(job) || !st_type_spills(object->type->def))
         return SLUICE_OK;
     PF_TRY(read_extra(object, &extra, err));
     const sluice_status status = settle_extra(job, record->set, object, &extra, &json, err);
@@ -296,24 +290,6 @@ sluice_status mut_settle_extra(mut_job *job, const mut_record *record, mut_objec
 }
 
 /* ---- conditions and assignments ---- */
-
-/* As values, whatever their kinds. `cell` is null if the value is the member `stored`, or missing. */
-static sluice_status compare_values(st_type type, st_datum cell, const st_node *stored, const st_node *wanted,
-                                    bool *holds, sluice_error *err)
-{
-    pf_buffer values = {0};
-    sluice_status status =
-        cell.bytes ? st_canonical_datum(type, cell, &values, err) : st_canonical_node(stored, &values, err);
-    if (status == SLUICE_OK)
-        status = st_canonical_node(wanted, &values, err);
-    if (status == SLUICE_OK) {
-        st_datum second = st_bytes_of(&values);
-        const st_datum first = st_canonical_next(&second);
-        *holds &= st_canonical_equal(first, second);
-    }
-    pf_buffer_free(&values);
-    return status;
-}
 
 static sluice_status test_member(mut_job *job, const mut_object *object, const st_extra *extra, const st_node *member,
                                  bool *holds, sluice_error *err)
@@ -329,8 +305,14 @@ static sluice_status test_member(mut_job *job, const mut_object *object, const s
         st_builder_view(type->pool[type->ends + property], &view);
         cell = st_column_datum(&view, object->values[type->ends + property]);
     }
-    if ((stored && !cell.bytes) || (job->schema->open && mut_spills(type->def, member, naming_of(job))))
-        return compare_values(view.type, cell, stored, member, holds, err);
+    if ((stored && !cell.bytes) || (job->schema->open && mut_spills(type->def, member, naming_of(job)))) {
+        pf_buffer scratch = {0};
+        bool equal = false;
+        const sluice_status status = st_property_equals(view.type, cell, stored, member, &scratch, &equal, err);
+        pf_buffer_free(&scratch);
+        *holds &= equal;
+        return status;
+    }
     PF_TRY(pool_value(job, type, member, &property, err));
     const uint32_t column = type->ends + property;
     *holds &=

@@ -73,7 +73,7 @@ typedef struct mut_resolved {
 /* For a job whose text has a fault. It clears the fault, keeps it, or replaces it. Free the result in any case. */
 sluice_status mut_resolve(mut_job *job, mut_resolved *resolved, sluice_error *err);
 void mut_resolved_free(mut_resolved *resolved);
-/* mutate_json.c: does the member belong in `_extra`, in an open schema? */
+/* mutate_json.c: does the member spill (store/schema/extra.h), in an open schema? */
 bool mut_spills(const st_type_def *type, const st_node *member, mut_naming naming);
 
 #endif

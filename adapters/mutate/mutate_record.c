@@ -214,7 +214,7 @@ static bool check_name(reading *r)
         return refuse(r, "an edge is named by \"from\" and \"to\"");
     if (def->key_count == 0)
         return !record->key || refuse(r, "edges of this type have no key other than their endpoints");
-    if (record->op == MUT_INSERT && st_property_is_hidden(&def->properties[def->key[0]])) /* it can be generated */
+    if (record->op == MUT_INSERT && st_has_generated_key(def))
         return true;
     return record->key || (makes && names_key(r)) || refuse_unnamed(r);
 }

@@ -132,15 +132,10 @@ static sluice_status find_source(resolver *all, const st_node *name, bool edges,
 static sluice_status make_room(resolver *all, uint64_t table, const st_node *member, sluice_error *err)
 {
     const int property = st_extra_property(type_of(all, table), member);
-    if (st_hidden_column(type_of(all, table), ST_PROPERTY_EXTRA) < 0) {
-        PF_TRY(begin_growth(all, err));
-        PF_TRY(st_schema_add_property(all->out->grown, table, ST_PROPERTY_EXTRA, ST_JSON, &(uint32_t){0}, err));
-    }
-    if (property < 0 || !st_rules_can_relax(all->names.schema, type_of(all, table), property))
+    if (!st_spill_needs_growth(all->names.schema, type_of(all, table), property))
         return SLUICE_OK;
     PF_TRY(begin_growth(all, err));
-    st_schema *grown = all->out->grown;
-    return st_rules_relax(grown, &grown->types[type_of(all, table) - grown->types], property, err);
+    return st_schema_allow_spill(all->out->grown, table, property, err);
 }
 
 /* ---- nodes ---- */

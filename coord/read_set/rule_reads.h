@@ -1,5 +1,5 @@
 /*
- * Reads of a constraint's values (store/read/rule_values.h), across types, labels and `_extra`.
+ * Reads of a constraint's values (store/read/rule_values.h), across types, labels and spilled values.
  *
  * A spread rule has a table id of its own, which no type has. Each commit lists there, as UNIQUE_SET, the hashes of the values
  * that elements gain, and plans read them as UNIQUE_ABSENT. A commit that replaces any table meets all such reads, since it

@@ -80,7 +80,7 @@ static bool has_spread_rule(const st_schema *schema, const st_type_def *type)
 static sluice_status need_of_type(imp_job *job, const st_type_def *type, lab_need *ret_need, sluice_error *err)
 {
     const st_type_def *types = job->base->types;
-    bool loose = lab_has_id(type) || st_type_find_property(type, ST_PROPERTY_EXTRA) >= 0 || type->unique_count > 0 ||
+    bool loose = lab_has_id(type) || st_type_spills(type) || type->unique_count > 0 ||
                  (type->edge && (lab_has_id(&types[type->from]) || lab_has_id(&types[type->to])));
     bool provisional = false;
     st_snapshot *snapshot = NULL;
@@ -134,7 +134,7 @@ sluice_status lab_find_need(imp_job *job, lab_need *ret_need, sluice_error *err)
         lab_need need = LAB_NEVER;
         if (!type)
             PF_TRY(need_of_label(job, name_of(job, i), &need, err));
-        else if (job->base->open || st_type_find_property(type, ST_PROPERTY_EXTRA) >= 0)
+        else if (job->base->open || st_type_spills(type))
             PF_TRY(need_of_type(job, type, &need, err));
         adds_type |= !type && need == LAB_NEVER;
         by_label |= !type && need == LAB_FIRST;

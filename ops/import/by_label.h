@@ -69,7 +69,7 @@ typedef struct lab_value {
     st_type type;
     st_datum datum; /* null also if only the loader can parse it */
     bool present;
-    bool tagged;  /* it was tagged JSON; with the type json, only `_extra` can hold it */
+    bool tagged;  /* it was tagged JSON; with the type json, it must spill */
     bool decoded; /* the cell does not have its text */
     bool kept;    /* it is the stored value */
 } lab_value;
@@ -178,7 +178,7 @@ sluice_status lab_check_kind(lab_pass *pass, uint32_t column, sluice_error *err)
 /* Reads a CSV field as a string if it was read as something else, and the reverse. False if it cannot be both. */
 bool lab_reread_value(const lab_pass *pass, uint32_t column);
 sluice_status lab_read_tagged(lab_pass *pass, uint32_t column, sluice_error *err); /* after lab_read_value */
-bool lab_is_loose(const st_schema *schema, const st_type_def *type, int property); /* can `_extra` take its values? */
+bool lab_is_loose(const st_schema *schema, const st_type_def *type, int property); /* may its values spill? */
 sluice_status lab_put_member(lab_pass *pass, uint32_t column, sluice_error *err);  /* into pass->extra */
 
 /* label_stored.c */

@@ -77,9 +77,8 @@ bool lab_is_loose(const st_schema *schema, const st_type_def *type, int property
     if (property < 0 || !schema->open)
         return schema->open;
     const st_property *def = &type->properties[property];
-    return st_property_is_inferred(def) && !st_property_has_check(def) && !def->default_value.present &&
-           !st_vector_length(def->type) &&
-           (!st_property_has_rule(type, (uint32_t)property) || st_rules_can_relax(schema, type, property));
+    return st_property_is_inferred(def) && !def->default_value.present && !st_vector_length(def->type) &&
+           st_property_may_spill(schema, type, (uint32_t)property);
 }
 
 static bool spills(const lab_pass *pass, const st_type_def *type, int at, const lab_value *value)
@@ -144,7 +143,7 @@ static sluice_status put_property(lab_pass *pass, st_type_def *type, lab_target 
     if (!field->value.present) {
         if (pass->mode == CO_LOAD_UPSERT && pass->exists && cell->kind != WK_CELL_ABSENT &&
             pass->input->columns[LAB_EXTRA] == IMP_NONE && st_type_find_property(type, field->name) < 0 &&
-            st_hidden_column(type, ST_PROPERTY_EXTRA) >= 0)
+            st_type_spills(type))
             PF_TRY(lab_put_member(pass, column, err)); /* a null removes the stored member */
         return put_nothing(pass, err);
     }
@@ -247,11 +246,11 @@ sluice_status lab_put_row(lab_pass *pass, sluice_error *err)
                    : put_cell(pass, &input->table->cells[i], err));
     if (pass->stored.first && lab_replaces(pass->job))
         PF_TRY(st_extra_reorder(&pass->extra, &pass->stored, err));
-    if (pass->extra.length > 0 && st_hidden_column(type, ST_PROPERTY_EXTRA) < 0) {
+    if (pass->extra.length > 0 && !st_type_spills(type)) {
         if (!pass->base->open)
             return LAB_REFUSE(pass, SLUICE_INPUT_SYNTAX, "remove the column",
                               "type %s has no property " ST_PROPERTY_EXTRA, type->name);
-        PF_TRY(st_schema_add_property(pass->schema, type->table, ST_PROPERTY_EXTRA, ST_JSON, &(uint32_t){0}, err));
+        PF_TRY(st_schema_allow_spill(pass->schema, type->table, -1, err));
     }
     for (int end = 0; end < 2; end++)
         PF_TRY(

@@ -2,7 +2,7 @@
  * The labels of imported nodes (store/schema/labels.h).
  *
  * A new type gets its name and the labels that all of its rows have. If rows have further ones, the type lists those as
- * other_labels, and its mappings fill `_labels`. Texts that are no labels, or too many, remain only a property.
+ * other_labels, and its mappings give each row its labels. Texts that are no labels, or too many, remain only a property.
  */
 #include "store/schema/labels.h"
 #include "ops/import/infer.h"
@@ -114,7 +114,7 @@ const char *imp_type_of_labels(const imp_job *job, const imp_group *group, const
     const st_schema *base = group->edge || job->options.mode == CO_LOAD_INSERT ? NULL : job->base;
     const st_type_def *named = base ? st_schema_find(base, first) : NULL;
 
-    /* A type without `_labels` may have its rows' further labels only as a property. */
+    /* A type without st_label_column may have its rows' further labels only as a property. */
     if (!base || (named && (holds_labels(named, group->label.text, false) ||
                             (st_label_column(named) < 0 && st_type_find_property(named, "label") >= 0))))
         return first;

@@ -5,6 +5,7 @@
 #include "ops/output/rows.h"
 #include "ops/query/statement.h"
 #include "ops/read/label_warning.h"
+#include "store/schema/extra.h"
 #include "store/schema/labels.h"
 #include "store/search/search.h"
 #include <stdio.h>
@@ -96,7 +97,7 @@ static sluice_status plan(op_call *call, op_found *found, bool for_sql, sluice_e
     PF_TRY(op_pin(call, err));
     PF_TRY(st_source_open(call->snapshot, op_text(call, "type"), ST_WANT_ANY, &found->source, err));
     const st_type_def *type = found->source->type;
-    if (!for_sql && type && !op_given(call, "where") && st_type_find_property(type, ST_PROPERTY_EXTRA) >= 0)
+    if (!for_sql && type && !op_given(call, "where") && st_type_spills(type))
         return SLUICE_OK;
     PF_TRY((for_sql || !is_text(call) ? st_source_describe : st_source_describe_text)(found->source, err));
     return choose_columns(call, found, err);

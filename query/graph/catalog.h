@@ -15,7 +15,7 @@
 typedef enum qy_topic {                    /* the subject, and the types or rules that are sought */
                         QY_NODES_WITH,     /* a label: the node types that may have it */
                         QY_EDGES_WITH,     /* a relationship type: its edge types, and all shared ones */
-                        QY_TYPES_WITH,     /* a property: the types that have its column or `_extra` */
+                        QY_TYPES_WITH,     /* a property: the types that have its column or may spill */
                         QY_EDGES_BETWEEN,  /* qy_type_pair: the edge types with these endpoints */
                         QY_HOME_OF,        /* a list of labels: st_node_type_for */
                         QY_CONSTRAINTS_OF, /* a name: the constraints of that type, and those whose first label it is */

@@ -331,8 +331,8 @@ static sluice_status add_extra_names(qy_graph *graph, qy_ref row, void *names, b
     uint32_t index = 0;
     (void)stop;
     pf_arena_reset(&graph->scratch);
-    PF_TRY(qy_cell(graph, row, qy_table_of(graph, row)->extra_column, &graph->scratch, &extra, err));
-    for (uint32_t i = 0; extra.kind == QY_MAP && i < extra.length; i++)
+    PF_TRY(qy_row_spilled(graph, row, &graph->scratch, &extra, err));
+    for (uint32_t i = 0; i < extra.length; i++)
         PF_TRY(qy_set_add(names, &extra.entries[i].key, &index, err));
     return SLUICE_OK;
 }

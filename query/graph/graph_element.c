@@ -19,6 +19,13 @@ sluice_status qy_check_not_deleted(qy_graph *graph, qy_ref row, sluice_error *er
 
 /* ---- properties ---- */
 
+sluice_status qy_row_spilled(qy_graph *graph, qy_ref row, pf_arena *arena, qy_value *ret_map, sluice_error *err)
+{
+    PF_TRY(qy_cell(graph, row, qy_table_of(graph, row)->extra_column, arena, ret_map, err));
+    *ret_map = ret_map->kind == QY_MAP ? *ret_map : (qy_value){.kind = QY_MAP};
+    return SLUICE_OK;
+}
+
 sluice_status qy_row_property(qy_graph *graph, qy_ref row, qy_name *name, pf_arena *arena, qy_value *ret_value,
                               sluice_error *err)
 {
@@ -27,8 +34,8 @@ sluice_status qy_row_property(qy_graph *graph, qy_ref row, qy_name *name, pf_are
     PF_TRY(qy_cell(graph, row, qy_table_column(table, name), arena, ret_value, err));
     if (ret_value->kind != QY_NULL || table->extra_column < 0)
         return SLUICE_OK;
-    PF_TRY(qy_cell(graph, row, table->extra_column, arena, &extra, err));
-    const qy_value *found = extra.kind == QY_MAP ? qy_map_find(extra, qy_string(name->text, name->length)) : NULL;
+    PF_TRY(qy_row_spilled(graph, row, arena, &extra, err));
+    const qy_value *found = qy_map_find(extra, qy_string(name->text, name->length));
     *ret_value = found ? *found : qy_null();
     return SLUICE_OK;
 }
@@ -49,10 +56,9 @@ sluice_status qy_graph_properties(qy_graph *graph, qy_ref element, qy_reading re
     qy_entry *entries;
     size_t count = 0;
     PF_TRY(qy_check_not_deleted(graph, element, err));
-    PF_TRY(qy_cell(graph, element, table->extra_column, arena, &extra, err));
-    const uint32_t extra_count = extra.kind == QY_MAP ? extra.length : 0;
-    PF_TRY(PF_ARENA_NEW(arena, entries, (size_t)table->type->property_count + extra_count, err));
-    for (uint32_t i = 0; i < extra_count; i++) /* first, so that a column with a value wins */
+    PF_TRY(qy_row_spilled(graph, element, arena, &extra, err));
+    PF_TRY(PF_ARENA_NEW(arena, entries, (size_t)table->type->property_count + extra.length, err));
+    for (uint32_t i = 0; i < extra.length; i++) /* first, so that a column with a value wins */
         if (strings ? extra.entries[i].value.kind == QY_STRING : extra.entries[i].value.kind != QY_NULL)
             entries[count++] = extra.entries[i];
     for (uint32_t i = 0; i < table->type->property_count; i++) {

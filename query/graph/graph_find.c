@@ -96,7 +96,7 @@ static bool is_lookup(const qy_table *table, st_access run)
     return run.use == ST_RUN_UNIQUE && st_type_find_unique(table->stored, run.unique)->lookup;
 }
 
-/* A lookup tuple misses the values in `_extra`. */
+/* A lookup tuple misses spilled values. */
 static bool has_all_values(const qy_table *table, st_access run)
 {
     return run.by == ST_BY_RUN &&
@@ -347,7 +347,7 @@ static sluice_status search_extra_values(search *sought, bool *ret_done, sluice_
     return SLUICE_OK;
 }
 
-/* Failing that, the rows that have a sought property in `_extra` are candidates, until a second search enters them into the index. */
+/* Failing that, the rows in which a sought property has spilled are candidates, until a second search enters them into the index. */
 static sluice_status search_extra(search *sought, qy_index *index, sluice_error *err)
 {
     qy_graph *graph = sought->graph;

@@ -183,11 +183,6 @@ static inline bool qy_is_keyless(const st_type_def *type)
     return type->edge ? type->identity == ST_EDGE_PARALLEL : type->key_count == 0;
 }
 
-static inline bool qy_has_hidden_key(const st_type_def *type)
-{
-    return type->key_count > 0 && st_property_is_hidden(&type->properties[type->key[0]]);
-}
-
 /* Does a step in this direction start at this end of an edge? */
 static inline bool qy_follows(st_direction direction, uint32_t end)
 {
@@ -300,6 +295,8 @@ static inline sluice_status qy_cell(qy_graph *graph, qy_ref row, int column, pf_
     return qy_read_cell(graph, row, column, false, arena, ret_value, err);
 }
 
+/* The row's spilled properties (store/schema/extra.h), as a map that may be empty. */
+sluice_status qy_row_spilled(qy_graph *graph, qy_ref row, pf_arena *arena, qy_value *ret_map, sluice_error *err);
 /* The row's `_labels` or `_label` if it is pending; otherwise *ret_pending is NULL, and this gives the stored bytes. */
 sluice_status qy_label_cell(qy_graph *graph, qy_ref row, const qy_value **ret_pending, st_datum *ret_stored,
                             sluice_error *err);

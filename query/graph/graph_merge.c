@@ -30,7 +30,7 @@ sluice_status qy_graph_record_pattern(qy_graph *graph, qy_ref element, uint64_t 
     const qy_table *table = qy_table_of(graph, element);
     uint64_t place = QY_NO_ROW;
     PF_ASSERT(element.id & QY_NEW_ROW);
-    if (!graph->schema->open || !qy_has_hidden_key(table->type) || (link && link->count > ST_LINKS_MAX))
+    if (!graph->schema->open || !st_has_generated_key(table->type) || (link && link->count > ST_LINKS_MAX))
         return SLUICE_OK;
     do {
         const uint64_t id =

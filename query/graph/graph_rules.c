@@ -292,8 +292,8 @@ static sluice_status survey_row(qy_graph *graph, qy_ref row, void *context, bool
     PF_TRY(qy_row_matches(graph, row, &(qy_names){(qy_name[]){name_of(rows->rule->scope.labels[0])}, 1},
                           &rows->is_regular, err));
     pf_arena_reset(&graph->scratch);
-    PF_TRY(qy_cell(graph, row, qy_table_of(graph, row)->extra_column, &graph->scratch, &extra, err));
-    for (uint32_t i = 0; i < rows->rule->count && extra.kind == QY_MAP; i++)
+    PF_TRY(qy_row_spilled(graph, row, &graph->scratch, &extra, err));
+    for (uint32_t i = 0; i < rows->rule->count; i++)
         rows->is_regular &= !qy_map_find(extra, qy_cstring(rows->rule->properties[i]));
     *stop = !rows->is_regular;
     return SLUICE_OK;

@@ -28,12 +28,6 @@ sluice_status qy_schema_begin(qy_graph *graph, sluice_error *err)
     return qy_schema_end(graph, SLUICE_OK);
 }
 
-static sluice_status add_column(qy_graph *graph, qy_table *table, const char *name, st_type type, sluice_error *err)
-{
-    PF_TRY(qy_schema_begin(graph, err));
-    return qy_schema_end(graph, st_schema_add_property(graph->grown, table->id, name, type, &(uint32_t){0}, err));
-}
-
 sluice_status qy_relax_rules(qy_graph *graph, qy_table *table, int column, sluice_error *err)
 {
     if (!st_rules_can_relax(graph->schema, table->type, column))
@@ -110,8 +104,8 @@ sluice_status qy_allow_labels(qy_graph *graph, qy_table *table, qy_value labels,
         return SLUICE_OK;
     if (!graph->schema->open)
         return fail_labels(graph, labels, texts, err);
-    PF_TRY(table->labels_column < 0 ? add_column(graph, table, ST_PROPERTY_LABELS, ST_LIST_OF(ST_STRING), err)
-                                    : qy_schema_begin(graph, err));
+    PF_TRY(qy_schema_begin(graph, err));
+    PF_TRY(qy_schema_end(graph, st_schema_allow_label(graph->grown, table->id, NULL, err)));
     for (uint32_t i = 0; i < labels.length; i++)
         PF_TRY(st_schema_allow_label(graph->grown, table->id, texts[i], err));
     return qy_schema_end(graph, st_rules_inherit(graph->grown, table->id, err));
@@ -252,13 +246,10 @@ static sluice_status settle_type(qy_graph *graph, qy_table *table, int column, q
     return qy_schema_end(graph, st_schema_retype_property(graph->grown, table->id, (uint32_t)column, type, err));
 }
 
-/* May a value of this column go to `_extra`? */
 static bool may_spill(const qy_graph *graph, const qy_table *table, int column)
 {
     return (graph->schema->open || table->extra_column >= 0) &&
-           !st_property_has_check(&table->type->properties[column]) &&
-           (!st_property_has_rule(table->type, (uint32_t)column) ||
-            st_rules_can_relax(graph->schema, table->type, column));
+           st_property_may_spill(graph->schema, table->type, (uint32_t)column);
 }
 
 /* A declared column converts a value as a load does, and so does a vector. An inferred one keeps values as they are. */
@@ -316,8 +307,10 @@ static sluice_status add_named_column(qy_graph *graph, qy_table *table, const qy
     const char *text = pf_arena_copy(&graph->scratch, name->text, name->length);
     if (!text)
         return pf_fail_memory(err);
-    return st_type_takes_column(graph->schema, table->type, text) ? add_column(graph, table, text, type, err)
-                                                                  : SLUICE_OK;
+    if (!st_type_takes_column(graph->schema, table->type, text))
+        return SLUICE_OK;
+    PF_TRY(qy_schema_begin(graph, err));
+    return qy_schema_end(graph, st_schema_add_property(graph->grown, table->id, text, type, &(uint32_t){0}, err));
 }
 
 sluice_status qy_want_column(qy_graph *graph, qy_table *table, qy_name *name, st_type type, sluice_error *err)
@@ -354,10 +347,10 @@ sluice_status qy_place_value(qy_graph *graph, qy_ref row, qy_name *name, qy_valu
     if (column < 0 && !graph->schema->open && old.kind == QY_NULL)
         return fail_property(graph, table, name, err);
     PF_TRY(qy_check_property(&(qy_context){.arena = &graph->scratch, .err = err}, *value));
-    if (table->extra_column < 0)
-        PF_TRY(add_column(graph, table, ST_PROPERTY_EXTRA, ST_JSON, err));
-    if (column >= 0)
-        PF_TRY(qy_relax_rules(graph, table, column, err));
+    if (st_spill_needs_growth(graph->schema, table->type, column)) {
+        PF_TRY(qy_schema_begin(graph, err));
+        PF_TRY(qy_schema_end(graph, st_schema_allow_spill(graph->grown, table->id, column, err)));
+    }
     *ret_column = table->extra_column;
     return qy_move_to_utc(&(qy_context){.arena = &graph->scratch, .err = err}, *value, false, value);
 }

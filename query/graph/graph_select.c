@@ -1,6 +1,6 @@
 /*
  * See graph_select.h. For each table the predicate becomes a filter on the stored columns. Rows whose values may be
- * elsewhere, because they are pending or may pass by a value in `_extra`, are merged into its results.
+ * elsewhere, because they are pending or may pass by a spilled value, are merged into its results.
  */
 #include "query/graph/graph_select.h"
 #include "platform/test_switch.h"

@@ -7,6 +7,7 @@
  */
 #include "platform/check.h"
 #include "query/graph/graph_impl.h"
+#include "store/schema/extra.h"
 #include <stdatomic.h>
 
 static uint64_t new_stamp(void)
@@ -50,26 +51,15 @@ static void bind_table(const qy_graph *graph, qy_table *table, bool edge)
     if (table->stamp && table->width == type->property_count)
         return;
     table->stamp = new_stamp();
-    for (; table->width < type->property_count; table->width++) {
-        const st_property *property = &type->properties[table->width];
-        if (!st_property_is_hidden(property))
-            continue;
-        if (strcmp(property->name, edge ? ST_PROPERTY_LABEL : ST_PROPERTY_LABELS) == 0)
-            table->labels_column = (int)table->width;
-        if (strcmp(property->name, ST_PROPERTY_EXTRA) == 0)
-            table->extra_column = (int)table->width;
-    }
+    table->width = type->property_count;
+    table->labels_column = st_type_find_property(type, st_label_property(edge));
+    table->extra_column = st_extra_index(type);
 }
 
 static void set_up(qy_graph *graph, qy_table *table, uint32_t index, bool edge, uint32_t ordinal)
 {
     PF_ASSERT(graph->tables.count < graph->tables.capacity);
-    *table = (qy_table){.graph = graph,
-                        .index = (uint16_t)index,
-                        .ordinal = ordinal,
-                        .noted = QY_NO_ROW,
-                        .labels_column = -1,
-                        .extra_column = -1};
+    *table = (qy_table){.graph = graph, .index = (uint16_t)index, .ordinal = ordinal, .noted = QY_NO_ROW};
     graph->tables.items[graph->tables.count++] = graph->by_index[index] = table;
     bind_table(graph, table, edge);
     table->id = table->type->table;

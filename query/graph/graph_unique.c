@@ -213,7 +213,8 @@ static sluice_status check_row(check *c, qy_pending *row, bool commits)
             PF_TRY(relax_tuple(c, table, &table->type->uniques[i]));
     if (commits)
         return SLUICE_OK;
-    if (table->type->edge && row->ref.id & QY_NEW_ROW && !qy_is_keyless(table->type) && !qy_has_hidden_key(table->type))
+    if (table->type->edge && row->ref.id & QY_NEW_ROW && !qy_is_keyless(table->type) &&
+        !st_has_generated_key(table->type))
         PF_TRY(check_edge_key(c, table, row));
     return check_rules(c, table);
 }

@@ -139,7 +139,7 @@ static sluice_status create(qy_graph *graph, qy_table *table, qy_pending **ret_r
             PF_TRY(put_default(graph, ref, i, err));
     if (qy_is_keyless(type) && table->first_id == 0)
         table->first_id = choose_row_id(st_mix(graph->next_id ^ st_mix(table->id)));
-    if (qy_has_hidden_key(type))
+    if (st_has_generated_key(type))
         PF_TRY(qy_put_cell(graph, ref, (int)type->key[0], qy_integer((int64_t)(graph->next_id++ & INT64_MAX)), err));
     return SLUICE_OK;
 }
@@ -255,8 +255,8 @@ static sluice_status put_extra(qy_graph *graph, qy_ref ref, const qy_name *name,
     qy_value extra;
     qy_entry *entries;
     size_t count = 0;
-    PF_TRY(qy_cell(graph, ref, column, &graph->scratch, &extra, err));
-    const uint32_t before = extra.kind == QY_MAP ? extra.length : 0;
+    PF_TRY(qy_row_spilled(graph, ref, &graph->scratch, &extra, err));
+    const uint32_t before = extra.length;
     if (before == 0 && value.kind == QY_NULL)
         return SLUICE_OK;
     PF_TRY(PF_ARENA_NEW(&graph->scratch, entries, before + 1, err));

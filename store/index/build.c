@@ -71,7 +71,7 @@ st_index st_index_of(st_graph *graph, const st_type_def *type, const st_index_de
 
 typedef struct build {
     const st_index *index;
-    st_index_def reads; /* its properties, and `_extra` if it covers that */
+    st_index_def reads; /* its properties, and st_vector_extras if it has that */
     const st_index_methods *methods;
     void *builder;
     ix_sink *sink;

@@ -157,7 +157,7 @@ int st_vector_extras(const st_type_def *type, const st_index_def *def)
 {
     return def->kind == ST_INDEX_VECTOR && def->count == 1 &&
                    !st_vector_length(type->properties[def->properties[0]].type)
-               ? st_type_find_property(type, ST_PROPERTY_EXTRA)
+               ? st_extra_index(type)
                : -1;
 }
 

@@ -3,6 +3,7 @@
 #include "platform/number_map.h"
 #include "store/format/mix.h"
 #include "store/read/element_text.h"
+#include "store/read/source_impl.h"
 #include "store/schema/extra.h"
 
 typedef struct survey {
@@ -62,7 +63,7 @@ static sluice_status note_ends(survey *s, const char *label, const st_column *ke
         st_element node;
         PF_TRY(keys ? st_edge_node(s->snapshot, s->type, end, &keys[end], row, &node, err) : SLUICE_OK);
         PF_TRY(keys ? st_element_labels(node, &s->ends[end], err)
-                    : st_row_labels(&types[end ? s->type->to : s->type->from], NULL, 0, &s->ends[end], err));
+                    : st_row_labels(&types[end ? s->type->to : s->type->from], (st_datum){0}, &s->ends[end], err));
         PF_TRY(pf_buffer_append(&s->ends[end], "", s->ends[end].length == 0, err));
     }
     ST_EACH_LABEL(from, &s->ends[0])
@@ -96,8 +97,8 @@ static sluice_status note_cells(survey *s, const char *label, const st_column *c
 static sluice_status note_rows(survey *s, const st_column *columns, uint64_t row, uint64_t count, sluice_error *err)
 {
     const st_type_def *type = s->type;
-    PF_TRY(
-        st_row_labels(type, columns && s->label_column >= 0 ? &columns[s->label_column] : NULL, row, &s->labels, err));
+    PF_TRY(st_row_labels(type, st_cell(columns && s->label_column >= 0 ? &columns[s->label_column] : NULL, row),
+                         &s->labels, err));
     PF_TRY(pf_buffer_append(&s->labels, "", s->labels.length == 0 && count > 0, err));
     ST_EACH_LABEL(label, &s->labels)
     {
@@ -119,8 +120,7 @@ static sluice_status note_rows(survey *s, const st_column *columns, uint64_t row
 static sluice_status choose_columns(survey *s, sluice_error *err)
 {
     const st_type_def *type = s->type, *types = st_snapshot_view(s->snapshot)->schema->types;
-    const int labels = st_label_column(type), extra = st_hidden_column(type, ST_PROPERTY_EXTRA),
-              ends = type->edge ? 2 : 0;
+    const int labels = st_label_column(type), extra = st_extra_column(type), ends = type->edge ? 2 : 0;
     s->samples = type->edge && (st_label_column(&types[type->from]) >= 0 || st_label_column(&types[type->to]) >= 0);
     s->columns.count = 0;
     s->label_column = -1;

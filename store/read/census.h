@@ -1,7 +1,7 @@
 /*
  * A census: which labels and relationship types a snapshot has, with their properties and endpoints.
  *
- * It scans shared types, and the columns `_labels` and `_extra` of others; their remaining columns count for all rows.
+ * It scans shared types, and the row labels and spilled values of others; their remaining columns count for all rows.
  * Where the endpoints' types do not fix their labels, it samples ST_CENSUS_SAMPLE edges per type and relationship type.
  */
 #ifndef STORE_READ_CENSUS_H
@@ -16,7 +16,7 @@
 
 /*   kind      texts[1]            texts[2]
  *   ROWS      empty               empty
- *   PROPERTY  its name            its column's type, or "any" for `_extra`
+ *   PROPERTY  its name            its column's type, or "any" if it has spilled
  *   ENDS      a label of `from`   a label of `to`
  */
 typedef enum st_fact_kind { ST_FACT_ROWS, ST_FACT_PROPERTY, ST_FACT_ENDS } st_fact_kind;

@@ -5,6 +5,7 @@
 #include "store/fragment/key.h"
 #include "store/read/key_text.h"
 #include "store/read/reader.h"
+#include "store/read/source_impl.h"
 #include "store/schema/value.h"
 
 #define UNPACKED_PART  8u /* of the process's memory, for the decompressed columns of a type of endpoints */
@@ -16,19 +17,17 @@ static sluice_status add_label(pf_buffer *labels, st_datum label, sluice_error *
                        : SLUICE_OK;
 }
 
-sluice_status st_row_labels(const st_type_def *type, const st_column *column, uint64_t row, pf_buffer *labels,
-                            sluice_error *err)
+sluice_status st_row_labels(const st_type_def *type, st_datum cell, pf_buffer *labels, sluice_error *err)
 {
     labels->length = 0;
-    if (!column || st_column_is_null(column, row)) {
+    if (!cell.bytes) {
         for (uint32_t i = 0; i < st_type_label_count(type); i++)
             PF_TRY(pf_buffer_append(labels, st_type_label(type, i), strlen(st_type_label(type, i)) + 1, err));
         return SLUICE_OK;
     }
-    st_datum cell = st_column_datum(column, row);
     if (type->edge)
         return add_label(labels, cell, err);
-    for (st_datum item; st_items_next(column->type, &cell, &item);)
+    for (st_datum item; st_items_next(ST_LIST_OF(ST_STRING), &cell, &item);)
         PF_TRY(add_label(labels, item, err));
     return st_items_end(cell, err);
 }
@@ -60,14 +59,22 @@ sluice_status st_element_column(st_element element, uint32_t column, st_column *
     return st_table_reader_column(element.reader, fragment, batch, column, ret_column, err);
 }
 
-sluice_status st_element_labels(st_element element, pf_buffer *labels, sluice_error *err)
+sluice_status st_element_label_cell(st_element element, st_datum *ret_cell, sluice_error *err)
 {
     const int at = st_label_column(element.reader->type);
     st_column column;
     uint64_t row = 0;
     if (at >= 0)
         PF_TRY(st_element_column(element, (uint32_t)at, &column, &row, err));
-    return st_row_labels(element.reader->type, at >= 0 ? &column : NULL, row, labels, err);
+    *ret_cell = st_cell(at >= 0 ? &column : NULL, row);
+    return SLUICE_OK;
+}
+
+sluice_status st_element_labels(st_element element, pf_buffer *labels, sluice_error *err)
+{
+    st_datum cell;
+    PF_TRY(st_element_label_cell(element, &cell, err));
+    return st_row_labels(element.reader->type, cell, labels, err);
 }
 
 static uint32_t find_leaves(const st_column *const *key, uint32_t count, const st_column **ret_leaves)
@@ -176,11 +183,6 @@ static sluice_status put_edge(st_snapshot *snapshot, st_element edge, pf_buffer 
         PF_TRY(st_node_pattern(node, scratch, text, err));
     }
     return SLUICE_OK;
-}
-
-bool st_has_generated_key(const st_type_def *type)
-{
-    return type->key_count > 0 && st_property_is_hidden(&type->properties[type->key[0]]);
 }
 
 sluice_status st_change_caption(st_snapshot *from, st_snapshot *to, uint64_t table, const st_row_change *change,

@@ -14,10 +14,10 @@
 /* The batch of a column, by its position in the layout, that holds the element. */
 sluice_status st_element_column(st_element element, uint32_t column, st_column *ret_column, uint64_t *ret_row,
                                 sluice_error *err);
-/* Replace the content of `labels` by a row's labels or its relationship type, each with a zero byte. `column` is the
- * type's st_label_column, or NULL if it has none. */
-sluice_status st_row_labels(const st_type_def *type, const st_column *column, uint64_t row, pf_buffer *labels,
-                            sluice_error *err);
+/* The element's value in st_label_column; null if it has the labels of its type. */
+sluice_status st_element_label_cell(st_element element, st_datum *ret_cell, sluice_error *err);
+/* Replace the content of `labels` by a row's labels or its relationship type, each with a zero byte. */
+sluice_status st_row_labels(const st_type_def *type, st_datum cell, pf_buffer *labels, sluice_error *err);
 sluice_status st_element_labels(st_element element, pf_buffer *labels, sluice_error *err);
 /* Appends a node's labels as a JSON array, or a relationship's type. `columns` are all of the type; NULL gives its own labels. */
 sluice_status st_row_labels_text(const st_type_def *type, const st_column *columns, uint64_t row, pf_buffer *text,
@@ -39,7 +39,6 @@ sluice_status st_change_properties(st_snapshot *from, st_snapshot *to, const st_
                                    const st_row_change *change, st_json *json, sluice_error *err);
 /* Appends a pattern such as (:Person {name: "Ada"}). */
 sluice_status st_node_pattern(st_element node, pf_buffer *scratch, pf_buffer *text, sluice_error *err);
-bool st_has_generated_key(const st_type_def *type);
 
 /* The node whose key is in an edge's column `from` (end 0) or `to`. It may release the columns of that node's table. */
 sluice_status st_edge_node(st_snapshot *snapshot, const st_type_def *edge, uint32_t end, const st_column *keys,

@@ -165,7 +165,7 @@ sluice_status st_select_extra_where(st_table_reader *reader, const st_filter *fi
 {
     search s = {reader, members, .effort = effort};
     sluice_status status = SLUICE_OK;
-    if (st_hidden_column(reader->type, ST_PROPERTY_EXTRA) < 0)
+    if (!st_type_spills(reader->type))
         return SLUICE_OK;
     for (; s.fragment < reader->list.count && status == SLUICE_OK; s.fragment++)
         if (reader->list.dead_count[s.fragment] < reader->list.fragments[s.fragment].fragment.rows)

@@ -1,5 +1,5 @@
 /*
- * Comparisons on members of `_extra`, which no index file covers: binary searches in a memo (memos.h) of each fragment.
+ * Comparisons on spilled values (store/schema/extra.h), which no index file covers: binary searches in a memo (memos.h) of each fragment.
  *
  * A term is a byte for the value's kind, then a number rounded to float64 or the start of a string, padded with zeros. A
  * greater value never has a lesser term, but may have the same, so all bounds are inclusive. Values of other kinds have a
@@ -11,7 +11,7 @@
 #include "store/format/tree.h"
 #include "store/read/memos.h"
 
-/* Appends, in order, a superset of the live rows that pass the filter only because of a value in `_extra`. `members` has
+/* Appends, in order, a superset of the live rows that pass the filter only because of a spilled value. `members` has
  * the name there for each column that the filter tests, or no bytes. */
 sluice_status st_select_extra_where(st_table_reader *reader, const st_filter *filter, const st_datum *members,
                                     st_effort *effort, st_row_places *places, sluice_error *err);

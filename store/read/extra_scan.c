@@ -35,7 +35,7 @@ static sluice_status search_row(const st_type_def *type, const st_column *extras
 sluice_status st_extra_search(st_snapshot *rows, const st_type_def *type, const char *name, const char **ret_found,
                               uint64_t *rows_found, sluice_error *err)
 {
-    const int column = st_hidden_column(type, ST_PROPERTY_EXTRA);
+    const int column = st_extra_column(type);
     st_scan *scan = NULL;
     const st_batch *batch = NULL;
     sluice_status status = SLUICE_OK;
@@ -124,7 +124,7 @@ static sluice_status test_row(row_test *t, filter_node *node, bool *ret_meets, s
 
 sluice_status st_filter_see_members(st_filter *filter, const st_type_def *type, sluice_error *err)
 {
-    const int at = st_hidden_column(type, ST_PROPERTY_EXTRA);
+    const int at = st_extra_column(type);
     if (at < 0)
         return SLUICE_OK;
     PF_TRY(PF_ARENA_NEW(&filter->arena, filter->reads, (size_t)at + 1, err));
@@ -158,7 +158,7 @@ sluice_status st_filter_decide(const st_filter *filter, const st_column *const *
 
 static sluice_status read_extra(st_element element, st_extra *extra, sluice_error *err)
 {
-    const int at = st_hidden_column(element.reader->type, ST_PROPERTY_EXTRA);
+    const int at = st_extra_column(element.reader->type);
     st_column column;
     uint64_t row = 0;
     if (at < 0)
@@ -224,14 +224,12 @@ static sluice_status put_changed(const st_row_change *change, const st_element r
     sluice_status status;
     PF_GOTO(status, done, read_extra(rows[0], &sides[0], err));
     PF_GOTO(status, done, read_extra(rows[1], &sides[1], err));
-    for (int i = 0; i < 2; i++) {
-        for (const st_node *member = sides[i].first; member; member = member->next) {
-            const st_node *other = st_extra_find(&sides[!i], member->name, member->name_length);
-            bool same = false;
-            PF_GOTO(status, done, st_extra_same(member, other, &same, err));
-            if (!same && !(i == 1 && other) && !updates(change, member->name))
-                st_json_bytes_text(json, member->name, member->name_length);
-        }
+    for (const st_node *pair[2] = {0}; st_extra_next_pair(&sides[0], &sides[1], pair);) {
+        const st_node *member = pair[0] ? pair[0] : pair[1];
+        bool same = false;
+        PF_GOTO(status, done, st_extra_same(pair[0], pair[1], &same, err));
+        if (!same && !updates(change, member->name))
+            st_json_bytes_text(json, member->name, member->name_length);
     }
 done:
     st_tree_free(sides[0].tree);

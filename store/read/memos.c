@@ -215,7 +215,7 @@ static sluice_status hash_values(search *s, st_fragment *fragment, uint32_t batc
 sluice_status st_select_extra(st_table_reader *reader, const char *name, size_t length, st_effort *effort,
                               st_row_places *places, sluice_error *err)
 {
-    const int column = st_hidden_column(reader->type, ST_PROPERTY_EXTRA);
+    const int column = st_extra_column(reader->type);
     const pf_xxh128 digest = pf_xxh128_of(name, length), key = pf_xxh128_of(&digest, sizeof digest);
     search s = {reader, {&(uint32_t){(uint32_t)column}, .count = 1}, effort, places, .name = {name, length}};
     for (uint32_t i = 0; i < reader->list.count && column >= 0; i++) {
@@ -240,7 +240,7 @@ sluice_status st_ordered_members(st_table_reader *reader, uint32_t i, st_datum n
     st_memo *memo = NULL;
     PF_TRY(get_memo(&reader->opened[i].memos, pf_xxh128_of(digests, sizeof digests), &memo, err));
     if (!memo->complete) {
-        const uint32_t column = (uint32_t)st_hidden_column(reader->type, ST_PROPERTY_EXTRA);
+        const uint32_t column = (uint32_t)st_extra_column(reader->type);
         search s = {reader, {&column, .count = 1}, effort, .memo = memo, .name = name, .ordered = true};
         if (i > 0 && held_bytes > pf_memory_part(4, 0, IDLE_BYTES)) /* so a pass over a large table stays bounded */
             free_list(&reader->opened[i - 1].memos);
@@ -555,7 +555,7 @@ static sluice_status search_value(search s, pf_xxh128 key, st_datum value, sluic
 sluice_status st_select_extra_equal(st_table_reader *reader, const char *name, size_t length, st_datum value,
                                     st_effort *effort, st_row_places *places, sluice_error *err)
 {
-    const int column = st_hidden_column(reader->type, ST_PROPERTY_EXTRA);
+    const int column = st_extra_column(reader->type);
     const pf_xxh128 digests[2] = {pf_xxh128_of(name, length)}; /* gives another key than st_select_extra's */
     const uint32_t extra = (uint32_t)column;
     const search s = {reader, {&extra, .count = 1}, effort, places, .name = {name, length}};

@@ -24,7 +24,7 @@ typedef PF_ARRAY(uint64_t) st_row_places; /* fragment << 32 | position */
  * that has cost as much as reading it, and then gets a hash table. */
 sluice_status st_select_equal(st_table_reader *reader, const st_equality *equality, st_effort *effort,
                               st_row_places *places, sluice_error *err);
-/* Appends the live rows whose `_extra` has a member of this name, and rarely others, in order. */
+/* Appends the live rows that have a spilled value of this name, and rarely others, in order. */
 sluice_status st_select_extra(st_table_reader *reader, const char *name, size_t length, st_effort *effort,
                               st_row_places *places, sluice_error *err);
 /* The same for a member with this value, as canonical bytes (store/schema/equality.h), by hash and in any order. */

@@ -1,6 +1,7 @@
 /* See rule_check.h and rule_impl.h. */
 #include "store/arrow/bits.h"
 #include "store/arrow/list.h"
+#include "store/read/element_text.h"
 #include "store/read/rule_impl.h"
 #include "store/read/touched.h"
 #include "store/schema/copy.h"
@@ -208,19 +209,6 @@ st_scope st_scope_of_type(const st_type_def *type)
                       .type = st_type_label_count(type) > 0 ? NULL : type->name};
 }
 
-bool st_type_has_same_labels(const st_type_def *a, const st_type_def *b)
-{
-    bool same = st_type_label_count(a) == st_type_label_count(b);
-    for (uint32_t i = 0; same && i < st_type_label_count(a); i++)
-        same = strcmp(st_type_label(a, i), st_type_label(b, i)) == 0;
-    return same;
-}
-
-bool st_type_is_generated(const st_type_def *type)
-{
-    return type->key_count > 0 && st_property_is_hidden(&type->properties[type->key[0]]);
-}
-
 const st_type_def *st_declared_before(const st_validator *validator, const st_type_def *declared)
 {
     const st_schema *older = validator->older, *schema = validator->schema;
@@ -236,7 +224,7 @@ const st_type_def *st_declared_before(const st_validator *validator, const st_ty
 static bool keeps_meaning(const st_type_def *before, const st_type_def *after)
 {
     bool keeps = st_type_has_same_labels(before, after) && before->property_count <= after->property_count &&
-                 before->key_count == after->key_count && st_type_is_generated(before) == st_type_is_generated(after);
+                 before->key_count == after->key_count && st_has_generated_key(before) == st_has_generated_key(after);
     for (uint32_t i = 0; keeps && i < after->property_count; i++) {
         const st_property *now = &after->properties[i],
                           *old = i < before->property_count ? &before->properties[i] : NULL;
@@ -343,18 +331,14 @@ static sluice_status check_label(const st_validator *validator, st_element row, 
     return st_report_violation(validator, &(st_violation){&error, row, .property = ST_PROPERTY_LABEL}, err);
 }
 
-/* For the newest suspect. */
 static sluice_status read_labels(void *context, st_element row, bool is_written, sluice_error *err)
 {
     st_validator *validator = context;
-    st_suspect *suspect = &validator->suspects.items[validator->suspects.count - 1];
-    st_row_key cell;
+    st_datum labels;
     (void)is_written;
-    PF_TRY(st_row_key_read(row.reader, &(uint32_t){(uint32_t)st_label_column(suspect->type)}, 1,
-                           (uint32_t)(row.place >> 32), (uint32_t)row.place, &cell, err));
-    st_datum labels =
-        st_column_is_null(cell.storage, cell.row) ? (st_datum){"", 0} : st_column_datum(cell.storage, cell.row);
-    if (suspect->type->edge) {
+    PF_TRY(st_element_label_cell(row, &labels, err));
+    labels.bytes = labels.bytes ? labels.bytes : "";
+    if (row.reader->type->edge) {
         note_label(validator, labels);
         return check_label(validator, row, labels, err);
     }

@@ -67,9 +67,6 @@ sluice_status st_report_violation(const st_validator *validator, const st_violat
 
 /* The elements with the type's labels; those of the type alone if it has none. */
 st_scope st_scope_of_type(const st_type_def *type);
-bool st_type_has_same_labels(const st_type_def *a, const st_type_def *b);
-/* Has it a generated key, like the types that statements add? */
-bool st_type_is_generated(const st_type_def *type);
 /* For messages: "A:B", and a caption. */
 #define ST_SHOWN_ROOM 300
 const char *st_scope_text(const st_scope *scope, char room[ST_SHOWN_ROOM]);

@@ -39,7 +39,7 @@ static limit_check begin(const st_schema *schema, const st_type_def *declared)
 static bool counts_type(const limit_check *check, const st_schema *schema, const st_type_def *type)
 {
     return st_scope_extent(&check->label, type) != ST_NO_ROWS &&
-           (type->table == check->declared->table || st_type_is_generated(type)) &&
+           (type->table == check->declared->table || st_has_generated_key(type)) &&
            st_scope_extent(&check->ends[0], end_type(schema, type, 0)) != ST_NO_ROWS &&
            st_scope_extent(&check->ends[1], end_type(schema, type, 1)) != ST_NO_ROWS;
 }

@@ -42,7 +42,7 @@ bool st_properties_reach(const st_schema *schema, uint32_t type, uint32_t declar
     if (owner->edge)
         return declared != type && has_checks(owner) && st_cover_reaches(schema, owner, written);
     return declared != type && st_scope_extent(&scope, written) != ST_NO_ROWS && has_checks(owner) &&
-           (st_type_is_generated(written) || !st_type_has_same_labels(owner, written));
+           (st_has_generated_key(written) || !st_type_has_same_labels(owner, written));
 }
 
 /* ---- one value ---- */
@@ -127,7 +127,7 @@ static bool is_required(const property_check *check, const st_type_def *type, bo
     const st_property *property = check->property;
     return is_mandatory(property) &&
            (is_written || !st_type_key_has(check->declared, (uint32_t)(property - check->declared->properties))) &&
-           (st_type_is_generated(type) || !st_scope_has_row(&check->rule.scope, type, (st_datum){0}));
+           (st_has_generated_key(type) || !st_scope_has_row(&check->rule.scope, type, (st_datum){0}));
 }
 
 static sluice_status check_element(property_check *check, st_element row, st_element culprit, bool is_written,

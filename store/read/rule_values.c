@@ -3,6 +3,7 @@
  */
 #include "store/read/rule_values.h"
 #include "platform/process/memory.h"
+#include "store/read/element_text.h"
 #include "store/read/memos.h"
 #include "store/read/schema_search.h"
 #include "store/schema/extra.h"
@@ -19,11 +20,6 @@ typedef struct binding { /* a rule in one type */
     st_column columns[SLOTS];
 } binding;
 
-static int find_property(const st_type_def *type, const char *name)
-{
-    return name[0] == '_' ? -1 : st_type_find_property(type, name);
-}
-
 static uint32_t ends_of(const st_type_def *type)
 {
     return type->edge ? 2 : 0;
@@ -39,9 +35,9 @@ static bool bind_rule(binding *bound, const st_rule *rule, const st_type_def *ty
     bound->rule = rule;
     bound->type = type;
     bound->at[LABELS] = extent == ST_SOME_ROWS ? st_label_column(type) : -1;
-    bound->at[EXTRA] = st_hidden_column(type, ST_PROPERTY_EXTRA);
+    bound->at[EXTRA] = st_extra_column(type);
     for (uint32_t i = 0; i < rule->count; i++) {
-        const int property = find_property(type, rule->properties[i]);
+        const int property = st_visible_property(type, rule->properties[i]);
         if (property < 0 && bound->at[EXTRA] < 0)
             return false;
         bound->at[MEMBERS + i] = property < 0 ? -1 : property + (int)ends_of(type);
@@ -94,7 +90,7 @@ uint32_t st_rule_next_type(const st_snapshot *snapshot, const st_rule *rule, uin
 bool st_rule_is_nested(const st_rule *rule, const st_type_def *type)
 {
     for (uint32_t i = 0; i < rule->count; i++) {
-        const int property = find_property(type, rule->properties[i]);
+        const int property = st_visible_property(type, rule->properties[i]);
         if (property >= 0 && st_type_is_nested(type->properties[property].type))
             return !st_rule_tuple(rule, type);
     }
@@ -186,15 +182,12 @@ sluice_status st_element_in_scope(st_element row, const st_scope *scope, bool *r
 {
     const st_type_def *type = row.reader->type;
     const st_extent extent = st_scope_extent(scope, type);
-    st_row_key cell;
+    st_datum cell;
     *ret_in = extent == ST_ALL_ROWS;
     if (extent != ST_SOME_ROWS)
         return SLUICE_OK;
-    PF_TRY(st_row_key_read(row.reader, &(uint32_t){(uint32_t)st_label_column(type)}, 1, (uint32_t)(row.place >> 32),
-                           (uint32_t)row.place, &cell, err));
-    *ret_in = st_scope_has_row(scope, type,
-                               st_column_is_null(cell.storage, cell.row) ? (st_datum){0}
-                                                                         : st_column_datum(cell.storage, cell.row));
+    PF_TRY(st_element_label_cell(row, &cell, err));
+    *ret_in = st_scope_has_row(scope, type, cell);
     return SLUICE_OK;
 }
 
@@ -271,7 +264,7 @@ sluice_status st_rule_key(const st_rule *rule, const st_type_def *type, st_datum
     const uint32_t *order = st_rule_is_key(rule, type) ? type->key : tuple ? tuple->properties : NULL;
     *ret_key = (st_key_values){0};
     for (uint32_t i = 0; i < rule->count && ret_key->count == i; i++) {
-        const int property = order ? (int)order[i] : find_property(type, rule->properties[i]);
+        const int property = order ? (int)order[i] : st_visible_property(type, rule->properties[i]);
         st_datum rest = value;
         if (property < 0)
             break;

@@ -37,7 +37,7 @@ sluice_status st_rule_find_in(const st_rule *rule, st_table_reader *reader, st_d
                               sluice_error *err);
 sluice_status st_rule_find(const st_rule *rule, st_snapshot *snapshot, st_datum value, st_elements *found,
                            sluice_error *err);
-/* Has the type a column or `_extra` for each property, and can its rows be in the scope? */
+/* Has the type room for each property (st_type_may_have_property), and can its rows be in the scope? */
 bool st_rule_reaches(const st_rule *rule, const st_type_def *type);
 /* Does the type's key or a declared tuple keep its own rows from having one value twice? */
 bool st_rule_is_declared(const st_rule *rule, const st_type_def *type);

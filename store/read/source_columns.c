@@ -445,7 +445,7 @@ sluice_status st_source_describe(st_source *source, sluice_error *err)
         return SLUICE_OK;
     if (source->type)
         PF_TRY(st_source_describe_stored(source, err));
-    if (source->type && st_hidden_column(source->type, ST_PROPERTY_EXTRA) < 0)
+    if (source->type && !st_type_spills(source->type))
         return SLUICE_OK;
     source->specs = NULL;
     sluice_status status = !source->state->sample && st_source_recall(source, ST_FOUND_COLUMNS, &s.cached)

@@ -2,7 +2,7 @@
  * Filters of a source (source.h), for the stored columns of each part.
  *
  * A part's filter decides on the source's own columns, which it computes for the candidates. Its nodes are a translation
- * that every passing row meets unless a tested value of that row is in `_extra`, so runs, indexes and bounds stay in use.
+ * that every passing row meets unless a tested value of that row has spilled, so runs, indexes and bounds stay in use.
  * Where the stored columns are the source's, the translation is exact and is the whole filter.
  */
 #include "store/read/element_text.h"
@@ -18,7 +18,7 @@ typedef struct part_test {
     const st_part *part;
     int labels;        /* the column, unless the part is whole */
     st_filter *filter; /* that is being built */
-    bool spilled_too;  /* properties with values in `_extra` are translated */
+    bool spilled_too;  /* properties with spilled values are translated */
 } part_test;
 
 static sluice_status own_filter(st_source *source, st_filter *filter, sluice_error *err)
@@ -230,7 +230,7 @@ static bool set_nodes(part_test *test, bool spilled_too)
     return root != NULL;
 }
 
-/* A match in `_extra` is a candidate whatever its other values are, so a lookup that needs none of those properties is better. */
+/* A spilled match is a candidate whatever its other values are, so a lookup that needs none of those properties is better. */
 static sluice_status narrow_spilled(part_test *test, const st_projection *projection, sluice_error *err)
 {
     const st_type_def *type = test->part->type;

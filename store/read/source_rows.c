@@ -15,7 +15,7 @@
 sluice_status st_projection_begin(const st_source *source, const st_type_def *type, const uint32_t *columns,
                                   uint32_t count, st_projection *ret_projection, sluice_error *err)
 {
-    const int extra = source->state->members ? st_hidden_column(type, ST_PROPERTY_EXTRA) : -1;
+    const int extra = source->state->members ? st_extra_column(type) : -1;
     *ret_projection = (st_projection){.type = type, .extra = -1, .stored = true};
     PF_TRY(PF_NEW(ret_projection->columns, count, err));
     ret_projection->count = count;

@@ -59,7 +59,7 @@ static sluice_status mix_cells(const st_type_def *type, uint32_t column, const s
                                sluice_error *err)
 {
     const bool labels = st_label_column(type) == (int)column, integers = st_type_has_long_integers(cells->type);
-    const bool extras = st_hidden_column(type, ST_PROPERTY_EXTRA) == (int)column;
+    const bool extras = st_extra_column(type) == (int)column;
     const uint64_t seed = st_mix(column + UINT64_C(1));
     st_converter scratch = {0};
     sluice_status status = SLUICE_OK;

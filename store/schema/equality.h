@@ -1,5 +1,5 @@
 /*
- * Canonical bytes of property values, wherever they are stored: in a column of any type, or in `_extra`.
+ * Canonical bytes of property values, wherever they are stored: in a column of any type, or spilled (extra.h).
  *
  * Two values have the same bytes exactly if openCypher's DISTINCT takes them for one. So 3 equals 3.0 and not "3", NaN
  * equals NaN as in a unique tuple, and datetimes are equal if their instants and zones are; a timestamp is in UTC.
@@ -10,7 +10,7 @@
 
 #include "store/schema/value.h"
 
-/* These append one value, which may be null. JSON is tagged, as in `_extra`. */
+/* These append one value, which may be null. JSON is tagged, like a spilled value. */
 sluice_status st_canonical_datum(st_type type, st_datum value, pf_buffer *bytes, sluice_error *err);
 sluice_status st_canonical_node(const st_node *node, pf_buffer *bytes, sluice_error *err); /* NULL is null */
 sluice_status st_canonical_json(const char *json, size_t length, pf_buffer *bytes, sluice_error *err);

@@ -15,6 +15,26 @@ int st_hidden_column(const st_type_def *type, const char *name)
     return property >= 0 && type->edge ? property + 2 : property;
 }
 
+bool st_type_spills(const st_type_def *type)
+{
+    return st_extra_column(type) >= 0;
+}
+
+int st_extra_column(const st_type_def *type)
+{
+    return st_hidden_column(type, ST_PROPERTY_EXTRA);
+}
+
+int st_extra_index(const st_type_def *type)
+{
+    return st_type_find_property(type, ST_PROPERTY_EXTRA);
+}
+
+int st_visible_property(const st_type_def *type, const char *name)
+{
+    return name[0] == '_' ? -1 : st_type_find_property(type, name);
+}
+
 const char *st_label_property(bool edge)
 {
     return edge ? ST_PROPERTY_LABEL : ST_PROPERTY_LABELS;
@@ -69,7 +89,7 @@ sluice_status st_extra_parse(st_datum json, st_extra *ret_extra, sluice_error *e
 sluice_status st_row_extra(const st_type_def *type, const st_column *columns, uint64_t row, st_extra *ret_extra,
                            sluice_error *err)
 {
-    const int at = st_hidden_column(type, ST_PROPERTY_EXTRA);
+    const int at = st_extra_column(type);
     *ret_extra = (st_extra){0};
     return at < 0 ? SLUICE_OK : st_extra_read(&columns[at], row, ret_extra, err);
 }
@@ -84,8 +104,28 @@ const st_node *st_extra_find(const st_extra *extra, const char *name, size_t len
 
 int st_extra_property(const st_type_def *type, const st_node *member)
 {
-    const bool may_be_column = member->name[0] != '_' && strlen(member->name) == member->name_length;
-    return may_be_column ? st_type_find_property(type, member->name) : -1;
+    return strlen(member->name) == member->name_length ? st_visible_property(type, member->name) : -1;
+}
+
+bool st_extra_next_pair(const st_extra *a, const st_extra *b, const st_node *pair[2])
+{
+    const st_node *rest = pair[1] && !pair[0] ? pair[1]->next : b->first;
+    pair[0] = pair[0] ? pair[0]->next : pair[1] ? NULL : a->first;
+    while (!pair[0] && rest && st_extra_find(a, rest->name, rest->name_length))
+        rest = rest->next;
+    pair[1] = pair[0] ? st_extra_find(b, pair[0]->name, pair[0]->name_length) : rest;
+    return pair[0] || pair[1];
+}
+
+sluice_status st_property_equals(st_type type, st_datum cell, const st_node *member, const st_node *wanted,
+                                 pf_buffer *scratch, bool *ret_equal, sluice_error *err)
+{
+    scratch->length = 0;
+    PF_TRY(cell.bytes ? st_canonical_datum(type, cell, scratch, err) : st_canonical_node(member, scratch, err));
+    const size_t half = scratch->length;
+    PF_TRY(st_canonical_node(wanted, scratch, err));
+    *ret_equal = scratch->length == 2 * half && memcmp(scratch->data, scratch->data + half, half) == 0;
+    return SLUICE_OK;
 }
 
 sluice_status st_extra_same(const st_node *a, const st_node *b, bool *ret_same, sluice_error *err)
@@ -123,13 +163,8 @@ sluice_status st_extra_reorder(pf_buffer *json, const st_extra *model, sluice_er
     sluice_status status = SLUICE_OK;
     PF_TRY(st_extra_parse(st_bytes_of(json), &own, err));
     json->length = 0;
-    for (const st_node *old = model->first; old && status == SLUICE_OK; old = old->next) {
-        const st_node *member = st_extra_find(&own, old->name, old->name_length);
-        status = member ? st_extra_put(json, member, err) : SLUICE_OK;
-    }
-    for (const st_node *member = own.first; member && status == SLUICE_OK; member = member->next)
-        if (!st_extra_find(model, member->name, member->name_length))
-            status = st_extra_put(json, member, err);
+    for (const st_node *pair[2] = {0}; status == SLUICE_OK && st_extra_next_pair(model, &own, pair);)
+        status = pair[1] ? st_extra_put(json, pair[1], err) : SLUICE_OK;
     st_tree_free(own.tree);
     return status;
 }
@@ -137,17 +172,14 @@ sluice_status st_extra_reorder(pf_buffer *json, const st_extra *model, sluice_er
 /* Of two different values, readers would see the column's, so the member goes. Of two equal ones it stays: `scan` shows
  * a number in both places, and only the member tells 3 from 3.0. */
 static sluice_status settle_member(const st_node *member, st_column_builder *column, uint64_t row, pf_buffer *both,
-                                   bool *goes, sluice_error *err)
+                                   bool *stays, sluice_error *err)
 {
     st_column view;
     st_builder_view(column, &view);
     if (view.length <= row || st_column_is_null(&view, row))
         return SLUICE_OK;
-    both->length = 0;
-    PF_TRY(st_canonical_datum(view.type, st_column_datum(&view, row), both, err));
-    const size_t half = both->length;
-    PF_TRY(st_canonical_node(member, both, err));
-    if ((*goes = both->length != 2 * half || memcmp(both->data, both->data + half, half) != 0))
+    PF_TRY(st_property_equals(view.type, st_column_datum(&view, row), NULL, member, both, stays, err));
+    if (!*stays)
         return SLUICE_OK;
     st_builder_truncate(column, row);
     return st_append_null(column, err); /* a required property has no members */
@@ -164,12 +196,12 @@ sluice_status st_extra_settle(const st_type_def *type, st_column_builder *const 
     sluice_status status = view.length > row ? st_extra_read(&view, row, &extra, err) : SLUICE_OK;
     for (const st_node *member = extra.first; member && status == SLUICE_OK; member = member->next) {
         const int property = st_extra_property(type, member);
-        bool goes = false;
+        bool stays = true;
         if (property >= 0)
-            status = settle_member(member, builders[property + (type->edge ? 2 : 0)], row, scratch, &goes, err);
-        if (status == SLUICE_OK && !goes)
+            status = settle_member(member, builders[property + (type->edge ? 2 : 0)], row, scratch, &stays, err);
+        if (status == SLUICE_OK && stays)
             status = st_extra_put(&rest, member, err);
-        changed |= goes;
+        changed |= !stays;
     }
     if (status == SLUICE_OK && changed) {
         st_builder_truncate(builders[column], row);

@@ -1,5 +1,5 @@
 /*
- * The members of `_extra` (labels.h), for code that sees rows as columns.
+ * The members of `_extra` (labels.h), for code that sees rows as columns. A value that is such a member is *spilled*.
  *
  * A property's column and the member with its name are one value. So whatever writes the column removes the member, and
  * a property with a rule has no members, which the rule would miss.
@@ -18,6 +18,13 @@ typedef struct st_extra { /* zeroed: no members */
 
 /* The position of a hidden property in the type's layout, or -1. */
 int st_hidden_column(const st_type_def *type, const char *name);
+/* May a row have spilled values? */
+bool st_type_spills(const st_type_def *type);
+/* For code that reads or writes the cell itself: its position in the layout, and among the properties. -1 if there is none. */
+int st_extra_column(const st_type_def *type);
+int st_extra_index(const st_type_def *type);
+/* The index of the property that has a user's values of this name, so never a hidden one; or -1. */
+int st_visible_property(const st_type_def *type, const char *name);
 /* The hidden property with the labels of a node, or the type of a relationship. */
 const char *st_label_property(bool edge);
 /* Has it a column of that name, or `_extra`? */
@@ -36,6 +43,11 @@ sluice_status st_row_extra(const st_type_def *type, const st_column *columns, ui
 const st_node *st_extra_find(const st_extra *extra, const char *name, size_t length); /* NULL if absent */
 /* The index of the property whose column has the member's name, or -1. */
 int st_extra_property(const st_type_def *type, const st_node *member);
+/* Steps through the names of `a`, then those that only `b` has. `pair` starts as NULLs, and gets each side's member or NULL. */
+bool st_extra_next_pair(const st_extra *a, const st_extra *b, const st_node *pair[2]);
+/* Does a property equal `wanted`, so that 3 equals 3.0? Its value is `cell` or, if that is null, `member`, which may be NULL. */
+sluice_status st_property_equals(st_type type, st_datum cell, const st_node *member, const st_node *wanted,
+                                 pf_buffer *scratch, bool *ret_equal, sluice_error *err);
 /* Either may be NULL. */
 sluice_status st_extra_same(const st_node *a, const st_node *b, bool *ret_same, sluice_error *err);
 

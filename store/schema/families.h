@@ -1,6 +1,6 @@
 /*
  * Families: sets of types whose values can share a column. Numbers are one family, and lists and vectors of numbers
- * another. Every other type is a family by itself. A member of `_extra` (extra.h) has the type that its JSON shows.
+ * another. Every other type is a family by itself. A spilled value (extra.h) has the type that its JSON shows.
  */
 #ifndef STORE_SCHEMA_FAMILIES_H
 #define STORE_SCHEMA_FAMILIES_H

@@ -142,8 +142,7 @@ bool st_property_may_retype(const st_schema *schema, const st_type_def *type, ui
             if (def->properties[k] == index && (def->kind == ST_INDEX_VECTOR || !st_index_accepts(def->kind, wanted)))
                 return false;
     }
-    return !st_type_is_nested(wanted) || !st_property_has_rule(type, index) ||
-           st_rules_can_relax(schema, type, (int)index);
+    return !st_type_is_nested(wanted) || st_property_may_spill(schema, type, index);
 }
 
 sluice_status st_schema_retype_property(st_schema *schema, uint64_t table, uint32_t index, st_type type,
@@ -198,15 +197,40 @@ static sluice_status add_label(st_labels *labels, const char *label, sluice_erro
     return pf_fail(err, SLUICE_INVALID_NAME, "a label must be 1 to 255 bytes of UTF-8 without control characters");
 }
 
+sluice_status st_schema_add_hidden(st_schema *schema, uint64_t table, const char *name, sluice_error *err)
+{
+    if (st_type_find_property(st_schema_find_table(schema, table), name) >= 0)
+        return SLUICE_OK;
+    return st_schema_add_property(schema, table, name, st_hidden_find(name)->type, &(uint32_t){0}, err);
+}
+
+bool st_property_may_spill(const st_schema *schema, const st_type_def *type, uint32_t index)
+{
+    return !st_property_has_check(&type->properties[index]) &&
+           (!st_property_has_rule(type, index) || st_rules_can_relax(schema, type, (int)index));
+}
+
+bool st_spill_needs_growth(const st_schema *schema, const st_type_def *type, int property)
+{
+    return !st_type_spills(type) || (property >= 0 && st_rules_can_relax(schema, type, property));
+}
+
+sluice_status st_schema_allow_spill(st_schema *schema, uint64_t table, int property, sluice_error *err)
+{
+    st_type_def *type;
+    PF_TRY(st_schema_own_type(schema, table, &type, err));
+    PF_TRY(st_schema_add_hidden(schema, table, ST_PROPERTY_EXTRA, err));
+    return st_spill_needs_growth(schema, type, property) ? st_rules_relax(schema, type, property, err) : SLUICE_OK;
+}
+
 sluice_status st_schema_allow_label(st_schema *schema, uint64_t table, const char *label, sluice_error *err)
 {
     st_type_def *type;
-    uint32_t index = 0;
     PF_TRY(st_schema_own_type(schema, table, &type, err));
     PF_ASSERT(!type->edge);
-    if (st_type_find_property(type, ST_PROPERTY_LABELS) < 0)
-        PF_TRY(st_schema_add_property(schema, table, ST_PROPERTY_LABELS, ST_LIST_OF(ST_STRING), &index, err));
-    if (st_type_may_have_label(type, label))
+    if (st_label_column(type) < 0)
+        PF_TRY(st_schema_add_hidden(schema, table, ST_PROPERTY_LABELS, err));
+    if (!label || st_type_may_have_label(type, label))
         return SLUICE_OK;
     PF_TRY(add_label(&type->other_labels, label, err));
     return st_rules_derive(schema, type, err);

@@ -19,8 +19,8 @@
 
 #define ST_DERIVED_ID_FIRST (UINT64_C(1) << 40) /* derived ids are below twice this; control/ never counts so far */
 
-/* Did a value decide the property's type, rather than a schema file? Its column then converts no value that `_extra` can
- * keep as it is. */
+/* Did a value decide the property's type, rather than a schema file? Its column then converts no value that can be
+ * spilled as it is. */
 static inline bool st_property_is_inferred(const st_property *property)
 {
     return (property->id ? property->id >= ST_DERIVED_ID_FIRST : property->inferred) &&
@@ -37,8 +37,7 @@ sluice_status st_schema_add_edge_type(st_schema *schema, const char *label, uint
 /* The shared node type if `from` is 0; else the shared edge type between two node tables (placement.h). */
 sluice_status st_schema_add_shared_type(st_schema *schema, uint64_t from, uint64_t to, uint64_t *ret_table,
                                         sluice_error *err);
-/* A nullable property, last in the type. The name is new, and passes st_name_is_valid or is ST_PROPERTY_LABELS
- * (ST_LIST_OF(ST_STRING)) or ST_PROPERTY_EXTRA (ST_JSON). */
+/* A nullable property, last in the type. The name is new, and passes st_name_is_valid or is hidden (labels.h). */
 sluice_status st_schema_add_property(st_schema *schema, uint64_t table, const char *name, st_type type,
                                      uint32_t *ret_index, sluice_error *err);
 /* May the property take the type of its first value, provided that no row has one? */
@@ -47,7 +46,15 @@ bool st_property_may_retype(const st_schema *schema, const st_type_def *type, ui
  * st_schema_add_property would give it. */
 sluice_status st_schema_retype_property(st_schema *schema, uint64_t table, uint32_t index, st_type type,
                                         sluice_error *err);
-/* Lets `_labels` of a node type hold the label, adding that property too if it is absent. May change nothing. */
+/* Adds a nullable hidden property, unless the type has it. */
+sluice_status st_schema_add_hidden(st_schema *schema, uint64_t table, const char *name, sluice_error *err);
+/* Do the property's checks and rules let its values spill (extra.h), perhaps after st_schema_allow_spill? */
+bool st_property_may_spill(const st_schema *schema, const st_type_def *type, uint32_t index);
+/* Prepares the type for spilled values of a property; -1 stands for names without a column. May change nothing. */
+sluice_status st_schema_allow_spill(st_schema *schema, uint64_t table, int property, sluice_error *err);
+/* Would that change anything? */
+bool st_spill_needs_growth(const st_schema *schema, const st_type_def *type, int property);
+/* Lets rows of a node type have labels of their own, including `label` unless that is NULL. May change nothing. */
 sluice_status st_schema_allow_label(st_schema *schema, uint64_t table, const char *label, sluice_error *err);
 /* A tuple of properties, by index. For a declared one, the caller checks the rows and calls st_rules_add. */
 sluice_status st_type_add_unique(st_type_def *type, const uint32_t *properties, uint32_t count, bool lookup,

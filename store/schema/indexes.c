@@ -194,6 +194,11 @@ const st_index_def *st_type_find_index(const st_type_def *type, const char *name
     return NULL;
 }
 
+uint32_t st_index_dimensions(const st_type_def *type, const st_index_def *def)
+{
+    return def->dimensions ? def->dimensions : st_vector_length(type->properties[def->properties[0]].type);
+}
+
 const st_index_def *st_type_sorted_index(const st_type_def *type, uint32_t property)
 {
     for (uint32_t i = 0; i < type->index_count; i++)

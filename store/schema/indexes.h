@@ -47,6 +47,7 @@ sluice_status st_index_define(const st_type_def *type, st_index_kind kind, const
 sluice_status st_index_define_search(const st_type_def *type, st_index_kind kind, const uint32_t *properties,
                                      uint32_t count, const char *option, st_index_def *ret_def, sluice_error *err);
 bool st_search_accepts(st_index_kind kind, st_type type);
+uint32_t st_index_dimensions(const st_type_def *type, const st_index_def *def); /* its own, or its column's */
 
 /* Label number `index`, or NULL. A definition that names none has its type's only label; if the type has several or none,
  * the definition has none and covers exactly the type. */

@@ -81,12 +81,17 @@ bool st_type_may_have_label(const st_type_def *type, const char *label)
     return st_type_has_label(type, label) || st_labels_has(&type->other_labels, label) || (type->edge && type->shared);
 }
 
+bool st_type_has_same_labels(const st_type_def *a, const st_type_def *b)
+{
+    bool same = st_type_label_count(a) == st_type_label_count(b);
+    for (uint32_t i = 0; same && i < st_type_label_count(a); i++)
+        same = strcmp(st_type_label(a, i), st_type_label(b, i)) == 0;
+    return same;
+}
+
 bool st_type_same_labels(const st_type_def *a, const st_type_def *b)
 {
-    bool same = a->labeled == b->labeled && a->labels.count == b->labels.count;
-    for (uint32_t i = 0; same && i < a->labels.count; i++)
-        same = strcmp(a->labels.names[i], b->labels.names[i]) == 0;
-    return same;
+    return a->labeled == b->labeled && (!a->labeled || st_type_has_same_labels(a, b));
 }
 
 void st_type_normalize_labels(st_type_def *type)
@@ -124,6 +129,11 @@ const st_hidden *st_hidden_find(const char *name)
         if (strcmp(name, hidden[i].name) == 0)
             return &hidden[i];
     return NULL;
+}
+
+bool st_has_generated_key(const st_type_def *type)
+{
+    return type->key_count == 1 && strcmp(type->properties[type->key[0]].name, ST_PROPERTY_ID) == 0;
 }
 
 static bool is_plain(const st_property *property)

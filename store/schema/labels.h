@@ -38,6 +38,7 @@ static inline const char *st_type_label(const st_type_def *type, uint32_t index)
 }
 
 bool st_type_has_label(const st_type_def *type, const char *label);
+bool st_type_has_same_labels(const st_type_def *a, const st_type_def *b);
 /* Can any row of the type have it? A shared edge type can have any. */
 bool st_type_may_have_label(const st_type_def *type, const char *label);
 /* 1 to 255 bytes of UTF-8 without control characters. */
@@ -47,6 +48,9 @@ static inline bool st_property_is_hidden(const st_property *property)
 {
     return property->name[0] == '_';
 }
+
+/* Is its key `_id`? `_label` may be in a key too, but is not generated. */
+bool st_has_generated_key(const st_type_def *type);
 
 /* ---- for store/schema itself ---- */
 

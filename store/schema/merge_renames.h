@@ -3,7 +3,7 @@
  * renamed a label, or a property in all types of a label, the types and columns that statements on the other side have
  * added for that label follow.
  *
- * Only names in the schema change. A label that rows may store in `_labels` stays, and so does a property whose new name
+ * Only names in the schema change. A label that rows may store themselves stays, and so does a property whose new name
  * is in use in its type.
  */
 #ifndef STORE_SCHEMA_MERGE_RENAMES_H

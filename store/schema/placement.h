@@ -13,7 +13,7 @@
 #include "store/schema/labels.h"
 
 /* Labels are in strcmp order, each once. Both return NULL if an open schema must grow first, or a closed one has no place.
- * A row needs `_labels` if its type has other labels than these, and `_label` if its edge type is shared. */
+ * A row stores its labels (st_label_column) if its type has other labels than these, or if its edge type is shared. */
 const st_type_def *st_node_type_for(const st_schema *schema, const char *const *labels, uint32_t count);
 const st_type_def *st_edge_type_for(const st_schema *schema, const char *label, uint64_t from, uint64_t to);
 /* The same for a private schema, which grows as grow.h describes. */
@@ -23,7 +23,7 @@ sluice_status st_schema_place_edge(st_schema *schema, const char *label, uint64_
                                    uint64_t *ret_table, sluice_error *err);
 /* Would a new set of labels go to the shared type? */
 bool st_schema_shares_nodes(const st_schema *schema);
-/* May the type get a column for this property? Otherwise its values go to `_extra`. */
+/* May the type get a column for this property? Otherwise its values spill (extra.h). */
 bool st_type_takes_column(const st_schema *schema, const st_type_def *type, const char *name);
 
 #endif

@@ -16,7 +16,7 @@ bool st_type_is_displaced(const st_type_def *type, const st_schema *newer);
  *     "renamed_from":{"types":{NEW:OLD},"properties":{NEW_TYPE:{NEW:OLD}}}
  * or leaves it empty if nothing is renamed. */
 sluice_status st_schema_renames(const st_schema *older, const st_schema *newer, pf_buffer *text, sluice_error *err);
-/* For a schema file whose types have the table ids of `older`. A renamed type keeps its label if `_labels` or another type
+/* For a schema file whose types have the table ids of `older`. A renamed type keeps its label if a row or another type
  * may hold that too. A listed rule follows a label or a property that is renamed wherever the rule reaches. */
 sluice_status st_schema_follow_renames(const st_schema *older, st_schema *newer, sluice_error *err);
 

@@ -213,7 +213,7 @@ static st_rule *draft_index(draft *room, const st_schema *schema, const st_type_
         rule->scope = (st_scope){.edges = type->edge, .any = true, .count = count, .labels = room->labels};
     rule->name = def->name;
     rule->option = def->option;
-    rule->dimensions = def->dimensions ? def->dimensions : st_vector_length(type->properties[def->properties[0]].type);
+    rule->dimensions = st_index_dimensions(type, def);
     rule->digest = digest_of(rule);
     return rule;
 }

@@ -12,7 +12,7 @@
  * schema->rules has the listed rules in order of their names, and then the implied ones. Names can repeat.
  *
  * Invariants: derived members affect only speed, and any of them may be missing. A declared unique tuple holds for all rows
- * of its type, and none of its values is in `_extra`; st_rules_relax ends that before a write would contradict it.
+ * of its type, and none of its values has spilled (extra.h); st_rules_relax ends that before a write would contradict it.
  */
 #ifndef STORE_SCHEMA_RULES_H
 #define STORE_SCHEMA_RULES_H

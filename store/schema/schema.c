@@ -171,7 +171,7 @@ const char *st_schema_nearest(const st_schema *schema, const char *name)
 int st_type_find_property(const st_type_def *type, const char *name)
 {
     for (uint32_t i = 0; i < type->property_count; i++)
-        if (strcmp(type->properties[i].name, name) == 0)
+        if (type->properties[i].name[0] == name[0] && strcmp(type->properties[i].name, name) == 0)
             return (int)i;
     return -1;
 }

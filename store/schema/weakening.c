@@ -19,14 +19,6 @@ static const st_type_def *find_type(const st_schema *schema, const st_type_def *
     return found && found->edge == type->edge ? found : NULL;
 }
 
-static bool has_same_labels(const st_type_def *a, const st_type_def *b)
-{
-    bool same = st_type_label_count(a) == st_type_label_count(b);
-    for (uint32_t i = 0; same && i < st_type_label_count(a); i++)
-        same = st_type_has_label(b, st_type_label(a, i));
-    return same;
-}
-
 /* The index in `after` of a property of `before`, or -1. */
 static int find_property(const type_pair *pair, uint32_t index)
 {
@@ -55,8 +47,7 @@ static st_unique key_of(const st_type_def *type)
 
 static bool has_declared_key(const st_type_def *type)
 {
-    return type->key_count > 0 ? !st_property_is_hidden(&type->properties[type->key[0]])
-                               : type->edge && type->identity == ST_EDGE_KEYED;
+    return type->key_count > 0 ? !st_has_generated_key(type) : type->edge && type->identity == ST_EDGE_KEYED;
 }
 
 /* An edge's key includes its endpoints, so it cannot replace a unique list. */
@@ -160,7 +151,7 @@ st_weakening st_schema_find_weakening(const st_schema *older, const st_schema *n
     st_weakening found = {.constraint = newer->open && !older->open ? "the closed schema" : NULL};
     for (uint32_t i = 0; !found.constraint && i < older->type_count; i++) {
         type_pair pair = {older, newer, &older->types[i], find_type(newer, &older->types[i])};
-        if (pair.after && newer->open && !has_same_labels(pair.before, pair.after))
+        if (pair.after && newer->open && !st_type_has_same_labels(pair.before, pair.after))
             pair.after = NULL;
         found = find_in_type(&pair);
     }

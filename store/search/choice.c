@@ -10,9 +10,7 @@ bool st_search_is_declared(const st_rule *rule, const st_type_def *type)
 {
     const st_index_def *def = st_type_find_index(type, rule->name);
     bool same = def && !def->derived && def->kind == st_rule_index_kind(rule->kind) && def->count == rule->count &&
-                def->option == rule->option &&
-                (def->dimensions ? def->dimensions : st_vector_length(type->properties[def->properties[0]].type)) ==
-                    rule->dimensions;
+                def->option == rule->option && st_index_dimensions(type, def) == rule->dimensions;
     for (uint32_t i = 0; same && i < def->count; i++)
         same = strcmp(type->properties[def->properties[i]].name, rule->properties[i]) == 0;
     return same;

@@ -8,7 +8,7 @@
  *   text_search.c    BM25, for a query of text_query.h
  *   vector_search.c  nearest vectors
  *
- * A row is loose if it has a searched value that no index could hold: in a column of another type, or in `_extra` (which a
+ * A row is loose if it has a searched value that no index could hold: in a column of another type, or spilled (which a
  * vector index on lists does cover). Such a row is read and scored by itself, as uncommitted ones are, and whatever an
  * index says about it is ignored.
  *

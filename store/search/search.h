@@ -24,7 +24,7 @@ typedef struct st_search_part { /* one type's share of a collection; all but `ty
     const st_rule *rule; /* instead of the request's rule and the collection's scope; it has the same kind and option */
     st_row_set *places;  /* the only rows that may be hits, as ST_PLACE */
     /* Uncommitted writes, for a search without `where`, `keys` and `places`: the places of the rows that they replace, and a
-     * json column with their properties in the form of `_extra`. */
+     * json column with their properties as st_extra_read takes them. */
     st_row_set *replaced;
     st_column_builder *unstored;
 } st_search_part;

@@ -9,11 +9,6 @@
 #include "store/search/ranking.h"
 #include <stdio.h>
 
-static int find_column(const st_searcher *searcher, const char *name)
-{
-    return name[0] == '_' ? -1 : st_type_find_property(searcher->type, name);
-}
-
 /* ---- binding ---- */
 
 /* Prefers an index of the type, which has files. */
@@ -44,7 +39,7 @@ sluice_status st_searcher_bind(st_searcher *searcher, const st_rule *rule, uint3
     st_row_set_free(searcher->loose);
     searcher->loose = NULL;
     for (uint32_t i = 0; i < rule->count && searcher->reader; i++) {
-        const int column = find_column(searcher, rule->properties[i]);
+        const int column = st_visible_property(searcher->type, rule->properties[i]);
         if (column < 0)
             continue;
         const st_type type = searcher->type->properties[column].type;
@@ -123,7 +118,7 @@ done:
 static sluice_status put_property(st_searcher *searcher, st_hit row, const st_extra *extra, const char *name,
                                   sluice_error *err)
 {
-    const int column = row.fragment == ST_UNSTORED ? -1 : find_column(searcher, name);
+    const int column = row.fragment == ST_UNSTORED ? -1 : st_visible_property(searcher->type, name);
     st_stored stored;
     if (column >= 0) {
         PF_TRY(st_searcher_read(searcher, row.fragment, row.position, (uint32_t)column, &stored, err));
@@ -160,7 +155,7 @@ static sluice_status visit(st_searcher *searcher, st_hit row, const st_stored *e
 sluice_status st_searcher_each_loose(st_searcher *searcher, uint32_t fragment, uint64_t *allowed, st_loose_fn *each,
                                      void *context, sluice_error *err)
 {
-    const int column = searcher->loose ? st_type_find_property(searcher->type, ST_PROPERTY_EXTRA) : -1;
+    const int column = searcher->loose ? st_extra_index(searcher->type) : -1;
     for (uint64_t place = ST_PLACE(fragment, 0);
          searcher->loose && st_row_set_read(searcher->loose, place, &place, 1) && place >> 32 == fragment; place++) {
         const st_hit row = {.fragment = fragment, .position = (uint32_t)place};

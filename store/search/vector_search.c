@@ -10,7 +10,7 @@
 #include "store/search/ranking.h"
 
 #define CANDIDATES_MAX 16384u /* that wait for a lower limit */
-#define PARSE_COST     16u    /* of a list in `_extra`, in lists of a column */
+#define PARSE_COST     16u    /* of a spilled list, in lists of a column */
 
 typedef struct candidate {
     double low;
@@ -56,7 +56,7 @@ static sluice_status rank_floats(void *context, st_hit row, st_datum floats, slu
     return SLUICE_OK;
 }
 
-/* Fills search->floats from `_extra`. */
+/* Fills search->floats from the spilled list. */
 static sluice_status read_spilled(vector_search *search, st_hit row, size_t *ret_count, sluice_error *err)
 {
     st_searcher *searcher = search->searcher;
@@ -130,7 +130,7 @@ static sluice_status scan_fragment(vector_search *search, const uint64_t *allowe
     return SLUICE_OK;
 }
 
-/* Is `_extra` a large part of the first batch? Then a scan, which parses it, costs about as much as building a file. */
+/* Has much of the first batch spilled? Then a scan, which parses that, costs about as much as building a file. */
 static sluice_status spills_much(vector_search *search, bool *ret_spills, sluice_error *err)
 {
     st_stored lists, extras;

@@ -149,7 +149,7 @@ sluice_status wk_rows_make(const wk_input *input, const wk_columns *columns, wk_
         PF_GOTO(status, failed, st_column_builder_new(&rows->specs[i], &rows->builders[i], err));
         rows->row_bytes += bytes_of_slot(&rows->specs[i]);
     }
-    rows->extra = st_hidden_column(columns->type, ST_PROPERTY_EXTRA);
+    rows->extra = st_extra_column(columns->type);
     PF_GOTO(status, failed, make_names(rows, err));
     PF_GOTO(status, failed, make_checks(rows, err));
     PF_GOTO(status, failed, make_groups(rows, err));

@@ -30,7 +30,7 @@ struct wk_rows {
     uint64_t row_bytes;     /* what each row takes whatever it holds */
     uint64_t default_bytes; /* of defaults and packed lists in the record at hand */
     uint64_t next_id;       /* for rows without the hidden key _id; 0: not drawn yet */
-    int extra;              /* the column _extra, or -1 */
+    int extra;              /* st_extra_column */
     st_datum_room room;
     st_column_builder *names[3]; /* load-local names of rows and ends, as texts; NULL: none */
     wk_quick *quick;             /* per column, then per member of from and to */

@@ -81,7 +81,7 @@ sluice_status wk_upsert_open(wk_upsert *upsert, const wk_match *chunk, sluice_er
 
 sluice_status wk_upsert_open_rows(wk_upsert *upsert, sluice_error *err)
 {
-    upsert->extra_column = st_hidden_column(upsert->slice.type, ST_PROPERTY_EXTRA);
+    upsert->extra_column = st_extra_column(upsert->slice.type);
     const wk_match *slice = &upsert->slice;
     const st_type_def *type = slice->type;
 
@@ -283,25 +283,20 @@ static sluice_status merge_extra(wk_upsert *upsert, uint64_t position, const st_
 
     json->length = 0;
     PF_TRY(st_extra_read(&upsert->stored[upsert->extra_column], 0, &stored, err));
-    for (const st_node *old = stored.first; old; old = old->next) {
-        const int property = st_extra_property(upsert->slice.type, old);
-        const st_node *new = st_extra_find(given, old->name, old->name_length);
+    for (const st_node *pair[2] = {0}; st_extra_next_pair(&stored, given, pair);) {
+        const st_node *old = pair[0], *new = pair[1];
+        const int property = new ? -1 : st_extra_property(upsert->slice.type, old);
         bool same = true;
-        if (!new &&property >= 0 && !is_kept(upsert, position, (uint32_t)property + upsert->endpoints))
+        if (property >= 0 && !is_kept(upsert, position, (uint32_t)property + upsert->endpoints))
             note_replaced(upsert, position, (uint32_t)property + upsert->endpoints);
         else if (!new)
             new = old;
-        if (new != old)
+        if (new != old && (old || new->kind != ST_NODE_NULL))
             PF_GOTO(status, done, st_extra_same(old, new, &same, err));
         *ret_changed |= !same;
         if (new &&new->kind != ST_NODE_NULL)
             PF_GOTO(status, done, st_extra_put(json, new, err));
     }
-    for (const st_node *new = given->first; new; new = new->next)
-        if (new->kind != ST_NODE_NULL && !st_extra_find(&stored, new->name, new->name_length)) {
-            *ret_changed = true;
-            PF_GOTO(status, done, st_extra_put(json, new, err));
-        }
 done:
     st_tree_free(stored.tree);
     return status;

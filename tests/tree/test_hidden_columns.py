@@ -1,0 +1,58 @@
+"""The files that depend on how a row stores its labels and spilled values. The lists may only shrink.
+
+Other code reads a source, or calls st_type_spills, st_schema_allow_spill, st_element_labels, st_element_spilled or
+qy_row_spilled.
+"""
+
+import re
+import unittest
+
+from support.layers import MODULES
+from tree.test_rules import TOKEN, files, text_of
+
+NAMES = r"\b(_extra|_labels|ST_PROPERTY_EXTRA|ST_PROPERTY_LABELS)\b"
+# Outside store/, mostly because the names occur in input, output or messages.
+USE_NAMES = """
+    adapters/common/schema_cost.c adapters/merge/merge_decide.c adapters/merge/merge_element.c
+    adapters/merge/merge_schema.c adapters/mutate/mutate_json.c adapters/mutate/mutate_resolve.c
+    adapters/schema/schema_convert.c lib/scan.c ops/import/infer.c ops/import/label_routes.c ops/import/label_values.c
+    ops/import/names.c ops/read/label_warning.c ops/read/traverse.c store/read/census.c store/read/extra_scan.c
+    store/read/source_columns.c store/read/source_filter.c store/read/source_rows.c store/schema/extra.c
+    store/schema/grow.c store/schema/labels.c store/schema/labels.h
+"""
+CELLS = r"\b(st_extra_(column|index|read|parse|put)|st_label_(column|property)|(extra|labels)_column)\b"
+CELLS += r"|\b(st_row_extra|st_vector_extras)\b"
+# Further files that find or decode the columns.
+USE_CELLS = """
+    adapters/load/load_basis.c adapters/load/load_sync_keep.c adapters/merge/merge_edits.c ops/import/label_match.c
+    ops/import/label_stored.c ops/import/labels.c ops/import/plan.c ops/import/survey.c query/graph/effect.c
+    query/graph/graph.c query/graph/graph_element.c query/graph/graph_expand.c query/graph/graph_find.c
+    query/graph/graph_impl.h query/graph/graph_rows.c query/graph/graph_rules.c query/graph/graph_schema.c
+    query/graph/graph_select.c query/graph/graph_tables.c query/graph/graph_unique.c query/graph/graph_vectors.c
+    query/graph/graph_write.c store/index/build.c store/index/vector.c store/index/vector.h store/read/element_text.c
+    store/read/memos.c store/read/rule_check.c store/read/rule_values.c store/read/source.c store/read/source_shapes.c
+    store/schema/extra.h store/schema/merge_renames.c store/schema/merge_rules.c store/schema/placement.c
+    store/schema/renames.c store/schema/scope.c store/schema/scope.h store/search/search.c store/search/values.c
+    store/search/vector_search.c worker/ingest/check.c worker/ingest/rows.c worker/load/upsert.c worker/load/upsert.h
+"""
+
+
+def users(pattern: str) -> set[str]:
+    """Strings count, and comments do not."""
+    return {
+        path
+        for path in files(".c", ".h", folders=list(MODULES))
+        if ("extra" in (text := text_of(path)).lower() or "_label" in text.lower())
+        and re.search(pattern, TOKEN.sub(lambda token: " " if token[0][0] == "/" else token[0], text))
+    }
+
+
+class HiddenColumns(unittest.TestCase):
+    def test_exactly_the_listed_files_use_them(self) -> None:
+        named = users(NAMES)
+        self.assertEqual(named, set(USE_NAMES.split()), __doc__)
+        self.assertEqual(users(CELLS) - named, set(USE_CELLS.split()), __doc__)
+
+
+if __name__ == "__main__":
+    unittest.main()
