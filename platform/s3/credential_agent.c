@@ -130,8 +130,12 @@ static sluice_status fork_agent(const char *profile, sluice_error *err)
 /* They may be another graph's. /proc/self/environ would still show a variable that is only unset. */
 static void erase_secret_variables(void)
 {
-    static const char *const names[] = {"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN",
-                                        "AWS_CONTAINER_AUTHORIZATION_TOKEN", "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"};
+    static const char *const names[] = {"AWS_ACCESS_KEY_ID",
+                                        "AWS_SECRET_ACCESS_KEY",
+                                        "AWS_SESSION_TOKEN",
+                                        "AWS_SECURITY_TOKEN",
+                                        "AWS_CONTAINER_AUTHORIZATION_TOKEN",
+                                        "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"};
 
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
         char *value = getenv(names[i]);
@@ -142,7 +146,7 @@ static void erase_secret_variables(void)
 
 sluice_status pf_s3_agent_start(const char *profile, sluice_error *err)
 {
-    static const char *const settings[] = {"region",    "endpoint_url", "services.",          "s3.",
+    static const char *const settings[] = {"region",    "endpoint_url", "services",           "use_", "ignore_", "s3.",
                                            "ca_bundle", "max_attempts", "sluice_credentials", NULL};
     pf_s3_profile frozen;
 

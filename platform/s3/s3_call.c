@@ -36,6 +36,11 @@
 #define CRC_HEADER         "x-amz-checksum-crc32c"
 #define VERSION_HEADER     "x-amz-version-id:"
 #define LETTERS_AND_DIGITS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
+#define QUOTA_CODES        " QuotaExceeded XMinioAdminBucketQuotaExceeded "
+/* Transient errors after which a write may still take effect. */
+#define IN_DOUBT_CODES                                                                                                 \
+    " InternalError ServiceUnavailable ClientDisconnect ClientDisconnected RequestTimeoutException "                   \
+    "PriorRequestNotComplete TransactionInProgressException "
 
 typedef struct transfer {
     pf_s3 *s3;
@@ -409,6 +414,14 @@ static bool is_among(const char *code, const char *words)
     return strstr(words, word) != NULL;
 }
 
+bool pf_s3_is_transient_code(const char *code)
+{
+    return strstr(code, "Throttl") ||
+           is_among(code, IN_DOUBT_CODES "RequestTimeout BadDigest IncompleteBody SlowDown "
+                                         "TooManyRequestsException ProvisionedThroughputExceededException "
+                                         "RequestLimitExceeded BandwidthLimitExceeded LimitExceededException ");
+}
+
 static sluice_status fail_reply(const transfer *own, sluice_status status, const char *problem, const char *code,
                                 sluice_error *err)
 {
@@ -444,7 +457,7 @@ static sluice_status judge_denial(const transfer *own, long status, const char *
                 s3->credentials.key_id[0] ? "check the keys and token (AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, "
                                             "AWS_SESSION_TOKEN, or AWS_PROFILE) and their rights to the bucket"
                                           : "SLUICE_S3_CREDENTIALS is anonymous: check the bucket's policy");
-    } else if (status == 507 || is_among(code, " QuotaExceeded XMinioAdminBucketQuotaExceeded ")) {
+    } else if (status == 507 || is_among(code, QUOTA_CODES)) {
         result = fail_reply(own, SLUICE_NO_SPACE, "the object store is full", code, err);
     } else {
         result = fail_reply(own, SLUICE_IO, "the object store refused a request", code, err);
@@ -462,14 +475,16 @@ static sluice_status judge(transfer *own, CURLcode result, sluice_error *err)
     char code[PF_S3_CODE_BYTES];
     if (result != CURLE_OK && status != 412) /* some servers close the connection as they refuse */
         return judge_broken(own, result, err);
+    pf_s3_xml_code(&call->response, "Error/Code", code);
+    bool may_reject_header = status == 400 && !pf_s3_is_transient_code(code) && !denies_access(own, status, code) &&
+                             !is_among(code, QUOTA_CODES) && strncmp(code, "KMS.", 4) != 0;
     if (request->if_match && !own->bare_etag && own->s3->etag_form != PF_S3_ETAG_QUOTED &&
-        (status == 412 || status == 400)) {
+        (status == 412 || may_reject_header)) {
         call->reply = PF_REPLY_NONE;
         return SLUICE_OK;
     }
-    pf_s3_xml_code(&call->response, "Error/Code", code);
 
-    if (own->crc_sent[0] && (status == 400 || status == 501 ||
+    if (own->crc_sent[0] && (may_reject_header || strcmp(code, "BadDigest") == 0 || status == 501 ||
                              (status == 200 && !code[0] && strcmp(own->crc_sent, own->crc_confirmed) != 0))) {
         own->s3->lacks_crc = true;
         fail_reply(own, SLUICE_TIMEOUT, "the object store did not confirm an upload's checksum", code, err);
@@ -493,13 +508,14 @@ static sluice_status judge(transfer *own, CURLcode result, sluice_error *err)
                (request->verb == PF_OBJECT_HEAD || is_among(code, " NoSuchUpload NoSuchVersion ") ||
                 (strcmp(code, "NoSuchKey") == 0 && (request->verb != PF_OBJECT_PUT || request->if_match)))) {
         call->reply = PF_REPLY_MISSING; /* a 404 from something else on the way proves nothing */
-    } else if (status == 408 || status == 409 || status == 429 ||
-               is_among(code, " RequestTimeout BadDigest IncompleteBody ")) {
-        call->reply = PF_REPLY_BUSY;
-        fail_reply(own, SLUICE_TIMEOUT, "the object store is busy", code, err);
-    } else if (status == 500 || (status >= 502 && status <= 504) ||
-               is_among(code, " InternalError SlowDown ServiceUnavailable ")) {
-        fail_reply(own, SLUICE_TIMEOUT, "the object store keeps failing", code, err);
+    } else if (status == 408 || status == 409 || status == 429 || status == 500 || (status >= 502 && status <= 504) ||
+               pf_s3_is_transient_code(code)) {
+        bool busy = status / 100 == 4 && !is_among(code, IN_DOUBT_CODES);
+        call->reply = busy ? PF_REPLY_BUSY : PF_REPLY_LOST;
+        fail_reply(own, SLUICE_TIMEOUT, busy ? "the object store is busy" : "the object store keeps failing", code,
+                   err);
+    } else if (call->may_be_denied && (status == 400 || status == 403)) {
+        call->reply = PF_REPLY_REFUSED;
     } else {
         return judge_denial(own, status, code, err);
     }
@@ -527,14 +543,16 @@ static sluice_status adapt(batch *all, transfer *own, sluice_error *err)
 
     if (all->round == ROUNDS || status < 300 || status > 403)
         return SLUICE_OK;
-    own->call->reply = PF_REPLY_BUSY;
     pf_s3_xml_code(&own->call->response, "Error/Code", code);
+    if (pf_s3_is_transient_code(code))
+        return SLUICE_OK;
+    own->call->reply = PF_REPLY_BUSY;
     if (!own->region[0])
         (void)pf_s3_xml_find(&own->call->response, "Error/Region", own->region, sizeof own->region);
     bool again = status <= 400 && pf_s3_is_region(own->region) && strcmp(own->region, own->signed_region) != 0;
     if (again) {
         PF_TRY(pf_s3_set_region(s3, own->region, err));
-    } else if (denies_access(own, status, code)) {
+    } else if (denies_access(own, status, code) && !(own->call->may_be_denied && strcmp(code, "AccessDenied") == 0)) {
         if (!all->renewed && own->signed_keys == s3->credentials.fingerprint) {
             all->renewed = true;
             PF_TRY(pf_s3_credentials_renew(&s3->credentials, s3->profile, true, err));

@@ -118,7 +118,7 @@ static sluice_status ask(service *own, query asked, sluice_error *err)
         pf_s3_xml_code(&own->reply, "ErrorResponse/Error/Code", code);
         bool untrusted = result == CURLE_PEER_FAILED_VERIFICATION || result == CURLE_SSL_CACERT_BADFILE;
         bool transient = (status == 0 && !untrusted) || status == 429 || status >= 500 ||
-                         strcmp(code, "IDPCommunicationError") == 0 || strcmp(code, "Throttling") == 0;
+                         strcmp(code, "IDPCommunicationError") == 0 || pf_s3_is_transient_code(code);
         sluice_status failure = transient ? SLUICE_TIMEOUT : SLUICE_PERMISSION;
         if (transient && tries < TRIES && !pf_is_interrupted())
             pf_sleep_until(pf_monotonic_ns() + (int64_t)(pf_random_u64() % (uint64_t)(tries * PAUSE_NS)));
@@ -156,14 +156,12 @@ static const char *element(service *own, const char *path)
 static sluice_status assume_role(service *own, pf_buffer *form, pf_s3_credentials *ret_credentials, sluice_error *err)
 {
     const pf_s3_profile *profile = own->profile;
-    const char *role = pf_s3_source_setting(profile, "AWS_ROLE_ARN", "role_arn"), *region = pf_s3_region(profile);
+    const char *role = pf_s3_source_setting(profile, "AWS_ROLE_ARN", "role_arn"), *url = NULL;
     const char *session = pf_s3_source_setting(profile, "AWS_ROLE_SESSION_NAME", "role_session_name");
-    const char *url = pf_s3_endpoint(profile, "AWS_ENDPOINT_URL_STS", "services.sts.endpoint_url");
 
     if (!role)
         return pf_fail(err, SLUICE_PERMISSION, "incomplete credentials: a web identity needs AWS_ROLE_ARN or role_arn");
-    if (!pf_s3_is_region(region))
-        return pf_fail(err, SLUICE_USAGE, "AWS_REGION must be a region's name, such as us-east-1");
+    PF_TRY(pf_s3_sts_url(profile, &own->arena, &url, err));
     PF_TRY(
         read_token(own, pf_s3_source_setting(profile, "AWS_WEB_IDENTITY_TOKEN_FILE", "web_identity_token_file"), err));
     PF_TRY(pf_buffer_append_text(form, "Action=AssumeRoleWithWebIdentity&Version=2011-06-15&RoleArn=", err));
@@ -173,8 +171,6 @@ static sluice_status assume_role(service *own, pf_buffer *form, pf_s3_credential
                    : pf_buffer_append_format(form, err, "sluice-%" PRId64, pf_wall_us() / 1000000));
     PF_TRY(pf_buffer_append_text(form, "&WebIdentityToken=", err));
     PF_TRY(pf_s3_encode(form, (const char *)own->token.data, false, err));
-    if (!url)
-        url = pf_arena_format(&own->arena, "https://sts.%s.%s/", region, pf_s3_domain(region));
     PF_TRY(ask(own, (query){.method = "POST", .url = url, .form = (const char *)form->data}, err));
     return pf_s3_credentials_set(ret_credentials, own->name, element(own, KEYS "AccessKeyId"),
                                  element(own, KEYS "SecretAccessKey"), element(own, KEYS "SessionToken"),
@@ -257,14 +253,17 @@ static sluice_status ask_word(service *own, query asked, sluice_error *err)
 
 static sluice_status ask_instance(service *own, pf_s3_credentials *ret_credentials, sluice_error *err)
 {
-    const char *disabled = pf_s3_variable("AWS_EC2_METADATA_DISABLED");
+    const char *mode = pf_s3_setting(own->profile, "AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE", NULL,
+                                     "ec2_metadata_service_endpoint_mode");
+    bool ipv6 = mode ? strcasecmp(mode, "ipv6") == 0
+                     : pf_s3_is_true(pf_s3_setting(own->profile, "AWS_IMDS_USE_IPV6", NULL, "imds_use_ipv6"));
     const char *endpoint =
         pf_s3_setting(own->profile, "AWS_EC2_METADATA_SERVICE_ENDPOINT", NULL, "ec2_metadata_service_endpoint");
     pf_arena *arena = &own->arena;
 
-    if (disabled && strcasecmp(disabled, "true") == 0)
+    if (pf_s3_is_true(pf_s3_variable("AWS_EC2_METADATA_DISABLED")))
         return pf_fail(err, SLUICE_PERMISSION, "no credentials: AWS_EC2_METADATA_DISABLED forbids instance metadata");
-    endpoint = endpoint ? endpoint : "http://169.254.169.254";
+    endpoint = endpoint ? endpoint : ipv6 ? "http://[fd00:ec2::254]" : "http://169.254.169.254";
     const char *slash = endpoint[strlen(endpoint) - 1] == '/' ? "" : "/";
     query asked = {.method = "PUT",
                    .url = pf_arena_format(arena, "%s%slatest/api/token", endpoint, slash),

@@ -1,6 +1,6 @@
 /*
  * Choosing a source of credentials, in the order of Amazon's tools, and renewing them. Unlike those tools, it never
- * falls back on instance metadata.
+ * falls back on instance metadata, and keys in the config file outrank a credential_process.
  *
  * The process remembers the last keys that cost a command or a request, for its other handles and for the workers that
  * it forks. A handle renews its keys before each request that finds them due, so a forked worker does so by itself.
@@ -82,22 +82,40 @@ static sluice_status use_none(const pf_s3_profile *profile, pf_s3_credentials *r
 
 static sluice_status use_variables(const pf_s3_profile *profile, pf_s3_credentials *ret_credentials, sluice_error *err)
 {
+    const char *token = pf_s3_variable("AWS_SESSION_TOKEN");
     (void)profile;
     return pf_s3_credentials_set(ret_credentials, "the environment", pf_s3_variable("AWS_ACCESS_KEY_ID"),
-                                 pf_s3_variable("AWS_SECRET_ACCESS_KEY"), pf_s3_variable("AWS_SESSION_TOKEN"), NULL,
-                                 err);
+                                 pf_s3_variable("AWS_SECRET_ACCESS_KEY"),
+                                 token ? token : pf_s3_variable("AWS_SECURITY_TOKEN"), NULL, err);
 }
 
 static sluice_status use_profile(const pf_s3_profile *profile, pf_s3_credentials *ret_credentials, sluice_error *err)
 {
-    return pf_s3_credentials_set(ret_credentials, "the profile", pf_s3_profile_value(profile, "aws_access_key_id"),
-                                 pf_s3_profile_value(profile, "aws_secret_access_key"),
-                                 pf_s3_profile_value(profile, "aws_session_token"), NULL, err);
+    const char *secret = pf_s3_profile_credential(profile, "aws_secret_access_key");
+    const char *token = pf_s3_profile_credential(profile, "aws_session_token");
+    return pf_s3_credentials_set(ret_credentials, "the profile", pf_s3_profile_credential(profile, "aws_access_key_id"),
+                                 secret ? secret : pf_s3_profile_value(profile, "aws_secret_access_key"),
+                                 token ? token : pf_s3_profile_credential(profile, "aws_security_token"), NULL, err);
 }
 
 static bool is_costly(pf_s3_source_fn *source)
 {
     return source != use_none && source != use_variables && source != use_profile;
+}
+
+static pf_s3_source_fn *refuse(const char *source, sluice_status *ret_status, sluice_error *err)
+{
+    *ret_status = pf_fail(err, SLUICE_PERMISSION, "credentials from %s are not supported", source);
+    pf_hint(err, "use another profile, with: credential_process = env AWS_PROFILE=NAME aws configure "
+                 "export-credentials");
+    return NULL;
+}
+
+static bool has_legacy_file(void)
+{
+    char path[PATH_MAX];
+    return pf_s3_variable("AWS_CREDENTIAL_FILE") || pf_s3_variable("BOTO_CONFIG") || pf_s3_find_file("~/.boto", path) ||
+           pf_s3_find_file("/etc/boto.cfg", path);
 }
 
 /* NULL if there is none, which is described in `err` and has the code *ret_status. */
@@ -113,29 +131,30 @@ static pf_s3_source_fn *choose(const pf_s3_profile *profile, sluice_status *ret_
         *ret_status = pf_fail(err, SLUICE_USAGE, "SLUICE_S3_CREDENTIALS must be anonymous or instance");
         return NULL;
     }
-    if (pf_s3_source_setting(profile, "AWS_ACCESS_KEY_ID", NULL) ||
-        pf_s3_source_setting(profile, "AWS_SECRET_ACCESS_KEY", NULL))
+    if (pf_s3_source_setting(profile, "AWS_ACCESS_KEY_ID", NULL))
         return use_variables;
-    bool chains_roles =
-        pf_s3_profile_value(profile, "role_arn") && !pf_s3_profile_value(profile, "web_identity_token_file");
-    if (!chains_roles && pf_s3_source_setting(profile, "AWS_WEB_IDENTITY_TOKEN_FILE", "web_identity_token_file"))
+    if (pf_s3_profile_value(profile, "role_arn") && !pf_s3_profile_value(profile, "web_identity_token_file"))
+        return refuse("a role_arn without a web identity", ret_status, err);
+    if (pf_s3_source_setting(profile, "AWS_WEB_IDENTITY_TOKEN_FILE", "web_identity_token_file"))
         return pf_s3_ask_web_identity;
-    if (chains_roles || pf_s3_profile_value(profile, "sso_session") || pf_s3_profile_value(profile, "sso_start_url")) {
-        *ret_status =
-            pf_fail(err, SLUICE_PERMISSION,
-                    "credentials from single sign-on, or from a role without a web identity, are not supported");
-        pf_hint(err, "use another profile, with: credential_process = env AWS_PROFILE=NAME aws configure "
-                     "export-credentials");
-        return NULL;
-    }
-    if (pf_s3_profile_value(profile, "aws_access_key_id"))
+    if ((pf_s3_profile_value(profile, "sso_session") || pf_s3_profile_value(profile, "sso_start_url")) &&
+        (pf_s3_profile_value(profile, "sso_account_id") || pf_s3_profile_value(profile, "sso_role_name")))
+        return refuse("single sign-on (sso_account_id, sso_role_name)", ret_status, err);
+    if (pf_s3_profile_credential(profile, "aws_access_key_id"))
         return use_profile;
     if (pf_s3_profile_value(profile, "credential_process"))
         return pf_s3_ask_process;
+    if (pf_s3_profile_value(profile, "login_session"))
+        return refuse("a login_session", ret_status, err);
     if (pf_s3_source_setting(profile, "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI", NULL) ||
         pf_s3_source_setting(profile, "AWS_CONTAINER_CREDENTIALS_FULL_URI", NULL))
         return pf_s3_ask_container;
-    *ret_status = pf_fail(err, SLUICE_PERMISSION, "no credentials for the object store");
+    if (pf_s3_source_setting(profile, "AWS_SECRET_ACCESS_KEY", NULL))
+        return use_variables; /* which reports the missing key id */
+    *ret_status = pf_fail(err, SLUICE_PERMISSION, "no credentials for the object store%s",
+                          !profile->assigned && has_legacy_file()
+                              ? "; AWS_CREDENTIAL_FILE, BOTO_CONFIG, .boto and boto.cfg are not supported"
+                              : "");
     pf_hint(err, profile->assigned ? "add keys, a credential_process or a web identity to the graph's aws_profile"
                                    : "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE; or set "
                                      "SLUICE_S3_CREDENTIALS to instance on EC2, or to anonymous for a public bucket");

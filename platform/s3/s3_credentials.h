@@ -13,6 +13,7 @@
 #define PLATFORM_S3_S3_CREDENTIALS_H
 
 #include "platform/buffer.h"
+#include <limits.h>
 
 #define PF_S3_FILE_MAX   (4 << 20)
 #define PF_S3_PROCESS_MS 120000
@@ -23,7 +24,8 @@ typedef struct pf_s3_profile {
     /* Key and value, each with its zero; the first of a key counts. A nested key is "GROUP.KEY", and one of the
      * profile's services section "services.GROUP.KEY". */
     pf_buffer pairs;
-    bool assigned; /* to a hosted graph: it outranks the variables, and no credentials come from them */
+    size_t config_start; /* the pairs before it are from the credentials file */
+    bool assigned;       /* to a hosted graph: it outranks the variables, and no credentials come from them */
 } pf_s3_profile;
 
 /* `assigned` is a profile's name, or NULL for the one that the variables choose. The caller frees `pairs`, also after an
@@ -32,17 +34,20 @@ sluice_status pf_s3_profile_read(const char *assigned, pf_s3_profile *ret_profil
 /* For a process of one thread. From here on no file is read: every profile is this one, with only the keys that begin
  * with one of `kept`, which ends with NULL. */
 void pf_s3_profile_freeze(const char *assigned, const char *const *kept);
+/* Expands variables, "~" and "~USER". False if there is no such file. */
+bool pf_s3_find_file(const char *given, char ret_path[PATH_MAX]);
 
 /* These return NULL for an empty value. */
 const char *pf_s3_variable(const char *name);
 const char *pf_s3_profile_value(const pf_s3_profile *profile, const char *key);
+/* Only from the first file that has an access key id. */
+const char *pf_s3_profile_credential(const pf_s3_profile *profile, const char *key);
 /* The first or second variable, or the key. `second` may be NULL. */
 const char *pf_s3_setting(const pf_s3_profile *profile, const char *first, const char *second, const char *key);
 /* `variable` and `services_key` are those of one service. NULL: Amazon's. */
 const char *pf_s3_endpoint(const pf_s3_profile *profile, const char *variable, const char *services_key);
-const char *pf_s3_region(const pf_s3_profile *profile);
-const char *pf_s3_domain(const char *region);
 
+bool pf_s3_is_true(const char *text);      /* may be NULL */
 bool pf_s3_is_printable(const char *text); /* ASCII without spaces */
 bool pf_s3_is_region(const char *text);
 bool pf_s3_is_url(const char *text);                      /* http or https, with a host and no password */

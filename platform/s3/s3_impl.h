@@ -13,14 +13,20 @@
 
 typedef enum pf_s3_etag_form { PF_S3_ETAG_UNKNOWN, PF_S3_ETAG_QUOTED, PF_S3_ETAG_BARE } pf_s3_etag_form;
 
+/* Which of Amazon's endpoints for a region. */
+typedef struct pf_s3_variant {
+    bool fips, dual_stack, accelerate, path_style;
+} pf_s3_variant;
+
 typedef struct pf_s3 {
     pf_objects port;
     char *bucket_url; /* without a final slash */
     char *bucket, *prefix, *location;
     char region[64];     /* the configured one, until the server names another */
     bool has_own_server; /* else `bucket_url` is Amazon's for the region */
-    char *authorities;   /* or NULL */
-    char *profile;       /* of pf_s3_use_profile, or NULL */
+    pf_s3_variant variant;
+    char *authorities; /* or NULL */
+    char *profile;     /* of pf_s3_use_profile, or NULL */
     uint64_t part_bytes;
     pf_s3_credentials credentials;
 
@@ -41,6 +47,8 @@ typedef struct pf_s3 {
 /* Sets the region, URL, authorities and limits of a handle that has its bucket. */
 sluice_status pf_s3_configure(pf_s3 *s3, sluice_error *err);
 sluice_status pf_s3_set_region(pf_s3 *s3, const char *region, sluice_error *err); /* a valid one */
+/* The URL lives in the profile, the environment or the arena. */
+sluice_status pf_s3_sts_url(const pf_s3_profile *profile, pf_arena *arena, const char **ret_url, sluice_error *err);
 
 /* ---- s3.c ---- */
 
@@ -73,6 +81,7 @@ typedef struct pf_s3_call {
     const char *query;          /* encoded and sorted by name, as the signature needs it; or NULL */
     pf_object_request *request; /* the key (NULL: the bucket), conditions, and the body to send or receive */
     uint64_t body_offset;       /* of the request's source */
+    bool may_be_denied;         /* a denial is the reply PF_REPLY_REFUSED, and the other calls go on */
 
     pf_object_reply reply;
     bool in_doubt;
@@ -83,6 +92,7 @@ typedef struct pf_s3_call {
 sluice_status pf_s3_perform(pf_s3 *s3, pf_s3_call *calls, size_t count, sluice_error *err);
 /* Repeats the calls until each has its final reply. */
 sluice_status pf_s3_perform_all(pf_s3 *s3, pf_s3_call *calls, size_t count, sluice_error *err);
+bool pf_s3_is_transient_code(const char *code); /* of an error reply with any status */
 void pf_s3_disconnect(pf_s3 *s3);
 /* Appends percent-encoded text. The buffer is then also a C string. */
 sluice_status pf_s3_encode(pf_buffer *url, const char *text, bool keep_slashes, sluice_error *err);

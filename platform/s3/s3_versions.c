@@ -4,6 +4,7 @@
  * A version's id names the same bytes for ever, except "null": while versioning is suspended, each PUT makes that the
  * current version. So the null version of a mutable key is never deleted.
  * A current delete marker goes last, and only if all versions went, or the deleted object would reappear.
+ * Object locks expire for each version on its own, so one denial says nothing about the next version.
  */
 #include "platform/s3/s3_impl.h"
 #include "platform/s3/versions.h"
@@ -22,7 +23,8 @@ typedef struct version {
 typedef struct sweep {
     pf_s3 *s3;
     pf_key_kind (*kind_of)(const char *key);
-    bool dry_run, refused;
+    bool dry_run;
+    bool refused, incomplete; /* no deletion can succeed; some deletion did not */
     pf_versions_report report;
     pf_buffer old, markers; /* of `version`: noncurrent ones, and current delete markers */
 
@@ -55,12 +57,14 @@ static sluice_status delete_batch(sweep *own, const version *versions, size_t co
 
     for (size_t i = 0; i < count; i++) {
         requests[i] = (pf_object_request){.verb = PF_OBJECT_DELETE, .key = versions[i].key};
-        calls[i] = (pf_s3_call){.method = "DELETE", .query = versions[i].query, .request = &requests[i]};
+        calls[i] = (pf_s3_call){
+            .method = "DELETE", .query = versions[i].query, .request = &requests[i], .may_be_denied = true};
     }
     sluice_status status = own->dry_run || own->refused ? SLUICE_OK : pf_s3_perform_all(own->s3, calls, count, err);
     own->refused |= is_refusal(status);
     for (size_t i = 0; i < count; i++) {
         bool gone = own->dry_run || calls[i].reply == PF_REPLY_DONE || calls[i].reply == PF_REPLY_MISSING;
+        own->incomplete |= !gone;
         *(gone ? &own->report.deleted : &own->report.kept) += !versions[i].is_marker;
         pf_buffer_free(&calls[i].response);
     }
@@ -201,7 +205,7 @@ static sluice_status sweep_pages(sweep *own, pf_buffer *query, pf_buffer *page, 
         PF_TRY(read_page(own, page, &more, err));
         PF_TRY(delete_listed(own, &own->old, more, err)); /* the next page may begin at the last one */
     }
-    return delete_listed(own, &own->markers, 0, err);
+    return own->incomplete ? SLUICE_OK : delete_listed(own, &own->markers, 0, err);
 }
 
 sluice_status pf_objects_delete_versions(pf_objects *objects, pf_key_kind (*kind_of)(const char *key), bool dry_run,

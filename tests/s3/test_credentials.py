@@ -170,7 +170,7 @@ class Buckets(WithIssuer):
         services = f"services = x\n[services x]\ns3 =\n  endpoint_url = {self.server.endpoint}/own\n"
         unset = {"AWS_ENDPOINT_URL": "", "AWS_ENDPOINT_URL_S3": ""}
         for profile, region, location in (
-            (own + "s3 =\n  addressing_style = virtual\n", "", self.server.endpoint.replace("//", "//data.")),
+            (own + "s3 =\n  addressing_style = virtual\n", "", self.server.endpoint + "/data"),
             (own + services, "", self.server.endpoint + "/own/data"),
             ("", "eusc-de-east-1", "https://data.s3.eusc-de-east-1.amazonaws.eu"),
         ):

@@ -3,9 +3,10 @@
  * each reply is one line of JSON.
  *
  *   put KEY FILE [ETAG | *]    get KEY FILE [OFFSET LENGTH]    head KEY    delete KEY
- *   fill PREFIX COUNT          list PREFIX                     location    fork COMMAND
+ *   fill PREFIX COUNT          list PREFIX                     location    settings    fork COMMAND
  */
 #include "platform/s3/s3.h"
+#include "platform/s3/s3_impl.h"
 #include <cjson/cJSON.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -96,6 +97,23 @@ static void answer(cJSON *reply, sluice_status status, const sluice_error *err)
     cJSON_Delete(reply);
 }
 
+/* Sends nothing. */
+static sluice_status describe(const pf_s3 *s3, cJSON *reply, sluice_error *err)
+{
+    pf_s3_profile profile;
+    pf_arena arena = {0};
+    const char *sts = "";
+    sluice_status status = pf_s3_profile_read(NULL, &profile, err);
+    if (status == SLUICE_OK)
+        status = pf_s3_sts_url(&profile, &arena, &sts, err);
+    const char *texts[] = {
+        s3->credentials.key_id, s3->credentials.secret, s3->credentials.token, s3->region, s3->bucket_url, sts};
+    cJSON_AddItemToObject(reply, "settings", cJSON_CreateStringArray(texts, sizeof texts / sizeof *texts));
+    pf_arena_free(&arena);
+    pf_buffer_free(&profile.pairs);
+    return status;
+}
+
 static void run_command(pf_objects *objects, char *line)
 {
     char none[] = "", *words[5];
@@ -107,6 +125,8 @@ static void run_command(pf_objects *objects, char *line)
     uint64_t retries = pf_objects_counts(objects).retries;
     if (strcmp(words[0], "location") == 0)
         cJSON_AddStringToObject(reply, "location", pf_s3_location(objects));
+    else if (strcmp(words[0], "settings") == 0)
+        status = describe((const pf_s3 *)objects, reply, &err);
     else if (strcmp(words[0], "list") == 0)
         status = pf_objects_list(objects, words[1], add_entry, cJSON_AddArrayToObject(reply, "entries"), &err);
     else if (strcmp(words[0], "fill") == 0)
