@@ -5,7 +5,6 @@
 #include "store/schema/equality.h"
 #include "store/schema/grow.h"
 #include "store/schema/merge.h"
-#include "store/schema/rules.h"
 
 void mrg_room_free(mrg_room *room)
 {

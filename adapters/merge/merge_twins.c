@@ -3,6 +3,7 @@
 #include "adapters/common/deletes.h"
 #include "adapters/merge/merge_pairs.h"
 #include "store/arrow/list.h"
+#include "store/read/element_text.h"
 #include "store/schema/placement.h"
 #include <stdio.h>
 
@@ -179,17 +180,12 @@ static sluice_status add_recorded(void *context, mrg_ref row, const mrg_identity
     const int column = st_hidden_column(identity->reader->type, ST_PROPERTY_TWINS);
     const bool may_reverse = identity->reader->type->edge && st_has_generated_key(identity->reader->type) &&
                              st_id_may_have_pattern(identity->id);
-    st_row_key cell;
+    st_datum rest, item;
     uint64_t token;
     if (is_rewired(identity))
         PF_TRY(mrg_sets_root(&all->classes, identity->name, &(mrg_set *){0}, err));
-    if (column < 0)
-        return SLUICE_OK;
-    PF_TRY(mrg_read_cell(identity->reader, row.place, (uint32_t)column, &cell, err));
-    if (st_column_is_null(cell.columns[0], cell.row))
-        return SLUICE_OK;
-    for (st_datum rest = st_column_datum(cell.columns[0], cell.row), item;
-         st_items_next(cell.columns[0]->type, &rest, &item) && item.length == sizeof token;) {
+    PF_TRY(st_element_cell((st_element){identity->reader, row.place}, column, &rest, err));
+    while (rest.bytes && st_items_next(ST_LIST_OF(ST_INT64), &rest, &item) && item.length == sizeof token) {
         memcpy(&token, item.bytes, sizeof token);
         PF_TRY(mrg_sets_join(&all->classes, identity->name, mrg_between(identity, token), err));
         if (may_reverse) /* a token has no direction */

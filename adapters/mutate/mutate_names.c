@@ -237,7 +237,7 @@ static sluice_status offer_row(const name_search *search, const st_rule *rule, c
     st_join_value key;
     mut_node *node = NULL;
     if (row.reader->type->edge) {
-        if (st_hidden_column(row.reader->type, ST_PROPERTY_ID) < 0)
+        if (!st_has_generated_key(row.reader->type))
             return SLUICE_OK;
         PF_TRY(get_stored_edge(search->names, row, &node, err));
         return offer_holder(search, rule, value, node, err);

@@ -176,7 +176,7 @@ static sluice_status place_node(resolver *all, draft *record, sluice_error *err)
         PF_TRY(st_schema_place_node(all->out->grown, scope->labels, scope->count, &record->table, err));
         type = type_of(all, record->table);
     }
-    if (!type || (st_type_label_count(type) == scope->count && st_scope_has_row(scope, type, (st_datum){0})))
+    if (!type || st_type_is_exactly(type, scope))
         return SLUICE_OK;
     for (uint32_t i = 0; i < scope->count; i++)
         PF_TRY(put(all, &labels, NULL, string(scope->labels[i]), err));
@@ -210,7 +210,7 @@ static sluice_status create_node(resolver *all, draft *record, const st_node *na
     if (!record->table)
         return SLUICE_OK;
     const st_type_def *type = type_of(all, record->table);
-    const bool generates = st_hidden_column(type, ST_PROPERTY_ID) >= 0;
+    const bool generates = st_has_generated_key(type);
     if (name && type->key_count > 0 && !(generates && match->by_value && record->source->name[0] == ':'))
         PF_TRY(mut_node_by_key(&all->names, type, name, false, &match->node, err));
     if (name && !match->node && !match->by_value)
@@ -384,7 +384,7 @@ static sluice_status identify_edge(resolver *all, draft *record, sluice_error *e
     char room[ID_BYTES];
     const char *id = given_id(record, key, room);
     mut_match match = {0};
-    if ((record->table && st_hidden_column(type_of(all, record->table), ST_PROPERTY_ID) < 0) ||
+    if ((record->table && !st_has_generated_key(type_of(all, record->table))) ||
         (named && !id && (named->shared || !all->names.schema->open) && !is_op(record, "insert")))
         return SLUICE_OK;
     PF_TRY(find_edge(all, record, key, id, &match, err));

@@ -34,7 +34,7 @@ static bool overwrites_label_sets(const imp_job *job)
         job->options.skip_bad_rows || imp_has_inference_flag(job))
         return false;
     for (const st_type_def *type = job->base->types; type < job->base->types + job->base->type_count; type++)
-        does |= type->shared && !type->edge && lab_has_id(type);
+        does |= type->shared && !type->edge && st_has_generated_key(type);
     for (uint32_t i = 0; does && i < job->table_count; i++)
         does = label_column_of(job, &job->tables[i]) != IMP_NONE;
     return does;
@@ -80,8 +80,8 @@ static bool has_spread_rule(const st_schema *schema, const st_type_def *type)
 static sluice_status need_of_type(imp_job *job, const st_type_def *type, lab_need *ret_need, sluice_error *err)
 {
     const st_type_def *types = job->base->types;
-    bool loose = lab_has_id(type) || st_type_spills(type) || type->unique_count > 0 ||
-                 (type->edge && (lab_has_id(&types[type->from]) || lab_has_id(&types[type->to])));
+    bool loose = st_has_generated_key(type) || st_type_spills(type) || type->unique_count > 0 ||
+                 (type->edge && (st_has_generated_key(&types[type->from]) || st_has_generated_key(&types[type->to])));
     bool provisional = false;
     st_snapshot *snapshot = NULL;
     sluice_status status = SLUICE_OK;
@@ -96,7 +96,7 @@ static sluice_status need_of_type(imp_job *job, const st_type_def *type, lab_nee
         status = lab_is_provisional(snapshot, type->table, property->name, false, &provisional, err);
     }
     st_snapshot_close(snapshot);
-    if (imp_evolves(job) && !lab_has_id(type)) /* --evolve widens and retypes its columns */
+    if (imp_evolves(job) && !st_has_generated_key(type)) /* --evolve widens and retypes its columns */
         *ret_need = loose ? LAB_AFTER_FAILURE : LAB_NEVER;
     else if (provisional || (job->options.skip_bad_rows && (loose || has_spread_rule(job->base, type))))
         *ret_need = LAB_FIRST;
@@ -302,7 +302,8 @@ static sluice_status open_end(lab_pass *pass, lab_input *input, lab_role end, sl
         fixed &= !node || node == other;
         node = other;
     }
-    if (source->type && node && !lab_has_id(node) && (pass->mode == CO_LOAD_INSERT || !lab_has_id(source->type)))
+    if (source->type && node && !st_has_generated_key(node) &&
+        (pass->mode == CO_LOAD_INSERT || !st_has_generated_key(source->type)))
         return SLUICE_OK;
     if (source->alias || (fixed && node))
         return try_source(pass, source->alias ? source->ends[end]->name : node->name, ST_WANT_NODES, &input->ends[end],

@@ -141,11 +141,6 @@ typedef struct lab_pass {
     wk_fault fault;
 } lab_pass;
 
-static inline bool lab_has_id(const st_type_def *type)
-{
-    return type->key_count == 1 && strcmp(type->properties[type->key[0]].name, ST_PROPERTY_ID) == 0;
-}
-
 static inline const wk_cell *lab_cell(const lab_input *input, lab_role role) /* NULL without a value */
 {
     return imp_has_value(input->table, input->columns[role]) ? &input->table->cells[input->columns[role]] : NULL;

@@ -86,7 +86,7 @@ static sluice_status list_edge(void *context, st_element row, sluice_error *err)
     lab_pass *pass = context;
     const lab_input *input = pass->input;
     const st_type_def *type = row.reader->type;
-    const bool by_id = input->columns[LAB_ID] != IMP_NONE && lab_has_id(type);
+    const bool by_id = input->columns[LAB_ID] != IMP_NONE && st_has_generated_key(type);
     int64_t number = OF_OTHER_LABEL;
     bool belongs = false;
 
@@ -99,7 +99,7 @@ static sluice_status list_edge(void *context, st_element row, sluice_error *err)
     }
     PF_TRY(lab_read_element(pass, row, &pass->element, err));
     PF_TRY(lab_set_text(&pass->value, pass->element.key.data, by_id ? pass->element.key.length : 0, err));
-    if (!lab_has_id(type))
+    if (!st_has_generated_key(type))
         PF_TRY(lab_set_text(&pass->value, NO_ID, sizeof NO_ID, err));
     else if (!by_id && input->rules.count > 0)
         PF_TRY(st_rule_value(input->rules.items[0], row, &pass->value, err));
@@ -107,7 +107,7 @@ static sluice_status list_edge(void *context, st_element row, sluice_error *err)
         PF_TRY(count_edge(pass, STORED_COUNT, 1, &number, err));
     PF_TRY(remember_place(pass, number, row, err));
     PF_TRY(seek_edge(pass, number, err));
-    return lab_has_id(type) ? lab_remember(pass, &pass->element, err) : SLUICE_OK;
+    return st_has_generated_key(type) ? lab_remember(pass, &pass->element, err) : SLUICE_OK;
 }
 
 static sluice_status read_identity(lab_pass *pass, sluice_error *err)
@@ -134,7 +134,7 @@ static sluice_status place_edge(lab_pass *pass, sluice_error *err)
                                   ? source->parts->type
                                   : st_edge_type_for(pass->schema, label, pass->ends[0].table, pass->ends[1].table);
 
-    if (pass->mode == CO_LOAD_DELETE && (!type || lab_has_id(type)))
+    if (pass->mode == CO_LOAD_DELETE && (!type || st_has_generated_key(type)))
         return lab_refuse_missing(pass, err);
     if (!type && !pass->base->open)
         return LAB_REFUSE(pass, SLUICE_CONSTRAINT_ENDPOINT, "add the type with `schema apply`",
@@ -145,13 +145,14 @@ static sluice_status place_edge(lab_pass *pass, sluice_error *err)
         PF_TRY(st_schema_place_edge(pass->schema, label, pass->ends[0].table, pass->ends[1].table, &pass->element.table,
                                     err));
     type = st_schema_find_table(pass->schema, pass->element.table);
-    if (label && type->shared && !lab_has_id(type) && (pass->mode == CO_LOAD_DELETE || pass->mode == CO_LOAD_UPSERT) &&
+    if (label && type->shared && !st_has_generated_key(type) &&
+        (pass->mode == CO_LOAD_DELETE || pass->mode == CO_LOAD_UPSERT) &&
         !st_type_key_has(type, (uint32_t)st_type_find_property(type, ST_PROPERTY_LABEL)))
         return imp_fail(pass->input->table, 0, SLUICE_USAGE, "use --mode sync, or a statement", err,
                         "%s has no key that tells %s from its other relationship types", type->name, label);
     const st_labels *own = &pass->input->labels;
-    if ((pass->mode != CO_LOAD_UPSERT && !lab_replaces(pass->job)) || !lab_has_id(type) || !pass->base->open ||
-        pass->value.length > 0 || own->count != 1)
+    if ((pass->mode != CO_LOAD_UPSERT && !lab_replaces(pass->job)) || !st_has_generated_key(type) ||
+        !pass->base->open || pass->value.length > 0 || own->count != 1)
         return lab_make_key(pass, type, err);
     const uint64_t term = st_pattern_term(own->names[0], strlen(own->names[0]), NULL, 0);
     return lab_set_id(&pass->element.key, st_pattern_id(term, pass->next_id++), err);
@@ -229,11 +230,11 @@ sluice_status lab_take_edge(lab_pass *pass, sluice_error *err)
     for (lab_role end = LAB_FROM; end <= LAB_TO; end++)
         if (input->ends[end])
             PF_TRY(lab_find_end(pass, end, err));
-    if (named && named->shared && lab_has_id(named) && pass->mode != CO_LOAD_INSERT &&
+    if (named && named->shared && st_has_generated_key(named) && pass->mode != CO_LOAD_INSERT &&
         input->columns[LAB_ID] == IMP_NONE)
         return imp_fail(input->table, 1, SLUICE_INPUT_SYNTAX, "name a relationship type instead", err,
                         "column \"" ST_PROPERTY_ID "\" of type %s is missing", named->name);
-    if (pass->mode != CO_LOAD_INSERT && (!named || lab_has_id(named)))
+    if (pass->mode != CO_LOAD_INSERT && (!named || st_has_generated_key(named)))
         return match_edge(pass, err);
     PF_TRY(place_edge(pass, err));
     return lab_finish_row(pass, err);
@@ -246,7 +247,7 @@ sluice_status lab_list_edges(lab_pass *pass, sluice_error *err)
 
     PF_TRY(count_edge(pass, IS_LISTED, 1, &listed, err));
     for (uint32_t i = 0; !listed && i < input->source->part_count; i++)
-        if (lab_has_id(input->source->parts[i].type) || (lab_keeps_stored(pass) && pass->base->open))
+        if (st_has_generated_key(input->source->parts[i].type) || (lab_keeps_stored(pass) && pass->base->open))
             PF_TRY(lab_each_row(pass->job, pass->snapshot, input->source->parts[i].type->table, list_edge, pass, err));
     return SLUICE_OK;
 }

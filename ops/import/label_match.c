@@ -42,8 +42,8 @@ sluice_status lab_remember(lab_pass *pass, const lab_element *element, sluice_er
 
     PF_TRY(imp_key_get(pass->job, pass->set, &entry, err));
     entry->table = (uint64_t)(type - pass->schema->types) & 0xFFFFFF;
-    entry->line =
-        lab_has_id(type) && st_parse_i64((const char *)element->key.data, element->key.length, &id) == ST_PARSE_OK;
+    entry->line = st_has_generated_key(type) &&
+                  st_parse_i64((const char *)element->key.data, element->key.length, &id) == ST_PARSE_OK;
     entry->row_hash = entry->line ? (uint64_t)id : pass->keys.length;
     if (entry->line)
         return SLUICE_OK;
@@ -199,7 +199,7 @@ static sluice_status search_key(search *s, const wk_cell *cell, bool generated, 
         return SLUICE_OK;
     for (const st_type_def *type = schema->types; type < schema->types + schema->type_count && !type->edge; type++) {
         st_element row;
-        if (lab_has_id(type) != generated || st_scope_extent(&s->among->scope, type) == ST_NO_ROWS)
+        if (st_has_generated_key(type) != generated || st_scope_extent(&s->among->scope, type) == ST_NO_ROWS)
             continue;
         PF_TRY(find_key(s->pass, type->table, text, &row, err));
         PF_TRY(row.reader ? offer_stored(s, row, err) : offer_loaded(s, type->table, text, err));
@@ -286,7 +286,7 @@ static sluice_status refuse_duplicate(lab_pass *pass, const st_rule *rule, sluic
     sluice_error cause = {0};
 
     if (pass->mode == CO_LOAD_DELETE || (!st_rule_is_spread(pass->schema, rule) && st_rule_is_declared(rule, type)) ||
-        (type->edge && !lab_has_id(type)))
+        (type->edge && !st_has_generated_key(type)))
         return SLUICE_OK;
     PF_TRY(lab_read_unique(pass, rule, err));
     const sluice_status status =
@@ -336,7 +336,7 @@ sluice_status lab_make_key(lab_pass *pass, const st_type_def *type, sluice_error
     pf_buffer *key = &pass->element.key;
 
     key->length = 0;
-    if (lab_has_id(type))
+    if (st_has_generated_key(type))
         return id ? lab_set_text(key, id->text, id->length, err) : lab_set_id(key, pass->next_id++, err);
     for (uint32_t i = 0; !type->edge && i < type->key_count; i++) {
         const uint32_t column = lab_find_field(input, type->properties[type->key[i]].name);
@@ -382,7 +382,7 @@ static sluice_status identify_node(search *s, sluice_error *err)
     if (id)
         PF_TRY(search_key(s, id, true, err));
     if (input->source->type && pass->mode == CO_LOAD_UPSERT && input->labels.count == 1 &&
-        lab_has_id(input->source->type))
+        st_has_generated_key(input->source->type))
         s->among = NULL; /* a second node with this value would be refused */
     for (size_t i = 0;
          !id && i < input->rules.count && (!s->by_value || rank_of(input, rules[i]) == rank_of(input, rules[i - 1]));
@@ -392,7 +392,7 @@ static sluice_status identify_node(search *s, sluice_error *err)
         return LAB_REFUSE(pass, SLUICE_KEY_CONFLICT, "give _id, or under :LABEL the column's type, as in code:string",
                           "the row matches several nodes of %s", input->name);
     if (id || s->by_value || pass->mode == CO_LOAD_OVERWRITE ||
-        (input->source->type && !lab_has_id(input->source->type)))
+        (input->source->type && !st_has_generated_key(input->source->type)))
         return SLUICE_OK;
     return LAB_REFUSE(pass, SLUICE_CONSTRAINT_NULL,
                       "give _id, or the properties of a unique constraint (case matters); CREATE CONSTRAINT adds one",
@@ -417,10 +417,7 @@ static sluice_status place_labels(lab_pass *pass, const st_labels *labels, sluic
     if (!*table)
         PF_TRY(st_schema_place_node(pass->schema, names, labels->count, table, err));
     type = st_schema_find_table(pass->schema, *table);
-    bool own = st_type_label_count(type) == labels->count && pass->labels.length == 0;
-    for (uint32_t i = 0; i < labels->count; i++)
-        own &= st_type_has_label(type, names[i]);
-    if (own)
+    if (pass->labels.length == 0 && st_type_is_exactly(type, &(st_scope){.count = labels->count, .labels = names}))
         return SLUICE_OK;
     for (uint32_t i = 0; pass->base->open && i < labels->count; i++)
         PF_TRY(st_schema_allow_label(pass->schema, *table, names[i], err));
@@ -534,7 +531,7 @@ sluice_status lab_take_node(lab_pass *pass, sluice_error *err)
         return lab_refuse_missing(pass, err);
     PF_TRY(place_node(pass, err));
     const st_type_def *type = st_schema_find_table(pass->schema, node->table);
-    const bool given = type->key_count > 0 && (!lab_has_id(type) || lab_cell(pass->input, LAB_ID));
+    const bool given = type->key_count > 0 && (!st_has_generated_key(type) || lab_cell(pass->input, LAB_ID));
     if (!found)
         PF_TRY(lab_make_key(pass, type, err));
     if (!found && given && !named && pass->mode != CO_LOAD_INSERT)
@@ -573,7 +570,8 @@ static sluice_status search_end(search *s, const st_node *name, const wk_cell *c
         PF_TRY(search_key(s, cell, true, err));
     if (bare && !s->result->table)
         PF_TRY(search_key(s, cell, false, err));
-    if (s->result->table && (s->among->type || lab_has_id(st_schema_find_table(s->pass->schema, s->result->table))))
+    if (s->result->table &&
+        (s->among->type || st_has_generated_key(st_schema_find_table(s->pass->schema, s->result->table))))
         return SLUICE_OK;
     if (bare && cell->length > 0 && cell->text[0] == '{') /* or it is a string */
         (void)st_tree_parse(cell->text, cell->length, ST_JSON_VALUE_NODES, &tree, &(const char *){0}, &(uint64_t){0},

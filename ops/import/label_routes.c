@@ -297,7 +297,8 @@ static const char *added_heading(const lab_pass *pass, const st_type_def *type, 
     if (role <= LAB_TO)
         return !input->ends[role] ? NULL : role == LAB_TO ? "to" : "from";
     if (role == LAB_ID) {
-        name = lab_has_id(type) || (!type->edge && type->key_count == 1) ? type->properties[type->key[0]].name : NULL;
+        name = st_has_generated_key(type) || (!type->edge && type->key_count == 1) ? type->properties[type->key[0]].name
+                                                                                   : NULL;
         return name && lab_find_field(input, name) == IMP_NONE ? name : NULL;
     }
     if (role == LAB_LABELS && input->source->type && imp_column_find(input->table, name, 0) != IMP_NONE)

@@ -235,7 +235,8 @@ static bool reads_by_cell(const lab_pass *pass, const lab_field *field)
         return true;
     return (pass->mode == CO_LOAD_UPSERT || pass->mode == CO_LOAD_SYNC) &&
            imp_column_find(input->table, ST_PROPERTY_ID, 0) == IMP_NONE &&
-           (input->source->type ? field->exact && lab_has_id(input->source->type) : has_rule(pass, field->name));
+           (input->source->type ? field->exact && st_has_generated_key(input->source->type)
+                                : has_rule(pass, field->name));
 }
 
 static void report_column(const lab_pass *pass, const lab_field *field)

@@ -120,7 +120,7 @@ const char *imp_type_of_labels(const imp_job *job, const imp_group *group, const
         return first;
     for (const st_type_def *type = base->types; type < base->types + base->type_count && !type->edge; type++)
         if (text_has(group->label.text, type->name) && holds_labels(type, group->label.text, false) &&
-            st_type_find_property(type, ST_PROPERTY_ID) < 0)
+            !st_has_generated_key(type))
             return type->name;
     return first;
 }

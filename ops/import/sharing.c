@@ -126,12 +126,12 @@ sluice_status imp_place_nodes(imp_job *job, const imp_group *group, const char *
         if (type->shared && st_type_may_have_label(type, label) && (!known || strcmp(type->name, shared) == 0))
             known = type;
     }
-    if (known && lab_has_id(known) && job->options.mode != CO_LOAD_INSERT)
+    if (known && st_has_generated_key(known) && job->options.mode != CO_LOAD_INSERT)
         return imp_fail(group->source->table, 0, SLUICE_USAGE,
                         imp_format(job, "give each label its own input, as in :%s=FILE", label), err,
                         "the nodes of %s have generated keys in a shared type, which a label column cannot match",
                         label);
-    if (known ? lab_has_id(known) : !st_labels_has(&job->shared_nodes, label))
+    if (known ? st_has_generated_key(known) : !st_labels_has(&job->shared_nodes, label))
         return SLUICE_OK;
     *name = known ? known->name : shared;
     return st_labels_add(&job->shared_nodes, label, err);

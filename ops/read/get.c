@@ -33,7 +33,7 @@ static sluice_status find_node(st_source *source, const char *name, bool is_json
     st_row_place place = {0};
     bool found = false;
     sluice_status status = SLUICE_USAGE;
-    if (type && (type->edge || st_type_find_property(type, ST_PROPERTY_ID) < 0)) {
+    if (type && (type->edge || !st_has_generated_key(type))) {
         sluice_error *own = type->edge ? err : NULL;
         status = is_json ? st_key_parse_json(type, name, strlen(name), &key, own) : st_key_parse(type, name, &key, own);
     }

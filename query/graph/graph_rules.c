@@ -2,6 +2,7 @@
 #include "query/graph/graph_rules.h"
 #include "query/graph/graph_impl.h"
 #include "store/schema/copy.h"
+#include "store/schema/extra.h"
 #include "store/schema/grow.h"
 #include "store/schema/placement.h"
 #include "store/schema/rule_forms.h"
@@ -235,8 +236,8 @@ static sluice_status want_type(qy_graph *graph, bool edges, const char *label, s
 static bool find_columns(const st_rule *rule, const st_type_def *type, uint32_t *ret_columns)
 {
     for (uint32_t i = 0; i < rule->count; i++) {
-        const int column = st_type_find_property(type, rule->properties[i]);
-        if (column < 0 || st_property_is_hidden(&type->properties[column]))
+        const int column = st_visible_property(type, rule->properties[i]);
+        if (column < 0)
             return false;
         ret_columns[i] = (uint32_t)column;
     }

@@ -59,21 +59,20 @@ sluice_status st_element_column(st_element element, uint32_t column, st_column *
     return st_table_reader_column(element.reader, fragment, batch, column, ret_column, err);
 }
 
-sluice_status st_element_label_cell(st_element element, st_datum *ret_cell, sluice_error *err)
+sluice_status st_element_cell(st_element element, int column, st_datum *ret_cell, sluice_error *err)
 {
-    const int at = st_label_column(element.reader->type);
-    st_column column;
+    st_column cells;
     uint64_t row = 0;
-    if (at >= 0)
-        PF_TRY(st_element_column(element, (uint32_t)at, &column, &row, err));
-    *ret_cell = st_cell(at >= 0 ? &column : NULL, row);
+    if (column >= 0)
+        PF_TRY(st_element_column(element, (uint32_t)column, &cells, &row, err));
+    *ret_cell = st_cell(column >= 0 ? &cells : NULL, row);
     return SLUICE_OK;
 }
 
 sluice_status st_element_labels(st_element element, pf_buffer *labels, sluice_error *err)
 {
     st_datum cell;
-    PF_TRY(st_element_label_cell(element, &cell, err));
+    PF_TRY(st_element_cell(element, st_label_column(element.reader->type), &cell, err));
     return st_row_labels(element.reader->type, cell, labels, err);
 }
 

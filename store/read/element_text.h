@@ -14,9 +14,10 @@
 /* The batch of a column, by its position in the layout, that holds the element. */
 sluice_status st_element_column(st_element element, uint32_t column, st_column *ret_column, uint64_t *ret_row,
                                 sluice_error *err);
-/* The element's value in st_label_column; null if it has the labels of its type. */
-sluice_status st_element_label_cell(st_element element, st_datum *ret_cell, sluice_error *err);
-/* Replace the content of `labels` by a row's labels or its relationship type, each with a zero byte. */
+/* Its value in a column that is no struct and never widens, such as a hidden one. Null if `column` is -1. */
+sluice_status st_element_cell(st_element element, int column, st_datum *ret_cell, sluice_error *err);
+/* Replace the content of `labels` by a row's labels or its relationship type, each with a zero byte. `cell` is of
+ * st_label_column. */
 sluice_status st_row_labels(const st_type_def *type, st_datum cell, pf_buffer *labels, sluice_error *err);
 sluice_status st_element_labels(st_element element, pf_buffer *labels, sluice_error *err);
 /* Appends a node's labels as a JSON array, or a relationship's type. `columns` are all of the type; NULL gives its own labels. */

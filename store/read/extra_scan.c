@@ -158,13 +158,9 @@ sluice_status st_filter_decide(const st_filter *filter, const st_column *const *
 
 static sluice_status read_extra(st_element element, st_extra *extra, sluice_error *err)
 {
-    const int at = st_extra_column(element.reader->type);
-    st_column column;
-    uint64_t row = 0;
-    if (at < 0)
-        return SLUICE_OK;
-    PF_TRY(st_element_column(element, (uint32_t)at, &column, &row, err));
-    return st_extra_read(&column, row, extra, err);
+    st_datum cell;
+    PF_TRY(st_element_cell(element, st_extra_column(element.reader->type), &cell, err));
+    return st_extra_parse(cell, extra, err);
 }
 
 /* As st_element_spilled. `member` may be NULL. */

@@ -336,7 +336,7 @@ static sluice_status read_labels(void *context, st_element row, bool is_written,
     st_validator *validator = context;
     st_datum labels;
     (void)is_written;
-    PF_TRY(st_element_label_cell(row, &labels, err));
+    PF_TRY(st_element_cell(row, st_label_column(row.reader->type), &labels, err));
     labels.bytes = labels.bytes ? labels.bytes : "";
     if (row.reader->type->edge) {
         note_label(validator, labels);

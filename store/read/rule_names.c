@@ -178,7 +178,7 @@ static sluice_status refuse_name(const name_search *search, sluice_error *err)
     st_key_values key;
     const st_type_def *type = search->readers.items[0]->type;
     const bool is_object = search->name[0] == '{';
-    if (!is_object && st_type_find_property(type, ST_PROPERTY_ID) < 0) {
+    if (!is_object && !st_has_generated_key(type)) {
         const sluice_status status = parse_key(search, type, &key, err);
         st_key_values_free(&key);
         return status;

@@ -186,7 +186,7 @@ sluice_status st_element_in_scope(st_element row, const st_scope *scope, bool *r
     *ret_in = extent == ST_ALL_ROWS;
     if (extent != ST_SOME_ROWS)
         return SLUICE_OK;
-    PF_TRY(st_element_label_cell(row, &cell, err));
+    PF_TRY(st_element_cell(row, st_label_column(type), &cell, err));
     *ret_in = st_scope_has_row(scope, type, cell);
     return SLUICE_OK;
 }

@@ -114,8 +114,7 @@ static bool is_generated(const st_schema_sides *sides, const st_type_def *type)
     uint32_t known = 0;
     for (uint32_t i = 0; i < sides->base_count; i++)
         known += st_schema_find_table(sides->bases[i], type->table) != NULL;
-    return known < sides->base_count && type->table >= ST_DERIVED_ID_FIRST &&
-           st_type_find_property(type, ST_PROPERTY_ID) >= 0;
+    return known < sides->base_count && type->table >= ST_DERIVED_ID_FIRST && st_has_generated_key(type);
 }
 
 /* It keeps its labels. */
@@ -152,7 +151,7 @@ static sluice_status avoid_name(st_merge_copies *copies, st_type_def *theirs, sl
     const st_schema_sides *sides = &copies->sides;
     const st_type_def *ours = st_schema_find(sides->ours, theirs->name);
     const st_type_def *base = ours ? st_schema_find_table(sides->bases[0], ours->table) : NULL;
-    if (ours && sides->revives && st_type_is_revivable(theirs) && st_type_find_property(theirs, ST_PROPERTY_ID) >= 0)
+    if (ours && sides->revives && st_type_is_revivable(theirs) && st_has_generated_key(theirs))
         return give_free_name(sides, theirs, err);
     if (!ours || (base && strcmp(base->name, ours->name) == 0)) /* the source has renamed or dropped that one */
         return SLUICE_OK;

@@ -38,14 +38,14 @@ static uint32_t count_own(const st_type_def *type, const st_scope *set)
     return count;
 }
 
-static bool is_exact(const st_type_def *type, const st_scope *set)
+bool st_type_is_exactly(const st_type_def *type, const st_scope *set)
 {
     return st_type_label_count(type) == set->count && count_own(type, set) == set->count;
 }
 
 static bool can_hold(const st_type_def *type, const st_scope *set)
 {
-    return is_exact(type, set) || (st_scope_extent(set, type) != ST_NO_ROWS && st_label_column(type) >= 0);
+    return st_type_is_exactly(type, set) || (st_scope_extent(set, type) != ST_NO_ROWS && st_label_column(type) >= 0);
 }
 
 static bool is_crowded(const st_schema *schema)
@@ -58,7 +58,7 @@ static bool is_crowded(const st_schema *schema)
 /* Would the shared type accept and store the same values? */
 static bool is_replaceable(const st_type_def *type)
 {
-    bool replaceable = !type->shared && type->key_count == 1 && st_property_is_hidden(&type->properties[type->key[0]]);
+    bool replaceable = !type->shared && st_has_generated_key(type);
     for (const st_property *at = type->properties; at < type->properties + type->property_count; at++)
         replaceable &= st_property_is_hidden(at) || (st_property_is_inferred(at) && !st_property_has_check(at) &&
                                                      !at->default_value.present && st_vector_length(at->type) == 0);
@@ -71,14 +71,14 @@ typedef enum preference { UNSUITED, OVERFLOW_TYPE, EXACT_LABELS, HAS_UNIQUE, HAS
 static preference rate(const st_schema *schema, const st_type_def *type, const st_scope *set)
 {
     if (schema->open && st_type_label_count(type) == 1 && count_own(type, set) == 1) {
-        if (type->key_count > 0 && !st_property_is_hidden(&type->properties[type->key[0]]))
+        if (type->key_count > 0 && !st_has_generated_key(type))
             return HAS_KEY;
         if (st_type_declares_unique(type))
             return HAS_UNIQUE;
     }
-    if (schema->open && type->shared && type->key_count > 0 && !st_property_is_hidden(&type->properties[type->key[0]]))
+    if (schema->open && type->shared && type->key_count > 0 && !st_has_generated_key(type))
         return set->count > 0 && can_hold(type, set) ? HAS_KEY : UNSUITED; /* other labels need not have its key */
-    if (!type->shared && is_exact(type, set))
+    if (!type->shared && st_type_is_exactly(type, set))
         return EXACT_LABELS;
     return (schema->open ? type->shared : (set->count > 0 || type->shared) && can_hold(type, set)) ? OVERFLOW_TYPE
                                                                                                    : UNSUITED;
@@ -125,7 +125,7 @@ sluice_status st_schema_place_node(st_schema *schema, const char *const *labels,
         PF_TRY(st_schema_add_shared_type(schema, 0, 0, ret_table, err));
     else
         return st_schema_add_node_type(schema, labels, count, ret_table, err);
-    for (uint32_t i = 0; i < count && !(type && is_exact(type, &set)); i++)
+    for (uint32_t i = 0; i < count && !(type && st_type_is_exactly(type, &set)); i++)
         PF_TRY(st_schema_allow_label(schema, *ret_table, labels[i], err));
     return SLUICE_OK;
 }

@@ -10,7 +10,7 @@
 #ifndef STORE_SCHEMA_PLACEMENT_H
 #define STORE_SCHEMA_PLACEMENT_H
 
-#include "store/schema/labels.h"
+#include "store/schema/scope.h"
 
 /* Labels are in strcmp order, each once. Both return NULL if an open schema must grow first, or a closed one has no place.
  * A row stores its labels (st_label_column) if its type has other labels than these, or if its edge type is shared. */
@@ -21,6 +21,8 @@ sluice_status st_schema_place_node(st_schema *schema, const char *const *labels,
                                    sluice_error *err);
 sluice_status st_schema_place_edge(st_schema *schema, const char *label, uint64_t from, uint64_t to,
                                    uint64_t *ret_table, sluice_error *err);
+/* Are these labels exactly the type's, so that a row need not store them? */
+bool st_type_is_exactly(const st_type_def *type, const st_scope *set);
 /* Would a new set of labels go to the shared type? */
 bool st_schema_shares_nodes(const st_schema *schema);
 /* May the type get a column for this property? Otherwise its values spill (extra.h). */

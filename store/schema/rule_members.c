@@ -4,6 +4,7 @@
  */
 #include "platform/array.h"
 #include "store/schema/copy.h"
+#include "store/schema/extra.h"
 #include "store/schema/grow.h"
 #include "store/schema/placement.h"
 #include "store/schema/rules.h"
@@ -28,8 +29,7 @@ const st_unique *st_rule_tuple(const st_rule *rule, const st_type_def *type)
 
 bool st_rule_is_key(const st_rule *rule, const st_type_def *type)
 {
-    return !type->edge && has_properties(rule, type, type->key, type->key_count) &&
-           !st_property_is_hidden(&type->properties[type->key[0]]);
+    return !type->edge && has_properties(rule, type, type->key, type->key_count) && !st_has_generated_key(type);
 }
 
 /* The type's columns for those of the rule's properties that a member can have. */
@@ -37,8 +37,8 @@ static uint32_t find_columns(const st_rule *rule, const st_type_def *type, uint3
 {
     uint32_t count = 0;
     for (uint32_t i = 0; i < rule->count; i++) {
-        const int column = st_type_find_property(type, rule->properties[i]);
-        if (column < 0 || st_property_is_hidden(&type->properties[column]))
+        const int column = st_visible_property(type, rule->properties[i]);
+        if (column < 0)
             continue;
         const st_type kind = type->properties[column].type;
         if (rule->dimensions && st_vector_length(kind) && st_vector_length(kind) != rule->dimensions)

@@ -38,7 +38,7 @@ sluice_status st_rule_default_name(const st_rule *rule, const char *stem, pf_buf
 
 static bool has_declared_key(const st_type_def *type)
 {
-    return !type->edge && type->key_count > 0 && !st_property_is_hidden(&type->properties[type->key[0]]);
+    return !type->edge && type->key_count > 0 && !st_has_generated_key(type);
 }
 
 st_extent st_rule_extent(const st_rule *rule, const st_type_def *type)
