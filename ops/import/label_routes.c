@@ -81,11 +81,20 @@ bool lab_is_loose(const st_schema *schema, const st_type_def *type, int property
            st_property_may_spill(schema, type, (uint32_t)property);
 }
 
-static bool spills(const lab_pass *pass, const st_type_def *type, int at, const lab_value *value)
+static bool spills(const lab_pass *pass, const st_type_def *type, int at, uint32_t column)
 {
+    const lab_field *field = &pass->input->fields.items[column];
+    const wk_cell *cell = &pass->input->table->cells[column];
+    const lab_value *value = &field->value;
+
     if (at < 0 || !pass->base->open)
         return pass->base->open;
     const st_property *property = &type->properties[at];
+    if (st_vector_length(property->type)) /* as in a statement, it converts what it can */
+        return imp_is_label_name(pass->input->name) && !field->parts.typed && st_property_is_inferred(property) &&
+               property->type != value->type && st_property_may_spill(pass->schema, type, (uint32_t)at) &&
+               st_datum_parse(property->type, (st_text_style){0}, cell->text, cell->length, &pass->job->datum,
+                              &(st_datum){0}, NULL) != SLUICE_OK;
     return property->type != value->type && (property->type != ST_INT64 || value->type != ST_INT32) &&
            lab_is_loose(pass->schema, type, at);
 }
@@ -158,7 +167,7 @@ static sluice_status put_property(lab_pass *pass, st_type_def *type, lab_target 
     pass->needed |= repeated;
     if (repeated)
         return put_nothing(pass, err);
-    if (spills(pass, type, target->property, &field->value))
+    if (spills(pass, type, target->property, column))
         return spill(pass, type, column, target->property, err);
     if (target->property < 0)
         return LAB_REFUSE(pass, SLUICE_INPUT_SYNTAX, "--evolve adds such columns",

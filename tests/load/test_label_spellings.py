@@ -1,4 +1,4 @@
-"""A load by label keeps the spelling of labels, relationship types and words."""
+"""A load by label keeps the spelling of labels, relationship types and values."""
 
 from typing import Any
 
@@ -25,6 +25,12 @@ class Spellings(ProgramTest):
         self.put(":P", "k,x\nINF,NaN\n")
         self.assertEqual(repr(self.ask("MATCH (p) RETURN [p.k, p.x] ORDER BY p.k")),
                          "[['AKL', 1.5], ['INF', nan], ['NAN', inf]]")
+
+    def test_a_vector_index_refuses_no_value(self) -> None:
+        self.ask("CREATE (:P {k: 0, x: []})")
+        self.ask("CREATE VECTOR INDEX FOR (p:P) ON p.x OPTIONS {indexConfig: {`vector.dimensions`: 2}}")
+        self.put(":P", '{"k": 1, "x": 2.5}\n{"k": 2, "x": [0.5]}\n{"k": 3, "x": [0.5, 1.5]}\n', "jsonl")
+        self.assertEqual(self.ask("MATCH (p) RETURN p.x ORDER BY p.k"), [[], 2.5, [0.5], [0.5, 1.5]])
 
     def test_a_scan_keeps_its_labels(self) -> None:
         self.ask('CREATE (p:P {k: 1}) SET p:`biolink:Gene`:`a"b`:`c\\d`:`[e]`:` f`')
