@@ -64,7 +64,8 @@ static void name_target(char *message)
 
     for (char *end; (end = strstr(message, suffix));) {
         char *dot = message + (pf_path_name_before(message, end) - message);
-        memmove(end, end + strlen(suffix), strlen(end + strlen(suffix)) + 1);
+        const char *rest = end + strlen(suffix) + strspn(end + strlen(suffix), "0123456789"); /* see ntfs_tree.h */
+        memmove(end, rest, strlen(rest) + 1);
         if (*dot == '.')
             memmove(dot, dot + 1, strlen(dot));
     }

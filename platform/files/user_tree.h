@@ -16,7 +16,8 @@ int pf_directory_list(const char *path, pf_directory_entry_fn *each, void *conte
 typedef struct pf_draft pf_draft;
 sluice_status pf_draft_open(const char *target, pf_draft **ret_draft, sluice_error *err);
 const char *pf_draft_path(const pf_draft *draft); /* does not exist at first */
-/* Renames it to the target, durably. An error after the rename has `committed` set. */
+/* Renames it to the target, durably. An error after the rename has `committed` set. On Windows, a draft that
+ * cannot be renamed is kept (ntfs_tree.h). */
 sluice_status pf_draft_publish(pf_draft *draft, sluice_error *err);
 void pf_draft_close(pf_draft *draft); /* removes what was not published; NULL allowed */
 

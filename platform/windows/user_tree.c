@@ -74,12 +74,75 @@ uint64_t pf_folder_bytes(const char *path)
     return bytes;
 }
 
+/* ---- the primitives of platform/files/ntfs_tree.h ---- */
+
+static int set_placeholder_mode(int mode)
+{
+    signed char(NTAPI * set)(signed char mode); /* Wine lacks it */
+    const FARPROC found = GetProcAddress(GetModuleHandleW(L"ntdll.dll"), "RtlSetThreadPlaceholderCompatibilityMode");
+    memcpy(&set, &found, sizeof set);
+    return set ? set((signed char)mode) : -1;
+}
+
+static int find_reparse_point(const char *path)
+{
+    wchar_t *wide = win_path(path);
+    int problem = wide ? 0 : errno;
+    for (size_t end = wide ? wcslen(wide) : 0; !problem && end > strlen("\\\\?\\C:\\"); end--) {
+        if (wide[end] != L'\\' && wide[end] != L'\0')
+            continue;
+        wide[end] = L'\0';
+        const DWORD attributes = GetFileAttributesW(wide);
+        problem = attributes != INVALID_FILE_ATTRIBUTES && attributes & FILE_ATTRIBUTE_REPARSE_POINT ? ELOOP : 0;
+    }
+    free(wide);
+    return problem;
+}
+
+static int find(const char *path)
+{
+    return pf_path_exists(path) ? 0 : errno;
+}
+
+static int remove_tree(const char *path, bool link)
+{
+    const int problem = link ? 0 : walk(path, true, &(uint64_t){0});
+    return problem && problem != ENOTDIR ? problem : win_delete(NULL, path, 0);
+}
+
+static int move_through(const char *from, ULONG disposition, const char *to)
+{
+    HANDLE file;
+    int problem = win_create(NULL, from, DELETE, disposition, FILE_WRITE_THROUGH, &file);
+    if (!problem) {
+        problem = win_move(file, NULL, to, false);
+        (void)CloseHandle(file);
+    }
+    return problem == EACCES || problem == WIN_IN_USE ? EBUSY : problem;
+}
+
+static int create_durably(const char *path)
+{
+    char temporary[PF_NTFS_DRAFT_PATH + 4];
+    (void)snprintf(temporary, sizeof temporary, "%s.new", path);
+    return PF_FAILPOINT(VOLUME_PUBLISH, NULL) == SLUICE_OK ? move_through(temporary, FILE_CREATE, path) : EIO;
+}
+
+static int move(const char *from, const char *to)
+{
+    return move_through(from, FILE_OPEN, to);
+}
+
+const pf_ntfs_tree win_tree = {set_placeholder_mode, find_reparse_point, find, pf_directory_list,
+                               remove_tree,          create_durably,     move};
+
 /* ---- drafts ---- */
 
 struct pf_draft {
     HANDLE lock; /* of the directory: its DELETE access excludes other builders */
     const char *target;
-    char directory[PATH_MAX], path[PATH_MAX + 8];
+    bool kept;
+    char directory[PATH_MAX], path[PF_NTFS_DRAFT_PATH];
 };
 
 static int lock_draft(pf_draft *draft)
@@ -93,7 +156,9 @@ static int lock_draft(pf_draft *draft)
     if (problem)
         return problem;
     if (!(problem = win_examine(draft->lock, &facts)))
-        problem = is_plain_directory(facts.basic.FileAttributes) ? walk(draft->directory, true, &(uint64_t){0}) : ELOOP;
+        problem = is_plain_directory(facts.basic.FileAttributes)
+                      ? pf_ntfs_clear_drafts(&win_tree, draft->directory, draft->path)
+                      : ELOOP;
     if (problem)
         (void)CloseHandle(draft->lock);
     return problem;
@@ -115,7 +180,6 @@ sluice_status pf_draft_open(const char *target, pf_draft **ret_draft, sluice_err
     (void)snprintf(draft->directory, sizeof draft->directory, "%.*s.%.*s.draft", name, target, end - name,
                    target + name);
     pf_path_use_slashes(draft->directory);
-    (void)snprintf(draft->path, sizeof draft->path, "%s/graph", draft->directory);
     const int problem = lock_draft(draft);
     if (!problem) {
         *ret_draft = draft;
@@ -148,16 +212,11 @@ static sluice_status sync_names(const pf_draft *draft, sluice_error *err)
 
 sluice_status pf_draft_publish(pf_draft *draft, sluice_error *err)
 {
-    HANDLE graph;
     PF_TRY(PF_FAILPOINT(VOLUME_PUBLISH, err));
-    int problem = win_create(NULL, draft->path, DELETE, FILE_OPEN, FILE_DIRECTORY_FILE | FILE_WRITE_THROUGH, &graph);
-    if (!problem) {
-        problem = win_move(graph, NULL, draft->target, false);
-        (void)CloseHandle(graph);
-    }
-    if (problem)
-        return pf_fail_errno(err, problem, "moving the new graph into place");
-    sluice_status status = sync_names(draft, err);
+    sluice_status status = pf_ntfs_move_draft(&win_tree, draft->path, draft->target, err);
+    draft->kept = status != SLUICE_OK && status != SLUICE_ALREADY_EXISTS;
+    PF_TRY(status);
+    status = sync_names(draft, err);
     if (status != SLUICE_OK && err)
         err->committed = SLUICE_TRUE;
     return status;
@@ -168,7 +227,8 @@ void pf_draft_close(pf_draft *draft)
     FILE_DISPOSITION_INFO gone = {TRUE};
     if (!draft)
         return;
-    if (walk(draft->directory, true, &(uint64_t){0}) == 0) /* otherwise the next draft reports it */
+    /* The next draft reports a failure. With an earlier kept draft in it, the directory stays. */
+    if (!draft->kept && pf_ntfs_clear_drafts(&win_tree, draft->directory, draft->path) == 0)
         (void)SetFileInformationByHandle(draft->lock, FileDispositionInfo, &gone, sizeof gone);
     (void)CloseHandle(draft->lock);
     free(draft);

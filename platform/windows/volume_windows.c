@@ -466,27 +466,11 @@ static sluice_status fail_root(int problem, const char *path, sluice_error *err)
     }
 }
 
-/* ELOOP if the path, or a directory on the way to it, is a reparse point. */
-static int find_reparse_point(const char *path)
-{
-    wchar_t *wide = win_path(path);
-    int problem = wide ? 0 : errno;
-    for (size_t end = wide ? wcslen(wide) : 0; !problem && end > strlen("\\\\?\\C:\\"); end--) {
-        if (wide[end] != L'\\' && wide[end] != L'\0')
-            continue;
-        wide[end] = L'\0';
-        const DWORD attributes = GetFileAttributesW(wide);
-        problem = attributes != INVALID_FILE_ATTRIBUTES && attributes & FILE_ATTRIBUTE_REPARSE_POINT ? ELOOP : 0;
-    }
-    free(wide);
-    return problem;
-}
-
 sluice_status win_open_directory(const char *path, pf_access access, bool or_parent, HANDLE *ret_directory,
                                  sluice_error *err)
 {
     char *parent = NULL;
-    int problem = access == PF_WRITE ? find_reparse_point(path) : 0;
+    int problem = access == PF_WRITE ? pf_ntfs_find_reparse_point(&win_tree, path) : 0;
     if (!problem)
         problem = win_create(NULL, path, FILE_LIST_DIRECTORY, FILE_OPEN, FILE_DIRECTORY_FILE, ret_directory);
     if (problem == ENOENT && or_parent && path[0]) {
@@ -520,7 +504,7 @@ sluice_status pf_volume_open(const char *path, pf_access access, pf_volume **ret
 sluice_status pf_volume_make(const char *path, pf_volume **ret_volume, sluice_error *err)
 {
     pf_volume *volume = NULL;
-    int problem = find_reparse_point(path);
+    int problem = pf_ntfs_find_reparse_point(&win_tree, path);
     if (problem || (problem = win_make_private_directory(path)))
         return fail_root(problem, path, err);
     sluice_status status = pf_volume_open(path, PF_WRITE, &volume, err);

@@ -4,8 +4,11 @@
 #ifndef PLATFORM_WINDOWS_VOLUME_WINDOWS_H
 #define PLATFORM_WINDOWS_VOLUME_WINDOWS_H
 
+#include "platform/files/ntfs_tree.h"
 #include "platform/volume/preflight.h"
 #include "platform/windows/win32.h"
+
+extern const pf_ntfs_tree win_tree;
 
 /* USAGE if a directory cannot have the last name of this path. */
 sluice_status win_check_name(const char *path, sluice_error *err);

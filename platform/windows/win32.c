@@ -310,14 +310,25 @@ int win_make_private_directory(const char *path)
 
 /* ---- contents ---- */
 
+/* After a read or write has failed: the errno, or 0 to repeat it. */
+static int wait_for_range(unsigned attempt, pf_deadline *deadline)
+{
+    const DWORD error = GetLastError();
+    const bool held = error == ERROR_LOCK_VIOLATION || error == ERROR_SHARING_VIOLATION;
+    return held && wait_for_other_program(attempt, deadline) ? 0 : error ? win_errno(error) : EIO;
+}
+
 int win_read_all(HANDLE file, uint64_t offset, void *bytes, size_t length, size_t *ret_got)
 {
     DWORD got = 1;
+    pf_deadline deadline;
+    int problem = 0;
     for (*ret_got = 0; *ret_got < length && got > 0; *ret_got += got, offset += got) {
         OVERLAPPED at = {.Offset = (DWORD)offset, .OffsetHigh = (DWORD)(offset >> 32)};
         const DWORD wanted = (DWORD)min(length - *ret_got, WIN_IO_MAX);
-        if (!ReadFile(file, (char *)bytes + *ret_got, wanted, &got, &at))
-            return GetLastError() == ERROR_HANDLE_EOF ? 0 : win_errno(GetLastError());
+        for (unsigned attempt = 0; !ReadFile(file, (char *)bytes + *ret_got, wanted, &got, &at); attempt++)
+            if (GetLastError() == ERROR_HANDLE_EOF || (problem = wait_for_range(attempt, &deadline)))
+                return problem;
         length = got < wanted ? *ret_got + got : length; /* an unbuffered handle would refuse the next offset */
     }
     return 0;
@@ -326,11 +337,14 @@ int win_read_all(HANDLE file, uint64_t offset, void *bytes, size_t length, size_
 int win_write_all(HANDLE file, uint64_t offset, const void *bytes, size_t length, size_t *ret_written)
 {
     DWORD put = 0;
+    pf_deadline deadline;
+    int problem;
     for (*ret_written = 0; *ret_written < length; *ret_written += put, offset += put) {
         OVERLAPPED at = {.Offset = (DWORD)offset, .OffsetHigh = (DWORD)(offset >> 32)};
-        if (!WriteFile(file, (const char *)bytes + *ret_written, (DWORD)min(length - *ret_written, WIN_IO_MAX), &put,
-                       &at))
-            return win_errno(GetLastError());
+        const DWORD wanted = (DWORD)min(length - *ret_written, WIN_IO_MAX);
+        for (unsigned attempt = 0; !WriteFile(file, (const char *)bytes + *ret_written, wanted, &put, &at); attempt++)
+            if ((problem = wait_for_range(attempt, &deadline)))
+                return problem;
         if (put == 0)
             return EIO;
     }
