@@ -181,9 +181,30 @@ static bool read_offset(cursor *c, int32_t *ret_offset)
     return true;
 }
 
+/* Java's names of offsets: GMT+2, UTC+01:00, UT-0330. GMT+0 and GMT-0 are zones of the database. */
+static bool read_offset_name(cursor *c, int32_t *ret_offset)
+{
+    cursor rest = *c;
+    if (take(&rest, "G") ? !take(&rest, "M") || !take(&rest, "T") : !take(&rest, "U") || !take(&rest, "T"))
+        return false;
+    (void)take(&rest, *c->at == 'U' ? "C" : "");
+    cursor hour = rest;
+    const int sign = read_sign(&hour);
+    if (sign == 0 || !take(&hour, "0123456789"))
+        return false;
+    const bool one_digit = hour.at == hour.end || *hour.at == ']';
+    if (one_digit && *c->at == 'G' && hour.at[-1] == '0')
+        return false;
+    *c = one_digit ? hour : rest;
+    *ret_offset = sign * (hour.at[-1] - '0') * 3600;
+    return one_digit || read_offset(c, ret_offset);
+}
+
 static sluice_status read_zone_name(qy_context *cx, cursor *c, qy_moment *moment)
 {
     const char *start = c->at;
+    if (read_offset_name(c, &moment->offset))
+        return SLUICE_OK;
     while (take(c, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789/_+- "))
         ;
     c->bad |= c->at == start || c->at - start > QY_ZONE_NAME_MAX;
@@ -279,15 +300,15 @@ sluice_status qy_temporal_parse(qy_context *cx, qy_kind kind, qy_value text, boo
     if (QY_IS(kind) & QY_WITH_TIME && (take(&c, "T ") || !(QY_IS(kind) & QY_WITH_DATE)))
         read_time(&c, &fields);
     bool has_offset = QY_IS(kind) & QY_WITH_ZONE && read_offset(&c, &moment.offset);
+    const int32_t offset = moment.offset;
     if (kind == QY_DATETIME && take(&c, "[")) {
         PF_TRY(read_zone_name(cx, &c, &moment));
         c.bad |= !take(&c, "]");
     }
     PF_TRY(check_end(cx, &c, text, qy_kind_name(kind), examples[kind]));
     PF_TRY(qy_fields_apply(cx, &fields, &moment));
-    int32_t offset = moment.offset;
-    if (!has_offset)
-        moment.offset = QY_NO_OFFSET * (moment.zone != NULL);
+    if (!has_offset && moment.zone)
+        moment.offset = QY_NO_OFFSET;
     if (!stored || !has_offset)
         PF_TRY(qy_moment_resolve(cx, &moment));
     if (has_offset && moment.offset != offset)
