@@ -21,12 +21,15 @@ foreach(zone ${zones})
 endforeach()
 
 install(FILES ${tools}/duckdb/LICENSE DESTINATION bin/licenses RENAME duckdb)
+install(FILES build/notices/NOTICES.duckdb DESTINATION bin/licenses)
 foreach(name cjson expat libzstd lz4 pcre2 snowball utf8proc xxhash)
   install(FILES ${third}/${name}/debian/copyright DESTINATION bin/licenses RENAME ${name})
 endforeach()
 foreach(name libz-mingw-w64-dev mingw-w64-common gcc-mingw-w64-base tzdata)
   install(FILES /usr/share/doc/${name}/copyright DESTINATION bin/licenses RENAME ${name})
 endforeach()
+install(CODE "execute_process(COMMAND \"${PROJECT_SOURCE_DIR}/scripts/common-licences\"
+  \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/bin/licenses\" COMMAND_ERROR_IS_FATAL ANY)")
 
 if(SLUICE_TESTS)
   add_executable(volume_tests tests/windows/volume/volume_tests.c tests/platform/volume_conformance.c tests/support/test.c

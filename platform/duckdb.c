@@ -1,12 +1,12 @@
 #include "platform/duckdb.h"
 #include "platform/check.h"
 #include "platform/duckdb_errors.h"
+#include "platform/linux/module.h"
 #include "platform/reason.h"
 #include <dlfcn.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <limits.h>
-#include <link.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
@@ -38,18 +38,11 @@ static void *open_own_copy(void)
 #ifdef _WIN32
     return dlopen(LIBRARY, FLAGS);
 #else
-    static const char *const places[] = {"", "sluice/", "../sluice/", "../lib/sluice/"};
-    char own[PATH_MAX], path[PATH_MAX + 32];
-    struct link_map *map = NULL;
-    Dl_info info;
+    static const char *const places[] = {LIBRARY, "sluice/" LIBRARY, "../sluice/" LIBRARY, "../lib/sluice/" LIBRARY};
+    char path[PATH_MAX];
     void *handle = NULL;
-    if (!dladdr1(load_problem, &info, (void **)&map, RTLD_DL_LINKMAP) ||
-        !realpath(map->l_name[0] ? map->l_name : "/proc/self/exe", own))
-        return NULL;
-    for (size_t i = 0; i < sizeof places / sizeof *places && !handle; i++) {
-        (void)snprintf(path, sizeof path, "%.*s/%s" LIBRARY, (int)(strrchr(own, '/') - own), own, places[i]);
-        handle = dlopen(path, FLAGS);
-    }
+    for (size_t i = 0; i < sizeof places / sizeof *places && !handle; i++)
+        handle = pf_beside_module(places[i], path) ? dlopen(path, FLAGS) : NULL;
     return handle;
 #endif
 }

@@ -1,6 +1,6 @@
 /*
- * The system's time zone database: TZif files under $TZDIR, or else /usr/share/zoneinfo (on Windows, zoneinfo beside
- * the program or library).
+ * The system's time zone database: TZif files under $TZDIR, or else /usr/share/zoneinfo or the wheel's tzdata (on
+ * Windows, zoneinfo beside the program or library).
  */
 #ifndef PLATFORM_FILES_ZONEINFO_H
 #define PLATFORM_FILES_ZONEINFO_H

@@ -3,9 +3,13 @@
  */
 #include "platform/linux/kernel.h"
 #include "platform/files/descriptor_path.h"
+#include "platform/linux/module.h"
 
+#include <dlfcn.h>
 #include <errno.h>
+#include <link.h>
 #include <poll.h>
+#include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -48,9 +52,32 @@ const char *pf_default_scratch_directory(void)
     return "/var/tmp";
 }
 
+bool pf_beside_module(const char *name, char ret_path[PATH_MAX])
+{
+    static const char program[] = "/proc/self/exe";
+    char own[PATH_MAX];
+    struct link_map *map = NULL;
+    return dladdr1(program, &(Dl_info){0}, (void **)&map, RTLD_DL_LINKMAP) &&
+           realpath(map->l_name[0] ? map->l_name : program, own) &&
+           snprintf(ret_path, PATH_MAX, "%.*s/%s", (int)(strrchr(own, '/') - own), own, name) < PATH_MAX;
+}
+
+static const char *zone_directory = "/usr/share/zoneinfo";
+
+/* Minimal systems have no zones. The wheel depends on Python's tzdata, which pip installs next to it. */
+static void find_zones(void)
+{
+    static char path[PATH_MAX];
+    if (access("/usr/share/zoneinfo/Europe", F_OK) != 0 && pf_beside_module("../tzdata/zoneinfo", path) &&
+        access(path, F_OK) == 0)
+        zone_directory = path;
+}
+
 const char *pf_default_zone_directory(void)
 {
-    return "/usr/share/zoneinfo";
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    (void)pthread_once(&once, find_zones);
+    return zone_directory;
 }
 
 void pf_signal(int pidfd, pid_t pid, int number)

@@ -13,7 +13,6 @@
 #include <string.h>
 #include <termios.h>
 
-#define LIBRARY         "libedit.so.2"
 #define HISTORY_ENTRIES 1000
 #define LISTED_MAX      200u
 #define PASTE_GAP_MS    20    /* a terminal delivers a long paste in pieces */
@@ -141,9 +140,9 @@ static unsigned char on_tab(void *line, int key)
 
 /* ---- the editor ---- */
 
-static sluice_status load(pf_editor *editor)
+static sluice_status load(pf_editor *editor, const char *library)
 {
-#define FIND(name) PF_TRY(pf_library_find(LIBRARY, #name, &editor->name, NULL))
+#define FIND(name) PF_TRY(pf_library_find(library, #name, &editor->name, NULL))
     FIND(el_init);
     FIND(el_end);
     FIND(el_set);
@@ -164,7 +163,9 @@ static void start_editing(pf_editor *editor)
 {
     history_event event;
     editor->utf8 = newlocale(LC_CTYPE_MASK, "C.UTF-8", (locale_t)0);
-    if (!editor->utf8 || load(editor) != SLUICE_OK || !(editor->entries = editor->history_init()))
+    /* Debian's name, and then upstream's. */
+    const bool loaded = load(editor, "libedit.so.2") == SLUICE_OK || load(editor, "libedit.so.0") == SLUICE_OK;
+    if (!editor->utf8 || !loaded || !(editor->entries = editor->history_init()))
         return;
     (void)uselocale(editor->utf8);
     editor->line = editor->el_init("sluice", stdin, stdout, stderr);

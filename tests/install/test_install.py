@@ -97,13 +97,14 @@ def check_package(top):
         assert filecmp.cmp(packages[0], other, shallow=False), "two packages of one build differ"
     fields = run("dpkg-deb", "--field", packages[0])
     assert re.search(r"^Package: sluice$", fields, re.M) and re.search(r"^Version: 0\.4\.0", fields, re.M), fields
-    for library in ("libc6", "libcjson1", "libzstd1", "libmicrohttpd12", "libutf8proc2"):
+    for library in ("libc6", "libcjson1", "libzstd1", "libmicrohttpd12", "libutf8proc2", "tzdata"):
         assert re.search(r"^Depends: .*%s" % library, fields, re.M), fields
     whole = os.path.join(top, "package")
     run("dpkg-deb", "--raw-extract", packages[0], whole)
     assert "sluice-graph/2" in run(os.path.join(whole, "usr/bin/sluice"), "version")
     for name in ("doc/sluice/docs/guides/loading.md", "doc/sluice/docs/internals/format.md", "zsh/vendor-completions/_sluice",
-                 "bash-completion/completions/sluice", "fish/vendor_completions.d/sluice.fish", "man/man1/sluice.1"):
+                 "bash-completion/completions/sluice", "fish/vendor_completions.d/sluice.fish", "man/man1/sluice.1",
+                 "doc/sluice/NOTICES.duckdb", "doc/sluice/NOTICES.cytoscape"):
         assert os.path.getsize(os.path.join(whole, "usr/share", name)) > 0, name
     with open(find(whole, "sluice.service"), encoding="utf-8") as unit:
         text = unit.read()

@@ -47,20 +47,30 @@ class Installed(unittest.TestCase):
 
     def test_the_wheel_needs_no_build_dependency(self):
         self.call(SOURCE / "scripts/wheel", "dist")
-        (wheel,) = self.folder.glob("dist/sluice-*-py3-none-manylinux*.whl")
+        (wheel,) = self.folder.glob("dist/sluice_graph-*-py3-none-manylinux*.whl")
         self.install_and_use(wheel)
         (site,) = self.folder.glob("venv/lib/python*/site-packages")
         needed = re.findall(r"(\S+) => (\S+)", self.call("ldd", site / "sluice/sluice", *site.glob("sluice/*.so*")))
         outside = {name for name, path in needed if not path.startswith(str(site))}
         self.assertIn("libc.so.6", outside)
         self.assertEqual([name for name in outside if not MANYLINUX.match(name)], [])
-        self.assertGreaterEqual(len(list(site.glob("sluice-*.dist-info/licenses/bundled/lib*"))),
-                                len(os.listdir(site / "sluice.libs")))
+        self.assertGreaterEqual(len(list(site.glob("sluice_graph-*.dist-info/licenses/bundled/lib*"))),
+                                len(os.listdir(site / "sluice_graph.libs")))
         upper = subprocess.run([site / "sluice/sluice", "query", "g", "RETURN toUpper('é')"], cwd=self.folder,
                                env={"LD_DEBUG": "libs"}, check=True, capture_output=True, text=True)
-        self.assertRegex(upper.stderr, r"calling init: \S+/sluice.libs/libutf8proc")
+        self.assertRegex(upper.stderr, r"calling init: \S+/sluice_graph.libs/libutf8proc")
+        self.check_notices(site)
         self.explore(site)
         self.start_tls(site)
+
+    def check_notices(self, site):
+        (notices,) = site.glob("sluice_graph-*.dist-info/licenses/bundled")
+        libraries = {re.sub(r"-[0-9a-f]{8}\.", ".", name) for name in os.listdir(site / "sluice_graph.libs")}
+        self.assertEqual(set(re.findall(r"^(\S+):", (notices / "SOURCES").read_text(), re.M)), libraries)
+        text = "".join(notice.read_text() for notice in notices.iterdir())
+        self.assertLessEqual({"GPL-3", *re.findall(r"common-licenses/([-\w.]*\w)", text)}, set(os.listdir(notices)))
+        for name in ("NOTICES.cytoscape", "NOTICES.duckdb"):
+            self.assertEqual((site / "sluice" / name).read_bytes(), (SOURCE / "build/notices" / name).read_bytes())
 
     def explore(self, site):
         """The explorer answers, with no library of the system but those that every one has."""

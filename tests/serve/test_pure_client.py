@@ -31,7 +31,7 @@ class PureClient(ApiTest):
         options = "--quiet --no-deps --no-index --no-build-isolation --no-compile --no-cache-dir --target site"
         done = self.call(sys.executable, "-m", "pip", "install", *options.split(), "./source")
         self.assertEqual(done.returncode, 0, done.stderr)
-        (wheel,) = glob.glob(self.path("site/sluice-*.dist-info/WHEEL"))
+        (wheel,) = glob.glob(self.path("site/sluice_graph-*.dist-info/WHEEL"))
         self.assertIn("Tag: py3-none-any", pathlib.Path(wheel).read_text())
         self.assertEqual(glob.glob(self.path("site/**/*.so*"), recursive=True), [])
 

@@ -54,7 +54,7 @@ class Features(Case):
             input=b"id,at\n1,5 Mar 2001 1pm-0130\n",
         )
         self.assertEqual(self.documents("scan", "G", "T")[0]["at"][:19], "2001-03-05T14:30:00")
-        self.assertIn("tzdata", [need.split(";")[0] for need in importlib.metadata.requires("sluice")])
+        self.assertIn("tzdata", [need.split(";")[0] for need in importlib.metadata.requires("sluice-graph")])
         self.assertEqual(graph.to_arrow("T")["at"][0].as_py().isoformat(), "2001-03-05T14:30:00+00:00")
 
     def test_the_deepest_statements_fit_into_a_default_stack(self) -> None:
