@@ -72,7 +72,7 @@ static st_schema *merged(const st_schema *base, const st_schema *ours, const st_
 {
     st_schema *result = NULL;
     unsigned clashes = 0;
-    OK(st_schema_merge(&(st_schema_sides){ours, theirs, &base, 1, NULL, false}, count_clash, &clashes, &result, NULL));
+    OK(st_schema_merge(&(st_schema_sides){ours, theirs, &base, .base_count = 1}, count_clash, &clashes, &result, NULL));
     assert_true((result == NULL) == (clashes > 0));
     return result;
 }
