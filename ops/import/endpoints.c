@@ -68,9 +68,10 @@ static const char *chosen_type(imp_inference *in, const imp_group *group, int en
 {
     const char *choice = imp_choice(in->job, "endpoints", group->type->name);
     choice = choice ? choice : imp_choice(in->job, "endpoints", group->source->table->stem);
-    if (!choice)
+    if (choice && end)
+        choice += strcspn(choice, ",") + 1;
+    if (!choice || *choice == ':')
         return group->source->type ? known_endpoint(in, group, end) : NULL;
-    choice += end ? strcspn(choice, ",") + 1 : 0;
     return imp_format(in->job, "%.*s", (int)strcspn(choice, ":,"), choice);
 }
 
@@ -130,7 +131,15 @@ static const char *missing_hint(imp_inference *in)
 
 static sluice_status leave_types_open(imp_job *job, const imp_group *group, sluice_error *err)
 {
-    return imp_answer(job, IMP_BLANK, "endpoints", group->type->name, "FROM_TYPE,TO_TYPE", err);
+    const imp_table *table = group->source->table;
+    const char *types = "FROM_TYPE,TO_TYPE";
+
+    if (!group->source->layout.mixed &&
+        group->source->layout.pairs.count > 1) /* the answer replaces one for the columns */
+        types =
+            imp_format(job, "FROM_TYPE:%s,TO_TYPE:%s", imp_valid_name(job, imp_heading_of(table, group->ends[0]).name),
+                       imp_valid_name(job, imp_heading_of(table, group->ends[1]).name));
+    return imp_answer(job, IMP_BLANK, "endpoints", group->type->name, types, err);
 }
 
 /* No type with a key fits. `wanted` may be NULL. */

@@ -66,6 +66,7 @@ typedef struct imp_table {
     struct imp_mapping *mappings;
     uint32_t mapping_count;
     bool shared;                        /* inference takes its labelled edges for one group (sharing.c) */
+    uint32_t ends[2];                   /* if they differ: the columns that mark its edges (endpoint_columns.c) */
     bool skip_other_rows;               /* that no mapping selects */
     bool sampled;                       /* inference has seen only its first rows */
     sluice_error *doubt;                /* the open question about its header row or delimiter; NULL */

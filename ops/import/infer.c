@@ -165,17 +165,20 @@ static void begin_mapping(st_json *json, const imp_group *group, const char *typ
     const imp_source *source = group->source;
     const imp_column *columns = source->table->columns;
     uint32_t label = source->type ? IMP_NONE : source->layout.labels[group->edge];
-    uint32_t marker = source->layout.mixed ? source->layout.ends[1] : IMP_NONE;
+    uint32_t marker = source->layout.mixed && !group->by_section ? source->layout.ends[1] : IMP_NONE;
 
     if (label != IMP_NONE && is_loaded(group, label) && !group->fields[label].property)
         label = IMP_NONE;
     st_json_object(json);
     op_put_text(json, "type", type);
-    if (label != IMP_NONE || marker != IMP_NONE || required != IMP_NONE) {
+    if (label != IMP_NONE || marker != IMP_NONE || required != IMP_NONE || group->section) {
         op_put_object(json, "where");
-        if (label != IMP_NONE && group->type->shared)
+        if (group->section)
+            op_put_text(json, columns[source->layout.section].name, group->section);
+        const bool by_label = label != IMP_NONE && !(group->section && label == source->layout.section);
+        if (by_label && group->type->shared)
             op_put_bool(json, columns[label].name, true);
-        else if (label != IMP_NONE)
+        else if (by_label)
             op_put_text(json, columns[label].name, group->label.kind == WK_CELL_NULL ? NULL : group->label.text);
         if (marker != IMP_NONE && marker != label)
             op_put_json(json, columns[marker].name, group->edge ? "true" : NULL);
@@ -452,6 +455,9 @@ sluice_status imp_infer(imp_job *job, bool sample, sluice_error *err)
     PF_TRY(imp_survey(in, err));
     PF_TRY(imp_assign_types(in, false, err));
     PF_TRY(imp_find_nodes(in, err));
+    PF_TRY(imp_choose_endpoint_columns(in, err));
+    if (in->again)
+        return imp_infer(job, false, err);
     PF_TRY(imp_assign_types(in, true, err));
     PF_TRY(check_options(in, err));
     PF_TRY(imp_find_links(in, err));

@@ -23,7 +23,9 @@
 
 #define IMP_ENVELOPES               "data properties attributes"
 #define IMP_EDGE_NAMES              "edge edges edgelist links rels relationships"
-#define IMP_GENERIC_NAMES           "node nodes vertex vertices nodelist " IMP_EDGE_NAMES
+#define IMP_NODE_NAMES              "node nodes vertex vertices nodelist"
+#define IMP_GENERIC_NAMES           IMP_NODE_NAMES " " IMP_EDGE_NAMES
+#define IMP_PAIRS_MAX               8u
 #define IMP_EACH(type, item, first) for (type *item = (first); item; item = item->next)
 
 typedef struct imp_example { /* a value, for messages */
@@ -79,9 +81,16 @@ typedef struct imp_type {
     bool repeats_differ;
 } imp_type;
 
+typedef struct imp_column_pairs { /* that are named like endpoints, the most usual first */
+    uint32_t count, ends[IMP_PAIRS_MAX][2];
+} imp_column_pairs;
+
 typedef struct imp_layout { /* the columns of a table that are not plain properties; IMP_NONE */
     uint32_t id, ends[2], labels[2] /* of nodes, of edges */, kind /* "node" or "relationship" */;
-    uint32_t mixed; /* nonzero: rows without endpoints are nodes */
+    uint32_t mixed;     /* nonzero: rows without endpoints are nodes */
+    uint32_t section;   /* the name of the row's JSON array, else `kind` */
+    uint32_t sectioned; /* nonzero: `ends` alone cannot tell nodes from edges, so each section has its own groups */
+    imp_column_pairs pairs;
 } imp_layout;
 
 typedef struct imp_source { /* a table under inference */
@@ -117,6 +126,8 @@ typedef struct imp_group {
     imp_source *source;
     imp_type *type;
     bool edge;
+    bool by_section;     /* the name of its section says whether it is edges */
+    const char *section; /* if the layout is sectioned; else NULL */
     wk_cell label;
     imp_text *label_texts; /* of nodes: the different texts in its label column, unless it has many */
     bool has_many_labels;
@@ -141,7 +152,7 @@ typedef struct imp_inference {
     uint32_t type_count;
     uint64_t fields;
     uint64_t probed; /* rows whose endpoints were compared with keys */
-    bool again;      /* types are now shared, so inference must start again */
+    bool again;      /* types are now shared or endpoints changed, so inference must start again */
 } imp_inference;
 
 /* names.c. `words` are separated by spaces and match in any case. */
@@ -196,6 +207,8 @@ imp_property *imp_property_find(const imp_type *type, const char *name);
 sluice_status imp_property_get(imp_job *job, imp_type *type, const char *name, imp_property **ret_property,
                                sluice_error *err);
 uint32_t imp_column_of(const imp_group *group, const imp_property *property);
+const st_type_def *imp_stored_edges(const imp_job *job, const char *label); /* a type of the graph; NULL */
+bool imp_stores_column(const st_type_def *edges, const char *name);         /* as a property, perhaps renamed */
 bool imp_is_nullable(const imp_type *type, const imp_property *property);
 
 /* nodes.c */
@@ -243,7 +256,8 @@ sluice_status imp_may_retype(imp_job *job, const st_type_def *type, const char *
 sluice_status imp_find_growth(imp_inference *in, sluice_error *err); /* sets job->grown */
 void imp_put_growth(imp_job *job, st_json *json, bool edges);        /* its changed types, as members of a schema */
 
-/* endpoints.c */
+/* endpoint_columns.c, endpoints.c */
+sluice_status imp_choose_endpoint_columns(imp_inference *in, sluice_error *err); /* may set in->again */
 sluice_status imp_find_endpoints(imp_inference *in, sluice_error *err);
 
 #endif

@@ -118,9 +118,13 @@ static uint32_t find_column(const imp_table *table, const char *names, const cha
     return IMP_NONE;
 }
 
-static bool has_endpoints(const imp_layout *layout)
+static void add_pair(imp_column_pairs *pairs, uint32_t from, uint32_t to)
 {
-    return layout->ends[0] != IMP_NONE && layout->ends[1] != IMP_NONE;
+    for (uint32_t i = 0; i < pairs->count; i++)
+        if (pairs->ends[i][0] == from || pairs->ends[i][1] == to)
+            return;
+    if (from != IMP_NONE && to != IMP_NONE && pairs->count < IMP_PAIRS_MAX)
+        memcpy(pairs->ends[pairs->count++], (uint32_t[]){from, to}, sizeof *pairs->ends);
 }
 
 /* The first column that is one of `words`, alone or followed by "id" or the like. */
@@ -160,7 +164,7 @@ static bool starts_with_prefixed_pair(const imp_table *table)
     return false;
 }
 
-static void find_endpoints(const imp_job *job, const imp_table *table, imp_layout *layout)
+static void find_endpoints(const imp_job *job, const imp_table *table, imp_column_pairs *pairs)
 {
     static const char *const exact[][2] = {
         {"~from _from _start", "~to _to _end"}, {"from", "to"}, {"src", "dst"}, {"source", "target"}};
@@ -177,44 +181,44 @@ static void find_endpoints(const imp_job *job, const imp_table *table, imp_layou
                                            {"sender", "receiver recipient"},
                                            {"follower", "followee followed following"},
                                            {"citing", "cited"}};
-    bool has_id = find_column(table, "", "ID") != IMP_NONE;
+    uint32_t ends[2];
 
-    for (int end = 0; end < 2; end++)
-        layout->ends[end] = find_column(table, exact[0][end], end ? "END_ID" : "START_ID");
-    if (has_id || find_column(table, "~id", "") != IMP_NONE) /* these conventions mark their endpoints, too */
+    *pairs = (imp_column_pairs){0};
+    add_pair(pairs, find_column(table, exact[0][0], "START_ID"), find_column(table, exact[0][1], "END_ID"));
+    if (pairs->count || find_column(table, "~id", "ID") != IMP_NONE) /* these conventions mark their endpoints */
         return;
-    for (size_t i = 1; i < sizeof exact / sizeof *exact && !has_endpoints(layout); i++)
+    for (size_t i = 1; i < sizeof exact / sizeof *exact; i++) {
         for (int end = 0; end < 2; end++) {
             size_t length = strlen(exact[i][end]);
-            layout->ends[end] = find_column(table, exact[i][end], "");
-            for (uint32_t c = 0; c < table->count && layout->ends[end] == IMP_NONE && i < 3; c++) /* from.MEMBER */
+            ends[end] = find_column(table, exact[i][end], "");
+            for (uint32_t c = 0; c < table->count && ends[end] == IMP_NONE && i < 3; c++) /* from.MEMBER */
                 if (strncmp(table->columns[c].heading, exact[i][end], length) == 0 &&
                     table->columns[c].heading[length] == '.')
-                    layout->ends[end] = c;
+                    ends[end] = c;
         }
+        const uint32_t from = imp_column_find(table, exact[i][0], 0), to = imp_column_find(table, exact[i][1], 0);
+        if (table->document || from == ends[0] || to == ends[1]) /* "Source" is then a property */
+            add_pair(pairs, from, to);
+        add_pair(pairs, ends[0], ends[1]);
+    }
     if (job->schema_only && !table->envelope && find_column(table, "id key", "") != IMP_NONE)
         return; /* a load without a plan can read these rows only as nodes */
-    bool bare_envelope =
-        table->envelope && find_column(table, "id key type label labels", "") == IMP_NONE; /* Cytoscape */
+    bool bare_envelope = !pairs->count && table->envelope &&
+                         find_column(table, "id key type label labels", "") == IMP_NONE; /* Cytoscape */
     for (size_t i = 0; i < sizeof loose / sizeof *loose; i++)
-        for (int inside = 0; inside < (bare_envelope ? 2 : 1) && !has_endpoints(layout); inside++)
-            for (int end = 0; end < 2; end++)
-                layout->ends[end] = find_endpoint(table, loose[i][end], inside);
-    if (table->envelope && !has_endpoints(layout)) { /* Memgraph */
-        layout->ends[0] = find_column(table, "start", "");
-        layout->ends[1] = find_column(table, "end", "");
-    }
+        for (int inside = 0; inside < (bare_envelope ? 2 : 1); inside++)
+            add_pair(pairs, find_endpoint(table, loose[i][0], inside), find_endpoint(table, loose[i][1], inside));
+    if (table->envelope && !pairs->count) /* Memgraph */
+        add_pair(pairs, find_column(table, "start", ""), find_column(table, "end", ""));
     if (job->schema_only || table->json || find_column(table, "id key", "") != IMP_NONE)
         return;
-    for (size_t i = 0; i < sizeof roles / sizeof *roles && !has_endpoints(layout); i++)
-        for (int end = 0; end < 2; end++) {
-            uint32_t column = find_endpoint(table, roles[i][end], false);
-            layout->ends[end] = column < 2 ? column : IMP_NONE;
-        }
-    if (!has_endpoints(layout) && starts_with_prefixed_pair(table)) {
-        layout->ends[0] = 0;
-        layout->ends[1] = 1;
+    for (size_t i = 0; i < sizeof roles / sizeof *roles; i++) {
+        const uint32_t from = find_endpoint(table, roles[i][0], false);
+        if (from < 2 && find_endpoint(table, roles[i][1], false) == 1 - from)
+            add_pair(pairs, from, 1 - from);
     }
+    if (starts_with_prefixed_pair(table))
+        add_pair(pairs, 0, 1);
 }
 
 static uint32_t either(uint32_t column, uint32_t other)
@@ -229,9 +233,13 @@ void imp_find_layout(const imp_job *job, const imp_table *table, imp_layout *lay
     const char *stem = table->given.type[0] ? table->given.type : table->stem, *chosen = imp_option(job, "label")->text;
     uint32_t type = find_column(table, "type", ""), category = find_column(table, "category", "");
 
-    find_endpoints(job, table, layout);
-    if (!has_endpoints(layout) || (known && !known->edge) || (!table->json && imp_choice(job, "key", stem)))
-        layout->ends[0] = layout->ends[1] = IMP_NONE;
+    find_endpoints(job, table, &layout->pairs);
+    if ((known && !known->edge) || (!table->json && imp_choice(job, "key", stem)))
+        layout->pairs.count = 0;
+    for (int end = 0; end < 2; end++)
+        layout->ends[end] = !layout->pairs.count               ? IMP_NONE
+                            : table->ends[0] != table->ends[1] ? table->ends[end]
+                                                               : layout->pairs.ends[0][end];
     layout->mixed |= table->envelope || find_column(table, "_labels @section", "") != IMP_NONE;
     layout->id = find_column(table, table->envelope ? "~id _id id key" : job->schema_only ? "~id" : "~id _id", "");
     if (layout->mixed && imp_has_value(table, type) &&
@@ -256,6 +264,10 @@ void imp_find_layout(const imp_job *job, const imp_table *table, imp_layout *lay
             edges = either(edges,
                            either(find_column(table, "predicate edge_label", ""), find_column(table, "relation", "")));
     }
+    bool only_pairs =
+        layout->pairs.count == 1 && !table->envelope &&
+        find_column(table, "id _id key name label", "") == IMP_NONE; /* as GraphQL lists any records in "nodes" */
+    layout->section = known || only_pairs ? IMP_NONE : either(section, layout->kind);
     layout->labels[0] = either(nodes, section);
     layout->labels[1] = either(edges, section);
 }

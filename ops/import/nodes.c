@@ -85,7 +85,9 @@ static sluice_status next_key(imp_inference *in, imp_type *type, sluice_error *e
 
     for (type->key_count = 0; type->candidate < (job->schema_only ? 3 : sizeof names / sizeof *names);) {
         const char *name = names[type->candidate++];
-        IMP_EACH (imp_property, p, type->properties) {
+        imp_property *exact = name && type->first->source->layout.mixed ? imp_property_find(type, name) : NULL;
+        IMP_EACH (imp_property, p,
+                  exact && !imp_is_nullable(type, exact) ? exact : type->properties) { /* "id" before "ID" */
             size_t length = strlen(p->name);
             if (p->dropped || (p->name[length - 1] | 32) == 's' ||
                 !(name ? imp_is_similar(p->name, name)

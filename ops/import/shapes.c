@@ -1,6 +1,7 @@
 /*
  * JSON documents that hold a graph in another way than as arrays of records, which json.c reads: Cytoscape's elements,
- * JSON Graph Format, NetworkX's adjacency and tree forms, D3's hierarchies and simulated links, and edges as pairs.
+ * JSON Graph Format, NetworkX's adjacency and tree forms, D3's hierarchies and simulated links, edges as pairs,
+ * and the formats in `shapes`.
  * Values are spans of the text. Recursion follows the document's nesting, which the tokenizer bounds.
  */
 #include "ops/import/readers.h"
@@ -8,9 +9,7 @@
 #include "store/schema/scalar.h"
 #include "worker/ingest/foreign.h"
 
-#define SOURCES "source from src"
-#define TARGETS "target to dst"
-#define INNER   IMP_ENVELOPES " metadata"
+#define INNER IMP_ENVELOPES " metadata"
 
 typedef struct value {
     st_token token; /* its first; ST_TOKEN_END: there is no such value */
@@ -91,14 +90,18 @@ static bool step(st_tokens *tokens, value *ret_name, value *ret_value)
     return true;
 }
 
-/* The first member with one of these names; with NULL, the first member or item. */
+/* The first member with one of these names, preferably in the same case; with NULL, the first member or item. */
 static value member(value v, const char *words)
 {
     st_tokens tokens = enter(v);
+    value best = {.token = {.text = "", .line = v.token.line}};
+
     for (value name, found; step(&tokens, &name, &found);)
-        if (!words || is_named(name.token, words))
+        if (!words || (is_named(name.token, words) && memmem(words, strlen(words), name.token.text, name.token.length)))
             return found;
-    return (value){.token = {.text = "", .line = v.token.line}};
+        else if (!exists(best) && is_named(name.token, words))
+            best = found;
+    return best;
 }
 
 /* Returns the line of the first other array or object, or of a repeated part; else 0. */
@@ -141,7 +144,8 @@ static bool has_data(value element)
 
 static bool is_tree(const value parts[PARTS])
 {
-    return !exists(parts[NODES]) && exists(parts[NAME]) && is(member(parts[CHILDREN], NULL), ST_TOKEN_OBJECT);
+    return !is(parts[NODES], ST_TOKEN_ARRAY) && !is(parts[NODES], ST_TOKEN_OBJECT) && exists(parts[NAME]) &&
+           is(member(parts[CHILDREN], NULL), ST_TOKEN_OBJECT);
 }
 
 static bool has_shape(value graph, bool typed, int depth)
@@ -156,16 +160,13 @@ static bool has_shape(value graph, bool typed, int depth)
                        (exists(node) && (!is(node, ST_TOKEN_OBJECT) || is(member(node, "id"), ST_TOKEN_ARRAY)));
     bool other_edges = is(edge, ST_TOKEN_ARRAY) || (exists(edge) && is(parts[EDGES], ST_TOKEN_OBJECT)) ||
                        (is(member(edge, "source"), ST_TOKEN_OBJECT) && !exists(member(edge, INNER)));
-    return other_nodes || other_edges || (exists(node) && exists(parts[ADJACENCY])) ||
-           exists(member(parts[HYPER], NULL)) || exists(member(member(parts[GRAPHS], NULL), "nodes")) ||
+    return other_nodes || other_edges ||
+           (exists(member(edge, "sub")) && exists(member(edge, "obj")) && !exists(member(edge, "source from src"))) ||
+           (exists(node) && exists(parts[ADJACENCY])) || exists(member(parts[HYPER], NULL)) ||
+           exists(member(member(parts[GRAPHS], NULL), "nodes")) ||
            has_data(is(parts[ELEMENTS], ST_TOKEN_ARRAY) ? element : member(element, NULL)) ||
            (!typed && (is_tree(parts) || exists(parts[LINKED]))) ||
            (depth == 0 && !exists(node) && is(parts[GRAPH], ST_TOKEN_OBJECT) && has_shape(parts[GRAPH], true, 1));
-}
-
-bool imp_has_graph_shape(const imp_table *table)
-{
-    return has_shape(root_of(table->document, table->input.source.size), table->given.type[0], 0);
 }
 
 /* ---- nodes and edges ---- */
@@ -273,13 +274,22 @@ static value node_id(reader *r, value node, char digits[ST_SCALAR_TEXT_MAX])
 
 static sluice_status read_edge(reader *r, value edge, value structure)
 {
+    static const char *const ends[][2] = {{"source", "target"},
+                                          {"from", "to"},
+                                          {"src", "dst"},
+                                          {"source from src", "target to dst"},
+                                          {"sub subj", "obj"} /* OBO Graphs */,
+                                          {"source_id", "target_id"} /* VOSviewer */};
     value items[4] = {0}, name;
     st_tokens tokens = enter(edge);
 
     if (is(edge, ST_TOKEN_OBJECT)) {
-        value holder = exists(member(edge, SOURCES)) || !has_data(edge) ? edge : member(edge, "data");
-        items[1] = member(holder, TARGETS);
-        return put_element(r, edge, member(holder, SOURCES), &items[1], structure);
+        const value data = member(edge, "data");
+        const bool inside = exists(member(data, "source from src")) && !exists(member(edge, "source from src"));
+        for (size_t i = 0; i < sizeof ends / sizeof *ends && !(items[0].end && items[1].end); i++)
+            for (int end = 0; end < 2; end++)
+                items[end] = member(inside ? data : edge, ends[i][end]);
+        return put_element(r, edge, items[0], &items[1], structure);
     }
     for (int i = 0; i < 4 && step(&tokens, &name, &items[i]); i++)
         ;
@@ -385,6 +395,58 @@ static sluice_status read_graph(reader *r, value graph)
     return SLUICE_OK;
 }
 
+/* ---- formats with a signature ---- */
+
+static sluice_status read_vosviewer(reader *r, value root)
+{
+    const value network = member(root, "network"), clusters = member(network, "clusters");
+
+    r->sink->undirected = true;
+    imp_sink_skip(r->sink, exists(clusters) ? clusters.token.line : 0);
+    PF_TRY(read_elements(r, member(network, "items"), NODES));
+    return read_elements(r, member(network, "links"), EDGES);
+}
+
+#define HINT_CX "export the network from Cytoscape as Cytoscape.js JSON or GraphML"
+
+static const struct shape {
+    const char *title;
+    st_token_kind root;
+    const char *path[4]; /* identifying members, from the root or its first item; a bracket: its first value */
+    sluice_status (*read)(reader *r, value root); /* NULL: it is refused, with the hint */
+    const char *hint;
+} shapes[] = {
+    {"Cytoscape's CX2", ST_TOKEN_ARRAY, {"CXVersion"}, NULL, HINT_CX},
+    {"VOSviewer", ST_TOKEN_OBJECT, {"network", "items", "[", "id label"}, read_vosviewer, NULL},
+    {"CX version 1", ST_TOKEN_ARRAY, {"numberVerification"}, NULL, HINT_CX},
+    {"CX version 1", ST_TOKEN_ARRAY, {"metaData", "[", "elementCount idCounter"}, NULL, HINT_CX},
+    {"typed GraphSON", ST_TOKEN_OBJECT, {"@value", "vertices"}, NULL, "export the graph as GraphML"},
+    {"APOC's JSON_ID_AS_KEYS", ST_TOKEN_OBJECT, {"rels", "{", "start"}, NULL, "export it with another jsonFormat"},
+};
+
+static const struct shape *find_shape(value root)
+{
+    st_tokens tokens = enter(is(root, ST_TOKEN_ARRAY) ? member(root, NULL) : root);
+
+    for (value name, top; step(&tokens, &name, &top);)
+        for (const struct shape *s = shapes; s < shapes + sizeof shapes / sizeof *shapes; s++) {
+            value v = is(root, s->root) && is_named(name.token, s->path[0]) ? top : (value){0};
+            for (int i = 1; i < 4 && s->path[i] && exists(v); i++)
+                v = member(v, s->path[i][0] == (is(v, ST_TOKEN_ARRAY) ? '[' : '{') ? NULL : s->path[i]);
+            if (exists(v))
+                return s;
+        }
+    return NULL;
+}
+
+bool imp_has_graph_shape(const imp_table *table)
+{
+    const value root = root_of(table->document, table->input.source.size);
+    const struct shape *shape = find_shape(root);
+
+    return (shape && (shape->read || !table->given.type[0])) || has_shape(root, table->given.type[0], 0);
+}
+
 sluice_status imp_read_shapes(imp_sink *sink)
 {
     reader r = {.sink = sink};
@@ -394,7 +456,11 @@ sluice_status imp_read_shapes(imp_sink *sink)
     st_tokens_begin_data(&tokens, sink->text, sink->length);
     if (!st_tokens_next(&tokens, &token) || !st_tokens_skip(&tokens, &token) || !st_tokens_next(&tokens, &token))
         return IMP_REFUSE(sink, tokens.line, SLUICE_INPUT_SYNTAX, NULL, "invalid JSON: %s", tokens.problem);
-    sluice_status status = read_graph(&r, root_of(sink->text, sink->length));
+    const value root = root_of(sink->text, sink->length);
+    const struct shape *shape = find_shape(root);
+    if (shape && !shape->read)
+        return IMP_REFUSE(sink, 1, SLUICE_UNSUPPORTED_FORMAT, shape->hint, "%s is not read", shape->title);
+    sluice_status status = (shape ? shape->read : read_graph)(&r, root);
     pf_buffer_free(&r.element.record);
     pf_buffer_free(&r.ids[0]);
     pf_buffer_free(&r.ids[1]);

@@ -72,7 +72,49 @@ bool imp_is_nullable(const imp_type *type, const imp_property *property)
     return property->values.count < type->rows || (property->values.null_words > 0 && property->type != ST_STRING);
 }
 
+const st_type_def *imp_stored_edges(const imp_job *job, const char *label)
+{
+    const st_type_def *found = job->base ? st_schema_find(job->base, label) : NULL;
+
+    for (uint32_t i = 0; job->base && i < job->base->type_count && !(found && found->edge); i++)
+        if (st_type_has_label(&job->base->types[i], label))
+            found = &job->base->types[i];
+    return found && found->edge ? found : NULL;
+}
+
+/* Is the name `stem`, `joint` and the number of a column? */
+static bool is_numbered(const char *name, const char *stem, const char *joint)
+{
+    if (strncmp(name, stem, strlen(stem)) != 0 || strncmp(name + strlen(stem), joint, strlen(joint)) != 0)
+        return false;
+    name += strlen(stem) + strlen(joint);
+    return name[0] > '0' && strlen(name) < 4 && !name[strspn(name, "0123456789")];
+}
+
+bool imp_stores_column(const st_type_def *edges, const char *name)
+{
+    for (uint32_t i = 0; i < edges->property_count && !st_name_is_valid(name, strlen(name), true); i++) {
+        const char *stored = edges->properties[i].name;
+        if (is_numbered(stored, name, "_") || (strncmp(stored, "edge_", 5) == 0 && strcmp(stored + 5, name) == 0))
+            return true;
+    }
+    return st_type_find_property(edges, name) >= 0;
+}
+
 /* ---- groups ---- */
+
+/* Is the current row an edge? *ret_by_section: its section says so, whatever its members are called. */
+static bool is_edge_row(const imp_table *table, const imp_layout *layout, bool *ret_by_section)
+{
+    const wk_cell *section = imp_has_value(table, layout->section) ? &table->cells[layout->section] : NULL;
+
+    if ((*ret_by_section = section && imp_is_one_of(section->text, section->length, IMP_NODE_NAMES)))
+        return false;
+    if (section && imp_is_one_of(section->text, section->length, IMP_EDGE_NAMES " relationship"))
+        for (uint32_t i = 0; i < layout->pairs.count; i++)
+            *ret_by_section |= imp_has_value(table, layout->pairs.ends[i][0]);
+    return *ret_by_section || (layout->mixed ? imp_has_value(table, layout->ends[1]) : layout->ends[1] != IMP_NONE);
+}
 
 static sluice_status fit_fields(imp_inference *in, imp_group *group, sluice_error *err)
 {
@@ -120,7 +162,9 @@ static sluice_status group_of_row(imp_inference *in, imp_source *source, imp_gro
 {
     const imp_table *table = source->table;
     const imp_layout *layout = &source->layout;
-    bool edge = layout->mixed ? imp_has_value(table, layout->ends[1]) : layout->ends[1] != IMP_NONE;
+    bool by_section, edge = is_edge_row(table, layout, &by_section);
+    const wk_cell *section =
+        layout->sectioned && imp_has_value(table, layout->section) ? &table->cells[layout->section] : NULL;
     uint32_t column = source->type ? IMP_NONE : layout->labels[edge];
     wk_cell label = imp_has_value(table, column) ? table->cells[column] : (wk_cell){WK_CELL_NULL, "", 0};
     imp_key *added;
@@ -133,6 +177,8 @@ static sluice_status group_of_row(imp_inference *in, imp_source *source, imp_gro
         label = (wk_cell){WK_CELL_BARE, "shared", strlen("shared")};
     PF_TRY(imp_key_set(in->job, &label, ST_STRING, err));
     PF_TRY(pf_buffer_append(&in->job->key, (bool[]){edge, label.kind == WK_CELL_NULL}, 2 * sizeof(bool), err));
+    if (section)
+        PF_TRY(imp_key_append(in->job, section, ST_STRING, err));
     const imp_key *found = imp_key_find(in->job, source->set);
     if (!found) {
         PF_TRY(imp_key_add(in->job, source->set, &added, err));
@@ -141,6 +187,10 @@ static sluice_status group_of_row(imp_inference *in, imp_source *source, imp_gro
         PF_TRY(add_group(in, source, edge, label, err));
     }
     *ret_group = source->groups[found->row_hash];
+    if (section && !(*ret_group)->section) {
+        (*ret_group)->section = imp_format(in->job, "%.*s", (int)section->length, section->text);
+        (*ret_group)->by_section = by_section;
+    }
     return SLUICE_OK;
 }
 
@@ -196,6 +246,8 @@ static bool update_layout(group_scan *s, const imp_table *table)
     if (table->row == 1 || layout->mixed != before.mixed || (table->count != s->columns && s->columns < LAYOUT_COLUMNS))
         imp_find_layout(s->in->job, table, layout);
     s->columns = table->count;
+    bool by_section, edge = is_edge_row(table, layout, &by_section);
+    layout->sectioned |= by_section && (layout->pairs.count > 1 || edge != imp_has_value(table, layout->ends[1]));
     return memcmp(layout, &before, sizeof before) != 0;
 }
 
@@ -347,6 +399,46 @@ static bool is_shadowed(const imp_group *group, uint32_t column)
     return false;
 }
 
+static bool is_in_options(const imp_job *job, const char *name)
+{
+    static const char *const fields[] = {"key", "edge-key", "endpoints", "link"};
+
+    for (size_t i = 0; i < sizeof fields / sizeof *fields; i++)
+        for (uint64_t item = 0; item < imp_option(job, fields[i])->number; item++)
+            if (strstr(imp_option(job, fields[i])->items[item], name))
+                return true;
+    return false;
+}
+
+/* For a column that cannot have its own name: `preferred`, if given and free, or `stem` and the column's number among
+ * those of the same name. Older releases numbered by position; such a name stays if the graph or an option has it. */
+static const char *generated_name(imp_job *job, const imp_group *group, uint32_t column, const char *stem,
+                                  const char *preferred)
+{
+    const imp_table *table = group->source->table;
+    const st_type_def *known = group->edge ? imp_stored_edges(job, group->type->name) : group->type->known;
+    const char *name = preferred, *old = imp_format(job, "%s%u", stem, column + 1), *unused = NULL;
+    uint32_t number = 1, remaining = 0, unused_count = 0;
+
+    for (uint32_t i = 0; i < table->count; i++)
+        if (strcmp(table->columns[i].heading, table->columns[column].heading) == 0)
+            ++*(i < column ? &number : &remaining);
+    if (column + 1 >= number + remaining && is_in_options(job, old) && !is_taken(group, column, old))
+        return old;
+    while (!name || (is_taken(group, column, name) && number <= 2 * table->count))
+        name = imp_format(job, "%s%u", stem, number++);
+    if (!known || st_type_find_property(known, name) >= 0)
+        return name;
+    for (uint32_t i = 0; i < known->property_count; i++) {
+        const char *stored = known->properties[i].name;
+        if (is_numbered(stored, stem, "") && !is_taken(group, column, stored) && unused_count++ == 0)
+            unused = stored;
+    }
+    return unused && unused_count == remaining                                       ? unused
+           : st_type_find_property(known, old) >= 0 && !is_taken(group, column, old) ? old
+                                                                                     : name;
+}
+
 static const char *property_name(imp_job *job, const imp_group *group, uint32_t column)
 {
     const imp_table *table = group->source->table;
@@ -373,8 +465,10 @@ static const char *property_name(imp_job *job, const imp_group *group, uint32_t 
     for (uint32_t i = 0; known && i < known->property_count && st_type_find_property(known, name) < 0; i++)
         if (st_ascii_is(name, strlen(name), known->properties[i].name))
             name = known->properties[i].name;
+    if (!name[0] && !is_id && !is_label)
+        return generated_name(job, group, column, "column", NULL);
     if (!name[0])
-        name = is_id ? "id" : is_label ? "label" : imp_format(job, "column%u", column + 1);
+        name = is_id ? "id" : "label";
     bool yields =
         strcmp(name, own) != 0 || is_label || column == group->source->layout.id || is_shadowed(group, column);
     if (yields ? !is_taken(group, column, name)
@@ -382,7 +476,10 @@ static const char *property_name(imp_job *job, const imp_group *group, uint32_t 
                      imp_column_of(group, imp_property_find(group->type, name)) == IMP_NONE)
         return name;
     const char *other = imp_format(job, "%s_%s", group->edge ? "edge" : "node", name);
-    return yields && !is_taken(group, column, other) ? other : imp_format(job, "%s_%u", name, column + 1);
+    if (yields && !is_taken(group, column, other))
+        return other;
+    return generated_name(job, group, column, imp_format(job, "%s_", name),
+                          st_name_is_valid(name, strlen(name), group->edge) ? NULL : other);
 }
 
 static sluice_status refuse_column(const imp_group *group, uint32_t column, sluice_status code, const char *cause,
@@ -458,7 +555,6 @@ static sluice_status map_column(imp_inference *in, imp_group *group, uint32_t co
     int end = endpoint_of(group, column, &member);
     bool is_label = column == source->layout.labels[group->edge];
 
-    field->property = NULL;
     field->suffix = NULL;
     if (imp_has_word(&heading, "IGNORE") || column == source->layout.kind || strcmp(from->name, "@section") == 0 ||
         (end >= 0 && table->envelope && column != group->ends[end]))
@@ -559,6 +655,8 @@ sluice_status imp_assign_types(imp_inference *in, bool edges, sluice_error *err)
     IMP_EACH (imp_group, group, in->groups) {
         if (group->edge != edges)
             continue;
+        for (uint32_t i = 0; i < group->source->table->count; i++) /* edges may have been taken for nodes */
+            group->fields[i].property = NULL;
         const char *own = imp_type_name(in, group), *name = own;
         PF_TRY(imp_place_nodes(in->job, group, &name, err));
         PF_TRY(imp_type_get(in, name, edges, &group->type, err));

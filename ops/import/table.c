@@ -43,8 +43,8 @@ sluice_status imp_column_add(imp_job *job, imp_table *table, wk_name heading, st
         unnamed ? imp_format(job, "column%u", count + 1) : imp_format(job, "%.*s", (int)heading.length, heading.text);
     const char *name = text;
     if (!st_utf8_is_valid(text, strlen(text)))
-        return imp_fail(table, 1, SLUICE_INPUT_SYNTAX, "name the file's encoding with --encoding", err,
-                        "column %u is not valid UTF-8", count + 1);
+        return imp_fail(table, 1, SLUICE_INPUT_SYNTAX, st_type_hint(ST_STRING), err, "column %u is not valid UTF-8",
+                        count + 1);
     while (!table->json && !job->arena.failed && (!name[0] || imp_column_find(table, name, 0) != IMP_NONE))
         name = imp_format(job, "%s#%u", name, count + 1);
     table->columns[count] = (imp_column){.heading = text, .name = name, .stored = stored};
@@ -153,7 +153,6 @@ void imp_table_close(imp_table *table)
 
 wk_dialect imp_extracted_dialect(const imp_table *table)
 {
-
     return (wk_dialect){
         .delimiter = ',', .quote = '"', .no_header = true, .format = "csv", .spelling = table->dialect.spelling};
 }
@@ -240,6 +239,10 @@ static sluice_status read_cells(void *context, wk_record *record, sluice_error *
         if (!r->fault.present && table->cells[i].kind == WK_CELL_STORED)
             PF_TRY(pf_buffer_append(&table->text, table->cells[i].text, table->cells[i].length, err));
     }
+    if (r->fault.present && table->count == 2 && record->count == 3 && table->dialect.no_header &&
+        !table->dialect.columns)
+        wk_hint(&r->fault, "if only some edges have a weight, add: --no-header --short-rows --columns from,to,weight; "
+                           "a value that contains the delimiter needs quotes");
     for (size_t i = 0, at = 0; at < table->text.length; at += table->cells[i++].length)
         table->cells[i].text = (const char *)table->text.data + at;
     while (r->fault.present && table->record.length && strchr("\r\n", table->record.text[table->record.length - 1]))

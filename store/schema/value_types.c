@@ -174,7 +174,8 @@ static const type_ops table[ST_KINDS] = {
          .hint = "write a time such as 2026-01-31T12:34:56.789Z, or with an offset such as +01:00 in place of the Z"},
     [ST_STRING] = {.compare = compare_bytes,
                    TEXT,
-                   .hint = "name the encoding, as in --encoding latin1, or convert the file: iconv -f LATIN1 -t UTF-8"},
+                   .hint = "name the file's encoding, such as --encoding windows-1252 for Western European text, or "
+                           "convert it: iconv -f WINDOWS-1252 -t UTF-8"},
     [ST_BYTES] = {.decode = decode_base64,
                   .encode = encode_base64,
                   .compare = compare_bytes,

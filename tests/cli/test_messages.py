@@ -96,7 +96,7 @@ FAULTS = [
           edit("11,,", "11,other,")),
     Fault("k,n\nkey,1\n" + "k" * 1100 + ",2\n", 3, ["column k", "longer than the limit of 1024"], "RESOURCE_LIMIT", SKIP, type="Q", exit=10),
     # lexing and encoding
-    Fault("id,name\n10,good\n11,\u00e9t\u00e9\n".encode("latin-1"), 3, ["column name", "UTF-8"], "CONSTRAINT_TYPE", "iconv -f LATIN1 -t UTF-8",
+    Fault("id,name\n10,good\n11,\u00e9t\u00e9\n".encode("latin-1"), 3, ["column name", "UTF-8"], "CONSTRAINT_TYPE", "iconv -f WINDOWS-1252 -t UTF-8",
           lambda content, hint: content.decode("latin-1").encode("utf-8")),
     Fault(b"id,name\n10,good\n11,ot\0her\n", 3, ["column name", "NUL"], "INPUT_SYNTAX", r"tr -d '\\000'", edit(b"\0", b"")),
     Fault("id,name\n10,good\n11\n", 3, ["1 value for 2 columns"], "INPUT_SYNTAX", "needs its delimiter", edit("11\n", "11,other\n")),

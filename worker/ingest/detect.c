@@ -3,6 +3,7 @@
  * from its first 64 KiB.
  */
 #include "platform/bytes.h"
+#include "store/format/utf8.h"
 #include "worker/ingest/foreign.h"
 #include "worker/ingest/tidy.h"
 #include <stdlib.h>
@@ -59,7 +60,7 @@ static sluice_status read_head(sample *s, const char *name, wk_packing packing, 
 typedef struct row {
     const char *next;
     uint32_t fields, filled, numbers; /* numbers: fields that start like one */
-    uint32_t tight;                   /* values that follow their delimiter without a space */
+    uint32_t spaced, tight;           /* values after a delimiter and a space; unquoted ones without the space */
 } row;
 
 /* The delimiter ' ' stands for any run of spaces and tabs. */
@@ -78,7 +79,8 @@ static row read_row(const char *at, const wk_dialect *d, char delimiter)
             opened = empty ? *at == d->quote && !d->no_quote : opened;
             quoted ^= opened && *at == d->quote;
             r.filled += empty;
-            r.tight += empty && at > start && at[-1] == delimiter;
+            r.spaced += empty && r.fields > 1 && at[-1] != delimiter;
+            r.tight += empty && !opened && at > start && at[-1] == delimiter;
             if (empty && delimiter == ' ' && *at == '{' && at > start) /* one value, as in tidy.c */
                 for (int depth = 1; depth > 0 && at[1] && at[1] != '\n'; at++)
                     depth += (at[1] == '{') - (at[1] == '}');
@@ -269,16 +271,38 @@ static bool has_blank_row(const char *text, const wk_dialect *d)
     return false;
 }
 
-/* "id, name": a space follows every delimiter. */
+/* "id, name": a space follows each delimiter of the first row, and most others. Quotes may stand in for it. */
 static bool has_initial_spaces(const char *text, const wk_dialect *d)
 {
     row r = read_row(text, d, d->delimiter);
 
-    if (d->delimiter_given || d->whitespace || r.filled < 2)
+    if (d->delimiter_given || d->whitespace || r.filled < 2 || r.tight || !r.spaced)
         return false;
-    while (*r.next && !r.tight)
+    uint32_t spaced = 0, tight = 0;
+    while (*r.next) {
         r = read_row(r.next, d, d->delimiter);
-    return !r.tight;
+        spaced += r.spaced;
+        tight += r.tight;
+    }
+    return tight * 3 <= spaced;
+}
+
+/* Rows of two values, some with a number as a third: NetworkX omits a missing weight. An unfinished row proves nothing. */
+static bool has_optional_weights(const char *text, const wk_dialect *d, char delimiter)
+{
+    const row first = read_row(text, d, delimiter);
+    bool differs = false;
+
+    for (row r = first;; r = read_row(r.next, d, delimiter)) {
+        if (r.next == text || r.next[-1] != '\n')
+            return differs || (first.fields == 2 && r.fields == 3 && r.numbers == first.numbers + 1);
+        if (r.filled && (r.fields < 2 || r.fields > 3 || r.fields - r.numbers != first.fields - first.numbers ||
+                         r.fields - r.numbers == 1))
+            return false;
+        differs |= r.filled && r.fields != first.fields;
+        if (!*r.next)
+            return differs;
+    }
 }
 
 /* 'id','name': the first row is several fields, each in single quotes. */
@@ -329,7 +353,20 @@ static sluice_status detect_rows(sample *s, const char *name, bool seekable, wk_
         return refuse_bipartite(name, 1, count_lines(text, body), "the graph is bipartite", err);
     if (!d->quote_given && !d->no_quote && !d->no_header && d->delimiter != '\'' && has_single_quotes(body))
         d->quote = '\'';
-    PF_TRY(choose_delimiter(*body ? body : top, name, d, &best, err));
+    const char blank = strchr(body, '\t') ? '\t' : ' ';
+    best = (reading){body, read_row(body, d, blank), 1};
+    if (d->infers && !d->delimiter_given && (d->any_extension || best.first.numbers > 1) && !strpbrk(body, ",;|") &&
+        has_optional_weights(best.first.fields == 3 && !best.first.numbers ? best.first.next : body, d, blank)) {
+        d->delimiter = blank;
+        d->whitespace = blank == ' ';
+        if ((best.first.numbers || d->no_header) && !d->columns && !d->header_first_only &&
+            !(d->short_rows && best.first.fields == 3)) {
+            d->no_header = d->short_rows = true;
+            d->columns = "column1,column2,column3";
+        }
+    } else {
+        PF_TRY(choose_delimiter(*body ? body : top, name, d, &best, err));
+    }
     if (!best.agreeing)
         return SLUICE_OK;
     /* A first line that is as wide as the table is its header or a row, like "#id,name", unless it reads as prose. */
@@ -346,6 +383,18 @@ static sluice_status detect_rows(sample *s, const char *name, bool seekable, wk_
     return SLUICE_OK;
 }
 
+/* Is it UTF-8 beyond chance? Two bytes of Windows-1252, such as a capital and a closing quote, may be valid UTF-8. */
+static bool is_clearly_utf8(const sample *s)
+{
+    size_t length = s->length, high = 0;
+
+    while (s->length == HEAD && length > 0 && (uint8_t)s->text[length - 1] > 0x7F) /* a truncated character */
+        length--;
+    for (size_t i = 0; i < length; i++)
+        high += (uint8_t)s->text[i] > 0x7F;
+    return (high > 2 || memchr(s->text, 0xC3, length)) && st_utf8_is_valid(s->text, length);
+}
+
 /* The sample holds the undecoded head. */
 static sluice_status detect_text(sample *s, const char *name, wk_packing packing, wk_format format, wk_dialect *d,
                                  sluice_error *err)
@@ -354,8 +403,9 @@ static sluice_status detect_text(sample *s, const char *name, wk_packing packing
         d->encoding = "UTF-32";
     else if (strncmp(s->text, "\xFF\xFE", 2) == 0 || strncmp(s->text, "\xFE\xFF", 2) == 0)
         d->encoding = "UTF-16";
-    else if (strncmp(s->text, "\xEF\xBB\xBF", 3) == 0)
-        d->encoding = NULL;
+    else if (strncmp(s->text, "\xEF\xBB\xBF", 3) == 0 ||
+             (d->encoding && strcmp(d->encoding, "windows-1252") == 0 && is_clearly_utf8(s)))
+        d->encoding = NULL; /* the flag is for another input, whose hint suggested it */
     if (d->encoding)
         PF_TRY(read_head(s, name, packing, d->encoding, err));
     return format == WK_FORMAT_CSV ? detect_rows(s, name, packing == WK_PACKING_NONE && !d->encoding, d, err)

@@ -1,0 +1,136 @@
+#!/usr/bin/env python3
+"""Import finds the endpoints that a file means, generates stable names, and gives hints that keep the values."""
+
+import json
+import re
+import shlex
+import shutil
+from typing import Any
+
+from support.program import ProgramTest, main
+
+JOBS = "source,target,from,to\nann,mill,2001,2005\n"
+JOB = {"from": "ann", "to": "mill", "edge_from": 2001, "edge_to": 2005}
+SYNC = ("--mode", "sync", "--evolve")
+Files = dict[str, Any]
+
+
+class Imports(ProgramTest):
+    def command(self, files: Files, *flags: str) -> list[str]:
+        for name, content in files.items():
+            self.write(name, content if isinstance(content, (str, bytes)) else json.dumps(content))
+        if "sync" not in flags:
+            shutil.rmtree(self.path("G"), ignore_errors=True)
+        return ["import", "G", *files, *flags, "--workers", "1"]
+
+    def values(self, name: str) -> list[dict[str, Any]]:
+        rows = self.done("scan", "G", name, "--format", "jsonl").out.splitlines()
+        return [{k: v for k, v in json.loads(row).items() if v is not None and k[0] != "_"} for row in rows]
+
+    def imported(self, name: str, files: Files, *flags: str) -> list[dict[str, Any]]:
+        self.done(*self.command(files, *flags))
+        return self.values(name)
+
+    def hinted(self, pattern: str, files: Files, *flags: str) -> list[list[str]]:
+        result = self.run_program(*self.command(files, *flags))
+        self.assertNotEqual(result.code, 0)
+        self.assertRegex(result.err, pattern)
+        return [shlex.split(words) for words in re.findall(pattern, result.err)]
+
+    def test_two_pairs_are_a_question_whose_answer_the_graph_keeps(self) -> None:
+        for pair in ("source,target", "start_id,end_id", "person,the company"):
+            files = {"e.csv": JOBS.replace("source,target", pair)}
+            years, names = self.hinted(r"--endpoints (?:'[^']+'|[\w=:,]+)", files)[:2]
+            for answer, row in (
+                (names, JOB),
+                (years, {"from": 2001, "to": 2005, **dict(zip(pair.split(","), ["ann", "mill"]))}),
+            ):
+                self.assertEqual(self.imported("e", files, *answer), [row])
+                self.assertEqual(self.imported("e", files, *SYNC), [row])
+
+    def test_evidence_spares_the_question(self) -> None:
+        self.assertEqual(self.imported("e", {"n.csv": "id\nann\nmill\n", "e.csv": JOBS}), [JOB])
+        for text in (
+            "from,to,source,target\n2001-01-01,2002-01-01,a,b\n",
+            "from,to,source,target\n,,a,b\n",
+            "source_id,target_id,source,target\n1,2,a,b\n",
+            "Source,source,target\nweb,a,b\n",
+            "hash,block,from,to\nx,1,a,b\n",
+        ):
+            self.assertEqual(self.imported("Node", {"e.csv": text}), [{"id": "a"}, {"id": "b"}], text)
+
+    def test_pairs_without_ids_are_edges_under_any_name(self) -> None:
+        pairs = [{"from": 1, "to": 2}]
+        self.assertEqual(self.imported("Edge", {"g.json": {"nodes": pairs}}), pairs)
+
+    def test_lines_without_the_other_pair_are_edges_too(self) -> None:
+        lines = '{"source":"ann","target":"mill","from":2001,"to":2005}\n{"source":"mill","target":"ann"}\n'
+        for flags in (), SYNC:
+            edges = self.imported("e", {"n.csv": "id\nann\nmill\n", "e.jsonl": lines}, *flags)
+            self.assertEqual(edges, [JOB, {"from": "mill", "to": "ann"}])
+
+    def test_the_format_fixes_nodes_and_endpoints(self) -> None:
+        nodes = [{"ID": 3 - i, "source": "en", "target": "fr", "from": 1, "to": 1, "id": i} for i in (1, 2)]
+        edges = [{"from": 2, "to": 1, "Source": "web", "source": 1, "target": 2}, {"source": 2, "target": 2}]
+        wrapped = {"nodes": [{"data": n} for n in nodes], "edges": [{"data": e} for e in edges]}
+        plain = {"nodes": nodes, "links": edges}
+        expected = [{"from": 1, "to": 2, "edge_from": 2, "edge_to": 1, "Source": "web"}, {"from": 2, "to": 2}]
+        for document in plain, {"graphs": [plain]}, {"elements": wrapped}, wrapped:
+            for flags in (), SYNC:
+                self.assertEqual(self.imported("Edge", {"g.json": document}, *flags), expected, document)
+                self.assertEqual(self.values("Node"), nodes)
+                self.assertIn(
+                    "[1,2]", self.done("query", "G", "MATCH (a)-->(b) RETURN [a.id, b.id]", "--format", "jsonl").out
+                )
+        for vis in {"from": 1, "to": 2}, {"from": 1, "to": 2, "source": "web", "target": "_blank"}:
+            self.assertEqual(self.imported("Edge", {"g.json": {"nodes": nodes, "edges": [vis]}}), [vis])
+
+    def test_other_formats_load_or_are_named(self) -> None:
+        nodes = [{"id": "a"}, {"id": "b"}]
+        vos = {"network": {"items": nodes, "links": [{"source_id": "b", "target_id": "a", "strength": 2}]}}
+        obo = {"graphs": [{"id": "o", "nodes": nodes, "edges": [{"sub": "b", "pred": "is_a", "obj": "a"}]}]}
+        self.assertEqual(self.imported("Edge", {"g.json": vos}), [{"from": "b", "to": "a", "strength": 2}])
+        self.assertEqual(self.imported("Edge", {"g.json": obo}), [{"from": "b", "to": "a", "pred": "is_a"}])
+        self.hinted("CX version 1", {"g.cx": [{"numberVerification": [{"longNumber": 1}]}, {"nodes": [{"@id": 1}]}]})
+        self.hinted("CX2", {"g.cx2": [{"CXVersion": "2.0"}, {"nodes": nodes}]})
+        self.hinted("GraphSON", {"g.json": {"@type": "tinker:graph", "@value": {"vertices": [{}]}}})
+        self.hinted("APOC", {"g.json": {"nodes": {"0": {}}, "rels": {"0": {"start": {"id": "0"}}}}})
+
+    def test_generated_names_stay_when_columns_move(self) -> None:
+        first, moved = (
+            "source,target,from,a,a,a,,\nx,y,1,2,3,4,5,6\n",
+            "source,target,new,,a,a,a,from,\nx,y,,5,2,3,4,1,6\n",
+        )
+        for names, old in ("edge_from,a,a_2,a_3,column1,column2", False), ("from_3,a,a_5,a_6,column7,column8", True):
+            row = {"from": "x", "to": "y", **dict(zip(names.split(","), range(1, 7)))}
+            self.assertEqual(
+                self.imported("e", {"e.csv": first.replace("from,a,a,a,,", names) if old else first}), [row]
+            )
+            for text in first, moved:
+                self.assertEqual(self.imported("e", {"e.csv": text}, *SYNC), [row])
+        self.assertEqual(
+            self.imported("n", {"n.csv": "name,a,a\nx,1,2\n"}, "--key", "n=a_3"), [{"name": "x", "a": 1, "a_3": 2}]
+        )
+
+    def test_some_edges_have_a_weight(self) -> None:
+        for text in "1 2\n2 3 0.5\n3 1\n", "# c\n2\t3\t0.5\n1\t2\n", "b c 0.5\na b\nc a\n":
+            edges = self.imported("e", {"e.txt": text})
+            self.assertEqual([e["column3"] for e in edges if len(e) > 2], [0.5])
+            self.assertEqual(len(edges), text.count("\n") - text.count("#"))
+        for text in "1,2\n2,3,0.5\n3,1\n", "a b\nb c 0.5\nc a\n":
+            flags = self.hinted("--no-header --short-rows [^;]+", {"e.txt": text})[0]
+            self.assertEqual([e.get("weight") for e in self.imported("e", {"e.txt": text}, *flags)], [None, 0.5, None])
+
+    def test_a_quote_in_place_of_the_space(self) -> None:
+        rows = self.imported("n", {"n.csv": 'id, name, age\n1,"a, b", 3\n2, c, 4\n'})
+        self.assertEqual(rows, [{"id": 1, "name": "a, b", "age": 3}, {"id": 2, "name": "c", "age": 4}])
+
+    def test_the_encoding_hint_keeps_the_text_of_every_file(self) -> None:
+        text = "5 € “café”"
+        files = {"n-1.csv": f"id,name\n1,{text}\n".encode("cp1252"), "n-2.csv": f"id,name\n2,{text}\n".encode()}
+        rows = self.imported("n", files, *self.hinted(r"--encoding [\w-]+", files)[0])
+        self.assertEqual([row["name"] for row in rows], [text, text])
+
+
+if __name__ == "__main__":
+    main()
