@@ -4,8 +4,9 @@
  */
 #include "ops/import/readers.h"
 
-#define DEPTH_MAX 10u      /* of lists in an element; each may add two levels of JSON */
-#define PAIRS_MAX 1000000u /* of one such list */
+#define DEPTH_MAX 10u               /* of lists in an element; each may add two levels of JSON */
+#define PAIRS_MAX 1000000u          /* of one such list */
+#define LISTS     (IMP_WEIGHT << 1) /* for imp_sink_implies: a key is repeated */
 #define BLANKS    " \t\r\n\f"
 
 typedef struct cursor {
@@ -24,6 +25,7 @@ typedef struct reader {
     imp_sink *sink;
     imp_element element;
     pf_buffer pairs[DEPTH_MAX + 1], order, source;
+    int64_t last_id; /* given to a node that has none */
 } reader;
 
 #define REFUSE(r, line, ...) IMP_REFUSE((r)->sink, line, SLUICE_INPUT_SYNTAX, NULL, __VA_ARGS__)
@@ -61,10 +63,13 @@ static sluice_status next_pair(reader *r, cursor *c, bool top, pair *ret_pair)
     if (!first)
         return REFUSE(r, c->line, "a list is not closed: the file may be truncated");
     if (strchr("[]\"+-.0123456789", first))
-        return REFUSE(r, c->line, "expected a key of GML, found %c", first);
+        return REFUSE(r, c->line, "expected a key of GML, found %.*s", imp_shown_length(ret_pair->key),
+                      ret_pair->key.text);
     PF_TRY(next_token(r, c, &ret_pair->value));
     ret_pair->after = *c;
-    return strchr("]", ret_pair->value.text[0]) ? REFUSE(r, c->line, "a key has no value") : SLUICE_OK;
+    return strchr("]", ret_pair->value.text[0])
+               ? REFUSE(r, c->line, "the key %.*s has no value", imp_shown_length(ret_pair->key), ret_pair->key.text)
+               : SLUICE_OK;
 }
 
 static sluice_status skip_value(reader *r, cursor *c, const pair *p)
@@ -137,7 +142,7 @@ static sluice_status put_value(reader *r, const pair *p, uint32_t depth)
     cursor inside = p->after;
     wk_name text = p->value;
     pair *pairs = NULL;
-    size_t count = 0, sign = *text.text == '-' || *text.text == '+';
+    size_t count = 0;
 
     if (*text.text == '[') {
         PF_TRY(read_pairs(r, &inside, depth + 1, &pairs, &count));
@@ -147,10 +152,8 @@ static sluice_status put_value(reader *r, const pair *p, uint32_t depth)
     } else if (*text.text == '"') {
         PF_TRY(scalar_text(r, p, &text));
         st_json_bytes_text(json, text.text, text.length);
-    } else if (imp_is_one_of(text.text + sign, text.length - sign, "inf")) {
-        imp_put_word(json, imp_text_of(*text.text == '-' ? "-Infinity" : "Infinity"));
     } else {
-        imp_put_word(json, imp_is_one_of(text.text, text.length, "nan") ? imp_text_of("NaN") : text);
+        imp_put_word(json, imp_respell_float(text));
     }
     return SLUICE_OK;
 }
@@ -162,13 +165,16 @@ static sluice_status put_pairs(reader *r, const pair *pairs, size_t count, uint3
         if (p->repeated)
             continue;
         PF_TRY(imp_element_name(r->sink, &r->element, p->key, NULL));
-        if (p->next)
+        /* NetworkX writes an empty list as a string. In a file without lists, it stays one. */
+        bool list = p->next || imp_is_one_of(p->value.text, p->value.length, "\"[]\" \"()\"");
+        list = list && (imp_sink_implies(r->sink, LISTS, p->next != 0) || p->next);
+        if (list)
             st_json_array(&r->element.json);
-        if (!p->next || !imp_equals(p->value, "\"_networkx_list_start\"")) /* marks a list of one item */
+        if (!p->next ? !list : !imp_equals(p->value, "\"_networkx_list_start\"")) /* marks a list of one item */
             PF_TRY(put_value(r, p, depth));
         for (uint32_t next = p->next; next; next = pairs[next].next)
             PF_TRY(put_value(r, &pairs[next], depth));
-        if (p->next)
+        if (list)
             st_json_array_end(&r->element.json);
     }
     return SLUICE_OK;
@@ -191,9 +197,18 @@ static sluice_status read_element(reader *r, cursor *c, bool edge)
     wk_name id = {"", 0}, target = {0};
     pair *pairs = NULL;
     size_t count = 0;
+    bool has_id = edge;
+    char digits[ST_SCALAR_TEXT_MAX];
 
     PF_TRY(read_pairs(r, c, 0, &pairs, &count));
-    PF_TRY(take_id(r, pairs, count, edge ? "source" : "id", line, &id));
+    for (size_t i = 0; i < count && !has_id; i++)
+        has_id = imp_equals(pairs[i].key, "id");
+    if (has_id) {
+        PF_TRY(take_id(r, pairs, count, edge ? "source" : "id", line, &id));
+    } else { /* GML allows it for a node without edges */
+        id = (wk_name){digits, st_format_i64(--r->last_id, digits)};
+        imp_sink_note(r->sink, line, "nodes without an id get the keys -1, -2 and so on");
+    }
     if (edge) {
         r->source.length = 0;
         PF_TRY(pf_buffer_append(&r->source, id.text, id.length, r->sink->err));

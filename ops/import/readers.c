@@ -2,9 +2,9 @@
  * The table of graph readers, and their sink (readers.h).
  */
 #include "ops/import/readers.h"
+#include "platform/check.h"
 #include "platform/files/user_tree.h"
 #include "store/format/tokens.h"
-#include "store/schema/scalar.h"
 
 #define NAME_BYTES 512u
 #define JSON_GRAPH "json-graph"
@@ -27,6 +27,15 @@ static size_t count_digits(const char *at, const char *end)
     while (at + count < end && at[count] >= '0' && at[count] <= '9')
         count++;
     return count;
+}
+
+wk_name imp_respell_float(wk_name word)
+{
+    size_t sign = word.length && (*word.text == '-' || *word.text == '+');
+
+    if (imp_is_one_of(word.text + sign, word.length - sign, "inf infinity"))
+        return imp_text_of(*word.text == '-' ? "-Infinity" : "Infinity");
+    return imp_is_one_of(word.text + sign, word.length - sign, "nan") ? imp_text_of("NaN") : word;
 }
 
 void imp_put_word(st_json *json, wk_name word)
@@ -139,7 +148,7 @@ sluice_status imp_element_begin(imp_sink *sink, imp_element *element, uint64_t l
         if (extras[1])
             op_put_text(json, extras[0], extras[1]);
     op_put_object(json, "data");
-    return sink->restart ? SLUICE_CANCELLED : SLUICE_OK;
+    return sink->restart || sink->revised ? SLUICE_CANCELLED : SLUICE_OK;
 }
 
 static sluice_status check_size(imp_sink *sink, const imp_element *element)
@@ -176,9 +185,34 @@ sluice_status imp_element_end(imp_sink *sink, imp_element *element, const char *
     return imp_stream_put(sink->out, element->record.data, element->record.length, sink->err);
 }
 
+void imp_sink_note(imp_sink *sink, uint64_t line, const char *text)
+{
+    struct imp_sink_note *note = sink->notes;
+
+    while (note->text && strcmp(note->text, text) != 0)
+        note++;
+    PF_ASSERT(note + 1 < sink->notes + sizeof sink->notes / sizeof *note);
+    if (!note->text)
+        *note = (struct imp_sink_note){text, line};
+}
+
 void imp_sink_skip(imp_sink *sink, uint64_t line)
 {
-    sink->skipped_line = sink->skipped_line ? sink->skipped_line : line;
+    imp_sink_note(sink, line, "skipped markup other than the values of nodes and edges");
+}
+
+bool imp_sink_implies(imp_sink *sink, unsigned bit, bool stated)
+{
+    sink->revised |= stated && sink->omitted & ~sink->stated & bit;
+    *(stated ? &sink->stated : &sink->omitted) |= bit;
+    return !stated && sink->stated & bit;
+}
+
+const st_property *imp_sink_edge_property(const imp_sink *sink, const char *name)
+{
+    const st_type_def *type = sink->job->base ? st_schema_find(sink->job->base, "Edge") : NULL;
+    int at = type ? st_type_find_property(type, name) : -1;
+    return at < 0 ? NULL : &type->properties[at];
 }
 
 /* ---- running a reader ---- */
@@ -194,7 +228,13 @@ static sluice_status read_text(imp_sink *sink, char *text, size_t size)
         return SLUICE_OK;
     for (size_t length; text[length = strcspn(text, "\n")] && st_utf8_is_valid(text, length); text += length + 1)
         line++;
-    return IMP_REFUSE(sink, line, SLUICE_INPUT_SYNTAX, "name the file's encoding, for example: --encoding latin1",
+    const bool zero = st_utf8_is_valid(text, strlen(text));
+    while (text > sink->text && (uint8_t)text[-1] < 0x80)
+        text--;
+    return IMP_REFUSE(sink, line, SLUICE_INPUT_SYNTAX,
+                      zero                ? "remove its zero byte; UTF-16 without a byte order mark needs --encoding"
+                      : text > sink->text ? "correct this line; earlier ones are UTF-8"
+                                          : "name the file's encoding, for example: --encoding windows-1252",
                       "this line is not UTF-8 text");
 }
 
@@ -202,26 +242,25 @@ static sluice_status run_reader(const struct reader *reader, imp_sink *sink)
 {
     const char *path = sink->table->given.path;
     op_call *call = sink->job->call;
+    const st_property *weight = imp_sink_edge_property(sink, "weight");
     sluice_status status;
 
+    /* A weighted graph stays so when all weights are 1. An optional weight may have another source than the file. */
+    sink->stated = weight && !weight->nullable && !weight->default_value.present ? IMP_WEIGHT : 0;
     do {
-        sink->text_ids = sink->restart;
-        sink->restart = false;
+        sink->text_ids |= sink->restart;
+        sink->restart = sink->revised = false;
         sink->elements = 0;
         PF_TRY(imp_stream_new(sink->job, &sink->out, sink->err));
         status = reader->read(sink);
-    } while (sink->restart && !sink->text_ids);
+    } while (sink->revised || (sink->restart && !sink->text_ids));
     PF_TRY(status);
     if (!sink->elements && !sink->table->schema)
         return IMP_REFUSE(sink, 1, SLUICE_INPUT_SYNTAX, NULL, "the file has no nodes or edges");
     if (sink->undirected)
         op_note(call, "%s: each undirected edge is stored once, from source to target", path);
-    if (sink->skipped_line)
-        op_note(call, "%s:%llu: skipped markup other than the values of nodes and edges, from here on", path,
-                (unsigned long long)sink->skipped_line);
-    if (sink->gap_line)
-        op_note(call, "%s:%llu: NaN and NA in integer and bool attributes are read as null, from here on", path,
-                (unsigned long long)sink->gap_line);
+    for (const struct imp_sink_note *note = sink->notes; note->text; note++)
+        op_note(call, "%s:%llu: %s, from here on", path, (unsigned long long)note->line, note->text);
     PF_TRY(imp_streams_flush(sink->job, sink->err));
     sink->table->input.source = sink->out->source;
     return SLUICE_OK;

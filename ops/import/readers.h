@@ -7,14 +7,18 @@
  *   gml.c, pajek.c
  *   shapes.c    JSON documents that are no arrays of flat records
  *
- * Ids count as integers until one is not. The reader then fails with `restart` set, and runs again.
+ * Ids count as integers until one is not. The reader then fails with `restart` set, and runs again. It also does with
+ * `revised`, if a later element changes how earlier ones are written, as the first weight does. `stated` and `misfits`
+ * outlast a run and only grow, so the runs end.
  */
 #ifndef OPS_IMPORT_READERS_H
 #define OPS_IMPORT_READERS_H
 
 #include "ops/import/infer.h"
+#include "store/schema/scalar.h"
 
 #define IMP_ELEMENT_MAX (64u << 20) /* bytes of one node or edge */
+#define IMP_WEIGHT      1u
 
 typedef struct imp_sink {
     imp_job *job;
@@ -23,9 +27,14 @@ typedef struct imp_sink {
     const char *text; /* the whole file as valid UTF-8, zero-terminated; NULL for a reader that streams */
     size_t length;
     imp_stream *out;
-    bool text_ids, restart, undirected;
+    bool text_ids, restart, revised, undirected;
     uint64_t elements;
-    uint64_t skipped_line, gap_line; /* of the first part that is no node or edge; of the first NaN that became null */
+    unsigned stated, omitted; /* bits of imp_sink_implies */
+    struct imp_sink_note {
+        const char *text;
+        uint64_t line;
+    } notes[8];
+    uint8_t misfits[IMP_COLUMNS_MAX]; /* per column of xml.c: bits for the types that cannot hold its values */
     pf_buffer scratch;
 } imp_sink;
 
@@ -44,9 +53,25 @@ sluice_status imp_element_begin(imp_sink *sink, imp_element *element, uint64_t l
 sluice_status imp_element_name(imp_sink *sink, imp_element *element, wk_name name, const char *type);
 sluice_status imp_element_end(imp_sink *sink, imp_element *element, const char *label); /* "": none */
 void imp_sink_skip(imp_sink *sink, uint64_t line);
+void imp_sink_note(imp_sink *sink, uint64_t line,
+                   const char *text); /* a constant; reported once, with its first line */
+/* Must the caller write the format's default for a property, because this element omits it and another states it?
+ * `bit` identifies the property: IMP_WEIGHT, or a higher one of the reader's choice. */
+bool imp_sink_implies(imp_sink *sink, unsigned bit, bool stated);
+const st_property *imp_sink_edge_property(const imp_sink *sink, const char *name); /* of the graph; NULL: none */
+wk_name imp_respell_float(wk_name word);        /* inf and nan as in JSON Lines; other words stay */
 void imp_put_word(st_json *json, wk_name word); /* as a number if it is one, else as a string */
 /* Resolves character references and the entities of XML and ISO 8859-1. *text then lies in sink->scratch. */
 sluice_status imp_resolve_entities(imp_sink *sink, wk_name *text);
+
+/* For "%.*s" in a message: the length of a valid UTF-8 word, or of its first characters. */
+static inline int imp_shown_length(wk_name word)
+{
+    size_t length = word.length < 64 ? word.length : 64;
+    while (length < word.length && (word.text[length] & 0xC0) == 0x80)
+        length++;
+    return (int)length;
+}
 
 static inline wk_name imp_text_of(const char *text)
 {

@@ -5,9 +5,11 @@
  */
 #include "ops/import/readers.h"
 #include "ops/output/graphml.h"
+#include "platform/check.h"
 #include "store/format/tokens.h"
 #include "worker/ingest/foreign.h"
 #include <expat.h>
+#include <math.h>
 
 #if XML_MAJOR_VERSION * 100 + XML_MINOR_VERSION >= 209 /* deprecates the functions that return a long */
 #define XML_GetCurrentLineNumber   XML_GetCurrentLineNumber64
@@ -19,6 +21,11 @@
 #define NAME_BYTES  512u
 #define TAG_MAX     (8u << 20)
 #define ENTITY_HINT "no DTD is read: write the character itself, or its number as in &#233;"
+#define TIMES       "start end startopen endopen timestamp"
+#define UTC         "Z UTC GMT Etc/UTC Etc/GMT +00:00 GMT+00:00 UTC+00:00"
+#define NULL_WORDS  "null none na"
+#define DIRECTION   (IMP_WEIGHT << 1)  /* for imp_sink_implies */
+#define EXACT_MAX   (INT64_C(1) << 53) /* float64 holds all integers up to here */
 #define PIECE       (1u << 20)
 
 typedef enum tag {
@@ -47,19 +54,24 @@ typedef enum tag {
     DOCUMENT
 } tag;
 
+enum { NO_INT64 = 1, NO_FLOAT64 = 2, NO_BOOL = 4 };
+
 typedef struct key {
     const char *id, *name, *type /* "": inferred */, *fallback;
     uint32_t column;   /* the number of the first key with this name and these domains */
     unsigned domains;  /* bits NODE and EDGE */
+    uint8_t misfits;   /* of its column, when this run added the key */
     bool graphics;     /* of yEd: only the caption is a value */
     bool dynamic;      /* of GEXF: it has a value per period */
     pf_buffer periods; /* those of the open element, as JSON objects, each after a comma */
 } key;
 
-typedef struct frame { /* an open XML element; all but `tag` is for nodes and edges */
+typedef struct frame { /* an open XML element; all but the first two are for nodes and edges */
     tag tag;
+    const char *direction; /* of the edges in it: directed, undirected or mutual */
     imp_element element;
     pf_buffer id, label;
+    pf_buffer reverse;                  /* of a mutual edge: the start of its record, with the endpoints swapped */
     uint8_t given[IMP_COLUMNS_MAX / 8]; /* a bit per key.column */
 } frame;
 
@@ -73,6 +85,7 @@ typedef struct reader {
     bool gexf, has_markup;
     bool has_dtd, wants_tag; /* see check_entities */
     bool of_edges, dynamic;  /* the open <attributes> */
+    const char *zone;        /* of GEXF's times; NULL: UTC */
     uint32_t depth, key_count;
     key *key; /* of the open <key> or <data> */
     pf_buffer text, tag_text;
@@ -174,6 +187,7 @@ static sluice_status add_key(reader *r, const char **attributes, bool declared)
     for (char *colon; (colon = strchr(r->key->name, ':'));) /* in a heading, it would start the type */
         *colon = '_';
     unify_key(r, r->key);
+    r->key->misfits = r->sink->misfits[r->key->column];
     return r->job->arena.failed ? pf_fail_memory(r->err) : SLUICE_OK;
 }
 
@@ -216,6 +230,51 @@ static sluice_status bracket_list(reader *r, wk_name *list, bool strings)
     return SLUICE_OK;
 }
 
+/* Gephi allows ['x, y', z]. The loader takes a list that starts so for Python's, where all strings have quotes. */
+static sluice_status requote_first_item(reader *r, wk_name *list)
+{
+    PF_TRY(keep(&r->sink->scratch, list->text, r->err));
+    char *text = (char *)r->sink->scratch.data, *close = text + 2;
+    while (!strchr("'\"", *close))
+        close += *close == '\\' && close[1] ? 2 : 1;
+    if (*close == '\'')
+        text[1] = *close = '"';
+    list->text = text;
+    return SLUICE_OK;
+}
+
+/* Spells a bool or number as the loader reads it, in `room` if needed. Returns its bits of imp_sink.misfits. */
+static uint8_t respell_scalar(const char *type, wk_name *value, char room[ST_SCALAR_TEXT_MAX])
+{
+    int64_t integer;
+    double number = 0;
+    char *end = NULL;
+
+    if (type[0] == 'b') {
+        bool truth = imp_is_one_of(value->text, value->length, "true t yes 1");
+        if (!truth && !imp_is_one_of(value->text, value->length, "false f no 0"))
+            return NO_BOOL;
+        *value = imp_text_of(truth ? "true" : "false");
+        return 0;
+    }
+    if (type[0] == 'i' && st_parse_i64(value->text, value->length, &integer) == ST_PARSE_OK)
+        return integer > EXACT_MAX || integer < -EXACT_MAX ? NO_FLOAT64 : 0;
+    *value = imp_respell_float(*value);
+    if (memchr(value->text, 'p', value->length)) /* graph-tool's 0x1.8p+1; a locale with a decimal comma refuses it */
+        number = strtod(value->text, &end);
+    if (end == value->text + value->length)
+        *value = (wk_name){room, st_format_f64(number, room)};
+    else if (st_parse_f64(value->text, value->length, &number) != ST_PARSE_OK ||
+             (type[0] == 'i' && strspn(value->text, "+-0123456789") == value->length))
+        return NO_INT64 | NO_FLOAT64;
+    if (type[0] != 'i')
+        return 0;
+    if (number != trunc(number) || fabs(number) >= (double)EXACT_MAX)
+        return NO_INT64;
+    *value = (wk_name){room, st_format_i64((int64_t)number, room)};
+    return 0;
+}
+
 /* Bare if CSV would read it as a number or bool. Its spelling stays, since the column may turn out to be text. */
 static void put_undeclared(const reader *r, st_json *json, wk_name value)
 {
@@ -232,10 +291,40 @@ static void put_undeclared(const reader *r, st_json *json, wk_name value)
         st_json_bytes_text(json, value.text, value.length);
 }
 
+/* NetworkX declares an attribute of GEXF by its first value, so later ones may need a wider type. */
+static const char *fitting_type(const reader *r, const key *k)
+{
+    const uint8_t misfits = r->sink->misfits[k->column];
+
+    if (misfits & NO_BOOL || misfits == (NO_INT64 | NO_FLOAT64))
+        return "string";
+    return misfits & NO_INT64 ? "float64" : k->type;
+}
+
+/* If the value is no number or bool at all, it is left to --on-error skip; in GraphML, also to a plan or a schema. */
+static sluice_status fit_scalar(reader *r, const key *k, wk_name *value, char *room)
+{
+    const uint8_t misfits = respell_scalar(k->type, value, room);
+    const bool text = misfits > NO_FLOAT64, skips = r->job->options.skip_bad_rows;
+    const bool local = strchr(value->text, ',') && strspn(value->text, "-0123456789.,") == value->length;
+
+    if (r->table->schema || (skips && (text || r->job->entries)))
+        return SLUICE_OK;
+    if (!text || (r->gexf && !local) || strspn(value->text, "-0123456789") == value->length)
+        r->sink->misfits[k->column] |= misfits;
+    else if (!r->job->base && !r->job->entries)
+        return REFUSE(r, SLUICE_CONSTRAINT_TYPE, "correct the value, or declare the type string in the file",
+                      "%s is declared as %s, but has the value \"%.*s\"", k->name, k->type, imp_shown_length(*value),
+                      value->text);
+    return SLUICE_OK;
+}
+
 static sluice_status put_value(reader *r, frame *f, const key *k, const char *text)
 {
+    char room[ST_SCALAR_TEXT_MAX];
+    const char *type = fitting_type(r, k);
     const char *label = (const char *)f->label.data;
-    bool own = r->table->schema, exact = (is(k->type, "string") && !k->graphics) || !k->type[0];
+    bool own = r->table->schema, exact = (is(type, "string") && !k->graphics) || !k->type[0];
     wk_name value = exact ? (wk_name){text, strlen(text)} : trim(text, strlen(text));
 
     if (!label[0] && (is(own ? k->id : k->name, f->tag == NODE ? "labelV" : "labelE") ||
@@ -244,15 +333,21 @@ static sluice_status put_value(reader *r, frame *f, const key *k, const char *te
     if ((!exact && !value.length) ||
         (!own && label[0] && is(text, label) && is(k->name, f->tag == NODE ? "labels" : "label")))
         return SLUICE_OK;
-    if ((is(k->type, "int64") || is(k->type, "bool")) && imp_is_one_of(value.text, value.length, "nan na")) {
-        r->sink->gap_line = r->sink->gap_line ? r->sink->gap_line : f->element.line;
+    const char *nulls = type[0] == 'l' ? "null" : type[0] == 'f' ? NULL_WORDS : NULL_WORDS " nan";
+    if (!exact && !k->graphics && imp_is_one_of(value.text, value.length, nulls)) {
+        imp_sink_note(r->sink, f->element.line, "NaN, NA, None and null are read as null if their type lacks them");
         return SLUICE_OK;
     }
-    if (r->gexf && k->type[0] == 'l' && value.text[0] != '[')
-        PF_TRY(bracket_list(r, &value, is(k->type, "list<string>")));
-    if (is(k->type, "bool") && imp_is_one_of(value.text, value.length, "0 1"))
-        value = value.text[0] == '1' ? (wk_name){"true", 4} : (wk_name){"false", 5};
-    PF_TRY(imp_element_name(r->sink, &f->element, imp_text_of(k->name), own || !k->type[0] ? NULL : k->type));
+    const bool list = r->gexf && type[0] == 'l';
+    if (list && imp_equals(value, "<empty>"))
+        value = imp_text_of("[]");
+    else if (list && value.text[0] != '[')
+        PF_TRY(bracket_list(r, &value, is(type, "list<string>")));
+    else if (list && value.text[1] == '\'')
+        PF_TRY(requote_first_item(r, &value));
+    else if (type[0] == 'b' || ((type[0] == 'i' || type[0] == 'f') && !r->table->dialect.spelling.decimal_comma))
+        PF_TRY(fit_scalar(r, k, &value, room));
+    PF_TRY(imp_element_name(r->sink, &f->element, imp_text_of(k->name), own || !type[0] ? NULL : type));
     if (k->type[0])
         st_json_bytes_text(&f->element.json, value.text, value.length);
     else
@@ -289,11 +384,21 @@ static sluice_status put_builtins(reader *r, frame *f, const char *visual, const
                            attributes[0]);
         if (!text && !attributes[1][0])
             continue;
+        wk_name value = imp_text_of(attributes[1]);
+        if (real && imp_is_one_of(value.text, value.length, NULL_WORDS))
+            continue;
+        if (real && strchr(value.text, ',') && !r->job->entries && !r->job->options.skip_bad_rows &&
+            !r->table->dialect.spelling.decimal_comma) /* the loader would suggest a flag of CSV */
+            return REFUSE(r, SLUICE_CONSTRAINT_TYPE, "write numbers like 1234.5", "%s has a comma", name);
+        const char *clock = r->zone && imp_is_one_of(attributes[0], length, TIMES) ? strchr(value.text, ':') : NULL;
+        if (clock && !strpbrk(clock, "Z+-"))
+            return REFUSE(r, SLUICE_UNSUPPORTED_FORMAT, "write each time with its offset, such as +01:00",
+                          "timezone=\"%s\" is not supported for a time without an offset", r->zone);
         PF_TRY(name_builtin(r, f, name, text ? "string" : real ? "float64" : NULL));
         if (text || real)
             st_json_text(&f->element.json, attributes[1]);
         else
-            imp_put_word(&f->element.json, imp_text_of(attributes[1]));
+            imp_put_word(&f->element.json, value);
     }
     return SLUICE_OK;
 }
@@ -340,8 +445,8 @@ static sluice_status put_attvalue(reader *r, frame *f, const char **attributes)
 {
     PF_TRY(find_key(r, attribute(attributes, "for", attribute(attributes, "id", NULL)), f->tag));
     mark_given(f, r->key);
-    r->key->dynamic |= attribute(attributes, "start", NULL) || attribute(attributes, "end", NULL) ||
-                       attribute(attributes, "timestamp", NULL);
+    for (const char **at = attributes; *at; at += 2)
+        r->key->dynamic |= imp_is_one_of(*at, strlen(*at), TIMES);
     return r->key->dynamic ? add_period(r, &r->key->periods, attributes, is(r->key->type, "string"))
                            : put_value(r, f, r->key, attribute(attributes, "value", ""));
 }
@@ -357,8 +462,32 @@ static sluice_status take_id(reader *r, const frame *f, const char **attributes,
     return SLUICE_OK;
 }
 
+static const char *direction_of(const char *word, const char *fallback)
+{
+    size_t length = word ? strlen(word) : 0;
+    return imp_is_one_of(word, length, "directed true 1")      ? "directed"
+           : imp_is_one_of(word, length, "undirected false 0") ? "undirected"
+           : imp_is_one_of(word, length, "mutual")             ? "mutual"
+                                                               : fallback;
+}
+
+/* Sets the edge's direction. Returns whether it is a property: the edge states it, or another overrides its default. */
+static bool take_direction(reader *r, frame *f, const char *stated)
+{
+    /* NetworkX writes any attribute called type here, also a number. */
+    f->direction =
+        r->gexf && stated && strlen(stated) < strlen("mutual") ? f->direction : direction_of(stated, f->direction);
+    r->sink->undirected |= is(f->direction, "undirected");
+    if (!is(f->direction, f[-1].direction))
+        (void)imp_sink_implies(r->sink, DIRECTION, true);
+    return stated || imp_sink_implies(r->sink, DIRECTION, false);
+}
+
 static sluice_status begin_record(reader *r, frame *f, const char **attributes)
 {
+    const uint64_t line = XML_GetCurrentLineNumber(r->parser);
+    const char *stated = attribute(attributes, r->gexf ? "type" : "directed", NULL);
+    const bool has_direction = f->tag == EDGE && take_direction(r, f, stated);
     const char *parent = f[-2].tag == NODE ? (const char *)f[-2].id.data : attribute(attributes, "pid", NULL);
     const char *of_node[] = {r->sink->text_ids ? "~parent:string" : "~parent:int64", parent, NULL};
     const char *of_edge[] = {"~edge_id:string",
@@ -368,16 +497,27 @@ static sluice_status begin_record(reader *r, frame *f, const char **attributes)
                              "~targetport:string",
                              attribute(attributes, "targetport", NULL),
                              "~directed:bool",
-                             attribute(attributes, "directed", NULL),
+                             !has_direction || (stated && !direction_of(stated, NULL)) ? stated
+                             : is(f->direction, "directed")                            ? "true"
+                                                                                       : "false",
                              NULL};
     wk_name id = {"", 0}, target = {0};
 
     memset(f->given, 0, sizeof f->given);
     PF_TRY(take_id(r, f, attributes, f->tag == NODE ? "id" : "source", &id));
     PF_TRY(f->tag == NODE ? keep(&f->id, id.text, r->err) : take_id(r, f, attributes, "target", &target));
-    PF_TRY(imp_element_begin(r->sink, &f->element, XML_GetCurrentLineNumber(r->parser), id, target,
-                             f->tag == NODE ? of_node : of_edge));
+    f->reverse.length = 0;
+    if (r->gexf && f->tag == EDGE && is(f->direction, "mutual") && !is(target.text, id.text)) {
+        PF_TRY(imp_element_begin(r->sink, &f->element, line, target, id, of_edge));
+        PF_TRY(pf_buffer_append(&f->reverse, f->element.record.data, f->element.record.length, r->err));
+    }
+    PF_TRY(imp_element_begin(r->sink, &f->element, line, id, target, f->tag == NODE ? of_node : of_edge));
     PF_TRY(keep(&f->label, r->gexf ? "" : attribute(attributes, f->tag == NODE ? "labels" : "label", ""), r->err));
+    PF_ASSERT(!f->reverse.length || f->reverse.length == f->element.record.length);
+    if (r->gexf && has_direction && !stated)
+        PF_TRY(put_builtins(r, f, NULL, (const char *[]){"type", f->direction, NULL}));
+    if (r->gexf && f->tag == EDGE && imp_sink_implies(r->sink, IMP_WEIGHT, attribute(attributes, "weight", "")[0]))
+        PF_TRY(put_builtins(r, f, NULL, (const char *[]){"weight", "1", NULL}));
     return r->gexf ? put_builtins(r, f, NULL, attributes) : SLUICE_OK;
 }
 
@@ -404,7 +544,12 @@ static sluice_status end_record(reader *r, frame *f)
         }
     }
     PF_TRY(put_dynamic_values(r, f));
-    return imp_element_end(r->sink, &f->element, (const char *)f->label.data);
+    PF_TRY(imp_element_end(r->sink, &f->element, (const char *)f->label.data));
+    if (!f->reverse.length)
+        return SLUICE_OK;
+    imp_sink_note(r->sink, f->element.line, "each mutual edge is stored in both directions");
+    memcpy(f->element.record.data, f->reverse.data, f->reverse.length);
+    return imp_stream_put(r->sink->out, f->element.record.data, f->element.record.length, r->err);
 }
 
 /* ---- XML ---- */
@@ -458,7 +603,12 @@ static sluice_status open_gexf(reader *r, frame *f, const char *name, const char
         r->table->dialect.format = "gexf";
         return SLUICE_OK;
     case GEXF_GRAPH:
-        r->sink->undirected |= !is(attribute(attributes, "defaultedgetype", NULL), "directed");
+        f->direction = direction_of(attribute(attributes, "defaultedgetype", NULL), "undirected");
+        r->zone = attribute(attributes, "timezone", "Z");
+        r->zone =
+            !r->zone[0] || imp_is_one_of(r->zone, strlen(r->zone), UTC) ? NULL : imp_format(r->job, "%s", r->zone);
+        if (is(attribute(attributes, "mode", NULL), "slice")) /* its time is data about the graph */
+            imp_sink_skip(r->sink, XML_GetCurrentLineNumber(r->parser));
         return SLUICE_OK;
     case ATTRIBUTES:
         r->of_edges = is(attribute(attributes, "class", NULL), "edge");
@@ -492,6 +642,7 @@ static sluice_status open_element(reader *r, const char *name, const char **attr
     tag parent = r->frames[r->depth].tag;
     frame *f = &r->frames[++r->depth];
     f->tag = tag_of(r, name, parent);
+    f->direction = f[-1].direction;
     if (r->table->schema && (f->tag == KEY || f->tag == DATA) &&
         strncmp(attribute(attributes, f->tag == KEY ? "id" : "key", ""), OP_GRAPHML_COPY, strlen(OP_GRAPHML_COPY)) ==
             0) {
@@ -504,7 +655,8 @@ static sluice_status open_element(reader *r, const char *name, const char **attr
         return add_key(r, attributes, true);
     if (f->tag >= GEXF && f->tag <= PARENT)
         return open_gexf(r, f, name, attributes);
-    r->sink->undirected |= f->tag == GRAPH && is(attribute(attributes, "edgedefault", NULL), "undirected");
+    if (f->tag == GRAPH)
+        f->direction = direction_of(attribute(attributes, "edgedefault", NULL), f->direction);
     if (f->tag < CAPTION) {
         r->text.length = 0;
         r->has_markup = false;
@@ -661,9 +813,21 @@ static sluice_status refuse_xml(const reader *r, bool at_end)
                   (unsigned long)XML_GetCurrentColumnNumber(r->parser) + 1, XML_ErrorString(code));
 }
 
+/* Asks for another run if this one wrote a value with too narrow a type. The last run reports the wider types. */
+static void settle_types(reader *r)
+{
+    for (const key *k = r->keys; k < r->keys + r->key_count; k++)
+        r->sink->revised |= k->misfits != r->sink->misfits[k->column] && !is(k->type, fitting_type(r, k));
+    for (const key *k = r->keys; k < r->keys + r->key_count && !r->sink->revised; k++)
+        if (!is(k->type, fitting_type(r, k)))
+            op_note(r->job->call, "%s: %s is declared as %s, but its values need %s", r->table->given.path, k->name,
+                    k->type, fitting_type(r, k));
+}
+
 static sluice_status parse(reader *r, const wk_source *source, sluice_error *err)
 {
     r->frames[0].tag = DOCUMENT;
+    r->frames[0].direction = "directed";
     XML_SetUserData(r->parser, r);
     XML_SetElementHandler(r->parser, on_start, on_end);
     XML_SetCharacterDataHandler(r->parser, on_text);
@@ -684,6 +848,7 @@ static sluice_status parse(reader *r, const wk_source *source, sluice_error *err
             return REFUSE(r, SLUICE_RESOURCE_LIMIT, NULL, "a tag or comment is longer than %u MiB", TAG_MAX >> 20);
         PF_TRY(op_check_cancelled(r->job->call, err));
     }
+    settle_types(r);
     return SLUICE_OK;
 }
 
@@ -703,6 +868,7 @@ sluice_status imp_read_xml(imp_sink *sink)
         pf_buffer_free(&f->element.record);
         pf_buffer_free(&f->id);
         pf_buffer_free(&f->label);
+        pf_buffer_free(&f->reverse);
     }
     for (uint32_t i = 0; i < r->key_count; i++)
         pf_buffer_free(&r->keys[i].periods);

@@ -89,8 +89,8 @@ class Formats(ProgramTest):
                 ],
                 [
                     {"from": 1, "to": 2, "directed": True, "relation": "likes", "weight": 2.5, "c": "Blue"},
-                    {"from": 2, "to": 3, "directed": False},
-                    {"from": 2, "to": 1, "directed": False},
+                    {"from": 2, "to": 3, "directed": False, "weight": 1},
+                    {"from": 2, "to": 1, "directed": False, "weight": 1},
                 ],
             ),
             (

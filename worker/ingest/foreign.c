@@ -34,10 +34,20 @@ static bool is_gml(const char *head)
     return starts(head, "graph") && head[5 + strspn(head + 5, BLANKS)] == '[';
 }
 
+/* Pajek ignores the text before the first section. After an open quote, a section would be part of a CSV field. */
 static bool is_pajek(const char *head)
 {
     head = skip_comments(head, "%#");
-    return starts(head, "*vertices") || starts(head, "*network");
+    if (starts(head, "*vertices") || starts(head, "*network"))
+        return true;
+    for (bool quoted = false; *head && !quoted; head = skip_comments(head, "%#")) {
+        size_t counts = starts(head, "*vertices") ? strspn(head + 9, " \t0123456789") : 0;
+        if (counts > 1 && strchr("\r\n", head[9 + counts]))
+            return true;
+        for (; !strchr("\r\n", *head); head++)
+            quoted ^= *head == '"';
+    }
+    return false;
 }
 
 /* Turtle's directives, or a line of N-Triples. */
@@ -110,7 +120,7 @@ static const struct foreign {
      ">graph.net"},
     {"an adjacency list", NULL, ".adjlist.adj.", is_adjacency_list, false,
      "convert it to GraphML: python3 -c 'import sys,networkx as n; n.write_graphml(n.read_adjlist(sys.argv[1],"
-     "create_using=n.DiGraph),\"graph.graphml\")' FILE (read_multiline_adjlist for that form)"},
+     "create_using=n.MultiDiGraph),\"graph.graphml\")' FILE (read_multiline_adjlist for that form)"},
     {"Graphviz DOT", NULL, "", is_dot, false,
      "convert it to GraphML, with pydot: python3 -c 'import sys,networkx as n; g=n.nx_pydot.read_dot(sys.argv[1]); "
      "g.graph.clear(); n.write_graphml(g,\"graph.graphml\")' FILE"},
