@@ -182,32 +182,17 @@ static sluice_status end_edge(reader *r)
     return imp_element_end(r->sink, &r->element, "");
 }
 
-/* Moves past a name and its value, which is empty at the end of the line. A color may be three numbers. */
-static sluice_status next_parameter(reader *r, word *ret_value)
-{
-    bool color = is_one_of(r->word, "c ic bc lc");
-    double number;
-
-    PF_TRY(advance(r));
-    *ret_value = r->word;
-    reader ahead = *r;
-    for (int count = 1; color && count <= 3 && is_number(ahead.word, &number); count++) {
-        if (count == 3) {
-            ret_value->text.length = (size_t)(ahead.at - ret_value->text.text);
-            r->at = ahead.at;
-        }
-        PF_TRY(advance(&ahead));
-    }
-    return advance(r);
-}
-
 static sluice_status take_parameter(reader *r, bool edge)
 {
     wk_name name = r->word.text;
     char other[16];
-    word value;
+    const bool color = is_one_of(r->word, "c ic bc lc");
 
-    PF_TRY(next_parameter(r, &value));
+    PF_TRY(advance(r));
+    word value = r->word;
+    PF_TRY(advance(r));
+    if (color && starts_with(value, NUMERIC) && starts_with(r->word, NUMERIC))
+        return REFUSE(r, "put them in one pair of quotes", "the color \"%.*s\" has several numbers", SHOWN(name));
     if (!value.text.text)
         return REFUSE(r, "parameters are pairs of a name and a value; a label that has spaces needs quotes",
                       "the parameter \"%.*s\" has no value", SHOWN(name));
@@ -223,22 +208,18 @@ static sluice_status take_parameter(reader *r, bool edge)
 /* Would pairs of a name and a value leave a word of the line over? Reads a copy of the reader. */
 static sluice_status has_odd_word(reader r, bool edge, bool *ret_odd)
 {
-    word value = {.text = {"", 0}};
-
-    while (has_word(&r))
-        PF_TRY(starts_with(r.word, "[") || (!edge && is_one_of(r.word, SHAPES)) ? advance(&r)
-                                                                                : next_parameter(&r, &value));
-    *ret_odd = !value.text.text;
+    for (*ret_odd = false; has_word(&r);) {
+        *ret_odd = !*ret_odd && !starts_with(r.word, "[") && (edge || !is_one_of(r.word, SHAPES));
+        PF_TRY(advance(&r));
+    }
     return SLUICE_OK;
 }
 
 static sluice_status take_coordinates(reader *r)
 {
-    reader ahead = *r;
     double number;
 
-    PF_TRY(advance(&ahead));
-    if (r->infomap && !has_word(&ahead))
+    if (r->infomap && ends_word(r->at[strspn(r->at, " \t")]))
         return take(r, WEIGHT);
     for (field axis = X; axis <= Z && is_number(r->word, &number); axis++)
         PF_TRY(take(r, axis));

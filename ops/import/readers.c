@@ -242,7 +242,7 @@ static sluice_status run_reader(const struct reader *reader, imp_sink *sink)
 {
     const char *path = sink->table->given.path;
     op_call *call = sink->job->call;
-    const st_property *weight = imp_sink_edge_property(sink, "weight");
+    const st_property *weight = sink->job->entries ? NULL : imp_sink_edge_property(sink, "weight");
     sluice_status status;
 
     /* A weighted graph stays so when all weights are 1. An optional weight may have another source than the file. */

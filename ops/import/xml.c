@@ -71,6 +71,7 @@ typedef struct frame { /* an open XML element; all but the first two are for nod
     const char *direction; /* of the edges in it: directed, undirected or mutual */
     imp_element element;
     pf_buffer id, label;
+    bool weighted;
     pf_buffer reverse;                  /* of a mutual edge: the start of its record, with the endpoints swapped */
     uint8_t given[IMP_COLUMNS_MAX / 8]; /* a bit per key.column */
 } frame;
@@ -382,10 +383,8 @@ static sluice_status put_builtins(reader *r, frame *f, const char *visual, const
         else
             (void)snprintf(name, sizeof name, is(attributes[0], "value") ? "%.16s" : "%.16s_%.40s", visual,
                            attributes[0]);
-        if (!text && !attributes[1][0])
-            continue;
         wk_name value = imp_text_of(attributes[1]);
-        if (real && imp_is_one_of(value.text, value.length, NULL_WORDS))
+        if ((!text && !value.length) || (real && imp_is_one_of(value.text, value.length, NULL_WORDS)))
             continue;
         if (real && strchr(value.text, ',') && !r->job->entries && !r->job->options.skip_bad_rows &&
             !r->table->dialect.spelling.decimal_comma) /* the loader would suggest a flag of CSV */
@@ -516,8 +515,7 @@ static sluice_status begin_record(reader *r, frame *f, const char **attributes)
     PF_ASSERT(!f->reverse.length || f->reverse.length == f->element.record.length);
     if (r->gexf && has_direction && !stated)
         PF_TRY(put_builtins(r, f, NULL, (const char *[]){"type", f->direction, NULL}));
-    if (r->gexf && f->tag == EDGE && imp_sink_implies(r->sink, IMP_WEIGHT, attribute(attributes, "weight", "")[0]))
-        PF_TRY(put_builtins(r, f, NULL, (const char *[]){"weight", "1", NULL}));
+    f->weighted = attribute(attributes, "weight", "")[0];
     return r->gexf ? put_builtins(r, f, NULL, attributes) : SLUICE_OK;
 }
 
@@ -533,9 +531,11 @@ static sluice_status put_dynamic_values(reader *r, frame *f)
 
 static sluice_status end_record(reader *r, frame *f)
 {
+    bool builtin_weight = r->gexf && f->tag == EDGE; /* unless an attribute holds the weight */
     for (uint32_t i = 0; i < r->key_count; i++) {
         key *k = &r->keys[i];
         bool wanted = k->fallback && k->domains >> f->tag & 1;
+        builtin_weight = builtin_weight && !(k->domains >> EDGE & 1 && is(k->name, "weight"));
         if (wanted && !(f->given[k->column / 8] >> k->column % 8 & 1)) {
             mark_given(f, k);
             PF_TRY(k->dynamic
@@ -543,6 +543,8 @@ static sluice_status end_record(reader *r, frame *f)
                        : put_value(r, f, k, k->fallback));
         }
     }
+    if (builtin_weight && imp_sink_implies(r->sink, IMP_WEIGHT, f->weighted))
+        PF_TRY(put_builtins(r, f, NULL, (const char *[]){"weight", "1", NULL}));
     PF_TRY(put_dynamic_values(r, f));
     PF_TRY(imp_element_end(r->sink, &f->element, (const char *)f->label.data));
     if (!f->reverse.length)

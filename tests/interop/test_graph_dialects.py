@@ -97,7 +97,7 @@ class Dialects(ProgramTest):
         lines = {
             'a 1 2 "circle"': {"shape": "circle"},
             '"a" ic red 1 2 circle': {"shape": "circle", "ic": "red"},
-            "a 1 2 box ic 1 0 0.5 [1-3]": {"shape": "box", "ic": "1 0 0.5", "time": "[1-3]"},
+            'a 1 2 box ic "1 0 0.5" [1-3]': {"shape": "box", "ic": "1 0 0.5", "time": "[1-3]"},
             '"the "b" c" 1 2': {"label": 'the "b" c', "shape": "box", "ic": "1 0 0.5"},
             "[a 1 2 ellipse label b x 3 house y": {
                 "label": "[a",
@@ -123,6 +123,7 @@ class Dialects(ProgramTest):
             (gexf(edges('weight="1,5"')), "weight has a comma"),
             (gexf_values("double", "1,5"), 'the value "1,5"'),
             (b"*Vertices 2\n1 a\0", "zero byte"),
+            ("*Vertices 1\n1 a ic 1 0 0.5", '"ic" has several'),
             ("graph [ node [ id 1 2nd 3 ] ]", "2nd"),
             (gexf(nodes='<node id="1" end="2020-01-01T12:00:00"/>', graph='timezone="Asia/Tokyo"'), "Asia/Tokyo"),
         ]:
@@ -144,6 +145,8 @@ class Dialects(ProgramTest):
     def test_a_sync_fills_the_properties_that_the_graph_requires(self):
         self.read(gexf(edges('weight="3"')), "Edge", "A")
         self.assertEqual(self.read(gexf(edges("")), "Edge", "A", mode="sync"), [{"from": 1, "to": 2, "weight": 1}])
+        text = gexf('<edge source="1" target="2"><attvalues><attvalue for="weight" value="2"/></attvalues></edge>')
+        self.assertEqual(self.read(text, "Edge", "C"), self.read(text, "Edge", "C", mode="sync"))
         before = self.read("*Vertices 2\n*Arcs :1\n1 2", "Edge", "B")
         self.assertEqual(self.read("*Vertices 2\n*Arcs 1\n1 2", "Edge", "B", mode="sync"), before)
 

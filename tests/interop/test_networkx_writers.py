@@ -6,10 +6,9 @@ import json
 import math
 import os
 import random
-import subprocess
-import sys
 from functools import partial
 from pathlib import Path
+from unittest import mock
 
 import support.package  # noqa: F401
 
@@ -150,8 +149,8 @@ class Writers(ProgramTest):
             with self.assertRaisesRegex(sluice.SluiceError, "adjacency list") as caught:
                 self.check(graph, path)
             program = caught.exception.hint.split("'")[1].replace("read_adjlist", "read_" + form)
-            subprocess.run([sys.executable, "-c", program, path], check=True, cwd=self.folder)
-            os.rename(self.path("graph.graphml"), path)
+            with mock.patch("sys.argv", ["-c", path]):
+                exec(program.replace('"graph.graphml"', repr(path)), {})
             self.check(graph, path)
 
 
