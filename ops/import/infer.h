@@ -256,6 +256,9 @@ sluice_status imp_may_retype(imp_job *job, const st_type_def *type, const char *
 sluice_status imp_find_growth(imp_inference *in, sluice_error *err); /* sets job->grown */
 void imp_put_growth(imp_job *job, st_json *json, bool edges);        /* its changed types, as members of a schema */
 
+/* shapes.c */
+const char *imp_default_direction(const imp_table *table); /* "true" or "false" in JSON Graph Format; else "" */
+
 /* endpoint_columns.c, endpoints.c */
 sluice_status imp_choose_endpoint_columns(imp_inference *in, sluice_error *err); /* may set in->again */
 sluice_status imp_find_endpoints(imp_inference *in, sluice_error *err);

@@ -16,7 +16,8 @@ typedef struct json_reader {
     const imp_scan *scan;
     st_tokens tokens; /* of one record */
     wk_fault fault;
-    uint32_t expected; /* the column after the last one */
+    uint32_t expected;    /* the column after the last one */
+    const char *directed; /* imp_default_direction, once it is needed */
     char name[NAME_BYTES];
 } json_reader;
 
@@ -121,6 +122,13 @@ static sluice_status read_record(json_reader *r, wk_name text, uint64_t line, co
     if (!r->fault.present && (r->tokens.problem || !next(&r->tokens, &token)))
         wk_fault_set(&r->fault, SLUICE_INPUT_SYNTAX, "not one JSON object: %s (byte %zu of the record)",
                      r->tokens.problem, (size_t)(r->tokens.at - text.text) + 1);
+    const uint32_t directed =
+        section && st_token_is(section, "edges") ? imp_column_find(table, "directed", 0) : IMP_NONE;
+    if (directed != IMP_NONE && table->cells[directed].kind == WK_CELL_ABSENT) {
+        r->directed = r->directed ? r->directed : imp_default_direction(table);
+        table->cells[directed] =
+            (wk_cell){r->directed[0] ? WK_CELL_BOOL : WK_CELL_ABSENT, r->directed, strlen(r->directed)};
+    }
     if (section)
         PF_TRY(set_cell(r, "@section", (wk_cell){WK_CELL_STRING, section->text, section->length}, err));
     return imp_scan_deliver(r->scan, &r->fault, err);

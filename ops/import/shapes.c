@@ -31,7 +31,15 @@ typedef enum part {
     PARTS
 } part;
 
+typedef struct attribute { /* declared once for all nodes or edges */
+    value name, alias, fallback;
+    const char *type; /* NULL: it is inferred */
+    uint64_t seen;    /* the last element that had it */
+} attribute;
+
 typedef struct reader {
+    const char *envelope;              /* the members that may hold an element's properties */
+    PF_ARRAY(attribute) attributes[2]; /* by NODES and EDGES */
     imp_sink *sink;
     imp_element element;
     pf_buffer ids[2];
@@ -148,6 +156,21 @@ static bool is_tree(const value parts[PARTS])
            is(member(parts[CHILDREN], NULL), ST_TOKEN_OBJECT);
 }
 
+/* In NetworkX's node-link form, json.c would take "road:type" for a typed header, and the graph's own lists for nodes. */
+static bool misleads_table(value graph, value attributes)
+{
+    static const char *const endings[] = {":id\":", ":type\":", ":label\":"};
+    st_tokens tokens = enter(attributes);
+    bool found = false;
+
+    for (size_t i = 0; i < sizeof endings / sizeof *endings; i++)
+        found |=
+            memmem(graph.token.text, (size_t)(graph.end - graph.token.text), endings[i], strlen(endings[i])) != NULL;
+    for (value name, v; step(&tokens, &name, &v);)
+        found |= is(v, ST_TOKEN_ARRAY) && is(member(v, NULL), ST_TOKEN_OBJECT);
+    return found && exists(member(graph, "multigraph"));
+}
+
 static bool has_shape(value graph, bool typed, int depth)
 {
     value parts[PARTS];
@@ -160,13 +183,29 @@ static bool has_shape(value graph, bool typed, int depth)
                        (exists(node) && (!is(node, ST_TOKEN_OBJECT) || is(member(node, "id"), ST_TOKEN_ARRAY)));
     bool other_edges = is(edge, ST_TOKEN_ARRAY) || (exists(edge) && is(parts[EDGES], ST_TOKEN_OBJECT)) ||
                        (is(member(edge, "source"), ST_TOKEN_OBJECT) && !exists(member(edge, INNER)));
-    return other_nodes || other_edges ||
+    return other_nodes || other_edges || (exists(node) && misleads_table(graph, parts[GRAPH])) ||
            (exists(member(edge, "sub")) && exists(member(edge, "obj")) && !exists(member(edge, "source from src"))) ||
            (exists(node) && exists(parts[ADJACENCY])) || exists(member(parts[HYPER], NULL)) ||
            exists(member(member(parts[GRAPHS], NULL), "nodes")) ||
            has_data(is(parts[ELEMENTS], ST_TOKEN_ARRAY) ? element : member(element, NULL)) ||
            (!typed && (is_tree(parts) || exists(parts[LINKED]))) ||
            (depth == 0 && !exists(node) && is(parts[GRAPH], ST_TOKEN_OBJECT) && has_shape(parts[GRAPH], true, 1));
+}
+
+/* The default for the edges' "directed" in JSON Graph Format; "" if no edge has that member. */
+static const char *default_direction(value graph)
+{
+    st_tokens edges = enter(member(graph, "edges"));
+
+    for (value name, edge; step(&edges, &name, &edge);)
+        if (is(member(edge, "directed"), ST_TOKEN_TRUE) || is(member(edge, "directed"), ST_TOKEN_FALSE))
+            return is(member(graph, "directed"), ST_TOKEN_FALSE) ? "false" : "true";
+    return "";
+}
+
+const char *imp_default_direction(const imp_table *table)
+{
+    return default_direction(member(root_of(table->document, table->input.source.size), "graph"));
 }
 
 /* ---- nodes and edges ---- */
@@ -202,14 +241,14 @@ static sluice_status id_text(reader *r, value id, int slot, wk_name *ret_text)
     return SLUICE_OK;
 }
 
-static sluice_status put_member(reader *r, const char *prefix, value name, value v)
+static sluice_status put_member(reader *r, const char *prefix, value name, const char *type, value v)
 {
     pf_buffer *text = &r->sink->scratch;
 
     text->length = 0;
     PF_TRY(pf_buffer_append_text(text, prefix, r->sink->err));
     PF_TRY(st_token_decode(&name.token, text, r->sink->err));
-    PF_TRY(imp_element_name(r->sink, &r->element, (wk_name){(const char *)text->data, text->length}, NULL));
+    PF_TRY(imp_element_name(r->sink, &r->element, (wk_name){(const char *)text->data, text->length}, type));
     text->length = 0;
     PF_TRY(compact(v, text, r->sink->err));
     st_json_raw(&r->element.json, (const char *)text->data, text->length);
@@ -225,11 +264,23 @@ static bool has_member(value v, st_token wanted)
     return false;
 }
 
+static attribute *find_attribute(const reader *r, part kind, st_token name, bool by_alias)
+{
+    for (size_t i = 0; i < r->attributes[kind].count; i++) {
+        attribute *a = &r->attributes[kind].items[i];
+        const st_token *own = by_alias ? &a->alias.token : &a->name.token;
+        if (own->length == name.length && name.length > 0 && memcmp(own->text, name.text, name.length) == 0)
+            return a;
+    }
+    return by_alias ? find_attribute(r, kind, name, false) : NULL;
+}
+
 /* A node, or with `target` an edge. Its properties are the members of `record` and of the envelope in it, except for
  * the ids and `structure`. */
 static sluice_status put_element(reader *r, value record, value id, const value *target, value structure)
 {
-    value inner = member(record, INNER), name, v;
+    const part kind = target ? EDGES : NODES;
+    value inner = member(record, r->envelope), name, v;
     wk_name ids[2] = {0};
     uint32_t count = 0;
 
@@ -244,15 +295,25 @@ static sluice_status put_element(reader *r, value record, value id, const value 
             if (++count > IMP_COLUMNS_MAX)
                 return IMP_REFUSE(r->sink, record.token.line, SLUICE_RESOURCE_LIMIT, NULL,
                                   "an element has more than %u members", IMP_COLUMNS_MAX);
-            if (v.end != id.end && v.end != inner.end && v.end != structure.end && !(target && v.end == target->end))
-                PF_TRY(put_member(r,
-                                  !outer || !has_member(inner, name.token) ? ""
-                                  : target                                 ? "edge_"
-                                                                           : "node_",
-                                  name, v));
+            if (v.end == id.end || v.end == inner.end || v.end == structure.end || (target && v.end == target->end))
+                continue;
+            attribute *a = find_attribute(r, kind, name.token, !outer);
+            if (outer &&
+                ((a && a->alias.token.text) || has_member(inner, name.token))) { /* CX2 declares inner members */
+                PF_TRY(put_member(r, target ? "edge_" : "node_", name, NULL, v));
+                continue;
+            }
+            if (a)
+                a->seen = r->sink->elements;
+            PF_TRY(put_member(r, "", a ? a->name : name, a ? a->type : NULL, v));
         }
+    for (size_t i = 0; i < r->attributes[kind].count; i++) {
+        const attribute *a = &r->attributes[kind].items[i];
+        if (a->seen != r->sink->elements && exists(a->fallback))
+            PF_TRY(put_member(r, "", a->name, a->type, a->fallback));
+    }
     if (is(record, ST_TOKEN_NUMBER) && target) /* the third item of [source, target, weight] */
-        PF_TRY(put_member(r, "", (value){.token = {ST_TOKEN_NAME, .text = "weight", .length = 6}}, record));
+        PF_TRY(put_member(r, "", (value){.token = {ST_TOKEN_NAME, .text = "weight", .length = 6}}, NULL, record));
     return imp_element_end(r->sink, &r->element, "");
 }
 
@@ -278,6 +339,7 @@ static sluice_status read_edge(reader *r, value edge, value structure)
                                           {"from", "to"},
                                           {"src", "dst"},
                                           {"source from src", "target to dst"},
+                                          {"s", "t"} /* CX2 */,
                                           {"sub subj", "obj"} /* OBO Graphs */,
                                           {"source_id", "target_id"} /* VOSviewer */};
     value items[4] = {0}, name;
@@ -367,6 +429,19 @@ static sluice_status read_tree(reader *r, value node, const value *parent)
     return SLUICE_OK;
 }
 
+static sluice_status read_graph(reader *r, value graph);
+
+static sluice_status read_jgf(reader *r, value graph)
+{
+    const char *directed = default_direction(graph);
+    const attribute a = {.name.token = {ST_TOKEN_NAME, .text = "directed", .length = 8},
+                         .fallback = root_of(directed, strlen(directed))};
+
+    r->attributes[EDGES].count = 0;
+    PF_TRY(PF_ARRAY_PUSH(&r->attributes[EDGES], r->sink->err, a));
+    return read_graph(r, graph);
+}
+
 static sluice_status read_graph(reader *r, value graph)
 {
     value parts[PARTS], name, inner;
@@ -389,9 +464,11 @@ static sluice_status read_graph(reader *r, value graph)
     if (exists(parts[ELEMENTS]))
         PF_TRY(read_graph(r, parts[ELEMENTS]));
     if (is(parts[GRAPH], ST_TOKEN_OBJECT) && !exists(parts[NODES]))
-        PF_TRY(read_graph(r, parts[GRAPH]));
+        PF_TRY(read_jgf(r, parts[GRAPH]));
+    else if (exists(member(parts[GRAPH], NULL)))
+        imp_sink_skip(r->sink, parts[GRAPH].token.line);
     for (st_tokens graphs = enter(parts[GRAPHS]); step(&graphs, &name, &inner);)
-        PF_TRY(read_graph(r, inner));
+        PF_TRY(read_jgf(r, inner));
     return SLUICE_OK;
 }
 
@@ -407,7 +484,47 @@ static sluice_status read_vosviewer(reader *r, value root)
     return read_elements(r, member(network, "links"), EDGES);
 }
 
-#define HINT_CX "export the network from Cytoscape as Cytoscape.js JSON or GraphML"
+static sluice_status declare_cx2(reader *r, value declarations, part kind)
+{
+    st_tokens tokens = enter(declarations);
+
+    for (value name, v; step(&tokens, &name, &v);) {
+        const st_token type = member(v, "d").token;
+        const attribute a = {name, member(v, "a"), member(v, "v"),
+                             is_named(type, "double")   ? "float64"
+                             : is_named(type, "string") ? "string"
+                                                        : NULL,
+                             0};
+        if (r->attributes[kind].count == IMP_COLUMNS_MAX)
+            return REFUSE(r, v, NULL, "more than %u attributes are declared", IMP_COLUMNS_MAX);
+        PF_TRY(PF_ARRAY_PUSH(&r->attributes[kind], r->sink->err, a));
+    }
+    return SLUICE_OK;
+}
+
+/* An array of aspects, each of which may come in several fragments. */
+static sluice_status read_cx2(reader *r, value root)
+{
+    value name, aspect, v;
+
+    r->envelope = "v";
+    for (st_tokens aspects = enter(root); step(&aspects, &name, &aspect);)
+        for (st_tokens list = enter(member(aspect, "attributeDeclarations status")); step(&list, &name, &v);) {
+            if (is(member(v, "success"), ST_TOKEN_FALSE))
+                return REFUSE(r, v, "export the network again", "the CX2 status says that writing this file failed");
+            PF_TRY(declare_cx2(r, member(v, "nodes"), NODES));
+            PF_TRY(declare_cx2(r, member(v, "edges"), EDGES));
+        }
+    for (st_tokens aspects = enter(root); step(&aspects, &name, &aspect);)
+        for (st_tokens members = enter(aspect); step(&members, &name, &v);)
+            if (is_named(name.token, "nodes edges"))
+                PF_TRY(read_elements(r, v, is_named(name.token, "nodes") ? NODES : EDGES));
+            else if (!is_named(name.token, "CXVersion hasFragments metaData attributeDeclarations status"))
+                imp_sink_skip(r->sink, v.token.line);
+    return SLUICE_OK;
+}
+
+#define HINT_CX "export the network as CX2, from Cytoscape or NDEx"
 
 static const struct shape {
     const char *title;
@@ -416,7 +533,7 @@ static const struct shape {
     sluice_status (*read)(reader *r, value root); /* NULL: it is refused, with the hint */
     const char *hint;
 } shapes[] = {
-    {"Cytoscape's CX2", ST_TOKEN_ARRAY, {"CXVersion"}, NULL, HINT_CX},
+    {"CX2", ST_TOKEN_ARRAY, {"CXVersion"}, read_cx2, NULL},
     {"VOSviewer", ST_TOKEN_OBJECT, {"network", "items", "[", "id label"}, read_vosviewer, NULL},
     {"CX version 1", ST_TOKEN_ARRAY, {"numberVerification"}, NULL, HINT_CX},
     {"CX version 1", ST_TOKEN_ARRAY, {"metaData", "[", "elementCount idCounter"}, NULL, HINT_CX},
@@ -449,7 +566,7 @@ bool imp_has_graph_shape(const imp_table *table)
 
 sluice_status imp_read_shapes(imp_sink *sink)
 {
-    reader r = {.sink = sink};
+    reader r = {.sink = sink, .envelope = INNER};
     st_tokens tokens;
     st_token token;
 
@@ -461,6 +578,8 @@ sluice_status imp_read_shapes(imp_sink *sink)
     if (shape && !shape->read)
         return IMP_REFUSE(sink, 1, SLUICE_UNSUPPORTED_FORMAT, shape->hint, "%s is not read", shape->title);
     sluice_status status = (shape ? shape->read : read_graph)(&r, root);
+    PF_ARRAY_FREE(&r.attributes[NODES]);
+    PF_ARRAY_FREE(&r.attributes[EDGES]);
     pf_buffer_free(&r.element.record);
     pf_buffer_free(&r.ids[0]);
     pf_buffer_free(&r.ids[1]);

@@ -85,6 +85,46 @@ class Imports(ProgramTest):
         for vis in {"from": 1, "to": 2}, {"from": 1, "to": 2, "source": "web", "target": "_blank"}:
             self.assertEqual(self.imported("Edge", {"g.json": {"nodes": nodes, "edges": [vis]}}), [vis])
 
+    def test_networkx_attributes_are_only_attributes(self) -> None:
+        for graph, name in ({}, "road:type"), ({"authors": [{"id": 5}]}, "road_type"):
+            document = {
+                "multigraph": False,
+                "graph": graph,
+                "nodes": [{"id": 1}],
+                "links": [{name: "x", "source": 1, "target": 1}],
+            }
+            self.assertEqual(self.imported("Edge", {"g.json": document}), [{"from": 1, "to": 1, "road_type": "x"}])
+            self.assertEqual(
+                self.done("query", "G", "MATCH (n) RETURN n.id AS id", "--format", "jsonl").out, '{"id":1}\n'
+            )
+
+    def test_jgf_edges_inherit_the_direction(self) -> None:
+        for nodes, default in ([{"id": "a"}], True), ([{"id": "a"}], False), ({"a": {}}, True), ({"a": {}}, False):
+            edges = [{"source": "a", "target": "a"}, {"source": "a", "target": "a", "directed": not default}]
+            graph = {"nodes": nodes, "edges": edges, **({} if default else {"directed": False})}
+            self.assertEqual(
+                [e["directed"] for e in self.imported("Edge", {"g.json": {"graph": graph}})], [default, not default]
+            )
+
+    def test_cx2_aliases_and_defaults(self) -> None:
+        declared = {
+            "nodes": {"name": {"d": "string", "a": "n"}, "x": {"d": "string", "v": "no"}},
+            "edges": {"w": {"d": "double", "v": 1}},
+        }
+        cx = [
+            {"CXVersion": "2.0", "hasFragments": True},
+            {"attributeDeclarations": [declared]},
+            {"nodes": [{"id": 0, "x": 1.5, "v": {"n": "A", "tags": ["t"]}}]},
+            {"edges": [{"id": 7, "s": 1, "t": 0}]},
+            {"nodes": [{"id": 1, "v": {"name": "B", "x": "yes"}}]},
+        ]
+        self.assertEqual(self.imported("Edge", {"g.cx2": cx}), [{"from": 1, "to": 0, "id": 7, "w": 1}])
+        self.assertEqual(
+            self.values("Node"),
+            [{"id": 0, "name": "A", "tags": ["t"], "x": "no", "node_x": 1.5}, {"id": 1, "name": "B", "x": "yes"}],
+        )
+        self.hinted("writing this file failed", {"g.cx2": [*cx, {"status": [{"success": False}]}]})
+
     def test_other_formats_load_or_are_named(self) -> None:
         nodes = [{"id": "a"}, {"id": "b"}]
         vos = {"network": {"items": nodes, "links": [{"source_id": "b", "target_id": "a", "strength": 2}]}}
@@ -92,7 +132,6 @@ class Imports(ProgramTest):
         self.assertEqual(self.imported("Edge", {"g.json": vos}), [{"from": "b", "to": "a", "strength": 2}])
         self.assertEqual(self.imported("Edge", {"g.json": obo}), [{"from": "b", "to": "a", "pred": "is_a"}])
         self.hinted("CX version 1", {"g.cx": [{"numberVerification": [{"longNumber": 1}]}, {"nodes": [{"@id": 1}]}]})
-        self.hinted("CX2", {"g.cx2": [{"CXVersion": "2.0"}, {"nodes": nodes}]})
         self.hinted("GraphSON", {"g.json": {"@type": "tinker:graph", "@value": {"vertices": [{}]}}})
         self.hinted("APOC", {"g.json": {"nodes": {"0": {}}, "rels": {"0": {"start": {"id": "0"}}}}})
 
