@@ -13,6 +13,7 @@
 #include "coord/recovery/recovery.h"
 #include "platform/check.h"
 #include "store/bucket/heartbeat.h"
+#include "store/schema/large.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -175,6 +176,26 @@ static sluice_status align_sides(mrg_job *job, sluice_error *err)
     return mrg_align(job, err);
 }
 
+#define WIDE_TABLES 16u
+
+/* Has the source another large schema, and few new rows in each of many tables? Adopting those would make files for each,
+ * while a three-way merge keeps their rows in its record, unless it needs an intent. */
+static bool is_wide(const mrg_job *job)
+{
+    const st_view *source = st_snapshot_view(job->source.snapshot);
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < source->table_count; i++) {
+        const st_table_entry *theirs = &source->tables[i],
+                             *ours = st_view_table(st_snapshot_view(job->write->base), theirs->id);
+        const uint64_t before = ours ? ours->rows : 0;
+        if (theirs->rows > before + MRG_MANY_ROWS)
+            return false;
+        count += theirs->rows > before;
+    }
+    return count >= WIDE_TABLES && st_schema_is_large(source->schema) && !job->options->delete_source &&
+           !pf_sha256_equal(&source->schema_identity, &job->target_schema);
+}
+
 /* Taking the source's state would give the target's twins the source's keys. So if there are any, and they can be aligned,
  * the plan stays that of a three-way merge. */
 static sluice_status prepare_fast_forward(mrg_job *job, sluice_error *err)
@@ -184,9 +205,12 @@ static sluice_status prepare_fast_forward(mrg_job *job, sluice_error *err)
         co_pair_twins(job->write->base, job->source.snapshot, job->options->watch, &twins, err);
     free(twins.items);
     PF_TRY(status);
-    if (twins.count > 0)
+    const bool wide = twins.count == 0 && is_wide(job);
+    if (twins.count > 0 || wide)
         PF_TRY(align_sides(job, err));
-    if (job->aligned && job->result->conflicts_found == 0)
+    /* The source is cast unless the merged schema is its own. */
+    if ((wide ? !job->source.cast && !job->retyped && !job->revives : job->aligned) &&
+        job->result->conflicts_found == 0)
         return SLUICE_OK;
     mrg_drop_schema(job);
     mrg_conflicts_drop(job->result);

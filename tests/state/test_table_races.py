@@ -35,6 +35,17 @@ class Tables(ProgramTest):  # type: ignore[misc]
         self.done("gc", "G")
         self.assertEqual(self.tables(), 0)
 
+    def test_a_wide_fast_forward_makes_no_files(self) -> None:
+        self.done("branch", "create", "G", "side")
+        for label in "LM":
+            statement = f"UNWIND range(1, 20) AS i MERGE (a:$('L' + i)) SET a.{label} = 1 CREATE (a)-[:R]->(:{label})"
+            self.done("query", "G", statement, "--branch", "side", env=LARGE)
+            self.done("merge", "G", "side", env=LARGE)
+            self.assertEqual(self.tables(), 0)
+            for words in ("schema", "show", "G"), ("scan", "G", ":R"), ("scan", "G", ":L1"):
+                self.assertEqual(self.done(*words).out, self.done(*words, "--branch", "side").out)
+        self.clean()
+
     def test_a_killed_wide_commit_is_atomic(self) -> None:
         write = ("query", "G", f"UNWIND range(1, 40) AS i CREATE (:$('L' + i) {{text: '{'x' * 40000}'}})")
         self.done(*write, env=LARGE)
