@@ -11,7 +11,8 @@
 typedef struct contest {
     imp_column_pairs pairs;
     uint64_t scores[IMP_PAIRS_MAX];
-    bool periods; /* the first pair holds only years and dates */
+    bool periods; /* the first pair holds years and dates, and otherwise only words such as "present" */
+    uint64_t dates, words;
 } contest;
 
 static const char *name_of(imp_job *job, const imp_table *table, uint32_t column)
@@ -56,6 +57,28 @@ static bool follow_option(imp_job *job, imp_group *group, const char *choice)
     return named && ends[0] != ends[1];
 }
 
+/* A year, alone or with a month and a day in any order, as in 31/01/1995 and Jan 2019. Text without a number is a word. */
+static void count_period(contest *c, const char *at, const char *end)
+{
+    unsigned years = 0, numbers = 0, large = 0, others = 0;
+
+    for (const char *part = at; at < end; part = at += at < end) {
+        uint64_t number;
+        while (at < end && !strchr(" -/.,", *at))
+            at++;
+        if (st_parse_u64(part, (size_t)(at - part), &number) == ST_PARSE_OK) {
+            number /= at - part == 8 && number / 100 % 100 - 1 < 12 && number % 100 - 1 < 31 ? 10000 : 1;
+            years += (number >= 1800 && number < 2200) || number == 9999;
+            numbers++;
+            large += number > 31;
+        } else if (at > part) {
+            others += at - part < 3 || !imp_is_one_of(part, 3, "jan feb mar apr may jun jul aug sep oct nov dec");
+        }
+    }
+    ++*(numbers ? &c->dates : &c->words);
+    c->periods &= !numbers || (years == 1 && large == 1 && numbers <= 3 && !others);
+}
+
 static sluice_status find_periods(void *context, imp_table *table, sluice_error *err)
 {
     contest *c = context;
@@ -63,13 +86,14 @@ static sluice_status find_periods(void *context, imp_table *table, sluice_error 
     (void)err;
     for (int end = 0; end < 2; end++) {
         const wk_cell *cell = &table->cells[c->pairs.ends[0][end]];
-        uint64_t year;
-        if (cell->length > 0 && !imp_is_null_word(cell))
-            c->periods &= st_parse_u64(cell->text, cell->length, &year) == ST_PARSE_OK
-                              ? year >= 1800 && year < 2200
-                              : (wk_nature_of(&table->dialect.spelling, cell).natural & 1u << ST_TIMESTAMP) != 0;
+        if (cell->length == 0 || imp_is_null_word(cell))
+            continue;
+        if (wk_nature_of(&table->dialect.spelling, cell).natural & 1u << ST_TIMESTAMP)
+            c->dates++;
+        else
+            count_period(c, cell->text, cell->text + cell->length);
     }
-    table->stop = !c->periods;
+    table->stop = !c->periods || c->words > c->dates + 100;
     return SLUICE_OK;
 }
 
@@ -137,7 +161,7 @@ static sluice_status choose(imp_inference *in, imp_group *group, bool *asked, sl
     imp_table *table = group->source->table;
     const char *type = imp_type_name(in, group), *choice = imp_choice(job, "endpoints", type);
     const st_type_def *known = imp_stored_edges(job, type);
-    contest c = {group->source->layout.pairs, {0}, false};
+    contest c = {.pairs = group->source->layout.pairs};
 
     if (follow_option(job, group, choice ? choice : imp_choice(job, "endpoints", table->stem)))
         return SLUICE_OK;
@@ -154,6 +178,7 @@ static sluice_status choose(imp_inference *in, imp_group *group, bool *asked, sl
                 from && strncasecmp(table->columns[c.pairs.ends[0][0]].heading, first, 4) == 0;
     if (c.periods && !(known && imp_stores_column(known, first)))
         PF_TRY(imp_scan_run(&(imp_scan){job, table, in->limit, find_periods, &c, false}, err));
+    c.periods &= c.dates >= c.words;
     if (c.periods) /* person,company,from,to */
         memcpy(c.pairs.ends[c.pairs.count++], (uint32_t[]){0, 1}, sizeof group->ends);
     known = known ? known : imp_stored_edges(job, table->stem);
@@ -169,15 +194,31 @@ static sluice_status choose(imp_inference *in, imp_group *group, bool *asked, sl
     return ask(job, table, choice || group->source->type || !table->stem[0] ? type : table->stem, &c, err);
 }
 
+/* A load cannot choose, and `from` is what a scan writes. It makes no nodes, but years may happen to be keys. */
+void imp_warn_of_second_pair(imp_job *job, const imp_table *table, const imp_column_pairs *pairs)
+{
+    op_note(job->call,
+            "warning: %s: the endpoints are the columns %s and %s, not %s and %s; `import --endpoints` can choose",
+            table->given.path, name_of(job, table, pairs->ends[0][0]), name_of(job, table, pairs->ends[0][1]),
+            name_of(job, table, pairs->ends[1][0]), name_of(job, table, pairs->ends[1][1]));
+}
+
 sluice_status imp_choose_endpoint_columns(imp_inference *in, sluice_error *err)
 {
     bool asked = false;
 
-    IMP_EACH (imp_group, group, in->job->schema_only ? NULL : in->groups) {
+    IMP_EACH (imp_group, group, in->groups) {
         const imp_layout *layout = &group->source->layout;
         imp_table *table = group->source->table;
         if (group->type || table->converted || table->ends[0] != table->ends[1]) /* nodes, or already decided */
             continue;
+        if (in->job->schema_only) {
+            const st_type_def *known = imp_stored_edges(in->job, imp_type_name(in, group));
+            if (layout->pairs.count > 1 &&
+                !(known && imp_stores_column(known, name_of(in->job, table, layout->pairs.ends[1][0]))))
+                imp_warn_of_second_pair(in->job, table, &layout->pairs);
+            continue;
+        }
         PF_TRY(choose(in, group, &asked, err));
         if (layout->mixed && !group->section && group->ends[1] != layout->ends[1]) {
             memcpy(table->ends, group->ends, sizeof table->ends); /* other rows are edges, too */

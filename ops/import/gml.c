@@ -4,9 +4,8 @@
  */
 #include "ops/import/readers.h"
 
-#define DEPTH_MAX 10u               /* of lists in an element; each may add two levels of JSON */
-#define PAIRS_MAX 1000000u          /* of one such list */
-#define LISTS     (IMP_WEIGHT << 1) /* for imp_sink_implies: a key is repeated */
+#define DEPTH_MAX 10u      /* of lists in an element; each may add two levels of JSON */
+#define PAIRS_MAX 1000000u /* of one such list */
 #define BLANKS    " \t\r\n\f"
 
 typedef struct cursor {
@@ -24,11 +23,28 @@ typedef struct pair {
 typedef struct reader {
     imp_sink *sink;
     imp_element element;
-    pf_buffer pairs[DEPTH_MAX + 1], order, source;
+    pf_buffer pairs[DEPTH_MAX + 1], order, source, unescaped;
+    bool edge;       /* the open element is one */
     int64_t last_id; /* given to a node that has none */
 } reader;
 
 #define REFUSE(r, line, ...) IMP_REFUSE((r)->sink, line, SLUICE_INPUT_SYNTAX, NULL, __VA_ARGS__)
+
+/* The closing quote, or the end of the text. GML has no escapes, so "C:\" is a string, but Blueprints writes "a \"b\"". */
+static const char *string_end(const char *open)
+{
+    const char *first = open + 1 + strcspn(open + 1, "\""), *last = first;
+    size_t escaped = 0;
+
+    for (; *last && last[-1] == '\\'; escaped++)
+        last += 1 + strcspn(last + 1, "\"");
+    if (escaped != 1 || !strchr(BLANKS "]", first[1]))
+        return last;
+    return *last && strchr(BLANKS "]", last[1]) && !strchr(BLANKS, last[-1]) &&
+                   !memchr(first, '\n', (size_t)(last - first))
+               ? last
+               : first;
+}
 
 /* A bracket, string or word; empty at the end of the text. */
 static sluice_status next_token(reader *r, cursor *c, wk_name *ret_token)
@@ -37,7 +53,7 @@ static sluice_status next_token(reader *r, cursor *c, wk_name *ret_token)
         c->line += *c->at == '\n';
         c->at += *c->at == '#' ? strcspn(c->at, "\r\n") : 1;
     }
-    size_t length = *c->at == '"'                    ? strcspn(c->at + 1, "\"") + 2
+    size_t length = *c->at == '"'                    ? (size_t)(string_end(c->at) - c->at) + 1
                     : *c->at == '[' || *c->at == ']' ? 1
                                                      : strcspn(c->at, BLANKS "[]\"");
     if (*c->at == '"' && !c->at[length - 1])
@@ -131,6 +147,12 @@ static sluice_status scalar_text(reader *r, const pair *p, wk_name *ret_text)
 {
     bool quoted = p->value.text[0] == '"';
     *ret_text = quoted ? (wk_name){p->value.text + 1, p->value.length - 2} : p->value;
+    if (memchr(ret_text->text, '"', ret_text->length)) {
+        r->unescaped.length = 0;
+        for (const char *at = ret_text->text; at < ret_text->text + ret_text->length; at++)
+            PF_TRY(pf_buffer_append(&r->unescaped, at, *at != '\\' || at[1] != '"', r->sink->err));
+        *ret_text = (wk_name){(const char *)r->unescaped.data, r->unescaped.length};
+    }
     return quoted ? imp_resolve_entities(r->sink, ret_text) : SLUICE_OK;
 }
 
@@ -165,9 +187,9 @@ static sluice_status put_pairs(reader *r, const pair *pairs, size_t count, uint3
         if (p->repeated)
             continue;
         PF_TRY(imp_element_name(r->sink, &r->element, p->key, NULL));
-        /* NetworkX writes an empty list as a string. In a file without lists, it stays one. */
-        bool list = p->next || imp_is_one_of(p->value.text, p->value.length, "\"[]\" \"()\"");
-        list = list && (imp_sink_implies(r->sink, LISTS, p->next != 0) || p->next);
+        bool list = p->next; /* NetworkX writes an empty one as a string */
+        if (p->next || imp_is_one_of(p->value.text, p->value.length, "\"[]\" \"()\""))
+            PF_TRY(imp_sink_anywhere(r->sink, p->key, 2 * depth + r->edge, &list));
         if (list)
             st_json_array(&r->element.json);
         if (!p->next ? !list : !imp_equals(p->value, "\"_networkx_list_start\"")) /* marks a list of one item */
@@ -200,6 +222,7 @@ static sluice_status read_element(reader *r, cursor *c, bool edge)
     bool has_id = edge;
     char digits[ST_SCALAR_TEXT_MAX];
 
+    r->edge = edge;
     PF_TRY(read_pairs(r, c, 0, &pairs, &count));
     for (size_t i = 0; i < count && !has_id; i++)
         has_id = imp_equals(pairs[i].key, "id");
@@ -257,6 +280,7 @@ sluice_status imp_read_gml(imp_sink *sink)
         pf_buffer_free(&r.pairs[i]);
     pf_buffer_free(&r.order);
     pf_buffer_free(&r.source);
+    pf_buffer_free(&r.unescaped);
     pf_buffer_free(&r.element.record);
     return status;
 }

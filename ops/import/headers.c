@@ -245,6 +245,7 @@ static sluice_status find_envelope(void *context, imp_table *table, sluice_error
                                        "src dst start_id end_id startId endId startNode endNode");
     }
     table->envelope = wrapped && structural && !(job->schema_only && job->options.ignore_unknown);
+    imp_follow_envelope(context, table);
     table->stop = wrapped || (!structural && !table->fault);
     return SLUICE_OK;
 }

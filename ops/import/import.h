@@ -39,6 +39,7 @@ typedef struct imp_column {
     const char *heading; /* as in the file */
     const char *name;    /* in a plan: the heading, made unique; "columnN" without one */
     st_type stored;
+    bool plain;       /* a colon in the heading is part of the name */
     bool ignored;     /* by the plan */
     uint64_t used_at; /* the last row in which a mapping read it */
 } imp_column;
@@ -55,6 +56,7 @@ typedef struct imp_table {
     bool envelope;        /* JSON: members of "data", "properties" and endpoints are columns */
     bool as_text;         /* JSON: numbers and bools may fill string properties */
     bool converted;       /* to JSON, by a reader of readers.h */
+    bool networkx;        /* a JSON document with its member "multigraph" */
     bool graphml;         /* that reader was GraphML's */
     st_schema *schema;    /* that an exported GraphML file holds; owned */
     char *document;       /* JSON other than lines: all of it */

@@ -165,6 +165,7 @@ bool imp_ends_in_id(const char *name);                              /* user_id, 
 wk_heading imp_heading_of(const imp_table *table, uint32_t column); /* without its envelope */
 const char *imp_valid_name(imp_job *job, wk_name text);
 const char *imp_file_stem(imp_job *job, const char *path); /* without extensions and part numbers */
+void imp_find_pairs(const imp_job *job, const imp_table *table, imp_column_pairs *pairs);
 void imp_find_layout(const imp_job *job, const imp_table *table, imp_layout *layout);
 const char *imp_type_name(imp_inference *in, imp_group *group);
 const char *imp_choice(const imp_job *job, const char *field, const char *type); /* VALUE of --field TYPE=VALUE; NULL */
@@ -258,8 +259,12 @@ void imp_put_growth(imp_job *job, st_json *json, bool edges);        /* its chan
 
 /* shapes.c */
 const char *imp_default_direction(const imp_table *table); /* "true" or "false" in JSON Graph Format; else "" */
+void imp_follow_envelope(imp_job *job, imp_table *table);  /* by the current record */
+bool imp_lacks_edge_section(const imp_table *table);
+bool imp_is_plain_member(imp_job *job, const imp_table *table, uint32_t column); /* of the current record */
 
 /* endpoint_columns.c, endpoints.c */
+void imp_warn_of_second_pair(imp_job *job, const imp_table *table, const imp_column_pairs *pairs);
 sluice_status imp_choose_endpoint_columns(imp_inference *in, sluice_error *err); /* may set in->again */
 sluice_status imp_find_endpoints(imp_inference *in, sluice_error *err);
 

@@ -105,6 +105,7 @@ static sluice_status read_record(json_reader *r, wk_name text, uint64_t line, co
     imp_table *table = r->scan->table;
     st_token token;
 
+    const uint32_t old_count = table->count;
     table->record = text;
     table->line = line;
     table->text.length = r->expected = 0;
@@ -122,6 +123,8 @@ static sluice_status read_record(json_reader *r, wk_name text, uint64_t line, co
     if (!r->fault.present && (r->tokens.problem || !next(&r->tokens, &token)))
         wk_fault_set(&r->fault, SLUICE_INPUT_SYNTAX, "not one JSON object: %s (byte %zu of the record)",
                      r->tokens.problem, (size_t)(r->tokens.at - text.text) + 1);
+    for (uint32_t i = old_count; section && i < table->count; i++)
+        table->columns[i].plain = imp_is_plain_member(r->scan->job, table, i);
     const uint32_t directed =
         section && st_token_is(section, "edges") ? imp_column_find(table, "directed", 0) : IMP_NONE;
     if (directed != IMP_NONE && table->cells[directed].kind == WK_CELL_ABSENT) {
@@ -219,7 +222,8 @@ static bool names_elements(st_token name, st_tokens tokens)
     if (!(nodes || imp_is_one_of(name.text, name.length, "edges links")) || !next(&tokens, &token) ||
         token.kind != (nodes ? ST_TOKEN_OBJECT : ST_TOKEN_ARRAY) || !next(&tokens, &token))
         return false;
-    return nodes ? token.kind == ST_TOKEN_NAME && starts_with_object(tokens) : token.kind == ST_TOKEN_ARRAY;
+    return nodes ? (token.kind == ST_TOKEN_NAME ? starts_with_object(tokens) : token.line > 1)
+                 : token.kind == ST_TOKEN_ARRAY;
 }
 
 /* By the first bytes: an array, or an object that spans lines or is alone and holds an array of objects or a graph. */
@@ -255,5 +259,7 @@ sluice_status imp_json_open(imp_table *table, sluice_error *err)
         return SLUICE_OK;
     PF_TRY(pf_spill_map(source->size, &document, err)); /* a copy: a mapped input that shrinks would raise SIGBUS */
     table->reported = table->document = document;
-    return wk_source_read(source, 0, document, source->size, err);
+    PF_TRY(wk_source_read(source, 0, document, source->size, err));
+    table->networkx = memmem(document, source->size, "\"multigraph\":", strlen("\"multigraph\":")) != NULL;
+    return SLUICE_OK;
 }

@@ -298,6 +298,22 @@ static sluice_status bind_property(lab_pass *pass, uint32_t column, lab_field *f
     return SLUICE_OK;
 }
 
+static sluice_status check_second_pair(lab_pass *pass, sluice_error *err)
+{
+    const lab_input *input = pass->input;
+    imp_column_pairs pairs;
+    bool known = false;
+
+    imp_find_pairs(pass->job, input->table, &pairs);
+    if (pairs.count < 2 || pairs.ends[0][0] != input->columns[LAB_FROM])
+        return SLUICE_OK;
+    PF_TRY(find_stored_type(pass, &(lab_field){.name = property_of(pass, &input->fields.items[pairs.ends[1][0]])},
+                            &known, err));
+    if (!known)
+        imp_warn_of_second_pair(pass->job, input->table, &pairs);
+    return SLUICE_OK;
+}
+
 sluice_status lab_bind_fields(lab_pass *pass, sluice_error *err)
 {
     lab_input *input = pass->input;
@@ -317,7 +333,7 @@ sluice_status lab_bind_fields(lab_pass *pass, sluice_error *err)
         else if (field->role < LAB_PROPERTY && input->columns[field->role] == IMP_NONE)
             input->columns[field->role] = i;
     }
-    return SLUICE_OK;
+    return input->edge && !input->from_scan && !input->only ? check_second_pair(pass, err) : SLUICE_OK;
 }
 
 /* ---- values ---- */

@@ -86,12 +86,17 @@ bool imp_ends_in_id(const char *name)
                           (name[length - 3] >= 'a' && name[length - 2] == 'I' && (name[length - 1] | 32) == 'd'));
 }
 
+static wk_heading split_heading(const imp_column *column, const char *text)
+{
+    return column->plain ? (wk_heading){.name = {text, strlen(text)}} : wk_heading_split(text, strlen(text));
+}
+
 wk_heading imp_heading_of(const imp_table *table, uint32_t column)
 {
     const char *text = table->columns[column].heading, *dot = strchr(text, '.');
     if (table->envelope && dot && imp_is_one_of(text, (size_t)(dot - text), IMP_ENVELOPES))
         text = dot + 1;
-    return wk_heading_split(text, strlen(text));
+    return split_heading(&table->columns[column], text);
 }
 
 const char *imp_choice(const imp_job *job, const char *field, const char *type)
@@ -110,7 +115,7 @@ const char *imp_choice(const imp_job *job, const char *field, const char *type)
 static uint32_t find_column(const imp_table *table, const char *names, const char *words)
 {
     for (uint32_t i = 0; i < table->count; i++) {
-        wk_heading heading = wk_heading_split(table->columns[i].heading, strlen(table->columns[i].heading));
+        wk_heading heading = split_heading(&table->columns[i], table->columns[i].heading);
         if (imp_has_word(&heading, words) ||
             (imp_is_one_of(heading.name.text, heading.name.length, names) && !imp_has_word(&heading, "IGNORE")))
             return i;
@@ -164,7 +169,7 @@ static bool starts_with_prefixed_pair(const imp_table *table)
     return false;
 }
 
-static void find_endpoints(const imp_job *job, const imp_table *table, imp_column_pairs *pairs)
+void imp_find_pairs(const imp_job *job, const imp_table *table, imp_column_pairs *pairs)
 {
     static const char *const exact[][2] = {
         {"~from _from _start", "~to _to _end"}, {"from", "to"}, {"src", "dst"}, {"source", "target"}};
@@ -226,6 +231,22 @@ static uint32_t either(uint32_t column, uint32_t other)
     return column != IMP_NONE ? column : other;
 }
 
+/* GraphQL lists any records in "nodes". Pairs in it are edges if they have no id, or if an option or the graph says so. */
+static bool has_only_edges(const imp_job *job, const imp_table *table, const imp_layout *layout)
+{
+    if (layout->pairs.count != 1 || table->envelope)
+        return false;
+    const uint32_t id = find_column(table, "id _id key name label", "");
+    const st_type_def *edges = imp_stored_edges(job, "Edge");
+    if (id == IMP_NONE)
+        return true;
+    const bool stored = edges && job->base->types[edges->from].property_count == 1 &&
+                        imp_stores_column(edges, table->columns[id].heading);
+    return (imp_choice(job, "endpoints", table->given.type[0] ? table->given.type : table->stem) ||
+            (job->table_count == 1 && (stored || imp_choice(job, "endpoints", "Edge")))) &&
+           imp_lacks_edge_section(table);
+}
+
 /* Called with a current row. What an earlier row's values showed is kept. */
 void imp_find_layout(const imp_job *job, const imp_table *table, imp_layout *layout)
 {
@@ -233,7 +254,7 @@ void imp_find_layout(const imp_job *job, const imp_table *table, imp_layout *lay
     const char *stem = table->given.type[0] ? table->given.type : table->stem, *chosen = imp_option(job, "label")->text;
     uint32_t type = find_column(table, "type", ""), category = find_column(table, "category", "");
 
-    find_endpoints(job, table, &layout->pairs);
+    imp_find_pairs(job, table, &layout->pairs);
     if ((known && !known->edge) || (!table->json && imp_choice(job, "key", stem)))
         layout->pairs.count = 0;
     for (int end = 0; end < 2; end++)
@@ -264,10 +285,7 @@ void imp_find_layout(const imp_job *job, const imp_table *table, imp_layout *lay
             edges = either(edges,
                            either(find_column(table, "predicate edge_label", ""), find_column(table, "relation", "")));
     }
-    bool only_pairs =
-        layout->pairs.count == 1 && !table->envelope &&
-        find_column(table, "id _id key name label", "") == IMP_NONE; /* as GraphQL lists any records in "nodes" */
-    layout->section = known || only_pairs ? IMP_NONE : either(section, layout->kind);
+    layout->section = known || has_only_edges(job, table, layout) ? IMP_NONE : either(section, layout->kind);
     layout->labels[0] = either(nodes, section);
     layout->labels[1] = either(edges, section);
 }
@@ -377,7 +395,9 @@ const char *imp_type_name(imp_inference *in, imp_group *group)
     if (label[0] && !(group->source->table->columns[column].name[0] == '@' &&
                       imp_is_one_of(label, strlen(label), IMP_GENERIC_NAMES)))
         return imp_type_of_labels(in->job, group, label);
-    if (in->job->base && st_schema_find(in->job->base, stem))
+    const st_type_def *named = in->job->base ? st_schema_find(in->job->base, stem) : NULL;
+    if (named && (named->edge == group->edge || group->source->group_count == 1 ||
+                  !st_schema_find(in->job->base, group->edge ? "Edge" : "Node")))
         return stem;
     const char *first = strchr(name, '_'), *last = strrchr(name, '_'), *shorter = name;
     if (last && imp_is_one_of(last + 1, strlen(last + 1), IMP_GENERIC_NAMES))

@@ -40,8 +40,10 @@ struct reader {
     uint64_t second_mode;      /* its first vertex; 0: the network has one mode */
     word relation, *relations; /* the current one; their names by number */
     const char *style;         /* the shape and parameters of the last vertex that had any; NULL */
+    uint32_t implied;          /* without *Vertices: the key set of the endpoints so far; else 0 */
     unsigned given;            /* of the open element: bits by field */
     bool directed, mixed, any_numbers, infomap;
+    bool aligned;    /* the last coordinates were in three padded columns, as Pajek itself writes them */
     bool wants_size; /* the next *Vertices belongs to a partition or the like */
 };
 
@@ -123,11 +125,6 @@ static sluice_status take_integer(reader *r, const char *what, uint64_t least, u
     return advance(r);
 }
 
-static sluice_status take_vertex(reader *r, uint64_t *ret_id)
-{
-    return take_integer(r, "a vertex", !r->any_numbers, r->any_numbers ? INT64_MAX : r->count, ret_id);
-}
-
 static sluice_status put(reader *r, wk_name name, word value)
 {
     PF_TRY(imp_element_name(r->sink, &r->element, name, NULL));
@@ -173,6 +170,22 @@ static sluice_status begin(reader *r, uint64_t line, uint64_t from, const uint64
         op_put_bool(&r->element.json, claim(r, DIRECTED), r->directed);
     r->sink->undirected |= to && !r->directed;
     return to && r->relation.text.text ? put(r, imp_text_of(claim(r, RELATION)), r->relation) : SLUICE_OK;
+}
+
+static sluice_status take_vertex(reader *r, uint64_t *ret_id)
+{
+    imp_job *job = r->sink->job;
+    imp_key *added;
+
+    PF_TRY(take_integer(r, "a vertex", !r->any_numbers, r->any_numbers ? INT64_MAX : r->count, ret_id));
+    if (!r->implied)
+        return SLUICE_OK;
+    job->key.length = 0;
+    PF_TRY(pf_buffer_append(&job->key, ret_id, sizeof *ret_id, r->sink->err));
+    PF_TRY(imp_key_add(job, r->implied, &added, r->sink->err));
+    if (added)
+        PF_TRY(begin(r, r->line, *ret_id, NULL));
+    return added ? imp_element_end(r->sink, &r->element, "") : SLUICE_OK;
 }
 
 static sluice_status end_edge(reader *r)
@@ -221,19 +234,23 @@ static sluice_status take_coordinates(reader *r)
 
     if (r->infomap && ends_word(r->at[strspn(r->at, " \t")]))
         return take(r, WEIGHT);
-    for (field axis = X; axis <= Z && is_number(r->word, &number); axis++)
+    for (field axis = X; axis <= Z && is_number(r->word, &number); axis++) {
+        r->aligned = axis == Z && r->word.text.text[-2] == ' ';
         PF_TRY(take(r, axis));
+    }
     return SLUICE_OK;
 }
 
-/* When Pajek saves a drawing, it omits a shape and parameters that equal those of the vertex before. */
+/* When Pajek saves a drawing, it omits a shape and parameters that equal those of the vertex before.
+ * Other writers omit those that a vertex lacks. */
 static sluice_status inherit_style(reader *r)
 {
     const char *at = r->at;
 
     r->at = r->style;
     PF_TRY(advance(r));
-    PF_TRY(take(r, SHAPE));
+    if (is_one_of(r->word, SHAPES))
+        PF_TRY(take(r, SHAPE));
     while (is_one_of(r->word, VERTEX_STYLES))
         PF_TRY(take_parameter(r, false));
     r->at = at;
@@ -262,7 +279,7 @@ static sluice_status read_description(reader *r, bool delimited)
             PF_TRY(has_odd_word(*r, false, &odd));
         } else {
             if (!styled)
-                r->style = shape && strcspn(r->at, "\r\n") < NESTED_MAX ? r->word.text.text : NULL;
+                r->style = (shape || known) && strcspn(r->at, "\r\n") < NESTED_MAX ? r->word.text.text : NULL;
             styled = true;
             if (!delimited)
                 imp_sink_note(r->sink, r->line, "the words after a label without quotes are read as parameters");
@@ -270,7 +287,7 @@ static sluice_status read_description(reader *r, bool delimited)
             PF_TRY(shape || other_shape ? take(r, SHAPE) : take_parameter(r, false));
         }
     }
-    return !styled && r->style && has(r, Y) ? inherit_style(r) : SLUICE_OK;
+    return !styled && r->style && has(r, Z) && r->aligned ? inherit_style(r) : SLUICE_OK;
 }
 
 static sluice_status read_vertex(reader *r)
@@ -410,6 +427,8 @@ static void survey_vertices(reader *r)
 
 static sluice_status open_vertices(reader *r)
 {
+    if (r->implied)
+        return REFUSE(r, NULL, "*Vertices must come before the edges");
     if (r->vertices_line)
         return REFUSE(r, "save each network in a file of its own", "the file has a second network");
     r->vertices_line = r->line;
@@ -436,8 +455,10 @@ static sluice_status open_edges(reader *r)
     word *name = NULL;
     double number;
 
-    if (!r->vertices_line)
-        return REFUSE(r, NULL, "*Vertices must come before the edges");
+    if (!r->vertices_line && !r->implied) {
+        r->any_numbers = true;
+        r->implied = ++r->sink->job->sets;
+    }
     if (r->any_numbers && r->read_line == read_cells)
         return REFUSE(r, NULL, "*Matrix needs *Vertices N, numbered from 1 to N");
     for (bool colon = false; has_word(r);) {
@@ -448,6 +469,8 @@ static sluice_status open_edges(reader *r)
             r->relation = (word){r->word.text, true};
             if (name)
                 *name = r->relation;
+        } else {
+            imp_sink_note(r->sink, r->line, "a number in a section's heading names a relation only after a colon");
         }
         colon = is_one_of(r->word, ":");
         PF_TRY(advance(r));
@@ -492,6 +515,8 @@ static sluice_status open_section(reader *r)
     if (!r->read_line)
         return SLUICE_OK;
     PF_TRY(advance(r));
+    if (!r->vertices_line && imp_is_one_of(name.text, name.length, "*bipartite"))
+        PF_TRY(take_integer(r, "a vertex", 1, INT64_MAX, &r->second_mode));
     return r->read_line == read_vertex ? open_vertices(r) : open_edges(r);
 }
 

@@ -192,7 +192,7 @@ void imp_sink_note(imp_sink *sink, uint64_t line, const char *text)
     while (note->text && strcmp(note->text, text) != 0)
         note++;
     PF_ASSERT(note + 1 < sink->notes + sizeof sink->notes / sizeof *note);
-    if (!note->text)
+    if (!note->text && line)
         *note = (struct imp_sink_note){text, line};
 }
 
@@ -213,6 +213,26 @@ const st_property *imp_sink_edge_property(const imp_sink *sink, const char *name
     const st_type_def *type = sink->job->base ? st_schema_find(sink->job->base, "Edge") : NULL;
     int at = type ? st_type_find_property(type, name) : -1;
     return at < 0 ? NULL : &type->properties[at];
+}
+
+sluice_status imp_sink_anywhere(imp_sink *sink, wk_name name, uint32_t scope, bool *fact)
+{
+    enum { DENIED = 1, HOLDS };
+    imp_key *entry;
+
+    PF_TRY(imp_key_set(sink->job, &(wk_cell){WK_CELL_STRING, name.text, name.length}, ST_STRING, sink->err));
+    PF_TRY(pf_buffer_append(&sink->job->key, &scope, sizeof scope, sink->err));
+    PF_TRY(imp_key_get(sink->job, sink->set, &entry, sink->err));
+    sink->stale |= *fact && entry->row_hash == DENIED;
+    *fact |= entry->row_hash == HOLDS;
+    entry->row_hash = *fact ? HOLDS : DENIED;
+    return SLUICE_OK;
+}
+
+bool imp_sink_join(imp_sink *sink, uint64_t line, bool other_direction)
+{
+    imp_sink_note(sink, line, "several graphs are joined into one, without their ids");
+    return other_direction && (!sink->job->base || imp_sink_edge_property(sink, "directed"));
 }
 
 /* ---- running a reader ---- */
@@ -249,11 +269,11 @@ static sluice_status run_reader(const struct reader *reader, imp_sink *sink)
     sink->stated = weight && !weight->nullable && !weight->default_value.present ? IMP_WEIGHT : 0;
     do {
         sink->text_ids |= sink->restart;
-        sink->restart = sink->revised = false;
+        sink->restart = sink->revised = sink->stale = false;
         sink->elements = 0;
         PF_TRY(imp_stream_new(sink->job, &sink->out, sink->err));
         status = reader->read(sink);
-    } while (sink->revised || (sink->restart && !sink->text_ids));
+    } while (sink->revised || sink->stale || (sink->restart && !sink->text_ids));
     PF_TRY(status);
     if (!sink->elements && !sink->table->schema)
         return IMP_REFUSE(sink, 1, SLUICE_INPUT_SYNTAX, NULL, "the file has no nodes or edges");
@@ -276,7 +296,7 @@ static const struct reader *find_reader(const char *format)
 
 sluice_status imp_convert(imp_job *job, imp_table *table, sluice_error *err)
 {
-    imp_sink sink = {.job = job, .table = table, .err = err};
+    imp_sink sink = {.job = job, .table = table, .err = err, .set = ++job->sets};
     size_t size = table->input.source.size;
     void *text = NULL;
 

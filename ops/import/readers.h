@@ -8,7 +8,7 @@
  *   shapes.c    JSON documents that are no arrays of flat records
  *
  * Ids count as integers until one is not. The reader then fails with `restart` set, and runs again. It also does with
- * `revised`, if a later element changes how earlier ones are written, as the first weight does. `stated` and `misfits`
+ * `revised`, if a later element changes how earlier ones are written, as the first weight does. `stated`, `misfits` and `set`
  * outlast a run and only grow, so the runs end.
  */
 #ifndef OPS_IMPORT_READERS_H
@@ -28,7 +28,9 @@ typedef struct imp_sink {
     size_t length;
     imp_stream *out;
     bool text_ids, restart, revised, undirected;
+    bool stale; /* as `revised`, but this run goes on, to find all such changes */
     uint64_t elements;
+    uint32_t set;             /* of keys (keys.c) that outlast a run */
     unsigned stated, omitted; /* bits of imp_sink_implies */
     struct imp_sink_note {
         const char *text;
@@ -52,12 +54,16 @@ sluice_status imp_element_begin(imp_sink *sink, imp_element *element, uint64_t l
 /* Starts a property, whose value the caller writes to element->json. `type` NULL: it is inferred. */
 sluice_status imp_element_name(imp_sink *sink, imp_element *element, wk_name name, const char *type);
 sluice_status imp_element_end(imp_sink *sink, imp_element *element, const char *label); /* "": none */
-void imp_sink_skip(imp_sink *sink, uint64_t line);
+void imp_sink_skip(imp_sink *sink, uint64_t line);                                      /* 0: nothing is skipped */
 void imp_sink_note(imp_sink *sink, uint64_t line,
                    const char *text); /* a constant; reported once, with its first line */
 /* Must the caller write the format's default for a property, because this element omits it and another states it?
  * `bit` identifies the property: IMP_WEIGHT, or a higher one of the reader's choice. */
 bool imp_sink_implies(imp_sink *sink, unsigned bit, bool stated);
+/* *fact is about a name in this element. Sets it if it holds in any element of the file. `scope` tells equal names apart. */
+sluice_status imp_sink_anywhere(imp_sink *sink, wk_name name, uint32_t scope, bool *fact);
+/* For a graph after the first. Should all edges get "directed"? A sync must not need a property that the graph lacks. */
+bool imp_sink_join(imp_sink *sink, uint64_t line, bool other_direction);
 const st_property *imp_sink_edge_property(const imp_sink *sink, const char *name); /* of the graph; NULL: none */
 wk_name imp_respell_float(wk_name word);        /* inf and nan as in JSON Lines; other words stay */
 void imp_put_word(st_json *json, wk_name word); /* as a number if it is one, else as a string */

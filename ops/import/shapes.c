@@ -43,6 +43,7 @@ typedef struct reader {
     imp_sink *sink;
     imp_element element;
     pf_buffer ids[2];
+    bool mixed;        /* only some of the graphs are directed */
     uint64_t numbered; /* nodes without an id so far */
 } reader;
 
@@ -156,16 +157,12 @@ static bool is_tree(const value parts[PARTS])
            is(member(parts[CHILDREN], NULL), ST_TOKEN_OBJECT);
 }
 
-/* In NetworkX's node-link form, json.c would take "road:type" for a typed header, and the graph's own lists for nodes. */
+/* In NetworkX's node-link form, json.c would take the graph's own lists for nodes. */
 static bool misleads_table(value graph, value attributes)
 {
-    static const char *const endings[] = {":id\":", ":type\":", ":label\":"};
     st_tokens tokens = enter(attributes);
     bool found = false;
 
-    for (size_t i = 0; i < sizeof endings / sizeof *endings; i++)
-        found |=
-            memmem(graph.token.text, (size_t)(graph.end - graph.token.text), endings[i], strlen(endings[i])) != NULL;
     for (value name, v; step(&tokens, &name, &v);)
         found |= is(v, ST_TOKEN_ARRAY) && is(member(v, NULL), ST_TOKEN_OBJECT);
     return found && exists(member(graph, "multigraph"));
@@ -192,6 +189,11 @@ static bool has_shape(value graph, bool typed, int depth)
            (depth == 0 && !exists(node) && is(parts[GRAPH], ST_TOKEN_OBJECT) && has_shape(parts[GRAPH], true, 1));
 }
 
+static bool is_undirected(value graph)
+{
+    return is(member(graph, "directed"), ST_TOKEN_FALSE);
+}
+
 /* The default for the edges' "directed" in JSON Graph Format; "" if no edge has that member. */
 static const char *default_direction(value graph)
 {
@@ -199,13 +201,19 @@ static const char *default_direction(value graph)
 
     for (value name, edge; step(&edges, &name, &edge);)
         if (is(member(edge, "directed"), ST_TOKEN_TRUE) || is(member(edge, "directed"), ST_TOKEN_FALSE))
-            return is(member(graph, "directed"), ST_TOKEN_FALSE) ? "false" : "true";
+            return is_undirected(graph) ? "false" : "true";
     return "";
 }
 
 const char *imp_default_direction(const imp_table *table)
 {
     return default_direction(member(root_of(table->document, table->input.source.size), "graph"));
+}
+
+bool imp_lacks_edge_section(const imp_table *table)
+{
+    return table->document &&
+           !exists(member(root_of(table->document, table->input.source.size), IMP_EDGE_NAMES " graph elements"));
 }
 
 /* ---- nodes and edges ---- */
@@ -298,8 +306,11 @@ static sluice_status put_element(reader *r, value record, value id, const value 
             if (v.end == id.end || v.end == inner.end || v.end == structure.end || (target && v.end == target->end))
                 continue;
             attribute *a = find_attribute(r, kind, name.token, !outer);
-            if (outer &&
-                ((a && a->alias.token.text) || has_member(inner, name.token))) { /* CX2 declares inner members */
+            bool shadowed =
+                outer && ((a && a->alias.token.text) || has_member(inner, name.token)); /* CX2 declares inner members */
+            if (outer)
+                PF_TRY(imp_sink_anywhere(r->sink, (wk_name){name.token.text, name.token.length}, kind, &shadowed));
+            if (shadowed) {
                 PF_TRY(put_member(r, target ? "edge_" : "node_", name, NULL, v));
                 continue;
             }
@@ -322,6 +333,58 @@ static value field(value record, const char *words)
 {
     value found = member(record, words);
     return exists(found) ? found : member(member(record, INNER), words);
+}
+
+static bool graph_has_property(const imp_job *job, const char *name)
+{
+    for (uint32_t i = 0; job->base && i < job->base->type_count; i++)
+        if (st_type_find_property(&job->base->types[i], name) >= 0)
+            return true;
+    return false;
+}
+
+/* The type Node shows whether an earlier import took an object for an envelope, while members come and go. */
+void imp_follow_envelope(imp_job *job, imp_table *table)
+{
+    const st_type_def *node = job->base && job->table_count == 1 && table->document && !table->given.type[0]
+                                  ? st_schema_find(job->base, "Node")
+                                  : NULL;
+
+    for (uint32_t i = 0; node && !table->fault && i < table->count; i++) {
+        const char *own = table->columns[i].name;
+        if (table->cells[i].kind != WK_CELL_OBJECT || table->cells[i].length == 2 ||
+            !imp_is_one_of(own, strlen(own), IMP_ENVELOPES))
+            continue;
+        st_tokens tokens = enter(root_of(table->cells[i].text, table->cells[i].length));
+        const int at = st_type_find_property(node, own);
+        bool flat = false;
+        for (value name, v; !flat && step(&tokens, &name, &v);) {
+            const char *inner = imp_valid_name(job, (wk_name){name.token.text, name.token.length});
+            flat = st_type_find_property(node, inner) >= 0 && imp_column_find(table, inner, 0) == IMP_NONE;
+        }
+        if (flat ? !graph_has_property(job, own) : at >= 0 && node->properties[at].type == ST_JSON)
+            table->envelope = flat;
+    }
+}
+
+/* In node-link JSON, "name:en" and "road:type" are names, unlike Neo4j's "kind:TYPE". So is "start:date", beside "start"
+ * or from NetworkX, unless the graph has it as "start". */
+bool imp_is_plain_member(imp_job *job, const imp_table *table, uint32_t column)
+{
+    const wk_heading heading = imp_heading_of(table, column);
+
+    if (!heading.typed || !heading.name.length || job->schema_only)
+        return false;
+    const value record = root_of(table->record.text, table->record.length);
+    const char *name = imp_valid_name(job, heading.name);
+    if (exists(field(record, name)) && !imp_has_word(&heading, "IGNORE"))
+        return true;
+    if (!exists(field(record, "id source from")) || imp_is_one_of(name, strlen(name), "source target from to src dst"))
+        return table->networkx;
+    if (!wk_heading_type(&heading, &(st_type){0}) && !imp_has_word(&heading, "bool point duration"))
+        return heading.word.text[0] >= 'a' && (table->networkx || !imp_has_word(&heading, "IGNORE START_ID END_ID"));
+    return table->networkx && (!graph_has_property(job, name) ||
+                               graph_has_property(job, imp_valid_name(job, imp_text_of(heading.name.text))));
 }
 
 /* A node without an id gets its position, written to `digits`. */
@@ -433,7 +496,7 @@ static sluice_status read_graph(reader *r, value graph);
 
 static sluice_status read_jgf(reader *r, value graph)
 {
-    const char *directed = default_direction(graph);
+    const char *directed = !r->mixed ? default_direction(graph) : is_undirected(graph) ? "false" : "true";
     const attribute a = {.name.token = {ST_TOKEN_NAME, .text = "directed", .length = 8},
                          .fallback = root_of(directed, strlen(directed))};
 
@@ -467,6 +530,9 @@ static sluice_status read_graph(reader *r, value graph)
         PF_TRY(read_jgf(r, parts[GRAPH]));
     else if (exists(member(parts[GRAPH], NULL)))
         imp_sink_skip(r->sink, parts[GRAPH].token.line);
+    st_tokens later = enter(parts[GRAPHS]);
+    for (const bool first = step(&later, &name, &inner) && is_undirected(inner); step(&later, &name, &inner);)
+        r->mixed |= imp_sink_join(r->sink, inner.token.line, is_undirected(inner) != first);
     for (st_tokens graphs = enter(parts[GRAPHS]); step(&graphs, &name, &inner);)
         PF_TRY(read_jgf(r, inner));
     return SLUICE_OK;
@@ -556,12 +622,29 @@ static const struct shape *find_shape(value root)
     return NULL;
 }
 
+/* The graph under another name, as in {"network": {"nodes": [], "links": []}}, if the document has no other records. */
+static value unwrap(value root)
+{
+    st_tokens tokens = enter(is(root, ST_TOKEN_OBJECT) ? root : (value){0});
+    value graph = root;
+
+    for (value name, v; step(&tokens, &name, &v);) {
+        const bool found = is(v, ST_TOKEN_OBJECT) && exists(member(v, "nodes")) && exists(member(v, "edges links"));
+        if (is_named(name.token, IMP_GENERIC_NAMES " graph graphs elements") || (found && graph.end != root.end) ||
+            (is(v, ST_TOKEN_ARRAY) && is(member(v, NULL), ST_TOKEN_OBJECT)))
+            return root;
+        graph = found ? v : graph;
+    }
+    return graph;
+}
+
 bool imp_has_graph_shape(const imp_table *table)
 {
     const value root = root_of(table->document, table->input.source.size);
     const struct shape *shape = find_shape(root);
 
-    return (shape && (shape->read || !table->given.type[0])) || has_shape(root, table->given.type[0], 0);
+    return (shape && (shape->read || !table->given.type[0])) || has_shape(root, table->given.type[0], 0) ||
+           unwrap(root).end != root.end;
 }
 
 sluice_status imp_read_shapes(imp_sink *sink)
@@ -577,7 +660,7 @@ sluice_status imp_read_shapes(imp_sink *sink)
     const struct shape *shape = find_shape(root);
     if (shape && !shape->read)
         return IMP_REFUSE(sink, 1, SLUICE_UNSUPPORTED_FORMAT, shape->hint, "%s is not read", shape->title);
-    sluice_status status = (shape ? shape->read : read_graph)(&r, root);
+    sluice_status status = shape ? shape->read(&r, root) : read_graph(&r, unwrap(root));
     PF_ARRAY_FREE(&r.attributes[NODES]);
     PF_ARRAY_FREE(&r.attributes[EDGES]);
     pf_buffer_free(&r.element.record);

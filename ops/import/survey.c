@@ -7,7 +7,8 @@
 
 #define GROUPS_MAX     4096u      /* of a table */
 #define FIELDS_MAX     (1u << 20) /* columns of all groups */
-#define LAYOUT_COLUMNS 512u       /* JSON members that first appear after so many are plain properties */
+#define ALIKE_MAX      32u  /* more columns with one heading are named by position alone, which bounds the search */
+#define LAYOUT_COLUMNS 512u /* JSON members that first appear after so many are plain properties */
 
 /* ---- types and properties ---- */
 
@@ -399,44 +400,57 @@ static bool is_shadowed(const imp_group *group, uint32_t column)
     return false;
 }
 
-static bool is_in_options(const imp_job *job, const char *name)
+/* Does the name look generated from `stem`, and is it free for this column? */
+static bool is_reusable(const imp_job *job, const imp_group *group, uint32_t column, const char *stem, const char *name)
 {
-    static const char *const fields[] = {"key", "edge-key", "endpoints", "link"};
+    bool reusable = is_numbered(name, stem, "") && !is_taken(group, column, name);
 
-    for (size_t i = 0; i < sizeof fields / sizeof *fields; i++)
-        for (uint64_t item = 0; item < imp_option(job, fields[i])->number; item++)
-            if (strstr(imp_option(job, fields[i])->items[item], name))
-                return true;
-    return false;
+    for (uint32_t i = 0; reusable && i < job->table_count; i++)
+        reusable = imp_column_find(&job->tables[i], name, 0) == IMP_NONE;
+    return reusable;
 }
 
-/* For a column that cannot have its own name: `preferred`, if given and free, or `stem` and the column's number among
- * those of the same name. Older releases numbered by position; such a name stays if the graph or an option has it. */
-static const char *generated_name(imp_job *job, const imp_group *group, uint32_t column, const char *stem,
-                                  const char *preferred)
+/* For a column that cannot have its own name: `stem` and its position. Columns move, so if the graph or an earlier
+ * file has as many such names as there are columns with this heading, the columns get those in order. */
+static const char *generated_name(imp_job *job, const imp_group *group, uint32_t column, const char *stem)
 {
     const imp_table *table = group->source->table;
     const st_type_def *known = group->edge ? imp_stored_edges(job, group->type->name) : group->type->known;
-    const char *name = preferred, *old = imp_format(job, "%s%u", stem, column + 1), *unused = NULL;
-    uint32_t number = 1, remaining = 0, unused_count = 0;
+    const char *heading = table->columns[column].heading, *name = NULL;
+    uint32_t alike = 0, wanted = 1, found = 0;
 
     for (uint32_t i = 0; i < table->count; i++)
-        if (strcmp(table->columns[i].heading, table->columns[column].heading) == 0)
-            ++*(i < column ? &number : &remaining);
-    if (column + 1 >= number + remaining && is_in_options(job, old) && !is_taken(group, column, old))
-        return old;
-    while (!name || (is_taken(group, column, name) && number <= 2 * table->count))
-        name = imp_format(job, "%s%u", stem, number++);
-    if (!known || st_type_find_property(known, name) >= 0)
-        return name;
-    for (uint32_t i = 0; i < known->property_count; i++) {
-        const char *stored = known->properties[i].name;
-        if (is_numbered(stored, stem, "") && !is_taken(group, column, stored) && unused_count++ == 0)
-            unused = stored;
-    }
-    return unused && unused_count == remaining                                       ? unused
-           : st_type_find_property(known, old) >= 0 && !is_taken(group, column, old) ? old
-                                                                                     : name;
+        if (strcmp(table->columns[i].heading, heading) == 0 && (heading[0] || group->fields[i].values.count > 0)) {
+            alike++;
+            wanted += i > column;
+        }
+    for (uint32_t i = 0; known && alike <= ALIKE_MAX && i < known->property_count && found <= wanted; i++)
+        if (is_reusable(job, group, column, stem, known->properties[i].name) && found++ == 0)
+            name = known->properties[i].name;
+    IMP_EACH (const imp_property, p, name || alike > ALIKE_MAX ? NULL : group->type->properties)
+        if (found <= wanted && is_reusable(job, group, column, stem, p->name) && found++ == 0)
+            name = p->name;
+    return found == wanted ? name : imp_format(job, "%s%u", stem, column + 1);
+}
+
+/* The graph's key, if an earlier import made it of the ids that this file's edges use. An attribute of the same name
+ * that comes or goes must not change that. */
+static const char *key_of_ids(imp_job *job, const imp_group *group, uint32_t column)
+{
+    const st_type_def *known = group->type->known;
+    const uint32_t id = group->source->layout.id;
+    bool has_edges = false;
+
+    if (group->edge || !known || known->key_count != 1 || id == IMP_NONE || !group->fields[id].values.count)
+        return NULL;
+    const char *key = known->properties[known->key[0]].name,
+               *name = imp_valid_name(job, imp_heading_of(group->source->table, id).name),
+               *other = imp_format(job, "node_%s", name);
+    if (st_type_find_property(known, other) >= 0 && !is_taken(group, id, other))
+        return column == id && strcmp(key, other) == 0 ? key : NULL;
+    for (uint32_t i = 0; i < group->source->group_count; i++)
+        has_edges |= group->source->groups[i]->edge;
+    return has_edges && strcmp(key, name) == 0 ? key : NULL;
 }
 
 static const char *property_name(imp_job *job, const imp_group *group, uint32_t column)
@@ -465,10 +479,12 @@ static const char *property_name(imp_job *job, const imp_group *group, uint32_t 
     for (uint32_t i = 0; known && i < known->property_count && st_type_find_property(known, name) < 0; i++)
         if (st_ascii_is(name, strlen(name), known->properties[i].name))
             name = known->properties[i].name;
-    if (!name[0] && !is_id && !is_label)
-        return generated_name(job, group, column, "column", NULL);
     if (!name[0])
-        name = is_id ? "id" : "label";
+        name = is_id ? "id" : is_label ? "label" : generated_name(job, group, column, "column");
+    const char *key = key_of_ids(job, group, column);
+    if (key && (column == group->source->layout.id || strcmp(name, key) == 0))
+        return column == group->source->layout.id ? key
+                                                  : generated_name(job, group, column, imp_format(job, "%s_", name));
     bool yields =
         strcmp(name, own) != 0 || is_label || column == group->source->layout.id || is_shadowed(group, column);
     if (yields ? !is_taken(group, column, name)
@@ -478,8 +494,7 @@ static const char *property_name(imp_job *job, const imp_group *group, uint32_t 
     const char *other = imp_format(job, "%s_%s", group->edge ? "edge" : "node", name);
     if (yields && !is_taken(group, column, other))
         return other;
-    return generated_name(job, group, column, imp_format(job, "%s_", name),
-                          st_name_is_valid(name, strlen(name), group->edge) ? NULL : other);
+    return generated_name(job, group, column, imp_format(job, "%s_", name));
 }
 
 static sluice_status refuse_column(const imp_group *group, uint32_t column, sluice_status code, const char *cause,

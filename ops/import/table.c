@@ -123,6 +123,29 @@ static sluice_status unpack(imp_job *job, imp_table *table, const load_input *fi
     return SLUICE_OK;
 }
 
+/* An XML file may declare an encoding that its reader lacks. */
+static sluice_status convert(imp_job *job, imp_table *table, const load_input *file, sluice_error *err)
+{
+    const bool decoded = table->dialect.encoding != NULL;
+    unpacking u = {.from = file->file, .source = table->input.source};
+    wk_flow flow = {.context = &u, .name = table->given.path, .take = take, .give = give};
+    sluice_status status = imp_convert(job, table, err);
+
+    if (decoded || !table->dialect.encoding)
+        return status;
+    PF_TRY(imp_stream_new(job, &u.to, err));
+    status = wk_tidy(WK_PACKING_NONE, WK_FORMAT_JSONL, &(wk_dialect){.encoding = table->dialect.encoding}, &flow, err);
+    if (status == SLUICE_USAGE)
+        return imp_fail(table, 1, SLUICE_INPUT_SYNTAX, "name the file's encoding with --encoding", err,
+                        "unknown encoding \"%s\"", table->dialect.encoding);
+    PF_TRY(status);
+    PF_TRY(imp_streams_flush(job, err));
+    table->input.source = u.to->source;
+    status = imp_convert(job, table, err);
+    table->dialect.encoding = NULL; /* a plan must not override the declaration of a later file */
+    return status;
+}
+
 sluice_status imp_table_open(imp_job *job, imp_table *table, const load_input *file, sluice_error *err)
 {
     wk_fault fault = {0};
@@ -135,7 +158,7 @@ sluice_status imp_table_open(imp_job *job, imp_table *table, const load_input *f
     if (file->spooled)
         PF_TRY(unpack(job, table, file, err));
     table->json = table->format == WK_FORMAT_JSONL;
-    PF_TRY(imp_convert(job, table, err));
+    PF_TRY(convert(job, table, file, err));
     wk_input_prepare(&table->input, table->format);
     PF_TRY(wk_text_begin(&table->input.source, &table->input.mark, &fault, err));
     PF_TRY(report_fault(table, 1, &fault, err));

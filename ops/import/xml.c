@@ -6,6 +6,7 @@
 #include "ops/import/readers.h"
 #include "ops/output/graphml.h"
 #include "platform/check.h"
+#include "query/value/temporal.h"
 #include "store/format/tokens.h"
 #include "worker/ingest/foreign.h"
 #include <expat.h>
@@ -22,7 +23,6 @@
 #define TAG_MAX     (8u << 20)
 #define ENTITY_HINT "no DTD is read: write the character itself, or its number as in &#233;"
 #define TIMES       "start end startopen endopen timestamp"
-#define UTC         "Z UTC GMT Etc/UTC Etc/GMT +00:00 GMT+00:00 UTC+00:00"
 #define NULL_WORDS  "null none na"
 #define DIRECTION   (IMP_WEIGHT << 1)  /* for imp_sink_implies */
 #define EXACT_MAX   (INT64_C(1) << 53) /* float64 holds all integers up to here */
@@ -86,7 +86,9 @@ typedef struct reader {
     bool gexf, has_markup;
     bool has_dtd, wants_tag; /* see check_entities */
     bool of_edges, dynamic;  /* the open <attributes> */
-    const char *zone;        /* of GEXF's times; NULL: UTC */
+    const char *zone;        /* of GEXF's times; "": UTC */
+    const char *direction;   /* of the last graph under the root; NULL */
+    qy_context zones;
     uint32_t depth, key_count;
     key *key; /* of the open <key> or <data> */
     pf_buffer text, tag_text;
@@ -367,6 +369,31 @@ static sluice_status name_builtin(reader *r, frame *f, const char *name, const c
     return imp_element_name(r->sink, &f->element, imp_text_of(name), type);
 }
 
+/* The value of the first XML attribute. A time of day without an offset is in the graph's time zone. */
+static sluice_status put_attribute(reader *r, st_json *json, const char **attributes)
+{
+    wk_name value = imp_text_of(attributes[1]);
+    const char *clock =
+        r->zone[0] && imp_is_one_of(*attributes, strlen(*attributes), TIMES) ? strchr(value.text, ':') : NULL;
+    char room[ST_SCALAR_TEXT_MAX];
+    qy_moment moment = {.kind = QY_DATETIME};
+    int64_t us;
+
+    if (clock && !strpbrk(clock, "Zz+-") && st_parse_timestamp(value.text, value.length, &us) == ST_PARSE_OK) {
+        PF_TRY(qy_moment_move(&r->zones, &moment, (qy_nanos)us * 1000));
+        const int16_t minutes = st_parse_zone(r->zone, strlen(r->zone));
+        moment.zone = minutes == ST_ZONE_UNKNOWN ? r->zone : NULL;
+        moment.offset = moment.zone ? QY_NO_OFFSET : minutes * 60;
+        if (strlen(r->zone) >= QY_ZONE_NAME_MAX || qy_moment_resolve(&r->zones, &moment) != SLUICE_OK)
+            return REFUSE(r, SLUICE_INPUT_SYNTAX, "write an offset such as +01:00, or a name from the tzdata package",
+                          "cannot read the time zone \"%s\"", r->zone);
+        if (qy_moment_nanos(moment) / 1000 != us)
+            value = (wk_name){room, st_format_timestamp((int64_t)(qy_moment_nanos(moment) / 1000), room)};
+    }
+    imp_put_word(json, value);
+    return SLUICE_OK;
+}
+
 /* The XML attributes of a node or edge of GEXF, or of its visual element `visual`. */
 static sluice_status put_builtins(reader *r, frame *f, const char *visual, const char **attributes)
 {
@@ -389,15 +416,11 @@ static sluice_status put_builtins(reader *r, frame *f, const char *visual, const
         if (real && strchr(value.text, ',') && !r->job->entries && !r->job->options.skip_bad_rows &&
             !r->table->dialect.spelling.decimal_comma) /* the loader would suggest a flag of CSV */
             return REFUSE(r, SLUICE_CONSTRAINT_TYPE, "write numbers like 1234.5", "%s has a comma", name);
-        const char *clock = r->zone && imp_is_one_of(attributes[0], length, TIMES) ? strchr(value.text, ':') : NULL;
-        if (clock && !strpbrk(clock, "Z+-"))
-            return REFUSE(r, SLUICE_UNSUPPORTED_FORMAT, "write each time with its offset, such as +01:00",
-                          "timezone=\"%s\" is not supported for a time without an offset", r->zone);
         PF_TRY(name_builtin(r, f, name, text ? "string" : real ? "float64" : NULL));
         if (text || real)
             st_json_text(&f->element.json, attributes[1]);
         else
-            imp_put_word(&f->element.json, value);
+            PF_TRY(put_attribute(r, &f->element.json, attributes));
     }
     return SLUICE_OK;
 }
@@ -419,7 +442,7 @@ static sluice_status add_period(reader *r, pf_buffer *periods, const char **attr
         if (text_value && is(attributes[0], "value"))
             st_json_text(&json, attributes[1]);
         else
-            imp_put_word(&json, imp_text_of(attributes[1]));
+            PF_TRY(put_attribute(r, &json, attributes));
     }
     st_json_object_end(&json);
     return st_json_end(&json, false, r->err);
@@ -535,8 +558,10 @@ static sluice_status end_record(reader *r, frame *f)
     for (uint32_t i = 0; i < r->key_count; i++) {
         key *k = &r->keys[i];
         bool wanted = k->fallback && k->domains >> f->tag & 1;
-        builtin_weight = builtin_weight && !(k->domains >> EDGE & 1 && is(k->name, "weight"));
-        if (wanted && !(f->given[k->column / 8] >> k->column % 8 & 1)) {
+        const bool given = f->given[k->column / 8] >> k->column % 8 & 1;
+        if (builtin_weight && k->domains >> EDGE & 1)
+            builtin_weight = !is(k->name, "weight") && !(is(k->id, "weight") && (given || wanted));
+        if (wanted && !given) {
             mark_given(f, k);
             PF_TRY(k->dynamic
                        ? add_period(r, &k->periods, (const char *[]){"value", k->fallback, NULL}, is(k->type, "string"))
@@ -606,9 +631,7 @@ static sluice_status open_gexf(reader *r, frame *f, const char *name, const char
         return SLUICE_OK;
     case GEXF_GRAPH:
         f->direction = direction_of(attribute(attributes, "defaultedgetype", NULL), "undirected");
-        r->zone = attribute(attributes, "timezone", "Z");
-        r->zone =
-            !r->zone[0] || imp_is_one_of(r->zone, strlen(r->zone), UTC) ? NULL : imp_format(r->job, "%s", r->zone);
+        r->zone = imp_format(r->job, "%s", attribute(attributes, "timezone", ""));
         if (is(attribute(attributes, "mode", NULL), "slice")) /* its time is data about the graph */
             imp_sink_skip(r->sink, XML_GetCurrentLineNumber(r->parser));
         return SLUICE_OK;
@@ -659,6 +682,12 @@ static sluice_status open_element(reader *r, const char *name, const char **attr
         return open_gexf(r, f, name, attributes);
     if (f->tag == GRAPH)
         f->direction = direction_of(attribute(attributes, "edgedefault", NULL), f->direction);
+    if (f->tag == GRAPH && parent == ROOT) {
+        if (r->direction &&
+            imp_sink_join(r->sink, XML_GetCurrentLineNumber(r->parser), !is(r->direction, f->direction)))
+            (void)imp_sink_implies(r->sink, DIRECTION, true);
+        r->direction = f->direction;
+    }
     if (f->tag < CAPTION) {
         r->text.length = 0;
         r->has_markup = false;
@@ -800,6 +829,15 @@ static void on_unknown_entity(void *context, const char *name, int is_parameter)
         set_status(r, REFUSE(r, SLUICE_INPUT_SYNTAX, ENTITY_HINT, "undefined entity &%.64s;", name));
 }
 
+/* Ends this run. imp_table_open decodes the file, and converts it again. */
+static int on_unknown_encoding(void *context, const char *name, XML_Encoding *info)
+{
+    reader *r = context;
+    (void)info;
+    r->table->dialect.encoding = imp_format(r->job, "%s", name);
+    return XML_STATUS_ERROR;
+}
+
 static sluice_status refuse_xml(const reader *r, bool at_end)
 {
     enum XML_Error code = XML_GetErrorCode(r->parser);
@@ -834,6 +872,7 @@ static sluice_status parse(reader *r, const wk_source *source, sluice_error *err
     XML_SetElementHandler(r->parser, on_start, on_end);
     XML_SetCharacterDataHandler(r->parser, on_text);
     XML_SetStartDoctypeDeclHandler(r->parser, on_doctype);
+    XML_SetUnknownEncodingHandler(r->parser, on_unknown_encoding, r);
     XML_SetSkippedEntityHandler(r->parser, on_unknown_entity);
     XML_SetDefaultHandlerExpand(r->parser, on_raw_text);
     for (uint64_t offset = 0, parsed = 0, length = 1; length > 0; offset += length) {
@@ -863,7 +902,7 @@ sluice_status imp_read_xml(imp_sink *sink)
     r->sink = sink;
     r->job = sink->job;
     r->table = sink->table;
-    r->err = sink->err;
+    r->err = r->zones.err = sink->err;
     r->parser = XML_ParserCreate(r->table->dialect.encoding ? "UTF-8" : NULL); /* then it is decoded already */
     sluice_status status = r->parser ? parse(r, &r->table->input.source, r->err) : pf_fail_memory(r->err);
     for (frame *f = r->frames; f <= r->frames + DEPTH_MAX; f++) {
@@ -876,6 +915,7 @@ sluice_status imp_read_xml(imp_sink *sink)
         pf_buffer_free(&r->keys[i].periods);
     pf_buffer_free(&r->text);
     pf_buffer_free(&r->tag_text);
+    qy_context_free(&r->zones);
     XML_ParserFree(r->parser);
     free(r);
     return status;

@@ -10,7 +10,7 @@ from typing import Any
 from support.program import ProgramTest, main
 
 JOBS = "source,target,from,to\nann,mill,2001,2005\n"
-JOB = {"from": "ann", "to": "mill", "edge_from": 2001, "edge_to": 2005}
+JOB = {"from": "ann", "to": "mill", "from_3": 2001, "to_4": 2005}
 SYNC = ("--mode", "sync", "--evolve")
 Files = dict[str, Any]
 
@@ -74,10 +74,11 @@ class Imports(ProgramTest):
         edges = [{"from": 2, "to": 1, "Source": "web", "source": 1, "target": 2}, {"source": 2, "target": 2}]
         wrapped = {"nodes": [{"data": n} for n in nodes], "edges": [{"data": e} for e in edges]}
         plain = {"nodes": nodes, "links": edges}
-        expected = [{"from": 1, "to": 2, "edge_from": 2, "edge_to": 1, "Source": "web"}, {"from": 2, "to": 2}]
+        expected = [{"from": 1, "to": 2, "from_N": 2, "to_N": 1, "Source": "web"}, {"from": 2, "to": 2}]
         for document in plain, {"graphs": [plain]}, {"elements": wrapped}, wrapped:
             for flags in (), SYNC:
-                self.assertEqual(self.imported("Edge", {"g.json": document}, *flags), expected, document)
+                found = self.imported("Edge", {"g.json": document}, *flags)
+                self.assertEqual(json.loads(re.sub(r"_\d+", "_N", json.dumps(found))), expected, document)
                 self.assertEqual(self.values("Node"), nodes)
                 self.assertIn(
                     "[1,2]", self.done("query", "G", "MATCH (a)-->(b) RETURN [a.id, b.id]", "--format", "jsonl").out
@@ -140,16 +141,70 @@ class Imports(ProgramTest):
             "source,target,from,a,a,a,,\nx,y,1,2,3,4,5,6\n",
             "source,target,new,,a,a,a,from,\nx,y,,5,2,3,4,1,6\n",
         )
-        for names, old in ("edge_from,a,a_2,a_3,column1,column2", False), ("from_3,a,a_5,a_6,column7,column8", True):
-            row = {"from": "x", "to": "y", **dict(zip(names.split(","), range(1, 7)))}
-            self.assertEqual(
-                self.imported("e", {"e.csv": first.replace("from,a,a,a,,", names) if old else first}), [row]
-            )
-            for text in first, moved:
-                self.assertEqual(self.imported("e", {"e.csv": text}, *SYNC), [row])
+        row = {"from": "x", "to": "y", "from_3": 1, "a": 2, "a_5": 3, "a_6": 4, "column7": 5, "column8": 6}
+        self.assertEqual(self.imported("e", {"e.csv": first}), [row])
+        for text in first, moved:
+            self.assertEqual(self.imported("e", {"e.csv": text}, *SYNC), [row])
+        self.assertEqual(self.imported("e", {"e-1.csv": first, "e-2.csv": moved}), [row, row])
+        rows = self.imported("n", {"n-1.csv": "id,a_1\n1,5\n", "n-2.csv": "id,a,a\n2,6,7\n"})
+        self.assertEqual(rows, [{"id": 1, "a_1": 5}, {"id": 2, "a": 6, "a_3": 7}])
         self.assertEqual(
             self.imported("n", {"n.csv": "name,a,a\nx,1,2\n"}, "--key", "n=a_3"), [{"name": "x", "a": 1, "a_3": 2}]
         )
+
+    def test_an_attribute_that_comes_or_goes_leaves_the_key(self) -> None:
+        def night(**more: Any) -> Files:
+            nodes = [{"id": i, "attributes": {"n": i, **{k: 3 - i for k in more}}} for i in (1, 2)]
+            return {"g.json": {"nodes": nodes, "edges": [{"source": 1, "target": 2}]}}
+
+        for first, second in (night(), night(id=True)), (night(id=True), night()):
+            for files, flags in (first, ()), (second, SYNC), (second, SYNC):
+                self.done(*self.command(files, *flags))
+                found = self.done("query", "G", "MATCH (a)-->(b) RETURN [a.n, b.n]", "--format", "jsonl")
+                self.assertIn("[1,2]", found.out)
+
+    def test_a_sync_reads_the_file_as_the_graph_has_it(self) -> None:
+        files = {"people.json": {"people": [{"id": 1}], "links": [{"source": 1, "target": 1}]}}
+        self.done(*self.command(files))
+        self.assertIn("nothing to do", self.done(*self.command(files, *SYNC)).out)
+        pairs = [{"id": 1, "from": "a", "to": "b"}]
+        for flags in ("--endpoints", "Edge=Node,Node"), SYNC:
+            self.assertEqual(self.imported("Edge", {"g.json": {"nodes": pairs}}, *flags), pairs)
+        self.done(*self.command({"g.json": {"nodes": [{"id": 1, "attributes": {"n": 2}}]}}))
+        for more in {"attributes": {"n": 2}}, {"n:int": 2}:
+            document = {"multigraph": False, "nodes": [{"id": 1, "x": 3, **more}]}
+            self.assertEqual(self.imported("Node", {"g.json": document}, *SYNC), [{"id": 1, "n": 2, "x": 3}])
+        node = {"id": 1, "data": {"n": 2}}
+        self.done(*self.command({"g.json": {"nodes": [{**node, "x": 3}]}}))
+        self.assertEqual(self.imported("Node", {"g.json": {"nodes": [node]}}, *SYNC), [node])
+
+    def test_members_keep_their_names(self) -> None:
+        node = {"id:wd": "Q", "id": 1, "osm:id": 2, "road:type": "x", "name": "a", "name:short": "b"}
+        for networkx, row in ({}, node), ({"multigraph": False}, {**node, "start:date": "soon"}):
+            found = self.imported("Node", {"g.json": {**networkx, "nodes": [row]}})
+            self.assertEqual(found, [{k.replace(":", "_"): v for k, v in row.items()}])
+        nodes = {"a": {"label": "A"}, "b": {"label": "B", "metadata": {"label": "m"}}}
+        self.assertNotIn(
+            "skipped", self.done(*self.command({"g.json": {"network": {"nodes": nodes, "edges": []}}})).err
+        )
+        self.assertEqual([row["node_label"] for row in self.values("Node")], ["A", "B"])
+
+    def test_graphs_keep_their_directions(self) -> None:
+        graphs = [{"directed": i > 0, "nodes": [i], "edges": [[i, i]]} for i in (0, 1)]
+        self.assertIn("several graphs", self.done(*self.command({"g.json": {"graphs": graphs}})).err)
+        self.assertEqual([e["directed"] for e in self.values("Edge")], [False, True])
+
+    def test_periods_and_names_with_commas_are_questions(self) -> None:
+        for period in "1995,present", "2019-01,Mar 2020", "31/01/1995,99991231":
+            self.hinted("or person and company", {"e.csv": f"person,company,from,to\na,b,{period}\n"})
+        self.hinted("--delimiter ';'", {"e.csv": "Doe, J;Roe, R\nRoe, R;Poe, E\n"})
+
+    def test_a_load_warns_of_a_second_pair_once(self) -> None:
+        self.write("e.csv", "source,target,from,to\n1,1,2001,2001\n")
+        self.done("init", "G", "--open")
+        self.done("import", "G", self.write("n.csv", "id\n1\n2001\n"), "--evolve")
+        for words in ["E=e.csv", "--evolve"], [":F=e.csv"]:
+            self.assertEqual([self.done("load", "G", *words).err.count("not source and target") for _ in "12"], [1, 0])
 
     def test_some_edges_have_a_weight(self) -> None:
         for text in "1 2\n2 3 0.5\n3 1\n", "# c\n2\t3\t0.5\n1\t2\n", "b c 0.5\na b\nc a\n":

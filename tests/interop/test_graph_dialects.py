@@ -69,7 +69,21 @@ class Dialects(ProgramTest):
             (graphml_values("float", (-0.1).hex(), "0x1p+3", "None"), "Node.v", [-0.1, 8, None]),
             (mixed, "Edge.directed", [False, True]),
             (lists, "Node.v", [[], [1, 2]]),
-            ('graph [ node [ id 1 v "[]" ] ]', "Node.v", ["[]"]),
+            ('graph [ node [ id 1 v "[]" w 1 w 2 ] ]', "Node.v", ["[]"]),
+            (
+                r'graph [ node [ v "a \"b\"" ] node [ v "C:\" w " " ] node [ v "5\" x" ] ]',
+                "Node.v",
+                ['a "b"', "C:\\", '5" x'],
+            ),
+            ("# Infomap\n*Links\n0 7\n7 2 0.5", "Node.id", [0, 7, 2]),
+            ("*Bipartite 2\n1 2", "Node.mode", [1, 2]),
+            ("*Vertices 3\n1 a  0  0  0 ic Red\n2 b  0  0  0\n3 c 0 0 0", "Node.ic", ["Red", "Red", None]),
+            ("*Vertices 2\n1 a  0  0  0 box\n2 b  0  0  0", "Node.shape", ["box", "box"]),
+            (
+                mixed.replace(edges('directed="1"'), "</graph><graph>" + edges("")),
+                "Edge.directed",
+                [False, True],
+            ),
             ("graph [ node [ ] node [ id 0 ] node [ ] ]", "Node.id", [-1, 0, -2]),
             ("*Vertices 2\n*Arcs 4\n1 2\n1 2 inf\n1 2 NA\n1 2 weight 3\n\x1a", "Edge.weight", [1, math.inf, None, 3]),
             (
@@ -98,7 +112,7 @@ class Dialects(ProgramTest):
             'a 1 2 "circle"': {"shape": "circle"},
             '"a" ic red 1 2 circle': {"shape": "circle", "ic": "red"},
             'a 1 2 box ic "1 0 0.5" [1-3]': {"shape": "box", "ic": "1 0 0.5", "time": "[1-3]"},
-            '"the "b" c" 1 2': {"label": 'the "b" c', "shape": "box", "ic": "1 0 0.5"},
+            '"the "b" c" 1 2': {"label": 'the "b" c'},
             "[a 1 2 ellipse label b x 3 house y": {
                 "label": "[a",
                 "shape": "ellipse",
@@ -106,7 +120,7 @@ class Dialects(ProgramTest):
                 "node_x": 3,
                 "house": "y",
             },
-            "a 1 2": {"shape": "ellipse"},
+            "a 1 2": {},
         }
         text = "*Vertices 6\n" + "".join(f"{i} {line}\n" for i, line in enumerate(lines, 1))
         expected = [{"id": i, "label": "a", "x": 1, "y": 2, **more} for i, more in enumerate(lines.values(), 1)]
@@ -125,12 +139,27 @@ class Dialects(ProgramTest):
             (b"*Vertices 2\n1 a\0", "zero byte"),
             ("*Vertices 1\n1 a ic 1 0 0.5", '"ic" has several'),
             ("graph [ node [ id 1 2nd 3 ] ]", "2nd"),
-            (gexf(nodes='<node id="1" end="2020-01-01T12:00:00"/>', graph='timezone="Asia/Tokyo"'), "Asia/Tokyo"),
+            (gexf(nodes='<node id="1" end="2020-01-01T12:00:00"/>', graph='timezone="Asia/Edo"'), "Asia/Edo"),
+            ('<?xml version="1.0" encoding="runes"?><gexf/>', '"runes"'),
+            ("*Intra\n1 1 2 3", "*Intra"),
         ]:
             with self.subTest(text):
                 with self.assertRaises(sluice.SluiceError) as caught:
                     self.read(text, "Node")
                 self.assertIn(word, str(caught.exception))
+
+    def test_xml_states_its_encoding_zone_and_weight(self):
+        for name, word in ("windows-1252", "€"), ("Shift_JIS", "東京"):
+            text = f'<?xml version="1.0" encoding="{name}"?>' + gexf_values("string", word)
+            self.assertEqual(self.read(text.encode(name), "Node"), [{"id": 0, "v": word}])
+        node = '<node id="1" start="2020-01-01T12:00:00" end="2020-07-01T12:00:00" timestamp="2020-07-01T12:00:00Z"/>'
+        for zone, hours in ("Europe/Rome", [11, 10, 12]), ("GMT-02:00", [14, 14, 12]):
+            (row,) = self.read(gexf(nodes=node, graph=f'timezone="{zone}"'), "Node")
+            self.assertEqual([row[name].hour for name in ("start", "end", "timestamp")], hours)
+        text = gexf(
+            edges("", 'weight="2"'), attributes='<attribute id="weight" title="W"><default>5</default></attribute>'
+        )
+        self.assertCountEqual([e.get("weight") for e in self.read(text.replace('"node"', '"edge"'), "Edge")], [None, 2])
 
     def test_the_encoding_hint_keeps_the_text(self):
         line = '2 "€"'.encode("cp1252")

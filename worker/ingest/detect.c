@@ -219,7 +219,14 @@ static sluice_status choose_delimiter(const char *text, const char *name, wk_dia
     const bool expected = first.fields > 1 && !d->any_extension && (!d->infers || !first.numbers);
 
     *best = try_delimiter(text, d, usual, !expected);
-    if (d->delimiter_given || (expected && best->agreeing))
+    if (d->infers && !d->delimiter_given && usual == ',' && best->agreeing && !first.tight && !first.numbers) {
+        const char *other = text + strcspn(text, ";|\t\n"); /* Doe, Jane;Roe, Richard */
+        if (other + 1 < first.next && *other != '\n' && other[1] != ' ' && memchr(text, ',', (size_t)(other - text)) &&
+            memchr(other, ',', (size_t)(first.next - other)) &&
+            try_delimiter(text, d, *other, true).agreeing >= try_delimiter(text, d, usual, true).agreeing)
+            d->rival = *other;
+    }
+    if (d->delimiter_given || d->rival || (expected && best->agreeing))
         return SLUICE_OK;
     const char *data = strstr(text, " {");
     if (d->infers && data && data < text + strcspn(text, "\t;|,\n") && read_row(text, d, ' ').fields == 3) {

@@ -50,6 +50,19 @@ static bool is_pajek(const char *head)
     return false;
 }
 
+/* Infomap needs no *Vertices. */
+static bool is_infomap(const char *head)
+{
+    static const char *const sections[] = {"*edges", "*arcs",       "*links", "*bipartite",
+                                           "*intra", "*multilayer", "*states"};
+
+    head = skip_comments(head, "%#");
+    for (size_t i = 0; i < sizeof sections / sizeof *sections; i++)
+        if (starts(head, sections[i]))
+            return strchr("\r\n", head[strlen(sections[i]) + strspn(head + strlen(sections[i]), " \t0123456789")]);
+    return false;
+}
+
 /* Turtle's directives, or a line of N-Triples. */
 static bool is_rdf(const char *head)
 {
@@ -172,6 +185,8 @@ sluice_status wk_detect_foreign(const char *name, const char *head, wk_dialect *
         if (!(dialect->format_assumed || (f->format && dialect->infers)))
             continue;
         bool named = has_extension(name, f->extensions), content = f->has_content && f->has_content(head);
+        content |= f->has_content == is_pajek && dialect->infers && !dialect->skip_lines && !dialect->comment &&
+                   is_infomap(head);
         if (!(f->needs_both ? named && content : named || content))
             continue;
         if (f->format) {
