@@ -3,14 +3,13 @@
  * GraphML's keys. Values stay text, under headings with their declared types, so the loader checks them.
  * No DTD is read and no entity is declared, so a file can neither expand nor name another file.
  */
-#include "ops/import/readers.h"
+#include "ops/import/xml_values.h"
 #include "ops/output/graphml.h"
 #include "platform/check.h"
 #include "query/value/temporal.h"
 #include "store/format/tokens.h"
 #include "worker/ingest/foreign.h"
 #include <expat.h>
-#include <math.h>
 
 #if XML_MAJOR_VERSION * 100 + XML_MINOR_VERSION >= 209 /* deprecates the functions that return a long */
 #define XML_GetCurrentLineNumber   XML_GetCurrentLineNumber64
@@ -24,8 +23,7 @@
 #define ENTITY_HINT "no DTD is read: write the character itself, or its number as in &#233;"
 #define TIMES       "start end startopen endopen timestamp"
 #define NULL_WORDS  "null none na"
-#define DIRECTION   (IMP_WEIGHT << 1)  /* for imp_sink_implies */
-#define EXACT_MAX   (INT64_C(1) << 53) /* float64 holds all integers up to here */
+#define DIRECTION   (IMP_WEIGHT << 1) /* for imp_sink_implies */
 #define PIECE       (1u << 20)
 
 typedef enum tag {
@@ -53,8 +51,6 @@ typedef enum tag {
     SKIPPED,
     DOCUMENT
 } tag;
-
-enum { NO_INT64 = 1, NO_FLOAT64 = 2, NO_BOOL = 4 };
 
 typedef struct key {
     const char *id, *name, *type /* "": inferred */, *fallback;
@@ -110,15 +106,6 @@ static const char *attribute(const char **attributes, const char *name, const ch
         if (is(attributes[0], name))
             return attributes[1];
     return fallback;
-}
-
-static wk_name trim(const char *text, size_t length)
-{
-    while (length && (uint8_t)text[length - 1] <= ' ')
-        length--;
-    for (; length && (uint8_t)*text <= ' '; length--)
-        text++;
-    return (wk_name){text, length};
 }
 
 static sluice_status keep(pf_buffer *buffer, const char *text, sluice_error *err)
@@ -210,74 +197,6 @@ static sluice_status find_key(reader *r, const char *id, tag owner)
 
 /* ---- nodes and edges ---- */
 
-/* GEXF 1.2 separates items by |, comma or semicolon, without brackets. */
-static sluice_status bracket_list(reader *r, wk_name *list, bool strings)
-{
-    const char *separators = memchr(list->text, '|', list->length) ? "|" : ",;", *end = list->text + list->length;
-    pf_buffer *text = &r->sink->scratch;
-    st_json json;
-
-    text->length = 0;
-    st_json_begin(&json, text);
-    st_json_array(&json);
-    for (const char *at = list->text; at < end; at += strcspn(at, separators) + 1) {
-        wk_name item = trim(at, strcspn(at, separators));
-        if (strings)
-            st_json_bytes_text(&json, item.text, item.length);
-        else
-            imp_put_word(&json, item);
-    }
-    st_json_array_end(&json);
-    PF_TRY(st_json_end(&json, false, r->err));
-    *list = (wk_name){(const char *)text->data, text->length};
-    return SLUICE_OK;
-}
-
-/* Gephi allows ['x, y', z]. The loader takes a list that starts so for Python's, where all strings have quotes. */
-static sluice_status requote_first_item(reader *r, wk_name *list)
-{
-    PF_TRY(keep(&r->sink->scratch, list->text, r->err));
-    char *text = (char *)r->sink->scratch.data, *close = text + 2;
-    while (!strchr("'\"", *close))
-        close += *close == '\\' && close[1] ? 2 : 1;
-    if (*close == '\'')
-        text[1] = *close = '"';
-    list->text = text;
-    return SLUICE_OK;
-}
-
-/* Spells a bool or number as the loader reads it, in `room` if needed. Returns its bits of imp_sink.misfits. */
-static uint8_t respell_scalar(const char *type, wk_name *value, char room[ST_SCALAR_TEXT_MAX])
-{
-    int64_t integer;
-    double number = 0;
-    char *end = NULL;
-
-    if (type[0] == 'b') {
-        bool truth = imp_is_one_of(value->text, value->length, "true t yes 1");
-        if (!truth && !imp_is_one_of(value->text, value->length, "false f no 0"))
-            return NO_BOOL;
-        *value = imp_text_of(truth ? "true" : "false");
-        return 0;
-    }
-    if (type[0] == 'i' && st_parse_i64(value->text, value->length, &integer) == ST_PARSE_OK)
-        return integer > EXACT_MAX || integer < -EXACT_MAX ? NO_FLOAT64 : 0;
-    *value = imp_respell_float(*value);
-    if (memchr(value->text, 'p', value->length)) /* graph-tool's 0x1.8p+1; a locale with a decimal comma refuses it */
-        number = strtod(value->text, &end);
-    if (end == value->text + value->length)
-        *value = (wk_name){room, st_format_f64(number, room)};
-    else if (st_parse_f64(value->text, value->length, &number) != ST_PARSE_OK ||
-             (type[0] == 'i' && strspn(value->text, "+-0123456789") == value->length))
-        return NO_INT64 | NO_FLOAT64;
-    if (type[0] != 'i')
-        return 0;
-    if (number != trunc(number) || fabs(number) >= (double)EXACT_MAX)
-        return NO_INT64;
-    *value = (wk_name){room, st_format_i64((int64_t)number, room)};
-    return 0;
-}
-
 /* Bare if CSV would read it as a number or bool. Its spelling stays, since the column may turn out to be text. */
 static void put_undeclared(const reader *r, st_json *json, wk_name value)
 {
@@ -307,7 +226,7 @@ static const char *fitting_type(const reader *r, const key *k)
 /* If the value is no number or bool at all, it is left to --on-error skip; in GraphML, also to a plan or a schema. */
 static sluice_status fit_scalar(reader *r, const key *k, wk_name *value, char *room)
 {
-    const uint8_t misfits = respell_scalar(k->type, value, room);
+    const uint8_t misfits = imp_respell_scalar(k->type, value, room);
     const bool text = misfits > NO_FLOAT64, skips = r->job->options.skip_bad_rows;
     const bool local = strchr(value->text, ',') && strspn(value->text, "-0123456789.,") == value->length;
 
@@ -328,7 +247,7 @@ static sluice_status put_value(reader *r, frame *f, const key *k, const char *te
     const char *type = fitting_type(r, k);
     const char *label = (const char *)f->label.data;
     bool own = r->table->schema, exact = (is(type, "string") && !k->graphics) || !k->type[0];
-    wk_name value = exact ? (wk_name){text, strlen(text)} : trim(text, strlen(text));
+    wk_name value = exact ? (wk_name){text, strlen(text)} : imp_trim(text, strlen(text));
 
     if (!label[0] && (is(own ? k->id : k->name, f->tag == NODE ? "labelV" : "labelE") ||
                       (!own && f->tag == NODE && is(k->name, "labels") && text[0] == ':')))
@@ -345,9 +264,9 @@ static sluice_status put_value(reader *r, frame *f, const key *k, const char *te
     if (list && imp_equals(value, "<empty>"))
         value = imp_text_of("[]");
     else if (list && value.text[0] != '[')
-        PF_TRY(bracket_list(r, &value, is(type, "list<string>")));
+        PF_TRY(imp_bracket_list(r->sink, &value, is(type, "list<string>")));
     else if (list && value.text[1] == '\'')
-        PF_TRY(requote_first_item(r, &value));
+        PF_TRY(imp_requote_first_item(r->sink, &value));
     else if (type[0] == 'b' || ((type[0] == 'i' || type[0] == 'f') && !r->table->dialect.spelling.decimal_comma))
         PF_TRY(fit_scalar(r, k, &value, room));
     PF_TRY(imp_element_name(r->sink, &f->element, imp_text_of(k->name), own || !type[0] ? NULL : type));
@@ -725,7 +644,7 @@ static sluice_status close_element(reader *r)
         PF_TRY(name_builtin(r, f - 1, "spells", NULL));
         return put_periods(r, f - 1, &r->text);
     }
-    if (f->tag == CAPTION && !trim((const char *)r->text.data, r->text.length).length)
+    if (f->tag == CAPTION && !imp_trim((const char *)r->text.data, r->text.length).length)
         r->text.length = 0;
     if (f->tag != DATA && f->tag != DEFAULT && f->tag != DESC)
         return SLUICE_OK;
@@ -737,7 +656,7 @@ static sluice_status close_element(reader *r)
         return st_schema_parse(text + mark, strlen(text + mark),
                                imp_format(r->job, "the schema in %s", r->table->given.path), &r->table->schema, r->err);
     }
-    if (r->has_markup && !trim(text, strlen(text)).length)
+    if (r->has_markup && !imp_trim(text, strlen(text)).length)
         return SLUICE_OK;
     if (f->tag == DEFAULT) {
         r->key->fallback = imp_format(r->job, "%s", text);
