@@ -132,6 +132,8 @@
     X(HOST_BACKUP_AFTER_DELETE, "host_backup.after_delete")                                                            \
     X(HOST_RESTORE_AFTER_COPY, "host_restore.after_copy")                                                              \
     X(HOST_RESTORE_AFTER_ENTRY, "host_restore.after_entry")                                                            \
+    X(COPY_AFTER_GUARD, "copy.after_guard")                                                                            \
+    X(COPY_AFTER_TERM, "copy.after_term")                                                                              \
     X(BUCKET_AFTER_CLAIM, "bucket.after_claim")                                                                        \
     X(BUCKET_AFTER_UPLOAD, "bucket.after_upload")                                                                      \
     X(BUCKET_AFTER_IMAGE, "bucket.after_image")                                                                        \

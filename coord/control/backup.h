@@ -9,6 +9,7 @@
 
 typedef struct co_backup_report {
     bool first;                          /* there was no graph in the folder before */
+    bool changed;                        /* the copy has another state than before */
     uint64_t files, bytes;               /* copied */
     uint64_t reused_files, reused_bytes; /* there already */
     uint64_t removed_files;              /* that the graph has no more */
@@ -38,7 +39,9 @@ typedef struct co_backup_hooks { /* either may be NULL */
     co_backup_progress_fn *progress;
     co_backup_pool_fn *pool; /* not used with an object store */
     void *context;
-    bool compact; /* a first copy in a directory is laid out as by st_graph_init_compact */
+    bool compact;          /* a first copy in a directory is laid out as by st_graph_init_compact */
+    uint64_t term;         /* of the caller, as the owner of the copy; 0: none (coord/control/follower.h) */
+    uint64_t keep_seconds; /* for which the copy keeps earlier states */
 } co_backup_hooks;
 
 /* Copies `graph` to `destination`. The graph is open for writing, so that what is copied is acknowledged; where it

@@ -400,7 +400,7 @@ sluice_status co_backup_run_share(const co_backup_job *job, const co_backup_shar
     own.source = share->source;
     own.share = share->index;
     own.shares = share->count;
-    own.hooks = (co_backup_hooks){share->progress, NULL, share->context, false};
+    own.hooks = (co_backup_hooks){.progress = share->progress, .context = share->context};
     own.report = &(co_backup_report){0};
     PF_TRY(pf_volume_open(job->destination, job->verifying ? PF_READ : PF_WRITE, &own.to, err));
     sluice_status status = job->verifying ? check_share(&own, err) : copy_share(&own, err);
