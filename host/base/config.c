@@ -169,6 +169,7 @@ static sluice_status read_path(const config_parser *parser, const st_node *node,
 static sluice_status read_choice(const config_parser *parser, const st_node *object, const char *name,
                                  const char *const *choices, uint32_t count, uint32_t *value)
 {
+    char list[64] = "", *end = list;
     const st_node *node = st_node_member(object, name);
     if (!node)
         return SLUICE_OK;
@@ -178,8 +179,20 @@ static sluice_status read_choice(const config_parser *parser, const st_node *obj
             *value = i;
             return SLUICE_OK;
         }
+        end = stpcpy(stpcpy(end, i ? ", " : ""), choices[i]);
     }
-    return fault(parser, node, "\"%s\" is not one of optimistic, queued, single", node->text);
+    return fault(parser, node, "\"%s\" is not one of %s", node->text, list);
+}
+
+static sluice_status read_acknowledge(const config_parser *parser, const st_node *object, host_acknowledge *value)
+{
+    static const char *const names[] = {"local", "copied"};
+    uint32_t choice = *value;
+    PF_TRY(read_choice(parser, object, "acknowledge", names, 2, &choice));
+    *value = (host_acknowledge)choice;
+    if (choice == HOST_ACK_COPIED && parser->config && parser->config->backup.lag_ms == 0)
+        return fault(parser, st_node_member(object, "acknowledge"), "\"copied\" needs \"lag_seconds\" in \"backup\"");
+    return SLUICE_OK;
 }
 
 static const char *const modes[] = {"optimistic", "queued", "single"};
@@ -540,10 +553,11 @@ static sluice_status read_maintenance(const config_parser *parser, const st_node
 }
 
 static const char *const graph_members[] = {
-    "path", "name", "aws_profile", "weight",           "max_jobs",    "queue",  "memory", "quota",
-    "mode", "uids", "readers",     "deadline_seconds", "maintenance", "tokens", NULL};
+    "path", "name", "aws_profile", "weight",           "max_jobs",    "queue",  "memory",      "quota",
+    "mode", "uids", "readers",     "deadline_seconds", "maintenance", "tokens", "acknowledge", NULL};
 #define SETTINGS (graph_members + 3)
-static const host_graph_config graph_defaults = {.weight = 1, .max_jobs = 4, .queue = 64};
+static const host_graph_config graph_defaults = {
+    .weight = 1, .max_jobs = 4, .queue = 64, .acknowledge = HOST_ACK_INHERITED};
 
 static sluice_status read_settings(const config_parser *parser, const st_node *object, host_graph_config *graph)
 {
@@ -556,6 +570,7 @@ static sluice_status read_settings(const config_parser *parser, const st_node *o
     PF_TRY(read_number(parser, object, "deadline_seconds", 0, 31536000, &graph->deadline_seconds));
     PF_TRY(read_choice(parser, object, "mode", modes, sizeof modes / sizeof modes[0], &mode));
     graph->mode = (host_mode)mode;
+    PF_TRY(read_acknowledge(parser, object, &graph->acknowledge));
     PF_TRY(read_maintenance(parser, object, &graph->maintenance));
     PF_TRY(read_tokens(parser, object, false, &graph->tokens));
     PF_TRY(read_users(parser, object, "readers", &graph->readers));
@@ -671,9 +686,22 @@ static sluice_status read_http(const config_parser *parser, const st_node *root)
     return copy(parser, node->text, &parser->config->http);
 }
 
+static sluice_status read_lag(const config_parser *parser, const st_node *node, uint64_t *lag_ms)
+{
+    if (!node)
+        return SLUICE_OK;
+    PF_TRY(expect(parser, node, ST_NODE_NUMBER));
+    double seconds = strtod(node->text, NULL);
+    if (seconds < 0.1 || seconds > 86400)
+        return fault(parser, node, "%s is not a number from 0.1 to 86400", node->text);
+    *lag_ms = (uint64_t)(seconds * 1000);
+    return SLUICE_OK;
+}
+
 static sluice_status read_backup(const config_parser *parser, const st_node *object, host_backup_config *backup)
 {
-    static const char *const names[] = {"destination", "every_seconds", "keep_removed", NULL};
+    static const char *const names[] = {
+        "destination", "every_seconds", "keep_removed", "lag_seconds", "keep_seconds", "acknowledge", NULL};
     const st_node *destination;
     backup->keep_removed = UINT64_C(7) * 86400;
     if (!object)
@@ -682,6 +710,10 @@ static sluice_status read_backup(const config_parser *parser, const st_node *obj
     PF_TRY(require_text(parser, object, "destination", &destination));
     PF_TRY(read_number(parser, object, "every_seconds", 1, 31536000, &backup->every_seconds));
     PF_TRY(read_duration(parser, st_node_member(object, "keep_removed"), &backup->keep_removed));
+    PF_TRY(read_lag(parser, st_node_member(object, "lag_seconds"), &backup->lag_ms));
+    backup->keep_seconds = backup->lag_ms ? 86400 : 0;
+    PF_TRY(read_number(parser, object, "keep_seconds", 0, 31536000, &backup->keep_seconds));
+    PF_TRY(read_acknowledge(parser, object, &backup->acknowledge));
     return pf_is_s3_url(destination->text) ? copy(parser, destination->text, &backup->destination)
                                            : read_path(parser, destination, &backup->destination);
 }
@@ -717,6 +749,8 @@ static sluice_status read_root(const config_parser *parser, const st_node *root)
     PF_TRY(read_flag(parser, root, "http_names", &config->http_names));
     PF_TRY(read_flag(parser, root, "http_graph_ids", &config->http_graph_ids));
     const st_node *directory = st_node_member(root, "directory");
+    if (directory && directory->kind == ST_NODE_STRING && pf_is_s3_url(directory->text))
+        return fault(parser, directory, "a local directory was expected: to keep a copy on S3, set \"backup\"");
     if (directory)
         PF_TRY(read_path(parser, directory, &config->directory));
     PF_TRY(read_duration(parser, st_node_member(root, "keep_removed"), &config->keep_removed));

@@ -50,6 +50,9 @@
 
 typedef enum host_mode { HOST_OPTIMISTIC, HOST_QUEUED, HOST_SINGLE } host_mode;
 
+/* When a write is answered. A graph that has no setting of its own follows the host's. */
+typedef enum host_acknowledge { HOST_ACK_LOCAL, HOST_ACK_COPIED, HOST_ACK_INHERITED } host_acknowledge;
+
 #define HOST_BRANCHES_MAX 16u
 
 typedef struct host_maintenance_config { /* every_seconds 0: none */
@@ -114,6 +117,7 @@ typedef struct host_graph_config {
     uint64_t memory, quota; /* 0: none given */
     uint64_t deadline_seconds;
     host_mode mode;
+    host_acknowledge acknowledge;
     bool read_only;     /* no job writes, so runners need not open it for writing; only a guest sets this */
     host_users users;   /* may do everything with it */
     host_users readers; /* may read it, and see its jobs */
@@ -126,6 +130,9 @@ typedef struct host_backup_config {
     char *destination;      /* absolute, or s3://; NULL: none */
     uint64_t every_seconds; /* 0: only on request */
     uint64_t keep_removed;  /* seconds for which the copy of a removed graph stays */
+    uint64_t lag_ms;        /* "lag_seconds": a change is copied within this time; 0: no continuous copy */
+    uint64_t keep_seconds;  /* for which the copy keeps earlier states */
+    host_acknowledge acknowledge;
 } host_backup_config;
 
 typedef struct host_config {

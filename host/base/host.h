@@ -98,7 +98,8 @@ typedef void host_ended_fn(host_server *host, host_job *job);
 /* No job waits in HOST_LONG: a running statement moves there from HOST_SMALL, and so frees its slot. */
 typedef enum host_lane { HOST_SMALL, HOST_POOL, HOST_FOLLOW, HOST_LONG, HOST_LANES } host_lane;
 
-typedef enum host_state { HOST_WAITING, HOST_RUNNING, HOST_ENDED } host_state;
+/* HOST_COPYING: its work is done, and its reply waits for the copy (host/scheduler/copied.c). */
+typedef enum host_state { HOST_WAITING, HOST_RUNNING, HOST_COPYING, HOST_ENDED } host_state;
 
 /* In place of an exit status: the runner has not begun the job, and leaves so that a new one can. */
 #define HOST_EXIT_DECLINED 256
@@ -156,6 +157,18 @@ typedef struct host_step { /* a job's part in a transaction (host/scheduler/tran
     int64_t home_pid, home_until_ns;
 } host_step;
 
+typedef struct host_hold { /* of a job whose reply waits for the copy; else zero */
+    bool on;               /* its output is withheld */
+    bool changed;          /* it has committed, or found its commit */
+    bool lost;             /* some output could not be kept */
+    bool manages;          /* it carries the result of an operator's method */
+    uint64_t awaited;      /* of its graph's changes */
+    int64_t until_ns;
+    pf_buffer output;         /* the newest pieces */
+    struct pf_scratch *spool; /* the earlier ones; or NULL */
+    uint64_t released;        /* bytes of both */
+} host_hold;
+
 struct host_job {
     host_job *next, *previous; /* all jobs, oldest first */
     host_job *queued_next;     /* of the graph's queue, or of its carrier's companions */
@@ -164,6 +177,7 @@ struct host_job {
     bool carried;              /* it is a running companion */
     host_statement statement;
     host_step step;
+    host_hold hold;
     uint64_t branch; /* a hash of its name */
     bool commits;    /* it is a small job that makes a commit */
     bool needs_new_runner;
@@ -268,6 +282,16 @@ typedef struct host_shared { /* by the supervisor and a graph's runners; zero at
     host_account account;
 } host_shared;
 
+/* What the continuous copy has of a graph and its entry. A round covers the `changes` counted when it began. */
+typedef struct host_copy {
+    uint64_t changes;        /* counts events that may have changed the graph or its entry, its removal too */
+    uint64_t awaited;        /* a reply waits for so many: until they are copied, a round is due at once */
+    uint64_t copied;         /* covered by the last round that succeeded */
+    int64_t behind_since_ns; /* no uncopied change is older; 0: there is none */
+    bool failed;             /* the last round did */
+    uint32_t waiting;        /* replies; the graph is not freed while there are any */
+} host_copy;
+
 struct host_graph {
     host_graph *next, *active_next;
     pf_id id;            /* from graph.json; nil: not read */
@@ -321,6 +345,7 @@ struct host_graph {
     pf_shared_memory shared_memory; /* behind `shared`, once an active graph has had a runner */
     host_shared *shared;            /* never NULL */
     host_histogram waited, took;
+    host_copy copy;
     host_maintenance maintenance;
     host_lineage lineage;
     host_sample *samples; /* HOST_SAMPLES of them; NULL: the graph is not active */
@@ -440,7 +465,12 @@ typedef struct host_backups { /* host/backup/schedule.c */
     sluice_error error; /* of the last one */
 } host_backups;
 
+/* The host's role towards its copy. Only a primary admits writes; a fenced host has lost its copy to a higher term. */
+typedef enum host_server_role { HOST_PRIMARY, HOST_STANDBY, HOST_FENCED, HOST_SERVER_ROLES } host_server_role;
+
 struct host_server {
+    host_server_role role; /* changed by host_set_role */
+    uint64_t term;         /* under which it copies, or which it follows; 0: none */
     const char *config_file;
     uint32_t graphs_ever;
     co_host_words_fn *run_words;
@@ -476,7 +506,7 @@ struct host_server {
     int64_t next_start_ns; /* when a waiting job gets such a place */
     host_sample samples[HOST_SAMPLES];
     host_job *oldest, *newest;
-    uint32_t ended;
+    uint32_t ended, copying;
     host_runner runners[HOST_RUNNERS_MAX];
     host_client *clients[HOST_CONNECTIONS_MAX];
     uint32_t client_count;

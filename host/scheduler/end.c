@@ -118,6 +118,8 @@ void host_job_end(host_server *host, host_job *job, int exit, const sluice_error
     if (!job->low && (host_is_change(job->command) || host_role_of(job->command) == HOST_ADMIN))
         host_audit(host_job_caller(job), op_name(job->command, (char[OP_NAME_BYTES]){0}), job->graph, NULL, job->code);
     note_store(host, job);
+    if (!job->reads && job->attempts > 0)
+        host_copy_changed(job->graph);
     if (job->tell_maker)
         job->tell_maker(host, job);
     else if (!job->low)

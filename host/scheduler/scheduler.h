@@ -157,6 +157,14 @@ void host_job_waiter_left(host_server *host, host_job *job);
 void host_jobs_tick(host_server *host, int64_t now);
 void host_fail_removed(sluice_error *error);
 
+/* ---- copied.c ---- */
+
+void host_copy_changed(host_graph *graph);
+/* A round has ended that began at `began_ns`, when the graph had so many changes. `error` is NULL if it succeeded. */
+void host_copy_ended(host_server *host, host_graph *graph, uint64_t changes, int64_t began_ns,
+                     const sluice_error *error);
+void host_set_role(host_server *host, host_server_role role);
+
 /* ---- runner.c ---- */
 
 /* Gives the job to a runner. RESOURCE_LIMIT or what fork says when there is none. */
