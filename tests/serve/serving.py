@@ -97,10 +97,10 @@ class ServeTest(ProgramTest):
         entries = [{"path": graph} if isinstance(graph, str) else graph for graph in graphs]
         self.write("c.json", {"socket": self.socket_path, "workers": 2, "stopped_seconds": 0, "graphs": entries, **more})
 
-    def serve(self, **options):
+    def serve(self, *flags, **options):
         """Starts the supervisor and waits until it listens."""
         with open(self.path("log"), "ab") as log:
-            self.server = self.start("serve", "--config", "c.json", stdout=log, stderr=log, **options)
+            self.server = self.start("serve", "--config", "c.json", *flags, stdout=log, stderr=log, **options)
         deadline = time.monotonic() + TIMEOUT
         while time.monotonic() < deadline:
             self.assertIsNone(self.server.poll(), self.read("log"))

@@ -1,0 +1,104 @@
+"""Several hosts that share one backup on the suite's S3 server, each behind a fault proxy of its own.
+
+    class Case(MachinesTest):
+        def test_x(self):
+            a, b = self.machine(lag_seconds=0.1), self.machine(lag_seconds=0.1)
+            a.boot()
+            token = a.tenant("t", 1, 2)
+            b.boot("--standby")
+            a.proxy.rule = lambda request: "drop-reply"
+            a.kill()
+            b.run_host("promote")
+"""
+
+import contextlib
+import os
+import signal
+import time
+
+import managed
+import sluice
+from support.program import TIMEOUT, descendants, end_of_orphans, process_state
+from support.s3 import S3Test, without_aws
+from support.s3_proxy import FaultProxy
+
+
+def signal_each(pids, number):
+    for pid in pids:
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(pid, number)
+
+
+def await_states(pids, *states):
+    """Waits until each process has one of these states, or has exited."""
+    deadline = time.monotonic() + TIMEOUT
+    while any(process_state(pid) not in ("", "Z", *states) for pid in pids):
+        assert time.monotonic() < deadline, {pid: process_state(pid) for pid in pids}
+        time.sleep(0.002)
+
+
+class Machine(managed.ManagedTest):
+    """One host with its own directory, sockets and port. Use command(), not done(), which waits for all hosts."""
+
+    def __init__(self, test, backup, host):
+        super().__init__()
+        self.program, self.shapes, self.leaks = test.program, test.shapes, test.leaks
+        self.addCleanup = test.addCleanup
+        self.setUp()
+        self.proxy = FaultProxy(test.server)
+        self.addCleanup(self.proxy.close)
+        self.environment = {
+            **without_aws(self.environment),
+            **self.proxy.environment,
+            "SLUICE_CACHE_DIR": self.path("cache"),
+        }
+        self.configure_api(host={"directory": "tenants", "http": self.http_path, "backup": backup, **host})
+        self.operator = sluice.Operator(f"http://127.0.0.1:{self.port}", token="operator")
+
+    def boot(self, *flags, failpoint=""):
+        self.serve(*flags, env={"SLUICE_FAILPOINT": failpoint})
+
+    def run_host(self, *words, **options):
+        """Runs `sluice host WORDS` with this machine's configuration."""
+        return self.command("host", *words, "--config", "c.json", "--json", **options)
+
+    def freeze(self):
+        """Stops the host with all its descendants, and returns their ids."""
+        stopped = set()
+        while found := {self.server.pid, *descendants(self.server.pid)} - stopped:
+            signal_each(found, signal.SIGSTOP)
+            await_states(found, "T", "D")
+            stopped |= found
+        return stopped
+
+    def wake(self):
+        signal_each([*descendants(self.server.pid), self.server.pid], signal.SIGCONT)
+
+    def kill(self):
+        """Kills the host and its descendants at one instant. The files stay."""
+        pids = self.freeze()
+        signal_each(pids, signal.SIGKILL)
+        await_states(pids)
+        self.reap(-signal.SIGKILL)
+
+    def end(self, signal_number=signal.SIGTERM, code=0):
+        self.server.send_signal(signal_number)
+        self.reap(code)
+
+    def reap(self, code):
+        self.assertEqual(self.finish(self.server).code, code, self.read("log"))
+        self.assertNotRegex(self.read("log"), "Sanitizer|runtime error:|assertion failed")
+
+    def leave_nobody(self):
+        if self.server and self.server.poll() is None:
+            self.kill()
+
+
+class MachinesTest(S3Test):
+    def setUp(self):
+        super().setUp()
+        self.addCleanup(lambda: self.assertEqual(end_of_orphans(), []))
+
+    def machine(self, host=None, **backup):
+        """A configured host that does not run yet. `backup` and `host` are members of its configuration."""
+        return Machine(self, {"destination": self.url("backup"), **backup}, host or {})
