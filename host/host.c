@@ -99,6 +99,7 @@ static sluice_status take_event(host_server *host, const pf_event *event, sluice
         case HOST_TAG_HTTP:
             host_http_run(host);
             break;
+        case HOST_TAG_COPIER:
         case HOST_TAG_GATEWAY:
             break;
         }

@@ -132,6 +132,12 @@
     X(HOST_BACKUP_AFTER_DELETE, "host_backup.after_delete")                                                            \
     X(HOST_RESTORE_AFTER_COPY, "host_restore.after_copy")                                                              \
     X(HOST_RESTORE_AFTER_ENTRY, "host_restore.after_entry")                                                            \
+    X(HOST_TERM_BEFORE_SWAP, "host_term.before_swap")                                                                  \
+    X(HOST_TERM_AFTER_SWAP, "host_term.after_swap")                                                                    \
+    X(HOST_PROMOTE_AFTER_RAISE, "host_promote.after_raise")                                                            \
+    X(HOST_PROMOTE_BEFORE_ADMIT, "host_promote.before_admit")                                                          \
+    X(HOST_STANDBY_AFTER_COPY, "host_standby.after_copy")                                                              \
+    X(HOST_STANDBY_AFTER_SET_ASIDE, "host_standby.after_set_aside")                                                    \
     X(COPY_AFTER_GUARD, "copy.after_guard")                                                                            \
     X(COPY_AFTER_TERM, "copy.after_term")                                                                              \
     X(BUCKET_AFTER_CLAIM, "bucket.after_claim")                                                                        \

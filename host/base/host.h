@@ -284,12 +284,14 @@ typedef struct host_shared { /* by the supervisor and a graph's runners; zero at
 
 /* What the continuous copy has of a graph and its entry. A round covers the `changes` counted when it began. */
 typedef struct host_copy {
-    uint64_t changes;        /* counts events that may have changed the graph or its entry, its removal too */
-    uint64_t awaited;        /* a reply waits for so many: until they are copied, a round is due at once */
-    uint64_t copied;         /* covered by the last round that succeeded */
-    int64_t behind_since_ns; /* no uncopied change is older; 0: there is none */
-    bool failed;             /* the last round did */
-    uint32_t waiting;        /* replies; the graph is not freed while there are any */
+    uint64_t changes;               /* counts events that may have changed the graph or its entry, its removal too */
+    uint64_t awaited;               /* a reply waits for so many: until they are copied, a round is due at once */
+    uint64_t copied;                /* covered by the last round that succeeded */
+    int64_t behind_since_ns;        /* no uncopied change is older; 0: there is none */
+    bool failed;                    /* the last round did */
+    uint32_t waiting;               /* replies; the graph is not freed while there are any */
+    uint64_t uncopied;              /* on a fenced host: commits that the copy lacks */
+    struct host_followed *followed; /* host/backup/follow.c; or NULL */
 } host_copy;
 
 struct host_graph {
@@ -495,8 +497,10 @@ struct host_server {
     int64_t next_check_ns; /* of all these directories */
     uint64_t next_purge; /* when the first removed graph is due for deletion, in seconds since 1970; 0: there is none */
     host_backups backups;
-    uint32_t stale_entries; /* graphs that kept their settings because their entry is invalid */
-    pf_usage_walk *walk;    /* NULL: no graph is being measured */
+    struct host_follow *follow; /* NULL: nothing is copied continuously */
+    sluice_error copy_error;    /* of that copy, until the part that failed has succeeded */
+    uint32_t stale_entries;     /* graphs that kept their settings because their entry is invalid */
+    pf_usage_walk *walk;        /* NULL: no graph is being measured */
     host_graph *walked;
     uint32_t extra;   /* jobs that run beyond their lane's places */
     int64_t round_ns; /* when the processors were last shared out */
@@ -559,7 +563,8 @@ typedef enum host_tag {
     HOST_TAG_OUTPUT,
     HOST_TAG_ERRORS,
     HOST_TAG_HTTP,
-    HOST_TAG_GATEWAY
+    HOST_TAG_GATEWAY,
+    HOST_TAG_COPIER
 } host_tag;
 #define HOST_TAG(kind, number) ((uint32_t)(kind) << 16 | (uint32_t)(number))
 
