@@ -140,6 +140,8 @@
     X(HOST_STANDBY_AFTER_SET_ASIDE, "host_standby.after_set_aside")                                                    \
     X(COPY_AFTER_GUARD, "copy.after_guard")                                                                            \
     X(COPY_AFTER_TERM, "copy.after_term")                                                                              \
+    X(PAST_AFTER_NOTE, "past.after_note")                                                                              \
+    X(PAST_AFTER_EXPIRY, "past.after_expiry")                                                                          \
     X(BUCKET_AFTER_CLAIM, "bucket.after_claim")                                                                        \
     X(BUCKET_AFTER_UPLOAD, "bucket.after_upload")                                                                      \
     X(BUCKET_AFTER_IMAGE, "bucket.after_image")                                                                        \

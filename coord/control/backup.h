@@ -42,6 +42,7 @@ typedef struct co_backup_hooks { /* either may be NULL */
     bool compact;          /* a first copy in a directory is laid out as by st_graph_init_compact */
     uint64_t term;         /* of the caller, as the owner of the copy; 0: none (coord/control/follower.h) */
     uint64_t keep_seconds; /* for which the copy keeps earlier states */
+    int64_t at_us;         /* copy the state that the source, itself a backup, keeps of this time; 0: its newest */
 } co_backup_hooks;
 
 /* Copies `graph` to `destination`. The graph is open for writing, so that what is copied is acknowledged; where it

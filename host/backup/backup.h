@@ -21,6 +21,7 @@ typedef struct host_backup_call {
     bool supervised;           /* backup: the supervisor runs it, and records the outcome itself */
     uint64_t fresh_seconds;    /* backup: do nothing if a complete one began less than this long ago */
     const char *graph, *name;  /* restore: only this graph, and its new name; each may be NULL */
+    int64_t at_us;             /* restore: that graph as it was at this time; 0: its newest state */
     uint64_t revoked;          /* set by restore: the backup's tokens that it has omitted */
     host_backup_report report; /* set also on failure */
 } host_backup_call;

@@ -25,6 +25,7 @@ DARK = {"gc.after_lineage": "a segment goes only behind many commits: tests/cli/
         "cluster.after_reserve": "needs an object store: tests/python/test_parts_workers.py strikes here",
         **dict.fromkeys(("schema.after_base", "table.after_directories", "gc.after_schemas"),
                         "needs a large or expired open schema: tests/state/test_large_schemas.py strikes here"),
+        **dict.fromkeys(("past.after_note", "past.after_expiry"), "needs a host: tests/serve/test_past.py strikes here"),
         "feature.after_list": "needs a list of features: tests/compat/test_features.py strikes here",
         **dict.fromkeys(("upgrade.after_format", "upgrade.after_log"), "needs an old graph: tests/compat/test_upgrade.py strikes here"),
         **dict.fromkeys(("bucket.after_claim", "bucket.after_upload", "bucket.after_image", "bucket.before_swap", "bucket.after_swap",

@@ -72,6 +72,8 @@ static const struct {
     {PF_FP_CATALOG_AFTER_MOVE, hosted},
     {PF_FP_CATALOG_BEFORE_TOMBSTONE, hosted},
     {PF_FP_CATALOG_AFTER_FORGET, hosted},
+    {PF_FP_PAST_AFTER_NOTE, hosted},
+    {PF_FP_PAST_AFTER_EXPIRY, hosted},
     {PF_FP_HOST_BACKUP_AFTER_COPY, hosted},
     {PF_FP_HOST_BACKUP_AFTER_RECORD, hosted},
     {PF_FP_HOST_BACKUP_BEFORE_DELETE, hosted},
