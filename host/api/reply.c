@@ -3,6 +3,7 @@
  * error drops the connection before the last chunk, which every HTTP/1.1 client reports.
  */
 #include "host/api/api.h"
+#include "platform/reason.h"
 #include "platform/s3/store_failure.h"
 #include <stdio.h>
 #include <string.h>
@@ -30,7 +31,8 @@ static unsigned status_of(const api_request *request)
         return MHD_HTTP_CREATED;
     if (host_is_unauthenticated(&request->error))
         return MHD_HTTP_UNAUTHORIZED;
-    if (pf_is_store_failure(&request->error))
+    if (pf_is_store_failure(&request->error) || pf_has_detail(&request->error, "copied", "false") ||
+        (request->error.code == SLUICE_FENCED && pf_has_detail(&request->error, "role", NULL)))
         return MHD_HTTP_SERVICE_UNAVAILABLE;
     for (size_t i = 0; i < sizeof by_code / sizeof *by_code; i++)
         if (by_code[i].code == request->error.code)

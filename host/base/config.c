@@ -755,6 +755,9 @@ static sluice_status read_root(const config_parser *parser, const st_node *root)
         PF_TRY(read_path(parser, directory, &config->directory));
     PF_TRY(read_duration(parser, st_node_member(root, "keep_removed"), &config->keep_removed));
     PF_TRY(read_backup(parser, st_node_member(root, "backup"), &config->backup));
+    if (config->backup.lag_ms > 0 && !directory)
+        return fault(parser, st_node_member(root, "backup"),
+                     "\"lag_seconds\" needs the host's \"directory\", which keeps its term");
     const st_node *log = st_node_member(root, "log");
     if (log)
         PF_TRY(expect(parser, log, ST_NODE_STRING));

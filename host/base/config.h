@@ -118,7 +118,7 @@ typedef struct host_graph_config {
     uint64_t deadline_seconds;
     host_mode mode;
     host_acknowledge acknowledge;
-    bool read_only;     /* no job writes, so runners need not open it for writing; only a guest sets this */
+    bool read_only;     /* no job writes, so runners need not open it for writing */
     host_users users;   /* may do everything with it */
     host_users readers; /* may read it, and see its jobs */
     host_tokens tokens;

@@ -18,6 +18,7 @@
 
 #include "coord/pool/supervisor.h"
 #include "host/base/config.h"
+#include "host/base/spool.h"
 #include "locks/oslock.h"
 #include "ops/document.h"
 #include "ops/hosting.h"
@@ -157,16 +158,15 @@ typedef struct host_step { /* a job's part in a transaction (host/scheduler/tran
     int64_t home_pid, home_until_ns;
 } host_step;
 
-typedef struct host_hold { /* of a job whose reply waits for the copy; else zero */
+typedef struct host_hold { /* of a write's reply, until the copy has the write (host/scheduler/copied.c) */
     bool on;               /* its output is withheld */
-    bool changed;          /* it has committed, or found its commit */
     bool lost;             /* some output could not be kept */
-    bool manages;          /* it carries the result of an operator's method */
-    uint64_t awaited;      /* of its graph's changes */
-    int64_t until_ns;
-    pf_buffer output;         /* the newest pieces */
-    struct pf_scratch *spool; /* the earlier ones; or NULL */
-    uint64_t released;        /* bytes of both */
+    bool manages;          /* the job only carries the result of an operator's method, and is not listed */
+    bool in_line;          /* the withheld standard error ends within a line */
+    sluice_truth committed;
+    uint64_t awaited; /* of its graph's changes; 0: none */
+    host_spool output;
+    uint64_t released; /* bytes of it */
 } host_hold;
 
 struct host_job {
@@ -378,6 +378,7 @@ struct host_runner {
     bool sends;       /* the channel is watched for room */
     pf_buffer answer; /* as far as it has come */
     bool stays, paused;
+    bool retires;                 /* after its job */
     uint32_t kept_kib, kept_ms;   /* from its last answer */
     int64_t began_ns, resumed_ns; /* its job; when it was last given a processor */
     const op_def *kept_for;       /* it does not stay, but waits with its caches for the next such query; or NULL */
@@ -576,6 +577,9 @@ void host_log(const char *level, const char *event, const char *fmt, ...) PF_PRI
 
 host_graph *host_graph_at(const host_server *host, const char *path);
 host_graph *host_graph_named(const host_server *host, const char *name); /* not one that is leaving */
+extern const char *const host_server_role_names[HOST_SERVER_ROLES];
+sluice_status host_require_primary(const host_server *host, sluice_error *err); /* FENCED, with the detail "role" */
+bool host_acknowledges_copied(const host_server *host, const host_graph *graph);
 uint32_t host_open_limit(const host_server *host);
 bool host_graph_is_detailed(const host_server *host, const host_graph *graph);
 const char *host_catalog_id(const host_graph *graph);           /* of a created graph's entry */

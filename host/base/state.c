@@ -2,9 +2,31 @@
  * Look-ups in the supervisor's state, and small helpers that several parts share. None starts or ends a job.
  */
 #include "host/base/host.h"
+#include "platform/s3/s3.h"
 #include "store/schema/scalar.h"
 #include <stdlib.h>
 #include <string.h>
+
+const char *const host_server_role_names[HOST_SERVER_ROLES] = {"primary", "standby", "fenced"};
+
+sluice_status host_require_primary(const host_server *host, sluice_error *err)
+{
+    if (host->role == HOST_PRIMARY)
+        return SLUICE_OK;
+    pf_fail(err, SLUICE_FENCED, "%s, so it accepts no writes",
+            host->role == HOST_STANDBY ? "this host is a standby" : "another host has taken over from this one");
+    pf_details(err, "{\"role\":\"%s\"}", host_server_role_names[host->role]);
+    pf_hint(err, "send the request to the primary host");
+    return SLUICE_FENCED;
+}
+
+/* A graph on an object store outlives the machine without a copy. */
+bool host_acknowledges_copied(const host_server *host, const host_graph *graph)
+{
+    const host_acknowledge own = graph->config.acknowledge;
+    return (own == HOST_ACK_INHERITED ? host->config.backup.acknowledge : own) == HOST_ACK_COPIED &&
+           !pf_is_s3_url(graph->config.path);
+}
 
 host_graph *host_graph_at(const host_server *host, const char *path)
 {

@@ -24,6 +24,7 @@ static const struct {
     {SLUICE_REBASE_EXHAUSTED, .code = TRANSIENT("Transaction.Outdated")},
     {SLUICE_LIVE_WRITER_CONTENTION, .code = TRANSIENT("Transaction.LockAcquisitionTimeout")},
     {SLUICE_WRITER_BUSY, .code = TRANSIENT("General.DatabaseUnavailable")},
+    {SLUICE_FENCED, .detail = "role", .code = CLIENT("Cluster.NotALeader")},
     {SLUICE_QUEUE_FULL, .code = TRANSIENT("Request.NoThreadsAvailable")},
     {SLUICE_INPUT_SYNTAX, .detail = "class", .value = "SemanticError", .code = CLIENT("Statement.SemanticError")},
     {SLUICE_INPUT_SYNTAX, DETAIL("ProcedureNotFound"), .code = CLIENT("Procedure.ProcedureNotFound")},
@@ -61,7 +62,11 @@ static const struct {
 
 const char *bolt_code_of(const sluice_error *error, bool keyed)
 {
-    if (error->committed != SLUICE_FALSE && !(keyed && error->code == SLUICE_WRITER_BUSY))
+    if ((keyed || error->committed == SLUICE_FALSE) && pf_has_detail(error, "copied", "false"))
+        return TRANSIENT("General.DatabaseUnavailable");
+    const bool is_unavailable =
+        error->code == SLUICE_WRITER_BUSY || (error->code == SLUICE_FENCED && pf_has_detail(error, "role", NULL));
+    if (error->committed != SLUICE_FALSE && !(keyed && is_unavailable))
         return "Neo.DatabaseError.Transaction.TransactionCommitFailed";
     if (host_is_unauthenticated(error))
         return BOLT_UNAUTHORIZED;

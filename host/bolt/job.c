@@ -21,7 +21,7 @@ static sluice_status log_member(bolt_session *session, const char *prefix, const
     st_json_text(&json, text);
     sluice_status status = st_json_end(&json, false, &session->error);
     if (status == SLUICE_OK)
-        status = bolt_spool_add(&session->transaction.statements, member.data, member.length, &session->error);
+        status = host_spool_add(&session->transaction.statements, member.data, member.length, &session->error);
     pf_buffer_free(&member);
     return status;
 }
@@ -39,8 +39,8 @@ static sluice_status finish_step(bolt_session *session, const st_node *summary)
         (void)snprintf(transaction->at, sizeof transaction->at, "%s", at);
     transaction->writes |= op_member(summary, "changes") != NULL;
     PF_TRY(log_member(session, ",\"mark\":", mark));
-    PF_TRY(bolt_spool_add(&transaction->statements, "}", 1, &session->error));
-    transaction->finished = bolt_spool_size(&transaction->statements);
+    PF_TRY(host_spool_add(&transaction->statements, "}", 1, &session->error));
+    transaction->finished = host_spool_size(&transaction->statements);
     return SLUICE_OK;
 }
 
@@ -56,7 +56,7 @@ static sluice_status add_statements_input(bolt_transaction *transaction, sluice_
     PF_TRY(host_statement_add(inputs, OP_STATEMENTS_INPUT, "[", 1, err));
     for (uint64_t at = 0, size; at < transaction->finished; at += size) {
         size = transaction->finished - at < sizeof piece ? transaction->finished - at : sizeof piece;
-        PF_TRY(bolt_spool_read(&transaction->statements, at, piece, size, err));
+        PF_TRY(host_spool_read(&transaction->statements, at, piece, size, err));
         PF_TRY(host_statement_add(inputs, OP_STATEMENTS_INPUT, piece, size, err));
     }
     return host_statement_add(inputs, OP_STATEMENTS_INPUT, "]", 1, err);
@@ -155,7 +155,7 @@ void bolt_transaction_end(bolt_session *session)
     pf_buffer_free(&params);
     for (uint32_t i = 0; i < transaction->cursor_count; i++)
         bolt_result_free(&transaction->cursors[i].result);
-    bolt_spool_free(&transaction->statements);
+    host_spool_free(&transaction->statements);
     free(transaction->kept);
     free(transaction->message);
     free_statement(&transaction->statement);

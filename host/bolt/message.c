@@ -97,6 +97,6 @@ void bolt_release_message(bolt_session *session)
     session->fields = NULL;
     session->received = 0;
     pf_arena_reset(&session->arena);
-    bolt_spool_clear(&session->message);
+    host_spool_clear(&session->message);
     session->port->set_converting(session, false);
 }

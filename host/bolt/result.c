@@ -1,7 +1,7 @@
 #include "host/bolt/result.h"
 #include <string.h>
 
-#define STEP          BOLT_SPOOL_TAIL /* more than any summary */
+#define STEP          HOST_SPOOL_TAIL /* more than any summary */
 #define ROW_MIB       32u
 #define SUMMARY_NODES 4096u
 
@@ -22,7 +22,7 @@ sluice_status bolt_result_end(bolt_result *result, sluice_error *err)
                                            &result->summary, &problem, &line, NULL) != SLUICE_OK)
         return fail_incomplete(err);
     text->length = start;
-    return result->spool.file ? bolt_spool_spill(&result->spool, start, err) : SLUICE_OK;
+    return result->spool.file ? host_spool_spill(&result->spool, start, err) : SLUICE_OK;
 }
 
 bool bolt_result_has_line(const bolt_result *result)
@@ -70,7 +70,7 @@ sluice_status bolt_result_next(bolt_result *result, const char **ret_line, size_
 
 void bolt_result_free(bolt_result *result)
 {
-    bolt_spool_free(&result->spool);
+    host_spool_free(&result->spool);
     st_tree_free(result->summary);
     *result = (bolt_result){0};
 }

@@ -7,11 +7,11 @@
 #ifndef HOST_BOLT_RESULT_H
 #define HOST_BOLT_RESULT_H
 
-#include "host/bolt/spool.h"
+#include "host/base/spool.h"
 #include "store/format/tree.h"
 
 typedef struct bolt_result {
-    bolt_spool spool; /* once it is complete, the tail is a window on the file, if there is one */
+    host_spool spool; /* once it is complete, the tail is a window on the file, if there is one */
     size_t taken;     /* of the tail */
     uint64_t file_taken;
     st_tree *summary;

@@ -140,7 +140,7 @@ static sluice_status check_token(bolt_session *session)
 /* The unfetched results of one graph share `max_results`, which bounds its temporary files. */
 static sluice_status take_rows(connection *c, const job *j, const st_node *text, sluice_error *err)
 {
-    PF_TRY(bolt_spool_add(&j->result->spool, text->text, text->length, err));
+    PF_TRY(host_spool_add(&j->result->spool, text->text, text->length, err));
     if (!j->result->spool.file ||
         api_peer_hold(&c->peer, API_HOLDS_DATA, bolt_session_held(&c->session)) <= server.config->max_body)
         return SLUICE_OK;
@@ -286,7 +286,7 @@ static void record(bolt_session *session, const char *operation)
 static uint64_t count_statements(connection *c)
 {
     return api_peer_hold(&c->peer, API_HOLDS_STATEMENTS,
-                         c->session.transaction.bytes + bolt_spool_size(&c->session.message));
+                         c->session.transaction.bytes + host_spool_size(&c->session.message));
 }
 
 static sluice_status hold(bolt_session *session)

@@ -167,7 +167,7 @@ static sluice_status unpack(bolt_session *session, qy_value *ret_fields)
     if (session->message.file) {
         session->port->set_converting(session, true);
         PF_TRY(PF_ARENA_NEW(&session->arena, bytes, session->received, &session->error));
-        PF_TRY(bolt_spool_read(&session->message, 0, bytes, session->received, &session->error));
+        PF_TRY(host_spool_read(&session->message, 0, bytes, session->received, &session->error));
     }
     return bolt_unpack(&session->cx, bytes, session->received, session->state == BOLT_READY, ret_fields);
 }
@@ -290,8 +290,8 @@ static sluice_status keep_input(bolt_session *session, const uint8_t *bytes, siz
     } else if (session->received > most) {
         return pf_fail(&session->error, SLUICE_RESOURCE_LIMIT, "a message has at most %zu bytes", most);
     }
-    PF_TRY(bolt_spool_add(&session->message, bytes, size, &session->error));
-    if (session->received / BOLT_SPOOL_TAIL > (session->received - size) / BOLT_SPOOL_TAIL)
+    PF_TRY(host_spool_add(&session->message, bytes, size, &session->error));
+    if (session->received / HOST_SPOOL_TAIL > (session->received - size) / HOST_SPOOL_TAIL)
         session->active_ns = pf_monotonic_ns(); /* a slow upload is not idle, but a trickle is */
     const bool spills = session->message.file || (session->tag == RUN && session->transaction.statements.file);
     return spills ? session->port->hold(session) : SLUICE_OK;
@@ -318,7 +318,7 @@ static bool take_input(bolt_session *session)
     session->taken += size;
     session->chunk -= size;
     if (!session->refused && (session->refused = keep_input(session, bytes, size) != SLUICE_OK))
-        bolt_spool_clear(&session->message);
+        host_spool_clear(&session->message);
     return true;
 }
 
@@ -327,7 +327,7 @@ void bolt_session_free_buffers(bolt_session *session)
     pf_buffer *const buffers[] = {&session->in, &session->out, &session->reply_text, &session->packed};
     for (size_t i = 0; i < sizeof buffers / sizeof(pf_buffer *); i++)
         pf_buffer_free(buffers[i]);
-    bolt_spool_free(&session->message);
+    host_spool_free(&session->message);
     pf_arena_free(&session->arena);
 }
 

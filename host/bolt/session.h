@@ -66,7 +66,7 @@ typedef struct bolt_transaction { /* also of a single statement; zeroed when the
     char *kept;               /* the id under which a runner keeps it; or NULL */
     char *message;            /* for the commit; or NULL */
     bolt_statement statement; /* the latest */
-    bolt_spool statements;    /* as JSON, between commas; a running one still lacks its mark */
+    host_spool statements;    /* as JSON, between commas; a running one still lacks its mark */
     uint64_t finished;        /* bytes of `statements` without that one */
     int64_t count;
     uint64_t bytes; /* of its RUN messages */
@@ -101,7 +101,7 @@ struct bolt_session { /* zero it, then set the first three fields */
     pf_buffer in, out;  /* plain bytes of the connection */
     size_t taken;       /* of `in` */
     size_t chunk;       /* bytes that the current chunk still has */
-    bolt_spool message; /* as far as it has come */
+    host_spool message; /* as far as it has come */
     uint64_t received;  /* of it */
     uint8_t tag;        /* its second byte */
     bool refused;       /* it is being discarded, and `error` has the reason */

@@ -8,6 +8,7 @@
 #include "host/disk/document.h"
 #include "host/disk/entry.h"
 #include "host/monitor/monitor.h"
+#include "host/scheduler/scheduler.h"
 #include "ops/operation.h"
 #include <string.h>
 
@@ -336,6 +337,34 @@ static sluice_status read_request(const host_management *method, host_managing *
     return SLUICE_OK;
 }
 
+/* A promotion must not give back access that was withdrawn, so those methods wait whatever the graph acknowledges. */
+static bool waits_for_copy(const host_management *method, const host_managing *request)
+{
+    const bool withdraws =
+        method->run == host_revoke_token || method->run == host_expire_token || method->run == update_graph;
+    return request->host->config.backup.lag_ms > 0 && request->graph->created && method->run != adopt_graph &&
+           (withdraws || host_acknowledges_copied(request->host, request->graph));
+}
+
+/* Moves the result or the error into a job. NOT_FOUND waits too, since the retry of a revocation gets that. */
+static sluice_status hold_reply(host_managing *request, sluice_status status, pf_buffer *result, sluice_error *err)
+{
+    host_job *job = request->job = host_job_make(request->graph, request->call.op);
+    if (!job) {
+        status = pf_fail_memory(err);
+        err->committed = SLUICE_UNKNOWN;
+        return status;
+    }
+    job->hold.manages = true;
+    job->code = status;
+    if (status != SLUICE_OK)
+        job->failed = *err;
+    job->output[0] = *result;
+    *result = (pf_buffer){0};
+    host_job_add_repeated(request->host, job);
+    return SLUICE_OK;
+}
+
 sluice_status host_manage(const host_management *method, host_managing *request, pf_buffer *result, sluice_error *err)
 {
     static const pf_sha256 none;
@@ -343,6 +372,8 @@ sluice_status host_manage(const host_management *method, host_managing *request,
     st_json_begin(&request->json, result);
     st_json_object(&request->json);
     sluice_status status = read_request(method, request, err);
+    if (status == SLUICE_OK && method->op.traits & OP_WRITES && method->run != adopt_graph)
+        status = host_require_primary(request->host, err);
     if (status == SLUICE_OK)
         status = method->run(request, err);
     op_request_free(&request->call);
@@ -351,9 +382,14 @@ sluice_status host_manage(const host_management *method, host_managing *request,
                    pf_sha256_equal(&request->subject, &none) ? NULL : &request->subject, status);
         host_status_forget(request->host);
     }
-    PF_TRY(status);
-    st_json_object_end(&request->json);
-    return st_json_end(&request->json, false, err);
+    if (status == SLUICE_OK) {
+        st_json_object_end(&request->json);
+        status = st_json_end(&request->json, false, err);
+    }
+    if (!(method->op.traits & OP_WRITES) || request->job || !request->graph)
+        return status;
+    host_copy_changed(request->graph);
+    return waits_for_copy(method, request) ? hold_reply(request, status, result, err) : status;
 }
 
 void host_put_managed(st_json *json, const st_node *result, const char *graph, const char *secret)

@@ -12,12 +12,38 @@
 #include "platform/s3/s3.h"
 #include <stdio.h>
 
-const char *const host_fault_names[HOST_FAULTS] = {"graph",  "settings",  "store", "reload",
-                                                   "backup", "directory", "entry"};
+const char *const host_fault_names[HOST_FAULTS] = {"graph",     "settings", "store", "reload", "backup",
+                                                   "directory", "entry",    "copy",  "fenced"};
+
+#define LATE_SECONDS 10 /* beyond twice the configured lag, a copy counts as failing */
+
+bool host_has_copy(const host_server *host)
+{
+    return host->config.backup.lag_ms > 0 || host->role != HOST_PRIMARY;
+}
+
+double host_copy_lag(const host_server *host, const host_graph *only)
+{
+    int64_t oldest_ns = INT64_MAX;
+    for (const host_graph *graph = only ? only : host->graphs; graph; graph = only ? NULL : graph->next)
+        if (graph->copy.behind_since_ns && graph->copy.behind_since_ns < oldest_ns && !pf_is_s3_url(graph->config.path))
+            oldest_ns = graph->copy.behind_since_ns;
+    const int64_t lag_ms =
+        host_has_copy(host) && oldest_ns < INT64_MAX ? (pf_monotonic_ns() - oldest_ns) / 1000000 + 1 : 0;
+    return (double)lag_ms / 1000;
+}
+
+static bool is_behind(const host_server *host, const host_graph *graph)
+{
+    return host_has_copy(host) && host->role != HOST_FENCED &&
+           (graph->copy.failed ||
+            host_copy_lag(host, graph) > 2 * (double)host->config.backup.lag_ms / 1000 + LATE_SECONDS);
+}
 
 uint32_t host_faults(const host_server *host, uint32_t counts[HOST_FAULTS])
 {
-    counts[HOST_FAULT_GRAPH] = counts[HOST_FAULT_STORE] = 0;
+    counts[HOST_FAULT_GRAPH] = counts[HOST_FAULT_STORE] = counts[HOST_FAULT_COPY] = 0;
+    counts[HOST_FAULT_FENCED] = host->role == HOST_FENCED;
     counts[HOST_FAULT_SETTINGS] = host->stale_entries;
     counts[HOST_FAULT_RELOAD] = host->reload_failed;
     counts[HOST_FAULT_BACKUP] = host->backup_failed;
@@ -28,6 +54,7 @@ uint32_t host_faults(const host_server *host, uint32_t counts[HOST_FAULTS])
         graphs += !graph->leaving;
         counts[HOST_FAULT_GRAPH] += !graph->leaving && !graph->ready && !graph->change;
         counts[HOST_FAULT_STORE] += !graph->leaving && graph->store_failed;
+        counts[HOST_FAULT_COPY] += is_behind(host, graph);
     }
     return graphs;
 }
@@ -41,7 +68,9 @@ bool host_is_degraded(const host_server *host, char text[HOST_FAULTS_TEXT])
         {"the last reload failed, and earlier settings apply"},
         {"the last backup failed"},
         {"the host's directory is gone or was replaced"},
-        {"a graph's directory has no entry"}};
+        {"a graph's directory has no entry"},
+        {"the copy of ", "fails or is late"},
+        {"another host has taken over"}};
     uint32_t counts[HOST_FAULTS], graphs = host_faults(host, counts);
     size_t length = 0;
     *text = '\0';

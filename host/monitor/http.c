@@ -122,10 +122,14 @@ static enum MHD_Result answer_health(const host_server *host, struct MHD_Connect
         PUT("stuck: %u job%s made no progress for %u s\n", stuck, stuck == 1 ? "" : "s", host->config.stuck_seconds);
         return respond(connection, MHD_HTTP_SERVICE_UNAVAILABLE, "text/plain; charset=utf-8", page);
     }
-    if (!host_is_degraded(host, faults))
-        return respond_text(connection, MHD_HTTP_OK, "ok\n");
-    PUT("degraded: %s\n", faults);
-    return respond(connection, MHD_HTTP_OK, "text/plain; charset=utf-8", page);
+    const bool degraded = host_is_degraded(host, faults);
+    PUT("%s%s\n", host->role == HOST_FENCED ? "fenced: " : degraded ? "degraded: " : "ok", faults);
+    if (host_has_copy(host))
+        PUT("role=%s term=%llu lag_seconds=%.3f\n", host_server_role_names[host->role], (unsigned long long)host->term,
+            host_copy_lag(host, NULL));
+    const char *wanted = mhd.lookup_connection_value(connection, MHD_GET_ARGUMENT_KIND, "role");
+    const bool fits = wanted ? strcmp(wanted, host_server_role_names[host->role]) == 0 : host->role != HOST_FENCED;
+    return respond(connection, fits ? MHD_HTTP_OK : MHD_HTTP_SERVICE_UNAVAILABLE, "text/plain; charset=utf-8", page);
 }
 
 static enum MHD_Result answer_graph(host_server *host, struct MHD_Connection *connection, const char *number, bool held)

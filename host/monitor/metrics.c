@@ -388,6 +388,17 @@ static void put_health(pf_buffer *page, const host_server *host)
     PUT("sluice_backup_last_success_timestamp_seconds %lld\n", (long long)(host->backups.last.time_us / 1000000));
 }
 
+static void put_copy(pf_buffer *page, const host_server *host)
+{
+    put_head(page, "sluice_role", "gauge", "One for the role of this host.");
+    for (unsigned role = 0; role < HOST_SERVER_ROLES; role++)
+        PUT("sluice_role{role=\"%s\"} %d\n", host_server_role_names[role], host->role == role);
+    put_one(page, "sluice_term", "gauge", "The term under which this host copies or follows.", (double)host->term);
+    put_one(page, "sluice_copy_lag_seconds", "gauge", "Age of the oldest change that is not copied.",
+            host_copy_lag(host, NULL));
+    put_one(page, "sluice_jobs_copying", "gauge", "Writes whose reply waits for the copy.", host->copying);
+}
+
 /* Refusals are there from the start, so that the first one is seen as an increase. */
 static void put_responses(pf_buffer *page, const host_server *host)
 {
@@ -413,6 +424,7 @@ void host_metrics_put(pf_buffer *page, const host_server *host)
 {
     put_supervisor(page, host);
     put_health(page, host);
+    put_copy(page, host);
     put_responses(page, host);
     put_processes(page, host);
     put_heaps(page, host);

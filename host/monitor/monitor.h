@@ -21,6 +21,7 @@ typedef struct host_runner_view {
 /* `detail`: also their last minutes, processes and gates. */
 void host_status_put(st_json *json, const host_server *host, const host_client *client, bool detail);
 bool host_runner_look(const host_server *host, uint32_t number, int64_t now, host_runner_view *ret_view);
+const char *host_server_state(const host_server *host);
 const char *host_graph_state(const host_graph *graph, int64_t now);
 
 /* ---- kept.c ---- */
@@ -39,6 +40,8 @@ typedef enum host_fault {
     HOST_FAULT_BACKUP,
     HOST_FAULT_DIRECTORY,
     HOST_FAULT_ENTRY,
+    HOST_FAULT_COPY,
+    HOST_FAULT_FENCED,
     HOST_FAULTS
 } host_fault;
 extern const char *const host_fault_names[HOST_FAULTS];
@@ -47,6 +50,9 @@ extern const char *const host_fault_names[HOST_FAULTS];
 
 uint32_t host_faults(const host_server *host, uint32_t counts[HOST_FAULTS]); /* returns the number of graphs */
 bool host_is_degraded(const host_server *host, char text[HOST_FAULTS_TEXT]); /* the text names no graph */
+/* The age in seconds of the oldest change that the continuous copy lacks; `only` NULL: of any graph. */
+double host_copy_lag(const host_server *host, const host_graph *only);
+bool host_has_copy(const host_server *host); /* so its role, term and lag are reported */
 void host_stores_tick(host_server *host, int64_t now);
 
 /* ---- http.c ---- */

@@ -187,7 +187,7 @@ static void put_processes(pf_buffer *page, const host_server *host, const host_g
     put_heads(page, heads, "rllllrrrr", sizeof heads / sizeof heads[0]);
     PUT("<tr><td class=\"n\">%lld</td><td></td><td class=\"state %s\">%s</td><td>supervisor</td><td></td><td></td><td "
         "class=\"n\">",
-        (long long)pf_pid(), host->draining ? "draining" : "serving", host->draining ? "draining" : "serving");
+        (long long)pf_pid(), host->draining ? "draining" : "serving", host_server_state(host));
     put_time(page, (now - host->began_ns) / 1000000000);
     PUT("</td><td></td><td class=\"n\">");
     put_bytes(page, pf_memory_of(pf_pid()));
@@ -288,7 +288,7 @@ static void put_jobs(pf_buffer *page, const host_server *host, const host_graph 
 
 static void put_state(pf_buffer *page, const host_server *host)
 {
-    const char *state = host->draining ? "draining" : "serving";
+    const char *state = host_server_state(host);
     char faults[HOST_FAULTS_TEXT];
     PUT("<p class=\"state %s\">%s for ", state, state);
     put_time(page, (pf_monotonic_ns() - host->began_ns) / 1000000000);

@@ -29,6 +29,11 @@ static void put_seconds(st_json *json, const char *name, int64_t nanoseconds)
     st_json_double(json, (double)milliseconds / 1000);
 }
 
+const char *host_server_state(const host_server *host)
+{
+    return host->draining ? "draining" : host->role == HOST_PRIMARY ? "serving" : host_server_role_names[host->role];
+}
+
 const char *host_graph_state(const host_graph *graph, int64_t now)
 {
     return graph->leaving                       ? "leaving"
@@ -115,6 +120,12 @@ static void put_graph(st_json *json, const host_server *host, const host_graph *
         put_number(json, "disk_bytes", graph->disk_bytes);
     if (graph->config.quota > 0)
         put_number(json, "quota_bytes", graph->config.quota);
+    if (host_has_copy(host)) {
+        put_text(json, "acknowledge", host_acknowledges_copied(host, graph) ? "copied" : "local");
+        put_number(json, "copying", graph->copy.waiting);
+        st_json_name(json, "lag_seconds");
+        st_json_double(json, host_copy_lag(host, graph));
+    }
     put_maintenance(json, graph, now);
     if (detail) {
         put_number(json, "device", graph->device);
@@ -216,7 +227,13 @@ void host_status_put(st_json *json, const host_server *host, const host_client *
     int64_t now = pf_monotonic_ns();
     put_text(json, "version", SLUICE_VERSION);
     put_number(json, "pid", (uint64_t)pf_pid());
-    put_text(json, "state", host->draining ? "draining" : "serving");
+    put_text(json, "state", host_server_state(host));
+    if (host_has_copy(host)) {
+        put_text(json, "role", host_server_role_names[host->role]);
+        put_number(json, "term", host->term);
+        st_json_name(json, "lag_seconds");
+        st_json_double(json, host_copy_lag(host, NULL));
+    }
     put_seconds(json, "seconds", now - host->began_ns);
     put_number(json, "workers", host->config.workers);
     put_number(json, "workers_busy", host_workers_busy(host));

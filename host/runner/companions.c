@@ -17,6 +17,7 @@ typedef struct companion {
     struct group *group;
     host_companion_order order;
     host_companion_outcome outcome;
+    pf_id commit;
     pf_buffer output[2];
 } companion;
 
@@ -45,6 +46,7 @@ static sluice_status carry(co_carrier *carrier, const co_request *request, co_re
     brought->request.actor = own->order.actor[0] ? own->order.actor : "cli";
     serve_rest(all);
     *ret_receipt = brought->receipt;
+    own->commit = brought->receipt.commit;
     if (brought->receipt.committed || brought->in_doubt)
         own->outcome = HOST_IN_DOUBT; /* until its result is complete */
     return brought->receipt.committed ? SLUICE_OK
@@ -103,7 +105,7 @@ static void serve_rest(group *all)
 
 static sluice_status put_reply(const companion *own, pf_buffer *replies)
 {
-    host_companion_reply reply = {.outcome = own->outcome};
+    host_companion_reply reply = {.outcome = own->outcome, .commit = own->commit};
     for (unsigned i = 0; i < 2 && own->outcome == HOST_COMMITTED; i++)
         reply.lengths[i] = (uint32_t)own->output[i].length;
     PF_TRY(pf_buffer_append(replies, &reply, sizeof reply, NULL));

@@ -135,6 +135,15 @@ static sluice_status hide_store(co_host_task *task, sluice_error *err)
     return err->code;
 }
 
+/* For a reply that the supervisor has to replace. An operation without a receipt, such as gc, leaves it unknown. */
+static void note_outcome(co_host_task *task, const op_call *call, const sluice_error *failure)
+{
+    const bool committed = call->receipt.committed || (failure && failure->committed == SLUICE_TRUE);
+    const bool unchanged = failure ? failure->committed == SLUICE_FALSE : call->receipt.acknowledged;
+    task->fate = committed ? CO_FATE_COMMITTED : unchanged ? CO_FATE_NOTHING : CO_FATE_UNKNOWN;
+    task->commit = call->receipt.commit;
+}
+
 sluice_status host_task_run(co_host_task *task, op_call *call, sluice_error *err)
 {
     apply_task(task, call);
@@ -171,6 +180,7 @@ sluice_status host_task_run(co_host_task *task, op_call *call, sluice_error *err
         err->committed = err->acknowledged = SLUICE_UNKNOWN;
         pf_id_text(&task->operation, err->operation_id);
     }
+    note_outcome(task, call, status == SLUICE_OK ? NULL : err);
     if (status != SLUICE_OK && task->foreign)
         host_hide_path(task->graph_path, err);
     return status != SLUICE_OK && task->foreign && pf_is_s3_url(task->graph_path) ? hide_store(task, err) : status;

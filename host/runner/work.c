@@ -212,6 +212,7 @@ static int run(work_state *worker, const st_node *params)
                          .executor = worker->graph ? &worker->executor : NULL,
                          .params = params,
                          .looks = worker->order.looks != 0,
+                         .fate = worker->order.looks || worker->order.attempt > 1 ? CO_FATE_UNKNOWN : CO_FATE_NOTHING,
                          .terminal = is_true(params, "terminal"),
                          .foreign = foreign,
                          .admin = worker->order.admin != 0,

@@ -37,6 +37,7 @@ typedef struct host_companion_order { /* before its request */
 typedef enum host_companion_outcome { HOST_RETURNED, HOST_IN_DOUBT, HOST_COMMITTED } host_companion_outcome;
 typedef struct host_companion_reply { /* before its standard output and error */
     uint32_t outcome, lengths[2];
+    pf_id commit;
 } host_companion_reply;
 
 typedef struct host_place {

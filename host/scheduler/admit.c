@@ -48,10 +48,26 @@ static sluice_status find_room_to_follow(const host_server *host, const host_gra
     return SLUICE_QUEUE_FULL;
 }
 
+static sluice_status admit_write(const host_server *host, const host_graph *graph, sluice_error *err)
+{
+    PF_TRY(host_require_primary(host, err));
+    if (graph->copy.waiting >= HOST_LEDGER_SLOTS)
+        return pf_fail(err, SLUICE_QUEUE_FULL, "%u writes of the graph are waiting for its copy", graph->copy.waiting);
+    if (host->config.backup.lag_ms > 0 || !host_acknowledges_copied(host, graph))
+        return SLUICE_OK;
+    pf_fail(err, SLUICE_USAGE, "the graph acknowledges only copied writes, but this host keeps no continuous copy");
+    pf_hint(
+        err,
+        "ask the host's operator to set \"lag_seconds\" in \"backup\", or the graph's \"acknowledge\" to \"local\"");
+    return SLUICE_USAGE;
+}
+
 static sluice_status admit(host_server *host, host_job *job, sluice_error *err)
 {
     if (host->draining)
         return pf_fail(err, SLUICE_WRITER_BUSY, "the supervisor is shutting down and accepts no more jobs");
+    if (!job->reads)
+        PF_TRY(admit_write(host, job->graph, err));
     if (!job->graph->ready) {
         *err = job->graph->problem;
         return job->graph->problem.code;

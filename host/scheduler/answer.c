@@ -96,7 +96,7 @@ static void take_answer(host_server *host, host_runner *runner)
         return;
     }
     runner->kept_for = answer.exit == 0 ? runner->kept_for : NULL;
-    if ((!runner->stays && !runner->kept_for) || runner->killed_ns != 0 ||
+    if ((!runner->stays && !runner->kept_for) || runner->killed_ns != 0 || runner->retires ||
         job->cancelled /* its signal may be pending */ || runner->jobs >= HOST_RUNNER_JOBS || runner->graph->leaving ||
         host->draining || answer.exit == HOST_EXIT_CROWDED)
         host_runner_dismiss(host, runner);
@@ -121,10 +121,15 @@ static void take_answer(host_server *host, host_runner *runner)
         (void)snprintf(job->reason, sizeof job->reason, "%.255s", answer.message);
         job->of_store = answer.of_store != 0;
     }
-    if (job->fates > 0)
+    if (job->fates > 0) {
         host_job_fate(host, job, &answer);
-    else
-        host_job_end(host, job, (int)(answer.exit & 0xff), NULL);
+        return;
+    }
+    job->hold.committed = answer.fate == CO_FATE_COMMITTED ? SLUICE_TRUE
+                          : answer.fate == CO_FATE_NOTHING ? SLUICE_FALSE
+                                                           : SLUICE_UNKNOWN;
+    job->commit = answer.commit;
+    host_job_end(host, job, (int)(answer.exit & 0xff), NULL);
 }
 
 void host_runner_channel(host_server *host, uint32_t number, bool readable, bool writable)

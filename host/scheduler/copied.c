@@ -1,7 +1,202 @@
 /*
- * The scheduler's side of the continuous copy: counts of changes, and the host's role.
+ * Replies that wait for the continuous copy (docs/reference/contract.md).
+ *
+ * A write that ends counts as a change of its graph, and a round of the copier covers the changes counted when it began. So a
+ * round that covers a job has its commit, and any commit that it read or that its retry found.
+ *
+ * Invariant: of a job with hold.on, clients see only progress until such a round has succeeded. Meanwhile it is in
+ * HOST_COPYING, and has neither a runner nor a worker slot. If it cannot wait any longer, its output is discarded:
+ *
+ *   the host is fenced           FENCED; the outcome is unknown, since the store's last reply may have been lost
+ *   rounds fail, or take long    IO; committed but not acknowledged. It is not retryable without its operation id
+ *
+ * Nothing here is durable. After a restart a retry runs again, finds its commit, and waits like the first attempt.
  */
+#include "host/disk/change.h"
 #include "host/scheduler/scheduler.h"
+#include "platform/check.h"
+#include <stdio.h>
+#include <string.h>
+
+#define PIECE_MAX   (HOST_OUTPUT_KEPT / 2)
+#define FAILING_MS  5000  /* of waiting while rounds fail */
+#define WAIT_MS     30000 /* otherwise, */
+#define WAIT_FACTOR 10    /* plus so many times the job's own time, as a large write takes long to copy */
+
+typedef struct piece_header {
+    uint32_t stream, length;
+} piece_header;
+
+/* ---- output ---- */
+
+/* Of the complete progress events at the start. */
+static size_t progress_length(const uint8_t *bytes, size_t length)
+{
+    static const char prefix[] = "{\"event\":\"progress\"";
+    const uint8_t *end;
+    size_t at = 0;
+    while (length - at >= sizeof prefix && memcmp(bytes + at, prefix, sizeof prefix - 1) == 0 &&
+           (end = memchr(bytes + at, '\n', length - at)))
+        at = (size_t)(end - bytes) + 1;
+    return at;
+}
+
+static void withhold(host_server *host, host_job *job, unsigned stream, const uint8_t *bytes, size_t length)
+{
+    host_hold *hold = &job->hold;
+    const size_t shown = stream == 1 && !hold->in_line ? progress_length(bytes, length) : 0;
+    const piece_header header = {stream, (uint32_t)(length - shown)};
+    if (shown > 0)
+        host_job_show(host, job, stream, bytes, shown);
+    if (stream == 1)
+        hold->in_line = bytes[length - 1] != '\n';
+    if (header.length > 0 && !hold->lost)
+        hold->lost = host_spool_size(&hold->output) > host_job_memory(host, job->graph) ||
+                     host_spool_add(&hold->output, &header, sizeof header, NULL) != SLUICE_OK ||
+                     host_spool_add(&hold->output, bytes + shown, header.length, NULL) != SLUICE_OK;
+}
+
+void host_job_output(host_server *host, host_job *job, unsigned stream, const uint8_t *bytes, size_t length)
+{
+    for (size_t size; length > 0; bytes += size, length -= size) {
+        size = length < PIECE_MAX ? length : PIECE_MAX;
+        while (size < length && size > PIECE_MAX - 3 && (bytes[size] & 0xC0) == 0x80) /* between characters */
+            size--;
+        (job->hold.on ? withhold : host_job_show)(host, job, stream, bytes, size);
+    }
+}
+
+/* False while a client has yet to take what it was sent. */
+static bool release_output(host_server *host, host_job *job)
+{
+    static uint8_t bytes[PIECE_MAX];
+    host_hold *hold = &job->hold;
+    PF_ASSERT(job->graph->copy.copied >= hold->awaited);
+    while (!hold->lost && hold->released < host_spool_size(&hold->output)) {
+        piece_header header = {0};
+        if (host_job_has_slow_client(job))
+            return false;
+        hold->lost =
+            host_spool_read(&hold->output, hold->released, &header, sizeof header, NULL) != SLUICE_OK ||
+            host_spool_read(&hold->output, hold->released + sizeof header, bytes, header.length, NULL) != SLUICE_OK;
+        hold->released += sizeof header + header.length;
+        if (!hold->lost)
+            host_job_show(host, job, header.stream, bytes, header.length);
+    }
+    return true;
+}
+
+/* ---- replies ---- */
+
+static bool is_overdue(const host_job *job)
+{
+    const int64_t waited_ms = (pf_monotonic_ns() - job->ended_ns) / 1000000;
+    const int64_t worked_ms = job->started_ns ? (job->ended_ns - job->started_ns) / 1000000 : 0;
+    return waited_ms >= pf_test_switch("SLUICE_TEST_COPY_WAIT",
+                                       job->graph->copy.failed ? FAILING_MS : WAIT_MS + WAIT_FACTOR * worked_ms);
+}
+
+static void replace_result(const host_server *host, host_job *job, bool copied)
+{
+    sluice_error *error = &job->failed;
+    sluice_truth committed = job->hold.committed;
+    const bool of_entry = job->hold.manages || host_is_change(job->command);
+    pf_error_clear(error);
+    if (copied) {
+        pf_fail(error, SLUICE_RESOURCE_LIMIT, "the host could not keep the job's output while it waited for the copy");
+        pf_hint(error, "return fewer rows from a write, and read the rest afterwards");
+    } else if (host_require_primary(host, error) == SLUICE_OK) {
+        pf_fail(error, SLUICE_IO, "%s not in the host's copy yet, and would be lost with this machine",
+                committed == SLUICE_FALSE ? "the state that this request read is" : "the change is");
+        pf_details(error, "{\"copied\":false}");
+        pf_hint(error, of_entry ? "the host keeps trying; its health check shows when the copy has caught up"
+                                : "retry with the same operation id, which succeeds once the copy has caught up");
+    } else if (committed != SLUICE_FALSE) {
+        committed = SLUICE_UNKNOWN;
+        pf_hint(error, "repeat the request at the primary host%s", of_entry ? "" : ", with the same operation id");
+    }
+    error->committed = committed;
+    error->acknowledged = copied ? committed : SLUICE_FALSE;
+    if (!job->hold.manages)
+        pf_id_text(&job->operation, error->operation_id);
+    if (committed == SLUICE_TRUE && !pf_id_is_nil(&job->commit))
+        pf_id_text(&job->commit, error->commit_id);
+    job->code = error->code;
+    (void)snprintf(job->reason, sizeof job->reason, "%s", error->message);
+    host_log("warn", "reply-withheld", "graph=%u code=%s", job->graph->number, sluice_status_name(error->code));
+}
+
+static void answer_if_due(host_server *host, host_job *job)
+{
+    host_copy *copy = &job->graph->copy;
+    const bool copied = copy->copied >= job->hold.awaited;
+    if (copied ? !release_output(host, job) : host->role == HOST_PRIMARY && !is_overdue(job))
+        return;
+    if (!copied || job->hold.lost)
+        replace_result(host, job, copied);
+    host_spool_free(&job->hold.output);
+    job->ended_ns = pf_monotonic_ns();
+    copy->waiting--;
+    host->copying--;
+    host_job_reply(host, job);
+}
+
+void host_copy_answer(host_server *host)
+{
+    uint32_t left = host->copying;
+    for (host_job *job = host->newest; left > 0; job = job->previous) {
+        if (job->state != HOST_COPYING)
+            continue;
+        left--;
+        answer_if_due(host, job);
+    }
+}
+
+/* Whether the reply reports a change, or a refusal that rests on the graph's content, as KEY_CONFLICT does. */
+static bool depends_on_copy(const host_job *job)
+{
+    const int exit = sluice_status_exit(job->code);
+    if (job->step.kind != HOST_NO_STEP && job->step.kind != HOST_COMMIT)
+        return job->hold.committed == SLUICE_TRUE;
+    if (job->code == SLUICE_OK || job->hold.committed != SLUICE_FALSE)
+        return true;
+    return !host_is_change(job->command) && job->code != SLUICE_INPUT_SYNTAX &&
+           (exit == sluice_status_exit(SLUICE_KEY_CONFLICT) || exit == sluice_status_exit(SLUICE_NOT_FOUND) ||
+            job->code == SLUICE_IDEMPOTENCY_CONFLICT || job->code == SLUICE_MERGE_CONFLICT);
+}
+
+void host_job_conclude(host_server *host, host_job *job)
+{
+    host_copy *copy = &job->graph->copy;
+    host_hold *hold = &job->hold;
+    const bool writes = job->command->traits & OP_WRITES;
+    if (job->failed.code != SLUICE_OK)
+        hold->committed = job->failed.committed;
+    else if (hold->manages || host_is_change(job->command))
+        hold->committed = SLUICE_TRUE;
+    if (writes && host->role != HOST_PRIMARY && !job->low && job->attempts > 0 && !job->tell_maker) {
+        hold->awaited = UINT64_MAX;
+    } else if (writes && host->role != HOST_STANDBY && depends_on_copy(job)) {
+        host_copy_changed(job->graph);
+        if (hold->on)
+            copy->awaited = hold->awaited = copy->changes;
+    }
+    job->state = HOST_COPYING;
+    copy->waiting++;
+    host->copying++;
+    answer_if_due(host, job);
+}
+
+void host_job_add_repeated(host_server *host, host_job *job)
+{
+    host_job_link(host, job);
+    job->repeated = true;
+    job->ended_ns = job->submitted_ns;
+    job->hold.on = job->hold.manages || (host_acknowledges_copied(host, job->graph) && host->config.backup.lag_ms > 0);
+    host_job_conclude(host, job);
+}
+
+/* ---- rounds ---- */
 
 void host_copy_changed(host_graph *graph)
 {
@@ -19,10 +214,5 @@ void host_copy_ended(host_server *host, host_graph *graph, uint64_t changes, int
         return;
     copy->copied = changes;
     copy->behind_since_ns = changes == copy->changes ? 0 : began_ns;
-}
-
-void host_set_role(host_server *host, host_server_role role)
-{
-    host->role = role;
-    host->changes++;
+    host_copy_answer(host);
 }

@@ -150,6 +150,7 @@ static void start(host_server *host, host_job *job)
 
 void host_dispatch(host_server *host)
 {
+    host_copy_answer(host);
     host->next_start_ns = INT64_MAX;
     host->dispatched_ns = pf_monotonic_ns();
     for (host_graph *graph = host->active; graph; graph = graph->active_next)

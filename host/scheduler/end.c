@@ -1,5 +1,5 @@
 /*
- * A job's output and its end, which are reported to its maker and its waiters. A job ends once, and a carrier only after
+ * A job's end, which is reported to its maker and its waiters. A job ends once, and a carrier only after
  * its companions have ended or returned to the queue (group.c).
  */
 #include "host/access/access.h"
@@ -12,7 +12,6 @@
 #include "platform/check.h"
 #include "platform/s3/s3.h"
 #include "platform/s3/store_failure.h"
-#include "store/format/utf8.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -42,40 +41,9 @@ static void note_store(host_server *host, const host_job *job)
     graph->probe_due_ns = pf_deadline_in_ms(failed ? PROBE_FAILED_MS : HOST_PROBE_MS).monotonic_ns;
 }
 
-void host_job_output(host_server *host, host_job *job, unsigned stream, const uint8_t *bytes, size_t length)
-{
-    pf_buffer *kept = &job->output[stream];
-    size_t room = kept->length < HOST_OUTPUT_KEPT ? HOST_OUTPUT_KEPT - kept->length : 0;
-    /* Only a guest's gateway knows its socket, and that asks for no streamed result again. */
-    job->truncated[stream] |= host_is_guest(host) && job->reads && job->waiters && job->waiters->streams;
-    if (!job->truncated[stream])
-        job->truncated[stream] =
-            pf_buffer_append(kept, bytes, length < room ? length : room, NULL) != SLUICE_OK || length > room;
-    /* Text may hold a NUL (in a string) or invalid UTF-8 (in a path); Arrow and Parquet hold both. */
-    job->binary |= stream == 0 && memchr(bytes, 0, length) && !st_utf8_is_valid(bytes, length);
-    if (job->waiters)
-        job->send_to_waiters(host, job, stream, bytes, length);
-    host_runner_pace(host, job);
-}
-
-static void count_end(const host_job *job)
-{
-    host_graph *graph = job->graph;
-    bool failed = job->failed.code != SLUICE_OK;
-    int status = failed ? sluice_status_exit(job->failed.code) : job->exit;
-    if (status != 0)
-        graph->failed += !(job->reads && host_job_is_cancelled(job));
-    else
-        graph->done++;
-    if (status >= 0 && status < (int)HOST_EXITS)
-        graph->exits[status]++;
-    if (job->started_ns)
-        host_count_seconds(&graph->took, job->ended_ns - job->started_ns);
-}
-
 void host_job_end(host_server *host, host_job *job, int exit, const sluice_error *failed)
 {
-    PF_ASSERT(job->state != HOST_ENDED);
+    PF_ASSERT(job->state < HOST_COPYING);
     host->changes++;
     if (job->state == HOST_WAITING) {
         host_job_dequeue(job);
@@ -108,7 +76,6 @@ void host_job_end(host_server *host, host_job *job, int exit, const sluice_error
     }
     host_step_ended(job);
     job->runner = NULL;
-    host_slow_note(job);
     if (exit != 0 || failed)
         host_log(failed && !host_job_is_cancelled(job) ? "warn" : "info",
                  host_job_is_cancelled(job) ? "job-cancelled" : "job-failed",
@@ -118,19 +85,11 @@ void host_job_end(host_server *host, host_job *job, int exit, const sluice_error
     if (!job->low && (host_is_change(job->command) || host_role_of(job->command) == HOST_ADMIN))
         host_audit(host_job_caller(job), op_name(job->command, (char[OP_NAME_BYTES]){0}), job->graph, NULL, job->code);
     note_store(host, job);
-    if (!job->reads && job->attempts > 0)
-        host_copy_changed(job->graph);
     if (job->tell_maker)
         job->tell_maker(host, job);
-    else if (!job->low)
-        count_end(job);
     job->graph->held -= job->descriptor_count;
     host_job_drop_request(job);
-    host_ledger_drop(job);
-    pf_buffer_free(&job->record);
-    if (job->waiters)
-        job->answer_waiters(host, job);
-    host->ended++;
+    host_job_conclude(host, job);
 }
 
 void host_job_return(host_server *host, host_job *job)
@@ -160,6 +119,8 @@ static host_companion_outcome take_reply(host_server *host, host_job *job, const
     *left -= length;
     if (reply.outcome != HOST_COMMITTED)
         return reply.outcome == HOST_RETURNED ? HOST_RETURNED : HOST_IN_DOUBT;
+    job->hold.committed = SLUICE_TRUE;
+    job->commit = reply.commit;
     host_job_output(host, job, 0, output, reply.lengths[0]);
     host_job_output(host, job, 1, output + reply.lengths[0], reply.lengths[1]);
     return HOST_COMMITTED;
@@ -195,7 +156,7 @@ void host_group_end(host_server *host, host_job *carrier, const uint8_t *replies
 sluice_status host_job_cancel(host_server *host, host_job *job, sluice_error *err)
 {
     sluice_error error = {0};
-    if (job->state == HOST_ENDED)
+    if (job->state >= HOST_COPYING)
         return SLUICE_OK;
     if (job->state == HOST_WAITING) {
         (void)pf_fail(&error, SLUICE_CANCELLED, "the job was cancelled before it began");
@@ -225,7 +186,7 @@ void host_jobs_abort(host_server *host, const host_graph *graph)
     sluice_error error = {0};
     host_fail_removed(&error);
     for (host_job *job = host->oldest; job; job = job->next) {
-        if (job->graph != graph || job->state == HOST_ENDED)
+        if (job->graph != graph || job->state >= HOST_COPYING)
             continue;
         job->cancelled = true;
         if (job->state == HOST_WAITING)

@@ -16,8 +16,6 @@ void host_job_drop_request(host_job *job)
 {
     free(job->line);
     job->line = NULL;
-    free(job->statement.masked);
-    job->statement.masked = NULL;
     for (uint32_t i = 0; i < job->descriptor_count; i++)
         pf_descriptor_close(&job->descriptors[i]);
     job->descriptor_count = 0;
@@ -29,6 +27,8 @@ void host_job_free(host_job *job)
     pf_buffer_free(&job->record);
     pf_buffer_free(&job->output[0]);
     pf_buffer_free(&job->output[1]);
+    host_spool_free(&job->hold.output);
+    free(job->statement.masked);
     free(job);
 }
 
@@ -67,15 +67,6 @@ void host_jobs_trim(host_server *host)
         }
         job = next;
     }
-}
-
-void host_job_add_repeated(host_server *host, host_job *job)
-{
-    host_job_link(host, job);
-    job->repeated = true;
-    job->state = HOST_ENDED;
-    job->ended_ns = job->submitted_ns;
-    host->ended++;
 }
 
 static sluice_status put_request(pf_buffer *line, const op_call *call)
@@ -153,6 +144,8 @@ const char *host_state_name(const host_job *job)
         return job->fates > 0 ? "settling" : job->attempts > 0 ? "retrying" : "queued";
     if (job->state == HOST_RUNNING)
         return job->cancelled ? "cancelling" : "running";
+    if (job->state == HOST_COPYING)
+        return "copying";
     if (host_job_is_cancelled(job))
         return "cancelled";
     return job->failed.code != SLUICE_OK || job->exit != 0 ? "failed" : "done";

@@ -204,7 +204,8 @@ static bool open_if_due(host_server *host, host_graph *graph, int64_t now)
 
 void host_maintenance_tick(host_server *host, int64_t now)
 {
-    for (host_graph *graph = host->graphs; graph && !host->draining; graph = graph->next) {
+    for (host_graph *graph = host->graphs; graph && !host->draining && host->role == HOST_PRIMARY;
+         graph = graph->next) {
         if (!open_if_due(host, graph, now))
             return;
     }

@@ -64,13 +64,26 @@ void host_runner_listen(host_server *host, host_runner *runner, unsigned stream,
         HOST_TAG(stream == 0 ? HOST_TAG_OUTPUT : HOST_TAG_ERRORS, host_runner_number(host, runner)), reads, false);
 }
 
+bool host_job_has_slow_client(const host_job *job)
+{
+    for (const host_waiter *waiter = job->waiters; waiter; waiter = waiter->next)
+        if (waiter->streams && host_client_is_slow(waiter->client))
+            return true;
+    return false;
+}
+
+void host_runners_retire(host_server *host, const host_graph *graph)
+{
+    host_runners_dismiss(host, graph);
+    for (host_runner *runner = host->runners; runner < host->runners + HOST_RUNNERS_MAX; runner++)
+        runner->retires |= !graph || runner->graph == graph;
+}
+
 void host_runner_pace(host_server *host, host_job *job)
 {
     if (!job->runner)
         return;
-    bool slow = false; /* a cancelled job must not stay blocked on its output */
-    for (const host_waiter *waiter = job->waiters; waiter && !job->cancelled; waiter = waiter->next)
-        slow |= waiter->streams && host_client_is_slow(waiter->client);
+    bool slow = !job->cancelled && host_job_has_slow_client(job); /* a cancelled job must not stay blocked */
     host_runner_listen(host, job->runner, 0, !slow);
     host_runner_listen(host, job->runner, 1, !slow);
 }

@@ -2,6 +2,7 @@
  * Each graph's queue. A job is in it exactly while its state is HOST_WAITING.
  */
 #include "coord/pool/memory.h"
+#include "host/disk/change.h"
 #include "host/scheduler/scheduler.h"
 
 #define STRIDE (UINT64_C(1) << 20)
@@ -39,6 +40,9 @@ void host_job_add(host_server *host, host_job *job)
 {
     host_job_link(host, job);
     job->in_doubt = job->fates > 0; /* from the ledger of a host that was killed */
+    job->hold.on = job->command->traits & OP_WRITES && !job->low &&
+                   (host_acknowledges_copied(host, job->graph) || job->command == &host_remove_def) &&
+                   host->config.backup.lag_ms > 0;
     job->graph->held += job->descriptor_count;
     uint32_t share = share_of(host, job->graph);
     unsigned enough = co_memory_workers(host_job_memory(host, job->graph));

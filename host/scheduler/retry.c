@@ -105,6 +105,8 @@ void host_job_lost(host_server *host, host_job *job, bool crashed, const char *h
         host_place_release(host, job);
         job->runner = NULL;
         job->output[0].length = job->output[1].length = 0;
+        host_spool_clear(&job->hold.output);
+        job->hold.lost = job->hold.in_line = false;
         job->truncated[0] = job->truncated[1] = false;
         host_job_enqueue(job, true);
         return;

@@ -1,5 +1,5 @@
 /*
- * Cancels the jobs whose token has expired, was revoked, or no longer allows them.
+ * Cancels the jobs whose token has expired, was revoked, or no longer allows them, and the writes of a host that is fenced.
  */
 #include "host/access/access.h"
 #include "host/disk/change.h"
@@ -20,7 +20,7 @@ static sluice_status check_again(const host_job *job, const host_token *token, s
 static void review_jobs(host_server *host, bool changed)
 {
     for (host_job *job = host->oldest; job; job = job->next) {
-        if (job->user != HOST_TOKEN_USER || job->state == HOST_ENDED || job->cancelled || job->fates > 0 ||
+        if (job->user != HOST_TOKEN_USER || job->state >= HOST_COPYING || job->cancelled || job->fates > 0 ||
             host_is_change(job->command))
             continue;
         sluice_error error = {0};
@@ -44,4 +44,24 @@ void host_access_revoke(host_server *host)
 void host_access_tick(host_server *host)
 {
     review_jobs(host, false);
+}
+
+void host_set_role(host_server *host, host_server_role role)
+{
+    const bool was_primary = host->role == HOST_PRIMARY;
+    sluice_error refusal = {0};
+    if (host->role == role)
+        return;
+    host->role = role;
+    host_status_forget(host);
+    host_log(role == HOST_FENCED ? "error" : "info", "role-changed", "role=%s term=%llu", host_server_role_names[role],
+             (unsigned long long)host->term);
+    host_runners_retire(host, NULL); /* they have opened their graphs for the old role */
+    (void)host_require_primary(host, &refusal);
+    for (host_job *job = host->oldest; job && was_primary; job = job->next) {
+        if (!job->reads && job->state == HOST_WAITING)
+            host_job_end(host, job, 0, &refusal);
+        else if (!job->reads && !host_is_change(job->command))
+            (void)host_job_cancel(host, job, NULL); /* if it commits anyway, its reply is FENCED */
+    }
 }

@@ -71,6 +71,7 @@ static sluice_status fork_runner(host_server *host, host_graph *graph, bool stay
     PF_GOTO(status, done, pf_fork(&runner->child, &in_child, err));
     if (in_child) {
         const int far[3] = {channel[1], out[1], errors[1]};
+        graph->config.read_only |= host->role != HOST_PRIMARY;
         become_runner(host, runner, far);
     }
     runner->channel = channel[0];

@@ -14,7 +14,6 @@ void host_job_free(host_job *job);
 /* Jobs that could not start, or whose process has been stopped or dying, for stuck_seconds. */
 uint32_t host_jobs_stuck(const host_server *host, int64_t now);
 host_job *host_job_make(host_graph *graph, const op_def *op); /* without a request; NULL: no memory */
-void host_job_add_repeated(host_server *host, host_job *job); /* takes over one that is done without running */
 const char *host_state_name(const host_job *job);
 /* A job that the supervisor makes for itself: the request is what a client would have sent. NULL: no memory. */
 host_job *host_job_make_own(host_graph *graph, const op_call *call);
@@ -123,6 +122,8 @@ sluice_status host_group_put_orders(const host_job *carrier, pf_buffer *orders, 
 /* ---- process.c ---- */
 
 void host_runners_dismiss(host_server *host, const host_graph *graph); /* the idle ones; NULL: of all graphs */
+void host_runners_retire(host_server *host, const host_graph *graph);  /* also the busy ones, after their jobs */
+bool host_job_has_slow_client(const host_job *job);
 void host_runner_kill(host_runner *runner);
 void host_runners_kill(host_server *host);
 void host_runner_pause(host_runner *runner, bool paused);
@@ -140,9 +141,24 @@ void host_runner_close(host_server *host, host_runner *runner);
 /* Frees the number and the seat of a dead runner; false: not yet. */
 bool host_runner_release(host_server *host, host_runner *runner);
 
+/* ---- reply.c ---- */
+
+void host_job_show(host_server *host, host_job *job, unsigned stream, const uint8_t *bytes, size_t length);
+void host_job_reply(host_server *host, host_job *job);
+
+/* ---- copied.c ---- */
+
+void host_copy_changed(host_graph *graph);
+/* A round has ended that began at `began_ns`, when the graph had so many changes. `error` is NULL if it succeeded. */
+void host_copy_ended(host_server *host, host_graph *graph, uint64_t changes, int64_t began_ns,
+                     const sluice_error *error);
+void host_copy_answer(host_server *host); /* the jobs in HOST_COPYING that need wait no longer */
+void host_job_output(host_server *host, host_job *job, unsigned stream, const uint8_t *bytes, size_t length);
+void host_job_conclude(host_server *host, host_job *job);     /* its work has ended: replies now, or after the copy */
+void host_job_add_repeated(host_server *host, host_job *job); /* takes over one that is done without running */
+
 /* ---- end.c ---- */
 
-void host_job_output(host_server *host, host_job *job, unsigned stream, const uint8_t *bytes, size_t length);
 /* The end of a job, in any state: `failed` NULL for one that ended by itself. */
 void host_job_end(host_server *host, host_job *job, int exit, const sluice_error *failed);
 void host_job_return(host_server *host, host_job *job); /* of a companion, to the front of the queue */
@@ -156,14 +172,6 @@ void host_jobs_abort(host_server *host, const host_graph *graph);
 void host_job_waiter_left(host_server *host, host_job *job);
 void host_jobs_tick(host_server *host, int64_t now);
 void host_fail_removed(sluice_error *error);
-
-/* ---- copied.c ---- */
-
-void host_copy_changed(host_graph *graph);
-/* A round has ended that began at `began_ns`, when the graph had so many changes. `error` is NULL if it succeeded. */
-void host_copy_ended(host_server *host, host_graph *graph, uint64_t changes, int64_t began_ns,
-                     const sluice_error *error);
-void host_set_role(host_server *host, host_server_role role);
 
 /* ---- runner.c ---- */
 
@@ -207,6 +215,8 @@ int64_t host_next_round(const host_server *host); /* INT64_MAX: none is needed *
 
 /* ---- revoke.c ---- */
 
+/* A host that stops being the primary cancels its writes. */
+void host_set_role(host_server *host, host_server_role role);
 /* After tokens have changed: cancels the jobs that their tokens no longer allow. */
 void host_access_revoke(host_server *host);
 void host_access_tick(host_server *host); /* the same for tokens that have expired */

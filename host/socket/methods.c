@@ -59,7 +59,7 @@ static host_job *find_job(const rpc_request *request, sluice_error *err)
     bool visible =
         job && (job->graph ? host_may_use(client, job->graph)
                            : !client->grant.token && (job->user == client->peer.user || client->peer.user == 0));
-    if (visible)
+    if (visible && !job->hold.manages)
         return job;
     (void)pf_fail(err, SLUICE_NOT_FOUND, "no such job is known here");
     pf_hint(err, "`sluice jobs` lists them");
@@ -94,8 +94,11 @@ static sluice_status digest_of(const st_node *params, pf_sha256 *ret_digest, slu
 static host_job *find_twin(const rpc_request *request, const host_graph *graph, const pf_id *operation,
                            const pf_sha256 *digest)
 {
+    const bool must_run = host_acknowledges_copied(request->host, graph) || request->host->role != HOST_PRIMARY;
     for (host_job *job = request->host->newest; job; job = job->previous) {
         if (host_rpc_result_is_lost(job) || (job->reads && job->cancelled))
+            continue;
+        if (!job->reads && !job->hold.on && must_run) /* its reply promised less */
             continue;
         bool good = job->state != HOST_ENDED || (job->failed.code == SLUICE_OK && job->exit == 0 && !job->inputs);
         if (job->graph == graph && job->operation_given && pf_id_equal(&job->operation, operation) &&
@@ -217,6 +220,10 @@ static sluice_status find_or_admit(const rpc_request *request, rpc_order *order,
     if (!token && host_is_statement(order->command)) /* a gateway has checked its own */
         PF_TRY(
             host_check_statement_size(request->params, request->length, request->host->config.api.max_statement, err));
+    if (order->command->traits & OP_WRITES && host_rpc_is_true(request, "output", false) &&
+        host_acknowledges_copied(request->host, graph))
+        return pf_fail(err, SLUICE_USAGE,
+                       "the result of this write waits for the copy: use \"stream\" instead of \"output\"");
     /* A twin is found by its request alone. A token's retry runs, so that the log compares the uploaded data too. */
     bool may_join = order->has_operation && !token && !host_rpc_is_true(request, "output", false);
     if (may_join)
@@ -348,7 +355,8 @@ static void list(const rpc_request *request)
     st_json_name(&json, "jobs");
     st_json_array(&json);
     for (const host_job *job = request->host->oldest; job; job = job->next) {
-        if (job->graph && (!only || job->graph == only) && host_may_use(request->client, job->graph))
+        if (job->graph && !job->hold.manages && (!only || job->graph == only) &&
+            host_may_use(request->client, job->graph))
             put_listed(&json, request->client, job);
     }
     st_json_array_end(&json);

@@ -104,6 +104,10 @@ void host_rpc_answer_job(host_server *host, host_client *client, const pf_buffer
     host_rpc_begin(&json, client, id);
     if (job->state == HOST_ENDED && job->failed.code != SLUICE_OK) {
         host_rpc_put_error(&json, &job->failed);
+    } else if (job->hold.manages) {
+        PF_ASSERT(job->state == HOST_ENDED);
+        st_json_name(&json, "result");
+        st_json_raw(&json, (const char *)job->output[0].data, job->output[0].length);
     } else if (waiter && job->binary && !waiter->binary) {
         sluice_error error = {0};
         (void)pf_fail(&error, SLUICE_USAGE, "the result is binary, and this client accepts only text");

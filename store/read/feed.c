@@ -40,14 +40,19 @@ const char *st_feed_word(st_feed_kind kind)
 
 /* ---- where it stands ---- */
 
-static sluice_status fail_gap(uint64_t generation, sluice_error *err)
+static sluice_status mark_gap(uint64_t generation, sluice_error *err)
 {
-    (void)pf_fail(err, SLUICE_NOT_FOUND, "a gap: changes up to generation %llu were collected",
-                  (unsigned long long)generation);
     pf_details(err, "{\"gap\":true,\"generation\":\"%llu\"}", (unsigned long long)generation);
     pf_hint(err, "restart from a full export: `sluice log GRAPH -n 1` shows a commit, sluice export GRAPH DIR --at "
                  "COMMIT writes its rows, sluice changes GRAPH --since COMMIT continues after it");
     return SLUICE_NOT_FOUND;
+}
+
+static sluice_status fail_gap(uint64_t generation, sluice_error *err)
+{
+    (void)pf_fail(err, SLUICE_NOT_FOUND, "a gap: changes up to generation %llu were collected",
+                  (unsigned long long)generation);
+    return mark_gap(generation, err);
 }
 
 static sluice_status fail_gone(const st_feed *feed, sluice_error *err)
@@ -108,12 +113,16 @@ static sluice_status from_cursor(st_feed *feed, const st_cursor *cursor, sluice_
         return SLUICE_NOT_FOUND;
     }
     sluice_status status = load_generation(feed, cursor->generation, true, &local);
-    if (status == SLUICE_OK &&
-        (cursor->index >= feed->commits || !pf_id_equal(&feed->generation.commits[cursor->index].id, &cursor->commit)))
-        return pf_fail_for(err, SLUICE_NOT_FOUND, PF_REASON_NO_COMMIT,
-                           "the cursor's commit is not on this branch: it belongs to another graph");
     if (status == SLUICE_NOT_FOUND && cursor->generation <= st_log_end(feed->log).number)
         return fail_gap(cursor->generation, err);
+    if (status == SLUICE_NOT_FOUND ||
+        (status == SLUICE_OK && (cursor->index >= feed->commits ||
+                                 !pf_id_equal(&feed->generation.commits[cursor->index].id, &cursor->commit)))) {
+        (void)pf_fail_for(
+            err, SLUICE_NOT_FOUND, PF_REASON_NO_COMMIT,
+            "the cursor's commit is not on this branch: it belongs to another graph, or was not copied to this one");
+        return mark_gap(cursor->generation, err);
+    }
     if (status != SLUICE_OK) {
         if (err)
             *err = local;

@@ -25,7 +25,7 @@ static sluice_status submit(bolt_session *session, const char *params, const pf_
     const char *const parts[] = {"[\"a\"]\n", rows, summary};
     sluice_status status = *text == '!' ? pf_fail(&session->error, SLUICE_WRITE_CONFLICT, "conflict") : SLUICE_OK;
     for (size_t i = 0; i < 3 && status == SLUICE_OK; i++)
-        status = bolt_spool_add(&result->spool, parts[i], strlen(parts[i]), &session->error);
+        status = host_spool_add(&result->spool, parts[i], strlen(parts[i]), &session->error);
     (void)bolt_session_sees_reset(session);
     st_tree_free(tree);
     return status;
@@ -78,7 +78,7 @@ static uint64_t converse(const uint8_t *data, size_t size, size_t step)
     for (size_t at = 0; at < size && session.state != BOLT_CLOSED; at += step) {
         fuzz_demand(pf_buffer_append(&session.in, data + at, step, NULL) == SLUICE_OK);
         bolt_session_serve(&session);
-        fuzz_demand(session.state >= BOLT_READY || bolt_spool_size(&session.message) <= BOLT_ANONYMOUS_MAX);
+        fuzz_demand(session.state >= BOLT_READY || host_spool_size(&session.message) <= BOLT_ANONYMOUS_MAX);
     }
     bolt_session_free(&session);
     return responses;

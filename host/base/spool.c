@@ -1,9 +1,9 @@
-/* See host/bolt/spool.h. */
-#include "host/bolt/spool.h"
+/* See host/base/spool.h. */
+#include "host/base/spool.h"
 #include "platform/check.h"
 #include <string.h>
 
-sluice_status bolt_spool_spill(bolt_spool *spool, size_t length, sluice_error *err)
+sluice_status host_spool_spill(host_spool *spool, size_t length, sluice_error *err)
 {
     if (!spool->file)
         PF_TRY(pf_scratch_open(&spool->file, err));
@@ -13,27 +13,27 @@ sluice_status bolt_spool_spill(bolt_spool *spool, size_t length, sluice_error *e
     return SLUICE_OK;
 }
 
-sluice_status bolt_spool_add(bolt_spool *spool, const void *bytes, size_t length, sluice_error *err)
+sluice_status host_spool_add(host_spool *spool, const void *bytes, size_t length, sluice_error *err)
 {
     for (size_t at = 0, piece; at < length; at += piece) {
-        piece = length - at < BOLT_SPOOL_TAIL ? length - at : BOLT_SPOOL_TAIL;
+        piece = length - at < HOST_SPOOL_TAIL ? length - at : HOST_SPOOL_TAIL;
         PF_TRY(pf_buffer_append(&spool->tail, (const char *)bytes + at, piece, err));
-        if (spool->tail.length > 2 * BOLT_SPOOL_TAIL)
-            PF_TRY(bolt_spool_spill(spool, spool->tail.length - BOLT_SPOOL_TAIL, err));
+        if (spool->tail.length > 2 * HOST_SPOOL_TAIL)
+            PF_TRY(host_spool_spill(spool, spool->tail.length - HOST_SPOOL_TAIL, err));
     }
     return SLUICE_OK;
 }
 
-uint64_t bolt_spool_size(const bolt_spool *spool)
+uint64_t host_spool_size(const host_spool *spool)
 {
     return (spool->file ? pf_scratch_bytes(spool->file) : 0) + spool->tail.length;
 }
 
-sluice_status bolt_spool_read(const bolt_spool *spool, uint64_t offset, void *bytes, size_t length, sluice_error *err)
+sluice_status host_spool_read(const host_spool *spool, uint64_t offset, void *bytes, size_t length, sluice_error *err)
 {
-    const uint64_t spilled = bolt_spool_size(spool) - spool->tail.length;
+    const uint64_t spilled = host_spool_size(spool) - spool->tail.length;
     size_t got = 0;
-    PF_ASSERT(offset + length <= bolt_spool_size(spool));
+    PF_ASSERT(offset + length <= host_spool_size(spool));
     if (offset < spilled)
         PF_TRY(pf_scratch_read_at(spool->file, offset, bytes, length, &got, err));
     if (got == length)
@@ -44,15 +44,15 @@ sluice_status bolt_spool_read(const bolt_spool *spool, uint64_t offset, void *by
     return SLUICE_OK;
 }
 
-void bolt_spool_clear(bolt_spool *spool)
+void host_spool_clear(host_spool *spool)
 {
     pf_scratch_close(spool->file);
     spool->file = NULL;
     spool->tail.length = 0;
 }
 
-void bolt_spool_free(bolt_spool *spool)
+void host_spool_free(host_spool *spool)
 {
-    bolt_spool_clear(spool);
+    host_spool_clear(spool);
     pf_buffer_free(&spool->tail);
 }
