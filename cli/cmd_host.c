@@ -4,14 +4,16 @@
 #include "cli/error.h"
 #include "cli/render.h"
 #include "host/backup/backup.h"
+#include "store/schema/scalar.h"
 #include <string.h>
 
-enum { HOST_CONFIG, HOST_GRAPH, HOST_AS, HOST_OPTIONS };
+enum { HOST_CONFIG, HOST_GRAPH, HOST_AS, HOST_AT, HOST_OPTIONS };
 static const op_field host_options[HOST_OPTIONS] = {
     [HOST_CONFIG] = {"config", 'c', OP_TEXT, "FILE", "the host's configuration; restore creates it if it is missing",
                      0},
     [HOST_GRAPH] = {"graph", 0, OP_TEXT, "NAME", "restore: only the graph with this name or entry", 0},
     [HOST_AS] = {"as", 0, OP_TEXT, "NAME", "restore: the new name of that graph", 0},
+    [HOST_AT] = {"at", 0, OP_TEXT, "TIME", "restore: that graph as it was then, such as 2026-01-31T12:00:00Z", 0},
 };
 
 #define COPIED "{graphs} {graphs=1?graph|graphs}: copied {copied.bytes:size}"
@@ -32,6 +34,7 @@ static sluice_status render_copies(cli_run *run, const st_node *report, sluice_e
                                          {"state", "{state}", 0, 0},
                                          {"time", "{time}", 0, 0},
                                          {"entry", "{entry}", 0, 0},
+                                         {"kept since", "{kept_since?{kept_since}}", 0, 0},
                                          {0}};
     if (strcmp(run->arguments.operands[0], "verify") == 0)
         return cli_render(run, "verified {graphs} {graphs=1?graph|graphs}\n", report, err);
@@ -75,6 +78,12 @@ static sluice_status run_verb(cli_run *run, const char *verb, host_backup_call *
     return status;
 }
 
+static bool parse_time(const char *text, int64_t *ret_us)
+{
+    const st_parse parse = st_parse_timestamp(text, strlen(text), ret_us);
+    return (parse == ST_PARSE_OK || parse == ST_PARSE_INEXACT) && *ret_us > 0;
+}
+
 static sluice_status run_host(cli_run *run, sluice_error *err)
 {
     const char *verb = run->arguments.operands[0];
@@ -83,14 +92,17 @@ static sluice_status run_host(cli_run *run, sluice_error *err)
                              .failed = warn,
                              .graph = cli_text_or(run, HOST_GRAPH, NULL),
                              .name = cli_text_or(run, HOST_AS, NULL)};
+    const char *at = cli_text_or(run, HOST_AT, NULL);
     bool restores = strcmp(verb, "restore") == 0;
     bool inspects = strcmp(verb, "list") == 0 || strcmp(verb, "verify") == 0;
     const char *problem = !restores && !inspects && strcmp(verb, "backup") != 0
                               ? "the subcommands are backup, restore, list and verify"
                           : !call.config_file && !(inspects && call.archive) ? "--config is missing"
                           : call.name && !call.graph                         ? "--as requires --graph"
-                          : call.graph && !restores                          ? "--graph requires host restore"
-                                                                             : NULL;
+                          : at && !call.graph                                ? "--at requires --graph"
+                          : at && !parse_time(at, &call.at_us) ? "--at needs a time, such as 2026-01-31T12:00:00Z"
+                          : call.graph && !restores            ? "--graph requires host restore"
+                                                               : NULL;
     if (problem) {
         pf_fail(err, SLUICE_USAGE, "host: %s", problem);
         pf_hint(err, "usage: sluice host %s", run->command->operands);

@@ -22,6 +22,7 @@
  * at once, but only while backup.before stands: nothing else hides the steps of that, should it be cut short too.
  */
 #include "coord/control/backup_job.h"
+#include "coord/control/past.h"
 #include "coord/files/roots.h"
 #include "locks/held.h"
 #include "platform/check.h"
@@ -107,6 +108,9 @@ static sluice_status take_cut(co_backup_job *job, sluice_error *err)
     if (status == SLUICE_OK)
         status = pin_and_cut(job, err);
     lk_lockfile_close(locks);
+    job->cut_us = pf_wall_us();
+    if (status == SLUICE_OK && job->hooks.at_us)
+        status = co_past_rewind(st_graph_volume(job->source), job->hooks.at_us, &job->cut, err);
     if (status == SLUICE_OK)
         status = st_graph_at(st_graph_volume(job->source), &job->cut, &job->view, err);
     job->report->branches = job->cut.ref_count;
@@ -243,11 +247,15 @@ static sluice_status begin_first(co_backup_job *job, sluice_error *err)
 }
 
 /* The branches that something there reaches and that are copied again; other folders are what a backup left that was
- * cut short, or go by collection. */
+ * cut short, or go by collection. Earlier states need every log of the last backup, also if this one is undone. */
 static sluice_status cut_folder(co_backup_job *job, sluice_error *err)
 {
     uint64_t *incarnations = NULL;
     uint32_t count = 0, both = 0;
+    int64_t since_us = 0;
+    PF_TRY(co_past_since(job->to, &since_us, err));
+    if (since_us)
+        return st_cut_read(job->to, ST_BACKUP_FILE, &job->before, err);
     PF_TRY(find_branches(job->there, &incarnations, &count, err));
     for (uint32_t i = 0; i < count; i++)
         if (st_cut_find_log(&job->cut, incarnations[i]))
@@ -317,6 +325,7 @@ static sluice_status copy_logs(co_backup_job *job, sluice_error *err)
 
 static sluice_status commit(co_backup_job *job, unsigned format, sluice_error *err)
 {
+    PF_TRY(co_past_note(job->to, &job->cut, job->cut_us, job->report->first, job->hooks.keep_seconds > 0, err));
     PF_TRY(st_cut_write(job->to, ST_BACKUP_FILE, &job->cut, err));
     if (job->there) {
         PF_TRY(pf_sync_dir(job->to, "", err)); /* everything else before it */

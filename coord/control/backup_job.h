@@ -13,6 +13,7 @@
 struct co_backup_job {
     st_graph *source;
     st_cut cut;     /* what is copied */
+    int64_t cut_us; /* by the wall clock, just after it was taken */
     st_graph *view; /* the source as of it */
     pf_file **pins; /* one per branch of the cut: nothing that it names is collected meanwhile */
     uint32_t pin_count;

@@ -20,7 +20,7 @@ static sluice_status check_paths(const char *graph, const char *destination, slu
 }
 
 /* Step 7 of backup.c. A backup is whole without it. The copy's logs must stay prefixes of the graph's, or the next backup is refused. */
-static void tidy_copy(st_graph *source, const char *destination, co_backup_report *report)
+static void tidy_copy(st_graph *source, const char *destination, uint64_t keep_seconds, co_backup_report *report)
 {
     st_graph *graph = NULL;
     co_gc_report gone = {0};
@@ -31,7 +31,8 @@ static void tidy_copy(st_graph *source, const char *destination, co_backup_repor
     pf_volume_leave_to_parent(st_graph_volume(graph));
     if (st_graph_in_bucket(graph))
         co_summaries_update_all(graph);
-    if (!report->first && co_gc_with(graph, &(co_gc_options){.files_only = true}, &gone, NULL) == SLUICE_OK)
+    if (!report->first &&
+        co_gc_with(graph, &(co_gc_options){.files_only = true, .keep_seconds = keep_seconds}, &gone, NULL) == SLUICE_OK)
         report->removed_files += gone.files;
     st_graph_close(graph);
 }
@@ -51,6 +52,6 @@ sluice_status co_backup(st_graph *graph, const char *graph_path, const char *des
         PF_TRY(co_backup_run(graph, volume, destination, hooks, ret_report, err));
     }
     if (!ret_report->first || pf_is_s3_url(destination))
-        tidy_copy(graph, destination, ret_report);
+        tidy_copy(graph, destination, hooks.keep_seconds, ret_report);
     return SLUICE_OK;
 }

@@ -270,6 +270,8 @@ static sluice_status mark_kept(gc_job *gc, uint64_t incarnation, uint64_t *ret_e
 /* Marks what a log names; one that was gone through before, only from there on. */
 static sluice_status mark_log(gc_job *gc, uint64_t incarnation, sluice_error *err)
 {
+    if (gc_is_past(gc, incarnation)) /* pinned by a restore; control/ may have dropped its boundary */
+        return SLUICE_OK;
     size_t i = pf_number_map_find(&gc->log_positions, incarnation);
     if (i < gc->log_count)
         return co_objects_mark(gc->graph, &gc->objects, incarnation, gc->logs[i].end, &gc->logs[i].end, err);
@@ -470,6 +472,7 @@ static sluice_status pass(gc_job *gc, sluice_error *err)
     PF_GOTO(status, done, find_the_dead(gc, err));
     PF_GOTO(status, done, read_intents(gc, err));
     PF_GOTO(status, done, mark_all(gc, err));
+    PF_GOTO(status, done, gc_mark_past(gc, err));
     PF_GOTO(status, done, remove_objects(gc, err));
     PF_GOTO(status, done, gc_indexes(gc, err));
     PF_GOTO(status, done, gc_schemas(gc, mark_all, err));
@@ -534,6 +537,8 @@ done:
     gc.report.generations += report->generations;
     *report = gc.report;
     st_control_free(&gc.control);
+    PF_ARRAY_FREE(&gc.past_logs);
+    pf_number_map_free(&gc.past_positions);
     lk_claim_release(gc.claim);
     lk_lockfile_close(gc.graph_locks);
     return status;

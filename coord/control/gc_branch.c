@@ -75,7 +75,7 @@ static sluice_status on_trash(void *context, const char *name, pf_kind kind, slu
 static sluice_status on_branch(void *context, uint64_t incarnation, sluice_error *err)
 {
     sweeping *gc = context;
-    if (co_roots_have(&gc->roots, incarnation))
+    if (co_roots_have(&gc->roots, incarnation) || gc_is_past(gc->job, incarnation))
         return SLUICE_OK;
     uint64_t *grown = realloc(gc->dead, ((size_t)gc->dead_count + 1) * sizeof *grown);
     if (!grown)
@@ -122,6 +122,7 @@ static sluice_status move_dead(sweeping *gc, sluice_error *err)
 static sluice_status find_and_move(sweeping *gc, sluice_error *err)
 {
     PF_TRY(co_roots_find(gc->job->graph, &gc->roots, err));
+    PF_TRY(gc_expire_past(gc->job, &gc->roots, err));
     PF_TRY(st_branch_list(gc->job->graph, on_branch, gc, err));
     return move_dead(gc, err);
 }

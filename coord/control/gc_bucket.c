@@ -37,6 +37,7 @@ typedef struct collection {
     const co_gc_options *options; /* the caller's: gc->options reports no metadata files */
     listed *listed;
     int64_t silent_before_us;
+    uint64_t marked; /* the sequence of the ROOT of step 3 */
     co_gc_report before; /* the current transaction */
 } collection;
 
@@ -131,6 +132,8 @@ static sluice_status keep_leased(void *context, const pf_id *attempt, int64_t ta
 static sluice_status mark_branch(void *context, uint64_t incarnation, sluice_error *err)
 {
     gc_job *gc = context;
+    if (gc_is_past(gc, incarnation))
+        return SLUICE_OK;
     gc_log *logs = reallocarray(gc->logs, (size_t)gc->log_count + 1, sizeof *logs);
 
     if (!logs)
@@ -166,6 +169,8 @@ static sluice_status mark(void *context, sluice_error *err)
     for (size_t i = 0; i < gc->objects.count; i++)
         gc->objects.items[i].kept = receives_backup;
     PF_TRY(co_leases_list(gc->graph, keep_leased, all, err));
+    PF_TRY(gc_mark_past(gc, err));
+    all->marked = st_bucket_sequence(gc->volume);
     if (all->options->dry_run)
         return mark_roots(gc, err);
     st_control_free(&gc->control);
@@ -211,6 +216,8 @@ static sluice_status delete_garbage(const collection *all, bool images, sluice_e
 static sluice_status mark_newer_of(void *context, uint64_t incarnation, sluice_error *err)
 {
     gc_job *gc = context;
+    if (gc_is_past(gc, incarnation))
+        return SLUICE_OK;
     const st_boundary *boundary = st_control_find_boundary(&gc->control, incarnation);
     for (uint32_t i = 0; i < gc->log_count; i++) /* unless another gc has expired some of the newer ones */
         if (gc->logs[i].incarnation == incarnation && (!boundary || boundary->below <= gc->logs[i].recorded + 1))
@@ -232,6 +239,8 @@ static sluice_status retire_segments(void *context, sluice_error *err)
     bool receives_backup = false;
     all->gc->report = all->before;
     PF_TRY(pf_is_there(all->gc->volume, CO_BACKUP_LEASE, &receives_backup, err));
+    if (st_bucket_sequence(all->gc->volume) != all->marked)
+        PF_TRY(gc_mark_past(all->gc, err));
     if (!receives_backup && !all->options->dry_run)
         PF_TRY(gc_schemas(all->gc, mark_newer, err));
     return gc_segments(all->gc, err);

@@ -167,5 +167,7 @@ sluice_status gc_segments(gc_job *gc, sluice_error *err)
 {
     for (uint32_t i = 0; i < gc->log_count; i++)
         PF_TRY(segments_of(gc, &gc->logs[i], err));
+    for (size_t i = 0; i < gc->past_logs.count; i++)
+        PF_TRY(segments_of(gc, &gc->past_logs.items[i], err));
     return SLUICE_OK;
 }

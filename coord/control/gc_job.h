@@ -6,6 +6,7 @@
  *   gc_bucket.c   one run on an object store
  *   gc_history.c  letting go of generations (the boundary), and of log segments that nothing kept points into
  *   gc_indexes.c  index files
+ *   gc_past.c     the earlier states of a backup
  *   gc_schemas.c  files of open schemas
  *   gc_tables.c   directories of tables that no schema has
  *   retention.c   the decision what is kept
@@ -18,6 +19,7 @@
 #include "coord/files/objects.h"
 #include "coord/recovery/recovery.h"
 #include "locks/claim.h"
+#include "platform/array.h"
 
 #define GC_TRASH "trash"
 
@@ -50,6 +52,8 @@ typedef struct gc_job {
     gc_log *logs;
     uint32_t log_count, log_room;
     pf_number_map log_positions; /* by incarnation */
+    PF_ARRAY(gc_log) past_logs; /* of the branches that only earlier states have */
+    pf_number_map past_positions;
     co_gc_report report;
 } gc_job;
 
@@ -67,6 +71,11 @@ sluice_status gc_bucket(gc_job *gc, sluice_error *err);
 
 /* gc_indexes.c: after the unneeded ones of gc->objects have been removed. */
 sluice_status gc_indexes(gc_job *gc, sluice_error *err);
+
+/* gc_past.c: the first removes the states that are due, and finds gc->past_logs. */
+sluice_status gc_expire_past(gc_job *gc, const co_roots *roots, sluice_error *err);
+bool gc_is_past(const gc_job *gc, uint64_t incarnation);
+sluice_status gc_mark_past(gc_job *gc, sluice_error *err);
 
 /* gc_schemas.c: after marking. `mark_newer` marks the generations that were published since. */
 sluice_status gc_schemas(gc_job *gc, sluice_status (*mark_newer)(gc_job *, sluice_error *), sluice_error *err);

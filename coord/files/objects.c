@@ -242,9 +242,8 @@ bool co_records_have(co_records *records, uint64_t incarnation, uint64_t first, 
            records->items[at].generation <= last;
 }
 
-static sluice_status need_record(void *context, uint64_t incarnation, uint64_t generation, sluice_error *err)
+sluice_status co_records_add(co_records *records, uint64_t incarnation, uint64_t generation, sluice_error *err)
 {
-    co_records *records = ((keeping *)context)->records;
     for (size_t back = 0; back < 8 && back < records->count; back++) { /* most come in rows */
         const st_reach *known = &records->items[records->count - 1 - back];
         if (known->incarnation == incarnation && known->generation == generation)
@@ -260,6 +259,11 @@ static sluice_status need_record(void *context, uint64_t incarnation, uint64_t g
     }
     records->items[records->count++] = (st_reach){incarnation, generation, 0};
     return SLUICE_OK;
+}
+
+static sluice_status need_record(void *context, uint64_t incarnation, uint64_t generation, sluice_error *err)
+{
+    return co_records_add(((keeping *)context)->records, incarnation, generation, err);
 }
 
 static sluice_status mark_object(void *context, const char *path, sluice_error *err)

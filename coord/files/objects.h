@@ -42,6 +42,7 @@ typedef struct co_records {
     st_seen_entries seen; /* whose records and objects are marked */
 } co_records;
 void co_records_free(co_records *records);
+sluice_status co_records_add(co_records *records, uint64_t incarnation, uint64_t generation, sluice_error *err);
 /* Is a generation of [first, last] of this log among them? */
 bool co_records_have(co_records *records, uint64_t incarnation, uint64_t first, uint64_t last);
 /* Marks what a log keeps, by its boundary (NULL: everything), and from generation `floor` on everything (UINT64_MAX: by

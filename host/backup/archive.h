@@ -99,6 +99,11 @@ const host_known_entry *host_transfer_find(const host_transfer *transfer, const 
 sluice_status host_transfer_ask(const host_transfer *transfer, const char *method, const char *name, const char *entry,
                                 st_tree **ret_reply, const st_node **ret_result, sluice_error *err);
 
+/* ---- inspect.c ---- */
+
+/* The earliest time of which the copy keeps a state; 0: none. */
+sluice_status host_copy_kept_since(const host_archive *archive, const char *key, int64_t *ret_us, sluice_error *err);
+
 /* ---- revocations.c ---- */
 
 /* A merge patch for the settings of `saved`, the entry of the record `key`, that withdraws the access which the host has

@@ -1,6 +1,7 @@
 /*
  * Lists and verifies the copies in the backup of a host (host/backup/backup.h). It changes nothing and takes no lock.
  */
+#include "coord/control/past.h"
 #include "host/backup/archive.h"
 #include "ops/table.h"
 #include "platform/reason.h"
@@ -27,6 +28,18 @@ static sluice_status verify_copy(const host_archive *archive, const char *key, s
     return status;
 }
 
+sluice_status host_copy_kept_since(const host_archive *archive, const char *key, int64_t *ret_us, sluice_error *err)
+{
+    st_graph *graph = NULL;
+    char *copy = host_archive_copy(archive, key);
+    sluice_status status = copy ? op_graph_open(copy, PF_READ, &graph, err) : pf_fail_memory(err);
+    if (status == SLUICE_OK)
+        status = co_past_since(st_graph_volume(graph), ret_us, err);
+    st_graph_close(graph);
+    free(copy);
+    return status;
+}
+
 static void inspect_record(host_transfer *transfer, const char *key, bool verifies, st_json *json)
 {
     host_record record;
@@ -44,6 +57,9 @@ static void inspect_record(host_transfer *transfer, const char *key, bool verifi
         op_put_text(json, "entry", key);
         op_put_text(json, "state", record.state == HOST_COPIED ? "copied" : "removed");
         host_put_time(json, "time", record.time_us);
+        int64_t since_us = 0; /* a copy that does not open is listed too: `host verify` reports it */
+        if (host_copy_kept_since(&transfer->archive, key, &since_us, &error) == SLUICE_OK && since_us)
+            host_put_time(json, "kept_since", since_us);
         st_json_object_end(json);
     }
     host_document_free(&document);

@@ -94,7 +94,8 @@ static sluice_status copy_back(host_transfer *transfer, const host_record *recor
     return PF_FAILPOINT(HOST_RESTORE_AFTER_COPY, err);
 }
 
-/* Leaves a graph that is at `path` alone, since its rows may be newer. */
+/* Leaves a graph that exists alone, since its rows may be newer. But under a derived id, an interrupted restore may have
+ * left the state of an earlier time, which is brought forward. */
 static sluice_status restore_files(host_transfer *transfer, const host_record *record, const char *id, bool *ret_copied,
                                    sluice_error *err)
 {
@@ -107,8 +108,14 @@ static sluice_status restore_files(host_transfer *transfer, const host_record *r
     sluice_status status =
         pf_is_there(transfer->catalog, host_entry_file(id, "/" ST_FORMAT_FILE, format), &published, err);
     *ret_copied = !published;
-    if (status == SLUICE_OK)
-        status = published ? op_graph_open(path, PF_READ, &graph, err) : copy_back(transfer, record, path, NULL, err);
+    if (status == SLUICE_OK && (!published || strcmp(id, record->key) != 0))
+        status = copy_back(transfer, record, path, NULL, err);
+    if (published && status == SLUICE_ALREADY_EXISTS && transfer->call->at_us) {
+        pf_hint(err, "an earlier restore has left a later state under this name: choose another with --as");
+    } else if (published && (status == SLUICE_OK || status == SLUICE_ALREADY_EXISTS)) {
+        pf_error_clear(err);
+        status = op_graph_open(path, PF_READ, &graph, err);
+    }
     st_graph_close(graph);
     free(path);
     return status;
@@ -160,7 +167,8 @@ static sluice_status restore_listed(host_transfer *transfer, const host_record *
 }
 
 /* An id is used again only by the graph that continues its copies, since a backup refuses to overwrite another history. So a
- * deleted graph gets a new id if it has had a later one, or if the configured destination may have a newer copy. */
+ * deleted graph gets a new id if it has had a later one, or if the configured destination may have a newer copy.
+ * An earlier state always gets one. */
 static void choose_id(const host_transfer *transfer, const host_known_entry *own, const char *name, bool renames,
                       char ret_id[PF_ID_TEXT])
 {
@@ -171,7 +179,8 @@ static void choose_id(const host_transfer *transfer, const host_known_entry *own
         steps++;
     } while (host_transfer_find(transfer, ret_id, NULL));
     bool continues = steps == 1 && !host_backup_is_elsewhere(&transfer->config, transfer->call);
-    if (!transfer->call->name && (own->trace == HOST_IN_ARCHIVE || (own->trace == HOST_IN_TOMBSTONE && continues)))
+    if (!transfer->call->name && !transfer->call->at_us &&
+        (own->trace == HOST_IN_ARCHIVE || (own->trace == HOST_IN_TOMBSTONE && continues)))
         memcpy(ret_id, own->id, PF_ID_TEXT);
 }
 
@@ -188,7 +197,7 @@ static sluice_status restore_created(host_transfer *transfer, const host_record 
         return pf_fail(err, SLUICE_USAGE, "the configuration has no \"directory\" for this graph");
     const host_known_entry *own = host_transfer_find(transfer, record->key, NULL);
     PF_ALWAYS(own); /* at least from the archive */
-    if (own->trace != HOST_IN_ARCHIVE &&
+    if (own->trace != HOST_IN_ARCHIVE && !transfer->call->at_us &&
         (!transfer->call->graph || (!transfer->call->name && strcmp(own->name, name) == 0)))
         return complete_graph(transfer, record, own->name, err);
     PF_GOTO(status, done, host_document_encode(name, document->settings, NULL, &entry, err));
@@ -216,6 +225,11 @@ static sluice_status restore_record(host_transfer *transfer, const host_record *
                                     sluice_error *err)
 {
     const char *name = transfer->call->name;
+    if (record->listed && !name && transfer->call->at_us) {
+        pf_fail(err, SLUICE_USAGE, "an earlier state of a listed graph cannot continue its backup");
+        pf_hint(err, "restore it into the host's directory with --as NAME");
+        return SLUICE_USAGE;
+    }
     return record->listed && !name
                ? restore_listed(transfer, record, document->config.name, err)
                : restore_created(transfer, record, document, name ? name : document->config.name, err);
@@ -242,12 +256,39 @@ static sluice_status restore_all(host_transfer *transfer, const pf_buffer *keys,
     return host_transfer_set_id(transfer, &transfer->archive.directory, err);
 }
 
-/* Of several graphs with the name, the one that the host still had, or else had last. A key names one of the others. */
+typedef struct record_rank {
+    int64_t miss_us; /* by which the wanted time precedes its kept states */
+    host_record_state state;
+    int64_t time_us;
+} record_rank;
+
+static sluice_status rank_record(const host_transfer *transfer, const host_record *record, record_rank *ret_rank,
+                                 sluice_error *err)
+{
+    const int64_t at_us = transfer->call->at_us;
+    int64_t since_us = 0;
+    *ret_rank = (record_rank){.state = record->state, .time_us = record->time_us};
+    if (at_us) {
+        PF_TRY(host_copy_kept_since(&transfer->archive, record->key, &since_us, err));
+        ret_rank->miss_us = !since_us ? INT64_MAX : since_us > at_us ? since_us - at_us : 0;
+    }
+    return SLUICE_OK;
+}
+
+static bool outranks(const record_rank *a, const record_rank *b)
+{
+    if (a->miss_us != b->miss_us)
+        return a->miss_us < b->miss_us;
+    return a->state == b->state ? a->time_us > b->time_us : a->state == HOST_COPIED;
+}
+
+/* Of several graphs with the name, the one that the host still had, or else had last; with a time, the last that existed
+ * then. A key names one of the others. */
 static sluice_status find_record(host_transfer *transfer, const pf_buffer *keys, const char **ret_key,
                                  sluice_error *err)
 {
     const char *wanted = transfer->call->graph;
-    host_record best = {0};
+    record_rank best = {0}, rank = {0};
     sluice_error unread = {0};
     *ret_key = NULL;
     for (size_t at = 0; keys->data && at < keys->length; at += PF_ID_TEXT) {
@@ -257,16 +298,18 @@ static sluice_status find_record(host_transfer *transfer, const pf_buffer *keys,
         sluice_error error = {0};
         if (host_record_load(&transfer->archive, key, &record, &document, &error) != SLUICE_OK) {
             unread = error;
-        } else if (document.tree && (strcmp(document.config.name, wanted) == 0 || strcmp(key, wanted) == 0) &&
-                   (!*ret_key ||
-                    (record.state == best.state ? record.time_us > best.time_us : record.state == HOST_COPIED))) {
-            *ret_key = key;
-            best = (host_record){.state = record.state, .time_us = record.time_us};
+        } else if (document.tree && (strcmp(document.config.name, wanted) == 0 || strcmp(key, wanted) == 0)) {
+            if (rank_record(transfer, &record, &rank, &error) != SLUICE_OK) {
+                unread = error;
+            } else if (!*ret_key || outranks(&rank, &best)) {
+                *ret_key = key;
+                best = rank;
+            }
         }
         host_document_free(&document);
         pf_buffer_free(&record.entry);
     }
-    if (unread.code != SLUICE_OK && best.state != HOST_COPIED) { /* that record may be the one */
+    if (unread.code != SLUICE_OK && (best.state != HOST_COPIED || best.miss_us)) { /* that record may be the one */
         *err = unread;
         return unread.code;
     }
@@ -284,6 +327,8 @@ static sluice_status restore_one(host_transfer *transfer, const pf_buffer *keys,
         status = document.tree ? restore_record(transfer, &record, &document, err)
                                : pf_fail(err, SLUICE_NOT_FOUND, "the graph's copy has just expired");
     transfer->archive.time_us = record.state == HOST_COPIED ? record.time_us : 0;
+    if (transfer->call->at_us)
+        transfer->archive.time_us = transfer->call->at_us;
     host_document_free(&document);
     pf_buffer_free(&record.entry);
     return status;

@@ -125,6 +125,9 @@ sluice_status host_transfer_copy(host_transfer *transfer, const char *key, const
     transfer->complete = false;
     if (!copy)
         return pf_fail_memory(err);
+    watch.hooks.at_us = transfer->call->at_us;
+    if (!restores && !host_backup_is_elsewhere(&transfer->config, transfer->call))
+        watch.hooks.keep_seconds = transfer->config.backup.keep_seconds;
     op_set_text(&call, "destination", restores ? path : copy);
     pf_s3_use_profile(restores ? NULL : profile);
     sluice_status status = op_graph_open(call.path, restores ? PF_READ : PF_WRITE, &call.graph, err);

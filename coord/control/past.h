@@ -1,0 +1,32 @@
+/*
+ * The earlier states that a backup keeps (docs/internals/format.md).
+ *
+ * The shape of a cut is its refs, its set of logs, and the checkpoints, features and boundaries in control/. A period is
+ * a series of backups with one shape. Within it logs only grow and nothing expires, so its last cut leads to all of its
+ * states, and the times of commits tell them apart. Only a backup that begins a period stores anything here.
+ *
+ * Invariant: gc keeps all that the last cut of each period retains (gc_past.c).
+ */
+#ifndef COORD_CONTROL_PAST_H
+#define COORD_CONTROL_PAST_H
+
+#include "store/graph/cut.h"
+
+/* For a backup that has copied `cut`, taken just before `time_us`, and is about to commit it. `first`: there is no graph
+ * yet. Without `keeps` it only continues the periods that gc has not removed yet. */
+sluice_status co_past_note(pf_volume *copy, const st_cut *cut, int64_t time_us, bool first, bool keeps,
+                           sluice_error *err);
+/* Under the retention claim: removes the periods that ended `keep_seconds` ago; for 0, the current one too.
+ * *ret_next_us: when the next one is due, or 0. */
+sluice_status co_past_expire(pf_volume *copy, uint64_t keep_seconds, int64_t *ret_next_us, sluice_error *err);
+
+/* The last cut of each period, newest first, with the copy as of that cut. No backup may be running. */
+typedef sluice_status co_period_fn(void *context, const st_cut *cut, st_graph *view, sluice_error *err);
+sluice_status co_past_each(pf_volume *copy, co_period_fn *each, void *context, sluice_error *err);
+
+/* The earliest time that is kept; 0: none. */
+sluice_status co_past_since(pf_volume *copy, int64_t *ret_us, sluice_error *err);
+/* Replaces the copy's newest cut, taken before this call, by that of a time. NOT_FOUND if it is not kept. */
+sluice_status co_past_rewind(pf_volume *copy, int64_t at_us, st_cut *cut, sluice_error *err);
+
+#endif
