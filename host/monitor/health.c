@@ -56,6 +56,8 @@ uint32_t host_faults(const host_server *host, uint32_t counts[HOST_FAULTS])
         counts[HOST_FAULT_STORE] += !graph->leaving && graph->store_failed;
         counts[HOST_FAULT_COPY] += is_behind(host, graph);
     }
+    if (counts[HOST_FAULT_COPY] == 0 && host->copy_error.code != SLUICE_OK && host->role != HOST_FENCED)
+        counts[HOST_FAULT_COPY] = 1;
     return graphs;
 }
 
@@ -69,7 +71,7 @@ bool host_is_degraded(const host_server *host, char text[HOST_FAULTS_TEXT])
         {"the last backup failed"},
         {"the host's directory is gone or was replaced"},
         {"a graph's directory has no entry"},
-        {"the copy of ", "fails or is late"},
+        {"the continuous copy fails or is late"},
         {"another host has taken over"}};
     uint32_t counts[HOST_FAULTS], graphs = host_faults(host, counts);
     size_t length = 0;

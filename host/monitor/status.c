@@ -123,6 +123,8 @@ static void put_graph(st_json *json, const host_server *host, const host_graph *
     if (host_has_copy(host)) {
         put_text(json, "acknowledge", host_acknowledges_copied(host, graph) ? "copied" : "local");
         put_number(json, "copying", graph->copy.waiting);
+        if (host->role == HOST_FENCED)
+            put_number(json, "uncopied_commits", graph->copy.uncopied);
         st_json_name(json, "lag_seconds");
         st_json_double(json, host_copy_lag(host, graph));
     }

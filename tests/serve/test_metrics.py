@@ -178,7 +178,8 @@ class Metrics(ServeTest):
         self.assertEqual(count[0], count[1])
         allowed = {"graph": r"\d+", "runner": r"\d+", "exit": r"\d+", "code": "[A-Z_]+", "le": r"[0-9.e+-]+|\+Inf", "lane": "small|pool",
                    "stage": "[a-z]+", "outcome": "[a-z]+", "kind": "file|folder|allocated|active|resident", "process": "runner|worker", "state": "[a-z]+",
-                   "version": r"[0-9a-z.+-]+", "task": "[a-z]+", "graph_id": "[0-9a-f-]{36}", "reason": "[a-z]+", "status": r"\d+"}
+                   "version": r"[0-9a-z.+-]+", "task": "[a-z]+", "graph_id": "[0-9a-f-]{36}", "reason": "[a-z]+", "status": r"\d+",
+                   "role": "primary|standby|fenced"}
         for name, labels in self.metrics():
             for label, value in labels:
                 self.assertRegex(value, "^(%s)$" % allowed[label], name)
