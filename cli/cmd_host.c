@@ -1,5 +1,5 @@
 /*
- * host backup, restore, list and verify: all graphs of a host, with their names, settings and tokens (host/backup/backup.h).
+ * host backup, restore, promote, list and verify: all graphs of a host, with their names, settings and tokens (host/backup/backup.h).
  */
 #include "cli/error.h"
 #include "cli/render.h"
@@ -7,13 +7,14 @@
 #include "store/schema/scalar.h"
 #include <string.h>
 
-enum { HOST_CONFIG, HOST_GRAPH, HOST_AS, HOST_AT, HOST_OPTIONS };
+enum { HOST_CONFIG, HOST_GRAPH, HOST_AS, HOST_AT, HOST_TAKE_OVER, HOST_OPTIONS };
 static const op_field host_options[HOST_OPTIONS] = {
     [HOST_CONFIG] = {"config", 'c', OP_TEXT, "FILE", "the host's configuration; restore creates it if it is missing",
                      0},
     [HOST_GRAPH] = {"graph", 0, OP_TEXT, "NAME", "restore: only the graph with this name or entry", 0},
     [HOST_AS] = {"as", 0, OP_TEXT, "NAME", "restore: the new name of that graph", 0},
     [HOST_AT] = {"at", 0, OP_TEXT, "TIME", "restore: that graph as it was then, such as 2026-01-31T12:00:00Z", 0},
+    [HOST_TAKE_OVER] = {"take-over", 0, OP_FLAG, NULL, "restore: also fence the host that wrote the backup", 0},
 };
 
 #define COPIED "{graphs} {graphs=1?graph|graphs}: copied {copied.bytes:size}"
@@ -21,6 +22,7 @@ static const char backed_up[] =
     "backed up " COPIED ", reused {reused.bytes:size}{deleted?; deleted {deleted} of removed graphs}\n";
 static const char restored[] = "restored " COPIED "{time? as of {time}}{skipped?; skipped {skipped}}"
                                "{revoked_tokens?; omitted {revoked_tokens} revoked {revoked_tokens=1?token|tokens}}\n";
+static const char promoted[] = "primary in term {term}{graphs? with " COPIED "}{set_aside?; set aside {set_aside}}\n";
 
 static void warn(const char *key, const char *name, const sluice_error *error)
 {
@@ -46,16 +48,21 @@ static sluice_status render(void *context, const st_node *report, sluice_error *
     cli_run *run = context;
     if (op_member(report, "copies"))
         return render_copies(run, report, err);
+    if (op_member(report, "term"))
+        return cli_render(run, promoted, report, err);
     return cli_render(run, strcmp(run->arguments.operands[0], "backup") == 0 ? backed_up : restored, report, err);
 }
 
 static sluice_status run_verb(cli_run *run, const char *verb, host_backup_call *call, sluice_error *err)
 {
     bool verifies = strcmp(verb, "verify") == 0, inspects = verifies || strcmp(verb, "list") == 0;
+    bool takes_over = cli_option_value(run, HOST_TAKE_OVER)->given,
+         promotes = takes_over || strcmp(verb, "promote") == 0;
     cli_json document;
     cli_json_begin(&document);
     st_json_object(&document.json);
     sluice_status status = inspects                       ? host_backup_inspect(call, verifies, &document.json, err)
+                           : promotes                     ? host_promote(call, takes_over, err)
                            : strcmp(verb, "restore") == 0 ? host_restore(call, err)
                                                           : host_backup(call, err);
     if (status != SLUICE_OK) {
@@ -68,6 +75,10 @@ static sluice_status run_verb(cli_run *run, const char *verb, host_backup_call *
         host_backup_put(&document.json, &call->report);
     if (strcmp(verb, "restore") == 0)
         op_put_number(&document.json, "revoked_tokens", call->revoked);
+    if (promotes) {
+        op_put_number(&document.json, "term", call->term);
+        op_put_number(&document.json, "set_aside", call->set_aside);
+    }
     st_json_object_end(&document.json);
     if (run->arguments.json)
         return cli_json_end(run, &document, err);
@@ -95,11 +106,14 @@ static sluice_status run_host(cli_run *run, sluice_error *err)
     const char *at = cli_text_or(run, HOST_AT, NULL);
     bool restores = strcmp(verb, "restore") == 0;
     bool inspects = strcmp(verb, "list") == 0 || strcmp(verb, "verify") == 0;
-    const char *problem = !restores && !inspects && strcmp(verb, "backup") != 0
-                              ? "the subcommands are backup, restore, list and verify"
+    const char *problem = !restores && !inspects && strcmp(verb, "backup") != 0 && strcmp(verb, "promote") != 0
+                              ? "the subcommands are backup, restore, promote, list and verify"
                           : !call.config_file && !(inspects && call.archive) ? "--config is missing"
-                          : call.name && !call.graph                         ? "--as requires --graph"
-                          : at && !call.graph                                ? "--at requires --graph"
+                          : cli_option_value(run, HOST_TAKE_OVER)->given && (!restores || call.graph)
+                              ? "--take-over requires host restore of all graphs"
+                          : call.archive && strcmp(verb, "promote") == 0 ? "promote uses the configured destination"
+                          : call.name && !call.graph                     ? "--as requires --graph"
+                          : at && !call.graph                            ? "--at requires --graph"
                           : at && !parse_time(at, &call.at_us) ? "--at needs a time, such as 2026-01-31T12:00:00Z"
                           : call.graph && !restores            ? "--graph requires host restore"
                                                                : NULL;
@@ -112,8 +126,9 @@ static sluice_status run_host(cli_run *run, sluice_error *err)
 }
 
 const cli_command cli_host = {.name = "host",
-                              .operands = "backup|restore|list|verify [PLACE] --config FILE",
-                              .summary = "Back up or restore a host's graphs with their settings and tokens.",
+                              .operands = "backup|restore|promote|list|verify [PLACE] --config FILE",
+                              .summary =
+                                  "Back up or restore a host's graphs, settings and tokens, or promote its standby.",
                               .options = host_options,
                               .option_count = HOST_OPTIONS,
                               .least = 1,

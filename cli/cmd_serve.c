@@ -12,11 +12,13 @@
 
 #define BOLT_PORT 7687
 
-enum { SERVE_CONFIG, SERVE_CHECK, SERVE_PORT, SERVE_AS_NEO4J, SERVE_OPTIONS };
+enum { SERVE_CONFIG, SERVE_CHECK, SERVE_STANDBY, SERVE_PORT, SERVE_AS_NEO4J, SERVE_OPTIONS };
 static const op_field serve_options[SERVE_OPTIONS] = {
     [SERVE_CONFIG] = {"config", 'c', OP_TEXT, "FILE", "the configuration file (see docs/reference/configuration.md)",
                       0},
     [SERVE_CHECK] = {"check", 0, OP_FLAG, NULL, "validate the configuration and exit", 0},
+    [SERVE_STANDBY] = {"standby", 0, OP_FLAG, NULL,
+                       "follow the configured backup and serve reads, until `sluice host promote`", 0},
     [SERVE_PORT] = {"port", 0, OP_NUMBER, "N", "serve GRAPH on this port of 127.0.0.1 (default 7687; 0: any free one)",
                     0},
     [SERVE_AS_NEO4J] = {"as-neo4j", 0, OP_FLAG, NULL, "give Neo4j's name to drivers that refuse other servers", 0},
@@ -104,7 +106,8 @@ static sluice_status run_serve(cli_run *run, sluice_error *err)
 {
     const char *file = cli_text_or(run, SERVE_CONFIG, NULL);
     const bool has_graph = run->arguments.operand_count > 0;
-    if (has_graph ? file || cli_option_value(run, SERVE_CHECK)->given
+    const bool standby = cli_option_value(run, SERVE_STANDBY)->given;
+    if (has_graph ? file || standby || cli_option_value(run, SERVE_CHECK)->given
                   : !file || cli_option_value(run, SERVE_PORT)->given || cli_option_value(run, SERVE_AS_NEO4J)->given) {
         (void)pf_fail(err, SLUICE_USAGE, "serve takes either a graph or --config, each with its own flags");
         pf_hint(err, "usage: sluice serve GRAPH [--port N] [--as-neo4j], or: sluice serve --config FILE [--check]");
@@ -112,7 +115,8 @@ static sluice_status run_serve(cli_run *run, sluice_error *err)
     }
     if (has_graph)
         return serve_graph(run, err);
-    return cli_option_value(run, SERVE_CHECK)->given ? check(run, file, err) : co_serve(file, cli_run_words, err);
+    return cli_option_value(run, SERVE_CHECK)->given ? check(run, file, err)
+                                                     : co_serve(file, standby, cli_run_words, err);
 }
 
 const cli_command cli_serve = {

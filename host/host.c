@@ -6,6 +6,7 @@
  */
 #include "host/api/server.h"
 #include "host/backup/backup.h"
+#include "host/backup/follow.h"
 #include "host/base/audit.h"
 #include "host/bolt/tls.h"
 #include "host/catalog/catalog.h"
@@ -100,6 +101,8 @@ static sluice_status take_event(host_server *host, const pf_event *event, sluice
             host_http_run(host);
             break;
         case HOST_TAG_COPIER:
+            host_follow_event(host, number);
+            break;
         case HOST_TAG_GATEWAY:
             break;
         }
@@ -144,7 +147,8 @@ static void tick(host_server *host)
 
 static bool is_done(const host_server *host)
 {
-    return host->over || (host->draining && !host_runners_left(host));
+    return host->over ||
+           (host->draining && !host_runners_left(host) && host->copying == 0 && host_follow_is_drained(host));
 }
 
 static sluice_status turn(host_server *host, sluice_error *err)
@@ -157,6 +161,8 @@ static sluice_status turn(host_server *host, sluice_error *err)
         wake_ns = host->next_tick_ns;
     if (wake_ns > host->http_due_ns)
         wake_ns = host->http_due_ns;
+    if (wake_ns > host_follow_due(host))
+        wake_ns = host_follow_due(host);
     bool left = host_clients_wait(host);
     PF_TRY(pf_watch_next(host->watch, left ? PF_AT_ONCE : (pf_deadline){wake_ns}, &event, err));
     PF_TRY(take_event(host, &event, err));
@@ -168,6 +174,7 @@ static sluice_status turn(host_server *host, sluice_error *err)
     host_dispatch(host);
     host_clients_flush(host);
     host_graphs_sweep(host);
+    host_follow_turn(host);
     return SLUICE_OK;
 }
 
@@ -194,6 +201,7 @@ static sluice_status open_host(host_server *host, sluice_error *err)
     host->processors = pf_processors();
     PF_TRY(host_http_open(host, err));
     PF_TRY(host_catalog_open(host, err));
+    PF_TRY(host_follow_open(host, err));
     host_graphs_apply(host, &host->config);
     PF_TRY(open_gateway(host, HOST_HTTP, &host->config.api, err));
     PF_TRY(open_gateway(host, HOST_BOLT, &host->config.bolt, err));
@@ -244,6 +252,7 @@ static void close_host(host_server *host)
         }
     }
     host_gateway_close(host);
+    host_follow_close(host);
     host_graphs_close(host);
     host_backups_stop(host);
     host_catalog_close(host);
@@ -264,13 +273,14 @@ static void close_host(host_server *host)
 }
 
 /* Without a file, it takes `config` over. */
-static sluice_status serve(const char *config_file, host_config *config, co_host_words_fn *run_words,
+static sluice_status serve(const char *config_file, bool standby, host_config *config, co_host_words_fn *run_words,
                            co_ready_fn *ready, void *context, sluice_error *err)
 {
     host_server *host = calloc(1, sizeof *host);
     if (!host)
         return pf_fail_memory(err);
     host->config_file = config_file;
+    host->role = standby ? HOST_STANDBY : HOST_PRIMARY;
     host->config = *config;
     *config = (host_config){0};
     host->run_words = run_words;
@@ -293,15 +303,15 @@ static sluice_status serve(const char *config_file, host_config *config, co_host
     return status;
 }
 
-sluice_status co_serve(const char *config_file, co_host_words_fn *run_words, sluice_error *err)
+sluice_status co_serve(const char *config_file, bool standby, co_host_words_fn *run_words, sluice_error *err)
 {
-    return serve(config_file, &(host_config){0}, run_words, NULL, NULL, err);
+    return serve(config_file, standby, &(host_config){0}, run_words, NULL, NULL, err);
 }
 
 sluice_status co_serve_guest(host_config *config, co_host_words_fn *run_words, co_ready_fn *ready, void *context,
                              sluice_error *err)
 {
-    return serve(NULL, config, run_words, ready, context, err);
+    return serve(NULL, false, config, run_words, ready, context, err);
 }
 
 static sluice_status check_socket(const char *path, co_missing_fn *missing, sluice_error *err)

@@ -13,7 +13,7 @@
 #include "host/runner/task.h"
 
 /* Serves until SIGTERM or SIGINT: the first drains, the second ends at once. `check`: reads the configuration only. */
-sluice_status co_serve(const char *config_file, co_host_words_fn *run_words, sluice_error *err);
+sluice_status co_serve(const char *config_file, bool standby, co_host_words_fn *run_words, sluice_error *err);
 /* The same as a guest, which keeps no lock, hint or ledger in its graphs, and so can run beside their host. It takes
  * `config` over, admits only its own user to the socket, and ends on SIGHUP too. `ready` gets the port of the API, or else of Bolt. */
 typedef sluice_status co_ready_fn(void *context, uint16_t port, sluice_error *err);

@@ -11,6 +11,9 @@
 #include <string.h>
 
 #define FORMAT       "sluice-host-backup/1"
+#define FORMAT_OWNED "sluice-host-backup/2"
+#define LOCK         "lock"
+#define WAIT_MS      30000 /* to replace a document */
 #define HEAD         "host"
 #define RECORDS      "records"
 #define GRAPHS       "graphs"
@@ -21,13 +24,15 @@ static const char *const states[] = {
 
 /* ---- documents ---- */
 
-static sluice_status fetch(const host_archive *archive, const char *id, pf_buffer *text, sluice_error *err)
+static sluice_status fetch(const host_archive *archive, const char *id, pf_buffer *text, char ret_etag[PF_ETAG_BYTES],
+                           sluice_error *err)
 {
     host_entry_name key;
     pf_object_request request = {.verb = PF_OBJECT_GET, .key = host_entry_file(id, HOST_LIVE, key), .buffer = text};
     if (archive->volume)
         return host_entry_read(archive->volume, id, DOCUMENT_MAX, text, err);
     PF_TRY(pf_objects_run(archive->objects, &request, 1, err));
+    memcpy(ret_etag, request.etag, PF_ETAG_BYTES);
     return request.outcome == PF_OBJECT_DONE ? SLUICE_OK : pf_fail(err, SLUICE_NOT_FOUND, "the backup has no %s", key);
 }
 
@@ -40,26 +45,116 @@ static sluice_status blame(const char *id, sluice_status status, sluice_error *e
 static sluice_status read_document(const host_archive *archive, const char *id, cJSON **ret_document, sluice_error *err)
 {
     pf_buffer text = {0};
-    sluice_status status = fetch(archive, id, &text, err);
+    char etag[PF_ETAG_BYTES];
+    sluice_status status = fetch(archive, id, &text, etag, err);
     if (status == SLUICE_OK)
         status = st_json_parse(text.data ? text.data : (const uint8_t *)"", text.length, ret_document, err);
     pf_buffer_free(&text);
     return status;
 }
 
-/* Ends the object that `json` has open, and frees its buffer. */
-static sluice_status write_document(const host_archive *archive, const char *id, st_json *json, sluice_error *err)
+sluice_status host_fail_taken_over(uint64_t term, sluice_error *err)
+{
+    pf_fail(err, SLUICE_FENCED, "another host owns the backup, in term %llu", (unsigned long long)term);
+    pf_hint(err,
+            "follow that host with `sluice serve --standby`; if it is lost, run `sluice host restore --take-over`");
+    return SLUICE_FENCED;
+}
+
+sluice_status host_lock_open(pf_volume *volume, const char *name, pf_file **ret_file, sluice_error *err)
+{
+    return pf_create(volume, name, ret_file, NULL) == SLUICE_OK ? SLUICE_OK
+                                                                : pf_open(volume, name, PF_WRITE, ret_file, err);
+}
+
+uint64_t host_lock_byte(const char *name)
+{
+    return 1 + (pf_xxh64_of(name, strlen(name)) >> 2);
+}
+
+static void put_u64(st_json *json, const char *name, uint64_t value)
+{
+    st_json_name(json, name);
+    st_json_u64(json, value);
+}
+
+/* Puts the members of a document's next version, except its term. `old` is NULL if it is missing or not JSON. */
+typedef sluice_status edit_fn(const host_archive *archive, const cJSON *old, void *context, st_json *json,
+                              sluice_error *err);
+
+static sluice_status next_version(const host_archive *archive, const pf_buffer *stored, edit_fn *edit, void *context,
+                                  pf_buffer *text, sluice_error *err)
+{
+    cJSON *old = NULL;
+    uint64_t term = 0;
+    st_json json;
+    sluice_status status = stored->length ? st_json_parse(stored->data, stored->length, &old, err) : SLUICE_OK;
+    if (st_json_field(old, "term"))
+        status = st_json_get_u64(old, "term", &term, err);
+    if (status != SLUICE_OK && status != SLUICE_CORRUPT)
+        goto done;
+    pf_error_clear(err);
+    st_json_begin(&json, text);
+    st_json_object(&json);
+    PF_GOTO(status, done,
+            term > archive->writer.term ? host_fail_taken_over(term, err) : edit(archive, old, context, &json, err));
+    if (archive->writer.term)
+        put_u64(&json, "term", archive->writer.term);
+    st_json_object_end(&json);
+    status = st_json_end(&json, true, err);
+done:
+    st_json_free(old);
+    return status;
+}
+
+/* The next try settles a lost reply, because it finds its own text. */
+static sluice_status try_update(const host_archive *archive, const char *id, edit_fn *edit, void *context,
+                                bool *ret_done, sluice_error *err)
 {
     host_entry_name key;
-    pf_buffer *text = json->buffer;
-    st_json_object_end(json);
-    sluice_status status = st_json_end(json, true, err);
-    if (status == SLUICE_OK)
-        status = archive->volume ? host_entry_write(archive->volume, id, text, err)
-                                 : pf_objects_put(archive->objects, host_entry_file(id, HOST_LIVE, key), text->data,
-                                                  text->length, err);
-    pf_buffer_free(text);
+    char etag[PF_ETAG_BYTES] = "";
+    pf_buffer stored = {0}, text = {0};
+    sluice_status status = fetch(archive, id, &stored, etag, err);
+    const bool missing = status == SLUICE_NOT_FOUND;
+    if (status != SLUICE_OK && !missing && status != SLUICE_CORRUPT)
+        goto done;
+    stored.length = status == SLUICE_OK ? stored.length : 0;
+    pf_error_clear(err);
+    PF_GOTO(status, done, next_version(archive, &stored, edit, context, &text, err));
+    *ret_done = true;
+    if (archive->volume) {
+        status = host_entry_write(archive->volume, id, &text, err);
+    } else if (!host_entry_equal(&stored, &text)) {
+        pf_object_request put = {.verb = PF_OBJECT_PUT,
+                                 .key = host_entry_file(id, HOST_LIVE, key),
+                                 .bytes = text.data,
+                                 .length = text.length,
+                                 .if_match = missing ? NULL : etag,
+                                 .if_absent = missing};
+        status = pf_objects_run(archive->objects, &put, 1, err);
+        *ret_done = put.outcome == PF_OBJECT_DONE;
+    }
+done:
+    pf_buffer_free(&stored);
+    pf_buffer_free(&text);
     return status;
+}
+
+static sluice_status update(const host_archive *archive, const char *id, edit_fn *edit, void *context,
+                            sluice_error *err)
+{
+    const pf_deadline deadline = pf_deadline_in_ms(WAIT_MS);
+    pf_file *lock = NULL;
+    bool done = false;
+    if (archive->volume)
+        PF_TRY(host_lock_open(archive->volume, LOCK, &lock, err));
+    sluice_status status = lock ? pf_lock(lock, host_lock_byte(id), 1, PF_LOCK_EXCLUSIVE, deadline, err) : SLUICE_OK;
+    for (unsigned tries = 0; status == SLUICE_OK && !done; tries++)
+        status = tries > 1 && pf_deadline_passed(deadline)
+                     ? pf_fail(err, SLUICE_IO, "the store did not accept a new version of %s.json", id)
+                     : try_update(archive, id, edit, context, &done, err);
+    (void)pf_close(lock, NULL); /* only locked */
+    return blame(id, status, err);
 }
 
 static sluice_status get_time(const cJSON *document, int64_t *ret_us, sluice_error *err)
@@ -72,22 +167,65 @@ static sluice_status get_time(const cJSON *document, int64_t *ret_us, sluice_err
 
 /* ---- the archive ---- */
 
-static sluice_status read_head(host_archive *archive, sluice_error *err)
+static sluice_status decode_owner(const cJSON *document, host_archive *head, sluice_error *err)
+{
+    const cJSON *changes = NULL;
+    PF_TRY(st_json_get_id(document, "owner", &head->owner.id, err));
+    PF_TRY(st_json_get_u64(document, "term", &head->owner.term, err));
+    PF_TRY(st_json_get_id(document, "epoch", &head->changes.since.epoch, err));
+    PF_TRY(st_json_get_u64(document, "since", &head->changes.since.number, err));
+    PF_TRY(st_json_get_array(document, "changes", &changes, err));
+    for (const cJSON *item = changes->child; item; item = item->next) {
+        host_changed_key change;
+        PF_TRY(st_json_get_id(item, "key", &change.key, err));
+        PF_TRY(st_json_get_u64(item, "number", &change.number, err));
+        PF_TRY(PF_ARRAY_PUSH(&head->changes, err, change));
+    }
+    return head->owner.term == 0 || head->owner.term >= INT64_MAX || pf_id_is_nil(&head->owner.id) ? SLUICE_CORRUPT
+                                                                                                   : SLUICE_OK;
+}
+
+static sluice_status decode_head(const cJSON *document, host_archive *head, sluice_error *err)
+{
+    const char *configuration = NULL;
+    const bool owned = st_json_field(document, "term") != NULL;
+    head->owner = (host_owner){0};
+    head->changes.count = 0;
+    PF_TRY(st_json_check_format(document, owned ? FORMAT_OWNED : FORMAT, err));
+    if (owned)
+        PF_TRY(decode_owner(document, head, err));
+    if (st_json_field(document, "directory"))
+        PF_TRY(st_json_get_id(document, "directory", &head->directory, err));
+    PF_TRY(get_time(document, &head->time_us, err));
+    PF_TRY(st_json_get_text(document, "configuration", &configuration, err));
+    free(head->configuration);
+    head->configuration = strdup(configuration);
+    return head->configuration ? SLUICE_OK : pf_fail_memory(err);
+}
+
+static sluice_status read_head(const host_archive *archive, host_archive *head, sluice_error *err)
 {
     cJSON *document = NULL;
-    const char *configuration = NULL;
-    sluice_status status;
-    PF_GOTO(status, done, read_document(archive, HEAD, &document, err));
-    PF_GOTO(status, done, st_json_check_format(document, FORMAT, err));
-    if (st_json_field(document, "directory"))
-        PF_GOTO(status, done, st_json_get_id(document, "directory", &archive->directory, err));
-    PF_GOTO(status, done, get_time(document, &archive->time_us, err));
-    PF_GOTO(status, done, st_json_get_text(document, "configuration", &configuration, err));
-    archive->configuration = strdup(configuration);
-    status = archive->configuration ? SLUICE_OK : pf_fail_memory(err);
-done:
+    sluice_status status = read_document(archive, HEAD, &document, err);
+    if (status == SLUICE_OK)
+        status = decode_head(document, head, err);
     st_json_free(document);
     return blame(HEAD, status, err);
+}
+
+sluice_status host_archive_refresh(host_archive *archive, sluice_error *err)
+{
+    return read_head(archive, archive, err);
+}
+
+sluice_status host_archive_check_writer(const host_archive *archive, sluice_error *err)
+{
+    host_archive head = {0};
+    sluice_status status = read_head(archive, &head, err);
+    if (status == SLUICE_OK && !pf_id_equal(&head.owner.id, &archive->writer.id))
+        status = host_fail_taken_over(head.owner.term, err);
+    host_archive_close(&head);
+    return status;
 }
 
 static sluice_status refuse_content(sluice_error *err)
@@ -100,7 +238,9 @@ static sluice_status refuse_content(sluice_error *err)
 static sluice_status refuse_name(void *context, const char *name, pf_kind kind, sluice_error *err)
 {
     (void)context, (void)kind;
-    return st_document_is_temporary(name) || strcmp(name, "lost+found") == 0 ? SLUICE_OK : refuse_content(err);
+    return st_document_is_temporary(name) || strcmp(name, "lost+found") == 0 || strcmp(name, LOCK) == 0
+               ? SLUICE_OK
+               : refuse_content(err);
 }
 
 static sluice_status refuse_object(void *context, const pf_object_entry *entry, sluice_error *err)
@@ -129,7 +269,7 @@ sluice_status host_archive_open(const char *path, pf_access access, host_archive
         PF_TRY(pf_volume_make(ret_archive->path, &ret_archive->volume, err));
     else
         PF_TRY(pf_volume_open(ret_archive->path, access, &ret_archive->volume, err));
-    sluice_status status = read_head(ret_archive, err);
+    sluice_status status = host_archive_refresh(ret_archive, err);
     if (status != SLUICE_NOT_FOUND)
         return status;
     pf_error_clear(err);
@@ -149,19 +289,52 @@ static sluice_status make_folder(pf_volume *volume, const char *name, sluice_err
     return there ? SLUICE_OK : pf_make_folder(volume, name, err);
 }
 
-sluice_status host_archive_save(host_archive *archive, sluice_error *err)
+static void put_changes(st_json *json, const host_changes *changes)
 {
-    pf_buffer text = {0};
-    st_json json;
-    st_json_begin(&json, &text);
-    st_json_object(&json);
-    op_put_text(&json, "format", FORMAT);
+    st_json_name(json, "epoch");
+    st_json_id(json, &changes->since.epoch);
+    put_u64(json, "since", changes->since.number);
+    op_put_array(json, "changes");
+    for (size_t i = 0; i < changes->count; i++) {
+        st_json_object(json);
+        op_put_id(json, "key", &changes->items[i].key);
+        put_u64(json, "number", changes->items[i].number);
+        st_json_object_end(json);
+    }
+    st_json_array_end(json);
+}
+
+static sluice_status edit_head(const host_archive *archive, const cJSON *old, void *context, st_json *json,
+                               sluice_error *err)
+{
+    const host_saving part = *(const host_saving *)context;
+    host_archive stored = {0};
+    sluice_status status = SLUICE_OK;
+    if (old)
+        PF_GOTO(status, done, decode_head(old, &stored, err));
+    else if (archive->owner.term)
+        PF_GOTO(status, done, pf_fail(err, SLUICE_NOT_FOUND, "the backup has lost its " HEAD ".json"));
+    if (!pf_id_equal(&stored.owner.id, &archive->writer.id) &&
+        !(part == HOST_SAVE_OWNER && pf_id_equal(&stored.owner.id, &archive->owner.id)))
+        PF_GOTO(status, done, host_fail_taken_over(stored.owner.term, err));
+    op_put_text(json, "format", archive->writer.term ? FORMAT_OWNED : FORMAT);
     if (!pf_id_is_nil(&archive->directory))
-        op_put_id(&json, "directory", &archive->directory);
-    st_json_name(&json, "time");
-    st_json_u64(&json, (uint64_t)archive->time_us);
-    op_put_text(&json, "configuration", archive->configuration);
-    PF_TRY(write_document(archive, HEAD, &json, err));
+        op_put_id(json, "directory", &archive->directory);
+    put_u64(json, "time", (uint64_t)(part == HOST_SAVE_TIME ? archive->time_us : stored.time_us));
+    op_put_text(json, "configuration", archive->configuration);
+    if (archive->writer.term) {
+        put_changes(json, part == HOST_SAVE_CHANGES ? &archive->changes : &stored.changes);
+        op_put_id(json, "owner", &archive->writer.id);
+    }
+done:
+    host_archive_close(&stored);
+    return status;
+}
+
+sluice_status host_archive_save(host_archive *archive, host_saving part, sluice_error *err)
+{
+    PF_TRY(update(archive, HEAD, edit_head, &part, err));
+    archive->owner = archive->writer;
     if (!archive->volume)
         return SLUICE_OK;
     PF_TRY(make_folder(archive->volume, RECORDS, err));
@@ -176,6 +349,7 @@ void host_archive_close(host_archive *archive)
     pf_objects_close(archive->objects);
     free(archive->path);
     free(archive->configuration);
+    free(archive->changes.items);
     *archive = (host_archive){0};
 }
 
@@ -211,24 +385,30 @@ sluice_status host_record_keys(host_archive *archive, pf_buffer *keys, sluice_er
                            : pf_objects_list(archive->objects, RECORDS "/", add_object, keys, err);
 }
 
+static sluice_status decode_record(const cJSON *document, host_record *record, sluice_error *err)
+{
+    const char *state = NULL, *entry = NULL;
+    PF_TRY(st_json_get_text(document, "state", &state, err));
+    PF_TRY(get_time(document, &record->time_us, err));
+    PF_TRY(st_json_get_bool(document, "listed", &record->listed, err));
+    PF_TRY(st_json_get_text(document, "entry", &entry, err));
+    record->state = HOST_NEW;
+    record->entry.length = 0;
+    while (record->state < HOST_DELETING && strcmp(state, states[record->state]) != 0)
+        record->state++;
+    return strcmp(state, states[record->state]) == 0 ? pf_buffer_append_text(&record->entry, entry, err)
+                                                     : SLUICE_CORRUPT;
+}
+
 sluice_status host_record_read(host_archive *archive, const char *key, host_record *ret_record, sluice_error *err)
 {
     host_entry_name id;
     cJSON *document = NULL;
-    const char *state = NULL, *entry = NULL;
-    sluice_status status;
     *ret_record = (host_record){0};
     (void)snprintf(ret_record->key, sizeof ret_record->key, "%.36s", key);
-    PF_GOTO(status, done, read_document(archive, host_entry_file(RECORDS "/", key, id), &document, err));
-    PF_GOTO(status, done, st_json_get_text(document, "state", &state, err));
-    PF_GOTO(status, done, get_time(document, &ret_record->time_us, err));
-    PF_GOTO(status, done, st_json_get_bool(document, "listed", &ret_record->listed, err));
-    PF_GOTO(status, done, st_json_get_text(document, "entry", &entry, err));
-    while (ret_record->state < HOST_DELETING && strcmp(state, states[ret_record->state]) != 0)
-        ret_record->state++;
-    status = strcmp(state, states[ret_record->state]) == 0 ? pf_buffer_append_text(&ret_record->entry, entry, err)
-                                                           : SLUICE_CORRUPT;
-done:
+    sluice_status status = read_document(archive, host_entry_file(RECORDS "/", key, id), &document, err);
+    if (status == SLUICE_OK)
+        status = decode_record(document, ret_record, err);
     st_json_free(document);
     return blame(id, status, err);
 }
@@ -243,21 +423,55 @@ sluice_status host_record_load(host_archive *archive, const char *key, host_reco
     return host_document_parse(key, &ret_record->entry, ret_document, err);
 }
 
+static void put_record(st_json *json, const host_record *record)
+{
+    op_put_text(json, "state", states[record->state]);
+    put_u64(json, "time", (uint64_t)record->time_us);
+    op_put_bool(json, "listed", record->listed);
+    st_json_name(json, "entry");
+    st_json_bytes_text(json, record->entry.length ? (const char *)record->entry.data : "", record->entry.length);
+}
+
+/* A promotion may have missed a record that is absent or new, so only host.json can fence its writer. If that still names
+ * the writer after the record exists, every later promotion lists the record. */
+static sluice_status edit_record(const host_archive *archive, const cJSON *old, void *record, st_json *json,
+                                 sluice_error *err)
+{
+    const char *state = NULL;
+    put_record(json, record);
+    const bool known =
+        old && st_json_get_text(old, "state", &state, NULL) == SLUICE_OK && strcmp(state, states[HOST_NEW]) != 0;
+    return known ? SLUICE_OK : host_archive_check_writer(archive, err);
+}
+
 sluice_status host_record_write(host_archive *archive, const host_record *record, sluice_error *err)
 {
     host_entry_name id;
-    pf_buffer text = {0};
-    st_json json;
-    st_json_begin(&json, &text);
-    st_json_object(&json);
-    op_put_text(&json, "state", states[record->state]);
-    st_json_name(&json, "time");
-    st_json_u64(&json, (uint64_t)record->time_us);
-    op_put_bool(&json, "listed", record->listed);
-    st_json_name(&json, "entry");
-    st_json_bytes_text(&json, record->entry.length ? (const char *)record->entry.data : "", record->entry.length);
-    PF_TRY(write_document(archive, host_entry_file(RECORDS "/", record->key, id), &json, err));
+    host_record next = *record;
+    PF_TRY(update(archive, host_entry_file(RECORDS "/", record->key, id), edit_record, &next, err));
     return PF_FAILPOINT(HOST_BACKUP_AFTER_RECORD, err);
+}
+
+static sluice_status keep_record(const host_archive *archive, const cJSON *old, void *record, st_json *json,
+                                 sluice_error *err)
+{
+    (void)archive;
+    PF_TRY(old ? decode_record(old, record, err) : SLUICE_CORRUPT);
+    put_record(json, record);
+    return SLUICE_OK;
+}
+
+sluice_status host_record_raise(host_archive *archive, const char *key, host_record *ret_record, sluice_error *err)
+{
+    host_entry_name id;
+    host_record unread = {0};
+    *ret_record = (host_record){0};
+    (void)snprintf(ret_record->key, sizeof ret_record->key, "%.36s", key);
+    sluice_status status = update(archive, host_entry_file(RECORDS "/", key, id), keep_record, ret_record, err);
+    if (status == SLUICE_CORRUPT && host_record_read(archive, key, &unread, err) == SLUICE_NOT_FOUND)
+        status = SLUICE_NOT_FOUND;
+    pf_buffer_free(&unread.entry);
+    return status;
 }
 
 static sluice_status delete_object(void *context, const pf_object_entry *entry, sluice_error *err)

@@ -12,13 +12,40 @@
  *   copied     the copy and the entry can be restored
  *   removed    likewise, but only by name: the backup of "time" found its removal recorded
  *   deleting   the copy is incomplete
+ *
+ * An archive may have an owner (host/backup/term.c). Then host.json has format 2, an "owner" and its recent "changes", and each
+ * document has a "term". A document is replaced only by compare-and-swap, or in a directory under a byte of the file "lock",
+ * and never by a writer with a lower term.
  */
 #ifndef HOST_BACKUP_ARCHIVE_H
 #define HOST_BACKUP_ARCHIVE_H
 
+#include "coord/control/follower.h"
 #include "host/backup/backup.h"
 #include "host/disk/document.h"
+#include "platform/array.h"
 #include "platform/s3/objects.h"
+
+typedef struct host_owner { /* zero: none */
+    pf_id id;
+    uint64_t term;
+} host_owner;
+
+typedef struct host_cursor { /* a position in the changes of an archive */
+    pf_id epoch;             /* new whenever a host starts to copy */
+    uint64_t number;
+} host_cursor;
+
+typedef struct host_changed_key {
+    pf_id key;
+    uint64_t number;
+} host_changed_key;
+
+typedef struct host_changes { /* every key that changed after `since`, oldest first; a hint for standbys */
+    host_cursor since;
+    host_changed_key *items;
+    size_t count, capacity;
+} host_changes;
 
 typedef struct host_archive {
     char *path;
@@ -27,12 +54,28 @@ typedef struct host_archive {
     pf_id directory;     /* nil: none */
     int64_t time_us;     /* 0: none */
     char *configuration; /* NULL: none */
+    host_owner owner;    /* as last read */
+    host_owner writer;   /* as which this handle writes */
+    host_changes changes;
 } host_archive;
 
 /* For PF_WRITE a missing or empty place becomes an archive at the first host_archive_save. The caller closes
  * *ret_archive, also on failure. */
 sluice_status host_archive_open(const char *path, pf_access access, host_archive *ret_archive, sluice_error *err);
-sluice_status host_archive_save(host_archive *archive, sluice_error *err); /* host.json */
+sluice_status host_archive_refresh(host_archive *archive, sluice_error *err); /* reads host.json again */
+sluice_status host_archive_check_writer(const host_archive *archive,
+                                        sluice_error *err); /* FENCED unless it is the owner */
+typedef enum host_saving {
+    HOST_SAVE_TIME,
+    HOST_SAVE_CHANGES,
+    HOST_SAVE_OWNER /* the writer replaces the owner that was last read; FENCED if another one already has */
+} host_saving;
+/* Writes that part of host.json, with the directory and the configuration. */
+sluice_status host_archive_save(host_archive *archive, host_saving part, sluice_error *err);
+sluice_status host_fail_taken_over(uint64_t term, sluice_error *err);
+/* Opens a lock file, which it creates if necessary. */
+sluice_status host_lock_open(pf_volume *volume, const char *name, pf_file **ret_file, sluice_error *err);
+uint64_t host_lock_byte(const char *name); /* never 0 */
 void host_archive_close(host_archive *archive);
 char *host_archive_copy(const host_archive *archive, const char *key); /* its path, malloc'd; NULL: no memory */
 
@@ -53,6 +96,8 @@ sluice_status host_record_read(host_archive *archive, const char *key, host_reco
 sluice_status host_record_load(host_archive *archive, const char *key, host_record *ret_record,
                                host_document *ret_document, sluice_error *err);
 sluice_status host_record_write(host_archive *archive, const host_record *record, sluice_error *err);
+/* Gives an existing record the writer's term, and reads it. */
+sluice_status host_record_raise(host_archive *archive, const char *key, host_record *ret_record, sluice_error *err);
 sluice_status host_record_delete(host_archive *archive, host_record *record, sluice_error *err); /* with its copy */
 
 /* ---- transfer.c ---- */
@@ -63,6 +108,12 @@ typedef struct host_known_entry {   /* an id that is or was in use */
     char id[PF_ID_TEXT], name[256]; /* the name is "" unless the graph exists */
     host_trace trace;
 } host_known_entry;
+
+typedef struct host_link { /* a graph and its copy, open between rounds; zero: closed */
+    st_graph *source;
+    co_follower *follower;
+    uint64_t recorded; /* a hash of the entry in its record; 0: unknown */
+} host_link;
 
 typedef struct host_transfer { /* a backup or a restore */
     host_backup_call *call;
@@ -76,6 +127,9 @@ typedef struct host_transfer { /* a backup or a restore */
     sluice_error first; /* of a graph */
     bool complete;      /* the last copy is, even if it failed because its graph has lost files */
     pf_buffer known;    /* of a restore: host_known_entry, in the order of host_trace, then the restored graphs */
+    host_link *link;    /* of the current graph, if that is copied in rounds */
+    bool changed;       /* a round has changed its destination, or the entry there */
+    bool relists;       /* a graph of the directory has appeared, gone or been replaced, or its entry has */
 } host_transfer;
 
 /* `given`, or else the configured destination. */
@@ -83,6 +137,22 @@ sluice_status host_archive_place(const host_config *config, const char *given, c
                                  sluice_error *err);
 /* Reads the configuration, locks its directory, and opens the archive unless that is open. */
 sluice_status host_transfer_begin(host_transfer *transfer, sluice_error *err);
+/* For a child process, whose `config` is set and borrowed: opens the directory, without its lock, and the archive. */
+sluice_status host_transfer_join(host_transfer *transfer, const char *path, pf_access access, sluice_error *err);
+void host_transfer_leave(host_transfer *transfer); /* undoes that, also after a failure */
+sluice_status host_transfer_lock_directory(host_transfer *transfer, sluice_error *err);
+/* One process of a machine at a time works on a key. This lock follows the directory's, and precedes all others. */
+sluice_status host_transfer_lock(const host_transfer *transfer, const char *key, sluice_error *err);
+void host_transfer_unlock(const host_transfer *transfer, const char *key);
+pf_id host_listed_key(const char *name);
+const host_graph_config *host_transfer_listed(const host_transfer *transfer, const char *key); /* or NULL */
+char *host_transfer_path(const host_transfer *transfer, const char *key); /* of the graph, malloc'd; NULL: no memory */
+/* host_transfer_copy through the transfer's link, which it opens if necessary. */
+sluice_status host_transfer_round(host_transfer *transfer, const char *key, const char *path, bool listed,
+                                  sluice_error *err);
+void host_link_close(host_link *link);
+/* Builds the index files that the graph's branches lack. A failure only slows reads, so it is reported and not counted. */
+void host_transfer_index(const host_transfer *transfer, const char *key, const char *path);
 sluice_status host_transfer_set_id(host_transfer *transfer, const pf_id *id, sluice_error *err); /* of the directory */
 /* Copies between the archive and the graph at `path`, in the transfer's direction. `listed`: NULL for a created graph. */
 sluice_status host_transfer_copy(host_transfer *transfer, const char *key, const char *path,
@@ -103,6 +173,47 @@ sluice_status host_transfer_ask(const host_transfer *transfer, const char *metho
 
 /* The earliest time of which the copy keeps a state; 0: none. */
 sluice_status host_copy_kept_since(const host_archive *archive, const char *key, int64_t *ret_us, sluice_error *err);
+
+/* ---- term.c ---- */
+
+typedef struct host_standing { /* of a directory towards the configured destination */
+    host_server_role role;
+    host_owner owner; /* that it is, was, or is trying to become */
+} host_standing;
+
+sluice_status host_standing_read(pf_volume *catalog, const host_config *config, host_standing *ret_standing,
+                                 sluice_error *err);
+sluice_status host_standing_write(const host_transfer *transfer, const host_standing *standing, sluice_error *err);
+/* ALREADY_EXISTS if the archive is another directory's. */
+sluice_status host_term_check_directory(const host_transfer *transfer, sluice_error *err);
+/* Sets the archive's writer. FENCED unless the directory may write there; it then stays fenced. */
+sluice_status host_term_resume(host_transfer *transfer, sluice_error *err);
+/* Makes the directory the archive's owner in a new term, with this role. */
+sluice_status host_term_begin(host_transfer *transfer, host_server_role role, sluice_error *err);
+
+/* ---- backup.c ---- */
+
+/* Puts the directory's id and the configuration into the archive's handle. */
+sluice_status host_backup_describe(host_transfer *transfer, sluice_error *err);
+/* One round for a key, whose lock the caller holds: copies its graph and entry, or its removal. *ret_expires_us: when the copy of a removed
+ * graph is due for deletion; else unchanged. */
+sluice_status host_backup_key(host_transfer *transfer, const char *key, int64_t *ret_expires_us, sluice_error *err);
+
+/* ---- standby.c ---- */
+
+/* Makes the directory a standby of the archive, unless it is the primary; *ret_standing says which. Reads host.json again. */
+sluice_status host_standby_enter(host_transfer *transfer, host_standing *ret_standing, sluice_error *err);
+/* The keys of the archive and of the directory, each once, as host_record_keys gives them. */
+sluice_status host_standby_keys(host_transfer *transfer, pf_buffer *keys, sluice_error *err);
+/* Gives the directory the archive's state of a key, whose lock the caller holds. If the archive has a writer, it first raises the terms. */
+sluice_status host_standby_fetch(host_transfer *transfer, const char *key, sluice_error *err);
+/* Counts the commits that the copy lacks. With `logs`, it logs the newest of them. */
+sluice_status host_count_uncopied(const host_transfer *transfer, const char *key, st_graph *graph, bool logs,
+                                  uint64_t *ret_count, sluice_error *err);
+
+/* ---- restore.c ---- */
+
+sluice_status host_restore_configuration(host_transfer *transfer, sluice_error *err); /* if its file is missing */
 
 /* ---- revocations.c ---- */
 

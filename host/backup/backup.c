@@ -6,6 +6,7 @@
 #include "host/disk/document.h"
 #include "host/disk/entry.h"
 #include "platform/failpoint.h"
+#include "platform/s3/s3.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -41,32 +42,64 @@ static sluice_status read_entry(pf_volume *catalog, const char *id, pf_buffer *t
     return status;
 }
 
+/* A copier skips a record that has its entry already. Any other writer of records first changes the content of the lock file,
+ * which is part of the hash that the copier remembers. */
+static sluice_status write_record(host_transfer *transfer, const host_record *record, sluice_error *err)
+{
+    host_link *link = transfer->link;
+    uint64_t stamp = link ? 0 : (uint64_t)pf_monotonic_ns();
+    if (link)
+        PF_TRY(pf_read(transfer->lock, 0, &stamp, sizeof stamp, &(size_t){0}, err));
+    else if (transfer->archive.writer.term)
+        PF_TRY(pf_write(transfer->lock, 0, &stamp, sizeof stamp, err));
+    const uint64_t hash = pf_xxh64_of(record->entry.data, record->entry.length) ^ stamp;
+    if (!link || link->recorded != hash)
+        PF_TRY(host_record_write(&transfer->archive, record, err));
+    if (link)
+        link->recorded = hash;
+    return SLUICE_OK;
+}
+
 /* `listed`: NULL for a created graph. Its entry is read last, so that a token that was revoked before the rows' cut is
  * never in the backup. */
 static sluice_status back_up(host_transfer *transfer, const char *key, const char *path,
                              const host_graph_config *listed, sluice_error *err)
 {
-    host_record record = {0};
+    host_record old = {0}, record = {.state = HOST_COPIED, .listed = listed != NULL};
     sluice_error failure = {0};
     sluice_status status;
-    PF_GOTO(status, done, begin_record(&transfer->archive, key, listed != NULL, &record, err));
+    memcpy(record.key, key, sizeof record.key);
+    if (!transfer->link || !transfer->link->recorded)
+        PF_GOTO(status, done, begin_record(&transfer->archive, key, record.listed, &old, err));
     record.time_us = pf_wall_us();
-    if (host_transfer_copy(transfer, key, path, listed, &failure) != SLUICE_OK && !transfer->complete)
+    if (transfer->link)
+        PF_GOTO(status, done, host_transfer_round(transfer, key, path, record.listed, err));
+    else if (host_transfer_copy(transfer, key, path, listed, &failure) != SLUICE_OK && !transfer->complete)
         goto copied;
     PF_GOTO(status, done, PF_FAILPOINT(HOST_BACKUP_AFTER_COPY, err));
-    record.state = HOST_COPIED;
-    record.listed = listed != NULL;
-    record.entry.length = 0;
     PF_GOTO(status, done,
             listed ? host_document_encode(listed->name, NULL, NULL, &record.entry, err)
                    : read_entry(transfer->catalog, key, &record.entry, err));
-    PF_GOTO(status, done, host_record_write(&transfer->archive, &record, err));
+    transfer->changed |= old.state != HOST_COPIED || !host_entry_equal(&old.entry, &record.entry);
+    if (transfer->link && !transfer->changed) /* the same text needs no request */
+        record.time_us = old.time_us;
+    PF_GOTO(status, done, write_record(transfer, &record, err));
 copied:
     status = failure.code;
     *err = failure;
     transfer->call->report.graphs += status == SLUICE_OK;
 done:
+    pf_buffer_free(&old.entry);
     pf_buffer_free(&record.entry);
+    return status;
+}
+
+static sluice_status lock_and_back_up(host_transfer *transfer, const char *key, const char *path,
+                                      const host_graph_config *listed, sluice_error *err)
+{
+    PF_TRY(host_transfer_lock(transfer, key, err));
+    sluice_status status = back_up(transfer, key, path, listed, err);
+    host_transfer_unlock(transfer, key);
     return status;
 }
 
@@ -90,7 +123,8 @@ static sluice_status back_up_created(void *context, const host_entry *entry, slu
         return SLUICE_OK;
     if (asprintf(&path, "%s/%s", transfer->config.directory, entry->id) < 0)
         return pf_fail_memory(err);
-    if (back_up(transfer, entry->id, path, NULL, &error) != SLUICE_OK && !is_gone(transfer->catalog, entry->id)) {
+    if (lock_and_back_up(transfer, entry->id, path, NULL, &error) != SLUICE_OK &&
+        !is_gone(transfer->catalog, entry->id)) {
         (void)host_document_read(transfer->catalog, entry->id, NULL, &document, NULL); /* only for its name */
         host_transfer_fail(transfer, entry->id, document.config.name ? document.config.name : entry->id, &error);
         host_document_free(&document);
@@ -99,15 +133,13 @@ static sluice_status back_up_created(void *context, const host_entry *entry, slu
     return SLUICE_OK;
 }
 
-/* The key does not depend on the graph's id, so the copy refuses another graph that has taken the place of a lost one. */
 static void back_up_listed(host_transfer *transfer, const host_graph_config *graph)
 {
-    char name[320], key[PF_ID_TEXT];
+    char key[PF_ID_TEXT];
     sluice_error error = {0};
-    (void)snprintf(name, sizeof name, "listed/%s", graph->name);
-    pf_id id = op_id_of_text(name);
+    pf_id id = host_listed_key(graph->name);
     pf_id_text(&id, key);
-    if (back_up(transfer, key, graph->path, graph, &error) != SLUICE_OK)
+    if (lock_and_back_up(transfer, key, graph->path, graph, &error) != SLUICE_OK)
         host_transfer_fail(transfer, key, graph->name, &error);
 }
 
@@ -135,7 +167,7 @@ static sluice_status expire(host_transfer *transfer, host_record *record, sluice
     if (record->state == HOST_COPIED) {
         record->state = HOST_REMOVED;
         record->time_us = now;
-        PF_TRY(host_record_write(&transfer->archive, record, err));
+        PF_TRY(write_record(transfer, record, err));
     }
     if (record->state == HOST_REMOVED &&
         now - record->time_us < (int64_t)transfer->config.backup.keep_removed * 1000000)
@@ -153,6 +185,9 @@ static sluice_status expire_all(host_transfer *transfer, sluice_error *err)
         const char *key = (const char *)keys.data + at;
         host_record record = {0};
         sluice_error error = {0};
+        status = host_transfer_lock(transfer, key, err);
+        if (status != SLUICE_OK)
+            break;
         if (is_gone(transfer->catalog, key) &&
             (host_record_read(&transfer->archive, key, &record, &error) != SLUICE_OK ||
              expire(transfer, &record, &error) != SLUICE_OK)) {
@@ -162,23 +197,44 @@ static sluice_status expire_all(host_transfer *transfer, sluice_error *err)
             host_transfer_fail(transfer, key, document.config.name ? document.config.name : key, &error);
             host_document_free(&document);
         }
+        host_transfer_unlock(transfer, key);
         pf_buffer_free(&record.entry);
     }
     pf_buffer_free(&keys);
     return status;
 }
 
-static sluice_status check_owner(const host_transfer *transfer, sluice_error *err)
+sluice_status host_backup_key(host_transfer *transfer, const char *key, int64_t *ret_expires_us, sluice_error *err)
 {
-    const pf_id *owner = &transfer->archive.directory;
-    if (pf_id_is_nil(owner) || pf_id_equal(owner, &transfer->directory))
+    const host_graph_config *listed = host_transfer_listed(transfer, key);
+    host_record record = {0};
+    if (listed && pf_is_s3_url(listed->path))
         return SLUICE_OK;
-    pf_fail(err, SLUICE_ALREADY_EXISTS, "the destination holds the backup of another host's directory");
-    pf_hint(err, "if this host has lost its directory, run `sluice host restore`; else choose another destination");
-    return SLUICE_ALREADY_EXISTS;
+    if (listed || !is_gone(transfer->catalog, key)) {
+        char *path = host_transfer_path(transfer, key);
+        sluice_status status = path ? back_up(transfer, key, path, listed, err) : pf_fail_memory(err);
+        free(path);
+        if (status == SLUICE_OK || listed || !is_gone(transfer->catalog, key))
+            return status;
+        pf_error_clear(err);
+    }
+    host_link_close(transfer->link);
+    sluice_status status = host_record_read(&transfer->archive, key, &record, err);
+    transfer->changed = record.state == HOST_COPIED;
+    if (status == SLUICE_OK) {
+        status = expire(transfer, &record, err);
+    } else if (status == SLUICE_NOT_FOUND) {
+        pf_error_clear(err);
+        status = host_archive_check_writer(&transfer->archive, err);
+    }
+    transfer->link->recorded = 0;
+    if (record.state == HOST_REMOVED)
+        *ret_expires_us = record.time_us + (int64_t)transfer->config.backup.keep_removed * 1000000;
+    pf_buffer_free(&record.entry);
+    return status;
 }
 
-static sluice_status claim(host_transfer *transfer, sluice_error *err)
+sluice_status host_backup_describe(host_transfer *transfer, sluice_error *err)
 {
     host_archive *archive = &transfer->archive;
     pf_buffer text = {0};
@@ -191,18 +247,19 @@ static sluice_status claim(host_transfer *transfer, sluice_error *err)
     free(archive->configuration);
     archive->configuration = (char *)text.data;
     archive->directory = transfer->directory;
-    return status == SLUICE_OK ? host_archive_save(archive, err) : status;
+    return status;
 }
 
 static sluice_status run(host_transfer *transfer, sluice_error *err)
 {
     int64_t began_us = pf_wall_us();
     PF_TRY(host_transfer_begin(transfer, err));
-    PF_TRY(check_owner(transfer, err));
+    PF_TRY(host_term_resume(transfer, err));
     int64_t age_us = began_us - transfer->archive.time_us;
     if (age_us >= 0 && age_us < (int64_t)transfer->call->fresh_seconds * 1000000)
         return SLUICE_OK;
-    PF_TRY(claim(transfer, err));
+    PF_TRY(host_backup_describe(transfer, err));
+    PF_TRY(host_archive_save(&transfer->archive, HOST_SAVE_TIME, err));
     for (uint32_t i = 0; i < transfer->config.graph_count; i++)
         back_up_listed(transfer, &transfer->config.graphs[i]);
     if (transfer->catalog) {
@@ -214,7 +271,7 @@ static sluice_status run(host_transfer *transfer, sluice_error *err)
         PF_TRY(host_tombstones_expire(transfer->catalog, (uint64_t)(began_us / 1000000 - TOMBSTONE_SECONDS), err));
     int64_t before_us = transfer->archive.time_us;
     transfer->archive.time_us = began_us;
-    sluice_status status = host_archive_save(&transfer->archive, err);
+    sluice_status status = host_archive_save(&transfer->archive, HOST_SAVE_TIME, err);
     if (status != SLUICE_OK)
         transfer->archive.time_us = before_us;
     return status;

@@ -23,6 +23,7 @@ typedef struct host_backup_call {
     const char *graph, *name;  /* restore: only this graph, and its new name; each may be NULL */
     int64_t at_us;             /* restore: that graph as it was at this time; 0: its newest state */
     uint64_t revoked;          /* set by restore: the backup's tokens that it has omitted */
+    uint64_t term, set_aside;  /* set by a promotion */
     host_backup_report report; /* set also on failure */
 } host_backup_call;
 
@@ -30,6 +31,8 @@ typedef struct host_backup_call {
 sluice_status host_backup(host_backup_call *call, sluice_error *err);
 /* Never replaces a graph, and can be repeated. Restores the configuration file too, if that is missing. */
 sluice_status host_restore(host_backup_call *call, sluice_error *err);
+/* Makes the directory the owner of the archive, with the archive's state. It must be a standby, unless `restores`. Repeatable. */
+sluice_status host_promote(host_backup_call *call, bool restores, sluice_error *err);
 /* USAGE if `path` is inside the host's `directory`. Either may be NULL. */
 sluice_status host_backup_check(const char *directory, const char *path, sluice_error *err);
 void host_backup_put(st_json *json, const host_backup_report *report); /* as members of the open object */

@@ -334,7 +334,7 @@ static sluice_status restore_one(host_transfer *transfer, const pf_buffer *keys,
     return status;
 }
 
-static sluice_status restore_configuration(host_transfer *transfer, sluice_error *err)
+sluice_status host_restore_configuration(host_transfer *transfer, sluice_error *err)
 {
     const host_backup_call *call = transfer->call;
     pf_output *file = NULL;
@@ -355,7 +355,7 @@ sluice_status host_restore(host_backup_call *call, sluice_error *err)
     host_transfer transfer = {.call = call, .restores = true};
     pf_buffer keys = {0};
     sluice_status status;
-    PF_GOTO(status, done, restore_configuration(&transfer, err));
+    PF_GOTO(status, done, host_restore_configuration(&transfer, err));
     PF_GOTO(status, done, host_transfer_begin(&transfer, err));
     PF_GOTO(status, done, host_record_keys(&transfer.archive, &keys, err));
     if (transfer.catalog)

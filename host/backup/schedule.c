@@ -6,6 +6,7 @@
  * decides whether one is due, and a restart neither skips nor repeats one.
  */
 #include "host/backup/backup.h"
+#include "host/backup/follow.h"
 #include "host/scheduler/scheduler.h"
 #include "platform/failpoint.h"
 #include <string.h>
@@ -55,6 +56,7 @@ static void finish(host_server *host, const backup_result *result, int64_t now)
     own->last.time_us = report->time_us ? report->time_us : known_us;
     own->error = result->error;
     host_outcome_write(&host->config, own);
+    host_follow_refresh(host);
     host->backup_failed = own->error.code != SLUICE_OK;
     if (host->backup_failed) {
         pause_ns = (int64_t)(RETRY_SECONDS << (own->failures < 16 ? own->failures : 16)) * SECOND_NS;
@@ -110,6 +112,7 @@ static bool reap(host_backups *own, pf_deadline deadline, backup_result *ret_res
 
 void host_backups_refresh(host_server *host)
 {
+    host_follow_refresh(host);
     host_outcome_read(&host->config, &host->backups);
     host->backup_failed = host->backups.error.code != SLUICE_OK;
 }
@@ -120,7 +123,7 @@ void host_backups_tick(host_server *host, int64_t now)
     backup_result result;
     if (own->child.pid != 0 && reap(own, PF_AT_ONCE, &result))
         finish(host, &result, now);
-    if (own->child.pid == 0 && !host->draining &&
+    if (own->child.pid == 0 && !host->draining && host_follow_allows_backup(host) &&
         (own->requested || (host->config.backup.every_seconds != 0 && now >= own->due_ns)))
         start(host, now);
 }
@@ -140,6 +143,7 @@ void host_backups_apply(host_server *host, host_backup_config *config)
     host->config.backup = *config;
     *config = old;
     const char *destination = host->config.backup.destination;
+    host_follow_apply(host, &old);
     if (!destination || !old.destination || strcmp(destination, old.destination) != 0) {
         host_backups_stop(host);
         host->backups = (host_backups){0};

@@ -1,12 +1,14 @@
 /*
  * What a backup and a restore of a host have in common (host/backup/archive.h).
  */
+#include "adapters/maintain/index_files.h"
 #include "host/backup/archive.h"
 #include "host/disk/entry.h"
 #include "host/request/call.h"
 #include "host/request/files.h"
 #include "ops/admin/backup.h"
 #include "platform/s3/s3.h"
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -44,15 +46,18 @@ sluice_status host_transfer_set_id(host_transfer *transfer, const pf_id *id, slu
     return status;
 }
 
-static sluice_status lock_directory(host_transfer *transfer, sluice_error *err)
+static sluice_status open_directory(host_transfer *transfer, sluice_error *err)
 {
     const char *directory = transfer->config.directory;
     if (pf_folder_is_missing(directory))
         PF_TRY(pf_volume_make(directory, &transfer->catalog, err));
     else
         PF_TRY(pf_volume_open(directory, PF_WRITE, &transfer->catalog, err));
-    if (pf_create(transfer->catalog, HOST_BACKUP_LOCK, &transfer->lock, NULL) != SLUICE_OK)
-        PF_TRY(pf_open(transfer->catalog, HOST_BACKUP_LOCK, PF_WRITE, &transfer->lock, err));
+    return host_lock_open(transfer->catalog, HOST_BACKUP_LOCK, &transfer->lock, err);
+}
+
+sluice_status host_transfer_lock_directory(host_transfer *transfer, sluice_error *err)
+{
     sluice_status status = pf_lock(transfer->lock, 0, 1, PF_LOCK_EXCLUSIVE, pf_deadline_in_ms(HOST_TAKEOVER_MS), err);
     if (status == SLUICE_LIVE_WRITER_CONTENTION) {
         pf_error_clear(err);
@@ -96,12 +101,73 @@ sluice_status host_transfer_begin(host_transfer *transfer, sluice_error *err)
     const char *path = NULL;
     PF_TRY(host_config_read(transfer->call->config_file, &transfer->config, err));
     PF_TRY(host_archive_place(config, transfer->call->archive, &path, err));
-    if (config->directory)
-        PF_TRY(lock_directory(transfer, err));
+    if (config->directory) {
+        PF_TRY(open_directory(transfer, err));
+        PF_TRY(host_transfer_lock_directory(transfer, err));
+    }
     PF_TRY(host_backup_check(config->directory, path, err));
     if (transfer->archive.path)
         return SLUICE_OK;
     return host_archive_open(path, transfer->restores ? PF_READ : PF_WRITE, &transfer->archive, err);
+}
+
+sluice_status host_transfer_join(host_transfer *transfer, const char *path, pf_access access, sluice_error *err)
+{
+    PF_TRY(pf_volume_open(transfer->config.directory, PF_WRITE, &transfer->catalog, err));
+    PF_TRY(host_lock_open(transfer->catalog, HOST_BACKUP_LOCK, &transfer->lock, err));
+    PF_TRY(read_id(transfer, err));
+    PF_TRY(host_backup_check(transfer->config.directory, path, err));
+    return host_archive_open(path, access, &transfer->archive, err);
+}
+
+void host_transfer_leave(host_transfer *transfer)
+{
+    host_archive_close(&transfer->archive);
+    (void)pf_close(transfer->lock, NULL); /* nothing in it is durable */
+    pf_volume_close(transfer->catalog);
+    transfer->lock = NULL;
+    transfer->lock_held = false;
+    transfer->catalog = NULL;
+    transfer->directory = (pf_id){0};
+}
+
+sluice_status host_transfer_lock(const host_transfer *transfer, const char *key, sluice_error *err)
+{
+    return transfer->lock ? pf_lock(transfer->lock, host_lock_byte(key), 1, PF_LOCK_EXCLUSIVE, PF_FOREVER, err)
+                          : SLUICE_OK;
+}
+
+void host_transfer_unlock(const host_transfer *transfer, const char *key)
+{
+    if (transfer->lock)
+        (void)pf_unlock(transfer->lock, host_lock_byte(key), 1, NULL); /* else closing does */
+}
+
+/* The key does not depend on the graph's id, so the copy refuses another graph that has taken the place of a lost one. */
+pf_id host_listed_key(const char *name)
+{
+    char text[320];
+    (void)snprintf(text, sizeof text, "listed/%s", name);
+    return op_id_of_text(text);
+}
+
+const host_graph_config *host_transfer_listed(const host_transfer *transfer, const char *key)
+{
+    for (uint32_t i = 0; i < transfer->config.graph_count; i++) {
+        const pf_id id = host_listed_key(transfer->config.graphs[i].name);
+        char text[PF_ID_TEXT];
+        pf_id_text(&id, text);
+        if (strcmp(text, key) == 0)
+            return &transfer->config.graphs[i];
+    }
+    return NULL;
+}
+
+char *host_transfer_path(const host_transfer *transfer, const char *key)
+{
+    const host_graph_config *listed = host_transfer_listed(transfer, key);
+    char *path = NULL;
+    return listed ? strdup(listed->path) : asprintf(&path, "%s/%s", transfer->config.directory, key) < 0 ? NULL : path;
 }
 
 void host_hint_at_damaged_copy(const char *key, sluice_error *err)
@@ -112,6 +178,15 @@ void host_hint_at_damaged_copy(const char *key, sluice_error *err)
             key);
 }
 
+static void count_copied(const host_transfer *transfer, const co_backup_report *report)
+{
+    host_backup_report *total = &transfer->call->report;
+    total->files += report->files;
+    total->bytes += report->bytes;
+    total->reused_files += report->reused_files;
+    total->reused_bytes += report->reused_bytes;
+}
+
 /* A graph's own AWS profile applies to its side of the copy only. */
 sluice_status host_transfer_copy(host_transfer *transfer, const char *key, const char *path,
                                  const host_graph_config *listed, sluice_error *err)
@@ -119,9 +194,9 @@ sluice_status host_transfer_copy(host_transfer *transfer, const char *key, const
     const bool restores = transfer->restores;
     const char *profile = listed ? listed->aws_profile : NULL;
     char *copy = host_archive_copy(&transfer->archive, key);
-    host_backup_report *total = &transfer->call->report;
     op_backup_watch watch = {.hooks.compact = !listed};
     op_call call = {.op = &op_backup_watched_def, .path = restores ? copy : path, .context = &watch};
+    watch.hooks.term = transfer->archive.writer.term;
     transfer->complete = false;
     if (!copy)
         return pf_fail_memory(err);
@@ -138,6 +213,8 @@ sluice_status host_transfer_copy(host_transfer *transfer, const char *key, const
         pf_hint(err, "the backup lacks this copy: if the host has the graph, back up again");
     if (status == SLUICE_OK)
         status = op_run(&call, err);
+    if (status == SLUICE_OK && restores)
+        host_transfer_index(transfer, key, path);
     pf_s3_use_profile(NULL);
     st_graph_close(call.graph);
     free(copy);
@@ -147,11 +224,88 @@ sluice_status host_transfer_copy(host_transfer *transfer, const char *key, const
         pf_hint(err, "copy them back from graphs/%s of the backup, or remove the graph and restore it with --graph",
                 key);
     transfer->complete = watch.complete;
-    total->files += watch.report.files;
-    total->bytes += watch.report.bytes;
-    total->reused_files += watch.report.reused_files;
-    total->reused_bytes += watch.report.reused_bytes;
+    count_copied(transfer, &watch.report);
     return status;
+}
+
+static sluice_status open_link(host_transfer *transfer, const char *key, const char *path, bool listed,
+                               sluice_error *err)
+{
+    const bool restores = transfer->restores;
+    const co_backup_hooks hooks = {.compact = !listed,
+                                   .term = restores ? 0 : transfer->archive.writer.term,
+                                   .keep_seconds = restores ? 0 : transfer->config.backup.keep_seconds};
+    host_link *link = transfer->link;
+    char *copy = host_archive_copy(&transfer->archive, key);
+    const char *from = restores ? copy : path;
+    sluice_status status =
+        copy ? op_graph_open(from, restores ? PF_READ : PF_WRITE, &link->source, err) : pf_fail_memory(err);
+    if (status == SLUICE_OK)
+        status = co_follower_open(link->source, from, restores ? path : copy, hooks, &link->follower, err);
+    free(copy);
+    return status;
+}
+
+sluice_status host_transfer_round(host_transfer *transfer, const char *key, const char *path, bool listed,
+                                  sluice_error *err)
+{
+    host_link *link = transfer->link;
+    co_backup_report report = {0};
+    if (link->source && !transfer->restores &&
+        pf_volume_check_identity(st_graph_volume(link->source), NULL) != SLUICE_OK)
+        host_link_close(link);
+    sluice_status status = link->follower ? SLUICE_OK : open_link(transfer, key, path, listed, err);
+    if (status == SLUICE_OK)
+        status = co_follower_round(link->follower, &report, err);
+    /* Unlike a ROOT, a directory does not show that it was deleted and made again. */
+    if (status == SLUICE_OK && !transfer->restores && transfer->archive.volume)
+        status = host_archive_check_writer(&transfer->archive, err);
+    if (status != SLUICE_OK)
+        host_link_close(link);
+    if (report.first) /* a later owner may have deleted the copy, which only its record shows */
+        link->recorded = 0;
+    transfer->changed |= report.changed;
+    count_copied(transfer, &report);
+    return status;
+}
+
+void host_link_close(host_link *link)
+{
+    co_follower_close(link->follower);
+    st_graph_close(link->source);
+    *link = (host_link){0};
+}
+
+typedef struct indexing {
+    st_graph *graph;
+    co_index_options options;
+} indexing;
+
+static sluice_status index_branch(void *context, const char *name, uint64_t incarnation, sluice_error *err)
+{
+    const indexing *job = context;
+    st_snapshot *head = NULL;
+    uint64_t built = 0;
+    (void)incarnation;
+    if (!name)
+        return SLUICE_OK;
+    PF_TRY(st_snapshot_open(job->graph, name, NULL, &head, err));
+    sluice_status status = co_index_build(job->graph, head, &job->options, &built, err);
+    st_snapshot_close(head);
+    return status;
+}
+
+void host_transfer_index(const host_transfer *transfer, const char *key, const char *path)
+{
+    indexing job = {.options.graph_path = path};
+    sluice_error cause = {0}, warning = {0};
+    if (op_graph_open(path, PF_READ, &job.graph, &cause) != SLUICE_OK ||
+        st_ref_list(job.graph, index_branch, &job, &cause) != SLUICE_OK) {
+        pf_fail(&warning, cause.code, "index files are missing until `sluice index GRAPH` builds them: %.170s",
+                cause.message);
+        transfer->call->failed(key, path, &warning);
+    }
+    st_graph_close(job.graph);
 }
 
 void host_transfer_fail(host_transfer *transfer, const char *key, const char *name, sluice_error *error)
@@ -177,9 +331,7 @@ sluice_status host_transfer_check(const host_transfer *transfer, const char *ver
 void host_transfer_end(host_transfer *transfer)
 {
     transfer->call->report.time_us = transfer->archive.time_us;
-    host_archive_close(&transfer->archive);
-    (void)pf_close(transfer->lock, NULL); /* only locked */
-    pf_volume_close(transfer->catalog);
+    host_transfer_leave(transfer);
     host_config_free(&transfer->config);
     pf_buffer_free(&transfer->known);
 }

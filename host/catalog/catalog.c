@@ -149,7 +149,7 @@ static sluice_status take_entry(void *context, const host_entry *entry, sluice_e
     if (!path)
         return pf_fail_memory(err);
     host_graph *graph = host_graph_at(host, path);
-    if (entry->unsettled)
+    if (entry->unsettled && host->role == HOST_PRIMARY)          /* else a copier may be writing it */
         (void)host_entry_settle(host->catalog, entry->id, NULL); /* else the next writer does */
     if (entry->live) {                                           /* beside it, an editor's copy is no garbage */
         if (!graph || !graph->listed)

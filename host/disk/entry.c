@@ -233,6 +233,11 @@ sluice_status host_entry_read(pf_volume *volume, const char *id, size_t max, pf_
     return status;
 }
 
+bool host_entry_equal(const pf_buffer *one, const pf_buffer *other)
+{
+    return one->length == other->length && (one->length == 0 || memcmp(one->data, other->data, one->length) == 0);
+}
+
 sluice_status host_entry_settle(pf_volume *volume, const char *id, sluice_error *err)
 {
     host_entry_name next, live, folder;

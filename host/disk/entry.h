@@ -61,11 +61,12 @@ sluice_status host_tombstones_expire(pf_volume *catalog, uint64_t before, sluice
 /* Each name that `each` receives starts with the graph's id. */
 sluice_status host_tombstones_each(pf_volume *catalog, pf_list_fn *each, void *context, sluice_error *err);
 
-/* These three serve any document that is replaced: `id` is its path without ".json". */
+/* These serve any document that is replaced: `id` is its path without ".json". */
 
 sluice_status host_entry_read(pf_volume *volume, const char *id, size_t max, pf_buffer *ret_text, sluice_error *err);
 /* Creates or replaces it, durably. After an error it has the old or the new content. */
 sluice_status host_entry_write(pf_volume *volume, const char *id, const pf_buffer *text, sluice_error *err);
+bool host_entry_equal(const pf_buffer *one, const pf_buffer *other);
 sluice_status host_entry_settle(pf_volume *volume, const char *id, sluice_error *err); /* no ID.next is left */
 
 typedef struct host_entry { /* what a catalog holds under one id; or a directory with another name */
