@@ -30,6 +30,7 @@
 #include "store/bucket/bucket.h"
 #include "store/graph/features.h"
 #include "store/graph/format.h"
+#include "store/graph/increment.h"
 #include "store/graph/transaction.h"
 #include "store/state/init.h"
 #include <stdio.h>
@@ -97,16 +98,54 @@ static sluice_status pin_and_cut(co_backup_job *job, sluice_error *err)
     return status;
 }
 
-static sluice_status take_cut(co_backup_job *job, sluice_error *err)
+static void release_cut(co_backup_job *job)
+{
+    st_graph_close(job->view);
+    for (uint32_t i = 0; i < job->pin_count; i++)
+        (void)pf_close(job->pins[i], NULL); /* only locked */
+    free(job->pins);
+    job->pins = NULL;
+    job->pin_count = 0;
+    st_cut_free(&job->cut);
+}
+
+/* A reader takes no locks, so its cut of a copy counts only if no round has overlapped it. */
+static sluice_status cut_between_rounds(co_backup_job *job, sluice_error *err)
+{
+    pf_volume *volume = st_graph_volume(job->source);
+    for (const pf_deadline deadline = pf_deadline_in_ms(WAIT_MS); !pf_deadline_passed(deadline); release_cut(job)) {
+        st_cut first = {0}, last = {0};
+        bool fixed = false;
+        pf_error_clear(err);
+        (void)st_cut_read(volume, ST_BACKUP_FILE, &first, NULL); /* only compared */
+        sluice_status status = st_graph_reload(job->source, &fixed, err);
+        const bool loaded = status == SLUICE_OK;
+        if (loaded)
+            status = pin_and_cut(job, err);
+        const bool running = pf_stat_path(volume, ST_BACKUP_BEFORE, &(pf_stat){0}, NULL) == SLUICE_OK;
+        (void)st_cut_read(volume, ST_BACKUP_FILE, &last, NULL);
+        const bool counts = !loaded || fixed || (!running && st_cut_equal(&first, &last));
+        st_cut_free(&first);
+        st_cut_free(&last);
+        if (counts)
+            return status;
+    }
+    return pf_fail(err, SLUICE_LIVE_WRITER_CONTENTION, "the graph changes too often to be copied");
+}
+
+sluice_status co_backup_take_cut(co_backup_job *job, sluice_error *err)
 {
     lk_lockfile *locks = NULL;
+    st_term term = {0};
     sluice_status status = SLUICE_OK;
     if (st_graph_access(job->source) == PF_WRITE) {
         PF_TRY(lk_lockfile_open(st_graph_volume(job->source), "locks/graph", &locks, err));
         status = lk_take(locks, LK_GRAPH_REFS, PF_LOCK_SHARED, pf_deadline_in_ms(WAIT_MS), err);
+    } else if (!st_graph_in_bucket(job->source)) {
+        PF_TRY(st_term_read(st_graph_volume(job->source), &term, err));
     }
     if (status == SLUICE_OK)
-        status = pin_and_cut(job, err);
+        status = term.guarded ? cut_between_rounds(job, err) : pin_and_cut(job, err);
     lk_lockfile_close(locks);
     job->cut_us = pf_wall_us();
     if (status == SLUICE_OK && job->hooks.at_us)
@@ -117,20 +156,11 @@ static sluice_status take_cut(co_backup_job *job, sluice_error *err)
     return status;
 }
 
-static void release_cut(co_backup_job *job)
-{
-    st_graph_close(job->view);
-    for (uint32_t i = 0; i < job->pin_count; i++)
-        (void)pf_close(job->pins[i], NULL); /* only locked */
-    free(job->pins);
-    st_cut_free(&job->cut);
-}
-
 sluice_status co_backup_with_cut(st_graph *graph, co_cut_fn *use, void *context, sluice_error *err)
 {
     co_backup_report report = {0};
     co_backup_job job = {.source = graph, .report = &report};
-    sluice_status status = take_cut(&job, err);
+    sluice_status status = co_backup_take_cut(&job, err);
     if (status == SLUICE_OK)
         status = st_features_check_graph(graph, PF_WRITE, err);
     if (status == SLUICE_OK)
@@ -164,7 +194,7 @@ static sluice_status hold(co_backup_job *job, const char *path, uint64_t byte, s
     return status;
 }
 
-static sluice_status hold_branches(co_backup_job *job, sluice_error *err)
+sluice_status co_backup_lock_branches(co_backup_job *job, sluice_error *err)
 {
     for (uint32_t i = 0; i < job->before.log_count; i++) {
         char folder[64] = "control", path[80];
@@ -185,7 +215,8 @@ static sluice_status on_entry(void *context, const char *name, pf_kind kind, slu
     place *found = context;
     (void)kind;
     (void)err;
-    if (strncmp(name, PF_PROBE_PREFIX, sizeof PF_PROBE_PREFIX - 1) == 0 || strcmp(name, "lost+found") == 0)
+    if (strncmp(name, PF_PROBE_PREFIX, sizeof PF_PROBE_PREFIX - 1) == 0 || strcmp(name, "lost+found") == 0 ||
+        strcmp(name, ST_TERMS_FOLDER) == 0)
         return SLUICE_OK;
     found->anything |= strcmp(name, "backup.next") != 0; /* one that was killed before its first name */
     found->format |= strcmp(name, "FORMAT") == 0;
@@ -214,10 +245,17 @@ static sluice_status check_first(co_backup_job *job, const place *found, sluice_
     return status;
 }
 
+static sluice_status admit(const co_backup_job *job, sluice_error *err)
+{
+    const st_term term = co_backup_term(&job->hooks);
+    return st_term_admit(job->to, &term, err);
+}
+
 /* Takes the folder: which of the two backups this is. `to` belongs to job->there afterwards, if there is one. */
 static sluice_status look_at_folder(co_backup_job *job, sluice_error *err)
 {
     place found = {0};
+    PF_TRY(admit(job, err));
     PF_TRY(pf_list(job->to, "", on_entry, &found, err));
     job->report->first = !found.format;
     if (!found.format)
@@ -240,6 +278,7 @@ static sluice_status begin_first(co_backup_job *job, sluice_error *err)
         PF_TRY(st_cut_write(job->to, ST_BACKUP_NEW, &nothing, err));
     PF_TRY(st_backup_make_locks(job->to, err));
     PF_TRY(hold(job, "locks/graph", LK_GRAPH_BACKUP, err));
+    PF_TRY(st_term_raise(job->to, co_backup_term(&job->hooks), err));
     PF_TRY(pf_is_there(job->to, "FORMAT", &there, err));
     if (there)
         return pf_fail(err, SLUICE_WRITER_BUSY, "another backup into this directory has just finished");
@@ -278,25 +317,33 @@ static sluice_status check_continues(co_backup_job *job, sluice_error *err)
     return status == SLUICE_OK ? st_cut_check_continues(job->view, &job->before, err) : status;
 }
 
+static sluice_status contention_is_busy(sluice_status status, sluice_error *err)
+{
+    if (status != SLUICE_LIVE_WRITER_CONTENTION)
+        return status;
+    pf_error_clear(err);
+    return pf_fail(err, SLUICE_WRITER_BUSY, "the directory of the backup is being written to");
+}
+
+sluice_status co_backup_lock_copy(co_backup_job *job, sluice_error *err)
+{
+    PF_TRY(hold(job, "locks/graph", LK_GRAPH_BACKUP, err));
+    PF_TRY(contention_is_busy(lk_claim_take(job->to, LK_CLAIM_RETENTION, PF_AT_ONCE, &job->claim, err), err));
+    return hold(job, "locks/graph", LK_GRAPH_REFS, err);
+}
+
 static sluice_status begin_again(co_backup_job *job, sluice_error *err)
 {
     bool there = false;
-    PF_TRY(hold(job, "locks/graph", LK_GRAPH_BACKUP, err));
+    PF_TRY(co_backup_lock_copy(job, err));
+    PF_TRY(admit(job, err));
     PF_TRY(pf_is_there(job->to, ST_BACKUP_BEFORE, &there, err));
     if (there)
         return pf_fail(err, SLUICE_WRITER_BUSY, "another backup into this directory was just interrupted");
-    sluice_error local = {0};
-    sluice_status status = lk_claim_take(job->to, LK_CLAIM_RETENTION, PF_AT_ONCE, &job->claim, &local);
-    if (status == SLUICE_OK)
-        status = hold(job, "locks/graph", LK_GRAPH_REFS, &local);
-    if (status == SLUICE_OK)
-        status = cut_folder(job, &local);
-    if (status == SLUICE_LIVE_WRITER_CONTENTION)
-        return pf_fail(err, SLUICE_WRITER_BUSY, "the directory of the backup is being written to");
-    if (status != SLUICE_OK)
-        return hand_on(&local, err);
-    PF_TRY(hold_branches(job, err));
+    PF_TRY(contention_is_busy(cut_folder(job, err), err));
+    PF_TRY(co_backup_lock_branches(job, err));
     PF_TRY(check_continues(job, err));
+    PF_TRY(st_term_raise(job->to, co_backup_term(&job->hooks), err));
     PF_TRY(pf_is_there(job->to, ST_BACKUP_NEW, &there, err));
     if (there)
         PF_TRY(st_cut_remove(job->to, ST_BACKUP_NEW, err)); /* of a first one that died behind its end */
@@ -307,13 +354,14 @@ static sluice_status begin_again(co_backup_job *job, sluice_error *err)
 
 /* ---- 4 to 6 ---- */
 
-static sluice_status copy_logs(co_backup_job *job, sluice_error *err)
+sluice_status co_backup_copy_logs(co_backup_job *job, sluice_error *err)
 {
     st_copied copied = {0};
     for (uint32_t i = 0; i < job->cut.log_count; i++) {
         uint64_t incarnation = job->cut.logs[i].incarnation;
         const st_log_cut *have = st_cut_find_log(&job->before, incarnation);
-        PF_TRY(st_cut_copy_log(job->view, incarnation, job->to, have, &copied, err));
+        PF_TRY(have && job->is_increment ? st_cut_copy_new(job->view, have, job->to, &copied, err)
+                                         : st_cut_copy_log(job->view, incarnation, job->to, have, &copied, err));
     }
     job->report->files += copied.files;
     job->report->bytes += copied.bytes;
@@ -323,23 +371,23 @@ static sluice_status copy_logs(co_backup_job *job, sluice_error *err)
     return st_cut_write_refs(job->to, &job->cut, err);
 }
 
-static sluice_status commit(co_backup_job *job, unsigned format, sluice_error *err)
+sluice_status co_backup_commit(co_backup_job *job, unsigned format, sluice_error *err)
 {
     PF_TRY(co_past_note(job->to, &job->cut, job->cut_us, job->report->first, job->hooks.keep_seconds > 0, err));
     PF_TRY(st_cut_write(job->to, ST_BACKUP_FILE, &job->cut, err));
-    if (job->there) {
-        PF_TRY(pf_sync_dir(job->to, "", err)); /* everything else before it */
-        return st_cut_remove(job->to, ST_BACKUP_BEFORE, err);
-    }
-    PF_TRY(st_backup_publish(job->to, format, err));
-    return st_cut_remove(job->to, ST_BACKUP_NEW, err);
+    if (job->report->first)
+        PF_TRY(st_backup_publish(job->to, format, err));
+    PF_TRY(st_cut_remove(job->to, job->report->first ? ST_BACKUP_NEW : ST_BACKUP_BEFORE, err));
+    job->begun = false;
+    job->report->changed = !st_cut_equal(&job->cut, &job->before);
+    return SLUICE_OK;
 }
 
 static sluice_status run(co_backup_job *job, sluice_error *err)
 {
     unsigned format = 0; /* read after the cut, so it covers an upgrade since the handle was opened */
     PF_TRY(look_at_folder(job, err));
-    PF_TRY(take_cut(job, err));
+    PF_TRY(co_backup_take_cut(job, err));
     PF_TRY(st_format_read(st_graph_volume(job->source), &format, err));
     PF_TRY(st_features_check_graph(job->source, PF_WRITE, err)); /* an unknown feature may have files of its own */
     if (job->there)
@@ -348,11 +396,30 @@ static sluice_status run(co_backup_job *job, sluice_error *err)
     if (job->there)
         PF_TRY(st_format_raise(job->to, format, err));
     PF_TRY(co_backup_copy_files(job, err));
-    PF_TRY(copy_logs(job, err));
+    PF_TRY(co_backup_copy_logs(job, err));
     PF_TRY(co_backup_check(job, err));
-    PF_TRY(commit(job, format, err));
-    job->begun = false;
-    return SLUICE_OK;
+    return co_backup_commit(job, format, err);
+}
+
+void co_backup_end(co_backup_job *job)
+{
+    bool guarded = false;
+    if (job->begun && pf_is_there(job->to, ST_BACKUP_BEFORE, &guarded, NULL) == SLUICE_OK && guarded)
+        (void)st_cut_put_back(job->to, &job->before, NULL); /* what this cannot do now, the next writer does */
+    for (uint32_t i = job->held_count; i-- > 0;)
+        lk_lockfile_close(job->held[i]);
+    free(job->held);
+    lk_claim_release(job->claim);
+    release_cut(job);
+    if (job->there)
+        st_graph_close(job->there);
+    else
+        pf_volume_close(job->to);
+    st_cut_free(&job->before);
+    co_objects_free(&job->objects);
+    co_objects_free(&job->old);
+    free(job->missing);
+    pf_buffer_free(&job->lost);
 }
 
 sluice_status co_backup_run(st_graph *graph, pf_volume *to, const char *destination, co_backup_hooks hooks,
@@ -362,24 +429,7 @@ sluice_status co_backup_run(st_graph *graph, pf_volume *to, const char *destinat
         .source = graph, .to = to, .shares = 1, .destination = destination, .hooks = hooks, .report = ret_report};
     *ret_report = (co_backup_report){0};
     sluice_status status = run(&job, err);
-    bool guarded = false;
-    if (status != SLUICE_OK && job.begun && pf_is_there(job.to, ST_BACKUP_BEFORE, &guarded, NULL) == SLUICE_OK &&
-        guarded)
-        (void)st_cut_put_back(job.to, &job.before, NULL); /* what this cannot do now, the next writer does */
-    for (uint32_t i = job.held_count; i-- > 0;)
-        lk_lockfile_close(job.held[i]);
-    free(job.held);
-    lk_claim_release(job.claim);
-    release_cut(&job);
-    if (job.there)
-        st_graph_close(job.there);
-    else
-        pf_volume_close(job.to);
-    st_cut_free(&job.before);
-    co_objects_free(&job.objects);
-    co_objects_free(&job.old);
-    free(job.missing);
-    pf_buffer_free(&job.lost);
+    co_backup_end(&job);
     return status;
 }
 

@@ -7,12 +7,12 @@
 #include "coord/base/request.h"
 #include "coord/control/backup_job.h"
 #include "coord/files/lease.h"
+#include "store/graph/format.h"
 
 typedef struct bucket_backup {
     st_graph *source;
     pf_volume *to;
-    co_backup_progress_fn *progress;
-    void *context;
+    co_backup_hooks hooks;
     co_backup_report *report;
     bool had_lease;
 } bucket_backup;
@@ -45,14 +45,15 @@ static sluice_status drop_lease(void *context, sluice_error *err)
 static sluice_status copy(void *context, sluice_error *err)
 {
     const bucket_backup *backup = context;
-    bool leased = false;
+    bool leased = false, is_graph = false;
 
     PF_TRY(pf_is_there(backup->to, CO_BACKUP_LEASE, &leased, err));
-    if (!leased && st_bucket_sequence(backup->to) > 0)
+    PF_TRY(pf_is_there(backup->to, ST_FORMAT_FILE, &is_graph, err));
+    if (!leased && is_graph)
         return pf_fail(err, SLUICE_WRITER_BUSY, "another backup or a write has just changed the copy");
     PF_TRY(st_bucket_list_objects(backup->to, err)); /* so that the store, not the cache, says what is there */
     st_bucket_share(backup->to);
-    PF_TRY(co_backup_on(backup->source, backup->to, backup->progress, backup->context, backup->report, err));
+    PF_TRY(co_backup_run(backup->source, backup->to, NULL, backup->hooks, backup->report, err));
     return drop_lease(context, err);
 }
 
@@ -62,14 +63,15 @@ static sluice_status transact(bucket_backup *backup, st_transaction_fn *run, slu
     return st_bucket_transact(backup->to, &transaction, err);
 }
 
-sluice_status co_backup_into_bucket(st_graph *graph, pf_volume *destination, co_backup_progress_fn *progress,
-                                    void *context, co_backup_report *ret_report, sluice_error *err)
+sluice_status co_backup_into_bucket(st_graph *graph, pf_volume *destination, co_backup_hooks hooks,
+                                    co_backup_report *ret_report, sluice_error *err)
 {
-    bucket_backup backup = {
-        .source = graph, .to = destination, .progress = progress, .context = context, .report = ret_report};
-    bool first = st_bucket_sequence(destination) == 0;
+    bucket_backup backup = {.source = graph, .to = destination, .hooks = hooks, .report = ret_report};
+    bool first = pf_stat_path(destination, ST_FORMAT_FILE, &(pf_stat){0}, NULL) == SLUICE_NOT_FOUND;
     sluice_status status;
 
+    backup.hooks.pool = NULL;
+    backup.hooks.compact = false;
     *ret_report = (co_backup_report){0};
     PF_GOTO(status, done, first ? st_bucket_prepare(destination, err) : transact(&backup, take_lease, err));
     status = transact(&backup, copy, err);

@@ -107,8 +107,9 @@ static sluice_status copy_file(co_backup_job *job, const char *path, uint64_t si
     bool there = false;
     if (job->shares > 1) /* by a worker that died */
         PF_TRY(pf_is_there(job->to, path, &there, err));
-    st_bucket_renew_copy(st_graph_volume(job->source), path); /* a backup is of the store, not of the cache */
-    if (st_is_bucket(job->to)) {                              /* an upload is atomic */
+    if (!job->is_increment)                                       /* which has verified the cached copy */
+        st_bucket_renew_copy(st_graph_volume(job->source), path); /* a backup is of the store, not of the cache */
+    if (st_is_bucket(job->to)) {                                  /* an upload is atomic */
         PF_TRY(write_copy(job, path, path, size, err));
     } else if (!there) {
         (void)snprintf(name, sizeof name, "trash/backup-copy-%u", job->share);
@@ -331,6 +332,57 @@ sluice_status co_backup_copy_files(co_backup_job *job, sluice_error *err)
     return pf_sync_dir(job->to, "trash", err);
 }
 
+/* ---- the files of an increment ---- */
+
+static sluice_status copy_new_schema(co_backup_job *job, const pf_sha256 *identity, bool *copied, sluice_error *err)
+{
+    char digits[PF_SHA256_TEXT], path[ST_SCHEMA_PATH];
+    st_schema *schema = NULL;
+    bool exists = false;
+    pf_sha256_text(identity, digits);
+    (void)snprintf(path, sizeof path, ST_SCHEMA_FOLDER "/%s.json", digits);
+    PF_TRY(pf_is_there(job->to, path, &exists, err));
+    if (exists)
+        return SLUICE_OK;
+    PF_TRY(st_schema_fetch(st_graph_volume(job->source), identity, &schema, err)); /* verifies it */
+    st_schema_free(schema);
+    *copied = true;
+    return on_schema(&(folder_copy){job, ST_SCHEMA_FOLDER}, path + sizeof ST_SCHEMA_FOLDER, PF_KIND_FILE, err);
+}
+
+static sluice_status copy_new_object(co_backup_job *job, const char *path, sluice_error *err)
+{
+    char folder[160];
+    pf_stat stat;
+    bool missing = true;
+    (void)snprintf(folder, sizeof folder, "%.*s", (int)(strrchr(path, '/') - path), path);
+    if (st_is_bucket(job->to)) {
+        PF_TRY(pf_stat_path(st_graph_volume(job->source), path, &stat, err));
+    } else {
+        PF_TRY(st_table_make_folders(job->to, strtoull(path + strlen("tables/"), NULL, 10), err));
+        PF_TRY(compare_file(job, path, &stat.size, &missing, err));
+    }
+    if (missing)
+        PF_TRY(copy_file(job, path, stat.size, err));
+    return pf_sync_dir(job->to, folder, err);
+}
+
+sluice_status co_backup_copy_listed(co_backup_job *job, const pf_sha256 *schemas, size_t schema_count,
+                                    const st_path_set *objects, sluice_error *err)
+{
+    bool has_new_schema = false;
+    job->report->all_files = objects->count;
+    for (size_t i = 0; i < schema_count; i++)
+        PF_TRY(copy_new_schema(job, &schemas[i], &has_new_schema, err));
+    PF_TRY(pf_sync_dir(job->to, ST_SCHEMA_FOLDER, err)); /* also for the files of a round that died */
+    if (has_new_schema && !st_is_bucket(job->to))
+        PF_TRY(pf_list_if_there(st_graph_volume(job->source), "tables", on_table, job, err));
+    for (uint64_t i = 0; i < objects->room; i++)
+        if (objects->paths[i])
+            PF_TRY(copy_new_object(job, objects->paths[i], err));
+    return SLUICE_OK;
+}
+
 /* ---- looking at the copy ---- */
 
 typedef struct checking {
@@ -365,6 +417,9 @@ static sluice_status on_problem(void *context, const char *object, const char *t
                                        : "no backup was made; `sluice verify GRAPH` shows all damage, sluice salvage "
                                          "rebuilds a table from its intact data");
     }
+    /* No term fences a deletion, and an old owner that wakes may take a failed request for damage. */
+    if (check->job->hooks.term > 0 && st_is_bucket(check->job->to) && was_verified(check->job, object))
+        return SLUICE_OK;
     if (check->job->shares == 1 && strncmp(object, "tables/", strlen("tables/")) == 0 && !strchr(object, ' '))
         (void)pf_remove(check->job->to, object, NULL); /* the next backup copies it anew */
     return SLUICE_OK;

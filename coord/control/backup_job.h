@@ -9,6 +9,8 @@
 #include "coord/files/objects.h"
 #include "locks/claim.h"
 #include "locks/oslock.h"
+#include "store/graph/term.h"
+#include "store/read/verify.h"
 
 struct co_backup_job {
     st_graph *source;
@@ -30,6 +32,7 @@ struct co_backup_job {
     uint64_t unverified_bytes;
     pf_buffer lost; /* paths, once `losses_known` */
     bool losses_known;
+    bool is_increment;       /* backup_increment.c; `there` is NULL */
     bool verifying;          /* the current step */
     uint32_t share, shares;  /* of the objects, that this process works on */
     const char *destination; /* the path of `to`, for workers */
@@ -49,8 +52,36 @@ sluice_status co_backup_check(co_backup_job *job, sluice_error *err);
  * copy's file stays although the source's has another size. */
 sluice_status co_backup_find_losses(co_backup_job *job, sluice_error *err);
 sluice_status co_backup_is_lost(co_backup_job *job, const char *path, bool *ret_lost, sluice_error *err);
-/* co_backup_on for a volume on an object store, which is closed in any case. */
-sluice_status co_backup_into_bucket(st_graph *graph, pf_volume *destination, co_backup_progress_fn *progress,
-                                    void *context, co_backup_report *ret_report, sluice_error *err);
+/* co_backup_run for a volume on an object store. */
+sluice_status co_backup_into_bucket(st_graph *graph, pf_volume *destination, co_backup_hooks hooks,
+                                    co_backup_report *ret_report, sluice_error *err);
+
+static inline st_term co_backup_term(const co_backup_hooks *hooks)
+{
+    return (st_term){hooks->term > 0 || hooks->keep_seconds > 0, hooks->term};
+}
+
+/* ---- increments, and the steps that they share with a complete backup ---- */
+
+typedef struct co_backup_memory { /* of a follower's last round; zeroed: none */
+    st_cut cut;
+    uint64_t sequence;   /* of the copy's ROOT */
+    st_graph *view;      /* the source as of `cut`, to be advanced before any use; NULL: `objects` is empty */
+    st_path_set objects; /* that the copy has; not all of them */
+} co_backup_memory;
+void co_backup_forget(co_backup_memory *memory); /* all but the cut */
+/* Closes `to` in any case. READ_SET_CHANGED: try again. NOT_FOUND, CORRUPT, ALREADY_EXISTS: run a complete backup. */
+sluice_status co_backup_increment(st_graph *graph, pf_volume *to, co_backup_hooks hooks, co_backup_memory *memory,
+                                  co_backup_report *ret_report, sluice_error *err);
+
+sluice_status co_backup_take_cut(co_backup_job *job, sluice_error *err);
+sluice_status co_backup_lock_copy(co_backup_job *job, sluice_error *err);
+sluice_status co_backup_lock_branches(co_backup_job *job, sluice_error *err); /* those of `before` */
+/* Copies those of the schemas that are missing, and the objects; all synced. */
+sluice_status co_backup_copy_listed(co_backup_job *job, const pf_sha256 *schemas, size_t schema_count,
+                                    const st_path_set *objects, sluice_error *err);
+sluice_status co_backup_copy_logs(co_backup_job *job, sluice_error *err);
+sluice_status co_backup_commit(co_backup_job *job, unsigned format, sluice_error *err); /* `format`: of a first copy */
+void co_backup_end(co_backup_job *job); /* undoes an uncommitted backup, and frees the job's members */
 
 #endif

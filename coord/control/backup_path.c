@@ -1,12 +1,34 @@
-/* A backup to a path or an address (coord/control/backup.h): checks the destination, copies, and collects the copy. */
+/*
+ * Backups to a path or an address, once (coord/control/backup.h) or in rounds (coord/control/follower.h).
+ *
+ * A deletion on an object store cannot be fenced, and need not be: tidying deletes only what one ROOT without a lease did
+ * not name, and a later owner starts from that ROOT or a successor. Backups of one term must not overlap each other.
+ */
 #include "coord/control/backup_job.h"
+#include "coord/control/follower.h"
 #include "coord/control/gc.h"
 #include "coord/targets/summary.h"
 #include "platform/files/user_file.h"
 #include "platform/s3/s3.h"
 #include "store/bucket/bucket.h"
+#include "store/graph/calls.h"
 #include "store/graph/transaction.h"
 #include "store/state/init.h"
+#include <stdlib.h>
+#include <string.h>
+
+#define TIDY_MS 60000
+
+struct co_follower {
+    st_graph *source;
+    co_backup_hooks hooks;
+    pf_volume *bucket; /* the copy, if it is on an object store */
+    bool is_stale;     /* that handle may be behind */
+    bool has_failed;   /* the last round */
+    co_backup_memory memory;
+    pf_deadline tidy_due;
+    char destination[];
+};
 
 static sluice_status check_paths(const char *graph, const char *destination, sluice_error *err)
 {
@@ -19,39 +41,138 @@ static sluice_status check_paths(const char *graph, const char *destination, slu
     return SLUICE_USAGE;
 }
 
-/* Step 7 of backup.c. A backup is whole without it. The copy's logs must stay prefixes of the graph's, or the next backup is refused. */
-static void tidy_copy(st_graph *source, const char *destination, uint64_t keep_seconds, co_backup_report *report)
+sluice_status co_follower_open(st_graph *source, const char *source_path, const char *destination,
+                               co_backup_hooks hooks, co_follower **ret_follower, sluice_error *err)
 {
+    pf_volume *bucket = NULL;
+    PF_TRY(check_paths(source_path, destination, err));
+    if (pf_is_s3_url(destination)) {
+        PF_TRY(st_bucket_open_target(destination, &bucket, err));
+        st_bucket_own(bucket, co_backup_term(&hooks));
+    }
+    co_follower *follower = malloc(sizeof *follower + strlen(destination) + 1);
+    if (!follower) {
+        pf_volume_close(bucket);
+        return pf_fail_memory(err);
+    }
+    *follower = (co_follower){.source = source, .hooks = hooks, .bucket = bucket, .tidy_due = PF_FOREVER};
+    memcpy(follower->destination, destination, strlen(destination) + 1);
+    *ret_follower = follower;
+    return SLUICE_OK;
+}
+
+void co_follower_close(co_follower *follower)
+{
+    if (!follower)
+        return;
+    co_backup_forget(&follower->memory);
+    st_cut_free(&follower->memory.cut);
+    pf_volume_close(follower->bucket);
+    free(follower);
+}
+
+static sluice_status open_copy(co_follower *follower, bool creates, pf_volume **ret_volume, sluice_error *err)
+{
+    if (follower->bucket) {
+        st_bucket_set_fresh(follower->bucket, !follower->is_stale);
+        PF_TRY(st_bucket_refresh(follower->bucket, err));
+        follower->is_stale = false;
+        st_bucket_share(follower->bucket);
+        *ret_volume = follower->bucket;
+        return SLUICE_OK;
+    }
+    PF_TRY(creates ? st_folder_prepare(follower->destination, ret_volume, err)
+                   : pf_volume_open(follower->destination, PF_WRITE, ret_volume, err));
+    pf_volume_leave_to_parent(*ret_volume);
+    return SLUICE_OK;
+}
+
+static sluice_status copy_all(co_follower *follower, co_backup_report *ret_report, sluice_error *err)
+{
+    pf_volume *volume = NULL;
+    PF_TRY(open_copy(follower, true, &volume, err));
+    return follower->bucket
+               ? co_backup_into_bucket(follower->source, volume, follower->hooks, ret_report, err)
+               : co_backup_run(follower->source, volume, follower->destination, follower->hooks, ret_report, err);
+}
+
+static sluice_status copy_new(co_follower *follower, co_backup_report *ret_report, sluice_error *err)
+{
+    pf_volume *volume = NULL;
+    pf_error_clear(err);
+    PF_TRY(open_copy(follower, false, &volume, err));
+    return co_backup_increment(follower->source, volume, follower->hooks, &follower->memory, ret_report, err);
+}
+
+sluice_status co_follower_round(co_follower *follower, co_backup_report *ret_report, sluice_error *err)
+{
+    *ret_report = (co_backup_report){0};
+    PF_TRY(st_bucket_refresh(st_graph_volume(follower->source), err));
+    sluice_status status = copy_new(follower, ret_report, err);
+    if (status == SLUICE_READ_SET_CHANGED)
+        status = copy_new(follower, ret_report, err);
+    if (status == SLUICE_NOT_FOUND || status == SLUICE_CORRUPT || status == SLUICE_ALREADY_EXISTS) {
+        pf_error_clear(err);
+        status = copy_all(follower, ret_report, err);
+        if (follower->bucket)
+            st_bucket_forget_objects(follower->bucket);
+    }
+    /* A round whose reply was lost may have changed the copy. */
+    ret_report->changed = status == SLUICE_OK && (ret_report->changed || follower->has_failed);
+    follower->is_stale = follower->has_failed = status != SLUICE_OK;
+    if (ret_report->changed && follower->tidy_due.monotonic_ns == PF_FOREVER.monotonic_ns)
+        follower->tidy_due = pf_deadline_in_ms(TIDY_MS);
+    st_graph_trim(follower->source); /* an open file would keep its space and content after gc */
+    return status;
+}
+
+/* Step 7 of backup.c. The copy's logs must stay prefixes of the graph's, or the next backup is refused. */
+static sluice_status tidy(co_follower *follower, co_backup_report *report, sluice_error *err)
+{
+    const st_term term = co_backup_term(&follower->hooks);
+    const co_registry *registry;
+    pf_volume *volume = NULL;
     st_graph *graph = NULL;
     co_gc_report gone = {0};
-    const co_registry *registry;
-    if (co_graph_registry(source, &registry, NULL) != SLUICE_OK ||
-        co_graph_open(destination, PF_WRITE, registry, &graph, NULL) != SLUICE_OK)
-        return;
-    pf_volume_leave_to_parent(st_graph_volume(graph));
+    sluice_status status;
+
+    follower->is_stale = true;
+    co_backup_forget(&follower->memory);
+    PF_TRY(co_graph_registry(follower->source, &registry, err));
+    PF_TRY(open_copy(follower, false, &volume, err));
+    PF_TRY(co_graph_open_on(volume, PF_WRITE, registry, &graph, err));
+    PF_GOTO(status, done, st_term_admit(volume, &term, err));
     if (st_graph_in_bucket(graph))
         co_summaries_update_all(graph);
-    if (!report->first &&
-        co_gc_with(graph, &(co_gc_options){.files_only = true, .keep_seconds = keep_seconds}, &gone, NULL) == SLUICE_OK)
-        report->removed_files += gone.files;
+    if (!report->first)
+        PF_GOTO(status, done, co_gc_with(graph, &(co_gc_options){.files_only = true}, &gone, err));
+    report->removed_files += gone.files;
+done:
     st_graph_close(graph);
+    return status;
+}
+
+pf_deadline co_follower_tidy_due(const co_follower *follower)
+{
+    return follower->tidy_due;
+}
+
+sluice_status co_follower_tidy(co_follower *follower, sluice_error *err)
+{
+    const sluice_status status = tidy(follower, &(co_backup_report){0}, err);
+    follower->tidy_due = status == SLUICE_OK ? PF_FOREVER : pf_deadline_in_ms(TIDY_MS);
+    return status;
 }
 
 sluice_status co_backup(st_graph *graph, const char *graph_path, const char *destination, co_backup_hooks hooks,
                         co_backup_report *ret_report, sluice_error *err)
 {
-    pf_volume *volume = NULL;
+    co_follower *follower = NULL;
     *ret_report = (co_backup_report){0};
-    PF_TRY(check_paths(graph_path, destination, err));
-    if (pf_is_s3_url(destination)) {
-        PF_TRY(st_bucket_open_target(destination, &volume, err));
-        PF_TRY(co_backup_into_bucket(graph, volume, hooks.progress, hooks.context, ret_report, err));
-    } else {
-        PF_TRY(st_folder_prepare(destination, &volume, err));
-        pf_volume_leave_to_parent(volume);
-        PF_TRY(co_backup_run(graph, volume, destination, hooks, ret_report, err));
-    }
-    if (!ret_report->first || pf_is_s3_url(destination))
-        tidy_copy(graph, destination, hooks.keep_seconds, ret_report);
-    return SLUICE_OK;
+    PF_TRY(co_follower_open(graph, graph_path, destination, hooks, &follower, err));
+    const sluice_status status = copy_all(follower, ret_report, err);
+    if (status == SLUICE_OK && (!ret_report->first || follower->bucket))
+        (void)tidy(follower, ret_report, NULL); /* the backup is complete without it */
+    co_follower_close(follower);
+    return status;
 }

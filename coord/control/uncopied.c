@@ -3,6 +3,7 @@
  * so records are compared by digest. A digest covers all earlier records, so the first match ends a branch's walk.
  */
 #include "coord/control/follower.h"
+#include "store/graph/format.h"
 #include "store/state/state.h"
 
 typedef struct comparison {
@@ -51,12 +52,22 @@ static sluice_status compare_branch(void *context, const char *name, uint64_t in
     return SLUICE_OK;
 }
 
+static bool is_unfinished(const char *directory)
+{
+    pf_volume *volume = NULL;
+    const bool unfinished = pf_volume_open(directory, PF_READ, &volume, NULL) == SLUICE_OK &&
+                            pf_stat_path(volume, ST_FORMAT_FILE, &(pf_stat){0}, NULL) == SLUICE_NOT_FOUND;
+    pf_volume_close(volume);
+    return unfinished;
+}
+
 sluice_status co_copy_list_uncopied(st_graph *graph, const char *copy, co_uncopied_fn *each, void *context,
                                     sluice_error *err)
 {
     comparison walk = {.graph = graph, .each = each, .context = context};
     sluice_status status = st_graph_open(copy, PF_READ, &walk.copy, err);
-    if (status != SLUICE_OK && status != SLUICE_NOT_FOUND)
+    if (status != SLUICE_OK && status != SLUICE_NOT_FOUND &&
+        (status != SLUICE_UNSUPPORTED_FORMAT || !is_unfinished(copy)))
         return status;
     pf_error_clear(err);
     status = st_ref_list(graph, compare_branch, &walk, err);

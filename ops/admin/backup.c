@@ -2,17 +2,23 @@
  * backup: a consistent, incremental copy of a live graph.
  */
 #include "ops/admin/backup.h"
+#include "coord/control/follower.h"
 #include "ops/pool.h"
 #include "platform/event.h"
 #include "platform/process/watch.h"
+#include <stdlib.h>
 
 #define WORKER_BYTES (UINT64_C(32) << 20) /* that are worth a worker */
+#define POLL_NS      INT64_C(100000000)   /* for an interrupt */
+#define GRACE_NS     INT64_C(1000000000)  /* for the last round */
 
 static const op_field fields[] = {
     {"destination", 0, OP_TEXT, "DEST", "the directory, or s3://BUCKET/PREFIX, of the copy",
      OP_OPERAND | OP_REQUIRED | OP_OUTPUT},
     OP_POOL_WORKERS_FIELD,
     OP_OPTIONAL_MEMORY_FIELD,
+    {"follow", 'f', OP_FLAG, NULL, "keep copying new commits, until interrupted", 0},
+    {"lag", 0, OP_TEXT, "SECONDS", "with --follow, the time from one round to the next (default: 1)", 0},
     {0},
 };
 
@@ -95,33 +101,105 @@ static void name_pair(st_json *json, const char *name, uint64_t files, uint64_t 
 static sluice_status open_source(op_call *call, sluice_error *err)
 {
     sluice_status status = op_open(call, PF_WRITE, err);
-    if (status != SLUICE_PERMISSION && status != SLUICE_UNSUPPORTED_FILESYSTEM && status != SLUICE_IO)
+    if (status != SLUICE_PERMISSION && status != SLUICE_UNSUPPORTED_FILESYSTEM && status != SLUICE_IO &&
+        status != SLUICE_FENCED)
         return status;
     return op_open(call, PF_READ, NULL) == SLUICE_OK ? SLUICE_OK : status;
+}
+
+static sluice_status put_report(op_call *call, const co_backup_report *report, int64_t began_ns, sluice_error *err)
+{
+    PF_TRY(report_losses(report, err));
+    st_json *json = op_begin(call);
+    op_put_id(json, "graph", st_graph_id(call->graph));
+    op_put_bool(json, "first", report->first);
+    op_put_number(json, "branches", report->branches);
+    name_pair(json, "copied", report->files, report->bytes);
+    name_pair(json, "reused", report->reused_files, report->reused_bytes);
+    op_put_object(json, "removed");
+    op_put_number(json, "files", report->removed_files);
+    st_json_object_end(json);
+    op_put_double(json, "seconds", (double)(pf_monotonic_ns() - began_ns) / 1e9);
+    return op_end(call, err);
+}
+
+static bool is_transient(sluice_status status)
+{
+    return status == SLUICE_IO || status == SLUICE_TIMEOUT || status == SLUICE_WRITER_BUSY ||
+           status == SLUICE_LIVE_WRITER_CONTENTION || status == SLUICE_READ_SET_CHANGED;
+}
+
+/* An interrupt between rounds starts a last one, so that success means that the copy is current. */
+static sluice_status run_rounds(op_call *call, co_follower *follower, int64_t lag_ns, sluice_error *err)
+{
+    for (bool first = true, failing = false;; first = false) {
+        const bool last = op_on_cancelled(call);
+        const int64_t began_ns = pf_monotonic_ns();
+        co_backup_report report;
+        sluice_status status = co_follower_round(follower, &report, err);
+        if (status == SLUICE_OK && (first || report.changed))
+            PF_TRY(put_report(call, &report, began_ns, err));
+        if (status == SLUICE_OK && !last && pf_deadline_passed(co_follower_tidy_due(follower)))
+            status = co_follower_tidy(follower, err);
+        if (last || (status != SLUICE_OK && (first || !is_transient(status))))
+            return status;
+        if (status != SLUICE_OK && !failing)
+            op_note(call, "the copy is falling behind, and will be retried: %s", err ? err->message : "");
+        failing = status != SLUICE_OK;
+        pf_error_clear(err);
+        for (int64_t now, due = began_ns + lag_ns; (now = pf_monotonic_ns()) < due && !op_on_cancelled(call);)
+            pf_sleep_until(due - now < POLL_NS ? due : now + POLL_NS);
+    }
+}
+
+typedef struct grace {
+    op_call *call;
+    int64_t interrupted_ns;
+} grace;
+
+static bool is_within_grace(void *context, const co_backup_report *so_far)
+{
+    grace *watch = context;
+    (void)so_far;
+    if (watch->interrupted_ns == 0 && op_on_cancelled(watch->call))
+        watch->interrupted_ns = pf_monotonic_ns();
+    return watch->interrupted_ns == 0 || pf_monotonic_ns() - watch->interrupted_ns < GRACE_NS;
+}
+
+static sluice_status follow(op_call *call, sluice_error *err)
+{
+    co_follower *follower = NULL;
+    const co_backup_hooks hooks = {.progress = is_within_grace, .context = &(grace){call, 0}};
+    char *end = NULL;
+    const double lag = strtod(op_given(call, "lag") ? op_text(call, "lag") : "1", &end);
+    if (*end || !(lag >= 0.001 && lag <= 86400))
+        return pf_fail(err, SLUICE_USAGE, "--lag must be a number of seconds from 0.001 to 86400");
+    PF_TRY(co_follower_open(call->graph, call->path, op_text(call, "destination"), hooks, &follower, err));
+    const sluice_status status = run_rounds(call, follower, (int64_t)(lag * 1e9), err);
+    co_follower_close(follower);
+    return status;
 }
 
 static sluice_status run_backup(op_call *call, sluice_error *err)
 {
     co_backup_report report = {0};
+    const bool follows = op_given(call, "follow");
+    if (op_given(call, "lag") && !follows)
+        return pf_fail(err, SLUICE_USAGE, "--lag requires --follow");
+    if (follows && (!call->owns_process || call->graph)) { /* an open graph is one snapshot from a host */
+        pf_fail(err, SLUICE_USAGE, "--follow is for the command, with direct access to the graph's files");
+        pf_hint(err, "repeat the backup instead, or set \"lag_seconds\" in the host's configuration");
+        return SLUICE_USAGE;
+    }
     PF_TRY(op_limit_memory_if_given(call, err));
     PF_TRY(open_source(call, err));
     if (call->owns_process) /* on an overlay, each branch's locks need descriptors */
         (void)pf_raise_descriptors();
     sluice_status status =
-        back_up(call, (co_backup_hooks){.progress = show, .pool = run_pool, .context = call}, &report, err);
+        follows ? follow(call, err)
+                : back_up(call, (co_backup_hooks){.progress = show, .pool = run_pool, .context = call}, &report, err);
     PF_TRY(op_hint_at_memory(status, "increase --memory", err));
-    PF_TRY(report_losses(&report, err));
-    st_json *json = op_begin(call);
-    op_put_id(json, "graph", st_graph_id(call->graph));
-    op_put_bool(json, "first", report.first);
-    op_put_number(json, "branches", report.branches);
-    name_pair(json, "copied", report.files, report.bytes);
-    name_pair(json, "reused", report.reused_files, report.reused_bytes);
-    op_put_object(json, "removed");
-    op_put_number(json, "files", report.removed_files);
-    st_json_object_end(json);
-    op_put_double(json, "seconds", (double)(pf_monotonic_ns() - call->began_ns) / 1e9);
-    return op_end(call, err);
+    return follows ? SLUICE_OK : put_report(call, &report, call->began_ns, err);
 }
 
 const op_def op_backup_def = {.name = "backup", .traits = OP_LOCAL, .fields = fields, .run = run_backup};

@@ -15,6 +15,7 @@
 
 #include "platform/volume/volume_impl.h"
 #include "store/bucket/bucket.h"
+#include "store/bucket/owner.h"
 #include "store/bucket/peers.h"
 
 #define BK_PAGE       4096u
@@ -59,6 +60,7 @@ typedef struct bk_header { /* of ROOT */
     uint64_t expiries;
     uint64_t turn_ms;           /* its writer keeps losing races and asks the others to wait this long */
     uint64_t nonces[BK_NONCES]; /* of the newest ROOTs, at sequence % BK_NONCES */
+    uint64_t fence;             /* 1 + the term of a guarded copy; else 0, and not stored */
 } bk_header;
 
 typedef struct bk_root { /* as stored */
@@ -106,6 +108,8 @@ typedef struct bk_volume {
     uint64_t lock_count;
     int64_t read_ns; /* when `root` was last known to be current */
     bool fresh;
+    bool is_backup; /* store/bucket/owner.h */
+    st_term term;
     bool has_turn; /* `root` is this handle's request for a turn */
     bool in_transaction, changed, expires;
     bool missed; /* the transaction did not find an object, perhaps because its ROOT is old */
@@ -152,7 +156,7 @@ bool bk_node_is_private(const bk_node *node);
 void bk_node_close(bk_node *node);
 void bk_node_drop_pages(bk_node *node);
 size_t bk_node_page_bytes(const bk_node *node);
-/* Both require that the image, if any, is loaded. */
+/* Both require that the image, if any, is loaded, except to write entire pages. */
 void bk_node_read(const bk_node *node, uint64_t offset, uint8_t *bytes, size_t length);
 sluice_status bk_node_write(bk_node *node, uint64_t offset, const uint8_t *bytes, size_t length, sluice_error *err);
 

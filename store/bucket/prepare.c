@@ -77,7 +77,7 @@ sluice_status st_bucket_prepare(pf_volume *volume, sluice_error *err)
 {
     pf_objects *objects = bk_of(volume)->objects;
     pf_object_request first = {0};
-    bool claimed = false;
+    bool claimed = st_bucket_term(volume).guarded; /* by a takeover, before the first backup */
 
     PF_TRY(pf_objects_list(objects, "", refuse_object, &claimed, err));
     PF_TRY(put_claim(objects, &first, err));

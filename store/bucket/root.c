@@ -13,14 +13,15 @@
 #include <string.h>
 #include <zstd.h>
 
-#define MAGIC        "SLUICEO1"
-#define MAGIC_BYTES  8u
-#define CHECK_BYTES  8u
-#define INLINE_MAX   (128u * 1024u) /* of the files that are worth an image */
-#define IMAGE_MIN    2048u          /* inline bytes that make a file worth one */
-#define NODE_NUMBERS 8u
+#define MAGIC         "SLUICEO1"
+#define MAGIC_GUARDED "SLUICEO2"
+#define MAGIC_BYTES   8u
+#define CHECK_BYTES   8u
+#define INLINE_MAX    (128u * 1024u) /* of the files that are worth an image */
+#define IMAGE_MIN     2048u          /* inline bytes that make a file worth one */
+#define NODE_NUMBERS  8u
 
-_Static_assert(sizeof(bk_header) == (5 + BK_NONCES) * sizeof(uint64_t), "the header is stored as it is in memory");
+_Static_assert(sizeof(bk_header) == (6 + BK_NONCES) * sizeof(uint64_t), "the header is stored as it is in memory");
 
 static sluice_status damaged(const char *key, sluice_error *err)
 {
@@ -130,6 +131,19 @@ sluice_status bk_image_load(bk_volume *bucket, bk_node *node, sluice_error *err)
     return SLUICE_OK;
 }
 
+/* A follower builds the next image from this one. After a failure it is downloaded. */
+static void cache_image(bk_volume *bucket, const bk_image *replaced, const char *key, const pf_buffer *frame)
+{
+    char old_key[BK_NAME_BYTES];
+    bk_incoming incoming = {0};
+    image_key(replaced, old_key);
+    (void)st_bucket_evict(&bucket->base, old_key);
+    if (bk_cache_begin(bucket, &incoming, NULL) == SLUICE_OK &&
+        pf_write(incoming.file, 0, frame->data, frame->length, NULL) == SLUICE_OK)
+        (void)bk_cache_admit(bucket, &incoming, key, NULL);
+    bk_cache_end(bucket, &incoming);
+}
+
 sluice_status bk_image_store(bk_volume *bucket, bk_node *node, sluice_error *err)
 {
     const bk_image image = {.sequence = bucket->root.header.sequence + 1, .nonce = pf_random_u64(), .size = node->size};
@@ -147,6 +161,8 @@ sluice_status bk_image_store(bk_volume *bucket, bk_node *node, sluice_error *err
     PF_GOTO(status, done, compress(bytes, node->size, &frame, err));
     PF_GOTO(status, done, pf_objects_put(bucket->objects, key, frame.data, frame.length, err));
     PF_GOTO(status, done, PF_FAILPOINT(BUCKET_AFTER_IMAGE, err));
+    if (bucket->is_backup)
+        cache_image(bucket, &node->image, key, &frame);
     bk_node_drop_pages(node);
     free(node->loaded);
     node->loaded = NULL;
@@ -287,10 +303,15 @@ sluice_status bk_body_decode(const pf_buffer *body, bk_tree *ret_tree, sluice_er
 
 /* ---- ROOT ---- */
 
+static size_t header_bytes(bool guarded)
+{
+    return guarded ? sizeof(bk_header) : offsetof(bk_header, fence);
+}
+
 sluice_status bk_root_encode(const bk_header *header, const pf_buffer *body, pf_buffer *ret_bytes, sluice_error *err)
 {
-    PF_TRY(pf_buffer_append(ret_bytes, MAGIC, MAGIC_BYTES, err));
-    PF_TRY(pf_buffer_append(ret_bytes, header, sizeof *header, err));
+    PF_TRY(pf_buffer_append(ret_bytes, header->fence ? MAGIC_GUARDED : MAGIC, MAGIC_BYTES, err));
+    PF_TRY(pf_buffer_append(ret_bytes, header, header_bytes(header->fence > 0), err));
     PF_TRY(pf_buffer_append(ret_bytes, body->data, body->length, err));
     uint64_t check = pf_xxh64_of(ret_bytes->data, ret_bytes->length);
     return pf_buffer_append(ret_bytes, &check, CHECK_BYTES, err);
@@ -298,15 +319,17 @@ sluice_status bk_root_encode(const bk_header *header, const pf_buffer *body, pf_
 
 sluice_status bk_root_decode(const pf_buffer *bytes, bk_root *ret_root, sluice_error *err)
 {
-    const size_t body_at = MAGIC_BYTES + sizeof ret_root->header;
+    const bool guarded = bytes->length >= MAGIC_BYTES && memcmp(bytes->data, MAGIC_GUARDED, MAGIC_BYTES) == 0;
+    const size_t body_at = MAGIC_BYTES + header_bytes(guarded);
 
-    if (bytes->length >= MAGIC_BYTES && memcmp(bytes->data, MAGIC, MAGIC_BYTES) != 0)
+    if (!guarded && bytes->length >= MAGIC_BYTES && memcmp(bytes->data, MAGIC, MAGIC_BYTES) != 0)
         return pf_fail(err, SLUICE_UNSUPPORTED_FORMAT, "the object ROOT has a format that this program does not know");
     if (bytes->length <= body_at + CHECK_BYTES)
         return damaged(ST_BUCKET_ROOT, err);
     size_t end = bytes->length - CHECK_BYTES;
     if (pf_get_u64(bytes->data + end) != pf_xxh64_of(bytes->data, end))
         return damaged(ST_BUCKET_ROOT, err);
-    memcpy(&ret_root->header, bytes->data + MAGIC_BYTES, sizeof ret_root->header);
+    ret_root->header.fence = 0;
+    memcpy(&ret_root->header, bytes->data + MAGIC_BYTES, header_bytes(guarded));
     return pf_buffer_append(&ret_root->body, bytes->data + body_at, end - body_at, err);
 }

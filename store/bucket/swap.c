@@ -127,6 +127,41 @@ sluice_status bk_missed(bk_volume *bucket, sluice_error *err)
     return SLUICE_READ_SET_CHANGED;
 }
 
+/* ---- terms ---- */
+
+sluice_status st_term_check(st_term copy, const st_term *writer, sluice_error *err)
+{
+    if (!copy.guarded || (writer && writer->number >= copy.number))
+        return SLUICE_OK;
+    if (writer && writer->guarded) {
+        pf_fail(err, SLUICE_FENCED, "another host has taken the copy over, with term %llu",
+                (unsigned long long)copy.number);
+        pf_hint(err, "send writes to that host");
+    } else {
+        pf_fail(err, SLUICE_FENCED, "this is a host's copy of a graph, which only that host may write");
+        pf_hint(err, "`sluice backup GRAPH DEST` makes a writable graph from it");
+    }
+    return SLUICE_FENCED;
+}
+
+st_term st_bucket_term(const pf_volume *volume)
+{
+    const uint64_t fence = ((const bk_volume *)volume)->root.header.fence;
+    return (st_term){fence > 0, fence > 0 ? fence - 1 : 0};
+}
+
+void st_bucket_own(pf_volume *volume, st_term term)
+{
+    PF_ASSERT(term.number < UINT64_MAX);
+    bk_of(volume)->is_backup = true;
+    bk_of(volume)->term = term;
+}
+
+static sluice_status check_term(const bk_volume *bucket, sluice_error *err)
+{
+    return st_term_check(st_bucket_term(&bucket->base), bucket->is_backup ? &bucket->term : NULL, err);
+}
+
 /* ---- swapping ---- */
 
 /* Sends `next` until its outcome is known. *ret_newer: a later ROOT, if one was read. */
@@ -185,6 +220,9 @@ static sluice_status swap(bk_volume *bucket, uint64_t turn_ms, swap_result *ret_
     sluice_status status;
 
     *ret_result = SWAP_FAILED;
+    PF_TRY(check_term(bucket, err));
+    if (bucket->term.guarded)
+        next.header.fence = bucket->term.number + 1;
     if (next.header.sequence++ == 0)
         next.header.origin = pf_random_u64();
     next.header.nonces[next.header.sequence % BK_NONCES] = pf_random_u64();
@@ -192,8 +230,9 @@ static sluice_status swap(bk_volume *bucket, uint64_t turn_ms, swap_result *ret_
     next.header.expiries += bucket->expires;
     next.header.turn_ms = turn_ms;
     PF_GOTO(status, done,
-            bucket->changed ? bk_body_encode(bucket, &next.body, err)
-                            : pf_buffer_append(&next.body, bucket->root.body.data, bucket->root.body.length, err));
+            bucket->changed || next.header.sequence == 1
+                ? bk_body_encode(bucket, &next.body, err)
+                : pf_buffer_append(&next.body, bucket->root.body.data, bucket->root.body.length, err));
     PF_GOTO(status, done, bk_root_encode(&next.header, &next.body, &bytes, err));
     if (base->allowed && !base->allowed(base->allowed_context))
         PF_GOTO(status, done, pf_fail(err, SLUICE_FENCED, "this process was fenced"));
@@ -273,6 +312,23 @@ sluice_status st_bucket_fence(pf_volume *volume, sluice_error *err)
     return move_on(bk_of(volume), 0, err);
 }
 
+sluice_status st_bucket_store_term(pf_volume *volume, pf_deadline deadline, sluice_error *err)
+{
+    bk_volume *bucket = bk_of(volume);
+    PF_ASSERT(bucket->term.guarded && !bucket->in_transaction);
+    for (unsigned losses = 0; bucket->root.header.fence <= bucket->term.number; losses++) {
+        if (pf_deadline_passed(deadline))
+            return fail_contended(err);
+        if (losses % LOSSES_UNTIL_TURN == LOSSES_UNTIL_TURN - 1) { /* to get out of step with the owner's rounds */
+            pause_at_random(50 * NS_PER_MS);
+            PF_TRY(bk_pull(bucket, err));
+        } else {
+            PF_TRY(move_on(bucket, 0, err));
+        }
+    }
+    return check_term(bucket, err);
+}
+
 /* ---- transactions ---- */
 
 static sluice_status undo(bk_volume *bucket, const st_transaction *transaction, sluice_error *err)
@@ -290,6 +346,8 @@ static sluice_status try_once(bk_volume *bucket, const st_transaction *transacti
     bk_root newer = {0};
 
     *ret_again = false;
+    if (bucket->is_backup) /* before it uploads anything */
+        PF_TRY(check_term(bucket, err));
     bucket->missed = false;
     bucket->in_transaction = true;
     sluice_status status = transaction->run(transaction->context, err);
@@ -332,7 +390,7 @@ sluice_status st_bucket_transact(pf_volume *volume, const st_transaction *transa
         return transaction->run(transaction->context, err);
     PF_TRY(check_clean(bucket, err));
     /* A swap from far behind would lose, and without a reply could not even be looked up. */
-    if (pf_monotonic_ns() - bucket->read_ns > STALE_MS * NS_PER_MS)
+    if (!bucket->is_backup && pf_monotonic_ns() - bucket->read_ns > STALE_MS * NS_PER_MS)
         PF_TRY(bk_pull(bucket, err));
     for (unsigned losses = 1;; losses++) {
         int64_t began = pf_monotonic_ns();

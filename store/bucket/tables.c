@@ -28,6 +28,11 @@ void bk_listing_forget(bk_volume *bucket)
     bucket->is_listed = false;
 }
 
+void st_bucket_forget_objects(pf_volume *volume)
+{
+    bk_listing_forget(bk_of(volume));
+}
+
 static size_t seek(const bk_volume *bucket, const char *key)
 {
     size_t low = 0, high = bucket->listed_count;

@@ -120,9 +120,11 @@ sluice_status bk_node_write(bk_node *node, uint64_t offset, const uint8_t *bytes
         uint64_t index = (offset + done) / BK_PAGE;
         size_t within = (offset + done) % BK_PAGE;
         part = length - done < BK_PAGE - within ? length - done : BK_PAGE - within;
-        bk_node_read(node, index * BK_PAGE, page, BK_PAGE);
-        if (memcmp(page + within, bytes + done, part) == 0)
-            continue;
+        if (part < BK_PAGE || node->loaded || node->image.size == 0) {
+            bk_node_read(node, index * BK_PAGE, page, BK_PAGE);
+            if (memcmp(page + within, bytes + done, part) == 0)
+                continue;
+        }
         memcpy(page + within, bytes + done, part);
         PF_TRY(put_page(node, (uint32_t)index, page, err));
     }

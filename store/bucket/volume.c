@@ -341,7 +341,8 @@ static sluice_status write_file(pf_file *base, uint64_t offset, const void *byte
     PF_TRY(begin_write(file, offset + length, err));
     if (local)
         return local->volume->ops->write(local, offset, bytes, length, ret_written, err);
-    PF_TRY(bk_image_load(bk_of(base->volume), file->node, err));
+    if (offset % BK_PAGE != 0 || length % BK_PAGE != 0 || !bk_of(base->volume)->is_backup)
+        PF_TRY(bk_image_load(bk_of(base->volume), file->node, err));
     PF_TRY(bk_node_write(file->node, offset, bytes, length, err));
     *ret_written = length;
     return SLUICE_OK;

@@ -12,7 +12,9 @@
 #include "platform/array.h"
 #include "platform/check.h"
 #include "store/format/fields.h"
+#include "store/graph/increment.h"
 #include "store/graph/ref_check.h"
+#include "store/log/increment.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -291,6 +293,8 @@ sluice_status st_cut_check_continues(st_graph *later, const st_cut *before, slui
         if (had->number > has->number || had->segment > has->segment ||
             (had->segment == has->segment && !pf_sha256_equal(&had->opening, &has->opening)))
             return diverged(err);
+        if (had->number == has->number && pf_sha256_equal(&had->digest, &has->digest))
+            continue;
         PF_TRY(open_log(later, had->incarnation, &log, err));
         PF_TRY(st_log_digest_at(log, had->number, &known, &digest, err));
         if (known && !pf_sha256_equal(&digest, &had->digest))
@@ -334,4 +338,63 @@ sluice_status st_cut_copy_log(st_graph *from, uint64_t incarnation, pf_volume *t
         return SLUICE_OK;
     PF_TRY(st_make_file(to, pins, NULL, 0, err));
     return pf_sync_dir(to, folder, err);
+}
+
+/* ---- following (store/graph/increment.h) ---- */
+
+bool st_cut_equal(const st_cut *a, const st_cut *b)
+{
+    bool same = pf_id_equal(&a->graph, &b->graph) && a->ref_count == b->ref_count && same_logs(a, b);
+    for (uint32_t i = 0; i < a->ref_count && same; i++)
+        same = a->refs[i].incarnation == b->refs[i].incarnation && strcmp(a->refs[i].name, b->refs[i].name) == 0;
+    return same;
+}
+
+static bool advances(st_log *log, const st_cut *cut)
+{
+    const st_log_cut *until = st_cut_find_log(cut, st_log_incarnation(log));
+    return until && st_log_advance(log, until, NULL) == SLUICE_OK;
+}
+
+/* A log that cannot advance is closed. Opening it again reports any damage. */
+void st_graph_advance(st_graph *at, const st_cut *cut)
+{
+    uint32_t kept = 0;
+    PF_ASSERT(at->borrowed);
+    at->cut = cut;
+    st_graph_close_idle_logs(at);
+    while (kept < at->log_count && advances(at->logs[kept].log, cut))
+        kept++;
+    st_graph_keep_logs(at, kept);
+    if (at->control && !advances(at->control, cut)) {
+        st_graph_close_log(at, at->control);
+        at->control = NULL;
+    }
+}
+
+sluice_status st_cut_copy_new(st_graph *from, const st_log_cut *have, pf_volume *to, st_copied *copied,
+                              sluice_error *err)
+{
+    const st_log_cut *until = st_cut_find_log(from->cut, have->incarnation);
+    st_log *log = NULL;
+    if (until->segment == have->segment && until->number == have->number)
+        return SLUICE_OK;
+    PF_TRY(open_log(from, have->incarnation, &log, err));
+    return st_log_copy_new(log, to, have, copied, err);
+}
+
+sluice_status st_cut_check_tails(pf_volume *volume, const st_cut *cut, sluice_error *err)
+{
+    for (uint32_t i = 0; i < cut->log_count; i++) {
+        char folder[64] = ST_CONTROL_FOLDER;
+        st_log *log = NULL;
+        if (cut->logs[i].incarnation)
+            st_branch_folder(cut->logs[i].incarnation, folder);
+        PF_TRY(st_log_open(volume, folder, cut->logs[i].incarnation, PF_READ, &log, err));
+        const st_log_position tail = st_log_end(log);
+        st_log_close(log);
+        if (tail.segment != cut->logs[i].segment || !pf_sha256_equal(&tail.digest, &cut->logs[i].digest))
+            return diverged(err);
+    }
+    return SLUICE_OK;
 }

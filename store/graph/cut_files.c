@@ -10,6 +10,7 @@
 
 #include "platform/check.h"
 #include "store/format/document.h"
+#include "store/graph/term.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -177,7 +178,11 @@ sluice_status st_backup_make_locks(pf_volume *to, sluice_error *err)
 sluice_status st_backup_publish(pf_volume *to, unsigned format, sluice_error *err)
 {
     char text[ST_FORMAT_BYTES];
+    st_term term;
     st_format_text(format, text);
+    PF_TRY(st_term_read(to, &term, err));
+    if (term.guarded)
+        text[sizeof text - 1] = ST_FORMAT_GUARD;
     PF_TRY(pf_remove_if_there(to, IN_THE_MAKING, err));
     PF_TRY(st_make_file(to, IN_THE_MAKING, text, sizeof text, err));
     PF_TRY(pf_sync_dir(to, "", err)); /* everything else before it */

@@ -29,7 +29,8 @@ static sluice_status parse(const pf_buffer *bytes, unsigned *ret_version, sluice
     char text[ST_FORMAT_BYTES];
     for (*ret_version = 1; *ret_version <= ST_FORMAT_FEATURES; ++*ret_version) {
         st_format_text(*ret_version, text);
-        if (bytes->length == sizeof text && memcmp(bytes->data, text, sizeof text) == 0)
+        if (bytes->length == sizeof text && memcmp(bytes->data, text, sizeof text - 1) == 0 &&
+            (bytes->data[sizeof text - 1] == '\n' || bytes->data[sizeof text - 1] == ST_FORMAT_GUARD))
             return SLUICE_OK;
     }
     if (bytes->length >= PREFIX_LENGTH && memcmp(bytes->data, ST_FORMAT_PREFIX, PREFIX_LENGTH) == 0)
@@ -50,18 +51,27 @@ sluice_status st_format_read(pf_volume *volume, unsigned *ret_version, sluice_er
     return status;
 }
 
-sluice_status st_format_raise(pf_volume *volume, unsigned version, sluice_error *err)
+static sluice_status write_byte(pf_volume *volume, uint64_t offset, char byte, sluice_error *err)
 {
-    char text[ST_FORMAT_BYTES];
-    unsigned found = 0;
     pf_file *file = NULL;
-    PF_TRY(st_format_read(volume, &found, err));
-    /* Written even if unchanged: an earlier writer may have died before its sync, or that sync may have failed. */
-    st_format_text(found > version ? found : version, text);
     PF_TRY(pf_open(volume, ST_FORMAT_FILE, PF_WRITE, &file, err));
-    sluice_status status = pf_write(file, 0, text, sizeof text, err);
+    sluice_status status = pf_write(file, offset, &byte, 1, err);
     if (status == SLUICE_OK)
         status = pf_sync(file, err);
     (void)pf_close(file, NULL); /* synced, or already failed */
     return status;
+}
+
+sluice_status st_format_guard(pf_volume *volume, sluice_error *err)
+{
+    PF_TRY(st_format_read(volume, &(unsigned){0}, err));
+    return write_byte(volume, ST_FORMAT_BYTES - 1, ST_FORMAT_GUARD, err);
+}
+
+sluice_status st_format_raise(pf_volume *volume, unsigned version, sluice_error *err)
+{
+    unsigned found = 0;
+    PF_TRY(st_format_read(volume, &found, err));
+    /* Written even if unchanged: an earlier writer may have died before its sync, or that sync may have failed. */
+    return write_byte(volume, PREFIX_LENGTH, (char)('0' + (found > version ? found : version)), err);
 }

@@ -9,6 +9,7 @@
 #include "platform/check.h"
 #include "store/format/document.h"
 #include "store/format/fields.h"
+#include "store/graph/term.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -38,7 +39,8 @@ bool st_layout_knows(const char *name, pf_kind kind)
     case PF_KIND_FILE:
         return is_among(name, files, COUNT(files));
     case PF_KIND_FOLDER:
-        return is_among(name, folders, COUNT(folders)) || strcmp(name, "derived") == 0; /* made on first use */
+        return is_among(name, folders, COUNT(folders)) || strcmp(name, ST_TERMS_FOLDER) == 0 ||
+               strcmp(name, "derived") == 0; /* made on first use */
     case PF_KIND_OTHER:
         break;
     }

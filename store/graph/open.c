@@ -12,6 +12,8 @@
 #include "store/format/json.h"
 #include "store/graph/calls.h"
 #include "store/graph/features.h"
+#include "store/graph/increment.h"
+#include "store/graph/term.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -92,24 +94,38 @@ static void close_logs(st_graph *graph)
     graph->control = NULL;
 }
 
-sluice_status st_graph_begin_call(st_graph *graph, bool nested, sluice_error *err)
+/* After an error, the next call checks again. */
+static sluice_status reopen_logs(st_graph *graph, sluice_error *err)
 {
-    st_bucket_set_fresh(graph->volume, false); /* an outer call has read ROOT, but before this one began */
-    if (nested)
-        return SLUICE_OK;
-    st_graph_close_idle_logs(graph);
-    if (!graph->owned_cut)
-        return SLUICE_OK;
-    /* The backup that was being written may have finished. After an error, the next call checks again. */
     close_logs(graph);
     graph->cut = NULL;
-    st_cut_free(graph->owned_cut);
+    if (graph->owned_cut)
+        st_cut_free(graph->owned_cut);
     PF_TRY(look_for_backup(graph, err));
     if (!graph->cut) {
         free(graph->owned_cut);
         graph->owned_cut = NULL;
     }
     return SLUICE_OK;
+}
+
+sluice_status st_graph_reload(st_graph *graph, bool *ret_fixed, sluice_error *err)
+{
+    PF_ASSERT(graph->access == PF_READ && !graph->borrowed);
+    st_graph_forget(graph, ST_KEPT_HEADS);
+    graph->now_at = graph->old_receipts.newest = 0;
+    PF_TRY(reopen_logs(graph, err));
+    *ret_fixed = graph->cut != NULL;
+    return SLUICE_OK;
+}
+
+sluice_status st_graph_begin_call(st_graph *graph, bool nested, sluice_error *err)
+{
+    st_bucket_set_fresh(graph->volume, false); /* an outer call has read ROOT, but before this one began */
+    if (nested)
+        return SLUICE_OK;
+    st_graph_close_idle_logs(graph);
+    return graph->owned_cut ? reopen_logs(graph, err) : SLUICE_OK; /* that backup may have finished */
 }
 
 void st_graph_trim(st_graph *graph)
@@ -163,9 +179,14 @@ static sluice_status open_in_bucket(const char *url, pf_access access, st_graph 
 {
     pf_volume *volume = NULL;
     PF_TRY(st_bucket_open(url, access, &volume, err));
-    if (st_bucket_sequence(volume) > 0)
+    bool is_graph = st_bucket_sequence(volume) > 0;
+    sluice_status status = access == PF_WRITE ? st_term_admit(volume, NULL, err) : SLUICE_OK;
+    if (status == SLUICE_OK && st_bucket_term(volume).guarded) /* it may have nothing but its term */
+        status = pf_is_there(volume, ST_FORMAT_FILE, &is_graph, err);
+    if (status == SLUICE_OK && is_graph)
         return st_graph_open_on(volume, access, ret_graph, err);
     pf_volume_close(volume);
+    PF_TRY(status);
     pf_fail_private(err, SLUICE_NOT_FOUND, "there is no graph at this address", "there is no graph at %s", url);
     pf_hint(err, "check the address and AWS_ENDPOINT_URL; sluice init GRAPH --schema FILE creates a graph");
     pf_set_reason(err, PF_REASON_NO_GRAPH);
@@ -190,6 +211,8 @@ sluice_status st_graph_open(const char *path, pf_access access, st_graph **ret_g
     }
     PF_TRY(status);
     status = pf_preflight_classify(path, access, &filesystem, err);
+    if (status == SLUICE_OK && access == PF_WRITE)
+        status = st_term_admit(volume, NULL, err);
     if (status != SLUICE_OK) {
         pf_volume_close(volume);
         return status;

@@ -13,6 +13,7 @@
 
 #include "platform/check.h"
 #include "store/format/json.h"
+#include "store/log/increment.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -86,7 +87,7 @@ done:
 static sluice_status copy_range(pf_file *from, pf_file *to, uint64_t at, uint64_t end, sluice_error *err)
 {
     sluice_status status = SLUICE_OK;
-    uint8_t *bytes = malloc(CHUNK);
+    uint8_t *bytes = malloc(end - at < CHUNK ? (size_t)(end - at) + 1 : CHUNK);
     if (!bytes)
         return pf_fail_memory(err);
     while (status == SLUICE_OK && at < end) {
@@ -271,9 +272,19 @@ done:
 static sluice_status write_mark(pf_volume *volume, const char *folder, const st_mark *mark, sluice_error *err)
 {
     char path[128];
+    pf_file *file = NULL;
+    pf_stat stat;
     join(folder, "acknowledged", path);
-    PF_TRY(pf_remove_if_there(volume, path, err));
-    return st_mark_make(volume, folder, mark, err);
+    if (pf_stat_path(volume, path, &stat, NULL) != SLUICE_OK || stat.size != ST_MARK_SIZE) {
+        PF_TRY(pf_remove_if_there(volume, path, err));
+        return st_mark_make(volume, folder, mark, err);
+    }
+    PF_TRY(pf_open(volume, path, PF_WRITE, &file, err)); /* in place, for readers that keep it open */
+    sluice_status status = st_mark_write(volume, folder, &file, mark, err);
+    if (status == SLUICE_OK)
+        status = pf_sync(file, err);
+    (void)pf_close(file, NULL); /* synced, or already failed */
+    return status;
 }
 
 static sluice_status make_folders(pf_volume *to, const char *folder, sluice_error *err)
@@ -312,6 +323,47 @@ sluice_status st_log_copy(st_log *log, pf_volume *to, const char *folder, const 
     PF_TRY(name_segment(log, to, folder, !have, err));
     PF_TRY(write_mark(to, folder, &mark, err));
     return pf_sync_dir(to, folder, err);
+}
+
+/* An earlier segment's index covers only the heads of its records. */
+static sluice_status check_stop(st_log *log, const st_stop *stop, uint64_t after, sluice_error *err)
+{
+    for (uint64_t number = stop->at.first > after ? stop->at.first : after + 1; number <= stop->last; number++) {
+        st_record record = {0};
+        PF_TRY(st_log_read(log, number, &record, err));
+        st_record_free(&record);
+    }
+    return SLUICE_OK;
+}
+
+sluice_status st_log_copy_new(st_log *log, pf_volume *to, const st_log_cut *have, st_copied *copied, sluice_error *err)
+{
+    const st_segment *active = &log->active;
+    const st_mark mark = {
+        .number = st_segment_end_number(active), .segment = active->number, .place = st_segment_place(active)};
+    const bool switched = have->segment != active->number;
+    char path[128];
+
+    PF_ASSERT(log->cut);
+    if (switched && (active->earlier_count == 0 || active->earlier[0].number > have->segment))
+        return pf_fail(err, SLUICE_NOT_FOUND, "the copy is too many segments behind");
+    for (uint32_t i = 0; i < active->earlier_count; i++) {
+        const st_stop stop = {active->earlier[i], st_segment_last_of(active, i)};
+        if (stop.at.number < have->segment || (stop.at.number == have->segment && stop.last == have->number))
+            continue;
+        PF_TRY(check_stop(log, &stop, have->number, err));
+        PF_TRY(copy_stop(log, &stop, to, log->folder, have, copied, err));
+    }
+    PF_TRY(copy_segment(active, to, log->folder, have, copied, err));
+    if (switched) {
+        join(log->folder, "log", path);
+        PF_TRY(pf_sync_dir(to, path, err));
+        join(log->folder, "lineage", path);
+        if (pf_stat_path(to, path, &(pf_stat){0}, NULL) != SLUICE_NOT_FOUND)
+            PF_TRY(pf_sync_dir(to, path, err));
+        PF_TRY(name_segment(log, to, log->folder, false, err));
+    }
+    return write_mark(to, log->folder, &mark, err);
 }
 
 /* ---- putting back ---- */

@@ -16,6 +16,7 @@
 #include "platform/array.h"
 #include "platform/check.h"
 #include "platform/reason.h"
+#include "store/log/increment.h"
 #include "store/log/parked.h"
 #include <inttypes.h>
 #include <stdlib.h>
@@ -299,6 +300,19 @@ sluice_status st_log_open_at(pf_volume *volume, const char *folder, const st_log
                              sluice_error *err)
 {
     return open_log(volume, folder, until->incarnation, PF_READ, until, ret_log, err);
+}
+
+sluice_status st_log_advance(st_log *log, const st_log_cut *until, sluice_error *err)
+{
+    if (!log->cut)
+        return pf_fail(err, SLUICE_NOT_FOUND, "the log was not in the earlier cut");
+    log->until = *until;
+    if (until->segment == log->active.number)
+        log->active.cap = until->number;
+    PF_TRY(st_log_refresh(log, err));
+    return pf_sha256_equal(st_segment_end_digest(&log->active), &until->digest)
+               ? SLUICE_OK
+               : log_corrupt(log, "the log was replaced", err);
 }
 
 void st_log_close(st_log *log)

@@ -360,6 +360,24 @@ static sluice_status check_record(void *context, const st_record *record, sluice
     return record->kind == ST_RECORD_OPENING ? check_opening(walk, record, err) : check_generation(walk, record, err);
 }
 
+sluice_status st_verify_record(st_verify *verify, st_log *log, const st_record *record, sluice_error *err)
+{
+    branch_walk walk = {.verify = verify, .incarnation = st_log_incarnation(log), .log = log};
+    const sluice_status status = check_record(&walk, record, err);
+    free(walk.digests.items);
+    return status;
+}
+
+void st_verify_free(st_verify *verify)
+{
+    st_path_set_free(&verify->seen);
+    st_path_set_free(&verify->reported);
+    st_seen_entries_free(&verify->rows_seen);
+    free(verify->index_sums[0].sums);
+    free(verify->index_sums[1].sums);
+    st_schema_free(verify->schema);
+}
+
 /* ---- branches ---- */
 
 typedef struct ref_walk {
@@ -514,13 +532,8 @@ static sluice_status verify_all(st_verify *given, bool rows, uint64_t *ret_check
 done:
     *ret_checked = verify.checked;
     st_cut_free(&refs.listed);
-    st_path_set_free(&verify.seen);
-    st_path_set_free(&verify.reported);
-    st_seen_entries_free(&verify.rows_seen);
     pf_number_map_free(&refs.named);
-    free(verify.index_sums[0].sums);
-    free(verify.index_sums[1].sums);
-    st_schema_free(verify.schema);
+    st_verify_free(&verify);
     return status;
 }
 

@@ -56,6 +56,10 @@ sluice_status st_verify_judge(st_verify *verify, const char *object, sluice_stat
                               sluice_error *err);
 /* Takes a path in; *ret_new says whether it was not there. */
 sluice_status st_path_set_add(st_path_set *set, const char *path, bool *ret_new, sluice_error *err);
+bool st_path_set_has(const st_path_set *set, const char *path);
+/* One retained generation of a log, with the objects that it names. */
+sluice_status st_verify_record(st_verify *verify, st_log *log, const st_record *record, sluice_error *err);
+void st_verify_free(st_verify *verify);
 /* Is this path new? It is then noted, and counted as checked. */
 sluice_status st_verify_first(st_verify *verify, const char *path, bool *ret_first, sluice_error *err);
 

@@ -28,6 +28,11 @@ static uint64_t slot_of(const st_path_set *set, const char *path)
     return at;
 }
 
+bool st_path_set_has(const st_path_set *set, const char *path)
+{
+    return set->room > 0 && set->paths[slot_of(set, path)];
+}
+
 static sluice_status grow(st_path_set *set, sluice_error *err)
 {
     st_path_set more = {.room = set->room ? set->room * 2 : 1024, .count = set->count};

@@ -16,12 +16,18 @@ typedef struct object_walk {
     st_object_fn *each;
     void *context;
     bool standing; /* of state pages only what the state after the record stands on */
+    bool (*is_known)(void *context, const char *path); /* list pages to skip; may be NULL */
 } object_walk;
+
+static void list_path(uint64_t table, const char *file, char path[160])
+{
+    (void)snprintf(path, 160, "tables/%llu/lists/%s", (unsigned long long)table, file);
+}
 
 static sluice_status name_list(const object_walk *walk, uint64_t table, const char *file, sluice_error *err)
 {
     char path[160];
-    (void)snprintf(path, sizeof(path), "tables/%llu/lists/%s", (unsigned long long)table, file);
+    list_path(table, file, path);
     return walk->each(walk->context, path, err);
 }
 
@@ -56,7 +62,11 @@ static sluice_status walk_add(const object_walk *walk, uint64_t table, st_edit_a
 static sluice_status walk_node(const object_walk *walk, uint64_t table, st_list_node *node, const st_gone *gone,
                                sluice_error *err)
 {
-    PF_TRY(name_list(walk, table, node->ref.file, err));
+    char path[160];
+    list_path(table, node->ref.file, path);
+    if (walk->is_known && walk->is_known(walk->context, path))
+        return SLUICE_OK;
+    PF_TRY(walk->each(walk->context, path, err));
     PF_TRY(st_list_node_read(st_graph_volume(walk->graph), table, node, err));
     for (uint32_t i = 0; i < node->count; i++) {
         if (node->level > 0) {
@@ -201,7 +211,7 @@ static sluice_status walk_unseen(const object_walk *walk, st_edit_reader *reader
 sluice_status st_view_unseen_objects(st_graph *graph, const st_view *view, st_seen_entries *seen, st_object_fn *each,
                                      st_place_fn *place, void *context, sluice_error *err)
 {
-    const object_walk walk = {graph, each, context, true};
+    const object_walk walk = {graph, each, context, true, NULL};
     st_edit_reader reader = {.graph = graph};
     sluice_status status = SLUICE_OK;
     for (uint32_t i = 0; i < view->table_count && status == SLUICE_OK; i++)
@@ -213,7 +223,7 @@ sluice_status st_view_unseen_objects(st_graph *graph, const st_view *view, st_se
 sluice_status st_record_objects(st_graph *graph, const st_record *record, bool standing, st_object_fn *each,
                                 void *context, sluice_error *err)
 {
-    const object_walk walk = {graph, each, context, standing};
+    const object_walk walk = {graph, each, context, standing, NULL};
     st_opening opening = {0};
     st_attachments attachments = {0};
     if (record->kind == ST_RECORD_GENERATION)
@@ -223,4 +233,11 @@ sluice_status st_record_objects(st_graph *graph, const st_record *record, bool s
     st_opening_free(&opening);
     st_attachments_free(&attachments);
     return status;
+}
+
+sluice_status st_record_new_objects(st_graph *graph, const st_record *record,
+                                    bool (*is_known)(void *context, const char *path), st_object_fn *each,
+                                    void *context, sluice_error *err)
+{
+    return walk_generation(&(object_walk){graph, each, context, false, is_known}, record, err);
 }

@@ -25,4 +25,9 @@ void st_seen_entries_free(st_seen_entries *seen);
 sluice_status st_view_unseen_objects(st_graph *graph, const st_view *view, st_seen_entries *seen, st_object_fn *each,
                                      st_place_fn *place, void *context, sluice_error *err);
 
+/* st_record_objects for a generation, without known list pages and all that they lead to. */
+sluice_status st_record_new_objects(st_graph *graph, const st_record *record,
+                                    bool (*is_known)(void *context, const char *path), st_object_fn *each,
+                                    void *context, sluice_error *err);
+
 #endif

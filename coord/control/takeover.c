@@ -1,0 +1,77 @@
+/* Raising the term of a copy (coord/control/follower.h, store/graph/term.h). */
+#include "coord/base/request.h"
+#include "coord/control/follower.h"
+#include "locks/oslock.h"
+#include "platform/s3/s3.h"
+#include "store/bucket/bucket.h"
+#include "store/graph/format.h"
+#include "store/graph/increment.h"
+#include "store/graph/term.h"
+#include "store/state/init.h"
+
+#define ROUND_WAIT_MS 5000
+
+/* A round that has checked the earlier term may still commit. */
+static sluice_status await_round(pf_volume *volume, sluice_error *err)
+{
+    pf_file *locks = NULL;
+    bool exists = false;
+    PF_TRY(pf_is_there(volume, "locks/graph", &exists, err));
+    if (!exists)
+        return SLUICE_OK;
+    PF_TRY(pf_open(volume, "locks/graph", PF_WRITE, &locks, err));
+    sluice_status status = pf_lock(locks, LK_GRAPH_BACKUP, 1, PF_LOCK_EXCLUSIVE, pf_deadline_in_ms(ROUND_WAIT_MS), err);
+    (void)pf_close(locks, NULL); /* only locked */
+    if (status == SLUICE_LIVE_WRITER_CONTENTION) {
+        status = pf_fail(err, SLUICE_WRITER_BUSY, "the previous owner is still writing into the copy's directory");
+        pf_hint(err, "wait for it or kill it, and run the command again");
+    }
+    return status;
+}
+
+static bool read_stamp(pf_volume *volume, st_cut *ret_stamp)
+{
+    pf_stat stat;
+    return pf_stat_path(volume, ST_FORMAT_FILE, &stat, NULL) == SLUICE_OK &&
+           pf_stat_path(volume, ST_BACKUP_BEFORE, &stat, NULL) == SLUICE_NOT_FOUND &&
+           st_cut_read(volume, ST_BACKUP_FILE, ret_stamp, NULL) == SLUICE_OK;
+}
+
+/* False after any error, which the caller's next round reports. */
+static bool is_current(pf_volume *copy, const char *local)
+{
+    pf_volume *volume = NULL;
+    st_cut theirs = {0}, ours = {0};
+    const bool current = local && pf_volume_open(local, PF_READ, &volume, NULL) == SLUICE_OK &&
+                         read_stamp(copy, &theirs) && read_stamp(volume, &ours) && st_cut_equal(&theirs, &ours) &&
+                         st_cut_check_tails(volume, &ours, NULL) == SLUICE_OK;
+    st_cut_free(&theirs);
+    st_cut_free(&ours);
+    pf_volume_close(volume);
+    return current;
+}
+
+static sluice_status raise_term(pf_volume *volume, st_term term, sluice_error *err)
+{
+    if (st_is_bucket(volume)) {
+        st_bucket_own(volume, term);
+        return st_bucket_store_term(volume, pf_deadline_in_ms(CO_WAIT_MS), err);
+    }
+    PF_TRY(st_term_raise(volume, term, err));
+    PF_TRY(await_round(volume, err));
+    return st_term_raise(volume, term, err); /* that round may have published FORMAT */
+}
+
+sluice_status co_copy_raise_term(const char *copy, uint64_t term, const char *local, co_copy_state *ret_state,
+                                 sluice_error *err)
+{
+    pf_volume *volume = NULL;
+    bool is_graph = false;
+    PF_TRY(pf_is_s3_url(copy) ? st_bucket_open(copy, PF_WRITE, &volume, err) : st_folder_prepare(copy, &volume, err));
+    sluice_status status = raise_term(volume, (st_term){true, term}, err);
+    if (status == SLUICE_OK)
+        status = pf_is_there(volume, ST_FORMAT_FILE, &is_graph, err);
+    *ret_state = !is_graph ? CO_COPY_UNFINISHED : is_current(volume, local) ? CO_COPY_CURRENT : CO_COPY_DIFFERS;
+    pf_volume_close(volume);
+    return status;
+}

@@ -1,0 +1,22 @@
+/* The term in ROOT (store/graph/term.h). All of these require a bucket. */
+#ifndef STORE_BUCKET_OWNER_H
+#define STORE_BUCKET_OWNER_H
+
+#include "platform/volume/volume.h"
+
+typedef struct st_term {
+    bool guarded; /* only backups may write; true if `number` is not 0 */
+    uint64_t number;
+} st_term;
+
+/* FENCED unless `writer` may write into a copy with that term. NULL: a writer that is no backup. */
+sluice_status st_term_check(st_term copy, const st_term *writer, sluice_error *err);
+st_term st_bucket_term(const pf_volume *volume); /* of ROOT as last read */
+/* Makes this the handle of a backup. Its swaps store the term, and it expects no other writer. */
+void st_bucket_own(pf_volume *volume, st_term term);
+/* Swaps ROOT, or creates an empty one, until it has the handle's term. */
+sluice_status st_bucket_store_term(pf_volume *volume, pf_deadline deadline, sluice_error *err);
+
+void st_bucket_forget_objects(pf_volume *volume); /* the listing of st_bucket_list_objects */
+
+#endif

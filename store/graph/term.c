@@ -1,0 +1,52 @@
+/* Terms (store/graph/term.h). A term's file is empty and is never removed, so raising needs no lock. */
+#include "store/graph/term.h"
+#include "platform/failpoint.h"
+#include "platform/join.h"
+#include "store/bucket/bucket.h"
+#include "store/fragment/table_files.h"
+#include "store/graph/internal.h"
+
+static sluice_status note_term(void *context, const char *name, pf_kind kind, sluice_error *err)
+{
+    st_term *term = context;
+    uint64_t number = 0;
+    (void)kind, (void)err;
+    if (st_json_text_is_u64(name, &number) && number >= term->number)
+        *term = (st_term){true, number};
+    return SLUICE_OK;
+}
+
+sluice_status st_term_read(pf_volume *volume, st_term *ret_term, sluice_error *err)
+{
+    *ret_term = st_is_bucket(volume) ? st_bucket_term(volume) : (st_term){0};
+    return st_is_bucket(volume) ? SLUICE_OK : pf_list_if_there(volume, ST_TERMS_FOLDER, note_term, ret_term, err);
+}
+
+sluice_status st_term_admit(pf_volume *volume, const st_term *writer, sluice_error *err)
+{
+    st_term term;
+    PF_TRY(st_term_read(volume, &term, err));
+    return st_term_check(term, writer, err);
+}
+
+sluice_status st_term_raise(pf_volume *volume, st_term writer, sluice_error *err)
+{
+    char path[40];
+    bool is_graph = false;
+    PF_TRY(st_term_admit(volume, &writer, err));
+    if (!writer.guarded || st_is_bucket(volume))
+        return SLUICE_OK;
+    PF_TRY(pf_is_there(volume, ST_FORMAT_FILE, &is_graph, err));
+    if (is_graph)
+        PF_TRY(st_format_guard(volume, err));
+    PF_TRY(PF_FAILPOINT(COPY_AFTER_GUARD, err));
+    PF_TRY(st_directory_make(volume, ST_TERMS_FOLDER, err));
+    (void)PF_JOIN(path, sizeof path, ST_TERMS_FOLDER "/", PF_DECIMAL(writer.number));
+    const sluice_status status = st_make_file(volume, path, NULL, 0, err);
+    if (status != SLUICE_OK && status != SLUICE_ALREADY_EXISTS)
+        return status;
+    pf_error_clear(err);
+    PF_TRY(pf_sync_dir(volume, ST_TERMS_FOLDER, err));
+    PF_TRY(pf_sync_dir(volume, "", err));
+    return PF_FAILPOINT(COPY_AFTER_TERM, err);
+}

@@ -1,0 +1,12 @@
+/* For a copy that follows a log: these cost what is new, not the log's length. */
+#ifndef STORE_LOG_INCREMENT_H
+#define STORE_LOG_INCREMENT_H
+
+#include "store/log/log.h"
+
+/* Moves a log that is open as of a cut to a later one. After an error it can only be closed. */
+sluice_status st_log_advance(st_log *log, const st_log_cut *until, sluice_error *err);
+/* st_log_copy that trusts what the copy has up to `have`. */
+sluice_status st_log_copy_new(st_log *log, pf_volume *to, const st_log_cut *have, st_copied *copied, sluice_error *err);
+
+#endif
