@@ -154,6 +154,8 @@ target_link_libraries(history_actor PRIVATE sluice_lib sluice_options)
 # The objects port as a program, for tests that run a server and a proxy.
 add_executable(s3_driver s3/driver/driver.c)
 target_link_libraries(s3_driver PRIVATE sluice_platform sluice_options)
+add_executable(s3_follower s3/driver/follower.c)
+target_link_libraries(s3_follower PRIVATE sluice_lib sluice_options)
 add_executable(s3_parts s3/driver/parts.c)
 target_link_libraries(s3_parts PRIVATE sluice_lib sluice_options)
 

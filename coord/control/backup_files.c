@@ -315,6 +315,17 @@ static sluice_status on_table(void *context, const char *name, pf_kind kind, slu
                : SLUICE_OK;
 }
 
+/* An object store lists none for a table without files. Writers make only those of tables that statements add. */
+static sluice_status make_declared_folders(const co_backup_job *job, sluice_error *err)
+{
+    st_control control = {0};
+    sluice_status status = st_control_read(job->view, &control, err);
+    for (uint64_t table = ST_FIRST_TABLE; table < control.next_table && status == SLUICE_OK; table++)
+        status = st_table_make_folders(job->to, table, err);
+    st_control_free(&control);
+    return status;
+}
+
 sluice_status co_backup_copy_files(co_backup_job *job, sluice_error *err)
 {
     if (job->there)
@@ -328,6 +339,8 @@ sluice_status co_backup_copy_files(co_backup_job *job, sluice_error *err)
     if (!st_is_bucket(job->to)) /* every commit there would carry them */
         PF_TRY(copy_documents(job, "audit", on_document, err));
     PF_TRY(pf_list_if_there(st_graph_volume(job->source), "tables", on_table, job, err));
+    if (st_is_bucket(st_graph_volume(job->source)))
+        PF_TRY(make_declared_folders(job, err));
     PF_TRY(copy_objects(job, err));
     return pf_sync_dir(job->to, "trash", err);
 }
@@ -346,6 +359,8 @@ static sluice_status copy_new_schema(co_backup_job *job, const pf_sha256 *identi
         return SLUICE_OK;
     PF_TRY(st_schema_fetch(st_graph_volume(job->source), identity, &schema, err)); /* verifies it */
     st_schema_free(schema);
+    if (!*copied)
+        PF_TRY(make_declared_folders(job, err));
     *copied = true;
     return on_schema(&(folder_copy){job, ST_SCHEMA_FOLDER}, path + sizeof ST_SCHEMA_FOLDER, PF_KIND_FILE, err);
 }
@@ -375,8 +390,6 @@ sluice_status co_backup_copy_listed(co_backup_job *job, const pf_sha256 *schemas
     for (size_t i = 0; i < schema_count; i++)
         PF_TRY(copy_new_schema(job, &schemas[i], &has_new_schema, err));
     PF_TRY(pf_sync_dir(job->to, ST_SCHEMA_FOLDER, err)); /* also for the files of a round that died */
-    if (has_new_schema && !st_is_bucket(job->to))
-        PF_TRY(pf_list_if_there(st_graph_volume(job->source), "tables", on_table, job, err));
     for (uint64_t i = 0; i < objects->room; i++)
         if (objects->paths[i])
             PF_TRY(copy_new_object(job, objects->paths[i], err));

@@ -9,6 +9,7 @@
  * or damaged, it fails, and a complete backup repairs or reports that.
  */
 #include "coord/control/backup_job.h"
+#include "coord/control/past.h"
 #include "coord/files/lease.h"
 #include "platform/array.h"
 #include "platform/bytes.h"
@@ -42,6 +43,23 @@ static sluice_status fail_irregular(sluice_error *err)
 
 /* ---- the copy ---- */
 
+static sluice_status count_period(void *count, const st_cut *cut, st_graph *view, sluice_error *err)
+{
+    (void)cut, (void)view, (void)err;
+    ++*(uint64_t *)count;
+    return SLUICE_OK;
+}
+
+/* An earlier follower may have left states to expire, or have kept none. */
+static sluice_status check_periods(increment *step, sluice_error *err)
+{
+    const uint64_t current = step->job.hooks.keep_seconds > 0;
+    uint64_t periods = 0;
+    PF_TRY(co_past_each(step->job.to, count_period, &periods, err));
+    step->memory->has_garbage |= periods > current;
+    return periods < current ? fail_irregular(err) : SLUICE_OK;
+}
+
 static sluice_status read_copy(increment *step, sluice_error *err)
 {
     co_backup_job *job = &step->job;
@@ -62,6 +80,8 @@ static sluice_status read_copy(increment *step, sluice_error *err)
     if (interrupted || format > copy_format || term.number != own.number || term.guarded < own.guarded ||
         !pf_id_equal(&job->before.graph, &job->cut.graph))
         return fail_irregular(err);
+    if (step->memory->cut.log_count == 0)
+        PF_TRY(check_periods(step, err));
     if (!st_cut_equal(&job->before, &step->memory->cut) ||
         (in_bucket && st_bucket_sequence(job->to) != step->memory->sequence))
         co_backup_forget(step->memory);
@@ -254,6 +274,9 @@ static sluice_status run(increment *step, sluice_error *err)
     if (st_cut_equal(&job->cut, &job->before)) /* its writer may have died before the last sync */
         return pf_sync_dir(job->to, "", err);
     PF_TRY(plan(step, err));
+    const st_log_cut *control = st_cut_find_log(&job->before, 0); /* records each expiry and deletion */
+    step->memory->has_garbage |= !control || control->number != st_cut_find_log(&job->cut, 0)->number ||
+                                 job->before.log_count != job->cut.log_count;
     if (step->objects.count > 0 && st_is_bucket(job->to))
         PF_TRY(transact(step, take_lease, err));
     PF_TRY(transact(step, write_copy, err));

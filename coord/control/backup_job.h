@@ -68,8 +68,9 @@ typedef struct co_backup_memory { /* of a follower's last round; zeroed: none */
     uint64_t sequence;   /* of the copy's ROOT */
     st_graph *view;      /* the source as of `cut`, to be advanced before any use; NULL: `objects` is empty */
     st_path_set objects; /* that the copy has; not all of them */
+    bool has_garbage;    /* perhaps: rounds set it, and tidying clears it */
 } co_backup_memory;
-void co_backup_forget(co_backup_memory *memory); /* all but the cut */
+void co_backup_forget(co_backup_memory *memory); /* the view and the objects */
 /* Closes `to` in any case. READ_SET_CHANGED: try again. NOT_FOUND, CORRUPT, ALREADY_EXISTS: run a complete backup. */
 sluice_status co_backup_increment(st_graph *graph, pf_volume *to, co_backup_hooks hooks, co_backup_memory *memory,
                                   co_backup_report *ret_report, sluice_error *err);

@@ -6,7 +6,7 @@
  */
 #include "coord/control/backup_job.h"
 #include "coord/control/follower.h"
-#include "coord/control/gc.h"
+#include "coord/control/gc_job.h"
 #include "coord/targets/summary.h"
 #include "platform/files/user_file.h"
 #include "platform/s3/s3.h"
@@ -17,7 +17,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define TIDY_MS 60000
+#define TIDY_MS    60000
+#define COLLECT_MS 3600000 /* for the shards of replaced summaries */
 
 struct co_follower {
     st_graph *source;
@@ -27,6 +28,8 @@ struct co_follower {
     bool has_failed;   /* the last round */
     co_backup_memory memory;
     pf_deadline tidy_due;
+    pf_deadline collect_due; /* a tidy before it reads no history, unless the memory says that there is garbage */
+    pf_deadline expiry;      /* of the next earlier state */
     char destination[];
 };
 
@@ -55,7 +58,12 @@ sluice_status co_follower_open(st_graph *source, const char *source_path, const 
         pf_volume_close(bucket);
         return pf_fail_memory(err);
     }
-    *follower = (co_follower){.source = source, .hooks = hooks, .bucket = bucket, .tidy_due = PF_FOREVER};
+    *follower = (co_follower){.source = source,
+                              .hooks = hooks,
+                              .bucket = bucket,
+                              .tidy_due = PF_FOREVER,
+                              .collect_due = PF_AT_ONCE,
+                              .expiry = PF_FOREVER};
     memcpy(follower->destination, destination, strlen(destination) + 1);
     *ret_follower = follower;
     return SLUICE_OK;
@@ -104,6 +112,11 @@ static sluice_status copy_new(co_follower *follower, co_backup_report *ret_repor
     return co_backup_increment(follower->source, volume, follower->hooks, &follower->memory, ret_report, err);
 }
 
+static pf_deadline earlier(pf_deadline a, pf_deadline b)
+{
+    return a.monotonic_ns < b.monotonic_ns ? a : b;
+}
+
 sluice_status co_follower_round(co_follower *follower, co_backup_report *ret_report, sluice_error *err)
 {
     *ret_report = (co_backup_report){0};
@@ -114,16 +127,35 @@ sluice_status co_follower_round(co_follower *follower, co_backup_report *ret_rep
     if (status == SLUICE_NOT_FOUND || status == SLUICE_CORRUPT || status == SLUICE_ALREADY_EXISTS) {
         pf_error_clear(err);
         status = copy_all(follower, ret_report, err);
+        follower->memory.has_garbage |= !ret_report->first;
         if (follower->bucket)
             st_bucket_forget_objects(follower->bucket);
     }
+    const int64_t keep_ms = (int64_t)follower->hooks.keep_seconds * 1000;
     /* A round whose reply was lost may have changed the copy. */
     ret_report->changed = status == SLUICE_OK && (ret_report->changed || follower->has_failed);
     follower->is_stale = follower->has_failed = status != SLUICE_OK;
-    if (ret_report->changed && follower->tidy_due.monotonic_ns == PF_FOREVER.monotonic_ns)
-        follower->tidy_due = pf_deadline_in_ms(TIDY_MS);
+    if (status == SLUICE_OK &&
+        (follower->memory.has_garbage || (ret_report->first ? ret_report->all_files > 0 : ret_report->changed)))
+        follower->tidy_due =
+            earlier(follower->tidy_due, pf_deadline_in_ms(keep_ms > 0 && keep_ms < TIDY_MS ? keep_ms : TIDY_MS));
     st_graph_trim(follower->source); /* an open file would keep its space and content after gc */
     return status;
+}
+
+static sluice_status collect(co_follower *follower, st_graph *copy, co_backup_report *report, sluice_error *err)
+{
+    const co_gc_options options = {.files_only = true, .keep_seconds = follower->hooks.keep_seconds};
+    co_gc_report gone = {0};
+    if (!follower->memory.has_garbage && !pf_deadline_passed(follower->collect_due))
+        return follower->bucket ? gc_bucket_images(copy, err) : SLUICE_OK;
+    PF_TRY(co_gc_with(copy, &options, &gone, err));
+    report->removed_files += gone.files;
+    follower->memory.has_garbage = false;
+    const int64_t left_ms = (gone.next_expiry_us - pf_wall_us()) / 1000;
+    follower->expiry = gone.next_expiry_us ? pf_deadline_in_ms(left_ms > 0 ? left_ms + 1 : 1) : PF_FOREVER;
+    follower->collect_due = earlier(follower->expiry, pf_deadline_in_ms(COLLECT_MS));
+    return SLUICE_OK;
 }
 
 /* Step 7 of backup.c. The copy's logs must stay prefixes of the graph's, or the next backup is refused. */
@@ -133,7 +165,6 @@ static sluice_status tidy(co_follower *follower, co_backup_report *report, sluic
     const co_registry *registry;
     pf_volume *volume = NULL;
     st_graph *graph = NULL;
-    co_gc_report gone = {0};
     sluice_status status;
 
     follower->is_stale = true;
@@ -145,8 +176,7 @@ static sluice_status tidy(co_follower *follower, co_backup_report *report, sluic
     if (st_graph_in_bucket(graph))
         co_summaries_update_all(graph);
     if (!report->first)
-        PF_GOTO(status, done, co_gc_with(graph, &(co_gc_options){.files_only = true}, &gone, err));
-    report->removed_files += gone.files;
+        status = collect(follower, graph, report, err);
 done:
     st_graph_close(graph);
     return status;
@@ -160,7 +190,7 @@ pf_deadline co_follower_tidy_due(const co_follower *follower)
 sluice_status co_follower_tidy(co_follower *follower, sluice_error *err)
 {
     const sluice_status status = tidy(follower, &(co_backup_report){0}, err);
-    follower->tidy_due = status == SLUICE_OK ? PF_FOREVER : pf_deadline_in_ms(TIDY_MS);
+    follower->tidy_due = status == SLUICE_OK ? follower->expiry : pf_deadline_in_ms(TIDY_MS);
     return status;
 }
 

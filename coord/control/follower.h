@@ -18,9 +18,9 @@ sluice_status co_follower_open(st_graph *source, const char *source_path, const 
  * may follow any of them. If nothing has moved since its last round, it does not touch the copy, and so does not detect
  * a higher term. */
 sluice_status co_follower_round(co_follower *follower, co_backup_report *ret_report, sluice_error *err);
-/* When to tidy: a minute after the first change since the last time, else PF_FOREVER. */
+/* When to tidy: a minute after the first change since the last time, or when an earlier state expires; else PF_FOREVER. */
 pf_deadline co_follower_tidy_due(const co_follower *follower);
-/* Collects the copy's garbage and updates its summaries, due or not. Its cost grows with the graph. */
+/* Collects the copy's garbage and updates its summaries, due or not. It reads the history only if something may have expired. */
 sluice_status co_follower_tidy(co_follower *follower, sluice_error *err);
 void co_follower_close(co_follower *follower); /* NULL allowed */
 

@@ -37,7 +37,7 @@ typedef struct collection {
     const co_gc_options *options; /* the caller's: gc->options reports no metadata files */
     listed *listed;
     int64_t silent_before_us;
-    uint64_t marked; /* the sequence of the ROOT of step 3 */
+    uint64_t marked;     /* the sequence of the ROOT of step 3 */
     co_gc_report before; /* the current transaction */
 } collection;
 
@@ -284,6 +284,20 @@ static sluice_status delete_versions(const collection *all, sluice_error *err)
     gc->report.versions_kept = versions.kept;
     gc->report.versions_unlisted = versions.unlisted;
     return SLUICE_OK;
+}
+
+sluice_status gc_bucket_images(st_graph *graph, sluice_error *err)
+{
+    gc_job gc = {.graph = graph, .volume = st_graph_volume(graph), .options = &(co_gc_options){0}};
+    collection all = {.gc = &gc, .options = gc.options};
+    sluice_status status;
+    PF_GOTO(status, done, pf_objects_list(st_bucket_objects(gc.volume), ST_BUCKET_IMAGES, add_object, &all, err));
+    PF_GOTO(status, done, delete_garbage(&all, true, err));
+    status = delete_versions(&all, err);
+done:
+    co_objects_free(&gc.objects);
+    free(all.listed);
+    return status;
 }
 
 sluice_status gc_bucket(gc_job *gc, sluice_error *err)

@@ -52,7 +52,7 @@ typedef struct gc_job {
     gc_log *logs;
     uint32_t log_count, log_room;
     pf_number_map log_positions; /* by incarnation */
-    PF_ARRAY(gc_log) past_logs; /* of the branches that only earlier states have */
+    PF_ARRAY(gc_log) past_logs;  /* of the branches that only earlier states have */
     pf_number_map past_positions;
     co_gc_report report;
 } gc_job;
@@ -68,6 +68,8 @@ sluice_status gc_branches(gc_job *gc, sluice_error *err);
 
 /* gc_bucket.c: all of a run but taking the claim. */
 sluice_status gc_bucket(gc_job *gc, sluice_error *err);
+/* Only replaced images and old versions, for which it reads no log. */
+sluice_status gc_bucket_images(st_graph *graph, sluice_error *err);
 
 /* gc_indexes.c: after the unneeded ones of gc->objects have been removed. */
 sluice_status gc_indexes(gc_job *gc, sluice_error *err);

@@ -3,13 +3,14 @@
  */
 #include "ops/admin/backup.h"
 #include "coord/control/follower.h"
+#include "ops/output/outlet.h"
 #include "ops/pool.h"
 #include "platform/event.h"
+#include "platform/process/interruption.h"
 #include "platform/process/watch.h"
 #include <stdlib.h>
 
 #define WORKER_BYTES (UINT64_C(32) << 20) /* that are worth a worker */
-#define POLL_NS      INT64_C(100000000)   /* for an interrupt */
 #define GRACE_NS     INT64_C(1000000000)  /* for the last round */
 
 static const op_field fields[] = {
@@ -130,15 +131,18 @@ static bool is_transient(sluice_status status)
 }
 
 /* An interrupt between rounds starts a last one, so that success means that the copy is current. */
-static sluice_status run_rounds(op_call *call, co_follower *follower, int64_t lag_ns, sluice_error *err)
+static sluice_status run_rounds(op_outlet *outlet, co_follower *follower, int64_t lag_ns, sluice_error *err)
 {
+    op_call *call = outlet->call;
     for (bool first = true, failing = false;; first = false) {
-        const bool last = op_on_cancelled(call);
+        PF_TRY(op_outlet_wait(outlet, PF_AT_ONCE, err));
+        const bool last = op_outlet_ends(outlet);
         const int64_t began_ns = pf_monotonic_ns();
         co_backup_report report;
         sluice_status status = co_follower_round(follower, &report, err);
         if (status == SLUICE_OK && (first || report.changed))
             PF_TRY(put_report(call, &report, began_ns, err));
+        PF_TRY(pf_output_flush(call->out, err));
         if (status == SLUICE_OK && !last && pf_deadline_passed(co_follower_tidy_due(follower)))
             status = co_follower_tidy(follower, err);
         if (last || (status != SLUICE_OK && (first || !is_transient(status))))
@@ -147,13 +151,13 @@ static sluice_status run_rounds(op_call *call, co_follower *follower, int64_t la
             op_note(call, "the copy is falling behind, and will be retried: %s", err ? err->message : "");
         failing = status != SLUICE_OK;
         pf_error_clear(err);
-        for (int64_t now, due = began_ns + lag_ns; (now = pf_monotonic_ns()) < due && !op_on_cancelled(call);)
-            pf_sleep_until(due - now < POLL_NS ? due : now + POLL_NS);
+        for (const pf_deadline due = {began_ns + lag_ns}; !pf_deadline_passed(due) && !op_outlet_ends(outlet);)
+            PF_TRY(op_outlet_wait(outlet, due, err));
     }
 }
 
 typedef struct grace {
-    op_call *call;
+    op_outlet outlet;
     int64_t interrupted_ns;
 } grace;
 
@@ -161,7 +165,7 @@ static bool is_within_grace(void *context, const co_backup_report *so_far)
 {
     grace *watch = context;
     (void)so_far;
-    if (watch->interrupted_ns == 0 && op_on_cancelled(watch->call))
+    if (watch->interrupted_ns == 0 && (watch->outlet.interrupted || pf_is_interrupted()))
         watch->interrupted_ns = pf_monotonic_ns();
     return watch->interrupted_ns == 0 || pf_monotonic_ns() - watch->interrupted_ns < GRACE_NS;
 }
@@ -169,13 +173,17 @@ static bool is_within_grace(void *context, const co_backup_report *so_far)
 static sluice_status follow(op_call *call, sluice_error *err)
 {
     co_follower *follower = NULL;
-    const co_backup_hooks hooks = {.progress = is_within_grace, .context = &(grace){call, 0}};
+    grace watch = {0};
+    const co_backup_hooks hooks = {.progress = is_within_grace, .context = &watch};
     char *end = NULL;
     const double lag = strtod(op_given(call, "lag") ? op_text(call, "lag") : "1", &end);
     if (*end || !(lag >= 0.001 && lag <= 86400))
         return pf_fail(err, SLUICE_USAGE, "--lag must be a number of seconds from 0.001 to 86400");
     PF_TRY(co_follower_open(call->graph, call->path, op_text(call, "destination"), hooks, &follower, err));
-    const sluice_status status = run_rounds(call, follower, (int64_t)(lag * 1e9), err);
+    sluice_status status = op_outlet_open(call, &watch.outlet, err);
+    if (status == SLUICE_OK)
+        status = run_rounds(&watch.outlet, follower, (int64_t)(lag * 1e9), err);
+    op_outlet_close(&watch.outlet);
     co_follower_close(follower);
     return status;
 }

@@ -7,7 +7,7 @@
  */
 #include "adapters/registry.h"
 #include "coord/branch/branch.h"
-#include "coord/control/backup.h"
+#include "coord/control/backup_job.h"
 #include "coord/control/checkpoint.h"
 #include "coord/recovery/recover.h"
 #include "die.h"
@@ -289,6 +289,60 @@ static void another_backup_that_dies_at_any_call_leaves_the_state_before_or_afte
     pf_sim_world_remove();
 }
 
+/* Strikes a follower's round, or the raising of a term, at its k-th call. True if that completed. */
+static bool strike_follower(st_graph *source, const pf_sim_disk *copy, bool raises, uint64_t k, const death *how)
+{
+    sluice_error err = {0};
+    co_backup_report report;
+    co_backup_memory memory = {0};
+    pf_sim_disk *disk = NULL;
+    pf_volume *volume = NULL;
+    ASSERT_OK(pf_sim_disk_clone(copy, k, &disk, &err));
+    ASSERT_OK(pf_sim_actor(disk, "graph", &volume, &err));
+    pf_sim_crash_at(volume, k, k % 2, how->fate, how->loss);
+    const bool done =
+        (raises ? st_term_raise(volume, (st_term){true, 2}, NULL)
+                : co_backup_increment(source, volume, (co_backup_hooks){0}, &memory, &report, NULL)) == SLUICE_OK;
+    co_backup_forget(&memory);
+    st_cut_free(&memory.cut);
+    if (raises) {
+        pf_volume_close(volume);
+        assert_true(same(see_whole(disk, PF_READ), early));
+        ASSERT_OK(pf_sim_actor(disk, "graph", &volume, &err));
+        if (!done)
+            ASSERT_OK(st_term_raise(volume, (st_term){true, 2}, &err));
+        pf_volume_close(volume);
+    }
+    if (raises || done)
+        pf_sim_power_loss(disk, PF_SIM_LOSE_ALL);
+    if (raises)
+        assert_int_equal(back_up(source, disk, 0, false, NULL, &report, &err), SLUICE_FENCED);
+    else
+        before_or_after(source, disk, done);
+    pf_sim_disk_free(disk);
+    return done;
+}
+
+static void an_increment_or_a_takeover_may_die_at_any_call(void **state)
+{
+    (void)state;
+    pf_sim_disk *disk, *copy;
+    st_graph *source = prepare(&disk, &copy);
+    write_later(source);
+    wanted = later;
+    for (size_t d = 0; d < 2 * DEATHS; d++) {
+        const bool raises = d >= DEATHS;
+        const unsigned stride = getenv("SLUICE_LONG") ? 1 : raises ? 3 : 47;
+        for (uint64_t k = 1 + d * 11 % stride; !strike_follower(source, copy, raises, k, &deaths[d % DEATHS]);
+             k += stride)
+            assert_true(k < 5000);
+    }
+    st_graph_close(source);
+    pf_sim_disk_free(copy);
+    pf_sim_disk_free(disk);
+    pf_sim_world_remove();
+}
+
 /* The copy behind another backup that died late: much is there, and backup.before rules. */
 static pf_sim_disk *died_late(st_graph *source, pf_sim_disk *copy)
 {
@@ -460,6 +514,7 @@ int main(void)
         cmocka_unit_test(a_first_backup_that_dies_at_any_call_is_no_graph_or_whole),
         cmocka_unit_test(another_backup_that_dies_at_any_call_leaves_the_state_before_or_after),
         cmocka_unit_test(a_look_that_fails_lets_no_writer_into_half_a_backup),
+        cmocka_unit_test(an_increment_or_a_takeover_may_die_at_any_call),
         cmocka_unit_test(putting_back_may_die_at_any_call),
         cmocka_unit_test(a_full_disk_and_failing_calls_leave_the_state_before),
         cmocka_unit_test(a_disk_that_fills_at_any_call_leaves_the_state_before),

@@ -28,6 +28,7 @@ DARK = {"gc.after_lineage": "a segment goes only behind many commits: tests/cli/
         **dict.fromkeys(("past.after_note", "past.after_expiry"), "needs a host: tests/serve/test_past.py strikes here"),
         "feature.after_list": "needs a list of features: tests/compat/test_features.py strikes here",
         **dict.fromkeys(("upgrade.after_format", "upgrade.after_log"), "needs an old graph: tests/compat/test_upgrade.py strikes here"),
+        **dict.fromkeys(("copy.after_guard", "copy.after_term"), "needs a term: tests/s3/test_follower.py strikes here"),
         **dict.fromkeys(("bucket.after_claim", "bucket.after_upload", "bucket.after_image", "bucket.before_swap", "bucket.after_swap",
                          "cache.before_admit", "lease.after_take", "summary.before_publish", "gc.after_expiry", "gc.after_delete"),
                         "needs an object store: tests/s3/test_kills.py strikes here"),

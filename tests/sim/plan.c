@@ -63,6 +63,8 @@ static const struct {
     {PF_FP_WORKER_AFTER_START, pooled},
     {PF_FP_WORKER_AFTER_TAKE, pooled},
     {PF_FP_WORKER_BEFORE_DONE, pooled},
+    {PF_FP_COPY_AFTER_GUARD, hosted},
+    {PF_FP_COPY_AFTER_TERM, hosted},
     {PF_FP_CATALOG_BEFORE_PUBLISH, hosted},
     {PF_FP_CATALOG_AFTER_PUBLISH, hosted},
     {PF_FP_CATALOG_AFTER_RETIRE, hosted},

@@ -1,0 +1,79 @@
+/*
+ * s3_follower SOURCE COPY TERM: a follower (coord/control/follower.h) that runs one command for each line of its input,
+ * and answers "STATUS NUMBER".
+ *
+ *   round      whether it changed the copy
+ *   calls      that the last round made on the source's volume
+ *   tidy       0
+ *   raise      the co_copy_state, with SOURCE as the local copy
+ *   uncopied   the number of commits
+ */
+#include "coord/control/follower.h"
+#include "adapters/registry.h"
+#include "platform/failpoint.h"
+#include "platform/s3/s3.h"
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+typedef struct driver {
+    const char *source, *copy;
+    uint64_t term, calls;
+    st_graph *graph;
+    co_follower *follower;
+} driver;
+
+static sluice_status count_commit(void *count, const co_uncopied *commit, sluice_error *err)
+{
+    (void)commit, (void)err;
+    ++*(uint64_t *)count;
+    return SLUICE_OK;
+}
+
+static sluice_status run(driver *own, const char *command, uint64_t *ret_number, sluice_error *err)
+{
+    co_backup_report report;
+    co_copy_state state = CO_COPY_UNFINISHED;
+    if (strcmp(command, "raise\n") == 0) {
+        PF_TRY(co_copy_raise_term(own->copy, own->term, own->source, &state, err));
+        *ret_number = state;
+        return SLUICE_OK;
+    }
+    if (!own->graph && (pf_is_s3_url(own->source) ||
+                        co_graph_open(own->source, PF_WRITE, &ad_registry, &own->graph, NULL) != SLUICE_OK))
+        PF_TRY(co_graph_open(own->source, PF_READ, &ad_registry, &own->graph, err));
+    if (strcmp(command, "uncopied\n") == 0)
+        return co_copy_list_uncopied(own->graph, own->copy, count_commit, ret_number, err);
+    if (!own->follower)
+        PF_TRY(co_follower_open(own->graph, own->source, own->copy, (co_backup_hooks){.term = own->term},
+                                &own->follower, err));
+    if (strcmp(command, "tidy\n") == 0)
+        return co_follower_tidy(own->follower, err);
+    const uint64_t calls = pf_volume_counters(st_graph_volume(own->graph))->calls;
+    if (strcmp(command, "calls\n") == 0) {
+        *ret_number = calls - own->calls;
+        return SLUICE_OK;
+    }
+    own->calls = calls;
+    PF_TRY(co_follower_round(own->follower, &report, err));
+    *ret_number = report.changed;
+    return SLUICE_OK;
+}
+
+int main(int argc, char **argv)
+{
+    char line[32];
+    if (argc != 4 || pf_failpoints_init(NULL) != SLUICE_OK)
+        return 2;
+    driver own = {.source = argv[1], .copy = argv[2], .term = strtoull(argv[3], NULL, 10)};
+    while (fgets(line, sizeof line, stdin)) {
+        sluice_error err = {0};
+        uint64_t number = 0;
+        const sluice_status status = run(&own, line, &number, &err);
+        printf("%s %llu %s\n", sluice_status_name(status), (unsigned long long)number, err.message);
+        (void)fflush(stdout);
+    }
+    co_follower_close(own.follower);
+    st_graph_close(own.graph);
+    return 0;
+}

@@ -1,0 +1,251 @@
+"""A follower of one graph: the cost of its rounds, terms, and old owners that wake."""
+
+import json
+import os
+import random
+import signal
+import subprocess
+from pathlib import Path
+
+from s3.graphs import SCHEMA, GraphTest, insert, writes_root
+from support.program import TIMEOUT, main
+from support.s3_proxy import FaultProxy, in_turn
+
+DRIVER = Path(os.environ["SLUICE_BUILD_DIR"]) / "tests/s3_follower"
+UNFINISHED, DIFFERS, CURRENT = range(3)
+
+
+class Follower:
+    def __init__(self, test, source, copy, term=0, **variables):
+        self.test = test
+        self.process = subprocess.Popen(
+            [DRIVER, source, copy, str(term)],
+            cwd=test.folder,
+            env={**test.environment, **test.proxy.environment, **test.elsewhere(**variables)},
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            text=True,
+        )
+        test.addCleanup(self.close)
+
+    def close(self):
+        self.process.send_signal(signal.SIGCONT)
+        self.process.communicate(timeout=TIMEOUT)
+        self.test.assertIn(self.process.returncode, (0, -signal.SIGKILL))
+
+    def send(self, command):
+        print(command, file=self.process.stdin, flush=True)
+
+    def answer(self, *statuses):
+        line = self.process.stdout.readline()
+        self.test.assertIn(line.split(" ")[0], statuses or ["OK"], line)
+        return int(line.split()[1])
+
+    def __call__(self, command="round", status="OK"):
+        self.send(command)
+        return self.answer(status)
+
+    def requests(self, command="round"):
+        self.test.proxy.requests.clear()
+        self(command)
+        return [(r.method, (r.key + "/").split("/")[1]) for r in self.test.proxy.requests]
+
+
+class Following(GraphTest):
+    leaks = False
+
+    def setUp(self):
+        super().setUp()
+        self.proxy = FaultProxy(self.server)
+        self.addCleanup(self.proxy.close)
+        self.init(SCHEMA)
+        self.copy, self.key = self.url("c"), 0
+
+    def run_program(self, *words, timeout=TIMEOUT, **options):
+        """Followers keep running."""
+        return self.finish(self.start(*words, **options), timeout)
+
+    def commit(self, *words, graph="G", name=None):
+        self.key += 1
+        self.done("mutate", graph, self.records(insert(self.key, name)), *words)
+
+    def load_files(self, *words, graph="G"):
+        self.done("load", graph, self.people(self.key + 1, 300), self.links(self.key + 1, 200), *words)
+        self.key += 300
+
+    def same(self, copy, graph="G"):
+        self.clean(copy)
+        self.assertEqual(*(self.done("branch", "list", g, "--json").out for g in (copy, graph)))
+
+    def test_a_round_costs_what_is_new(self):
+        follower = Follower(self, "G", self.copy, 1)
+        follower()
+        calls = []
+        for _ in range(2):
+            for _ in range(3):
+                self.load_files()
+                requests = follower.requests()
+                self.assertEqual(set(requests), {("PUT", "ROOT"), ("PUT", "tables")})
+            self.commit()
+            self.assertEqual(follower.requests(), [("PUT", "ROOT")])
+            calls.append(follower("calls"))
+            self.assertEqual((follower.requests(), follower()), ([], 0))
+        self.assertLessEqual(calls[1], calls[0])
+        self.done("branch", "create", "G", "side")
+        self.commit("--branch", "side")
+        self.assertEqual(follower.requests(), [("PUT", "ROOT")])
+        self.assertEqual(Follower(self, "G", self.copy, 1).requests(), [("GET", "ROOT")])
+        self.commit()
+        self.assertEqual(Follower(self, "G", self.copy, 1).requests(), [("GET", "ROOT"), ("PUT", "ROOT")])
+        self.commit()
+        self.assertEqual(follower(), 1)
+        self.same(self.copy)
+
+    def test_tidying_deletes_replaced_images(self):
+        follower = Follower(self, "G", self.copy, 1)
+        follower(), follower("tidy")
+        for _ in range(22):
+            self.commit(name="x" * 14000)
+            self.assertLessEqual(set(follower.requests()), {("PUT", "ROOT"), ("PUT", "log"), ("PUT", "tables")})
+        self.assertIn(("DELETE", "log"), follower.requests("tidy"))
+        self.assertFalse([r for r in self.proxy.requests if "tables" in r.target and not r.key])
+        self.same(self.copy)
+
+    def changes(self, dice, side):
+        """In an order in which each can succeed."""
+        yield self.load_files()
+        yield self.done("branch", "create", "G", side)
+        yield self.load_files("--branch", side)
+        yield self.commit(name="x" * dice.randrange(20000))
+        yield self.done("mutate", "G", self.records({"op": "delete", "node": "P", "key": self.key}))
+        yield self.done("merge", "G", side)
+        yield self.done("branch", "delete", "G", side)
+        yield self.done("checkpoint", "create", "G", side)
+        yield self.done("optimize", "G", *dice.choice([[], ["--purge"]]))
+        yield self.done("gc", "G", "--keep", "1")
+        yield self.done("revert", "G", "--to", side)
+        yield self.done("checkpoint", "delete", "G", side)
+        self.nodes[side] = {"key": "id", "properties": {"id": "int64"}}
+        yield self.done("schema", "apply", "G", self.write("next.json", {**SCHEMA, "nodes": self.nodes}))
+        yield self.done("gc", "G", "--keep", "1")
+
+    def test_copies_and_their_standbys_follow_every_change(self):
+        pairs = [("G", self.copy, 1), (self.copy, "S"), ("G", "D", 1), ("D", "T")]
+        followers = [Follower(self, *pair) for pair in pairs]
+        self.nodes = dict(SCHEMA["nodes"])
+        for seed in range(8 if os.environ.get("SLUICE_LONG") else 1):
+            dice = random.Random(seed)
+            for _ in self.changes(dice, f"b{seed}"):
+                for follower, pair in zip(followers, pairs):
+                    if seed == 0 or dice.random() < 0.5:
+                        follower()
+                    if dice.random() < 0.2:
+                        follower("tidy")
+                        self.clean(pair[1])
+            for follower, pair in zip(followers, pairs):
+                follower()
+                self.same(pair[1])
+        for standby in "ST":
+            self.done("load", standby, "b0=" + self.write("b.csv", "id\n" + "\n".join(map(str, range(5000)))))
+
+    def test_a_higher_term_fences_all_other_writers(self):
+        for copy, local in ((self.copy, "S"), ("D", "T")):
+            old, new = Follower(self, "G", copy, 1), Follower(self, local, copy, 2)
+            old()
+            self.done("backup", copy, local)
+            self.commit(), self.commit()
+            self.assertLessEqual(len(new.requests("raise")), 2)
+            self.assertEqual(new("raise"), CURRENT)
+            for command in ("round", "round", "tidy", "raise"):
+                old(command, "FENCED")
+            for words in (("mutate", copy, self.records(insert(0))), ("gc", copy), ("backup", "G", copy)):
+                self.assertEqual(self.run_program(*words, "--json").error["code"], "FENCED")
+            self.commit(graph=local)
+            self.assertEqual((new("raise"), new(), old("uncopied")), (DIFFERS, 1, 2))
+            self.same(copy, local)
+            self.done("query", copy, "MATCH (p:P) RETURN count(*)")
+        self.assertEqual(self.server.get(self.bucket, "c/ROOT")[:8], b"SLUICEO2")
+        self.assertEqual((self.read("D/FORMAT"), self.read("T/FORMAT")), ("sluice-graph/2+", "sluice-graph/2\n"))
+
+    def test_a_copy_is_fenced_before_its_first_round(self):
+        for copy in (self.copy, "D"):
+            old, new = Follower(self, "G", copy, 1), Follower(self, "G", copy, 2)
+            self.assertEqual((new("raise"), old("uncopied")), (UNFINISHED, 1))
+            old("round", "FENCED")
+            new()
+            self.same(copy)
+
+    def test_a_killed_takeover_is_repeated(self):
+        for point in ("copy.after_guard", "copy.after_term"):
+            self.done("backup", "G", point)
+            killed = Follower(self, "G", point, 2, SLUICE_FAILPOINT=point + "=kill")
+            killed.send("raise")
+            self.assertEqual(killed.process.wait(TIMEOUT), -signal.SIGKILL)
+            Follower(self, "G", point, 2)("raise")
+            Follower(self, "G", point, 1)("round", "FENCED")
+            self.same(point)
+
+    def test_an_old_owner_that_wakes_does_no_harm(self):
+        for point, command in (("bucket.after_upload", "round"), ("gc.after_expiry", "tidy")):
+            copy = self.url(point)
+            self.done("backup", "G", copy)
+            Follower(self, "G", copy, 1)("raise")
+            self.load_files()
+            old, new = Follower(self, "G", copy, 1, SLUICE_FAILPOINT=point + "=stop"), Follower(self, point, copy, 2)
+            old.send(command)
+            self.stopped_process(old.process)
+            new("raise")
+            self.done("backup", copy, point)
+            self.load_files(graph=point)
+            new(), new("tidy")
+            old.process.send_signal(signal.SIGCONT)
+            old.answer(*(["FENCED"] if command == "round" else ["OK", "FENCED"]))
+            self.same(copy, point)
+
+    def test_a_round_survives_lost_replies_and_refusals(self):
+        follower = Follower(self, "G", self.copy, 1)
+        follower()
+        for fault, status in (("drop-reply", "OK"), ("late", "OK"), ((403, "AccessDenied"), "PERMISSION")):
+            self.load_files()
+            self.proxy.rule = in_turn(None, fault, when=writes_root)
+            follower("round", status)
+            self.proxy.deliver_late()
+        self.assertEqual(follower(), 1)
+        self.same(self.copy)
+
+    def test_damage_is_not_copied_and_a_written_copy_is_not_overwritten(self):
+        followers = {copy: Follower(self, "G", copy) for copy in (self.copy, "D")}
+        for follower in followers.values():
+            follower()
+        self.load_files()
+        fragment = max(Path(self.folder).glob("G/tables/*/fragments/*"), key=os.path.getsize)
+        intact = fragment.read_bytes()
+        fragment.chmod(0o600)
+        for copy, follower in followers.items():
+            fragment.write_bytes(intact.replace(b"name 7", b"nome 7"))
+            follower("round", "CORRUPT")
+            fragment.write_bytes(intact)
+            follower()
+            self.commit(), follower()
+            self.same(copy)
+            self.commit(graph=copy), self.commit()
+            follower("round", "ALREADY_EXISTS")
+            self.assertEqual(self.ids(graph=copy)[-1], self.key - 1)
+
+    def test_the_command_follows_and_copies_the_rest_when_interrupted(self):
+        for copy, lag in ((self.copy, "0.01"), ("D", "3600")):
+            process = self.start("backup", "G", copy, "--follow", "--lag", lag, "--json")
+            self.addCleanup(process.kill)
+            self.assertTrue(json.loads(process.stdout.readline())["first"])
+            self.commit()
+            if copy == self.copy:
+                self.assertFalse(json.loads(process.stdout.readline())["first"])
+            process.send_signal(signal.SIGTERM)
+            self.assertEqual(self.finish(process).code, 0)
+            self.same(copy)
+        for words in (["--lag", "1"], ["--follow", "--lag", "0"], ["--follow", "--lag", "nan"]):
+            self.assertEqual(self.run_program("backup", "G", "D", *words, "--json").error["code"], "USAGE")
+
+
+if __name__ == "__main__":
+    main()
