@@ -22,7 +22,8 @@ static const char backed_up[] =
     "backed up " COPIED ", reused {reused.bytes:size}{deleted?; deleted {deleted} of removed graphs}\n";
 static const char restored[] = "restored " COPIED "{time? as of {time}}{skipped?; skipped {skipped}}"
                                "{revoked_tokens?; omitted {revoked_tokens} revoked {revoked_tokens=1?token|tokens}}\n";
-static const char promoted[] = "primary in term {term}{graphs? with " COPIED "}{set_aside?; set aside {set_aside}}\n";
+static const char promoted[] =
+    "primary in term {term}{graphs? with " COPIED "}{skipped?; skipped {skipped}}{set_aside?; set aside {set_aside}}\n";
 
 static void warn(const char *key, const char *name, const sluice_error *error)
 {
@@ -75,6 +76,9 @@ static sluice_status run_verb(cli_run *run, const char *verb, host_backup_call *
         host_backup_put(&document.json, &call->report);
     if (strcmp(verb, "restore") == 0)
         op_put_number(&document.json, "revoked_tokens", call->revoked);
+    if (!promotes && call->term && !call->graph)
+        cli_note("warning: another host owns this backup; with it as the destination, this host refuses writes until "
+                 "`sluice host restore --take-over`");
     if (promotes) {
         op_put_number(&document.json, "term", call->term);
         op_put_number(&document.json, "set_aside", call->set_aside);

@@ -204,6 +204,17 @@ static sluice_status expire_all(host_transfer *transfer, sluice_error *err)
     return status;
 }
 
+/* Of a removed graph whose files are kept. They may go at any moment, so a failure does not hold up the removal. */
+static void copy_last_commits(host_transfer *transfer, const char *key)
+{
+    char *path = host_transfer_path(transfer, key);
+    sluice_error error = {0};
+    if (path && !pf_folder_is_missing(path) && host_transfer_round(transfer, key, path, false, &error) != SLUICE_OK)
+        host_log("warn", "copy-behind", "key=%s code=%s", key, sluice_status_name(error.code));
+    host_link_close(transfer->link);
+    free(path);
+}
+
 sluice_status host_backup_key(host_transfer *transfer, const char *key, int64_t *ret_expires_us, sluice_error *err)
 {
     const host_graph_config *listed = host_transfer_listed(transfer, key);
@@ -221,6 +232,8 @@ sluice_status host_backup_key(host_transfer *transfer, const char *key, int64_t 
     host_link_close(transfer->link);
     sluice_status status = host_record_read(&transfer->archive, key, &record, err);
     transfer->changed = record.state == HOST_COPIED;
+    if (status == SLUICE_OK && record.state == HOST_COPIED && !record.listed)
+        copy_last_commits(transfer, key);
     if (status == SLUICE_OK) {
         status = expire(transfer, &record, err);
     } else if (status == SLUICE_NOT_FOUND) {

@@ -23,7 +23,7 @@ typedef struct host_backup_call {
     const char *graph, *name;  /* restore: only this graph, and its new name; each may be NULL */
     int64_t at_us;             /* restore: that graph as it was at this time; 0: its newest state */
     uint64_t revoked;          /* set by restore: the backup's tokens that it has omitted */
-    uint64_t term, set_aside;  /* set by a promotion */
+    uint64_t term, set_aside;  /* set by a promotion; a restore sets the term of another owner */
     host_backup_report report; /* set also on failure */
 } host_backup_call;
 

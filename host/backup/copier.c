@@ -105,7 +105,8 @@ static sluice_status copy_key(copier_state *state, const char *key, const char *
     PF_ALWAYS(state->task.view.owner.term > 0);
     transfer->archive.writer = state->task.view.owner;
     state->result.fingerprint = host_fingerprint(path);
-    if (state->task.tidies) { /* also renews the record's time */
+    /* Rewriting the record renews its time, and voids a swap of a failed task that is still on its way. */
+    if (state->task.tidies || state->task.retries) {
         transfer->link->recorded = 0;
         transfer->changed = true;
     }

@@ -29,6 +29,7 @@ typedef struct host_copy_task {
     bool lists;     /* all keys are wanted */
     bool reopens;   /* another copier has had this key since */
     bool closes;    /* no further task for it is expected */
+    bool retries;   /* its last task failed */
     bool tidies;
 } host_copy_task;
 

@@ -259,7 +259,8 @@ static sluice_status read_role(host_server *host, sluice_error *err)
     follow->owner = standing.owner;
     if (standing.role != HOST_STANDBY)
         host->term = standing.owner.term;
-    if (!follow->doubted || standing.role == HOST_STANDBY) {
+    /* Only a promotion makes a running host the primary, and that stores an owner. */
+    if (standing.role == HOST_STANDBY || (!follow->doubted && (standing.role == HOST_FENCED || standing.owner.term))) {
         follow->doubted = false;
         change_role(host, standing.role);
     }
@@ -302,6 +303,8 @@ static void take_view(host_server *host, const host_copy_result *result, const c
     follow->connected = true;
     follow->doubted = false;
     follow->view = result->view;
+    follow->relists |=
+        result->listed && host->role == HOST_STANDBY; /* a promotion that lost may have fetched entries */
     if (result->listed)
         follow->list_ns = pf_id_is_nil(&result->view.cursor.epoch) && host->role == HOST_STANDBY
                               ? pf_monotonic_ns() + RELIST_NS
@@ -342,7 +345,9 @@ static void key_ended(host_server *host, host_followed *item, const copier_slot 
     host_follow *follow = host->follow;
     const bool failed = result->error.code != SLUICE_OK;
     host_graph *graph = item->number == slot->number ? item->graph : NULL;
-    follow->relists |= result->relists;
+    follow->relists |= result->relists || (failed && host->role == HOST_STANDBY);
+    if (result->error.code == SLUICE_NOT_FOUND && !item->graph) /* it is lost, and has no removal to wait for */
+        item->name = 0;
     if (host->role == HOST_FENCED) {
         if (graph && !failed)
             graph->copy.uncopied = result->uncopied;
@@ -476,6 +481,7 @@ static void try_start(host_server *host, host_followed *item, int64_t now)
                            .view = follow->view,
                            .lists = now >= follow->list_ns,
                            .reopens = number != item->home,
+                           .retries = item->failures > 0,
                            .closes = number >= FIRST_CHECKER,
                            .tidies = now >= item->tidy_ns && !host->draining};
     if (number == HEAD_SLOT && host->role == HOST_PRIMARY) {

@@ -350,6 +350,19 @@ sluice_status host_restore_configuration(host_transfer *transfer, sluice_error *
     return status;
 }
 
+static sluice_status check_standing(const host_transfer *transfer, sluice_error *err)
+{
+    host_standing standing;
+    PF_TRY(host_standing_read(transfer->catalog, &transfer->config, &standing, err));
+    if (!pf_id_equal(&standing.owner.id, &transfer->archive.owner.id))
+        transfer->call->term = transfer->archive.owner.term;
+    if (standing.role != HOST_STANDBY)
+        return SLUICE_OK;
+    pf_fail(err, SLUICE_FENCED, "a standby holds only the graphs of its primary");
+    pf_hint(err, "restore on the primary, or run `sluice host promote` first");
+    return SLUICE_FENCED;
+}
+
 sluice_status host_restore(host_backup_call *call, sluice_error *err)
 {
     host_transfer transfer = {.call = call, .restores = true};
@@ -357,6 +370,7 @@ sluice_status host_restore(host_backup_call *call, sluice_error *err)
     sluice_status status;
     PF_GOTO(status, done, host_restore_configuration(&transfer, err));
     PF_GOTO(status, done, host_transfer_begin(&transfer, err));
+    PF_GOTO(status, done, check_standing(&transfer, err));
     PF_GOTO(status, done, host_record_keys(&transfer.archive, &keys, err));
     if (transfer.catalog)
         PF_GOTO(status, done, note_all(&transfer, &keys, err));

@@ -7,6 +7,7 @@
  */
 #include "host/backup/archive.h"
 #include "host/disk/entry.h"
+#include "host/request/call.h"
 #include "platform/failpoint.h"
 #include "platform/files/path.h"
 #include "platform/files/user_tree.h"
@@ -180,10 +181,34 @@ static sluice_status remove_stamp(const char *path, sluice_error *err)
     return status;
 }
 
+/* Two configurations on one machine may list the same path. */
+static sluice_status check_not_shared(const host_transfer *transfer, const char *path, sluice_error *err)
+{
+    char *hint = NULL;
+    pf_buffer socket = {0};
+    co_call *other = NULL;
+    if (asprintf(&hint, "%s/cache/host", path) < 0)
+        return pf_fail_memory(err);
+    const bool shared = pf_input_read_all(hint, PF_SOCKET_PATH_MAX, &socket, NULL) == SLUICE_OK &&
+                        pf_buffer_append(&socket, "", 1, NULL) == SLUICE_OK &&
+                        strcmp((const char *)socket.data, transfer->config.socket) != 0 &&
+                        co_call_open((const char *)socket.data, true, &other, &(sluice_error){0}) == SLUICE_OK;
+    co_call_close(other);
+    pf_buffer_free(&socket);
+    free(hint);
+    if (!shared)
+        return SLUICE_OK;
+    pf_fail(err, SLUICE_LIVE_WRITER_CONTENTION, "another supervisor hosts the graph");
+    pf_hint(err, "give it a separate \"path\" in this host's configuration");
+    return SLUICE_LIVE_WRITER_CONTENTION;
+}
+
 static sluice_status fetch_files(host_transfer *transfer, const host_record *record, const char *path,
                                  sluice_error *err)
 {
     local_state state = LOCAL_FETCHED;
+    if (record->listed)
+        PF_TRY(check_not_shared(transfer, path, err));
     if (!transfer->link->follower)
         PF_TRY(examine(transfer, record->key, path, &state, err));
     if (state == LOCAL_WRITTEN)

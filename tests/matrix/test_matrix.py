@@ -39,6 +39,9 @@ DARK = {"gc.after_lineage": "a segment goes only behind many commits: tests/cli/
         **dict.fromkeys(("host_backup.after_copy", "host_backup.after_record", "host_backup.before_delete",
                          "host_backup.after_delete", "host_restore.after_copy", "host_restore.after_entry"),
                         "needs a host's directory: tests/serve/test_host_backup.py strikes here"),
+        **dict.fromkeys(("host_term.before_swap", "host_term.after_swap", "host_promote.after_raise", "host_promote.before_admit",
+                         "host_standby.after_copy", "host_standby.after_set_aside"),
+                        "needs two hosts: tests/serve/test_standby.py strikes here"),
         **dict.fromkeys(("catalog.before_publish", "catalog.after_publish", "catalog.after_retire", "catalog.after_delete"),
                         "only a host passes it: tests/serve/test_catalog.py strikes here")}
 
