@@ -320,7 +320,7 @@ static sluice_status edit_head(const host_archive *archive, const cJSON *old, vo
     op_put_text(json, "format", archive->writer.term ? FORMAT_OWNED : FORMAT);
     if (!pf_id_is_nil(&archive->directory))
         op_put_id(json, "directory", &archive->directory);
-    put_u64(json, "time", (uint64_t)(part == HOST_SAVE_TIME ? archive->time_us : stored.time_us));
+    put_u64(json, "time", (uint64_t)(part == HOST_SAVE_TIME || !stored.time_us ? archive->time_us : stored.time_us));
     op_put_text(json, "configuration", archive->configuration);
     if (archive->writer.term) {
         put_changes(json, part == HOST_SAVE_CHANGES ? &archive->changes : &stored.changes);

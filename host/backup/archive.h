@@ -70,7 +70,7 @@ typedef enum host_saving {
     HOST_SAVE_CHANGES,
     HOST_SAVE_OWNER /* the writer replaces the owner that was last read; FENCED if another one already has */
 } host_saving;
-/* Writes that part of host.json, with the directory and the configuration. */
+/* Writes that part of host.json, with the directory, the configuration, and the time if it has none. */
 sluice_status host_archive_save(host_archive *archive, host_saving part, sluice_error *err);
 sluice_status host_fail_taken_over(uint64_t term, sluice_error *err);
 /* Opens a lock file, which it creates if necessary. */

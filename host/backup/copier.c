@@ -165,6 +165,7 @@ static sluice_status publish(copier_state *state, sluice_error *err)
     host_archive *archive = &state->transfer.archive;
     if (!archive->writer.term)
         PF_TRY(claim(state, err));
+    archive->time_us = state->result.listed ? 0 : state->task.view.time_us;
     archive->changes.since = state->task.view.cursor;
     archive->changes.count = 0;
     PF_TRY(PF_ARRAY_EXTEND(&archive->changes, state->changes, state->task.changes, err));

@@ -24,7 +24,7 @@ typedef struct host_view { /* of host.json */
 
 typedef struct host_copy_task {
     pf_id key;
-    host_view view; /* the last one; on a primary, the cursor is that of its changes */
+    host_view view; /* the last one; for a primary's task without a key, the next */
     size_t changes; /* host_changed_key that follow */
     bool lists;     /* all keys are wanted */
     bool reopens;   /* another copier has had this key since */

@@ -32,12 +32,12 @@ enum { HEAD_SLOT, FIRST_REGULAR, FIRST_CHECKER = FIRST_REGULAR + 8, FIRST_SPARE 
 
 typedef struct host_followed {
     pf_id key;
-    host_graph *graph; /* or NULL */
-    uint32_t number;   /* of that graph; 0: none */
-    uint64_t name;     /* a hash of its last name */
-    uint64_t fingerprint;
-    uint64_t routine; /* up to this count, its graph's changes are only checks */
-    bool wanted;      /* it needs a task, whatever its graph counts */
+    host_graph *graph;    /* or NULL */
+    uint32_t number;      /* of that graph; 0: none */
+    uint64_t name;        /* a hash of its last name */
+    uint64_t fingerprint; /* 0: not copied yet */
+    uint64_t routine;     /* up to this count, its graph's changes are only checks */
+    bool wanted;          /* it needs a task, whatever its graph counts */
     bool running;
     unsigned failures; /* in a row */
     uint32_t home;     /* the slot of its last task */
@@ -60,7 +60,9 @@ typedef struct host_follow {
     host_followed head;
     copier_slot slots[SLOTS];
     host_view view;
-    bool connected; /* the head has succeeded in this role */
+    bool connected;    /* the head has succeeded in this role */
+    int64_t listed_us; /* on a primary: when every key was last wanted, */
+    bool complete;     /* and whether each graph has been copied since */
     host_changes changes;
     uint64_t last_change;
     host_owner owner;                  /* of term.json */
@@ -325,11 +327,15 @@ static void take_view(host_server *host, const host_copy_result *result, const c
 static void head_ended(host_server *host, const host_copy_result *result, const char *keys)
 {
     host_follow *follow = host->follow;
-    if (result->listed && host->role == HOST_PRIMARY) /* the archive may be new */
+    if (result->listed && host->role == HOST_PRIMARY) { /* the archive may be new */
+        follow->listed_us = pf_wall_us();
+        follow->complete = false;
         for (size_t i = 0; i < follow->items.count; i++) {
             follow->items.items[i]->home = HEAD_SLOT;
+            follow->items.items[i]->fingerprint = 0;
             want(follow->items.items[i], true);
         }
+    }
     if (result->error.code == SLUICE_OK)
         take_view(host, result, keys);
     follow->head.wanted |= host->role == HOST_STANDBY;
@@ -485,7 +491,7 @@ static void try_start(host_server *host, host_followed *item, int64_t now)
                            .closes = number >= FIRST_CHECKER,
                            .tidies = now >= item->tidy_ns && !host->draining};
     if (number == HEAD_SLOT && host->role == HOST_PRIMARY) {
-        task.view = (host_view){.owner = follow->owner, .cursor = follow->changes.since};
+        task.view = (host_view){follow->owner, follow->changes.since, follow->complete ? follow->listed_us : 0};
         task.changes = follow->changes.count;
     }
     if (slot->outdated)
@@ -517,6 +523,7 @@ static void pass(host_server *host, int64_t now)
 {
     host_follow *follow = host->follow;
     bool failing = follow->head.failures > 0, busy = follow->head.wanted || follow->head.running;
+    bool completes = follow->listed_us && !follow->complete;
     size_t kept = 0;
     follow->pass_ns = now + earlier(lag_ns(host) / 10, HOST_TICK_MS * MS);
     follow->due.count = 0;
@@ -527,6 +534,7 @@ static void pass(host_server *host, int64_t now)
             continue;
         }
         follow->items.items[kept++] = item;
+        completes &= !item->graph || item->fingerprint;
         failing |= item->failures > 0;
         busy |= (item->running || is_behind(item)) && (item->failures < 2 || item->ended_ns < follow->drain_ns);
         item->due_ns = due_at(host, item);
@@ -534,6 +542,8 @@ static void pass(host_server *host, int64_t now)
             follow->due.items[follow->due.count++] = item;
     }
     follow->items.count = kept;
+    if (completes)
+        busy = follow->complete = follow->head.wanted = true;
     if (!failing)
         pf_error_clear(&host->copy_error);
     follow->drained = follow->drain_ns && (!busy || now - follow->drain_ns > DRAIN_NS ||

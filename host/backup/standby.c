@@ -3,7 +3,8 @@
  *
  * Unlike in a restore, the archive outranks the directory. But no commit is destroyed that only the directory has: such a
  * graph is set aside, by renaming it to .NAME.uncopied-TIME, and then fetched again. A new graph gets its entry after its
- * files. Every step can be repeated after a crash.
+ * files. A missing record is a removal only in an archive that has been complete, since a lost one is written again.
+ * Every step can be repeated after a crash.
  */
 #include "host/backup/archive.h"
 #include "host/disk/entry.h"
@@ -265,13 +266,31 @@ static sluice_status drop(host_transfer *transfer, const char *key, const char *
         PF_TRY(host_entry_was_removed(transfer->catalog, key, &removed, err));
     if (removed) /* the supervisor deletes it when its time is over */
         return SLUICE_OK;
-    PF_TRY(host_archive_refresh(&transfer->archive, err)); /* a lost archive is not a removal */
-    PF_TRY(host_term_check_directory(transfer, err));
     PF_TRY(examine(transfer, key, path, &state, err));
     PF_TRY(state == LOCAL_AHEAD ? set_aside(transfer, key, path, err) : check_role(transfer, err));
     transfer->relists = true;
     PF_TRY(host_entry_settle(transfer->catalog, key, err));
     return has_entry ? host_entry_remove(transfer->catalog, key, err) : st_remove_tree(transfer->catalog, key, err);
+}
+
+static sluice_status raise_copy(const host_archive *archive, const char *key, const char *path,
+                                co_copy_state *ret_state, sluice_error *err)
+{
+    char *copy = host_archive_copy(archive, key);
+    sluice_status status =
+        copy ? co_copy_raise_term(copy, archive->writer.term, path, ret_state, err) : pf_fail_memory(err);
+    free(copy);
+    return status == SLUICE_OK ? PF_FAILPOINT(HOST_PROMOTE_AFTER_RAISE, err) : status;
+}
+
+/* For a graph that the archive has lost. Its owner may have written the copy again, but not yet the record. */
+static sluice_status keep(host_transfer *transfer, const host_record *record, const char *path, sluice_error *err)
+{
+    co_copy_state state = CO_COPY_UNFINISHED;
+    if (transfer->archive.writer.term)
+        PF_TRY(raise_copy(&transfer->archive, record->key, path, &state, err));
+    transfer->call->report.graphs++;
+    return state == CO_COPY_DIFFERS ? fetch_files(transfer, record, path, err) : SLUICE_OK;
 }
 
 /* An existing entry changes first, so that a revocation does not depend on the files. */
@@ -285,8 +304,8 @@ static sluice_status fetch_created(host_transfer *transfer, const host_record *r
     if (!exists && status != SLUICE_NOT_FOUND)
         return status;
     pf_error_clear(err);
-    if (record->state == HOST_NEW && exists && !transfer->archive.writer.term) /* a lost copy is being written again */
-        return SLUICE_OK;
+    if (record->state == HOST_NEW && exists && transfer->archive.time_us == 0)
+        return keep(transfer, record, path, err);
     if (record->state != HOST_COPIED)
         return drop(transfer, record->key, path, exists, err);
     if (exists && !same)
@@ -298,14 +317,24 @@ static sluice_status fetch_created(host_transfer *transfer, const host_record *r
     return exists ? SLUICE_OK : write_entry(transfer, record, err);
 }
 
-static sluice_status raise_copy(const host_archive *archive, const char *key, const char *path,
-                                co_copy_state *ret_state, sluice_error *err)
+/* A missing record counts as new. Such a record is read again after host.json, whose time then applies to it. */
+static sluice_status read_record(host_transfer *transfer, const char *key, host_record *ret_record, bool *ret_missing,
+                                 sluice_error *err)
 {
-    char *copy = host_archive_copy(archive, key);
-    sluice_status status =
-        copy ? co_copy_raise_term(copy, archive->writer.term, path, ret_state, err) : pf_fail_memory(err);
-    free(copy);
-    return status == SLUICE_OK ? PF_FAILPOINT(HOST_PROMOTE_AFTER_RAISE, err) : status;
+    host_archive *archive = &transfer->archive;
+    for (bool again = false;; again = true) {
+        sluice_status status = archive->writer.term ? host_record_raise(archive, key, ret_record, err)
+                                                    : host_record_read(archive, key, ret_record, err);
+        *ret_missing = status == SLUICE_NOT_FOUND;
+        if (!*ret_missing)
+            PF_TRY(status);
+        pf_error_clear(err);
+        if (again || ret_record->state != HOST_NEW)
+            return SLUICE_OK;
+        pf_buffer_free(&ret_record->entry);
+        PF_TRY(host_archive_refresh(archive, err));
+        PF_TRY(host_term_check_directory(transfer, err));
+    }
 }
 
 sluice_status host_standby_fetch(host_transfer *transfer, const char *key, sluice_error *err)
@@ -318,15 +347,10 @@ sluice_status host_standby_fetch(host_transfer *transfer, const char *key, sluic
     if (!path)
         return pf_fail_memory(err);
     const bool listed = host_transfer_listed(transfer, key) != NULL, local = !pf_is_s3_url(path);
-    sluice_status status = archive->writer.term ? host_record_raise(archive, key, &record, err)
-                                                : host_record_read(archive, key, &record, err);
-    if (status == SLUICE_NOT_FOUND) {
-        pf_error_clear(err);
-        record.state = HOST_DELETING;
-        status = SLUICE_OK;
-    }
-    PF_GOTO(status, done, status);
-    if (archive->writer.term && record.state != HOST_DELETING)
+    bool missing = false;
+    sluice_status status;
+    PF_GOTO(status, done, read_record(transfer, key, &record, &missing, err));
+    if (archive->writer.term && !missing && record.state != HOST_DELETING)
         PF_GOTO(status, done, raise_copy(archive, key, local ? path : NULL, &state, err));
     if (!listed && !record.listed)
         PF_GOTO(status, done, fetch_created(transfer, &record, path, state == CO_COPY_CURRENT, err));

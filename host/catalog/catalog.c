@@ -6,6 +6,7 @@
  *   lock       held by the supervisor
  *   reserve    lent to the graph that runs gc or recover, since these graphs have none of their own
  *   backup.*   the lock and the identity for backups of the host (host/backup/backup.h)
+ *   term.json  its role towards the backup (host/backup/term.c)
  *
  * Creating and removing are jobs, because they wait for the disk.
  */

@@ -22,8 +22,8 @@ def state(machine, name="tenants/term.json"):
 
 
 def rows(machine, name, token):
-    reply = machine.ask("GET", "log", graph=name, token=token)
-    return machine.ids(name, token) if reply.status == 200 else None
+    reply = machine.ask("GET", "scan", graph=name, token=token, type="P")
+    return sorted(row["id"] for row in reply.lines) if reply.status == 200 else None
 
 
 def write(machine, name, token, number):
@@ -60,7 +60,7 @@ class Standby(MachinesTest):
         report = b.run_host("promote").document
         self.assertEqual((report["term"], report["graphs"], report["copied"]["files"]), (2, 3, 0))
         self.assertEqual(write(b, "t", token, 3).status, 200)
-        with sluice.Graph(a.path("tenants/" + a.operator.show("t")["entry"])) as direct:
+        with sluice.Graph.open(a.path("tenants/" + a.operator.show("t")["entry"])) as direct:
             direct.query("CREATE (:P {id: 4})")
         a.until("the report", lambda: "commits=1" in a.read("log"))
         self.assertIn(b"FENCED", write(a, "idle", idle, 9).body)
@@ -86,7 +86,7 @@ class Standby(MachinesTest):
         self.there_and_back(*self.pair())
 
     def test_there_and_back_through_a_directory(self):
-        self.there_and_back(*self.pair(destination=self.path("backup")))
+        self.there_and_back(*self.pair(destination=self.path("backup"), keep_removed="0s"))
 
     def test_a_killed_promotion_is_repeated(self):
         a, b = self.pair()
@@ -97,8 +97,8 @@ class Standby(MachinesTest):
         for point, code in (
             ("host_term.before_swap", -9),
             ("host_term.after_swap", -9),
-            ("host_promote.after_raise", 70),
-            ("host_standby.after_copy", 70),
+            ("host_promote.after_raise", 1),
+            ("host_standby.after_copy", 1),
             ("host_promote.before_admit", -9),
         ):
             b.run_host("restore", "--take-over", env={"SLUICE_FAILPOINT": point + "=kill"}, code=code)
@@ -112,7 +112,7 @@ class Standby(MachinesTest):
 
         (entry,) = glob.glob(a.path("tenants/*-*.json"))
         a.command("query", entry.removesuffix(".json"), "CREATE (:P {id: 4})")
-        a.run_host("restore", "--take-over", env={"SLUICE_FAILPOINT": "host_standby.after_set_aside=kill"}, code=70)
+        a.run_host("restore", "--take-over", env={"SLUICE_FAILPOINT": "host_standby.after_set_aside=kill"}, code=1)
         self.assertEqual(a.run_host("promote").document["term"], 3)
         a.boot()
         self.assertEqual((rows(a, "t", token), len(glob.glob(a.path("tenants/.*.uncopied-*")))), ([1, 2], 1))
@@ -224,6 +224,7 @@ class Standby(MachinesTest):
         self.follows(b, "idle", idle, [7])
         a.end()
         self.assertEqual(a.run_host("verify").document["graphs"], 2)
+        self.assertNotIn("graph-leaves", b.read("log"))
 
     def test_the_stored_formats(self):
         a = self.machine(destination=self.path("backup"))
