@@ -444,9 +444,11 @@ static int64_t due_at(const host_server *host, const host_followed *item)
         return item->began_ns;
     if (!is_head)
         return item->began_ns + lag_ns(host) / 5 * 4;
-    /* A promotion needs a gap as long as this task for its own swap. */
-    const int64_t gap_ns = host->role == HOST_PRIMARY ? earlier(2 * (item->ended_ns - item->began_ns), 1000 * MS) : 0;
-    return item->ended_ns + (gap_ns > lag_ns(host) / 3 ? gap_ns : lag_ns(host) / 3);
+    if (host->role == HOST_STANDBY)
+        return item->ended_ns + lag_ns(host) / 3;
+    /* A promotion needs a gap for its own swap. But this task is also what stops a busy host that was taken over. */
+    const int64_t gap_ns = 2 * (item->ended_ns - item->began_ns);
+    return item->ended_ns + earlier(gap_ns > lag_ns(host) / 3 ? gap_ns : lag_ns(host) / 3, 1000 * MS);
 }
 
 /* With `spreads`, the one that has been idle for longest. */
