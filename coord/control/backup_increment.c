@@ -82,6 +82,12 @@ static sluice_status read_copy(increment *step, sluice_error *err)
         return fail_irregular(err);
     if (step->memory->cut.log_count == 0)
         PF_TRY(check_periods(step, err));
+    if (job->hooks.keep_seconds && step->memory->cut.log_count == 0) { /* the first period must precede any change */
+        int64_t since_us = 0;
+        PF_TRY(co_past_since(job->to, &since_us, err));
+        if (!since_us)
+            return fail_irregular(err);
+    }
     if (!st_cut_equal(&job->before, &step->memory->cut) ||
         (in_bucket && st_bucket_sequence(job->to) != step->memory->sequence))
         co_backup_forget(step->memory);

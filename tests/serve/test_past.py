@@ -1,11 +1,13 @@
 #!/usr/bin/env python3
 """The earlier states in the backup of a host, and `host restore --at`."""
 
+import contextlib
 import datetime
 import json
 import os
 import pathlib
 import random
+import signal
 import time
 
 from machines import MachinesTest
@@ -13,11 +15,20 @@ from serving import SCHEMA, insert
 from support.program import main
 
 SECRET = "q7Zx-erase-4Kw"
-SEEDS = range(1) if os.environ.get("SLUICE_LONG") else ()
+SEEDS = range(4) if os.environ.get("SLUICE_LONG") else ()
 
 
 def now():
     return datetime.datetime.now(datetime.timezone.utc).isoformat()
+
+
+def files(root):
+    found = {}
+    for folder, _, names in os.walk(root):
+        for name in names:
+            with contextlib.suppress(FileNotFoundError):  # a host is writing there
+                found[folder, name] = pathlib.Path(folder, name).read_bytes()
+    return found
 
 
 class InDirectory(MachinesTest):
@@ -25,8 +36,7 @@ class InDirectory(MachinesTest):
         return self.path("backup")
 
     def stored(self):
-        root = pathlib.Path(self.destination())
-        return {str(path): path.read_bytes() for path in root.rglob("*") if path.is_file()}
+        return files(self.destination())
 
     def begin(self, schema=SCHEMA, **backup):
         self.host = self.machine(destination=self.destination(), **backup)
@@ -159,23 +169,32 @@ class OnObjectStore(InDirectory):
     def stored(self):
         return {key: self.server.request("GET", f"/{self.bucket}/{key}")[-1] for key in self.server.sizes(self.bucket)}
 
+    def test_an_idle_tenant_is_kept_from_a_reload_on(self):
+        self.begin(lag_seconds=0.1, keep_seconds=0, acknowledge="copied")
+        self.assertIn("keep_seconds", self.restore(now(), "--as", "x", code=8).error["hint"])
+        self.keep(3600)
+        self.host.server.send_signal(signal.SIGHUP)
+        self.host.until("its state is kept", lambda: "kept_since" in self.host.run_host("list").out)
+
     def test_states_outlive_a_promotion(self):
         self.begin(lag_seconds=0.1, acknowledge="copied")
+        self.host.ok("POST", "mutate", insert(9).replace("x", SECRET), graph="t", token=self.token)
         self.act("branch create G draft")
         self.add(2, "draft")
         moment = now()
         self.add(3, "draft")
         self.act("branch delete G draft")
-        self.erase(1)
+        self.erase(9)
         self.add(4)
         self.host.kill()
         self.host = self.machine(lag_seconds=0.1, acknowledge="copied")
         self.host.run_host("restore", "--take-over")
+        self.assertEqual([path for path, content in files(self.host.folder + "/tenants").items() if SECRET.encode() in content], [])
         self.host.boot()
         self.add(5)
         self.host.run_host("backup")
-        self.assertEqual(self.state_at(moment), {"main": [1], "draft": [1, 2]})
-        self.assertEqual(self.state(), {"main": [4, 5]})
+        self.assertEqual(self.state_at(moment), {"main": [1, 9], "draft": [1, 2, 9]})
+        self.assertEqual(self.state(), {"main": [1, 4, 5]})
 
     def test_a_removed_tenant_returns_without_revoked_tokens(self):
         self.begin(keep_seconds=3600)
