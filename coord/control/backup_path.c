@@ -7,6 +7,7 @@
 #include "coord/control/backup_job.h"
 #include "coord/control/follower.h"
 #include "coord/control/gc_job.h"
+#include "coord/control/past.h"
 #include "coord/targets/summary.h"
 #include "platform/files/user_file.h"
 #include "platform/s3/s3.h"
@@ -95,52 +96,9 @@ static sluice_status open_copy(co_follower *follower, bool creates, pf_volume **
     return SLUICE_OK;
 }
 
-static sluice_status copy_all(co_follower *follower, co_backup_report *ret_report, sluice_error *err)
-{
-    pf_volume *volume = NULL;
-    PF_TRY(open_copy(follower, true, &volume, err));
-    return follower->bucket
-               ? co_backup_into_bucket(follower->source, volume, follower->hooks, ret_report, err)
-               : co_backup_run(follower->source, volume, follower->destination, follower->hooks, ret_report, err);
-}
-
-static sluice_status copy_new(co_follower *follower, co_backup_report *ret_report, sluice_error *err)
-{
-    pf_volume *volume = NULL;
-    pf_error_clear(err);
-    PF_TRY(open_copy(follower, false, &volume, err));
-    return co_backup_increment(follower->source, volume, follower->hooks, &follower->memory, ret_report, err);
-}
-
 static pf_deadline earlier(pf_deadline a, pf_deadline b)
 {
     return a.monotonic_ns < b.monotonic_ns ? a : b;
-}
-
-sluice_status co_follower_round(co_follower *follower, co_backup_report *ret_report, sluice_error *err)
-{
-    *ret_report = (co_backup_report){0};
-    PF_TRY(st_bucket_refresh(st_graph_volume(follower->source), err));
-    sluice_status status = copy_new(follower, ret_report, err);
-    if (status == SLUICE_READ_SET_CHANGED)
-        status = copy_new(follower, ret_report, err);
-    if (status == SLUICE_NOT_FOUND || status == SLUICE_CORRUPT || status == SLUICE_ALREADY_EXISTS) {
-        pf_error_clear(err);
-        status = copy_all(follower, ret_report, err);
-        follower->memory.has_garbage |= !ret_report->first;
-        if (follower->bucket)
-            st_bucket_forget_objects(follower->bucket);
-    }
-    const int64_t keep_ms = (int64_t)follower->hooks.keep_seconds * 1000;
-    /* A round whose reply was lost may have changed the copy. */
-    ret_report->changed = status == SLUICE_OK && (ret_report->changed || follower->has_failed);
-    follower->is_stale = follower->has_failed = status != SLUICE_OK;
-    if (status == SLUICE_OK &&
-        (follower->memory.has_garbage || (ret_report->first ? ret_report->all_files > 0 : ret_report->changed)))
-        follower->tidy_due =
-            earlier(follower->tidy_due, pf_deadline_in_ms(keep_ms > 0 && keep_ms < TIDY_MS ? keep_ms : TIDY_MS));
-    st_graph_trim(follower->source); /* an open file would keep its space and content after gc */
-    return status;
 }
 
 static sluice_status collect(co_follower *follower, st_graph *copy, co_backup_report *report, sluice_error *err)
@@ -179,6 +137,54 @@ static sluice_status tidy(co_follower *follower, co_backup_report *report, sluic
         status = collect(follower, graph, report, err);
 done:
     st_graph_close(graph);
+    return status;
+}
+
+static sluice_status copy_all(co_follower *follower, co_backup_report *ret_report, sluice_error *err)
+{
+    pf_volume *volume = NULL;
+    PF_TRY(open_copy(follower, true, &volume, err));
+    int64_t since_us = 0;
+    PF_TRY(follower->bucket
+               ? co_backup_into_bucket(follower->source, volume, follower->hooks, ret_report, err)
+               : co_backup_run(follower->source, volume, follower->destination, follower->hooks, ret_report, err));
+    if (ret_report->first)
+        PF_TRY(co_past_since(st_graph_volume(follower->source), &since_us, err));
+    /* The log segments that the source keeps for earlier states have come along, and may hold erased rows. */
+    return since_us ? tidy(follower, &(co_backup_report){0}, err) : SLUICE_OK;
+}
+
+static sluice_status copy_new(co_follower *follower, co_backup_report *ret_report, sluice_error *err)
+{
+    pf_volume *volume = NULL;
+    pf_error_clear(err);
+    PF_TRY(open_copy(follower, false, &volume, err));
+    return co_backup_increment(follower->source, volume, follower->hooks, &follower->memory, ret_report, err);
+}
+
+sluice_status co_follower_round(co_follower *follower, co_backup_report *ret_report, sluice_error *err)
+{
+    *ret_report = (co_backup_report){0};
+    PF_TRY(st_bucket_refresh(st_graph_volume(follower->source), err));
+    sluice_status status = copy_new(follower, ret_report, err);
+    if (status == SLUICE_READ_SET_CHANGED)
+        status = copy_new(follower, ret_report, err);
+    if (status == SLUICE_NOT_FOUND || status == SLUICE_CORRUPT || status == SLUICE_ALREADY_EXISTS) {
+        pf_error_clear(err);
+        status = copy_all(follower, ret_report, err);
+        follower->memory.has_garbage |= !ret_report->first;
+        if (follower->bucket)
+            st_bucket_forget_objects(follower->bucket);
+    }
+    const int64_t keep_ms = (int64_t)follower->hooks.keep_seconds * 1000;
+    /* A round whose reply was lost may have changed the copy. */
+    ret_report->changed = status == SLUICE_OK && (ret_report->changed || follower->has_failed);
+    follower->is_stale = follower->has_failed = status != SLUICE_OK;
+    if (status == SLUICE_OK &&
+        (follower->memory.has_garbage || (ret_report->first ? ret_report->all_files > 0 : ret_report->changed)))
+        follower->tidy_due =
+            earlier(follower->tidy_due, pf_deadline_in_ms(keep_ms > 0 && keep_ms < TIDY_MS ? keep_ms : TIDY_MS));
+    st_graph_trim(follower->source); /* an open file would keep its space and content after gc */
     return status;
 }
 

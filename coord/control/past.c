@@ -331,7 +331,7 @@ sluice_status co_past_rewind(pf_volume *copy, int64_t at_us, st_cut *cut, sluice
     PF_GOTO(status, done, list_periods(copy, &times, err));
     while (next < times.count && (int64_t)times.items[next] <= at_us)
         next++;
-    if (next == 0 || at_us > pf_wall_us()) {
+    if (next == 0 || (next == times.count && at_us > pf_wall_us())) {
         status = refuse_time(&times, err);
         goto done;
     }

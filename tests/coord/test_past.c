@@ -39,7 +39,8 @@ static void create_draft(st_graph *graph)
 
 static sluice_status back_up(st_graph *source, pf_volume *copy, sluice_error *err)
 {
-    return co_backup_run(source, copy, NULL, (co_backup_hooks){.keep_seconds = KEEP_SECONDS}, &(co_backup_report){0}, err);
+    return co_backup_run(source, copy, NULL, (co_backup_hooks){.keep_seconds = KEEP_SECONDS}, &(co_backup_report){0},
+                         err);
 }
 
 static sluice_status tidy(pf_volume *copy, sluice_error *err)
@@ -70,7 +71,8 @@ static void expect_rows(pf_sim_disk *copy, int64_t at_us, uint32_t on_main, uint
     int64_t keys[TOY_KEYS];
     ASSERT_OK(pf_sim_disk_new(1, &disk, &err));
     ASSERT_OK(co_graph_open_on(actor_of(copy), PF_READ, &ad_registry, &graph, &err));
-    ASSERT_OK(co_backup_run(graph, actor_of(disk), NULL, (co_backup_hooks){.at_us = at_us, .compact = true}, &(co_backup_report){0}, &err));
+    ASSERT_OK(co_backup_run(graph, actor_of(disk), NULL, (co_backup_hooks){.at_us = at_us, .compact = true},
+                            &(co_backup_report){0}, &err));
     st_graph_close(graph);
     graph = toy_open(disk);
     assert_int_equal(toy_keys(graph, "A", keys, TOY_KEYS), on_main);
@@ -100,7 +102,8 @@ static void write_periods(st_graph *source, pf_sim_disk *copy, int64_t ret_times
 }
 
 /* False once the call comes after the last. */
-static bool strike(st_graph *source, const pf_sim_disk *origin, bool tidies, uint64_t step, const int64_t times[PERIODS])
+static bool strike(st_graph *source, const pf_sim_disk *origin, bool tidies, uint64_t step,
+                   const int64_t times[PERIODS])
 {
     sluice_error err = {0};
     pf_sim_disk *copy = NULL;
@@ -124,6 +127,13 @@ static bool strike(st_graph *source, const pf_sim_disk *origin, bool tidies, uin
     return status != SLUICE_OK || !dies;
 }
 
+static sluice_status count_period(void *count, const st_cut *cut, st_graph *view, sluice_error *err)
+{
+    (void)cut, (void)view, (void)err;
+    ++*(unsigned *)count;
+    return SLUICE_OK;
+}
+
 static void a_fault_at_any_call_spares_the_kept_states(void **state)
 {
     (void)state;
@@ -133,6 +143,11 @@ static void a_fault_at_any_call_spares_the_kept_states(void **state)
     int64_t times[PERIODS];
     ASSERT_OK(pf_sim_disk_new(6, &copy, &err));
     write_periods(source, copy, times);
+    unsigned periods = 0;
+    pf_volume *volume = actor_of(copy);
+    ASSERT_OK(co_past_each(volume, count_period, &periods, &err));
+    pf_volume_close(volume);
+    assert_int_equal(periods, PERIODS); /* a backup that brings only commits begins none */
     for (int tidies = 0; tidies < 2; tidies++) {
         uint64_t step = 0;
         while (strike(source, copy, tidies, step, times))

@@ -8,6 +8,7 @@ import os
 import pathlib
 import random
 import signal
+import tarfile
 import time
 
 from machines import MachinesTest
@@ -60,7 +61,9 @@ class InDirectory(MachinesTest):
         self.act("load G P=p.csv")
 
     def erase(self, key):
-        self.host.ok("POST", "mutate", json.dumps({"op": "delete", "node": "P", "key": key}), graph="t", token=self.token)
+        self.host.ok(
+            "POST", "mutate", json.dumps({"op": "delete", "node": "P", "key": key}), graph="t", token=self.token
+        )
         self.act("optimize G --purge")
         self.act("gc G --keep 1")
 
@@ -150,7 +153,12 @@ class InDirectory(MachinesTest):
             self.host.run_host("backup")
             states.append((now(), self.state()))
             branch = dice.choice(sorted(states[-1][1]))
-            choices = [f"branch create G b{step} --from {branch}", "gc G --keep 1", "gc G --keep 3", "optimize G --purge"]
+            choices = [
+                f"branch create G b{step} --from {branch}",
+                "gc G --keep 1",
+                "gc G --keep 3",
+                "optimize G --purge",
+            ]
             choices += [f"optimize G --branch {branch}", f"query G CREATE(:T{step}{{a:1}})"]
             if branch != "main":
                 choices += [f"branch delete G {branch}"] * 3 + [f"merge G {branch}"]
@@ -171,7 +179,7 @@ class OnObjectStore(InDirectory):
 
     def test_an_idle_tenant_is_kept_from_a_reload_on(self):
         self.begin(lag_seconds=0.1, keep_seconds=0, acknowledge="copied")
-        self.assertIn("keep_seconds", self.restore(now(), "--as", "x", code=8).error["hint"])
+        self.assertIn("keep_seconds", self.restore(now(), "--as", "x", code=8).err)
         self.keep(3600)
         self.host.server.send_signal(signal.SIGHUP)
         self.host.until("its state is kept", lambda: "kept_since" in self.host.run_host("list").out)
@@ -189,7 +197,9 @@ class OnObjectStore(InDirectory):
         self.host.kill()
         self.host = self.machine(lag_seconds=0.1, acknowledge="copied")
         self.host.run_host("restore", "--take-over")
-        self.assertEqual([path for path, content in files(self.host.folder + "/tenants").items() if SECRET.encode() in content], [])
+        self.assertEqual(
+            [path for path, content in files(self.host.folder + "/tenants").items() if SECRET.encode() in content], []
+        )
         self.host.boot()
         self.add(5)
         self.host.run_host("backup")
@@ -215,9 +225,21 @@ class OnObjectStore(InDirectory):
         self.assertEqual((self.state(), self.host.run_host("backup").document["graphs"]), ({"main": [1, 7]}, 1))
         # Two copies have the name now. What a killed restore leaves never passes for the state of another time.
         self.restore(second, "--as", "x", env={"SLUICE_FAILPOINT": "host_restore.after_copy=kill"}, code=-9)
-        self.assertIn("--as", self.restore(first, "--as", "x", code=8).error["hint"])
+        self.assertIn("--as", self.restore(first, "--as", "x", code=8).err)
         self.restore(second, "--as", "x")
         self.assertEqual(self.state("x"), {"main": [1, 2]})
+
+
+class Stored(MachinesTest):
+    def test_the_first_format_restores(self):
+        """The fixture never changes."""
+        host = self.machine(destination="backup")
+        with tarfile.open(pathlib.Path(__file__).parent / "../golden/past-1.tar.xz") as archive:
+            archive.extractall(host.folder)
+        host.run_host("restore", "--graph", "t", "--at", host.read("moment"))
+        (graph,) = pathlib.Path(host.folder).glob("tenants/*/FORMAT")
+        rows = host.command("scan", str(graph.parent), "P", "--branch", "draft", "--json").out.splitlines()
+        self.assertEqual([json.loads(row)["id"] for row in rows], [1, 2])
 
 
 if __name__ == "__main__":
