@@ -50,7 +50,7 @@ typedef struct copier_slot {
     int64_t began_ns;
     uint32_t number;  /* of the item's graph when the task began, */
     uint64_t changes; /* and its changes */
-    bool checks, tidies;
+    bool checks, retries, tidies;
     bool outdated; /* it has an old configuration */
 } copier_slot;
 
@@ -362,6 +362,9 @@ static void key_ended(host_server *host, host_followed *item, const copier_slot 
                      (unsigned long long)result->uncopied);
         return;
     }
+    if (graph && host->role == HOST_STANDBY &&
+        (failed || slot->retries)) /* they may have seen a round that is undone */
+        host_runners_retire(host, graph);
     if (graph)
         host_copy_ended(host, graph, slot->changes, slot->began_ns, failed ? &result->error : NULL);
     if (result->error.code == SLUICE_FENCED) /* only the head can tell whether the host is */
@@ -504,6 +507,7 @@ static void try_start(host_server *host, host_followed *item, int64_t now)
                           .number = item->number,
                           .changes = item->graph ? item->graph->copy.changes : 0,
                           .checks = task.tidies ? !is_behind(item) : is_check(item),
+                          .retries = task.retries,
                           .tidies = task.tidies};
     item->running = true;
     item->wanted = false;

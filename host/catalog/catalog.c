@@ -159,7 +159,7 @@ static sluice_status take_entry(void *context, const host_entry *entry, sluice_e
         note_purge(host, entry->removed_until);
     } else if (entry->garbage && !graph) {
         remove_garbage(host, path);
-    } else if (!entry->garbage && (!graph || !graph->listed)) {
+    } else if (!entry->garbage && (!graph || !graph->listed) && host->role != HOST_STANDBY) {
         host_log("warn", "directory-not-listed", "id=%s", pf_id_parse(entry->id, &id) ? entry->id : "-");
     }
     free(path);
@@ -259,6 +259,8 @@ static sluice_status count_orphan(void *context, const host_entry *entry, sluice
 static sluice_status count_orphans(host_server *host, sluice_error *err)
 {
     host->orphans = 0;
+    if (host->role == HOST_STANDBY) /* a graph that is being fetched has no entry yet */
+        return SLUICE_OK;
     return host_entries_each(host->catalog, count_orphan, host, err);
 }
 
