@@ -69,6 +69,34 @@ sluice_status op_build_indexes(op_call *call, bool repairs, uint64_t *ret_built,
     return build_at(call, NULL, repairs, ret_built, err);
 }
 
+typedef struct indexing {
+    st_graph *graph;
+    co_index_options options;
+} indexing;
+
+static sluice_status index_branch(void *context, const char *name, uint64_t incarnation, sluice_error *err)
+{
+    const indexing *job = context;
+    st_snapshot *head = NULL;
+    uint64_t built = 0;
+    (void)incarnation;
+    if (!name)
+        return SLUICE_OK;
+    PF_TRY(st_snapshot_open(job->graph, name, NULL, &head, err));
+    sluice_status status = co_index_build(job->graph, head, &job->options, &built, err);
+    st_snapshot_close(head);
+    return status;
+}
+
+sluice_status op_build_all_indexes(const char *path, sluice_error *err)
+{
+    indexing job = {.options.graph_path = path};
+    PF_TRY(op_graph_open(path, PF_READ, &job.graph, err));
+    const sluice_status status = st_ref_list(job.graph, index_branch, &job, err);
+    st_graph_close(job.graph);
+    return status;
+}
+
 static void follow(op_call *call, own_files *own)
 {
     sluice_error error = {0};

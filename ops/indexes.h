@@ -22,6 +22,8 @@ void op_follow_commit(op_call *call);
 /* The same after statements, for the fragments that the commit of the call's receipt has left. Not under a quota, whose room
  * later writes need. `before`: from before that commit. No build begins after the timeout, unless that is 0. */
 void op_follow_statements(op_call *call, st_fragment_totals before, int64_t timeout_ms);
+/* For the heads of all branches, in this process. */
+sluice_status op_build_all_indexes(const char *path, sluice_error *err);
 
 /* Writes a list of the type's indexes, each with the number of files that it wants and has. */
 void op_put_coverage(st_json *json, st_graph *graph, const st_type_def *type, const st_table_list *list,

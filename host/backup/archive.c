@@ -56,8 +56,8 @@ static sluice_status read_document(const host_archive *archive, const char *id, 
 sluice_status host_fail_taken_over(uint64_t term, sluice_error *err)
 {
     pf_fail(err, SLUICE_FENCED, "another host owns the backup, in term %llu", (unsigned long long)term);
-    pf_hint(err,
-            "follow that host with `sluice serve --standby`; if it is lost, run `sluice host restore --take-over`");
+    pf_hint(err, "follow that host with `sluice serve --config FILE --standby`; if it is lost, run `sluice host "
+                 "restore --take-over`");
     return SLUICE_FENCED;
 }
 

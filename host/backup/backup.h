@@ -35,6 +35,8 @@ sluice_status host_restore(host_backup_call *call, sluice_error *err);
 sluice_status host_promote(host_backup_call *call, bool restores, sluice_error *err);
 /* USAGE if `path` is inside the host's `directory`. Either may be NULL. */
 sluice_status host_backup_check(const char *directory, const char *path, sluice_error *err);
+/* Is a destination configured, and does the call name another place? */
+bool host_backup_is_elsewhere(const host_config *config, const host_backup_call *call);
 void host_backup_put(st_json *json, const host_backup_report *report); /* as members of the open object */
 
 /* ---- inspect.c ---- */
@@ -45,8 +47,6 @@ sluice_status host_backup_inspect(host_backup_call *call, bool verifies, st_json
 
 /* ---- outcome.c ---- */
 
-/* Is a destination configured, and does the call name another place? */
-bool host_backup_is_elsewhere(const host_config *config, const host_backup_call *call);
 /* Both concern the configured destination. Reading leaves *backups as it is unless a later outcome is stored. */
 void host_outcome_read(const host_config *config, host_backups *backups);
 void host_outcome_write(const host_config *config, host_backups *backups); /* sets its ended_us */

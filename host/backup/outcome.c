@@ -98,16 +98,6 @@ done:
     free(path);
 }
 
-static bool is_same_place(const char *one, const char *other)
-{
-    return strcmp(one, other) == 0 || (pf_path_is_inside(one, other) && pf_path_is_inside(other, one));
-}
-
-bool host_backup_is_elsewhere(const host_config *config, const host_backup_call *call)
-{
-    return config->backup.destination && call->archive && !is_same_place(call->archive, config->backup.destination);
-}
-
 void host_outcome_publish(const host_config *config, const host_backup_call *call, const sluice_error *error)
 {
     host_backups backups = {0};

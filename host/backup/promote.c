@@ -126,7 +126,9 @@ static sluice_status check_candidate(const host_transfer *transfer, bool restore
     if (restores && !runs)
         return SLUICE_OK;
     pf_fail(err, SLUICE_USAGE, "this host is not a standby of the backup");
-    pf_hint(err, "start it with `sluice serve --standby`, or stop it and run `sluice host restore --take-over`");
+    pf_hint(
+        err,
+        "start it with `sluice serve --config FILE --standby`, or stop it and run `sluice host restore --take-over`");
     return SLUICE_USAGE;
 }
 

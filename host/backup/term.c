@@ -57,7 +57,8 @@ sluice_status host_standing_read(pf_volume *catalog, const host_config *config, 
     pf_buffer_free(&text);
     if (status == SLUICE_CORRUPT) {
         pf_fail(err, status, STANDING ".json of the host's directory is damaged");
-        pf_hint(err, "delete it, and run `sluice serve --standby`; if this host was the primary, promote it");
+        pf_hint(err,
+                "delete it, and run `sluice serve --config FILE --standby`; if this host was the primary, promote it");
     }
     if (status != SLUICE_NOT_FOUND)
         return status;

@@ -1,12 +1,12 @@
 /*
  * What a backup and a restore of a host have in common (host/backup/archive.h).
  */
-#include "adapters/maintain/index_files.h"
 #include "host/backup/archive.h"
 #include "host/disk/entry.h"
 #include "host/request/call.h"
 #include "host/request/files.h"
 #include "ops/admin/backup.h"
+#include "ops/indexes.h"
 #include "platform/s3/s3.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -78,6 +78,16 @@ sluice_status host_archive_place(const host_config *config, const char *given, c
     pf_fail(err, SLUICE_USAGE, "the place of the backup is missing");
     pf_hint(err, "give a directory or an s3:// address, or set \"backup\" in the configuration");
     return SLUICE_USAGE;
+}
+
+static bool is_same_place(const char *one, const char *other)
+{
+    return strcmp(one, other) == 0 || (pf_path_is_inside(one, other) && pf_path_is_inside(other, one));
+}
+
+bool host_backup_is_elsewhere(const host_config *config, const host_backup_call *call)
+{
+    return config->backup.destination && call->archive && !is_same_place(call->archive, config->backup.destination);
 }
 
 /* The texts are compared too, because the directory may not exist yet. */
@@ -276,36 +286,14 @@ void host_link_close(host_link *link)
     *link = (host_link){0};
 }
 
-typedef struct indexing {
-    st_graph *graph;
-    co_index_options options;
-} indexing;
-
-static sluice_status index_branch(void *context, const char *name, uint64_t incarnation, sluice_error *err)
-{
-    const indexing *job = context;
-    st_snapshot *head = NULL;
-    uint64_t built = 0;
-    (void)incarnation;
-    if (!name)
-        return SLUICE_OK;
-    PF_TRY(st_snapshot_open(job->graph, name, NULL, &head, err));
-    sluice_status status = co_index_build(job->graph, head, &job->options, &built, err);
-    st_snapshot_close(head);
-    return status;
-}
-
 void host_transfer_index(const host_transfer *transfer, const char *key, const char *path)
 {
-    indexing job = {.options.graph_path = path};
     sluice_error cause = {0}, warning = {0};
-    if (op_graph_open(path, PF_READ, &job.graph, &cause) != SLUICE_OK ||
-        st_ref_list(job.graph, index_branch, &job, &cause) != SLUICE_OK) {
+    if (op_build_all_indexes(path, &cause) != SLUICE_OK) {
         pf_fail(&warning, cause.code, "index files are missing until `sluice index GRAPH` builds them: %.170s",
                 cause.message);
         transfer->call->failed(key, path, &warning);
     }
-    st_graph_close(job.graph);
 }
 
 void host_transfer_fail(host_transfer *transfer, const char *key, const char *name, sluice_error *error)

@@ -30,6 +30,10 @@ def write(machine, name, token, number):
     return machine.ask("POST", "mutate", insert(number), graph=name, token=token)
 
 
+def on_put(part, faults):
+    return lambda request: next(faults, None) if request.method == "PUT" and part in request.key else None
+
+
 class Standby(MachinesTest):
     def pair(self, **backup):
         return [self.machine(lag_seconds=0.1, **backup) for _ in range(2)]
@@ -121,15 +125,12 @@ class Standby(MachinesTest):
         self.machine().run_host("backup")
         rivals, both = self.pair(), threading.Barrier(2)
 
-        def swaps(request):
-            return request.method == "PUT" and request.key.endswith("host.json")
-
         def at_once():
             both.wait(TIMEOUT)
             yield "drop-reply"
 
         for rival in rivals:
-            rival.proxy.rule = lambda request, faults=at_once(): next(faults, None) if swaps(request) else None
+            rival.proxy.rule = on_put("/host.json", at_once())
         running = [(rival, rival.start("host", "restore", "--take-over", "--config", "c.json")) for rival in rivals]
         outcomes = sorted((rival.say(process).code, state(rival)["role"]) for rival, process in running)
         self.assertEqual(outcomes, [(0, "primary"), (5, "standby")])
@@ -142,8 +143,7 @@ class Standby(MachinesTest):
             b.run_host("restore", "--take-over")
             yield "drop-reply"
 
-        once = take_over()
-        a.proxy.rule = lambda request: next(once, None) if request.method == "PUT" and "/records/" in request.key else None
+        a.proxy.rule = on_put("/records/", take_over())
         a.fails("FENCED", a.operator.create, "late", SCHEMA)
         self.assertEqual((state(b)["role"], b.run_host("list").document["copies"]), ("primary", []))
 
@@ -208,7 +208,8 @@ class Standby(MachinesTest):
         self.assertIn("another host owns", c.run_host("restore").err)
         self.assertEqual(index_files(c), index_files(a))
         same_path = self.machine({"graphs": [{"path": a.path("G")}]}, destination=self.path("backup"))
-        self.assertIn("another supervisor", same_path.say(same_path.start("host", "restore", "--take-over", "-c", "c.json")).err)
+        refusal = same_path.say(same_path.start("host", "restore", "--take-over", "-c", "c.json"))
+        self.assertIn("another supervisor", refusal.err)
 
     def test_a_lost_backup_is_written_again(self):
         a, b = self.pair(destination=self.path("backup"))
