@@ -195,6 +195,12 @@ static sluice_status copy_documents(co_backup_job *job, const char *folder, pf_l
     return pf_sync_dir(job->to, folder, err);
 }
 
+/* On an object store every commit would carry them. */
+sluice_status co_backup_copy_audit(co_backup_job *job, sluice_error *err)
+{
+    return st_is_bucket(job->to) ? SLUICE_OK : copy_documents(job, "audit", on_document, err);
+}
+
 /* ---- objects ---- */
 
 /* Marks what the cut keeps: what collection has let go of by then may go any time. */
@@ -336,8 +342,7 @@ sluice_status co_backup_copy_files(co_backup_job *job, sluice_error *err)
     for (size_t i = 0; i < job->objects.count; i++)
         job->report->all_files += job->objects.items[i].named;
     PF_TRY(copy_documents(job, ST_SCHEMA_FOLDER, on_schema, err));
-    if (!st_is_bucket(job->to)) /* every commit there would carry them */
-        PF_TRY(copy_documents(job, "audit", on_document, err));
+    PF_TRY(co_backup_copy_audit(job, err));
     PF_TRY(pf_list_if_there(st_graph_volume(job->source), "tables", on_table, job, err));
     if (st_is_bucket(st_graph_volume(job->source)))
         PF_TRY(make_declared_folders(job, err));

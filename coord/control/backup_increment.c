@@ -1,6 +1,6 @@
 /*
  * A follower's usual round: the steps of backup.c for only the records after the copy's cut. It lists no objects and reads
- * no history. New files are verified in the source, before they are copied, so it never deletes anything.
+ * no history. New files are verified in the source, before they are copied, so it deletes nothing on an object store.
  *
  * Invariant: each path in co_backup_memory.objects is in the copy, or in this round's list, with all that it leads to. The set
  * starts from the heads of the copy's branches, and is dropped after an error and when another writer or gc has been there.
@@ -279,6 +279,8 @@ static sluice_status run(increment *step, sluice_error *err)
     PF_TRY(read_copy(step, err));
     if (st_cut_equal(&job->cut, &job->before)) /* its writer may have died before the last sync */
         return pf_sync_dir(job->to, "", err);
+    if (!step->memory->view) /* once after each tidy, since no record names them */
+        PF_TRY(co_backup_copy_audit(job, err));
     PF_TRY(plan(step, err));
     const st_log_cut *control = st_cut_find_log(&job->before, 0); /* records each expiry and deletion */
     step->memory->has_garbage |= !control || control->number != st_cut_find_log(&job->cut, 0)->number ||

@@ -81,6 +81,7 @@ sluice_status co_backup_lock_branches(co_backup_job *job, sluice_error *err); /*
 /* Copies those of the schemas that are missing, and the objects; all synced. */
 sluice_status co_backup_copy_listed(co_backup_job *job, const pf_sha256 *schemas, size_t schema_count,
                                     const st_path_set *objects, sluice_error *err);
+sluice_status co_backup_copy_audit(co_backup_job *job, sluice_error *err);
 sluice_status co_backup_copy_logs(co_backup_job *job, sluice_error *err);
 sluice_status co_backup_commit(co_backup_job *job, unsigned format, sluice_error *err); /* `format`: of a first copy */
 void co_backup_end(co_backup_job *job); /* undoes an uncommitted backup, and frees the job's members */

@@ -5,6 +5,7 @@ import os
 import random
 import signal
 import subprocess
+import tarfile
 from pathlib import Path
 
 from s3.graphs import SCHEMA, GraphTest, insert, writes_root
@@ -166,6 +167,15 @@ class Following(GraphTest):
             self.done("query", copy, "MATCH (p:P) RETURN count(*)")
         self.assertEqual(self.server.get(self.bucket, "c/ROOT")[:8], b"SLUICEO2")
         self.assertEqual((self.read("D/FORMAT"), self.read("T/FORMAT")), ("sluice-graph/2+", "sluice-graph/2\n"))
+
+    def test_stored_terms_still_fence(self):
+        with tarfile.open(Path(os.environ["SLUICE_SOURCE_DIR"], "tests/golden/terms-1.tar.xz")) as fixture:
+            fixture.extractall(self.folder)
+        self.server.put(self.bucket, "c/ROOT", Path(self.folder, "ROOT").read_bytes())
+        for copy in (self.copy, "D"):
+            self.assertEqual(self.ids(graph=copy), [1])
+            Follower(self, "G", copy, 1)("raise", "FENCED")
+            Follower(self, "G", copy, 2)("raise")
 
     def test_a_copy_is_fenced_before_its_first_round(self):
         for copy in (self.copy, "D"):
