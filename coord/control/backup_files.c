@@ -398,7 +398,7 @@ sluice_status co_backup_copy_listed(co_backup_job *job, const pf_sha256 *schemas
     for (uint64_t i = 0; i < objects->room; i++)
         if (objects->paths[i])
             PF_TRY(copy_new_object(job, objects->paths[i], err));
-    return SLUICE_OK;
+    return pf_sync_dir(job->to, "trash", err); /* a rename is durable once both of its directories are */
 }
 
 /* ---- looking at the copy ---- */

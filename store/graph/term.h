@@ -2,15 +2,15 @@
  * The term of a backup's copy. A guarded copy is written only by backups, and only by those whose term is at least its
  * own. Neither the guard nor the term is ever lowered or copied. Releases up to 0.3.0 refuse a guarded copy.
  *
- * On an object store the term is in ROOT, so each swap checks it. In a directory it is the highest name in terms/, and a
- * backup checks it under LK_GRAPH_BACKUP. A new term therefore holds once that lock has been free.
+ * On an object store the term is in ROOT, so each swap checks it. In a directory it is the highest name in backup.terms/,
+ * and a backup checks it under LK_GRAPH_BACKUP. A new term therefore holds once that lock has been free.
  */
 #ifndef STORE_GRAPH_TERM_H
 #define STORE_GRAPH_TERM_H
 
 #include "store/bucket/owner.h"
 
-#define ST_TERMS_FOLDER "terms"
+#define ST_TERMS_FOLDER "backup.terms"
 
 sluice_status st_term_read(pf_volume *volume, st_term *ret_term, sluice_error *err);
 /* st_term_check against the volume's term. */
