@@ -25,6 +25,7 @@
 #include "platform/s3/s3.h"
 #include "platform/s3/store_failure.h"
 #include "shm/gate_table.h"
+#include "store/graph/calls.h"
 #include "store/index/analyzer.h"
 #include <errno.h>
 #include <stdio.h>
@@ -133,12 +134,19 @@ bool host_order_keeps_runner(const host_order *order)
     return order->command == &op_sql_def && !order->looks;
 }
 
+static void close_graph(work_state *worker)
+{
+    op_kept_trim(&worker->kept, NULL, 0);
+    st_graph_close(worker->graph);
+    worker->graph = NULL;
+}
+
 /* The graph of a runner that stays or is kept. What is wrong with it the command says, when it opens it itself. */
 static void open_graph(work_state *worker)
 {
-    if (worker->graph)
-        st_graph_close_idle_logs(worker->graph);
-    else if (host_order_keeps_runner(&worker->order))
+    if (worker->graph && st_graph_begin_call(worker->graph, false, NULL) != SLUICE_OK)
+        close_graph(worker);
+    if (!worker->graph && host_order_keeps_runner(&worker->order))
         (void)op_graph_open(worker->place->graph_path, PF_READ, &worker->graph, NULL);
     if (!worker->place->stays || worker->graph ||
         co_graph_open(worker->place->graph_path, access_of(worker), &ad_registry, &worker->graph, NULL) != SLUICE_OK)
@@ -257,13 +265,6 @@ static int run(work_state *worker, const st_node *params)
     }
     free(list);
     return exit;
-}
-
-static void close_graph(work_state *worker)
-{
-    op_kept_trim(&worker->kept, NULL, 0);
-    st_graph_close(worker->graph);
-    worker->graph = NULL;
 }
 
 /* A command that failed by no fault of its request may have met what only opening again tells (moved, fenced, damaged).

@@ -4,6 +4,7 @@
  * A call that owns its process treats interrupts and a closed reader as events, and writes only when the output can
  * take bytes, so a slow reader costs one pending batch. The final note gives the cursor after the last written change.
  */
+#include "store/graph/calls.h"
 #include "ops/operation.h"
 #include "ops/output/changes_arrow.h"
 #include "ops/output/outlet.h"
@@ -103,6 +104,7 @@ static sluice_status follow(outflow *flow, sluice_error *err)
 {
     while (!op_outlet_ends(&flow->outlet)) {
         uint64_t before = flow->outlet.notices;
+        PF_TRY(st_graph_begin_call(flow->call->graph, false, err)); /* a backup into the graph may have ended */
         PF_TRY(look(flow, err));
         while (!op_outlet_ends(&flow->outlet) && flow->outlet.notices == before) {
             if (pf_deadline_passed(flow->next_beat))

@@ -205,9 +205,9 @@ void st_feed_cursor(const st_feed *feed, char ret_text[ST_CURSOR_TEXT])
 sluice_status st_feed_watch(const st_feed *feed, pf_notify **ret_notify, sluice_error *err)
 {
     char folder[64];
-    const char *folders[] = {folder, ST_REFS_FOLDER};
+    const char *folders[] = {folder, ST_REFS_FOLDER, ""}; /* a backup into the graph ends in its root */
     st_branch_folder(feed->incarnation, folder);
-    return pf_notify_open(st_graph_volume(feed->graph), folders, 2, ret_notify, err);
+    return pf_notify_open(st_graph_volume(feed->graph), folders, 3, ret_notify, err);
 }
 
 /* ---- telling a commit ---- */
