@@ -160,6 +160,8 @@ static bool depends_on_copy(const host_job *job)
         return job->hold.committed == SLUICE_TRUE;
     if (job->code == SLUICE_OK || job->hold.committed != SLUICE_FALSE)
         return true;
+    if (job->step.resumes && job->code == SLUICE_NOT_FOUND) /* its client replays the transaction */
+        return false;
     return !host_is_change(job->command) && job->code != SLUICE_INPUT_SYNTAX &&
            (exit == sluice_status_exit(SLUICE_KEY_CONFLICT) || exit == sluice_status_exit(SLUICE_NOT_FOUND) ||
             job->code == SLUICE_IDEMPOTENCY_CONFLICT || job->code == SLUICE_MERGE_CONFLICT);
@@ -209,6 +211,8 @@ void host_copy_ended(host_server *host, host_graph *graph, uint64_t changes, int
 {
     host_copy *copy = &graph->copy;
     host->changes++;
+    if (host->role == HOST_STANDBY && (error || copy->failed)) /* undoing a round replaces files that they keep open */
+        host_runners_retire(host, graph);
     copy->failed = error != NULL;
     if (error)
         return;
