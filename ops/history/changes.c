@@ -4,10 +4,10 @@
  * A call that owns its process treats interrupts and a closed reader as events, and writes only when the output can
  * take bytes, so a slow reader costs one pending batch. The final note gives the cursor after the last written change.
  */
-#include "store/graph/calls.h"
 #include "ops/operation.h"
 #include "ops/output/changes_arrow.h"
 #include "ops/output/outlet.h"
+#include "store/graph/calls.h"
 #include <stdio.h>
 #include <string.h>
 

@@ -1,4 +1,4 @@
-"""What clients see of a host's continuous copy, over the socket, HTTP and Bolt: replies that wait, and the host's role."""
+"""Replies that wait for a host's continuous copy, and the host's role, over the socket, HTTP and Bolt."""
 
 import contextlib
 import json
