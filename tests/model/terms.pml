@@ -1,0 +1,181 @@
+/*
+ * The terms of a host's backup (host/backup/term.c and promote.c), for one tenant, which may not be copied yet.
+ *
+ * The store holds the archive's head, the tenant's record and its copy's ROOT. Each has a term, and changes only by a
+ * conditional write, so a read with its swap is mostly one step. Host 1 is the primary, and hosts 2 and 3 are promoted at
+ * any time. A primary writes rows or the entry, or deletes the copy. Any round or promotion may stop after any step and
+ * start again, as after a kill or a lost reply. pan checks in every interleaving that
+ *
+ *   - a term has one owner;
+ *   - no host acknowledges a write that a later primary lacks, or that came after its admission;
+ *   - the archive keeps every acknowledged write until its newest owner deletes the copy.
+ */
+#define M_HEAD_OVERWRITTEN  1 /* a promotion writes the head unconditionally */
+#define M_NO_OWNER          2 /* a promotion takes the term that it wanted for its own */
+#define M_ROOT_UNCHECKED    3 /* a round ignores the term of ROOT */
+#define M_RECORD_UNCHECKED  4 /* a round ignores the term of the record */
+#define M_PULLED_EARLY      5 /* a promotion reads the copy before it raises its term */
+#define M_LISTED_EARLY      6 /* a promotion lists the records before it swaps the head */
+#define M_ABSENT_TRUSTED    7 /* a missing record is written without a check of the head */
+#define M_NEW_TRUSTED       8 /* a new record is completed without one */
+#define M_RECORD_REMEMBERED 9 /* a round that does not find its own ROOT trusts the record that it remembers */
+#define M_DELETED_UNMARKED  10 /* a deletion only reads the record */
+#define M_ANSWERED_EARLY    11 /* a write is acknowledged before the record is swapped */
+
+/* clang-format off */
+mtype = { ABSENT, NEW, COPIED, DELETING };
+
+byte defect;
+byte head_term = 1, head_owner = 1;
+mtype record = ABSENT;
+byte record_term, record_entry;
+byte root_term, root_rows;       /* term 0: there is no ROOT */
+byte faults = FAULTS;
+
+/* For the checks alone. A set of writes has one bit for each host's rows, and one for its change of the entry. */
+byte owner_of[8];
+byte acknowledged;
+byte newest = 1, inherited;      /* the highest admitted term, and the writes that its host began with */
+bool deleted;
+
+#define ROWS    (7)
+#define ENTRIES (56)
+#define OWN_ROWS  (1 << (me - 1))
+#define OWN_ENTRY (8 << (me - 1))
+#define HAS(set, writes) (((set) & (writes)) == (writes))
+#define MAY_FAIL(again) if :: atomic { faults -> faults--; goto again } :: true fi
+
+inline acknowledge()
+{
+    atomic {
+        assert(term == newest || HAS(inherited, writes) || (deleted && stored_in_time));
+        acknowledged = acknowledged | writes
+    }
+}
+
+inline check_head()
+{
+    if :: head_owner != me -> goto ended :: else fi
+}
+
+/* The head is checked between the read and the swap, so they are separate steps. */
+inline write_record(state)
+{
+    atomic {
+        if :: record_term > term && defect != M_RECORD_UNCHECKED -> goto ended :: else fi;
+        known = record; known_term = record_term
+    };
+    if
+    :: (known == ABSENT && defect != M_ABSENT_TRUSTED) || (known == NEW && defect != M_NEW_TRUSTED) -> check_head()
+    :: else
+    fi;
+    atomic {
+        if :: record != known || record_term != known_term -> goto round :: else fi;
+        record = state; record_term = term; record_entry = writes & ENTRIES; stored_in_time = term == newest;
+        known = ABSENT; known_term = 0
+    }
+}
+
+proctype host(byte me)
+{
+    byte term = 1, writes, known_term;
+    bool listed, remembered, stored_in_time;
+    mtype known = ABSENT;
+    if :: me == 1 -> known = record; goto primary :: else fi;
+
+promotion:
+    atomic {
+        term = (head_owner == me -> head_term : head_term + 1);
+        listed = defect == M_LISTED_EARLY && record != ABSENT; known = ABSENT; writes = 0
+    };
+    atomic {
+        if
+        :: head_term == term - 1 || defect == M_HEAD_OVERWRITTEN -> head_term = term; head_owner = me
+        :: head_term == term && (head_owner == me || defect == M_NO_OWNER)
+        :: else -> goto ended
+        fi;
+        assert(owner_of[term] == 0 || owner_of[term] == me);
+        owner_of[term] = me
+    };
+    MAY_FAIL(promotion);
+    listed = (defect == M_LISTED_EARLY -> listed : record != ABSENT);
+    atomic {
+        if
+        :: listed && record_term > term -> goto ended
+        :: listed && record_term <= term && record != ABSENT -> record_term = term; known = record
+        :: else
+        fi;
+        writes = (known == COPIED -> record_entry | (defect == M_PULLED_EARLY -> root_rows : 0) : 0)
+    };
+    MAY_FAIL(promotion);
+    atomic {
+        if
+        :: root_term > term -> goto ended
+        :: root_term <= term && (known == NEW || known == COPIED) -> root_term = term
+        :: else
+        fi
+    };
+    MAY_FAIL(promotion);
+    writes = writes | (known == COPIED && defect != M_PULLED_EARLY -> root_rows : 0);
+    atomic {
+        check_head();
+        assert(deleted || HAS(writes, acknowledged));
+        newest = term; inherited = writes
+    };
+    if :: known != COPIED || me > WRITERS -> goto ended :: else fi;
+
+primary:
+    if
+    :: writes = writes | OWN_ROWS
+    :: writes = writes | OWN_ENTRY
+    :: known == COPIED -> goto deletion
+    fi;
+    if :: known == COPIED -> remembered = true; goto copy :: true fi;
+round:
+    remembered = false;
+    if
+    :: record == ABSENT -> write_record(NEW); MAY_FAIL(round)
+    :: record == DELETING -> goto ended
+    :: else
+    fi;
+copy:
+    atomic {
+        if
+        :: remembered && !(writes & OWN_ROWS) /* nothing has moved, so there is no request */
+        :: else ->
+            if :: root_term > term && defect != M_ROOT_UNCHECKED -> goto ended :: else fi;
+            remembered = remembered && (root_term == term || defect == M_RECORD_REMEMBERED);
+            root_term = term; root_rows = writes & ROWS; stored_in_time = term == newest
+        fi
+    };
+    MAY_FAIL(round);
+    if :: defect == M_ANSWERED_EARLY -> acknowledge() :: else fi;
+    if :: !remembered || writes & OWN_ENTRY -> write_record(COPIED); MAY_FAIL(round) :: else fi;
+    acknowledge();
+    goto ended;
+
+deletion:
+    atomic {
+        if
+        :: record_term > term || record == ABSENT -> goto ended
+        :: else -> record = (defect == M_DELETED_UNMARKED -> record : DELETING)
+        fi;
+        deleted = true
+    };
+    atomic { assert(record != COPIED || record_term <= term); root_term = 0; root_rows = 0 };
+    atomic { record = ABSENT; record_term = 0; record_entry = 0 };
+ended:
+    atomic { term = 0; writes = 0; listed = 0; remembered = 0; known_term = 0; stored_in_time = 0; known = ABSENT }
+}
+
+init
+{
+    atomic {
+        c_code { now.defect = atoi(getenv("DEFECT")); };
+        if :: record = COPIED; record_term = 1; root_term = 1 :: true fi;
+        run host(1); run host(2); run host(3)
+    };
+    _nr_pr == 1;
+    assert(deleted || HAS(root_rows | record_entry, acknowledged))
+}
+/* clang-format on */
