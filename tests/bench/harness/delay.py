@@ -1,0 +1,69 @@
+"""A TCP relay on loopback that delays each HTTP request. It parses nothing, so it costs little CPU time."""
+
+from __future__ import annotations
+
+import asyncio
+import collections
+import multiprocessing
+import socket
+from typing import Any
+
+METHODS = (b"GET /", b"PUT /", b"HEAD /", b"POST /", b"DELETE /")
+
+
+class Replies(asyncio.Protocol):
+    def __init__(self, client: asyncio.Transport) -> None:
+        self.client = client
+
+    def data_received(self, data: bytes) -> None:
+        if not self.client.is_closing():
+            self.client.write(data)
+
+    def connection_lost(self, error: Exception | None) -> None:
+        self.client.close()
+
+
+class Requests(asyncio.Protocol):
+    def __init__(self, relay: Relay) -> None:
+        self.relay, self.loop = relay, asyncio.get_running_loop()
+        self.held: collections.deque[bytes] = collections.deque()  # timers that are due together fire in any order
+
+    def connection_made(self, client: Any) -> None:
+        connecting = self.loop.create_connection(lambda: Replies(client), "127.0.0.1", self.relay.upstream)
+        self.server = self.loop.create_task(connecting)
+
+    def data_received(self, data: bytes) -> None:
+        self.relay.requests.value += data.startswith(METHODS)
+        self.held.append(data)
+        self.loop.call_later(self.relay.seconds.value, self.server.add_done_callback, self.forward)
+
+    def connection_lost(self, error: Exception | None) -> None:
+        self.data_received(b"")
+
+    def forward(self, connected: asyncio.Future[Any]) -> None:
+        server, data = connected.result()[0], self.held.popleft()
+        if data and not server.is_closing():
+            server.write(data)
+        else:
+            server.close()
+
+
+class Relay:
+    """Runs in its own process. `seconds.value` sets the delay, and `requests.value` counts."""
+
+    def __init__(self, upstream: int) -> None:
+        context = multiprocessing.get_context("fork")
+        self.upstream, self.seconds, self.requests = upstream, context.RawValue("d", 0), context.RawValue("q", 0)
+        with socket.create_server(("127.0.0.1", 0), backlog=1024) as listener:
+            listener.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            self.endpoint = f"http://127.0.0.1:{listener.getsockname()[1]}"
+            self.process = context.Process(target=lambda: asyncio.run(self.serve(listener)), daemon=True)
+            self.process.start()
+
+    async def serve(self, listener: socket.socket) -> None:
+        server = await asyncio.get_running_loop().create_server(lambda: Requests(self), sock=listener, backlog=1024)
+        await server.serve_forever()
+
+    def close(self) -> None:
+        self.process.kill()
+        self.process.join()
