@@ -40,6 +40,8 @@ def await_states(pids, *states):
 class Machine(managed.ManagedTest):
     """One host with its own directory, sockets and port. Use command(), not done(), which waits for all hosts."""
 
+    __eq__, __hash__ = object.__eq__, object.__hash__  # test cases are equal by name
+
     def __init__(self, test, backup, host):
         super().__init__()
         self.program, self.shapes, self.leaks = test.program, test.shapes, test.leaks
