@@ -113,6 +113,7 @@ typedef struct host_link { /* a graph and its copy, open between rounds; zero: c
     st_graph *source;
     co_follower *follower;
     uint64_t recorded; /* a hash of the entry in its record; 0: unknown */
+    bool unindexed;    /* a build of index files failed, and is not repeated before the next tidying */
 } host_link;
 
 typedef struct host_transfer { /* a backup or a restore */
@@ -152,7 +153,7 @@ sluice_status host_transfer_round(host_transfer *transfer, const char *key, cons
                                   sluice_error *err);
 void host_link_close(host_link *link);
 /* Builds the index files that the graph's branches lack. A failure only slows reads, so it is reported and not counted. */
-void host_transfer_index(const host_transfer *transfer, const char *key, const char *path);
+void host_transfer_index(const host_transfer *transfer, const host_record *record, const char *path);
 sluice_status host_transfer_set_id(host_transfer *transfer, const pf_id *id, sluice_error *err); /* of the directory */
 /* Copies between the archive and the graph at `path`, in the transfer's direction. `listed`: NULL for a created graph. */
 sluice_status host_transfer_copy(host_transfer *transfer, const char *key, const char *path,

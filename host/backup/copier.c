@@ -96,6 +96,7 @@ static host_link *choose_link(copier_state *state)
 static sluice_status copy_key(copier_state *state, const char *key, const char *path, sluice_error *err)
 {
     host_transfer *transfer = &state->transfer;
+    transfer->link->unindexed &= !state->task.tidies;
     if (state->role == HOST_STANDBY)
         return host_standby_fetch(transfer, key, err);
     if (state->role == HOST_FENCED) {

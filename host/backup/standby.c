@@ -224,7 +224,8 @@ static sluice_status fetch_files(host_transfer *transfer, const host_record *rec
     PF_TRY(status);
     transfer->relists |= state == LOCAL_ABSENT;
     PF_TRY(PF_FAILPOINT(HOST_STANDBY_AFTER_COPY, err));
-    host_transfer_index(transfer, record->key, path);
+    if (!transfer->link->unindexed)
+        host_transfer_index(transfer, record, path);
     return SLUICE_OK;
 }
 

@@ -8,6 +8,7 @@
 #include "ops/admin/backup.h"
 #include "ops/indexes.h"
 #include "platform/s3/s3.h"
+#include "platform/volume/allowance.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -223,8 +224,6 @@ sluice_status host_transfer_copy(host_transfer *transfer, const char *key, const
         pf_hint(err, "the backup lacks this copy: if the host has the graph, back up again");
     if (status == SLUICE_OK)
         status = op_run(&call, err);
-    if (status == SLUICE_OK && restores)
-        host_transfer_index(transfer, key, path);
     pf_s3_use_profile(NULL);
     st_graph_close(call.graph);
     free(copy);
@@ -286,14 +285,31 @@ void host_link_close(host_link *link)
     *link = (host_link){0};
 }
 
-void host_transfer_index(const host_transfer *transfer, const char *key, const char *path)
+/* The original may have gone without the files because of its quota, so they leave a tenth of that to writes. */
+void host_transfer_index(const host_transfer *transfer, const host_record *record, const char *path)
 {
+    static const char *const limited[] = {"derived/", NULL};
+    const host_graph_config *listed = host_transfer_listed(transfer, record->key);
+    host_document entry = {0};
     sluice_error cause = {0}, warning = {0};
+    if (!listed && record->entry.length > 0)
+        (void)host_document_parse(record->key, &record->entry, &entry, NULL); /* its writer reports an invalid one */
+    const host_graph_config *config = listed ? listed : &entry.config;
+    const uint64_t limit = pf_is_s3_url(path) ? 0 : config->quota - config->quota / 10;
+    uint64_t used = limit ? pf_folder_bytes(path) : 0;
+    if (limit)
+        pf_allowance_set(&(pf_allowance){&used, limit, limit, path, limited});
+    pf_s3_use_profile(config->aws_profile);
     if (op_build_all_indexes(path, &cause) != SLUICE_OK) {
         pf_fail(&warning, cause.code, "index files are missing until `sluice index GRAPH` builds them: %.170s",
                 cause.message);
-        transfer->call->failed(key, path, &warning);
+        transfer->call->failed(record->key, config->name ? config->name : path, &warning);
+        if (transfer->link)
+            transfer->link->unindexed = true;
     }
+    pf_s3_use_profile(NULL);
+    pf_allowance_set(NULL);
+    host_document_free(&entry);
 }
 
 void host_transfer_fail(host_transfer *transfer, const char *key, const char *name, sluice_error *error)

@@ -190,11 +190,11 @@ class Standby(MachinesTest):
         self.assertEqual([key for key in seen if idle in key], [])
 
     def test_a_listed_graph_gets_its_index_files(self):
-        listed = {"graphs": [{"path": "G"}]}
+        listed = {"graphs": [{"path": "G", "quota": "1G"}]}
         a, b, c = (self.machine(listed, lag_seconds=0.1, destination=self.path("backup")) for _ in range(3))
         a.init(SCHEMA)
         a.command("query", "G", "CREATE INDEX FOR (p:P) ON (p.v)")
-        a.command("query", "G", "UNWIND range(1, 9000) AS i CREATE (:P {id: i, v: toString(i)})")
+        a.command("query", "G", "UNWIND range(1, 9000) AS i CREATE (:P {id: i, v: i + '%s'})" % ("x" * 600))
 
         def index_files(machine):
             return sorted(name for _, _, names in os.walk(machine.path("G/derived")) for name in names)
@@ -207,6 +207,9 @@ class Standby(MachinesTest):
         self.assertEqual(b.run_host("restore", code=5).error["code"], "FENCED")
         self.assertIn("another host owns", c.run_host("restore").err)
         self.assertEqual(index_files(c), index_files(a))
+        full = self.machine({"graphs": [{"path": "G", "quota": "8M"}]}, destination=self.path("backup"))
+        self.assertIn("index files are missing", full.run_host("restore").err)
+        self.assertEqual(index_files(full), [])
         same_path = self.machine({"graphs": [{"path": a.path("G")}]}, destination=self.path("backup"))
         refusal = same_path.say(same_path.start("host", "restore", "--take-over", "-c", "c.json"))
         self.assertIn("another supervisor", refusal.err)
