@@ -84,10 +84,13 @@ static sluice_status add_fragments(const load_job *job, const st_type_def *type,
 {
     const wk_catalogue *rows = job->plan.added;
     char stem[AD_STEM], name[AD_STEM + 24];
+    uint32_t count = 0;
     bool dead = false;
 
     ad_commit_stem(write, stem);
-    PF_TRY(PF_NEW(edit->adds, rows->count, err));
+    for (uint32_t i = 0; i < rows->count; i++)
+        count += is_chosen(rows, i, type, LIVE_ROWS);
+    PF_TRY(PF_NEW(edit->adds, count, err));
     for (uint32_t i = 0; i < rows->count; i++) {
         if (!is_chosen(rows, i, type, LIVE_ROWS))
             continue;

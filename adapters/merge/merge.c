@@ -13,6 +13,7 @@
 #include "coord/recovery/recovery.h"
 #include "platform/check.h"
 #include "store/bucket/heartbeat.h"
+#include "store/graph/schemas.h"
 #include "store/schema/large.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -154,7 +155,7 @@ static sluice_status declare_follow_up(mrg_job *job, co_write *write, sluice_err
 static sluice_status plan_rows(mrg_job *job, co_write *write, sluice_error *err)
 {
     st_commit *commit = &write->delta.commit;
-    job->stages = job->options->delete_source;
+    job->stages = job->options->delete_source && !st_graph_is_large(job->graph, mrg_schema(job));
     if (job->result->conflicts_found == 0)
         PF_TRY(compare_all(job, err));
     if (job->result->conflicts_found > 0)
@@ -179,7 +180,7 @@ static sluice_status align_sides(mrg_job *job, sluice_error *err)
 #define WIDE_TABLES 16u
 
 /* Has the source another large schema, and few new rows in each of many tables? Adopting those would make files for each,
- * while a three-way merge keeps their rows in its record, unless it needs an intent. */
+ * while a three-way merge keeps their rows in its record. */
 static bool is_wide(const mrg_job *job)
 {
     const st_view *source = st_snapshot_view(job->source.snapshot);
@@ -192,7 +193,7 @@ static bool is_wide(const mrg_job *job)
             return false;
         count += theirs->rows > before;
     }
-    return count >= WIDE_TABLES && st_schema_is_large(source->schema) && !job->options->delete_source &&
+    return count >= WIDE_TABLES && st_schema_is_large(source->schema) &&
            !pf_sha256_equal(&source->schema_identity, &job->target_schema);
 }
 

@@ -10,6 +10,8 @@
 #include "adapters/merge/merge_job.h"
 #include "platform/check.h"
 #include "store/arrow/bits.h"
+#include "store/fragment/row_block.h"
+#include "store/graph/schemas.h"
 #include "store/state/workspace.h"
 #include "worker/sink/sink.h"
 #include <stdio.h>
@@ -142,12 +144,16 @@ static sluice_status attach(copier *copy, uint32_t rows, st_edit_add *add, sluic
     *add = (st_edit_add){.fragment = {.rows = rows, .explicit_ids = true}, .low = ids[0], .high = ids[rows - 1]};
     pf_id_text(&job->write->delta.commit.id, id);
     (void)snprintf(add->fragment.name, sizeof add->fragment.name, "%s-%u.arrow", id, (unsigned)job->fragments++);
-    PF_TRY(st_workspace_encode(job->graph, NULL, copy->table->type->table, copy->table->specs, copy->views, copy->count,
-                               &add->fragment, err));
+    PF_TRY(st_graph_is_large(job->graph, mrg_schema(job))
+               ? st_row_block_encode(copy->table->specs, copy->views, copy->count, &add->fragment, err)
+               : st_workspace_encode(job->graph, NULL, copy->table->type->table, copy->table->specs, copy->views,
+                                     copy->count, &add->fragment, err));
     for (uint32_t i = 0; i < written->add_count; i++)
         own += written->adds[i].fragment.bytes;
-    job->attached_bytes += ad_record_cost(mrg_schema(job), add->fragment.bytes);
-    if (!ad_fits_record(own, job->attached_bytes)) {
+    const uint64_t all = job->attached_bytes + ad_record_cost(mrg_schema(job), add->fragment.bytes);
+    if (ad_fits_record(own, all)) {
+        job->attached_bytes = all;
+    } else {
         st_fragment_drop_content(&add->fragment);
         *add = (st_edit_add){0};
     }

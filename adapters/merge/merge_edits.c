@@ -13,13 +13,15 @@
 #include "adapters/registry.h"
 #include "coord/stages/validate.h"
 #include "platform/check.h"
+#include "store/graph/schemas.h"
 #include "store/read/rule_check.h"
 #include <inttypes.h>
 #include <stdio.h>
 
 sluice_status mrg_begin_staging(mrg_job *job, sluice_error *err)
 {
-    job->write->arms = job->stages = true;
+    job->write->arms = true;
+    job->stages |= !st_graph_is_large(job->graph, mrg_schema(job));
     return co_write_need_attempt(job->write, err);
 }
 
@@ -55,8 +57,11 @@ static sluice_status stage_adds(mrg_job *job, const mrg_table *table, st_edit *e
 
 static sluice_status put_edit(mrg_job *job, mrg_table *table, sluice_error *err)
 {
-    st_edit staged = {0}, *edit = job->stages ? &staged : &table->written;
-    if (job->stages && table->merged)
+    bool stages = job->stages || table->whole;
+    for (uint32_t i = 0; i < table->written.add_count; i++)
+        stages |= !table->written.adds[i].fragment.attached;
+    st_edit staged = {0}, *edit = stages ? &staged : &table->written;
+    if (stages && table->merged)
         PF_TRY(stage_adds(job, table, edit, err));
     edit->table = table->type->table;
     edit->replace = mrg_has_remains(job, MRG_TARGET, table->type);

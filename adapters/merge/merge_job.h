@@ -108,7 +108,7 @@ typedef struct mrg_job {
     mrg_table *tables; /* per type of the merged schema */
     uint32_t table_count;
     bool large;                         /* the source has changed many rows */
-    bool stages;                        /* the write arms, so nothing is attached to its record */
+    bool stages;                        /* nothing is attached: the intent or task cannot hold rows */
     uint64_t fragments, attached_bytes; /* written by this plan */
     bool takes_schema;                  /* the source's, with all tables */
     bool retyped;                       /* a side has changed a key or a property's type */

@@ -380,7 +380,7 @@ static sluice_status put_attached(table_edit *table, sluice_error *err)
 
 static sluice_status add_edits(mut_job *job, table_edit *tables, uint32_t count, sluice_error *err)
 {
-    bool fits = !job->write->arms; /* an intent holds no rows */
+    bool fits = !job->write->arms; /* an intent holds no row record */
     const uint64_t wide_bytes = mut_wide_bytes(job, count);
     record_size size = {fits, wide_bytes > 0, .wide_bytes = wide_bytes};
     PF_ASSERT(!fits || !job->write->base->recast || job->write->row_records);

@@ -3,6 +3,7 @@
  * frame that holds its digest is written; it is never changed afterwards.
  */
 #include "coord/commit/plan.h"
+#include "platform/array.h"
 #include "platform/bytes.h"
 #include "platform/sabotage.h"
 #include <stdio.h>
@@ -24,10 +25,37 @@ sluice_status co_plan_encode(const co_read_set *reads, const st_delta *delta, pf
     PF_TRY(st_delta_encode(delta, buffer, err));
     pf_put_u64(buffer->data + start + 8, reads_end - start - HEAD);
     pf_put_u64(buffer->data + start + 16, buffer->length - reads_end);
+    for (uint32_t i = 0; i < delta->edit_count; i++)
+        for (uint32_t k = 0; k < delta->edits[i].edit.add_count; k++) {
+            const st_fragment_info *fragment = &delta->edits[i].edit.adds[k].fragment;
+            if (fragment->attached)
+                PF_TRY(pf_buffer_append(buffer, fragment->content, (size_t)fragment->bytes, err));
+        }
     if (buffer->length - start > CO_PLAN_BYTES_MAX)
         return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a plan of %zu bytes is too large for an intent",
                        buffer->length - start);
     return SLUICE_OK;
+}
+
+bool co_plan_has_rows(const pf_buffer *plan)
+{
+    return plan->length > HEAD + pf_get_u64(plan->data + 8) + pf_get_u64(plan->data + 16);
+}
+
+static sluice_status take_fragments(const uint8_t *at, const uint8_t *end, st_delta *delta, sluice_error *err)
+{
+    for (uint32_t i = 0; i < delta->edit_count; i++)
+        for (uint32_t k = 0; k < delta->edits[i].edit.add_count; k++) {
+            st_fragment_info *fragment = &delta->edits[i].edit.adds[k].fragment;
+            if (!fragment->attached)
+                continue;
+            if (fragment->bytes > (size_t)(end - at))
+                return pf_fail(err, SLUICE_CORRUPT, "a plan lacks an attached fragment");
+            PF_TRY(PF_NEW(fragment->content, fragment->bytes + 1, err));
+            memcpy(fragment->content, at, (size_t)fragment->bytes);
+            at += fragment->bytes;
+        }
+    return at == end ? SLUICE_OK : pf_fail(err, SLUICE_CORRUPT, "a plan has inconsistent lengths");
 }
 
 sluice_status co_plan_decode(const void *bytes, size_t length, co_read_set *ret_reads, st_delta *ret_delta,
@@ -37,10 +65,13 @@ sluice_status co_plan_decode(const void *bytes, size_t length, co_read_set *ret_
     if (length < HEAD || memcmp(at, magic, sizeof magic) != 0)
         return pf_fail(err, SLUICE_CORRUPT, "a plan has no header");
     uint64_t reads = pf_get_u64(at + 8), delta = pf_get_u64(at + 16);
-    if (reads > length - HEAD || delta != length - HEAD - reads)
+    if (reads > length - HEAD || delta > length - HEAD - reads)
         return pf_fail(err, SLUICE_CORRUPT, "a plan has inconsistent lengths");
     PF_TRY(co_read_set_decode(at + HEAD, (size_t)reads, ret_reads, err));
     sluice_status status = st_delta_decode(at + HEAD + reads, (size_t)delta, ret_delta, err);
+    if (status == SLUICE_OK &&
+        (status = take_fragments(at + HEAD + reads + delta, at + length, ret_delta, err)) != SLUICE_OK)
+        st_delta_free(ret_delta);
     if (status != SLUICE_OK)
         co_read_set_free(ret_reads);
     return status;

@@ -1,8 +1,8 @@
 /*
- * Removing the empty directories of tables with derived ids, which failed writes and deleted branches leave behind.
+ * Removing the empty directories of tables with derived ids, which failed or concurrent writes and deleted branches leave behind.
  *
- * A table keeps them if it has a file, or is in a branch's head, or in a schema file other than a patch: only under a large
- * schema do writers expect them to be missing (store/fragment/table_files.h).
+ * A table keeps them if it has a file, or is in a schema that is not large: that of a branch's head, or a schema file
+ * other than a patch (store/fragment/table_files.h).
  *
  * Lock rule: writers make directories without a lock, but under a pin or an attempt, and cannot name a file or a new schema
  * without the reclaim lock. So gc holds that lock, and starts only if there is neither. If a pin appears, it makes the
@@ -17,6 +17,7 @@
 #include "store/graph/format.h"
 #include "store/schema/files.h"
 #include "store/schema/grow.h"
+#include "store/schema/large.h"
 
 #define BATCH    32u /* tables between two checks for writers */
 #define HOLD_MS  1000
@@ -42,7 +43,7 @@ static sluice_status note_table(void *context, const char *name, pf_kind kind, s
 
 static void spare_types(sweep *all, const st_schema *schema)
 {
-    for (size_t i = all->tables.count; i-- > 0;)
+    for (size_t i = st_schema_is_large(schema) ? 0 : all->tables.count; i-- > 0;)
         if (st_schema_find_table(schema, all->tables.items[i]))
             all->tables.items[i] = all->tables.items[--all->tables.count];
 }

@@ -16,11 +16,16 @@
 #include "coord/files/roots.h"
 #include "coord/recovery/recovery.h"
 #include "platform/check.h"
+#include "store/fragment/table_files.h"
+#include "store/graph/features.h"
+#include "store/schema/grow.h"
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define FOLDER  "attempts"
 #define JOIN_MS 2000
+#define HOLD_MS 1000  /* of the reclaim lock, to remove directories */
 #define MADE_MS 60000 /* by then an attempt's maker holds its lock */
 
 static sluice_status remove_if_dead(void *context, const char *name, pf_kind kind, sluice_error *err);
@@ -202,6 +207,54 @@ static sluice_status is_named(st_graph *graph, const pf_id *attempt, bool *ret_n
     return SLUICE_OK;
 }
 
+static uint64_t table_of(const co_object *object)
+{
+    return strtoull(object->path + strlen("tables/"), NULL, 10);
+}
+
+static sluice_status note_other(void *context, const char *name, pf_kind kind, sluice_error *err)
+{
+    (void)kind, (void)err;
+    naming *other = context;
+    pf_id id;
+    other->found |= pf_id_parse(name, &id) && !pf_id_equal(&id, other->attempt);
+    return SLUICE_OK;
+}
+
+/* Removes the directories of the tables that are left without files (coord/stages/attach.h), unless there is another attempt;
+ * gc removes the rest. The reclaim lock keeps new attempts out, and a fold without one tolerates a missing directory. */
+static sluice_status remove_directories(st_graph *graph, const pf_id *attempt, const co_objects *objects,
+                                        sluice_error *err)
+{
+    pf_volume *volume = st_graph_volume(graph);
+    lk_lockfile *locks = NULL;
+    st_control control = {0};
+    naming other = {attempt, false};
+    PF_TRY(st_control_read(graph, &control, err));
+    const bool has_feature = st_features_enforced(&control) & ST_FEATURE_BIT(ST_FEATURE_LARGE_SCHEMAS);
+    st_control_free(&control);
+    if (!has_feature)
+        return SLUICE_OK;
+    PF_TRY(lk_lockfile_open(volume, "locks/graph", &locks, err));
+    sluice_status status = SLUICE_OK;
+    for (size_t i = 0; i < objects->count && status == SLUICE_OK && !other.found;) {
+        if (i > 0)
+            pf_sleep_until(pf_deadline_in_ms(HOLD_MS / 10).monotonic_ns); /* for waiting writers */
+        if (lk_take(locks, LK_GRAPH_RECLAIM, PF_LOCK_EXCLUSIVE, PF_AT_ONCE, NULL) != SLUICE_OK)
+            break;
+        const pf_deadline deadline = pf_deadline_in_ms(HOLD_MS);
+        status = pf_list(volume, FOLDER, note_other, &other, err);
+        for (; i < objects->count && status == SLUICE_OK && !other.found && !pf_deadline_passed(deadline); i++) {
+            const uint64_t table = table_of(&objects->items[i]);
+            if (table >= ST_DERIVED_ID_FIRST && (i == 0 || table != table_of(&objects->items[i - 1])))
+                status = st_table_directories_remove(volume, table, err);
+        }
+        lk_release(locks, LK_GRAPH_RECLAIM);
+    }
+    lk_lockfile_close(locks);
+    return status;
+}
+
 static sluice_status sweep_objects(st_graph *graph, const co_attempt *attempt, measure_of measure, folder_sweep *sweep,
                                    sluice_error *err)
 {
@@ -214,6 +267,8 @@ static sluice_status sweep_objects(st_graph *graph, const co_attempt *attempt, m
     if (objects.count && measure == MEASURE_SINCE)
         PF_GOTO(status, done, co_objects_mark(graph, &objects, attempt->incarnation, attempt->since, &end, err));
     status = remove_unnamed(sweep, &objects, err);
+    if (status == SLUICE_OK && measure == MEASURE_SINCE && sweep->folder && sweep->files > 0)
+        status = remove_directories(graph, &attempt->id, &objects, err);
 done:
     co_objects_free(&objects);
     return status;

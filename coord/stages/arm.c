@@ -59,7 +59,8 @@ static sluice_status place_plan(co_run *run, pf_buffer *side, sluice_error *err)
     intent->plan_digest = pf_sha256_of(side->data, side->length);
     intent->plan_inline = true;
     PF_GOTO(status, done, co_intent_encode(intent, &document, err));
-    intent->plan_inline = document.length + side->length <= CO_FRAME_BYTES - CO_FRAME_HEAD - 1;
+    intent->plan_inline =
+        !co_plan_has_rows(side) && document.length + side->length <= CO_FRAME_BYTES - CO_FRAME_HEAD - 1;
     if (intent->plan_inline) {
         intent->plan = *side;
         *side = (pf_buffer){0};

@@ -4,6 +4,7 @@
  */
 #include "coord/base/events.h"
 #include "coord/commit/plan.h"
+#include "coord/stages/attach.h"
 #include "coord/stages/outcome.h"
 #include "coord/stages/protect.h"
 #include "coord/stages/run.h"
@@ -302,6 +303,7 @@ sluice_status co_stage_seal(co_run *run, sluice_error *err)
 {
     PF_ASSERT(run->write.base && run->looked_up && !run->request.dry_run);
     PF_TRY(co_check_protected(&run->write, err));
+    PF_TRY(co_write_attach_small(&run->write, err));
     PF_TRY(co_run_compact(run, err));
     PF_TRY(make_room_for_plan(run, err));
     PF_TRY(collect_tables(run, err));

@@ -4,6 +4,7 @@
 #include "store/read/element_text.h"
 #include "store/read/source_impl.h"
 #include "store/schema/grow.h"
+#include "store/schema/large.h"
 
 /* ---- which loads need the pass ---- */
 
@@ -483,26 +484,37 @@ static sluice_status translate(lab_pass *pass, sluice_error *err)
     return imp_streams_flush(job, err);
 }
 
+static size_t position_of(const lab_pass *pass, uint64_t table)
+{
+    return (size_t)(st_schema_find_table(pass->schema, table) - pass->schema->types);
+}
+
+/* Only consecutive inputs share fragments, so the many routes of a large schema are ordered by type. */
 static sluice_status set_options(lab_pass *pass, sluice_error *err)
 {
     imp_job *job = pass->job;
     co_load_options *options = &job->options;
     st_source **sources;
     co_load_input *inputs;
+    uint32_t *starts;
     pf_sha256 identity;
+    const bool by_type = st_schema_is_large(pass->schema);
 
     IMP_NEW(job, sources, pass->input_count);
-    options->input_count = 0;
+    IMP_NEW(job, starts, pass->schema->type_count + 1);
     for (uint32_t i = 0; i < pass->input_count; i++) {
         sources[i] = pass->inputs[i].source;
         IMP_EACH (const lab_route, route, pass->inputs[i].routes)
-            options->input_count++;
+            starts[position_of(pass, route->table) + 1]++;
     }
+    for (uint32_t t = 0; t < pass->schema->type_count; t++)
+        starts[t + 1] += starts[t];
+    options->input_count = starts[pass->schema->type_count];
     IMP_NEW(job, inputs, options->input_count);
     options->inputs = inputs;
     for (pass->input = pass->inputs; pass->input < pass->inputs + pass->input_count; pass->input++)
         IMP_EACH (const lab_route, route, pass->input->routes) {
-            PF_TRY(lab_route_input(pass, route, inputs++, err));
+            PF_TRY(lab_route_input(pass, route, &inputs[starts[by_type ? position_of(pass, route->table) : 0]++], err));
             if (st_schema_find_table(pass->base, route->table))
                 PF_TRY(lab_cover(job, pass->snapshot, route->table, sources, pass->input_count,
                                  pass->input->only != NULL, err));
@@ -519,21 +531,28 @@ static sluice_status count_by_name(lab_pass *pass, co_load_result *result, sluic
 {
     const lab_input *end = pass->inputs + pass->input_count;
     struct co_load_rows *named = NULL;
+    struct rest {
+        uint64_t rows, *last;
+        bool loaded;
+    } * rests;
     uint32_t count = 0;
 
-    for (uint32_t t = 0; t < result->type_count; t++) {
-        uint64_t rest = result->types[t].rows, *last = NULL;
-        for (lab_input *input = pass->inputs; input < end; input++)
-            IMP_EACH (const lab_route, route, input->routes) {
-                const uint64_t own = route->rows < rest || pass->job->basis.overwrites ? route->rows : rest;
-                if (route->table != result->types[t].table)
-                    continue;
-                *(last = &input->rows) += own;
-                rest = pass->job->basis.overwrites ? 0 : rest - own;
-            }
-        if (last)
-            *last += rest;
-    }
+    IMP_NEW(pass->job, rests, pass->schema->type_count + 1);
+    for (uint32_t t = 0; t < result->type_count; t++)
+        if (st_schema_find_table(pass->schema, result->types[t].table))
+            rests[position_of(pass, result->types[t].table)] = (struct rest){result->types[t].rows, .loaded = true};
+    for (lab_input *input = pass->inputs; input < end; input++)
+        IMP_EACH (const lab_route, route, input->routes) {
+            struct rest *rest = &rests[position_of(pass, route->table)];
+            const uint64_t own = route->rows < rest->rows || pass->job->basis.overwrites ? route->rows : rest->rows;
+            if (!rest->loaded)
+                continue;
+            *(rest->last = &input->rows) += own;
+            rest->rows = pass->job->basis.overwrites ? 0 : rest->rows - own;
+        }
+    for (uint32_t t = 0; t < pass->schema->type_count; t++)
+        if (rests[t].last)
+            *rests[t].last += rests[t].rows;
     PF_TRY(PF_NEW(named, pass->input_count, err));
     for (const lab_input *input = pass->inputs; input < end; input++) {
         uint32_t at = 0;

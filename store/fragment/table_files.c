@@ -52,7 +52,7 @@ sluice_status st_table_directories_remove(pf_volume *volume, uint64_t table, slu
             return status;
         pf_error_clear(err);
         if (status == SLUICE_ALREADY_EXISTS)
-            break;
+            return i < sizeof folders / sizeof *folders ? st_table_directories_make(volume, table, err) : SLUICE_OK;
     }
     return SLUICE_OK;
 }

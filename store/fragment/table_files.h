@@ -14,7 +14,7 @@
 sluice_status st_directory_make(pf_volume *volume, const char *path, sluice_error *err);
 /* Makes those that are missing, and all durable. */
 sluice_status st_table_directories_make(pf_volume *volume, uint64_t table, sluice_error *err);
-/* In the reverse order, up to the first that is not empty. It syncs nothing. */
+/* In the reverse order, without a sync. If one is not empty, the others are made again. */
 sluice_status st_table_directories_remove(pf_volume *volume, uint64_t table, sluice_error *err);
 /* pf_create, which also makes the missing directories of a path below tables/. */
 sluice_status st_table_file_create(pf_volume *volume, const char *path, pf_file **ret_file, sluice_error *err);

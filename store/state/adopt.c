@@ -85,6 +85,7 @@ sluice_status st_edit_adopt(st_graph *graph, uint64_t table, const st_table_list
 {
     st_edit edit = {.table = table, .replace = true};
     char path[64];
+    bool has_dead = false;
     sluice_status status;
     PF_ASSERT(strlen(stem) < STEM_MAX);
     edit.adds = calloc((size_t)list->count + 1, sizeof(*edit.adds));
@@ -94,8 +95,9 @@ sluice_status st_edit_adopt(st_graph *graph, uint64_t table, const st_table_list
         if (list->fragments[i].fragment.attached && list->dead_count[i] == list->fragments[i].fragment.rows)
             continue; /* as a fold would drop it; each update of one row leaves such a fragment */
         PF_GOTO(status, failed, adopt_one(graph, table, list, i, stem, &edit.adds[edit.add_count++], err));
+        has_dead |= list->dead_count[i] > 0;
     }
-    for (size_t i = 0; i < 2 && edit.add_count > 0; i++) { /* an empty table may have no directories */
+    for (size_t i = !has_dead; i < 2 && edit.add_count > 0; i++) { /* an empty directory may be missing */
         (void)snprintf(path, sizeof(path), "tables/%llu/%s", (unsigned long long)table, i ? "fragments" : "deletions");
         PF_GOTO(status, failed, pf_sync_dir(st_graph_volume(graph), path, err));
     }
