@@ -50,7 +50,7 @@ typedef struct copier_slot {
     int64_t began_ns;
     uint32_t number;  /* of the item's graph when the task began, */
     uint64_t changes; /* and its changes */
-    bool checks, retries, tidies;
+    bool checks, tidies;
     bool outdated; /* it has an old configuration */
 } copier_slot;
 
@@ -139,6 +139,12 @@ static void want(host_followed *item, bool checks)
         item->routine = item->graph->copy.changes;
 }
 
+static void outdate_copiers(host_follow *follow)
+{
+    for (size_t i = 0; i < SLOTS; i++)
+        follow->slots[i].outdated = true;
+}
+
 static void link_graph(host_server *host, host_graph *graph)
 {
     pf_id key = graph->created ? (pf_id){0} : host_listed_key(graph->config.name);
@@ -171,6 +177,8 @@ static void link_graphs(host_server *host, int64_t now)
         const uint32_t number = item->graph ? item->graph->number : 0;
         if (number != item->number)
             item->routine = 0;
+        if (number != item->number && item->graph && !item->graph->created) /* they may know its predecessor's path */
+            outdate_copiers(follow);
         if (number != item->number && number && reloaded && host->role != HOST_FENCED)
             item->tidy_ns = earlier(item->tidy_ns, now + SURVEY_NS / 288 * (32 + item->key.bytes[15]));
         if ((number != item->number || reloaded) && (host->role == HOST_PRIMARY || (number && reloaded)))
@@ -362,9 +370,6 @@ static void key_ended(host_server *host, host_followed *item, const copier_slot 
                      (unsigned long long)result->uncopied);
         return;
     }
-    if (graph && host->role == HOST_STANDBY &&
-        (failed || slot->retries)) /* they may have seen a round that is undone */
-        host_runners_retire(host, graph);
     if (graph)
         host_copy_ended(host, graph, slot->changes, slot->began_ns, failed ? &result->error : NULL);
     if (result->error.code == SLUICE_FENCED) /* only the head can tell whether the host is */
@@ -507,7 +512,6 @@ static void try_start(host_server *host, host_followed *item, int64_t now)
                           .number = item->number,
                           .changes = item->graph ? item->graph->copy.changes : 0,
                           .checks = task.tidies ? !is_behind(item) : is_check(item),
-                          .retries = task.retries,
                           .tidies = task.tidies};
     item->running = true;
     item->wanted = false;
@@ -634,8 +638,7 @@ void host_follow_apply(host_server *host, const host_backup_config *old)
         reset(host);
         follow->doubted = host->role != HOST_PRIMARY; /* a reload promotes nobody */
     }
-    for (size_t i = 0; i < SLOTS; i++)
-        follow->slots[i].outdated = true;
+    outdate_copiers(follow);
     follow->head.wanted = follow->relinks = true;
 }
 

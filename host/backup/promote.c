@@ -36,7 +36,8 @@ static sluice_status take_key(host_transfer *transfer, const char *key, sluice_e
     host_link_close(transfer->link);
     host_transfer_unlock(transfer, key);
     if (status == SLUICE_CORRUPT || status == SLUICE_NOT_FOUND)
-        pf_hint(err, "repair the backup, or move its records/%s.json away to go on without this graph", key);
+        pf_hint(err, "repair the backup, or move its records/%s.json and graphs/%s away to go on without this graph",
+                key, key);
     return status;
 }
 

@@ -4,7 +4,7 @@
  * Unlike in a restore, the archive outranks the directory. But no commit is destroyed that only the directory has: such a
  * graph is set aside, by renaming it to .NAME.uncopied-TIME, and then fetched again. A new graph gets its entry after its
  * files. A missing record is a removal only in an archive that has been complete, since a lost one is written again.
- * Every step can be repeated after a crash.
+ * Even then the graph stays restorable for a while. Every step can be repeated after a crash.
  */
 #include "host/backup/archive.h"
 #include "host/disk/entry.h"
@@ -34,6 +34,14 @@ static sluice_status refuse_entry(void *transfer, const host_entry *entry, sluic
     return SLUICE_ALREADY_EXISTS;
 }
 
+/* Without an owner, nothing shows that another host has replaced this one. Following would undo its revocations. */
+static sluice_status refuse_own_backup(sluice_error *err)
+{
+    return pf_fail(err, SLUICE_USAGE,
+                   "this directory may be newer than the backup, which no other host owns: start without --standby, "
+                   "or with an empty directory");
+}
+
 /* The role is read before the owner, so a promotion that ends in between is not taken for another host's. */
 sluice_status host_standby_enter(host_transfer *transfer, host_standing *ret_standing, sluice_error *err)
 {
@@ -44,6 +52,8 @@ sluice_status host_standby_enter(host_transfer *transfer, host_standing *ret_sta
     const bool owns = archive->owner.term && pf_id_equal(&archive->owner.id, &ret_standing->owner.id);
     if (!is_new)
         PF_TRY(host_term_check_directory(transfer, err));
+    if (!is_new && !archive->owner.term && ret_standing->role == HOST_PRIMARY && transfer->call->supervised)
+        return refuse_own_backup(err);
     if (ret_standing->role != HOST_STANDBY && !(owns && ret_standing->role == HOST_PRIMARY)) {
         if (is_new)
             PF_TRY(host_entries_each(transfer->catalog, refuse_entry, transfer, err));
@@ -256,8 +266,25 @@ static sluice_status write_entry(host_transfer *transfer, const host_record *rec
     return host_entry_restore(transfer->catalog, record->key, &record->entry, err);
 }
 
-static sluice_status drop(host_transfer *transfer, const char *key, const char *path, bool has_entry, sluice_error *err)
+/* A removal whose record has expired looks like a lost record, and then these may be the graph's only files. So they
+ * are kept as long as the archive keeps a removed graph. */
+static sluice_status keep_removed(host_transfer *transfer, const char *key, sluice_error *err)
 {
+    const uint64_t until = (uint64_t)(pf_wall_us() / 1000000) + 1 + transfer->config.backup.keep_removed;
+    host_entry_name suffix;
+    sluice_error warning = {0};
+    PF_TRY(host_entry_move(transfer->catalog, key, HOST_LIVE, host_removed_suffix(until, suffix), err));
+    transfer->call->set_aside++;
+    pf_fail(&warning, SLUICE_FENCED,
+            "the backup lacks this graph, so it is removed; `sluice tenant restore` brings it back");
+    transfer->call->failed(key, key, &warning);
+    return SLUICE_OK;
+}
+
+static sluice_status drop(host_transfer *transfer, const host_record *record, const char *path, bool has_entry,
+                          sluice_error *err)
+{
+    const char *key = record->key;
     local_state state = LOCAL_ABSENT;
     bool removed = false;
     host_link_close(transfer->link);
@@ -271,6 +298,9 @@ static sluice_status drop(host_transfer *transfer, const char *key, const char *
     PF_TRY(state == LOCAL_AHEAD ? set_aside(transfer, key, path, err) : check_role(transfer, err));
     transfer->relists = true;
     PF_TRY(host_entry_settle(transfer->catalog, key, err));
+    if (has_entry && (state == LOCAL_FETCHED || state == LOCAL_WRITTEN) && record->state == HOST_NEW &&
+        transfer->config.backup.keep_removed > 0)
+        return keep_removed(transfer, key, err);
     return has_entry ? host_entry_remove(transfer->catalog, key, err) : st_remove_tree(transfer->catalog, key, err);
 }
 
@@ -308,7 +338,7 @@ static sluice_status fetch_created(host_transfer *transfer, const host_record *r
     if (record->state == HOST_NEW && exists && transfer->archive.time_us == 0)
         return keep(transfer, record, path, err);
     if (record->state != HOST_COPIED)
-        return drop(transfer, record->key, path, exists, err);
+        return drop(transfer, record, path, exists, err);
     if (exists && !same)
         PF_TRY(write_entry(transfer, record, err));
     if (!exists && !pf_folder_is_missing(path))

@@ -19,8 +19,6 @@
 #define STANDING     "term"
 #define STANDING_MAX (UINT32_C(64) << 10)
 
-static const char *const roles[] = {[HOST_PRIMARY] = "primary", [HOST_STANDBY] = "standby", [HOST_FENCED] = "fenced"};
-
 static const char *destination_of(const host_config *config)
 {
     return config->backup.destination ? config->backup.destination : "";
@@ -37,9 +35,9 @@ static sluice_status decode(const cJSON *document, const host_config *config, ho
     PF_TRY(st_json_get_u64(document, "term", &standing->owner.term, err));
     if (strcmp(destination, destination_of(config)) != 0)
         return SLUICE_OK;
-    while (standing->role < HOST_FENCED && strcmp(role, roles[standing->role]) != 0)
+    while (standing->role < HOST_FENCED && strcmp(role, host_server_role_names[standing->role]) != 0)
         standing->role++;
-    return strcmp(role, roles[standing->role]) == 0 ? SLUICE_OK : SLUICE_CORRUPT;
+    return strcmp(role, host_server_role_names[standing->role]) == 0 ? SLUICE_OK : SLUICE_CORRUPT;
 }
 
 sluice_status host_standing_read(pf_volume *catalog, const host_config *config, host_standing *ret_standing,
@@ -75,7 +73,7 @@ sluice_status host_standing_write(const host_transfer *transfer, const host_stan
     st_json_object(&json);
     op_put_text(&json, "format", FORMAT);
     op_put_text(&json, "destination", destination_of(&transfer->config));
-    op_put_text(&json, "role", roles[standing->role]);
+    op_put_text(&json, "role", host_server_role_names[standing->role]);
     st_json_name(&json, "owner");
     st_json_id(&json, &standing->owner.id);
     st_json_name(&json, "term");
@@ -119,7 +117,7 @@ sluice_status host_term_resume(host_transfer *transfer, sluice_error *err)
     }
     if (standing.role != HOST_PRIMARY && !elsewhere && !pf_id_is_nil(&archive->directory)) {
         pf_fail(err, SLUICE_FENCED, "only the primary writes the backup, and this host's role is %s",
-                roles[standing.role]);
+                host_server_role_names[standing.role]);
         pf_hint(err, "back up to another place, or run `sluice host promote`");
         return SLUICE_FENCED;
     }

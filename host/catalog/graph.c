@@ -88,15 +88,6 @@ void host_graph_set_leaving(host_server *host, host_graph *graph, bool leaving)
     host_log("info", "graph-leaves", "graph=%u", graph->number);
 }
 
-/* A runner keeps the credentials and the memory limit that it began with, so none may take another job. */
-static void retire_runners(host_server *host, const host_graph *graph)
-{
-    for (uint32_t i = 0; i < HOST_RUNNERS_MAX; i++)
-        if (host->runners[i].graph == graph)
-            host->runners[i].jobs = HOST_RUNNER_JOBS;
-    host_runners_dismiss(host, graph);
-}
-
 /* An inactive graph holds nothing of its directory, so another one in its place does no harm. */
 static bool has_lost_directory(const host_graph *graph)
 {
@@ -119,7 +110,7 @@ void host_graphs_check(host_server *host)
         graph->lost = true;
         pf_fail(&graph->problem, SLUICE_NOT_FOUND, "the graph's directory is gone or was replaced");
         pf_hint(&graph->problem, LOST_HINT);
-        retire_runners(host, graph);
+        host_runners_retire(host, graph);
         host_log("error", "graph-lost", "graph=%u", graph->number);
     }
 }
@@ -129,8 +120,9 @@ host_graph *host_graph_list(host_server *host, host_graph_config *config)
     host_graph *graph = host_graph_at(host, config->path);
     if (graph) {
         const char *old = graph->config.aws_profile, *new = config->aws_profile;
+        /* A runner keeps the credentials and the memory limit that it began with. */
         if (strcmp(old ? old : "", new ? new : "") != 0 || graph->config.memory != config->memory)
-            retire_runners(host, graph);
+            host_runners_retire(host, graph);
         host_graph_set_leaving(host, graph, false);
         host->weights = host->weights - graph->config.weight + config->weight;
         host_graph_config_free(&graph->config);

@@ -9,6 +9,7 @@
  *
  *   the host is fenced           FENCED; the outcome is unknown, since the store's last reply may have been lost
  *   rounds fail, or take long    IO; committed but not acknowledged. It is not retryable without its operation id
+ *   its graph is being removed   the same, since a later round may copy only the removal
  *
  * Nothing here is durable. After a restart a retry runs again, finds its commit, and waits like the first attempt.
  */
@@ -90,6 +91,8 @@ static bool release_output(host_server *host, host_job *job)
 
 static bool is_overdue(const host_job *job)
 {
+    if (job->graph->change && job->graph->leaving && !host_is_change(job->command))
+        return true;
     const int64_t waited_ms = (pf_monotonic_ns() - job->ended_ns) / 1000000;
     const int64_t worked_ms = job->started_ns ? (job->ended_ns - job->started_ns) / 1000000 : 0;
     return waited_ms >= pf_test_switch("SLUICE_TEST_COPY_WAIT",

@@ -1,0 +1,79 @@
+#!/usr/bin/env python3
+"""A damaged backup, a wrong flag, a reload or a removal costs no data and gives no false acknowledgement."""
+
+import os
+import shutil
+import signal
+
+import support.package  # noqa: F401
+from machines import MachinesTest
+from serving import SCHEMA
+from support.program import main
+
+
+def create(machine, graph):
+    return machine.start("query", graph, "CREATE (:P {id: 5})", "--json")
+
+
+class Mistakes(MachinesTest):
+    def test_a_standby_keeps_a_graph_that_the_backup_has_lost(self):
+        a, b = (self.machine(lag_seconds=0.1, destination=self.path("backup")) for _ in range(2))
+        a.boot()
+        token = a.tenant("t", 1)
+        key = a.operator.show("t")["entry"]
+        a.end()
+        b.boot("--standby")
+        b.until("it has the tenant", lambda: b.names() == ["t"])
+        shutil.rmtree(self.path(f"backup/graphs/{key}"))
+        os.remove(self.path(f"backup/records/{key}.json"))
+        self.assertIn("tenant restore", b.run_host("promote").err)
+        self.assertEqual(b.names(), [])
+        b.operator.restore("t")
+        self.assertEqual(b.ids("t", token), [1])
+        b.end()
+        self.assertEqual(b.run_host("verify").document["graphs"], 1)
+
+    def test_a_host_does_not_follow_its_own_plain_backup(self):
+        a = self.machine(destination=self.path("backup"))
+        a.boot()
+        a.tenant("t", 1)
+        revoked = a.operator.grant("t", "reader")["token"]
+        a.run_host("backup")
+        a.operator.revoke("t", "reader")
+        token = a.tenant("later", 2)
+        a.end()
+        a.boot("--standby")
+        self.assertIn("may be newer", a.read("log"))
+        a.end()
+        a.boot()
+        self.assertEqual((a.status()["state"], a.accepts("t", revoked), a.ids("later", token)), ("serving", False, [2]))
+
+    def test_a_name_that_gets_another_path_is_not_copied_from_the_old_one(self):
+        a = self.machine({"graphs": [{"path": "G", "name": "g"}]}, lag_seconds=0.1, acknowledge="copied")
+        a.init(SCHEMA)
+        a.boot()
+        a.command("query", "G", "CREATE (:P {id: 1})")
+        a.command("backup", "G", "H")
+        a.write("c.json", a.read("c.json").replace('"G"', '"H"'))
+        a.server.send_signal(signal.SIGHUP)
+        a.until("the old graph has left", lambda: "graph-left" in a.read("log"))
+        self.assertEqual(a.say(create(a, "H")).code, 0)
+        a.kill()
+        shutil.rmtree(a.path("H"))
+        a.run_host("restore")
+        self.assertEqual(a.command("query", "H", "MATCH (n) RETURN count(n) AS n", "--json").document, {"n": 2})
+
+    def test_a_removal_does_not_acknowledge_the_writes_that_wait(self):
+        a = self.machine(lag_seconds=0.1, acknowledge="copied")
+        a.boot()
+        a.tenant("t", 1)
+        path = a.path("tenants/" + a.operator.show("t")["entry"])
+        a.proxy.rule = lambda request: (403, "AccessDenied") if os.path.exists(path) else None
+        write = create(a, path)
+        a.until("the write waits", lambda: a.graph_status("t")["copying"])
+        a.operator.remove("t")
+        self.assertEqual(a.say(write).error["code"], "IO")
+
+
+if __name__ == "__main__":
+    main()
