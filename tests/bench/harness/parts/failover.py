@@ -81,6 +81,7 @@ class Host:
                 with contextlib.suppress(ProcessLookupError):
                     os.kill(pid, signal.SIGKILL)
             self.process.wait()
+            os.remove(self.socket)  # a dying child may still hold it open
 
     def connect(self) -> Client:
         return Client(self.socket, self.process)
@@ -170,12 +171,16 @@ class Part:
         standby.write(self.writers, 0)
 
     def many_tenants(self) -> None:
-        """The first copies are made without the delay, to save time."""
-        with Host(self, "primary", backup=self.backup).running() as primary:
-            with Host(self, "alone").running() as alone:
-                for host in (primary, alone):
-                    host.create(self.tenants)
-                until("all tenants are copied", lambda: not primary.lag())
+        """The first copies are made without the delay, to save time. The hosts then restart, because the upkeep of
+        all new copies would otherwise fall into the measurements of both."""
+        primary, alone = Host(self, "primary", backup=self.backup), Host(self, "alone")
+        with primary.running(), alone.running():
+            for host in (primary, alone):
+                host.create(self.tenants)
+            until("all tenants are copied", lambda: not primary.lag())
+        with primary.running():
+            with alone.running():
+                until("all copies are checked", lambda: not primary.lag())
                 self.relay.seconds.value = DELAY
                 self.compare_commits(primary, alone)
             with Host(self, "standby", backup=self.backup).running("--standby") as standby:
