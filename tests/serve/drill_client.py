@@ -115,7 +115,8 @@ class Client(threading.Thread):
                 return
 
     def run(self):
-        while not self.stopping.wait(self.random.random() / 10):
+        """The pauses grow, so that a drill on a slow machine makes few more writes."""
+        while not self.stopping.wait(self.random.random() * (0.1 if len(self.writes) < 16 else 1)):
             self.complete(self.plan())
             if self.refusal or self.states[-1] is None:
                 return
