@@ -34,7 +34,7 @@ typedef struct host_followed {
     pf_id key;
     host_graph *graph;    /* or NULL */
     uint32_t number;      /* of that graph; 0: none */
-    uint64_t name;        /* a hash of its last name */
+    uint64_t name;        /* a hash of its last name; 0: unknown, or its removal is copied */
     uint64_t fingerprint; /* 0: not copied yet */
     uint64_t routine;     /* up to this count, its graph's changes are only checks */
     bool wanted;          /* it needs a task, whatever its graph counts */
@@ -50,7 +50,7 @@ typedef struct copier_slot {
     int64_t began_ns;
     uint32_t number;  /* of the item's graph when the task began, */
     uint64_t changes; /* and its changes */
-    bool checks, tidies;
+    bool checks, tidies, removes;
     bool outdated; /* it has an old configuration */
 } copier_slot;
 
@@ -157,7 +157,8 @@ static void link_graph(host_server *host, host_graph *graph)
         return;
     graph->copy.followed = item;
     item->graph = graph;
-    item->name = pf_xxh64_of(graph->config.name, strlen(graph->config.name));
+    if (!graph->leaving)
+        item->name = pf_xxh64_of(graph->config.name, strlen(graph->config.name));
 }
 
 static void link_graphs(host_server *host, int64_t now)
@@ -380,6 +381,8 @@ static void key_ended(host_server *host, host_followed *item, const copier_slot 
     if (failed)
         return;
     item->fingerprint = result->fingerprint;
+    if (slot->removes && (!item->graph || item->graph->leaving))
+        item->name = 0;
     if (slot->tidies)
         item->tidy_ns = NEVER;
     if (result->tidy_us) {
@@ -512,7 +515,8 @@ static void try_start(host_server *host, host_followed *item, int64_t now)
                           .number = item->number,
                           .changes = item->graph ? item->graph->copy.changes : 0,
                           .checks = task.tidies ? !is_behind(item) : is_check(item),
-                          .tidies = task.tidies};
+                          .tidies = task.tidies,
+                          .removes = !item->graph || item->graph->leaving};
     item->running = true;
     item->wanted = false;
     item->home = number;
@@ -640,6 +644,24 @@ void host_follow_apply(host_server *host, const host_backup_config *old)
     }
     outdate_copiers(follow);
     follow->head.wanted = follow->relinks = true;
+}
+
+sluice_status host_follow_check_removed(const host_server *host, const char *name, sluice_error *err)
+{
+    const uint64_t hash = pf_xxh64_of(name, strlen(name));
+    if (!is_on(host))
+        return SLUICE_OK;
+    bool pending = !host->follow->connected;
+    for (size_t i = 0; i < host->follow->items.count; i++) {
+        const host_followed *item = host->follow->items.items[i];
+        pending |= item->name ? item->name == hash : item->ended_ns == 0 && item->number == 0;
+    }
+    if (!pending)
+        return SLUICE_OK;
+    pf_fail(err, SLUICE_IO, "no graph of this name is hosted here, but the host's copy may still have it");
+    pf_details(err, "{\"copied\":false}");
+    pf_hint(err, "repeat the request: it fails with NOT_FOUND once the copy has caught up");
+    return SLUICE_IO;
 }
 
 bool host_follow_allows_backup(const host_server *host)

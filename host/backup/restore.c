@@ -104,6 +104,7 @@ static sluice_status restore_files(host_transfer *transfer, const host_record *r
     char *path = NULL;
     if (asprintf(&path, "%s/%s", transfer->config.directory, id) < 0)
         return pf_fail_memory(err);
+    const bool is_new = pf_folder_is_missing(path);
     bool published = false;
     host_entry_name format;
     sluice_status status =
@@ -111,6 +112,8 @@ static sluice_status restore_files(host_transfer *transfer, const host_record *r
     *ret_copied = !published;
     if (status == SLUICE_OK && (!published || strcmp(id, record->key) != 0))
         status = copy_back(transfer, record, path, NULL, err);
+    if (is_new && status == SLUICE_NOT_FOUND && transfer->call->at_us) /* no repetition would complete it */
+        (void)st_remove_tree(transfer->catalog, id, NULL);             /* else the host reports the directory */
     if (published && status == SLUICE_ALREADY_EXISTS && transfer->call->at_us) {
         pf_hint(err, "an earlier restore has left a later state under this name: choose another with --as");
     } else if (published && (status == SLUICE_OK || status == SLUICE_ALREADY_EXISTS)) {

@@ -3,7 +3,7 @@
  *
  * An owner is a random id with a term. A directory stores a new id in its term.json before it swaps that into host.json, so
  * after a crash or a lost reply host.json shows whether the swap happened. A swap succeeds only over the owner that was read,
- * so a term has one owner.
+ * so a term has one owner. A file copy of the directory is not that owner: the id holds only with the inode of the lock file.
  *
  * term.json also has the directory's role, which holds for the destination that was configured then:
  *
@@ -40,6 +40,21 @@ static sluice_status decode(const cJSON *document, const host_config *config, ho
     return strcmp(role, host_server_role_names[standing->role]) == 0 ? SLUICE_OK : SLUICE_CORRUPT;
 }
 
+static sluice_status disown_if_copied(pf_volume *catalog, const cJSON *document, host_standing *standing,
+                                      sluice_error *err)
+{
+    pf_stat lock = {0};
+    uint64_t inode = 0;
+    bool exists = false;
+    PF_TRY(st_json_get_u64(document, "inode", &inode, err));
+    PF_TRY(pf_is_there(catalog, HOST_BACKUP_LOCK, &exists, err));
+    if (exists)
+        PF_TRY(pf_stat_path(catalog, HOST_BACKUP_LOCK, &lock, err));
+    if (lock.inode != inode)
+        standing->owner.id = (pf_id){0};
+    return SLUICE_OK;
+}
+
 sluice_status host_standing_read(pf_volume *catalog, const host_config *config, host_standing *ret_standing,
                                  sluice_error *err)
 {
@@ -51,6 +66,8 @@ sluice_status host_standing_read(pf_volume *catalog, const host_config *config, 
         status = text.length ? st_json_parse(text.data, text.length, &document, err) : SLUICE_CORRUPT;
     if (status == SLUICE_OK)
         status = decode(document, config, ret_standing, err);
+    if (status == SLUICE_OK && st_json_field(document, "inode"))
+        status = disown_if_copied(catalog, document, ret_standing, err);
     st_json_free(document);
     pf_buffer_free(&text);
     if (status == SLUICE_CORRUPT) {
@@ -68,6 +85,8 @@ sluice_status host_standing_write(const host_transfer *transfer, const host_stan
 {
     pf_buffer text = {0};
     st_json json;
+    pf_stat lock;
+    PF_TRY(pf_stat_path(transfer->catalog, HOST_BACKUP_LOCK, &lock, err));
     PF_TRY(host_transfer_lock(transfer, STANDING, err));
     st_json_begin(&json, &text);
     st_json_object(&json);
@@ -78,6 +97,8 @@ sluice_status host_standing_write(const host_transfer *transfer, const host_stan
     st_json_id(&json, &standing->owner.id);
     st_json_name(&json, "term");
     st_json_u64(&json, standing->owner.term);
+    st_json_name(&json, "inode");
+    st_json_u64(&json, lock.inode);
     st_json_object_end(&json);
     sluice_status status = st_json_end(&json, true, err);
     if (status == SLUICE_OK)

@@ -3,6 +3,7 @@
  */
 #include "host/manage/manage.h"
 #include "host/backup/backup.h"
+#include "host/backup/follow.h"
 #include "host/base/audit.h"
 #include "host/catalog/catalog.h"
 #include "host/disk/document.h"
@@ -83,6 +84,8 @@ static sluice_status remove_graph(host_managing *request, sluice_error *err)
     if (given && !host_parse_duration(given, &keep))
         return pf_fail(err, SLUICE_USAGE, "--keep must be a duration: a number and s, m, h, d or w, like 30d");
     PF_TRY(host_catalog_admit(request->host, request->name, err));
+    if (!host_graph_named(request->host, request->name))
+        PF_TRY(host_follow_check_removed(request->host, request->name, err));
     PF_TRY(host_managed_graph(request, true, err));
     return host_catalog_remove(request->host, request->graph, keep, &request->job, err);
 }

@@ -73,6 +73,42 @@ class Mistakes(MachinesTest):
         a.until("the write waits", lambda: a.graph_status("t")["copying"])
         a.operator.remove("t")
         self.assertEqual(a.say(write).error["code"], "IO")
+        a.fails("NOT_FOUND", a.operator.remove, "t")
+
+    def test_a_repeated_removal_says_that_the_copy_lacks_it(self):
+        a = self.machine(lag_seconds=0.1)
+        a.serve(env={"SLUICE_TEST_COPY_WAIT": "100"})
+        a.tenant("t")
+        a.proxy.rule = lambda request: (403, "AccessDenied")
+
+        def remove():
+            return a.say(a.start("tenant", "remove", "t", "--socket", a.socket_path, "--json")).error["code"]
+
+        self.assertEqual([remove(), remove()], ["IO", "IO"])
+        a.proxy.rule = lambda request: None
+        a.until("the removal is copied", lambda: remove() == "NOT_FOUND")
+
+    def test_a_file_copy_of_the_primary_is_not_the_owner(self):
+        a, b, c = (self.machine(lag_seconds=0.1, destination=self.path("backup")) for _ in range(3))
+        a.boot()
+        token = a.tenant("t", 1)
+        a.end()
+        for clone in (b, c):
+            shutil.copytree(a.path("tenants"), clone.path("tenants"))
+        a.boot()
+        b.boot("--standby")
+        c.boot()
+        self.assertEqual([each.status()["role"] for each in (a, b, c)], ["primary", "standby", "fenced"])
+        self.assertEqual((b.run_host("promote").document["term"], b.ids("t", token)), (2, [1]))
+
+    def test_a_refused_time_leaves_no_directory(self):
+        a = self.machine(keep_seconds=60, destination=self.path("backup"))
+        a.boot()
+        a.tenant("t")
+        a.run_host("backup")
+        before = a.files()
+        a.run_host("restore", "--graph", "t", "--as", "old", "--at", "2020-01-01T00:00:00Z", code=8)
+        self.assertEqual(a.files(), before)
 
 
 if __name__ == "__main__":
