@@ -2,7 +2,7 @@
  * The order of a backup (coord/control/backup.h). It is the proof:
  *
  *   1 the folder is looked at and its locks are taken, by tries: nobody writes into it, no second backup
- *   2 the graph's cut: under the refs lock shared, all branches are pinned in all of their generations, then all
+ *   2 the graph's cut: under the refs lock shared, all branches are pinned in all generations to be read, then all
  *     publish locks are held for as long as it takes to read where each log ends. From here on nothing that the cut
  *     leads to changes or goes, and writers, optimize and gc go on
  *   3 a first backup: backup.new says that this is one in the making, the layout is made. Another one: where its logs
@@ -48,15 +48,30 @@ static sluice_status hand_on(const sluice_error *from, sluice_error *err)
 
 /* ---- 2: the cut ---- */
 
-static sluice_status pin(co_backup_job *job, uint64_t incarnation, sluice_error *err)
+/* A follower's rounds may leave no gap, so with lower pins gc would never free anything. */
+static uint64_t first_needed(const co_backup_job *job, const st_control *control, uint64_t incarnation)
+{
+    const st_boundary *boundary = st_control_find_boundary(control, incarnation);
+    const st_log_cut *copied = job->copied ? st_cut_find_log(job->copied, incarnation) : NULL;
+    const uint64_t retained = boundary && boundary->kept_count == 0 ? boundary->below : 0;
+    return copied && copied->number > retained ? copied->number : retained;
+}
+
+static sluice_status pin(co_backup_job *job, uint64_t incarnation, uint64_t first, sluice_error *err)
 {
     pf_file **grown = realloc(job->pins, ((size_t)job->pin_count + 1) * sizeof *grown);
     if (!grown)
         return pf_fail_memory(err);
     job->pins = grown;
     PF_TRY(st_branch_hold(job->source, incarnation, &job->pins[job->pin_count], err));
-    if (job->pins[job->pin_count])
-        pf_set_aside(job->pins[job->pin_count++]);
+    if (!job->pins[job->pin_count])
+        return SLUICE_OK;
+    pf_file *pins = job->pins[job->pin_count++];
+    if (first > 0) {
+        PF_TRY(pf_lock(pins, first, 1, PF_LOCK_SHARED, pf_deadline_in_ms(WAIT_MS), err));
+        PF_TRY(pf_unlock(pins, 0, 1, err));
+    }
+    pf_set_aside(pins);
     return SLUICE_OK;
 }
 
@@ -89,23 +104,32 @@ static sluice_status pin_and_cut(co_backup_job *job, sluice_error *err)
 {
     uint64_t *incarnations = NULL;
     uint32_t count = 0;
+    st_control control = {0};
     sluice_status status = find_branches(job->source, &incarnations, &count, err);
+    if (status == SLUICE_OK && st_graph_access(job->source) == PF_WRITE && !job->hooks.at_us)
+        status = st_control_read(job->source, &control, err);
     for (uint32_t i = 0; i < count && status == SLUICE_OK; i++)
-        status = pin(job, incarnations[i], err);
+        status = pin(job, incarnations[i], first_needed(job, &control, incarnations[i]), err);
+    st_control_free(&control);
     if (status == SLUICE_OK)
         status = st_cut_take(job->source, incarnations, count, pf_deadline_in_ms(WAIT_MS), &job->cut, err);
     free(incarnations);
     return status;
 }
 
-static void release_cut(co_backup_job *job)
+void co_backup_unpin(co_backup_job *job)
 {
-    st_graph_close(job->view);
     for (uint32_t i = 0; i < job->pin_count; i++)
         (void)pf_close(job->pins[i], NULL); /* only locked */
     free(job->pins);
     job->pins = NULL;
     job->pin_count = 0;
+}
+
+static void release_cut(co_backup_job *job)
+{
+    st_graph_close(job->view);
+    co_backup_unpin(job);
     st_cut_free(&job->cut);
 }
 
@@ -136,16 +160,18 @@ static sluice_status cut_between_rounds(co_backup_job *job, sluice_error *err)
 sluice_status co_backup_take_cut(co_backup_job *job, sluice_error *err)
 {
     lk_lockfile *locks = NULL;
-    st_term term = {0};
+    bool reloads = false;
     sluice_status status = SLUICE_OK;
     if (st_graph_access(job->source) == PF_WRITE) {
         PF_TRY(lk_lockfile_open(st_graph_volume(job->source), "locks/graph", &locks, err));
         status = lk_take(locks, LK_GRAPH_REFS, PF_LOCK_SHARED, pf_deadline_in_ms(WAIT_MS), err);
     } else if (!st_graph_in_bucket(job->source)) {
+        st_term term;
         PF_TRY(st_term_read(st_graph_volume(job->source), &term, err));
+        reloads = term.guarded || job->is_increment;
     }
     if (status == SLUICE_OK)
-        status = term.guarded ? cut_between_rounds(job, err) : pin_and_cut(job, err);
+        status = reloads ? cut_between_rounds(job, err) : pin_and_cut(job, err);
     lk_lockfile_close(locks);
     job->cut_us = pf_wall_us();
     if (status == SLUICE_OK && job->hooks.at_us)

@@ -43,11 +43,9 @@ static sluice_status fail_irregular(sluice_error *err)
 
 /* ---- the copy ---- */
 
-static sluice_status count_period(void *count, const st_cut *cut, st_graph *view, sluice_error *err)
+static sluice_status fail_changed(sluice_error *err)
 {
-    (void)cut, (void)view, (void)err;
-    ++*(uint64_t *)count;
-    return SLUICE_OK;
+    return pf_fail(err, SLUICE_READ_SET_CHANGED, "another backup or a write has just changed the copy");
 }
 
 /* An earlier follower may have left states to expire, or have kept none. */
@@ -55,7 +53,7 @@ static sluice_status check_periods(increment *step, sluice_error *err)
 {
     const uint64_t current = step->job.hooks.keep_seconds > 0;
     uint64_t periods = 0;
-    PF_TRY(co_past_each(step->job.to, count_period, &periods, err));
+    PF_TRY(co_past_count(step->job.to, &periods, err));
     step->memory->has_garbage |= periods > current;
     return periods < current ? fail_irregular(err) : SLUICE_OK;
 }
@@ -82,14 +80,9 @@ static sluice_status read_copy(increment *step, sluice_error *err)
         return fail_irregular(err);
     if (step->memory->cut.log_count == 0)
         PF_TRY(check_periods(step, err));
-    if (job->hooks.keep_seconds && step->memory->cut.log_count == 0) { /* the first period must precede any change */
-        int64_t since_us = 0;
-        PF_TRY(co_past_since(job->to, &since_us, err));
-        if (!since_us)
-            return fail_irregular(err);
-    }
-    if (!st_cut_equal(&job->before, &step->memory->cut) ||
-        (in_bucket && st_bucket_sequence(job->to) != step->memory->sequence))
+    else if (!st_cut_equal(&job->before, &step->memory->cut)) /* the pins may not cover what it lacks */
+        return fail_changed(err);
+    if (in_bucket && st_bucket_sequence(job->to) != step->memory->sequence)
         co_backup_forget(step->memory);
     if (in_bucket)
         step->memory->sequence = st_bucket_sequence(job->to);
@@ -232,9 +225,8 @@ static sluice_status plan(increment *step, sluice_error *err)
 
 static sluice_status check_unchanged(const increment *step, sluice_error *err)
 {
-    return st_is_bucket(step->job.to) && st_bucket_sequence(step->job.to) != step->memory->sequence
-               ? pf_fail(err, SLUICE_READ_SET_CHANGED, "another backup or a write has just changed the copy")
-               : SLUICE_OK;
+    return st_is_bucket(step->job.to) && st_bucket_sequence(step->job.to) != step->memory->sequence ? fail_changed(err)
+                                                                                                    : SLUICE_OK;
 }
 
 static sluice_status take_lease(void *context, sluice_error *err)
@@ -259,6 +251,7 @@ static sluice_status write_copy(void *context, sluice_error *err)
         job->begun = true;
     }
     PF_TRY(co_backup_copy_logs(job, err));
+    co_backup_unpin(job); /* a second try ends at check_unchanged */
     return co_backup_commit(job, 0, err);
 }
 
@@ -273,6 +266,7 @@ static sluice_status transact(increment *step, st_transaction_fn *run, sluice_er
 static sluice_status run(increment *step, sluice_error *err)
 {
     co_backup_job *job = &step->job;
+    job->copied = &step->memory->cut;
     PF_TRY(co_backup_take_cut(job, err));
     if (st_cut_equal(&job->cut, &step->memory->cut))
         return SLUICE_OK;

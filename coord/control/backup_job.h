@@ -19,6 +19,7 @@ struct co_backup_job {
     st_graph *view; /* the source as of it */
     pf_file **pins; /* one per branch of the cut: nothing that it names is collected meanwhile */
     uint32_t pin_count;
+    const st_cut *copied; /* by the last round, so that earlier generations need no pin; may be NULL */
     pf_volume *to;
     st_graph *there;    /* the copy that is there; NULL: a first backup. It owns `to` */
     st_cut before;      /* where its logs that will be written on end, and its names */
@@ -76,6 +77,7 @@ sluice_status co_backup_increment(st_graph *graph, pf_volume *to, co_backup_hook
                                   co_backup_report *ret_report, sluice_error *err);
 
 sluice_status co_backup_take_cut(co_backup_job *job, sluice_error *err);
+void co_backup_unpin(co_backup_job *job); /* once the source has been read */
 sluice_status co_backup_lock_copy(co_backup_job *job, sluice_error *err);
 sluice_status co_backup_lock_branches(co_backup_job *job, sluice_error *err); /* those of `before` */
 /* Copies those of the schemas that are missing, and the objects; all synced. */

@@ -195,6 +195,7 @@ pf_deadline co_follower_tidy_due(const co_follower *follower)
 
 sluice_status co_follower_tidy(co_follower *follower, sluice_error *err)
 {
+    st_graph_close_idle_logs(follower->source); /* else it would keep that of every deleted branch */
     const sluice_status status = tidy(follower, &(co_backup_report){0}, err);
     follower->tidy_due = status == SLUICE_OK ? follower->expiry : pf_deadline_in_ms(TIDY_MS);
     return status;

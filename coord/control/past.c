@@ -225,6 +225,15 @@ sluice_status co_past_each(pf_volume *copy, co_period_fn *each, void *context, s
     return status;
 }
 
+sluice_status co_past_count(pf_volume *copy, uint64_t *ret_periods, sluice_error *err)
+{
+    period_times times = {0};
+    const sluice_status status = list_periods(copy, &times, err);
+    *ret_periods = times.count;
+    PF_ARRAY_FREE(&times);
+    return status;
+}
+
 /* ---- the state of a time ---- */
 
 sluice_status co_past_since(pf_volume *copy, int64_t *ret_us, sluice_error *err)

@@ -143,9 +143,12 @@ static sluice_status run_rounds(op_outlet *outlet, co_follower *follower, int64_
         if (status == SLUICE_OK && (first || report.changed))
             PF_TRY(put_report(call, &report, began_ns, err));
         PF_TRY(pf_output_flush(call->out, err));
-        if (status == SLUICE_OK && !last && pf_deadline_passed(co_follower_tidy_due(follower)))
+        if (last || (first && status != SLUICE_OK))
+            return status;
+        /* An earlier run may have ended before it removed expired files. */
+        if (status == SLUICE_OK && ((first && !report.first) || pf_deadline_passed(co_follower_tidy_due(follower))))
             status = co_follower_tidy(follower, err);
-        if (last || (status != SLUICE_OK && (first || !is_transient(status))))
+        if (status != SLUICE_OK && !is_transient(status))
             return status;
         if (status != SLUICE_OK && !failing)
             op_note(call, "the copy is falling behind, and will be retried: %s", err ? err->message : "");

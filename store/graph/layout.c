@@ -40,7 +40,7 @@ bool st_layout_knows(const char *name, pf_kind kind)
         return is_among(name, files, COUNT(files));
     case PF_KIND_FOLDER:
         return is_among(name, folders, COUNT(folders)) || strcmp(name, ST_TERMS_FOLDER) == 0 ||
-               strcmp(name, "derived") == 0; /* made on first use */
+               strcmp(name, "past") == 0 || strcmp(name, "derived") == 0; /* made on first use */
     case PF_KIND_OTHER:
         break;
     }

@@ -127,13 +127,6 @@ static bool strike(st_graph *source, const pf_sim_disk *origin, bool tidies, uin
     return status != SLUICE_OK || !dies;
 }
 
-static sluice_status count_period(void *count, const st_cut *cut, st_graph *view, sluice_error *err)
-{
-    (void)cut, (void)view, (void)err;
-    ++*(unsigned *)count;
-    return SLUICE_OK;
-}
-
 static void a_fault_at_any_call_spares_the_kept_states(void **state)
 {
     (void)state;
@@ -143,9 +136,9 @@ static void a_fault_at_any_call_spares_the_kept_states(void **state)
     int64_t times[PERIODS];
     ASSERT_OK(pf_sim_disk_new(6, &copy, &err));
     write_periods(source, copy, times);
-    unsigned periods = 0;
+    uint64_t periods = 0;
     pf_volume *volume = actor_of(copy);
-    ASSERT_OK(co_past_each(volume, count_period, &periods, &err));
+    ASSERT_OK(co_past_count(volume, &periods, &err));
     pf_volume_close(volume);
     assert_int_equal(periods, PERIODS); /* a backup that brings only commits begins none */
     for (int tidies = 0; tidies < 2; tidies++) {

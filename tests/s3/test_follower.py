@@ -17,10 +17,10 @@ UNFINISHED, DIFFERS, CURRENT = range(3)
 
 
 class Follower:
-    def __init__(self, test, source, copy, term=0, **variables):
+    def __init__(self, test, source, copy, term=0, keep=0, **variables):
         self.test = test
         self.process = subprocess.Popen(
-            [DRIVER, source, copy, str(term)],
+            [DRIVER, source, copy, str(term), str(keep)],
             cwd=test.folder,
             env={**test.environment, **test.proxy.environment, **test.elsewhere(**variables)},
             stdin=subprocess.PIPE,
@@ -111,6 +111,64 @@ class Following(GraphTest):
         self.assertIn(("DELETE", "log"), follower.requests("tidy"))
         self.assertFalse([r for r in self.proxy.requests if "tables" in r.target and not r.key])
         self.same(self.copy)
+
+    def test_a_slow_round_holds_only_what_it_has_yet_to_read(self):
+        for point, remembers in (("bucket.after_upload", True), ("bucket.before_swap", False)):
+            self.commit(), self.commit()
+            self.done("backup", "G", self.copy)
+            follower = Follower(self, "G", self.copy, SLUICE_FAILPOINT=point + "=stop")
+            if remembers:
+                follower()
+                self.load_files()
+            self.commit()
+            follower.send("round")
+            self.stopped_process(follower.process)
+            expired = self.done("gc", "G", "--keep", "1", "--json").lines[-1]["generations"]
+            follower.process.send_signal(signal.SIGCONT)
+            self.assertEqual((follower.answer(), expired), (1, 2 if remembers else 5))
+            self.same(self.copy)
+
+    def test_a_complete_backup_holds_nothing_that_has_expired(self):
+        self.load_files()
+        self.done("optimize", "G", "--purge")
+        self.done("gc", "G", "--keep", "1")
+        resume = self.stopped_at("bucket.after_upload", "backup", "G", self.copy)
+        self.done("gc", "G")
+        self.assertEqual(resume().code, 0)
+        self.same(self.copy)
+
+    def test_a_new_follower_reads_no_earlier_state(self):
+        follower = Follower(self, "G", self.copy, 1, 3600)
+        for name in "abc":
+            self.done("branch", "create", "G", name)
+            follower()
+        self.assertEqual(Follower(self, "G", self.copy, 1, 3600).requests(), [("GET", "ROOT")])
+
+    def test_a_source_that_was_receiving_a_backup_is_followed_past_it(self):
+        self.done("backup", "G", "D")
+        self.write("D/backup.before", self.read("D/backup"))
+        os.symlink("D", self.path("read-only"))
+        follower = Follower(self, "read-only", "E")
+        follower()
+        self.commit()
+        self.done("backup", "G", "D")
+        self.assertEqual(follower(), 1)
+        self.same("E")
+
+    def test_the_command_removes_what_an_earlier_run_left(self):
+        self.load_files()
+        follower = Follower(self, "G", "D")
+        follower()
+        self.done("mutate", "G", self.records({"op": "delete", "node": "P", "key": self.key}))
+        self.done("optimize", "G", "--purge")
+        self.done("gc", "G", "--keep", "1")
+        follower()
+        process = self.start("backup", "G", "D", "--follow", "--json")
+        self.addCleanup(process.kill)
+        process.stdout.readline()
+        process.send_signal(signal.SIGTERM)
+        self.assertEqual(self.finish(process).code, 0)
+        self.assertEqual(*({f.name for f in Path(self.folder, g).glob("tables/*/fragments/*")} for g in "GD"))
 
     def changes(self, dice, side):
         """In an order in which each can succeed."""

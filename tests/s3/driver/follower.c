@@ -1,6 +1,6 @@
 /*
- * s3_follower SOURCE COPY TERM: a follower (coord/control/follower.h) that runs one command for each line of its input,
- * and answers "STATUS NUMBER".
+ * s3_follower SOURCE COPY TERM KEEP_SECONDS: a follower (coord/control/follower.h) that runs one command for each line of
+ * its input, and answers "STATUS NUMBER".
  *
  *   round      whether it changed the copy
  *   calls      that the last round made on the source's volume
@@ -18,7 +18,7 @@
 
 typedef struct driver {
     const char *source, *copy;
-    uint64_t term, calls;
+    uint64_t term, keep_seconds, calls;
     st_graph *graph;
     co_follower *follower;
 } driver;
@@ -45,8 +45,9 @@ static sluice_status run(driver *own, const char *command, uint64_t *ret_number,
     if (strcmp(command, "uncopied\n") == 0)
         return co_copy_list_uncopied(own->graph, own->copy, count_commit, ret_number, err);
     if (!own->follower)
-        PF_TRY(co_follower_open(own->graph, own->source, own->copy, (co_backup_hooks){.term = own->term},
-                                &own->follower, err));
+        PF_TRY(co_follower_open(own->graph, own->source, own->copy,
+                                (co_backup_hooks){.term = own->term, .keep_seconds = own->keep_seconds}, &own->follower,
+                                err));
     if (strcmp(command, "tidy\n") == 0)
         return co_follower_tidy(own->follower, err);
     const uint64_t calls = pf_volume_counters(st_graph_volume(own->graph))->calls;
@@ -63,9 +64,12 @@ static sluice_status run(driver *own, const char *command, uint64_t *ret_number,
 int main(int argc, char **argv)
 {
     char line[32];
-    if (argc != 4 || pf_failpoints_init(NULL) != SLUICE_OK)
+    if (argc != 5 || pf_failpoints_init(NULL) != SLUICE_OK)
         return 2;
-    driver own = {.source = argv[1], .copy = argv[2], .term = strtoull(argv[3], NULL, 10)};
+    driver own = {.source = argv[1],
+                  .copy = argv[2],
+                  .term = strtoull(argv[3], NULL, 10),
+                  .keep_seconds = strtoull(argv[4], NULL, 10)};
     while (fgets(line, sizeof line, stdin)) {
         sluice_error err = {0};
         uint64_t number = 0;
