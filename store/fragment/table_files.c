@@ -1,7 +1,6 @@
 /* See table_files.h. */
 #include "store/fragment/table_files.h"
 #include "platform/failpoint.h"
-#include "store/schema/grow.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -57,14 +56,13 @@ sluice_status st_table_directories_remove(pf_volume *volume, uint64_t table, slu
     return SLUICE_OK;
 }
 
+/* Also for a declared table: a graph that release 0.3.0 restored from S3 lacks the directories of empty ones. */
 sluice_status st_table_file_create(pf_volume *volume, const char *path, pf_file **ret_file, sluice_error *err)
 {
     const sluice_status status = pf_create(volume, path, ret_file, err);
     if (status != SLUICE_NOT_FOUND || strncmp(path, "tables/", strlen("tables/")) != 0)
         return status;
     const uint64_t table = strtoull(path + strlen("tables/"), NULL, 10);
-    if (table < ST_DERIVED_ID_FIRST)
-        return status;
     pf_error_clear(err);
     PF_TRY(st_table_directories_make(volume, table, err));
     PF_TRY(PF_FAILPOINT(TABLE_AFTER_DIRECTORIES, err));
