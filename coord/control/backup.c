@@ -23,6 +23,7 @@
  */
 #include "coord/control/backup_job.h"
 #include "coord/control/past.h"
+#include "coord/control/retention.h"
 #include "coord/files/roots.h"
 #include "locks/held.h"
 #include "platform/check.h"
@@ -49,15 +50,24 @@ static sluice_status hand_on(const sluice_error *from, sluice_error *err)
 /* ---- 2: the cut ---- */
 
 /* A follower's rounds may leave no gap, so with lower pins gc would never free anything. */
-static uint64_t first_needed(const co_backup_job *job, const st_control *control, uint64_t incarnation)
+static sluice_status raise_pin(const co_backup_job *job, const st_control *control, uint64_t incarnation, pf_file *pins,
+                               sluice_error *err)
 {
     const st_boundary *boundary = st_control_find_boundary(control, incarnation);
     const st_log_cut *copied = job->copied ? st_cut_find_log(job->copied, incarnation) : NULL;
-    const uint64_t retained = boundary && boundary->kept_count == 0 ? boundary->below : 0;
-    return copied && copied->number > retained ? copied->number : retained;
+    const pf_deadline deadline = pf_deadline_in_ms(WAIT_MS);
+    uint64_t first = boundary ? boundary->below : 0;
+    if (copied && copied->number >= first)
+        first = copied->number;
+    else if (first > 0) /* the boundary may retain earlier generations too */
+        PF_TRY(pf_lock(pins, CO_PIN_BOUNDARY, 1, PF_LOCK_SHARED, deadline, err));
+    if (first == 0)
+        return SLUICE_OK;
+    PF_TRY(pf_lock(pins, first, 1, PF_LOCK_SHARED, deadline, err));
+    return pf_unlock(pins, 0, 1, err);
 }
 
-static sluice_status pin(co_backup_job *job, uint64_t incarnation, uint64_t first, sluice_error *err)
+static sluice_status pin(co_backup_job *job, const st_control *control, uint64_t incarnation, sluice_error *err)
 {
     pf_file **grown = realloc(job->pins, ((size_t)job->pin_count + 1) * sizeof *grown);
     if (!grown)
@@ -67,10 +77,7 @@ static sluice_status pin(co_backup_job *job, uint64_t incarnation, uint64_t firs
     if (!job->pins[job->pin_count])
         return SLUICE_OK;
     pf_file *pins = job->pins[job->pin_count++];
-    if (first > 0) {
-        PF_TRY(pf_lock(pins, first, 1, PF_LOCK_SHARED, pf_deadline_in_ms(WAIT_MS), err));
-        PF_TRY(pf_unlock(pins, 0, 1, err));
-    }
+    PF_TRY(raise_pin(job, control, incarnation, pins, err));
     pf_set_aside(pins);
     return SLUICE_OK;
 }
@@ -109,7 +116,7 @@ static sluice_status pin_and_cut(co_backup_job *job, sluice_error *err)
     if (status == SLUICE_OK && st_graph_access(job->source) == PF_WRITE && !job->hooks.at_us)
         status = st_control_read(job->source, &control, err);
     for (uint32_t i = 0; i < count && status == SLUICE_OK; i++)
-        status = pin(job, incarnations[i], first_needed(job, &control, incarnations[i]), err);
+        status = pin(job, &control, incarnations[i], err);
     st_control_free(&control);
     if (status == SLUICE_OK)
         status = st_cut_take(job->source, incarnations, count, pf_deadline_in_ms(WAIT_MS), &job->cut, err);

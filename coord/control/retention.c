@@ -92,7 +92,8 @@ static sluice_status on_base(void *context, uint64_t incarnation, uint64_t base,
     return SLUICE_OK;
 }
 
-sluice_status co_retention_floor(st_graph *graph, uint64_t incarnation, uint64_t *ret_floor, sluice_error *err)
+static sluice_status find_floor(st_graph *graph, uint64_t incarnation, bool plans, uint64_t *ret_floor,
+                                sluice_error *err)
 {
     char folder[64], path[80];
     pf_file *pins = NULL;
@@ -104,6 +105,11 @@ sluice_status co_retention_floor(st_graph *graph, uint64_t incarnation, uint64_t
     sluice_status status = pf_open(st_graph_volume(graph), path, PF_READ, &pins, &local);
     if (status == SLUICE_OK)
         status = co_lowest_pin(pins, &pinned, &local);
+    if (status == SLUICE_OK && plans && pinned != UINT64_MAX) {
+        bool may_move = true;
+        status = pf_lock_is_free(pins, CO_PIN_BOUNDARY, 1, &may_move, &local);
+        pinned = may_move ? pinned : 0;
+    }
     (void)pf_close(pins, NULL); /* only looked at */
     if (status != SLUICE_OK && status != SLUICE_NOT_FOUND) {
         if (err)
@@ -114,6 +120,11 @@ sluice_status co_retention_floor(st_graph *graph, uint64_t incarnation, uint64_t
     PF_TRY(co_leases_list_pins(graph, on_base, &bases, err));
     *ret_floor = pinned < bases.lowest && !PF_SABOTAGE(pins_not_looked_at) ? pinned : bases.lowest;
     return SLUICE_OK;
+}
+
+sluice_status co_retention_floor(st_graph *graph, uint64_t incarnation, uint64_t *ret_floor, sluice_error *err)
+{
+    return find_floor(graph, incarnation, false, ret_floor, err);
 }
 
 /* ---- the limits ---- */
@@ -221,7 +232,7 @@ static sluice_status add_log(st_graph *graph, co_retention *plan, uint64_t incar
 {
     st_log *log = NULL;
     uint64_t floor = UINT64_MAX;
-    PF_TRY(co_retention_floor(graph, incarnation, &floor, err));
+    PF_TRY(find_floor(graph, incarnation, true, &floor, err));
     PF_TRY(st_graph_log(graph, incarnation, &log, err));
     PF_TRY(st_log_refresh(log, err));
     if (plan->count == plan->room) {

@@ -45,4 +45,8 @@ sluice_status co_retention_floor(st_graph *graph, uint64_t incarnation, uint64_t
 /* The oldest generation that is pinned in a branch's pin file; UINT64_MAX: none. */
 sluice_status co_lowest_pin(pf_file *pins, uint64_t *ret_lowest, sluice_error *err);
 
+/* A byte of a branch's pins, beside a pin at its boundary: no further generation expires. Unlike a pin below the boundary,
+ * it lets gc remove those that have expired. Take it under the refs lock. */
+#define CO_PIN_BOUNDARY ((uint64_t)INT64_MAX - 1)
+
 #endif

@@ -3,6 +3,7 @@
 import json
 import os
 import random
+import shutil
 import signal
 import subprocess
 import tarfile
@@ -130,12 +131,26 @@ class Following(GraphTest):
 
     def test_a_complete_backup_holds_nothing_that_has_expired(self):
         self.load_files()
-        self.done("optimize", "G", "--purge")
+        self.done("checkpoint", "create", "G", "early")
+        for _ in range(2):
+            self.commit()
+            self.done("optimize", "G", "--purge")
         self.done("gc", "G", "--keep", "1")
         resume = self.stopped_at("bucket.after_upload", "backup", "G", self.copy)
-        self.done("gc", "G")
+        self.done("checkpoint", "delete", "G", "early")
+        self.assertEqual(self.done("gc", "G", "--keep", "1", "--json").lines[-1]["generations"], 0)
         self.assertEqual(resume().code, 0)
         self.same(self.copy)
+
+    def test_a_restore_by_an_earlier_release_gets_the_directories_of_its_empty_tables(self):
+        for write in (self.commit, self.load_files):
+            self.done("backup", "G", graph := write.__name__)
+            for table in Path(self.folder, graph, "tables").iterdir():
+                shutil.rmtree(table)
+            write(graph=graph)
+            self.done("load", graph, "E=" + self.write("none.csv", "from,to\n"), self.people(9000, 300))
+            self.done("optimize", graph, "--purge")
+            self.clean(graph)
 
     def test_a_new_follower_reads_no_earlier_state(self):
         follower = Follower(self, "G", self.copy, 1, 3600)
