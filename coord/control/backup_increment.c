@@ -96,6 +96,13 @@ static sluice_status remember_object(void *context, const char *path, sluice_err
     return st_path_set_add(&((increment *)context)->memory->objects, path, &(bool){false}, err);
 }
 
+/* NOT_FOUND if the copy has lost the file. */
+static sluice_status remember_present(void *context, const char *path, sluice_error *err)
+{
+    PF_TRY(pf_stat_path(((increment *)context)->job.to, path, &(pf_stat){0}, err));
+    return remember_object(context, path, err);
+}
+
 static sluice_status ignore_record(void *context, uint64_t incarnation, uint64_t generation, sluice_error *err)
 {
     (void)context, (void)incarnation, (void)generation, (void)err;
@@ -107,10 +114,10 @@ static sluice_status remember_state(increment *step, st_graph *graph, uint64_t i
 {
     st_log *log = NULL;
     st_view *view = NULL;
+    st_object_fn *each = graph == step->job.view ? remember_object : remember_present;
     PF_TRY(st_graph_log(graph, incarnation, &log, err));
     PF_TRY(st_view_load_at(graph, log, number, ST_INDEX_LAST, &view, err));
-    const sluice_status status =
-        st_view_unseen_objects(graph, view, &step->seen, remember_object, ignore_record, step, err);
+    const sluice_status status = st_view_unseen_objects(graph, view, &step->seen, each, ignore_record, step, err);
     st_view_free(view);
     return status;
 }
@@ -271,8 +278,12 @@ static sluice_status run(increment *step, sluice_error *err)
     if (st_cut_equal(&job->cut, &step->memory->cut))
         return SLUICE_OK;
     PF_TRY(read_copy(step, err));
-    if (st_cut_equal(&job->cut, &job->before)) /* its writer may have died before the last sync */
-        return pf_sync_dir(job->to, "", err);
+    if (st_cut_equal(&job->cut, &job->before)) {
+        if (!st_is_bucket(job->to)) /* to find lost files */
+            PF_TRY(remember_heads(step, err));
+        co_backup_forget(step->memory);
+        return pf_sync_dir(job->to, "", err); /* its writer may have died before the last sync */
+    }
     if (!step->memory->view) /* once after each tidy, since no record names them */
         PF_TRY(co_backup_copy_audit(job, err));
     PF_TRY(plan(step, err));

@@ -152,6 +152,16 @@ class Following(GraphTest):
             self.done("optimize", graph, "--purge")
             self.clean(graph)
 
+    def test_a_file_that_a_directory_has_lost_is_copied_again(self):
+        self.load_files()
+        self.done("backup", "G", "D")
+        for idle in (True, False):
+            next(Path(self.folder).glob("D/tables/*/fragments/*")).unlink()
+            if not idle:
+                self.commit()
+            Follower(self, "G", "D")()
+            self.same("D")
+
     def test_a_new_follower_reads_no_earlier_state(self):
         follower = Follower(self, "G", self.copy, 1, 3600)
         for name in "abc":

@@ -184,6 +184,25 @@ class OnObjectStore(InDirectory):
         self.host.server.send_signal(signal.SIGHUP)
         self.host.until("its state is kept", lambda: "kept_since" in self.host.run_host("list").out)
 
+    def test_a_promoted_standby_completes_an_erasure(self):
+        self.begin(lag_seconds=0.1, keep_seconds=1, acknowledge="copied")
+        self.load(2, SECRET)
+        standby = self.machine(lag_seconds=0.1, keep_seconds=1)
+
+        def has_secret():
+            time.sleep(0.1)
+            return any(SECRET.encode() in content for content in files(standby.path("tenants")).values())
+
+        standby.boot("--standby")
+        standby.until("the row", has_secret)
+        self.erase(2)
+        self.add(3)
+        self.act("gc G --keep 1")  # a round may have held the first
+        self.add(4)
+        standby.run_host("promote")
+        standby.ok("POST", "mutate", insert(5), graph="t", token=self.token)
+        standby.until("the erasure", lambda: not has_secret())
+
     def test_states_outlive_a_promotion(self):
         self.begin(lag_seconds=0.1, acknowledge="copied")
         self.host.ok("POST", "mutate", insert(9).replace("x", SECRET), graph="t", token=self.token)
