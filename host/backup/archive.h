@@ -180,6 +180,7 @@ sluice_status host_copy_kept_since(const host_archive *archive, const char *key,
 typedef struct host_standing { /* of a directory towards the configured destination */
     host_server_role role;
     host_owner owner; /* that it is, was, or is trying to become */
+    bool stored;      /* for this destination, which therefore has had a host.json */
 } host_standing;
 
 sluice_status host_standing_read(pf_volume *catalog, const host_config *config, host_standing *ret_standing,

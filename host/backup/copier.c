@@ -162,17 +162,33 @@ static sluice_status run_key(copier_state *state, sluice_error *err)
     return status;
 }
 
+/* A host that was down while its archive was lost cannot tell whether it had been replaced. */
+static sluice_status create_archive(copier_state *state, sluice_error *err)
+{
+    host_transfer *transfer = &state->transfer;
+    host_standing standing;
+    PF_TRY(host_standing_read(transfer->catalog, &transfer->config, &standing, err));
+    if (standing.stored && !state->task.connected)
+        return pf_fail(
+            err, SLUICE_NOT_FOUND,
+            "the backup is gone: bring it back, or run `sluice host backup` if this host is still the primary");
+    return host_archive_save(&transfer->archive, HOST_SAVE_TIME, err);
+}
+
 static sluice_status claim(copier_state *state, sluice_error *err)
 {
     host_transfer *transfer = &state->transfer;
-    const bool unowned = transfer->archive.owner.term == 0;
+    const bool unowned = transfer->archive.owner.term == 0, missing = !transfer->archive.configuration;
     if (unowned) /* a running backup would be fenced */
         PF_TRY(host_transfer_lock_directory(transfer, err));
     sluice_status status = host_term_resume(transfer, err);
     const host_owner *own = &state->task.view.owner;
-    state->result.fenced = !unowned && own->term && !pf_id_equal(&transfer->archive.owner.id, &own->id);
+    state->result.fenced = !unowned && (own->term || status == SLUICE_ALREADY_EXISTS) &&
+                           !pf_id_equal(&transfer->archive.owner.id, &own->id);
     PF_TRY(status);
     PF_TRY(host_backup_describe(transfer, err));
+    if (missing)
+        PF_TRY(create_archive(state, err));
     state->result.listed |= unowned;
     return unowned ? host_term_begin(transfer, HOST_PRIMARY, err) : SLUICE_OK;
 }
@@ -198,7 +214,12 @@ static sluice_status read_changes(copier_state *state, sluice_error *err)
     const host_view *seen = &state->task.view;
     host_copy_result *result = &state->result;
     host_standing standing;
+    if (archive->volume)
+        PF_TRY(pf_volume_check_identity(archive->volume, err));
     PF_TRY(host_standby_enter(&state->transfer, &standing, err));
+    if (archive->owner.term < seen->owner.term)
+        return pf_fail(err, SLUICE_ALREADY_EXISTS,
+                       "the backup has gone back to an earlier term: restart the standby to follow it anyway");
     result->view = (host_view){archive->owner, changes->since, archive->time_us};
     result->listed |= seen->time_us != archive->time_us || !pf_id_equal(&seen->cursor.epoch, &changes->since.epoch) ||
                       seen->cursor.number < changes->since.number;

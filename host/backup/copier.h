@@ -30,6 +30,7 @@ typedef struct host_copy_task {
     bool reopens;   /* another copier has had this key since */
     bool closes;    /* no further task for it is expected */
     bool retries;   /* its last task failed */
+    bool connected; /* a task without a key has succeeded */
     bool tidies;
 } host_copy_task;
 

@@ -71,6 +71,7 @@ typedef struct host_follow {
     bool relinks, relists, drained;
     size_t polled; /* the next item */
     int64_t pass_ns, poll_ns, relist_ns, list_ns, drain_ns;
+    int64_t behind_ns; /* see host_follow_behind_since */
 } host_follow;
 
 static int64_t earlier(int64_t one, int64_t other)
@@ -222,6 +223,7 @@ static void reset(host_server *host)
                             .changes.since.epoch = pf_id_new(),
                             .owner = follow->owner,
                             .doubted = follow->doubted,
+                            .behind_ns = pf_monotonic_ns(),
                             .relinks = true};
     pf_error_clear(&host->copy_error);
 }
@@ -501,6 +503,7 @@ static void try_start(host_server *host, host_followed *item, int64_t now)
                            .lists = now >= follow->list_ns,
                            .reopens = number != item->home,
                            .retries = item->failures > 0,
+                           .connected = follow->connected,
                            .closes = number >= FIRST_CHECKER,
                            .tidies = now >= item->tidy_ns && !host->draining};
     if (number == HEAD_SLOT && host->role == HOST_PRIMARY) {
@@ -537,6 +540,8 @@ static void pass(host_server *host, int64_t now)
 {
     host_follow *follow = host->follow;
     bool failing = follow->head.failures > 0, busy = follow->head.wanted || follow->head.running;
+    bool behind = failing || !follow->connected || follow->relists ||
+                  (follow->head.running && now - follow->head.began_ns > LONG_NS);
     bool completes = follow->listed_us && !follow->complete;
     size_t kept = 0;
     follow->pass_ns = now + earlier(lag_ns(host) / 10, HOST_TICK_MS * MS);
@@ -549,6 +554,7 @@ static void pass(host_server *host, int64_t now)
         }
         follow->items.items[kept++] = item;
         completes &= !item->graph || item->fingerprint;
+        behind |= !item->graph && (item->running || item->wanted);
         failing |= item->failures > 0;
         busy |= (item->running || is_behind(item)) && (item->failures < 2 || item->ended_ns < follow->drain_ns);
         item->due_ns = due_at(host, item);
@@ -556,6 +562,7 @@ static void pass(host_server *host, int64_t now)
             follow->due.items[follow->due.count++] = item;
     }
     follow->items.count = kept;
+    follow->behind_ns = behind ? earlier(follow->behind_ns, now) : NEVER;
     if (completes)
         busy = follow->complete = follow->head.wanted = true;
     if (!failing)
@@ -666,7 +673,15 @@ sluice_status host_follow_check_removed(const host_server *host, const char *nam
 
 bool host_follow_allows_backup(const host_server *host)
 {
-    return host->role == HOST_PRIMARY && (!is_on(host) || host->follow->head.ended_ns != 0);
+    if (host->role != HOST_PRIMARY || !is_on(host))
+        return host->role == HOST_PRIMARY;
+    /* Only an operator may replace an archive that was lost before the start. */
+    return host->follow->connected || (host->follow->head.ended_ns != 0 && host->backups.requested);
+}
+
+int64_t host_follow_behind_since(const host_server *host)
+{
+    return is_on(host) && host->role == HOST_STANDBY ? host->follow->behind_ns : NEVER;
 }
 
 bool host_follow_is_drained(const host_server *host)

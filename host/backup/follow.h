@@ -16,6 +16,8 @@ void host_follow_turn(host_server *host);                   /* directly after gr
 int64_t host_follow_due(const host_server *host);           /* the time of its next turn */
 /* For a name that is not hosted: IO while a promotion might bring its graph back. */
 sluice_status host_follow_check_removed(const host_server *host, const char *name, sluice_error *err);
+/* Since when a standby has lacked a graph, or contact with the archive; else INT64_MAX. */
+int64_t host_follow_behind_since(const host_server *host);
 bool host_follow_allows_backup(const host_server *host);
 bool host_follow_is_drained(const host_server *host); /* the rest is copied, or cannot be */
 void host_follow_close(host_server *host);

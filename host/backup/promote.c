@@ -107,7 +107,7 @@ static sluice_status take_keys(host_transfer *transfer, const pf_buffer *keys, s
     return status;
 }
 
-static sluice_status check_candidate(const host_transfer *transfer, bool restores, sluice_error *err)
+static sluice_status admit_candidate(const host_transfer *transfer, bool restores, sluice_error *err)
 {
     const host_owner *owner = &transfer->archive.owner;
     host_standing standing;
@@ -117,13 +117,18 @@ static sluice_status check_candidate(const host_transfer *transfer, bool restore
         return SLUICE_USAGE;
     }
     PF_TRY(host_standing_read(transfer->catalog, &transfer->config, &standing, err));
-    if (standing.role == HOST_STANDBY || (owner->term && pf_id_equal(&owner->id, &standing.owner.id)))
+    if (standing.role == HOST_STANDBY)
         return SLUICE_OK;
-    if (!restores && standing.owner.term && owner->term)
-        return host_fail_taken_over(owner->term, err);
     co_call *host = NULL;
     const bool runs = co_call_open(transfer->config.socket, false, &host, &(sluice_error){0}) != SLUICE_NOT_FOUND;
     co_call_close(host);
+    /* The owner's directory may be an old snapshot. Only a continuous copy is sure to have its revocations. */
+    if (owner->term && pf_id_equal(&owner->id, &standing.owner.id))
+        return restores && !runs && transfer->config.backup.lag_ms > 0
+                   ? host_standing_write(transfer, &(host_standing){.role = HOST_STANDBY}, err)
+                   : SLUICE_OK;
+    if (!restores && standing.owner.term && owner->term)
+        return host_fail_taken_over(owner->term, err);
     if (restores && !runs)
         return SLUICE_OK;
     pf_fail(err, SLUICE_USAGE, "this host is not a standby of the backup");
@@ -151,7 +156,7 @@ static sluice_status take_over(host_transfer *transfer, const host_standing *sta
     PF_TRY(host_archive_check_writer(archive, err));
     PF_TRY(host_transfer_check(transfer, "taken over", err));
     PF_TRY(PF_FAILPOINT(HOST_PROMOTE_BEFORE_ADMIT, err));
-    return host_standing_write(transfer, &(host_standing){HOST_PRIMARY, archive->writer}, err);
+    return host_standing_write(transfer, &(host_standing){.role = HOST_PRIMARY, .owner = archive->writer}, err);
 }
 
 static sluice_status promote(host_transfer *transfer, bool restores, sluice_error *err)
@@ -163,7 +168,7 @@ static sluice_status promote(host_transfer *transfer, bool restores, sluice_erro
     (void)pf_raise_descriptors();
     PF_TRY(host_restore_configuration(transfer, err));
     PF_TRY(host_transfer_begin(transfer, err));
-    PF_TRY(check_candidate(transfer, restores, err));
+    PF_TRY(admit_candidate(transfer, restores, err));
     if (transfer->archive.volume) { /* it exists, so opening it for writing creates nothing */
         PF_TRY(host_archive_place(&transfer->config, transfer->call->archive, &path, err));
         host_archive_close(&transfer->archive);

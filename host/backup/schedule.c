@@ -114,7 +114,9 @@ void host_backups_refresh(host_server *host)
 {
     host_follow_refresh(host);
     host_outcome_read(&host->config, &host->backups);
-    host->backup_failed = host->backups.error.code != SLUICE_OK;
+    const sluice_status code = host->backups.error.code;
+    const bool was_not_primary = code == SLUICE_FENCED && host->backups.last.failed == 0 && host->term > 0;
+    host->backup_failed = code != SLUICE_OK && !was_not_primary;
 }
 
 void host_backups_tick(host_server *host, int64_t now)

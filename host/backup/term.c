@@ -33,7 +33,8 @@ static sluice_status decode(const cJSON *document, const host_config *config, ho
     PF_TRY(st_json_get_text(document, "role", &role, err));
     PF_TRY(st_json_get_id(document, "owner", &standing->owner.id, err));
     PF_TRY(st_json_get_u64(document, "term", &standing->owner.term, err));
-    if (strcmp(destination, destination_of(config)) != 0)
+    standing->stored = strcmp(destination, destination_of(config)) == 0;
+    if (!standing->stored)
         return SLUICE_OK;
     while (standing->role < HOST_FENCED && strcmp(role, host_server_role_names[standing->role]) != 0)
         standing->role++;
@@ -131,7 +132,7 @@ sluice_status host_term_resume(host_transfer *transfer, sluice_error *err)
     PF_TRY(host_term_check_directory(transfer, err));
     PF_TRY(host_standing_read(transfer->catalog, &transfer->config, &standing, err));
     if (archive->owner.term && !pf_id_equal(&archive->owner.id, &standing.owner.id)) {
-        const host_standing fenced = {HOST_FENCED, standing.owner};
+        const host_standing fenced = {.role = HOST_FENCED, .owner = standing.owner};
         if (transfer->catalog && !elsewhere && standing.role == HOST_PRIMARY)
             PF_TRY(host_standing_write(transfer, &fenced, err));
         return host_fail_taken_over(archive->owner.term, err);

@@ -6,6 +6,7 @@
  * tenants' jobs, the supervisor counts the rows of each graph on a store now and then, one graph at a time. That probe
  * is a valid request, so any failure of it counts, unless the host was busy.
  */
+#include "host/backup/follow.h"
 #include "host/monitor/monitor.h"
 #include "host/scheduler/scheduler.h"
 #include "ops/table.h"
@@ -24,7 +25,7 @@ bool host_has_copy(const host_server *host)
 
 double host_copy_lag(const host_server *host, const host_graph *only)
 {
-    int64_t oldest_ns = INT64_MAX;
+    int64_t oldest_ns = only ? INT64_MAX : host_follow_behind_since(host);
     for (const host_graph *graph = only ? only : host->graphs; graph; graph = only ? NULL : graph->next)
         if (graph->copy.behind_since_ns && graph->copy.behind_since_ns < oldest_ns && !pf_is_s3_url(graph->config.path))
             oldest_ns = graph->copy.behind_since_ns;

@@ -101,6 +101,40 @@ class Mistakes(MachinesTest):
         self.assertEqual([each.status()["role"] for each in (a, b, c)], ["primary", "standby", "fenced"])
         self.assertEqual((b.run_host("promote").document["term"], b.ids("t", token)), (2, [1]))
 
+    def test_a_takeover_brings_the_owner_up_to_its_copy(self):
+        a = self.machine(lag_seconds=0.1, destination=self.path("backup"))
+        a.boot()
+        a.tenant("t", 1)
+        entry = a.path("tenants/" + a.operator.show("t")["entry"])
+        a.end()
+        shutil.rmtree(entry)  # as in an earlier snapshot
+        os.remove(entry + ".json")
+        self.assertEqual(a.run_host("restore", "--take-over").document["term"], 2)
+        self.assertEqual(a.files(), ["", ".json"])
+
+    def test_a_host_that_starts_without_its_copy_makes_no_other(self):
+        a, b, c = (self.machine(lag_seconds=0.1, destination=self.path("backup")) for _ in range(3))
+        a.boot()
+        a.end()
+        b.boot()  # without the flag
+        self.assertEqual(b.status()["role"], "fenced")
+        b.end()
+        b.boot("--standby")
+        b.run_host("backup", code=5)
+        b.run_host("promote")
+        self.assertRegex(b.fetch("/healthz")[1], "^ok")
+        b.end()
+        c.boot("--standby")
+        c.until("it is current", lambda: c.status()["lag_seconds"] == 0)
+        os.rename(self.path("backup"), self.path("unmounted"))
+        a.boot()
+        self.assertIn("the backup is gone", a.read("log"))
+        c.until("it reports a lag", lambda: c.status()["lag_seconds"] > 0)
+        a.run_host("backup")
+        a.until("it copies again", lambda: a.fetch("/healthz")[1].startswith("ok"))
+        lag = c.status()["lag_seconds"]
+        c.until("it does not follow the earlier term", lambda: c.status()["lag_seconds"] > lag + 1)
+
     def test_a_refused_time_leaves_no_directory(self):
         a = self.machine(keep_seconds=60, destination=self.path("backup"))
         a.boot()
