@@ -582,11 +582,15 @@ static sluice_status search_end(search *s, const st_node *name, const wk_cell *c
     return status;
 }
 
-/* pass->row gets what identifies the name, so that each is searched once. */
+/* pass->row gets what identifies the name, so that each is searched once. A search among all nodes probes every
+ * label, so all inputs share its result. */
 sluice_status lab_find_end(lab_pass *pass, lab_role end, sluice_error *err)
 {
     const lab_input *input = pass->input;
-    const uint64_t tag = 2 * (uint64_t)input->table->number + end + (UINT64_C(1) << 63);
+    const st_source *among = input->ends[end];
+    const uint64_t tag = among->type || among->alias || among->scope.count > 0
+                             ? 2 * (uint64_t)input->table->number + end + (UINT64_C(1) << 63)
+                             : (UINT64_C(1) << 63) - 1;
     const char *word = end == LAB_TO ? "to" : "from";
     st_node members[ST_KEY_MEMBERS_MAX], name = {.kind = ST_NODE_OBJECT};
     search s = {pass, input->ends[end], .result = &pass->ends[end]};
@@ -601,12 +605,14 @@ sluice_status lab_find_end(lab_pass *pass, lab_role end, sluice_error *err)
         members[name.count] = node_of(input->table, i, input->fields.items[i].name ? input->fields.items[i].name : "");
         members[name.count].next = name.first;
         name.first = &members[name.count++];
-        PF_TRY(pf_buffer_append(&pass->row, (size_t[]){i, cell->kind, cell->length}, 3 * sizeof(size_t), err));
+        PF_TRY(pf_buffer_append(&pass->row, (size_t[]){name.first->name_length, cell->kind, cell->length},
+                                3 * sizeof(size_t), err));
+        PF_TRY(pf_buffer_append(&pass->row, name.first->name, name.first->name_length, err));
         PF_TRY(pf_buffer_append(&pass->row, cell->text, cell->length, err));
         PF_TRY(pf_buffer_append(&pass->row, "", 1, err));
     }
     for (size_t i = 0, at = 0; i < name.count; at += members[i++].length + 1) /* a node's text is terminated */
-        members[i].text = (const char *)pass->row.data + (at += 3 * sizeof(size_t));
+        members[i].text = (const char *)pass->row.data + (at += 3 * sizeof(size_t) + members[i].name_length);
     if (!cell)
         return LAB_REFUSE(pass, SLUICE_CONSTRAINT_NULL, "an edge needs the columns from and to",
                           "column %s: there is no value, and it may not be null", word);
