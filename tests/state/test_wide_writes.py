@@ -51,6 +51,23 @@ class WideWrites(ProgramTest):  # type: ignore[misc]
         self.done("backup", "G", "copy")
         self.assertEqual(self.ask(NODES, graph="copy"), before)
 
+    def test_one_text_names_other_endpoints_by_other_properties(self) -> None:
+        self.ask("CREATE CONSTRAINT FOR (n:B) REQUIRE n.w IS UNIQUE")
+        self.ask("MATCH (b:B) SET b.w = 1")
+        self.load(":R=" + self.write("r.csv", "from.k,to.w\n1,1\n"), ":S=" + self.write("s.csv", "from.w,to.k\n1,1\n"))
+        self.assertEqual(self.ask(EDGES), [(1, "R", 4), (4, "S", 1)])
+
+    def test_removing_directories_fails_no_other_writer(self) -> None:
+        edges, rounds = self.edges(), 40 if os.environ.get("SLUICE_LONG") else 3
+        for _ in range(rounds):
+            jobs = [("load", "G", *edges), ("gc", "G"), ("load", "G", *edges), ("optimize", "G"),
+                    ("query", "G", "MATCH (a {k: 1}), (b:B) CREATE (a)-[:R]->(b)")]
+            for writer in [self.start(*job) for job in jobs]:
+                ended = self.finish(writer)
+                self.assertEqual(ended.code, 0, ended.err)
+        self.assertEqual(len(self.ask(EDGES)), 25 * rounds)
+        self.clean()
+
     def test_no_row_stays_in_a_slot_where_purge_would_miss_it(self) -> None:
         self.load(":A=" + self.write("a.csv", "k,text\n8,a secret\n"), "--branch", "new", "--create-branch")
         self.assertEqual(self.ask("MATCH (a {k: 8}) RETURN a.text", "--branch", "new"), [("a secret",)])
