@@ -201,6 +201,19 @@ sluice_status co_follower_tidy(co_follower *follower, sluice_error *err)
     return status;
 }
 
+/* The stamp of the last round into it shows that this is still due. */
+sluice_status co_follower_tidy_source(co_follower *follower, sluice_error *err)
+{
+    pf_volume *volume = st_graph_volume(follower->source);
+    bool is_due = false;
+    PF_TRY(pf_is_there(volume, ST_BACKUP_FILE, &is_due, err));
+    if (!is_due || st_is_bucket(volume))
+        return SLUICE_OK;
+    PF_TRY(co_gc_with(follower->source, &(co_gc_options){.files_only = true}, &(co_gc_report){0}, err));
+    st_graph_trim(follower->source);
+    return st_cut_remove(volume, ST_BACKUP_FILE, err);
+}
+
 sluice_status co_backup(st_graph *graph, const char *graph_path, const char *destination, co_backup_hooks hooks,
                         co_backup_report *ret_report, sluice_error *err)
 {

@@ -22,6 +22,8 @@ sluice_status co_follower_round(co_follower *follower, co_backup_report *ret_rep
 pf_deadline co_follower_tidy_due(const co_follower *follower);
 /* Collects the copy's garbage and updates its summaries, due or not. It reads the history only if something may have expired. */
 sluice_status co_follower_tidy(co_follower *follower, sluice_error *err);
+/* For a source that was a standby's copy, and may have been promoted before its last tidy: removes its expired files, once. */
+sluice_status co_follower_tidy_source(co_follower *follower, sluice_error *err);
 void co_follower_close(co_follower *follower); /* NULL allowed */
 
 typedef enum co_copy_state {

@@ -1,10 +1,8 @@
 /* See host/backup/copier.h. */
 #include "host/backup/copier.h"
-#include "coord/control/gc.h"
 #include "host/scheduler/scheduler.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
-#include "store/graph/cut.h"
 #include <stdio.h>
 
 #define LINKS 32u /* that one copier keeps open */
@@ -116,18 +114,6 @@ static sluice_status copy_key(copier_state *state, const char *key, const char *
     return host_backup_key(transfer, key, &state->result.tidy_us, err);
 }
 
-/* A standby may be promoted before it has removed the files that expired on the old primary. The stamp of its last round
- * shows that this is still due. */
-static sluice_status collect_fetched(st_graph *graph, sluice_error *err)
-{
-    bool fetched = false;
-    PF_TRY(pf_is_there(st_graph_volume(graph), ST_BACKUP_FILE, &fetched, err));
-    if (!fetched)
-        return SLUICE_OK;
-    PF_TRY(co_gc_with(graph, &(co_gc_options){.files_only = true}, &(co_gc_report){0}, err));
-    return st_cut_remove(st_graph_volume(graph), ST_BACKUP_FILE, err);
-}
-
 /* Tidies if the task asks for it, and reports the next time. The round counts even if this fails. */
 static void tidy(copier_state *state, const char *key)
 {
@@ -135,7 +121,7 @@ static void tidy(copier_state *state, const char *key)
     co_follower *follower = state->transfer.link->follower;
     const bool promoted = state->role == HOST_PRIMARY && state->task.view.owner.term > 1;
     if (state->task.tidies && (co_follower_tidy(follower, &error) != SLUICE_OK ||
-                               (promoted && collect_fetched(state->transfer.link->source, &error) != SLUICE_OK)))
+                               (promoted && co_follower_tidy_source(follower, &error) != SLUICE_OK)))
         host_log("warn", "copy-not-tidied", "key=%s code=%s", key, sluice_status_name(error.code));
     const int64_t due_ns = co_follower_tidy_due(follower).monotonic_ns;
     if (due_ns != PF_FOREVER.monotonic_ns)
