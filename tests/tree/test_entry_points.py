@@ -23,6 +23,7 @@ ALLOWED = {
     "host/": {
         "op_graph_open": "opens it",
         "co_graph_open": "opens it",
+        "st_graph_begin_call": "drops what is stale",
         "st_graph_close": "reads no state",
         "st_graph_close_idle_logs": "reads no state",
         "st_graph_id": "reads no state",
