@@ -213,7 +213,7 @@ sluice_status imp_json_scan(const imp_scan *scan, sluice_error *err)
     return imp_fail(table, tokens.line, SLUICE_INPUT_SYNTAX, NULL, err, "invalid JSON: %s", tokens.problem);
 }
 
-/* "nodes": {"a": {, as in JSON Graph Format, or "edges": [[. */
+/* "nodes": {"a": {, as in JSON Graph Format, or "edges": [[. An empty "nodes" at the top is an exported schema's. */
 static bool names_elements(st_token name, st_tokens tokens)
 {
     st_token token;
@@ -222,7 +222,7 @@ static bool names_elements(st_token name, st_tokens tokens)
     if (!(nodes || imp_is_one_of(name.text, name.length, "edges links")) || !next(&tokens, &token) ||
         token.kind != (nodes ? ST_TOKEN_OBJECT : ST_TOKEN_ARRAY) || !next(&tokens, &token))
         return false;
-    return nodes ? (token.kind == ST_TOKEN_NAME ? starts_with_object(tokens) : token.line > 1)
+    return nodes ? (token.kind == ST_TOKEN_NAME ? starts_with_object(tokens) : token.line > 1 && tokens.depth > 1)
                  : token.kind == ST_TOKEN_ARRAY;
 }
 
