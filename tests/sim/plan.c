@@ -46,6 +46,7 @@ static const char made[] = "the graph is there (tests/graph/test_init.c)";
 static const char queued[] = "few writers meet in the commit queue (tests/sim/test_queue.c)";
 static const char pooled[] = "jobs run in one process (tests/pool)";
 static const char hosted[] = "a host's catalog has its own simulation (tests/serve/test_entries.c)";
+static const char promoted[] = "not simulated: a promotion has a model and real kills (tests/serve/test_standby.py)";
 static const struct {
     pf_failpoint point;
     const char *why;
@@ -82,6 +83,12 @@ static const struct {
     {PF_FP_HOST_BACKUP_AFTER_DELETE, hosted},
     {PF_FP_HOST_RESTORE_AFTER_COPY, hosted},
     {PF_FP_HOST_RESTORE_AFTER_ENTRY, hosted},
+    {PF_FP_HOST_TERM_BEFORE_SWAP, promoted},
+    {PF_FP_HOST_TERM_AFTER_SWAP, promoted},
+    {PF_FP_HOST_PROMOTE_AFTER_RAISE, promoted},
+    {PF_FP_HOST_PROMOTE_BEFORE_ADMIT, promoted},
+    {PF_FP_HOST_STANDBY_AFTER_COPY, promoted},
+    {PF_FP_HOST_STANDBY_AFTER_SET_ASIDE, promoted},
 };
 
 const char *sim_plan_why_not(pf_failpoint point)
