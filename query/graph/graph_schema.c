@@ -206,21 +206,6 @@ static bool has_rule(const st_type_def *type, uint32_t property, st_type wanted)
     return found;
 }
 
-/* Stored runs may list values that deleted rows had in the former column, so its tuples need new ids. */
-static sluice_status renew_tuples(qy_graph *graph, uint64_t table, uint32_t column, sluice_error *err)
-{
-    const st_table_entry *entry = st_view_table(qy_graph_view(graph), table);
-    st_type_def *type;
-    if (!entry || (entry->page_count == 0 && entry->edit_count == 0))
-        return SLUICE_OK;
-    PF_TRY(st_schema_own_type(graph->grown, table, &type, err));
-    for (uint32_t i = 0; i < type->unique_count; i++)
-        for (uint32_t k = 0; k < type->uniques[i].count; k++)
-            if (type->uniques[i].properties[k] == column)
-                type->uniques[i].id = type->next_unique++;
-    return SLUICE_OK;
-}
-
 /* CREATE CONSTRAINT and CREATE INDEX add a missing property as a string or a vector. Its first value decides the type. */
 static sluice_status settle_type(qy_graph *graph, qy_table *table, int column, qy_value value, sluice_error *err)
 {
@@ -242,7 +227,6 @@ static sluice_status settle_type(qy_graph *graph, qy_table *table, int column, q
         return SLUICE_OK;
     PF_TRY(qy_note_scan(graph, table, err));
     PF_TRY(qy_schema_begin(graph, err));
-    PF_TRY(renew_tuples(graph, table->id, (uint32_t)column, err));
     return qy_schema_end(graph, st_schema_retype_property(graph->grown, table->id, (uint32_t)column, type, err));
 }
 

@@ -156,6 +156,11 @@ sluice_status st_schema_retype_property(st_schema *schema, uint64_t table, uint3
     PF_TRY(st_rules_before_retype(schema, def, index, type, err));
     property->id = derive_property_id(schema, table, type, property->name);
     property->type = type;
+    /* Stored runs may list the values that deleted rows had in the former column, so its tuples need new ids. */
+    for (uint32_t i = 0; i < def->unique_count; i++)
+        for (uint32_t k = 0; k < def->uniques[i].count; k++)
+            if (def->uniques[i].properties[k] == index)
+                def->uniques[i].id = def->next_unique++;
     PF_TRY(st_schema_retire(schema, old, err));
     return st_rules_derive(schema, def, err);
 }

@@ -303,6 +303,16 @@ static int compare_tuples(const void *a, const void *b)
     return pf_compare_u32(&((const st_unique *)a)->id, &((const st_unique *)b)->id);
 }
 
+/* A tuple whose column gave way to a rival needs a new id, because its stored runs are those of the former column. */
+static void renew_tuples(st_type_def *type, const st_type_def *older)
+{
+    for (st_unique *unique = type->uniques; unique && unique < type->uniques + type->unique_count; unique++) {
+        uint32_t members[ST_KEY_MEMBERS_MAX], count;
+        if (st_type_find_unique(older, unique->id) && !find_tuple(older, type, unique, members, &count))
+            unique->id = type->next_unique++;
+    }
+}
+
 /* The other tuples of `older` go on as lookup tuples if a rule needs them, so that their runs stay in use. */
 static sluice_status keep_tuples(st_type_def *type, const st_type_def *older, sluice_error *err)
 {
@@ -344,6 +354,8 @@ sluice_status st_merge_rules(const st_schema_sides *given, const st_schema_sides
     for (uint32_t i = 0; i < merged->type_count; i++) {
         st_type_def *type = &merged->types[i];
         const st_type_def *ours = st_schema_find_table(given->ours, type->table);
+        if (ours)
+            renew_tuples(type, ours);
         PF_TRY(keep_tuples(type, ours ? ours : st_schema_find_table(given->theirs, type->table), err));
         PF_TRY(relax_tuples(merged, type, prepared->ours, err));
         PF_TRY(relax_tuples(merged, type, prepared->theirs, err));

@@ -58,6 +58,31 @@ class Changes(ProgramTest):  # type: ignore[misc]
                 graph.query("CREATE (:A {u: $u})", {"u": u})
         self.clean()
 
+    def test_every_writer_that_retypes_a_unique_column_leaves_valid_runs(self) -> None:
+        rows = self.path(self.write("rows.jsonl", {"u": 2.5}))
+        keyed = self.path(self.write("keyed.jsonl", {"_id": 99, "u": 2.5}))
+
+        def merge(graph: sluice.Graph) -> None:
+            graph.query("CREATE (:A {u: 2.5})", branch="b")
+            graph.merge("b")
+
+        writers = {
+            "label": lambda graph: graph.load({":A": rows}, evolve=True),
+            "type": lambda graph: graph.load({"A": keyed}, evolve=True),
+            "merge": merge,
+        }
+        for name, write in writers.items():
+            with self.subTest(name), sluice.Graph.create(self.path(name)) as graph:
+                graph.query("CREATE CONSTRAINT FOR (n:A) REQUIRE n.u IS UNIQUE")
+                graph.create_branch("b")
+                graph.query("CREATE (:A {u: 'a'}), (:A)")
+                graph.optimize()
+                graph.query("MATCH (n:A {u: 'a'}) DELETE n")
+                write(graph)
+                with self.assertRaisesRegex(sluice.SluiceError, "CONSTRAINT_UNIQUE"):
+                    graph.query("CREATE (:A {u: 2.5})")
+                graph.verify()
+
     def test_a_kept_reader_follows_the_definition_of_its_type(self) -> None:
         self.enterContext(mock.patch.dict(os.environ, SLUICE_TEST_LARGE_SCHEMAS="1"))
         graph = self.enterContext(sluice.Graph.create(self.path("G")))
