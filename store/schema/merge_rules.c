@@ -182,22 +182,30 @@ static bool is_dropped(const st_schema_sides *sides, const st_rule *rule)
     return (!has_rule(sides->ours, rule) || !has_rule(sides->theirs, rule)) && is_old(sides, rule);
 }
 
-/* An index that a type has inherited since the base gives way if the other side has redefined it. */
-static sluice_status drop_superseded(const st_schema_sides *sides, st_type_def *type, const st_schema *other,
-                                     sluice_error *err)
+/* An index that a type has inherited since the base, or whose column it has retyped, is no change of the user's. So it
+ * gives way if the other side has dropped or redefined it. The bases lose it too, so that this is no change either. */
+static sluice_status drop_superseded(const st_schema_sides *sides, st_schema **bases, st_type_def *type,
+                                     const st_schema *other, sluice_error *err)
 {
     const st_type_def *base = st_schema_find_table(sides->bases[0], type->table);
     const st_type_def *there = st_schema_find_table(other, type->table);
-    if (!there || there->index_count == 0 || type->index_count == 0)
+    if (!there || type->index_count == 0)
         return SLUICE_OK;
     st_schema alone = {.open = true, .types = type, .type_count = 1};
     const sluice_status status = st_rules_imply(&alone, err);
     for (uint32_t i = 0; i < alone.rule_count; i++) {
         const st_rule *rule = &alone.rules[i];
-        const st_index_def *old = st_type_find_index(base, rule->name);
-        if (!st_rule_is_constraint(rule) && (!old || old->derived) && st_type_find_index(there, rule->name) &&
-            is_dropped(sides, rule))
-            st_type_drop_index(type, st_type_find_index(type, rule->name));
+        const st_index_def *old = st_type_find_index(base, rule->name), *own = st_type_find_index(type, rule->name);
+        if (st_rule_is_constraint(rule) ||
+            (old && !old->derived ? st_index_same(base, old, type, own) : !st_type_find_index(there, rule->name)) ||
+            !is_dropped(sides, rule))
+            continue;
+        st_type_drop_index(type, own);
+        for (st_schema **each = bases; *each; each++) {
+            st_type_def *copy = find_table(*each, type->table);
+            if ((old = st_type_find_index(copy, rule->name)))
+                st_type_drop_index(copy, old);
+        }
     }
     st_rules_free(&alone);
     return status;
@@ -223,7 +231,7 @@ sluice_status st_merge_prepare(const st_schema_sides *sides, void *context, st_m
         all[0], all[1], (const st_schema *const *)all + 2, sides->base_count, NULL, sides->revives, sides->dropped};
     for (unsigned side = 0; side < 2 && st_merge_is_open(sides); side++)
         for (uint32_t i = 0; i < all[side]->type_count; i++)
-            PF_TRY(drop_superseded(sides, &all[side]->types[i], all[1 - side], err));
+            PF_TRY(drop_superseded(sides, all + 2, &all[side]->types[i], all[1 - side], err));
     for (unsigned side = 0; side < 2 && st_merge_is_open(sides) && sides->base_count == 1; side++)
         PF_TRY(st_merge_spread_renames(sides->bases[0], side ? sides->ours : sides->theirs, all[side], err));
     for (uint32_t i = 0; i < all[1]->type_count && st_merge_is_open(sides); i++) {

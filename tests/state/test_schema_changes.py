@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import itertools
 import os
 import pathlib
 import signal
@@ -81,6 +82,29 @@ class Changes(ProgramTest):  # type: ignore[misc]
                 write(graph)
                 with self.assertRaisesRegex(sluice.SluiceError, "CONSTRAINT_UNIQUE"):
                     graph.query("CREATE (:A {u: 2.5})")
+                graph.verify()
+
+    def test_a_first_value_merges_with_the_removal_of_its_rule(self) -> None:
+        rules = {"INDEX": "ON (n.u)", "CONSTRAINT": "REQUIRE n.u IS UNIQUE"}
+        for case in itertools.product(rules, ["drop", "revert", "redefine"], ["main", "b"]):
+            kind, removal, branch = case
+            with self.subTest(case), sluice.Graph.create(self.path("-".join(case))) as graph:
+                graph.query("CREATE (:A {k: 1})")
+                before = graph.log(limit=1)[0].commit
+                graph.query(f"CREATE {kind} r FOR (n:A) {rules[kind]}")
+                graph.create_branch("b")
+                graph.query("CREATE (:A {u: 2.5})", branch="b" if branch == "main" else "main")
+                if removal == "revert":
+                    graph.revert(before, branch=branch)
+                else:
+                    graph.query(f"DROP {kind} r", branch=branch)
+                if removal == "redefine":
+                    graph.query(f"CREATE {kind} r FOR (n:A) {rules[kind].replace('.u', '.k')}", branch=branch)
+                graph.merge("b")
+                shown = graph.query(f"SHOW {kind} YIELD name, properties WHERE name = 'r'")
+                self.assertEqual([row[1] for row in shown], [["k"]] if removal == "redefine" else [])
+                self.assertEqual([row[0] for row in graph.query("MATCH (n:A) RETURN sum(n.u)")], [2.5])
+                graph.query("CREATE (:A {u: 2.5})")
                 graph.verify()
 
     def test_a_kept_reader_follows_the_definition_of_its_type(self) -> None:
