@@ -69,6 +69,9 @@ static sluice_status settle(lab_pass *pass, const st_type_def *type, const lab_f
     pass->needed = true;
     PF_TRY(load_basis_add(&pass->job->basis, st_snapshot_view(pass->snapshot), type->table, &(load_basis_table *){0},
                           err));
+    const st_table_entry *entry = st_view_table(st_snapshot_view(pass->snapshot), type->table);
+    if (entry && (entry->page_count > 0 || entry->edit_count > 0))
+        PF_TRY(st_schema_renew_tuples(pass->schema, type->table, (uint32_t)at, err));
     return st_schema_retype_property(pass->schema, type->table, (uint32_t)at, wanted, err);
 }
 

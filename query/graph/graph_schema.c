@@ -227,6 +227,9 @@ static sluice_status settle_type(qy_graph *graph, qy_table *table, int column, q
         return SLUICE_OK;
     PF_TRY(qy_note_scan(graph, table, err));
     PF_TRY(qy_schema_begin(graph, err));
+    const st_table_entry *entry = st_view_table(qy_graph_view(graph), table->id);
+    if (entry && (entry->page_count > 0 || entry->edit_count > 0))
+        PF_TRY(st_schema_renew_tuples(graph->grown, table->id, (uint32_t)column, err));
     return qy_schema_end(graph, st_schema_retype_property(graph->grown, table->id, (uint32_t)column, type, err));
 }
 
