@@ -388,7 +388,7 @@ sluice_status mrg_decide(mrg_job *job, mrg_block *block, sluice_error *err)
         .job = job, .block = block, .table = table, .cursors = {{.reader = table->source}, {.reader = table->target}}};
     with.has_extra = st_type_spills(table->type);
     with.has_elements =
-        mrg_schema(job)->open || with.has_extra || (!table->type->edge && st_label_column(table->type) >= 0);
+        mrg_schema(job)->open || with.has_extra || (!table->type->edge && st_type_stores_labels(table->type));
     with.values = calloc((size_t)(ANCESTORS + job->ancestor_count) * table->count + 1, sizeof(st_row_cursor *));
     if (!with.values)
         return pf_fail_memory(err);

@@ -187,7 +187,7 @@ static bool may_get_twins(const mrg_job *job)
 {
     for (const mrg_table *table = job->tables; table < job->tables + job->table_count; table++)
         if ((table->whole || st_row_set_count(table->inserted) > 0) && mrg_may_have_twins(table->type) &&
-            (st_type_label_count(table->type) != 1 || st_label_column(table->type) >= 0))
+            (st_type_label_count(table->type) != 1 || st_type_stores_labels(table->type)))
             return mrg_schema(job)->open;
     return false;
 }

@@ -421,7 +421,7 @@ static sluice_status place_labels(lab_pass *pass, const st_labels *labels, sluic
         return SLUICE_OK;
     for (uint32_t i = 0; pass->base->open && i < labels->count; i++)
         PF_TRY(st_schema_allow_label(pass->schema, *table, names[i], err));
-    if (st_label_column(type) < 0)
+    if (!st_type_stores_labels(type))
         return LAB_REFUSE(pass, SLUICE_CONSTRAINT_CHECK, "give it \"other_labels\" with `schema apply`",
                           "a node of type %s cannot have these labels", type->name);
     pass->labels.length = 0;

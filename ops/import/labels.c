@@ -116,7 +116,7 @@ const char *imp_type_of_labels(const imp_job *job, const imp_group *group, const
 
     /* A type without st_label_column may have its rows' further labels only as a property. */
     if (!base || (named && (holds_labels(named, group->label.text, false) ||
-                            (st_label_column(named) < 0 && st_type_find_property(named, "label") >= 0))))
+                            (!st_type_stores_labels(named) && st_type_find_property(named, "label") >= 0))))
         return first;
     for (const st_type_def *type = base->types; type < base->types + base->type_count && !type->edge; type++)
         if (text_has(group->label.text, type->name) && holds_labels(type, group->label.text, false) &&
@@ -176,7 +176,7 @@ sluice_status imp_find_labels(imp_inference *in, imp_type *type, st_json *json, 
         return json ? put_shared_labels(in, type, json, err) : SLUICE_OK;
     }
     if (!fits || type->known) {
-        type->has_row_labels = fits && (st_label_column(type->known) >= 0 || gains_labels(in, type));
+        type->has_row_labels = fits && (st_type_stores_labels(type->known) || gains_labels(in, type));
         return SLUICE_OK;
     }
     IMP_EACH (const imp_group, group, in->groups)

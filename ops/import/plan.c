@@ -440,7 +440,7 @@ static sluice_status bind_mapping(imp_job *job, imp_table *table, const st_node 
     PF_TRY(bind_columns(job, table, op_member(node, "columns"), mapping, err));
     const st_node *labels = op_member(node, "labels");
     const char *heading = st_label_property(mapping->type->edge);
-    if (labels && st_label_column(mapping->type) < 0)
+    if (labels && !st_type_stores_labels(mapping->type))
         return refuse(job, labels, imp_format(job, "the type has no property %s", heading), err);
     if (labels) {
         mapping->has_labels = true;

@@ -657,7 +657,7 @@ static void follow_known_labels(imp_job *job, const imp_group *group)
     imp_type *type = group->type;
     const uint32_t column = group->source->layout.labels[0];
 
-    if (group->edge || !type->known || column == IMP_NONE || job->schema_only || st_label_column(type->known) < 0)
+    if (group->edge || !type->known || column == IMP_NONE || job->schema_only || !st_type_stores_labels(type->known))
         return;
     const int at = st_type_find_property(type->known, property_name(job, group, column));
     type->keeps_label |= at >= 0;

@@ -194,7 +194,7 @@ static bool is_shared_label(const qy_graph *graph, qy_name *label)
 
 static bool may_have(const qy_table *table, qy_name *label)
 {
-    if (table->labels_column < 0)
+    if (!qy_table_stores_labels(table))
         return is_own(table, label);
     return table->type->edge ? is_shared_label(table->graph, label)
                              : is_own(table, label) || qy_labels_have(&table->type->other_labels, qy_name_text(label));
@@ -321,7 +321,7 @@ static sluice_status add_labels(qy_graph *graph, qy_ref row, void *names, bool *
     PF_TRY(qy_row_labels(graph, row, &graph->scratch, &labels, err));
     for (uint32_t i = 0; i < labels.length; i++)
         PF_TRY(qy_set_add(names, &labels.items[i], &index, err));
-    *stop = qy_table_of(graph, row)->labels_column < 0;
+    *stop = !qy_table_stores_labels(qy_table_of(graph, row));
     return SLUICE_OK;
 }
 
@@ -345,7 +345,7 @@ static sluice_status add_property_names(qy_graph *graph, qy_table *table, qy_set
         if (!st_property_is_hidden(&table->type->properties[i]))
             PF_TRY(qy_set_add(names, &name, &index, err));
     }
-    return table->extra_column >= 0 ? qy_table_each(graph, table, add_extra_names, names, err) : SLUICE_OK;
+    return qy_table_spills(table) ? qy_table_each(graph, table, add_extra_names, names, err) : SLUICE_OK;
 }
 
 int qy_compare_values(const void *a, const void *b)

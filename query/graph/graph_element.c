@@ -32,7 +32,7 @@ sluice_status qy_row_property(qy_graph *graph, qy_ref row, qy_name *name, pf_are
     const qy_table *table = qy_table_of(graph, row);
     qy_value extra;
     PF_TRY(qy_cell(graph, row, qy_table_column(table, name), arena, ret_value, err));
-    if (ret_value->kind != QY_NULL || table->extra_column < 0)
+    if (ret_value->kind != QY_NULL || !qy_table_spills(table))
         return SLUICE_OK;
     PF_TRY(qy_row_spilled(graph, row, arena, &extra, err));
     const qy_value *found = qy_map_find(extra, qy_string(name->text, name->length));
@@ -114,7 +114,7 @@ sluice_status qy_graph_has_labels(qy_graph *graph, qy_ref node, const qy_names *
 sluice_status qy_graph_type(qy_graph *graph, qy_ref relationship, qy_value *ret_type, sluice_error *err)
 {
     const qy_table *table = qy_table_of(graph, relationship);
-    if (table->labels_column >= 0)
+    if (qy_table_stores_labels(table))
         return qy_cell(graph, relationship, table->labels_column, NULL, ret_type, err);
     *ret_type = table->label;
     return SLUICE_OK;

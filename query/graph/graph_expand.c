@@ -29,9 +29,9 @@ static inline sluice_status add_hop(const expansion *at, uint64_t edge, uint64_t
     bool matches = !qy_row_is_deleted(at->edges, edge);
     if (at->step->direction == ST_BOTH && at->end == 1 && hop.node.table == at->node.table && far == at->node.id)
         return SLUICE_OK; /* a loop, which the other direction has */
-    if (matches && at->edges->labels_column >= 0)
+    if (matches && qy_table_stores_labels(at->edges))
         PF_TRY(qy_row_matches(at->graph, hop.relationship, &at->step->types, &matches, err));
-    if (matches && far_table->labels_column >= 0)
+    if (matches && qy_table_stores_labels(far_table))
         PF_TRY(qy_row_matches(at->graph, hop.node, &at->step->far_labels, &matches, err));
     return matches ? PF_ARRAY_PUSH(at->hops, err, hop) : SLUICE_OK;
 }

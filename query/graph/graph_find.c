@@ -9,6 +9,7 @@
 #include "platform/test_switch.h"
 #include "query/graph/graph_impl.h"
 #include "store/read/key_text.h"
+#include "store/schema/extra.h"
 
 #define INDEX_ROW_BYTES 96u
 #define FEW_ROWS        16u
@@ -99,8 +100,7 @@ static bool is_lookup(const qy_table *table, st_access run)
 /* A lookup tuple misses spilled values. */
 static bool has_all_values(const qy_table *table, st_access run)
 {
-    return run.by == ST_BY_RUN &&
-           ((uint32_t)table->extra_column >= table->stored->property_count || !is_lookup(table, run));
+    return run.by == ST_BY_RUN && (!is_lookup(table, run) || !st_type_spills(table->stored));
 }
 
 static sluice_status take_place(void *context, uint32_t fragment, uint64_t position, bool *stop, sluice_error *err)
@@ -312,7 +312,7 @@ static sluice_status search_index(search *sought, const qy_index *index, sluice_
 
 static bool may_have_properties(const qy_table *table, const qy_names *properties)
 {
-    for (size_t i = 0; i < properties->count && table->extra_column < 0; i++)
+    for (size_t i = 0; i < properties->count && !qy_table_spills(table); i++)
         if (qy_table_column(table, &properties->items[i]) < 0)
             return false;
     return true;
@@ -354,7 +354,7 @@ static sluice_status search_extra(search *sought, qy_index *index, sluice_error 
     st_row_places *rows = &graph->candidates;
     bool is_done = false;
     PF_ASSERT(rows->count == 0);
-    PF_TRY(sought->table->extra_column < 0 ? SLUICE_OK : search_extra_values(sought, &is_done, err));
+    PF_TRY(qy_table_spills(sought->table) ? search_extra_values(sought, &is_done, err) : SLUICE_OK);
     if (is_done)
         return SLUICE_OK;
     rows->count = 0;

@@ -236,11 +236,20 @@ void *qy_lookup_get(const qy_lookup *lookup, uint64_t key);
 sluice_status qy_lookup_put(qy_lookup *lookup, pf_arena *arena, uint64_t key, void *item, sluice_error *err);
 /* The index of a visible property; -1 if the type has none of that name. */
 int qy_table_column(const qy_table *table, qy_name *name);
+/* st_type_spills and st_type_stores_labels, without their search. */
+static inline bool qy_table_spills(const qy_table *table)
+{
+    return table->extra_column >= 0;
+}
+static inline bool qy_table_stores_labels(const qy_table *table)
+{
+    return table->labels_column >= 0;
+}
 /* False if no row of the table can have all the labels, or one of the relationship types. */
 bool qy_table_may_match(const qy_table *table, const qy_names *labels);
 static inline bool qy_tests_rows(const qy_table *table, const qy_names *labels) /* or do all of them match then? */
 {
-    return table->labels_column >= 0 && labels && labels->count > 0;
+    return qy_table_stores_labels(table) && labels && labels->count > 0;
 }
 /* For a row of a table that may match. */
 sluice_status qy_row_matches(qy_graph *graph, qy_ref row, const qy_names *labels, bool *ret_matches, sluice_error *err);

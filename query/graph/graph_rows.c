@@ -226,7 +226,7 @@ static sluice_status open_window(qy_graph *graph, qy_ref row, qy_name *name, win
     qy_table *table = qy_table_of(graph, row);
     const uint32_t property = (uint32_t)qy_table_column(table, name);
     uint64_t at = 0;
-    *ret = (window){.table = row.table, .has_extra = table->extra_column >= 0};
+    *ret = (window){.table = row.table, .has_extra = qy_table_spills(table)};
     if (row.id & QY_NEW_ROW || property >= table->stored->property_count)
         return SLUICE_OK;
     const st_type type = table->stored->properties[property].type;

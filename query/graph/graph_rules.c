@@ -318,8 +318,9 @@ static sluice_status declare_tuple(qy_graph *graph, const st_rule *rule, sluice_
         if (&graph->grown->types[i] != home && st_rule_extent(rule, &graph->grown->types[i]) != ST_NO_ROWS)
             return SLUICE_OK;
     PF_TRY(qy_table_for(graph, home->table, &table, err));
-    PF_TRY(table->labels_column < 0 && table->extra_column < 0 ? qy_note_scan(graph, table, err)
-                                                               : qy_table_each(graph, table, survey_row, &rows, err));
+    PF_TRY(!qy_table_stores_labels(table) && !qy_table_spills(table)
+               ? qy_note_scan(graph, table, err)
+               : qy_table_each(graph, table, survey_row, &rows, err));
     st_type_def *owned;
     PF_TRY(st_schema_own_type(graph->grown, home->table, &owned, err));
     return rows.is_regular ? st_type_add_unique(owned, columns, rule->count, false, err) : SLUICE_OK;

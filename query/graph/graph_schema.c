@@ -99,7 +99,7 @@ sluice_status qy_allow_labels(qy_graph *graph, qy_table *table, qy_value labels,
         own += st_type_has_label(table->type, texts[i]);
     if (own < st_type_label_count(table->type))
         PF_TRY(qy_relax_rules(graph, table, -1, err));
-    if (table->labels_column >= 0 &&
+    if (qy_table_stores_labels(table) &&
         st_scope_extent(&(st_scope){.count = labels.length, .labels = texts}, table->type) != ST_NO_ROWS)
         return SLUICE_OK;
     if (!graph->schema->open)
@@ -235,7 +235,7 @@ static sluice_status settle_type(qy_graph *graph, qy_table *table, int column, q
 
 static bool may_spill(const qy_graph *graph, const qy_table *table, int column)
 {
-    return (graph->schema->open || table->extra_column >= 0) &&
+    return (graph->schema->open || qy_table_spills(table)) &&
            st_property_may_spill(graph->schema, table->type, (uint32_t)column);
 }
 

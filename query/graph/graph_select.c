@@ -33,7 +33,7 @@ int qy_stored_column(const qy_table *table, qy_name *name)
 static bool may_spill(const qy_table *table, qy_name *name)
 {
     const int column = qy_stored_column(table, name);
-    return table->extra_column >= 0 && (column < 0 || table->stored->properties[column].nullable);
+    return qy_table_spills(table) && (column < 0 || table->stored->properties[column].nullable);
 }
 
 sluice_status qy_table_extra_rows(qy_graph *graph, qy_table *table, qy_name *name, st_row_places *rows,
@@ -259,7 +259,7 @@ sluice_status qy_graph_access(qy_graph *graph, const qy_selection *selection, qy
     QY_EACH_TABLE (table, graph, selection->relationships, selection->names) {
         st_filter *filter = NULL;
         const sluice_status status = make_filter(graph, table, selection->predicate, true, &filter, err);
-        if (status == SLUICE_OK && (!filter || !st_filter_is_never(filter) || table->extra_column >= 0)) {
+        if (status == SLUICE_OK && (!filter || !st_filter_is_never(filter) || qy_table_spills(table))) {
             const qy_access_path own = path_of(table, selection->predicate, filter);
             if (first || own.by < ret_path->by)
                 *ret_path = (qy_access_path){own.by, own.index, ret_path->rows};
@@ -296,7 +296,7 @@ static sluice_status add_extra_rows(qy_graph *graph, qy_table *table, const qy_p
     translation t = {{.arena = &graph->scratch, .graph = graph, .err = err}, table, .of_extra = true};
     st_condition *root = NULL;
     sluice_status status;
-    if (table->extra_column < 0)
+    if (!qy_table_spills(table))
         return SLUICE_OK;
     PF_TRY(st_filter_new(&t.filter, err));
     PF_GOTO(status, done, translate(&t, predicate, 0, &root));

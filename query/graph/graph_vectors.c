@@ -21,8 +21,8 @@ bool qy_graph_can_scan_step(qy_graph *graph, const qy_names *labels, const qy_st
 {
     QY_EACH_TABLE (table, graph, true, &step->types) {
         if (may_hold(table, labels, step) &&
-            ((labels->count && end_table(table, step, false)->labels_column >= 0) ||
-             (step->far_labels.count && end_table(table, step, true)->labels_column >= 0)))
+            ((labels->count && qy_table_stores_labels(end_table(table, step, false))) ||
+             (step->far_labels.count && qy_table_stores_labels(end_table(table, step, true)))))
             return false;
     }
     return step->direction != ST_BOTH && graph->undetached.count == 0;

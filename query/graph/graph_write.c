@@ -163,7 +163,8 @@ static sluice_status put_labels(qy_graph *graph, qy_ref node, qy_value labels, s
     qy_value own;
     PF_TRY(qy_own_labels(table, &graph->scratch, &own, err));
     if (!table->type->shared && qy_order(labels, own) == 0)
-        return table->labels_column < 0 ? SLUICE_OK : qy_put_cell(graph, node, table->labels_column, qy_null(), err);
+        return !qy_table_stores_labels(table) ? SLUICE_OK
+                                              : qy_put_cell(graph, node, table->labels_column, qy_null(), err);
     PF_TRY(qy_allow_labels(graph, table, labels, err));
     return qy_put_cell(graph, node, table->labels_column, labels, err);
 }
@@ -241,7 +242,7 @@ sluice_status qy_graph_create_relationship(qy_graph *graph, qy_ref from, qy_name
     }
     graph->changes.relationships_created++;
     *ret_relationship = row->ref;
-    return table->labels_column < 0
+    return !qy_table_stores_labels(table)
                ? SLUICE_OK
                : qy_put_cell(graph, row->ref, table->labels_column, qy_string(type->text, type->length), err);
 }

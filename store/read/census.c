@@ -121,7 +121,7 @@ static sluice_status choose_columns(survey *s, sluice_error *err)
 {
     const st_type_def *type = s->type, *types = st_snapshot_view(s->snapshot)->schema->types;
     const int labels = st_label_column(type), extra = st_extra_column(type), ends = type->edge ? 2 : 0;
-    s->samples = type->edge && (st_label_column(&types[type->from]) >= 0 || st_label_column(&types[type->to]) >= 0);
+    s->samples = type->edge && (st_type_stores_labels(&types[type->from]) || st_type_stores_labels(&types[type->to]));
     s->columns.count = 0;
     s->label_column = -1;
     for (int i = 0; i < ends + (int)type->property_count; i++) {

@@ -349,7 +349,7 @@ static sluice_status read_labels(void *context, st_element row, bool is_written,
 
 static sluice_status add_suspect(st_validator *validator, const st_type_def *type, bool entirely, sluice_error *err)
 {
-    const bool reads_rows = st_label_column(type) >= 0 && (type->edge || type->other_labels.count > FEW_LABELS);
+    const bool reads_rows = st_type_stores_labels(type) && (type->edge || type->other_labels.count > FEW_LABELS);
     const uint32_t own = st_type_label_count(type);
     PF_TRY(PF_ARRAY_PUSH(&validator->suspects, err, (st_suspect){type, .entirely = entirely}));
     add_subject(&validator->types, (uint32_t)(type - validator->schema->types));

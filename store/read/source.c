@@ -228,7 +228,7 @@ static sluice_status become_alias(st_source *source, const char *name, const st_
                                   const char *const *labels, uint32_t count, sluice_error *err)
 {
     source->alias = true;
-    add_part(source, type, st_label_column(type) < 0);
+    add_part(source, type, !st_type_stores_labels(type));
     return set_scope(source, name, &(st_scope){type->edge, .count = count, .labels = labels}, err);
 }
 

@@ -111,7 +111,7 @@ sluice_status st_type_aliases(st_snapshot *snapshot, const st_type_def *type, pf
     bool exact = true;
     sluice_status status;
     names->length = 0;
-    if (!type->shared || st_label_column(type) < 0)
+    if (!type->shared || !st_type_stores_labels(type))
         return SLUICE_OK;
     PF_TRY(st_snapshot_count(snapshot, type, &all, err));
     PF_GOTO(status, done, st_part_examples(snapshot, &(st_part){type, false}, &(uint32_t){0}, 0, &examples, err));

@@ -88,7 +88,7 @@ static sluice_status spread_label(const renaming *r, sluice_error *err)
         if (type->edge == own->edge && st_type_has_label(type, from))
             return SLUICE_OK;
     for (st_type_def *type = r->follower->types; type < r->follower->types + r->follower->type_count; type++)
-        if (type->edge == own->edge && st_type_has_label(type, from) && st_label_column(type) < 0 &&
+        if (type->edge == own->edge && st_type_has_label(type, from) && !st_type_stores_labels(type) &&
             type->table >= ST_DERIVED_ID_FIRST && !st_schema_find_table(r->base, type->table))
             PF_TRY(relabel(type, from, to, err));
     return SLUICE_OK;

@@ -341,7 +341,7 @@ static sluice_status keep_tuples(st_type_def *type, const st_type_def *older, sl
 static sluice_status relax_tuples(st_schema *merged, st_type_def *type, const st_schema *side, sluice_error *err)
 {
     const st_type_def *other = st_schema_find_table(side, type->table);
-    if (!other || (st_label_column(other) < 0 && !st_type_spills(other)))
+    if (!other || (!st_type_stores_labels(other) && !st_type_spills(other)))
         return SLUICE_OK;
     for (uint32_t i = 0; i < type->unique_count; i++) {
         const st_unique *unique = &type->uniques[i];

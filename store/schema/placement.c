@@ -45,7 +45,7 @@ bool st_type_is_exactly(const st_type_def *type, const st_scope *set)
 
 static bool can_hold(const st_type_def *type, const st_scope *set)
 {
-    return st_type_is_exactly(type, set) || (st_scope_extent(set, type) != ST_NO_ROWS && st_label_column(type) >= 0);
+    return st_type_is_exactly(type, set) || (st_scope_extent(set, type) != ST_NO_ROWS && st_type_stores_labels(type));
 }
 
 static bool is_crowded(const st_schema *schema)

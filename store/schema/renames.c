@@ -135,7 +135,7 @@ sluice_status st_schema_follow_renames(const st_schema *older, st_schema *newer,
         if (!label || !st_type_has_label(st_schema_find_table(older, type->table), label) ||
             st_type_may_have_label(type, label))
             continue;
-        type->labeled = st_label_column(type) >= 0 || (newer->open && has_label(newer, type->edge, label));
+        type->labeled = st_type_stores_labels(type) || (newer->open && has_label(newer, type->edge, label));
         PF_TRY(type->labeled ? st_labels_add(&type->labels, label, err) : SLUICE_OK);
     }
     st_schema given = {.rules = newer->rules, .rule_count = newer->rule_count};

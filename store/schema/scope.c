@@ -20,7 +20,7 @@ st_extent st_scope_extent(const st_scope *scope, const st_type_def *type)
         found += st_type_may_have_label(type, scope->labels[i]);
     if (found < (scope->any ? 1 : scope->count))
         return ST_NO_ROWS;
-    return st_label_column(type) < 0 ? ST_ALL_ROWS : ST_SOME_ROWS;
+    return st_type_stores_labels(type) ? ST_SOME_ROWS : ST_ALL_ROWS;
 }
 
 static bool is_label(st_datum text, const char *label)
