@@ -11,13 +11,21 @@
 #include "coord/control/backup_job.h"
 #include "platform/check.h"
 #include "store/bucket/bucket.h"
+#include "store/bucket/upload.h"
 #include "store/read/snapshot.h"
 #include "store/schema/files.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define CHUNK (1024u * 1024u)
+#define CHUNK       (1024u * 1024u)
+#define BATCH_BYTES (UINT64_C(16) << 20) /* ends a batch, whose files are outside the cache's bound */
+
+typedef struct upload_batch { /* objects that are written, but not yet in the store */
+    pf_file *files[ST_UPLOADS_MAX];
+    size_t count;
+    uint64_t bytes;
+} upload_batch;
 
 static sluice_status hand_on(const sluice_error *from, sluice_error *err)
 {
@@ -49,21 +57,31 @@ static sluice_status copy_bytes(pf_file *from, pf_file *to, uint64_t size, sluic
     return status;
 }
 
-/* The copy under `name`, synced. */
+/* Creates the copy under `name`, unsynced. The caller closes *ret_file, also after an error. */
+static sluice_status begin_copy(co_backup_job *job, const char *path, const char *name, uint64_t size,
+                                pf_file **ret_file, sluice_error *err)
+{
+    pf_file *from = NULL;
+    if (!job->is_increment)                                       /* which has verified the cached copy */
+        st_bucket_renew_copy(st_graph_volume(job->source), path); /* a backup is of the store, not of the cache */
+    PF_TRY(pf_open(st_graph_volume(job->source), path, PF_READ, &from, err));
+    sluice_status status = pf_create(job->to, name, ret_file, err);
+    if (status == SLUICE_OK)
+        status = copy_bytes(from, *ret_file, size, err);
+    (void)pf_close(from, NULL); /* only read */
+    return status;
+}
+
 static sluice_status write_copy(co_backup_job *job, const char *path, const char *name, uint64_t size,
                                 sluice_error *err)
 {
-    pf_file *from = NULL, *to = NULL;
+    pf_file *file = NULL;
     sluice_status status;
-    PF_TRY(pf_open(st_graph_volume(job->source), path, PF_READ, &from, err));
-    PF_GOTO(status, done, pf_create(job->to, name, &to, err));
-    PF_GOTO(status, done, copy_bytes(from, to, size, err));
-    PF_GOTO(status, done, pf_sync(to, err));
-    status = pf_close(to, err);
-    to = NULL;
-done:
-    (void)pf_close(from, NULL); /* only read */
-    (void)pf_close(to, NULL);
+    PF_GOTO(status, failed, begin_copy(job, path, name, size, &file, err));
+    PF_GOTO(status, failed, pf_sync(file, err));
+    return pf_close(file, err);
+failed:
+    (void)pf_close(file, NULL);
     return status;
 }
 
@@ -107,9 +125,7 @@ static sluice_status copy_file(co_backup_job *job, const char *path, uint64_t si
     bool there = false;
     if (job->shares > 1) /* by a worker that died */
         PF_TRY(pf_is_there(job->to, path, &there, err));
-    if (!job->is_increment)                                       /* which has verified the cached copy */
-        st_bucket_renew_copy(st_graph_volume(job->source), path); /* a backup is of the store, not of the cache */
-    if (st_is_bucket(job->to)) {                                  /* an upload is atomic */
+    if (st_is_bucket(job->to)) { /* a transaction is atomic */
         PF_TRY(write_copy(job, path, path, size, err));
     } else if (!there) {
         (void)snprintf(name, sizeof name, "trash/backup-copy-%u", job->share);
@@ -118,6 +134,30 @@ static sluice_status copy_file(co_backup_job *job, const char *path, uint64_t si
         PF_TRY(pf_publish(job->to, name, path, err));
     }
     return count_copied(job, 1, size, err);
+}
+
+/* Uploads the batch unless `status` is an error, and empties it in any case. */
+static sluice_status end_batch(co_backup_job *job, upload_batch *batch, sluice_status status, sluice_error *err)
+{
+    if (status == SLUICE_OK && batch->count > 0 &&
+        (status = st_bucket_upload(batch->files, batch->count, err)) == SLUICE_OK)
+        status = count_copied(job, batch->count, batch->bytes, err);
+    for (size_t i = 0; i < batch->count; i++)
+        (void)pf_close(batch->files[i], NULL); /* only its cached copy */
+    *batch = (upload_batch){0};
+    return status;
+}
+
+/* The caller ends the last batch. */
+static sluice_status copy_object(co_backup_job *job, upload_batch *batch, const char *path, uint64_t size,
+                                 sluice_error *err)
+{
+    if (!st_is_bucket(job->to))
+        return copy_file(job, path, size, err);
+    PF_TRY(begin_copy(job, path, path, size, &batch->files[batch->count++], err));
+    batch->bytes += size;
+    return batch->count < ST_UPLOADS_MAX && batch->bytes < BATCH_BYTES ? SLUICE_OK
+                                                                       : end_batch(job, batch, SLUICE_OK, err);
 }
 
 static sluice_status run_in_pool(co_backup_job *job, uint64_t bytes, bool *ret_ran, sluice_error *err)
@@ -280,10 +320,12 @@ static sluice_status find_missing(co_backup_job *job, uint64_t *ret_files, uint6
 
 static sluice_status copy_share(co_backup_job *job, sluice_error *err)
 {
-    for (size_t i = job->share; i < job->objects.count; i += job->shares)
+    upload_batch batch = {0};
+    sluice_status status = SLUICE_OK;
+    for (size_t i = job->share; i < job->objects.count && status == SLUICE_OK; i += job->shares)
         if (job->missing[i])
-            PF_TRY(copy_file(job, job->objects.items[i].path, job->missing[i] - 1, err));
-    return SLUICE_OK;
+            status = copy_object(job, &batch, job->objects.items[i].path, job->missing[i] - 1, err);
+    return end_batch(job, &batch, status, err);
 }
 
 static sluice_status sync_folders(co_backup_job *job, sluice_error *err)
@@ -370,7 +412,7 @@ static sluice_status copy_new_schema(co_backup_job *job, const pf_sha256 *identi
     return on_schema(&(folder_copy){job, ST_SCHEMA_FOLDER}, path + sizeof ST_SCHEMA_FOLDER, PF_KIND_FILE, err);
 }
 
-static sluice_status copy_new_object(co_backup_job *job, const char *path, sluice_error *err)
+static sluice_status copy_new_object(co_backup_job *job, upload_batch *batch, const char *path, sluice_error *err)
 {
     char folder[160];
     pf_stat stat;
@@ -383,7 +425,7 @@ static sluice_status copy_new_object(co_backup_job *job, const char *path, sluic
         PF_TRY(compare_file(job, path, &stat.size, &missing, err));
     }
     if (missing)
-        PF_TRY(copy_file(job, path, stat.size, err));
+        PF_TRY(copy_object(job, batch, path, stat.size, err));
     return pf_sync_dir(job->to, folder, err);
 }
 
@@ -395,9 +437,12 @@ sluice_status co_backup_copy_listed(co_backup_job *job, const pf_sha256 *schemas
     for (size_t i = 0; i < schema_count; i++)
         PF_TRY(copy_new_schema(job, &schemas[i], &has_new_schema, err));
     PF_TRY(pf_sync_dir(job->to, ST_SCHEMA_FOLDER, err)); /* also for the files of a round that died */
-    for (uint64_t i = 0; i < objects->room; i++)
+    upload_batch batch = {0};
+    sluice_status status = SLUICE_OK;
+    for (uint64_t i = 0; i < objects->room && status == SLUICE_OK; i++)
         if (objects->paths[i])
-            PF_TRY(copy_new_object(job, objects->paths[i], err));
+            status = copy_new_object(job, &batch, objects->paths[i], err);
+    PF_TRY(end_batch(job, &batch, status, err));
     return pf_sync_dir(job->to, "trash", err); /* a rename is durable once both of its directories are */
 }
 

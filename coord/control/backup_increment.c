@@ -13,6 +13,7 @@
 #include "coord/files/lease.h"
 #include "platform/array.h"
 #include "platform/bytes.h"
+#include "platform/check.h"
 #include "store/graph/features.h"
 #include "store/graph/format.h"
 #include "store/graph/increment.h"
@@ -20,6 +21,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+#define UNLEASED_FILES 64u
+#define UNLEASED_BYTES (UINT64_C(8) << 20)
 
 typedef struct increment {
     co_backup_job job;
@@ -270,6 +274,25 @@ static sluice_status transact(increment *step, st_transaction_fn *run, sluice_er
     return SLUICE_OK;
 }
 
+/* An owner needs no lease against gc (backup_path.c). A large round takes one anyway: if it is interrupted, the lease
+ * calls for a complete backup, which reuses the uploads. */
+static sluice_status lease_if_needed(increment *step, sluice_error *err)
+{
+    const st_path_set *objects = &step->objects;
+    if (objects->count == 0 || !st_is_bucket(step->job.to))
+        return SLUICE_OK;
+    PF_ASSERT(st_bucket_term(step->job.to).number == step->job.hooks.term);
+    bool needed = step->job.hooks.term == 0 || objects->count > UNLEASED_FILES;
+    for (uint64_t i = 0, bytes = 0; i < objects->room && !needed; i++) {
+        pf_stat stat = {0};
+        if (objects->paths[i])
+            PF_TRY(pf_stat_path(st_graph_volume(step->job.source), objects->paths[i], &stat, err));
+        bytes += stat.size;
+        needed = bytes > UNLEASED_BYTES;
+    }
+    return needed ? transact(step, take_lease, err) : SLUICE_OK;
+}
+
 static sluice_status run(increment *step, sluice_error *err)
 {
     co_backup_job *job = &step->job;
@@ -290,8 +313,7 @@ static sluice_status run(increment *step, sluice_error *err)
     const st_log_cut *control = st_cut_find_log(&job->before, 0); /* records each expiry and deletion */
     step->memory->has_garbage |= !control || control->number != st_cut_find_log(&job->cut, 0)->number ||
                                  job->before.log_count != job->cut.log_count;
-    if (step->objects.count > 0 && st_is_bucket(job->to))
-        PF_TRY(transact(step, take_lease, err));
+    PF_TRY(lease_if_needed(step, err));
     PF_TRY(transact(step, write_copy, err));
     step->memory->view = job->view;
     job->view = NULL;

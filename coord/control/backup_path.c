@@ -3,6 +3,10 @@
  *
  * A deletion on an object store cannot be fenced, and need not be: tidying deletes only what one ROOT without a lease did
  * not name, and a later owner starts from that ROOT or a successor. Backups of one term must not overlap each other.
+ *
+ * Once ROOT has its term, an owner may upload without a lease. A collector with a lower term or none that has listed such
+ * an upload reads that term next, and stops. Any other first completes a round, after which the swap of an interrupted
+ * round can no longer land, and each of its uploads is either named or will never be.
  */
 #include "coord/control/backup_job.h"
 #include "coord/control/follower.h"
@@ -196,7 +200,11 @@ pf_deadline co_follower_tidy_due(const co_follower *follower)
 sluice_status co_follower_tidy(co_follower *follower, sluice_error *err)
 {
     st_graph_close_idle_logs(follower->source); /* else it would keep that of every deleted branch */
-    const sluice_status status = tidy(follower, &(co_backup_report){0}, err);
+    sluice_status status = SLUICE_OK;
+    if (follower->bucket && follower->hooks.term > 0) /* there may be uploads without a lease */
+        status = co_follower_round(follower, &(co_backup_report){0}, err);
+    if (status == SLUICE_OK)
+        status = tidy(follower, &(co_backup_report){0}, err);
     follower->tidy_due = status == SLUICE_OK ? follower->expiry : pf_deadline_in_ms(TIDY_MS);
     return status;
 }

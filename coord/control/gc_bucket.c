@@ -11,6 +11,7 @@
  *
  * A commit names only what the ROOT it replaces retains, or uploads under a lease in it. So garbage stays garbage, and
  * a collector may stall or die anywhere, or a DELETE arrive late. An error in marking stops it before any deletion.
+ * Only the owner of a copy uploads without a lease (backup_path.c), so step 3 stops every other collector there.
  */
 #include "coord/control/gc_job.h"
 #include "coord/files/lease.h"
@@ -18,6 +19,7 @@
 #include "platform/reason.h"
 #include "platform/s3/versions.h"
 #include "platform/sabotage.h"
+#include "store/bucket/owner.h"
 #include "store/format/json.h"
 #include "store/index/files.h"
 #include <stdio.h>
@@ -173,6 +175,7 @@ static sluice_status mark(void *context, sluice_error *err)
     all->marked = st_bucket_sequence(gc->volume);
     if (all->options->dry_run)
         return mark_roots(gc, err);
+    PF_TRY(st_bucket_check_term(gc->volume, err));
     st_control_free(&gc->control);
     PF_TRY(st_control_read(gc->graph, &gc->control, err));
     return st_branch_list(gc->graph, mark_branch, gc, err);

@@ -17,6 +17,7 @@
 #include "store/bucket/bucket.h"
 #include "store/bucket/owner.h"
 #include "store/bucket/peers.h"
+#include "store/bucket/upload.h"
 
 #define BK_PAGE       4096u
 #define BK_NONCES     128u
@@ -183,7 +184,6 @@ sluice_status bk_missed(bk_volume *bucket, sluice_error *err);
 /* ---- tables.c ---- */
 
 sluice_status bk_table_create(bk_volume *bucket, const char *path, bk_file *file, sluice_error *err);
-sluice_status bk_table_upload(bk_volume *bucket, bk_file *file, sluice_error *err);
 sluice_status bk_table_open(bk_volume *bucket, const char *path, pf_file **ret_file, sluice_error *err);
 sluice_status bk_table_stat(bk_volume *bucket, const char *path, pf_stat *ret_stat, sluice_error *err);
 sluice_status bk_table_list(bk_volume *bucket, const char *path, pf_list_fn *each, void *context, sluice_error *err);

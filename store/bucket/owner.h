@@ -14,6 +14,7 @@ sluice_status st_term_check(st_term copy, const st_term *writer, sluice_error *e
 st_term st_bucket_term(const pf_volume *volume); /* of ROOT as last read */
 /* Makes this the handle of a backup. Its swaps store the term, and it expects no other writer. */
 void st_bucket_own(pf_volume *volume, st_term term);
+sluice_status st_bucket_check_term(const pf_volume *volume, sluice_error *err); /* st_term_check for this handle */
 /* Swaps ROOT, or creates an empty one, until it has the handle's term. */
 sluice_status st_bucket_store_term(pf_volume *volume, pf_deadline deadline, sluice_error *err);
 

@@ -157,9 +157,10 @@ void st_bucket_own(pf_volume *volume, st_term term)
     bk_of(volume)->term = term;
 }
 
-static sluice_status check_term(const bk_volume *bucket, sluice_error *err)
+sluice_status st_bucket_check_term(const pf_volume *volume, sluice_error *err)
 {
-    return st_term_check(st_bucket_term(&bucket->base), bucket->is_backup ? &bucket->term : NULL, err);
+    const bk_volume *bucket = (const bk_volume *)volume;
+    return st_term_check(st_bucket_term(volume), bucket->is_backup ? &bucket->term : NULL, err);
 }
 
 /* ---- swapping ---- */
@@ -220,7 +221,7 @@ static sluice_status swap(bk_volume *bucket, uint64_t turn_ms, swap_result *ret_
     sluice_status status;
 
     *ret_result = SWAP_FAILED;
-    PF_TRY(check_term(bucket, err));
+    PF_TRY(st_bucket_check_term(&bucket->base, err));
     if (bucket->term.guarded)
         next.header.fence = bucket->term.number + 1;
     if (next.header.sequence++ == 0)
@@ -326,7 +327,7 @@ sluice_status st_bucket_store_term(pf_volume *volume, pf_deadline deadline, slui
             PF_TRY(move_on(bucket, 0, err));
         }
     }
-    return check_term(bucket, err);
+    return st_bucket_check_term(&bucket->base, err);
 }
 
 /* ---- transactions ---- */
@@ -347,7 +348,7 @@ static sluice_status try_once(bk_volume *bucket, const st_transaction *transacti
 
     *ret_again = false;
     if (bucket->is_backup) /* before it uploads anything */
-        PF_TRY(check_term(bucket, err));
+        PF_TRY(st_bucket_check_term(&bucket->base, err));
     bucket->missed = false;
     bucket->in_transaction = true;
     sluice_status status = transaction->run(transaction->context, err);

@@ -8,6 +8,7 @@
  * Listing any directory lists all of tables/ once. Until the next refresh that listing also answers for sizes and
  * existence, which otherwise come from the cache.
  */
+#include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/ids.h"
 #include "store/bucket/internal.h"
@@ -179,18 +180,29 @@ sluice_status bk_table_create(bk_volume *bucket, const char *path, bk_file *file
     return bk_cache_begin(bucket, &file->incoming, err);
 }
 
-sluice_status bk_table_upload(bk_volume *bucket, bk_file *file, sluice_error *err)
+sluice_status st_bucket_upload(pf_file *const *files, size_t count, sluice_error *err)
 {
-    pf_object_request put = {.verb = PF_OBJECT_PUT, .key = file->base.path, .file = file->incoming.file};
-    pf_stat stat;
+    PF_ALWAYS(count > 0 && count <= ST_UPLOADS_MAX);
+    bk_volume *bucket = bk_of(files[0]->volume);
+    pf_object_request requests[ST_UPLOADS_MAX];
 
-    PF_TRY(pf_file_stat(put.file, &stat, err));
-    put.length = stat.size;
-    PF_TRY(pf_objects_run(bucket->objects, &put, 1, err));
-    PF_TRY(PF_FAILPOINT(BUCKET_AFTER_UPLOAD, err));
-    if (bucket->is_listed)
-        PF_TRY(add(bucket, &(pf_object_entry){.key = put.key, .size = stat.size}, err));
-    return bk_cache_admit(bucket, &file->incoming, put.key, err);
+    for (size_t i = 0; i < count; i++) {
+        bk_file *file = (bk_file *)files[i];
+        pf_stat stat;
+        PF_ASSERT(files[i]->volume == &bucket->base && !file->node && !file->uploaded);
+        file->uploaded = true;
+        PF_TRY(pf_file_stat(file->incoming.file, &stat, err));
+        requests[i] = (pf_object_request){
+            .verb = PF_OBJECT_PUT, .key = file->base.path, .file = file->incoming.file, .length = stat.size};
+    }
+    PF_TRY(pf_objects_run(bucket->objects, requests, count, err));
+    for (size_t i = 0; i < count; i++) {
+        PF_TRY(PF_FAILPOINT(BUCKET_AFTER_UPLOAD, err));
+        if (bucket->is_listed)
+            PF_TRY(add(bucket, &(pf_object_entry){.key = requests[i].key, .size = requests[i].length}, err));
+        PF_TRY(bk_cache_admit(bucket, &((bk_file *)files[i])->incoming, requests[i].key, err));
+    }
+    return SLUICE_OK;
 }
 
 sluice_status bk_table_remove(bk_volume *bucket, const char *path, sluice_error *err)

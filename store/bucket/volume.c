@@ -365,10 +365,7 @@ static sluice_status sync_file(pf_file *base, sluice_error *err)
 {
     st_bucket_heartbeat(base->volume);
     bk_file *file = file_of(base);
-    if (file->node || file->uploaded)
-        return SLUICE_OK;
-    file->uploaded = true;
-    return bk_table_upload(bk_of(base->volume), file, err);
+    return file->node || file->uploaded ? SLUICE_OK : st_bucket_upload(&base, 1, err);
 }
 
 /* The cache's disk makes nothing durable. */

@@ -7,11 +7,12 @@ import shutil
 import signal
 import subprocess
 import tarfile
+import threading
 from pathlib import Path
 
 from s3.graphs import SCHEMA, GraphTest, insert, writes_root
 from support.program import TIMEOUT, main
-from support.s3_proxy import FaultProxy, in_turn
+from support.s3_proxy import FaultProxy, Request, in_turn
 
 DRIVER = Path(os.environ["SLUICE_BUILD_DIR"]) / "tests/s3_follower"
 UNFINISHED, DIFFERS, CURRENT = range(3)
@@ -101,6 +102,67 @@ class Following(GraphTest):
         self.assertEqual(Follower(self, "G", self.copy, 1).requests(), [("GET", "ROOT"), ("PUT", "ROOT")])
         self.commit()
         self.assertEqual(follower(), 1)
+        self.same(self.copy)
+
+    def test_an_owner_copies_a_compaction_in_two_round_trips(self) -> None:
+        owner, plain = Follower(self, "G", self.copy, 1), Follower(self, "G", self.url("plain"))
+        owner(), plain()
+        while not list(Path(self.folder).glob("G/tables/*/lists/*")):
+            self.commit()
+        uploads, swap = [("PUT", "tables")] * 3, [("PUT", "ROOT")]
+        together = threading.Barrier(len(uploads), timeout=TIMEOUT)
+
+        def hold_uploads(request: Request) -> None:
+            if "/tables/" in request.key:
+                together.wait()
+
+        self.proxy.rule = hold_uploads
+        self.assertEqual(owner.requests(), uploads + swap)
+        self.assertEqual(plain.requests(), swap + uploads + swap)
+        self.same(self.copy)
+
+    def test_a_large_round_is_resumed(self) -> None:
+        follower = Follower(self, "G", self.copy, 1)
+        follower()
+        rows = "".join(f"{key},{os.urandom(50000).hex()}\n" for key in range(200))
+        self.done("load", "G", "P=" + self.write("large.csv", "id,name\n" + rows))
+        self.proxy.rule = in_turn(None, (403, "AccessDenied"), when=writes_root)
+        follower("round", "PERMISSION")
+        self.assertNotIn(("PUT", "tables"), follower.requests())
+        self.same(self.copy)
+
+    def test_tidying_spares_the_uploads_of_a_swap_that_is_still_on_its_way(self) -> None:
+        for term in (1, 2):
+            follower = Follower(self, "G", self.copy, 1)
+            follower()
+            self.load_files()
+            self.proxy.rule = in_turn("late", (403, "AccessDenied"), when=writes_root)
+            follower("round", "PERMISSION")
+            Follower(self, "G", self.copy, term)("tidy")
+            self.assertEqual(self.proxy.deliver_late(), [412])
+            self.same(self.copy)
+
+    def test_a_gc_from_before_the_first_term_spares_the_owners_uploads(self) -> None:
+        self.done("backup", "G", self.copy)
+        listing, uploaded = threading.Event(), threading.Event()
+
+        def hold_listing(request: Request) -> None:
+            if not request.key and not listing.is_set():
+                listing.set()
+                uploaded.wait(TIMEOUT)
+
+        self.proxy.rule = hold_listing
+        gc = self.start("gc", self.copy, "--json", env=self.proxy.environment)
+        self.assertTrue(listing.wait(TIMEOUT))
+        Follower(self, "G", self.copy, 1)("raise")
+        self.load_files()
+        owner = Follower(self, "G", self.copy, 1, SLUICE_FAILPOINT="bucket.before_swap=stop")
+        owner.send("round")
+        self.stopped_process(owner.process)
+        uploaded.set()
+        self.assertEqual(self.finish(gc).error["code"], "FENCED")
+        owner.process.send_signal(signal.SIGCONT)
+        owner.answer()
         self.same(self.copy)
 
     def test_tidying_deletes_replaced_images(self):
@@ -300,7 +362,7 @@ class Following(GraphTest):
         follower()
         for fault, status in (("drop-reply", "OK"), ("late", "OK"), ((403, "AccessDenied"), "PERMISSION")):
             self.load_files()
-            self.proxy.rule = in_turn(None, fault, when=writes_root)
+            self.proxy.rule = in_turn(fault, when=writes_root)
             follower("round", status)
             self.proxy.deliver_late()
         self.assertEqual(follower(), 1)
