@@ -2,6 +2,9 @@
 
 Clients insert one row at a time through the control socket, without pauses. The lag is the host's own figure for the
 tenant that is furthest behind. As a check on it, the host is killed under load, and the oldest lost commit is found.
+
+A worker compacts far more often during its first 256 commits, and each compaction adds three uploads. Commits are
+therefore compared both just after a start and later. The samples of the lag cover both periods.
 """
 
 from __future__ import annotations
@@ -29,11 +32,14 @@ from harness.parts import s3
 DELAY, LAG_SECONDS, CLIENTS, PATIENCE = 0.025, 1, 64, 180
 MANY, TAKEOVER, ONE = "tenants, of which 5% write", "takeover", f"{CLIENTS} clients of one graph"
 FOLLOWED, ALONE = f"lag_seconds {LAG_SECONDS}", "without a copy"
+LATER, WARM_COMMITS = "later commits", 256
 BARS = [
     Bar(f"p99 of the lag, {FOLLOWED}", "",
         ("failover", MANY, FOLLOWED, "p99 of the lag"), None, 2 * LAG_SECONDS, unit=" s"),
     Bar(f"commits, {FOLLOWED}", ALONE,
         ("failover", MANY, FOLLOWED, "commits"), ("failover", MANY, ALONE, "commits"), 0.8, least=True),
+    Bar(f"commits after each tenant's first {WARM_COMMITS}, {FOLLOWED}", ALONE,
+        ("failover", MANY, FOLLOWED, LATER), ("failover", MANY, ALONE, LATER), 0.8, least=True),
     Bar("host promote", "host restore",
         ("failover", TAKEOVER, "host promote", "wall"), ("failover", TAKEOVER, "host restore", "wall"), 0.2),
     Bar(f"commits of {CLIENTS} clients, acknowledged when copied", "a hosted graph on S3",
@@ -141,13 +147,15 @@ class Part:
 
     def compare_commits(self, primary: Host, alone: Host) -> None:
         lags = []
-        for host in (alone, primary):
-            host.write(self.writers, self.seconds / 3)
-        for run, host in enumerate((alone, primary, primary, alone, alone, primary)):
-            until("the copy is current", lambda: not primary.lag())
-            rate, samples = host.write(self.writers, self.seconds)
-            self.add(MANY, FOLLOWED if host is primary else ALONE, "commits", "/s", rate, run // 2)
-            lags += samples if host is primary else []
+        for figure, earlier_commits in (("commits", 1), (LATER, WARM_COMMITS)):
+            for host in (alone, primary):
+                while behind := [name for name in self.writers if len(host.acknowledged[name]) < earlier_commits]:
+                    host.write(behind, self.seconds / 6)
+            for run, host in enumerate((alone, primary, primary, alone, alone, primary)):
+                until("the copy is current", lambda: not primary.lag())
+                rate, samples = host.write(self.writers, self.seconds)
+                self.add(MANY, FOLLOWED if host is primary else ALONE, figure, "/s", rate, run // 2)
+                lags += samples if host is primary else []
         self.add(MANY, FOLLOWED, "p99 of the lag", "s", sorted(lags)[len(lags) * 99 // 100])
         self.add(MANY, FOLLOWED, "tenants", "", len(self.tenants))
 
@@ -175,7 +183,7 @@ class Part:
         all new copies would otherwise fall into the measurements of both."""
         primary, alone = Host(self, "primary", backup=self.backup), Host(self, "alone")
         with primary.running(), alone.running():
-            for host in (primary, alone):
+            for host in (primary, alone):  # the first copies overlap the second creation
                 host.create(self.tenants)
             until("all tenants are copied", lambda: not primary.lag())
         with primary.running():
