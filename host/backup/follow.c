@@ -455,8 +455,9 @@ static int64_t due_at(const host_server *host, const host_followed *item)
     if (item->began_ns == 0 || is_awaited(item) ||
         (host->role == HOST_PRIMARY ? host->draining || (!is_head && !item->graph) : !is_head))
         return item->began_ns;
-    if (!is_head)
-        return item->began_ns + lag_ns(host) / 5 * 4;
+    if (!is_head) /* as late as the lag allows, if the round takes about as long as the last one */
+        return item->began_ns + lag_ns(host) -
+               earlier(item->ended_ns - item->began_ns + lag_ns(host) / 20, lag_ns(host) / 5);
     if (host->role == HOST_STANDBY)
         return item->ended_ns + lag_ns(host) / 3;
     /* A promotion needs a gap for its own swap. But this task is also what stops a busy host that was taken over. */
@@ -560,6 +561,8 @@ static void pass(host_server *host, int64_t now)
         item->due_ns = due_at(host, item);
         if (item->due_ns <= now)
             follow->due.items[follow->due.count++] = item;
+        else
+            follow->pass_ns = earlier(follow->pass_ns, item->due_ns);
     }
     follow->items.count = kept;
     follow->behind_ns = behind ? earlier(follow->behind_ns, now) : NEVER;

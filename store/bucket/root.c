@@ -144,21 +144,31 @@ static void cache_image(bk_volume *bucket, const bk_image *replaced, const char 
     bk_cache_end(bucket, &incoming);
 }
 
+/* A log segment is preallocated, and its zeros would be most of the work. Any other image keeps the size of its file,
+ * which st_bucket_share_image relies on. */
+static uint64_t image_size(const bk_node *node)
+{
+    if (node->page_count == 0 || !strstr(node->path, "/log/"))
+        return node->size;
+    const uint64_t end = ((uint64_t)node->pages[node->page_count - 1].index + 1) * BK_PAGE;
+    return end > node->size ? node->size : end > node->image.size ? end : node->image.size;
+}
+
 sluice_status bk_image_store(bk_volume *bucket, bk_node *node, sluice_error *err)
 {
-    const bk_image image = {.sequence = bucket->root.header.sequence + 1, .nonce = pf_random_u64(), .size = node->size};
+    const bk_image image = {bucket->root.header.sequence + 1, pf_random_u64(), image_size(node)};
     char key[BK_NAME_BYTES];
     pf_buffer frame = {0};
     sluice_status status;
 
     PF_ASSERT(bucket->in_transaction);
     PF_TRY(bk_image_load(bucket, node, err));
-    uint8_t *bytes = malloc(node->size);
+    uint8_t *bytes = malloc(image.size);
     if (!bytes)
         return pf_fail_memory(err);
-    bk_node_read(node, 0, bytes, node->size);
+    bk_node_read(node, 0, bytes, image.size);
     image_key(&image, key);
-    PF_GOTO(status, done, compress(bytes, node->size, &frame, err));
+    PF_GOTO(status, done, compress(bytes, image.size, &frame, err));
     PF_GOTO(status, done, pf_objects_put(bucket->objects, key, frame.data, frame.length, err));
     PF_GOTO(status, done, PF_FAILPOINT(BUCKET_AFTER_IMAGE, err));
     if (bucket->is_backup)
