@@ -89,10 +89,11 @@ static int by_number(const void *a, const void *b)
 }
 
 /* The branches that anything living reaches, but those in the making. */
-static sluice_status find_branches(st_graph *graph, uint64_t **ret_incarnations, uint32_t *ret_count, sluice_error *err)
+static sluice_status find_branches(st_graph *graph, const st_cut *copied, uint64_t **ret_incarnations,
+                                   uint32_t *ret_count, sluice_error *err)
 {
     co_roots roots = {0};
-    PF_TRY(co_roots_find(graph, &roots, err));
+    PF_TRY(co_roots_find_since(graph, copied, &roots, err));
     uint32_t count = 0;
     uint64_t *list = calloc((size_t)roots.count + 1, sizeof *list);
     for (uint32_t i = 0; list && i < roots.count; i++)
@@ -112,7 +113,7 @@ static sluice_status pin_and_cut(co_backup_job *job, sluice_error *err)
     uint64_t *incarnations = NULL;
     uint32_t count = 0;
     st_control control = {0};
-    sluice_status status = find_branches(job->source, &incarnations, &count, err);
+    sluice_status status = find_branches(job->source, job->copied, &incarnations, &count, err);
     if (status == SLUICE_OK && st_graph_access(job->source) == PF_WRITE && !job->hooks.at_us)
         status = st_control_read(job->source, &control, err);
     for (uint32_t i = 0; i < count && status == SLUICE_OK; i++)
@@ -328,7 +329,7 @@ static sluice_status cut_folder(co_backup_job *job, sluice_error *err)
     PF_TRY(co_past_since(job->to, &since_us, err));
     if (since_us)
         return st_cut_read(job->to, ST_BACKUP_FILE, &job->before, err);
-    PF_TRY(find_branches(job->there, &incarnations, &count, err));
+    PF_TRY(find_branches(job->there, NULL, &incarnations, &count, err));
     for (uint32_t i = 0; i < count; i++)
         if (st_cut_find_log(&job->cut, incarnations[i]))
             incarnations[both++] = incarnations[i];

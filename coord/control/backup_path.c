@@ -105,17 +105,31 @@ static pf_deadline earlier(pf_deadline a, pf_deadline b)
     return a.monotonic_ns < b.monotonic_ns ? a : b;
 }
 
+/* While an earlier state awaits its expiry, newer garbage belongs to states that expire later still. */
+static bool is_collection_due(const co_follower *follower)
+{
+    return pf_deadline_passed(follower->collect_due) ||
+           (follower->memory.has_garbage && follower->expiry.monotonic_ns == PF_FOREVER.monotonic_ns);
+}
+
+/* A collection reads every kept state, so it waits for several to expire: 1/24 of their lifetime, at most COLLECT_MS. */
+static pf_deadline batch_expiry(const co_follower *follower, int64_t first_us)
+{
+    const int64_t left_ms = (first_us - pf_wall_us()) / 1000;
+    const int64_t wait_ms = (int64_t)follower->hooks.keep_seconds * 1000 / 24;
+    return pf_deadline_in_ms((left_ms > 0 ? left_ms + 1 : 1) + (wait_ms < COLLECT_MS ? wait_ms : COLLECT_MS));
+}
+
 static sluice_status collect(co_follower *follower, st_graph *copy, co_backup_report *report, sluice_error *err)
 {
     const co_gc_options options = {.files_only = true, .keep_seconds = follower->hooks.keep_seconds};
     co_gc_report gone = {0};
-    if (!follower->memory.has_garbage && !pf_deadline_passed(follower->collect_due))
+    if (!is_collection_due(follower))
         return follower->bucket ? gc_bucket_images(copy, err) : SLUICE_OK;
     PF_TRY(co_gc_with(copy, &options, &gone, err));
     report->removed_files += gone.files;
     follower->memory.has_garbage = false;
-    const int64_t left_ms = (gone.next_expiry_us - pf_wall_us()) / 1000;
-    follower->expiry = gone.next_expiry_us ? pf_deadline_in_ms(left_ms > 0 ? left_ms + 1 : 1) : PF_FOREVER;
+    follower->expiry = gone.next_expiry_us ? batch_expiry(follower, gone.next_expiry_us) : PF_FOREVER;
     follower->collect_due = earlier(follower->expiry, pf_deadline_in_ms(COLLECT_MS));
     return SLUICE_OK;
 }

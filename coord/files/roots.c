@@ -13,6 +13,7 @@
 #include "coord/files/lease.h"
 #include "coord/recovery/recovery.h"
 #include "platform/check.h"
+#include "store/graph/cut.h"
 #include "store/graph/ref_check.h"
 #include "store/state/ancestry.h"
 #include <stdio.h>
@@ -218,13 +219,23 @@ static sluice_status add_checkpoints(st_graph *graph, co_roots *roots, sluice_er
     return status;
 }
 
-static sluice_status collect(st_graph *graph, co_roots *roots, co_roots *intents, sluice_error *err)
+/* An incarnation has one name for life. */
+static bool are_refs_of(const co_roots *roots, const st_cut *cut)
+{
+    bool same = cut && cut->ref_count == roots->count;
+    for (uint32_t i = 0; same && i < cut->ref_count; i++)
+        same = co_roots_have(roots, cut->refs[i].incarnation);
+    return same;
+}
+
+static sluice_status collect(st_graph *graph, const st_cut *durable, co_roots *roots, co_roots *intents,
+                             sluice_error *err)
 {
     pin_walk pins = {graph, roots};
     bool unknown = false;
     PF_TRY(co_recovery_scopes(graph, on_scope, intents, &unknown, err));
     PF_TRY(st_ref_list(graph, on_ref, roots, err));
-    if (st_graph_access(graph) == PF_WRITE)
+    if (st_graph_access(graph) == PF_WRITE && !are_refs_of(roots, durable))
         PF_TRY(st_refs_sync(graph, err));
     roots->made = roots->count;
     for (uint32_t i = 0; i < intents->count; i++)
@@ -238,8 +249,13 @@ static sluice_status collect(st_graph *graph, co_roots *roots, co_roots *intents
 
 sluice_status co_roots_find(st_graph *graph, co_roots *ret_roots, sluice_error *err)
 {
+    return co_roots_find_since(graph, NULL, ret_roots, err);
+}
+
+sluice_status co_roots_find_since(st_graph *graph, const st_cut *durable, co_roots *ret_roots, sluice_error *err)
+{
     co_roots roots = {0}, intents = {0};
-    sluice_status status = collect(graph, &roots, &intents, err);
+    sluice_status status = collect(graph, durable, &roots, &intents, err);
     co_roots_free(&intents);
     if (status == SLUICE_OK)
         *ret_roots = roots;

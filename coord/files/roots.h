@@ -22,6 +22,11 @@ typedef struct co_roots {
 void co_roots_free(co_roots *roots); /* safe on a zeroed one */
 /* CORRUPT when a ref, or the log of a root, cannot be read: then nothing may be called unreachable. */
 sluice_status co_roots_find(st_graph *graph, co_roots *ret_roots, sluice_error *err);
+/* For a caller that deletes nothing in the graph: flushes the refs only if they differ from those of `durable`, an earlier cut
+ * or NULL. */
+struct st_cut;
+sluice_status co_roots_find_since(st_graph *graph, const struct st_cut *durable, co_roots *ret_roots,
+                                  sluice_error *err);
 /* Then what is missing of it is not damage. */
 bool co_roots_may_be_half_made(const co_roots *roots, uint32_t which);
 bool co_roots_have(const co_roots *roots, uint64_t incarnation);

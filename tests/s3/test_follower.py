@@ -231,6 +231,25 @@ class Following(GraphTest):
             follower()
         self.assertEqual(Follower(self, "G", self.copy, 1, 3600).requests(), [("GET", "ROOT")])
 
+    def test_a_branch_for_each_job_causes_no_collection_until_a_state_expires(self) -> None:
+        follower = Follower(self, "G", self.copy, 1, 3600)
+        for name in "abc":
+            for verb in ("create", "delete"):
+                self.done("branch", verb, "G", name)
+                follower()
+            follower.requests("tidy")
+            self.assertEqual(any("tables" in request.target for request in self.proxy.requests), name == "a")
+        self.same(self.copy)
+
+    def test_a_round_flushes_the_source_only_after_a_change_of_its_branches(self) -> None:
+        follower = Follower(self, "G", self.copy, 1)
+        follower(), follower()
+        for verb in ("create", "delete"):
+            self.done("branch", verb, "G", "side")
+            self.assertEqual((follower(), follower("flushes")), (1, 1))
+            self.commit()
+            self.assertEqual((follower(), follower("flushes")), (1, 0))
+
     def test_a_source_that_was_receiving_a_backup_is_followed_past_it(self):
         self.done("backup", "G", "D")
         self.write("D/backup.before", self.read("D/backup"))

@@ -4,6 +4,7 @@
  *
  *   round      whether it changed the copy
  *   calls      that the last round made on the source's volume
+ *   flushes    among those
  *   tidy       0
  *   raise      the co_copy_state, with SOURCE as the local copy
  *   uncopied   the number of commits
@@ -18,7 +19,7 @@
 
 typedef struct driver {
     const char *source, *copy;
-    uint64_t term, keep_seconds, calls;
+    uint64_t term, keep_seconds, calls, flushes;
     st_graph *graph;
     co_follower *follower;
 } driver;
@@ -50,12 +51,18 @@ static sluice_status run(driver *own, const char *command, uint64_t *ret_number,
                                 err));
     if (strcmp(command, "tidy\n") == 0)
         return co_follower_tidy(own->follower, err);
-    const uint64_t calls = pf_volume_counters(st_graph_volume(own->graph))->calls;
+    const pf_counters *counters = pf_volume_counters(st_graph_volume(own->graph));
+    const uint64_t calls = counters->calls, flushes = counters->file_syncs + counters->directory_syncs;
+    if (strcmp(command, "flushes\n") == 0) {
+        *ret_number = flushes - own->flushes;
+        return SLUICE_OK;
+    }
     if (strcmp(command, "calls\n") == 0) {
         *ret_number = calls - own->calls;
         return SLUICE_OK;
     }
     own->calls = calls;
+    own->flushes = flushes;
     PF_TRY(co_follower_round(own->follower, &report, err));
     *ret_number = report.changed;
     return SLUICE_OK;

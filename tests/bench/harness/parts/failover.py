@@ -150,7 +150,7 @@ class Part:
         for figure, earlier_commits in (("commits", 1), (LATER, WARM_COMMITS)):
             for host in (alone, primary):
                 while behind := [name for name in self.writers if len(host.acknowledged[name]) < earlier_commits]:
-                    host.write(behind, self.seconds / 6)
+                    host.write(behind, self.seconds / 3)
             for run, host in enumerate((alone, primary, primary, alone, alone, primary)):
                 until("the copy is current", lambda: not primary.lag())
                 rate, samples = host.write(self.writers, self.seconds)
