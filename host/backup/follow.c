@@ -148,7 +148,9 @@ static void outdate_copiers(host_follow *follow)
 
 static void link_graph(host_server *host, host_graph *graph)
 {
-    pf_id key = graph->created ? (pf_id){0} : host_listed_key(graph->config.name);
+    pf_id key = {0};
+    if (!graph->created)
+        key = host_listed_key(graph->config.name);
     graph->copy.followed = NULL;
     if (pf_is_s3_url(graph->config.path) || (graph->created && !pf_id_parse(host_catalog_id(graph), &key)))
         return;
