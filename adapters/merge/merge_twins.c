@@ -297,6 +297,34 @@ static sluice_status recall_commit(mrg_twins *all, const st_reach *commit, bool 
     return status;
 }
 
+/* Recalls the heads of the sides' parents and of main, except for the sides themselves. */
+static sluice_status find_parents(mrg_twins *all, sluice_error *err)
+{
+    st_graph *graph = all->job->graph;
+    uint64_t branches[2 * MRG_ANCESTORS + 1] = {[2 * MRG_ANCESTORS] = ST_MAIN_INCARNATION};
+    st_log *log = NULL;
+    for (uint32_t side = 0; side < MRG_ANCESTORS; side++) {
+        st_fork fork;
+        branches[side] = st_snapshot_view(mrg_stored_side(all->job, side))->incarnation;
+        PF_TRY(st_graph_log(graph, branches[side], &log, err));
+        PF_TRY(st_log_fork(log, &fork, err));
+        branches[MRG_ANCESTORS + side] = fork.incarnation;
+    }
+    for (uint32_t i = MRG_ANCESTORS; i <= 2 * MRG_ANCESTORS; i++) {
+        bool is_new = branches[i] != 0;
+        st_reach head;
+        for (uint32_t k = 0; k < i; k++)
+            is_new &= branches[k] != branches[i];
+        if (!is_new)
+            continue;
+        PF_TRY(st_graph_log(graph, branches[i], &log, err));
+        PF_TRY(st_log_refresh(log, err));
+        PF_TRY(st_commit_place(graph, log, st_log_end(log).number, &head, err));
+        PF_TRY(PF_ARRAY_PUSH(&all->recalled, err, head));
+    }
+    return SLUICE_OK;
+}
+
 static bool may_be_rewired(const st_schema *schema, const st_type_def *type)
 {
     return type->edge &&
@@ -307,8 +335,8 @@ static sluice_status find_classes(mrg_twins *all, bool edges, sluice_error *err)
 {
     const st_type_def *types = all->schema->types;
     const size_t known = all->classes.all.count; /* of nodes */
-    for (size_t i = 0; i < all->reverted.count; i++)
-        PF_TRY(recall_commit(all, &all->reverted.items[i], edges, err));
+    for (size_t i = 0; i < all->recalled.count; i++)
+        PF_TRY(recall_commit(all, &all->recalled.items[i], edges, err));
     for (uint32_t side = 0; side < all->side_count; side++)
         for (uint32_t i = 0; i < all->schema->type_count; i++)
             if (types[i].edge == edges &&
@@ -584,7 +612,9 @@ static sluice_status find_moves(mrg_twins *all, mrg_moves *moves, sluice_error *
             PF_TRY(find_rows(all, i, err));
     for (uint32_t side = 0; side < MRG_ANCESTORS; side++)
         if (all->adds[side] && all->deletes[side]) /* as it seems of a twin */
-            PF_TRY(mrg_find_reverted(all->job, side == MRG_SOURCE, &all->reverted, err));
+            PF_TRY(mrg_find_reverted(all->job, side == MRG_SOURCE, &all->recalled, err));
+    if (all->adds[MRG_TARGET] && all->adds[MRG_SOURCE])
+        PF_TRY(find_parents(all, err));
     PF_TRY(find_classes(all, false, err));
     PF_TRY(mrg_match(all, false, err));
     PF_TRY(match_edges(all, err));
@@ -623,7 +653,7 @@ static void free_twins(mrg_twins *all)
     mrg_sets_free(&all->classes);
     pf_number_map_free(&all->focus);
     PF_ARRAY_FREE(&all->members);
-    PF_ARRAY_FREE(&all->reverted);
+    PF_ARRAY_FREE(&all->recalled);
     mrg_room_free(&all->room);
 }
 

@@ -10,7 +10,8 @@
  *
  * A new row of the source and one of the target become twins by their values (merge_match.c). The merged row lists the
  * other's token in `_twins`. So they stay twins in every later merge, on any branch, whatever becomes of those values.
- * A revert removes the tokens but not the twins, so the commit before it is read too.
+ * A revert removes the tokens but not the twins, so the commit before it is read too. So are the heads of main and of
+ * the branches that the sides were forked from, which may have merged both.
  * If one side has two rows of a class, the class is ignored.
  *
  * Only rows in which the sides differ are read. Memory grows with the twins among nodes. Edges of one class have the same
@@ -69,7 +70,7 @@ typedef struct mrg_twins {
     st_row_set **added;        /* per type, of the target and the source: places that include all new rows; or NULL */
     st_diff_rows *changed;     /* per type, from the first merge base to the source */
     bool adds[MRG_ANCESTORS], deletes[MRG_ANCESTORS]; /* rows without a declared key, since that base */
-    mrg_commits reverted;
+    mrg_commits recalled;                             /* commits that are no side, whose twins count too */
     mrg_sets classes;
     PF_ARRAY(mrg_member) members;
     pf_number_map focus; /* the names of those nodes, on all sides */

@@ -1,7 +1,7 @@
 """Diffs, reverts and resolved conflicts do not depend on the types and columns of an open graph."""
 
 from support.program import main
-from test_twins import UNIQUE, TwinsTest
+from test_twins import UNIQUE, TwinsTest, content
 
 START = "CREATE (:T {k: 1})"
 FIRST_USE = "MATCH (t:T {k: 1}) SET t.n = 1, t:X, t._e = 1 CREATE (t)-[:R]->(:Q {k: 2}), (t)-[:S]->(t)"
@@ -57,6 +57,20 @@ class History(TwinsTest):
         edited = self.fork(used, "MATCH (t:T), (q:Q) SET t.n = 2, q.k = 3")
         self.assertEqual({each.kind for each in self.conflicts(edited, undone)}, {"divergent-update", "delete-update"})
         self.graph.verify()
+
+    def test_siblings_know_the_twins_of_their_parent(self) -> None:
+        fact = "MERGE (a:P {k: 'Ada'}) MERGE (a)-[:R {w: 1}]->(a)"
+        rename = "MATCH (a:P)-[r]->() SET a.k = 'Bo', r.w = 2"
+        for parent in self.fork("main", UNIQUE), "main":
+            a, b = self.fork(parent, fact), self.fork(parent, fact)
+            expected = content(self.graph, self.fork(a, rename))
+            for side in a, b:
+                self.graph.merge(side, into=parent)
+            self.graph.query(rename, branch=a)
+            self.assertEqual({each.kind for each in self.conflicts(a, b)}, {"divergent-insert"})
+            self.graph.merge(a, into=b, on_conflict="theirs")
+            self.graph.merge(b, into=parent)
+            self.assertEqual([content(self.graph, each) for each in (b, parent)], [expected] * 2)
 
     def test_one_overwrite_on_two_branches(self) -> None:
         nodes = UNIQUE + ";CREATE (a:P {k: 'a'}), (b:P {k: 'b'})"
