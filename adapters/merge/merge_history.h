@@ -12,8 +12,7 @@ sluice_status mrg_has_replaced(mrg_job *job, bool source, uint64_t table, bool *
 sluice_status mrg_both_synced(mrg_job *job, uint64_t table, bool *ret_both, sluice_error *err);
 /* Has the source, or else the target, a revert after which no `schema apply` can have retyped the table? */
 sluice_status mrg_was_reverted(mrg_job *job, bool source, uint64_t table, bool *ret_was, sluice_error *err);
-/* May reverts have dropped what a side lacks? Not if the sides have none, but have a `schema apply`; nor if gc has
- * expired the schemas around one. Fills job->dropped. */
+/* May reverts have dropped what a side lacks? Not if the sides certainly have none, but have a `schema apply`. */
 sluice_status mrg_drops_by_revert(mrg_job *job, bool *ret_may, sluice_error *err);
 
 typedef PF_ARRAY(st_reach) mrg_commits;

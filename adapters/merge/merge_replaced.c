@@ -16,7 +16,6 @@
  */
 #include "adapters/merge/merge_history.h"
 #include "platform/check.h"
-#include "store/schema/grow.h"
 #include <string.h>
 
 typedef enum evidence { NONE, POSSIBLE, CERTAIN } evidence;
@@ -60,38 +59,13 @@ static sluice_status find_parent(const search *s, uint32_t index, st_reach *ret_
     return index > 0 ? SLUICE_OK : st_commit_place(s->job->graph, s->log, s->generation - 1, ret_parent, err);
 }
 
-static sluice_status note_dropped(const search *s, uint32_t index, sluice_error *err)
-{
-    st_reach at = {st_log_incarnation(s->log), s->generation, index};
-    st_snapshot *before = NULL, *after = NULL;
-    sluice_status status;
-    PF_GOTO(status, done, st_snapshot_open_commit(s->job->graph, &at, &after, err));
-    PF_GOTO(status, done, find_parent(s, index, &at, err));
-    PF_GOTO(status, done, st_snapshot_open_commit(s->job->graph, &at, &before, err));
-    const st_schema *schema = st_snapshot_view(after)->schema;
-    for (uint32_t i = 0; i < schema->retired_count; i++)
-        if (!st_schema_is_retired(st_snapshot_view(before)->schema, schema->retired[i]))
-            PF_GOTO(status, done, pf_number_map_add(&s->job->dropped, schema->retired[i], 0, err));
-done:
-    st_snapshot_close(before);
-    st_snapshot_close(after);
-    return status;
-}
-
-/* The search ends, as CERTAIN, at a change of the schema that has expired. */
 static sluice_status judge_dropping(search *s, const st_record *record, const st_commit *commit, uint32_t index,
                                     sluice_error *err)
 {
-    (void)record;
-    s->reverted |= strcmp(commit->kind, "revert") == 0;
-    if (strcmp(commit->kind, "schema") != 0)
-        return SLUICE_OK;
-    s->applied = true;
-    const sluice_status status = note_dropped(s, index, err);
-    if (status != SLUICE_NOT_FOUND)
-        return status;
-    pf_error_clear(err);
-    s->found = CERTAIN;
+    (void)record, (void)index, (void)err;
+    s->applied |= strcmp(commit->kind, "schema") == 0;
+    if (strcmp(commit->kind, "revert") == 0)
+        s->found = CERTAIN;
     return SLUICE_OK;
 }
 
@@ -225,7 +199,7 @@ sluice_status mrg_drops_by_revert(mrg_job *job, bool *ret_may, sluice_error *err
     search s = {.job = job, .judge = judge_dropping};
     PF_TRY(search_side(&s, false, err));
     PF_TRY(search_side(&s, true, err));
-    *ret_may = s.found != CERTAIN && (s.reverted || !s.applied);
+    *ret_may = s.found != NONE || !s.applied;
     return SLUICE_OK;
 }
 

@@ -1,7 +1,8 @@
 /*
  * Revival. A revert drops the types and columns that statements have added to an open graph. To a user it only removes
  * rows and values, so the other side may go on using them. If the schemas conflict, they are therefore merged once more,
- * keeping all such types and columns (st_schema_sides.revives), except those that `schema apply` dropped.
+ * keeping all such types and columns (st_schema_sides.revives), except those that `schema apply` dropped. The schemas show
+ * which those are (st_schema_mark_undone), because gc may have removed the commits.
  *
  * Invariant: the remains of dropped data, which stay in a side's files, never reappear.
  *
@@ -13,7 +14,19 @@
 #include "adapters/common/recast.h"
 #include "adapters/merge/merge_history.h"
 #include "store/read/reader.h"
+#include "store/schema/grow.h"
 #include "store/schema/merge.h"
+
+/* Adds the ids that the side has dropped deliberately since a base. */
+static sluice_status note_dropped(mrg_job *job, const st_snapshot *side, sluice_error *err)
+{
+    const st_schema *schema = st_snapshot_view(side)->schema;
+    for (uint32_t i = 0; i < schema->retired_count; i++)
+        for (uint32_t k = 0; k < job->base_count && !st_schema_is_undone(schema, schema->retired[i]); k++)
+            if (!st_schema_is_retired(st_snapshot_view(job->bases[k].snapshot)->schema, schema->retired[i]))
+                PF_TRY(pf_number_map_add(&job->dropped, schema->retired[i], 0, err));
+    return SLUICE_OK;
+}
 
 sluice_status mrg_revive(mrg_job *job, sluice_error *err)
 {
@@ -24,6 +37,8 @@ sluice_status mrg_revive(mrg_job *job, sluice_error *err)
     PF_TRY(mrg_drops_by_revert(job, &job->revives, err));
     if (!job->revives)
         return SLUICE_OK;
+    PF_TRY(note_dropped(job, job->write->base, err));
+    PF_TRY(note_dropped(job, job->source.snapshot, err));
     mrg_drop_schema(job);
     mrg_conflicts_drop(job->result);
     return mrg_merge_schema(job, err);

@@ -95,6 +95,8 @@ static sluice_status restore_schema(co_write *write, const st_view *base, const 
         return SLUICE_OK;
     PF_TRY(st_schema_copy(target->schema, &schema, err));
     sluice_status status = st_schema_inherit_retired(schema, base->schema, err);
+    if (status == SLUICE_OK)
+        status = st_schema_mark_undone(schema, target->schema, target->schema, err);
     if (status == SLUICE_OK && schema->retired_count > target->schema->retired_count)
         status = st_graph_store_schema(write->graph, schema, ret_identity, err);
     st_schema_free(schema);

@@ -16,7 +16,8 @@
 #include <string.h>
 
 #define SHARED        "shared"
-#define NAME_STEM_MAX 240u /* leaves room for a suffix that makes the name unique */
+#define NAME_STEM_MAX 240u                      /* leaves room for a suffix that makes the name unique */
+#define UNDONE        (2 * ST_DERIVED_ID_FIRST) /* added to an id, it gives a mark above those of features */
 
 /* ---- ids ---- */
 
@@ -53,8 +54,12 @@ sluice_status st_schema_retire(st_schema *schema, uint64_t id, sluice_error *err
 
 sluice_status st_schema_inherit_retired(st_schema *schema, const st_schema *older, sluice_error *err)
 {
-    for (uint32_t i = 0; i < older->retired_count; i++)
-        PF_TRY(st_schema_retire(schema, older->retired[i], err));
+    for (uint32_t i = 0; i < older->retired_count; i++) {
+        const uint64_t id = older->retired[i]; /* a mark comes after its id */
+        if (id < UNDONE + ST_DERIVED_ID_FIRST ||
+            (st_schema_is_retired(schema, id - UNDONE) && st_schema_is_retired(older, id - UNDONE)))
+            PF_TRY(st_schema_retire(schema, id, err));
+    }
     for (uint32_t i = 0; i < older->type_count; i++) {
         const st_type_def *type = &older->types[i], *kept = st_schema_find_table(schema, type->table);
         if (!kept) /* the ids of its properties derive from this one */
@@ -64,6 +69,19 @@ sluice_status st_schema_inherit_retired(st_schema *schema, const st_schema *olde
                 PF_TRY(st_schema_retire(schema, type->properties[p].id, err));
     }
     return SLUICE_OK;
+}
+
+sluice_status st_schema_mark_undone(st_schema *schema, const st_schema *a, const st_schema *b, sluice_error *err)
+{
+    for (uint32_t i = 0; schema->open && i < schema->retired_count && schema->retired[i] < UNDONE; i++)
+        if (!st_schema_is_retired(a, schema->retired[i]) && !st_schema_is_retired(b, schema->retired[i]))
+            PF_TRY(st_schema_retire(schema, schema->retired[i] + UNDONE, err));
+    return SLUICE_OK;
+}
+
+bool st_schema_is_undone(const st_schema *schema, uint64_t id)
+{
+    return st_schema_is_retired(schema, id + UNDONE);
 }
 
 static uint64_t derive_id(const st_schema *schema, const void *description, size_t length)

@@ -77,5 +77,9 @@ bool st_schema_is_retired(const st_schema *schema, uint64_t id);
 sluice_status st_schema_retire(st_schema *schema, uint64_t id, sluice_error *err);
 /* Retires in `schema` the derived ids that `older` has or has retired, unless `schema` uses them. */
 sluice_status st_schema_inherit_retired(st_schema *schema, const st_schema *older, sluice_error *err);
+/* For a revert or a merge of an open schema: marks the ids that it has retired, and `a` and `b` have not, as *undone*.
+ * Nobody chose to drop those, so a merge may revive them. The mark outlives the commit, and ends when the id is used again. */
+sluice_status st_schema_mark_undone(st_schema *schema, const st_schema *a, const st_schema *b, sluice_error *err);
+bool st_schema_is_undone(const st_schema *schema, uint64_t id);
 
 #endif

@@ -792,6 +792,8 @@ static sluice_status make_schema(merging *m, st_schema **ret_merged)
     if (status == SLUICE_OK)
         status = st_schema_inherit_retired(&merged, m->given->theirs, &error);
     if (status == SLUICE_OK)
+        status = st_schema_mark_undone(&merged, m->given->ours, m->given->theirs, &error);
+    if (status == SLUICE_OK)
         status = st_schema_encode(&merged, &text, &error);
     if (status == SLUICE_OK) /* which checks the combined definitions */
         status = st_schema_decode(text.data, text.length, ret_merged, &error);

@@ -5,6 +5,8 @@ import signal
 from support.program import main
 from test_twins import TwinsTest, content
 
+import sluice
+
 USE = "CREATE (:T {n: 5})-[:R]->(:Q)"
 
 
@@ -29,6 +31,30 @@ class Drops(TwinsTest):
                 for sides in (writer, self.undone), (self.undone, writer):
                     self.assertEqual({each.kind for each in self.conflicts(*sides)}, {"schema"})
             self.graph.gc(keep=1)
+
+    def test_a_drop_and_a_revert_outlive_their_branch(self) -> None:
+        self.drop()
+        heir = "main"  # gc keeps what only other branches have merged
+        self.graph.merge(self.undone, into=heir)
+        writer, user = self.fork(self.used, "CREATE (:Old)"), self.fork(self.used, USE)
+        self.graph.query("CREATE (:Z)", branch=heir)  # so that the merge expires
+        self.graph.delete_branch(self.undone)
+        self.graph.close()  # it has that branch's log open
+        self.done("gc", "g", "--keep", "1")
+        self.graph = self.enterContext(sluice.Graph.open(self.path("g")))
+        for sides in (writer, heir), (heir, writer):
+            self.assertEqual({each.kind for each in self.conflicts(*sides)}, {"schema"})
+        for branch in self.merged(user, heir), self.merged(heir, user):
+            self.expect(branch, USE)
+
+    def test_a_revived_type_can_be_dropped(self) -> None:
+        revived = self.merged(self.fork(self.used, USE), self.undone)
+        writer = self.fork(revived, "CREATE (:Q);CREATE (:Z)")
+        self.graph.revert(self.graph.log(branch=writer, limit=2)[1].commit, branch=writer)
+        schema = {**self.graph.schema(branch=revived), "edges": {}}
+        del schema["nodes"]["Q"]
+        self.graph.apply_schema(schema, branch=revived, allow_data_loss=True)
+        self.assertEqual({each.kind for each in self.conflicts(writer, revived)}, {"schema"})
 
     def test_a_drop_is_merged_with_the_revert(self) -> None:
         self.drop()
