@@ -189,9 +189,9 @@ static sluice_status is_in_scope(const mut_names *names, const mut_node *node, c
     *ret_in = node->exists && st_scope_extent(scope, type) != ST_NO_ROWS;
     if (!*ret_in || scope->type)
         return SLUICE_OK;
-    if (node->life == 0)
+    if (node->life == 0 && !node->labels)
         return st_element_in_scope(node->row, scope, ret_in, err);
-    *ret_in = node->labels ? st_scopes_shared(scope, node->labels) == scope->count
+    *ret_in = node->labels ? st_scopes_shared(scope, node->labels) >= (scope->any ? 1 : scope->count)
                            : st_scope_has_row(scope, type, (st_datum){0});
     return SLUICE_OK;
 }

@@ -18,10 +18,10 @@ typedef struct mut_node { /* or an edge with `_id` */
     uint64_t table;
     const char *key; /* JSON */
     bool exists;
-    bool in_doubt;          /* a record with a condition may have deleted it, or changed a unique value */
+    bool in_doubt;          /* a record with a condition may have deleted it, or changed its labels or a unique value */
     uint64_t life;          /* the record that created it last, or 0 */
     st_element row;         /* in the base */
-    const st_scope *labels; /* of a created one; NULL: those of its type */
+    const st_scope *labels; /* that records gave it; NULL: those of `row`, or of a created one's type */
     const char *ends[2];    /* of an edge: the keys of its endpoints */
     struct mut_node *next;  /* between the same endpoints */
 } mut_node;

@@ -3,6 +3,7 @@
  * carry its labels. The schema grows as it would for a statement, except that it gets no new label and no new column.
  */
 #include "adapters/mutate/mutate_names.h"
+#include "store/read/element_text.h"
 #include "store/read/source.h"
 #include "store/schema/extra.h"
 #include "store/schema/grow.h"
@@ -165,6 +166,13 @@ static sluice_status miss(resolver *all, draft *record, const char *kind, const 
                : refuse_missing(all, SLUICE_WRITE_CONFLICT, "the assertion does not hold: ", kind, name, err);
 }
 
+/* Unless the record sets them itself. */
+static sluice_status put_labels(resolver *all, draft *record, st_node labels, sluice_error *err)
+{
+    return st_node_member(&record->set, ST_PROPERTY_LABELS) ? SLUICE_OK
+                                                            : put(all, &record->set, ST_PROPERTY_LABELS, labels, err);
+}
+
 static sluice_status place_node(resolver *all, draft *record, sluice_error *err)
 {
     const st_scope *scope = &record->source->scope;
@@ -180,8 +188,7 @@ static sluice_status place_node(resolver *all, draft *record, sluice_error *err)
         return SLUICE_OK;
     for (uint32_t i = 0; i < scope->count; i++)
         PF_TRY(put(all, &labels, NULL, string(scope->labels[i]), err));
-    return st_node_member(&record->set, ST_PROPERTY_LABELS) ? SLUICE_OK
-                                                            : put(all, &record->set, ST_PROPERTY_LABELS, labels, err);
+    return put_labels(all, record, labels, err);
 }
 
 /* The unique value by which a new node was sought becomes its own. */
@@ -229,9 +236,86 @@ static sluice_status create_node(resolver *all, draft *record, const st_node *na
     return put(all, &record->root, "op", string("insert"), err); /* a node without the labels may have the key */
 }
 
+/* `given` is a value of `_labels`. The model refuses an invalid one. */
+static sluice_status follow_labels(resolver *all, mut_node *node, const st_node *given, sluice_error *err)
+{
+    const st_type_def *type = type_of(all, node->table);
+    const uint32_t count = given->kind == ST_NODE_ARRAY ? given->count : st_type_label_count(type);
+    const st_node *item = given->kind == ST_NODE_ARRAY ? given->first : NULL;
+    const char **labels;
+    st_scope *scope;
+    PF_TRY(PF_ARENA_NEW(&all->names.arena, labels, count, err));
+    PF_TRY(PF_ARENA_NEW(&all->names.arena, scope, 1, err));
+    for (uint32_t i = 0; i < count; i++, item = item ? item->next : NULL) {
+        const char *label = !item ? st_type_label(type, i) : item->kind == ST_NODE_STRING ? item->text : "";
+        if (!(labels[i] = pf_arena_copy(&all->names.arena, label, strlen(label))))
+            return pf_fail_memory(err);
+    }
+    *scope = (st_scope){.count = count, .labels = labels};
+    node->labels = scope;
+    return SLUICE_OK;
+}
+
+static sluice_status list_labels(resolver *all, const mut_node *node, st_labels *labels, sluice_error *err)
+{
+    pf_buffer *stored = &all->names.value;
+    for (uint32_t i = 0; node->labels && i < node->labels->count; i++)
+        PF_TRY(st_labels_add(labels, node->labels->labels[i], err));
+    if (node->labels)
+        return SLUICE_OK;
+    PF_TRY(node->life == 0 ? st_element_labels(node->row, stored, err)
+                           : st_row_labels(type_of(all, node->table), (st_datum){0}, stored, err));
+    for (size_t at = 0; at < stored->length; at += strlen((const char *)stored->data + at) + 1)
+        PF_TRY(st_labels_add(labels, (const char *)stored->data + at, err));
+    return SLUICE_OK;
+}
+
+/* Sets `_labels` to those of the node and of the record. The caller frees `labels`. */
+static sluice_status add_labels(resolver *all, draft *record, const mut_node *node, st_labels *labels,
+                                sluice_error *err)
+{
+    const st_scope *scope = &record->source->scope;
+    mut_job *job = all->names.job;
+    st_node list = {.kind = ST_NODE_ARRAY};
+    if (node->in_doubt) {
+        mut_fault(job, job->record, SLUICE_INPUT_SYNTAX, "an earlier line may or may not have changed this node");
+        mut_hint(job, "add its labels in a later mutation");
+    }
+    PF_TRY(list_labels(all, node, labels, err));
+    for (uint32_t i = 0; i < scope->count; i++) {
+        PF_TRY(st_labels_add(labels, scope->labels[i], err));
+        if (st_type_may_have_label(type_of(all, node->table), scope->labels[i]))
+            continue;
+        PF_TRY(begin_growth(all, err));
+        PF_TRY(st_schema_allow_label(all->out->grown, node->table, scope->labels[i], err));
+    }
+    for (uint32_t i = 0; i < labels->count; i++) {
+        const char *label = pf_arena_copy(&all->scratch, labels->names[i], strlen(labels->names[i]));
+        PF_TRY(label ? put(all, &list, NULL, string(label), err) : pf_fail_memory(err));
+    }
+    return put_labels(all, record, list, err);
+}
+
+/* As in a load, an upsert of several labels also takes a node that has only some, and adds the others. */
+static sluice_status match_partly(resolver *all, draft *record, const st_node *name, mut_match *match,
+                                  sluice_error *err)
+{
+    st_scope some = record->source->scope;
+    st_labels labels = {0};
+    if (some.count < 2 || naming_of(record->source) != MUT_BY_LABEL || !all->names.schema->open)
+        return SLUICE_OK;
+    some.any = true;
+    PF_TRY(name ? mut_node_by_name(&all->names, &some, name, match, err)
+                : mut_node_by_values(&all->names, &some, &record->set, match, err));
+    const sluice_status status = match->node ? add_labels(all, record, match->node, &labels, err) : SLUICE_OK;
+    st_labels_free(&labels);
+    return status;
+}
+
 static sluice_status follow(resolver *all, draft *record, mut_node *node, sluice_error *err)
 {
     const bool is_conditional = st_node_member(&record->root, "if") != NULL;
+    const st_node *labels = st_node_member(&record->set, ST_PROPERTY_LABELS);
     record->table = node->table;
     if (makes(record) && !node->exists) {
         node->exists = true;
@@ -243,6 +327,9 @@ static sluice_status follow(resolver *all, draft *record, mut_node *node, sluice
         node->in_doubt |= is_conditional;
         node->exists &= is_conditional;
     }
+    node->in_doubt |= labels && is_conditional;
+    if (labels && !is_conditional && !record->source->scope.edges)
+        PF_TRY(follow_labels(all, node, labels, err));
     return mut_node_set(&all->names, node, &record->set, is_conditional, err);
 }
 
@@ -262,6 +349,8 @@ static sluice_status resolve_node(resolver *all, draft *record, sluice_error *er
         PF_TRY(mut_node_by_name(&all->names, &source->scope, name, &match, err));
     else if (is_op(record, "upsert"))
         PF_TRY(mut_node_by_values(&all->names, &source->scope, &record->set, &match, err));
+    if (!match.node && is_op(record, "upsert"))
+        PF_TRY(match_partly(all, record, name, &match, err));
     all->helps |= match.by_value;
     if (!match.node && makes(record))
         PF_TRY(create_node(all, record, name, &match, err));

@@ -37,6 +37,27 @@ class OwnTypes(ProgramTest):
     def ages(self) -> dict[Any, Any]:
         return {row[0]: row[1] for row in self.graph.query("MATCH (n:Person) RETURN n.name, n.age")}
 
+    def test_an_upsert_adds_labels(self) -> None:
+        self.graph.query("CREATE (:Staff {badge: 1}), (:X)")
+        self.graph.query("CREATE CONSTRAINT FOR (n:Staff) REQUIRE n.badge IS UNIQUE")
+        self.fails("CONSTRAINT_UNIQUE", node("upsert", {"name": "Ada"}, ":Person:Staff", set={"badge": 1}))
+        self.fails("INPUT_SYNTAX", node("upsert", "Ada", ":Person:City"))  # two nodes
+        self.fails("NOT_FOUND", node("update", "Ada", ":Person:X", set={"age": 1}))
+        records = [
+            node("upsert", {"name": "Bob"}, ":Person:Staff", set={"badge": 2}),
+            node("upsert", {"badge": 2}, ":Staff:X"),
+            node("upsert", None, ":Person:X", set={"name": "Ada"}),
+            node("update", "Ada", ":Person:X", set={"age": 1}),
+            node("upsert", "Cy"),
+            node("upsert", "Cy", ":Actor:Person"),
+        ]
+        for _ in range(2):
+            self.graph.mutate(records)
+            found = self.graph.query("MATCH (n:Person) RETURN labels(n) + n.name ORDER BY n.name")
+            wanted = ["Person X Ada", "Actor Person Staff X Bob", "Actor Person Cy"]
+            self.assertEqual([" ".join(row[0]) for row in found], wanted)
+        self.graph.verify()
+
     def fails(self, code: str, *records: Any) -> None:
         with self.assertRaises(sluice.SluiceError) as caught:
             self.graph.mutate(records)
