@@ -5,14 +5,20 @@
  * without a value in the source's rows has no influence. The first pass reads `_extra`, and the second the doubtful columns.
  * Both need only one row of each shape (source_shapes.c). In the rare case that numbers need a decimal, they are repeated
  * on all rows.
+ *
+ * An inferred column of an open graph may be empty, as after CREATE INDEX. So for a label it is doubtful too, unless a first
+ * batch has a value. A label without rows keeps such columns, so that its queries stay valid.
  */
 #include "store/read/element_text.h"
 #include "store/read/source_impl.h"
+#include "store/schema/grow.h"
 #include "store/schema/nearest.h"
 #include <stdio.h>
 
 #define FAMILIES    16u /* six of scalars and six of lists, json, row ids, structs, and ST_ANY_LIST */
 #define COLUMNS_MAX (ST_SCHEMA_PROPERTIES_MAX - 2) /* beyond it, a member of `_extra` gets none */
+
+typedef enum origin { DECLARED, INFERRED, SHARED } origin; /* of a column */
 
 typedef struct property {
     char *name;
@@ -20,6 +26,7 @@ typedef struct property {
     st_type first;      /* the type that was seen first */
     bool several;       /* others were seen too */
     bool doubtful;
+    bool inferred;
     bool declared;          /* it is shown even without a value */
     const st_type_def *end; /* whose composite key it holds */
     st_tally tallies[FAMILIES];
@@ -128,14 +135,15 @@ static sluice_status observe(survey *s, st_tally *tally, st_typed value, sluice_
                                                         : SLUICE_OK;
 }
 
-static sluice_status declare(survey *s, const char *name, st_type type, bool shared, sluice_error *err)
+static sluice_status declare(survey *s, const char *name, st_type type, origin from, sluice_error *err)
 {
     property *p = find_property(s, name);
     if (!p)
         PF_TRY(add_property(s, name, type, &p, err));
     p->several |= p->first != type;
-    p->doubtful |= p->several || shared || (type == ST_STRUCT && !s->source->type);
-    p->declared |= !shared;
+    p->doubtful |= p->several || from == SHARED || (type == ST_STRUCT && !s->source->type);
+    p->declared |= from == DECLARED;
+    p->inferred |= from == INFERRED;
     if (s->source->type) /* so that its family comes first */
         st_tally_add(tally_of(p, type), (st_typed){.type = type});
     return SLUICE_OK;
@@ -146,9 +154,12 @@ static sluice_status declare_part(survey *s, const st_type_def *type, sluice_err
     const st_source *source = s->source;
     for (uint32_t i = 0; i < st_layout_width(type); i++) {
         const char *name = st_stored_name(type, i);
-        const bool shared = type->shared && !source->type && name[0] != '_' && !end_of(source->schema, type, i);
+        const bool optional = !source->type && name[0] != '_' && !end_of(source->schema, type, i);
+        const bool inferred =
+            optional && source->schema->open && st_property_is_inferred(&type->properties[i - (type->edge ? 2 : 0)]);
+        const origin from = optional && type->shared ? SHARED : inferred ? INFERRED : DECLARED;
         if (st_source_shows(source, name))
-            PF_TRY(declare(s, name, st_stored_type(source->schema, type, i), shared, err));
+            PF_TRY(declare(s, name, st_stored_type(source->schema, type, i), from, err));
     }
     return SLUICE_OK;
 }
@@ -270,6 +281,48 @@ static sluice_status read_part(survey *s, const st_part *part, bool extras, slui
         status = observe_rows(s, &examples, err);
     free(examples.items);
     return status;
+}
+
+/* Declares the inferred properties that have a value in the part's first batch. Sets *has_rows if it finds one. */
+static sluice_status probe_part(survey *s, const st_part *part, bool *has_rows, sluice_error *err)
+{
+    st_scan *scan = NULL;
+    const st_batch *batch = NULL;
+    uint32_t *columns, count = 0;
+    PF_TRY(PF_ARENA_NEW(&s->arena, columns, st_layout_width(part->type), err));
+    for (uint32_t i = 0; i < st_layout_width(part->type); i++) {
+        const property *p = find_property(s, st_stored_name(part->type, i));
+        if (p && !p->declared && !p->doubtful)
+            columns[count++] = i;
+    }
+    if (count == 0)
+        return SLUICE_OK;
+    sluice_status status = st_part_scan(s->source, part, columns, count, &scan, err);
+    if (status == SLUICE_OK)
+        status = st_scan_next(scan, &batch, err);
+    for (uint32_t i = 0; status == SLUICE_OK && batch && i < count; i++)
+        if (batch->columns[i].nulls < batch->columns[i].length)
+            *has_rows = find_property(s, st_stored_name(part->type, columns[i]))->declared = true;
+    st_scan_close(scan);
+    return status;
+}
+
+static sluice_status probe_inferred(survey *s, sluice_error *err)
+{
+    bool has_rows = false, any = false;
+    uint64_t rows = 1;
+    for (uint32_t i = 0; i < s->source->part_count; i++)
+        PF_TRY(probe_part(s, &s->source->parts[i], &has_rows, err));
+    for (size_t i = 0; i < s->found.count; i++)
+        any |= s->found.items[i]->inferred;
+    if (any && !has_rows)
+        PF_TRY(st_source_count(s->source, &rows, err));
+    for (size_t i = 0; i < s->found.count; i++) {
+        property *p = s->found.items[i];
+        p->declared |= p->inferred && rows == 0;
+        p->doubtful |= !p->declared;
+    }
+    return SLUICE_OK;
 }
 
 static sluice_status read_values(survey *s, sluice_error *err)
@@ -415,7 +468,8 @@ static sluice_status take_survey(survey *s, sluice_error *err)
     for (uint32_t i = 0; i < source->part_count; i++)
         PF_TRY(declare_part(s, source->parts[i].type, err));
     for (size_t i = source->scope.edges ? 0 : 2; i < 3 && source->part_count == 0; i++)
-        PF_TRY(declare(s, bare[i], ST_INT64, false, err));
+        PF_TRY(declare(s, bare[i], ST_INT64, DECLARED, err));
+    PF_TRY(probe_inferred(s, err));
     PF_TRY(read_values(s, err));
     for (size_t i = 0; i < s->found.count; i++)
         for (uint32_t k = 0; k < s->found.items[i]->count; k++)
@@ -423,7 +477,7 @@ static sluice_status take_survey(survey *s, sluice_error *err)
     if (s->measuring)
         PF_TRY(read_values(s, err));
     if (st_source_shows_labels(source))
-        PF_TRY(declare(s, ST_PROPERTY_LABELS, ST_LIST_OF(ST_STRING), false, err));
+        PF_TRY(declare(s, ST_PROPERTY_LABELS, ST_LIST_OF(ST_STRING), DECLARED, err));
     return source->state->sample ? SLUICE_OK : remember(s, err);
 }
 
