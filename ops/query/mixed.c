@@ -3,6 +3,7 @@
 #include "ops/query/parameters.h"
 #include "ops/query/sql_text.h"
 #include "platform/array.h"
+#include "store/read/source_impl.h"
 #include <stdio.h>
 #include <strings.h>
 
@@ -24,7 +25,9 @@ static const char macros[] =
           "as_bool(x, other) AS CASE WHEN mixed_kind(x) = 2 THEN x::BOOLEAN::INT WHEN x IS NOT NULL AND other THEN 2 "
           "END;" MACRO "by_kind(x) AS CASE WHEN x IS NOT NULL THEN row(mixed_kind(x), as_number(x, false), "
           "CASE WHEN mixed_kind(x) < 3 THEN x->>'$' END) END;" MACRO
-          "if_like(x, y) AS CASE WHEN mixed_kind(x) = mixed_kind(y) THEN by_kind(x) END";
+          "if_like(x, y) AS CASE WHEN mixed_kind(x) = mixed_kind(y) THEN by_kind(x) END;" MACRO
+          "sort_key(x) AS CASE WHEN x IS NOT NULL THEN row(CASE WHEN typeof(x) = 'JSON' THEN by_kind(to_json(x)) END, "
+          "CASE WHEN typeof(x) <> 'JSON' THEN x END) END";
 
 typedef struct token {
     sql_token is;
@@ -32,6 +35,8 @@ typedef struct token {
     sql_token clause;             /* the last keyword of a clause at its depth */
     size_t bracket;               /* the index of the one around it */
     const struct token *selected; /* of a sort key that is a position or an alias: the mixed column in that item */
+    const char *alias_of;         /* the mixed property that this name stands for */
+    bool defines;                 /* that alias */
 } token;
 
 typedef struct rewriter {
@@ -42,6 +47,8 @@ typedef struct rewriter {
     bool by_position; /* a column may be used without its name */
     bool has_star;    /* or be selected without it */
     bool has_sets;
+    bool groups;        /* values may be tested for equality as they are */
+    const token *order; /* the last ORDER, if its keys move to a query around this one */
 } rewriter;
 
 static bool is(const token *t, const char *words)
@@ -72,7 +79,7 @@ static st_type constant_type(sql_token at, unsigned long position, const op_valu
 
 static sluice_status read_tokens(rewriter *r, const op_value *parameters, sluice_error *err)
 {
-    token t = {{r->rest, 0}, ST_JSON, {"", 0}, 0, NULL};
+    token t = {{r->rest, 0}, ST_JSON, .clause = {"", 0}};
     unsigned long position = 0;
     for (unsigned empty = 0; empty < 2 * MARGIN;) {
         PF_TRY(PF_ARRAY_PUSH(&r->tokens, err, t));
@@ -84,8 +91,10 @@ static sluice_status read_tokens(rewriter *r, const op_value *parameters, sluice
         if (sql_token_in(next, ") ] }"))
             t = r->tokens.items[t.bracket];
         t.is = next;
-        t.clause = is(&t, "WITH SELECT FROM WHERE GROUP HAVING ORDER LIMIT") ? next : t.clause;
+        t.clause = is(&t, "WITH SELECT FROM WHERE GROUP HAVING PARTITION ORDER LIMIT") ? next : t.clause;
         r->has_sets |= is(&t, SET_OPERATORS);
+        r->groups |= is(&t, "GROUP DISTINCT PARTITION USING NATURAL " SET_OPERATORS) ||
+                     (is(&t, "SELECT") && t.bracket > 0 && is(&r->tokens.items[t.bracket - 1], "IN ="));
         t.constant = constant_type(next, sql_parameter_position(next, &position), parameters);
     }
     return SLUICE_OK;
@@ -93,12 +102,12 @@ static sluice_status read_tokens(rewriter *r, const op_value *parameters, sluice
 
 static void find_unnamed_uses(rewriter *r)
 {
-    for (const token *t = r->tokens.items + MARGIN; t->is.length > 0; t++) {
+    for (const token *t = r->tokens.items + MARGIN; t->is.length > 0 && t != r->order; t++) {
         const bool every = is(t, "COLUMNS SUMMARIZE NATURAL #");
         const bool renames = sql_token_in(t->clause, "WITH FROM") && is(t + 1, "(") && is(t + 3, ", )") &&
                              !is(t, "FROM IN USING") && t[2].constant == ST_JSON; /* as in `t(a, b)` */
         r->by_position |= every || renames ||
-                          (sql_token_in(t->clause, "ORDER GROUP") && is(t - 1, "BY ,") && !t->selected &&
+                          (sql_token_in(t->clause, "ORDER") && is(t - 1, "BY ,") && !t->selected &&
                            (t->constant == ST_FLOAT64 || is(t, "ALL")));
         r->has_star |= every || (is(t, "*") && is(t - 1, "SELECT DISTINCT , .")) ||
                        (is(t, "FROM TABLE") && (!sql_token_in(t[-1].clause, "SELECT (") || is(t - 1, "(")));
@@ -124,6 +133,11 @@ static const char *find_in_tables(const sql_session *session, const token *t)
     return name;
 }
 
+static const char *property_of(const rewriter *r, const token *t)
+{
+    return t->alias_of ? t->alias_of : find_in_tables(r->session, t);
+}
+
 /* As in `x AS v`, `x v`, `v: x` and `WITH t(v)`. `outer` is the clause around its bracket. */
 static bool may_be_alias(const token *t, sql_token outer)
 {
@@ -134,6 +148,8 @@ static bool may_be_alias(const token *t, sql_token outer)
 /* Does the name mean only mixed columns, whose numbers a DOUBLE holds? */
 static bool can_rewrite(const rewriter *r, const token *use, const char *name)
 {
+    if (use->alias_of)
+        return true;
     for (const sql_table *table = r->session->tables; table; table = table->next)
         for (uint32_t i = 0; i < table->source->tested_count; i++) {
             const st_column_spec *spec = &table->source->specs[i];
@@ -174,7 +190,7 @@ static st_type compared_kind(const token *first, const token *t, bool *ret_equal
 
 static bool is_selected(const token *first, const token *t)
 {
-    return sql_token_in(first->clause, "SELECT") && is(first - 1, "SELECT ,") &&
+    return sql_token_in(first->clause, "SELECT") && is(first - 1, "SELECT DISTINCT ,") &&
            (is(t + 1, ", FROM ;") || t[1].is.length == 0);
 }
 
@@ -184,18 +200,32 @@ static bool is_sort_key(const rewriter *r, const token *first, const token *t)
            (is(t + 1, ", ) ; ASC DESC NULLS LIMIT OFFSET ROWS") || t[1].is.length == 0);
 }
 
-/* Is it selected, perhaps under an alias, and used no further? */
+static bool is_group_key(const token *first, const token *t)
+{
+    return sql_token_in(t->clause, "GROUP PARTITION") && is(first - 1, "BY ,") &&
+           (is(t + 1, ", ) ; HAVING ORDER LIMIT QUALIFY WINDOW ROWS") || t[1].is.length == 0);
+}
+
+static void unquote(const token *t, char name[SQL_NAME_BYTES])
+{
+    const size_t quotes = t->is.length > 1 && t->is.text[0] == '"';
+    (void)snprintf(name, SQL_NAME_BYTES, "%.*s", (int)(t->is.length - 2 * quotes), t->is.text + quotes);
+}
+
+/* Is it selected, perhaps under an alias, and used further only by a name that is followed? */
 static bool is_only_shown(const rewriter *r, const token *first, const token *t)
 {
     const token *last = is_selected(first, t) ? t : t + 1 + is(t + 1, "AS");
-    const size_t quotes = last->is.length > 1 && last->is.text[0] == '"';
+    const token *bracket = &r->tokens.items[first->bracket];
     char alias[SQL_NAME_BYTES];
-    (void)snprintf(alias, sizeof alias, "%.*s", (int)(last->is.length - 2 * quotes), last->is.text + quotes);
+    unquote(last, alias);
     for (const token *other = r->tokens.items + MARGIN; last != t && other->is.length > 0; other++)
-        if (other != last && !other->selected && names(other, alias))
+        if (other != last && !other->selected && !other->alias_of && names(other, alias))
             return false;
-    return is_selected(first, last) && (first->bracket == 0 || last != t || !is(t, ")")) && !r->by_position &&
-           !r->has_sets;
+    const bool is_table = first->bracket == 0 || (sql_token_in(bracket->clause, "WITH FROM") &&
+                                                  is(bracket - 1, "FROM JOIN LATERAL AS MATERIALIZED ,"));
+    return is_selected(first, last) && is_table && (first->bracket == 0 || last != t || !is(t, ")")) &&
+           !r->by_position && !r->has_sets;
 }
 
 static const token *column_at(const token *first)
@@ -205,8 +235,34 @@ static const token *column_at(const token *first)
 
 static bool is_rewritable(const rewriter *r, const token *t)
 {
-    const char *name = find_in_tables(r->session, t);
+    const char *name = property_of(r, t);
     return name && can_rewrite(r, t, name);
+}
+
+/* If the item is `v`, `min(v)` or `max(v)`, follows its alias, provided that nothing else has that name. */
+static void follow_alias(rewriter *r, const token *item)
+{
+    const bool aggregate = is(item, "min max") && is(item + 1, "(");
+    const token *t = column_at(item + (aggregate ? 2 : 0)), *end = t + aggregate;
+    char alias[SQL_NAME_BYTES];
+    if (t->is.length == 0 || (aggregate && !is(end, ")")) || is_selected(item, end))
+        return;
+    const token *last = end + 1 + is(end + 1, "AS");
+    if (!is_selected(item, last) || last->is.length == 0 || is(last, ") ISNULL NOTNULL") || !is_rewritable(r, t))
+        return;
+    unquote(last, alias);
+    for (const sql_table *table = r->session->tables; table; table = table->next)
+        for (uint32_t i = 0; i < table->source->count; i++)
+            if (names(last, table->source->specs[i].name))
+                return;
+    for (const token *use = r->tokens.items + MARGIN; use->is.length > 0; use++)
+        if (use != last && names(use, alias) && may_be_alias(use, r->tokens.items[use->bracket].clause))
+            return;
+    for (token *use = r->tokens.items + MARGIN; use->is.length > 0; use++)
+        if (names(use, alias)) {
+            use->alias_of = property_of(r, t);
+            use->defines = use == last;
+        }
 }
 
 /* The mixed column of the outermost query's item `v`, `min(v)` or `max(v)` that has this position or alias. */
@@ -218,7 +274,8 @@ static const token *find_selected(const rewriter *r, const token *key)
     for (const token *item = r->tokens.items + MARGIN; item < key; item++) {
         if (wanted && (is(item, "COLUMNS UNNEST") || (is(item, "*") && is(item - 1, "SELECT DISTINCT ALL , . )"))))
             return NULL; /* it may be several columns */
-        if (item->bracket != 0 || !sql_token_in(item->clause, "SELECT") || !is(item - 1, "SELECT ,"))
+        if (item->bracket != 0 || !sql_token_in(item->clause, "SELECT") || !is(item - 1, "SELECT DISTINCT ,") ||
+            is(item, "DISTINCT"))
             continue;
         const bool aggregate = is(item, "min max") && is(item + 1, "(");
         const token *t = column_at(item + (aggregate ? 2 : 0)), *end = t + aggregate;
@@ -291,11 +348,20 @@ static sluice_status put_column(rewriter *r, const token *t, const char *end, sl
     return pf_buffer_append_format(&r->result->text, err, "%.*s%s", (int)(t->is.text + t->is.length - from), from, end);
 }
 
+/* After GROUP BY ALL, DuckDB sorts only by selected items and by aggregates. */
+static bool needs_aggregate(const token *key)
+{
+    for (const token *t = key; t->is.length > 0 && !(t->bracket == key->bracket && is(t, "SELECT")); t--)
+        if (t->bracket == key->bracket && is(t, "GROUP"))
+            return is(t + 2, "ALL");
+    return false;
+}
+
 static sluice_status rewrite_key(rewriter *r, const token *key, sluice_error *err)
 {
     const token *t = key->selected, *function = t - (is(t - 1, ".") ? 4 : 2);
     PF_TRY(put_after(r, key - 1,
-                     !is(t + 1, ")")       ? " (by_kind("
+                     !is(t + 1, ")")       ? (needs_aggregate(key) ? " min(by_kind(" : " (by_kind(")
                      : is(function, "min") ? " min(by_kind("
                                            : " max(by_kind(",
                      err));
@@ -317,7 +383,7 @@ static sluice_status rewrite_use(rewriter *r, const token *t, const char *name, 
     const token *first = is(t - 1, ".") ? t - 2 : t;
     bool equality = false;
     if (is(t + 1, "-> ->> : [") || (is(t + 1, "IS") && !is(t + 2 + is(t + 2, "NOT"), "DISTINCT")) || is(t - 1, "AS") ||
-        (is(t + 1, "AS") && is(t + 3, "( )")) || is_only_shown(r, first, t))
+        (is(t + 1, "AS") && is(t + 3, "( )")) || t->defines || is_group_key(first, t) || is_only_shown(r, first, t))
         return SLUICE_OK;
     st_type kind = is(first - 1, ARITHMETIC) || is(t + 1, ARITHMETIC) ? ST_FLOAT64 : compared_kind(first, t, &equality);
     const bool can = first[-1].is.text >= r->rest && !is(first - 1, ".") && can_rewrite(r, t, name);
@@ -333,11 +399,67 @@ static sluice_status rewrite_use(rewriter *r, const token *t, const char *name, 
     if (can && is(first - 1, STARTS) && is(t + 1, COMPARISONS) && is_rewritable(r, column_at(t + 2)) &&
         !is(column_at(t + 2) + 1, "-> ->> : [ | ^ & COLLATE " ARITHMETIC))
         return rewrite_pair(r, first, t, equality, err);
+    if (can && is_sort_key(r, first, t) && needs_aggregate(t))
+        return wrap(r, first, t, " min(by_kind(", "))", err);
     if (can && (is_sort_key(r, first, t) ||
                 (is(first - 3, "count") && is(first - 2, "(") && is(first - 1, "DISTINCT") && is(t + 1, ")"))))
         return wrap(r, first, t, " by_kind(", ")", err);
     advise(r, name);
     return SLUICE_OK;
+}
+
+/* ---- the query ---- */
+
+/* The outermost ORDER, if its keys mean columns of the result, and it decides only their order. */
+static const token *find_result_order(const rewriter *r)
+{
+    const token *order = NULL, *start = r->tokens.items + MARGIN;
+    for (const token *t = start; t->is.length > 0; t++) {
+        if (is(t, "COLLATE") || (is(t, "DISTINCT") && is(t + 1, "ON")))
+            return NULL;
+        order = t->bracket == 0 && is(t, "ORDER") && is(t + 1, "BY") ? t : order;
+    }
+    if (!order || !is(start, "SELECT WITH FROM ("))
+        return NULL;
+    for (const token *t = order + 2; t->is.length > 0 && !is(t, "LIMIT OFFSET ;"); t++)
+        if (is(t - 1, "BY ,") ? !r->has_sets && !is(t, "ALL") && strspn(t->is.text, "0123456789") != t->is.length
+                              : !is(t, ", ASC DESC NULLS FIRST LAST"))
+            return NULL;
+    return order;
+}
+
+static sluice_status sort_result(rewriter *r, sluice_error *err)
+{
+    PF_TRY(put_after(r, r->order - 1, ")", err));
+    for (const token *t = r->order + 2; t->is.length > 0 && !is(t, "LIMIT OFFSET ;"); t++) {
+        if (!is(t - 1, "BY ,"))
+            continue;
+        PF_TRY(put_after(r, t - 1, t->constant == ST_FLOAT64 ? " sort_key(#" : " sort_key(", err));
+        r->rest = t->is.text + (is(t, "ALL") ? t->is.length : 0);
+        PF_TRY(put_after(r, t, is(t, "ALL") ? "COLUMNS(*))" : ")", err));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status rewrite_query(rewriter *r, const char *text, sluice_error *err)
+{
+    r->rest = text;
+    r->by_position = false;
+    r->result->text.length = 0;
+    r->result->advice[0] = '\0';
+    find_unnamed_uses(r);
+    if (r->has_star && (r->by_position || r->has_sets))
+        advise(r, find_in_tables(r->session, NULL));
+    if (r->order)
+        PF_TRY(pf_buffer_append_text(&r->result->text, "FROM (", err));
+    for (const token *t = r->tokens.items + MARGIN; t->is.length > 0 && t != r->order && !r->session->stopped; t++) {
+        const char *name = property_of(r, t);
+        if (t->selected)
+            PF_TRY(rewrite_key(r, t, err));
+        else if (name && t->is.text >= r->rest)
+            PF_TRY(rewrite_use(r, t, name, err));
+    }
+    return r->order ? sort_result(r, err) : SLUICE_OK;
 }
 
 sluice_status sql_mixed_rewrite(sql_session *session, const char *text, const op_value *parameters, sql_mixed *mixed,
@@ -351,19 +473,16 @@ sluice_status sql_mixed_rewrite(sql_session *session, const char *text, const op
     sluice_status status = read_tokens(&r, parameters, err);
     for (size_t i = MARGIN; i + MARGIN < r.tokens.count && status == SLUICE_OK && !session->stopped; i++) {
         token *t = &r.tokens.items[i];
+        if (!r.has_sets)
+            follow_alias(&r, t);
         t->selected = t->bracket == 0 && is_sort_key(&r, t, t) ? find_selected(&r, t) : NULL;
     }
     if (status == SLUICE_OK)
-        find_unnamed_uses(&r);
-    if (r.has_star && (r.by_position || r.has_sets))
-        advise(&r, find_in_tables(session, NULL));
-    for (size_t i = MARGIN; i + MARGIN < r.tokens.count && status == SLUICE_OK && !session->stopped; i++) {
-        const char *name = find_in_tables(session, &r.tokens.items[i]);
-        if (r.tokens.items[i].selected)
-            status = rewrite_key(&r, &r.tokens.items[i], err);
-        else if (name && r.tokens.items[i].is.text >= r.rest)
-            status = rewrite_use(&r, &r.tokens.items[i], name, err);
-    }
+        status = rewrite_query(&r, text, err);
+    if (status == SLUICE_OK && mixed->advice[0] && (r.order = find_result_order(&r)))
+        status = rewrite_query(&r, text, err);
+    for (const sql_table *table = session->tables; table; table = table->next)
+        table->source->state->for_groups = r.groups && !table->source->type;
     free(r.tokens.items);
     if (status != SLUICE_OK || mixed->text.length == 0)
         return status;

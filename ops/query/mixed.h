@@ -8,6 +8,9 @@
  * | a.v < b.v, count(DISTINCT v)         | a comparison within each kind, so 10 equals 10.0           |
  * | arithmetic, sum(v), avg(v)           | the value if it is a number, and otherwise null            |
  * | ORDER BY v, min(v), max(v)           | lists, then strings, bools and numbers                     |
+ * | ORDER BY ALL, or by positions        | the same, in a query around it                             |
+ * | GROUP BY, DISTINCT, UNION, USING     | unchanged, but the scan gives equal numbers equal texts    |
+ * | v AS x, max(v) AS x                  | x is such a column too                                     |
  *
  * Only tokens are read. A name that may also mean another column is left alone, and the macros fail on any other type than
  * json. The remaining uses get advice.

@@ -27,8 +27,9 @@ typedef struct st_source_state {
     uint32_t *starts;              /* the number of each part's first fragment, and then their count */
     const st_row_places *sample;   /* during st_source_describe_rows */
     st_part only;
-    bool for_text; /* st_source_describe_text */
-    bool folds;    /* the case of an alias does not matter */
+    bool for_text;   /* st_source_describe_text */
+    bool for_groups; /* equal numbers in a column of several kinds get equal texts: 10.0 becomes 10 */
+    bool folds;      /* the case of an alias does not matter */
 } st_source_state;
 
 static inline const char *st_source_member(const st_source *source, uint32_t column)
@@ -78,6 +79,7 @@ typedef struct st_projection {
     uint32_t count;
     int extra;   /* the position of `_extra` if it is needed, or -1 */
     bool stored; /* the part's columns are the result */
+    bool for_groups;
     st_converter scratch;
 } st_projection;
 

@@ -6,6 +6,8 @@
 #include "store/format/json.h"
 #include "store/read/element_text.h"
 #include "store/read/source_impl.h"
+#include "store/schema/scalar.h"
+#include <inttypes.h>
 #include <stdio.h>
 
 #define LABELS ST_LIST_OF(ST_STRING)
@@ -16,7 +18,8 @@ sluice_status st_projection_begin(const st_source *source, const st_type_def *ty
                                   uint32_t count, st_projection *ret_projection, sluice_error *err)
 {
     const int extra = source->state->members ? st_extra_column(type) : -1;
-    *ret_projection = (st_projection){.type = type, .extra = -1, .stored = true};
+    *ret_projection =
+        (st_projection){.type = type, .extra = -1, .stored = true, .for_groups = source->state->for_groups};
     PF_TRY(PF_NEW(ret_projection->columns, count, err));
     ret_projection->count = count;
     for (uint32_t i = 0; i < count; i++) {
@@ -59,6 +62,29 @@ static sluice_status pack_labels(const st_type_def *type, pf_buffer *packed, slu
     return SLUICE_OK;
 }
 
+/* Copies JSON text, with each float that equals an integer written as that integer. */
+static sluice_status unify_numbers(const pf_buffer *json, pf_buffer *out, sluice_error *err)
+{
+    const char *text = (const char *)json->data;
+    bool quoted = false;
+    out->length = 0;
+    for (size_t at = 0, end; at < json->length; at = end) {
+        bool is_float = false;
+        double number = 0;
+        for (end = at; !quoted && end < json->length && strchr("+-.0123456789eE", text[end]); end++)
+            is_float |= strchr(".eE", text[end]) != NULL;
+        if (end == at)
+            end += text[at] == '\\' && at + 1 < json->length ? 2 : 1;
+        quoted ^= text[at] == '"';
+        if (is_float && st_parse_f64(text + at, end - at, &number) == ST_PARSE_OK && number >= (double)INT64_MIN &&
+            number < -(double)INT64_MIN && number == (double)(int64_t)number)
+            PF_TRY(pf_buffer_append_format(out, err, "%" PRId64, (int64_t)number));
+        else
+            PF_TRY(pf_buffer_append(out, text + at, end - at, err));
+    }
+    return SLUICE_OK;
+}
+
 /* `column` is NULL if the row has no value there. */
 static sluice_status append_value(st_projection *projection, const st_projected *own, const st_column *column,
                                   uint64_t row, const st_extra *extra, sluice_error *err)
@@ -75,6 +101,10 @@ static sluice_status append_value(st_projection *projection, const st_projected 
         PF_TRY(column   ? st_value_json(column, row, bytes, err)
                : member ? st_member_json(member, bytes, err)
                         : pack_labels(projection->type, bytes, err));
+        if (projection->for_groups && !own->labels && !(column && st_type_kind(column->type) == ST_DECIMAL)) {
+            PF_TRY(unify_numbers(bytes, &projection->scratch.text, err));
+            bytes = &projection->scratch.text;
+        }
         return st_append_bytes(own->target, bytes->data, bytes->length, err);
     }
     if (member)

@@ -55,6 +55,15 @@ class MixedValues(ProgramTest):
             "k, v FROM @ ORDER BY 2, k": ordered,
             "k, a.v AS x FROM @ a ORDER BY x, k": ordered,
             "k, max(v) m FROM @ GROUP BY k ORDER BY m, k": ordered,
+            "k FROM (SELECT k, v AS x FROM @) ORDER BY x, k": ordered,
+            "k, * FROM @ ORDER BY 4, 1;": ordered,
+            "k, * FROM @ ORDER BY 4 DESC NULLS FIRST, 1 LIMIT 4": "RETURN a.k ORDER BY a.v DESC, a.k LIMIT 4",
+            "k, max(v) m FROM @ GROUP BY k HAVING m > 9.995 ORDER BY m, k": "WHERE a.v > 9.995 " + ordered,
+            "count(*) FROM @ GROUP BY v ORDER BY v": "RETURN count(*), a.v ORDER BY a.v",
+            "count(*), v FROM @ GROUP BY ALL ORDER BY 2": "RETURN count(*), a.v ORDER BY a.v",
+            "k, v FROM @ GROUP BY ALL ORDER BY v, k": ordered,
+            "count(*) FROM (SELECT DISTINCT 1, v FROM @)": "WITH DISTINCT a.v AS v RETURN count(*)",
+            "count(*) OVER (PARTITION BY v) FROM @ ORDER BY k LIMIT 1": "WHERE a.v = 10 RETURN count(*)",
             "count(DISTINCT v) FROM @": "RETURN count(DISTINCT a.v)",
             "count(*) FROM @ WHERE v IS DISTINCT FROM 10": "WHERE a.v IS NULL OR a.v <> 10 RETURN count(*)",
         }
@@ -66,10 +75,30 @@ class MixedValues(ProgramTest):
                 found = self.graph.sql("SELECT " + text.replace("@", '":P"'))[0].to_pylist()
                 self.assertEqual(found, self.ask("MATCH (a:P) " + statement), text)
 
+    def test_sql_returns_distinct_values_in_order(self) -> None:
+        self.graph.query("UNWIND $v AS v CREATE (:P {v: v})", {"v": ['" 1.0', [1], [1.0], 0, -0.0, 1e15, 10**15]})
+        wanted = self.ask("MATCH (p:P) WHERE p.v IS NOT NULL RETURN DISTINCT p.v ORDER BY p.v")
+        for text in "DISTINCT v @ ORDER BY ALL", "DISTINCT v @ ORDER BY v", "v @ UNION SELECT v @ ORDER BY v":
+            result = self.run_program("sql", "G", "SELECT " + text.replace("@", 'FROM ":P"'), "--json")
+            self.assertEqual([json.loads(line)["v"] for line in result.out.splitlines()], [*wanted, None], result.err)
+
+    def test_an_index_adds_no_column_to_a_label(self) -> None:
+        def read() -> list[Any]:
+            tables = [self.graph.to_arrow(":P"), self.graph.sql('FROM ":P"'), self.graph.to_arrow(":K")]
+            return [*tables, self.done("describe", "G", ":P").out]
+
+        self.ask("MATCH (p:P {k: 'k0'}) CREATE (p)-[:K]->(p)")
+        before = read()
+        self.ask("CREATE INDEX FOR (p:P) ON (p.a)")
+        self.ask("CREATE FULLTEXT INDEX t FOR (p:P) ON EACH [p.b]")
+        self.ask("CREATE INDEX FOR ()-[r:K]-() ON (r.c)")
+        self.assertEqual(read(), before)
+        self.ask("CREATE (:P {a: 'late'})")
+        self.assertEqual(self.graph.to_arrow(":P")["a"].drop_null().to_pylist(), ["late"])
+
     def test_sql_never_sorts_as_text_silently(self) -> None:
-        texts = ["SELECT * FROM @ ORDER BY 3", "FROM @ ORDER BY ALL", "SELECT v FROM @ ORDER BY #1"]
+        texts = ["SELECT * FROM @ ORDER BY 3, k", "SELECT v FROM @ ORDER BY #1", "SELECT '10' IN (SELECT v FROM @)"]
         texts += ["SELECT x FROM (SELECT v FROM @) t(x) ORDER BY x", "SELECT max(COLUMNS('v')) FROM @"]
-        texts += ["SELECT max(v) m FROM @ GROUP BY k HAVING m > '1'", "SELECT *, v FROM @ ORDER BY 3"]
         for text in texts:
             with self.assertWarnsRegex(RuntimeWarning, "several kinds", msg=text):
                 self.graph.sql(text.replace("@", '":P"'))

@@ -51,7 +51,7 @@ class SpilledValues(ProgramTest):
         graph = self.graph_of("G", 10, [9.99, 100, "n/a"])
         number, string = 'TRY_CAST("v" AS DOUBLE)', "(\"v\"->>'$')"
         with self.assertWarnsRegex(RuntimeWarning, re.escape(number)):
-            graph.sql('SELECT p.V FROM ":P" p ORDER BY ALL')
+            graph.sql('SELECT p.V FROM ":P" p ORDER BY coalesce(v)')
         for cast, test, count in ((number, "> 9", 3), (string, "= 'n/a'", 1)):
             with self.assertRaises(sluice.SluiceError) as caught:
                 graph.sql('FROM ":P" WHERE v > abs(9)')
