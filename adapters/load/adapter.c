@@ -17,6 +17,7 @@
  * | any       | branch incarnation gone      | -             | undo, discard                                          |
  */
 #include "adapters/load/load_redo.h"
+#include "adapters/load/load_wide.h"
 #include "adapters/registry.h"
 #include "coord/effects.h"
 #include "coord/stages/validate.h"
@@ -115,6 +116,8 @@ static sluice_status make_plan(void *context, co_write *write, sluice_error *err
 
     job->older = write->delta.schema_identity;
     PF_TRY(load_basis_check(job->spec->options->basis, write, err));
+    if (job->spec->wide)
+        return load_wide_plan(job, write, err);
     if (job->spec->options->evolved)
         PF_TRY(load_rewrite_run(job, write, err));
     PF_TRY(load_basis_read(job->spec->options->basis, write, err));

@@ -3,6 +3,7 @@
  * before a process is forked; then the job runs, in a pool or here; then the attempt is ended.
  */
 #include "adapters/load/load_sync.h"
+#include "adapters/load/load_wide.h"
 #include "adapters/registry.h"
 #include "coord/stages/fate.h"
 #include "store/graph/schemas.h"
@@ -335,6 +336,12 @@ static void add_rows(co_load_result *result, uint64_t table, uint64_t rows)
 /* Every type of the command, once, with no rows yet. */
 static sluice_status list_types(const load_spec *spec, co_load_result *result, sluice_error *err)
 {
+    if (spec->wide) {
+        PF_TRY(PF_NEW(result->types, spec->wide->types.count, err));
+        result->type_count = (uint32_t)spec->wide->types.count;
+        memcpy(result->types, spec->wide->types.items, result->type_count * sizeof *result->types);
+        return SLUICE_OK;
+    }
     PF_TRY(PF_NEW(result->types, spec->input_count, err));
     for (uint32_t i = 0; i < spec->input_count; i++) {
         uint32_t known = 0;
@@ -549,32 +556,63 @@ sluice_status load_repeat(st_graph *graph, const co_load_options *options, co_lo
     return status;
 }
 
-sluice_status co_load_inline(st_graph *graph, const co_load_options *options, co_load_result *ret_result,
-                             sluice_error *err)
+/* `graph` NULL: in a pool, on the graph of the options. */
+static sluice_status run_spec(st_graph *graph, load_spec *spec, co_load_result *ret_result, sluice_error *err)
 {
-    load_spec spec;
-    sluice_status status;
+    const co_load_options *options = spec->options;
 
-    PF_GOTO(status, done, load_spec_open(options, &spec, err));
-    status = load_run(graph, &spec, ret_result, err);
-done:
+    if (graph)
+        return load_run(graph, spec, ret_result, err);
+    if (!options->graph)
+        PF_TRY(co_graph_open(options->graph_path, PF_WRITE, &ad_registry, &graph, err));
+    spec->job.graph_path = options->graph_path;
+    const sluice_status status = load_run(graph ? graph : options->graph, spec, ret_result, err);
+    st_graph_close(graph);
+    return status;
+}
+
+/* Staging locates or skips a row that breaks a rule, needs less memory, and plans a delete again after a conflict. */
+static bool calls_for_staging(const sluice_error *cause)
+{
+    return cause->committed == SLUICE_FALSE &&
+           (sluice_status_exit(cause->code) == sluice_status_exit(SLUICE_INPUT_SYNTAX) ||
+            cause->code == SLUICE_KEY_CONFLICT || cause->code == SLUICE_NOT_FOUND ||
+            cause->code == SLUICE_RESOURCE_LIMIT || cause->code == SLUICE_WRITE_CONFLICT);
+}
+
+static sluice_status open_and_run(st_graph *graph, const co_load_options *options, co_load_result *ret_result,
+                                  sluice_error *err)
+{
+    sluice_error cause = {0};
+    load_spec spec;
+    load_wide wide;
+
+    load_spec_init(options, &spec);
+    sluice_status status = load_wide_open(&spec, &wide, &cause);
+    if (status == SLUICE_OK && wide.fits)
+        status = run_spec(graph, &spec, ret_result, &cause);
+    const bool stages = status == SLUICE_OK ? !wide.fits : calls_for_staging(&cause);
+    load_spec_close(&spec);
+    load_wide_free(&wide);
+    if (!stages) {
+        if (status != SLUICE_OK && err)
+            *err = cause;
+        return status;
+    }
+    status = load_spec_open(options, &spec, err);
+    if (status == SLUICE_OK)
+        status = run_spec(graph, &spec, ret_result, err);
     load_spec_close(&spec);
     return status;
 }
 
+sluice_status co_load_inline(st_graph *graph, const co_load_options *options, co_load_result *ret_result,
+                             sluice_error *err)
+{
+    return open_and_run(graph, options, ret_result, err);
+}
+
 sluice_status co_load(const co_load_options *options, co_load_result *ret_result, sluice_error *err)
 {
-    load_spec spec;
-    st_graph *graph = NULL;
-    sluice_status status;
-
-    PF_GOTO(status, done, load_spec_open(options, &spec, err));
-    if (!options->graph)
-        PF_GOTO(status, done, co_graph_open(options->graph_path, PF_WRITE, &ad_registry, &graph, err));
-    spec.job.graph_path = options->graph_path;
-    status = load_run(graph ? graph : options->graph, &spec, ret_result, err);
-done:
-    st_graph_close(graph);
-    load_spec_close(&spec);
-    return status;
+    return open_and_run(NULL, options, ret_result, err);
 }

@@ -25,6 +25,7 @@ typedef struct load_basis {
     const co_advance *advance;         /* or NULL */
     bool once;                         /* an overwrite: a change of its tables is a WRITE_CONFLICT */
     bool grown;                        /* options->evolved was made by store/schema/grow.h, and is committed as it is */
+    bool by_type;                      /* the schema is large, and the inputs are extracted and grouped by type */
     bool overwrites;                   /* the sync stands for an overwrite of the covered rows, so it keeps no value */
     PF_ARRAY(load_basis_table) tables; /* that are read as a whole */
 } load_basis;

@@ -75,6 +75,9 @@ sluice_status load_rejects_each(load_job *job, uint32_t item, load_reject_fn *ea
 /* The same, but having enough ends only the rows of one input of the item. */
 sluice_status load_rejects_by_input(load_job *job, uint32_t item, load_reject_fn *each, void *context,
                                     sluice_error *err);
+/* Appends a line of the rejects file. */
+sluice_status load_reject_put(const load_spec *spec, const wk_fault *fault, const pf_buffer *record, pf_buffer *lines,
+                              sluice_error *err);
 uint64_t load_left_out_in(const load_job *job, uint32_t item, const load_span *span); /* load_left_out of one input */
 
 /* load_skip.c */

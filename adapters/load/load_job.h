@@ -213,6 +213,7 @@ sluice_status load_evolve(const co_load_options *options, const st_schema *base,
                           st_evolution *ret_steps, sluice_error *err);
 
 /* load_rewrite.c */
+sluice_status load_check_cancelled(void *context, uint64_t rows, sluice_error *err); /* a watch on a wk_executor */
 extern const co_task_phase load_rewrite_phase;
 /* The leader, before its plan: adds what the payload's schema needs of the stored rows to the write. */
 sluice_status load_rewrite_run(load_job *job, co_write *write, sluice_error *err);

@@ -282,15 +282,13 @@ static sluice_status put_record(st_json *json, const pf_buffer *record, sluice_e
     return SLUICE_OK;
 }
 
-static sluice_status on_reject(void *context, const wk_fault *fault, const pf_buffer *record, bool *ret_enough,
-                               sluice_error *err)
+sluice_status load_reject_put(const load_spec *spec, const wk_fault *fault, const pf_buffer *record, pf_buffer *lines,
+                              sluice_error *err)
 {
-    writing *to = context;
-    const char *path = to->job->spec->inputs[fault->argument].path;
+    const char *path = spec->inputs[fault->argument].path;
     st_json json;
 
-    (void)ret_enough;
-    st_json_begin(&json, &to->lines);
+    st_json_begin(&json, lines);
     st_json_object(&json);
     st_json_name(&json, "file");
     st_json_lossy_text(&json, path, strlen(path));
@@ -300,10 +298,19 @@ static sluice_status on_reject(void *context, const wk_fault *fault, const pf_bu
     st_json_text(&json, sluice_status_name(fault->code));
     st_json_name(&json, "message");
     st_json_text(&json, fault->text);
-    if (to->job->spec->options->rejects_path)
+    if (spec->options->rejects_path)
         PF_TRY(put_record(&json, record, err));
     st_json_object_end(&json);
-    PF_TRY(st_json_end(&json, true, err));
+    return st_json_end(&json, true, err);
+}
+
+static sluice_status on_reject(void *context, const wk_fault *fault, const pf_buffer *record, bool *ret_enough,
+                               sluice_error *err)
+{
+    writing *to = context;
+
+    (void)ret_enough;
+    PF_TRY(load_reject_put(to->job->spec, fault, record, &to->lines, err));
     if (to->lines.length < FLUSH)
         return SLUICE_OK;
     PF_TRY(wk_spool_append(&to->file, to->lines.data, to->lines.length, err));

@@ -11,7 +11,7 @@
 #include "adapters/schema/schema_change.h"
 #include "platform/join.h"
 
-static sluice_status check_cancelled(void *context, uint64_t rows, sluice_error *err)
+sluice_status load_check_cancelled(void *context, uint64_t rows, sluice_error *err)
 {
     const wk_executor *executor = context;
 
@@ -27,7 +27,7 @@ static sluice_status rewrite_part(void *context, co_task *task, sluice_error *er
 
     task->base = job->plan.stored;
     task->spool = job->runner.spool;
-    task->watch = (st_watch){check_cancelled, job->runner.executor};
+    task->watch = (st_watch){load_check_cancelled, job->runner.executor};
     return schema_rewrite_part(&job->plan.rewrites[task->index], job->payload.schema, job->plan.number, task, err);
 }
 
@@ -68,7 +68,7 @@ sluice_status load_rewrite_run(load_job *job, co_write *write, sluice_error *err
 
     PF_ASSERT(write->delta.edit_count == 0);
     job->rewrite.job = (schema_job){job, run_tasks, is_replaced};
-    job->rewrite.watch = (st_watch){check_cancelled, job->runner.executor};
+    job->rewrite.watch = (st_watch){load_check_cancelled, job->runner.executor};
     PF_TRY(schema_change_rows(&job->rewrite, write, job->payload.schema, err));
     if (write->delta.edit_count == 0)
         return SLUICE_OK;

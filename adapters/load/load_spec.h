@@ -42,6 +42,8 @@ typedef struct load_spec {
     const co_task_phase *phases[LOAD_PHASES_MAX + 1];
     co_source source; /* of a load that makes its branch; else its name is `branch` and its place the head */
     size_t piece;     /* bytes per read: SLUICE_SPLIT */
+
+    const struct load_wide *wide; /* NULL: its rows are staged */
     /* Of a load in parts (load_parts.h): */
     const struct load_parts *parts; /* NULL: an ordinary load */
     co_step_fn *payload;            /* takes the place of staging */

@@ -33,6 +33,7 @@ typedef struct table_edit {
     mut_object **inserted, **changed; /* by record; by row id */
     uint32_t inserted_count, changed_count;
     bool inserts_ids;
+    bool is_small;  /* enough for any record; a row record takes larger edits too */
     uint64_t *gone; /* row ids */
     uint32_t gone_count;
     st_edit edit;
@@ -217,7 +218,8 @@ typedef struct record_size {
 
 static sluice_status attach_all(table_edit *table, record_size *size, sluice_error *err)
 {
-    size->is_small &= ad_may_attach(table->inserted_count + table->changed_count, table->gone_count);
+    table->is_small = ad_may_attach(table->inserted_count + table->changed_count, table->gone_count);
+    size->is_small &= table->is_small;
     if (!size->is_small && !size->is_wide)
         return SLUICE_OK;
     table->edit.adds = calloc(2, sizeof(*table->edit.adds));
@@ -228,6 +230,7 @@ static sluice_status attach_all(table_edit *table, record_size *size, sluice_err
     uint64_t own = 0;
     for (uint32_t i = 0; i < table->edit.add_count; i++)
         own += table->edit.adds[i].fragment.bytes;
+    table->is_small &= ad_fits_record(own, 0);
     size->cost += ad_record_cost(table->job->schema, own);
     size->is_small &= ad_fits_record(own, size->cost);
     const st_table_entry *entry =
@@ -312,6 +315,7 @@ static sluice_status stage_all(table_edit *table, sluice_error *err)
 {
     st_row_set *gone = NULL;
     sluice_status status;
+    PF_ASSERT(table->job->write->attempt);
     PF_TRY(stage_rows(table, err));
     PF_TRY(st_row_set_new(&gone, err));
     PF_GOTO(status, done, st_row_set_add_many(gone, table->gone, table->gone_count, err));
@@ -390,11 +394,14 @@ static sluice_status add_edits(mut_job *job, table_edit *tables, uint32_t count,
         PF_TRY(attach_all(&tables[i], &size, err));
         fits = size.is_small || size.is_wide;
     }
-    job->write->delta.in_rows = fits && job->write->row_records;
+    /* A load that creates its branch arms, and a row record has no count of skipped rows. Other records take row blocks too. */
+    job->write->delta.in_rows =
+        fits && job->write->row_records && !job->write->request->creates && job->write->delta.commit.rejected == 0;
     if (!fits)
         PF_TRY(co_write_need_attempt(job->write, err));
     for (uint32_t i = 0; i < count; i++)
-        PF_TRY(fits ? put_attached(&tables[i], err) : stage_all(&tables[i], err));
+        PF_TRY(fits && (job->write->delta.in_rows || tables[i].is_small) ? put_attached(&tables[i], err)
+                                                                         : stage_all(&tables[i], err));
     return SLUICE_OK;
 }
 

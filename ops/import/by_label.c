@@ -371,11 +371,16 @@ static sluice_status take_row(void *context, imp_table *table, sluice_error *err
 static sluice_status read_identities(lab_pass *pass, const st_type_def *type, sluice_error *err)
 {
     const st_view *view = st_snapshot_view(pass->snapshot);
+    lab_type *state;
 
     for (size_t i = 0; i < pass->input->rules.count; i++) {
         const st_rule *rule = pass->input->rules.items[i];
         PF_TRY(load_basis_match(&pass->job->basis, view, type, rule->properties, rule->count, err));
     }
+    PF_TRY(lab_type_get(pass, type->table, &state, err));
+    if (state->matched)
+        return SLUICE_OK;
+    state->matched = true;
     return load_basis_match(&pass->job->basis, view, type, NULL, 0, err);
 }
 
@@ -385,8 +390,10 @@ static sluice_status note_matched(lab_pass *pass, sluice_error *err)
     const lab_input *input = pass->input;
     const bool skips = pass->mode == CO_LOAD_INSERT && pass->job->options.skip_bad_rows;
 
+    for (uint32_t i = 0; pass->mode != CO_LOAD_INSERT && i < input->source->part_count; i++)
+        PF_TRY(read_identities(pass, input->source->parts[i].type, err));
     for (const st_type_def *type = pass->base->types; type < pass->base->types + pass->base->type_count; type++) {
-        bool searched = pass->mode != CO_LOAD_INSERT && st_source_part(input->source, type->table);
+        bool searched = false;
         for (size_t i = 0; i < input->rules.count; i++)
             searched |=
                 st_rule_reaches(input->rules.items[i], type) &&
@@ -481,7 +488,7 @@ static sluice_status translate(lab_pass *pass, sluice_error *err)
             if (pass->inputs[i].edge == edges)
                 PF_TRY(take_input(pass, &pass->inputs[i], err));
     imp_keys_clear(job);
-    return imp_streams_flush(job, err);
+    return st_schema_is_large(pass->schema) ? imp_streams_expose(job, err) : imp_streams_flush(job, err);
 }
 
 static size_t position_of(const lab_pass *pass, uint64_t table)
@@ -498,7 +505,7 @@ static sluice_status set_options(lab_pass *pass, sluice_error *err)
     co_load_input *inputs;
     uint32_t *starts;
     pf_sha256 identity;
-    const bool by_type = st_schema_is_large(pass->schema);
+    const bool by_type = job->basis.by_type = st_schema_is_large(pass->schema);
 
     IMP_NEW(job, sources, pass->input_count);
     IMP_NEW(job, starts, pass->schema->type_count + 1);
@@ -515,7 +522,7 @@ static sluice_status set_options(lab_pass *pass, sluice_error *err)
     for (pass->input = pass->inputs; pass->input < pass->inputs + pass->input_count; pass->input++)
         IMP_EACH (const lab_route, route, pass->input->routes) {
             PF_TRY(lab_route_input(pass, route, &inputs[starts[by_type ? position_of(pass, route->table) : 0]++], err));
-            if (st_schema_find_table(pass->base, route->table))
+            if (!route->next_of_type && st_schema_find_table(pass->base, route->table))
                 PF_TRY(lab_cover(job, pass->snapshot, route->table, sources, pass->input_count,
                                  pass->input->only != NULL, err));
         }
@@ -586,7 +593,13 @@ static void close_pass(lab_pass *pass)
     }
     for (size_t i = 0; i < sizeof buffers / sizeof *buffers; i++)
         pf_buffer_free(buffers[i]);
+    for (size_t i = 0; i < pass->groups.count; i++)
+        free(pass->groups.items[i].items);
+    free(pass->groups.items);
+    pf_number_map_free(&pass->values);
     free(pass->inputs);
+    free(pass->types.items);
+    st_pair_index_free(&pass->pairs);
     free(pass->found.items);
     st_tree_free(pass->stored.tree);
     st_converter_free(&pass->scratch);

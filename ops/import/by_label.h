@@ -7,6 +7,7 @@
  *   label_values.c   what an input's columns mean, and how a value is read, whichever type will hold it
  *   label_match.c    the node that a row or an endpoint names
  *   label_edges.c    the edge that a row names
+ *   label_probes.c   the stored rows that have a unique value
  *   label_stored.c   the stored values that a row repeats
  *   label_passes.c   another pass after a conflict
  *   label_routes.c   the extracted rows; a *route* has those of one input for one type
@@ -18,10 +19,12 @@
 #define OPS_IMPORT_BY_LABEL_H
 
 #include "ops/import/infer.h"
+#include "platform/number_map.h"
 #include "store/read/rule_values.h"
 #include "store/read/source.h"
 #include "store/schema/convert.h"
 #include "store/schema/extra.h"
+#include "store/schema/placement.h"
 
 typedef enum lab_need {
     LAB_NEVER,
@@ -106,7 +109,8 @@ typedef struct lab_input {
     PF_ARRAY(lab_field) fields;
     uint32_t columns[LAB_PROPERTY];  /* the first with each role; IMP_NONE */
     PF_ARRAY(const st_rule *) rules; /* the constraints that it has the properties of; a key first, then by column */
-    struct lab_route *routes;
+    struct lab_route *routes, *last_route;
+    wk_dialect dialect; /* of the routes */
     uint64_t rows;
 } lab_input;
 
@@ -116,11 +120,19 @@ typedef struct lab_element {
     st_element stored; /* its row in the snapshot, if it was found there */
 } lab_element;
 
+typedef struct lab_type {
+    struct lab_route *routes; /* the newest first */
+    bool matched;             /* the basis has its identities */
+    bool grouped;             /* its rows are in pass->groups */
+} lab_type;
+
 typedef struct lab_pass {
     imp_job *job;
     st_snapshot *snapshot;
     const st_schema *base;
     st_schema *schema; /* grown */
+    st_pair_index pairs;
+    PF_ARRAY(lab_type) types; /* by position in `schema` */
     co_load_mode mode;
     lab_input *inputs;
     uint32_t input_count;
@@ -129,6 +141,10 @@ typedef struct lab_pass {
     uint64_t row_bytes; /* for st_reader_limit_unpacked */
     pf_buffer keys;     /* the declared keys of remembered nodes, each after its length */
     bool needed;
+    PF_ARRAY(st_elements) groups; /* the stored edges of shared types, by relationship type */
+    pf_number_map values;         /* see label_probes.c */
+    uint64_t misses;
+    bool has_values;
 
     /* The current row */
     lab_input *input;
@@ -176,6 +192,9 @@ sluice_status lab_read_tagged(lab_pass *pass, uint32_t column, sluice_error *err
 bool lab_is_loose(const st_schema *schema, const st_type_def *type, int property); /* may its values spill? */
 sluice_status lab_put_member(lab_pass *pass, uint32_t column, sluice_error *err);  /* into pass->extra */
 
+/* label_probes.c. Sets pass->found, for a constraint of the base. */
+sluice_status lab_find_stored(lab_pass *pass, const st_rule *rule, st_datum value, sluice_error *err);
+
 /* label_stored.c */
 static inline bool lab_keeps_stored(const lab_pass *pass)
 {
@@ -191,11 +210,14 @@ sluice_status lab_take_edge(lab_pass *pass, sluice_error *err);
 
 /* label_routes.c */
 typedef struct lab_route {
-    struct lab_route *next;
+    struct lab_route *next, *next_of_type;
+    const lab_input *input;
     uint64_t table, rows;
     imp_stream *stream;
     struct lab_target *targets; /* per field */
 } lab_route;
+/* Valid until the next call. All nodes are placed before an edge type is asked for, so no type changes its position. */
+sluice_status lab_type_get(lab_pass *pass, uint64_t table, lab_type **ret_type, sluice_error *err);
 sluice_status lab_route_get(lab_pass *pass, uint64_t table, lab_route **ret_route, sluice_error *err);
 sluice_status lab_put_row(lab_pass *pass, sluice_error *err);
 sluice_status lab_put_reject(lab_pass *pass, const wk_fault *fault, sluice_error *err);

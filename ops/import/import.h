@@ -32,7 +32,8 @@ typedef struct imp_stream { /* bytes in the job's scratch file */
     struct imp_stream *next;
     imp_job *job;
     pf_buffer pending, extents;
-    wk_source source; /* what was flushed */
+    uint64_t flushed;
+    wk_source source; /* what was flushed or exposed */
 } imp_stream;
 
 typedef struct imp_column {
@@ -151,6 +152,7 @@ struct imp_job {
     st_graph *graph;         /* for reading */
     pf_scratch *scratch;
     imp_stream *streams;
+    size_t stream_count;
     size_t pending; /* bytes that streams hold in memory */
     imp_key *keys;
     uint64_t key_count, key_room;
@@ -187,6 +189,7 @@ sluice_status imp_fail(const imp_table *table, uint64_t line, sluice_status code
 
 sluice_status imp_stream_new(imp_job *job, imp_stream **ret_stream, sluice_error *err);
 sluice_status imp_stream_put(imp_stream *stream, const void *bytes, size_t length, sluice_error *err);
+sluice_status imp_streams_expose(imp_job *job, sluice_error *err); /* their sources gain the bytes in memory */
 sluice_status imp_streams_flush(imp_job *job, sluice_error *err);
 
 /* ---- fetch.c ---- */

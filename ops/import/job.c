@@ -9,7 +9,8 @@
 #include "store/schema/labels.h"
 #include <stdio.h>
 
-#define PENDING_MAX ((size_t)4 << 20)
+#define PENDING_MAX  ((size_t)4 << 20)
+#define PENDING_EACH 128u /* more for each stream, since a flush takes a system call for each */
 
 const char *imp_format(imp_job *job, const char *fmt, ...)
 {
@@ -81,6 +82,11 @@ static sluice_status read_stream(void *context, uint64_t offset, void *bytes, si
         PF_TRY(pf_scratch_read_at(stream->job->scratch, extents[at].file_end - left, (char *)bytes + *ret_got,
                                   left < length ? left : length, &got, err));
     }
+    if (length > 0 && offset < stream->source.size) {
+        got = stream->source.size - offset < length ? (size_t)(stream->source.size - offset) : length;
+        memcpy((char *)bytes + *ret_got, stream->pending.data + (offset - stream->flushed), got);
+        *ret_got += got;
+    }
     return SLUICE_OK;
 }
 
@@ -92,7 +98,15 @@ sluice_status imp_stream_new(imp_job *job, imp_stream **ret_stream, sluice_error
     IMP_NEW(job, stream, 1);
     *stream = (imp_stream){.next = job->streams, .job = job, .source = {.context = stream, .read = read_stream}};
     *ret_stream = job->streams = stream;
+    job->stream_count++;
     return SLUICE_OK;
+}
+
+sluice_status imp_streams_expose(imp_job *job, sluice_error *err)
+{
+    for (imp_stream *stream = job->streams; stream; stream = stream->next)
+        stream->source.size = stream->flushed + stream->pending.length;
+    return imp_check_in(job, err);
 }
 
 sluice_status imp_streams_flush(imp_job *job, sluice_error *err)
@@ -101,7 +115,7 @@ sluice_status imp_streams_flush(imp_job *job, sluice_error *err)
         if (stream->pending.length == 0)
             continue;
         PF_TRY(pf_scratch_append(job->scratch, stream->pending.data, stream->pending.length, err));
-        stream->source.size += stream->pending.length;
+        stream->source.size = stream->flushed += stream->pending.length;
         pf_buffer_free(&stream->pending);
         extent added = {stream->source.size, pf_scratch_bytes(job->scratch)};
         PF_TRY(pf_buffer_append(&stream->extents, &added, sizeof added, err));
@@ -114,7 +128,9 @@ sluice_status imp_stream_put(imp_stream *stream, const void *bytes, size_t lengt
 {
     PF_TRY(pf_buffer_append(&stream->pending, bytes, length, err));
     stream->job->pending += length;
-    return stream->job->pending < PENDING_MAX ? SLUICE_OK : imp_streams_flush(stream->job, err);
+    return stream->job->pending < PENDING_MAX + stream->job->stream_count * PENDING_EACH
+               ? SLUICE_OK
+               : imp_streams_flush(stream->job, err);
 }
 
 /* ---- inputs ---- */

@@ -6,12 +6,14 @@
  * edges of a type without `_id`.
  */
 #include "ops/import/label_match.h"
+#include "store/read/element_text.h"
 #include "store/schema/pattern_ids.h"
 #include "store/schema/placement.h"
 #include "store/schema/scalar.h"
 
 enum { STORED_COUNT = -1, TAKEN_COUNT = -2, OF_OTHER_LABEL = -3, IS_LISTED = -4, FIRST_PLACE = -5 /* and downwards */ };
-#define NO_ID "\xff" /* in pass->value: neither an id nor a unique value */
+#define GROUP_TAG ((UINT64_C(1) << 63) - 2) /* below those of lab_find_end */
+#define NO_ID     "\xff"                    /* in pass->value: neither an id nor a unique value */
 
 /* Of the edges that have pass->ends and pass->value: the one with this number, or one of the facts above. */
 static sluice_status seek_edge(lab_pass *pass, int64_t number, sluice_error *err)
@@ -81,16 +83,13 @@ static sluice_status keep_edge(lab_pass *pass, int64_t number, sluice_error *err
     return lab_keep_among(pass, st_canonical_hash(st_bytes_of(&pass->job->key)), list_parallel, row, err);
 }
 
-static sluice_status list_edge(void *context, st_element row, sluice_error *err)
+static sluice_status list_edge(lab_pass *pass, st_element row, bool belongs, sluice_error *err)
 {
-    lab_pass *pass = context;
     const lab_input *input = pass->input;
     const st_type_def *type = row.reader->type;
     const bool by_id = input->columns[LAB_ID] != IMP_NONE && st_has_generated_key(type);
     int64_t number = OF_OTHER_LABEL;
-    bool belongs = false;
 
-    PF_TRY(st_source_has_row(input->source, type, row.place, &belongs, err));
     if (!belongs && !by_id)
         return SLUICE_OK;
     for (int end = 0; end < 2; end++) {
@@ -130,10 +129,11 @@ static sluice_status place_edge(lab_pass *pass, sluice_error *err)
 {
     const st_source *source = pass->input->source;
     const char *label = source->type ? NULL : source->scope.labels[0];
-    const st_type_def *type = source->type || source->alias
-                                  ? source->parts->type
-                                  : st_edge_type_for(pass->schema, label, pass->ends[0].table, pass->ends[1].table);
+    const st_type_def *type = source->type || source->alias ? source->parts->type : NULL;
 
+    if (!type)
+        PF_TRY(st_pair_index_find(&pass->pairs, pass->schema, label, pass->ends[0].table, pass->ends[1].table, &type,
+                                  err));
     if (pass->mode == CO_LOAD_DELETE && (!type || st_has_generated_key(type)))
         return lab_refuse_missing(pass, err);
     if (!type && !pass->base->open)
@@ -240,6 +240,67 @@ sluice_status lab_take_edge(lab_pass *pass, sluice_error *err)
     return lab_finish_row(pass, err);
 }
 
+static sluice_status offer_edge(void *context, st_element row, sluice_error *err)
+{
+    lab_pass *pass = context;
+    bool belongs = false;
+
+    PF_TRY(st_source_has_row(pass->input->source, row.reader->type, row.place, &belongs, err));
+    return list_edge(pass, row, belongs, err);
+}
+
+static sluice_status seek_group(lab_pass *pass, const char *label, sluice_error *err)
+{
+    return lab_seek(pass, GROUP_TAG, (st_datum){label, strlen(label)}, err);
+}
+
+static bool takes_group(const lab_input *input) /* an `_id` is also sought under other relationship types */
+{
+    return input->edge && !input->source->type && !input->source->alias && input->labels.count == 1 &&
+           input->columns[LAB_ID] == IMP_NONE;
+}
+
+static sluice_status make_groups(lab_pass *pass, sluice_error *err)
+{
+    for (const lab_input *input = pass->inputs; input < pass->inputs + pass->input_count; input++) {
+        imp_key *entry;
+        if (!takes_group(input))
+            continue;
+        PF_TRY(seek_group(pass, input->labels.names[0], err));
+        PF_TRY(imp_key_get(pass->job, pass->set, &entry, err));
+        entry->row_hash = pass->groups.count;
+        PF_TRY(PF_ARRAY_PUSH(&pass->groups, err, (st_elements){0}));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status group_edge(void *context, st_element row, sluice_error *err)
+{
+    lab_pass *pass = context;
+
+    pass->text.length = 0;
+    PF_TRY(st_element_labels(row, &pass->text, err));
+    PF_TRY(seek_group(pass, pass->text.length ? (const char *)pass->text.data : "", err));
+    const imp_key *entry = imp_key_find(pass->job, pass->set);
+    return entry ? PF_ARRAY_PUSH(&pass->groups.items[entry->row_hash], err, row) : SLUICE_OK;
+}
+
+/* A shared type is read once for all inputs. */
+static sluice_status list_part(lab_pass *pass, const st_type_def *type, sluice_error *err)
+{
+    lab_type *state;
+
+    if (!type->shared || !takes_group(pass->input))
+        return lab_each_row(pass->job, pass->snapshot, type->table, offer_edge, pass, err);
+    if (pass->groups.count == 0)
+        PF_TRY(make_groups(pass, err));
+    PF_TRY(lab_type_get(pass, type->table, &state, err));
+    if (state->grouped)
+        return SLUICE_OK;
+    state->grouped = true;
+    return lab_each_row(pass->job, pass->snapshot, type->table, group_edge, pass, err);
+}
+
 sluice_status lab_list_edges(lab_pass *pass, sluice_error *err)
 {
     const lab_input *input = pass->input;
@@ -248,6 +309,12 @@ sluice_status lab_list_edges(lab_pass *pass, sluice_error *err)
     PF_TRY(count_edge(pass, IS_LISTED, 1, &listed, err));
     for (uint32_t i = 0; !listed && i < input->source->part_count; i++)
         if (st_has_generated_key(input->source->parts[i].type) || (lab_keeps_stored(pass) && pass->base->open))
-            PF_TRY(lab_each_row(pass->job, pass->snapshot, input->source->parts[i].type->table, list_edge, pass, err));
+            PF_TRY(list_part(pass, input->source->parts[i].type, err));
+    if (listed || pass->groups.count == 0 || !takes_group(input))
+        return SLUICE_OK;
+    PF_TRY(seek_group(pass, input->labels.names[0], err));
+    const st_elements *group = &pass->groups.items[imp_key_find(pass->job, pass->set)->row_hash];
+    for (size_t i = 0; i < group->count; i++)
+        PF_TRY(list_edge(pass, group->items[i], true, err));
     return SLUICE_OK;
 }

@@ -181,8 +181,7 @@ static sluice_status search_value(void *context, const st_rule *rule, st_datum v
     st_elements *rows = &s->pass->found;
 
     s->by_value = true;
-    rows->count = 0;
-    PF_TRY(st_rule_find(rule, s->pass->snapshot, value, rows, err));
+    PF_TRY(lab_find_stored(s->pass, rule, value, err));
     for (size_t i = 0; i < rows->count; i++)
         PF_TRY(offer_stored(s, rows->items[i], err));
     PF_TRY(offer_loaded(s, rule->digest, value, err));

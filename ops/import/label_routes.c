@@ -20,31 +20,57 @@ static st_type_def *type_of(const lab_pass *pass, const lab_route *route)
     return &pass->schema->types[st_schema_find_table(pass->schema, route->table) - pass->schema->types];
 }
 
+sluice_status lab_type_get(lab_pass *pass, uint64_t table, lab_type **ret_type, sluice_error *err)
+{
+    const size_t position = (size_t)(st_schema_find_table(pass->schema, table) - pass->schema->types);
+
+    while (pass->types.count <= position)
+        PF_TRY(PF_ARRAY_PUSH(&pass->types, err, (lab_type){0}));
+    *ret_type = &pass->types.items[position];
+    return SLUICE_OK;
+}
+
+static sluice_status add_route(lab_pass *pass, sluice_error *err)
+{
+    lab_input *input = pass->input;
+    lab_route *route;
+
+    IMP_NEW(pass->job, route, 1);
+    IMP_NEW(pass->job, route->targets, input->fields.count + 1);
+    route->input = input;
+    *(input->routes ? &input->last_route->next : &input->routes) = route;
+    input->last_route = route;
+    return imp_stream_new(pass->job, &route->stream, err);
+}
+
 sluice_status lab_route_get(lab_pass *pass, uint64_t table, lab_route **ret_route, sluice_error *err)
 {
-    lab_route **at = &pass->input->routes;
+    const lab_input *input = pass->input;
+    lab_type *type;
 
-    while (*at && (*at)->table && (*at)->table != table)
-        at = &(*at)->next;
-    if (!*at) {
-        IMP_NEW(pass->job, *at, 1);
-        IMP_NEW(pass->job, (*at)->targets, pass->input->fields.count + 1);
-        PF_TRY(imp_stream_new(pass->job, &(*at)->stream, err));
+    PF_TRY(lab_type_get(pass, table, &type, err));
+    if (!type->routes || type->routes->input != input) {
+        if (!input->routes || input->routes->table)
+            PF_TRY(add_route(pass, err));
+        input->last_route->table = table;
+        input->last_route->next_of_type = type->routes;
+        type->routes = input->last_route;
     }
-    (*at)->table = table;
-    *ret_route = *at;
+    PF_ASSERT(type->routes->table == table);
+    *ret_route = type->routes;
     return SLUICE_OK;
 }
 
 /* ---- columns ---- */
 
-static bool is_settled(const lab_pass *pass, uint64_t table, int property)
+static bool is_settled(const lab_pass *pass, const st_type_def *type, int property)
 {
-    for (const lab_input *input = pass->inputs; input < pass->inputs + pass->input_count; input++)
-        IMP_EACH (const lab_route, route, input->routes)
-            for (size_t i = 0; route->table == table && i < input->fields.count; i++)
-                if (route->targets[i].settled && route->targets[i].property == property)
-                    return true;
+    const lab_route *route = pass->types.items[type - pass->schema->types].routes;
+
+    for (; route; route = route->next_of_type)
+        for (size_t i = 0; i < route->input->fields.count; i++)
+            if (route->targets[i].settled && route->targets[i].property == property)
+                return true;
     return false;
 }
 
@@ -59,7 +85,7 @@ static sluice_status settle(lab_pass *pass, const st_type_def *type, const lab_f
 
     if (at < 0 && (pass->base->open || imp_evolves(pass->job)) && st_type_takes_column(pass->schema, type, field->name))
         PF_TRY(st_schema_add_property(pass->schema, type->table, field->name, wanted, &(uint32_t){0}, err));
-    if (at >= 0 && pass->base->open && type->properties[at].type != wanted && !is_settled(pass, type->table, at) &&
+    if (at >= 0 && pass->base->open && type->properties[at].type != wanted && !is_settled(pass, type, at) &&
         st_property_may_retype(pass->schema, type, (uint32_t)at, wanted))
         PF_TRY(lab_is_provisional(pass->snapshot, type->table, field->name, !pass->input->source->type, &provisional,
                                   err));
@@ -278,10 +304,9 @@ sluice_status lab_put_row(lab_pass *pass, sluice_error *err)
 /* Any route can carry it. The first one takes over a stream that has only rejects so far. */
 sluice_status lab_put_reject(lab_pass *pass, const wk_fault *fault, sluice_error *err)
 {
-    lab_route *route = pass->input->routes;
-
-    if (!route)
-        PF_TRY(lab_route_get(pass, 0, &route, err));
+    if (!pass->input->routes)
+        PF_TRY(add_route(pass, err));
+    const lab_route *route = pass->input->routes;
     PF_TRY(put_record(pass, err));
     PF_TRY(imp_put_field(&pass->row, fault->text, strlen(fault->text), true, err));
     PF_TRY(
@@ -323,12 +348,10 @@ sluice_status lab_route_input(lab_pass *pass, const lab_route *route, co_load_in
     const imp_table *table = pass->input->table;
     const st_type_def *type = type_of(pass, route);
     const uint32_t count = 1 + table->count + LAB_PROPERTY + 1;
-    wk_dialect *dialect;
     wk_name *headings;
 
-    IMP_NEW(pass->job, dialect, 1);
     IMP_NEW(pass->job, headings, count);
-    *dialect = imp_extracted_dialect(table);
+    pass->input->dialect = imp_extracted_dialect(table);
     for (uint32_t i = 0; i < count; i++) {
         const char *heading = i == 0 || i == count - 1 ? NULL
                               : i <= table->count      ? own_heading(pass, type, &pass->input->fields.items[i - 1])
@@ -340,7 +363,7 @@ sluice_status lab_route_input(lab_pass *pass, const lab_route *route, co_load_in
         (co_load_input){type->name,
                         table->given.path,
                         pass->job->scratch,
-                        .dialect = dialect,
+                        .dialect = &pass->input->dialect,
                         .source = &route->stream->source,
                         .remap = {headings, count, .extracted = true, .partitions = table->given.remap.partitions}};
     return SLUICE_OK;

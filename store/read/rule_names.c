@@ -15,6 +15,7 @@ typedef struct reading {
     void *context;
     bool fits, found;
     pf_buffer values[2]; /* as written, and with its strings interpreted */
+    const st_node *only; /* the member that they are of, if there is just one: many labels have the same constraint */
 } reading;
 
 /* JSON has no dates, and a text no kinds at all. A code such as 007 is no number. */
@@ -36,13 +37,17 @@ static sluice_status read_as(reading *name, const st_rule *rule, sluice_error *e
 {
     const bool is_object = name->name->kind == ST_NODE_OBJECT;
     pf_buffer *values = name->values;
-    values[0].length = values[1].length = 0;
     if (name->form != ST_NAME_PROPERTIES && rule->count != (is_object ? name->name->count : 1))
         return SLUICE_OK;
     for (uint32_t i = 0; i < rule->count; i++) {
         const st_node *member = is_object ? st_node_member(name->name, rule->properties[i]) : name->name;
         if (!member || member->kind == ST_NODE_NULL)
             return SLUICE_OK;
+        if (rule->count == 1 && member == name->only)
+            break;
+        if (i == 0)
+            values[0].length = values[1].length = 0;
+        name->only = rule->count == 1 ? member : NULL;
         PF_TRY(st_canonical_node(member, &values[0], err));
         PF_TRY(interpret(member, name->form == ST_NAME_TEXT, &values[1], err));
     }

@@ -1,6 +1,7 @@
 /* See placement.h. In builds with failpoints, SLUICE_TEST_OWN_TYPES=N replaces both budgets, and
  * SLUICE_TEST_CROWDED_TYPES=N makes any schema of N types crowded. */
 #include "store/schema/placement.h"
+#include "platform/array.h"
 #include "platform/test_switch.h"
 #include "store/schema/extra.h"
 #include "store/schema/grow.h"
@@ -132,10 +133,18 @@ sluice_status st_schema_place_node(st_schema *schema, const char *const *labels,
 
 /* ---- relationships ---- */
 
-static const st_type_def *choose_edge_type(const st_schema *schema, const char *label, uint64_t from, uint64_t to)
+static uint16_t *chain_of(const st_pair_index *index, uint64_t from, uint64_t to)
+{
+    return &index->first[pf_xxh64_of((uint64_t[]){from, to}, 2 * sizeof from) % ST_SCHEMA_TYPES_MAX];
+}
+
+/* `index` may be NULL. Position 0 is never that of an edge type. */
+static const st_type_def *choose_edge_type(const st_pair_index *index, const st_schema *schema, const char *label,
+                                           uint64_t from, uint64_t to)
 {
     const st_type_def *shared = NULL;
-    for (uint32_t i = 0; i < schema->type_count; i++) {
+    for (uint32_t i = index ? *chain_of(index, from, to) : 1; i > 0 && i < schema->type_count;
+         i = index ? index->next[i] : i + 1) {
         const st_type_def *type = &schema->types[i];
         if (!type->edge || schema->types[type->from].table != from || schema->types[type->to].table != to)
             continue;
@@ -146,16 +155,46 @@ static const st_type_def *choose_edge_type(const st_schema *schema, const char *
     return shared;
 }
 
+static const st_type_def *if_ready(const st_schema *schema, const char *label, const st_type_def *type)
+{
+    return type && (!type->shared || st_labels_has(&schema->shared_labels, label)) ? type : NULL;
+}
+
 const st_type_def *st_edge_type_for(const st_schema *schema, const char *label, uint64_t from, uint64_t to)
 {
-    const st_type_def *type = choose_edge_type(schema, label, from, to);
-    return type && (!type->shared || st_labels_has(&schema->shared_labels, label)) ? type : NULL;
+    return if_ready(schema, label, choose_edge_type(NULL, schema, label, from, to));
+}
+
+sluice_status st_pair_index_find(st_pair_index *index, const st_schema *schema, const char *label, uint64_t from,
+                                 uint64_t to, const st_type_def **ret_type, sluice_error *err)
+{
+    _Static_assert(ST_SCHEMA_TYPES_MAX <= UINT16_MAX, "a chain holds any position");
+    if (!index->first) {
+        PF_TRY(PF_NEW(index->first, (size_t)2 * ST_SCHEMA_TYPES_MAX, err));
+        index->next = index->first + ST_SCHEMA_TYPES_MAX;
+    }
+    for (; index->count < schema->type_count; index->count++) {
+        const st_type_def *type = &schema->types[index->count];
+        if (!type->edge)
+            continue;
+        uint16_t *link = chain_of(index, schema->types[type->from].table, schema->types[type->to].table);
+        while (*link)
+            link = &index->next[*link];
+        *link = (uint16_t)index->count;
+    }
+    *ret_type = if_ready(schema, label, choose_edge_type(index, schema, label, from, to));
+    return SLUICE_OK;
+}
+
+void st_pair_index_free(st_pair_index *index)
+{
+    free(index->first);
 }
 
 sluice_status st_schema_place_edge(st_schema *schema, const char *label, uint64_t from, uint64_t to,
                                    uint64_t *ret_table, sluice_error *err)
 {
-    const st_type_def *type = choose_edge_type(schema, label, from, to);
+    const st_type_def *type = choose_edge_type(NULL, schema, label, from, to);
     const uint32_t nodes = count_node_types(schema);
     if (!st_label_is_valid(label, strlen(label)))
         return pf_fail(err, SLUICE_INVALID_NAME, "a label has 1 to 255 bytes and no control characters");

@@ -21,6 +21,17 @@ sluice_status st_schema_place_node(st_schema *schema, const char *const *labels,
                                    sluice_error *err);
 sluice_status st_schema_place_edge(st_schema *schema, const char *label, uint64_t from, uint64_t to,
                                    uint64_t *ret_table, sluice_error *err);
+
+/* The edge types of one schema by their endpoints. It starts zeroed. The schema may gain edge types, but no node types. */
+typedef struct st_pair_index {
+    uint16_t *first, *next; /* positions: per hash of a pair, and per type; 0 ends a chain */
+    uint32_t count;         /* of the types seen */
+} st_pair_index;
+/* st_edge_type_for, without a pass over all types. */
+sluice_status st_pair_index_find(st_pair_index *index, const st_schema *schema, const char *label, uint64_t from,
+                                 uint64_t to, const st_type_def **ret_type, sluice_error *err);
+void st_pair_index_free(st_pair_index *index);
+
 /* Are these labels exactly the type's, so that a row need not store them? */
 bool st_type_is_exactly(const st_type_def *type, const st_scope *set);
 /* Would a new set of labels go to the shared type? */

@@ -1,6 +1,7 @@
 """One run of the part "labels". Prints a line for each measure.
 
     bench_labels.py facts GRAPH COUNT PER_COMMIT LABELS TYPES [shared]
+    bench_labels.py load GRAPH COUNT LABELS TYPES
     bench_labels.py model GRAPH LABELS WRITES
 """
 
@@ -10,6 +11,7 @@ import os
 import random
 import statistics
 import sys
+import tempfile
 import time
 
 import sluice
@@ -64,6 +66,28 @@ def run_facts(path: str, count: int, per_commit: int, labels: int, types: int, s
         assert graph.query("MATCH ()-[r]->() RETURN count(r)").single()[0] == len(facts)
 
 
+def run_load(path: str, count: int, labels: int, types: int) -> None:
+    """One load, of a file for each label and relationship type. An endpoint is a name, of any label."""
+    dice, nodes = random.Random(1), count // 10
+    files: dict[str, list[str]] = {}
+    for i in range(nodes):
+        files.setdefault(f":L{i % labels}", ["name"]).append(f"entity {i}")
+    for i in range(count):
+        files.setdefault(f":R{i % types}", ["from.name,to.name"]).append(
+            f"entity {dice.randrange(nodes)},entity {dice.randrange(nodes)}")
+    with sluice.Graph.create(path) as graph, tempfile.TemporaryDirectory(dir=os.path.dirname(path)) as directory:
+        inputs = {name: os.path.join(directory, name[1:] + ".csv") for name in files}
+        for name, lines in files.items():
+            with open(inputs[name], "w", encoding="utf-8") as file:
+                file.write("\n".join(lines) + "\n")
+        for label in range(min(labels, nodes)):
+            graph.query(f"CREATE CONSTRAINT FOR (n:L{label}) REQUIRE n.name IS UNIQUE")
+        began = time.perf_counter()
+        graph.load(inputs)
+        finish_load(graph, path, began)
+        assert graph.query("MATCH ()-[r]->() RETURN count(r)").single()[0] == count
+
+
 def run_model(path: str, labels: int, writes: int) -> None:
     """Four indexes and three combinations for each label, with a node each. Each statement is a commit."""
     create = "CREATE (:%s {p0: $text, p1: $text, p2: $text, p3: $text})"
@@ -89,5 +113,7 @@ if __name__ == "__main__":
     numbers = [int(argument) for argument in sys.argv[3:7]]
     if sys.argv[1] == "facts":
         run_facts(sys.argv[2], numbers[0], numbers[1], numbers[2], numbers[3], "shared" in sys.argv[7:])
+    elif sys.argv[1] == "load":
+        run_load(sys.argv[2], *numbers)
     else:
         run_model(sys.argv[2], *numbers)

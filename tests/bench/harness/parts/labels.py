@@ -20,6 +20,11 @@ def cases_of(sizes: Any) -> dict[str, tuple[int, int]]:
     return {f"{count} facts, {each} per commit": (count, each) for each in (1, min(count, 1000))}
 
 
+def load_of(sizes: Any) -> tuple[str, int]:
+    count = max(count for count, _ in cases_of(sizes).values())
+    return f"{count} facts in one load", count
+
+
 def model_of(sizes: Any) -> tuple[str, int]:
     labels = max(sizes.graphs[0][1] // 1000, 4)
     return f"{labels} labels, {3 * labels} combinations and {4 * labels} indexes", labels
@@ -27,9 +32,10 @@ def model_of(sizes: Any) -> tuple[str, int]:
 
 def bars_of(sizes: Any) -> list[Bar]:
     large = model_of(sizes)[0]
+    pairs = [(case, subject) for case in cases_of(sizes) for subject in (MANY, SHARED)] + [(load_of(sizes)[0], MANY)]
     facts = [Bar(f"{case}, over {subject}: {measure}", ONE,
                  *(("labels", case, name, measure) for name in (subject, ONE)), 3)
-             for case in cases_of(sizes) for subject in (MANY, SHARED) for measure in ("time", "disk", "disk after gc")]
+             for case, subject in pairs for measure in ("time", "disk", "disk after gc")]
     return facts + [Bar(f"a {measure} of {large}", SMALL,
                         *(("labels", MODEL, name, measure) for name in (large, SMALL)), 2)
                     for measure in ("write to the first label", "write to the last label")]
@@ -46,6 +52,8 @@ def compare(bench: Any, case: str, work: str, subjects: dict[str, tuple[Any, ...
 def run(bench: Any) -> None:
     for case, counts in cases_of(bench.sizes).items():
         compare(bench, case, "facts", {subject: (*counts, *shape) for subject, shape in FACTS.items()})
+    case, count = load_of(bench.sizes)
+    compare(bench, case, "load", {subject: (count, *FACTS[subject]) for subject in (ONE, MANY)})
     (large, labels), writes = model_of(bench.sizes), 5 * bench.sizes.calls ** 2
     compare(bench, MODEL, "model", {SMALL: (3, writes), large: (labels, writes)})
     bench.remove("labels")

@@ -1,0 +1,125 @@
+/* Which loads are wide, and their plan (load_wide.h). In builds with failpoints, SLUICE_TEST_WIDE_TABLES replaces LEAST_TABLES. */
+#include "adapters/load/load_wide.h"
+#include "adapters/common/commit.h"
+#include "adapters/common/growth.h"
+#include "platform/process/memory.h"
+#include "platform/test_switch.h"
+
+#define LEAST_TABLES 32
+#define INPUT_BYTES  (UINT64_C(64) << 20) /* of extracted text, whose rows then about fill a record */
+#define MEMORY_PART  64u                  /* records and their model take many times the bytes of the text */
+
+static bool is_wide(const co_load_options *options)
+{
+    uint64_t tables = 0, bytes = 0;
+
+    if (!options->basis || !options->basis->by_type || options->mode == CO_LOAD_SYNC ||
+        options->mode == CO_LOAD_OVERWRITE || (options->mode == CO_LOAD_UPSERT && options->dry_run))
+        return false;
+    for (uint32_t i = 0; i < options->input_count; i++) {
+        tables += i == 0 || options->inputs[i].type != options->inputs[i - 1].type;
+        bytes += options->inputs[i].source->size;
+    }
+    return tables >= (uint64_t)pf_test_switch("SLUICE_TEST_WIDE_TABLES", LEAST_TABLES) &&
+           bytes <= tables * ST_ATTACHED_EDIT_MAX && bytes <= pf_memory_part(MEMORY_PART, 0, INPUT_BYTES) &&
+           (!options->memory || bytes <= options->memory / MEMORY_PART);
+}
+
+/* As the only item of plan 0. */
+static sluice_status write_rejects(load_job *job, sluice_error *err)
+{
+    const pf_buffer *lines = &job->spec->wide->rejects;
+    char name[WK_SPOOL_NAME];
+    wk_spool_file file;
+
+    co_result_name_in(0, &load_rejects_phase, 0, name);
+    PF_TRY(wk_spool_begin(&job->runner.spool, name, &file, err));
+    const sluice_status status = wk_spool_append(&file, lines->data, lines->length, err);
+    if (status == SLUICE_OK)
+        return wk_spool_end(&file, NULL, err);
+    wk_spool_abandon(&file);
+    return status;
+}
+
+static sluice_status begin_write(void *context, co_write *write, sluice_error *err)
+{
+    load_job *job = context;
+    const pf_sha256 *given = job->spec->options->request;
+
+    PF_ASSERT(given || !write->request->operation_given);
+    job->request = given ? *given : pf_sha256_of(&write->request->operation, sizeof(pf_id));
+    PF_TRY(co_write_set_request(write, &job->request, &(bool){0}, err));
+    if (write->executor->advance)
+        write->executor->advance(write->executor->context, job->spec->wide->records.count, 0);
+    return job->spec->wide->rejected > 0 ? write_rejects(job, err) : SLUICE_OK;
+}
+
+sluice_status load_wide_open(load_spec *spec, load_wide *wide, sluice_error *err)
+{
+    *wide = (load_wide){.fits = is_wide(spec->options)};
+    if (!wide->fits)
+        return SLUICE_OK;
+    spec->wide = wide;
+    spec->payload = begin_write;
+    spec->job.request.incremental = false;
+    spec->job.pool.workers = 1;
+    PF_TRY(load_wide_parse(spec, wide, err));
+    wide->fits &= wide->records.count > 0;
+    if (wide->fits)
+        wide->outcomes.items[0].items = 1;
+    return SLUICE_OK;
+}
+
+void load_wide_free(load_wide *wide)
+{
+    free(wide->records.items);
+    free(wide->types.items);
+    free(wide->outcomes.items);
+    pf_buffer_free(&wide->rejects);
+    pf_arena_free(&wide->arena);
+}
+
+static sluice_status plan_records(load_job *job, co_write *write, sluice_error *err)
+{
+    const load_wide *wide = job->spec->wide;
+
+    return mut_plan_typed(write, wide->records.items, (uint32_t)wide->records.count, &(co_caller){0},
+                          (st_watch){load_check_cancelled, job->runner.executor}, err);
+}
+
+static sluice_status plan_with_schema(load_job *job, co_write *write, sluice_error *err)
+{
+    st_snapshot *base = write->base, *recast = NULL;
+
+    if (!job->payload.schema)
+        PF_TRY(st_schema_copy(job->spec->options->evolved, &job->payload.schema, err));
+    PF_TRY(ad_stage_growth(write, job->payload.schema, err));
+    PF_TRY(st_snapshot_recast(base, job->payload.schema, &recast, err));
+    write->base = recast;
+    const sluice_status status = plan_records(job, write, err);
+    write->base = base;
+    st_snapshot_close(recast);
+    PF_TRY(status);
+    return ad_gate_schema(write, err);
+}
+
+sluice_status load_wide_plan(load_job *job, co_write *write, sluice_error *err)
+{
+    const load_spec *spec = job->spec;
+    st_log *log = NULL;
+
+    PF_ASSERT(pf_sha256_equal(&write->delta.schema_identity, &spec->options->basis->reads.schema_identity));
+    PF_TRY(st_graph_log(write->graph, st_snapshot_view(write->base)->incarnation, &log, err));
+    write->row_records = st_log_version(log) >= 2;
+    write->arms = !write->row_records;
+    write->delta.commit.rejected = spec->wide->rejected;
+    PF_TRY(spec->options->evolved ? plan_with_schema(job, write, err) : plan_records(job, write, err));
+    write->arms |= write->request->creates;
+    if (spec->options->dry_run) /* as with staging, it reports its inserts only by type */
+        write->delta.commit.inserted = 0;
+    PF_TRY(load_basis_read(spec->options->basis, write, err));
+    if (!spec->options->skip_bad_rows)
+        return SLUICE_OK;
+    job->outcome = write->delta.commit.id;
+    return load_outcome_put(spec, &job->runner.spool, &job->outcome, spec->wide->outcomes.items, err);
+}

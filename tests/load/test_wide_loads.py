@@ -1,0 +1,135 @@
+"""A load of few rows into many tables stages no files, and does what staging does."""
+
+import contextlib
+import glob
+import json
+import os
+import random
+import shutil
+import signal
+import time
+from typing import Any
+
+from support.program import ProgramTest, descendants, main, seed_of_run
+
+LABELS, NODES = 6, 240
+CONTENT = ("MATCH (a) OPTIONAL MATCH (a)-[r]->(b) "
+           "RETURN labels(a) AS l, properties(a) AS a, type(r) AS t, properties(r) AS r, b.k AS b")
+WIDE, STAGED = {"SLUICE_TEST_WIDE_TABLES": "1"}, {"SLUICE_TEST_WIDE_TABLES": "99999"}
+
+
+class WideLoads(ProgramTest):  # type: ignore[misc]
+    def setUp(self) -> None:
+        super().setUp()
+        self.environment.update(SLUICE_TEST_LARGE_SCHEMAS="1", SLUICE_TEST_OWN_TYPES=str(LABELS))
+        self.done("init", "G", "--open")
+        for label in range(LABELS):
+            self.done("query", "G", f"CREATE CONSTRAINT FOR (n:L{label}) REQUIRE n.k IS UNIQUE")
+        self.load(*(self.source(f"L{i}", [{"k": k} for k in range(i, NODES, LABELS)]) for i in range(LABELS)))
+
+    def source(self, name: str, rows: list[dict[str, object]]) -> str:
+        return f":{name}={self.write(name + '.jsonl', ''.join(json.dumps(row) + chr(10) for row in rows))}"
+
+    def facts(self, graph: str, branch: str = "main") -> list[str]:
+        lines = self.done("query", graph, CONTENT, "--json", "--branch", branch).lines
+        return sorted(json.dumps(line, sort_keys=True) for line in lines)
+
+    def edges(self, branch: str = "main") -> int:
+        return sum('"b": null' not in fact for fact in self.facts("G", branch))
+
+    def dense(self) -> list[str]:
+        return [self.source(f"R{i}", [{"from.k": k, "to.k": k // LABELS} for k in range(i, NODES, 5)])
+                for i in range(5)]
+
+    def test_no_mode_stages_a_file(self) -> None:
+        bad = self.source("S", [{"from.k": 0, "to.k": 1}, {"from.k": 0, "to.k": -1}])
+        for words, count in (((), NODES), (("--mode", "upsert"), NODES), (("--mode", "delete"), 0),
+                             ((bad, "--on-error", "skip"), NODES + 1),
+                             (("--branch", "new", "--create-branch"), NODES + 1)):
+            writer = self.start("load", "G", *self.dense(), *words, env={"SLUICE_FAILPOINT": "prepare.after_plan=stop"})
+            stopped = self.stopped_process(writer)
+            staged = len(glob.glob(self.path("G/tables/*")))
+            os.kill(stopped, signal.SIGCONT)
+            self.assertEqual((self.finish(writer).code, staged, self.edges()), (0, 0, count), words)
+        self.assertEqual(self.edges("new"), 2 * NODES + 1)
+        self.clean()
+
+    def test_one_large_table_among_them(self) -> None:
+        large: list[dict[str, object]] = [{"from.k": 0, "to.k": 1, "s": f"{i:0999}"} for i in range(80)]
+        self.load(*self.dense(), self.source("S", large), "--branch", "new", "--create-branch")
+        self.load(*self.dense(), self.source("S", [*large, {"from.k": -1}]), "--on-error", "skip")
+        self.load(*self.dense(), self.source("S", large))
+        self.assertEqual((self.edges("new"), self.edges()), (NODES + 80, 2 * (NODES + 80)))
+        self.clean()
+
+    def test_a_killed_load_is_atomic_and_commits_once(self) -> None:
+        for i, (point, branch) in enumerate((("arm.after", "new"), ("prepare.after_plan", "main"))):
+            words = ["load", "G", *self.dense(), "--branch", branch, *["--create-branch"] * (branch == "new"),
+                     "--op-id", f"00000000-0000-4000-8000-00000000000{i}"]
+            writer = self.start(*words, env={"SLUICE_FAILPOINT": point + "=stop"})
+            for pid in dict.fromkeys([writer.pid, self.stopped_process(writer)]):
+                with contextlib.suppress(ProcessLookupError):
+                    os.kill(pid, signal.SIGKILL)
+            self.finish(writer)
+            self.done("recover", "G")
+            self.assertEqual(self.edges(), 0)
+            for _ in range(2):
+                self.done(*words)
+                self.assertEqual(self.edges(branch), NODES)
+        self.done("gc", "G")
+        self.clean()
+
+    def test_an_endpoint_that_is_deleted_meanwhile_is_skipped(self) -> None:
+        self.load(*self.dense())
+        writer = self.start("load", "G", *self.dense(), "--on-error", "skip",
+                            env={"SLUICE_FAILPOINT": "prepare.after_plan=stop"})
+        self.stopped_process(writer)
+        self.assertEqual(self.finish(self.start("query", "G", "MATCH (a:L0 {k: 120}) DETACH DELETE a")).code, 0)
+        self.assertEqual(self.resume(writer).code, 0)
+        self.assertEqual(self.edges(), 2 * (NODES - 1))
+        self.clean()
+
+    def resume(self, writer: Any) -> Any:
+        """Each new process of the load stops again."""
+        while writer.poll() is None:
+            for pid in [writer.pid, *descendants(writer.pid)]:
+                with contextlib.suppress(ProcessLookupError):
+                    os.kill(pid, signal.SIGCONT)
+            time.sleep(0.01)
+        return self.finish(writer)
+
+    def outcome(self, graph: str, words: list[str], env: dict[str, str]) -> object:
+        self.write("rejects", "")
+        ended = self.run_program("load", graph, *words, "--json", env=env)
+        answer = ended.error if ended.code else ended.document
+        kept = {name: answer.get(name)
+                for name in ("code", "message", "rows", "inserted", "updated", "deleted", "rejected")}
+        return ended.code, kept, self.read("rejects"), self.facts(graph)
+
+    def test_results_equal_those_of_staging(self) -> None:
+        dice = random.Random(seed_of_run())
+        shutil.copytree(self.path("G"), self.path("S"))
+
+        def values(mixed: bool) -> dict[str, object]:
+            choices: dict[str, list[object]] = {"i": [1, 2, None], "s": ["", 'a,"b"\n', "nul\0"][:2 + mixed],
+                                                "f": [0.0, -0.0, "text"][:2 + mixed],
+                                                "b": [True, False], "l": [[1], [2, 3]]}
+            return {name: dice.choice(some) for name, some in choices.items() if dice.random() < 0.5}
+
+        for step in range(40 if os.environ.get("SLUICE_LONG") else 10):
+            mode = dice.choice(["insert", "upsert", "upsert", "delete"])
+            skips, mixed = dice.random() < 0.5, step % 8 == 7
+            keys = [0, 1, 6, 7] * 2 + [-1] * skips
+            words = [self.source(name, [{"from.k": dice.choice(keys), "to.k": dice.choice(keys), **values(mixed)}
+                                        for _ in range(4)]) for name in dice.sample("PQRST", 3)]
+            if dice.random() < 0.4:
+                words.append(self.source(dice.choice(["L0", "L0:X", "L2"]),
+                                         [{"k": NODES + dice.randrange(9), **values(mixed)} for _ in range(3)]))
+            words += ["--mode", mode, *["--on-error", "skip", "--rejects", "rejects"] * skips]
+            words += ["--dry-run"] * (dice.random() < 0.15)
+            self.assertEqual(self.outcome("G", words, WIDE), self.outcome("S", words, STAGED), words)
+        self.clean()
+
+
+if __name__ == "__main__":
+    main()
