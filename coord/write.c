@@ -15,8 +15,14 @@
 #include "platform/check.h"
 #include "platform/clock.h"
 #include "platform/process/tally.h"
+#include "store/graph/term.h"
 
 #define FREE_RESTARTS_MAX 32u /* so many owners of intents may die during one write */
+
+static sluice_status check_fence(co_run *run, sluice_error *err)
+{
+    return st_fence_check(run->volume, err);
+}
 
 static const struct {
     sluice_phase phase;
@@ -29,6 +35,7 @@ static const struct {
     {SLUICE_PHASE_PREPARE, co_stage_features}, /*    record the required features that a new schema uses */
     {SLUICE_PHASE_PREPARE, co_combine_plan},   /*      commit queue: plan the guests */
     {SLUICE_PHASE_PREPARE, co_stage_seal},     /*    add incremental compaction; digest the delta */
+    {SLUICE_PHASE_PREPARE, check_fence},       /*    refuse the graph of a host that is not the primary */
     {SLUICE_PHASE_GATES, co_stage_gates},      /* C  wait for reservations; take the gates; list the intents again */
     {SLUICE_PHASE_REVALIDATE, co_stage_revalidate}, /* D  check the new generations against the read set */
     {SLUICE_PHASE_ARM, co_stage_arm},               /* E  write the intent */

@@ -56,7 +56,7 @@ function(sluice_script_test area script interpreter)
   set_tests_properties(${area}.${name} PROPERTIES ENVIRONMENT "${script_environment}")
 endfunction()
 
-set(standalone test_fork_allocation) # programs that replace functions of the C library
+set(standalone test_promotion test_fork_allocation) # programs that replace functions of the C library
 
 file(GLOB areas CONFIGURE_DEPENDS LIST_DIRECTORIES true ${CMAKE_CURRENT_SOURCE_DIR}/*)
 foreach(area_dir ${areas})
@@ -129,6 +129,11 @@ set_tests_properties(lib.test_lib_parquet_cost PROPERTIES ENVIRONMENT SLUICE_DUC
 # These open graphs by the million. Without the option, jemalloc clears each large block by giving its pages back: a fifth of the time.
 set_tests_properties(sim.test_sim sim.test_queue sim.test_bucket sim.test_statement_sim matrix.test_every_disk matrix.test_power_loss
   lib.test_lib_damage PROPERTIES ENVIRONMENT MALLOC_CONF=thp:always)
+
+# It maps a host's paths to a simulated disk.
+foreach(name pf_volume_open pf_folder_is_missing pf_path_exists st_folder_prepare st_graph_open host_keys_each)
+  target_link_options(test_promotion PRIVATE -Wl,--wrap=${name})
+endforeach()
 
 # The recovery matrix writes by loads, too.
 target_link_libraries(sluice_test_matrix PUBLIC sluice_test_load)

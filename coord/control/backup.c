@@ -432,6 +432,8 @@ static sluice_status run(co_backup_job *job, sluice_error *err)
     PF_TRY(co_backup_copy_files(job, err));
     PF_TRY(co_backup_copy_logs(job, err));
     PF_TRY(co_backup_check(job, err));
+    if (job->report->first && job->hooks.owner.run)
+        PF_TRY(job->hooks.owner.run(job->hooks.owner.context, err));
     return co_backup_commit(job, format, err);
 }
 

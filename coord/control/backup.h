@@ -35,6 +35,11 @@ sluice_status co_backup_run_share(const co_backup_job *job, const co_backup_shar
 /* Runs all shares of the job's current step, which reads `bytes`, or none if that is not worth a pool. */
 typedef sluice_status co_backup_pool_fn(void *context, co_backup_job *job, uint64_t bytes,
                                         const co_backup_report *so_far, bool *ret_ran, sluice_error *err);
+/* A missing copy has lost its term, so only the caller can tell whether it is still the owner. */
+typedef struct co_owner_check {
+    sluice_status (*run)(void *context, sluice_error *err); /* before a first backup begins and commits; may be NULL */
+    void *context;
+} co_owner_check;
 typedef struct co_backup_hooks { /* either may be NULL */
     co_backup_progress_fn *progress;
     co_backup_pool_fn *pool; /* not used with an object store */
@@ -42,7 +47,9 @@ typedef struct co_backup_hooks { /* either may be NULL */
     bool compact;          /* a first copy in a directory is laid out as by st_graph_init_compact */
     uint64_t term;         /* of the caller, as the owner of the copy; 0: none (coord/control/follower.h) */
     uint64_t keep_seconds; /* for which the copy keeps earlier states */
-    int64_t at_us;         /* copy the state that the source, itself a backup, keeps of this time; 0: its newest */
+    bool drops_past;       /* if that is 0, they are deleted; else they are left as they are */
+    co_owner_check owner;
+    int64_t at_us; /* copy the state that the source, itself a backup, keeps of this time; 0: its newest */
 } co_backup_hooks;
 
 /* Copies `graph` to `destination`. The graph is open for writing, so that what is copied is acknowledged; where it

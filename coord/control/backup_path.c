@@ -122,7 +122,9 @@ static pf_deadline batch_expiry(const co_follower *follower, int64_t first_us)
 
 static sluice_status collect(co_follower *follower, st_graph *copy, co_backup_report *report, sluice_error *err)
 {
-    const co_gc_options options = {.files_only = true, .keep_seconds = follower->hooks.keep_seconds};
+    const bool expires = follower->hooks.keep_seconds > 0 || follower->hooks.drops_past;
+    const co_gc_options options = {.files_only = true,
+                                   .keep_seconds = expires ? follower->hooks.keep_seconds : UINT32_MAX};
     co_gc_report gone = {0};
     if (!is_collection_due(follower))
         return follower->bucket ? gc_bucket_images(copy, err) : SLUICE_OK;
@@ -161,6 +163,8 @@ done:
 static sluice_status copy_all(co_follower *follower, co_backup_report *ret_report, sluice_error *err)
 {
     pf_volume *volume = NULL;
+    if (follower->hooks.owner.run)
+        PF_TRY(follower->hooks.owner.run(follower->hooks.owner.context, err));
     PF_TRY(open_copy(follower, true, &volume, err));
     int64_t since_us = 0;
     PF_TRY(follower->bucket

@@ -42,9 +42,10 @@ static bool is_current(pf_volume *copy, const char *local)
 {
     pf_volume *volume = NULL;
     st_cut theirs = {0}, ours = {0};
-    const bool current = local && pf_volume_open(local, PF_READ, &volume, NULL) == SLUICE_OK &&
+    const bool current = local && pf_volume_open(local, PF_WRITE, &volume, NULL) == SLUICE_OK &&
                          read_stamp(copy, &theirs) && read_stamp(volume, &ours) && st_cut_equal(&theirs, &ours) &&
-                         st_cut_check_tails(volume, &ours, NULL) == SLUICE_OK;
+                         st_cut_check_tails(volume, &ours, NULL) == SLUICE_OK &&
+                         pf_sync_dir(volume, "", NULL) == SLUICE_OK; /* its round may have died before that */
     st_cut_free(&theirs);
     st_cut_free(&ours);
     pf_volume_close(volume);
@@ -73,5 +74,39 @@ sluice_status co_copy_raise_term(const char *copy, uint64_t term, const char *lo
         status = pf_is_there(volume, ST_FORMAT_FILE, &is_graph, err);
     *ret_state = !is_graph ? CO_COPY_UNFINISHED : is_current(volume, local) ? CO_COPY_CURRENT : CO_COPY_DIFFERS;
     pf_volume_close(volume);
+    return status;
+}
+
+typedef struct comparison {
+    st_graph *graph;
+    st_cut stamp;
+} comparison;
+
+static sluice_status compare_cuts(void *context, const st_cut *cut, sluice_error *err)
+{
+    const comparison *sides = context;
+    st_graph *view = NULL;
+    PF_TRY(st_graph_at(st_graph_volume(sides->graph), cut, &view, err));
+    const sluice_status status = st_cut_check_continues(view, &sides->stamp, err);
+    st_graph_close(view);
+    return status;
+}
+
+sluice_status co_copy_check_continued(const char *copy, const char *local, sluice_error *err)
+{
+    comparison sides = {0};
+    pf_volume *volume = NULL;
+    sluice_error cause = {0};
+    PF_TRY(pf_is_s3_url(copy) ? st_bucket_open(copy, PF_READ, &volume, err)
+                              : pf_volume_open(copy, PF_READ, &volume, err));
+    const bool interrupted = pf_stat_path(volume, ST_BACKUP_BEFORE, &(pf_stat){0}, NULL) == SLUICE_OK;
+    sluice_status status = st_cut_read(volume, interrupted ? ST_BACKUP_BEFORE : ST_BACKUP_FILE, &sides.stamp, err);
+    pf_volume_close(volume);
+    if (status == SLUICE_OK && st_graph_open(local, PF_WRITE, &sides.graph, &cause) == SLUICE_OK &&
+        pf_id_equal(&sides.stamp.graph, st_graph_id(sides.graph)) &&
+        co_backup_with_cut(sides.graph, compare_cuts, &sides, &cause) == SLUICE_ALREADY_EXISTS)
+        status = pf_fail(err, SLUICE_ALREADY_EXISTS, "%s", cause.message);
+    st_graph_close(sides.graph);
+    st_cut_free(&sides.stamp);
     return status;
 }

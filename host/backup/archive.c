@@ -172,6 +172,10 @@ static sluice_status decode_owner(const cJSON *document, host_archive *head, slu
     const cJSON *changes = NULL;
     PF_TRY(st_json_get_id(document, "owner", &head->owner.id, err));
     PF_TRY(st_json_get_u64(document, "term", &head->owner.term, err));
+    if (st_json_field(document, "deleted"))
+        PF_TRY(st_json_get_u64(document, "deleted", &head->deleted, err));
+    if (st_json_field(document, "nonce"))
+        PF_TRY(st_json_get_id(document, "nonce", &head->nonce, err));
     PF_TRY(st_json_get_id(document, "epoch", &head->changes.since.epoch, err));
     PF_TRY(st_json_get_u64(document, "since", &head->changes.since.number, err));
     PF_TRY(st_json_get_array(document, "changes", &changes, err));
@@ -218,11 +222,16 @@ sluice_status host_archive_refresh(host_archive *archive, sluice_error *err)
     return read_head(archive, archive, err);
 }
 
+static bool same_owner(const host_owner *one, const host_owner *other)
+{
+    return one->term == other->term && pf_id_equal(&one->id, &other->id);
+}
+
 sluice_status host_archive_check_writer(const host_archive *archive, sluice_error *err)
 {
     host_archive head = {0};
     sluice_status status = read_head(archive, &head, err);
-    if (status == SLUICE_OK && !pf_id_equal(&head.owner.id, &archive->writer.id))
+    if (status == SLUICE_OK && !same_owner(&head.owner, &archive->writer))
         status = host_fail_taken_over(head.owner.term, err);
     host_archive_close(&head);
     return status;
@@ -314,16 +323,24 @@ static sluice_status edit_head(const host_archive *archive, const cJSON *old, vo
         PF_GOTO(status, done, decode_head(old, &stored, err));
     else if (archive->owner.term)
         PF_GOTO(status, done, pf_fail(err, SLUICE_NOT_FOUND, "the backup has lost its " HEAD ".json"));
-    if (!pf_id_equal(&stored.owner.id, &archive->writer.id) &&
-        !(part == HOST_SAVE_OWNER && pf_id_equal(&stored.owner.id, &archive->owner.id)))
+    const pf_id *nonce = part == HOST_SAVE_OWNER ? &archive->nonce : &stored.nonce;
+    if (!(same_owner(&stored.owner, &archive->writer) && pf_id_equal(&stored.nonce, nonce)) &&
+        !(part == HOST_SAVE_OWNER && same_owner(&stored.owner, &archive->owner)))
         PF_GOTO(status, done, host_fail_taken_over(stored.owner.term, err));
     op_put_text(json, "format", archive->writer.term ? FORMAT_OWNED : FORMAT);
-    if (!pf_id_is_nil(&archive->directory))
-        op_put_id(json, "directory", &archive->directory);
+    const host_archive *described = part == HOST_SAVE_DELETED ? &stored : archive;
+    if (!pf_id_is_nil(&described->directory))
+        op_put_id(json, "directory", &described->directory);
     put_u64(json, "time", (uint64_t)(part == HOST_SAVE_TIME || !stored.time_us ? archive->time_us : stored.time_us));
-    op_put_text(json, "configuration", archive->configuration);
+    op_put_text(json, "configuration", described->configuration);
     if (archive->writer.term) {
         put_changes(json, part == HOST_SAVE_CHANGES ? &archive->changes : &stored.changes);
+        if (part == HOST_SAVE_DELETED && archive->deleted > stored.deleted)
+            stored.deleted = archive->deleted;
+        if (stored.deleted)
+            put_u64(json, "deleted", stored.deleted);
+        if (!pf_id_is_nil(nonce))
+            op_put_id(json, "nonce", nonce);
         op_put_id(json, "owner", &archive->writer.id);
     }
 done:
@@ -392,6 +409,10 @@ static sluice_status decode_record(const cJSON *document, host_record *record, s
     PF_TRY(get_time(document, &record->time_us, err));
     PF_TRY(st_json_get_bool(document, "listed", &record->listed, err));
     PF_TRY(st_json_get_text(document, "entry", &entry, err));
+    if (st_json_field(document, "revision")) {
+        PF_TRY(st_json_get_u64(document, "revision", &record->revision.number, err));
+        PF_TRY(st_json_get_u64(document, "revision_term", &record->revision.term, err));
+    }
     record->state = HOST_NEW;
     record->entry.length = 0;
     while (record->state < HOST_DELETING && strcmp(state, states[record->state]) != 0)
@@ -430,6 +451,10 @@ static void put_record(st_json *json, const host_record *record)
     op_put_bool(json, "listed", record->listed);
     st_json_name(json, "entry");
     st_json_bytes_text(json, record->entry.length ? (const char *)record->entry.data : "", record->entry.length);
+    if (record->revision.term) {
+        put_u64(json, "revision", record->revision.number);
+        put_u64(json, "revision_term", record->revision.term);
+    }
 }
 
 /* A promotion may have missed a record that is absent or new, so only host.json can fence its writer. If that still names
@@ -484,6 +509,12 @@ sluice_status host_record_delete(host_archive *archive, host_record *record, slu
     host_entry_name copy, prefix, id, file;
     (void)host_entry_file(GRAPHS "/", record->key, copy);
     (void)host_entry_file(host_entry_file(RECORDS "/", record->key, id), HOST_LIVE, file);
+    if (record->revision.term && archive->writer.term) {
+        host_archive head = *archive;
+        head.deleted = record->revision.number;
+        head.time_us = 0; /* the stored one stays */
+        PF_TRY(update(&head, HEAD, edit_head, &(host_saving){HOST_SAVE_DELETED}, err));
+    }
     record->state = HOST_DELETING;
     PF_TRY(host_record_write(archive, record, err));
     PF_TRY(PF_FAILPOINT(HOST_BACKUP_BEFORE_DELETE, err));

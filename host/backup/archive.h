@@ -56,6 +56,8 @@ typedef struct host_archive {
     char *configuration; /* NULL: none */
     host_owner owner;    /* as last read */
     host_owner writer;   /* as which this handle writes */
+    pf_id nonce;         /* of the swap that began the term; the writer's during that swap */
+    uint64_t deleted;    /* the highest revision number of a record that was deleted */
     host_changes changes;
 } host_archive;
 
@@ -68,6 +70,7 @@ sluice_status host_archive_check_writer(const host_archive *archive,
 typedef enum host_saving {
     HOST_SAVE_TIME,
     HOST_SAVE_CHANGES,
+    HOST_SAVE_DELETED,
     HOST_SAVE_OWNER /* the writer replaces the owner that was last read; FENCED if another one already has */
 } host_saving;
 /* Writes that part of host.json, with the directory, the configuration, and the time if it has none. */
@@ -81,10 +84,15 @@ char *host_archive_copy(const host_archive *archive, const char *key); /* its pa
 
 typedef enum host_record_state { HOST_NEW, HOST_COPIED, HOST_REMOVED, HOST_DELETING } host_record_state;
 
+typedef struct host_revision { /* see revision.c; zero: none */
+    uint64_t term, number;
+} host_revision;
+
 typedef struct host_record {
     char key[PF_ID_TEXT];
     host_record_state state;
     int64_t time_us;
+    host_revision revision;
     bool listed;
     pf_buffer entry; /* the caller frees it, also after a failure */
 } host_record;
@@ -181,7 +189,14 @@ typedef struct host_standing { /* of a directory towards the configured destinat
     host_server_role role;
     host_owner owner; /* that it is, was, or is trying to become */
     bool stored;      /* for this destination, which therefore has had a host.json */
+    bool held;        /* a standby that was the primary, and may have commits that the archive lacks */
 } host_standing;
+
+/* Did this directory, or its twin, begin the archive's term? */
+static inline bool host_standing_owns(const host_standing *standing, const host_owner *owner)
+{
+    return owner->term && owner->term <= standing->owner.term && pf_id_equal(&owner->id, &standing->owner.id);
+}
 
 sluice_status host_standing_read(pf_volume *catalog, const host_config *config, host_standing *ret_standing,
                                  sluice_error *err);
@@ -192,6 +207,42 @@ sluice_status host_term_check_directory(const host_transfer *transfer, sluice_er
 sluice_status host_term_resume(host_transfer *transfer, sluice_error *err);
 /* Makes the directory the archive's owner in a new term, with this role. */
 sluice_status host_term_begin(host_transfer *transfer, host_server_role role, sluice_error *err);
+
+sluice_status host_term_admit(const host_transfer *transfer, sluice_error *err); /* the last step of a promotion */
+sluice_status host_term_fence(const host_transfer *transfer, sluice_error *err); /* if the directory is the primary */
+
+/* ---- writers.c ---- */
+
+/* LIVE_WRITER_CONTENTION if another supervisor hosts the listed graph. */
+sluice_status host_check_not_shared(const host_config *config, const char *path, sluice_error *err);
+/* Make one graph, or all of the host, refuse or admit every writer. */
+sluice_status host_writers_fence_at(const char *path, bool fenced, sluice_error *err);
+sluice_status host_writers_fence(pf_volume *catalog, const host_config *config, bool fenced, sluice_error *err);
+
+/* ---- revision.c; the caller holds the key's lock ---- */
+
+sluice_status host_revision_assign(const host_transfer *transfer, host_record *record,
+                                   sluice_error *err);                                               /* to write it */
+sluice_status host_revision_adopt(pf_volume *catalog, const host_record *record, sluice_error *err); /* once applied */
+/* False also if the order is unknown. */
+sluice_status host_revision_is_newer(pf_volume *catalog, const host_record *record, bool *ret_newer, sluice_error *err);
+/* FENCED if another directory has written the record, or has removed its graph. */
+sluice_status host_revision_check(pf_volume *catalog, const host_record *record, sluice_error *err);
+sluice_status host_revision_check_removed(const host_transfer *transfer, const char *key, sluice_error *err);
+sluice_status host_fail_outdated(sluice_error *err);
+
+/* ---- claim.c ---- */
+
+/* *ret_outdated: the archive has a change that the directory lacks, or with `raises` a higher term than its writer. */
+sluice_status host_claim_compare(const host_transfer *transfer, bool raises, bool *ret_outdated, sluice_error *err);
+sluice_status host_claim(host_transfer *transfer, bool *ret_outdated,
+                         sluice_error *err); /* under the directory's lock */
+
+/* ---- keys.c ---- */
+
+/* Calls `each` for host_standby_keys, in worker processes and under the key's lock. Its failures count in the transfer. */
+typedef sluice_status host_key_fn(host_transfer *transfer, const char *key, sluice_error *err);
+sluice_status host_keys_each(host_transfer *transfer, host_key_fn *each, sluice_error *err);
 
 /* ---- backup.c ---- */
 
@@ -205,10 +256,15 @@ sluice_status host_backup_key(host_transfer *transfer, const char *key, int64_t 
 
 /* Makes the directory a standby of the archive, unless it is the primary; *ret_standing says which. Reads host.json again. */
 sluice_status host_standby_enter(host_transfer *transfer, host_standing *ret_standing, sluice_error *err);
+/* Stores the role of a standby, held or not. */
+sluice_status host_standby_hold(const host_transfer *transfer, host_standing *standing, bool held, sluice_error *err);
 /* The keys of the archive and of the directory, each once, as host_record_keys gives them. */
 sluice_status host_standby_keys(host_transfer *transfer, pf_buffer *keys, sluice_error *err);
 /* Gives the directory the archive's state of a key, whose lock the caller holds. If the archive has a writer, it first raises the terms. */
 sluice_status host_standby_fetch(host_transfer *transfer, const char *key, sluice_error *err);
+/* co_copy_raise_term, to the term of the archive's writer. */
+sluice_status host_copy_raise(const host_archive *archive, const char *key, const char *path, co_copy_state *ret_state,
+                              sluice_error *err);
 /* Counts the commits that the copy lacks. With `logs`, it logs the newest of them. */
 sluice_status host_count_uncopied(const host_transfer *transfer, const char *key, st_graph *graph, bool logs,
                                   uint64_t *ret_count, sluice_error *err);
@@ -223,5 +279,8 @@ sluice_status host_restore_configuration(host_transfer *transfer, sluice_error *
  * withdrawn since. The caller frees it. */
 sluice_status host_revocations_find(host_transfer *transfer, const char *key, const host_document *saved,
                                     st_tree **ret_patch, sluice_error *err);
+/* Appends the record's entry, without the access that the directory's own last entry for that key lacks. */
+sluice_status host_revocations_apply(host_transfer *transfer, const host_record *record, pf_buffer *entry,
+                                     sluice_error *err);
 
 #endif

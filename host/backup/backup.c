@@ -17,10 +17,13 @@
 #define TOMBSTONE_SECONDS (INT64_C(400) * 86400)
 
 /* Leaves a record under which the copy may be written. A damaged one is replaced after the copy. */
-static sluice_status begin_record(host_archive *archive, const char *key, bool listed, host_record *ret_record,
+static sluice_status begin_record(host_transfer *transfer, const char *key, bool listed, host_record *ret_record,
                                   sluice_error *err)
 {
+    host_archive *archive = &transfer->archive;
     sluice_status status = host_record_read(archive, key, ret_record, err);
+    if (status == SLUICE_OK && !listed)
+        PF_TRY(host_revision_check(transfer->catalog, ret_record, err));
     if (status == SLUICE_OK && ret_record->state != HOST_DELETING)
         return SLUICE_OK;
     if (status == SLUICE_OK)
@@ -44,7 +47,7 @@ static sluice_status read_entry(pf_volume *catalog, const char *id, pf_buffer *t
 
 /* A copier skips a record that has its entry already. Any other writer of records first changes the content of the lock file,
  * which is part of the hash that the copier remembers. */
-static sluice_status write_record(host_transfer *transfer, const host_record *record, sluice_error *err)
+static sluice_status write_record(host_transfer *transfer, host_record *record, sluice_error *err)
 {
     host_link *link = transfer->link;
     uint64_t stamp = link ? 0 : (uint64_t)pf_monotonic_ns();
@@ -53,8 +56,10 @@ static sluice_status write_record(host_transfer *transfer, const host_record *re
     else if (transfer->archive.writer.term)
         PF_TRY(pf_write(transfer->lock, 0, &stamp, sizeof stamp, err));
     const uint64_t hash = pf_xxh64_of(record->entry.data, record->entry.length) ^ stamp;
-    if (!link || link->recorded != hash)
+    if (!link || link->recorded != hash) {
+        PF_TRY(host_revision_assign(transfer, record, err));
         PF_TRY(host_record_write(&transfer->archive, record, err));
+    }
     if (link)
         link->recorded = hash;
     return SLUICE_OK;
@@ -70,7 +75,7 @@ static sluice_status back_up(host_transfer *transfer, const char *key, const cha
     sluice_status status;
     memcpy(record.key, key, sizeof record.key);
     if (!transfer->link || !transfer->link->recorded)
-        PF_GOTO(status, done, begin_record(&transfer->archive, key, record.listed, &old, err));
+        PF_GOTO(status, done, begin_record(transfer, key, record.listed, &old, err));
     record.time_us = pf_wall_us();
     if (transfer->link)
         PF_GOTO(status, done, host_transfer_round(transfer, key, path, record.listed, err));
@@ -164,6 +169,7 @@ static sluice_status expire(host_transfer *transfer, host_record *record, sluice
         PF_TRY(host_entry_was_removed(transfer->catalog, record->key, &removed, err));
     if (!removed) /* a new record has no copy to restore, and the graph may have come back meanwhile */
         return record->state == HOST_NEW || !is_gone(transfer->catalog, record->key) ? SLUICE_OK : report_lost(err);
+    PF_TRY(host_revision_check(transfer->catalog, record, err));
     if (record->state == HOST_COPIED) {
         record->state = HOST_REMOVED;
         record->time_us = now;

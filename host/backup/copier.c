@@ -164,19 +164,30 @@ static sluice_status create_archive(copier_state *state, sluice_error *err)
 static sluice_status claim(copier_state *state, sluice_error *err)
 {
     host_transfer *transfer = &state->transfer;
-    const bool unowned = transfer->archive.owner.term == 0, missing = !transfer->archive.configuration;
-    if (unowned) /* a running backup would be fenced */
-        PF_TRY(host_transfer_lock_directory(transfer, err));
+    const host_standing own = {.owner = state->task.view.owner};
+    const host_owner *owner = &transfer->archive.owner;
+    const bool unowned = owner->term == 0, missing = !transfer->archive.configuration;
     sluice_status status = host_term_resume(transfer, err);
-    const host_owner *own = &state->task.view.owner;
-    state->result.fenced = !unowned && (own->term || status == SLUICE_ALREADY_EXISTS) &&
-                           !pf_id_equal(&transfer->archive.owner.id, &own->id);
+    state->result.fenced =
+        !unowned && (status == SLUICE_FENCED || status == SLUICE_ALREADY_EXISTS ||
+                     (state->task.claimed && status != SLUICE_OK && !host_standing_owns(&own, owner)));
+    if (state->result.fenced && status == SLUICE_ALREADY_EXISTS)
+        PF_TRY(host_writers_fence(transfer->catalog, &transfer->config, true, err));
     PF_TRY(status);
+    if (!unowned && state->task.claimed && owner->term == own.owner.term)
+        return host_backup_describe(transfer, err);
+    PF_TRY(host_transfer_lock_directory(transfer, err)); /* a running backup would be fenced */
     PF_TRY(host_backup_describe(transfer, err));
     if (missing)
         PF_TRY(create_archive(state, err));
-    state->result.listed |= unowned;
-    return unowned ? host_term_begin(transfer, HOST_PRIMARY, err) : SLUICE_OK;
+    state->result.listed = true;
+    if (unowned)
+        return host_term_begin(transfer, HOST_PRIMARY, err);
+    PF_TRY(host_claim(transfer, &state->result.fenced, err));
+    if (!state->result.fenced)
+        return SLUICE_OK;
+    PF_TRY(host_term_fence(transfer, err));
+    return host_fail_outdated(err);
 }
 
 static sluice_status publish(copier_state *state, sluice_error *err)
@@ -191,6 +202,22 @@ static sluice_status publish(copier_state *state, sluice_error *err)
     PF_TRY(host_archive_save(archive, HOST_SAVE_CHANGES, err));
     state->result.view.owner = archive->writer;
     return state->result.listed ? host_record_keys(archive, &state->keys, err) : SLUICE_OK;
+}
+
+/* Lets a held standby fetch, once another host has written the archive. The lock excludes its promotion. */
+static sluice_status review_hold(copier_state *state, sluice_error *err)
+{
+    host_transfer *transfer = &state->transfer;
+    host_standing standing;
+    bool outdated = true;
+    PF_TRY(host_transfer_lock_directory(transfer, err));
+    PF_TRY(host_standing_read(transfer->catalog, &transfer->config, &standing, err));
+    if (!standing.held)
+        return SLUICE_OK;
+    if (!transfer->archive.owner.term || host_standing_owns(&standing, &transfer->archive.owner))
+        PF_TRY(host_claim_compare(transfer, false, &outdated, err));
+    state->result.listed |= outdated;
+    return outdated ? host_standby_hold(transfer, &standing, false, err) : SLUICE_OK;
 }
 
 static sluice_status read_changes(copier_state *state, sluice_error *err)
@@ -216,6 +243,8 @@ static sluice_status read_changes(copier_state *state, sluice_error *err)
         if (!result->listed && changes->items[i].number > seen->cursor.number)
             PF_TRY(pf_buffer_append(&state->keys, key, sizeof key, err));
     }
+    if (standing.held && (result->listed || state->keys.length > 0 || archive->owner.term != seen->owner.term))
+        PF_TRY(review_hold(state, err));
     return result->listed ? host_standby_keys(&state->transfer, &state->keys, err) : SLUICE_OK;
 }
 
@@ -241,7 +270,7 @@ static void run_task(copier_state *state)
     state->keys.length = 0;
     state->transfer.link = pf_id_is_nil(&state->task.key) ? NULL : choose_link(state);
     sluice_status status = try_task(state, error);
-    if (status == SLUICE_FENCED && !state->transfer.link) /* the second try reads the owner, and stores the role */
+    if (status == SLUICE_FENCED && !state->transfer.link && !state->result.fenced) /* it reads the owner this time */
         status = try_task(state, error);
     if (status == SLUICE_OK)
         pf_error_clear(error);
@@ -275,10 +304,11 @@ static _Noreturn void become_copier(host_server *host, int channel)
     pf_failpoints_pool((int)pf_parent_pid());
     copier_state *state = calloc(1, sizeof *state);
     host_config config = host->config;
-    if (!state || PF_NEW(config.graphs, host->graph_count, NULL) != SLUICE_OK)
+    const bool starting = host->listener < 0; /* the configuration still has the listed graphs */
+    if (!state || (!starting && PF_NEW(config.graphs, host->graph_count, NULL) != SLUICE_OK))
         pf_leave(1);
-    config.graph_count = 0;
-    for (const host_graph *graph = host->graphs; graph; graph = graph->next)
+    config.graph_count = starting ? config.graph_count : 0;
+    for (const host_graph *graph = host->graphs; graph && !starting; graph = graph->next)
         if (!graph->created)
             config.graphs[config.graph_count++] = graph->config;
     state->role = host->role;

@@ -31,6 +31,7 @@ typedef struct host_copy_task {
     bool closes;    /* no further task for it is expected */
     bool retries;   /* its last task failed */
     bool connected; /* a task without a key has succeeded */
+    bool claimed;   /* the view's owner began its term while this supervisor ran */
     bool tidies;
 } host_copy_task;
 

@@ -61,6 +61,8 @@ typedef struct host_follow {
     copier_slot slots[SLOTS];
     host_view view;
     bool connected;    /* the head has succeeded in this role */
+    bool promoted;     /* so its term is new, and needs no claim */
+    bool loaded;       /* see host_follow_is_loading */
     int64_t listed_us; /* on a primary: when every key was last wanted, */
     bool complete;     /* and whether each graph has been copied since */
     host_changes changes;
@@ -260,7 +262,8 @@ static void change_role(host_server *host, host_server_role role)
         return;
     reset(host);
     host_set_role(host, role);
-    if (role == HOST_PRIMARY && host->listener >= 0)
+    host->follow->promoted = role == HOST_PRIMARY && host->listener >= 0;
+    if (host->follow->promoted)
         relist(host);
 }
 
@@ -270,7 +273,8 @@ static sluice_status read_role(host_server *host, sluice_error *err)
     host_standing standing;
     PF_TRY(host_standing_read(host->catalog, &host->config, &standing, err));
     PF_TRY(host_catalog_require(host, err)); /* a lost directory has lost its role too */
-    follow->doubted &= pf_id_equal(&standing.owner.id, &follow->owner.id);
+    follow->doubted &= pf_id_equal(&standing.owner.id, &follow->owner.id) &&
+                       (host->role == HOST_FENCED || standing.owner.term == follow->owner.term);
     follow->owner = standing.owner;
     if (standing.role != HOST_STANDBY)
         host->term = standing.owner.term;
@@ -507,6 +511,7 @@ static void try_start(host_server *host, host_followed *item, int64_t now)
                            .reopens = number != item->home,
                            .retries = item->failures > 0,
                            .connected = follow->connected,
+                           .claimed = follow->connected || follow->promoted,
                            .closes = number >= FIRST_CHECKER,
                            .tidies = now >= item->tidy_ns && !host->draining};
     if (number == HEAD_SLOT && host->role == HOST_PRIMARY) {
@@ -546,6 +551,7 @@ static void pass(host_server *host, int64_t now)
     bool behind = failing || !follow->connected || follow->relists ||
                   (follow->head.running && now - follow->head.began_ns > LONG_NS);
     bool completes = follow->listed_us && !follow->complete;
+    bool loaded = follow->connected ? !follow->relists : follow->head.failures > 0 && host->graph_count > 0;
     size_t kept = 0;
     follow->pass_ns = now + earlier(lag_ns(host) / 10, HOST_TICK_MS * MS);
     follow->due.count = 0;
@@ -558,6 +564,7 @@ static void pass(host_server *host, int64_t now)
         follow->items.items[kept++] = item;
         completes &= !item->graph || item->fingerprint;
         behind |= !item->graph && (item->running || item->wanted);
+        loaded &= !follow->connected || item->ended_ns != 0 || !(item->running || item->wanted);
         failing |= item->failures > 0;
         busy |= (item->running || is_behind(item)) && (item->failures < 2 || item->ended_ns < follow->drain_ns);
         item->due_ns = due_at(host, item);
@@ -568,6 +575,7 @@ static void pass(host_server *host, int64_t now)
     }
     follow->items.count = kept;
     follow->behind_ns = behind ? earlier(follow->behind_ns, now) : NEVER;
+    follow->loaded |= loaded;
     if (completes)
         busy = follow->complete = follow->head.wanted = true;
     if (!failing)
@@ -615,6 +623,27 @@ int64_t host_follow_due(const host_server *host)
 
 /* ---- the host ---- */
 
+/* Stored at once, so that the flag holds even if the archive is unreachable. */
+static sluice_status hold(const host_server *host, host_standing *standing, sluice_error *err)
+{
+    host_transfer transfer = {.config = host->config, .catalog = host->catalog};
+    host_log("warn", "primary-held", "term=%llu hint=\"if no other host is the primary, run sluice host promote\"",
+             (unsigned long long)standing->owner.term);
+    PF_TRY(host_lock_open(host->catalog, HOST_BACKUP_LOCK, &transfer.lock, err));
+    const sluice_status status = host_standby_hold(&transfer, standing, true, err);
+    (void)pf_close(transfer.lock, NULL); /* only locked */
+    return status;
+}
+
+/* A failure must not keep the other graphs from being served. */
+static void restore_fences(const host_server *host)
+{
+    sluice_error error = {0};
+    if (pf_stat_path(host->catalog, HOST_BACKUP_LOCK, &(pf_stat){0}, NULL) == SLUICE_OK &&
+        host_writers_fence(host->catalog, &host->config, host->role != HOST_PRIMARY, &error) != SLUICE_OK)
+        host_log("error", "fences-not-set", "code=%s", sluice_status_name(error.code));
+}
+
 sluice_status host_follow_open(host_server *host, sluice_error *err)
 {
     const bool standby = host->role == HOST_STANDBY;
@@ -627,12 +656,15 @@ sluice_status host_follow_open(host_server *host, sluice_error *err)
     if (!host->catalog)
         return SLUICE_OK;
     PF_TRY(host_standing_read(host->catalog, &host->config, &standing, err));
+    if (standby && standing.owner.term && standing.role == HOST_PRIMARY)
+        PF_TRY(hold(host, &standing, err));
     PF_TRY(PF_NEW(host->follow, 1, err));
     host_follow *follow = host->follow;
     follow->owner = standing.owner;
     follow->doubted = standby;
     reset(host);
     PF_TRY(read_role(host, err));
+    restore_fences(host);
     if (is_on(host) && host->role != HOST_FENCED)
         try_start(host, &follow->head, pf_monotonic_ns());
     for (pf_deadline end = pf_deadline_in_ms(CONTACT_MS); follow->head.running && !pf_deadline_passed(end);) {
@@ -687,6 +719,11 @@ bool host_follow_allows_backup(const host_server *host)
 int64_t host_follow_behind_since(const host_server *host)
 {
     return is_on(host) && host->role == HOST_STANDBY ? host->follow->behind_ns : NEVER;
+}
+
+bool host_follow_is_loading(const host_server *host)
+{
+    return is_on(host) && host->role == HOST_STANDBY && !host->follow->loaded;
 }
 
 bool host_follow_is_drained(const host_server *host)

@@ -18,6 +18,8 @@ int64_t host_follow_due(const host_server *host);           /* the time of its n
 sluice_status host_follow_check_removed(const host_server *host, const char *name, sluice_error *err);
 /* Since when a standby has lacked a graph, or contact with the archive; else INT64_MAX. */
 int64_t host_follow_behind_since(const host_server *host);
+/* A standby that has yet to try each graph of the archive once. If that is unreachable, any graph of its own will do. */
+bool host_follow_is_loading(const host_server *host);
 bool host_follow_allows_backup(const host_server *host);
 bool host_follow_is_drained(const host_server *host); /* the rest is copied, or cannot be */
 void host_follow_close(host_server *host);

@@ -132,31 +132,61 @@ static void put_users(st_json *json, const char *name, const st_node *latest)
     }
 }
 
-sluice_status host_revocations_find(host_transfer *transfer, const char *key, const host_document *saved,
-                                    st_tree **ret_patch, sluice_error *err)
+static sluice_status make_patch(host_transfer *transfer, const host_document *saved, const latest_state *latest,
+                                st_tree **ret_patch, sluice_error *err)
 {
-    latest_state latest = {0};
     pf_buffer patch = {0};
     const char *problem = NULL;
     uint64_t line = 0;
     st_json json;
     sluice_status status;
-    PF_GOTO(status, done, find_latest(transfer, key, saved->config.name, &latest, err));
     st_json_begin(&json, &patch);
     st_json_object(&json);
-    if (latest.shown) {
-        transfer->call->revoked += put_tokens(&json, saved->settings, latest.shown);
-    } else if (latest.entry.tree) {
-        transfer->call->revoked += put_tokens(&json, saved->settings, latest.entry.settings);
-        put_users(&json, "uids", latest.entry.settings);
-        put_users(&json, "readers", latest.entry.settings);
+    if (latest->shown) {
+        transfer->call->revoked += put_tokens(&json, saved->settings, latest->shown);
+    } else if (latest->entry.tree) {
+        transfer->call->revoked += put_tokens(&json, saved->settings, latest->entry.settings);
+        put_users(&json, "uids", latest->entry.settings);
+        put_users(&json, "readers", latest->entry.settings);
     }
     st_json_object_end(&json);
     PF_GOTO(status, done, st_json_end(&json, false, err));
     status = st_tree_parse((const char *)patch.data, patch.length, HOST_NODES_MAX, ret_patch, &problem, &line, err);
 done:
+    pf_buffer_free(&patch);
+    return status;
+}
+
+sluice_status host_revocations_find(host_transfer *transfer, const char *key, const host_document *saved,
+                                    st_tree **ret_patch, sluice_error *err)
+{
+    latest_state latest = {0};
+    sluice_status status = find_latest(transfer, key, saved->config.name, &latest, err);
+    if (status == SLUICE_OK)
+        status = make_patch(transfer, saved, &latest, ret_patch, err);
     host_document_free(&latest.entry);
     st_tree_free(latest.reply);
-    pf_buffer_free(&patch);
+    return status;
+}
+
+sluice_status host_revocations_apply(host_transfer *transfer, const host_record *record, pf_buffer *entry,
+                                     sluice_error *err)
+{
+    host_known_entry known = {.trace = HOST_IN_TOMBSTONE}; /* a kept graph has its entry back by now */
+    latest_state latest = {0};
+    host_document saved = {0};
+    st_tree *patch = NULL;
+    sluice_status status;
+    memcpy(known.id, record->key, sizeof known.id);
+    PF_TRY(read_entry(transfer->catalog, &known, &latest, &(bool){false}, err));
+    if (!latest.entry.tree)
+        return pf_buffer_append(entry, record->entry.data, record->entry.length, err);
+    PF_GOTO(status, done, host_document_parse(record->key, &record->entry, &saved, err));
+    PF_GOTO(status, done, make_patch(transfer, &saved, &latest, &patch, err));
+    status = host_document_encode(saved.config.name, saved.settings, st_tree_root(patch), entry, err);
+done:
+    st_tree_free(patch);
+    host_document_free(&saved);
+    host_document_free(&latest.entry);
     return status;
 }

@@ -1,14 +1,13 @@
 /*
  * Makes a host's directory follow an archive, one key at a time (host/backup/archive.h).
  *
- * Unlike in a restore, the archive outranks the directory. But no commit is destroyed that only the directory has: such a
+ * Unlike in a restore, the archive outranks the directory. But only a newer record adds access, and no commit is destroyed that only the directory has: such a
  * graph is set aside, by renaming it to .NAME.uncopied-TIME, and then fetched again. A new graph gets its entry after its
  * files. A missing record is a removal only in an archive that has been complete, since a lost one is written again.
  * Even then the graph stays restorable for a while. Every step can be repeated after a crash.
  */
 #include "host/backup/archive.h"
 #include "host/disk/entry.h"
-#include "host/request/call.h"
 #include "platform/failpoint.h"
 #include "platform/files/path.h"
 #include "platform/files/user_tree.h"
@@ -49,7 +48,7 @@ sluice_status host_standby_enter(host_transfer *transfer, host_standing *ret_sta
     PF_TRY(host_standing_read(transfer->catalog, &transfer->config, ret_standing, err));
     PF_TRY(host_archive_refresh(archive, err));
     const bool is_new = pf_id_is_nil(&transfer->directory);
-    const bool owns = archive->owner.term && pf_id_equal(&archive->owner.id, &ret_standing->owner.id);
+    const bool owns = host_standing_owns(ret_standing, &archive->owner);
     if (!is_new)
         PF_TRY(host_term_check_directory(transfer, err));
     if (!is_new && !archive->owner.term && ret_standing->role == HOST_PRIMARY && transfer->call->supervised)
@@ -57,11 +56,18 @@ sluice_status host_standby_enter(host_transfer *transfer, host_standing *ret_sta
     if (ret_standing->role != HOST_STANDBY && !(owns && ret_standing->role == HOST_PRIMARY)) {
         if (is_new)
             PF_TRY(host_entries_each(transfer->catalog, refuse_entry, transfer, err));
-        ret_standing->role = HOST_STANDBY;
-        PF_TRY(host_standing_write(transfer, ret_standing, err));
+        PF_TRY(host_standby_hold(transfer, ret_standing, false, err));
     }
     return is_new && !pf_id_is_nil(&archive->directory) ? host_transfer_set_id(transfer, &archive->directory, err)
                                                         : SLUICE_OK;
+}
+
+sluice_status host_standby_hold(const host_transfer *transfer, host_standing *standing, bool held, sluice_error *err)
+{
+    standing->role = HOST_STANDBY;
+    standing->held = held;
+    PF_TRY(host_standing_write(transfer, standing, err));
+    return host_writers_fence(transfer->catalog, &transfer->config, true, err);
 }
 
 static sluice_status add_local_key(void *context, const host_entry *entry, sluice_error *err)
@@ -192,34 +198,12 @@ static sluice_status remove_stamp(const char *path, sluice_error *err)
     return status;
 }
 
-/* Two configurations on one machine may list the same path. */
-static sluice_status check_not_shared(const host_transfer *transfer, const char *path, sluice_error *err)
-{
-    char *hint = NULL;
-    pf_buffer socket = {0};
-    co_call *other = NULL;
-    if (asprintf(&hint, "%s/cache/host", path) < 0)
-        return pf_fail_memory(err);
-    const bool shared = pf_input_read_all(hint, PF_SOCKET_PATH_MAX, &socket, NULL) == SLUICE_OK &&
-                        pf_buffer_append(&socket, "", 1, NULL) == SLUICE_OK &&
-                        strcmp((const char *)socket.data, transfer->config.socket) != 0 &&
-                        co_call_open((const char *)socket.data, true, &other, &(sluice_error){0}) == SLUICE_OK;
-    co_call_close(other);
-    pf_buffer_free(&socket);
-    free(hint);
-    if (!shared)
-        return SLUICE_OK;
-    pf_fail(err, SLUICE_LIVE_WRITER_CONTENTION, "another supervisor hosts the graph");
-    pf_hint(err, "give it a separate \"path\" in this host's configuration");
-    return SLUICE_LIVE_WRITER_CONTENTION;
-}
-
 static sluice_status fetch_files(host_transfer *transfer, const host_record *record, const char *path,
                                  sluice_error *err)
 {
     local_state state = LOCAL_FETCHED;
     if (record->listed)
-        PF_TRY(check_not_shared(transfer, path, err));
+        PF_TRY(host_check_not_shared(&transfer->config, path, err));
     if (!transfer->link->follower)
         PF_TRY(examine(transfer, record->key, path, &state, err));
     if (state == LOCAL_WRITTEN)
@@ -229,9 +213,12 @@ static sluice_status fetch_files(host_transfer *transfer, const host_record *rec
     if (status == SLUICE_ALREADY_EXISTS && state != LOCAL_ABSENT) {
         pf_error_clear(err);
         PF_TRY(set_aside(transfer, record->key, path, err));
+        state = LOCAL_ABSENT;
         status = host_transfer_round(transfer, record->key, path, record->listed, err);
     }
     PF_TRY(status);
+    if (state == LOCAL_ABSENT)
+        PF_TRY(host_writers_fence_at(path, true, err));
     transfer->relists |= state == LOCAL_ABSENT;
     PF_TRY(PF_FAILPOINT(HOST_STANDBY_AFTER_COPY, err));
     if (!transfer->link->unindexed)
@@ -256,14 +243,26 @@ static sluice_status revive(void *context, const host_entry *entry, sluice_error
                                             host_removed_suffix(entry->removed_until, suffix), HOST_LIVE, err);
 }
 
-static sluice_status write_entry(host_transfer *transfer, const host_record *record, sluice_error *err)
+/* `current`: the directory's entry, which is empty if there is none. */
+static sluice_status write_entry(host_transfer *transfer, const host_record *record, const pf_buffer *current,
+                                 sluice_error *err)
 {
     host_document document;
+    pf_buffer reduced = {0};
+    bool newer = false;
     sluice_status status = host_document_parse(record->key, &record->entry, &document, err);
     host_document_free(&document);
     PF_TRY(status);
-    transfer->relists = true;
-    return host_entry_restore(transfer->catalog, record->key, &record->entry, err);
+    PF_TRY(host_revision_is_newer(transfer->catalog, record, &newer, err));
+    if (!newer)
+        status = host_revocations_apply(transfer, record, &reduced, err);
+    const pf_buffer *entry = newer ? &record->entry : &reduced;
+    if (status == SLUICE_OK && !host_entry_equal(entry, current)) {
+        transfer->relists = true;
+        status = host_entry_restore(transfer->catalog, record->key, entry, err);
+    }
+    pf_buffer_free(&reduced);
+    return status;
 }
 
 /* A removal whose record has expired looks like a lost record, and then these may be the graph's only files. So they
@@ -304,8 +303,8 @@ static sluice_status drop(host_transfer *transfer, const host_record *record, co
     return has_entry ? host_entry_remove(transfer->catalog, key, err) : st_remove_tree(transfer->catalog, key, err);
 }
 
-static sluice_status raise_copy(const host_archive *archive, const char *key, const char *path,
-                                co_copy_state *ret_state, sluice_error *err)
+sluice_status host_copy_raise(const host_archive *archive, const char *key, const char *path, co_copy_state *ret_state,
+                              sluice_error *err)
 {
     char *copy = host_archive_copy(archive, key);
     sluice_status status =
@@ -319,7 +318,7 @@ static sluice_status keep(host_transfer *transfer, const host_record *record, co
 {
     co_copy_state state = CO_COPY_UNFINISHED;
     if (transfer->archive.writer.term)
-        PF_TRY(raise_copy(&transfer->archive, record->key, path, &state, err));
+        PF_TRY(host_copy_raise(&transfer->archive, record->key, path, &state, err));
     transfer->call->report.graphs++;
     return state == CO_COPY_DIFFERS ? fetch_files(transfer, record, path, err) : SLUICE_OK;
 }
@@ -330,22 +329,22 @@ static sluice_status fetch_created(host_transfer *transfer, const host_record *r
 {
     pf_buffer text = {0};
     sluice_status status = host_entry_read(transfer->catalog, record->key, HOST_ENTRY_MAX, &text, err);
-    const bool exists = status == SLUICE_OK, same = exists && host_entry_equal(&text, &record->entry);
+    const bool exists = status == SLUICE_OK;
+    if (exists && record->state == HOST_COPIED && !host_entry_equal(&text, &record->entry))
+        status = write_entry(transfer, record, &text, err);
     pf_buffer_free(&text);
-    if (!exists && status != SLUICE_NOT_FOUND)
+    if (status != (exists ? SLUICE_OK : SLUICE_NOT_FOUND))
         return status;
     pf_error_clear(err);
     if (record->state == HOST_NEW && exists && transfer->archive.time_us == 0)
         return keep(transfer, record, path, err);
     if (record->state != HOST_COPIED)
         return drop(transfer, record, path, exists, err);
-    if (exists && !same)
-        PF_TRY(write_entry(transfer, record, err));
     if (!exists && !pf_folder_is_missing(path))
         PF_TRY(host_entries_each(transfer->catalog, revive, &(revival){transfer->catalog, record->key}, err));
     if (!current || !exists)
         PF_TRY(fetch_files(transfer, record, path, err));
-    return exists ? SLUICE_OK : write_entry(transfer, record, err);
+    return exists ? SLUICE_OK : write_entry(transfer, record, &(pf_buffer){0}, err);
 }
 
 /* A missing record counts as new. Such a record is read again after host.json, whose time then applies to it. */
@@ -373,6 +372,10 @@ sluice_status host_standby_fetch(host_transfer *transfer, const char *key, sluic
     host_archive *archive = &transfer->archive;
     host_record record;
     co_copy_state state = CO_COPY_DIFFERS;
+    host_standing standing;
+    PF_TRY(host_standing_read(transfer->catalog, &transfer->config, &standing, err));
+    if (standing.held)
+        return SLUICE_OK;
     PF_TRY(check_role(transfer, err));
     char *path = host_transfer_path(transfer, key);
     if (!path)
@@ -382,11 +385,13 @@ sluice_status host_standby_fetch(host_transfer *transfer, const char *key, sluic
     sluice_status status;
     PF_GOTO(status, done, read_record(transfer, key, &record, &missing, err));
     if (archive->writer.term && !missing && record.state != HOST_DELETING)
-        PF_GOTO(status, done, raise_copy(archive, key, local ? path : NULL, &state, err));
+        PF_GOTO(status, done, host_copy_raise(archive, key, local ? path : NULL, &state, err));
     if (!listed && !record.listed)
         PF_GOTO(status, done, fetch_created(transfer, &record, path, state == CO_COPY_CURRENT, err));
     else if (listed && local && record.state == HOST_COPIED && state != CO_COPY_CURRENT)
         PF_GOTO(status, done, fetch_files(transfer, &record, path, err));
+    if (!listed && !record.listed)
+        PF_GOTO(status, done, host_revision_adopt(transfer->catalog, &record, err));
     if (record.state == HOST_COPIED && record.listed && !(listed && local))
         transfer->call->report.skipped++;
     else

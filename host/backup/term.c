@@ -1,15 +1,18 @@
 /*
  * The ownership of an archive (host/backup/archive.h).
  *
- * An owner is a random id with a term. A directory stores a new id in its term.json before it swaps that into host.json, so
- * after a crash or a lost reply host.json shows whether the swap happened. A swap succeeds only over the owner that was read,
- * so a term has one owner. A file copy of the directory is not that owner: the id holds only with the inode of the lock file.
+ * An owner is a random id with a term. A directory stores both in its term.json before it swaps them into host.json. A swap
+ * succeeds only over the owner that was read, and a nonce that only its process knows settles a lost reply. No start or
+ * promotion resumes an earlier one's term. So a term has one owner, even if the directory has a twin (claim.c).
  *
  * term.json also has the directory's role, which holds for the destination that was configured then:
  *
- *   primary   also without the file. It becomes fenced when it finds another owner
+ *   primary   also without the file. It becomes fenced when it finds another owner, or changes that it lacks
  *   fenced    it becomes a standby on request
  *   standby   it becomes the primary as the last step of a promotion
+ *
+ * A primary that is started as a standby may be the original, with uncopied commits, or its twin. So it is *held*: it fetches
+ * nothing until the archive has another owner, or changes that it lacks. Until then its promotion is only a claim.
  */
 #include "host/backup/archive.h"
 #include "host/disk/entry.h"
@@ -36,24 +39,11 @@ static sluice_status decode(const cJSON *document, const host_config *config, ho
     standing->stored = strcmp(destination, destination_of(config)) == 0;
     if (!standing->stored)
         return SLUICE_OK;
+    if (st_json_field(document, "held"))
+        PF_TRY(st_json_get_bool(document, "held", &standing->held, err));
     while (standing->role < HOST_FENCED && strcmp(role, host_server_role_names[standing->role]) != 0)
         standing->role++;
     return strcmp(role, host_server_role_names[standing->role]) == 0 ? SLUICE_OK : SLUICE_CORRUPT;
-}
-
-static sluice_status disown_if_copied(pf_volume *catalog, const cJSON *document, host_standing *standing,
-                                      sluice_error *err)
-{
-    pf_stat lock = {0};
-    uint64_t inode = 0;
-    bool exists = false;
-    PF_TRY(st_json_get_u64(document, "inode", &inode, err));
-    PF_TRY(pf_is_there(catalog, HOST_BACKUP_LOCK, &exists, err));
-    if (exists)
-        PF_TRY(pf_stat_path(catalog, HOST_BACKUP_LOCK, &lock, err));
-    if (lock.inode != inode)
-        standing->owner.id = (pf_id){0};
-    return SLUICE_OK;
 }
 
 sluice_status host_standing_read(pf_volume *catalog, const host_config *config, host_standing *ret_standing,
@@ -67,8 +57,6 @@ sluice_status host_standing_read(pf_volume *catalog, const host_config *config, 
         status = text.length ? st_json_parse(text.data, text.length, &document, err) : SLUICE_CORRUPT;
     if (status == SLUICE_OK)
         status = decode(document, config, ret_standing, err);
-    if (status == SLUICE_OK && st_json_field(document, "inode"))
-        status = disown_if_copied(catalog, document, ret_standing, err);
     st_json_free(document);
     pf_buffer_free(&text);
     if (status == SLUICE_CORRUPT) {
@@ -86,8 +74,6 @@ sluice_status host_standing_write(const host_transfer *transfer, const host_stan
 {
     pf_buffer text = {0};
     st_json json;
-    pf_stat lock;
-    PF_TRY(pf_stat_path(transfer->catalog, HOST_BACKUP_LOCK, &lock, err));
     PF_TRY(host_transfer_lock(transfer, STANDING, err));
     st_json_begin(&json, &text);
     st_json_object(&json);
@@ -98,8 +84,8 @@ sluice_status host_standing_write(const host_transfer *transfer, const host_stan
     st_json_id(&json, &standing->owner.id);
     st_json_name(&json, "term");
     st_json_u64(&json, standing->owner.term);
-    st_json_name(&json, "inode");
-    st_json_u64(&json, lock.inode);
+    if (standing->held)
+        op_put_bool(&json, "held", true);
     st_json_object_end(&json);
     sluice_status status = st_json_end(&json, true, err);
     if (status == SLUICE_OK)
@@ -107,6 +93,30 @@ sluice_status host_standing_write(const host_transfer *transfer, const host_stan
     host_transfer_unlock(transfer, STANDING);
     pf_buffer_free(&text);
     return status;
+}
+
+sluice_status host_term_fence(const host_transfer *transfer, sluice_error *err)
+{
+    host_standing standing;
+    PF_TRY(host_standing_read(transfer->catalog, &transfer->config, &standing, err));
+    if (standing.role != HOST_PRIMARY)
+        return SLUICE_OK;
+    standing.role = HOST_FENCED;
+    PF_TRY(host_standing_write(transfer, &standing, err));
+    return host_writers_fence(transfer->catalog, &transfer->config, true, err);
+}
+
+/* The graphs come first, because a running host admits writes as soon as it reads the role. */
+sluice_status host_term_admit(const host_transfer *transfer, sluice_error *err)
+{
+    PF_TRY(PF_FAILPOINT(HOST_PROMOTE_BEFORE_ADMIT, err));
+    bool has_notes = false;
+    PF_TRY(pf_is_there(transfer->catalog, HOST_REVISIONS, &has_notes, err));
+    if (has_notes) /* an earlier attempt may have died before its sync */
+        PF_TRY(pf_sync_dir(transfer->catalog, HOST_REVISIONS, err));
+    PF_TRY(host_writers_fence(transfer->catalog, &transfer->config, false, err));
+    return host_standing_write(transfer, &(host_standing){.role = HOST_PRIMARY, .owner = transfer->archive.writer},
+                               err);
 }
 
 sluice_status host_term_check_directory(const host_transfer *transfer, sluice_error *err)
@@ -131,10 +141,9 @@ sluice_status host_term_resume(host_transfer *transfer, sluice_error *err)
     host_standing standing;
     PF_TRY(host_term_check_directory(transfer, err));
     PF_TRY(host_standing_read(transfer->catalog, &transfer->config, &standing, err));
-    if (archive->owner.term && !pf_id_equal(&archive->owner.id, &standing.owner.id)) {
-        const host_standing fenced = {.role = HOST_FENCED, .owner = standing.owner};
-        if (transfer->catalog && !elsewhere && standing.role == HOST_PRIMARY)
-            PF_TRY(host_standing_write(transfer, &fenced, err));
+    if (archive->owner.term && !host_standing_owns(&standing, &archive->owner)) {
+        if (transfer->catalog && !elsewhere)
+            PF_TRY(host_term_fence(transfer, err));
         return host_fail_taken_over(archive->owner.term, err);
     }
     if (standing.role != HOST_PRIMARY && !elsewhere && !pf_id_is_nil(&archive->directory)) {
@@ -153,12 +162,15 @@ sluice_status host_term_begin(host_transfer *transfer, host_server_role role, sl
     host_archive *archive = &transfer->archive;
     host_standing standing;
     PF_TRY(host_standing_read(transfer->catalog, &transfer->config, &standing, err));
-    if (role != HOST_PRIMARY || pf_id_is_nil(&standing.owner.id))
-        standing.owner = (host_owner){pf_id_new(), archive->owner.term + 1};
+    if ((role != HOST_PRIMARY && !standing.held) || pf_id_is_nil(&standing.owner.id))
+        standing.owner.id = pf_id_new();
+    if (standing.owner.term <= archive->owner.term)
+        standing.owner.term = archive->owner.term + 1;
     standing.role = role;
     PF_TRY(host_standing_write(transfer, &standing, err));
     PF_TRY(PF_FAILPOINT(HOST_TERM_BEFORE_SWAP, err));
     archive->writer = standing.owner;
+    archive->nonce = pf_id_new();
     PF_TRY(host_archive_save(archive, HOST_SAVE_OWNER, err));
     return PF_FAILPOINT(HOST_TERM_AFTER_SWAP, err);
 }

@@ -198,6 +198,17 @@ static void count_copied(const host_transfer *transfer, const co_backup_report *
     total->reused_bytes += report->reused_bytes;
 }
 
+static sluice_status check_owner(void *archive, sluice_error *err)
+{
+    return host_archive_check_writer(archive, err);
+}
+
+static co_owner_check owner_check(host_transfer *transfer)
+{
+    return (co_owner_check){transfer->restores || !transfer->archive.writer.term ? NULL : check_owner,
+                            &transfer->archive};
+}
+
 /* A graph's own AWS profile applies to its side of the copy only. */
 sluice_status host_transfer_copy(host_transfer *transfer, const char *key, const char *path,
                                  const host_graph_config *listed, sluice_error *err)
@@ -211,8 +222,11 @@ sluice_status host_transfer_copy(host_transfer *transfer, const char *key, const
     transfer->complete = false;
     if (!copy)
         return pf_fail_memory(err);
+    watch.hooks.owner = owner_check(transfer);
     watch.hooks.at_us = transfer->call->at_us;
-    if (!restores && !host_backup_is_elsewhere(&transfer->config, transfer->call))
+    watch.hooks.drops_past = !restores && transfer->config.backup.destination &&
+                             !host_backup_is_elsewhere(&transfer->config, transfer->call);
+    if (watch.hooks.drops_past)
         watch.hooks.keep_seconds = transfer->config.backup.keep_seconds;
     op_set_text(&call, "destination", restores ? path : copy);
     pf_s3_use_profile(restores ? NULL : profile);
@@ -242,6 +256,8 @@ static sluice_status open_link(host_transfer *transfer, const char *key, const c
 {
     const bool restores = transfer->restores;
     const co_backup_hooks hooks = {.compact = !listed,
+                                   .owner = owner_check(transfer),
+                                   .drops_past = !restores,
                                    .term = restores ? 0 : transfer->archive.writer.term,
                                    .keep_seconds = restores ? 0 : transfer->config.backup.keep_seconds};
     host_link *link = transfer->link;

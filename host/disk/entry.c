@@ -83,8 +83,11 @@ static sluice_status forget_if_chosen(void *context, const char *name, pf_kind k
     if (kind != PF_KIND_FILE || strlen(name) <= PF_ID_TEXT || !st_json_text_is_u64(name + PF_ID_TEXT, &time) ||
         time >= chosen->before || (chosen->id && strncmp(name, chosen->id, PF_ID_TEXT - 1) != 0))
         return SLUICE_OK;
-    if (!chosen->id)
+    if (!chosen->id) {
         PF_TRY(remove_retired(chosen->catalog, name, err));
+        (void)snprintf(path, sizeof path, HOST_REVISIONS "/%.36s" HOST_LIVE, name);
+        PF_TRY(pf_remove_if_there(chosen->catalog, path, err));
+    }
     (void)snprintf(path, sizeof path, TOMBSTONES "/%.80s", name);
     PF_TRY(pf_remove(chosen->catalog, path, err));
     return PF_FAILPOINT(CATALOG_AFTER_FORGET, err);

@@ -31,6 +31,7 @@
 #define HOST_GONE        ".gone"
 #define HOST_BACKUP_ID   "backup"      /* the document that a directory has from its first backup on */
 #define HOST_BACKUP_LOCK "backup.lock" /* the file that it has from its first backup or restore on */
+#define HOST_REVISIONS   ".revisions"  /* see host/backup/revision.c */
 
 typedef char host_entry_name[96];
 const char *host_entry_file(const char *id, const char *suffix, host_entry_name name); /* returns `name` */

@@ -9,6 +9,7 @@
  * Everything is made when it is asked for, from counters; a request for commits that have to be read first is held back
  * for a moment.
  */
+#include "host/backup/follow.h"
 #include "host/base/mhd.h"
 #include "host/monitor/monitor.h"
 #include "host/scheduler/scheduler.h"
@@ -117,6 +118,9 @@ static enum MHD_Result answer_health(const host_server *host, struct MHD_Connect
     char faults[HOST_FAULTS_TEXT];
     if (host->draining)
         return respond_text(connection, MHD_HTTP_SERVICE_UNAVAILABLE, "draining\n");
+    if (host_follow_is_loading(host))
+        return respond_text(connection, MHD_HTTP_SERVICE_UNAVAILABLE,
+                            "loading: the standby has not fetched the copy yet\n");
     uint32_t stuck = host_jobs_stuck(host, pf_monotonic_ns());
     if (stuck > 0) {
         PUT("stuck: %u job%s made no progress for %u s\n", stuck, stuck == 1 ? "" : "s", host->config.stuck_seconds);

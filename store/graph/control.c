@@ -13,6 +13,7 @@
 #include "platform/failpoint.h"
 #include "store/format/json.h"
 #include "store/graph/features.h"
+#include "store/graph/term.h"
 #include "store/graph/transaction.h"
 #include <string.h>
 
@@ -152,8 +153,10 @@ static sluice_status update_locked(st_graph *graph, st_log *log, st_control_chan
     PF_GOTO(status, done, st_control_encode(&control, &after, err));
     const bool changed =
         after.length != before.manifest_length || memcmp(after.data, before.manifest, after.length) != 0;
-    if (changed)
+    if (changed) {
+        PF_GOTO(status, done, st_fence_check(graph->volume, err));
         PF_GOTO(status, done, st_log_append(log, &after, NULL, &opening, &outcome, &digest, err));
+    }
     st_control_free(&graph->now);
     graph->now = control;
     graph->now_at = st_log_end(log).number;

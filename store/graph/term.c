@@ -6,6 +6,8 @@
 #include "store/fragment/table_files.h"
 #include "store/graph/internal.h"
 
+#define FENCE_FILE "cache/fenced"
+
 static sluice_status note_term(void *context, const char *name, pf_kind kind, sluice_error *err)
 {
     st_term *term = context;
@@ -49,4 +51,34 @@ sluice_status st_term_raise(pf_volume *volume, st_term writer, sluice_error *err
     PF_TRY(pf_sync_dir(volume, ST_TERMS_FOLDER, err));
     PF_TRY(pf_sync_dir(volume, "", err));
     return PF_FAILPOINT(COPY_AFTER_TERM, err);
+}
+
+static bool has(pf_volume *volume, const char *path)
+{
+    return pf_stat_path(volume, path, &(pf_stat){0}, NULL) == SLUICE_OK;
+}
+
+sluice_status st_fence_set(pf_volume *volume, bool fenced, sluice_error *err)
+{
+    pf_file *file = NULL;
+    if (has(volume, FENCE_FILE) == fenced || !has(volume, ST_FORMAT_FILE))
+        return SLUICE_OK;
+    if (!fenced)
+        return pf_remove_if_there(volume, FENCE_FILE, err);
+    PF_TRY(st_directory_make(volume, "cache", err));
+    const sluice_status status = pf_create(volume, FENCE_FILE, &file, err);
+    if (status != SLUICE_OK && status != SLUICE_ALREADY_EXISTS)
+        return status;
+    pf_error_clear(err);
+    return pf_close(file, err);
+}
+
+/* A damaged cache/ denies nothing. A simulated disk has no host, and its recorded schedules count every call. */
+sluice_status st_fence_check(pf_volume *volume, sluice_error *err)
+{
+    if (st_is_bucket(volume) || pf_volume_is_sim(volume) || !has(volume, FENCE_FILE))
+        return SLUICE_OK;
+    pf_fail(err, SLUICE_FENCED, "the graph belongs to a standby or a replaced host");
+    pf_hint(err, "write at the primary; if the graph has left that host, delete its file " FENCE_FILE);
+    return SLUICE_FENCED;
 }

@@ -18,4 +18,9 @@ sluice_status st_term_admit(pf_volume *volume, const st_term *writer, sluice_err
 /* Admits the writer, and makes its term durable in a directory; on an object store the next swap does. Repeatable. */
 sluice_status st_term_raise(pf_volume *volume, st_term writer, sluice_error *err);
 
+/* The fence of a graph in a directory refuses every change but a backup into it. It is neither synced nor copied. Setting it
+ * does nothing where there is no graph. */
+sluice_status st_fence_set(pf_volume *volume, bool fenced, sluice_error *err);
+sluice_status st_fence_check(pf_volume *volume, sluice_error *err); /* FENCED */
+
 #endif

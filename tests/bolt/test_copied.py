@@ -141,7 +141,7 @@ class Copied(MachinesTest):  # type: ignore[misc]
 
         a.until("the retry succeeds", succeeds)
         self.assertIn(first.document["error"]["commit_id"].encode(), replies[-1].body)
-        a.until("it is healthy", lambda: health(a).startswith("200 ok\nrole=primary term=1 "))
+        a.until("it is healthy", lambda: health(a).startswith("200 ok\nrole=primary term=2 "))
 
     def refuses_changes(self, machine: Any, token: str, role: str) -> None:
         for route, body in ("mutate", insert(99)), ("gc", None), ("optimize", None):

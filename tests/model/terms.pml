@@ -1,13 +1,15 @@
 /*
- * The terms of a host's backup (host/backup/term.c and promote.c), for one tenant, which may not be copied yet.
+ * The terms of a host's backup (host/backup/term.c, promote.c and claim.c), for one tenant, whose copy may be missing.
  *
  * The store holds the archive's head, the tenant's record and its copy's ROOT. Each has a term, and changes only by a
  * conditional write, so a read with its swap is mostly one step. Host 1 is the primary, and hosts 2 and 3 are promoted at
- * any time. A primary writes rows or the entry, or deletes the copy. Any round or promotion may stop after any step and
+ * any time. Host 2 may instead be a disk image of host 1, of any age, which claims the archive; head_owner stands for the
+ * nonce. A primary writes rows or the entry, or deletes the copy. Any round or promotion may stop after any step and
  * start again, as after a kill or a lost reply. pan checks in every interleaving that
  *
  *   - a term has one owner;
  *   - no host acknowledges a write that a later primary lacks, or that came after its admission;
+ *   - no round that begins after a takeover creates a ROOT;
  *   - the archive keeps every acknowledged write until its newest owner deletes the copy.
  */
 #define M_HEAD_OVERWRITTEN  1 /* a promotion writes the head unconditionally */
@@ -21,6 +23,9 @@
 #define M_RECORD_REMEMBERED 9 /* a round that does not find its own ROOT trusts the record that it remembers */
 #define M_DELETED_UNMARKED  10 /* a deletion only reads the record */
 #define M_ANSWERED_EARLY    11 /* a write is acknowledged before the record is swapped */
+#define M_TERM_RESUMED      12 /* an image goes on in the term of its original */
+#define M_COMPARED_EARLY    13 /* an image compares itself with the archive only before it raises the terms */
+#define M_ROOT_RECREATED    14 /* a missing ROOT is created without a check of the head */
 
 /* clang-format off */
 mtype = { ABSENT, NEW, COPIED, DELETING };
@@ -30,6 +35,7 @@ byte head_term = 1, head_owner = 1;
 mtype record = ABSENT;
 byte record_term, record_entry;
 byte root_term, root_rows;       /* term 0: there is no ROOT */
+byte disk;                       /* the writes in host 1's directory */
 byte faults = FAULTS;
 
 /* For the checks alone. A set of writes has one bit for each host's rows, and one for its change of the entry. */
@@ -79,13 +85,19 @@ inline write_record(state)
 proctype host(byte me)
 {
     byte term = 1, writes, known_term;
-    bool listed, remembered, stored_in_time;
+    bool listed, remembered, stored_in_time, twin, replaced;
+    byte image;
     mtype known = ABSENT;
     if :: me == 1 -> known = record; goto primary :: else fi;
+    if
+    :: atomic { IMAGES && me == 2 && HAS(disk, root_rows | record_entry) -> twin = true; image = disk };
+        if :: defect == M_TERM_RESUMED -> writes = image; goto primary :: else fi
+    :: true
+    fi;
 
 promotion:
     atomic {
-        term = (head_owner == me -> head_term : head_term + 1);
+        term = head_term + 1;
         listed = defect == M_LISTED_EARLY && record != ABSENT; known = ABSENT; writes = 0
     };
     atomic {
@@ -118,7 +130,11 @@ promotion:
     MAY_FAIL(promotion);
     writes = writes | (known == COPIED && defect != M_PULLED_EARLY -> root_rows : 0);
     atomic {
-        check_head();
+        if
+        :: !twin -> check_head()
+        :: twin && (HAS(image, writes) || defect == M_COMPARED_EARLY) -> check_head(); writes = image
+        :: else -> goto ended
+        fi;
         assert(deleted || HAS(writes, acknowledged));
         newest = term; inherited = writes
     };
@@ -130,7 +146,8 @@ primary:
     :: writes = writes | OWN_ENTRY
     :: known == COPIED -> goto deletion
     fi;
-    if :: known == COPIED -> remembered = true; goto copy :: true fi;
+    disk = (IMAGES && me == 1 -> writes : disk);
+    if :: known == COPIED && !twin -> remembered = true; goto copy :: true fi;
 round:
     remembered = false;
     if
@@ -140,10 +157,15 @@ round:
     fi;
 copy:
     atomic {
+        replaced = !root_term && head_owner != me && record != NEW;
+        if :: !root_term && defect != M_ROOT_RECREATED && !(defect == M_NEW_TRUSTED && record == NEW) -> check_head() :: else fi
+    };
+    atomic {
         if
         :: remembered && !(writes & OWN_ROWS) /* nothing has moved, so there is no request */
         :: else ->
             if :: root_term > term && defect != M_ROOT_UNCHECKED -> goto ended :: else fi;
+            assert(root_term || !replaced);
             remembered = remembered && (root_term == term || defect == M_RECORD_REMEMBERED);
             root_term = term; root_rows = writes & ROWS; stored_in_time = term == newest
         fi
@@ -165,14 +187,14 @@ deletion:
     atomic { assert(record != COPIED || record_term <= term); root_term = 0; root_rows = 0 };
     atomic { record = ABSENT; record_term = 0; record_entry = 0 };
 ended:
-    atomic { term = 0; writes = 0; listed = 0; remembered = 0; known_term = 0; stored_in_time = 0; known = ABSENT }
+    atomic { twin = 0; image = 0; replaced = 0; term = 0; writes = 0; listed = 0; remembered = 0; known_term = 0; stored_in_time = 0; known = ABSENT }
 }
 
 init
 {
     atomic {
         c_code { now.defect = atoi(getenv("DEFECT")); };
-        if :: record = COPIED; record_term = 1; root_term = 1 :: true fi;
+        if :: record = COPIED; record_term = 1; root_term = 1 :: record = COPIED; record_term = 1 :: true fi;
         run host(1); run host(2); run host(3)
     };
     _nr_pr == 1;

@@ -13,6 +13,7 @@
 
 import contextlib
 import os
+import shutil
 import signal
 import time
 
@@ -75,6 +76,12 @@ class Machine(managed.ManagedTest):
 
     def wake(self):
         signal_each([*descendants(self.server.pid), self.server.pid], signal.SIGCONT)
+
+    def image_to(self, other):
+        """Gives `other` this machine's directory as of one instant, and leaves a running host frozen."""
+        if self.server and self.server.poll() is None:
+            self.freeze()
+        shutil.copytree(self.path("tenants"), other.path("tenants"))
 
     def kill(self):
         """Kills the host and its descendants at one instant. The files stay."""

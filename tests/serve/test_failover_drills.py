@@ -24,7 +24,7 @@ from serving import SCHEMA
 from support.program import TIMEOUT, main, seed_of_run
 
 LOSSES = ("killed", "frozen", "alive")
-PROMOTIONS = ("running", "killed", "simultaneous", "stopped", "restore")
+PROMOTIONS = ("running", "killed", "simultaneous", "stopped", "restore", "image", "standby image")
 FAULTS = ("drop-reply", "drop-reply", "drop-request", "late", "repeat", (503, "SlowDown"))
 SHARED = ("s0", "s1")
 
@@ -76,6 +76,8 @@ class Drills(MachinesTest):
     def await_writes(self, clients, count):
         for client in clients:
             client.machine.until(f"{client} writes", lambda c=client: c.acknowledged >= count or not c.is_alive())
+            if not client.owner:  # an owner may have closed its tenant
+                self.assertGreaterEqual(client.acknowledged, count, client)
 
     def during_requests(self, machine, count, action):
         """Runs `action` while the machine's `count`-th request from now is in flight, or after a second without one."""
@@ -124,7 +126,15 @@ class Drills(MachinesTest):
             for machine in (new, rival):
                 machine.until("it follows", lambda machine=machine: machine.accepts("s0", "s0"))
             return self.race(new, rival)
-        if how == "killed":
+        if how == "image":
+            new.boot()
+            new.until("its claim ends", lambda: new.status()["role"] == "fenced" or new.status()["lag_seconds"] == 0)
+            if new.status()["role"] == "primary":
+                return new
+            new.end()
+        elif how == "standby image":
+            new.boot("--standby")
+        elif how == "killed":
             command = self.start_promotion(new)
             self.during_requests(new, self.random.randrange(2, 30), lambda: (command.kill(), new.kill()))
             new.say(command)
@@ -184,7 +194,7 @@ class Drills(MachinesTest):
         old.end()
 
     def drill(self, seed):
-        loss, promotion = LOSSES[seed % 3], PROMOTIONS[seed % 5]
+        loss, promotion = LOSSES[seed % 3], PROMOTIONS[seed % 7]
         self.seed, self.random, self.copied = seed, random.Random(seed), seed % 4 != 3
         self.machines, self.clients, self.fault_rate = [], [], 0
         self.backup = {
@@ -200,7 +210,7 @@ class Drills(MachinesTest):
             old.operator.create(tenant, SCHEMA, **settings_of(tenant))
         old.until("both are copied", lambda: old.status()["lag_seconds"] == 0)
         self.fault_rate = self.random.choice((0, 0.03, 0.08))
-        if promotion != "restore":
+        if promotion != "restore" and "image" not in promotion:
             new.boot("--standby")
 
         before = self.start_clients(old, "s0", *SHARED, None)
@@ -208,6 +218,10 @@ class Drills(MachinesTest):
         before += self.start_clients(old, None)
         if loss != "alive":
             self.during_requests(old, self.random.randrange(1, 25), old.kill if loss == "killed" else old.freeze)
+        if "image" in promotion:
+            old.image_to(new)
+            if loss == "alive":
+                old.wake()
         new = self.promote(new, promotion)
         promoted = time.monotonic()
         after = self.start_clients(new, *SHARED, None)
@@ -217,7 +231,7 @@ class Drills(MachinesTest):
         if loss == "frozen":
             old.wake()
         if loss != "killed":
-            before += self.start_clients(old, None)
+            before += self.start_clients(old, None, *SHARED)  # the earlier clients may all have been refused by now
         self.await_writes(after, 4)
         for client in after:
             client.stopping.set()

@@ -76,11 +76,11 @@ class Standby(MachinesTest):
         self.assertEqual(a.command("query", kept, "MATCH (n {id: 4}) RETURN n.id AS id", "--json").document, {"id": 4})
 
         b.end()
-        b.boot("--standby")  # as its service would
+        b.boot()
         self.assertEqual(write(b, "idle", idle, 8).status, 200)
         b.end()
         a.end()
-        self.assertEqual(a.run_host("promote").document["term"], 3)
+        self.assertEqual(a.run_host("promote").document["term"], 4)
         a.boot()
         self.assertEqual(rows(a, "idle", idle), [7, 8])
         b.boot()
@@ -110,14 +110,14 @@ class Standby(MachinesTest):
         b.boot()
         self.assertIn(b"FENCED", write(b, "t", token, 9).body)
         for _ in range(2):
-            self.assertEqual(b.run_host("promote").document["term"], 2)
+            self.assertEqual(b.run_host("promote").document["term"], 6)
         self.assertEqual(write(b, "t", token, 2).status, 200)
         b.end()
 
         (entry,) = glob.glob(a.path("tenants/*-*.json"))
         a.command("query", entry.removesuffix(".json"), "CREATE (:P {id: 4})")
         a.run_host("restore", "--take-over", env={"SLUICE_FAILPOINT": "host_standby.after_set_aside=kill"}, code=1)
-        self.assertEqual(a.run_host("promote").document["term"], 3)
+        self.assertEqual(a.run_host("promote").document["term"], 8)
         a.boot()
         self.assertEqual((rows(a, "t", token), len(glob.glob(a.path("tenants/.*.uncopied-*")))), ([1, 2], 1))
 
@@ -138,13 +138,16 @@ class Standby(MachinesTest):
     def test_a_tenant_that_is_created_during_a_takeover_is_fenced(self):
         a, b = self.pair(acknowledge="copied")
         a.boot()
+        done = threading.Event()
 
         def take_over():
             b.run_host("restore", "--take-over")
+            done.set()
             yield "drop-reply"
 
         a.proxy.rule = on_put("/records/", take_over())
         a.fails("FENCED", a.operator.create, "late", SCHEMA)
+        done.wait(TIMEOUT)  # host.json may have fenced it earlier
         self.assertEqual((state(b)["role"], b.run_host("list").document["copies"]), ("primary", []))
 
     def test_a_takeover_fences_a_host_with_plain_backups(self):

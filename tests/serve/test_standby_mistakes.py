@@ -99,7 +99,7 @@ class Mistakes(MachinesTest):
         b.boot("--standby")
         c.boot()
         self.assertEqual([each.status()["role"] for each in (a, b, c)], ["primary", "standby", "fenced"])
-        self.assertEqual((b.run_host("promote").document["term"], b.ids("t", token)), (2, [1]))
+        self.assertEqual((b.run_host("promote").document["term"], b.ids("t", token)), (3, [1]))
 
     def test_a_takeover_brings_the_owner_up_to_its_copy(self):
         a = self.machine(lag_seconds=0.1, destination=self.path("backup"))

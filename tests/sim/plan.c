@@ -46,7 +46,7 @@ static const char made[] = "the graph is there (tests/graph/test_init.c)";
 static const char queued[] = "few writers meet in the commit queue (tests/sim/test_queue.c)";
 static const char pooled[] = "jobs run in one process (tests/pool)";
 static const char hosted[] = "a host's catalog has its own simulation (tests/serve/test_entries.c)";
-static const char promoted[] = "not simulated: a promotion has a model and real kills (tests/serve/test_standby.py)";
+static const char promoted[] = "a promotion has its own simulation (tests/serve/test_promotion.c)";
 static const struct {
     pf_failpoint point;
     const char *why;

@@ -1,0 +1,73 @@
+/*
+ * Keeps direct writers out of the graphs of a host that is not the primary (host/backup/archive.h).
+ *
+ * The graphs' fences (store/graph/term.h) are derived from the directory's role, and are not synced: each change of the role
+ * and each start sets all of them again. A commit that slips past one is set aside like any other uncopied commit.
+ */
+#include "host/backup/archive.h"
+#include "host/disk/entry.h"
+#include "host/request/call.h"
+#include "platform/files/user_tree.h"
+#include "platform/s3/s3.h"
+#include "store/graph/term.h"
+#include <stdio.h>
+
+/* Two configurations on one machine may list the same path. */
+sluice_status host_check_not_shared(const host_config *config, const char *path, sluice_error *err)
+{
+    char *hint = NULL;
+    pf_buffer socket = {0};
+    co_call *other = NULL;
+    if (asprintf(&hint, "%s/cache/host", path) < 0)
+        return pf_fail_memory(err);
+    const bool shared = pf_input_read_all(hint, PF_SOCKET_PATH_MAX, &socket, NULL) == SLUICE_OK &&
+                        pf_buffer_append(&socket, "", 1, NULL) == SLUICE_OK &&
+                        strcmp((const char *)socket.data, config->socket) != 0 &&
+                        co_call_open((const char *)socket.data, true, &other, &(sluice_error){0}) == SLUICE_OK;
+    co_call_close(other);
+    pf_buffer_free(&socket);
+    free(hint);
+    if (!shared)
+        return SLUICE_OK;
+    pf_fail(err, SLUICE_LIVE_WRITER_CONTENTION, "another supervisor hosts the graph");
+    pf_hint(err, "give it a separate \"path\" in this host's configuration");
+    return SLUICE_LIVE_WRITER_CONTENTION;
+}
+
+sluice_status host_writers_fence_at(const char *path, bool fenced, sluice_error *err)
+{
+    pf_volume *volume = NULL;
+    if (pf_volume_open(path, PF_WRITE, &volume, NULL) != SLUICE_OK) /* nor can a writer */
+        return SLUICE_OK;
+    const sluice_status status = st_fence_set(volume, fenced, err);
+    pf_volume_close(volume);
+    return status;
+}
+
+typedef struct fencing {
+    const char *directory;
+    bool fenced;
+} fencing;
+
+static sluice_status fence_created(void *context, const host_entry *entry, sluice_error *err)
+{
+    const fencing *all = context;
+    char *path = NULL;
+    if (entry->garbage || !pf_id_parse(entry->id, &(pf_id){0}))
+        return SLUICE_OK;
+    if (asprintf(&path, "%s/%s", all->directory, entry->id) < 0)
+        return pf_fail_memory(err);
+    const sluice_status status = host_writers_fence_at(path, all->fenced, err);
+    free(path);
+    return status;
+}
+
+sluice_status host_writers_fence(pf_volume *catalog, const host_config *config, bool fenced, sluice_error *err)
+{
+    for (uint32_t i = 0; i < config->graph_count; i++) {
+        const char *path = config->graphs[i].path;
+        if (!pf_is_s3_url(path) && host_check_not_shared(config, path, &(sluice_error){0}) == SLUICE_OK)
+            PF_TRY(host_writers_fence_at(path, fenced, err));
+    }
+    return host_entries_each(catalog, fence_created, &(fencing){config->directory, fenced}, err);
+}

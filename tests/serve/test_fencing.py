@@ -1,0 +1,198 @@
+#!/usr/bin/env python3
+"""Disk images, old backups, direct writers and replaced hosts change nothing that belongs to the primary."""
+
+import os
+import shutil
+import threading
+from typing import Any
+
+import support.package  # noqa: F401
+import sluice
+from machines import Machine, MachinesTest
+from serving import insert
+from support.program import TIMEOUT, main
+
+
+def write(machine: Machine, token: str, key: int, tenant: str = "t") -> str:
+    reply = machine.ask("POST", "mutate", insert(key), graph=tenant, token=token)
+    return "ok" if reply.status == 200 else reply.outcome[1]
+
+
+def path_of(machine: Machine) -> str:
+    return machine.path("tenants/" + machine.operator.show("t")["entry"])
+
+
+class Fencing(MachinesTest):
+    def host(self, **backup: Any) -> Machine:
+        return self.machine(**{"lag_seconds": 0.1, "acknowledge": "copied", "keep_removed": "0s", **backup})
+
+    def image(self, original: Machine) -> Machine:
+        twin = self.host()
+        original.image_to(twin)
+        original.wake()
+        return twin
+
+    def test_an_image_follows_or_replaces_its_original(self) -> None:
+        a = self.host()
+        a.boot()
+        token, other = a.tenant("t", 1), a.tenant("u", 1)
+        b = self.image(a)
+        b.boot("--standby")
+        self.assertEqual([write(b, token, 9), write(a, token, 2)], ["FENCED", "ok"])
+        b.until("it follows", lambda: b.ids("t", token) == [1, 2])
+        # Only the terms of the copies can stop it now.
+        a.proxy.rule = lambda request: (403, "AccessDenied") if request.key.endswith("host.json") else None
+        c = self.image(a)
+        c.boot()
+        self.assertEqual(write(c, token, 3), "ok")
+        waiting = a.send("POST", "mutate", insert(9), graph="u", token=other)
+        a.until("its round is refused", lambda: "code=FENCED" in a.read("log"))
+        a.proxy.rule = lambda request: None
+        self.assertEqual(waiting.getresponse().status, 503)
+
+    def test_an_outdated_image_does_not_disturb_the_primary(self) -> None:
+        a = self.host()
+        a.boot()
+        token, _ = a.tenant("t", 1), a.tenant("gone", 1)
+        revoked = a.operator.grant("t", "reader")["token"]
+        for change in (
+            lambda: write(a, token, 2),
+            lambda: a.tenant("new"),
+            lambda: a.operator.remove("gone"),
+            lambda: a.operator.revoke("t", "reader"),
+        ):
+            a.until("all is copied", lambda: a.status()["lag_seconds"] == 0)
+            b = self.image(a)
+            change()
+            b.boot()
+            self.assertEqual(write(b, token, 9), "FENCED")
+            b.end()
+        self.assertEqual(write(a, token, 3), "ok")
+        b.run_host("restore", "--take-over")
+        b.boot()
+        self.assertEqual((b.ids("t", token), b.accepts("t", revoked)), ([1, 2, 3], False))
+
+    def test_an_image_notices_a_write_during_its_claim(self) -> None:
+        a = self.host()
+        a.boot()
+        token, replies = a.tenant("t", 1), []
+        b = self.image(a)
+
+        def write_first(request: Any) -> None:
+            if request.method == "PUT" and not replies:
+                replies.append(write(a, token, 2))
+
+        b.proxy.rule = write_first
+        b.boot()
+        self.assertEqual((write(b, token, 9), replies), ("FENCED", ["ok"]))
+
+    def test_a_killed_claim_keeps_uncopied_commits(self) -> None:
+        a = self.host(destination=self.path("backup"))
+        a.boot()
+        token, path = a.tenant("t", 1), path_of(a)
+        a.end()
+        a.command("query", path, "CREATE (:P {id: 2})")
+        a.boot("--standby")
+        a.run_host("promote", env={"SLUICE_FAILPOINT": "host_term.after_swap=kill"}, code=-9)
+        self.assertEqual(write(a, token, 9), "FENCED")
+        a.run_host("promote")
+        self.assertEqual(write(a, token, 3), "ok")
+        for point in "host_term.before_swap", "host_term.after_swap", "host_promote.after_raise":
+            a.kill()
+            a.boot(failpoint=point + "=kill")
+            a.until("it is killed", lambda: "died" in a.read("log"))
+        a.kill()
+        a.boot()
+        self.assertEqual((write(a, token, 4), a.ids("t", token)), ("ok", [1, 2, 3, 4]))
+
+    def test_a_primary_is_not_fenced_by_its_earlier_backup(self) -> None:
+        a = self.host(destination=self.path("backup"))
+        a.run_host("backup")
+        a.boot()
+        a.tenant("t", 1)
+        a.freeze()
+        shutil.copytree(self.path("backup"), self.path("earlier"))
+        a.wake()
+        token = a.tenant("later", 1)
+        a.end()
+        shutil.rmtree(self.path("backup"))
+        os.rename(self.path("earlier"), self.path("backup"))
+        a.boot()
+        self.assertEqual(write(a, token, 2, "later"), "ok")
+
+    def test_direct_writers_are_refused_except_on_the_primary(self) -> None:
+        a, b = self.host(), self.host()
+        a.boot()
+        token, released = a.tenant("t", 1), threading.Event()
+        self.addCleanup(released.set)
+        b.proxy.rule = lambda request: None if "/graphs/" not in request.key or released.wait(TIMEOUT) else "late"
+        b.boot("--standby")
+        self.assertRegex(b.fetch("/healthz")[1], "^loading")
+        released.set()
+        b.until("it is healthy", lambda: b.fetch("/healthz")[1].startswith("ok"))
+        self.assertEqual(b.ids("t", token), [1])
+        path = path_of(a)
+        with sluice.Graph.open(path) as old, sluice.Graph.open(path_of(b)) as new:
+            old.query("CREATE (:P {id: 2})")
+            b.fails("FENCED", new.query, "CREATE (:P {id: 9})")
+            b.run_host("promote")
+            new.query("CREATE (:P {id: 3})")
+            self.assertEqual(write(a, token, 8), "FENCED")
+            a.fails("FENCED", old.query, "CREATE (:P {id: 9})")
+        a.end()
+        a.write("p.csv", "id,v\n9,x\n")
+        for words in ("load", path, "P=p.csv"), ("branch", "create", path, "side"), ("gc", path, "--keep", "1"):
+            self.assertEqual(a.command(*words, "--json", code=5).error["code"], "FENCED")
+        a.command("backup", path, "free")
+        a.command("load", "free", "P=p.csv")
+
+    def test_a_replaced_host_does_not_recreate_a_copy(self) -> None:
+        a, b = (self.host(destination=self.path("backup")) for _ in range(2))
+        a.boot()
+        token = a.tenant("t", 1)
+        copy = self.path("backup/graphs/" + os.path.basename(path_of(a)))
+        b.boot("--standby")
+        b.until("it follows", lambda: b.accepts("t", token))
+        b.run_host("promote")
+        b.end()
+        shutil.rmtree(copy)
+        self.assertEqual((write(a, token, 9), os.path.exists(copy)), ("FENCED", False))
+
+    def test_a_takeover_revives_no_token(self) -> None:
+        for owned in False, True:
+            backup = self.path(f"backup-{owned}")
+            a, snapshot = (self.machine(destination=backup) for _ in range(2))
+            a.run_host("backup")
+            if owned:
+                a.run_host("restore", "--take-over")
+            a.boot()
+            token, revoked = a.tenant("t", 1), a.operator.grant("t", "reader")["token"]
+            a.run_host("backup")
+            shutil.copytree(backup, backup + ".old")
+            a.image_to(snapshot)
+            a.wake()
+            a.operator.revoke("t", "reader")
+            a.end()
+            a.run_host("backup")
+            if owned:
+                self.assertEqual(snapshot.run_host("backup", code=5).error["code"], "FENCED")
+            snapshot.run_host("restore", "--take-over")
+            a.run_host("restore", backup + ".old", "--take-over")
+            for machine in a, snapshot:
+                machine.boot()
+                self.assertEqual([machine.accepts("t", each) for each in (token, revoked)], [True, False])
+
+    def test_a_plain_backup_leaves_the_kept_states(self) -> None:
+        a = self.machine(keep_seconds=3600, destination=self.path("backup"))
+        a.boot()
+        a.tenant("t", 1)
+        path = path_of(a)
+        a.end()
+        a.run_host("backup")
+        before = a.run_host("list").document["copies"][0]["kept_since"]
+        a.command("backup", path, self.path("backup/graphs/" + os.path.basename(path)))
+        self.assertEqual(a.run_host("list").document["copies"][0]["kept_since"], before or "a time")
+
+
+if __name__ == "__main__":
+    main()
