@@ -474,7 +474,8 @@ static sluice_status tell(st_graph *graph, const load_spec *spec, const load_ans
         pf_output_discard(rejects);
     else if (spec->options->skip_bad_rows)
         status = load_rejects_tell(spec, &spec->job.spool, &answer->outcome, rejects, ret_result, err);
-    if (status != SLUICE_OK && answer->job.receipt.committed && spec->options->skip_bad_rows) {
+    if (status != SLUICE_OK && answer->job.receipt.committed && spec->options->skip_bad_rows &&
+        !spec->options->basis) { /* whose retry reads no rows */
         char operation[PF_ID_TEXT];
         pf_id_text(&answer->job.receipt.operation, operation);
         pf_hint(err, "the load is committed; the same command with --op-id %s reports the skipped rows again",

@@ -7,6 +7,7 @@
  * any work and has its name only once it is whole.
  */
 #include "adapters/load/load_checks.h"
+#include "platform/number_map.h"
 #include "store/format/json.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -161,9 +162,33 @@ static sluice_status tell_item(const wk_spool *spool, uint32_t plan, uint32_t it
 
 /* ---- the whole of it ---- */
 
-static sluice_status note_bare(const load_spec *spec, const load_outcome *inputs, co_load_result *result,
-                               sluice_error *err)
+/* A load by label makes several inputs of a file, which share the address of its path. The first one gets their outcomes. */
+static sluice_status sum_by_file(const load_spec *spec, load_outcome *inputs, sluice_error *err)
 {
+    pf_number_map files = {0};
+    sluice_status status = SLUICE_OK;
+
+    for (uint32_t i = 0; i < spec->input_count && status == SLUICE_OK; i++) {
+        const size_t at = pf_number_map_find(&files, (uintptr_t)spec->inputs[i].path);
+        if (at == PF_NO_POSITION) {
+            status = pf_number_map_add(&files, (uintptr_t)spec->inputs[i].path, i, err);
+            continue;
+        }
+        const uint64_t rows = inputs[at].rows + inputs[i].rows, rejected = inputs[at].rejected + inputs[i].rejected;
+        if (inputs[i].rejected > 0 && (inputs[at].rejected == 0 || inputs[i].line < inputs[at].line))
+            inputs[at] = inputs[i];
+        inputs[at].rows = rows;
+        inputs[at].rejected = rejected;
+        inputs[i].rejected = 0;
+    }
+    pf_number_map_free(&files);
+    return status;
+}
+
+static sluice_status note_bare(const load_spec *spec, load_outcome *inputs, co_load_result *result, sluice_error *err)
+{
+    if (spec->options->basis)
+        PF_TRY(sum_by_file(spec, inputs, err));
     PF_TRY(PF_NEW(result->bare, spec->input_count, err));
     for (uint32_t i = 0; i < spec->input_count; i++) {
         const load_outcome *input = &inputs[i];

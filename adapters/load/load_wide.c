@@ -4,10 +4,19 @@
 #include "adapters/common/growth.h"
 #include "platform/process/memory.h"
 #include "platform/test_switch.h"
+#include "store/graph/schemas.h"
 
 #define LEAST_TABLES 32
-#define INPUT_BYTES  (UINT64_C(64) << 20) /* of extracted text, whose rows then about fill a record */
-#define MEMORY_PART  64u                  /* records and their model take many times the bytes of the text */
+#define MEMORY_PART  16u /* for the records, whose model takes several times as much */
+#define MEMORY_MAX   (UINT64_C(256) << 20)
+#define TEXT_PART    4u /* of that, for the extracted text, whose rows then about fill a log record */
+
+/* The caller's process holds the records, and the job's memory limit is not enforced there. */
+static uint64_t memory_for_records(const co_load_options *options)
+{
+    const uint64_t part = (options->memory ? options->memory : pf_memory_limit() / 2) / MEMORY_PART;
+    return pf_memory_part(MEMORY_PART, 0, part < MEMORY_MAX ? part : MEMORY_MAX);
+}
 
 static bool is_wide(const co_load_options *options)
 {
@@ -21,8 +30,7 @@ static bool is_wide(const co_load_options *options)
         bytes += options->inputs[i].source->size;
     }
     return tables >= (uint64_t)pf_test_switch("SLUICE_TEST_WIDE_TABLES", LEAST_TABLES) &&
-           bytes <= tables * ST_ATTACHED_EDIT_MAX && bytes <= pf_memory_part(MEMORY_PART, 0, INPUT_BYTES) &&
-           (!options->memory || bytes <= options->memory / MEMORY_PART);
+           bytes <= tables * ST_ATTACHED_EDIT_MAX && bytes <= memory_for_records(options) / TEXT_PART;
 }
 
 /* As the only item of plan 0. */
@@ -44,14 +52,13 @@ static sluice_status write_rejects(load_job *job, sluice_error *err)
 static sluice_status begin_write(void *context, co_write *write, sluice_error *err)
 {
     load_job *job = context;
-    const pf_sha256 *given = job->spec->options->request;
+    const load_wide *wide = job->spec->wide;
 
-    PF_ASSERT(given || !write->request->operation_given);
-    job->request = given ? *given : pf_sha256_of(&write->request->operation, sizeof(pf_id));
+    job->request = *job->spec->options->request;
     PF_TRY(co_write_set_request(write, &job->request, &(bool){0}, err));
     if (write->executor->advance)
-        write->executor->advance(write->executor->context, job->spec->wide->records.count, 0);
-    return job->spec->wide->rejected > 0 ? write_rejects(job, err) : SLUICE_OK;
+        write->executor->advance(write->executor->context, wide->records.count, wide->text_bytes);
+    return wide->rejected > 0 ? write_rejects(job, err) : SLUICE_OK;
 }
 
 sluice_status load_wide_open(load_spec *spec, load_wide *wide, sluice_error *err)
@@ -59,11 +66,12 @@ sluice_status load_wide_open(load_spec *spec, load_wide *wide, sluice_error *err
     *wide = (load_wide){.fits = is_wide(spec->options)};
     if (!wide->fits)
         return SLUICE_OK;
+    PF_ASSERT(spec->options->request);
     spec->wide = wide;
     spec->payload = begin_write;
     spec->job.request.incremental = false;
     spec->job.pool.workers = 1;
-    PF_TRY(load_wide_parse(spec, wide, err));
+    PF_TRY(load_wide_parse(spec, memory_for_records(spec->options), wide, err));
     wide->fits &= wide->records.count > 0;
     if (wide->fits)
         wide->outcomes.items[0].items = 1;
@@ -106,11 +114,14 @@ static sluice_status plan_with_schema(load_job *job, co_write *write, sluice_err
 sluice_status load_wide_plan(load_job *job, co_write *write, sluice_error *err)
 {
     const load_spec *spec = job->spec;
+    const st_view *base = st_snapshot_view(write->base);
     st_log *log = NULL;
 
     PF_ASSERT(pf_sha256_equal(&write->delta.schema_identity, &spec->options->basis->reads.schema_identity));
-    PF_TRY(st_graph_log(write->graph, st_snapshot_view(write->base)->incarnation, &log, err));
-    write->row_records = st_log_version(log) >= 2;
+    PF_TRY(st_graph_log(write->graph, base->incarnation, &log, err));
+    /* Its row blocks may go into any record, which needs the feature `large-schemas`. A new schema records that. */
+    write->row_records =
+        st_log_version(log) >= 2 && (spec->options->evolved || st_graph_is_large(write->graph, base->schema));
     write->arms = !write->row_records;
     write->delta.commit.rejected = spec->wide->rejected;
     PF_TRY(spec->options->evolved ? plan_with_schema(job, write, err) : plan_records(job, write, err));

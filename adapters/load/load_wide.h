@@ -20,7 +20,7 @@ typedef struct load_wide {
     PF_ARRAY(struct co_load_rows) types; /* with rows only in a dry run */
     PF_ARRAY(load_outcome) outcomes;     /* per input of the spec */
     pf_buffer rejects;                   /* JSON Lines */
-    uint64_t rejected;
+    uint64_t rejected, text_bytes;
     pf_arena arena;
 } load_wide;
 
@@ -29,7 +29,7 @@ sluice_status load_wide_open(load_spec *spec, load_wide *wide, sluice_error *err
 void load_wide_free(load_wide *wide);
 sluice_status load_wide_plan(load_job *job, co_write *write, sluice_error *err);
 
-/* load_wide_rows.c */
-sluice_status load_wide_parse(load_spec *spec, load_wide *wide, sluice_error *err);
+/* load_wide_rows.c. The rows do not fit if they need more than `memory` bytes. */
+sluice_status load_wide_parse(load_spec *spec, uint64_t memory, load_wide *wide, sluice_error *err);
 
 #endif

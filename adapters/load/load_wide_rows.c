@@ -9,11 +9,10 @@
 #include "store/schema/extra.h"
 #include <stdio.h>
 
-#define SMALL_ROWS 2048u /* of a table that staging would attach too, without adjacency or compression */
-
 typedef struct parser {
     load_spec *spec;
     load_wide *wide;
+    uint64_t memory;
     wk_input input;
     wk_columns columns;
     wk_rows *rows;       /* of columns.type */
@@ -38,6 +37,13 @@ static sluice_status find_file(parser *p, const co_load_input *given, sluice_err
     return PF_APPEND(spec->inputs, spec->input_count, err, file);
 }
 
+/* A short line can make a large row, through nulls and defaults. */
+static bool has_memory(const parser *p)
+{
+    const load_wide *wide = p->wide;
+    return wide->arena.bytes + wide->rejects.length + wk_rows_bytes(p->rows) <= p->memory;
+}
+
 static sluice_status take_record(parser *p, wk_record *record, sluice_error *err)
 {
     const co_load_options *options = p->spec->options;
@@ -48,9 +54,10 @@ static sluice_status take_record(parser *p, wk_record *record, sluice_error *err
         PF_TRY(p->input.format->show(record, &p->text, err));
     PF_TRY(wk_rows_add(p->rows, record, &p->fault, err));
     outcome->rows += !p->fault.present;
+    p->wide->fits = has_memory(p);
     if (!p->fault.present)
         return SLUICE_OK;
-    p->wide->fits = options->skip_bad_rows && ++p->wide->rejected <= options->max_errors;
+    p->wide->fits &= options->skip_bad_rows && ++p->wide->rejected <= options->max_errors;
     p->fault.argument = (uint32_t)p->file;
     p->fault.line = record->line;
     if (outcome->rejected++ == 0) {
@@ -82,6 +89,7 @@ static sluice_status take_input(parser *p, const co_load_input *given, sluice_er
 
     PF_ASSERT(given->remap.extracted);
     PF_TRY(find_file(p, given, err));
+    p->wide->text_bytes += given->source->size;
     p->input.dialect = given->dialect;
     p->input.source = *given->source;
     p->input.remap = given->remap;
@@ -133,7 +141,7 @@ static sluice_status add_record(parser *p, const st_column *columns, uint64_t ro
                         .ends = {key + 1, key + 2}, .set = cells};
     for (uint32_t i = 0; i <= ends; i++)
         PF_TRY(copy_value(arena, &columns[i ? i - 1 : ends + type->key[0]], row, &key[i], err));
-    p->wide->fits &= key->bytes != NULL;
+    p->wide->fits &= key->bytes && has_memory(p);
     for (uint32_t i = 0; i < type->property_count; i++) {
         const bool absent = p->columns.partial && st_bit(wk_rows_absent(p->rows) + row * stride, ends + i);
         if (i == type->key[0] || absent)
@@ -160,7 +168,7 @@ static int by_identity(const void *a, const void *b)
     return order ? order : (left > right) - (left < right);
 }
 
-/* Of the rows with one key, an upsert takes only the last, whereas records would add up. */
+/* Of the rows with one key, an upsert or a delete takes only the last, whereas records would add up. */
 static sluice_status drop_superseded(load_wide *wide, size_t count, sluice_error *err)
 {
     mut_typed *records = wide->records.items + (wide->records.count -= count), **sorted;
@@ -208,20 +216,22 @@ static sluice_status take_type(parser *p, const co_load_input **next, sluice_err
         PF_TRY(take_input(p, (*next)++, err));
     const st_column *columns = wk_rows_columns(p->rows, &(uint32_t){0});
     const uint64_t rows = wk_rows_length(p->rows);
-    wide->fits &= rows <= SMALL_ROWS || !(options->index || options->compress);
+    const size_t first = wide->records.count;
+    /* Staging attaches a small table too, without adjacency or compression. */
+    wide->fits &= wk_rows_bytes(p->rows) <= ST_ATTACHED_EDIT_MAX || !(options->index || options->compress);
     for (uint64_t row = 0; wide->fits && row < rows; row++)
         PF_TRY(add_record(p, columns, row, err));
-    if (wide->fits && options->mode == CO_LOAD_UPSERT && rows > 1)
+    if (wide->fits && options->mode != CO_LOAD_INSERT && rows > 1)
         PF_TRY(drop_superseded(wide, rows, err));
-    return PF_ARRAY_PUSH(&wide->types, err,
-                         (struct co_load_rows){name, p->columns.type->table, options->dry_run ? rows : 0});
+    const uint64_t dry_rows = options->dry_run ? wide->records.count - first : 0;
+    return PF_ARRAY_PUSH(&wide->types, err, (struct co_load_rows){name, p->columns.type->table, dry_rows});
 }
 
-sluice_status load_wide_parse(load_spec *spec, load_wide *wide, sluice_error *err)
+sluice_status load_wide_parse(load_spec *spec, uint64_t memory, load_wide *wide, sluice_error *err)
 {
     const co_load_options *options = spec->options;
     const co_load_input *next = options->inputs;
-    parser p = {spec, wide, .input = {.dialect = next->dialect, .remap = next->remap}};
+    parser p = {spec, wide, memory, .input = {.dialect = next->dialect, .remap = next->remap}};
     sluice_status status = SLUICE_OK;
 
     wk_input_prepare(&p.input, WK_FORMAT_CSV);

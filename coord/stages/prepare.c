@@ -13,6 +13,7 @@
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/join.h"
+#include "platform/number_map.h"
 #include "platform/sabotage.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -244,18 +245,20 @@ static sluice_status collect_tables(co_run *run, sluice_error *err)
     const co_read_set *reads = &run->write.reads;
     size_t room = (size_t)delta->edit_count + reads->count + run->write.gate_count + 1;
     PF_TRY(PF_ARENA_NEW(&run->write.arena, run->tables, room, err));
-    for (size_t i = 0; i < room - 1; i++) {
+    pf_number_map known = {0};
+    sluice_status status = SLUICE_OK;
+    for (size_t i = 0; i < room - 1 && status == SLUICE_OK; i++) {
         uint64_t table = i < delta->edit_count ? delta->edits[i].edit.table
                          : i < (size_t)delta->edit_count + reads->count
                              ? reads->reads[i - delta->edit_count].set.table
                              : run->write.gates[i - delta->edit_count - reads->count].table;
-        uint32_t known = 0;
-        while (known < run->table_count && run->tables[known] != table)
-            known++;
-        if (table && known == run->table_count)
+        if (table)
+            status = pf_number_map_add(&known, table, 0, err);
+        if (known.count > run->table_count)
             run->tables[run->table_count++] = table;
     }
-    return SLUICE_OK;
+    pf_number_map_free(&known);
+    return status;
 }
 
 static void make_claim(co_run *run)

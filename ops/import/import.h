@@ -275,7 +275,7 @@ void imp_forget_steps(imp_job *job); /* before job->base or job->schema changes 
 
 /* Looks up the operation id, and sets job->options.request. Call it after each imp_read_base. */
 sluice_status imp_identify(imp_job *job, sluice_error *err);
-/* Only sets it, if there is an operation id. */
+/* Only sets it, even without an operation id: a generated one can be retried too. */
 sluice_status imp_digest_inputs(imp_job *job, sluice_error *err);
 /* The first receipt of an import that has no plan. */
 sluice_status imp_repeat(imp_job *job, co_load_result *result, sluice_error *err);

@@ -74,6 +74,8 @@ static sluice_status digest_request(imp_job *job, digest_kind kind, sluice_error
     st_json_begin(&json, &text);
     op_request_encode(&request, &json);
     sluice_status status = st_json_end(&json, true, err);
+    if (status == SLUICE_INTERNAL)
+        status = pf_fail(err, SLUICE_USAGE, "the value of an option is not valid UTF-8");
     pf_sha256_add(stream, text.data, text.length);
     pf_buffer_free(&text);
     if (job->entries)
@@ -90,7 +92,7 @@ static sluice_status digest_request(imp_job *job, digest_kind kind, sluice_error
 
 sluice_status imp_digest_inputs(imp_job *job, sluice_error *err)
 {
-    return pf_id_is_nil(&job->options.operation) ? SLUICE_OK : digest_request(job, BY_CONTENT, err);
+    return digest_request(job, BY_CONTENT, err);
 }
 
 sluice_status imp_identify(imp_job *job, sluice_error *err)

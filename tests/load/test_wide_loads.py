@@ -10,7 +10,7 @@ import signal
 import time
 from typing import Any
 
-from support.program import ProgramTest, descendants, main, seed_of_run
+from support.program import SANITIZED, ProgramTest, descendants, main, seed_of_run
 
 LABELS, NODES = 6, 240
 CONTENT = ("MATCH (a) OPTIONAL MATCH (a)-[r]->(b) "
@@ -43,7 +43,8 @@ class WideLoads(ProgramTest):  # type: ignore[misc]
 
     def test_no_mode_stages_a_file(self) -> None:
         bad = self.source("S", [{"from.k": 0, "to.k": 1}, {"from.k": 0, "to.k": -1}])
-        for words, count in (((), NODES), (("--mode", "upsert"), NODES), (("--mode", "delete"), 0),
+        again = ":R0=" + self.write("again.csv", "from.k,to.k\n0,0\n")
+        for words, count in (((), NODES), (("--mode", "upsert"), NODES), ((again, "--mode", "delete"), 0),
                              ((bad, "--on-error", "skip"), NODES + 1),
                              (("--branch", "new", "--create-branch"), NODES + 1)):
             writer = self.start("load", "G", *self.dense(), *words, env={"SLUICE_FAILPOINT": "prepare.after_plan=stop"})
@@ -61,6 +62,39 @@ class WideLoads(ProgramTest):  # type: ignore[misc]
         self.load(*self.dense(), self.source("S", large))
         self.assertEqual((self.edges("new"), self.edges()), (NODES + 80, 2 * (NODES + 80)))
         self.clean()
+
+    def test_a_generated_operation_id_can_be_retried(self) -> None:
+        for env in (WIDE, STAGED):
+            words = ["load", "G", self.source("S", [{"from.k": 0, "to.k": 1}]), "--json"]
+            first = self.done(*words, env=env).document
+            again = self.done(*words, "--op-id", first["operation_id"], env=env).document
+            self.assertEqual((again["commit"], again["repeated"]), (first["commit"], True))
+
+    def test_only_a_file_without_any_good_row_gets_a_warning(self) -> None:
+        rows: list[dict[str, object]] = [{"from.k": k, "to.k": 1, "_id": k} for k in range(1, 5)]  # a table each
+        self.load(self.source("S", rows[:1]), self.source("T", rows[2:]))
+        notes = self.done("load", "G", self.source("S", rows[:2]), self.source("T", rows[:1:-1]),
+                          "--on-error", "skip").err
+        self.assertEqual(notes.count("no row of"), 1, notes)
+        self.assertIn("all 2 are bad; the first is T.jsonl:1", notes)
+
+    def test_short_lines_of_large_rows_keep_the_memory_limit(self) -> None:
+        text = {"type": "string", "default": "x" * 4000}
+        columns = {"k": "int64", **{f"s{i}": text for i in range(8)}}
+        self.init({"open": True, "nodes": {"D": {"key": "k", "properties": columns}}}, "H")
+        writer = self.start("load", "H", self.source("D", [{"k": k} for k in range(1500)]), "--memory", "256M",
+                            "--dry-run", env={**WIDE, "SLUICE_FAILPOINT": "prepare.after_plan=stop"})
+        self.stopped_process(writer)
+        held = self.read(f"/proc/{writer.pid}/status").partition("RssAnon:")[2].split()[0]
+        self.assertEqual(self.resume(writer).code, 0)
+        self.assertTrue(SANITIZED or int(held) < 40_000, held)
+
+    def test_a_graph_without_the_feature_gets_no_row_blocks(self) -> None:
+        small = {"SLUICE_TEST_LARGE_SCHEMAS": "0"}
+        self.done("init", "H", "--open", env=small)
+        self.done("load", "H", self.source("A", [{"k": 1}]), env=small)
+        self.done("load", "H", self.source("A", [{"k": 2}]), "--branch", "new", "--create-branch", env=WIDE)
+        self.assertEqual(len(glob.glob(self.path("H/tables/*/fragments/*"))), 2)
 
     def test_a_killed_load_is_atomic_and_commits_once(self) -> None:
         for i, (point, branch) in enumerate((("arm.after", "new"), ("prepare.after_plan", "main"))):
@@ -104,7 +138,7 @@ class WideLoads(ProgramTest):  # type: ignore[misc]
         answer = ended.error if ended.code else ended.document
         kept = {name: answer.get(name)
                 for name in ("code", "message", "rows", "inserted", "updated", "deleted", "rejected")}
-        return ended.code, kept, self.read("rejects"), self.facts(graph)
+        return ended.code, kept, ended.err.count("warning"), self.read("rejects"), self.facts(graph)
 
     def test_results_equal_those_of_staging(self) -> None:
         dice = random.Random(seed_of_run())
