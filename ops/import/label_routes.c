@@ -8,6 +8,7 @@
 #include "store/schema/extra.h"
 #include "store/schema/grow.h"
 #include "store/schema/placement.h"
+#include "store/state/retype.h"
 #include <inttypes.h>
 
 typedef struct lab_target {
@@ -95,10 +96,8 @@ static sluice_status settle(lab_pass *pass, const st_type_def *type, const lab_f
     pass->needed = true;
     PF_TRY(load_basis_add(&pass->job->basis, st_snapshot_view(pass->snapshot), type->table, &(load_basis_table *){0},
                           err));
-    const st_table_entry *entry = st_view_table(st_snapshot_view(pass->snapshot), type->table);
-    if (entry && (entry->page_count > 0 || entry->edit_count > 0))
-        PF_TRY(st_schema_renew_tuples(pass->schema, type->table, (uint32_t)at, err));
-    return st_schema_retype_property(pass->schema, type->table, (uint32_t)at, wanted, err);
+    return st_view_retype_property(st_snapshot_view(pass->snapshot), pass->schema, type->table, (uint32_t)at, wanted,
+                                   err);
 }
 
 bool lab_is_loose(const st_schema *schema, const st_type_def *type, int property)

@@ -9,6 +9,7 @@
 #include "store/schema/grow.h"
 #include "store/schema/nearest.h"
 #include "store/schema/placement.h"
+#include "store/state/retype.h"
 
 /* ---- growing ---- */
 
@@ -227,10 +228,8 @@ static sluice_status settle_type(qy_graph *graph, qy_table *table, int column, q
         return SLUICE_OK;
     PF_TRY(qy_note_scan(graph, table, err));
     PF_TRY(qy_schema_begin(graph, err));
-    const st_table_entry *entry = st_view_table(qy_graph_view(graph), table->id);
-    if (entry && (entry->page_count > 0 || entry->edit_count > 0))
-        PF_TRY(st_schema_renew_tuples(graph->grown, table->id, (uint32_t)column, err));
-    return qy_schema_end(graph, st_schema_retype_property(graph->grown, table->id, (uint32_t)column, type, err));
+    return qy_schema_end(
+        graph, st_view_retype_property(qy_graph_view(graph), graph->grown, table->id, (uint32_t)column, type, err));
 }
 
 static bool may_spill(const qy_graph *graph, const qy_table *table, int column)

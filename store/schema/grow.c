@@ -178,17 +178,6 @@ sluice_status st_schema_retype_property(st_schema *schema, uint64_t table, uint3
     return st_rules_derive(schema, def, err);
 }
 
-sluice_status st_schema_renew_tuples(st_schema *schema, uint64_t table, uint32_t index, sluice_error *err)
-{
-    st_type_def *def;
-    PF_TRY(st_schema_own_type(schema, table, &def, err));
-    for (uint32_t i = 0; i < def->unique_count; i++)
-        for (uint32_t k = 0; k < def->uniques[i].count; k++)
-            if (def->uniques[i].properties[k] == index)
-                def->uniques[i].id = def->next_unique++;
-    return SLUICE_OK;
-}
-
 sluice_status st_type_add_unique(st_type_def *type, const uint32_t *properties, uint32_t count, bool lookup,
                                  sluice_error *err)
 {

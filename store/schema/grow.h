@@ -43,12 +43,9 @@ sluice_status st_schema_add_property(st_schema *schema, uint64_t table, const ch
 /* May the property take the type of its first value, provided that no row has one? */
 bool st_property_may_retype(const st_schema *schema, const st_type_def *type, uint32_t index, st_type wanted);
 /* Replaces such a property by one of another type. It keeps its name, index and rules, and gets the id that
- * st_schema_add_property would give it. */
+ * st_schema_add_property would give it. Its tuples keep their ids, unlike in st_view_retype_property. */
 sluice_status st_schema_retype_property(st_schema *schema, uint64_t table, uint32_t index, st_type type,
                                         sluice_error *err);
-/* Gives new ids to the property's tuples. Call it before retyping in a table that has files, whose runs may list the
- * values that deleted rows had in the former column. */
-sluice_status st_schema_renew_tuples(st_schema *schema, uint64_t table, uint32_t index, sluice_error *err);
 /* Adds a nullable hidden property, unless the type has it. */
 sluice_status st_schema_add_hidden(st_schema *schema, uint64_t table, const char *name, sluice_error *err);
 /* Do the property's checks and rules let its values spill (extra.h), perhaps after st_schema_allow_spill? */
