@@ -536,34 +536,67 @@ static bool index_as_base(const merging *m, const st_type_def *type, const char 
     return true;
 }
 
-static sluice_status take_index(merging *m, const st_type_def *of, const st_index_def *index, st_type_def *into)
+/* Statements copy the index of a label to new types, and retype its columns. Only its rule is the user's. */
+static bool serves_label(const merging *m, const st_type_def *type, const st_index_def *index)
 {
+    return st_merge_is_open(m->sides) && (!index || st_index_label(type, index, 0));
+}
+
+/* The merged type cannot declare the index. The rule of a label needs no declaration. */
+static sluice_status list_index(merging *m, choice side, const st_type_def *of, const st_index_def *def,
+                                const char *why)
+{
+    const st_rule *rule = st_merge_index_rule(m->given, side == THEIRS, of->table, def->name);
+    if (!serves_label(m, of, def) || (rule && rule->scope.type))
+        return clash(m, of->name, NULL, why);
+    return rule ? st_rules_list(side == OURS ? m->ours : m->theirs, rule, m->err) : SLUICE_OK;
+}
+
+static sluice_status take_index(merging *m, choice side, const st_type_def *of, const st_index_def *index,
+                                st_type_def *into)
+{
+    static const char lost[] = "an index needs a property that one of the branches dropped or retyped";
     st_index_def def = *index;
     for (uint32_t i = 0; i < def.count; i++) {
-        const int at = st_type_find_property_id(into, of->properties[index->properties[i]].id);
+        const st_property *property = &of->properties[index->properties[i]];
+        const int at = st_type_find_property_id(into, property->id);
         if (at < 0 || !(def.dimensions ? st_search_accepts : st_index_accepts)(def.kind, into->properties[at].type))
-            return clash(m, into->name, NULL, "an index needs a property that one of the branches dropped or retyped");
+            return st_property_is_inferred(property) ? list_index(m, side, of, index, lost)
+                                                     : clash(m, into->name, NULL, lost);
         def.properties[i] = (uint32_t)at;
     }
-    return into->index_count < ST_SCHEMA_INDEXES_MAX ? st_type_add_index(into, index->name, &def, m->err)
-                                                     : clash(m, into->name, NULL, "it would have too many indexes");
+    return into->index_count < ST_SCHEMA_INDEXES_MAX && !st_type_find_index(into, index->name)
+               ? st_type_add_index(into, index->name, &def, m->err)
+               : list_index(m, side, of, index, "it would have too many indexes");
+}
+
+static sluice_status merge_index(merging *m, const st_type_def *ours, const st_type_def *theirs, const char *name,
+                                 st_type_def *into)
+{
+    const st_index_def *one = st_type_find_index(ours, name), *two = st_type_find_index(theirs, name);
+    const choice side =
+        choose(st_index_same(ours, one, theirs, two), index_as_base(m, ours, name), index_as_base(m, theirs, name));
+    bool takes_ours = one && side == OURS, takes_theirs = two && side == THEIRS;
+    if (side == CLASH) { /* the rules decide */
+        const st_rule *a = one ? st_merge_index_rule(m->given, false, into->table, name) : NULL;
+        const st_rule *b = two ? st_merge_index_rule(m->given, true, into->table, name) : NULL;
+        takes_ours = a != NULL;
+        takes_theirs = b && !(a && a->digest == b->digest);
+        if (!serves_label(m, ours, one) || !serves_label(m, theirs, two) || (a && takes_theirs && a->kind == b->kind))
+            return both_changed(m, into->name, NULL, "indexes");
+    }
+    PF_TRY(takes_ours ? take_index(m, OURS, ours, one, into) : SLUICE_OK);
+    return takes_theirs ? take_index(m, THEIRS, theirs, two, into) : SLUICE_OK;
 }
 
 /* By name, after the properties are settled. */
 static sluice_status merge_indexes(merging *m, const st_type_def *ours, const st_type_def *theirs, st_type_def *into)
 {
-    for (uint32_t i = 0; i < ours->index_count + theirs->index_count; i++) {
-        const char *name = i < ours->index_count ? ours->indexes[i].name : theirs->indexes[i - ours->index_count].name;
-        const st_index_def *one = st_type_find_index(ours, name), *two = st_type_find_index(theirs, name);
-        if (one && i >= ours->index_count)
-            continue;
-        const choice side =
-            choose(st_index_same(ours, one, theirs, two), index_as_base(m, ours, name), index_as_base(m, theirs, name));
-        if (side == CLASH)
-            PF_TRY(both_changed(m, ours->name, NULL, "indexes"));
-        else if (side == OURS ? one : two)
-            PF_TRY(side == OURS ? take_index(m, ours, one, into) : take_index(m, theirs, two, into));
-    }
+    for (uint32_t i = 0; i < ours->index_count; i++)
+        PF_TRY(merge_index(m, ours, theirs, ours->indexes[i].name, into));
+    for (uint32_t i = 0; i < theirs->index_count; i++)
+        if (!st_type_find_index(ours, theirs->indexes[i].name))
+            PF_TRY(merge_index(m, ours, theirs, theirs->indexes[i].name, into));
     return SLUICE_OK;
 }
 
@@ -710,7 +743,7 @@ static sluice_status take_type(merging *m, const st_schema *schema, st_type_def 
     none.table = type->table;
     PF_TRY(merge_uniques(m, type, &none, into));
     PF_TRY(merge_properties(m, type, &none, &into->def));
-    PF_TRY(merge_indexes(m, type, &none, &into->def));
+    PF_TRY(schema == m->ours ? merge_indexes(m, type, &none, &into->def) : merge_indexes(m, &none, type, &into->def));
     return st_type_inherit_labels(&into->def, type, m->err);
 }
 

@@ -182,33 +182,13 @@ static bool is_dropped(const st_schema_sides *sides, const st_rule *rule)
     return (!has_rule(sides->ours, rule) || !has_rule(sides->theirs, rule)) && is_old(sides, rule);
 }
 
-/* An index that a type has inherited since the base, or whose column it has retyped, is no change of the user's. So it
- * gives way if the other side has dropped or redefined it. The bases lose it too, so that this is no change either. */
-static sluice_status drop_superseded(const st_schema_sides *sides, st_schema **bases, st_type_def *type,
-                                     const st_schema *other, sluice_error *err)
+const st_rule *st_merge_index_rule(const st_schema_sides *given, bool theirs, uint64_t table, const char *name)
 {
-    const st_type_def *base = st_schema_find_table(sides->bases[0], type->table);
-    const st_type_def *there = st_schema_find_table(other, type->table);
-    if (!there || type->index_count == 0)
-        return SLUICE_OK;
-    st_schema alone = {.open = true, .types = type, .type_count = 1};
-    const sluice_status status = st_rules_imply(&alone, err);
-    for (uint32_t i = 0; i < alone.rule_count; i++) {
-        const st_rule *rule = &alone.rules[i];
-        const st_index_def *old = st_type_find_index(base, rule->name), *own = st_type_find_index(type, rule->name);
-        if (st_rule_is_constraint(rule) ||
-            (old && !old->derived ? st_index_same(base, old, type, own) : !st_type_find_index(there, rule->name)) ||
-            !is_dropped(sides, rule))
-            continue;
-        st_type_drop_index(type, own);
-        for (st_schema **each = bases; *each; each++) {
-            st_type_def *copy = find_table(*each, type->table);
-            if ((old = st_type_find_index(copy, rule->name)))
-                st_type_drop_index(copy, old);
-        }
-    }
-    st_rules_free(&alone);
-    return status;
+    const st_schema *side = theirs ? given->theirs : given->ours;
+    const st_type_def *type = st_schema_find_table(side, table);
+    const st_rule *rule = st_rules_find_index(side, type, st_type_find_index(type, name));
+    PF_ALWAYS(rule);
+    return is_dropped(given, rule) ? NULL : rule;
 }
 
 static void drop_derived(st_type_def *type)
@@ -229,9 +209,6 @@ sluice_status st_merge_prepare(const st_schema_sides *sides, void *context, st_m
         PF_TRY(st_schema_copy(i == 0 ? sides->ours : i == 1 ? sides->theirs : sides->bases[i - 2], &all[i], err));
     copies->sides = (st_schema_sides){
         all[0], all[1], (const st_schema *const *)all + 2, sides->base_count, NULL, sides->revives, sides->dropped};
-    for (unsigned side = 0; side < 2 && st_merge_is_open(sides); side++)
-        for (uint32_t i = 0; i < all[side]->type_count; i++)
-            PF_TRY(drop_superseded(sides, all + 2, &all[side]->types[i], all[1 - side], err));
     for (unsigned side = 0; side < 2 && st_merge_is_open(sides) && sides->base_count == 1; side++)
         PF_TRY(st_merge_spread_renames(sides->bases[0], side ? sides->ours : sides->theirs, all[side], err));
     for (uint32_t i = 0; i < all[1]->type_count && st_merge_is_open(sides); i++) {
@@ -306,11 +283,6 @@ static const st_unique *find_tuple(const st_type_def *in, const st_type_def *of,
     return NULL;
 }
 
-static int compare_tuples(const void *a, const void *b)
-{
-    return pf_compare_u32(&((const st_unique *)a)->id, &((const st_unique *)b)->id);
-}
-
 /* A tuple whose column gave way to a rival needs a new id, because its stored runs are those of the former column. */
 static void renew_tuples(st_type_def *type, const st_type_def *older)
 {
@@ -330,10 +302,13 @@ static sluice_status keep_tuples(st_type_def *type, const st_type_def *older, sl
         if (find_tuple(type, older, unique, members, &count) || count < unique->count)
             continue;
         PF_TRY(st_type_add_unique(type, members, count, true, err));
-        type->uniques[type->unique_count - 1].id = unique->id;
+        uint32_t at = type->unique_count - 1;
+        st_unique kept = type->uniques[at];
+        kept.id = unique->id;
         type->next_unique--;
-        if (unique->lookup) /* as in `older`, so that an unchanged schema keeps its identity */
-            pf_items_sort(type->uniques, type->unique_count, sizeof *unique, compare_tuples);
+        for (; unique->lookup && at > i; at--) /* as in `older`, so that an unchanged schema keeps its identity */
+            type->uniques[at] = type->uniques[at - 1];
+        type->uniques[at] = kept;
     }
     return SLUICE_OK;
 }
@@ -350,6 +325,25 @@ static sluice_status relax_tuples(st_schema *merged, st_type_def *type, const st
             PF_TRY(st_rules_relax(merged, type, (int)unique->properties[0], err));
     }
     return SLUICE_OK;
+}
+
+/* Has the side a rule of this definition that stays? */
+static bool upholds(const st_schema_sides *sides, const st_schema *side, const st_rule *like)
+{
+    for (uint32_t i = 0; i < side->rule_count; i++)
+        if (side->rules[i].digest == like->digest && !is_dropped(sides, &side->rules[i]))
+            return true;
+    return false;
+}
+
+/* A tuple has no name, so one that only the other side declares would imply the constraint under a default name. */
+static sluice_status drop_rule(const st_schema_sides *sides, const st_rule *rule, st_schema *merged, sluice_error *err)
+{
+    if (rule->kind == ST_RULE_UNIQUE)
+        rule = upholds(sides, sides->ours, rule) || upholds(sides, sides->theirs, rule)
+                   ? NULL
+                   : st_rules_find(merged, rule, NULL);
+    return rule ? st_rules_drop(merged, rule, err) : SLUICE_OK;
 }
 
 sluice_status st_merge_rules(const st_schema_sides *given, const st_schema_sides *prepared, st_schema *merged,
@@ -369,7 +363,7 @@ sluice_status st_merge_rules(const st_schema_sides *given, const st_schema_sides
         PF_TRY(relax_tuples(merged, type, prepared->theirs, err));
     }
     for (uint32_t i = 0; i < base->rule_count && merged->open; i++)
-        if (!st_rule_is_constraint(&base->rules[i]) && is_dropped(given, &base->rules[i]))
-            PF_TRY(st_rules_drop(merged, &base->rules[i], err));
+        if (base->rules[i].kind != ST_RULE_KEY && is_dropped(given, &base->rules[i]))
+            PF_TRY(drop_rule(given, &base->rules[i], merged, err));
     return st_rules_settle(merged, err);
 }

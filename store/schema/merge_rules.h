@@ -28,6 +28,8 @@ static inline bool st_merge_is_open(const st_schema_sides *sides)
 /* The copies are zeroed at first. The caller frees them, also on failure. */
 sluice_status st_merge_prepare(const st_schema_sides *sides, void *context, st_merge_copies *copies, sluice_error *err);
 void st_merge_copies_free(st_merge_copies *copies);
+/* The rule of an index that a side's type declares; NULL if the other side has dropped that rule. */
+const st_rule *st_merge_index_rule(const st_schema_sides *given, bool theirs, uint64_t table, const char *name);
 /* A new rule whose name the other side gave to a different one of its kind; or NULL. */
 const st_rule *st_merge_contested_rule(const st_schema_sides *sides);
 sluice_status st_merge_rules(const st_schema_sides *given, const st_schema_sides *prepared, st_schema *merged,

@@ -229,6 +229,12 @@ const st_rule *st_rules_find_tuple(const st_schema *schema, const st_type_def *t
     return NULL;
 }
 
+const st_rule *st_rules_find_index(const st_schema *schema, const st_type_def *type, const st_index_def *def)
+{
+    draft room;
+    return st_rules_find(schema, draft_index(&room, schema, type, def), def->name);
+}
+
 static sluice_status imply_constraint(st_schema *schema, st_rule *rule, pf_buffer *name, sluice_error *err)
 {
     for (uint32_t i = 0; i < schema->rule_count && schema->rules[i].listed; i++)

@@ -67,6 +67,8 @@ sluice_status st_rule_default_name(const st_rule *rule, const char *stem, pf_buf
 const st_rule *st_rules_find(const st_schema *schema, const st_rule *like, const char *name);
 /* The rule that this tuple of the type implies, or would imply if it were declared; or NULL. */
 const st_rule *st_rules_find_tuple(const st_schema *schema, const st_type_def *type, const st_unique *unique);
+/* The rule that this declared index of the type implies. */
+const st_rule *st_rules_find_index(const st_schema *schema, const st_type_def *type, const st_index_def *def);
 
 /* These change a private schema, and invalidate pointers to its rules, tuples and indexes. They check no rows. */
 

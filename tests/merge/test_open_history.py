@@ -72,6 +72,20 @@ class History(TwinsTest):
             self.graph.merge(b, into=parent)
             self.assertEqual([content(self.graph, each) for each in (b, parent)], [expected] * 2)
 
+    def test_siblings_merge_after_their_parent_is_deleted(self) -> None:
+        pairs = []
+        for before, after in ("", ""), (START, ""), (START, START), ("", START):
+            parent = self.fork("main", before)
+            pairs.append((before, self.fork(parent, "MERGE (:P {k: 1})"), self.fork(parent, "MERGE (:P {k: 1})")))
+            self.graph.query(after or "RETURN 1", branch=parent)
+            self.graph.delete_branch(parent)
+        self.graph.close()
+        self.done("gc", "g", "--keep", "1")
+        self.graph = self.enterContext(type(self.graph).open(self.path("g")))
+        for before, a, b in pairs:
+            self.graph.merge(a, into=b)
+            self.expect(b, before + ";CREATE (:P {k: 1})")
+
     def test_one_overwrite_on_two_branches(self) -> None:
         nodes = UNIQUE + ";CREATE (a:P {k: 'a'}), (b:P {k: 'b'})"
         with open(self.path("k.csv"), "w") as file:
