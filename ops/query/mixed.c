@@ -47,7 +47,6 @@ typedef struct rewriter {
     bool by_position; /* a column may be used without its name */
     bool has_star;    /* or be selected without it */
     bool has_sets;
-    bool groups;        /* values may be tested for equality as they are */
     const token *order; /* the last ORDER, if its keys move to a query around this one */
 } rewriter;
 
@@ -93,8 +92,6 @@ static sluice_status read_tokens(rewriter *r, const op_value *parameters, sluice
         t.is = next;
         t.clause = is(&t, "WITH SELECT FROM WHERE GROUP HAVING PARTITION ORDER LIMIT") ? next : t.clause;
         r->has_sets |= is(&t, SET_OPERATORS);
-        r->groups |= is(&t, "GROUP DISTINCT PARTITION USING NATURAL " SET_OPERATORS) ||
-                     (is(&t, "SELECT") && t.bracket > 0 && is(&r->tokens.items[t.bracket - 1], "IN ="));
         t.constant = constant_type(next, sql_parameter_position(next, &position), parameters);
     }
     return SLUICE_OK;
@@ -212,6 +209,28 @@ static void unquote(const token *t, char name[SQL_NAME_BYTES])
     (void)snprintf(name, SQL_NAME_BYTES, "%.*s", (int)(t->is.length - 2 * quotes), t->is.text + quotes);
 }
 
+static bool is_rewritable(const rewriter *r, const token *t)
+{
+    const char *name = property_of(r, t);
+    return name && can_rewrite(r, t, name);
+}
+
+/* Do all operands of the set operators select the same items, so that a mixed column meets only its like? */
+static bool has_equal_operands(const rewriter *r)
+{
+    const token *start = r->tokens.items + MARGIN;
+    for (const token *t = start; t->is.length > 0; t++) {
+        if (!is(t, SET_OPERATORS))
+            continue;
+        if (t->bracket != 0 || !is(start, "SELECT"))
+            return false;
+        for (const token *a = start, *b = t + 1 + is(t + 1, "ALL DISTINCT"); !is(a - 1, "FROM"); a++, b++)
+            if (a->is.length != b->is.length || strncasecmp(a->is.text, b->is.text, a->is.length) != 0)
+                return false;
+    }
+    return true;
+}
+
 /* Is it selected, perhaps under an alias, and used further only by a name that is followed? */
 static bool is_only_shown(const rewriter *r, const token *first, const token *t)
 {
@@ -225,18 +244,12 @@ static bool is_only_shown(const rewriter *r, const token *first, const token *t)
     const bool is_table = first->bracket == 0 || (sql_token_in(bracket->clause, "WITH FROM") &&
                                                   is(bracket - 1, "FROM JOIN LATERAL AS MATERIALIZED ,"));
     return is_selected(first, last) && is_table && (first->bracket == 0 || last != t || !is(t, ")")) &&
-           !r->by_position && !r->has_sets;
+           !r->by_position && (!r->has_sets || (has_equal_operands(r) && is_rewritable(r, t)));
 }
 
 static const token *column_at(const token *first)
 {
     return is(first + 1, ".") ? first + 2 : first;
-}
-
-static bool is_rewritable(const rewriter *r, const token *t)
-{
-    const char *name = property_of(r, t);
-    return name && can_rewrite(r, t, name);
 }
 
 /* If the item is `v`, `min(v)` or `max(v)`, follows its alias, provided that nothing else has that name. */
@@ -410,6 +423,23 @@ static sluice_status rewrite_use(rewriter *r, const token *t, const char *name, 
 
 /* ---- the query ---- */
 
+/* Does the query test mixed values for equality as they are? If in doubt, it does. */
+static bool may_group(const rewriter *r)
+{
+    for (const token *t = r->tokens.items + MARGIN; t->is.length > 0; t++) {
+        if (is(t, "USING NATURAL") || (is(t, "DISTINCT") && !is(t + 1, "FROM")) ||
+            (is(t, SET_OPERATORS) && !(is(t, "UNION") && is(t + 1, "ALL"))) ||
+            (is(t, "SELECT") && t->bracket > 0 && is(&r->tokens.items[t->bracket - 1], "IN =")))
+            return true;
+        if (is(t, "GROUP PARTITION") && r->result->advice[0]) /* a use was not followed */
+            return true;
+        if (sql_token_in(t->clause, "GROUP PARTITION") &&
+            (is(t, "ALL ( * #") || t->constant == ST_FLOAT64 || property_of(r, t)))
+            return true;
+    }
+    return false;
+}
+
 /* The outermost ORDER, if its keys mean columns of the result, and it decides only their order. */
 static const token *find_result_order(const rewriter *r)
 {
@@ -481,8 +511,9 @@ sluice_status sql_mixed_rewrite(sql_session *session, const char *text, const op
         status = rewrite_query(&r, text, err);
     if (status == SLUICE_OK && mixed->advice[0] && (r.order = find_result_order(&r)))
         status = rewrite_query(&r, text, err);
+    const bool groups = status == SLUICE_OK && may_group(&r);
     for (const sql_table *table = session->tables; table; table = table->next)
-        table->source->state->for_groups = r.groups && !table->source->type;
+        table->source->state->for_groups = groups && !table->source->type;
     free(r.tokens.items);
     if (status != SLUICE_OK || mixed->text.length == 0)
         return status;

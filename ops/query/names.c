@@ -37,9 +37,26 @@ sluice_status sql_open_table(sql_session *session, const char *name, sql_table *
     return add_table(session, source, ret_table, err);
 }
 
+static bool mentions(const char *text, const char *name)
+{
+    const size_t length = strlen(name);
+    for (sql_token at = sql_first_token(text); at.length > 0; at = sql_next_token(at)) {
+        const size_t quotes = *at.text == '"';
+        if (at.length == length + 2 * quotes && strncasecmp(at.text + quotes, name, length) == 0)
+            return true;
+    }
+    return false;
+}
+
 sluice_status sql_describe_table(const sql_session *session, sql_table *table, sluice_error *err)
 {
-    return session->exports ? st_source_describe_stored(table->source, err) : st_source_describe(table->source, err);
+    st_source *source = table->source;
+    PF_TRY(session->exports ? st_source_describe_stored(source, err) : st_source_describe(source, err));
+    table->width =
+        source->count; /* DuckDB has no columns that `*` omits, so empty ones exist only if they are needed */
+    while (table->width > source->shown_count && !mentions(session->text, source->specs[table->width - 1].name))
+        table->width--;
+    return SLUICE_OK;
 }
 
 void sql_close_tables(sql_session *session)

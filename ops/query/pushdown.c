@@ -465,7 +465,7 @@ static const token *read_source(reader *r, const token *t)
     }
     if (!from->table || !(from->use = find_table(r, from->table)))
         return t;
-    from->count = from->use->source->count;
+    from->count = from->use->width;
     if (!succeeds(r, PF_NEW(from->specs, from->count, NULL)))
         return NULL;
     for (uint32_t i = 0; i < from->count; i++)

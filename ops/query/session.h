@@ -26,6 +26,7 @@
 typedef struct sql_table { /* of the current query */
     st_source *source;
     struct sql_table *next;
+    uint32_t width; /* SQL sees this many of its columns */
     bool scanned;
     bool counted;      /* only the number of its rows matters */
     st_filter *filter; /* while pushdown.c builds `where` from `condition` */
@@ -41,6 +42,7 @@ typedef struct sql_session {
     pthread_mutex_t lock;
     sluice_error failure;      /* the first of a table function; DuckDB would keep only its text */
     sql_table *tables;         /* a list */
+    const char *text;          /* of the current query; it lives as long as the call */
     bool exports;              /* its tables have the stored columns */
     struct thread_scan *scans; /* a list, under `lock` */
     atomic_uint entered;       /* threads */

@@ -380,6 +380,7 @@ static sluice_status start(query *q, sluice_error *err)
     /* Only for the message: DuckDB's would be about views. The statement's type decides, below. */
     if (begins_with(q->text, "INSERT UPDATE DELETE"))
         return refuse_statement(q, err);
+    q->session->text = q->text;
     PF_TRY(SQL_WITH_CALL(q->session, sql_add_views(q->session, q->text, err), err));
     PF_TRY(SQL_WITH_CALL(q->session, sql_push_down(q->session, q->text, &q->parameters, err), err));
     PF_TRY(prepare_query(q, err));

@@ -38,10 +38,9 @@ typedef struct thread_scan {
     uint64_t row;
 } thread_scan;
 
-static void declare_columns(void *info, const st_source *source)
+static void declare_columns(void *info, const st_source *source, uint32_t count)
 {
     const st_column_spec *specs = source->specs;
-    const uint32_t count = source->count;
     if (source->row_ids)
         sql_add_column(info, "_row_id", &(st_column_spec){.type = ST_ROW_ID});
     for (uint32_t i = 0; i < count; i++) {
@@ -142,7 +141,7 @@ static sluice_status bind_type(void *info, sql_session *session, const char *nam
         PF_TRY(open_filter(bound, where, parameters, err));
     else if (++bound->use->binds > bound->use->references) /* one of them has no filter */
         bound->use->references = 0;
-    declare_columns(info, bound->use->source);
+    declare_columns(info, bound->use->source, bound->use->width);
     return estimate_rows(info, bound, err);
 }
 

@@ -63,7 +63,7 @@ static sluice_status gather(description *what, sluice_error *err)
 {
     bool again = false;
     PF_TRY(st_source_describe(what->source, err));
-    what->count = what->source->count;
+    what->count = what->source->shown_count;
     PF_TRY(PF_NEW(what->columns, what->count, err));
     for (uint32_t i = 0; i < what->count; i++)
         what->columns[i] = i;

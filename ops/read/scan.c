@@ -71,7 +71,7 @@ static void free_scan(scan_plan *scan)
 static sluice_status choose_columns(scan_plan *scan, const char *list, sluice_error *err)
 {
     if (!list) {
-        for (uint32_t i = 0; i < scan->source->count; i++)
+        for (uint32_t i = 0; i < scan->source->shown_count; i++)
             scan->printed[scan->printed_count++] = i;
         scan->row_id = scan->source->row_ids;
         return SLUICE_OK;

@@ -78,7 +78,7 @@ static sluice_status choose_columns(op_call *call, op_found *found, sluice_error
     const char *names = op_text(call, "columns");
     const st_source *source = found->source;
     found->row_id = !names && source->row_ids;
-    for (uint32_t i = 0; !names && i < source->count; i++)
+    for (uint32_t i = 0; !names && i < source->shown_count; i++)
         if (format_of(call) != OP_FORMAT_TABLE || !is_vector(source, &source->specs[i]))
             PF_TRY(PF_ARRAY_PUSH(&found->specs, err, &source->specs[i]));
     for (const char *at = names && names[0] ? names : NULL; at; at = at[0] ? at + 1 : NULL) {

@@ -60,7 +60,7 @@ static sluice_status choose(scan_stream *scan, const st_stream_options *options,
         return SLUICE_OK;
     }
     scan->row_id = scan->source->row_ids;
-    for (; scan->given < scan->source->count; scan->given++)
+    for (; scan->given < scan->source->shown_count; scan->given++)
         scan->scanned[scan->given] = scan->given;
     return SLUICE_OK;
 }

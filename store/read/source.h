@@ -42,6 +42,7 @@ typedef struct st_source { /* read-only */
     /* Set by st_source_describe. */
     const st_column_spec *specs;
     uint32_t count;
+    uint32_t shown_count;  /* the others have no values, and are read only by name */
     uint32_t tested_count; /* `specs` goes on with the facets that filters use (filter.c) */
     const char *omitted;   /* a property with values that no column shows, or NULL */
 

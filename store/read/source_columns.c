@@ -7,7 +7,7 @@
  * on all rows.
  *
  * An inferred column of an open graph may be empty, as after CREATE INDEX. So for a label it is doubtful too, unless a first
- * batch has a value. A label without rows keeps such columns, so that its queries stay valid.
+ * batch has a value. An empty one comes last and is not shown, unless the label has no rows. Queries that name it stay valid.
  */
 #include "store/read/element_text.h"
 #include "store/read/source_impl.h"
@@ -413,6 +413,12 @@ static sluice_status make_specs(survey *s, sluice_error *err)
         members[count] = stays_stored(source, p) ? NULL : p->member;
         PF_TRY(choose_spec(source, p, &specs[count++], err));
     }
+    source->shown_count = count;
+    for (size_t i = 0; i < s->found.count; i++) {
+        const property *p = s->found.items[i];
+        if (p->inferred && !p->declared && p->count == 0)
+            PF_TRY(choose_spec(source, p, &specs[count++], err));
+    }
     source->count = count;
     for (size_t i = 0; i < s->found.count; i++) {
         const property *p = s->found.items[i];
@@ -488,7 +494,7 @@ sluice_status st_source_describe_stored(st_source *source, sluice_error *err)
     if (!state->layout)
         PF_TRY(st_type_columns(source->schema, source->type, &state->layout, &state->layout_count, err));
     source->specs = state->layout;
-    source->count = source->tested_count = state->layout_count;
+    source->count = source->shown_count = source->tested_count = state->layout_count;
     return SLUICE_OK;
 }
 

@@ -24,7 +24,8 @@ NODE = "MATCH (e) RETURN labels(e), e.n, e.x, e.y"
 
 
 def facts(graph: sluice.Graph, branch: str) -> set[str]:
-    names = [row[0] for kind in ("INDEXES", "CONSTRAINTS") for row in graph.query(f"SHOW {kind} YIELD name", branch=branch)]
+    kinds = "INDEXES", "CONSTRAINTS"
+    names = [row[0] for kind in kinds for row in graph.query(f"SHOW {kind} YIELD name", branch=branch)]
     return {*names, *(repr(tuple(row)) for row in graph.query(NODE, branch=branch))}
 
 

@@ -96,9 +96,28 @@ class MixedValues(ProgramTest):
         self.ask("CREATE (:P {a: 'late'})")
         self.assertEqual(self.graph.to_arrow(":P")["a"].drop_null().to_pylist(), ["late"])
 
+    def test_a_property_can_be_named_after_its_last_value_is_removed(self) -> None:
+        self.ask("MATCH (p:P {k: 'k0'}) SET p.a = 1, p.b = 'x'")
+        self.ask("MATCH (p:P) REMOVE p.a, p.b")
+        self.assertEqual(self.graph.to_arrow(":P", columns=["a"])["a"].to_pylist(), [None] * 10)
+        found = self.graph.to_arrow(":P", where="a > 0 or v = 100")
+        self.assertEqual((found.num_rows, found.column_names), (1, ["_id", "k", "v", "_labels"]))
+        self.assertEqual(self.graph.sql('SELECT "b" FROM ":P" WHERE A > 0 OR v = 100').to_pylist(), [{"b": None}])
+        printed = self.done("scan", "G", ":P", "--columns=b", "--limit=1", "--json").out
+        self.assertEqual(json.loads(printed), {"b": None})
+
+    def test_sql_keeps_a_float_that_it_does_not_group(self) -> None:
+        texts = ["v @ UNION ALL SELECT v @", "max(v) @ GROUP BY k", "v @ AND k IS DISTINCT FROM ''"]
+        self.enterContext(warnings.catch_warnings(action="error"))
+        for text in texts:
+            found = self.graph.sql("SELECT " + text.replace("@", "FROM \":P\" WHERE k = 'k8'"))
+            self.assertEqual(found[0][0].as_py(), "10.0", text)
+        self.assertEqual(self.graph.sql('SELECT v FROM ":P" UNION SELECT v FROM ":P" ORDER BY v').num_rows, 9)
+
     def test_sql_never_sorts_as_text_silently(self) -> None:
         texts = ["SELECT * FROM @ ORDER BY 3, k", "SELECT v FROM @ ORDER BY #1", "SELECT '10' IN (SELECT v FROM @)"]
         texts += ["SELECT x FROM (SELECT v FROM @) t(x) ORDER BY x", "SELECT max(COLUMNS('v')) FROM @"]
+        texts += ["SELECT v FROM @ UNION ALL SELECT '1' FROM @"]
         for text in texts:
             with self.assertWarnsRegex(RuntimeWarning, "several kinds", msg=text):
                 self.graph.sql(text.replace("@", '":P"'))
