@@ -12,7 +12,10 @@
 #define COMPARISONS   "= == != <> < <= > >="
 #define STARTS        "( , SELECT DISTINCT WHERE HAVING QUALIFY ON BY AND OR NOT WHEN THEN ELSE" /* precede an expression */
 #define SET_OPERATORS "UNION EXCEPT INTERSECT"
-#define MACRO         "CREATE TEMP MACRO " /* it ends with the call's connection */
+#define TEXT_FUNCTIONS                                                                                                 \
+    "lower upper length trim ltrim rtrim left right substr substring replace split_part contains starts_with "         \
+    "ends_with regexp_matches regexp_replace regexp_extract"
+#define MACRO "CREATE TEMP MACRO " /* it ends with the call's connection */
 
 /* A cast stands in for error(), which windows refuse as volatile. */
 static const char macros[] =
@@ -25,6 +28,7 @@ static const char macros[] =
           "as_bool(x, other) AS CASE WHEN mixed_kind(x) = 2 THEN x::BOOLEAN::INT WHEN x IS NOT NULL AND other THEN 2 "
           "END;" MACRO "by_kind(x) AS CASE WHEN x IS NOT NULL THEN row(mixed_kind(x), as_number(x, false), "
           "CASE WHEN mixed_kind(x) < 3 THEN x->>'$' END) END;" MACRO
+          "as_text(x) AS CASE WHEN mixed_kind(x) IS NOT NULL THEN x->>'$' END;" MACRO
           "if_like(x, y) AS CASE WHEN mixed_kind(x) = mixed_kind(y) THEN by_kind(x) END;" MACRO
           "sort_key(x) AS CASE WHEN x IS NOT NULL THEN row(CASE WHEN typeof(x) = 'JSON' THEN by_kind(to_json(x)) END, "
           "CASE WHEN typeof(x) <> 'JSON' THEN x END) END";
@@ -329,8 +333,8 @@ static sluice_status wrap(rewriter *r, const token *first, const token *t, const
 }
 
 /* The result keeps the name that DuckDB would have given it. */
-static sluice_status rewrite_aggregate(rewriter *r, const token *first, const token *t, const char *property,
-                                       sluice_error *err)
+static sluice_status rewrite_call(rewriter *r, const token *first, const token *t, const char *property,
+                                  sluice_error *err)
 {
     const int length = (int)(t->is.text + t->is.length - first->is.text);
     const token *function = first - 2;
@@ -342,10 +346,12 @@ static sluice_status rewrite_aggregate(rewriter *r, const token *first, const to
             advise(r, property); /* the result is mixed too */
         PF_TRY(wrap(r, first - 1, t, "_by", ", ", err));
         PF_TRY(pf_buffer_append_format(&r->result->text, err, "by_kind(%.*s)", length, first->is.text));
+    } else if (is(function, TEXT_FUNCTIONS)) {
+        PF_TRY(wrap(r, first, t, "as_text(", ")", err));
     } else {
         PF_TRY(wrap(r, first, t, "as_number(", ", false)", err));
     }
-    if (!is_selected(function, t + 1))
+    if (!is(t + 1, ")") || !is_selected(function, t + 1))
         return SLUICE_OK;
     (void)snprintf(name, sizeof name, "%.*s(%.*s)", (int)function->is.length, function->is.text, length,
                    first->is.text);
@@ -391,6 +397,29 @@ static sluice_status rewrite_pair(rewriter *r, const token *first, const token *
     return wrap(r, t + 2, column_at(t + 2), " by_kind(", ")", err);
 }
 
+/* The bracket of `[NOT] IN (1, 'a')` after the column, or NULL. */
+static const token *constant_list(const token *t)
+{
+    const token *bracket = t + 2 + is(t + 1, "NOT");
+    if (!is(bracket - 1, "IN") || !is(bracket, "("))
+        return NULL;
+    for (const token *item = bracket + 1; !is(item, ")"); item++)
+        if (item->constant == ST_JSON && !is(item, ", - . NULL"))
+            return NULL;
+    return bracket;
+}
+
+static sluice_status rewrite_list(rewriter *r, const token *first, const token *t, sluice_error *err)
+{
+    PF_TRY(wrap(r, first, t, " by_kind(", ")", err));
+    for (const token *item = constant_list(t) + 1, *last = item; !is(last, ")"); last++)
+        if (last >= item && is(last + 1, ", )")) {
+            PF_TRY(wrap(r, item, last, "by_kind(to_json(", "))", err));
+            item = last + 2;
+        }
+    return SLUICE_OK;
+}
+
 static sluice_status rewrite_use(rewriter *r, const token *t, const char *name, sluice_error *err)
 {
     const token *first = is(t - 1, ".") ? t - 2 : t;
@@ -406,9 +435,12 @@ static sluice_status rewrite_use(rewriter *r, const token *t, const char *name, 
                     : kind == ST_BOOL ? " as_bool("
                                       : " as_number(",
                     equality ? ", true)" : ", false)", err);
-    if (can && first[-2].is.text >= r->rest && is(first - 2, "min max sum avg median stddev abs round") &&
-        is(first - 1, "(") && is(t + 1, ")"))
-        return rewrite_aggregate(r, first, t, name, err);
+    if (can && first[-2].is.text >= r->rest && is(first - 1, "(") &&
+        ((is(first - 2, "min max sum avg median stddev abs round") && is(t + 1, ")")) ||
+         (is(first - 2, TEXT_FUNCTIONS) && is(t + 1, ", )"))))
+        return rewrite_call(r, first, t, name, err);
+    if (can && is(first - 1, STARTS) && constant_list(t))
+        return rewrite_list(r, first, t, err);
     if (can && is(first - 1, STARTS) && is(t + 1, COMPARISONS) && is_rewritable(r, column_at(t + 2)) &&
         !is(column_at(t + 2) + 1, "-> ->> : [ | ^ & COLLATE " ARITHMETIC))
         return rewrite_pair(r, first, t, equality, err);

@@ -36,6 +36,7 @@ class MixedValues(ProgramTest):
     def test_sql_agrees_with_statements(self) -> None:
         tests = ["p.v > 9.995", "-4 < p.v", "p.v = 10", "p.v <> 10", "NOT p.v < 10", "p.v = '10'", "p.v <> ''"]
         tests += ["p.v >= 'a' OR p.v<-1", "p.v IN (-3, 9.99)", "p.v = true", "p.v <> true"]
+        tests += ["p.v IN (10, 'n/a', -3, true)", "NOT p.v IN ('10', 9.99)", "NOT p.v IN ('', 1, null)"]
         cases = [(test, "k") for test in tests] + [("true", "p.v, k"), ("p.v IS NOT NULL", "p.v DESC, k")]
         with warnings.catch_warnings():
             warnings.simplefilter("error")
@@ -64,6 +65,8 @@ class MixedValues(ProgramTest):
             "k, v FROM @ GROUP BY ALL ORDER BY v, k": ordered,
             "count(*) FROM (SELECT DISTINCT 1, v FROM @)": "WITH DISTINCT a.v AS v RETURN count(*)",
             "count(*) OVER (PARTITION BY v) FROM @ ORDER BY k LIMIT 1": "WHERE a.v = 10 RETURN count(*)",
+            "k FROM @ WHERE upper(v) = 'N/A'": "WHERE a.v = 'n/a' RETURN a.k",
+            "count(*) FROM @ WHERE starts_with(v, '10')": "WHERE toString(a.v) STARTS WITH '10' RETURN count(*)",
             "count(DISTINCT v) FROM @": "RETURN count(DISTINCT a.v)",
             "count(*) FROM @ WHERE v IS DISTINCT FROM 10": "WHERE a.v IS NULL OR a.v <> 10 RETURN count(*)",
         }
