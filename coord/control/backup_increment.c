@@ -13,7 +13,6 @@
 #include "coord/files/lease.h"
 #include "platform/array.h"
 #include "platform/bytes.h"
-#include "platform/check.h"
 #include "store/graph/features.h"
 #include "store/graph/format.h"
 #include "store/graph/increment.h"
@@ -281,7 +280,6 @@ static sluice_status lease_if_needed(increment *step, sluice_error *err)
     const st_path_set *objects = &step->objects;
     if (objects->count == 0 || !st_is_bucket(step->job.to))
         return SLUICE_OK;
-    PF_ASSERT(st_bucket_term(step->job.to).number == step->job.hooks.term);
     bool needed = step->job.hooks.term == 0 || objects->count > UNLEASED_FILES;
     for (uint64_t i = 0, bytes = 0; i < objects->room && !needed; i++) {
         pf_stat stat = {0};

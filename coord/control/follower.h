@@ -35,9 +35,9 @@ typedef enum co_copy_state {
  * holds the lock of a copy in a directory. `local`: a directory that follows the copy; it may be missing, or NULL. */
 sluice_status co_copy_raise_term(const char *copy, uint64_t term, const char *local, co_copy_state *ret_state,
                                  sluice_error *err);
-/* ALREADY_EXISTS if the copy has a record that the same graph in the directory `local` lacks. It passes if that graph cannot be
- * read, since then no round succeeds either. */
-sluice_status co_copy_check_continued(const char *copy, const char *local, sluice_error *err);
+/* Raises the term likewise, unless it is 0. *ret_ahead: the copy has a record that the same graph in the directory `local` lacks.
+ * False if `local` is NULL or cannot be read, since then no round succeeds either. */
+sluice_status co_copy_claim(const char *copy, uint64_t term, const char *local, bool *ret_ahead, sluice_error *err);
 
 typedef struct co_uncopied {
     const char *branch;

@@ -63,12 +63,20 @@ static sluice_status raise_term(pf_volume *volume, st_term term, sluice_error *e
     return st_term_raise(volume, term, err); /* that round may have published FORMAT */
 }
 
+static sluice_status open_copy(const char *copy, pf_access access, pf_volume **ret_volume, sluice_error *err)
+{
+    if (pf_is_s3_url(copy))
+        return st_bucket_open(copy, access, ret_volume, err);
+    return access == PF_WRITE ? st_folder_prepare(copy, ret_volume, err)
+                              : pf_volume_open(copy, access, ret_volume, err);
+}
+
 sluice_status co_copy_raise_term(const char *copy, uint64_t term, const char *local, co_copy_state *ret_state,
                                  sluice_error *err)
 {
     pf_volume *volume = NULL;
     bool is_graph = false;
-    PF_TRY(pf_is_s3_url(copy) ? st_bucket_open(copy, PF_WRITE, &volume, err) : st_folder_prepare(copy, &volume, err));
+    PF_TRY(open_copy(copy, PF_WRITE, &volume, err));
     sluice_status status = raise_term(volume, (st_term){true, term}, err);
     if (status == SLUICE_OK)
         status = pf_is_there(volume, ST_FORMAT_FILE, &is_graph, err);
@@ -92,21 +100,28 @@ static sluice_status compare_cuts(void *context, const st_cut *cut, sluice_error
     return status;
 }
 
-sluice_status co_copy_check_continued(const char *copy, const char *local, sluice_error *err)
+static sluice_status compare_with(pf_volume *copy, const char *local, bool *ret_ahead, sluice_error *err)
 {
     comparison sides = {0};
-    pf_volume *volume = NULL;
     sluice_error cause = {0};
-    PF_TRY(pf_is_s3_url(copy) ? st_bucket_open(copy, PF_READ, &volume, err)
-                              : pf_volume_open(copy, PF_READ, &volume, err));
-    const bool interrupted = pf_stat_path(volume, ST_BACKUP_BEFORE, &(pf_stat){0}, NULL) == SLUICE_OK;
-    sluice_status status = st_cut_read(volume, interrupted ? ST_BACKUP_BEFORE : ST_BACKUP_FILE, &sides.stamp, err);
-    pf_volume_close(volume);
-    if (status == SLUICE_OK && st_graph_open(local, PF_WRITE, &sides.graph, &cause) == SLUICE_OK &&
-        pf_id_equal(&sides.stamp.graph, st_graph_id(sides.graph)) &&
-        co_backup_with_cut(sides.graph, compare_cuts, &sides, &cause) == SLUICE_ALREADY_EXISTS)
-        status = pf_fail(err, SLUICE_ALREADY_EXISTS, "%s", cause.message);
+    const bool interrupted = pf_stat_path(copy, ST_BACKUP_BEFORE, &(pf_stat){0}, NULL) == SLUICE_OK;
+    const sluice_status status = st_cut_read(copy, interrupted ? ST_BACKUP_BEFORE : ST_BACKUP_FILE, &sides.stamp, err);
+    *ret_ahead = status == SLUICE_OK && st_graph_open(local, PF_WRITE, &sides.graph, &cause) == SLUICE_OK &&
+                 pf_id_equal(&sides.stamp.graph, st_graph_id(sides.graph)) &&
+                 co_backup_with_cut(sides.graph, compare_cuts, &sides, &cause) == SLUICE_ALREADY_EXISTS;
     st_graph_close(sides.graph);
     st_cut_free(&sides.stamp);
+    return status;
+}
+
+sluice_status co_copy_claim(const char *copy, uint64_t term, const char *local, bool *ret_ahead, sluice_error *err)
+{
+    pf_volume *volume = NULL;
+    *ret_ahead = false;
+    PF_TRY(open_copy(copy, term ? PF_WRITE : PF_READ, &volume, err));
+    sluice_status status = term ? raise_term(volume, (st_term){true, term}, err) : SLUICE_OK;
+    if (status == SLUICE_OK && local)
+        status = compare_with(volume, local, ret_ahead, err);
+    pf_volume_close(volume);
     return status;
 }

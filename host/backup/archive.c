@@ -172,6 +172,8 @@ static sluice_status decode_owner(const cJSON *document, host_archive *head, slu
     const cJSON *changes = NULL;
     PF_TRY(st_json_get_id(document, "owner", &head->owner.id, err));
     PF_TRY(st_json_get_u64(document, "term", &head->owner.term, err));
+    if (st_json_field(document, "previous"))
+        PF_TRY(st_json_get_u64(document, "previous", &head->owner.previous, err));
     if (st_json_field(document, "deleted"))
         PF_TRY(st_json_get_u64(document, "deleted", &head->deleted, err));
     if (st_json_field(document, "nonce"))
@@ -313,6 +315,13 @@ static void put_changes(st_json *json, const host_changes *changes)
     st_json_array_end(json);
 }
 
+/* A promotion also replaces a claim that has finished since it was read. Another claim does not. */
+static bool may_replace(const host_archive *archive, const host_owner *stored)
+{
+    return same_owner(stored, &archive->owner) &&
+           (!archive->writer.previous || stored->previous == archive->owner.previous);
+}
+
 static sluice_status edit_head(const host_archive *archive, const cJSON *old, void *context, st_json *json,
                                sluice_error *err)
 {
@@ -325,7 +334,7 @@ static sluice_status edit_head(const host_archive *archive, const cJSON *old, vo
         PF_GOTO(status, done, pf_fail(err, SLUICE_NOT_FOUND, "the backup has lost its " HEAD ".json"));
     const pf_id *nonce = part == HOST_SAVE_OWNER ? &archive->nonce : &stored.nonce;
     if (!(same_owner(&stored.owner, &archive->writer) && pf_id_equal(&stored.nonce, nonce)) &&
-        !(part == HOST_SAVE_OWNER && same_owner(&stored.owner, &archive->owner)))
+        !(part == HOST_SAVE_OWNER && may_replace(archive, &stored.owner)))
         PF_GOTO(status, done, host_fail_taken_over(stored.owner.term, err));
     op_put_text(json, "format", archive->writer.term ? FORMAT_OWNED : FORMAT);
     const host_archive *described = part == HOST_SAVE_DELETED ? &stored : archive;
@@ -339,6 +348,9 @@ static sluice_status edit_head(const host_archive *archive, const cJSON *old, vo
             stored.deleted = archive->deleted;
         if (stored.deleted)
             put_u64(json, "deleted", stored.deleted);
+        const uint64_t previous = part == HOST_SAVE_OWNER ? archive->writer.previous : stored.owner.previous;
+        if (previous && part != HOST_SAVE_CHANGES)
+            put_u64(json, "previous", previous);
         if (!pf_id_is_nil(nonce))
             op_put_id(json, "nonce", nonce);
         op_put_id(json, "owner", &archive->writer.id);

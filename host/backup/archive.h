@@ -29,6 +29,7 @@
 typedef struct host_owner { /* zero: none */
     pf_id id;
     uint64_t term;
+    uint64_t previous; /* while its claim is unfinished, the term that the claimant had (claim.c); else 0 */
 } host_owner;
 
 typedef struct host_cursor { /* a position in the changes of an archive */
@@ -192,10 +193,11 @@ typedef struct host_standing { /* of a directory towards the configured destinat
     bool held;        /* a standby that was the primary, and may have commits that the archive lacks */
 } host_standing;
 
-/* Did this directory, or its twin, begin the archive's term? */
+/* Is the archive's term this directory's, or an unfinished claim by it or its twin? */
 static inline bool host_standing_owns(const host_standing *standing, const host_owner *owner)
 {
-    return owner->term && owner->term <= standing->owner.term && pf_id_equal(&owner->id, &standing->owner.id);
+    return owner->term && pf_id_equal(&owner->id, &standing->owner.id) &&
+           (owner->term <= standing->owner.term || owner->previous == standing->owner.term);
 }
 
 sluice_status host_standing_read(pf_volume *catalog, const host_config *config, host_standing *ret_standing,
@@ -205,7 +207,7 @@ sluice_status host_standing_write(const host_transfer *transfer, const host_stan
 sluice_status host_term_check_directory(const host_transfer *transfer, sluice_error *err);
 /* Sets the archive's writer. FENCED unless the directory may write there; it then stays fenced. */
 sluice_status host_term_resume(host_transfer *transfer, sluice_error *err);
-/* Makes the directory the archive's owner in a new term, with this role. */
+/* Makes the directory the archive's owner in a new term, with this role. A claim stores that term later. */
 sluice_status host_term_begin(host_transfer *transfer, host_server_role role, sluice_error *err);
 
 sluice_status host_term_admit(const host_transfer *transfer, sluice_error *err); /* the last step of a promotion */
@@ -229,6 +231,8 @@ sluice_status host_revision_is_newer(pf_volume *catalog, const host_record *reco
 /* FENCED if another directory has written the record, or has removed its graph. */
 sluice_status host_revision_check(pf_volume *catalog, const host_record *record, sluice_error *err);
 sluice_status host_revision_check_removed(const host_transfer *transfer, const char *key, sluice_error *err);
+/* Before an owner deletes a record of this revision number, and after a promotion has applied all such deletions. */
+sluice_status host_revision_note_deleted(const host_transfer *transfer, uint64_t number, sluice_error *err);
 sluice_status host_fail_outdated(sluice_error *err);
 
 /* ---- claim.c ---- */
@@ -243,6 +247,8 @@ sluice_status host_claim(host_transfer *transfer, bool *ret_outdated,
 /* Calls `each` for host_standby_keys, in worker processes and under the key's lock. Its failures count in the transfer. */
 typedef sluice_status host_key_fn(host_transfer *transfer, const char *key, sluice_error *err);
 sluice_status host_keys_each(host_transfer *transfer, host_key_fn *each, sluice_error *err);
+/* Likewise, but only for the keys of the archive's changes. */
+sluice_status host_keys_each_changed(host_transfer *transfer, host_key_fn *each, sluice_error *err);
 
 /* ---- backup.c ---- */
 
@@ -262,9 +268,6 @@ sluice_status host_standby_hold(const host_transfer *transfer, host_standing *st
 sluice_status host_standby_keys(host_transfer *transfer, pf_buffer *keys, sluice_error *err);
 /* Gives the directory the archive's state of a key, whose lock the caller holds. If the archive has a writer, it first raises the terms. */
 sluice_status host_standby_fetch(host_transfer *transfer, const char *key, sluice_error *err);
-/* co_copy_raise_term, to the term of the archive's writer. */
-sluice_status host_copy_raise(const host_archive *archive, const char *key, const char *path, co_copy_state *ret_state,
-                              sluice_error *err);
 /* Counts the commits that the copy lacks. With `logs`, it logs the newest of them. */
 sluice_status host_count_uncopied(const host_transfer *transfer, const char *key, st_graph *graph, bool logs,
                                   uint64_t *ret_count, sluice_error *err);

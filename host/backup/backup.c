@@ -178,6 +178,7 @@ static sluice_status expire(host_transfer *transfer, host_record *record, sluice
     if (record->state == HOST_REMOVED &&
         now - record->time_us < (int64_t)transfer->config.backup.keep_removed * 1000000)
         return SLUICE_OK;
+    PF_TRY(host_revision_note_deleted(transfer, record->revision.number, err));
     PF_TRY(host_record_delete(&transfer->archive, record, err));
     transfer->call->report.deleted++;
     return SLUICE_OK;
@@ -274,6 +275,11 @@ static sluice_status run(host_transfer *transfer, sluice_error *err)
     int64_t began_us = pf_wall_us();
     PF_TRY(host_transfer_begin(transfer, err));
     PF_TRY(host_term_resume(transfer, err));
+    if (transfer->archive.owner.previous) { /* the term may be a twin's */
+        pf_fail(err, SLUICE_WRITER_BUSY, "a starting host has not finished taking the backup over");
+        pf_hint(err, "wait for it; if it has stopped, run `sluice host promote` while this host is stopped");
+        return SLUICE_WRITER_BUSY;
+    }
     int64_t age_us = began_us - transfer->archive.time_us;
     if (age_us >= 0 && age_us < (int64_t)transfer->call->fresh_seconds * 1000000)
         return SLUICE_OK;

@@ -174,7 +174,7 @@ static sluice_status claim(copier_state *state, sluice_error *err)
     if (state->result.fenced && status == SLUICE_ALREADY_EXISTS)
         PF_TRY(host_writers_fence(transfer->catalog, &transfer->config, true, err));
     PF_TRY(status);
-    if (!unowned && state->task.claimed && owner->term == own.owner.term)
+    if (!unowned && state->task.claimed && owner->term == own.owner.term && !owner->previous)
         return host_backup_describe(transfer, err);
     PF_TRY(host_transfer_lock_directory(transfer, err)); /* a running backup would be fenced */
     PF_TRY(host_backup_describe(transfer, err));
@@ -183,9 +183,13 @@ static sluice_status claim(copier_state *state, sluice_error *err)
     state->result.listed = true;
     if (unowned)
         return host_term_begin(transfer, HOST_PRIMARY, err);
-    PF_TRY(host_claim(transfer, &state->result.fenced, err));
-    if (!state->result.fenced)
+    bool outdated = false;
+    PF_TRY(host_claim(transfer, &outdated, err));
+    if (!outdated)
         return SLUICE_OK;
+    if (state->task.connected) /* after a higher claim, a running primary retries and a starting one yields */
+        PF_TRY(host_archive_check_writer(&transfer->archive, err));
+    state->result.fenced = true;
     PF_TRY(host_term_fence(transfer, err));
     return host_fail_outdated(err);
 }

@@ -24,6 +24,7 @@
 #define LONG_NS    (500 * MS)     /* no other key waits for a task that has run so long */
 #define SURVEY_NS  (3600000 * MS) /* after a start, each copy is tidied once within this time */
 #define RELIST_NS  (600000 * MS)  /* between full checks of an archive that publishes no changes */
+#define OWNER_NS   (60000 * MS)   /* an idle primary checks so often that it is still the owner */
 #define IDLE_NS    (90000 * MS)   /* then a copier exits */
 #define POLL_SHARE 40             /* fingerprints take at most 1/40 of the supervisor's time */
 #define CHANGES_MS 60000u         /* a change stays published so long, plus the lag */
@@ -356,6 +357,7 @@ static void head_ended(host_server *host, const host_copy_result *result, const 
     if (result->error.code == SLUICE_OK)
         take_view(host, result, keys);
     follow->head.wanted |= host->role == HOST_STANDBY;
+    follow->head.tidy_ns = follow->head.ended_ns + OWNER_NS;
     if (result->fenced) { /* even if that could not be stored */
         follow->doubted = true;
         change_role(host, HOST_FENCED);

@@ -108,3 +108,15 @@ sluice_status host_keys_each(host_transfer *transfer, host_key_fn *each, sluice_
     pf_buffer_free(&keys);
     return status;
 }
+
+sluice_status host_keys_each_changed(host_transfer *transfer, host_key_fn *each, sluice_error *err)
+{
+    const host_changes *changes = &transfer->archive.changes;
+    pf_buffer keys = {0};
+    PF_TRY(pf_buffer_reserve(&keys, changes->count * PF_ID_TEXT, err));
+    for (size_t i = 0; i < changes->count; i++, keys.length += PF_ID_TEXT)
+        pf_id_text(&changes->items[i].key, (char *)keys.data + keys.length);
+    const sluice_status status = take_keys(transfer, &keys, each, err);
+    pf_buffer_free(&keys);
+    return status;
+}

@@ -5,12 +5,15 @@
  * .revisions/KEY.json has the highest revision that the directory knows, and a hash of that record's entry. It is durable
  * before an owner writes the record, and after a standby has applied it. So only another directory can have written a
  * record that exceeds it. An archive without an owner has no revisions; its standbys use the records' times.
+ *
+ * A deleted record leaves only its number, if that is the highest: in host.json, and before that in .revisions/deleted.json.
  */
 #include "host/backup/archive.h"
 #include "host/disk/entry.h"
 #include "store/fragment/table_files.h"
 
 #define NOTE_MAX 256u
+#define DELETED  "deleted"
 
 typedef struct revision_note { /* zero: none */
     host_revision revision;
@@ -118,16 +121,32 @@ sluice_status host_fail_outdated(sluice_error *err)
 
 sluice_status host_revision_check(pf_volume *catalog, const host_record *record, sluice_error *err)
 {
-    bool newer = false;
-    if (record->revision.term)
+    bool newer = false, matters = record->state == HOST_COPIED;
+    if (!matters) /* the record of a removed graph may outlive its note */
+        PF_TRY(pf_is_there(catalog, record->key, &matters, err));
+    if (matters && record->revision.term)
         PF_TRY(host_revision_is_newer(catalog, record, &newer, err));
     return newer ? host_fail_outdated(err) : SLUICE_OK;
 }
 
-/* Unless a later revision was deleted, the archive has lost the record, or is older than the graph. */
+sluice_status host_revision_note_deleted(const host_transfer *transfer, uint64_t number, sluice_error *err)
+{
+    const host_record all = {.key = DELETED, .revision = {transfer->archive.writer.term, number}};
+    if (!number || !all.revision.term)
+        return SLUICE_OK;
+    PF_TRY(host_transfer_lock(transfer, DELETED, err));
+    const sluice_status status = host_revision_adopt(transfer->catalog, &all, err);
+    host_transfer_unlock(transfer, DELETED);
+    PF_TRY(status);
+    return pf_sync_dir(transfer->catalog, HOST_REVISIONS, err); /* an earlier writer may have died before that */
+}
+
+/* Unless another directory has deleted a later revision, the archive has lost the record, or is older than the graph. */
 sluice_status host_revision_check_removed(const host_transfer *transfer, const char *key, sluice_error *err)
 {
-    revision_note note;
+    revision_note note, deleted;
     PF_TRY(read_note(transfer->catalog, key, &note, err));
-    return note.hash && note.revision.number < transfer->archive.deleted ? host_fail_outdated(err) : SLUICE_OK;
+    PF_TRY(read_note(transfer->catalog, DELETED, &deleted, err));
+    const uint64_t known = larger(note.revision.number, deleted.revision.number);
+    return note.hash && known < transfer->archive.deleted ? host_fail_outdated(err) : SLUICE_OK;
 }

@@ -70,20 +70,32 @@ sluice_status host_standby_hold(const host_transfer *transfer, host_standing *st
     return host_writers_fence(transfer->catalog, &transfer->config, true, err);
 }
 
-static sluice_status add_local_key(void *context, const host_entry *entry, sluice_error *err)
+static sluice_status add_local_key(void *keys, const host_entry *entry, sluice_error *err)
 {
-    pf_buffer *keys = context;
     pf_id id;
-    for (size_t at = 0; at < keys->length; at += PF_ID_TEXT)
-        if (strcmp((const char *)keys->data + at, entry->id) == 0)
-            return SLUICE_OK;
     return entry->live && pf_id_parse(entry->id, &id) ? pf_buffer_append(keys, entry->id, PF_ID_TEXT, err) : SLUICE_OK;
+}
+
+static int by_key(const void *one, const void *other)
+{
+    return memcmp(one, other, PF_ID_TEXT);
 }
 
 sluice_status host_standby_keys(host_transfer *transfer, pf_buffer *keys, sluice_error *err)
 {
     PF_TRY(host_record_keys(&transfer->archive, keys, err));
-    return host_entries_each(transfer->catalog, add_local_key, keys, err);
+    PF_TRY(host_entries_each(transfer->catalog, add_local_key, keys, err));
+    if (keys->length == 0)
+        return SLUICE_OK;
+    qsort(keys->data, keys->length / PF_ID_TEXT, PF_ID_TEXT, by_key);
+    size_t last = 0;
+    for (size_t at = PF_ID_TEXT; at < keys->length; at += PF_ID_TEXT)
+        if (by_key(keys->data + last, keys->data + at) != 0) {
+            last += PF_ID_TEXT;
+            memmove(keys->data + last, keys->data + at, PF_ID_TEXT);
+        }
+    keys->length = last + PF_ID_TEXT;
+    return SLUICE_OK;
 }
 
 /* ---- commits that only the directory has ---- */
@@ -303,8 +315,8 @@ static sluice_status drop(host_transfer *transfer, const host_record *record, co
     return has_entry ? host_entry_remove(transfer->catalog, key, err) : st_remove_tree(transfer->catalog, key, err);
 }
 
-sluice_status host_copy_raise(const host_archive *archive, const char *key, const char *path, co_copy_state *ret_state,
-                              sluice_error *err)
+static sluice_status raise_copy(const host_archive *archive, const char *key, const char *path,
+                                co_copy_state *ret_state, sluice_error *err)
 {
     char *copy = host_archive_copy(archive, key);
     sluice_status status =
@@ -318,7 +330,7 @@ static sluice_status keep(host_transfer *transfer, const host_record *record, co
 {
     co_copy_state state = CO_COPY_UNFINISHED;
     if (transfer->archive.writer.term)
-        PF_TRY(host_copy_raise(&transfer->archive, record->key, path, &state, err));
+        PF_TRY(raise_copy(&transfer->archive, record->key, path, &state, err));
     transfer->call->report.graphs++;
     return state == CO_COPY_DIFFERS ? fetch_files(transfer, record, path, err) : SLUICE_OK;
 }
@@ -385,7 +397,7 @@ sluice_status host_standby_fetch(host_transfer *transfer, const char *key, sluic
     sluice_status status;
     PF_GOTO(status, done, read_record(transfer, key, &record, &missing, err));
     if (archive->writer.term && !missing && record.state != HOST_DELETING)
-        PF_GOTO(status, done, host_copy_raise(archive, key, local ? path : NULL, &state, err));
+        PF_GOTO(status, done, raise_copy(archive, key, local ? path : NULL, &state, err));
     if (!listed && !record.listed)
         PF_GOTO(status, done, fetch_created(transfer, &record, path, state == CO_COPY_CURRENT, err));
     else if (listed && local && record.state == HOST_COPIED && state != CO_COPY_CURRENT)

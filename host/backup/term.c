@@ -1,9 +1,9 @@
 /*
  * The ownership of an archive (host/backup/archive.h).
  *
- * An owner is a random id with a term. A directory stores both in its term.json before it swaps them into host.json. A swap
- * succeeds only over the owner that was read, and a nonce that only its process knows settles a lost reply. No start or
- * promotion resumes an earlier one's term. So a term has one owner, even if the directory has a twin (claim.c).
+ * An owner is a random id with a term. Except in a claim (claim.c), a directory stores both in its term.json before it swaps
+ * them into host.json. A swap succeeds only over the owner that was read, and a nonce that only its process knows settles a lost
+ * reply. No start or promotion resumes an earlier one's term. So a term has one owner, even if the directory has a twin.
  *
  * term.json also has the directory's role, which holds for the destination that was configured then:
  *
@@ -111,6 +111,7 @@ sluice_status host_term_admit(const host_transfer *transfer, sluice_error *err)
 {
     PF_TRY(PF_FAILPOINT(HOST_PROMOTE_BEFORE_ADMIT, err));
     bool has_notes = false;
+    PF_TRY(host_revision_note_deleted(transfer, transfer->archive.deleted, err));
     PF_TRY(pf_is_there(transfer->catalog, HOST_REVISIONS, &has_notes, err));
     if (has_notes) /* an earlier attempt may have died before its sync */
         PF_TRY(pf_sync_dir(transfer->catalog, HOST_REVISIONS, err));
@@ -164,10 +165,13 @@ sluice_status host_term_begin(host_transfer *transfer, host_server_role role, sl
     PF_TRY(host_standing_read(transfer->catalog, &transfer->config, &standing, err));
     if ((role != HOST_PRIMARY && !standing.held) || pf_id_is_nil(&standing.owner.id))
         standing.owner.id = pf_id_new();
+    if (role == HOST_PRIMARY && archive->owner.term)
+        standing.owner.previous = standing.owner.term;
     if (standing.owner.term <= archive->owner.term)
         standing.owner.term = archive->owner.term + 1;
     standing.role = role;
-    PF_TRY(host_standing_write(transfer, &standing, err));
+    PF_TRY(standing.owner.previous ? pf_sync_dir(transfer->catalog, "", err) /* that term may not be durable yet */
+                                   : host_standing_write(transfer, &standing, err));
     PF_TRY(PF_FAILPOINT(HOST_TERM_BEFORE_SWAP, err));
     archive->writer = standing.owner;
     archive->nonce = pf_id_new();

@@ -132,6 +132,8 @@ class Drills(MachinesTest):
             if new.status()["role"] == "primary":
                 return new
             new.end()
+            new.say(new.start("host", "restore", "--take-over", "--config", "c.json"))  # may lose to the old host
+            how = "restore"
         elif how == "standby image":
             new.boot("--standby")
         elif how == "killed":

@@ -4,6 +4,8 @@
 import os
 import shutil
 import threading
+import time
+import unittest
 from typing import Any
 
 import support.package  # noqa: F401
@@ -85,6 +87,99 @@ class Fencing(MachinesTest):
         b.proxy.rule = write_first
         b.boot()
         self.assertEqual((write(b, token, 9), replies), ("FENCED", ["ok"]))
+        self.assertEqual((write(a, token, 3), a.ids("t", token)), ("ok", [1, 2, 3]))
+
+    def test_an_unfinished_claim_does_not_fence_a_stopped_original(self) -> None:
+        a = self.host()
+        a.boot()
+        token = a.tenant("t", 1)
+        b = self.image(a)
+        a.end()
+        b.boot(failpoint="host_promote.after_raise=kill")
+        b.until("it is killed", lambda: "died" in b.read("log"))
+        b.kill()
+        self.assertEqual(a.run_host("backup", code=3).error["code"], "WRITER_BUSY")
+        a.boot()
+        b.boot()
+        self.assertEqual([write(a, token, 2), write(b, token, 9)], ["ok", "FENCED"])
+
+    def test_a_claim_that_finishes_first_is_not_undone(self) -> None:
+        a = self.host()
+        a.boot()
+        token, waiting = a.tenant("t", 1), []
+        b = self.image(a)
+        claiming, finished = threading.Event(), threading.Event()
+        self.addCleanup(finished.set)
+
+        def hold_original(request: Any) -> None:
+            if request.key.endswith("host.json") and b'"previous"' in request.body:
+                claiming.set()
+                finished.wait(TIMEOUT)
+
+        def hold_image(request: Any) -> None:
+            raised = any(each.method == "PUT" and each.key.endswith("ROOT") for each in b.proxy.requests)
+            if raised and request.key.endswith("host.json") and not waiting:
+                a.proxy.rule = hold_original
+                a.wake()
+                waiting.append(a.send("POST", "mutate", insert(9), graph="t", token=token))
+                claiming.wait(TIMEOUT)
+
+        a.freeze()
+        b.proxy.rule = hold_image
+        b.boot()
+        b.until("its claim ends", lambda: b.status()["lag_seconds"] == 0)
+        finished.set()
+        self.assertEqual((waiting[0].getresponse().status, write(b, token, 2)), (503, "ok"))
+
+    def test_a_start_takes_four_requests_for_an_idle_tenant(self) -> None:
+        a = self.host()
+        a.boot()
+        a.tenant("t", 1)
+        key = os.path.basename(path_of(a))
+        for _ in range(2):
+            a.end()
+            a.proxy.requests.clear()
+            a.boot()
+            a.until("its claim ends", lambda: a.status()["lag_seconds"] == 0)
+        requests = list(a.proxy.requests)
+        swaps = [at for at, each in enumerate(requests) if each.method == "PUT" and each.key.endswith("host.json")]
+        self.assertEqual([each.method for each in requests[: swaps[1]] if key in each.key], ["GET", "PUT"] * 2)
+
+    def test_a_lost_record_is_not_taken_for_a_deletion(self) -> None:
+        a, b = (self.host(destination=self.path("backup")) for _ in range(2))
+        a.boot()
+        token, _ = a.tenant("t", 1), a.tenant("gone")
+        record = self.path(f"backup/records/{os.path.basename(path_of(a))}.json")
+        a.operator.remove("gone")
+        a.end()
+        for key, machine in enumerate((a, b), 2):
+            if machine is b:
+                b.run_host("restore", "--take-over")
+            os.remove(record)
+            machine.boot()
+            self.assertEqual(write(machine, token, key), "ok")
+            machine.end()
+
+    def test_a_removed_copy_may_outlive_its_revision(self) -> None:
+        a = self.host(destination=self.path("backup"), keep_removed="500d")
+        a.boot()
+        token, _ = a.tenant("u", 1), a.tenant("t")
+        path = path_of(a)
+        a.operator.remove("t")
+        a.until("its files are gone", lambda: not os.path.exists(path))
+        a.end()
+        os.remove(a.path(f"tenants/.revisions/{os.path.basename(path)}.json"))  # as after 400 days
+        a.boot()
+        self.assertEqual(write(a, token, 2, "u"), "ok")
+
+    @unittest.skipUnless(os.environ.get("SLUICE_LONG"), "waits for a minute")
+    def test_an_idle_primary_detects_its_replacement(self) -> None:
+        a, b = self.host(), self.host()
+        a.boot()
+        time.sleep(2)  # for its last publication
+        b.run_host("restore", "--take-over")
+        time.sleep(60)
+        a.until("it is fenced", lambda: a.status()["role"] == "fenced")
 
     def test_a_killed_claim_keeps_uncopied_commits(self) -> None:
         a = self.host(destination=self.path("backup"))
@@ -97,7 +192,12 @@ class Fencing(MachinesTest):
         self.assertEqual(write(a, token, 9), "FENCED")
         a.run_host("promote")
         self.assertEqual(write(a, token, 3), "ok")
-        for point in "host_term.before_swap", "host_term.after_swap", "host_promote.after_raise":
+        for point in (
+            "host_term.before_swap",
+            "host_term.after_swap",
+            "host_promote.after_raise",
+            "host_promote.before_admit",
+        ):
             a.kill()
             a.boot(failpoint=point + "=kill")
             a.until("it is killed", lambda: "died" in a.read("log"))

@@ -106,11 +106,27 @@ sluice_status each_key(host_transfer *transfer, host_key_fn *each, sluice_error 
 
 /* ---- hosts ---- */
 
-typedef enum verb { BACK_UP, TAKE_OVER } verb;
+typedef enum verb { BACK_UP, TAKE_OVER, START } verb;
 
 static void ignore_failure(const char *key, const char *name, const sluice_error *error)
 {
     (void)key, (void)name, (void)error;
+}
+
+/* The steps of a starting primary's first task (host/backup/copier.c). */
+static sluice_status start(host_backup_call *call, sluice_error *err)
+{
+    host_transfer transfer = {.call = call};
+    bool outdated = false;
+    sluice_status status;
+    PF_GOTO(status, done, host_transfer_begin(&transfer, err));
+    PF_GOTO(status, done, host_term_resume(&transfer, err));
+    PF_GOTO(status, done, host_claim(&transfer, &outdated, err));
+    assert_true(!outdated || crash.struck);
+    status = host_archive_save(&transfer.archive, HOST_SAVE_CHANGES, err);
+done:
+    host_transfer_end(&transfer);
+    return status;
 }
 
 static sluice_status run(const char *host, verb action, sluice_error *err)
@@ -124,6 +140,8 @@ static sluice_status run(const char *host, verb action, sluice_error *err)
                   host);
     assert_int_equal(fclose(file), 0);
     host_backup_call call = {.config_file = path, .failed = ignore_failure, .supervised = action == BACK_UP};
+    if (action == START)
+        return start(&call, err);
     return action == BACK_UP ? host_backup(&call, err) : host_promote(&call, true, err);
 }
 
@@ -274,7 +292,7 @@ static void strike_every_call(const char *host, verb action)
         if (action == BACK_UP) /* it must not take its own record for another directory's */
             ASSERT_OK(run(host, BACK_UP, &err));
         if (struck || action == BACK_UP)
-            ASSERT_OK(run(host, TAKE_OVER, &err));
+            ASSERT_OK(run(host, action == START ? START : TAKE_OVER, &err));
         pf_sim_power_loss(disk, PF_SIM_LOSE_ALL);
         assert_true(check(host));
         pf_sim_disk_free(disk);
@@ -304,6 +322,7 @@ static void a_claim_may_die_at_any_call(void **state)
 {
     (void)state;
     strike_every_call("b", TAKE_OVER);
+    strike_every_call("b", START);
 }
 
 static void a_revision_is_durable_before_its_record(void **state)
