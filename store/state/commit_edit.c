@@ -122,8 +122,15 @@ void st_record_forget(st_edit_record *read)
     *read = (st_edit_record){0};
 }
 
+/* A slot of the ring has at most one record of each branch, and at most one that is not wide. Branches share slots, and a
+ * merge or diff reads the wide records of all its sides for each table, so these must not evict each other. */
+typedef struct kept_record {
+    st_edit_record read;
+    struct kept_record *next; /* in its slot */
+} kept_record;
+
 typedef struct kept_records {
-    st_edit_record *ring[KEPT_RECORDS];
+    kept_record *ring[KEPT_RECORDS];
     size_t bytes[2];      /* of these, by is_wide */
     st_edit_record built; /* and not published */
     uint64_t published;
@@ -146,22 +153,39 @@ static bool is_wide(const st_edit_record *read)
                                              read->attachments.count >= WIDE_EDITS * generation->commit_count));
 }
 
-static void drop(kept_records *kept, uint64_t at)
+static void drop(kept_records *kept, kept_record **link)
 {
-    st_edit_record *read = kept->ring[at % KEPT_RECORDS];
-    if (!read)
-        return;
-    kept->bytes[is_wide(read)] -= bytes_of(read);
-    st_record_forget(read);
-    free(read);
-    kept->ring[at % KEPT_RECORDS] = NULL;
+    kept_record *record = *link;
+    *link = record->next;
+    kept->bytes[is_wide(&record->read)] -= bytes_of(&record->read);
+    st_record_forget(&record->read);
+    free(record);
+}
+
+static void drop_kind(kept_records *kept, uint64_t at, bool wide)
+{
+    for (kept_record **link = &kept->ring[at % KEPT_RECORDS]; *link;)
+        if (is_wide(&(*link)->read) == wide)
+            drop(kept, link);
+        else
+            link = &(*link)->next;
+}
+
+/* The link to the branch's record in the slot of this generation, or to NULL. */
+static kept_record **link_of(kept_records *kept, uint64_t incarnation, uint64_t number)
+{
+    kept_record **link = &kept->ring[(incarnation + number) % KEPT_RECORDS];
+    while (*link && (*link)->read.incarnation != incarnation)
+        link = &(*link)->next;
+    return link;
 }
 
 static void release_kept(void *data)
 {
     kept_records *kept = data;
     for (uint32_t i = 0; i < KEPT_RECORDS; i++)
-        drop(kept, i);
+        while (kept->ring[i])
+            drop(kept, &kept->ring[i]);
     st_record_forget(&kept->manifest);
     st_record_forget(&kept->built);
     free(kept);
@@ -202,8 +226,8 @@ static bool is_it(const st_edit_record *read, uint64_t incarnation, uint64_t num
 static st_edit_record *find_kept(st_graph *graph, uint64_t incarnation, uint64_t number)
 {
     kept_records *kept = kept_of(graph);
-    st_edit_record *read = kept ? kept->ring[(incarnation + number) % KEPT_RECORDS] : NULL;
-    return is_it(read, incarnation, number) ? read : NULL;
+    kept_record *record = kept ? *link_of(kept, incarnation, number) : NULL;
+    return record && record->read.number == number ? &record->read : NULL;
 }
 
 /* Moves a generation into the ring, where the oldest follow it and make room; one that is large stays where it is. */
@@ -212,22 +236,23 @@ static st_edit_record *keep(st_graph *graph, st_edit_record *read)
     kept_records *kept = kept_of(graph);
     uint64_t at = read->incarnation + read->number;
     const bool wide = is_wide(read);
-    st_edit_record *place = kept && bytes_of(read) <= (wide ? WIDE_TOTAL : KEPT_BYTES) ? malloc(sizeof(*place)) : NULL;
+    kept_record *place = kept && bytes_of(read) <= (wide ? WIDE_TOTAL : KEPT_BYTES) ? malloc(sizeof(*place)) : NULL;
     if (!place)
         return read;
-    drop(kept, at);
-    for (uint32_t i = 1; i < KEPT_RECORDS && kept->bytes[wide] + bytes_of(read) > (wide ? WIDE_TOTAL : KEPT_TOTAL);
-         i++) {
-        const st_edit_record *older = kept->ring[(at + i) % KEPT_RECORDS];
-        if (older && is_wide(older) == wide)
-            drop(kept, at + i);
-    }
-    *place = *read;
+    kept_record **same = link_of(kept, read->incarnation, read->number);
+    if (*same)
+        drop(kept, same);
+    if (!wide)
+        drop_kind(kept, at, false);
+    for (uint32_t i = 1; i <= KEPT_RECORDS && kept->bytes[wide] + bytes_of(read) > (wide ? WIDE_TOTAL : KEPT_TOTAL); i++)
+        drop_kind(kept, at + i, wide);
+    *place = (kept_record){*read, kept->ring[at % KEPT_RECORDS]};
     *read = (st_edit_record){0};
-    kept->bytes[wide] += bytes_of(place);
+    kept->ring[at % KEPT_RECORDS] = place;
+    kept->bytes[wide] += bytes_of(&place->read);
     if (st_graph_access(graph) == PF_WRITE)
-        st_receipts_note(graph, &place->generation, &place->record.own);
-    return kept->ring[at % KEPT_RECORDS] = place;
+        st_receipts_note(graph, &place->read.generation, &place->read.record.own);
+    return &place->read;
 }
 
 bool st_entry_needs_wide_record(st_graph *graph, const st_table_entry *entry)
@@ -275,7 +300,7 @@ void st_records_trim(st_graph *graph, const st_view *head)
     uint64_t from = head->generation > KEPT_RECORDS ? head->generation - KEPT_RECORDS : 1;
     /* Down to where the last call has ended. */
     for (uint64_t number = oldest_of_use(head, from); number-- > from && find_kept(graph, head->incarnation, number);)
-        drop(kept_of(graph), head->incarnation + number);
+        drop(kept_of(graph), link_of(kept_of(graph), head->incarnation, number));
 }
 
 void st_edit_reader_close(st_edit_reader *reader)
