@@ -1,6 +1,8 @@
 /* See merge_align.h. */
 #include "adapters/merge/merge_align.h"
 #include "adapters/merge/merge_named.h"
+#include "store/fragment/row_block.h"
+#include "store/graph/schemas.h"
 #include "store/read/extra_scan.h"
 #include "store/schema/equality.h"
 #include "store/schema/merge.h"
@@ -85,8 +87,10 @@ static sluice_status show_fragment(writer *out, const mrg_move *first, size_t ro
         st_builder_view(out->builders[i], &views[i]);
     (void)snprintf(add.fragment.name, sizeof add.fragment.name, MRG_ALIGNED "%u-%u.arrow", first->side,
                    reader->list.count);
-    PF_TRY(st_workspace_encode(out->job->graph, NULL, reader->table, out->specs, views, out->count + 2, &add.fragment,
-                               err));
+    PF_TRY(st_graph_is_large(out->job->graph, mrg_schema(out->job))
+               ? st_row_block_encode(out->specs, views, out->count + 2, &add.fragment, err)
+               : st_workspace_encode(out->job->graph, NULL, reader->table, out->specs, views, out->count + 2,
+                                     &add.fragment, err));
     sluice_status status = st_row_set_new(&none, err);
     if (status == SLUICE_OK)
         status = st_reader_append(reader, &add, none, err);

@@ -6,7 +6,7 @@
 #include "platform/check.h"
 #include <stdlib.h>
 
-#define FIRST_SLOTS 256u
+#define FIRST_SLOTS 16u
 
 typedef struct slot {
     uint32_t tag;    /* the high word of a hash */

@@ -57,13 +57,13 @@ sluice_status st_schema_expect_members(const st_schema_parser *parser, const st_
     for (const st_node *member = object->first; member; member = member->next) {
         st_nearest nearest;
         bool known = false;
-        st_nearest_begin(&nearest, member->name);
-        for (const char *const *name = names; *name && !known; name++) {
+        for (const char *const *name = names; *name && !known; name++)
             known = strcmp(*name, member->name) == 0;
-            st_nearest_offer(&nearest, *name);
-        }
         if (known)
             continue;
+        st_nearest_begin(&nearest, member->name);
+        for (const char *const *name = names; *name; name++)
+            st_nearest_offer(&nearest, *name);
         sluice_status status = st_schema_fault(parser, member, SLUICE_INPUT_SYNTAX, "unknown name");
         if (nearest.best)
             pf_hint(parser->err, "did you mean \"%s\"?", nearest.best);
@@ -345,14 +345,14 @@ static sluice_status parse_end(const st_schema_parser *parser, const st_node *ob
         return st_schema_fault(parser, object, SLUICE_INPUT_SYNTAX, "\"%s\" is missing: the node type of that endpoint",
                                name);
     PF_TRY(st_schema_expect(parser, node, ST_NODE_STRING));
-    st_nearest_begin(&nearest, node->text);
-    for (uint32_t i = 0; i < schema->type_count && !schema->types[i].edge; i++) {
-        if (strcmp(schema->types[i].name, node->text) == 0) {
-            *ret_index = i;
-            return SLUICE_OK;
-        }
-        st_nearest_offer(&nearest, schema->types[i].name);
+    const st_type_def *found = st_schema_find(schema, node->text);
+    if (found && !found->edge) {
+        *ret_index = (uint32_t)(found - schema->types);
+        return SLUICE_OK;
     }
+    st_nearest_begin(&nearest, node->text);
+    for (uint32_t i = 0; i < schema->type_count && !schema->types[i].edge; i++)
+        st_nearest_offer(&nearest, schema->types[i].name);
     sluice_status status = st_schema_fault(parser, node, SLUICE_INPUT_SYNTAX, "\"%s\" is not a node type", node->text);
     if (nearest.best)
         pf_hint(parser->err, "did you mean \"%s\"?", nearest.best);
@@ -441,11 +441,12 @@ static sluice_status parse_labels(const st_schema_parser *parser, const st_node 
 
 /* ---- types ---- */
 
+/* The JSON parser has refused a name that occurs twice among the nodes, or among the edges. */
 static sluice_status check_type_name(const st_schema_parser *parser, const st_node *node, const st_schema *schema,
                                      const st_type_def *type)
 {
     PF_TRY(check_name(parser, node, node->name, node->name_length, false));
-    for (const st_type_def *other = schema->types; other < type; other++)
+    for (const st_type_def *other = schema->types; type->edge && other < type && !other->edge; other++)
         if (strcmp(other->name, node->name) == 0)
             return st_schema_fault(parser, node, SLUICE_INPUT_SYNTAX, "\"%s\" is the name of a node type already",
                                    node->name);

@@ -244,7 +244,8 @@ static st_edit_record *keep(st_graph *graph, st_edit_record *read)
         drop(kept, same);
     if (!wide)
         drop_kind(kept, at, false);
-    for (uint32_t i = 1; i <= KEPT_RECORDS && kept->bytes[wide] + bytes_of(read) > (wide ? WIDE_TOTAL : KEPT_TOTAL); i++)
+    for (uint32_t i = 1; i <= KEPT_RECORDS && kept->bytes[wide] + bytes_of(read) > (wide ? WIDE_TOTAL : KEPT_TOTAL);
+         i++)
         drop_kind(kept, at + i, wide);
     *place = (kept_record){*read, kept->ring[at % KEPT_RECORDS]};
     *read = (st_edit_record){0};
