@@ -339,7 +339,9 @@ static sluice_status list_types(const load_spec *spec, co_load_result *result, s
     if (spec->wide) {
         PF_TRY(PF_NEW(result->types, spec->wide->types.count, err));
         result->type_count = (uint32_t)spec->wide->types.count;
-        memcpy(result->types, spec->wide->types.items, result->type_count * sizeof *result->types);
+        for (uint32_t i = 0; i < result->type_count; i++)
+            result->types[i] =
+                (struct co_load_rows){spec->wide->types.items[i].name, spec->wide->types.items[i].table, 0};
         return SLUICE_OK;
     }
     PF_TRY(PF_NEW(result->types, spec->input_count, err));
@@ -425,10 +427,14 @@ static sluice_status rows_of_dry_run(const load_spec *spec, const wk_spool *spoo
     uint64_t *rows = NULL;
     bool found = false;
 
-    PF_TRY(PF_NEW(rows, spec->input_count, err));
-    sluice_status status = co_note_get(spool, LOAD_DRY_ROWS, 0, rows, spec->input_count * sizeof *rows, &found, err);
-    for (uint32_t i = 0; i < spec->input_count; i++)
-        add_rows(result, spec->inputs[i].table, rows[i]);
+    const uint32_t count = spec->wide ? result->type_count : spec->input_count;
+    PF_TRY(PF_NEW(rows, count, err));
+    sluice_status status = co_note_get(spool, LOAD_DRY_ROWS, 0, rows, count * sizeof *rows, &found, err);
+    for (uint32_t i = 0; i < count; i++)
+        if (spec->wide)
+            result->types[i].rows = rows[i];
+        else
+            add_rows(result, spec->inputs[i].table, rows[i]);
     free(rows);
     return status;
 }

@@ -123,7 +123,7 @@ sluice_status load_basis_check(const load_basis *basis, const co_write *write, s
 sluice_status load_basis_read(const load_basis *basis, co_write *write, sluice_error *err)
 {
     for (uint32_t i = 0; i < write->delta.edit_count; i++)
-        if (load_basis_covered(basis, write->delta.edits[i].edit.table)) {
+        if (write->delta.edits[i].edit.replace && load_basis_covered(basis, write->delta.edits[i].edit.table)) {
             (void)pf_fail(err, SLUICE_USAGE, "a sync of some labels of a shared type cannot change a property's type");
             pf_hint(err, "change it with `schema apply` first");
             return SLUICE_USAGE;

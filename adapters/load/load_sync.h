@@ -41,7 +41,14 @@ static inline load_sync_type *load_sync_of(const load_job *job, const st_type_de
 sluice_status load_sync_find_in_input(const load_sync_type *sync, const st_row_set *edges, uint64_t *ret_place,
                                       sluice_error *err);
 
+/* --max-deleted, as a share of the covered rows of one type or name, and as a number of all deleted rows. */
+sluice_status load_sync_check_share(const co_load_limit *limit, const char *name, uint64_t vanished, uint64_t rows,
+                                    sluice_error *err);
+sluice_status load_sync_check_count(const co_load_limit *limit, uint64_t deleted, sluice_error *err);
+
 /* load_sync_keep.c */
+int load_sync_find_kept(const st_type_def *type, const char *name); /* PROPERTY or TYPE.PROPERTY; -1 if it has none */
+sluice_status load_sync_put_emptied(load_job *job, const pf_buffer *lines, sluice_error *err); /* under job->outcome */
 sluice_status load_sync_open_kept(load_job *job, load_sync_type *sync, sluice_error *err); /* also sets diff.ignored */
 sluice_status load_sync_check_keep(const load_job *job, sluice_error *err);
 sluice_status load_sync_note_emptied(load_job *job, sluice_error *err); /* the leader, once the rows are complete */

@@ -57,17 +57,16 @@ static sluice_status hint_limit(sluice_error *err)
     return SLUICE_CONSTRAINT_CHECK;
 }
 
-static sluice_status check_share(const load_job *job, const load_sync_type *sync, sluice_error *err)
+sluice_status load_sync_check_share(const co_load_limit *limit, const char *name, uint64_t vanished, uint64_t rows,
+                                    sluice_error *err)
 {
-    const co_load_limit *limit = &job->spec->options->max_deleted;
-    const uint64_t vanished = st_row_set_count(sync->vanished), rows = sync->covered;
-
     /* rows * limit->value / CO_LOAD_ALL, without overflow */
-    if (vanished <= rows / CO_LOAD_ALL * limit->value + rows % CO_LOAD_ALL * limit->value / CO_LOAD_ALL)
+    if (!limit->is_share ||
+        vanished <= rows / CO_LOAD_ALL * limit->value + rows % CO_LOAD_ALL * limit->value / CO_LOAD_ALL)
         return SLUICE_OK;
     (void)pf_fail_private(err, SLUICE_CONSTRAINT_CHECK, "a sync would delete more rows than allowed",
                           "the sync would delete %" PRIu64 " of %" PRIu64 " rows of %s, but --max-deleted allows %s",
-                          vanished, rows, sync->diff.type->name, limit->text);
+                          vanished, rows, name, limit->text);
     return hint_limit(err);
 }
 
@@ -79,7 +78,13 @@ static sluice_status check_limit(const load_job *job, uint64_t deleted, sluice_e
     for (uint32_t i = 0; !limit->text && i < job->spec->input_count; i++)
         PF_TRY(refuse_empty(job, i, err));
     for (uint32_t i = 0; limit->is_share && i < job->payload.schema->type_count; i++)
-        PF_TRY(check_share(job, &state->types[i], err));
+        PF_TRY(load_sync_check_share(limit, job->payload.schema->types[i].name,
+                                     st_row_set_count(state->types[i].vanished), state->types[i].covered, err));
+    return load_sync_check_count(limit, deleted, err);
+}
+
+sluice_status load_sync_check_count(const co_load_limit *limit, uint64_t deleted, sluice_error *err)
+{
     if (!limit->text || limit->is_share || deleted <= limit->value)
         return SLUICE_OK;
     (void)pf_fail(err, SLUICE_CONSTRAINT_CHECK,

@@ -26,8 +26,7 @@ static uint32_t endpoints_of(const st_type_def *type)
 
 /* ---- kept properties ---- */
 
-/* PROPERTY or TYPE.PROPERTY; -1 if the type has no such property. */
-static int find_kept(const st_type_def *type, const char *name)
+int load_sync_find_kept(const st_type_def *type, const char *name)
 {
     const size_t length = strlen(type->name);
     const int at = st_type_find_property(type, name);
@@ -66,7 +65,7 @@ uint32_t co_load_list_kept(const co_load_options *options, const st_type_def *ty
         kept[first + (uint32_t)source] = (wk_kept){true, first + i};
     }
     for (uint32_t i = 0; i < options->keep_count; i++) {
-        const int at = find_kept(type, options->keep[i]), extra = st_extra_column(type);
+        const int at = load_sync_find_kept(type, options->keep[i]), extra = st_extra_column(type);
         if (at >= 0)
             kept[first + (uint32_t)at] = (wk_kept){true, first + (uint32_t)at};
         if (at >= 0 && extra >= 0) /* it has the property's values of other types */
@@ -85,7 +84,7 @@ sluice_status load_sync_check_keep(const load_job *job, sluice_error *err)
     for (uint32_t k = 0; k < options->keep_count; k++) {
         bool known = false, stored = false;
         for (uint32_t i = 0; i < job->spec->input_count; i++) {
-            known |= find_kept(job->files[i].columns.type, options->keep[k]) >= 0;
+            known |= load_sync_find_kept(job->files[i].columns.type, options->keep[k]) >= 0;
             stored |= load_sync_of(job, job->files[i].columns.type)->diff.buckets > 0;
         }
         if (known || !stored)
@@ -244,10 +243,19 @@ static const char *note_name(const pf_id *commit, char name[WK_SPOOL_NAME])
     return name;
 }
 
+sluice_status load_sync_put_emptied(load_job *job, const pf_buffer *lines, sluice_error *err)
+{
+    char name[WK_SPOOL_NAME];
+
+    if (lines->length == 0)
+        return SLUICE_OK;
+    PF_TRY(co_note_put(&job->runner.spool, note_name(&job->outcome, name), 1, lines->data, lines->length, NULL, err));
+    return co_note_put(&job->runner.spool, name, 0, &lines->length, sizeof lines->length, NULL, err);
+}
+
 sluice_status load_sync_note_emptied(load_job *job, sluice_error *err)
 {
     const st_schema *schema = job->payload.schema;
-    char name[WK_SPOOL_NAME];
     pf_buffer lines = {0};
     sluice_status status = SLUICE_OK;
 
@@ -255,11 +263,7 @@ sluice_status load_sync_note_emptied(load_job *job, sluice_error *err)
     for (const st_type_def *type = schema->types; type < schema->types + schema->type_count; type++)
         if (load_sync_of(job, type)->diff.type)
             PF_GOTO(status, done, list_emptied(job, type, &lines, err));
-    if (lines.length == 0)
-        goto done;
-    PF_GOTO(status, done,
-            co_note_put(&job->runner.spool, note_name(&job->outcome, name), 1, lines.data, lines.length, NULL, err));
-    status = co_note_put(&job->runner.spool, name, 0, &lines.length, sizeof lines.length, NULL, err);
+    status = load_sync_put_emptied(job, &lines, err);
 done:
     pf_buffer_free(&lines);
     return status;

@@ -2,6 +2,8 @@
 #include "adapters/load/load_wide.h"
 #include "adapters/common/commit.h"
 #include "adapters/common/growth.h"
+#include "adapters/load/load_sync.h"
+#include "platform/join.h"
 #include "platform/process/memory.h"
 #include "platform/test_switch.h"
 #include "store/graph/schemas.h"
@@ -18,12 +20,11 @@ static uint64_t memory_for_records(const co_load_options *options)
     return pf_memory_part(MEMORY_PART, 0, part < MEMORY_MAX ? part : MEMORY_MAX);
 }
 
-static bool is_wide(const co_load_options *options)
+bool load_is_wide(const co_load_options *options)
 {
     uint64_t tables = 0, bytes = 0;
 
-    if (!options->basis || !options->basis->by_type || options->mode == CO_LOAD_SYNC ||
-        options->mode == CO_LOAD_OVERWRITE || (options->mode == CO_LOAD_UPSERT && options->dry_run))
+    if (!options->basis || !options->basis->by_type)
         return false;
     for (uint32_t i = 0; i < options->input_count; i++) {
         tables += i == 0 || options->inputs[i].type != options->inputs[i - 1].type;
@@ -63,7 +64,8 @@ static sluice_status begin_write(void *context, co_write *write, sluice_error *e
 
 sluice_status load_wide_open(load_spec *spec, load_wide *wide, sluice_error *err)
 {
-    *wide = (load_wide){.fits = is_wide(spec->options)};
+    *wide = (load_wide){.fits = load_is_wide(spec->options) && spec->options->mode != CO_LOAD_OVERWRITE &&
+                                !spec->options->where};
     if (!wide->fits)
         return SLUICE_OK;
     PF_ASSERT(spec->options->request);
@@ -71,8 +73,9 @@ sluice_status load_wide_open(load_spec *spec, load_wide *wide, sluice_error *err
     spec->payload = begin_write;
     spec->job.request.incremental = false;
     spec->job.pool.workers = 1;
-    PF_TRY(load_wide_parse(spec, memory_for_records(spec->options), wide, err));
-    wide->fits &= wide->records.count > 0;
+    wide->memory = memory_for_records(spec->options);
+    PF_TRY(load_wide_parse(spec, wide, err));
+    wide->fits &= wide->records.count > 0 || spec->options->mode == CO_LOAD_SYNC;
     if (wide->fits)
         wide->outcomes.items[0].items = 1;
     return SLUICE_OK;
@@ -87,12 +90,48 @@ void load_wide_free(load_wide *wide)
     pf_arena_free(&wide->arena);
 }
 
-static sluice_status plan_records(load_job *job, co_write *write, sluice_error *err)
+/* As in load_sync_commit.c, the tables must equal the input at the commit, so all their rows are read. */
+static sluice_status declare_sync(load_job *job, co_write *write, const load_wide_diff *diff, sluice_error *err)
 {
     const load_wide *wide = job->spec->wide;
+    st_commit *commit = &write->delta.commit;
 
-    return mut_plan_typed(write, wide->records.items, (uint32_t)wide->records.count, &(co_caller){0},
-                          (st_watch){load_check_cancelled, job->runner.executor}, err);
+    (void)PF_JOIN(commit->kind, sizeof commit->kind, "sync");
+    PF_TRY(load_sync_check_count(&job->spec->options->max_deleted, commit->deleted, err));
+    PF_TRY(ad_gate_branch(write, err));
+    for (const load_wide_type *type = wide->types.items; type < wide->types.items + wide->types.count; type++) {
+        PF_TRY(ad_gate_table(write, type->table, false, err));
+        PF_TRY(co_read_set_add(&write->reads, &(co_read){CO_READ_ROW, {.table = type->table, .whole = true}}, err));
+    }
+    return load_sync_put_emptied(job, &diff->emptied, err);
+}
+
+static sluice_status plan_diff(load_job *job, co_write *write, load_wide_diff *diff, sluice_error *err)
+{
+    const co_load_options *options = job->spec->options;
+    st_commit *commit = &write->delta.commit;
+
+    PF_TRY(load_wide_compare(job, write, diff, err));
+    PF_TRY(mut_plan_typed(write, diff->records.items, (uint32_t)diff->records.count, &(co_caller){0},
+                          (st_watch){load_check_cancelled, job->runner.executor}, err));
+    job->outcome = commit->id;
+    if (options->mode == CO_LOAD_SYNC)
+        PF_TRY(declare_sync(job, write, diff, err));
+    else if (options->dry_run) /* as with staging, it reports these only by type */
+        commit->inserted = commit->updated = 0;
+    if (!options->dry_run)
+        return SLUICE_OK;
+    return co_note_put(&job->runner.spool, LOAD_DRY_ROWS, 0, diff->rows,
+                       job->spec->wide->types.count * sizeof *diff->rows, NULL, err);
+}
+
+static sluice_status plan_records(load_job *job, co_write *write, sluice_error *err)
+{
+    load_wide_diff diff = {0};
+
+    const sluice_status status = plan_diff(job, write, &diff, err);
+    load_wide_diff_free(&diff);
+    return status;
 }
 
 static sluice_status plan_with_schema(load_job *job, co_write *write, sluice_error *err)
@@ -126,11 +165,8 @@ sluice_status load_wide_plan(load_job *job, co_write *write, sluice_error *err)
     write->delta.commit.rejected = spec->wide->rejected;
     PF_TRY(spec->options->evolved ? plan_with_schema(job, write, err) : plan_records(job, write, err));
     write->arms |= write->request->creates;
-    if (spec->options->dry_run) /* as with staging, it reports its inserts only by type */
-        write->delta.commit.inserted = 0;
     PF_TRY(load_basis_read(spec->options->basis, write, err));
     if (!spec->options->skip_bad_rows)
         return SLUICE_OK;
-    job->outcome = write->delta.commit.id;
     return load_outcome_put(spec, &job->runner.spool, &job->outcome, spec->wide->outcomes.items, err);
 }

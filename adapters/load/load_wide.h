@@ -14,22 +14,47 @@
 #include "adapters/load/load_mode.h"
 #include "adapters/mutate/mutate_typed.h"
 
+typedef struct load_wide_type {
+    const char *name;
+    uint64_t table;
+    size_t first, end;   /* its records */
+    bool has_empty_file; /* among its inputs */
+} load_wide_type;
+
 typedef struct load_wide {
     bool fits; /* false: the rows must be staged */
     PF_ARRAY(mut_typed) records;
-    PF_ARRAY(struct co_load_rows) types; /* with rows only in a dry run */
-    PF_ARRAY(load_outcome) outcomes;     /* per input of the spec */
-    pf_buffer rejects;                   /* JSON Lines */
+    PF_ARRAY(load_wide_type) types;
+    PF_ARRAY(load_outcome) outcomes; /* per input of the spec */
+    pf_buffer rejects;               /* JSON Lines */
     uint64_t rejected, text_bytes;
+    uint64_t memory; /* for the records, and as much for their comparison */
     pf_arena arena;
 } load_wide;
 
+bool load_is_wide(const co_load_options *options); /* by its size */
 /* After load_spec_init. The spec gets one input for each source file, and opens none. It can be run if wide->fits. */
 sluice_status load_wide_open(load_spec *spec, load_wide *wide, sluice_error *err);
 void load_wide_free(load_wide *wide);
 sluice_status load_wide_plan(load_job *job, co_write *write, sluice_error *err);
 
-/* load_wide_rows.c. The rows do not fit if they need more than `memory` bytes. */
-sluice_status load_wide_parse(load_spec *spec, uint64_t memory, load_wide *wide, sluice_error *err);
+/* load_wide_rows.c */
+sluice_status load_wide_parse(load_spec *spec, load_wide *wide, sluice_error *err);
+/* Gives the record the row's identity and, unless it deletes, a cell for each other property. The cells of the `absent`
+ * columns (NULL: none) follow the first set_count. */
+sluice_status load_wide_copy_row(pf_arena *arena, const st_type_def *type, const st_column *columns, uint64_t row,
+                                 const uint8_t *absent, mut_typed *record, sluice_error *err);
+
+/* load_wide_diff.c */
+typedef struct load_wide_diff {
+    PF_ARRAY(mut_typed) records, deletes; /* in the end, the first has all */
+    uint64_t *rows;                       /* of a dry run, per type of the load */
+    pf_buffer emptied;                    /* see co_load_result */
+    bool detaches;
+    pf_arena arena;
+} load_wide_diff;
+/* The diff is zeroed before, and freed in any case. */
+sluice_status load_wide_compare(load_job *job, co_write *write, load_wide_diff *diff, sluice_error *err);
+void load_wide_diff_free(load_wide_diff *diff);
 
 #endif

@@ -3,16 +3,16 @@
  *
  * An input has the rows of one file for one type, often just one. So all inputs share a lexer, and those of a type their columns.
  */
+#include "adapters/load/load_sync.h"
 #include "adapters/load/load_wide.h"
 #include "platform/number_map.h"
 #include "store/arrow/bits.h"
-#include "store/schema/extra.h"
+#include "store/schema/labels.h"
 #include <stdio.h>
 
 typedef struct parser {
     load_spec *spec;
     load_wide *wide;
-    uint64_t memory;
     wk_input input;
     wk_columns columns;
     wk_rows *rows;       /* of columns.type */
@@ -41,7 +41,7 @@ static sluice_status find_file(parser *p, const co_load_input *given, sluice_err
 static bool has_memory(const parser *p)
 {
     const load_wide *wide = p->wide;
-    return wide->arena.bytes + wide->rejects.length + wk_rows_bytes(p->rows) <= p->memory;
+    return wide->arena.bytes + wide->rejects.length + wk_rows_bytes(p->rows) <= wide->memory;
 }
 
 static sluice_status take_record(parser *p, wk_record *record, sluice_error *err)
@@ -124,31 +124,41 @@ static sluice_status copy_value(pf_arena *arena, const st_column *column, uint64
 
 enum { IDENTITY = 3 }; /* datums at mut_typed.key: the key, and the endpoints of an edge */
 
-static sluice_status add_record(parser *p, const st_column *columns, uint64_t row, sluice_error *err)
+sluice_status load_wide_copy_row(pf_arena *arena, const st_type_def *type, const st_column *columns, uint64_t row,
+                                 const uint8_t *absent, mut_typed *record, sluice_error *err)
 {
-    static const mut_op ops[] = {
-        [CO_LOAD_INSERT] = MUT_INSERT, [CO_LOAD_UPSERT] = MUT_UPSERT, [CO_LOAD_DELETE] = MUT_DELETE};
-    const st_type_def *type = p->columns.type;
     const uint32_t ends = type->edge ? 2 : 0;
-    const size_t stride = wk_rows_absent_stride(ends + type->property_count);
-    pf_arena *arena = &p->wide->arena;
     st_datum *key;
     mut_cell *cells;
 
     PF_TRY(PF_ARENA_NEW(arena, key, IDENTITY, err));
     PF_TRY(PF_ARENA_NEW(arena, cells, type->property_count, err));
-    mut_typed record = {ops[p->spec->options->mode], (uint32_t)(type - p->columns.schema->types), .key = key,
-                        .ends = {key + 1, key + 2}, .set = cells};
+    *record = (mut_typed){record->op, record->type, record->detach, key, {key + 1, key + 2}, .set = cells};
     for (uint32_t i = 0; i <= ends; i++)
         PF_TRY(copy_value(arena, &columns[i ? i - 1 : ends + type->key[0]], row, &key[i], err));
-    p->wide->fits &= key->bytes && has_memory(p);
-    for (uint32_t i = 0; i < type->property_count; i++) {
-        const bool absent = p->columns.partial && st_bit(wk_rows_absent(p->rows) + row * stride, ends + i);
-        if (i == type->key[0] || absent)
+    for (uint32_t i = 0, rest = type->property_count - 1; record->op != MUT_DELETE && i < type->property_count; i++) {
+        if (i == type->key[0])
             continue;
-        cells[record.set_count].property = i;
-        PF_TRY(copy_value(arena, &columns[ends + i], row, &cells[record.set_count++].value, err));
+        mut_cell *cell = &cells[absent && st_bit(absent, ends + i) ? --rest : record->set_count++];
+        cell->property = i;
+        PF_TRY(copy_value(arena, &columns[ends + i], row, &cell->value, err));
     }
+    return SLUICE_OK;
+}
+
+static sluice_status add_record(parser *p, const st_column *columns, uint64_t row, sluice_error *err)
+{
+    const co_load_mode mode = p->spec->options->mode;
+    const st_type_def *type = p->columns.type;
+    const size_t stride = wk_rows_absent_stride((type->edge ? 2 : 0) + type->property_count);
+    mut_typed record = {.op = mode == CO_LOAD_INSERT   ? MUT_INSERT
+                              : mode == CO_LOAD_DELETE ? MUT_DELETE
+                                                       : MUT_UPSERT,
+                        .type = (uint32_t)(type - p->columns.schema->types)};
+
+    PF_TRY(load_wide_copy_row(&p->wide->arena, type, columns, row,
+                              record.op == MUT_UPSERT ? wk_rows_absent(p->rows) + row * stride : NULL, &record, err));
+    p->wide->fits &= record.key->bytes && has_memory(p);
     return PF_ARRAY_PUSH(&p->wide->records, err, record);
 }
 
@@ -188,14 +198,14 @@ static sluice_status drop_superseded(load_wide *wide, size_t count, sluice_error
 
 /* ---- types ---- */
 
-/* Do records mean for this type what rows do? An upsert merges spilled values, and skips rows that swap unique ones. */
+/* Do records mean for this type what rows do? An upsert skips rows that swap unique values. */
 static bool takes_records(const co_load_options *options, const st_schema *schema, const st_type_def *type)
 {
     if (type->key_count != 1 ||
         (type->edge && (schema->types[type->from].key_count != 1 || schema->types[type->to].key_count != 1)))
         return false;
-    if (options->mode == CO_LOAD_UPSERT)
-        return st_has_generated_key(type) && !st_type_spills(type) && !(options->skip_bad_rows && type->unique_count);
+    if (options->mode == CO_LOAD_UPSERT || options->mode == CO_LOAD_SYNC)
+        return st_has_generated_key(type) && !(options->skip_bad_rows && type->unique_count);
     return options->mode == CO_LOAD_INSERT || type->edge;
 }
 
@@ -223,26 +233,47 @@ static sluice_status take_type(parser *p, const co_load_input **next, sluice_err
         PF_TRY(add_record(p, columns, row, err));
     if (wide->fits && options->mode != CO_LOAD_INSERT && rows > 1)
         PF_TRY(drop_superseded(wide, rows, err));
-    const uint64_t dry_rows = options->dry_run ? wide->records.count - first : 0;
-    return PF_ARRAY_PUSH(&wide->types, err, (struct co_load_rows){name, p->columns.type->table, dry_rows});
+    wide->fits &= options->mode != CO_LOAD_SYNC || wide->records.count - first == rows;
+    return PF_ARRAY_PUSH(&wide->types, err,
+                         (load_wide_type){name, p->columns.type->table, first, wide->records.count, false});
 }
 
-sluice_status load_wide_parse(load_spec *spec, uint64_t memory, load_wide *wide, sluice_error *err)
+static void prepare_sync(const parser *p)
+{
+    const co_load_options *options = p->spec->options;
+    load_wide *wide = p->wide;
+    load_wide_type *type = wide->types.items;
+
+    for (const co_load_input *input = options->inputs; input < options->inputs + options->input_count; input++) {
+        type += type->name != input->type;
+        type->has_empty_file |= wide->outcomes.items[pf_number_map_find(&p->files, (uintptr_t)input->path)].rows == 0;
+    }
+    for (uint32_t k = 0; k < options->keep_count && wide->fits; k++) { /* staging judges an unknown name */
+        wide->fits = false;
+        for (type = wide->types.items; type < wide->types.items + wide->types.count; type++)
+            wide->fits |=
+                load_sync_find_kept(st_schema_find_table(p->columns.schema, type->table), options->keep[k]) >= 0;
+    }
+}
+
+sluice_status load_wide_parse(load_spec *spec, load_wide *wide, sluice_error *err)
 {
     const co_load_options *options = spec->options;
     const co_load_input *next = options->inputs;
-    parser p = {spec, wide, memory, .input = {.dialect = next->dialect, .remap = next->remap}};
+    parser p = {spec, wide, .input = {.dialect = next->dialect, .remap = next->remap}};
     sluice_status status = SLUICE_OK;
 
     wk_input_prepare(&p.input, WK_FORMAT_CSV);
     while (status == SLUICE_OK && wide->fits && next < options->inputs + options->input_count) {
         p.rows = NULL;
-        p.columns =
-            (wk_columns){options->evolved ? options->evolved : options->evolved_from, .partial = spec->mode->partial};
+        p.columns = (wk_columns){options->evolved ? options->evolved : options->evolved_from,
+                                 .partial = spec->mode->partial, .lists_absent = spec->mode->lists_absent};
         status = take_type(&p, &next, err);
         wk_rows_free(p.rows);
         wk_mapping_free(&p.columns.mapping);
     }
+    if (status == SLUICE_OK && wide->fits && options->mode == CO_LOAD_SYNC)
+        prepare_sync(&p);
     pf_buffer_free(&p.text);
     pf_number_map_free(&p.files);
     return status;

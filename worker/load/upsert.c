@@ -96,6 +96,8 @@ sluice_status wk_upsert_open_rows(wk_upsert *upsert, sluice_error *err)
         upsert->in_key[type->key[i] + upsert->endpoints] = true;
     PF_TRY(make_builders(upsert->specs, upsert->count, &upsert->stored_builders, &upsert->stored, err));
     PF_TRY(st_table_reader_get(slice->base, type->table, &upsert->reader, err));
+    if (!slice->staged)
+        return SLUICE_OK;
     return wk_fragment_open(slice->spool, type->table, &slice->staged->add.fragment, &upsert->fragment, err);
 }
 
@@ -354,14 +356,16 @@ sluice_status wk_upsert_complete(wk_upsert *upsert, uint64_t position, uint64_t 
 sluice_status wk_upsert_output_open(wk_upsert_output *out, const wk_upsert *upsert, const char *prefix,
                                     wk_sink_setup *setup, sluice_error *err)
 {
-    *out = (wk_upsert_output){.count = setup->count};
+    *out = (wk_upsert_output){.count = setup ? setup->count : upsert->count};
+    PF_TRY(make_builders(upsert->specs, out->count, &out->builders, &out->views, err));
+    if (!setup)
+        return SLUICE_OK;
     setup->spool = upsert->slice.spool;
     setup->volume = upsert->slice.spool->volume;
     setup->schema = upsert->slice.schema;
     setup->type = upsert->slice.type;
     setup->specs = upsert->specs;
     (void)snprintf(setup->prefix, sizeof setup->prefix, "%s", prefix);
-    PF_TRY(make_builders(upsert->specs, out->count, &out->builders, &out->views, err));
     return wk_sink_open(setup, &out->sink, err);
 }
 

@@ -53,7 +53,8 @@ typedef struct wk_upsert_change { /* how a completed row differs from the stored
 
 /* Both structs must be closed even if opening fails; closing a zeroed one is safe. */
 sluice_status wk_upsert_open(wk_upsert *upsert, const wk_match *chunk, sluice_error *err);
-/* Opens the staged fragment and the base table, which only copying and completing need. */
+/* Opens the staged fragment and the base table, which only copying and completing need. Without a staged chunk,
+ * the caller sets `batch` and `absent`. */
 sluice_status wk_upsert_open_rows(wk_upsert *upsert, sluice_error *err);
 void wk_upsert_close(wk_upsert *upsert);
 /* Selects the positions [low, high). `absent` names the chunk's spool file of omitted columns, or is NULL. */
@@ -72,7 +73,7 @@ sluice_status wk_upsert_complete(wk_upsert *upsert, uint64_t position, uint64_t 
 void wk_upsert_tuple(const wk_upsert *upsert, wk_upsert_output *out, const st_unique *unique, const st_column **ret_old,
                      const st_column **ret_new);
 
-/* The caller sets count, number, compress and expected in `setup`; the rest is filled in. */
+/* The caller sets count, number, compress and expected in `setup`; the rest is filled in. NULL: no row is kept. */
 sluice_status wk_upsert_output_open(wk_upsert_output *out, const wk_upsert *upsert, const char *prefix,
                                     wk_sink_setup *setup, sluice_error *err);
 sluice_status wk_upsert_keep_row(wk_upsert_output *out, sluice_error *err);

@@ -1,0 +1,227 @@
+/*
+ * The records of a wide upsert or sync, compared with the base of one plan (load_wide.h). Rows are completed by the code that
+ * completes staged ones (worker/load/upsert.h).
+ *
+ *   | the row is            | its record                                                                        |
+ *   | new or changed        | sets all values                                                                   |
+ *   | unchanged             | sets none, so that an upsert reads the row; a sync reads whole tables and omits it |
+ *   | covered, and no input | a sync deletes it                                                                 |
+ *
+ * Types are taken in the schema's order, so the nodes that vanish are known before any edge.
+ */
+#include "adapters/load/load_sync.h"
+#include "adapters/load/load_wide.h"
+#include "store/arrow/bits.h"
+#include "store/read/row_cursor.h"
+#include "store/schema/extra.h"
+#include "worker/load/plain.h"
+#include "worker/load/upsert.h"
+
+typedef struct comparison { /* of one type */
+    load_job *job;
+    load_wide_diff *diff;
+    const st_type_def *type;
+    wk_upsert upsert;
+    wk_upsert_output given, completed; /* one row each */
+    st_row_set *seen;                  /* by a sync; else NULL */
+    const st_row_set *covered;         /* NULL: all */
+    uint64_t *written;
+} comparison;
+
+/* The caller stages the rows after this status, which reports the cause. */
+static sluice_status leave_to_staging(sluice_error *err)
+{
+    return pf_fail(err, SLUICE_RESOURCE_LIMIT, "the rows must be staged");
+}
+
+static sluice_status check_memory(const comparison *c, sluice_error *err)
+{
+    return c->diff->arena.bytes <= c->job->spec->wide->memory ? SLUICE_OK : leave_to_staging(err);
+}
+
+/* Makes the record the upsert's batch. */
+static sluice_status select_record(comparison *c, const mut_typed *record, sluice_error *err)
+{
+    wk_upsert *upsert = &c->upsert;
+    st_column_builder **properties = c->given.builders + upsert->endpoints;
+
+    wk_upsert_drop_row(&c->given);
+    wk_upsert_drop_row(&c->completed);
+    memset(upsert->absent.data, 0, upsert->stride);
+    for (uint32_t i = 0; i < upsert->endpoints; i++)
+        PF_TRY(st_append_datum(c->given.builders[i], *record->ends[i], err));
+    PF_TRY(st_append_datum(properties[c->type->key[0]], *record->key, err));
+    for (uint32_t i = 0; i + 1 < c->type->property_count; i++) {
+        PF_TRY(st_append_datum(properties[record->set[i].property], record->set[i].value, err));
+        if (i >= record->set_count)
+            st_bit_set(upsert->absent.data, upsert->endpoints + record->set[i].property);
+    }
+    for (uint32_t i = 0; i < upsert->count; i++)
+        st_builder_view(c->given.builders[i], &upsert->batch[i]);
+    upsert->batch_high = 1;
+    return SLUICE_OK;
+}
+
+static sluice_status update_row(comparison *c, mut_typed record, uint64_t place, sluice_error *err)
+{
+    load_wide_diff *diff = c->diff;
+    wk_upsert_change change;
+
+    PF_TRY(wk_upsert_complete(&c->upsert, 0, place, &c->completed, &change, err));
+    if (change.too_long != WK_UPSERT_NONE || (c->covered && !st_row_set_contains(c->covered, place)))
+        return leave_to_staging(err);
+    if (c->seen)
+        PF_TRY(st_row_set_add(c->seen, place, err));
+    *c->written += change.any;
+    record.set_count = 0;
+    if (change.any) {
+        for (uint32_t i = 0; i < c->completed.count; i++)
+            st_builder_view(c->completed.builders[i], &c->completed.views[i]);
+        PF_TRY(load_wide_copy_row(&diff->arena, c->type, c->completed.views, 0, NULL, &record, err));
+    } else if (c->seen && !(diff->detaches && c->type->edge)) {
+        return SLUICE_OK;
+    }
+    record.op = c->seen ? MUT_UPDATE : MUT_UPSERT; /* an update fails if its edge was detached */
+    PF_TRY(check_memory(c, err));
+    return PF_ARRAY_PUSH(&diff->records, err, record);
+}
+
+static sluice_status compare_record(comparison *c, mut_typed record, sluice_error *err)
+{
+    const wk_upsert *upsert = &c->upsert;
+    const st_column *key[] = {upsert->batch, upsert->batch + 1, NULL};
+    uint32_t fragment = 0;
+    uint64_t position = 0;
+    bool found = false;
+
+    PF_TRY(select_record(c, &record, err));
+    key[upsert->endpoints] = &upsert->batch[upsert->endpoints + c->type->key[0]];
+    PF_TRY(st_table_find_key(upsert->reader, key, upsert->endpoints + 1, 0, &found, &fragment, &position, err));
+    if (found)
+        return update_row(c, record, ST_PLACE(fragment, position), err);
+    if (wk_upsert_missing(upsert, 0) != WK_UPSERT_NONE)
+        return leave_to_staging(err);
+    ++*c->written;
+    record.set_count = c->type->property_count - 1;
+    return PF_ARRAY_PUSH(&c->diff->records, err, record);
+}
+
+static sluice_status delete_row(comparison *c, uint64_t place, sluice_error *err)
+{
+    load_wide_diff *diff = c->diff;
+    st_row_cursor cursor = {.reader = c->upsert.reader};
+    mut_typed record = {MUT_DELETE, (uint32_t)(c->type - c->upsert.slice.schema->types),
+                        .detach = c->job->spec->options->detach && !c->type->edge};
+
+    sluice_status status = st_row_cursor_load(&cursor, place, err);
+    if (status == SLUICE_OK)
+        status = load_wide_copy_row(&diff->arena, c->type, cursor.columns, cursor.row, NULL, &record, err);
+    free(cursor.columns);
+    PF_TRY(status);
+    PF_TRY(wk_plain_relieve(c->upsert.slice.spool, c->type, cursor.reader, (uint32_t)(place >> 32), err));
+    PF_TRY(check_memory(c, err));
+    diff->detaches |= record.detach;
+    return PF_ARRAY_PUSH(&diff->deletes, err, record);
+}
+
+static sluice_status delete_unseen(comparison *c, const load_wide_type *table, sluice_error *err)
+{
+    const co_load_limit *limit = &c->job->spec->options->max_deleted;
+    const st_table_list *list = st_table_reader_list(c->upsert.reader);
+    uint64_t vanished = 0;
+
+    for (uint32_t i = 0; i < list->count; i++)
+        for (uint64_t row = 0; row < list->fragments[i].fragment.rows; row++) {
+            const uint64_t place = ST_PLACE(i, row);
+            if ((c->covered && !st_row_set_contains(c->covered, place)) || st_row_set_contains(c->seen, place) ||
+                (list->dead[i] && st_row_set_contains(list->dead[i], row)))
+                continue;
+            vanished++;
+            PF_TRY(delete_row(c, place, err));
+        }
+    if (vanished > 0 && !limit->text && table->has_empty_file)
+        return leave_to_staging(err);
+    return load_sync_check_share(limit, c->type->name, vanished, vanished + st_row_set_count(c->seen), err);
+}
+
+static sluice_status begin_sync(comparison *c, sluice_error *err)
+{
+    const co_load_options *options = c->job->spec->options;
+    wk_kept *kept;
+
+    PF_TRY(PF_ARENA_NEW(&c->diff->arena, kept, c->upsert.count, err));
+    (void)co_load_list_kept(options, c->type, kept);
+    c->upsert.kept = kept;
+    c->covered = load_basis_covered(options->basis, c->type->table);
+    return st_row_set_new(&c->seen, err);
+}
+
+static sluice_status compare_type(comparison *c, co_write *write, const load_wide_type *table, sluice_error *err)
+{
+    const wk_match base = {&c->job->runner.spool, .schema = st_snapshot_view(write->base)->schema, .type = c->type,
+                           .base = write->base};
+    wk_upsert *upsert = &c->upsert;
+
+    PF_TRY(load_check_cancelled(c->job->runner.executor, 0, err));
+    PF_TRY(wk_upsert_open(upsert, &base, err));
+    PF_TRY(wk_upsert_open_rows(upsert, err));
+    PF_TRY(pf_buffer_reserve(&upsert->absent, upsert->stride, err));
+    PF_TRY(wk_upsert_output_open(&c->given, upsert, NULL, NULL, err));
+    PF_TRY(wk_upsert_output_open(&c->completed, upsert, NULL, NULL, err));
+    if (c->job->spec->options->mode == CO_LOAD_SYNC)
+        PF_TRY(begin_sync(c, err));
+    for (size_t i = table->first; i < table->end; i++)
+        PF_TRY(compare_record(c, c->job->spec->wide->records.items[i], err));
+    if (!c->seen)
+        return SLUICE_OK;
+    for (uint32_t i = upsert->endpoints; i < upsert->count; i++)
+        if (st_bit((const uint8_t *)upsert->changed, upsert->count + i))
+            PF_TRY(pf_buffer_append_format(&c->diff->emptied, err, "%s.%s\n", c->type->name, upsert->specs[i].name));
+    return delete_unseen(c, table, err);
+}
+
+static sluice_status take_type(load_job *job, co_write *write, size_t number, load_wide_diff *diff, sluice_error *err)
+{
+    const co_load_options *options = job->spec->options;
+    const load_wide *wide = job->spec->wide;
+    const load_wide_type *table = &wide->types.items[number];
+    comparison c = {job, diff, st_schema_find_table(st_snapshot_view(write->base)->schema, table->table),
+                    .written = &diff->rows[number]};
+
+    if (options->mode != CO_LOAD_SYNC &&
+        (options->mode != CO_LOAD_UPSERT || !(options->dry_run || st_type_spills(c.type)))) {
+        *c.written = table->end - table->first;
+        for (size_t i = table->first; i < table->end; i++)
+            PF_TRY(PF_ARRAY_PUSH(&diff->records, err, wide->records.items[i]));
+        return SLUICE_OK;
+    }
+    const sluice_status status = compare_type(&c, write, table, err);
+    wk_upsert_output_close(&c.given);
+    wk_upsert_output_close(&c.completed);
+    wk_upsert_close(&c.upsert);
+    st_row_set_free(c.seen);
+    return status;
+}
+
+sluice_status load_wide_compare(load_job *job, co_write *write, load_wide_diff *diff, sluice_error *err)
+{
+    PF_TRY(PF_ARENA_NEW(&diff->arena, diff->rows, job->spec->wide->types.count, err));
+    for (size_t i = 0; i < job->spec->wide->types.count; i++)
+        PF_TRY(take_type(job, write, i, diff, err));
+    const size_t deletes = diff->deletes.count;
+    diff->records.capacity = diff->records.count + deletes + 1;
+    PF_TRY(PF_RESIZE(diff->records.items, diff->records.capacity, err));
+    memmove(diff->records.items + deletes, diff->records.items, diff->records.count * sizeof(mut_typed));
+    for (size_t i = 0; i < deletes; i++) /* edges before their nodes */
+        diff->records.items[i] = diff->deletes.items[deletes - 1 - i];
+    diff->records.count += deletes;
+    return SLUICE_OK;
+}
+
+void load_wide_diff_free(load_wide_diff *diff)
+{
+    free(diff->records.items);
+    free(diff->deletes.items);
+    pf_buffer_free(&diff->emptied);
+    pf_arena_free(&diff->arena);
+}
