@@ -1,5 +1,6 @@
 /* See by_label.h. */
 #include "ops/import/by_label.h"
+#include "adapters/load/load_wide.h"
 #include "ops/write/inputs.h"
 #include "store/read/element_text.h"
 #include "store/read/source_impl.h"
@@ -205,6 +206,13 @@ static sluice_status cover_row(void *context, st_element row, sluice_error *err)
     return belongs ? st_row_set_add(c->places, row.place, err) : SLUICE_OK;
 }
 
+static void overwrite_by_sync(imp_job *job)
+{
+    job->basis.overwrites = true;
+    job->options.mode = CO_LOAD_SYNC;
+    job->options.max_deleted = (co_load_limit){"100%", true, CO_LOAD_ALL};
+}
+
 sluice_status lab_cover(imp_job *job, st_snapshot *snapshot, uint64_t table, st_source *const *sources, uint32_t count,
                         bool exactly, sluice_error *err)
 {
@@ -236,9 +244,7 @@ sluice_status lab_cover(imp_job *job, st_snapshot *snapshot, uint64_t table, st_
         pf_hint(err, "remove the bad rows, which --mode upsert --dry-run --on-error skip lists");
         return SLUICE_USAGE;
     }
-    job->basis.overwrites = true;
-    options->mode = CO_LOAD_SYNC;
-    options->max_deleted = (co_load_limit){"100%", true, CO_LOAD_ALL};
+    overwrite_by_sync(job);
     return SLUICE_OK;
 }
 
@@ -414,9 +420,14 @@ static sluice_status take_input(lab_pass *pass, lab_input *input, sluice_error *
     PF_TRY(lab_prepare_matching(pass, err));
     PF_TRY(imp_scan_run(&(imp_scan){job, input->table, IMP_ALL_ROWS, take_row, pass, job->options.skip_bad_rows}, err));
     PF_TRY(note_matched(pass, err));
-    for (uint32_t i = 0; i < source->part_count; i++)
-        if (lab_replaces(job) || !input->routes || !input->routes->table)
+    /* One route covers a type, but a sync checks each type of an empty input. */
+    const bool empty = !input->routes || !input->routes->table;
+    for (uint32_t i = 0; i < source->part_count && (lab_replaces(job) || (empty && i == 0)); i++) {
+        lab_type *type;
+        PF_TRY(lab_type_get(pass, source->parts[i].type->table, &type, err));
+        if (empty || !type->routes)
             PF_TRY(lab_route_get(pass, source->parts[i].type->table, &(lab_route *){0}, err));
+    }
     if (input->routes && !input->routes->table)
         return imp_fail(input->table, 0, SLUICE_INPUT_SYNTAX, "without --on-error skip, the first one is reported", err,
                         "all rows are bad");
@@ -483,7 +494,9 @@ static sluice_status translate(lab_pass *pass, sluice_error *err)
     PF_TRY(list_inputs(pass, err));
     for (uint32_t i = 0; i < pass->input_count; i++)
         PF_TRY(open_input(pass, &pass->inputs[i], err));
-    for (int edges = 0; edges < 2; edges++)
+    pass->limits_shares = lab_limits_shares(pass);
+    PF_TRY(lab_prepare_repeats(pass, err));
+    for (int edges = 0; edges < 2 && !pass->has_repeats; edges++)
         for (uint32_t i = 0; i < pass->input_count; i++)
             if (pass->inputs[i].edge == edges)
                 PF_TRY(take_input(pass, &pass->inputs[i], err));
@@ -505,12 +518,14 @@ static sluice_status set_options(lab_pass *pass, sluice_error *err)
     co_load_input *inputs;
     uint32_t *starts;
     pf_sha256 identity;
+    bool by_label = true;
     const bool by_type = job->basis.by_type = st_schema_is_large(pass->schema);
 
     IMP_NEW(job, sources, pass->input_count);
     IMP_NEW(job, starts, pass->schema->type_count + 1);
     for (uint32_t i = 0; i < pass->input_count; i++) {
         sources[i] = pass->inputs[i].source;
+        by_label &= !sources[i]->type;
         IMP_EACH (const lab_route, route, pass->inputs[i].routes)
             starts[position_of(pass, route->table) + 1]++;
     }
@@ -526,6 +541,8 @@ static sluice_status set_options(lab_pass *pass, sluice_error *err)
                 PF_TRY(lab_cover(job, pass->snapshot, route->table, sources, pass->input_count,
                                  pass->input->only != NULL, err));
         }
+    if (options->mode == CO_LOAD_OVERWRITE && !options->skip_bad_rows && by_label && load_is_wide(options))
+        overwrite_by_sync(job);
     PF_TRY(st_schema_identity(pass->schema, &identity, err));
     job->basis.grown = !pf_sha256_equal(&identity, &job->basis.reads.schema_identity);
     options->evolved = job->basis.grown ? pass->schema : NULL;
@@ -612,9 +629,11 @@ static sluice_status run_pass(lab_pass *pass, co_load_result *result, sluice_err
     imp_job *job = pass->job;
 
     PF_TRY(translate(pass, err));
-    if (!pass->needed)
+    if (!pass->needed || pass->has_repeats)
         return SLUICE_OK;
     PF_TRY(set_options(pass, err));
+    if (pass->limits_shares)
+        PF_TRY(lab_check_shares(pass, err));
     if (job->options.input_count > 0)
         PF_TRY(op_load_run(job->call, &job->options, result, err));
     job->inference = NULL;
@@ -628,7 +647,18 @@ static sluice_status match_and_load(imp_job *job, st_snapshot *snapshot, void *c
     bool *needed = context;
     lab_pass pass = {job, snapshot, .mode = job->options.mode, .set = ++job->sets, .needed = *needed};
 
-    const sluice_status status = run_pass(&pass, result, err);
+    sluice_status status = run_pass(&pass, result, err);
+    if (status == SLUICE_OK && pass.has_repeats) {
+        close_pass(&pass);
+        pass = (lab_pass){job,
+                          snapshot,
+                          .mode = pass.mode,
+                          .set = ++job->sets,
+                          .needed = true,
+                          .repeats = pass.repeats,
+                          .inherits = true};
+        status = run_pass(&pass, result, err);
+    }
     *needed = pass.needed;
     close_pass(&pass);
     return status;

@@ -9,6 +9,8 @@
  *   label_edges.c    the edge that a row names
  *   label_probes.c   the stored rows that have a unique value
  *   label_stored.c   the stored values that a row repeats
+ *   label_repeats.c  the values of a node that an upsert names under several names
+ *   label_shares.c   the share of a label's rows that a sync deletes
  *   label_passes.c   another pass after a conflict
  *   label_routes.c   the extracted rows; a *route* has those of one input for one type
  *
@@ -112,6 +114,7 @@ typedef struct lab_input {
     struct lab_route *routes, *last_route;
     wk_dialect dialect; /* of the routes */
     uint64_t rows;
+    uint64_t remaining; /* stored rows of its name that a sync has matched */
 } lab_input;
 
 typedef struct lab_element {
@@ -125,6 +128,27 @@ typedef struct lab_type {
     bool matched;             /* the basis has its identities */
     bool grouped;             /* its rows are in pass->groups */
 } lab_type;
+
+typedef struct lab_inherited {
+    struct lab_inherited *next;
+    const char *name;
+} lab_inherited;
+
+typedef struct lab_repeats { /* of an input, for both passes of label_repeats.c */
+    lab_inherited *columns;  /* that it lacks */
+    uint32_t count;
+    bool may_repeat, is_repeated; /* a later input can name its nodes, and does */
+    bool inherits;
+    const lab_input *repeated_by; /* the last one, in the first pass */
+} lab_repeats;
+
+typedef struct lab_given_row {
+    struct lab_given_row *next; /* earlier, of the same node under another name */
+    struct lab_route *route;
+    st_datum *fields; /* per field of the input, as extracted; null if it is absent */
+    st_datum extra;
+    bool superseded;
+} lab_given_row;
 
 typedef struct lab_pass {
     imp_job *job;
@@ -144,7 +168,9 @@ typedef struct lab_pass {
     PF_ARRAY(st_elements) groups; /* the stored edges of shared types, by relationship type */
     pf_number_map values;         /* see label_probes.c */
     uint64_t misses;
-    bool has_values;
+    bool has_values, limits_shares;
+    lab_repeats *repeats;       /* per input */
+    bool has_repeats, inherits; /* a second pass is needed; this is it */
 
     /* The current row */
     lab_input *input;
@@ -155,6 +181,7 @@ typedef struct lab_pass {
     st_converter scratch;
     st_elements found;
     wk_fault fault;
+    lab_given_row *earlier, *current; /* either may be NULL */
 } lab_pass;
 
 static inline const wk_cell *lab_cell(const lab_input *input, lab_role role) /* NULL without a value */
@@ -222,5 +249,17 @@ sluice_status lab_route_get(lab_pass *pass, uint64_t table, lab_route **ret_rout
 sluice_status lab_put_row(lab_pass *pass, sluice_error *err);
 sluice_status lab_put_reject(lab_pass *pass, const wk_fault *fault, sluice_error *err);
 sluice_status lab_route_input(lab_pass *pass, const lab_route *route, co_load_input *ret_input, sluice_error *err);
+
+/* label_shares.c */
+bool lab_limits_shares(const lab_pass *pass);
+sluice_status lab_count_remaining(lab_pass *pass, sluice_error *err); /* the current row, which exists */
+sluice_status lab_check_shares(lab_pass *pass, sluice_error *err);    /* and lifts the loader's limit */
+
+/* label_repeats.c */
+sluice_status lab_prepare_repeats(lab_pass *pass, sluice_error *err);
+sluice_status lab_recall_repeats(lab_pass *pass,
+                                 sluice_error *err); /* sets `earlier`, and `current` for the caller to fill */
+sluice_status lab_remember_repeats(lab_pass *pass, lab_route *route, sluice_error *err);
+const lab_given_row *lab_find_given(const lab_pass *pass, const char *name, uint32_t *ret_column); /* or NULL */
 
 #endif

@@ -307,6 +307,8 @@ sluice_status lab_finish_row(lab_pass *pass, sluice_error *err)
     for (size_t i = 0; pass->job->options.skip_bad_rows && i < input->rules.count; i++)
         PF_TRY(refuse_duplicate(pass, input->rules.items[i], err));
     PF_TRY(lab_put_row(pass, err));
+    if (pass->limits_shares && pass->exists)
+        PF_TRY(lab_count_remaining(pass, err));
     for (size_t i = 0; i < input->rules.count && pass->element.key.length > 0; i++) {
         PF_TRY(lab_read_unique(pass, input->rules.items[i], err));
         PF_TRY(lab_seek(pass, input->rules.items[i]->digest, st_bytes_of(&pass->value), err));

@@ -44,7 +44,11 @@ class WideLoads(ProgramTest):  # type: ignore[misc]
     def test_no_mode_stages_a_file(self) -> None:
         bad = self.source("S", [{"from.k": 0, "to.k": 1}, {"from.k": 0, "to.k": -1}])
         again = ":R0=" + self.write("again.csv", "from.k,to.k\n0,0\n")
-        for words, count in (((), NODES), (("--mode", "upsert"), NODES), ((again, "--mode", "delete"), 0),
+        mixed = self.source("L0", [{"k": 0, "v": 1}, {"k": LABELS, "v": 0.5}])
+        for words, count in (((), NODES), (("--mode", "upsert"), NODES),
+                             (("--mode", "upsert", "--dry-run"), NODES), (("--mode", "sync"), NODES),
+                             (("--mode", "overwrite"), NODES), ((mixed, "--mode", "upsert"), NODES),
+                             ((again, "--mode", "delete"), 0),
                              ((bad, "--on-error", "skip"), NODES + 1),
                              (("--branch", "new", "--create-branch"), NODES + 1)):
             writer = self.start("load", "G", *self.dense(), *words, env={"SLUICE_FAILPOINT": "prepare.after_plan=stop"})
@@ -96,6 +100,39 @@ class WideLoads(ProgramTest):  # type: ignore[misc]
         self.done("load", "H", self.source("A", [{"k": 2}]), "--branch", "new", "--create-branch", env=WIDE)
         self.assertEqual(len(glob.glob(self.path("H/tables/*/fragments/*"))), 2)
 
+    def test_a_sync_guards_nodes_and_edges(self) -> None:
+        self.load(*self.dense())
+        nodes = self.source("L0", [{"k": k} for k in range(0, NODES, LABELS) if k != 120])
+        for words in ([nodes, *self.dense()], [nodes, *self.dense(), "--detach"], [nodes, *self.dense()[1:]],
+                      [nodes, "--detach", "--max-deleted", "1"], [nodes, "--detach", "--max-deleted", "1%"],
+                      [f":R0={self.write('empty.csv', 'from,to')}"]):
+            ended = self.run_program("load", "G", *words, "--mode", "sync", "--json", env=WIDE)
+            self.assertIn(ended.error["code"], ("CONSTRAINT_ENDPOINT", "CONSTRAINT_CHECK"), words)
+        self.done("load", "G", nodes, *self.dense()[1:], "--mode", "sync", "--detach", env=WIDE)
+        self.assertEqual(self.edges(), NODES - 1)
+        self.clean()
+
+    def test_a_share_of_deleted_rows_is_that_of_the_name(self) -> None:
+        rows: list[dict[str, object]] = [{"from.k": k, "to.k": k} for k in range(5)]
+        self.load(self.source("S", rows), self.source("X", [{"_id": 1}]))
+        self.done("query", "G", "CREATE (:L0:X {k: -1})")
+        for source, less, enough, text in (
+                (self.source("S", rows[1:]), "19%", "20%", "1 of 5 rows of :S"),
+                (self.source("X", [{"_id": 1}]), "49%", "50%", "1 of 2 rows of :X")):
+            words = ["load", "G", source, "--mode", "sync", "--max-deleted"]
+            self.assertIn(text, self.run_program(*words, less).err)
+            self.assertEqual(self.done(*words, enough, "--json").document["deleted"], 1)
+
+    def test_a_sync_undoes_a_concurrent_update(self) -> None:
+        self.load(*self.dense(), self.source("S", [{"from.k": k, "to.k": k, "w": 1} for k in (0, 1)]))
+        edges = self.source("S", [{"from.k": k, "to.k": k, "w": k} for k in (0, 1)])
+        writer = self.start("load", "G", *self.dense(), edges, "--mode", "sync",
+                            env={"SLUICE_FAILPOINT": "prepare.after_plan=stop"})
+        self.stopped_process(writer)
+        self.assertEqual(self.finish(self.start("query", "G", "MATCH ({k: 1})-[r:S]->() SET r.w = 9")).code, 0)
+        self.assertEqual(self.resume(writer).code, 0)
+        self.assertEqual(self.done("query", "G", "MATCH ()-[r:S]->() RETURN sum(r.w) AS w", "--json").lines, [{"w": 1}])
+
     def test_a_killed_load_is_atomic_and_commits_once(self) -> None:
         for i, (point, branch) in enumerate((("arm.after", "new"), ("prepare.after_plan", "main"))):
             words = ["load", "G", *self.dense(), "--branch", branch, *["--create-branch"] * (branch == "new"),
@@ -137,7 +174,7 @@ class WideLoads(ProgramTest):  # type: ignore[misc]
         ended = self.run_program("load", graph, *words, "--json", env=env)
         answer = ended.error if ended.code else ended.document
         kept = {name: answer.get(name)
-                for name in ("code", "message", "rows", "inserted", "updated", "deleted", "rejected")}
+                for name in ("code", "message", "rows", "inserted", "updated", "deleted", "rejected", "emptied")}
         return ended.code, kept, ended.err.count("warning"), self.read("rejects"), self.facts(graph)
 
     def test_results_equal_those_of_staging(self) -> None:
@@ -151,15 +188,18 @@ class WideLoads(ProgramTest):  # type: ignore[misc]
             return {name: dice.choice(some) for name, some in choices.items() if dice.random() < 0.5}
 
         for step in range(40 if os.environ.get("SLUICE_LONG") else 10):
-            mode = dice.choice(["insert", "upsert", "upsert", "delete"])
-            skips, mixed = dice.random() < 0.5, step % 8 == 7
+            mode = dice.choice(["insert", "upsert", "upsert", "delete", "sync", "sync"])
+            skips, mixed = dice.random() < 0.5 and mode != "sync", step % 3 == 2
             keys = [0, 1, 6, 7] * 2 + [-1] * skips
             words = [self.source(name, [{"from.k": dice.choice(keys), "to.k": dice.choice(keys), **values(mixed)}
                                         for _ in range(4)]) for name in dice.sample("PQRST", 3)]
+            nodes = [0, 6, *range(NODES, NODES + 7)]
             if dice.random() < 0.4:
                 words.append(self.source(dice.choice(["L0", "L0:X", "L2"]),
-                                         [{"k": NODES + dice.randrange(9), **values(mixed)} for _ in range(3)]))
+                                         [{"k": k, **values(mixed)} for k in dice.choices(nodes, k=3)]))
             words += ["--mode", mode, *["--on-error", "skip", "--rejects", "rejects"] * skips]
+            if mode == "sync":
+                words += dice.choice([[], [], ["--detach"], ["--keep", "i"], ["--max-deleted", "3"]])
             words += ["--dry-run"] * (dice.random() < 0.15)
             self.assertEqual(self.outcome("G", words, WIDE), self.outcome("S", words, STAGED), words)
         self.clean()
