@@ -48,6 +48,7 @@ typedef struct co_backup_hooks { /* either may be NULL */
     uint64_t term;         /* of the caller, as the owner of the copy; 0: none (coord/control/follower.h) */
     uint64_t keep_seconds; /* for which the copy keeps earlier states */
     bool drops_past;       /* if that is 0, they are deleted; else they are left as they are */
+    bool fetches;          /* the caller is the standby to which the destination belongs, so its fence does not apply */
     co_owner_check owner;
     int64_t at_us; /* copy the state that the source, itself a backup, keeps of this time; 0: its newest */
 } co_backup_hooks;

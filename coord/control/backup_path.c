@@ -97,7 +97,10 @@ static sluice_status open_copy(co_follower *follower, bool creates, pf_volume **
     PF_TRY(creates ? st_folder_prepare(follower->destination, ret_volume, err)
                    : pf_volume_open(follower->destination, PF_WRITE, ret_volume, err));
     pf_volume_leave_to_parent(*ret_volume);
-    return SLUICE_OK;
+    const sluice_status status = follower->hooks.fetches ? SLUICE_OK : st_fence_check(*ret_volume, err);
+    if (status != SLUICE_OK)
+        pf_volume_close(*ret_volume);
+    return status;
 }
 
 static pf_deadline earlier(pf_deadline a, pf_deadline b)

@@ -239,6 +239,22 @@ sluice_status host_archive_check_writer(const host_archive *archive, sluice_erro
     return status;
 }
 
+sluice_status host_archive_check_present(const host_archive *archive, const char *key, sluice_error *err)
+{
+    host_entry_name id, file;
+    (void)host_entry_file(host_entry_file(RECORDS "/", key, id), HOST_LIVE, file);
+    if (archive->volume) { /* the round has read host.json */
+        PF_TRY(pf_volume_check_identity(archive->volume, err));
+        return pf_stat_path(archive->volume, file, &(pf_stat){0}, err);
+    }
+    pf_object_request both[2] = {{.verb = PF_OBJECT_HEAD, .key = HEAD ".json"}, {.verb = PF_OBJECT_HEAD, .key = file}};
+    PF_TRY(pf_objects_run(archive->objects, both, 2, err));
+    for (size_t i = 0; i < 2; i++)
+        if (both[i].outcome != PF_OBJECT_DONE)
+            return pf_fail(err, SLUICE_NOT_FOUND, "the backup has lost its %s", both[i].key);
+    return SLUICE_OK;
+}
+
 static sluice_status refuse_content(sluice_error *err)
 {
     pf_fail(err, SLUICE_ALREADY_EXISTS, "the destination is not empty and holds no backup of a host");
@@ -248,16 +264,45 @@ static sluice_status refuse_content(sluice_error *err)
 
 static sluice_status refuse_name(void *context, const char *name, pf_kind kind, sluice_error *err)
 {
-    (void)context, (void)kind;
-    return st_document_is_temporary(name) || strcmp(name, "lost+found") == 0 || strcmp(name, LOCK) == 0
+    const bool remains = strcmp(name, RECORDS) == 0 || strcmp(name, GRAPHS) == 0;
+    (void)kind;
+    ((host_archive *)context)->headless |= remains;
+    return remains || st_document_is_temporary(name) || strcmp(name, "lost+found") == 0 || strcmp(name, LOCK) == 0
                ? SLUICE_OK
                : refuse_content(err);
 }
 
 static sluice_status refuse_object(void *context, const pf_object_entry *entry, sluice_error *err)
 {
-    (void)context;
-    return *entry->key ? refuse_content(err) : SLUICE_OK; /* consoles mark a prefix with an empty key */
+    const bool remains =
+        strncmp(entry->key, RECORDS "/", sizeof RECORDS) == 0 || strncmp(entry->key, GRAPHS "/", sizeof GRAPHS) == 0;
+    ((host_archive *)context)->headless |= remains;
+    return *entry->key && !remains ? refuse_content(err) : SLUICE_OK; /* consoles mark a prefix with an empty key */
+}
+
+static sluice_status check_record_term(const host_archive *archive, const char *key, uint64_t own, sluice_error *err)
+{
+    host_entry_name id;
+    cJSON *document = NULL;
+    uint64_t term = 0;
+    sluice_status status = read_document(archive, host_entry_file(RECORDS "/", key, id), &document, err);
+    if (st_json_field(document, "term"))
+        status = st_json_get_u64(document, "term", &term, err);
+    st_json_free(document);
+    if (status != SLUICE_OK && status != SLUICE_NOT_FOUND && status != SLUICE_CORRUPT)
+        return status;
+    pf_error_clear(err);
+    return term > own ? host_fail_taken_over(term, err) : SLUICE_OK;
+}
+
+sluice_status host_archive_check_remains(host_archive *archive, uint64_t term, sluice_error *err)
+{
+    pf_buffer keys = {0};
+    sluice_status status = term ? host_record_keys(archive, &keys, err) : refuse_content(err);
+    for (size_t at = 0; status == SLUICE_OK && at < keys.length; at += PF_ID_TEXT)
+        status = check_record_term(archive, (const char *)keys.data + at, term, err);
+    pf_buffer_free(&keys);
+    return status;
 }
 
 sluice_status host_archive_open(const char *path, pf_access access, host_archive *ret_archive, sluice_error *err)
@@ -289,8 +334,8 @@ sluice_status host_archive_open(const char *path, pf_access access, host_archive
         pf_hint(err, "give the destination of `sluice host backup`");
         return status;
     }
-    return ret_archive->volume ? pf_list(ret_archive->volume, "", refuse_name, NULL, err)
-                               : pf_objects_list(ret_archive->objects, "", refuse_object, NULL, err);
+    return ret_archive->volume ? pf_list(ret_archive->volume, "", refuse_name, ret_archive, err)
+                               : pf_objects_list(ret_archive->objects, "", refuse_object, ret_archive, err);
 }
 
 static sluice_status make_folder(pf_volume *volume, const char *name, sluice_error *err)

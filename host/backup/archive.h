@@ -59,6 +59,7 @@ typedef struct host_archive {
     host_owner writer;   /* as which this handle writes */
     pf_id nonce;         /* of the swap that began the term; the writer's during that swap */
     uint64_t deleted;    /* the highest revision number of a record that was deleted */
+    bool headless;       /* it was opened with records or copies, but without host.json */
     host_changes changes;
 } host_archive;
 
@@ -68,6 +69,10 @@ sluice_status host_archive_open(const char *path, pf_access access, host_archive
 sluice_status host_archive_refresh(host_archive *archive, sluice_error *err); /* reads host.json again */
 sluice_status host_archive_check_writer(const host_archive *archive,
                                         sluice_error *err); /* FENCED unless it is the owner */
+/* NOT_FOUND if host.json or the key's record is gone. A round cannot tell: some stores let a swap replace a missing ROOT. */
+sluice_status host_archive_check_present(const host_archive *archive, const char *key, sluice_error *err);
+/* May the primary of this term rewrite a headless archive? ALREADY_EXISTS for term 0, FENCED if a record has a higher one. */
+sluice_status host_archive_check_remains(host_archive *archive, uint64_t term, sluice_error *err);
 typedef enum host_saving {
     HOST_SAVE_TIME,
     HOST_SAVE_CHANGES,
@@ -183,6 +188,7 @@ sluice_status host_transfer_ask(const host_transfer *transfer, const char *metho
 
 /* The earliest time of which the copy keeps a state; 0: none. */
 sluice_status host_copy_kept_since(const host_archive *archive, const char *key, int64_t *ret_us, sluice_error *err);
+sluice_status host_copy_verify(const host_archive *archive, const char *key, sluice_error *err);
 
 /* ---- term.c ---- */
 

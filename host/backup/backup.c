@@ -7,6 +7,7 @@
 #include "host/disk/entry.h"
 #include "platform/failpoint.h"
 #include "platform/s3/s3.h"
+#include "store/bucket/bucket.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,6 +16,28 @@
 /* A complete backup has recorded every removal, but other destinations have not. One that is not used for this long
  * takes the graph for lost, and keeps its copy. */
 #define TOMBSTONE_SECONDS (INT64_C(400) * 86400)
+
+/* A ROOT without a record may have outlived its objects, and no round would notice. Without it, the next backup is a first
+ * one. The record follows, so this is repeated after a crash. */
+static sluice_status discard_if_damaged(host_transfer *transfer, const char *key, sluice_error *err)
+{
+    const host_archive *archive = &transfer->archive;
+    host_entry_name copy, root;
+    pf_object_request probe = {.verb = PF_OBJECT_HEAD,
+                               .key = host_entry_file(host_entry_file("graphs/", key, copy), "/" ST_BUCKET_ROOT, root)};
+    if (transfer->link) /* it remembers those objects */
+        host_link_close(transfer->link);
+    PF_TRY(pf_objects_run(archive->objects, &probe, 1, err));
+    if (probe.outcome != PF_OBJECT_DONE)
+        return SLUICE_OK;
+    const sluice_status status = host_copy_verify(archive, key, err);
+    if (status != SLUICE_CORRUPT && status != SLUICE_NOT_FOUND)
+        return status;
+    pf_error_clear(err);
+    PF_TRY(host_archive_check_writer(archive, err));
+    PF_TRY(pf_objects_delete(archive->objects, root, err));
+    return PF_FAILPOINT(HOST_BACKUP_AFTER_DELETE, err);
+}
 
 /* Leaves a record under which the copy may be written. A damaged one is replaced after the copy. */
 static sluice_status begin_record(host_transfer *transfer, const char *key, bool listed, host_record *ret_record,
@@ -31,6 +54,8 @@ static sluice_status begin_record(host_transfer *transfer, const char *key, bool
     else if (status != SLUICE_NOT_FOUND && status != SLUICE_CORRUPT)
         return status;
     pf_error_clear(err);
+    if (status == SLUICE_NOT_FOUND && archive->writer.term && archive->objects)
+        PF_TRY(discard_if_damaged(transfer, key, err));
     ret_record->state = HOST_NEW;
     ret_record->listed = listed;
     return status == SLUICE_CORRUPT ? SLUICE_OK : host_record_write(archive, ret_record, err);
@@ -285,6 +310,8 @@ static sluice_status run(host_transfer *transfer, sluice_error *err)
         return SLUICE_OK;
     PF_TRY(host_backup_describe(transfer, err));
     PF_TRY(host_archive_save(&transfer->archive, HOST_SAVE_TIME, err));
+    if (transfer->archive.headless) /* its remains refuse a writer without a term */
+        PF_TRY(host_term_begin(transfer, HOST_PRIMARY, err));
     for (uint32_t i = 0; i < transfer->config.graph_count; i++)
         back_up_listed(transfer, &transfer->config.graphs[i]);
     if (transfer->catalog) {

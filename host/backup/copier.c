@@ -111,7 +111,9 @@ static sluice_status copy_key(copier_state *state, const char *key, const char *
         transfer->link->recorded = 0;
         transfer->changed = true;
     }
-    return host_backup_key(transfer, key, &state->result.tidy_us, err);
+    PF_TRY(host_backup_key(transfer, key, &state->result.tidy_us, err));
+    return state->task.awaited && transfer->link->recorded ? host_archive_check_present(&transfer->archive, key, err)
+                                                           : SLUICE_OK;
 }
 
 /* Tidies if the task asks for it, and reports the next time. The round counts even if this fails. */
@@ -257,6 +259,10 @@ static sluice_status try_task(copier_state *state, sluice_error *err)
     host_transfer *transfer = &state->transfer;
     const bool primary = state->role == HOST_PRIMARY;
     sluice_status status;
+    if (primary && transfer->archive.volume && pf_volume_check_identity(transfer->archive.volume, NULL) != SLUICE_OK) {
+        host_transfer_leave(transfer); /* the handle has followed a renamed directory */
+        state->result.listed = true;
+    }
     if (!transfer->catalog)
         PF_GOTO(status, done,
                 host_transfer_join(transfer, transfer->config.backup.destination, primary ? PF_WRITE : PF_READ, err));

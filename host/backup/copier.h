@@ -32,6 +32,7 @@ typedef struct host_copy_task {
     bool retries;   /* its last task failed */
     bool connected; /* a task without a key has succeeded */
     bool claimed;   /* the view's owner began its term while this supervisor ran */
+    bool awaited;   /* a reply waits for it */
     bool tidies;
 } host_copy_task;
 

@@ -385,6 +385,8 @@ static void key_ended(host_server *host, host_followed *item, const copier_slot 
         host_copy_ended(host, graph, slot->changes, slot->began_ns, failed ? &result->error : NULL);
     if (result->error.code == SLUICE_FENCED) /* only the head can tell whether the host is */
         follow->head.began_ns = 0;
+    if (result->error.code == SLUICE_NOT_FOUND && host->role == HOST_PRIMARY && item->fingerprint)
+        follow->list_ns = 0; /* the copies of idle graphs may be lost too */
     /* A failed round may have taken effect, and a round that copied nothing may follow a backup. */
     if (host->role == HOST_PRIMARY && (failed || result->changed || !slot->checks))
         note_change(host, &item->key);
@@ -514,6 +516,7 @@ static void try_start(host_server *host, host_followed *item, int64_t now)
                            .retries = item->failures > 0,
                            .connected = follow->connected,
                            .claimed = follow->connected || follow->promoted,
+                           .awaited = is_awaited(item),
                            .closes = number >= FIRST_CHECKER,
                            .tidies = now >= item->tidy_ns && !host->draining};
     if (number == HEAD_SLOT && host->role == HOST_PRIMARY) {

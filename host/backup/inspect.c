@@ -13,7 +13,7 @@ static sluice_status ignore_document(void *context, const st_node *document, slu
     return SLUICE_OK;
 }
 
-static sluice_status verify_copy(const host_archive *archive, const char *key, sluice_error *err)
+sluice_status host_copy_verify(const host_archive *archive, const char *key, sluice_error *err)
 {
     char *copy = host_archive_copy(archive, key);
     op_call call = {.op = &op_verify_def, .path = copy, .each = ignore_document};
@@ -47,7 +47,7 @@ static void inspect_record(host_transfer *transfer, const char *key, bool verifi
     sluice_error error = {0};
     sluice_status status = host_record_load(&transfer->archive, key, &record, &document, &error);
     if (status == SLUICE_OK && document.tree && verifies)
-        status = verify_copy(&transfer->archive, key, &error);
+        status = host_copy_verify(&transfer->archive, key, &error);
     if (status != SLUICE_OK) {
         host_transfer_fail(transfer, key, document.config.name ? document.config.name : key, &error);
     } else if (document.tree) {

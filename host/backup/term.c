@@ -142,6 +142,9 @@ sluice_status host_term_resume(host_transfer *transfer, sluice_error *err)
     host_standing standing;
     PF_TRY(host_term_check_directory(transfer, err));
     PF_TRY(host_standing_read(transfer->catalog, &transfer->config, &standing, err));
+    const bool was_owner = standing.stored && standing.role == HOST_PRIMARY && !elsewhere;
+    if (archive->headless)
+        PF_TRY(host_archive_check_remains(archive, was_owner ? standing.owner.term : 0, err));
     if (archive->owner.term && !host_standing_owns(&standing, &archive->owner)) {
         if (transfer->catalog && !elsewhere)
             PF_TRY(host_term_fence(transfer, err));

@@ -258,6 +258,7 @@ static sluice_status open_link(host_transfer *transfer, const char *key, const c
     const co_backup_hooks hooks = {.compact = !listed,
                                    .owner = owner_check(transfer),
                                    .drops_past = !restores,
+                                   .fetches = restores,
                                    .term = restores ? 0 : transfer->archive.writer.term,
                                    .keep_seconds = restores ? 0 : transfer->config.backup.keep_seconds};
     host_link *link = transfer->link;

@@ -377,7 +377,9 @@ sluice_status host_manage(const host_management *method, host_managing *request,
     st_json_begin(&request->json, result);
     st_json_object(&request->json);
     sluice_status status = read_request(method, request, err);
-    if (status == SLUICE_OK && method->op.traits & OP_WRITES && method->run != adopt_graph)
+    /* A fenced host still serves reads, and no revocation reaches it through the copy. */
+    const bool is_local = request->host->role == HOST_FENCED && method->run == host_revoke_token;
+    if (status == SLUICE_OK && method->op.traits & OP_WRITES && method->run != adopt_graph && !is_local)
         status = host_require_primary(request->host, err);
     if (status == SLUICE_OK)
         status = method->run(request, err);
@@ -391,7 +393,7 @@ sluice_status host_manage(const host_management *method, host_managing *request,
         st_json_object_end(&request->json);
         status = st_json_end(&request->json, false, err);
     }
-    if (!(method->op.traits & OP_WRITES) || request->job || !request->graph)
+    if (!(method->op.traits & OP_WRITES) || request->job || !request->graph || is_local)
         return status;
     host_copy_changed(request->graph);
     return waits_for_copy(method, request) ? hold_reply(request, status, result, err) : status;

@@ -34,10 +34,11 @@ double host_copy_lag(const host_server *host, const host_graph *only)
     return (double)lag_ms / 1000;
 }
 
+/* `graph`: NULL for the host, which may also lack graphs or wait for the store. */
 static bool is_behind(const host_server *host, const host_graph *graph)
 {
     return host_has_copy(host) && host->role != HOST_FENCED &&
-           (graph->copy.failed ||
+           ((graph ? graph->copy.failed : host->copy_error.code != SLUICE_OK) ||
             host_copy_lag(host, graph) > 2 * (double)host->config.backup.lag_ms / 1000 + LATE_SECONDS);
 }
 
@@ -57,8 +58,8 @@ uint32_t host_faults(const host_server *host, uint32_t counts[HOST_FAULTS])
         counts[HOST_FAULT_STORE] += !graph->leaving && graph->store_failed;
         counts[HOST_FAULT_COPY] += is_behind(host, graph);
     }
-    if (counts[HOST_FAULT_COPY] == 0 && host->copy_error.code != SLUICE_OK && host->role != HOST_FENCED)
-        counts[HOST_FAULT_COPY] = 1;
+    if (counts[HOST_FAULT_COPY] == 0)
+        counts[HOST_FAULT_COPY] = is_behind(host, NULL);
     return graphs;
 }
 

@@ -77,7 +77,8 @@ sluice_status st_bucket_prepare(pf_volume *volume, sluice_error *err)
 {
     pf_objects *objects = bk_of(volume)->objects;
     pf_object_request first = {0};
-    bool claimed = st_bucket_term(volume).guarded; /* by a takeover, before the first backup */
+    /* By a takeover before the first backup, or by an owner, which may have uploaded into a copy that was lost. */
+    bool claimed = st_bucket_term(volume).guarded || bk_of(volume)->term.number > 0;
 
     PF_TRY(pf_objects_list(objects, "", refuse_object, &claimed, err));
     PF_TRY(put_claim(objects, &first, err));

@@ -150,7 +150,8 @@ class Copied(MachinesTest):  # type: ignore[misc]
         self.assertEqual((tag, b"Cluster.NotALeader" in fields), (FAILURE, True))
         self.assertEqual(self.bolt(machine, token).ask(RUN, "MATCH (p:P) RETURN p", {}, {})[0], SUCCESS)
         machine.fails("FENCED", machine.operator.create, "other")
-        machine.fails("FENCED", machine.operator.revoke, "G", "app")
+        if role == "standby":
+            machine.fails("FENCED", machine.operator.revoke, "G", "app")
         machine.fails("FENCED", machine.operator.remove, "G")
         self.assertIn(f'sluice_role{{role="{role}"}} 1\n', machine.fetch("/metrics")[1])
         self.assertRegex(health(machine, "?role=primary"), f"^503 .*\nrole={role} ")

@@ -1,0 +1,89 @@
+#!/usr/bin/env python3
+"""A primary rewrites a lost copy before it acknowledges from it, and other hosts neither take nor hide changes."""
+
+import os
+import threading
+import unittest
+
+import support.package  # noqa: F401
+from machines import Machine, MachinesTest
+from support.program import TIMEOUT, main
+from test_fencing import path_of, write
+
+
+class LostCopy(MachinesTest):
+    def pair(self, **backup: str) -> tuple[Machine, Machine, str]:
+        a, b = (self.machine(lag_seconds=0.1, acknowledge="copied", **backup) for _ in range(2))
+        a.boot()
+        return a, b, a.tenant("t", 1)
+
+    def lose(self, prefix: str, but: str = "") -> None:
+        for key in self.server.sizes(self.bucket, "backup/" + prefix):
+            if os.path.basename(key) != but:
+                self.server.delete(self.bucket, key)
+
+    def test_an_emptied_prefix(self) -> None:
+        a, b, token = self.pair()
+        idle = a.tenant("idle", 7)
+        a.command("optimize", path_of(a))  # moves rows out of ROOT
+        self.assertEqual(write(a, token, 2), "ok")
+        for key, loss in enumerate((("",), ("", "ROOT"), ("", "host.json"), ("host.json",)), 3):
+            a.freeze()
+            self.lose(*loss)
+            a.wake()
+            self.assertEqual(write(a, token, key), "ok", a.read("log"))
+            self.assertIn("backup/host.json", self.server.sizes(self.bucket), loss)
+            self.assertIn("t", [copy["graph"] for copy in b.run_host("verify").document["copies"]], loss)
+            a.until("the idle tenant is copied", lambda: b.run_host("verify").document["graphs"] == 2)
+        a.kill()
+        b.run_host("restore", "--take-over")
+        b.boot()
+        self.assertEqual((b.ids("t", token), b.ids("idle", idle)), ([1, 2, 3, 4, 5, 6], [7]))
+
+    def test_a_renamed_directory(self) -> None:
+        a, b, token = self.pair(destination=self.path("backup"))
+        a.tenant("idle", 7)
+        os.rename(self.path("backup"), self.path("gone"))
+        self.assertEqual(write(a, token, 2), "ok")
+        a.end()
+        self.assertEqual(b.run_host("verify").document["graphs"], 2)
+
+    def test_only_the_last_owner_repairs_remains_even_after_a_kill(self) -> None:
+        a, b, _ = self.pair()
+        a.command("optimize", path_of(a))
+        a.end()
+        b.run_host("restore", "--take-over")
+        self.lose("host.json")
+        self.assertEqual(a.run_host("backup", code=5).error["code"], "FENCED")
+        self.assertEqual(self.machine().run_host("backup", code=8).error["code"], "ALREADY_EXISTS")
+        self.lose("", "ROOT")
+        b.run_host("backup", env={"SLUICE_FAILPOINT": "host_backup.after_delete=kill"}, code=-9)
+        b.run_host("backup")
+        self.assertEqual(self.machine().run_host("verify").document["graphs"], 1)
+
+    def test_a_standby_refuses_a_backup_and_a_fenced_host_revokes(self) -> None:
+        a, b, token = self.pair(destination=self.path("backup"))
+        reader = a.operator.grant("t", "reader")["token"]
+        b.boot("--standby")
+        b.until("it follows", lambda: b.names() == ["t"])
+        for flags in (), ("--follow",):
+            self.assertIn("belongs to a standby", a.command("backup", path_of(a), path_of(b), *flags, code=5).err)
+        b.run_host("promote")
+        self.assertEqual(write(a, token, 2), "FENCED")
+        a.operator.revoke("t", "reader")
+        self.assertEqual([a.ask("GET", "count", graph="t", token=each).status for each in (reader, token)], [401, 200])
+
+    @unittest.skipUnless(os.environ.get("SLUICE_LONG"), "waits for ten seconds")
+    def test_a_standby_of_a_frozen_store_is_degraded(self) -> None:
+        _, b, _ = self.pair()
+        b.boot("--standby")
+        b.until("it follows", lambda: b.names() == ["t"])
+        thawed = threading.Event()
+        self.addCleanup(thawed.set)
+        b.proxy.rule = lambda request: None if thawed.wait(TIMEOUT) else "drop-reply"
+        b.until("it is late", lambda: b.status()["lag_seconds"] > 10.5)
+        self.assertIn("degraded", b.fetch("/healthz")[1])
+
+
+if __name__ == "__main__":
+    main()
