@@ -82,6 +82,7 @@ static sluice_status make_copy(const st_schema *schema, st_schema *lender, st_sc
     copy->rules = NULL;
     copy->lender = lender ? st_schema_share(lender) : NULL;
     copy->type_texts = (pf_buffer){0};
+    copy->positions = (pf_number_map){0};
     own_labels(&copy->shared_labels, &failed);
     OWN_ITEMS(copy->retired, copy->retired_count, &failed);
     OWN_ITEMS(copy->types, copy->type_count, &failed);

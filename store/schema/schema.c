@@ -79,6 +79,7 @@ void st_schema_free(st_schema *schema)
     }
     st_schema_free(schema->lender);
     pf_buffer_free(&schema->type_texts);
+    pf_number_map_free(&schema->positions);
     st_rules_free(schema);
     st_labels_free(&schema->shared_labels);
     free(schema->retired);
@@ -88,6 +89,7 @@ void st_schema_free(st_schema *schema)
 
 void st_schema_assign_ids(st_schema *schema, uint64_t *next_table, uint64_t *next_property)
 {
+    pf_number_map_clear(&schema->positions);
     for (uint32_t t = 0; t < schema->type_count; t++) {
         st_type_def *type = &schema->types[t];
         type->table = (*next_table)++;
@@ -156,7 +158,11 @@ const st_type_def *st_schema_find(const st_schema *schema, const char *name)
 
 const st_type_def *st_schema_find_table(const st_schema *schema, uint64_t table)
 {
-    return find_type(schema, NULL, table);
+    if (schema->positions.count != schema->type_count)
+        return find_type(schema, NULL, table);
+    const size_t at = pf_number_map_find(&schema->positions, table);
+    PF_ASSERT(at == PF_NO_POSITION || schema->types[at].table == table);
+    return at == PF_NO_POSITION ? NULL : &schema->types[at];
 }
 
 const char *st_schema_nearest(const st_schema *schema, const char *name)

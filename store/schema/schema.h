@@ -11,6 +11,7 @@
 
 #include "platform/buffer.h"
 #include "platform/digest.h"
+#include "platform/number_map.h"
 #include "platform/volume/volume.h"
 #include "store/arrow/column.h"
 
@@ -103,6 +104,7 @@ typedef struct st_schema {
     st_labels shared_labels;  /* the relationship types that shared edge types may hold */
     struct st_schema *lender; /* copy.h; or NULL */
     pf_buffer type_texts;     /* of a lender: a line for each type, once a borrower was encoded */
+    pf_number_map positions;  /* of the types by table, if it was fetched and has many; their ids then stay */
 } st_schema;
 
 /* Parses a user's schema file. CONSTRAINT-like faults of the file are INPUT_SYNTAX (exit 4) with the JSON path and line

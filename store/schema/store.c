@@ -149,12 +149,25 @@ done:
     return status;
 }
 
+#define INDEXED_FROM 256u /* types */
+
+/* Hints cannot show that a table is absent, nor serve the differently ordered schemas of a merge. Without memory the index
+ * stays incomplete, and is not used. */
+static void index_tables(st_schema *schema)
+{
+    for (uint32_t i = 0; schema->type_count >= INDEXED_FROM && i < schema->type_count; i++)
+        if (pf_number_map_add(&schema->positions, schema->types[i].table, i, NULL) != SLUICE_OK)
+            return;
+}
+
 sluice_status st_schema_fetch(pf_volume *volume, const pf_sha256 *identity, st_schema **ret_schema, sluice_error *err)
 {
     pf_buffer text = {0};
     sluice_status status = read_stored(volume, identity, &text, err);
     if (status == SLUICE_OK)
         status = st_schema_decode(text.data, text.length, ret_schema, err);
+    if (status == SLUICE_OK)
+        index_tables(*ret_schema);
     pf_buffer_free(&text);
     return status;
 }
