@@ -108,7 +108,7 @@ const cli_command cli_query = {.name = "query",
 
 const cli_command cli_path = {.name = "path",
                               .operands = "GRAPH TYPE KEY TYPE KEY",
-                              .summary = "Print a shortest path between two nodes.",
+                              .summary = "Print a shortest or cheapest path between two nodes.",
                               .least = 5,
                               .most = 5,
                               .forms = {{.op = &op_path_def}}};

@@ -67,7 +67,7 @@ static const struct {
      "dry_run?:bool,repeated?:bool,operation_id?:id,acknowledged?:bool,time_us?:int,restarts?:int,mark?:text,"
      "warnings?:[text]}", NULL},
     {"Neighbors", "neighbors ", LIST("{type:text,key:any,depth:int,properties?:Row}", ""), NULL},
-    {"Hops", "path ", LIST("{type:text,key:any,depth:int,edge:?text,direction:?text,properties?:Row}", ""), NULL},
+    {"Hops", "path ", LIST("{type:text,key:any,depth:int,edge:?text,direction:?text,cost?:real,properties?:Row}", ""), NULL},
     {"Statistics", "describe ",
      LIST("{type?:text,rows:int,columns?:[{column:text,type:text,values:int,nulls:int,distinct:int,distinct_exact:bool,"
           "minimum:any,maximum:any,frequent:[{value:any,count:int}]}],"

@@ -6,14 +6,15 @@
 #include "ops/read/node.h"
 #include "ops/table.h"
 #include "platform/reason.h"
+#include "store/schema/value.h"
 #include <stdlib.h>
 
 static const struct {
     const char *name;
     st_type type;
-} columns[] = {
-    {"type", ST_STRING}, {"key", ST_STRING}, {"depth", ST_INT64}, {"edge", ST_STRING}, {"direction", ST_STRING}};
-#define PATH_COLUMNS     5u
+} columns[] = {{"type", ST_STRING}, {"key", ST_STRING},       {"depth", ST_INT64},
+               {"edge", ST_STRING}, {"direction", ST_STRING}, {"cost", ST_FLOAT64}};
+#define PATH_COLUMNS     6u /* the last only with a weight */
 #define NEIGHBOR_COLUMNS 3u
 
 typedef struct traversal {
@@ -101,11 +102,12 @@ static void bind_traversal(void *info, const op_def *op, uint32_t count)
                           : duck.bind_get_named_parameter(info, op_member_name(&op->fields[i], name));
         if (take_argument(value, op->fields[i].kind == OP_LIST, &bound->arguments[i], &error) != SLUICE_OK)
             duck.bind_set_error(info, sql_note_failure(bound->session, &error));
+        bound->count += bound->arguments[i].length > 0 && strcmp(op->fields[i].name, "weight") == 0;
     }
     if (SQL_WITH_CALL(bound->session, sql_default_parameters(bound->session, op, bound->arguments, &error), &error) !=
         SLUICE_OK)
         duck.bind_set_error(info, sql_note_failure(bound->session, &error));
-    for (uint32_t i = 0; i < count; i++)
+    for (uint32_t i = 0; i < bound->count; i++)
         sql_add_column(info, columns[i].name, &(st_column_spec){.type = columns[i].type});
     duck.bind_set_bind_data(info, bound, free_traversal);
 }
@@ -117,7 +119,7 @@ static void bind_neighbors(void *info)
 
 static void bind_path(void *info)
 {
-    bind_traversal(info, &op_path_def, PATH_COLUMNS);
+    bind_traversal(info, &op_path_def, PATH_COLUMNS - 1);
 }
 
 static sluice_status add_row(void *context, const st_node *document, sluice_error *err)
@@ -127,6 +129,9 @@ static sluice_status add_row(void *context, const st_node *document, sluice_erro
         const st_node *value = op_member(document, columns[i].name);
         if (columns[i].type == ST_INT64)
             PF_TRY(st_append_i64(rows->builders[i], (int64_t)op_member_number(document, columns[i].name), err));
+        else if (value && columns[i].type == ST_FLOAT64)
+            PF_TRY(st_value_parse(&(st_column_spec){.type = ST_FLOAT64}, value->text, value->length, rows->builders[i],
+                                  err));
         else if (value && value->kind == ST_NODE_STRING)
             PF_TRY(st_append_bytes(rows->builders[i], value->text, value->length, err));
         else

@@ -12,6 +12,7 @@
 #include "platform/files/spill.h"
 #include "platform/process/terminal.h"
 #include "platform/reason.h"
+#include "query/value/convert.h"
 #include "store/read/element_text.h"
 #include "store/read/row_json.h"
 #include <stdlib.h>
@@ -39,6 +40,7 @@ static const op_field path_fields[] = {
     {"to-type", 0, OP_TEXT, "TYPE", "the type or label of the last node", OP_OPERAND | OP_REQUIRED},
     {"to-key", 0, OP_TEXT, "KEY", "its key or a unique value", OP_OPERAND | OP_REQUIRED},
     {"max-depth", 0, OP_NUMBER, "N", "the maximum number of hops (default: no limit)", 0},
+    {"weight", 0, OP_TEXT, "PROPERTY", "minimize the sum of this edge property, and print it as cost", 0},
     OUTPUT_FIELDS,
     {0},
 };
@@ -239,6 +241,8 @@ static sluice_status put_document(listing *list, const st_hop *hop, sluice_error
         op_put_text(json, "edge", name);
         op_put_text(json, "direction", !hop->edge ? NULL : hop->backward ? "in" : "out");
     }
+    if (list->walk.weight)
+        op_put_double(json, "cost", list->walk.cost);
     if (list->names.number > 0) {
         op_put_object(json, "properties");
         for (uint64_t i = 0; i < list->names.number; i++) {
@@ -264,6 +268,10 @@ static sluice_status put_row(listing *list, const st_hop *hop, sluice_error *err
         PF_TRY(op_walk_edge_type(&list->walk, hop, &name, err));
         PF_TRY(op_table_text(table, name ? name : "", err));
         PF_TRY(op_table_text(table, !hop->edge ? "" : hop->backward ? "in" : "out", err));
+    }
+    if (list->walk.weight) {
+        char cost[QY_SCALAR_TEXT];
+        PF_TRY(op_table_cell(table, cost, qy_format_scalar(qy_float(list->walk.cost), cost), err));
     }
     for (uint64_t i = 0; i < list->names.number + list->captions; i++) {
         PF_TRY(list->captions ? format_caption(list, &hop->node, err) : format_property(list, hop, i, err));
@@ -331,8 +339,8 @@ static sluice_status put_dot_hop(listing *list, const st_hop *hop, sluice_error 
 /* Late, so that a refused request prints nothing. */
 static sluice_status begin_output(listing *list, sluice_error *err)
 {
-    static const char *const heads[] = {"type", "key", "depth", "edge", "direction"};
-    uint32_t fixed = list->is_path ? 5 : 3, count = fixed + (uint32_t)list->names.number;
+    static const char *const heads[] = {"type", "key", "depth", "edge", "direction", "cost"};
+    uint32_t fixed = list->walk.weight ? 6 : list->is_path ? 5 : 3, count = fixed + (uint32_t)list->names.number;
     bool begun = list->begun;
     list->begun = true;
     if (begun || list->format == DOCUMENTS)
@@ -457,7 +465,10 @@ static sluice_status run_neighbors(op_call *call, sluice_error *err)
 
 static sluice_status run_path(op_call *call, sluice_error *err)
 {
-    return run_listing((listing){.call = call, .is_path = true}, "max-depth", UINT32_MAX, err);
+    const char *weight = op_text(call, "weight");
+    if (weight && op_given(call, "max-depth"))
+        return pf_fail(err, SLUICE_USAGE, "--weight cannot be combined with --max-depth");
+    return run_listing((listing){.call = call, .is_path = true, .walk.weight = weight}, "max-depth", UINT32_MAX, err);
 }
 
 const op_def op_neighbors_def = {

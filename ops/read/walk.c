@@ -1,5 +1,6 @@
 /* See walk.h. */
 #include "ops/read/walk.h"
+#include "query/graph/subgraph.h"
 #include "store/read/endpoint_key.h"
 #include "store/read/rule_values.h"
 
@@ -144,6 +145,111 @@ static sluice_status accepts(void *context, const st_type_def *edge, uint64_t pl
     return SLUICE_OK;
 }
 
+/* ---- a cheapest path. In a graph without writes, a reference is a type's index and a place. ---- */
+
+static const st_type_def *types_of(const op_walk *walk)
+{
+    return st_snapshot_view(walk->snapshot)->schema->types;
+}
+
+static sluice_status accepts_ref(void *context, qy_ref edge, bool *ret_accepts, sluice_error *err)
+{
+    const op_walk *walk = context;
+    *ret_accepts = walk->follows[edge.table];
+    return *ret_accepts ? accepts(context, &types_of(walk)[edge.table], edge.id, ret_accepts, err) : SLUICE_OK;
+}
+
+typedef struct poller {
+    const st_traversal *how;
+    uint64_t steps;
+} poller;
+
+static sluice_status poll_sometimes(void *context, uint64_t steps, sluice_error *err)
+{
+    poller *own = context;
+    if ((own->steps += steps) < ST_WATCH_ROWS || !own->how->poll)
+        return SLUICE_OK;
+    own->steps = 0;
+    return own->how->poll(own->how->context, err);
+}
+
+/* So that other tables are not read. A shared type has no single name. */
+static sluice_status name_types(const op_walk *walk, qy_subgraph *sub)
+{
+    const st_schema *schema = st_snapshot_view(walk->snapshot)->schema;
+    qy_names names = {0};
+    PF_TRY(PF_ARENA_NEW(sub->work, names.items, schema->type_count, sub->err));
+    for (uint32_t i = 0; i < schema->type_count; i++) {
+        if (!walk->follows[i])
+            continue;
+        if (schema->types[i].shared)
+            return SLUICE_OK;
+        const char *label = st_type_label(&schema->types[i], 0);
+        names.items[names.count++] = (qy_name){.text = label, .length = (uint32_t)strlen(label)};
+    }
+    sub->types = names;
+    return SLUICE_OK;
+}
+
+static sluice_status read_key(const op_walk *walk, qy_value node, st_endpoint_key *room, st_node_key *ret_key,
+                              sluice_error *err)
+{
+    const st_type_def *type = &types_of(walk)[node.table];
+    st_table_reader *reader = NULL;
+    PF_TRY(st_table_reader_get(walk->snapshot, type->table, &reader, err));
+    PF_TRY(st_endpoint_key_at(reader, NULL, node.id, 0, room, err));
+    *ret_key = (st_node_key){type, room->list, room->count, room->row};
+    return SLUICE_OK;
+}
+
+static sluice_status report_cheapest(op_walk *walk, const st_traversal *how, qy_subgraph *sub, sluice_error *err)
+{
+    qy_path_request request = {.accepts = walk->follows ? accepts_ref : NULL, .context = walk};
+    qy_value path;
+    double *costs = NULL;
+    for (uint32_t i = 0; i < 2; i++) {
+        const st_node_key *key = i == 0 ? &walk->start.key : &walk->goal.key;
+        uint64_t place = 0;
+        PF_TRY(op_walk_locate(walk, key, &place, err));
+        PF_TRY(qy_stored_ref(sub->graph, (uint32_t)(key->type - types_of(walk)), place, &request.ends[i], err));
+    }
+    if (walk->follows)
+        PF_TRY(name_types(walk, sub));
+    PF_TRY(qy_cheapest_path(sub, &request, sub->work, &path, &costs));
+    for (uint32_t i = 0; i < path.length; i += 2) {
+        st_hop hop = {.depth = i / 2};
+        st_endpoint_key keys[2];
+        if (i > 0) {
+            qy_ref from, to;
+            PF_TRY(qy_graph_endpoints(sub->graph, qy_ref_of(path.items[i - 1]), &from, &to, err));
+            hop.backward = from.id == path.items[i].id && from.table == path.items[i].table;
+            hop.edge = &types_of(walk)[path.items[i - 1].table];
+            hop.place = path.items[i - 1].id;
+            PF_TRY(read_key(walk, path.items[i - 2], &keys[1], &hop.previous, err));
+        }
+        PF_TRY(read_key(walk, path.items[i], &keys[0], &hop.node, err));
+        walk->cost = costs[hop.depth];
+        PF_TRY(how->each(how->context, &hop, err));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status cheapest_path(op_walk *walk, const st_traversal *how, sluice_error *err)
+{
+    pf_arena work = {0};
+    poller polls = {.how = how};
+    qy_subgraph sub = {.direction = how->direction,
+                       .weight = {.text = walk->weight, .length = (uint32_t)strlen(walk->weight)},
+                       .work = &work,
+                       .err = err};
+    PF_TRY(qy_graph_open(walk->snapshot, NULL, &sub.graph, err));
+    qy_graph_begin(sub.graph, (st_watch){poll_sometimes, &polls});
+    const sluice_status status = report_cheapest(walk, how, &sub, err);
+    qy_graph_close(sub.graph);
+    pf_arena_free(&work);
+    return status;
+}
+
 /* ---- the walk ---- */
 
 sluice_status op_walk_run(op_walk *walk, const char *const *edges, size_t edge_count, st_traversal how,
@@ -158,6 +264,8 @@ sluice_status op_walk_run(op_walk *walk, const char *const *edges, size_t edge_c
     if (!walk->goal.source)
         return st_neighbours(walk->snapshot, &how, &walk->start.key, err);
     PF_TRY(require_node(&walk->goal, err));
+    if (walk->weight)
+        return cheapest_path(walk, &how, err);
     return st_shortest_path(walk->snapshot, &how, &walk->start.key, &walk->goal.key, err);
 }
 

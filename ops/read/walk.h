@@ -18,8 +18,10 @@ typedef struct op_walk_end {
     bool found; /* else only key.type is set, to one of the source's types */
 } op_walk_end;
 
-typedef struct op_walk { /* zeroed, except for `snapshot` */
+typedef struct op_walk { /* zeroed, except for the first two */
     st_snapshot *snapshot;
+    const char *weight; /* the property whose sum a path minimizes; NULL: the number of edges */
+    double cost;        /* that sum, up to the hop that is being reported */
     op_walk_end start, goal;
     PF_ARRAY(st_source *) edges; /* none: all */
     bool *follows, *whole;       /* by type: some of its edges; all of them */

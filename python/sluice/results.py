@@ -206,3 +206,31 @@ class Hop(NamedTuple):
     edge: Optional[str]
     direction: Optional[str]
     properties: Optional[Dict[str, Any]]
+
+    @property
+    def cost(self) -> float:
+        """The sum of the weights up to this node; without `weight`, its depth. It is not part of the tuple."""
+        return float(self.depth)
+
+
+@dataclasses.dataclass(init=False, eq=False)
+class WeightedHop(Hop):  # type: ignore[misc]
+    """Still unpacks into six values. Like NeighborWithColumns, it gives pandas one more."""
+
+    type: str
+    key: Any
+    depth: int
+    edge: Optional[str]
+    direction: Optional[str]
+    properties: Optional[Dict[str, Any]]
+    cost: float = 0.0
+    ndim = 0
+
+    @classmethod
+    def _of(cls, line: Dict[str, Any]) -> Hop:
+        hop = cls._make(map(line.get, cls._fields))
+        hop.cost = float(line["cost"])
+        return hop
+
+    def _asdict(self) -> Dict[str, Any]:
+        return {**super()._asdict(), "cost": self.cost}

@@ -24,7 +24,7 @@ from .elements import parameters_text
 from .errors import SluiceError, batches
 from .feed import change_from_c
 from .result import Result
-from .results import Change, Hop, Neighbor, NeighborWithColumns
+from .results import Change, Hop, Neighbor, NeighborWithColumns, WeightedHop
 from .table import Table, extra_members, text_type, to_networkx
 
 if TYPE_CHECKING:
@@ -216,16 +216,22 @@ class Snapshot:
 
     def shortest_path(self, type: str, key: Any, to_type: str, to_key: Any, *,
                       edge: str | Sequence[str] | None = None, direction: str = "out",
-                      max_depth: int | None = None, columns: Sequence[str] = ()) -> list[Hop]:
-        """The nodes of a path with the fewest edges, both ends included; empty if there is none."""
+                      max_depth: int | None = None, columns: Sequence[str] = (),
+                      weight: str | None = None) -> list[Hop]:
+        """The nodes of a path with the fewest edges, both ends included; empty if there is none.
+
+        With `weight`, the path has the least sum of that edge property, and each hop's `cost` is the sum so far.
+        """
         try:
             done = self._run("path", type=type, key=_key_text(key), to_type=to_type, to_key=_key_text(to_key),
-                             edge=_edges(edge), direction=direction, max_depth=max_depth, columns=joined(columns))
+                             edge=_edges(edge), direction=direction, max_depth=max_depth, columns=joined(columns),
+                             weight=weight)
         except SluiceError as error:
             if error.reason == "no_path":
                 return []
             raise
-        return [Hop._make(map(line.get, Hop._fields)) for line in done.lines]
+        return [Hop._make(map(line.get, Hop._fields)) if weight is None else WeightedHop._of(line)
+                for line in done.lines]
 
     def search(self, type: str, text: str | None = None, **options: Any) -> pyarrow.Table:
         """The `limit` (default: 10) rows that best match `text`, `vector` or both, best first, with a column _score.

@@ -371,6 +371,8 @@ sluice_status qy_links_list(qy_graph *graph, qy_table *edges, const st_link_rang
 sluice_status qy_links_count(qy_graph *graph, qy_table *edges, uint32_t end, uint64_t node, uint64_t limit,
                              uint64_t *ret_count, sluice_error *err);
 sluice_status qy_links_endpoint(qy_graph *graph, qy_ref edge, uint32_t end, uint64_t *ret_place, sluice_error *err);
+/* Opens edges->links, with a topology if so many lookups pay for one. */
+sluice_status qy_links_expect(qy_graph *graph, qy_table *edges, uint64_t lookups, sluice_error *err);
 /* Completes graph->probes. */
 sluice_status qy_links_record(qy_graph *graph, sluice_error *err);
 

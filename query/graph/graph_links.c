@@ -54,6 +54,13 @@ sluice_status qy_links_endpoint(qy_graph *graph, qy_ref edge, uint32_t end, uint
     return st_links_endpoint(edges->links, edge.id, end, ret_place, err);
 }
 
+sluice_status qy_links_expect(qy_graph *graph, qy_table *edges, uint64_t lookups, sluice_error *err)
+{
+    if (!edges->links)
+        PF_TRY(open_links(graph, edges, err));
+    return st_links_charge(edges->links, lookups, err);
+}
+
 static sluice_status record(qy_graph *graph, const qy_table *edges, uint32_t end, uint64_t node, sluice_error *err)
 {
     graph->links.count = 0;

@@ -7,6 +7,7 @@
 #include "query/plan/plan.h"
 
 #include "platform/test_switch.h"
+#include "query/run/procedure_algo.h"
 
 #include <math.h>
 
@@ -142,7 +143,8 @@ static sluice_status add_outer(qy_planner *p, const qy_op_type *type, qy_planner
 
 static sluice_status plan_procedure(qy_planner *p, const qy_clause *clause)
 {
-    p->rows = fmin(p->rows * LIST_ITEMS, QY_MAX_ESTIMATE);
+    const double nodes = qy_yields_each_node(clause->procedure) ? qy_graph_estimate_nodes(p->graph, NULL) : 0;
+    p->rows = fmin(p->rows * fmax(nodes, LIST_ITEMS), QY_MAX_ESTIMATE);
     PF_TRY(qy_add_op(p, &qy_op_procedure));
     return clause->where ? qy_add_filter(p, clause->where) : SLUICE_OK;
 }

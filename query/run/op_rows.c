@@ -137,8 +137,12 @@ static sluice_status procedure_row(qy_run *run, qy_op *op, qy_state *s, bool *ke
         if (arguments[i].kind == QY_INTEGER && strcmp(input->type, "FLOAT") == 0)
             arguments[i] = qy_float(qy_real(arguments[i]));
     }
-    qy_graph_set_caller(run->graph, (qy_caller){run->options.parameters, &run->arena, &run->warning, &run->cx});
+    s->scratch.budget = s->kept.budget; /* it is empty before the first call */
+    pf_arena_reset(&s->kept);
+    qy_graph_set_caller(
+        run->graph, (qy_caller){run->options.parameters, &run->arena, &run->warning, &run->cx, &s->scratch, &s->kept});
     PF_TRY(procedure->call(procedure, run->graph, arguments, &s->row, &s->value, run->cx.err));
+    pf_arena_reset(&s->scratch);
     s->next = 0;
     s->count = procedure->output_count && !qy_cursor_of_rows(s->value) ? s->value.length : 1;
     return qy_tick(run, s->count);
@@ -148,10 +152,10 @@ static sluice_status procedure_step(qy_run *run, qy_op *op, qy_state *s, bool *f
 {
     const qy_procedure_cursor *cursor = qy_cursor_of_rows(s->value);
     const qy_value *row = NULL;
-    if (cursor) {
+    if (cursor && !cursor->fill)
         pf_arena_reset(&s->kept);
+    if (cursor)
         PF_TRY(cursor->next(cursor->state, &s->kept, &row));
-    }
     *found = cursor ? row != NULL : s->next < s->count;
     if (*found)
         QY_EACH (item, op->clause->items)

@@ -11,6 +11,8 @@ typedef struct qy_procedure_cursor {
     /* Sets `row` to the outputs, in `arena`, or to NULL at the end. The caller's context has the arena of the call. */
     sluice_status (*next)(void *state, pf_arena *arena, const qy_value **row);
     void *state;
+    /* Optional, for values that need no arena: puts up to `limit` rows into a vector for each output. Returns their number. */
+    size_t (*fill)(void *state, size_t limit, qy_value *const *columns);
 } qy_procedure_cursor;
 
 static inline qy_value qy_cursor_as_rows(const qy_procedure_cursor *cursor)

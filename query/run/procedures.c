@@ -2,6 +2,7 @@
 #include "platform/check.h"
 #include "query/apoc/apoc.h"
 #include "query/graph/graph_rules.h"
+#include "query/run/procedure_algo.h"
 #include "query/run/procedure_listing.h"
 #include "query/run/procedure_search.h"
 #include <math.h>
@@ -170,7 +171,7 @@ static const qy_procedure procedures[] = {
 const qy_procedure *qy_procedure_at(size_t index)
 {
     const size_t count = sizeof procedures / sizeof *procedures;
-    static const qy_procedure *const tables[] = {qy_apoc_writers, qy_apoc_paths, qy_apoc_schemas};
+    static const qy_procedure *const tables[] = {qy_algorithms, qy_apoc_writers, qy_apoc_paths, qy_apoc_schemas};
     if (index < count)
         return &procedures[index];
     index -= count;

@@ -12,6 +12,8 @@ typedef struct qy_caller {
     pf_arena *arena;      /* lives as long as the run */
     const char **warning; /* NULL until a procedure sets it, to a text in that arena */
     qy_context *cx;       /* with the arena and the error of the call */
+    /* These may spill. The first is released after the call; the second lasts as long as a cursor that has `fill`. */
+    pf_arena *work, *kept;
 } qy_caller;
 void qy_graph_set_caller(qy_graph *graph, qy_caller caller); /* before each call */
 qy_context *qy_caller_context(const qy_graph *graph);        /* until the procedure runs a nested statement */

@@ -280,6 +280,11 @@ static sluice_status find_procedure(qy_parser *p, uint32_t at, const char *name,
         pf_hint(p->err, "join its two statements, as in MATCH (n) CALL (n) { ... } IN TRANSACTIONS");
     else if (nearest.best)
         pf_hint(p->err, "did you mean %s?", nearest.best);
+    else if (strncmp(name, "gds.", 4) == 0 || strstr(name, "algo."))
+        pf_hint(p->err, "use algo.pageRank, algo.betweenness, algo.components, algo.strongComponents, algo.communities "
+                        "or algo.cheapestPath, which need no projection");
+    else
+        pf_hint(p->err, "SHOW PROCEDURES lists the procedures");
     return SLUICE_INPUT_SYNTAX;
 }
 

@@ -5,6 +5,7 @@
 #include "query/vector/pipeline.h"
 
 #include "query/graph/graph_vectors.h"
+#include "query/run/procedure_cursor.h"
 
 #define MEMORY_PARTS   8                 /* of the limit, vectors take one; so do the values that they point to */
 #define COMPUTED_BYTES ((size_t)2 << 20) /* of such values in one batch */
@@ -45,6 +46,20 @@ sluice_status qy_stage_fill(qy_flow *flow, qy_stage_state *stage, size_t count)
 
 /* ---- producing ---- */
 
+static sluice_status collect_outputs(qy_flow *flow, qy_stage_state *stage, const qy_procedure_cursor *cursor)
+{
+    const qy_clause *clause = stage->plan->op->clause;
+    qy_value *outputs[QY_MAX_COLUMNS] = {0};
+    for (size_t i = 0; i < clause->procedure->output_count; i++)
+        PF_TRY(QY_NEW_VECTOR(flow, stage, outputs[i]));
+    QY_EACH (item, clause->items)
+        QY_EACH_COLUMN (column, qy_column_of(flow->plan, item->slot))
+            stage->batch.columns[column] = (qy_vector){outputs[item->field], SIZE_MAX};
+    const size_t count = cursor->fill(cursor->state, flow->width, outputs);
+    stage->ended = count < flow->width;
+    return qy_stage_fill(flow, stage, count);
+}
+
 static sluice_status collect_rows(qy_flow *flow, qy_stage_state *stage)
 {
     qy_run *run = flow->run;
@@ -59,6 +74,8 @@ static sluice_status collect_rows(qy_flow *flow, qy_stage_state *stage)
         pf_arena_reset(&s->row);
         PF_TRY(op->type->row(run, op, s, &found));
     }
+    if (op->type == &qy_op_procedure)
+        return collect_outputs(flow, stage, qy_cursor_of_rows(s->value));
     QY_EACH_COLUMN (column, stage->plan->live)
         PF_TRY(qy_stage_column(flow, stage, flow->plan->slots[column], &columns[column]));
     for (; found && count < flow->width; count += found) {

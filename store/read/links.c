@@ -51,8 +51,7 @@ static bool is_ready(const st_links *links)
     return st_topology_is_ready(&links->topology);
 }
 
-/* With an owner, the topology may be ready afterwards. */
-static sluice_status charge(st_links *links, uint64_t lookups, sluice_error *err)
+sluice_status st_links_charge(st_links *links, uint64_t lookups, sluice_error *err)
 {
     const st_links_owner *owner = &links->owner;
     if (is_ready(links))
@@ -211,7 +210,7 @@ static sluice_status match(probe at, sluice_error *err)
     if (!links->exact[at.end])
         PF_TRY(drop_other_keys(&at, err));
     PF_TRY(match_in_runs(&at, err));
-    return charge(links, links->found.count, err);
+    return st_links_charge(links, links->found.count, err);
 }
 
 /* ---- by key ---- */
@@ -290,7 +289,7 @@ static sluice_status find_node(st_links *links, uint32_t end, const st_endpoint_
 sluice_status st_links_endpoint(st_links *links, uint64_t edge, uint32_t end, uint64_t *ret_node, sluice_error *err)
 {
     st_endpoint_key key;
-    PF_TRY(charge(links, 1, err));
+    PF_TRY(st_links_charge(links, 1, err));
     PF_TRY(read_key(links, links->edges, NULL, edge, end, &key, err));
     return find_node(links, end, &key, ret_node, err);
 }
@@ -332,7 +331,7 @@ static __attribute__((noinline)) sluice_status look_up(st_links *links, uint32_t
     for (uint64_t path = st_mix(key); *slot && (*slot)->key != key; path <<= 2)
         slot = &(*slot)->children[path >> 62];
     *ret_list = *slot ? (*slot)->list : (link_list){0};
-    PF_TRY(charge(links, 1, err));
+    PF_TRY(st_links_charge(links, 1, err));
     if (is_ready(links) || ret_list->items || ret_list->count > limit)
         return SLUICE_OK;
     PF_TRY(match_node(links, end, node, limit, err));
@@ -457,9 +456,9 @@ sluice_status st_links_next(st_links *links, const st_frontier *frontier, uint32
     *ret_scans = scan_is_faster(frontier, links->edges->list.fragments[fragment].fragment.rows) ||
                  !gather_from_run(links, frontier, fragment, 0) || !gather_from_run(links, frontier, fragment, 1);
     if (*ret_scans)
-        return charge(links, 1, err);
+        return st_links_charge(links, 1, err);
     PF_ARRAY_SORT(&links->in_run, by_place);
     *ret_edges = links->in_run.items;
     *ret_count = links->in_run.count;
-    return charge(links, frontier->counts[0] + frontier->counts[1] + (*ret_count > 0 ? OPEN_LOOKUPS : 0), err);
+    return st_links_charge(links, frontier->counts[0] + frontier->counts[1] + (*ret_count > 0 ? OPEN_LOOKUPS : 0), err);
 }

@@ -44,6 +44,8 @@ typedef struct st_links { /* callers may read these members */
 sluice_status st_links_open(st_snapshot *snapshot, const st_type_def *edge, const st_links_owner *owner,
                             st_links **ret_links, sluice_error *err);
 void st_links_close(st_links *links); /* NULL allowed */
+/* Counts lookups that are about to be made. With an owner, the topology may be ready afterwards. */
+sluice_status st_links_charge(st_links *links, uint64_t lookups, sluice_error *err);
 
 /* ---- by place; these need an owner ---- */
 

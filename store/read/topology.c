@@ -306,3 +306,26 @@ uint64_t st_topology_endpoint(const st_topology *topology, uint32_t end, uint64_
     const uint32_t slot = *tp_slot(topology->kept->nodes[end], hash);
     return slot ? node_place(topology->kept->nodes[end], topology->nodes[end], slot - 1) : ST_NO_PLACE;
 }
+
+st_topology_base st_topology_base_of(const st_topology *topology)
+{
+    PF_ASSERT(st_topology_is_ready(topology));
+    const tp_kept *kept = topology->kept;
+    st_topology_base base = {
+        .edges = kept->base.header->edges, .rows = kept->cut, .dead = kept->mark_count > 0 ? kept->marked : NULL};
+    for (uint32_t end = 0; end < 2; end++) {
+        base.nodes[end] = kept->base.header->nodes[end];
+        base.starts[end] = kept->base.starts[end];
+        base.links[end] = kept->base.links[end];
+        base.numbers[end] = kept->nodes[end]->numbers;
+        base.number_count[end] = kept->nodes[end]->count;
+    }
+    return base;
+}
+
+const uint32_t *st_topology_overlay_ends(const st_topology *topology, uint64_t edge)
+{
+    const uint32_t index = tp_row_number(&topology->kept->edges, edge) - topology->kept->cut;
+    PF_ASSERT(st_topology_is_ready(topology) && index < topology->kept->added_count);
+    return topology->kept->added[index].nodes;
+}

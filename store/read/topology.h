@@ -75,6 +75,24 @@ uint64_t st_topology_degree(const st_topology *topology, uint32_t end, uint64_t 
 /* The node for the hash of a live edge's endpoint. ST_NO_PLACE if the table is damaged. */
 uint64_t st_topology_endpoint(const st_topology *topology, uint32_t end, uint64_t hash);
 
+/* For passes over all edges: the arrays of the *base*, which has the edges of the first fragments. The later ones are in the
+ * *overlay*. A *row number* counts through a table's fragments. Node numbers depend on the topology's history. */
+typedef struct st_base_link {
+    uint32_t far, edge; /* a node number and a row number */
+} st_base_link;
+typedef struct st_topology_base { /* pairs are by end */
+    uint32_t nodes[2], edges;
+    uint32_t rows;                /* the edges from this row number on are another snapshot's */
+    const uint32_t *starts[2];    /* by node number below `nodes`, and one more: its first link */
+    const st_base_link *links[2]; /* by node, then by edge */
+    const uint64_t *dead;         /* a bit for each edge; NULL: none is set */
+    const uint32_t *numbers[2];   /* of nodes, by row number */
+    uint32_t number_count[2];
+} st_topology_base;
+st_topology_base st_topology_base_of(const st_topology *topology);
+/* The two node numbers of the edge at this place. */
+const uint32_t *st_topology_overlay_ends(const st_topology *topology, uint64_t edge);
+
 /* For gc: sets *ret_file to the listed file of this table, if the view has all fragments that it was made from; else to NULL. */
 sluice_status st_topology_current_file(st_graph *graph, const st_view *view, const st_type_def *edge,
                                        const st_index_listing *files, const st_index_entry **ret_file,

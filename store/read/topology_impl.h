@@ -57,9 +57,7 @@ typedef struct tp_nodes {
     uint64_t *plain;
 } tp_nodes;
 
-typedef struct tp_link {
-    uint32_t far, edge; /* a node number and a row number */
-} tp_link;
+typedef st_base_link tp_link;
 
 typedef struct tp_header {
     pf_xxh128 checksum; /* of all later bytes; only in a file */

@@ -1,0 +1,69 @@
+/*
+ * A subgraph: the nodes with one of some labels, and the relationships of some types between them, for algorithms.
+ * The invariants of graph.h hold, and no result depends on a cache.
+ *
+ *   subgraph.c         members and weights
+ *   subgraph_arrays.c  all of it, as compressed sparse rows
+ *   subgraph_path.c    a cheapest path, which reads only the surroundings of its ends
+ */
+#ifndef QUERY_GRAPH_SUBGRAPH_H
+#define QUERY_GRAPH_SUBGRAPH_H
+
+#include "query/algo/kernels.h"
+#include "query/graph/graph.h"
+
+#define QY_WEIGHT_ROWS 256
+
+typedef struct qy_subgraph {
+    qy_graph *graph;
+    qy_names labels, types; /* none: all */
+    st_direction direction;
+    qy_name weight; /* without a text, every weight is 1 */
+    bool positive;  /* a weight of 0 is invalid too */
+    pf_arena *work; /* the caller releases it */
+    sluice_error *err;
+} qy_subgraph;
+
+/* ---- subgraph.c ---- */
+
+/* For callers outside a statement, which know a type's index in the snapshot's schema and a live row's place. */
+sluice_status qy_stored_ref(qy_graph *graph, uint32_t type, uint64_t place, qy_ref *ret_row, sluice_error *err);
+sluice_status qy_subgraph_has(const qy_subgraph *sub, qy_ref node, bool *ret_has);
+/* Of at most QY_WEIGHT_ROWS relationships. An invalid weight becomes NaN. */
+sluice_status qy_subgraph_weights(qy_subgraph *sub, const qy_ref *relationships, size_t count, double *weights);
+/* The error for such a weight. */
+sluice_status qy_fail_weight(qy_subgraph *sub, qy_ref relationship);
+
+/* ---- subgraph_arrays.c ---- */
+
+typedef struct qy_node_range { /* consecutive ids */
+    uint64_t id;
+    uint32_t count;
+    uint16_t table;
+} qy_node_range;
+
+typedef struct qy_numbering {
+    uint32_t count;
+    PF_ARRAY(qy_node_range) ranges; /* in the order of the numbers */
+    struct qy_numbered_table *tables_;
+} qy_numbering;
+
+/* Numbers the nodes in the order of a scan. The ranges are in `arena`, and the rest is working memory. */
+sluice_status qy_subgraph_nodes(qy_subgraph *sub, pf_arena *arena, qy_numbering *ret_nodes);
+uint32_t qy_node_number(const qy_numbering *nodes, qy_ref node); /* or QY_ABSENT */
+/* With the wanted sides. A node's links are in the order of a scan. They are valid until the next read of the graph. */
+sluice_status qy_subgraph_network(qy_subgraph *sub, const qy_numbering *nodes, bool out, bool in, qy_network *ret_net);
+
+/* ---- subgraph_path.c ---- */
+
+typedef struct qy_path_request {
+    qy_ref ends[2];
+    /* Optional: chooses among the subgraph's relationships. */
+    sluice_status (*accepts)(void *context, qy_ref relationship, bool *ret_accepts, sluice_error *err);
+    void *context;
+} qy_path_request;
+/* The path is null if there is none. It and the cost up to each of its nodes are in `arena`. */
+sluice_status qy_cheapest_path(qy_subgraph *sub, const qy_path_request *request, pf_arena *arena, qy_value *ret_path,
+                               double **ret_costs);
+
+#endif

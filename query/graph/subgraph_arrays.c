@@ -1,0 +1,406 @@
+/*
+ * A subgraph as compressed sparse rows (subgraph.h).
+ *
+ * Each edge table is a *part*. Its first rows come from the base of its topology (store/read/topology.h), if it has one.
+ * The others, and the pending ones, are listed as *loose* edges. A counting sort joins the parts. A base that equals the
+ * result is borrowed instead.
+ *
+ * Invariants:
+ *   1. The arrays are the same with any topology and with none, so seeded results repeat in another process.
+ *   2. Every table that may have a member is recorded as scanned.
+ *   3. Only a member's weight can be an error.
+ */
+#include "platform/check.h"
+#include "platform/process/memory.h"
+#include "query/graph/graph_impl.h"
+#include "query/graph/subgraph.h"
+#include <math.h>
+
+#define SPARSE_SHARE                                                                                                   \
+    32u           /* with so many nodes for each edge, looking up endpoints is faster than a pass over the nodes */
+#define AHEAD 24u /* links, for prefetching */
+
+typedef struct qy_numbered_table {
+    uint32_t *firsts; /* by fragment: its first row number. The pending rows are one more fragment */
+    uint32_t fragments;
+    uint32_t *numbers; /* of nodes, by row number; NULL if none can be a member */
+    bool partial;      /* a live stored node may be no member */
+} numbered_table;
+
+typedef struct loose_edge {
+    uint32_t ends[2];
+    double weight;
+} loose_edge;
+
+typedef struct part {
+    qy_table *table;
+    numbered_table rows;
+    st_topology_base base; /* zero without a topology */
+    uint32_t *numbers[2];  /* by end and the topology's node number */
+    bool partial, renumbered;
+    const uint64_t *dropped; /* a bit for each row of the base; NULL: none */
+    double *weights;         /* by row of the base */
+    PF_ARRAY(loose_edge) loose;
+} part;
+
+typedef struct builder {
+    qy_subgraph *sub;
+    const qy_numbering *nodes;
+    PF_ARRAY(part) parts;
+    qy_refs rows;
+} builder;
+
+/* Not zeroed, and on large pages: the first touch of memory is much of the cost. */
+static void *take(const qy_subgraph *sub, size_t count, size_t size)
+{
+    void *items = NULL;
+    if (pf_arena_grow(sub->work, &items, &(size_t){0}, 0, count + 1, size))
+        pf_memory_to_fill(items, count * size);
+    return items;
+}
+
+#define TAKE(sub, array, count) (((array) = take(sub, count, sizeof *(array))) ? SLUICE_OK : pf_fail_memory((sub)->err))
+
+/* Adds the table's rows, dead ones too, to *total. */
+static sluice_status number_rows(qy_subgraph *sub, qy_table *table, numbered_table *ret, uint64_t *total)
+{
+    uint64_t rows = 0;
+    PF_TRY(qy_note_scan(sub->graph, table, sub->err));
+    if (table->rows > 0) {
+        PF_TRY(qy_table_open(sub->graph, table, sub->err));
+        ret->fragments = st_table_reader_fragments(table->reader);
+    }
+    PF_TRY(PF_ARENA_NEW(sub->work, ret->firsts, (size_t)ret->fragments + 2, sub->err));
+    for (uint32_t i = 0; i <= ret->fragments; i++) {
+        rows +=
+            i < ret->fragments ? st_table_reader_list(table->reader)->fragments[i].fragment.rows : table->pending.count;
+        ret->firsts[i + 1] = (uint32_t)rows;
+    }
+    if ((*total += rows) < QY_CSR_MAX)
+        return SLUICE_OK;
+    return pf_fail(sub->err, SLUICE_RESOURCE_LIMIT,
+                   "an algorithm takes fewer than %u nodes and as many relationships; choose labels and types",
+                   QY_CSR_MAX);
+}
+
+static uint32_t row_number(const numbered_table *table, uint64_t id)
+{
+    return table->firsts[id & QY_NEW_ROW ? table->fragments : id >> 32] + (uint32_t)id;
+}
+
+/* ---- nodes ---- */
+
+static bool may_have_members(const qy_subgraph *sub, const qy_table *table)
+{
+    for (size_t i = 0; i < sub->labels.count; i++)
+        if (qy_table_may_match(table, &(qy_names){&sub->labels.items[i], 1}))
+            return true;
+    return sub->labels.count == 0;
+}
+
+static sluice_status number_nodes(qy_subgraph *sub, qy_table *table, pf_arena *arena, qy_refs *rows,
+                                  qy_numbering *nodes)
+{
+    numbered_table *own = &nodes->tables_[table->index];
+    const bool tests = qy_tests_rows(table, &sub->labels);
+    qy_node_range *range = NULL;
+    qy_scan scan = {0};
+    own->partial = table->has_deleted;
+    PF_TRY(TAKE(sub, own->numbers, own->firsts[own->fragments + 1]));
+    memset(own->numbers, 0xff, own->firsts[own->fragments + 1] * sizeof *own->numbers);
+    for (bool done = false, has = true; !done; rows->count = 0) {
+        PF_TRY(qy_table_next_rows(sub->graph, table, &scan, ST_WATCH_ROWS, rows, &done, sub->err));
+        for (size_t i = 0; i < rows->count; i++) {
+            const uint64_t id = rows->items[i].id;
+            if (tests)
+                PF_TRY(qy_subgraph_has(sub, rows->items[i], &has));
+            if (!has) {
+                own->partial = true;
+                continue;
+            }
+            if (!range || range->id + range->count != id) {
+                PF_TRY(PF_ARENA_RESERVE(arena, &nodes->ranges, 1, sub->err));
+                range = &nodes->ranges.items[nodes->ranges.count++];
+                *range = (qy_node_range){id, 0, table->index};
+            }
+            range->count++;
+            own->numbers[row_number(own, id)] = nodes->count++;
+        }
+        PF_TRY(qy_spend(sub->graph, 1 + rows->count, sub->err));
+    }
+    return SLUICE_OK;
+}
+
+sluice_status qy_subgraph_nodes(qy_subgraph *sub, pf_arena *arena, qy_numbering *ret_nodes)
+{
+    uint64_t total = 0;
+    *ret_nodes = (qy_numbering){0};
+    PF_TRY(PF_ARENA_NEW(sub->work, ret_nodes->tables_, sub->graph->schema->type_count, sub->err));
+    QY_EACH_TABLE (table, sub->graph, false, NULL) {
+        qy_refs rows = {0};
+        if (!may_have_members(sub, table))
+            continue;
+        PF_TRY(number_rows(sub, table, &ret_nodes->tables_[table->index], &total));
+        const sluice_status status = number_nodes(sub, table, arena, &rows, ret_nodes);
+        PF_ARRAY_FREE(&rows);
+        PF_TRY(status);
+    }
+    return SLUICE_OK;
+}
+
+uint32_t qy_node_number(const qy_numbering *nodes, qy_ref node)
+{
+    const numbered_table *table = &nodes->tables_[node.table];
+    return table->numbers ? table->numbers[row_number(table, node.id)] : QY_ABSENT;
+}
+
+/* ---- parts ---- */
+
+static const numbered_table *end_nodes(const builder *b, const qy_table *edges, uint32_t end)
+{
+    return &b->nodes->tables_[edges->ends[end].nodes->index];
+}
+
+static sluice_status adopt_base(const builder *b, part *p)
+{
+    p->base = st_topology_base_of(&p->table->links->topology);
+    p->dropped = p->base.dead;
+    for (uint32_t end = 0; end < 2; end++) {
+        const numbered_table *nodes = end_nodes(b, p->table, end);
+        p->partial |= nodes->partial;
+        if (end == 1 && nodes == end_nodes(b, p->table, 0)) {
+            p->numbers[1] = p->numbers[0];
+            break;
+        }
+        PF_TRY(TAKE(b->sub, p->numbers[end], p->base.number_count[end]));
+        memset(p->numbers[end], 0xff, p->base.number_count[end] * sizeof(uint32_t));
+        for (uint32_t row = 0; row < nodes->firsts[nodes->fragments]; row++)
+            if (nodes->numbers[row] != QY_ABSENT) {
+                const uint32_t number = p->base.numbers[end][row];
+                p->numbers[end][number] = nodes->numbers[row];
+                p->renumbered |= number != nodes->numbers[row] && number < p->base.nodes[end];
+            }
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status add_loose(const builder *b, part *p, qy_ref row, double weight)
+{
+    loose_edge edge = {.weight = weight};
+    qy_ref ends[2];
+    if (p->numbers[0] && !(row.id & QY_NEW_ROW)) {
+        const uint32_t *numbers = st_topology_overlay_ends(&p->table->links->topology, row.id);
+        for (uint32_t end = 0; end < 2; end++)
+            edge.ends[end] = p->numbers[end][numbers[end]];
+    } else {
+        PF_TRY(qy_graph_endpoints(b->sub->graph, row, &ends[0], &ends[1], b->sub->err));
+        for (uint32_t end = 0; end < 2; end++)
+            edge.ends[end] = qy_node_number(b->nodes, ends[end]);
+    }
+    if (edge.ends[0] == QY_ABSENT || edge.ends[1] == QY_ABSENT)
+        return SLUICE_OK;
+    if (isnan(weight))
+        return qy_fail_weight(b->sub, row);
+    PF_TRY(PF_ARENA_RESERVE(b->sub->work, &p->loose, 1, b->sub->err));
+    p->loose.items[p->loose.count++] = edge;
+    return SLUICE_OK;
+}
+
+/* The rows of the base are read only for their weights, their types or pending deletions. */
+static sluice_status read_rows(builder *b, part *p)
+{
+    qy_subgraph *sub = b->sub;
+    double weights[QY_WEIGHT_ROWS];
+    uint64_t *dropped = NULL;
+    qy_scan scan = {0};
+    if (p->table->has_deleted || qy_tests_rows(p->table, &sub->types)) {
+        PF_TRY(TAKE(sub, dropped, p->base.rows / 64 + 1));
+        p->dropped = memset(dropped, 0xff, (p->base.rows / 64 + 1) * sizeof *dropped);
+    }
+    if (sub->weight.text)
+        PF_TRY(TAKE(sub, p->weights, p->base.edges));
+    while (!dropped && !p->weights && p->rows.firsts[scan.fragment_] < p->base.rows)
+        scan.fragment_++;
+    sub->graph->reads += p->rows.firsts[scan.fragment_];
+    for (bool done = false; !done; b->rows.count = 0) {
+        PF_TRY(qy_table_next_rows(sub->graph, p->table, &scan, QY_WEIGHT_ROWS, &b->rows, &done, sub->err));
+        PF_TRY(qy_spend(sub->graph, 1 + b->rows.count, sub->err));
+        PF_TRY(qy_keep_matching(sub->graph, p->table, &sub->types, &b->rows, 0, sub->err));
+        PF_TRY(qy_subgraph_weights(sub, b->rows.items, b->rows.count, weights));
+        for (size_t i = 0; i < b->rows.count; i++) {
+            const uint32_t row = row_number(&p->rows, b->rows.items[i].id);
+            if (row >= p->base.rows) {
+                PF_TRY(add_loose(b, p, b->rows.items[i], weights[i]));
+                continue;
+            }
+            if (dropped)
+                dropped[row / 64] &= ~(UINT64_C(1) << row % 64);
+            if (p->weights)
+                p->weights[row] = weights[i];
+        }
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status read_parts(builder *b)
+{
+    qy_subgraph *sub = b->sub;
+    uint64_t total = 0;
+    QY_EACH_TABLE (table, sub->graph, true, &sub->types) {
+        part p = {.table = table};
+        if (!end_nodes(b, table, 0)->numbers || !end_nodes(b, table, 1)->numbers)
+            continue;
+        PF_TRY(number_rows(sub, table, &p.rows, &total));
+        if (table->rows > 0)
+            PF_TRY(qy_links_expect(sub->graph, table, 2 * table->rows, sub->err));
+        PF_TRY(PF_ARENA_RESERVE(sub->work, &b->parts, 1, sub->err));
+        b->parts.items[b->parts.count] = p;
+        b->parts.count += table->rows + table->pending.count > 0;
+    }
+    /* Only now, since opening one topology may discard another. */
+    for (size_t i = 0; i < b->parts.count; i++) {
+        const qy_table *table = b->parts.items[i].table;
+        if (table->rows > (table->ends[0].nodes->rows + table->ends[1].nodes->rows) / SPARSE_SHARE &&
+            st_topology_is_ready(&table->links->topology))
+            PF_TRY(adopt_base(b, &b->parts.items[i]));
+        PF_TRY(read_rows(b, &b->parts.items[i]));
+    }
+    return SLUICE_OK;
+}
+
+/* ---- joining them ---- */
+
+typedef struct side {
+    uint32_t end, nodes;
+    uint32_t *next; /* by node: its count of links, and later the position of its next one */
+    uint32_t *far;
+    double *weights;
+} side;
+
+/* Are all links of its base members? */
+static bool is_complete(const part *p)
+{
+    return !p->partial && !p->dropped && p->base.rows == p->base.edges;
+}
+
+static inline bool is_member(const part *p, uint32_t end, st_base_link link)
+{
+    return link.edge < p->base.rows && !(p->dropped && p->dropped[link.edge / 64] >> link.edge % 64 & 1) &&
+           !(p->partial && p->numbers[!end][link.far] == QY_ABSENT);
+}
+
+static sluice_status fail_row(qy_subgraph *sub, const part *p, uint32_t row)
+{
+    uint64_t fragment = 0;
+    while (p->rows.firsts[fragment + 1] <= row)
+        fragment++;
+    return qy_fail_weight(sub, qy_row(p->table, fragment << 32 | (row - p->rows.firsts[fragment])));
+}
+
+static sluice_status pace(const qy_subgraph *sub, size_t done)
+{
+    return (done + 1) % ST_WATCH_ROWS ? SLUICE_OK : qy_spend(sub->graph, ST_WATCH_ROWS / 4, sub->err);
+}
+
+static sluice_status count_links(const qy_subgraph *sub, const part *p, side to)
+{
+    const uint32_t *starts = p->base.starts[to.end];
+    const bool complete = is_complete(p);
+    for (uint32_t node = 0; node < p->base.nodes[to.end]; node++) {
+        uint32_t count = starts[node + 1] - starts[node];
+        PF_TRY(pace(sub, node));
+        if (p->numbers[to.end][node] == QY_ABSENT)
+            continue;
+        for (uint32_t i = starts[node]; !complete && i < starts[node + 1]; i++)
+            count -= !is_member(p, to.end, p->base.links[to.end][i]);
+        to.next[p->numbers[to.end][node]] += count;
+    }
+    for (size_t i = 0; i < p->loose.count; i++) {
+        to.next[p->loose.items[i].ends[to.end]]++;
+        PF_TRY(pace(sub, i));
+    }
+    return SLUICE_OK;
+}
+
+/* The part is a copy, which no store to the arrays can change. */
+static sluice_status place_links(qy_subgraph *sub, const part *original, side to)
+{
+    const part p = *original;
+    const uint32_t *starts = p.base.starts[to.end], *far = p.numbers[!to.end];
+    const st_base_link *links = p.base.links[to.end];
+    const bool complete = is_complete(&p);
+    for (uint32_t node = 0; node < p.base.nodes[to.end]; node++) {
+        const uint32_t number = p.numbers[to.end][node];
+        PF_TRY(pace(sub, node));
+        if (number == QY_ABSENT)
+            continue;
+        uint32_t at = to.next[number];
+        for (uint32_t i = starts[node], last = starts[node + 1]; i < last; i++) {
+            const st_base_link *ahead = &links[i + AHEAD < p.base.edges ? i + AHEAD : i];
+            if (!complete && !is_member(&p, to.end, links[i]))
+                continue;
+            if (to.weights) {
+                __builtin_prefetch(&p.weights[ahead->edge]);
+                to.weights[at] = p.weights[links[i].edge];
+                if (isnan(to.weights[at]))
+                    return fail_row(sub, original, links[i].edge);
+            }
+            if (p.renumbered)
+                __builtin_prefetch(&far[ahead->far]);
+            to.far[at] = p.renumbered ? far[links[i].far] : links[i].far;
+            if (to.far[at++] >= to.nodes)
+                return pf_fail(sub->err, SLUICE_CORRUPT, "an edge of table %llu has no endpoint",
+                               (unsigned long long)p.table->id);
+        }
+        to.next[number] = at;
+    }
+    for (size_t i = 0; i < p.loose.count; i++) {
+        const uint32_t at = to.next[p.loose.items[i].ends[to.end]]++;
+        to.far[at] = p.loose.items[i].ends[!to.end];
+        if (to.weights)
+            to.weights[at] = p.loose.items[i].weight;
+        PF_TRY(pace(sub, i));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status join_parts(const builder *b, uint32_t end, qy_csr *ret)
+{
+    const part *parts = b->parts.items;
+    const uint32_t nodes = b->nodes->count;
+    side to = {.end = end, .nodes = nodes};
+    uint32_t *starts;
+    if (b->parts.count == 1 && is_complete(parts) && !parts->renumbered && !parts->loose.count && !parts->weights &&
+        parts->base.edges > 0 && parts->base.nodes[0] == nodes && parts->base.nodes[1] == nodes) {
+        *ret = (qy_csr){parts->base.starts[end], &parts->base.links[end]->far, .stride = 2};
+        return SLUICE_OK;
+    }
+    PF_TRY(PF_ARENA_NEW(b->sub->work, starts, (size_t)nodes + 2, b->sub->err));
+    to.next = starts + 2;
+    for (size_t i = 0; i < b->parts.count; i++)
+        PF_TRY(count_links(b->sub, &parts[i], to));
+    for (uint32_t i = 0; i < nodes; i++)
+        starts[i + 2] += starts[i + 1];
+    to.next = starts + 1; /* each ends as the start of the next node */
+    PF_TRY(TAKE(b->sub, to.far, starts[nodes + 1]));
+    if (b->sub->weight.text)
+        PF_TRY(TAKE(b->sub, to.weights, starts[nodes + 1]));
+    for (size_t i = 0; i < b->parts.count; i++)
+        PF_TRY(place_links(b->sub, &parts[i], to));
+    PF_ASSERT(starts[nodes] == starts[nodes + 1]);
+    *ret = (qy_csr){starts, to.far, 1, to.weights};
+    return SLUICE_OK;
+}
+
+sluice_status qy_subgraph_network(qy_subgraph *sub, const qy_numbering *nodes, bool out, bool in, qy_network *ret_net)
+{
+    builder b = {.sub = sub, .nodes = nodes};
+    const sluice_status status = read_parts(&b);
+    PF_ARRAY_FREE(&b.rows);
+    PF_TRY(status);
+    *ret_net = (qy_network){nodes->count, .undirected = sub->direction == ST_BOTH, .arena = sub->work,
+                            .watch = sub->graph->watch, .err = sub->err};
+    if (out)
+        PF_TRY(join_parts(&b, sub->direction == ST_IN, &ret_net->out));
+    return in ? join_parts(&b, sub->direction != ST_IN, &ret_net->in) : SLUICE_OK;
+}
