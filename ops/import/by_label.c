@@ -417,6 +417,9 @@ static sluice_status take_input(lab_pass *pass, lab_input *input, sluice_error *
     const st_source *source = input->source;
 
     pass->input = input;
+    input->warned = pass->inherits && !input->edge; /* by the first pass */
+    for (size_t i = 0; i < input->fields.count; i++)
+        input->fields.items[i].warned |= input->warned;
     PF_TRY(lab_prepare_matching(pass, err));
     PF_TRY(imp_scan_run(&(imp_scan){job, input->table, IMP_ALL_ROWS, take_row, pass, job->options.skip_bad_rows}, err));
     PF_TRY(note_matched(pass, err));
@@ -428,9 +431,6 @@ static sluice_status take_input(lab_pass *pass, lab_input *input, sluice_error *
         if (empty || !type->routes)
             PF_TRY(lab_route_get(pass, source->parts[i].type->table, &(lab_route *){0}, err));
     }
-    if (input->routes && !input->routes->table)
-        return imp_fail(input->table, 0, SLUICE_INPUT_SYNTAX, "without --on-error skip, the first one is reported", err,
-                        "all rows are bad");
     return pf_input_check(file->file, &file->identity, err);
 }
 
@@ -500,6 +500,11 @@ static sluice_status translate(lab_pass *pass, sluice_error *err)
         for (uint32_t i = 0; i < pass->input_count; i++)
             if (pass->inputs[i].edge == edges)
                 PF_TRY(take_input(pass, &pass->inputs[i], err));
+    for (uint32_t i = 0; i < pass->input_count; i++) {
+        pass->input = &pass->inputs[i];
+        if (pass->input->routes && !pass->input->routes->table)
+            PF_TRY(lab_route_rejects(pass, err));
+    }
     imp_keys_clear(job);
     return st_schema_is_large(pass->schema) ? imp_streams_expose(job, err) : imp_streams_flush(job, err);
 }
@@ -569,7 +574,7 @@ static sluice_status count_by_name(lab_pass *pass, co_load_result *result, sluic
         IMP_EACH (const lab_route, route, input->routes) {
             struct rest *rest = &rests[position_of(pass, route->table)];
             const uint64_t own = route->rows < rest->rows || pass->job->basis.overwrites ? route->rows : rest->rows;
-            if (!rest->loaded)
+            if (!rest->loaded || route->borrowed)
                 continue;
             *(rest->last = &input->rows) += own;
             rest->rows = pass->job->basis.overwrites ? 0 : rest->rows - own;

@@ -242,12 +242,14 @@ typedef struct lab_route {
     uint64_t table, rows;
     imp_stream *stream;
     struct lab_target *targets; /* per field */
+    bool borrowed;              /* it has only rejects, and its type is not one of the input's */
 } lab_route;
 /* Valid until the next call. All nodes are placed before an edge type is asked for, so no type changes its position. */
 sluice_status lab_type_get(lab_pass *pass, uint64_t table, lab_type **ret_type, sluice_error *err);
 sluice_status lab_route_get(lab_pass *pass, uint64_t table, lab_route **ret_route, sluice_error *err);
 sluice_status lab_put_row(lab_pass *pass, sluice_error *err);
 sluice_status lab_put_reject(lab_pass *pass, const wk_fault *fault, sluice_error *err);
+sluice_status lab_route_rejects(lab_pass *pass, sluice_error *err); /* after all inputs, for one that has no type */
 sluice_status lab_route_input(lab_pass *pass, const lab_route *route, co_load_input *ret_input, sluice_error *err);
 
 /* label_shares.c */

@@ -10,6 +10,7 @@
 #include "store/schema/grow.h"
 #include "store/schema/placement.h"
 #include "store/state/retype.h"
+#include "worker/ingest/check.h"
 #include <inttypes.h>
 
 typedef struct lab_target {
@@ -295,6 +296,53 @@ done:
     return status;
 }
 
+static sluice_status run_checks(lab_pass *pass, const st_property *property, st_datum value, sluice_error *err)
+{
+    const st_column_spec spec = {.name = property->name, .type = property->type};
+    st_column_builder *builder = NULL;
+    wk_fault fault = {0};
+    st_column column;
+    wk_check check;
+
+    sluice_status status = wk_check_make(property, property->type, false, &check, err);
+    if (status != SLUICE_OK || !check.any)
+        goto done;
+    PF_GOTO(status, done, st_column_builder_new(&spec, &builder, err));
+    PF_GOTO(status, done, st_append_datum(builder, value, err));
+    st_builder_view(builder, &column);
+    if (!wk_check_value(&check, property->name, &column, 0, &fault))
+        status = LAB_REFUSE(pass, fault.code, NULL, "%s", fault.text);
+done:
+    st_column_builder_free(builder);
+    wk_check_free(&check);
+    return status;
+}
+
+/* The loader would skip a row with a bad value too late, after a later row has inherited its other values. */
+static sluice_status check_field(lab_pass *pass, const st_type_def *type, uint32_t column, sluice_error *err)
+{
+    const lab_field *field = &pass->input->fields.items[column];
+    const wk_cell *cell = &pass->input->table->cells[column];
+    const int at = st_type_find_property(type, field->name);
+    st_datum value = field->value.datum;
+    char shown[WK_SHOWN_ROOM];
+
+    if (at < 0 || field->parts.options.length > 0)
+        return SLUICE_OK;
+    const st_property *property = &type->properties[at];
+    if (!field->value.present && !property->nullable && !property->default_value.present)
+        return LAB_REFUSE(pass, SLUICE_CONSTRAINT_NULL, NULL, "column %s: a value is required", field->name);
+    if (pass->current->fields[column].length <= 1 || property->type == ST_JSON ||
+        (field->type != property->type && field->value.type != property->type))
+        return SLUICE_OK;
+    if ((field->value.type != property->type || !value.bytes) &&
+        st_datum_parse(property->type, (st_text_style){0}, cell->text, cell->length, &pass->job->datum, &value, NULL) !=
+            SLUICE_OK)
+        return LAB_REFUSE(pass, SLUICE_CONSTRAINT_TYPE, NULL, "column %s: %s is not of type %s", field->name,
+                          wk_shown(cell->text, cell->length, shown), st_type_name(property->type));
+    return value.bytes ? run_checks(pass, property, value, err) : SLUICE_OK;
+}
+
 static sluice_status put_fields(lab_pass *pass, st_type_def *type, const lab_route *route, sluice_error *err)
 {
     const lab_input *input = pass->input;
@@ -308,8 +356,11 @@ static sluice_status put_fields(lab_pass *pass, st_type_def *type, const lab_rou
         }
         PF_TRY(inherits_cell(pass, i) ? put_inherited(pass, input->fields.items[i].name, err)
                                       : put_property(pass, type, &route->targets[i], i, err));
-        if (pass->current && input->table->cells[i].kind != WK_CELL_ABSENT)
-            PF_TRY(keep_field(pass, i, start, err));
+        if (!pass->current || input->table->cells[i].kind == WK_CELL_ABSENT)
+            continue;
+        PF_TRY(keep_field(pass, i, start, err));
+        if (pass->job->options.skip_bad_rows)
+            PF_TRY(check_field(pass, type, i, err));
     }
     if (pass->current)
         PF_TRY(keep_text(pass, &pass->extra, 0, &pass->current->extra, err));
@@ -421,7 +472,37 @@ sluice_status lab_put_reject(lab_pass *pass, const wk_fault *fault, sluice_error
     return imp_stream_put(route->stream, pass->row.data, pass->row.length, err);
 }
 
+/* The loader takes rejects only as rows of some type. Any will do, unless an overwrite would empty it. */
+sluice_status lab_route_rejects(lab_pass *pass, sluice_error *err)
+{
+    const lab_input *input = pass->input;
+    const char *const *labels = (const char *const *)input->labels.names;
+    st_schema *schema = pass->schema;
+    const uint64_t first = schema->type_count > 0 ? schema->types[0].table : 0;
+    uint64_t table = lab_replaces(pass->job) ? 0 : first;
+
+    for (size_t i = 0; i < pass->types.count; i++)
+        table = pass->types.items[i].routes ? schema->types[i].table : table;
+    if (!table && !schema->open)
+        return imp_fail(input->table, 0, SLUICE_INPUT_SYNTAX, "add one with `schema apply`", err,
+                        "the schema has no type for %s", input->name);
+    if (!table) /* no type has a route, so their positions may change */
+        PF_TRY(input->edge && first
+                   ? st_schema_place_edge(schema, labels[0], first, first, &table, err)
+                   : st_schema_place_node(schema, labels, input->edge ? 0 : input->labels.count, &table, err));
+    input->routes->borrowed = true;
+    return lab_route_get(pass, table, &(lab_route *){0}, err);
+}
+
 /* ---- headings; NULL: the loader ignores the field ---- */
+
+/* Of a borrowed route: the endpoints, then the properties that the loader may insist on. */
+static const char *required_heading(const st_type_def *type, uint32_t field)
+{
+    if (field <= LAB_TO)
+        return !type->edge ? NULL : field == LAB_TO ? "to" : "from";
+    return type->properties[field - 2].nullable ? NULL : type->properties[field - 2].name;
+}
 
 static const char *own_heading(const lab_pass *pass, const st_type_def *type, const lab_field *field)
 {
@@ -455,29 +536,33 @@ sluice_status lab_route_input(lab_pass *pass, const lab_route *route, co_load_in
     const imp_table *table = pass->input->table;
     const st_type_def *type = type_of(pass, route);
     const uint32_t own = 1 + table->count + LAB_PROPERTY,
-                   count = own + pass->repeats[pass->input - pass->inputs].count + 1;
+                   count = route->borrowed ? 2 + type->property_count
+                                           : own + pass->repeats[pass->input - pass->inputs].count + 1;
     const lab_inherited *inherited = inherited_of(pass);
     wk_name *headings;
 
     IMP_NEW(pass->job, headings, count);
     pass->input->dialect = imp_extracted_dialect(table);
     for (uint32_t i = 0; i < count; i++) {
-        const char *heading = i == 0 || i >= own  ? NULL
-                              : i <= table->count ? own_heading(pass, type, &pass->input->fields.items[i - 1])
-                                                  : added_heading(pass, type, (lab_role)(i - 1 - table->count));
+        const char *heading = route->borrowed      ? required_heading(type, i)
+                              : i == 0 || i >= own ? NULL
+                              : i <= table->count  ? own_heading(pass, type, &pass->input->fields.items[i - 1])
+                                                   : added_heading(pass, type, (lab_role)(i - 1 - table->count));
         if (i >= own && inherited) {
-            heading = st_type_find_property(type, inherited->name) >= 0 ? inherited->name : NULL;
+            const int at = st_type_find_property(type, inherited->name);
+            const bool added = type->key_count == 1 && at == (int)type->key[0]; /* as LAB_ID */
+            heading = at >= 0 && !added ? inherited->name : NULL;
             inherited = inherited->next;
         }
         heading = heading ? heading : ":IGNORE";
         headings[i] = (wk_name){heading, strlen(heading)};
     }
-    *ret_input =
-        (co_load_input){type->name,
-                        table->given.path,
-                        pass->job->scratch,
-                        .dialect = &pass->input->dialect,
-                        .source = &route->stream->source,
-                        .remap = {headings, count, .extracted = true, .partitions = table->given.remap.partitions}};
+    *ret_input = (co_load_input){type->name,
+                                 table->given.path,
+                                 pass->job->scratch,
+                                 .dialect = &pass->input->dialect,
+                                 .source = &route->stream->source,
+                                 .remap = {headings, count, .extracted = true,
+                                           .partitions = route->borrowed ? NULL : table->given.remap.partitions}};
     return SLUICE_OK;
 }

@@ -82,6 +82,20 @@ class WideLoads(ProgramTest):  # type: ignore[misc]
         self.assertEqual(notes.count("no row of"), 1, notes)
         self.assertIn("all 2 are bad; the first is T.jsonl:1", notes)
 
+    def test_a_new_name_with_only_bad_rows(self) -> None:
+        edges, nodes = self.source("S", [{"from.k": 0, "to.k": -1}]), ":N=" + self.write("n.csv", "a,b\n1,2,3\n")
+        good = self.source("T", [{"from.k": 0, "to.k": 1}])
+        self.done("init", "H", "--open")
+        for graph, mode, words, env in (("G", "overwrite", [edges, nodes, good], STAGED),
+                                        ("G", "insert", [edges], WIDE),
+                                        ("G", "upsert", [nodes, edges, good], WIDE), ("G", "upsert", [nodes], STAGED),
+                                        ("G", "overwrite", [nodes], STAGED), ("H", "insert", [edges], STAGED)):
+            ended = self.done("load", graph, *words, "--mode", mode, "--on-error", "skip", "--rejects", "bad", env=env)
+            bad = len(set(words) - {good})
+            self.assertEqual((ended.err.count("no row of"), len(self.read("bad").splitlines())), (bad, bad), words)
+        self.assertEqual((len(self.facts("G")), self.edges()), (NODES, 1))
+        self.clean()
+
     def test_short_lines_of_large_rows_keep_the_memory_limit(self) -> None:
         text = {"type": "string", "default": "x" * 4000}
         columns = {"k": "int64", **{f"s{i}": text for i in range(8)}}
@@ -149,6 +163,35 @@ class WideLoads(ProgramTest):  # type: ignore[misc]
                 self.assertEqual(self.edges(branch), NODES)
         self.done("gc", "G")
         self.clean()
+
+    def test_a_killed_sync_is_atomic_and_commits_once(self) -> None:
+        self.load(*self.dense(), self.source("S", [{"from.k": k, "to.k": k} for k in range(3)]))
+        words = ["load", "G", *self.dense(), self.source("S", [{"from.k": 0, "to.k": 0, "w": 1}]), "--mode", "sync",
+                 "--op-id", "00000000-0000-4000-8000-000000000001"]
+        before = self.facts("G")
+        writer = self.start(*words, env={"SLUICE_FAILPOINT": "prepare.after_plan=stop"})
+        for pid in dict.fromkeys([writer.pid, self.stopped_process(writer)]):
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGKILL)
+        self.finish(writer)
+        self.assertEqual(self.facts("G"), before)
+        self.assertEqual([self.done(*words, "--json").document["deleted"] for _ in range(2)], [2, 2])
+        self.assertEqual(self.edges(), NODES + 1)
+        self.clean()
+
+    def test_other_writers_lose_nothing(self) -> None:
+        self.load(*self.dense(), self.source("S", [{"from.k": k, "to.k": k, "w": k or "text", "x": 0} for k in (0, 6)]))
+        update, create = "MATCH ({k: 0})-[r:S]->() SET r.x = r.x + 1", "MATCH (a:L0 {k: 0}) CREATE (a)-[:R1]->(a)"
+        for mode, statement, fails, total in (("upsert", update, False, 1), ("overwrite", update, True, 2),
+                                              ("sync", create, False, 0)):
+            writer = self.start("load", "G", self.source("S", [{"from.k": 0, "to.k": 0, "w": mode}]), "--mode", mode,
+                                env={**WIDE, "SLUICE_FAILPOINT": "prepare.after_plan=stop"})
+            self.stopped_process(writer)
+            self.assertEqual(self.finish(self.start("query", "G", statement)).code, 0)
+            self.assertEqual(self.resume(writer).code != 0, fails, mode)
+            self.assertEqual(self.done("query", "G", "MATCH ()-[r:S]->() RETURN sum(r.x) AS x", "--json").lines,
+                             [{"x": total}], mode)
+        self.assertEqual(self.edges(), NODES + 2)
 
     def test_an_endpoint_that_is_deleted_meanwhile_is_skipped(self) -> None:
         self.load(*self.dense())
