@@ -10,7 +10,7 @@
 #include <string.h>
 
 #define WARM  3u
-#define CALLS 26u
+#define CALLS 27u
 #define BYTES 12000u
 
 static void a_commit_after_others_is_one_flush_and_reads_no_history(void **state)
