@@ -417,9 +417,6 @@ static sluice_status take_input(lab_pass *pass, lab_input *input, sluice_error *
     const st_source *source = input->source;
 
     pass->input = input;
-    input->warned = pass->inherits && !input->edge; /* by the first pass */
-    for (size_t i = 0; i < input->fields.count; i++)
-        input->fields.items[i].warned |= input->warned;
     PF_TRY(lab_prepare_matching(pass, err));
     PF_TRY(imp_scan_run(&(imp_scan){job, input->table, IMP_ALL_ROWS, take_row, pass, job->options.skip_bad_rows}, err));
     PF_TRY(note_matched(pass, err));
@@ -495,8 +492,8 @@ static sluice_status translate(lab_pass *pass, sluice_error *err)
     for (uint32_t i = 0; i < pass->input_count; i++)
         PF_TRY(open_input(pass, &pass->inputs[i], err));
     pass->limits_shares = lab_limits_shares(pass);
-    PF_TRY(lab_prepare_repeats(pass, err));
-    for (int edges = 0; edges < 2 && !pass->has_repeats; edges++)
+    lab_prepare_repeats(pass);
+    for (int edges = 0; edges < 2; edges++)
         for (uint32_t i = 0; i < pass->input_count; i++)
             if (pass->inputs[i].edge == edges)
                 PF_TRY(take_input(pass, &pass->inputs[i], err));
@@ -634,7 +631,7 @@ static sluice_status run_pass(lab_pass *pass, co_load_result *result, sluice_err
     imp_job *job = pass->job;
 
     PF_TRY(translate(pass, err));
-    if (!pass->needed || pass->has_repeats)
+    if (!pass->needed)
         return SLUICE_OK;
     PF_TRY(set_options(pass, err));
     if (pass->limits_shares)
@@ -652,18 +649,7 @@ static sluice_status match_and_load(imp_job *job, st_snapshot *snapshot, void *c
     bool *needed = context;
     lab_pass pass = {job, snapshot, .mode = job->options.mode, .set = ++job->sets, .needed = *needed};
 
-    sluice_status status = run_pass(&pass, result, err);
-    if (status == SLUICE_OK && pass.has_repeats) {
-        close_pass(&pass);
-        pass = (lab_pass){job,
-                          snapshot,
-                          .mode = pass.mode,
-                          .set = ++job->sets,
-                          .needed = true,
-                          .repeats = pass.repeats,
-                          .inherits = true};
-        status = run_pass(&pass, result, err);
-    }
+    const sluice_status status = run_pass(&pass, result, err);
     *needed = pass.needed;
     close_pass(&pass);
     return status;

@@ -9,7 +9,7 @@
  *   label_edges.c    the edge that a row names
  *   label_probes.c   the stored rows that have a unique value
  *   label_stored.c   the stored values that a row repeats
- *   label_repeats.c  the values of a node that an upsert names under several names
+ *   label_repeats.c  a node that an upsert names under several names
  *   label_shares.c   the share of a label's rows that a sync deletes
  *   label_passes.c   another pass after a conflict
  *   label_routes.c   the extracted rows; a *route* has those of one input for one type
@@ -115,6 +115,7 @@ typedef struct lab_input {
     wk_dialect dialect; /* of the routes */
     uint64_t rows;
     uint64_t remaining; /* stored rows of its name that a sync has matched */
+    bool may_repeat;    /* a later input of an upsert can name its nodes under another name */
 } lab_input;
 
 typedef struct lab_element {
@@ -128,27 +129,6 @@ typedef struct lab_type {
     bool matched;             /* the basis has its identities */
     bool grouped;             /* its rows are in pass->groups */
 } lab_type;
-
-typedef struct lab_inherited {
-    struct lab_inherited *next;
-    const char *name;
-} lab_inherited;
-
-typedef struct lab_repeats { /* of an input, for both passes of label_repeats.c */
-    lab_inherited *columns;  /* that it lacks */
-    uint32_t count;
-    bool may_repeat, is_repeated; /* a later input can name its nodes, and does */
-    bool inherits;
-    const lab_input *repeated_by; /* the last one, in the first pass */
-} lab_repeats;
-
-typedef struct lab_given_row {
-    struct lab_given_row *next; /* earlier, of the same node under another name */
-    struct lab_route *route;
-    st_datum *fields; /* per field of the input, as extracted; null if it is absent */
-    st_datum extra;
-    bool superseded;
-} lab_given_row;
 
 typedef struct lab_pass {
     imp_job *job;
@@ -169,8 +149,6 @@ typedef struct lab_pass {
     pf_number_map values;         /* see label_probes.c */
     uint64_t misses;
     bool has_values, limits_shares;
-    lab_repeats *repeats;       /* per input */
-    bool has_repeats, inherits; /* a second pass is needed; this is it */
 
     /* The current row */
     lab_input *input;
@@ -181,7 +159,6 @@ typedef struct lab_pass {
     st_converter scratch;
     st_elements found;
     wk_fault fault;
-    lab_given_row *earlier, *current; /* either may be NULL */
 } lab_pass;
 
 static inline const wk_cell *lab_cell(const lab_input *input, lab_role role) /* NULL without a value */
@@ -258,10 +235,8 @@ sluice_status lab_count_remaining(lab_pass *pass, sluice_error *err); /* the cur
 sluice_status lab_check_shares(lab_pass *pass, sluice_error *err);    /* and lifts the loader's limit */
 
 /* label_repeats.c */
-sluice_status lab_prepare_repeats(lab_pass *pass, sluice_error *err);
-sluice_status lab_recall_repeats(lab_pass *pass,
-                                 sluice_error *err); /* sets `earlier`, and `current` for the caller to fill */
-sluice_status lab_remember_repeats(lab_pass *pass, lab_route *route, sluice_error *err);
-const lab_given_row *lab_find_given(const lab_pass *pass, const char *name, uint32_t *ret_column); /* or NULL */
+void lab_prepare_repeats(lab_pass *pass);
+sluice_status lab_check_repeat(lab_pass *pass, sluice_error *err);  /* before the current row is put */
+sluice_status lab_remember_node(lab_pass *pass, sluice_error *err); /* after that */
 
 #endif

@@ -306,7 +306,9 @@ sluice_status lab_finish_row(lab_pass *pass, sluice_error *err)
         PF_TRY(lab_keep_stored(pass, pass->element.stored, err));
     for (size_t i = 0; pass->job->options.skip_bad_rows && i < input->rules.count; i++)
         PF_TRY(refuse_duplicate(pass, input->rules.items[i], err));
+    PF_TRY(lab_check_repeat(pass, err));
     PF_TRY(lab_put_row(pass, err));
+    PF_TRY(lab_remember_node(pass, err));
     if (pass->limits_shares && pass->exists)
         PF_TRY(lab_count_remaining(pass, err));
     for (size_t i = 0; i < input->rules.count && pass->element.key.length > 0; i++) {

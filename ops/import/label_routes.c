@@ -1,7 +1,6 @@
 /*
  * The rows that a load by label gives the loader (by_label.h). Each has the source record, if it may be rejected; then the
- * input's own fields; then one field for each role before LAB_PROPERTY; then inherited ones (label_repeats.c).
- * The headings are chosen last, when the types are final.
+ * input's own fields; then one field for each role before LAB_PROPERTY. The headings are chosen last, when the types are final.
  *
  * A value goes to its property's column if that has the value's type or is declared, and otherwise to `_extra`.
  */
@@ -10,7 +9,6 @@
 #include "store/schema/grow.h"
 #include "store/schema/placement.h"
 #include "store/state/retype.h"
-#include "worker/ingest/check.h"
 #include <inttypes.h>
 
 typedef struct lab_target {
@@ -217,159 +215,6 @@ static sluice_status put_property(lab_pass *pass, st_type_def *type, lab_target 
     return put_text(pass, &pass->text, err);
 }
 
-/* ---- inherited values ---- */
-
-static const lab_inherited *inherited_of(const lab_pass *pass)
-{
-    return pass->inherits ? pass->repeats[pass->input - pass->inputs].columns : NULL;
-}
-
-static bool inherits(const lab_pass *pass, const char *name)
-{
-    return pass->earlier && lab_find_given(pass, name, &(uint32_t){0});
-}
-
-static bool inherits_cell(const lab_pass *pass, uint32_t column)
-{
-    const lab_field *field = &pass->input->fields.items[column];
-    return pass->input->table->cells[column].kind == WK_CELL_ABSENT && field->role == LAB_PROPERTY &&
-           inherits(pass, field->name);
-}
-
-static sluice_status keep_text(lab_pass *pass, const pf_buffer *text, size_t start, st_datum *ret_copy,
-                               sluice_error *err)
-{
-    const size_t length = text->length - start;
-
-    *ret_copy = (st_datum){length ? pf_arena_copy(&pass->job->arena, text->data + start, length) : "", length};
-    return ret_copy->bytes ? SLUICE_OK : pf_fail_memory(err);
-}
-
-/* Keeps the field at the end of the row, in a spelling that needs no heading. */
-static sluice_status keep_field(lab_pass *pass, uint32_t column, size_t start, sluice_error *err)
-{
-    const lab_field *field = &pass->input->fields.items[column];
-    const size_t end = pass->row.length;
-
-    if (end > start + 1 && field->value.datum.bytes && st_type_has_items(field->value.type)) {
-        pass->text.length = 0;
-        PF_TRY(st_datum_text(field->value.type, field->value.datum, &pass->text, err));
-        PF_TRY(put_text(pass, &pass->text, err));
-        start = end;
-    }
-    PF_TRY(keep_text(pass, &pass->row, start, &pass->current->fields[column], err));
-    pass->row.length = end;
-    return SLUICE_OK;
-}
-
-static sluice_status put_inherited(lab_pass *pass, const char *name, sluice_error *err)
-{
-    uint32_t column;
-    const lab_given_row *row = lab_find_given(pass, name, &column);
-
-    if (!row)
-        return put_nothing(pass, err);
-    if (row->fields[column].length > 1 && row->route->input->fields.items[column].parts.options.length > 0)
-        return LAB_REFUSE(pass, SLUICE_KEY_CONFLICT, "put that input last, or load it separately",
-                          "%s names this node too, and its column %s has options", row->route->input->name, name);
-    return pf_buffer_append(&pass->row, row->fields[column].bytes, row->fields[column].length, err);
-}
-
-/* The spilled values that neither the current row nor one after `row` gives. */
-static sluice_status inherit_members(lab_pass *pass, const lab_given_row *row, sluice_error *err)
-{
-    st_extra theirs = {0}, ours = {0};
-    sluice_status status;
-
-    PF_GOTO(status, done, st_extra_parse(row->extra, &theirs, err));
-    PF_GOTO(status, done, st_extra_parse(st_bytes_of(&pass->extra), &ours, err));
-    IMP_EACH (const st_node, member, theirs.first) {
-        const uint32_t own = lab_find_field(pass->input, member->name);
-        const lab_given_row *last = lab_find_given(pass, member->name, &(uint32_t){0});
-        if ((own == IMP_NONE || pass->input->table->cells[own].kind == WK_CELL_ABSENT) && (!last || last == row) &&
-            !st_extra_find(&ours, member->name, member->name_length))
-            PF_GOTO(status, done, st_extra_put(&pass->extra, member, err));
-    }
-done:
-    st_tree_free(theirs.tree);
-    st_tree_free(ours.tree);
-    return status;
-}
-
-static sluice_status run_checks(lab_pass *pass, const st_property *property, st_datum value, sluice_error *err)
-{
-    const st_column_spec spec = {.name = property->name, .type = property->type};
-    st_column_builder *builder = NULL;
-    wk_fault fault = {0};
-    st_column column;
-    wk_check check;
-
-    sluice_status status = wk_check_make(property, property->type, false, &check, err);
-    if (status != SLUICE_OK || !check.any)
-        goto done;
-    PF_GOTO(status, done, st_column_builder_new(&spec, &builder, err));
-    PF_GOTO(status, done, st_append_datum(builder, value, err));
-    st_builder_view(builder, &column);
-    if (!wk_check_value(&check, property->name, &column, 0, &fault))
-        status = LAB_REFUSE(pass, fault.code, NULL, "%s", fault.text);
-done:
-    st_column_builder_free(builder);
-    wk_check_free(&check);
-    return status;
-}
-
-/* The loader would skip a row with a bad value too late, after a later row has inherited its other values. */
-static sluice_status check_field(lab_pass *pass, const st_type_def *type, uint32_t column, sluice_error *err)
-{
-    const lab_field *field = &pass->input->fields.items[column];
-    const wk_cell *cell = &pass->input->table->cells[column];
-    const int at = st_type_find_property(type, field->name);
-    st_datum value = field->value.datum;
-    char shown[WK_SHOWN_ROOM];
-
-    if (at < 0 || field->parts.options.length > 0)
-        return SLUICE_OK;
-    const st_property *property = &type->properties[at];
-    if (!field->value.present && !property->nullable && !property->default_value.present)
-        return LAB_REFUSE(pass, SLUICE_CONSTRAINT_NULL, NULL, "column %s: a value is required", field->name);
-    if (pass->current->fields[column].length <= 1 || property->type == ST_JSON ||
-        (field->type != property->type && field->value.type != property->type))
-        return SLUICE_OK;
-    if ((field->value.type != property->type || !value.bytes) &&
-        st_datum_parse(property->type, (st_text_style){0}, cell->text, cell->length, &pass->job->datum, &value, NULL) !=
-            SLUICE_OK)
-        return LAB_REFUSE(pass, SLUICE_CONSTRAINT_TYPE, NULL, "column %s: %s is not of type %s", field->name,
-                          wk_shown(cell->text, cell->length, shown), st_type_name(property->type));
-    return value.bytes ? run_checks(pass, property, value, err) : SLUICE_OK;
-}
-
-static sluice_status put_fields(lab_pass *pass, st_type_def *type, const lab_route *route, sluice_error *err)
-{
-    const lab_input *input = pass->input;
-
-    PF_TRY(lab_recall_repeats(pass, err));
-    for (uint32_t i = 0; i < input->fields.count; i++) {
-        const size_t start = pass->row.length;
-        if (input->fields.items[i].role != LAB_PROPERTY || pass->mode == CO_LOAD_DELETE) {
-            PF_TRY(put_cell(pass, &input->table->cells[i], err));
-            continue;
-        }
-        PF_TRY(inherits_cell(pass, i) ? put_inherited(pass, input->fields.items[i].name, err)
-                                      : put_property(pass, type, &route->targets[i], i, err));
-        if (!pass->current || input->table->cells[i].kind == WK_CELL_ABSENT)
-            continue;
-        PF_TRY(keep_field(pass, i, start, err));
-        if (pass->job->options.skip_bad_rows)
-            PF_TRY(check_field(pass, type, i, err));
-    }
-    if (pass->current)
-        PF_TRY(keep_text(pass, &pass->extra, 0, &pass->current->extra, err));
-    IMP_EACH (const lab_given_row, row, pass->earlier)
-        if (row->extra.length > 0 && strcmp(row->route->input->name, input->name) != 0)
-            PF_TRY(inherit_members(pass, row, err));
-    return SLUICE_OK;
-}
-
 /* ---- rows ---- */
 
 static sluice_status begin_extra(lab_pass *pass, sluice_error *err)
@@ -397,17 +242,13 @@ static sluice_status end_row(lab_pass *pass, sluice_error *err)
 
     PF_TRY(pf_buffer_append_format(&pass->row, err, "%s%" PRIu64, pass->row.data[0] == '"' ? "=" : "", table->line));
     for (uint32_t i = 0; marks && i < table->count; i++)
-        if (table->cells[i].kind == WK_CELL_ABSENT && !inherits_cell(pass, i))
+        if (table->cells[i].kind == WK_CELL_ABSENT)
             PF_TRY(pf_buffer_append_format(&pass->row, err, ":%u", 1 + i));
     if (marks && !pass->input->edge && pass->labels.length == 0)
         PF_TRY(pf_buffer_append_format(&pass->row, err, ":%u", 1 + table->count + LAB_LABELS));
     if (marks && (extra == IMP_NONE || table->cells[extra].kind == WK_CELL_ABSENT) &&
         (pass->mode == CO_LOAD_UPSERT || pass->extra.length == 0))
         PF_TRY(pf_buffer_append_format(&pass->row, err, ":%u", 1 + table->count + LAB_EXTRA));
-    uint32_t field = 1 + table->count + LAB_PROPERTY;
-    for (const lab_inherited *column = inherited_of(pass); column; column = column->next, field++)
-        if (!inherits(pass, column->name))
-            PF_TRY(pf_buffer_append_format(&pass->row, err, ":%u", field));
     return pf_buffer_append(&pass->row, "\n", 1, err);
 }
 
@@ -436,7 +277,10 @@ sluice_status lab_put_row(lab_pass *pass, sluice_error *err)
     st_type_def *type = type_of(pass, route); /* no type is added before the row ends */
     PF_TRY(put_record(pass, err));
     PF_TRY(begin_extra(pass, err));
-    PF_TRY(put_fields(pass, type, route, err));
+    for (uint32_t i = 0; i < input->fields.count; i++)
+        PF_TRY(input->fields.items[i].role == LAB_PROPERTY && pass->mode != CO_LOAD_DELETE
+                   ? put_property(pass, type, &route->targets[i], i, err)
+                   : put_cell(pass, &input->table->cells[i], err));
     if (pass->stored.first && lab_replaces(pass->job))
         PF_TRY(st_extra_reorder(&pass->extra, &pass->stored, err));
     if (pass->extra.length > 0 && !st_type_spills(type)) {
@@ -451,10 +295,7 @@ sluice_status lab_put_row(lab_pass *pass, sluice_error *err)
     PF_TRY(put_text(pass, &pass->element.key, err));
     PF_TRY(put_text(pass, &pass->labels, err));
     PF_TRY(put_text(pass, &pass->extra, err));
-    IMP_EACH (const lab_inherited, column, inherited_of(pass))
-        PF_TRY(put_inherited(pass, column->name, err));
     PF_TRY(end_row(pass, err));
-    PF_TRY(lab_remember_repeats(pass, route, err));
     route->rows++;
     return imp_stream_put(route->stream, pass->row.data, pass->row.length, err);
 }
@@ -535,25 +376,16 @@ sluice_status lab_route_input(lab_pass *pass, const lab_route *route, co_load_in
 {
     const imp_table *table = pass->input->table;
     const st_type_def *type = type_of(pass, route);
-    const uint32_t own = 1 + table->count + LAB_PROPERTY,
-                   count = route->borrowed ? 2 + type->property_count
-                                           : own + pass->repeats[pass->input - pass->inputs].count + 1;
-    const lab_inherited *inherited = inherited_of(pass);
+    const uint32_t count = route->borrowed ? 2 + type->property_count : 1 + table->count + LAB_PROPERTY + 1;
     wk_name *headings;
 
     IMP_NEW(pass->job, headings, count);
     pass->input->dialect = imp_extracted_dialect(table);
     for (uint32_t i = 0; i < count; i++) {
-        const char *heading = route->borrowed      ? required_heading(type, i)
-                              : i == 0 || i >= own ? NULL
-                              : i <= table->count  ? own_heading(pass, type, &pass->input->fields.items[i - 1])
-                                                   : added_heading(pass, type, (lab_role)(i - 1 - table->count));
-        if (i >= own && inherited) {
-            const int at = st_type_find_property(type, inherited->name);
-            const bool added = type->key_count == 1 && at == (int)type->key[0]; /* as LAB_ID */
-            heading = at >= 0 && !added ? inherited->name : NULL;
-            inherited = inherited->next;
-        }
+        const char *heading = route->borrowed            ? required_heading(type, i)
+                              : i == 0 || i == count - 1 ? NULL
+                              : i <= table->count        ? own_heading(pass, type, &pass->input->fields.items[i - 1])
+                                                         : added_heading(pass, type, (lab_role)(i - 1 - table->count));
         heading = heading ? heading : ":IGNORE";
         headings[i] = (wk_name){heading, strlen(heading)};
     }

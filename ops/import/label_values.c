@@ -244,8 +244,6 @@ static void report_column(const lab_pass *pass, const lab_field *field)
     const char *name = pass->input->name;
     imp_property property = {.name = field->name, .values = field->values, .type = field->type};
 
-    if (pass->inherits) /* the first pass has reported it */
-        return;
     if (field->by_cell && field->type != ST_STRING && field->values.null_words > field->values.empty)
         op_note(pass->job->call, "%s.%s reads NULL, NA or \\N as null; to keep the text, name the column %s:string",
                 name, field->name, field->name);
