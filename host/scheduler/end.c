@@ -179,6 +179,7 @@ void host_fail_removed(sluice_error *error)
 {
     (void)pf_fail(error, SLUICE_CANCELLED, "the graph was removed");
     pf_hint(error, "ask the host's operator, who has removed it");
+    pf_details(error, "{\"removed\":true}");
 }
 
 void host_jobs_abort(host_server *host, const host_graph *graph)

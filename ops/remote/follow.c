@@ -172,7 +172,7 @@ static void take_event(void *context, const char *json)
 
 static bool may_pass(op_follower *follower, const sluice_error *error)
 {
-    if (op_follow_is_over(follower) || follower->connection)
+    if (op_follow_is_over(follower) || follower->connection || pf_has_detail(error, "removed", "true"))
         return false;
     return follower->lost || sluice_status_retryable(error->code) || pf_has_detail(error, "shutdown", "true");
 }
