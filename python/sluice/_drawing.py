@@ -8,25 +8,22 @@ from __future__ import annotations
 
 import cmath
 import collections
-import contextlib
 import html
 import itertools
-import json
 import math
-from typing import Any, Iterable, Iterator
+from typing import Any, Iterable, Iterator, Sequence
 
+from ._appearance import COLORS, GREY, Key, color_by, default_caption, is_number, records, size_by
 from .display import _cell
 from .elements import Node, Path, Relationship
 
 ROWS_MAX = EDGES_MAX = 300
-_NODES_MAX = 100
+NODES_MAX = 100
 _LABELLED_EDGES = 12
 _LENGTH = 110.0  # of an edge, ideally
-_RADIUS = 11
+_RADIUS = 11.0
 _STEPS = 120
 _WIDTH = 760
-_COLORS = ("#0f8b8d", "#d9711a", "#7a5cc7", "#c2417c", "#3d7dd8", "#5f8c18", "#a9801a", "#c9473f", "#4c6a87", "#8d5a3b")
-_CAPTIONS = ("name", "title", "label", "caption")
 
 
 def _elements(values: Iterable[Any]) -> Iterator[Node | Relationship]:
@@ -46,18 +43,6 @@ def _text(value: Any, width: int = 60) -> str:
 
 def _kind(node: Node) -> str:
     return ":".join(node.labels) or node.id.partition(":")[0]
-
-
-def _caption(node: Node) -> Any:
-    """A property that looks like a name, else the key, else any text."""
-    key = node.id.partition(":")[2]
-    with contextlib.suppress(ValueError):  # a node without a key has no JSON there before its commit
-        key = json.loads(key)
-    filled = {name: value for name, value in node.properties.items() if value != ""}
-    texts = [value for value in filled.values() if isinstance(value, str)]
-    keyed = isinstance(key, list) or key in node.properties.values() or str(key) in texts
-    named = [value for caption in _CAPTIONS for name, value in filled.items() if name.lower() == caption]
-    return [*named, *([] if keyed else texts), key][0]
 
 
 def _tooltip(element: Node | Relationship) -> str:
@@ -92,7 +77,8 @@ def _label(at: complex, text: str, size: int) -> str:
     return f'<text x="{at.real:.1f}" y="{at.imag:.1f}" font-size="{size}">{text}</text>'
 
 
-def _edge(edge: Relationship, start: complex, end: complex, bend: float, color: str, labelled: bool) -> str:
+def _edge(edge: Relationship, start: complex, end: complex, bend: float, radius: float, color: str,
+          labelled: bool) -> str:
     """A cubic curve with an arrowhead. `bend` tells the edges between two nodes apart."""
     if edge.start == edge.end:
         controls = [start + cmath.rect(70, side + bend - math.pi / 2) for side in (-0.5, 0.5)]
@@ -100,7 +86,7 @@ def _edge(edge: Relationship, start: complex, end: complex, bend: float, color: 
         aside = cmath.rect(30 * bend, cmath.phase(end - start) + math.pi / 2)
         controls = [start + (end - start) * part + aside for part in (0.3, 0.7)]
     back = cmath.rect(1, cmath.phase(controls[1] - end))
-    tip = end + back * (_RADIUS + 1)
+    tip = end + back * (radius + 1)
     middle = (start + 3 * sum(controls) + tip) / 8
     return (f'<g>{_tooltip(edge)}<path d="M{_xy(start)} C{_xy(*controls, tip)}" '
             f'fill="none" stroke="{color}" opacity="0.6"/>'
@@ -108,14 +94,29 @@ def _edge(edge: Relationship, start: complex, end: complex, bend: float, color: 
             f'{_label(middle - 3j, _text(edge.type, 18), 9) if labelled else ""}</g>')
 
 
-def draw(rows: Iterable[Any]) -> str | None:
+def _key(key: Key) -> str:
+    text = _text(key.value)
+    return f'<span style="color:{key.color}">{key.mark}</span>\xa0{text}' if key.color else f"<b>{text}</b>"
+
+
+def draw(columns: Sequence[str], rows: Sequence[Sequence[Any]], caption: str | None = None, color: str | None = None,
+         size: str | None = None) -> str | None:
     """HTML with the drawing and its legend; None if there is nothing to draw, or too much."""
-    elements = list(_elements(rows))
+    elements = list(_elements(rows)) if len(rows) <= ROWS_MAX else []
     edges = list({each.id: each for each in elements if isinstance(each, Relationship)}.values())
     nodes = {end: Node(end, [], {}) for edge in edges for end in (edge.start, edge.end)}  # the result may lack them
     nodes.update((each.id, each) for each in elements if isinstance(each, Node))
-    if not 0 < len(nodes) <= _NODES_MAX or len(edges) > EDGES_MAX:
+    if not 0 < len(nodes) <= NODES_MAX or len(edges) > EDGES_MAX:
         return None
+    fields = records(nodes.values(), columns, rows)
+    known = {name for record in fields for name in record}
+    for field in (caption, color, size):
+        if field and field not in known:
+            raise ValueError(f"no node has a property or column {field!r}; choose one of {sorted(known)}")
+    if color is None:  # the columns of the algo procedures
+        color = next((name for name in ("community", "component") if name in columns and name in known), None)
+    if size is None and "score" in columns and any(is_number(record.get("score")) for record in fields):
+        size = "score"
     numbers = {id: number for number, id in enumerate(nodes)}
     between = collections.defaultdict(list)
     for edge in edges:
@@ -123,20 +124,24 @@ def draw(rows: Iterable[Any]) -> str | None:
         between[first, second].append(edge)
     points = dict(zip(nodes, _lay_out(len(nodes), set(between))))
     kinds = [*(("●", _kind(node)) for node in nodes.values()), *(("→", edge.type) for edge in edges)]
-    colors = dict(zip(dict.fromkeys(kinds), itertools.cycle(_COLORS)))
+    colors = dict(zip(dict.fromkeys(kinds), itertools.cycle([GREY] if color else COLORS)))
+    fills, color_keys = color_by(color, [record.get(color) for record in fields]) if color else (
+        [colors[kind] for kind in kinds[:len(nodes)]], [Key(name, each, mark) for (mark, name), each in colors.items()])
+    radii, size_keys = size_by(size, [record.get(size) for record in fields]) if size else ([_RADIUS] * len(nodes), [])
     shapes = [_edge(edge, points[edge.start], points[edge.end],
                     (i - (len(group) - 1) / 2) * (1 if numbers[edge.start] == first else -1),
-                    colors["→", edge.type], len(edges) <= _LABELLED_EDGES)
+                    radii[numbers[edge.end]], colors["→", edge.type], len(edges) <= _LABELLED_EDGES)
               for (first, _), group in between.items() for i, edge in enumerate(group)]
-    for node, at in zip(nodes.values(), points.values()):
-        color = colors["●", _kind(node)]
-        shapes.append(f'<g>{_tooltip(node)}<circle cx="{at.real:.1f}" cy="{at.imag:.1f}" r="{_RADIUS}" '
-                      f'fill="{color}"/>{_label(at + 24j, _text(_caption(node), 20), 12)}</g>')
+    labels = []  # last, so that no node covers one
+    for node, at, record, fill, radius in zip(nodes.values(), points.values(), fields, fills, radii):
+        text = record.get(caption) if caption else None
+        shapes.append(f'<g>{_tooltip(node)}<circle cx="{at.real:.1f}" cy="{at.imag:.1f}" r="{radius:.3g}" '
+                      f'fill="{fill}"/></g>')
+        labels.append(_label(at + (radius + 13) * 1j, _text(default_caption(node) if text is None else text, 20), 12))
     xs, ys = [at.real for at in points.values()], [at.imag for at in points.values()]
     width, height = max(xs) - min(xs) + 170, max(ys) - min(ys) + 110
-    legend = "\u2003".join(f'<span style="color:{color}">{mark}</span>\xa0{_text(name)}'
-                           for (mark, name), color in colors.items())
+    legend = "\u2003".join(map(_key, color_keys + size_keys))
     return (f'<svg role="img" aria-label="nodes: {len(nodes)}, relationships: {len(edges)}" '
             f'viewBox="{min(xs) - 85:.0f} {min(ys) - 65:.0f} {width:.0f} {height:.0f}" '
             f'width="{min(width, _WIDTH):.0f}" style="max-width:100%;height:auto" font-family="sans-serif" '
-            f'text-anchor="middle" fill="currentColor">{"".join(shapes)}</svg><p>{legend}</p>')
+            f'text-anchor="middle" fill="currentColor">{"".join(shapes + labels)}</svg><p>{legend}</p>')

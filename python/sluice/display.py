@@ -17,13 +17,14 @@ if TYPE_CHECKING:
 
 ROWS = 20
 _WIDTH = 60  # characters of a cell
+_NOTE_WIDTH = 1000
 _sql_results: weakref.WeakValueDictionary[int, pyarrow.Table] = weakref.WeakValueDictionary()
 
 
-def _cell(value: Any) -> str:
+def _cell(value: Any, width: int = _WIDTH) -> str:
     text = "null" if value is None else f'"{value}"' if isinstance(value, str) and value in ("", "null") else str(value)
-    shown = "".join(each if each.isprintable() else ascii(each)[1:-1] for each in text[:_WIDTH + 1])
-    return shown if len(shown) <= _WIDTH else shown[:_WIDTH - 1] + "…"
+    shown = "".join(each if each.isprintable() else ascii(each)[1:-1] for each in text[:width + 1])
+    return shown if len(shown) <= width else shown[:width - 1] + "…"
 
 
 def _tag(name: str, texts: Iterable[str]) -> str:
@@ -34,8 +35,13 @@ class Preview:
     """The first rows of a table, which print, and show in Jupyter, as a table."""
 
     def __init__(self, columns: Sequence[str], rows: Sequence[Sequence[Any]], total: int | None,
-                 title: str = "") -> None:
-        """`total` is None if there may be more rows than these, but their number is unknown."""
+                 title: str = "", notes: Sequence[str] = (), drawing: str | None = None) -> None:
+        """`total` is None if there may be more rows than these, but their number is unknown.
+
+        `notes` are lines below the table. With the HTML of a `drawing`, the table is folded away below that.
+        """
+        self._notes = [_cell(note, _NOTE_WIDTH) for note in notes]
+        self._drawing = drawing
         self._lines = [[_cell(value) for value in line] for line in (columns, *rows)]
         self._right = [all(row[i] is None or isinstance(row[i], numbers.Number) for row in rows)
                        for i in range(len(columns))]
@@ -48,10 +54,10 @@ class Preview:
         widths = [max(map(len, column)) for column in zip(*self._lines)]
         lines = ["  ".join(text.rjust(width) if right else text.ljust(width)
                            for text, width, right in zip(line, widths, self._right)).rstrip() for line in self._lines]
-        return "\n".join([*filter(None, lines), f"({self._footer})"])
+        return "\n".join([*filter(None, lines), f"({self._footer})", *self._notes])
 
     def _repr_html_(self) -> str:
-        return self.to_html()
+        return self.to_html(self._drawing)
 
     def to_html(self, drawing: str | None = None) -> str:
         """With the HTML of a drawing, the table is folded away below it."""
@@ -60,6 +66,7 @@ class Preview:
         table = f"<table><thead><tr>{_tag('th', head)}</tr></thead><tbody>{body}</tbody></table>"
         content = (f"{drawing}<details>{_tag('summary', [self._footer])}{table}</details>" if drawing else
                    table + _tag("p", [self._footer]))
+        content = (content if head or not self._notes else "") + _tag("p", self._notes)
         # The classes keep MathJax from typesetting what stands between two dollar signs.
         return f'<div class="tex2jax_ignore mathjax_ignore">{content}</div>'
 

@@ -220,26 +220,46 @@ class Result:
 
     def __repr__(self) -> str:
         rows = f"{self._count()} rows" if self._summary is not None and not self._streamed else "streaming"
-        return f"<Result {self.columns}, {rows}>"
+        return f"<Result {self.columns}, {'; '.join([rows, *self._notes()])}>"
+
+    def _notes(self) -> list[str]:
+        """The changes and warnings, which arrive after the last row."""
+        summary = self._summary or {}
+        counts = [f"{name.replace('_', ' ')}: {count:,}" for name, count in summary.get("changes", {}).items() if count]
+        changes = [", ".join(counts) or "no data changed"] if "changes" in summary else []
+        return [*changes, *(f"warning: {text}" for text in summary.get("warnings", ()))]
 
     def _read_ahead(self, limit: int) -> None:
         """Consumes no row."""
         while not self._streamed and len(self._make_rows()) <= limit and self._summary is None:
             self._read()
 
-    def _preview(self, limit: int) -> Preview:
+    def _preview(self, limit: int, drawing: str | None = None) -> Preview:
         self._read_ahead(limit)
         whole = self._summary is not None and not self._streamed
-        return Preview(self.columns, self._rows[:limit], len(self._rows) if whole else None)
+        return Preview(self.columns, self._rows[:limit], len(self._rows) if whole else None, notes=self._notes(),
+                       drawing=drawing)
 
     def _repr_html_(self) -> str | None:
-        if not self.columns or self._streamed:
+        if self._streamed:
             return None
         from . import _drawing
 
         self._read_ahead(_drawing.ROWS_MAX)
-        drawing = _drawing.draw(self._rows) if len(self._rows) <= _drawing.ROWS_MAX else None
-        return self._preview(ROWS).to_html(drawing)
+        return self._preview(ROWS, _drawing.draw(self.columns, self._rows))._repr_html_()
+
+    def draw(self, *, caption: str | None = None, color: str | None = None, size: str | None = None) -> Preview:
+        """A drawing for Jupyter. Each argument names a column, or a property of the nodes."""
+        from . import _drawing
+
+        if self._streamed:
+            raise ValueError(_CONSUMED)
+        self._read_ahead(_drawing.ROWS_MAX)
+        drawing = _drawing.draw(self.columns, self._rows, caption, color, size)
+        if drawing is None:
+            raise ValueError(f"a drawing needs 1 to {_drawing.NODES_MAX} nodes, and at most {_drawing.EDGES_MAX} "
+                             f"relationships and {_drawing.ROWS_MAX} rows; return nodes, with a LIMIT")
+        return self._preview(ROWS, drawing)
 
     def _summarized(self) -> Document:
         if self._summary is None:
