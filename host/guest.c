@@ -50,8 +50,9 @@ static sluice_status check(const char *path, sluice_error *err)
         pf_hint(err, "a host serves the explorer itself: open its path " UI_PATH " in a browser");
         return SLUICE_USAGE;
     }
-    if (!ui_find_file("cytoscape.min.js")) {
-        pf_fail(err, SLUICE_UNSUPPORTED_FORMAT, "this build has no Cytoscape.js, which the explorer needs");
+    if (!ui_find_file("cytoscape.min.js") || !ui_find_file("codemirror.js")) {
+        pf_fail(err, SLUICE_UNSUPPORTED_FORMAT,
+                "this build lacks Cytoscape.js or CodeMirror, which the explorer needs");
         pf_hint(err, "run scripts/setup --build, then build Sluice again");
         return SLUICE_UNSUPPORTED_FORMAT;
     }

@@ -20,7 +20,8 @@ FLAGS = ["--headless", "--disable-gpu", "--disable-quic", "--no-first-run", "--d
          "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "--remote-debugging-pipe",
          *(["--no-sandbox"] if os.geteuid() == 0 else [])]
 CONTROL = 2
-KEY_CODES = {"Enter": 13, "Escape": 27, "ArrowLeft": 37, "ArrowUp": 38, "ArrowRight": 39, "ArrowDown": 40, "Delete": 46}
+KEY_CODES = {"Enter": 13, "Escape": 27, "ArrowLeft": 37, "ArrowUp": 38, "ArrowRight": 39, "ArrowDown": 40, "Delete": 46,
+             "Tab": 9, " ": 32}
 # For the scripts of a test. They are evaluated outside the page's policy.
 PRELUDE = """const all = (selector) => [...document.querySelectorAll(selector)].filter((e) => e.checkVisibility(
     {visibilityProperty: true})), cy = (id = "graph") => document.getElementById(id)._cyreg.cy;"""
@@ -54,9 +55,12 @@ class Browser:
         self._session = self.call("Target.attachToTarget", targetId=pages[0]["targetId"], flatten=True)
         for domain in ("Runtime", "Log", "Network", "Page"):
             self.call(domain + ".enable")
-        self.call("Emulation.setDeviceMetricsOverride", width=1280, height=720, deviceScaleFactor=1, mobile=False)
+        self.resize()
         self.call("Page.addScriptToEvaluateOnNewDocument", source=FEW_FRAMES)
         self.call("Emulation.setFocusEmulationEnabled", enabled=True)
+
+    def resize(self, width: int = 1280, height: int = 720) -> None:
+        self.call("Emulation.setDeviceMetricsOverride", width=width, height=height, deviceScaleFactor=1, mobile=False)
 
     def close(self) -> None:
         os.close(self._commands)  # at which it exits
@@ -165,8 +169,10 @@ class Browser:
             self.settle()
 
     def type(self, selector: str, text: str) -> None:
-        """Replaces the text of a field."""
-        self.evaluate(f"const [e] = all({json.dumps(selector)}); e.focus(); e.select()")
+        """Replaces the text of a field, which may be an editor."""
+        self.evaluate(f"""const [e] = all({json.dumps(selector)}), editor = e.firstChild?.CodeMirror;
+            (editor ?? e).focus();
+            editor ? editor.setValue("") : e.select()""")
         self.call("Input.insertText", text=text)
 
     def choose(self, selector: str, text: str) -> None:

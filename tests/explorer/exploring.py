@@ -1,13 +1,15 @@
-"""Starts `sluice ui` and hosts for tests."""
+"""Starts `sluice ui` and hosts, and a browser, for tests."""
 
 import json
 import pathlib
 import subprocess
 import sys
+import unittest
 import urllib.parse
 from typing import Any
 
-from support.program import TIMEOUT
+from browser import CHROMIUM, CONTROL, Browser
+from support.program import SANITIZED, TIMEOUT
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "serve"))
 from gateway import ApiTest, entry  # noqa: E402, F401
@@ -34,3 +36,46 @@ class ExplorerTest(ApiTest):
         result = self.say(self.start(*words, "--json", **options))
         self.assertEqual(result.code, 0, result.err)
         return result.lines
+
+
+@unittest.skipIf(SANITIZED, "runs in the ordinary build")
+@unittest.skipUnless(CHROMIUM, "chromium is not installed")
+class PageTest(ExplorerTest):
+    """All tests share the browser, so none may wait for the end of all child processes."""
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.browser = Browser()
+        cls.addClassCleanup(cls.browser.close)
+
+    def leave_nobody(self):
+        if self.server:
+            self.server.terminate()
+            self.assertEqual(self.finish(self.server).code, 0, self.read("log"))
+
+    def tearDown(self):
+        self.addCleanup(self.browser.faults.clear)
+        self.addCleanup(self.browser.requests.clear)
+        self.browser.open("about:blank?left", settles=False)  # so that no late request counts for the next test
+        self.assertEqual(self.browser.faults, [])
+        elsewhere = [url for url in self.browser.requests if not url.startswith(f"http://127.0.0.1:{self.port}/v1/")]
+        self.assertEqual(elsewhere, [])
+
+    def run_statement(self, text, settles=True):
+        self.browser.type("#statement", text)
+        self.browser.press("Enter", CONTROL, settles)
+
+    def search(self, text):
+        self.browser.type("#search", text)
+        self.browser.press("Enter")
+        return self.browser.texts("#hits .name")
+
+    def drawn(self, drawing="graph"):
+        """The labels of the nodes, and of the edges."""
+        self.assertEqual(self.browser.text("#error"), "")
+        return self.browser.evaluate(f"""[cy("{drawing}").nodes(), cy("{drawing}").edges()].map(
+            (each) => each.map((element) => element.data("label")).sort())""")
+
+    def rows(self, selector="#table"):
+        return [line.split("\t") for line in self.browser.texts(selector + " tbody tr")]

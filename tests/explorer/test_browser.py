@@ -10,9 +10,9 @@ import subprocess
 import unittest
 import urllib.parse
 
-from browser import CHROMIUM, CONTROL, Browser
-from exploring import ExplorerTest, entry
-from support.program import SANITIZED, main
+from browser import CONTROL
+from exploring import PageTest, entry
+from support.program import main
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 HOSTILE = "<img src=x onerror=alert(1)>'\"`$x\\"
@@ -69,30 +69,7 @@ def package(name):
     return "Package:" + json.dumps(name)
 
 
-@unittest.skipIf(SANITIZED, "runs in the ordinary build")
-@unittest.skipUnless(CHROMIUM, "chromium is not installed")
-class Page(ExplorerTest):
-    """All tests share the browser, so none may wait for the end of all child processes."""
-
-    @classmethod
-    def setUpClass(cls):
-        super().setUpClass()
-        cls.browser = Browser()
-        cls.addClassCleanup(cls.browser.close)
-
-    def leave_nobody(self):
-        if self.server:
-            self.server.terminate()
-            self.assertEqual(self.finish(self.server).code, 0, self.read("log"))
-
-    def tearDown(self):
-        self.addCleanup(self.browser.faults.clear)
-        self.addCleanup(self.browser.requests.clear)
-        self.browser.open("about:blank?left", settles=False)  # so that no late request counts for the next test
-        self.assertEqual(self.browser.faults, [])
-        elsewhere = [url for url in self.browser.requests if not url.startswith(f"http://127.0.0.1:{self.port}/v1/")]
-        self.assertEqual(elsewhere, [])
-
+class Page(PageTest):
     def make_graph(self, machines=0):
         inputs = [
             f"{name}=" + self.write(f"{i}.jsonl", "\n".join(map(json.dumps, rows)))
@@ -102,24 +79,6 @@ class Page(ExplorerTest):
         self.write("runs.csv", "from,to\n" + "".join(f"{i},linux\n" for i in range(machines)))
         self.command("init", "G", "--schema", self.write("schema.json", SCHEMA))
         self.command("load", "G", *inputs, "Machine=machines.csv", "RUNS=runs.csv", "--message", "first load")
-
-    def run_statement(self, text, settles=True):
-        self.browser.type("#statement", text)
-        self.browser.press("Enter", CONTROL, settles)
-
-    def search(self, text):
-        self.browser.type("#search", text)
-        self.browser.press("Enter")
-        return self.browser.texts("#hits .name")
-
-    def drawn(self, drawing="graph"):
-        """The labels of the nodes, and of the edges."""
-        self.assertEqual(self.browser.text("#error"), "")
-        return self.browser.evaluate(f"""[cy("{drawing}").nodes(), cy("{drawing}").edges()].map(
-            (each) => each.map((element) => element.data("label")).sort())""")
-
-    def rows(self, selector="#table"):
-        return [line.split("\t") for line in self.browser.texts(selector + " tbody tr")]
 
     def groups(self):
         return [text.split("\n") for text in self.browser.texts(".group")]
@@ -338,18 +297,18 @@ class Page(ExplorerTest):
         page.until_requested("/session", 1)
         page.settle()
         self.assertEqual(page.texts("#title, #loading, #load-error"), ["G"])
-        self.assertEqual([self.search(text) for text in ("needle", "wides", "404")], [["b"], [str(WIDE)], []])
+        self.assertEqual([self.search(text) for text in ("needle", "wides", "404")], [["b"], ["widest"], []])
         for name, drawn in (
             ("T", [["a"], []]),
             ("(no label)", [["b"], []]),
-            ("S", [[str(WIDE), "42", "x"], ["S", "S"]]),
-            ("P\n", [["42", "x"], []]),
+            ("S", [["42", "widest", "x"], ["S", "S"]]),
+            ("P\n", [["42", "x"], ["S"]]),
         ):
             page.click("#types button", name)
             self.assertEqual(self.drawn(), drawn)
         page.click("#types button", "U\n")
         page.click_drawn(f"U:{WIDE}")
-        self.assertEqual(self.drawn(), [[str(WIDE), "42"], ["S"]])
+        self.assertEqual(self.drawn(), [["42", "widest"], ["S"]])
         self.assertIn(f"code\n{DECIMAL}\nid\n{WIDE}", page.text("#details"))
         self.command("branch", "create", "G", "agent")
         for value in (1, 2):
@@ -385,6 +344,7 @@ class Page(ExplorerTest):
         self.run_statement("CREATE (:Virtual {name: 'x'})")
         self.assertIn("PERMISSION", page.text("#error"))
         self.assertEqual(page.evaluate("[localStorage.length, document.cookie]"), [0, ""])
+        self.assertIn("PROVIDES", page.evaluate("JSON.stringify(sessionStorage)"))  # the history
         page.click("#sign-out", settles=False)
         page.until("all('#login-fields').length && sessionStorage.length === 0")
         page.evaluate("window.old = true")
@@ -431,15 +391,18 @@ class Page(ExplorerTest):
         page.choose("#commit", "package lists")
         self.assertIn("The first 200 rows", page.text("#difference"))
         page.choose("#commit", "latest")
-        page.type("#search", "")
-        page.press("Enter")
-        self.run_statement(
-            "MATCH p = (:Package {name: 'git'})-[:DEPENDS|RECOMMENDS]->()\n"
-            "-[:DEPENDS*0..1]->(d) WHERE d.name <> 'libc6' RETURN p"
+        page.resize(1400, 860)
+        self.addCleanup(page.resize)
+        self.run_statement(  # the picture in the README
+            "CALL { CALL algo.pageRank({types: 'DEPENDS', direction: 'both'}) YIELD node, score\n"
+            "       RETURN node, score, 0 AS c UNION ALL CALL algo.communities({types: 'DEPENDS'})\n"
+            "       YIELD node, community AS c RETURN node, 0 AS score, c }\n"
+            "RETURN node, max(c) AS community, max(score) AS score ORDER BY score DESC LIMIT 36"
         )
-        self.assertIn("git", self.drawn()[0])
+        self.assertEqual((len(self.drawn()[0]), page.texts("#legend b")), (36, ["community", "score"]))
         for key in ("Escape", "2", "ArrowRight"):
             page.press(key)
+        self.search("graph drawing")
         page.shoot("packages")
         page.call("Emulation.setEmulatedMedia", features=[{"name": "prefers-color-scheme", "value": "dark"}])
         page.shoot("packages-dark")

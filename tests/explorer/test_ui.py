@@ -63,7 +63,8 @@ class Ui(ExplorerTest):
         page = self.ok("GET", "/v1/ui/", token=None)
         self.assertIn("default-src 'none'", page.headers["Content-Security-Policy"])
         self.assertNotIn("unsafe", page.headers["Content-Security-Policy"])
-        self.assertIn(b"Permission is hereby granted", self.ok("GET", "/v1/ui/cytoscape.min.js", token=None).body)
+        for library in ("cytoscape.min.js", "codemirror.js"):
+            self.assertIn(b"Permission is hereby granted", self.ok("GET", "/v1/ui/" + library, token=None).body)
         self.assertEqual(self.ask("GET", "/v1/ui").headers["Location"], "ui/")
         self.assertEqual([self.ask(verb, "/v1/ui/../http.c").status for verb in ("GET", "PUT")], [404, 405])
         process.terminate()

@@ -1,8 +1,10 @@
 // The client of the HTTP API (docs/clients/http.md). Every response is read as lines, and only as many as are wanted.
 
-import { asList, parse, untag } from "./values.js";
+import { parametersOf } from "./statements.js";
+import { asList, asMap, parse, toJson, untag } from "./values.js";
 
 /**
+ * @import {Statement} from "./statements.js"
  * @typedef {{graph: string, token: string, title: string, branch?: string, writes?: boolean}} Session
  *   `writes` is known only with `sluice ui`.
  * @typedef {{branch: string, at?: string}} Place  Without `at`, the head; only there can a statement write.
@@ -52,6 +54,18 @@ async function readLines(response, limit) {
   return lines.slice(0, limit);
 }
 
+/** @param {string} text a user's parameters */
+function parseParameters(text) {
+  const remedy = 'Write one object, such as {"name": "Ann"}.';
+  try {
+    JSON.parse(text);
+  } catch (cause) {
+    throw new Error(`The parameters are not valid JSON (${cause}). ${remedy}`, { cause });
+  }
+  if (!text.startsWith("{")) throw new Error(`The parameters have no names. ${remedy}`);
+  return asMap(parse(text));
+}
+
 export class Api {
   /** @param {Session} session */
   constructor(session) {
@@ -95,12 +109,13 @@ export class Api {
   }
 
   /**
-   * @param {{text: string, params?: object}} statement
+   * @param {Statement} statement
    * @param {Place} place
    * @param {Reading} reading
    * @returns {Promise<Result>}
    */
   async cypher({ text, params }, place, { limit = Infinity, signal } = {}) {
+    if (typeof params === "string") parseParameters(params);
     const request = { query: text, params, format: "typed", ...place };
     const [names = "[]", ...lines] = await this.lines("query", request, { limit: limit + 2, signal });
     const summary = lines.at(-1)?.startsWith("{") ? JSON.parse(lines.pop() ?? "") : null;
@@ -109,13 +124,17 @@ export class Api {
   }
 
   /**
-   * @param {{text: string}} statement
+   * @param {Statement} statement
    * @param {Place} place
    * @param {Reading} reading
    * @returns {Promise<Result>}
    */
-  async sql({ text }, place, { limit = Infinity, signal } = {}) {
-    const lines = await this.lines("sql", { query: text, ...place }, { limit: limit + 1, signal });
+  async sql({ text, params }, place, { limit = Infinity, signal } = {}) {
+    const used = parametersOf(text, true); // the server refuses others
+    const param = [...(typeof params === "string" ? parseParameters(params) : [])]
+      .filter(([name]) => used.includes(name))
+      .map(([name, value]) => `${name}=${toJson(untag(value))}`);
+    const lines = await this.lines("sql", { query: text, param, ...place }, { limit: limit + 1, signal });
     const rows = lines.slice(0, limit).map((line) => /** @type {Map<string, unknown>} */ (parse(line)));
     const columns = [...(rows[0]?.keys() ?? [])];
     return { columns, rows: rows.map((row) => [...row.values()]), more: lines.length > limit, summary: {} };

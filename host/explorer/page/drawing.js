@@ -11,13 +11,15 @@ import { showDetails } from "./details.js";
 const FORCE_NODES = 300; // the force layout takes quadratic time
 const LABELLED_EDGES = 30;
 const SPACING = 66; // between nodes that are placed one by one
+const GAP = 6; // at least, between arranged nodes with their labels
+const DENSE = 5; // edges for each node, beyond which they are faint
 const RING = 6; // the nth ring around a node has n times so many places
 const LARGEST_FIT = 1.3;
 
 /** @param {"types" | "rows"} kind @returns {cytoscape.StylesheetJson} */
 function styleOf(kind) {
   const page = getComputedStyle(document.body);
-  const [ink, dim, card] = ["--ink", "--dim", "--card"].map((name) => page.getPropertyValue(name));
+  const [ink, dim, card, line] = ["--ink", "--dim", "--card", "--line"].map((name) => page.getPropertyValue(name));
   const text = { "font-family": page.fontFamily, "min-zoomed-font-size": 5 };
   const plate = { "text-background-color": card, "text-background-opacity": 0.85, "text-background-padding": "1px" };
   const types = kind === "types";
@@ -67,6 +69,9 @@ function styleOf(kind) {
       style: { "loop-direction": "data(turn)", "loop-sweep": "30deg", "control-point-step-size": types ? 100 : 34 },
     },
     { selector: "node.expanded", style: { width: 34, height: 34, "font-weight": "bold", "z-index": 1 } },
+    { selector: "node.sized", style: { width: "data(size)", height: "data(size)" } },
+    { selector: "edge.faint", style: { "line-opacity": 0.25 } },
+    { selector: "edge.plain", style: { width: 1.2, "line-color": line, "target-arrow-color": line } },
     {
       selector: "node:selected",
       style: { "outline-width": 3, "outline-offset": 2, "outline-color": ink, "z-index": 2 },
@@ -102,6 +107,42 @@ function flatten(nodes) {
     x: 1.1 * (points[i].x * cos + points[i].y * sin),
     y: points[i].y * cos - points[i].x * sin,
   }));
+}
+
+/** Gathers the nodes of each color, and puts these groups on a ring. @param {cytoscape.NodeCollection} nodes */
+function gather(nodes) {
+  const area = nodes.map((node) => node.boundingBox()).reduce((sum, { w, h }) => sum + (w + GAP) * (h + GAP), 0);
+  const groups = [...new Set(nodes.map((node) => node.data("color")))].map((color) => {
+    const members = nodes.filter((node) => node.data("color") === color).nodes();
+    return { members, ...middleOf(members.map((node) => node.position())), share: Math.sqrt(members.length) };
+  });
+  if (groups.length < 2) return;
+  const unit = Math.PI / groups.reduce((sum, { share }) => sum + share, 0);
+  let angle = -Math.PI;
+  for (const { members, x, y, share } of groups.sort((a, b) => Math.atan2(a.y, a.x) - Math.atan2(b.y, b.x))) {
+    const center = onEllipse({ x: 0, y: 0 }, Math.max(0.52 * Math.sqrt(area), 2 * SPACING), angle + share * unit);
+    members.positions((node) => ({
+      x: center.x + (node.position("x") - x) / 8,
+      y: center.y + (node.position("y") - y) / 8,
+    }));
+    angle += 2 * share * unit;
+  }
+}
+
+/** Moves each node, largest first, to the nearest place where it covers no other. @param {cytoscape.NodeCollection} nodes */
+function separate(nodes) {
+  /** @type {(cytoscape.Position & {w: number, h: number})[]} */
+  const taken = [];
+  for (const node of nodes.toArray().sort((a, b) => b.width() - a.width())) {
+    const { x1, y1, w, h } = node.boundingBox();
+    const start = { x: x1 + w / 2, y: y1 + h / 2 };
+    let at = start;
+    const covers = (/** @type {typeof taken[0]} */ box) =>
+      Math.abs(box.x - at.x) < (box.w + w) / 2 + GAP && Math.abs(box.y - at.y) < (box.h + h) / 2 + GAP;
+    for (let i = 1; taken.some(covers); i++) at = onEllipse(start, 9 * Math.sqrt(i), 2.4 * i);
+    taken.push({ ...at, w, h });
+    node.shift({ x: at.x - start.x, y: at.y - start.y });
+  }
 }
 
 export class Drawing {
@@ -198,6 +239,7 @@ export class Drawing {
   changed() {
     const edges = this.cy.edges();
     this.#container.toggleAttribute("data-empty", this.cy.nodes().empty());
+    edges.toggleClass("faint", this.#kind === "rows" && edges.length > DENSE * this.cy.nodes().length);
     edges.toggleClass("labelled", this.#kind === "types" || edges.length <= LABELLED_EDGES);
     const middle = middleOf(this.cy.nodes().map((node) => node.position()));
     for (const node of edges.filter(":loop").sources().toArray()) {
@@ -235,6 +277,10 @@ export class Drawing {
       const linked = nodes.union(links); // without loops
       if (count <= FORCE_NODES) linked.layout({ ...common, name: "cose", ...force }).run();
       flatten(nodes);
+      if (count <= FORCE_NODES) {
+        gather(nodes.filter(".grouped"));
+        separate(nodes);
+      }
     }
     this.changed();
     this.fit();

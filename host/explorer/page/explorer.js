@@ -8,6 +8,7 @@ import { ChangesView } from "./changes.js";
 import { cell } from "./details.js";
 import { button, counted, dot, fill, find, make, table } from "./dom.js";
 import { Editor } from "./editor.js";
+import * as files from "./export.js";
 import { GraphView } from "./graph.js";
 import { Places } from "./places.js";
 import { Schema } from "./schema.js";
@@ -17,13 +18,14 @@ import { Task } from "./tasks.js";
 import { Entity, entitiesOf, show } from "./values.js";
 
 /**
- * @import {Result, Session} from "./api.js"
+ * @import {Place, Reading, Result, Session} from "./api.js"
  * @typedef {statements.Statement & {limit?: number, opens?: string}} Request  `opens` is a node to expand.
  */
 
 const VIEWS = ["schema", "graph", "table", "changes"];
 const PAGE = 200;
 const ROWS_MAX = 5000;
+const EXPORTED_MAX = 100000;
 
 /** @param {Result} result */
 function summarize({ columns, rows, more, summary }) {
@@ -51,6 +53,8 @@ export class Explorer {
   #place = { branch: "", at: "" };
   /** @type {Request | null} the last read, which is run again at another commit */
   #shown = null;
+  /** @type {Result | null} */
+  #result = null;
   #writes = find("writes", HTMLInputElement);
   #status = find("status", HTMLElement);
   #search = find("search", HTMLInputElement);
@@ -61,10 +65,15 @@ export class Explorer {
   constructor(session) {
     this.#api = new Api(session);
     this.#places = new Places(this.#api, () => this.#refresh());
-    this.#editor = new Editor((text) => this.#run({ text }, this.#writes.checked && !this.#writes.disabled));
     this.#schema = new Schema((type) => {
       this.#editor.set(statements.sample(type));
       this.#run({ text: statements.sample(type) });
+    });
+    this.#editor = new Editor({
+      api: this.#api,
+      schema: this.#schema,
+      place: () => this.#place,
+      run: (statement) => this.#run(statement, this.#writes.checked && !this.#writes.disabled),
     });
     this.#graph = new GraphView(this.#api, this.#schema);
     this.#changes = new ChangesView(this.#api, (id) => this.#open(id));
@@ -78,6 +87,9 @@ export class Explorer {
     find("refresh", HTMLElement).onclick = () => this.#refresh();
     find("fit", HTMLElement).onclick = () => this.#drawing()?.fit();
     find("arrange", HTMLElement).onclick = () => this.#drawing()?.arrange();
+    find("csv", HTMLElement).onclick = () => this.#exportRows("csv");
+    find("json", HTMLElement).onclick = () => this.#exportRows("json");
+    find("png", HTMLElement).onclick = () => this.#exportPicture();
     find("search-form", HTMLElement).onsubmit = (event) => {
       event.preventDefault();
       this.#find();
@@ -91,6 +103,7 @@ export class Explorer {
 
   /** @param {KeyboardEvent} event */
   #press(event) {
+    if (event.defaultPrevented) return;
     const typing =
       event.target instanceof HTMLElement && event.target.matches("input, textarea, select") ? event.target : null;
     const view = VIEWS[Number(event.key) - 1];
@@ -117,6 +130,7 @@ export class Explorer {
       find(view, HTMLElement).inert = view !== chosen;
     }
     find("tools", HTMLElement).hidden = !this.#drawing();
+    for (const id of ["appearance", "legend"]) find(id, HTMLElement).inert = chosen !== "graph";
     if (chosen === "changes") this.#changes.show(this.#places, this.#place);
     return find(chosen, HTMLElement);
   }
@@ -136,6 +150,8 @@ export class Explorer {
   #clear() {
     this.#graph.clear(this.#place);
     this.#more.hidden = true;
+    this.#result = null;
+    find("exports", HTMLElement).hidden = true;
     fill(this.#status);
     fill(find("table", HTMLElement));
   }
@@ -187,31 +203,63 @@ export class Explorer {
    */
   async #execute(request, mayWrite, signal) {
     const { limit = PAGE } = request;
-    const sql = statements.sqlOf(request.text);
-    const writes = mayWrite && sql === null;
+    const writes = mayWrite && statements.sqlOf(request.text) === null;
     const began = performance.now();
     const place = writes ? { branch: this.#place.branch } : this.#place;
-    const result = await this.#running(
-      writes,
-      signal,
-      sql === null
-        ? this.#api.cypher(request, place, { limit, signal })
-        : this.#api.sql({ text: sql }, place, { limit, signal }),
-    );
+    const result = await this.#running(writes, signal, this.#send(request, place, { limit, signal }));
     const elapsed = Math.round(performance.now() - began);
     if (writes) await this.#locate(signal);
     const repeatable = !writes || !(result.more || result.summary.changes);
     const entities = entitiesOf(result.rows);
     this.#clear();
+    this.#result = result;
+    find("exports", HTMLElement).hidden = result.columns.length === 0;
     this.#shown = repeatable ? request : null;
     this.#more.hidden = !result.more || !repeatable || limit >= ROWS_MAX;
     this.#status.textContent = request.opens ? "" : `${summarize(result)} · ${elapsed} ms`;
     const rows = result.rows.map((row) => row.map((value) => this.#cell(value)));
     fill(find("table", HTMLElement), result.columns.length > 0 ? table(result.columns.map(show), rows) : null);
-    await this.#graph.draw(entities, signal);
+    await this.#graph.draw(result, signal, !request.opens);
     if (request.opens && entities.length === 0) this.#status.textContent = "This commit does not have that node.";
     else if (request.opens) this.#graph.open(request.opens);
     return entities.length > 0;
+  }
+
+  /** @param {statements.Statement} statement @param {Place} place @param {Reading} reading */
+  #send(statement, place, reading) {
+    const text = statements.sqlOf(statement.text);
+    return text === null
+      ? this.#api.cypher(statement, place, reading)
+      : this.#api.sql({ ...statement, text }, place, reading);
+  }
+
+  /** All rows or none: if only some are shown, the read runs again at its commit. @param {"csv" | "json"} format */
+  #exportRows(format) {
+    this.#task.join(async (signal) => {
+      let result = this.#result;
+      if (!result) return;
+      if (result.more) {
+        if (!this.#shown)
+          throw new Error('Only some rows are here, and the statement may write. Read them without "Allow writes".');
+        result = await this.#running(
+          false,
+          signal,
+          this.#send(this.#shown, this.#place, { limit: EXPORTED_MAX, signal }),
+        );
+      }
+      if (result.more)
+        throw new Error(
+          `The explorer exports up to ${counted(EXPORTED_MAX, "row")}. Add a LIMIT, or use sluice query or sluice sql.`,
+        );
+      files.download(`rows.${format}`, format === "csv" ? files.csv(result) : files.json(result));
+      this.#status.textContent = `${counted(result.rows.length, "row")} exported`;
+    });
+  }
+
+  #exportPicture() {
+    const drawing = this.#drawing();
+    const legend = this.#view === "graph" ? this.#graph.appearance.legend : [];
+    if (drawing) this.#task.join(async () => files.download(`${this.#view}.png`, await files.png(drawing.cy, legend)));
   }
 
   /**

@@ -1,6 +1,7 @@
 // The graph view: the nodes and edges of a result, and the expansion of a node, a page of edges at a time.
 // Everything in it is of one commit.
 
+import { Appearance } from "./appearance.js";
 import { memberList, showDetails } from "./details.js";
 import { button, counted, dot, fill, find, make, name, number } from "./dom.js";
 import { Drawing } from "./drawing.js";
@@ -9,7 +10,7 @@ import { Task } from "./tasks.js";
 import { entitiesOf, literal, show } from "./values.js";
 
 /**
- * @import {Api, Place} from "./api.js"
+ * @import {Api, Place, Result} from "./api.js"
  * @import {Schema} from "./schema.js"
  * @import {Entity} from "./values.js"
  * @typedef {{label: string, outgoing: boolean, total: number, read: number, after: string, busy: boolean}} Group
@@ -31,6 +32,10 @@ export class GraphView {
   /** @type {{id: string, list: HTMLElement} | null} the node in the details pane */
   #described = null;
   #full = false;
+  #connecting = new Task();
+  #connects = find("connect", HTMLInputElement);
+  /** @type {Set<string>} the edges that are drawn only because of "Connect" */
+  #connections = new Set();
 
   /**
    * @param {Api} api
@@ -47,31 +52,61 @@ export class GraphView {
       enter: expand,
       hide: (element) => this.#hide(element.id()),
     });
+    this.appearance = new Appearance(schema, this.drawing.cy);
+    this.#connects.onchange = () => this.#connect();
   }
 
   /** @param {Place} place */
   clear(place) {
     this.#task.cancel();
+    this.#connecting.cancel();
+    this.#connections.clear();
     this.#place = place;
     this.#groups.clear();
     this.#full = false;
     this.drawing.cy.elements().remove();
     this.drawing.changed();
-    this.#count();
+    this.#update();
     showDetails();
   }
 
   /**
-   * Draws a result, with the endpoints that it lacks.
-   * @param {Entity[]} entities
+   * Draws a result, with the endpoints that it lacks. A result without edges gets those among its nodes; in any other
+   * they would obscure the paths that it has chosen.
+   * @param {Result} result
    * @param {AbortSignal} signal
+   * @param {boolean} mayConnect
    */
-  async draw(entities, signal) {
+  async draw(result, signal, mayConnect) {
+    const entities = entitiesOf(result.rows);
+    this.appearance.reset(result);
     const present = new Set(entities.map((entity) => entity.id));
     const ends = new Set(entities.flatMap(({ ends }) => (ends ? [ends.from, ends.to] : [])));
     const missing = [...ends].filter((id) => !present.has(id)).slice(0, NODES_MAX + 1);
     this.#add([...entities, ...(missing.length > 0 ? await this.#read(statements.nodes(missing), signal) : [])]);
     this.drawing.arrange();
+    this.#connects.checked = mayConnect && ends.size === 0 && entities.length > 0;
+    if (this.#connects.checked) this.#connect();
+  }
+
+  /** Adds the edges among the drawn nodes, or removes them again. */
+  #connect() {
+    const { cy } = this.drawing;
+    this.#connecting.start(async (signal) => {
+      if (this.#connects.checked) {
+        const ids = cy.nodes().map((node) => node.id());
+        const edges = await this.#read(statements.edgesAmong(ids, EDGES_MAX + 1), signal);
+        const fresh = edges.filter(({ id }) => !cy.hasElementWithId(id));
+        this.#add(fresh);
+        this.#connections = new Set(fresh.map(({ id }) => id));
+        if (fresh.length > 0) this.drawing.arrange();
+      } else {
+        cy.remove(cy.edges().filter((edge) => this.#connections.has(edge.id())));
+        this.#full &&= cy.nodes().length === NODES_MAX || cy.edges().length === EDGES_MAX;
+        this.drawing.changed();
+        this.#update();
+      }
+    });
   }
 
   /**
@@ -88,6 +123,7 @@ export class GraphView {
     const fresh = [...new Map(entities.map((entity) => [entity.id, entity])).values()].filter(
       ({ id }) => !cy.hasElementWithId(id),
     );
+    for (const { id } of entities) this.#connections.delete(id);
     /** @param {Entity[]} some @param {number} room */
     const add = (some, room) => {
       this.#full ||= some.length > room;
@@ -108,12 +144,13 @@ export class GraphView {
       fresh.filter(({ ends }) => ends && cy.hasElementWithId(ends.from) && cy.hasElementWithId(ends.to)),
       EDGES_MAX - cy.edges().length,
     );
-    this.#count();
+    this.#update();
     return nodes.nodes();
   }
 
-  #count() {
+  #update() {
     const { cy } = this.drawing;
+    this.appearance.apply();
     const text = `${counted(cy.nodes().length, "node")} and ${counted(cy.edges().length, "edge")} drawn`;
     find("drawn", HTMLElement).textContent = cy.nodes().empty()
       ? ""
@@ -132,7 +169,7 @@ export class GraphView {
     element.remove();
     this.#full = false;
     this.drawing.changed();
-    this.#count();
+    this.#update();
     showDetails();
   }
 
@@ -247,6 +284,7 @@ export class GraphView {
       make("h2", "", entity.caption),
       make("p", "dim", dot(this.#schema.styleOf(entity)), this.#schema.kindOf(entity)),
       ...(ends ? [] : [make("h3", "", "Edges"), list]),
+      ...memberList("In the result", this.appearance.columnsOf(id)),
       ...memberList("Properties", entity.properties),
       ...memberList("Identity", identity),
       this.drawing.cy.hasElementWithId(id) ? button("", () => this.#hide(id), "Hide") : null,

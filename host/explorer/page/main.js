@@ -6,8 +6,10 @@ import { forget, openSession, refuse } from "./session.js";
 import { show } from "./values.js";
 
 async function start() {
-  if (typeof cytoscape === "undefined") {
-    throw new Error("This build of Sluice has no Cytoscape.js. Run scripts/setup --build, then build it again.");
+  if (typeof cytoscape === "undefined" || typeof CodeMirror === "undefined") {
+    throw new Error(
+      "This build of Sluice lacks Cytoscape.js or CodeMirror. Run scripts/setup --build, then build it again.",
+    );
   }
   const session = await openSession();
   if (!session) return;

@@ -15,7 +15,7 @@ import { asList, asMap, parse, shorten, show } from "./values.js";
 
 const UNLABELED = "(no label)";
 const LINKS_MAX = 500; // of a diagram of labels
-const COLORS = [
+export const COLORS = [
   "#0f8b8d",
   "#d9711a",
   "#7a5cc7",

@@ -2,7 +2,7 @@
 
 import { button, dot, fill, find, make, name } from "./dom.js";
 import * as statements from "./statements.js";
-import { asList, asMap, entitiesOf } from "./values.js";
+import { asList, asMap, entitiesOf, shorten, show } from "./values.js";
 
 /**
  * @import {Api, Place} from "./api.js"
@@ -10,6 +10,49 @@ import { asList, asMap, entitiesOf } from "./values.js";
  */
 
 const PAGE = 15;
+const CONTEXT = 12; // characters before a match
+const STEM_MIN = 3;
+
+/** Without case and accents, but with each character at its offset. @param {string} text */
+function fold(text) {
+  return text.replace(
+    /[^\ud800-\udfff]/g,
+    (each) =>
+      each
+        .normalize("NFD")
+        .replace(/^(.)\p{M}+$/u, "$1")
+        .normalize()
+        .toLowerCase()[0],
+  );
+}
+
+/**
+ * The property that a hit matches best, with the match marked. An index matches
+ * stems, so after the whole text it tries ever shorter beginnings of its words.
+ * @param {import("./values.js").Entity} node
+ * @param {string} text
+ */
+function excerpt(node, text) {
+  const values = [...node.properties]
+    .flatMap(([property, value]) => [value].flat().map((item) => ({ property, value: show(item) })))
+    .map((each) => ({ ...each, folded: fold(each.value) }))
+    .sort((a, b) => a.value.length - b.value.length);
+  const stems = (text.match(/[\p{L}\p{N}]+/gu) ?? [])
+    .flatMap((word) => [word, ...Array.from({ length: word.length - STEM_MIN }, (_, i) => word.slice(0, STEM_MIN + i))])
+    .sort((a, b) => b.length - a.length);
+  for (const part of [show(text), ...stems].map(fold)) {
+    const found = values.find(({ folded }) => folded.includes(part));
+    if (!found) continue;
+    const { property, value, folded } = found;
+    const start = folded.indexOf(part);
+    const end = start + part.length;
+    const lead = [...value.slice(0, start)];
+    const before = (lead.length > CONTEXT ? "…" : "") + lead.slice(-CONTEXT).join("");
+    const mark = make("mark", "", value.slice(start, end));
+    return make("span", "match", `${show(property)}: ${before}`, mark, shorten(value.slice(end), 30));
+  }
+  return null;
+}
 
 /**
  * @param {Schema} schema
@@ -53,6 +96,7 @@ export async function search({ api, schema, place, open, again }, text, signal, 
             dot(schema.styleOf(node)),
             name(node.caption),
             make("span", "dim", schema.kindOf(node)),
+            excerpt(node, text),
           ),
         );
       }

@@ -5,6 +5,7 @@
 
 import { Api, ApiError } from "./api.js";
 import { find } from "./dom.js";
+import { forgetHostedHistories } from "./history.js";
 
 /** @import {Session} from "./api.js" */
 
@@ -39,6 +40,7 @@ async function resume() {
 }
 
 export function forget() {
+  forgetHostedHistories();
   sessionStorage.removeItem(KEY);
   localStorage.removeItem(KEY);
 }

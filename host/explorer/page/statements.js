@@ -1,9 +1,9 @@
 // Every statement that the page builds. Values are parameters, and names are quoted.
 
-/** @typedef {{text: string, params?: object}} Statement */
+/** @typedef {{text: string, params?: object | string}} Statement  A user's parameters stay JSON text, with all digits. */
 
 /** @param {string} name */
-function quote(name) {
+export function quote(name) {
   return /^[A-Za-z]\w*$/.test(name) ? name : `\`${name.replaceAll("`", "``")}\``;
 }
 
@@ -11,6 +11,19 @@ function quote(name) {
 export function sqlOf(text) {
   if (/^\s*sql\s/i.test(text)) return text.trimStart().slice("sql".length);
   return /^\s*(select|from|describe|summarize)\b/i.test(text) ? text : null;
+}
+
+/** The names after `$`, outside strings and comments. @param {string} text @param {boolean} sql */
+export function parametersOf(text, sql) {
+  const tokens = sql
+    ? /\$([\p{L}\p{N}_]+)|'[^']*'|"[^"]*"|--[^\n]*|\/\*.*?\*\//gsu
+    : /\$([\p{L}\p{N}_]+|`[^`]*`)|(["'])(?:\\.|(?!\2)[^\\])*\2|`[^`]*`|\/\/[^\n]*|\/\*.*?\*\//gsu;
+  return [...text.matchAll(tokens)].flatMap(([, name]) => name ?? []);
+}
+
+/** @param {"procedures" | "functions"} kind */
+export function routines(kind) {
+  return { text: `SHOW ${kind} YIELD name` };
 }
 
 /**
@@ -29,6 +42,12 @@ export function sample({ name, edge, labels, properties, stored }) {
 /** @param {string[]} ids */
 export function nodes(ids) {
   return { text: "MATCH (n) WHERE elementId(n) IN $ids RETURN n", params: { ids } };
+}
+
+/** @param {string[]} ids of nodes @param {number} limit */
+export function edgesAmong(ids, limit) {
+  const text = `MATCH (a) WHERE elementId(a) IN $ids MATCH (a)-[r]->(b) WHERE elementId(b) IN $ids RETURN r LIMIT $limit`;
+  return { text, params: { ids, limit } };
 }
 
 /** The number of a node's edges, by label and direction. @param {string} id */

@@ -4,14 +4,14 @@
 const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[[\]{}]|[^\s,:[\]{}]+/g;
 const INVISIBLE = /(?![\n\t])[\p{Cc}\p{Bidi_Control}]/gu;
 const TEXT_TAGS = /^\$(?:(?:local)?(?:date)?time|date|duration|float|bytes)$/;
-const CAPTIONS = ["name", "title", "label", "caption"];
+const OPAQUE = /^(?:\P{L}*|(?:0x)?[\da-f-]{16,})$/iu; // a number, a UUID or a digest
 
 /** A value that is shown as the server wrote it, without quotes: a number, a time or bytes. */
 export class Literal {
   /** @param {string} text */
-  constructor(text) {
+  constructor(text, numeric = true) {
     this.text = text;
-    this.numeric = /^-?[\d.]+(e[-+]?\d+)?$/i.test(text);
+    this.numeric = numeric;
   }
 }
 
@@ -26,16 +26,33 @@ export class Entity {
     this.properties = untagMembers(members.get("properties"));
   }
 
-  /** A short name: a property that looks like one, else the key, else any text. */
+  /** A short name. python/sluice/_appearance.py has the same rule. */
   get caption() {
     if (this.ends) return shorten(this.labels.join(), 40);
+    const readable = (/** @type {unknown} */ value) => typeof value === "string" && !OPAQUE.test(value);
     const filled = [...this.properties].filter(([, value]) => value !== "");
+    const strings = filled.filter(([, value]) => typeof value === "string");
+    const texts = strings.filter(([, value]) => readable(value));
+    const first = (/** @type {typeof filled} */ among, /** @type {RegExp[]} */ ...patterns) =>
+      patterns.flatMap((pattern) => among.filter(([name]) => pattern.test(name)))[0]?.[1];
     const key = parse(this.id.slice(this.type.length + 1));
     const keyed = filled.some(([, value]) => show(value) === show(key)) || Array.isArray(key);
-    const names = CAPTIONS.flatMap((caption) => filled.filter(([name]) => name.toLowerCase() === caption));
-    const named = names[0] ?? (keyed ? null : filled.find(([, value]) => typeof value === "string"));
-    return shorten(show(named ? named[1] : key), 80).replace(/\s+/g, " ");
+    const person = [first(texts, /^(first|given).?name$/i), first(texts, /^(last|family|sur).?name$/i)];
+    return captionOf(
+      first(filled, /^name$/i) ??
+        (person.every(Boolean) ? person.join(" ") : null) ??
+        first(filled, /^title$/i, /^label$/i, /^caption$/i) ??
+        first(texts, /name$/i) ??
+        (keyed && [key].flat().some(readable) ? key : null) ??
+        first(texts, /^(code|symbol)$/i, /(title|subject|summary|desc|description|text|content)$/i, /^/) ??
+        (keyed ? key : (strings[0]?.[1] ?? key)),
+    );
   }
+}
+
+/** One short line. @param {unknown} value */
+export function captionOf(value) {
+  return shorten(show(value), 80).replace(/\s+/g, " ");
 }
 
 /** @param {unknown} value @returns {Map<string, unknown>} */
@@ -81,7 +98,7 @@ export function untag(value) {
   const [tag, content] = value.size === 1 ? [...value][0] : ["", null];
   if (tag === "$node" || tag === "$relationship") return new Entity(content);
   if (tag === "$path") return untag(content);
-  if (TEXT_TAGS.test(tag)) return new Literal(content);
+  if (TEXT_TAGS.test(tag)) return new Literal(content, false);
   return untagMembers(tag === "$map" ? content : value);
 }
 
@@ -98,6 +115,19 @@ export function literal(value) {
   if (Array.isArray(value)) return `[${value.map(literal).join(", ")}]`;
   if (value instanceof Map) return `{${[...value].map(([name, item]) => `${name}: ${literal(item)}`).join(", ")}}`;
   return JSON.stringify(value ?? null);
+}
+
+/** Plain JSON, in which times and bytes are strings. @param {unknown} value @returns {string} */
+export function toJson(value) {
+  if (value instanceof Literal) return value.numeric ? value.text : JSON.stringify(value.text);
+  if (value instanceof Entity) {
+    const { id, ends, labels, properties } = value;
+    const kind = ends ? { type: labels[0], start: ends.from, end: ends.to } : { labels };
+    return toJson(new Map(Object.entries({ id, ...kind, properties })));
+  }
+  if (Array.isArray(value)) return `[${value.map(toJson)}]`;
+  if (value instanceof Map) return `{${[...value].map((member) => member.map(toJson).join(":"))}}`;
+  return JSON.stringify(value);
 }
 
 /** For people. Characters that would hide or reorder text are spelled out. @param {unknown} value */
