@@ -48,7 +48,20 @@ typedef struct frame {
     uint32_t low;       /* the least position that it reaches */
 } frame;
 
-/* During the search, `groups` has 0 for a new node, the position of an open one, or ASSIGNED with a component. */
+/* Follows the frame's links up to a new node. */
+static inline bool find_new(qy_csr out, const uint32_t *groups, frame *top, uint32_t *ret_node)
+{
+    uint32_t low = top->low, link = top->link;
+    for (uint32_t seen; link < top->end && (seen = groups[out.far[link * out.stride]]); link++)
+        low = seen < low ? seen : low;
+    top->low = low;
+    top->link = link + 1;
+    if (link < top->end)
+        *ret_node = out.far[link * out.stride];
+    return link < top->end;
+}
+
+/* During the search, `groups` has 0 for a new node, the position of an open one, or ASSIGNED with its root. */
 sluice_status qy_strong_components(const qy_network *net, uint32_t *groups)
 {
     if (net->undirected)
@@ -56,37 +69,26 @@ sluice_status qy_strong_components(const qy_network *net, uint32_t *groups)
     qy_kernel k = {.net = net};
     const qy_csr out = net->out;
     frame *frames; /* the first is a sentinel */
-    uint32_t *open, opened = 0, count = 0;
+    uint32_t *open, opened = 0;
     PF_TRY(QY_KERNEL_NEW(&k, frames, net->nodes + 1));
     PF_TRY(QY_KERNEL_NEW(&k, open, net->nodes));
     for (uint32_t v = 0; v < net->nodes; v++)
-        groups[v] = 0;
+        groups[v] = out.starts[v] == out.starts[v + 1] ? ASSIGNED | v : 0;
     for (uint32_t first = 0; first < net->nodes; first++) {
         frame *top = frames;
-        for (uint32_t v = first;; v = out.far[top->link++ * out.stride]) {
-            PF_TRY(qy_kernel_step(&k, 0));
-            if (!groups[v]) {
-                open[opened++] = v;
-                groups[v] = opened;
-                *++top = (frame){out.starts[v], out.starts[v + 1], opened, opened};
-                for (uint32_t i = top->link; i < top->end && i < top->link + AHEAD; i++) {
-                    __builtin_prefetch(&groups[out.far[i * out.stride]]);
-                    __builtin_prefetch(&out.starts[out.far[i * out.stride]]);
-                }
-            }
-            top->low = groups[v] < top->low ? groups[v] : top->low;
-            for (; top > frames && top->link == top->end; top--) {
+        for (uint32_t v = first; !groups[v];) {
+            PF_TRY(qy_kernel_step(&k, out.starts[v + 1] - out.starts[v]));
+            open[opened++] = v;
+            groups[v] = opened;
+            *++top = (frame){out.starts[v], out.starts[v + 1], opened, opened};
+            for (; top > frames && !find_new(out, groups, top, &v); top--) {
+                PF_TRY(qy_kernel_step(&k, 0));
                 if (top - frames > AHEAD && top[-AHEAD].link < top[-AHEAD].end)
                     __builtin_prefetch(&out.far[top[-AHEAD].link * out.stride]);
                 top[-1].low = top->low < top[-1].low ? top->low : top[-1].low;
-                if (top->low < top->position)
-                    continue;
-                while (opened >= top->position)
-                    groups[open[--opened]] = ASSIGNED | count;
-                count++;
+                while (top->low == top->position && opened >= top->position)
+                    groups[open[--opened]] = ASSIGNED | open[top->position - 1];
             }
-            if (top == frames)
-                break;
         }
         PF_ASSERT(opened == 0);
     }
