@@ -11,7 +11,7 @@ PROGRAMS = os.path.join(HERE, "peers")
 # What scripts/bench --install asks for.
 DEBIAN = ("libsqlite3-dev", "liblmdb-dev", "librocksdb-dev", "postgresql", "postgresql-contrib", "default-jdk-headless", "dataset-fashion-mnist")
 PYTHON = ("duckdb==2.0.1", "kuzu==0.11.3", "ladybug==0.22.0", "lancedb==0.40.0", "pyarrow==22.0.0", "matplotlib==3.11.2",
-          "pylance==15.0.0", "deltalake==1.6.6", "graphforge==0.5.2", "tantivy==0.27.0")
+          "pylance==15.0.0", "deltalake==1.6.6", "graphforge==0.5.2", "tantivy==0.27.0", "igraph==1.0.0", "networkit==11.3")
 NEO4J, NEO4J_JARS = "org.neo4j:neo4j:5.26.30", os.path.join(HERE, "../../build/peers/neo4j")
 
 
@@ -93,6 +93,8 @@ ALL = (CPeer("sqlite", "sqlite3", ("load", "commits", "history", "read")),
        PythonPeer("deltalake", "deltalake", ("sync", "pieces",), "table_peer.py"),
        PythonPeer("graphforge", "graphforge", ("social",), "../bench_social.py"),
        PythonPeer("tantivy", "tantivy", ("search",), "../bench_search.py"),
+       PythonPeer("igraph", "igraph", ("algorithms",), "../bench_algorithms.py"),
+       PythonPeer("networkit", "networkit", ("algorithms",), "../bench_algorithms.py"),
        Neo4jPeer(),
        LightragPeer(),
        PostgresPeer())
