@@ -52,6 +52,9 @@ sluice_status op_note_filesystem(op_call *call, sluice_error *err)
 {
     PF_TRY(op_open(call, PF_READ, err));
     const pf_filesystem *filesystem = st_graph_filesystem(call->graph);
+    if (strcmp(call->path, ":memory:") == 0)
+        op_note(call, "warning: :memory: is an ordinary directory here, and stays until you delete it; "
+                      "Python's Graph.temporary() makes a temporary graph");
     if (filesystem->overlay)
         op_note(call,
                 "the graph is on an overlay and is deleted when the container is removed: use a volume to keep it");

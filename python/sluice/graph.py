@@ -6,6 +6,7 @@ import contextlib
 import json
 import logging
 import os
+import weakref
 from typing import IO, TYPE_CHECKING, Any, Callable, Iterable, Mapping, Sequence
 
 from . import _command, copies, search
@@ -35,6 +36,10 @@ if TYPE_CHECKING:
 
 _NO_OPTIONS = (*[None] * 8, False, None)
 _MODES = {"optimistic": lib.SLUICE_OPTIMISTIC, "single": lib.SLUICE_SINGLE, "queued": lib.SLUICE_QUEUED}
+
+
+def _means_temporary(path: Path) -> bool:
+    return path == ":memory:" and not os.path.isdir(path)
 
 
 def _decoded(content: bytes, name: str) -> str:
@@ -141,7 +146,7 @@ def _import_here(operation: Operation, path: str, workers: int | None) -> None:
 
 
 class Graph:
-    """A graph, made by `create` or `open`. A context manager."""
+    """A graph, made by `create`, `open` or `temporary`. A context manager."""
 
     def __init__(self, handle: Local, path: str = "") -> None:
         if not isinstance(handle, Local):
@@ -150,12 +155,14 @@ class Graph:
         self._sessions = Sessions(handle.open_another)
         self._query = self._sessions.run
         self.path = path
+        self._remove: Callable[[], None] | None = None
 
     @classmethod
     def create(cls, path: Path, schema: Schema | None = None, *, mode: str = "optimistic") -> Graph:
         """Creates a graph in the new directory `path` and opens it for writing.
 
         Without a schema the graph is open: statements add labels and properties as they need them.
+        The path ":memory:" means `temporary`, unless such a directory exists.
         """
         return cls._create(lib.sluice_create, path, schema, mode)
 
@@ -168,7 +175,19 @@ class Graph:
         return cls._create(lib.sluice_open_or_create, path, schema, mode)
 
     @classmethod
+    def temporary(cls, schema: Schema | None = None, *, mode: str = "optimistic") -> Graph:
+        """Creates a private graph in a temporary directory. `close` deletes it, so finish all reads first."""
+        from . import _temporary  # a mere client of a host needs no fcntl
+
+        graph, directory = _temporary.create(lambda path: cls.create(path, schema, mode=mode))
+        # Snapshots, scans, feeds, results and transactions all refer to this lock, and may outlive an unclosed Graph.
+        graph._remove = weakref.finalize(graph._local.reader.lock, directory.remove)
+        return graph
+
+    @classmethod
     def _create(cls, function: Any, path: Path, schema: Schema | None, mode: str) -> Graph:
+        if _means_temporary(path):
+            return cls.temporary(schema, mode=mode)
         text = schema_text({"open": True} if schema is None else schema)
         created = Handle("graph").open(function, c_text(path), text, len(text), _MODES[choice(mode, _MODES)])
         return cls(Local(path, True, created), os.fspath(path))
@@ -179,12 +198,18 @@ class Graph:
         if isinstance(path, str) and path.startswith(("http://", "https://")):
             raise refusal("USAGE", "Graph.open takes a directory or an s3:// address",
                           "sluice.connect(url, token=...) opens a graph on a host")
+        if _means_temporary(path):
+            raise SluiceError({"code": "NOT_FOUND", "reason": "no_graph", "committed": False, "acknowledged": False,
+                               "message": '":memory:" names no existing graph',
+                               "hint": "Graph.temporary() creates one, and Graph.open(graph.path) opens it again"})
         return cls(Local(path, write), os.fspath(path))
 
     def close(self) -> None:
         """Closes the graph. Its snapshots, scans and feeds stay valid, and calls in progress complete."""
         self._local.close()
         self._sessions.close()
+        if self._remove:
+            self._remove()
 
     def __enter__(self) -> Graph:
         return self

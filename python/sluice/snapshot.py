@@ -328,6 +328,7 @@ class Snapshot:
         finally:
             if stream.release:
                 stream.release(stream)
+        weakref.finalize(reader, id, self._handle.lock)  # keeps the lock, and so an unclosed temporary graph
         if split is None:
             names = reader.schema.names if columns is None else self._properties(type)
             self._warn_of_omissions(type, names, unlimited=limit is None)
