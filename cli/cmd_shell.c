@@ -12,13 +12,15 @@
 #include "ops/query/sql_text.h"
 #include "ops/query/statement.h"
 #include "ops/remote/remote.h"
+#include "platform/files/line_limit.h"
 #include "platform/process/terminal.h"
 #include "platform/process/watch.h"
 #include <ctype.h>
 #include <stdio.h>
 #include <strings.h>
 
-#define SPACES " \t\r\n"
+#define SPACES        " \t\r\n"
+#define TERMINAL_ROWS 1000u
 
 static const op_field options[SHELL_SETTINGS] = {
     [SHELL_BRANCH] = {"branch", 0, OP_TEXT, "B", "the branch to read and write (default: main)", 0},
@@ -41,8 +43,9 @@ static const char help[] =
     "                   run the openCypher statements between them as one transaction\n"
     ":branch B, :at PLACE, :format table|csv|jsonl, :memory SIZE, :timeout SECONDS\n"
     "                   as the flags of the command query; without an argument, return to the default\n"
+    ":rows N|all        show at most N rows of a table (default: 1000 on a terminal, else all)\n"
     ":timing on|off     print the time of each statement\n"
-    ":help, :quit\n";
+    ":help, :quit       also as help, quit or exit\n";
 
 /* ---- statements ---- */
 
@@ -73,10 +76,12 @@ static bool is_sql(const char *text)
            begins_with(text, "SUMMARIZE") || begins_with(text, "SQL");
 }
 
-/* Dumps in the format neo4j-shell have these lines, without a colon or semicolon. */
+/* Commands without a colon: the lines of dumps in the format neo4j-shell, and the words that other shells know. */
 static bool is_bare_command(const char *text)
 {
     static const char *const lines[] = {"BEGIN", OP_COMMIT_TEXT, "SCHEMA AWAIT"};
+    if (begins_with(text, "exit") || begins_with(text, "quit") || begins_with(text, "help"))
+        return strchr("\r\n", text[strlen("exit") + strspn(text + strlen("exit"), " \t;")]) != NULL;
     for (size_t i = 0; i < sizeof lines / sizeof *lines; i++)
         if (begins_with(text, lines[i]) && strchr("\r\n", text[strlen(lines[i])]))
             return true;
@@ -114,6 +119,13 @@ static bool mentions(const char *text, const char *parameter)
     return false;
 }
 
+static bool limits_rows(const cli_shell_state *shell)
+{
+    const char *format = shell->settings[SHELL_FORMAT];
+    return shell->rows > 0 && shell->rows < UINT64_MAX && !shell->run->arguments.json &&
+           (!format || strcmp(format, "table") == 0);
+}
+
 /* Runs `command` on the graph, with the first `settings` of the settings. It reports its own failure. */
 static sluice_status run_command(cli_shell_state *shell, const char *command, const char *verb, unsigned settings,
                                  const char *text, sluice_error *err)
@@ -139,10 +151,19 @@ static sluice_status run_command(cli_shell_state *shell, const char *command, co
         ADD("%s", text);
 #undef ADD
     sluice_status status = arena.failed ? pf_fail_memory(err) : SLUICE_OK;
+    pf_line_limit limit = {.left = shell->rows + 1}; /* a line for each row, and the header */
+    pf_output *out = NULL;                           /* the command closes it */
+    if (status == SLUICE_OK)
+        status = pf_output_open("-", PF_OUTPUT_REPLACE, &out, err);
     if (status == SLUICE_OK) {
+        if (text && limits_rows(shell))
+            pf_output_limit_lines(out, &limit);
         pf_hold_interrupts();
         op_held *held = text && shell->held.graph ? &shell->held : NULL;
-        shell->run->exit_status = cli_run_words_with((cli_run){.held = held}, command, words, count);
+        shell->run->exit_status = cli_run_words_with((cli_run){.held = held, .out = out}, command, words, count);
+        if (limit.dropped > 0 && shell->run->exit_status == 0)
+            cli_note("showing %llu of %llu rows; :rows all shows every row", (unsigned long long)shell->rows,
+                     (unsigned long long)shell->rows + limit.dropped);
         if (shell->terminal)
             pf_drop_interrupts();
         pf_release_interrupts();
@@ -207,6 +228,15 @@ static sluice_status change_setting(cli_shell_state *shell, unsigned which, char
     return replace(&shell->settings[which], changed.settings[which], err);
 }
 
+static sluice_status set_rows(cli_shell_state *shell, const char *argument, sluice_error *err)
+{
+    uint64_t rows = 0;
+    if (strcmp(argument, "all") != 0 && (!st_json_text_is_u64(argument, &rows) || rows == 0))
+        return pf_fail(err, SLUICE_USAGE, ":rows takes a positive integer, or all");
+    shell->rows = rows;
+    return SLUICE_OK;
+}
+
 static sluice_status begin(cli_shell_state *shell, sluice_error *err)
 {
     PF_TRY(check_no_transaction(shell, ":begin", err));
@@ -257,13 +287,15 @@ static sluice_status run_own(cli_shell_state *shell, char *line, sluice_error *e
         return SLUICE_OK;
     if (strcmp(name, "schema") == 0 && !*argument)
         return run_command(shell, "schema", "show", SHELL_AT + 1, NULL, err);
-    if (strcmp(name, "help") == 0)
+    if (strcmp(name, "rows") == 0)
+        return set_rows(shell, argument, err);
+    if (strcasecmp(name, "help") == 0)
         return cli_write(shell->run, help, strlen(help), err);
     if (strcmp(name, "timing") == 0 && (strcmp(argument, "on") == 0 || strcmp(argument, "off") == 0)) {
         shell->timing = strcmp(argument, "on") == 0;
         return SLUICE_OK;
     }
-    shell->ended = strcmp(name, "quit") == 0 || strcmp(name, "exit") == 0;
+    shell->ended = strcasecmp(name, "quit") == 0 || strcasecmp(name, "exit") == 0;
     if (shell->ended)
         return SLUICE_OK;
     pf_fail_private(err, SLUICE_USAGE, "unknown command of the shell", "\":%s%s%s\" is not a command of the shell",
@@ -400,6 +432,7 @@ static sluice_status run_shell(cli_run *run, sluice_error *err)
     cli_shell_state shell = {.run = run, .terminal = pf_is_terminal(0), .timing = pf_is_terminal(0)};
     char *history = history_file();
     sluice_status status;
+    shell.rows = shell.terminal && pf_is_terminal(1) ? TERMINAL_ROWS : 0;
     run->graph = run->arguments.operands[0];
     for (unsigned i = 0; i < SHELL_SETTINGS; i++)
         PF_GOTO(status, done, replace(&shell.settings[i], cli_text_or(run, i, NULL), err));

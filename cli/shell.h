@@ -12,7 +12,7 @@
 /* Settings are flags of `query` and options of the shell. All but the last are also flags of `sql`, and commands. */
 enum { SHELL_BRANCH, SHELL_AT, SHELL_FORMAT, SHELL_MEMORY, SHELL_TIMEOUT, SHELL_IMPORT_DIR, SHELL_SETTINGS };
 #define SHELL_COMMANDS                                                                                                 \
-    ":at :begin :branch :commit :exit :format :help :memory :param :quit :rollback :schema :timeout :timing"
+    ":at :begin :branch :commit :exit :format :help :memory :param :quit :rollback :rows :schema :timeout :timing"
 
 typedef struct cli_shell_state {
     cli_run *run;
@@ -22,6 +22,7 @@ typedef struct cli_shell_state {
     op_held held;                   /* between :begin and its end */
     qy_splitter splitter;           /* within the first pending statement */
     size_t lines;                   /* before that statement */
+    uint64_t rows;                  /* the most that a table shows; 0: all */
     bool terminal, timing, ended;
 } cli_shell_state;
 

@@ -21,6 +21,7 @@ typedef struct completion {
     const char *typed;
     char before; /* the byte before it */
     pf_buffer *words;
+    bool excludes[2]; /* the labels of nodes, and of edges */
 } completion;
 
 static int keep_output(void *context, const void *bytes, size_t length)
@@ -101,11 +102,12 @@ static sluice_status offer_schema(void *context, const st_node *schema, sluice_e
     const completion *c = context;
     const bool labels = c->before == ':' || c->before == '|';
     (void)err;
-    for (const st_node *each = op_member_first(schema, "shared_labels"); each && c->before != '.'; each = each->next)
+    for (const st_node *each = op_member_first(schema, "shared_labels"); each && c->before != '.' && !c->excludes[1];
+         each = each->next)
         offer(c, each->text, each->length);
     for (int edges = 0; edges < 2; edges++)
         for (const st_node *type = op_member_first(schema, edges ? "edges" : "nodes"); type; type = type->next) {
-            if (c->before != '.')
+            if (c->before != '.' && !c->excludes[edges])
                 offer_labels(c, type);
             if (!labels && c->before != '.')
                 offer(c, type->name, type->name_length);
@@ -115,18 +117,31 @@ static sluice_status offer_schema(void *context, const st_node *schema, sluice_e
     return SLUICE_OK;
 }
 
+/* After "(a:B|" only a node's label can follow, and after "-[r:" only a relationship type. */
+static void find_element(completion *c, const char *line, const char *at)
+{
+    while (at > line && (is_word_byte(at[-1]) || strchr(":|&!`", at[-1])))
+        at--;
+    while (at > line && at[-1] == ' ')
+        at--;
+    c->excludes[0] = at > line + 1 && at[-1] == '[' && at[-2] == '-';
+    c->excludes[1] = at > line && at[-1] == '(';
+}
+
 void cli_shell_complete(void *context, const char *line, size_t *ret_length, pf_buffer *words)
 {
     const char *typed = line + strlen(line);
     while (typed > line && is_word_byte(typed[-1]))
         typed--;
     bool is_command = typed == line + 1 && line[0] == ':';
-    completion c = {is_command ? line : typed, typed > line ? typed[-1] : ' ', words};
+    completion c = {is_command ? line : typed, typed > line ? typed[-1] : ' ', words, {false, false}};
     *ret_length = strlen(c.typed);
     if (is_command) {
         offer_each(&c, SHELL_COMMANDS);
         return;
     }
+    if (strchr(":|", c.before))
+        find_element(&c, line, typed);
     if (!strchr(":|.", c.before))
         offer_each(&c, KEYWORDS);
     (void)cli_shell_schema(context, offer_schema, &c, NULL); /* the next statement reports what is wrong */

@@ -209,7 +209,7 @@ int cli_run_words_with(cli_run run, const char *command, char *const *words, uin
 {
     sluice_error err = {0};
     const char **operands = NULL;
-    sluice_status status = pf_output_open("-", PF_OUTPUT_REPLACE, &run.out, &err);
+    sluice_status status = run.out ? SLUICE_OK : pf_output_open("-", PF_OUTPUT_REPLACE, &run.out, &err);
     if (status != SLUICE_OK) {
         cli_print_error(&run, &err);
         return sluice_status_exit(status);

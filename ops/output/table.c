@@ -2,18 +2,22 @@
 #include "ops/output/text.h"
 #include "platform/check.h"
 #include "platform/process/terminal.h"
+#include "store/format/utf8.h"
+#include "store/index/unicode.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define SPACES_BETWEEN 2u
-#define CUT_LEAST      12u /* characters that a narrow terminal leaves of a column */
+#define CUT_LEAST      12u    /* characters that a narrow terminal leaves of a column */
+#define FIRST_MARK     0x300u /* earlier code points take one column */
+#define ELLIPSIS       "\xE2\x80\xA6"
 #define BOLD           "\x1b[1m"
 #define PLAIN          "\x1b[0m"
 
 typedef struct table_cell {
     size_t start, length;
-    uint32_t width; /* characters */
+    uint32_t width; /* terminal columns */
 } table_cell;
 
 sluice_status op_table_begin(pf_output *out, uint32_t columns, op_table *ret_table, sluice_error *err)
@@ -89,23 +93,29 @@ static void fit(op_table *table)
     }
 }
 
-/* The bytes of so many characters. */
-static size_t bytes_of(const char *text, size_t length, uint32_t characters)
+/* Without Unicode's tables, only the alignment suffers. */
+static uint32_t width_of(uint32_t point)
 {
-    size_t at = 0;
-    for (; at < length; at++)
-        if ((text[at] & 0xC0) != 0x80 && characters-- == 0)
-            break;
-    return at;
+    return point < FIRST_MARK || st_unicode_load(NULL) != SLUICE_OK
+               ? 1u
+               : st_unicode.utf8proc_get_property((int32_t)point)->charwidth;
 }
 
-static sluice_status print_cell(const op_table *table, const char *text, size_t length, uint32_t width, uint32_t column,
-                                sluice_error *err)
+/* The longest beginning of a cell that is at most `room` wide. */
+static table_cell measure(const op_table *table, table_cell cell, uint32_t room)
 {
-    if (table->room == 0 || !table->cut[column] || width <= table->widths[column])
-        return pf_output_write(table->out, text, length, err);
-    PF_TRY(pf_output_write(table->out, text, bytes_of(text, length, table->widths[column] - 1), err));
-    return pf_output_write(table->out, "\xE2\x80\xA6", 3, err); /* an ellipsis */
+    table_cell part = {.start = cell.start};
+    while (part.length < cell.length) {
+        const uint8_t *at = table->text.data + cell.start + part.length;
+        uint32_t point = *at;
+        const size_t bytes = point < 0x80 ? 1 : st_utf8_get(at, cell.length - part.length, &point);
+        const uint32_t width = width_of(point);
+        if (width > room - part.width)
+            break;
+        part.length += bytes;
+        part.width += width;
+    }
+    return part;
 }
 
 static sluice_status print_padding(op_table *table, uint32_t count, sluice_error *err)
@@ -131,7 +141,9 @@ static sluice_status print_kept(op_table *table, sluice_error *err)
     for (size_t i = 0; i < (size_t)table->rows * table->columns; i++) {
         uint32_t column = (uint32_t)(i % table->columns);
         uint32_t width = table->widths[column];
-        uint32_t padding = width > cells[i].width ? width - cells[i].width : 0;
+        const bool cut = table->room > 0 && table->cut[column] && cells[i].width > width;
+        const table_cell shown = cut ? measure(table, cells[i], width - 1) : cells[i];
+        uint32_t padding = width > shown.width + cut ? width - shown.width - cut : 0;
         bool last = column + 1 == end;
         if (is_dropped(table, column))
             continue;
@@ -139,8 +151,9 @@ static sluice_status print_kept(op_table *table, sluice_error *err)
             PF_TRY(pf_output_write(table->out, BOLD, strlen(BOLD), err));
         if (table->right[column])
             PF_TRY(print_padding(table, padding, err));
-        PF_TRY(print_cell(table, (const char *)table->text.data + cells[i].start, cells[i].length, cells[i].width,
-                          column, err));
+        PF_TRY(pf_output_write(table->out, (const char *)table->text.data + shown.start, shown.length, err));
+        if (cut)
+            PF_TRY(pf_output_write(table->out, ELLIPSIS, strlen(ELLIPSIS), err));
         if (last && table->bold) {
             PF_TRY(pf_output_write(table->out, PLAIN, strlen(PLAIN), err));
             table->bold = false;
@@ -161,8 +174,7 @@ sluice_status op_table_cell(op_table *table, const void *text, size_t length, sl
     table_cell cell = {.start = table->text.length};
     PF_TRY(op_append_visible(&table->text, text, length, err));
     cell.length = table->text.length - cell.start;
-    for (size_t i = 0; i < cell.length; i++)
-        cell.width += (table->text.data[cell.start + i] & 0xC0) != 0x80;
+    cell.width = measure(table, cell, UINT32_MAX).width;
     PF_TRY(pf_buffer_append(&table->cells, &cell, sizeof cell, err));
     if (!table->settled && cell.width > table->widths[table->column])
         table->widths[table->column] = cell.width;

@@ -7,6 +7,7 @@
  * A swapped output has no name while it is written (O_TMPFILE), so that a killed program leaves nothing; where the
  * system has no such files it has one of its own beside its target. Closing gives it the name by a rename.
  */
+#include "platform/files/line_limit.h"
 #include "platform/files/user_file.h"
 
 #include "platform/check.h"
@@ -39,6 +40,7 @@ struct pf_output {
     char *temporary;
     mode_t mode;
     int failed; /* errno of the first failure */
+    pf_line_limit *limit;
     uint64_t bytes;
     size_t used;
     char *name;
@@ -246,6 +248,7 @@ sluice_status pf_output_open(const char *path, pf_output_mode mode, pf_output **
     output->named = false;
     output->temporary = NULL;
     output->sink = NULL;
+    output->limit = NULL;
     output->mode = 0666;
     output->failed = 0;
     output->bytes = 0;
@@ -318,8 +321,26 @@ sluice_status pf_output_flush(pf_output *output, sluice_error *err)
     return write_through(output, output->buffer, used, err);
 }
 
+void pf_output_limit_lines(pf_output *output, pf_line_limit *limit)
+{
+    output->limit = limit;
+}
+
+/* Counts the lines, and returns how many of the bytes are within the limit. */
+static size_t take_lines(pf_line_limit *limit, const char *bytes, size_t length)
+{
+    size_t taken = 0;
+    for (; taken < length && limit->left > 0; taken++)
+        limit->left -= bytes[taken] == '\n';
+    for (size_t i = taken; i < length; i++)
+        limit->dropped += bytes[i] == '\n';
+    return taken;
+}
+
 sluice_status pf_output_write(pf_output *output, const void *bytes, size_t length, sluice_error *err)
 {
+    if (output->limit)
+        length = take_lines(output->limit, bytes, length);
     if (output->failed != 0)
         return fail_output(output->failed, output->name, err);
     output->bytes += length;
