@@ -11,15 +11,16 @@ import math
 import re
 import sys
 import uuid
-from typing import Any, Callable, Iterable, Mapping
+from typing import Any, Callable, ItemsView, Iterable, KeysView, Mapping
 
-from ._values import Document
+from ._values import Document, as_list
 
 
 class _Element:
-    """Equal to another by its id. `element["name"]` and `element.get("name")` read its properties."""
+    """Equal to another by its id. `element["name"]`, `element.get("name")` and `dict(element)` read its properties."""
 
     __slots__ = ()
+    __iter__ = None  # pandas would treat an iterable as a list, not as one value
     id: str
     properties: Document
 
@@ -32,6 +33,14 @@ class _Element:
     def get(self, name: str, default: Any = None) -> Any:
         """The value of a property, or `default` if the element does not have it."""
         return self.properties.get(name, default)
+
+    def keys(self) -> KeysView[str]:
+        """The names of the properties."""
+        return self.properties.keys()
+
+    def items(self) -> ItemsView[str, Any]:
+        """The names and values of the properties."""
+        return self.properties.items()
 
     def __eq__(self, other: object) -> bool:
         return type(other) is type(self) and isinstance(other, _Element) and other.id == self.id
@@ -227,6 +236,20 @@ def _tag_temporal(value: Any) -> Document:
     return {"$" + kind: value.isoformat() + (f"[{zone}]" if zone and kind == "datetime" else "")}
 
 
+def _collection(value: Any, pandas: Any) -> Any:
+    """A frame as a list of dicts, another collection as a list, and anything else as it is."""
+    if isinstance(value, getattr(pandas, "DataFrame", ())):
+        named = [name for name in value.index.names if name is not None and name not in value.columns]
+        frame = value.reset_index(named) if named else value
+        if not frame.columns.is_unique:
+            raise ValueError("a frame with two columns of one name cannot be a parameter: rename one")
+        columns = {name: _collection(column, pandas) for name, column in frame.items()}
+        return [{name: column[row] for name, column in columns.items()} for row in range(len(frame))]
+    if isinstance(value, (getattr(pandas, "Series", ()), getattr(pandas, "Index", ()))):  # NaN marks a missing value
+        return [None if isinstance(item, float) and math.isnan(item) else item for item in value.to_list()]
+    return value.to_dicts() if hasattr(value, "to_dicts") else as_list(value)
+
+
 def _tag(value: Any) -> Any:
     pandas, numpy = sys.modules.get("pandas"), sys.modules.get("numpy")  # another thread may still be importing them
     if value is None or isinstance(value, (str, int)):
@@ -255,6 +278,8 @@ def _tag(value: Any) -> Any:
     if numpy and isinstance(value, (getattr(numpy, "ndarray", ()), getattr(numpy, "generic", ()))):
         unit = {"M": "datetime64[us]", "m": "timedelta64[us]"}.get(value.dtype.kind)  # finer ones would be integers
         return _tag((value.astype(unit) if unit and "n" in str(value.dtype) else value).tolist())
+    if isinstance(items := _collection(value, pandas), list):
+        return _tag(items)
     hint = "; pass its id, and match it with elementId()" if isinstance(value, _Element) else ""
     raise TypeError(f"a value of type {type(value).__name__} cannot be a parameter{hint}")
 
