@@ -15,11 +15,20 @@
 #define REPLY_MAX  (UINT32_C(64) << 20)
 
 /* From TENANT_FIELDS on, each is the field of that name of some methods. */
-enum { TENANT_SOCKET, TENANT_URL, TENANT_SCHEMA, TENANT_SETTINGS, TENANT_FIELDS, TENANT_OPTIONS = TENANT_FIELDS + 6 };
+enum {
+    TENANT_SOCKET,
+    TENANT_URL,
+    TENANT_SCHEMA,
+    TENANT_OPEN,
+    TENANT_SETTINGS,
+    TENANT_FIELDS,
+    TENANT_OPTIONS = TENANT_FIELDS + 6
+};
 static const op_field tenant_options[TENANT_OPTIONS] = {
     {"socket", 0, OP_TEXT, "PATH", "the supervisor's socket (default: SLUICE_SOCKET)", 0},
     {"url", 0, OP_TEXT, "URL", "instead: https://HOST:PORT of its API, with an operator's SLUICE_TOKEN", 0},
     {"schema", 0, OP_TEXT, "FILE", "create: the graph's schema (default: no types)", 0},
+    {"open", 0, OP_FLAG, NULL, "create: let statements add labels and properties", 0},
     {"settings", 0, OP_TEXT, "JSON", "create, set: an object of settings; null restores a default", 0},
     {"keep", 0, OP_TEXT, "DURATION", "remove: how long it can be restored (default: the host's keep_removed)", 0},
     {"entry", 0, OP_ID, "ID", "restore, purge: which of several removed graphs of this name", 0},
@@ -77,7 +86,7 @@ static sluice_status bind_options(tenant_call *own, sluice_error *err)
     const char *settings = cli_text_or(run, TENANT_SETTINGS, creates ? "{}" : NULL);
     for (uint32_t i = TENANT_SCHEMA; i < TENANT_OPTIONS; i++) {
         int index = op_field_index(own->call.op, tenant_options[i].name);
-        bool takes = i == TENANT_SCHEMA ? creates : i == TENANT_SETTINGS ? own->method->settings : index >= 0;
+        bool takes = i <= TENANT_OPEN ? creates : i == TENANT_SETTINGS ? own->method->settings : index >= 0;
         if (!takes && cli_option_value(run, i)->given)
             return refuse(run, "this subcommand takes no --", tenant_options[i].name, err);
         if (index >= 0)
@@ -123,10 +132,8 @@ static sluice_status put_params(tenant_call *own, sluice_error *err)
     st_json_begin(&json, &own->request);
     st_json_object(&json);
     op_put_text(&json, "graph", own->graph);
-    if (own->schema) {
-        st_json_name(&json, "schema");
-        op_put_node(&json, st_tree_root(own->schema));
-    }
+    if (own->schema)
+        host_put_new_schema(&json, st_tree_root(own->schema), cli_option_value(own->run, TENANT_OPEN)->given);
     st_json_name(&json, own->settings ? "settings" : "request");
     if (own->settings)
         op_put_node(&json, st_tree_root(own->settings));
@@ -249,10 +256,8 @@ static sluice_status put_body(const tenant_call *own, pf_buffer *body, sluice_er
         op_request_encode(&own->call, &json);
     } else if (own->settings) {
         st_json_object(&json);
-        if (own->schema) {
-            st_json_name(&json, "schema");
-            op_put_node(&json, st_tree_root(own->schema));
-        }
+        if (own->schema)
+            host_put_new_schema(&json, st_tree_root(own->schema), cli_option_value(own->run, TENANT_OPEN)->given);
         for (const st_node *member = st_tree_root(own->settings)->first; member; member = member->next) {
             st_json_name(&json, member->name);
             op_put_node(&json, member);

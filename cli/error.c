@@ -243,9 +243,11 @@ void cli_print_error_document(cli_run *run, const sluice_error *error)
     st_json_named_text(json, "operation_id", error->operation_id);
     st_json_named_text(json, "commit_id", error->commit_id);
     st_json_named_text(json, "phase", error->phase == SLUICE_PHASE_NONE ? NULL : sluice_phase_name(error->phase));
+    const bool unsent = pf_has_detail(error, "connected", "false"); /* the host may be restarting */
     st_json_name(json, "retryable");
-    st_json_bool(json, sluice_status_retryable(error->code));
-    st_json_named_text(json, "action", sluice_action_name(sluice_status_action(error->code)));
+    st_json_bool(json, unsent || sluice_status_retryable(error->code));
+    st_json_named_text(json, "action",
+                       sluice_action_name(unsent ? SLUICE_ACTION_RETRY : sluice_status_action(error->code)));
     st_json_name(json, "details");
     if (error->details[0])
         st_json_raw(json, error->details, strlen(error->details));

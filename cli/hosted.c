@@ -59,6 +59,8 @@ sluice_status cli_connect(const cli_run *run, const char *given, const char *gra
     }
     sluice_status status = co_call_open(socket, hinted, ret_call, err);
     free(socket);
+    if (status == SLUICE_NOT_FOUND && !hinted)
+        pf_details(err, "{\"connected\":false}");
     return status;
 }
 

@@ -9,6 +9,7 @@
  *   | adds a type        | has another of that name   | READ_SET_CHANGED                                 |
  *   | changes a property | has its type               | the property is added, made nullable or widened  |
  *   | adds a label, rule | lacks it                   | it is added                                      |
+ *   | opens the schema   | is closed and has a type   | READ_SET_CHANGED                                 |
  *
  * Nothing is dropped or narrowed. The rows are then parsed under the result, so a value that does not fit is a bad row.
  */
@@ -93,6 +94,11 @@ static sluice_status take_head(const co_load_options *options, st_schema *schema
 {
     const st_schema *planned = options->evolved;
 
+    if (planned->open && !options->evolved_from->open && !schema->open) {
+        if (schema->type_count > 0)
+            return refuse(schema->types, "added a type to the closed schema", err);
+        schema->open = true;
+    }
     for (uint32_t i = 0; i < planned->shared_labels.count; i++)
         PF_TRY(st_labels_add(&schema->shared_labels, planned->shared_labels.names[i], err));
     for (uint32_t i = 0; i < planned->rule_count && planned->rules[i].listed; i++)

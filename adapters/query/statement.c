@@ -139,6 +139,14 @@ sluice_status ad_run_begin(ad_run *run, ad_limits *limits, sluice_error *err)
     return qy_start(run->statement->compiled, run->graph, &options, &run->run, err);
 }
 
+static sluice_status refuse_rule(const char *rule, sluice_error *err)
+{
+    pf_fail(err, SLUICE_PERMISSION, "the statement changes %s, but this access may only write rows", rule);
+    pf_hint(err,
+            "run it with the command `query` on the graph's directory, or on a host with a token of the role admin");
+    return SLUICE_PERMISSION;
+}
+
 sluice_status ad_run_summarize(ad_run *run, sluice_error *err)
 {
     co_query_summary *summary = &run->outcome->summary;
@@ -159,10 +167,9 @@ sluice_status ad_run_summarize(ad_run *run, sluice_error *err)
     PF_TRY(qy_graph_end(run->graph, &summary->changes, err));
     run->outcome->digest += run->records + pf_xxh64_of(&summary->changes, sizeof summary->changes);
     if (run->statement->no_constraints && summary->indexes.added + summary->indexes.removed > 0)
-        return pf_fail(err, SLUICE_PERMISSION, "the statement changes an index, but this access may only write rows");
+        return refuse_rule("an index", err);
     if (run->statement->no_constraints && summary->changes.constraints_added + summary->changes.constraints_removed > 0)
-        return pf_fail(err, SLUICE_PERMISSION,
-                       "the statement changes a constraint, but this access may only write rows");
+        return refuse_rule("a constraint", err);
     return SLUICE_OK;
 }
 

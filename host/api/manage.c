@@ -9,20 +9,22 @@ static sluice_status put_settings(api_request *request, const st_node *body, st_
 {
     bool creates = strcmp(request->route.verb, "PUT") == 0;
     const st_node *schema = creates ? op_member(body, "schema") : NULL;
-    if (!body || (creates && (!schema || schema->kind != ST_NODE_OBJECT)))
+    const st_node *open = creates ? op_member(body, "open") : NULL;
+    if (open && open->kind != ST_NODE_BOOL)
+        return pf_fail(&request->error, SLUICE_USAGE, "\"open\" must be true or false");
+    const bool opens = open && open->boolean;
+    if (!body || (creates && (schema ? schema->kind != ST_NODE_OBJECT : !opens)))
         return pf_fail(&request->error, SLUICE_USAGE, "the body must be a JSON object with %s",
-                       creates ? "a \"schema\" object" : "the settings to change");
+                       creates ? "a \"schema\" object, or \"open\": true" : "the settings to change");
     if (op_member(body, "path") || op_member(body, "name"))
         return pf_fail(&request->error, SLUICE_USAGE, "the host chooses a graph's path, and the route gives its name");
     if (creates && op_given(&request->call, "op-id"))
         op_put_id(json, "operation_id", &op_arg(&request->call, "op-id")->id);
-    if (creates) {
-        st_json_name(json, "schema");
-        op_put_node(json, schema);
-    }
+    if (creates)
+        host_put_new_schema(json, schema, opens);
     op_put_object(json, "settings");
     for (const st_node *member = body->first; member; member = member->next) {
-        if (member == schema)
+        if (member == schema || member == open)
             continue;
         if (strlen(member->name) != member->name_length)
             return pf_fail(&request->error, SLUICE_USAGE, "the name of a setting contains U+0000");

@@ -22,9 +22,9 @@ static void put_constant(st_json *json, const char *name, const char *text)
 static const char bytes[] = "{'schema':{'type':'string','format':'binary'}}";
 
 static const char new_graph[] =
-    "{'required':true,'content':{'application/json':{'schema':{'type':'object','required':['schema'],"
-    "'description':'The schema, and any member of graphs[] in the configuration but path and name',"
-    "'properties':{'schema':{'type':'object'},'quota':{'type':['string','integer']},"
+    "{'required':true,'content':{'application/json':{'schema':{'type':'object',"
+    "'description':'The schema or open, and any member of graphs[] in the configuration but path and name',"
+    "'properties':{'schema':{'type':'object'},'open':{'type':'boolean'},'quota':{'type':['string','integer']},"
     "'tokens':{'type':'array','items':{'type':'object','required':['name','role','sha256'],"
     "'properties':{'name':{'type':'string'},'role':{'enum':['read','write','admin']},"
     "'expires':{'type':'string','format':'date-time'},"

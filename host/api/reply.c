@@ -32,6 +32,7 @@ static unsigned status_of(const api_request *request)
     if (host_is_unauthenticated(&request->error))
         return MHD_HTTP_UNAUTHORIZED;
     if (pf_is_store_failure(&request->error) || pf_has_detail(&request->error, "copied", "false") ||
+        pf_error_is(&request->error, PF_REASON_NO_GRAPH) || /* the host has lost it */
         (request->error.code == SLUICE_FENCED && pf_has_detail(&request->error, "role", NULL)))
         return MHD_HTTP_SERVICE_UNAVAILABLE;
     for (size_t i = 0; i < sizeof by_code / sizeof *by_code; i++)

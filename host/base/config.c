@@ -37,6 +37,12 @@ static sluice_status fault(const config_parser *parser, const st_node *at, const
     (void)vsnprintf(text, sizeof text, fmt, args);
     va_end(args);
     st_node_path(at, path, sizeof path);
+    if (!parser->file) { /* a request, whose user has seen no lines */
+        const bool quotes_input = strstr(fmt, "%s") || strstr(fmt, "%.");
+        return pf_fail_private(parser->err, SLUICE_INPUT_SYNTAX,
+                               quotes_input ? "the request has an invalid name or setting" : text, "%s: %s", path,
+                               text);
+    }
     (void)snprintf(safe, sizeof safe, "error in line %llu of the configuration", (unsigned long long)at->line);
     return pf_fail_private(parser->err, SLUICE_INPUT_SYNTAX, safe, "%s:%llu: %s%s%s", parser->file,
                            (unsigned long long)at->line, path, path[0] ? ": " : "", text);
@@ -605,7 +611,7 @@ static sluice_status read_graph(const config_parser *parser, const st_node *obje
 sluice_status host_settings_read(const char *file, const st_node *name, const st_node *settings,
                                  host_graph_config *ret_graph, sluice_error *err)
 {
-    const config_parser parser = {.file = file, .err = err};
+    const config_parser parser = {.file = strcmp(file, "request") == 0 ? NULL : file, .err = err};
     *ret_graph = graph_defaults;
     PF_TRY(read_given_name(&parser, name, ret_graph));
     if (!settings)

@@ -5,6 +5,7 @@
 #include "host/disk/change.h"
 #include "host/disk/usage.h"
 #include "host/scheduler/scheduler.h"
+#include "platform/reason.h"
 #include "platform/s3/s3.h"
 #include <stdlib.h>
 #include <string.h>
@@ -39,7 +40,8 @@ void host_graph_open(host_server *host, host_graph *graph)
     if (host_graph_activate(host, graph, HOST_ALWAYS, &graph->problem) != SLUICE_OK) {
         graph->ready = false;
         if (graph->problem.code == SLUICE_NOT_FOUND) {
-            pf_fail(&graph->problem, SLUICE_NOT_FOUND, "the graph's directory is missing or holds no graph");
+            pf_fail_for(&graph->problem, SLUICE_NOT_FOUND, PF_REASON_NO_GRAPH,
+                        "the graph's directory is missing or holds no graph");
             pf_hint(&graph->problem, LOST_HINT);
         }
         host_log("error", "graph-not-hosted", "graph=%u code=%s", graph->number,
@@ -108,7 +110,8 @@ void host_graphs_check(host_server *host)
             continue;
         graph->ready = false;
         graph->lost = true;
-        pf_fail(&graph->problem, SLUICE_NOT_FOUND, "the graph's directory is gone or was replaced");
+        pf_fail_for(&graph->problem, SLUICE_NOT_FOUND, PF_REASON_NO_GRAPH,
+                    "the graph's directory is gone or was replaced");
         pf_hint(&graph->problem, LOST_HINT);
         host_runners_retire(host, graph);
         host_log("error", "graph-lost", "graph=%u", graph->number);

@@ -133,7 +133,11 @@ static enum MHD_Result answer_health(const host_server *host, struct MHD_Connect
             host_copy_lag(host, NULL));
     const char *wanted = mhd.lookup_connection_value(connection, MHD_GET_ARGUMENT_KIND, "role");
     const bool fits = wanted ? strcmp(wanted, host_server_role_names[host->role]) == 0 : host->role != HOST_FENCED;
-    return respond(connection, fits ? MHD_HTTP_OK : MHD_HTTP_SERVICE_UNAVAILABLE, "text/plain; charset=utf-8", page);
+    uint32_t counts[HOST_FAULTS];
+    const uint32_t graphs = host_faults(host, counts);
+    const bool serves = graphs == 0 || counts[HOST_FAULT_GRAPH] < graphs;
+    return respond(connection, fits && serves ? MHD_HTTP_OK : MHD_HTTP_SERVICE_UNAVAILABLE, "text/plain; charset=utf-8",
+                   page);
 }
 
 static enum MHD_Result answer_graph(host_server *host, struct MHD_Connection *connection, const char *number, bool held)

@@ -301,8 +301,9 @@ sluice_status imp_find_steps(imp_job *job, sluice_error *err)
 {
     st_evolution steps;
 
-    if (job->repeats || (!imp_evolves(job) && !job->retypes && job->schema->type_count == job->base->type_count &&
-                         job->schema->shared_labels.count == job->base->shared_labels.count))
+    if (job->repeats ||
+        (!imp_evolves(job) && !job->retypes && job->schema->type_count == job->base->type_count &&
+         job->schema->open == job->base->open && job->schema->shared_labels.count == job->base->shared_labels.count))
         return SLUICE_OK;
     PF_TRY(st_schema_evolve(job->base, job->schema, &steps, err));
     job->options.evolved = steps.count > 0 ? job->schema : NULL;

@@ -260,6 +260,8 @@ sluice_status imp_export_plan(imp_job *job, bool *ret_planned, sluice_error *err
         put_input(job, &json, schema, &job->tables[i], filled);
     st_json_array_end(&json);
     op_put_object(&json, "schema");
+    if (imp_option(job, "open")->given && !schema->open)
+        op_put_bool(&json, "open", true);
     st_schema_show_head(&json, schema);
     for (int edges = 0; edges < 2; edges++) {
         op_put_object(&json, edges ? "edges" : "nodes");

@@ -491,6 +491,10 @@ sluice_status imp_plan_bind(imp_job *job, sluice_error *err)
     const st_node *root = st_tree_root(job->tree);
     PF_TRY(make_schema(job, op_member(root, "schema"), err));
     mark_inferred(job, op_member(root, "schema"));
+    if (imp_option(job, "open")->given && !job->schema->open) {
+        job->schema->open = true;
+        PF_TRY(st_rules_settle(job->schema, err));
+    }
     PF_TRY(take_head(job, op_member(root, "schema"), err));
     IMP_EACH (const st_node, entry, job->entries ? NULL : op_member_first(root, "inputs"))
         PF_TRY(bind_input(job, &job->tables[entry->position], entry, err));

@@ -36,6 +36,7 @@ static const op_field fields[] = {
     {"create-nodes", 0, OP_FLAG, NULL, "create the nodes that edges refer to and no input lists", 0},
     {"drop-duplicates", 0, OP_FLAG, NULL, "load identical node rows once", 0},
     OP_LOAD_FIELDS,
+    {"open", 0, OP_FLAG, NULL, "let statements add labels and properties to the new graph", 0},
     {0},
 };
 
@@ -325,6 +326,16 @@ static void put_steps(const co_load_result *result, st_json *json)
     st_json_array_end(json);
 }
 
+/* Opening a schema extends its constraints from types to labels, and a load does not check the stored rows for that. */
+static sluice_status check_opening(const imp_job *job, sluice_error *err)
+{
+    if (!imp_option(job, "open")->given || !job->base || job->base->open || job->base->type_count == 0)
+        return SLUICE_OK;
+    pf_fail(err, SLUICE_USAGE, "--open cannot open a graph that already has types");
+    pf_hint(err, "import into a new graph, or add \"open\": true to this one's schema with `schema apply`");
+    return SLUICE_USAGE;
+}
+
 /* Plans and loads. Conflicts with other writers are the load's business. */
 static sluice_status plan_and_load(imp_job *job, co_load_result *result, sluice_error *err)
 {
@@ -340,6 +351,7 @@ static sluice_status plan_and_load(imp_job *job, co_load_result *result, sluice_
     }
     if (status == SLUICE_ALREADY_EXISTS && !job->base) {
         PF_TRY(imp_read_base(job, err));
+        PF_TRY(check_opening(job, err));
         status = job->base ? attempt_again(job, result, err) : status;
     }
     if (!blames_input(status) || !job->repeats || !job->options.request)
@@ -491,6 +503,7 @@ static sluice_status import(imp_job *job, co_load_result *result, sluice_error *
 {
     op_call *call = job->call;
 
+    PF_TRY(check_opening(job, err));
     PF_TRY(imp_find_provisional(job, err));
     const sluice_status status = load_by_name(job, plan_and_load, result, err);
     if (status == SLUICE_CONSTRAINT_TYPE && imp_evolves(job) && err && !pf_error_is(err, PF_REASON_UNFIT_PROPERTY))

@@ -121,9 +121,13 @@ static sluice_status perform(transfer *own, sluice_error *err)
             *err = own->failure;
         return own->failure.code;
     }
-    return pf_fail_private_for(err, code == CURLE_URL_MALFORMAT ? SLUICE_USAGE : SLUICE_IO, PF_REASON_HOST_REQUEST,
-                               "the request to the host failed", "the request to the host failed: %s",
-                               own->problem[0] ? own->problem : own->curl.easy_strerror(code));
+    const sluice_status status =
+        pf_fail_private_for(err, code == CURLE_URL_MALFORMAT ? SLUICE_USAGE : SLUICE_IO, PF_REASON_HOST_REQUEST,
+                            "the request to the host failed", "the request to the host failed: %s",
+                            own->problem[0] ? own->problem : own->curl.easy_strerror(code));
+    if (!own->post->sent && (code == CURLE_COULDNT_CONNECT || code == CURLE_OPERATION_TIMEDOUT))
+        pf_details(err, "{\"connected\":false}");
+    return status;
 }
 
 sluice_status pf_http_require(sluice_error *err)

@@ -20,7 +20,7 @@ from ._host import Host, inputs_of_plan, lost, open_input, scratch_file
 from ._operation import Operation
 from ._sources import OPEN_INPUTS, Input
 from ._values import Document, Path, to_json
-from .errors import refusal
+from .errors import refusal, unreachable
 
 _EVENTS = "application/vnd.sluice.events"
 _GRAPHS = "/v1/graphs/"
@@ -152,7 +152,7 @@ class HttpHost(Host):
             connection.close()
             untrusted = isinstance(error, ssl.SSLCertVerificationError)
             hint = "ca_file= names a private authority" if untrusted else "check the URL and that the host is running"
-            raise refusal("IO", "the host cannot be reached", hint, f"the host cannot be reached: {error}") from error
+            raise unreachable(error, hint) from error
         connection.sock.settimeout(None)  # a job may take long
         return connection
 

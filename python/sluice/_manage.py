@@ -12,13 +12,15 @@ from typing import Callable
 from ._http import HttpHost
 from ._socket import socket_address
 from ._values import Document, Path, to_json
-from .errors import SluiceError, from_document
+from .errors import SluiceError, from_document, unreachable
 
 Send = Callable[[str, str, str, Document], Document]
 
 
 def _lost(verb: str, error: Exception) -> SluiceError:
-    outcome = False if verb == "GET" or isinstance(error, (FileNotFoundError, ConnectionRefusedError)) else None
+    if isinstance(error, (FileNotFoundError, ConnectionRefusedError)):
+        return unreachable(error, "check the socket's path, and that the host is running")
+    outcome = False if verb == "GET" else None
     return SluiceError({"code": "IO", "message": "the request to the host failed", "committed": outcome,
                         "text": f"the request to the host failed: {error}", "acknowledged": outcome})
 

@@ -15,7 +15,7 @@ from ._host import Host, inputs_of_plan, lost, open_input, scratch_file
 from ._operation import Operation
 from ._sources import Input
 from ._values import Document, Path, to_json
-from .errors import refusal
+from .errors import refusal, unreachable
 
 _INLINE_CHARACTERS = 64 << 10  # escaped, they still fit a request's line
 _LINE_BYTES = 1 << 20
@@ -138,9 +138,8 @@ class SocketHost(Host):
         try:
             connection.connect(self.environment["SLUICE_SOCKET"])
         except OSError as error:
-            raise refusal("PERMISSION" if isinstance(error, PermissionError) else "IO", "the host cannot be reached",
-                          "check the socket's path and mode, and that the host is running",
-                          f"the host cannot be reached: {error}") from error
+            raise unreachable(error, "check the socket's path and mode, and that the host is running",
+                              "PERMISSION" if isinstance(error, PermissionError) else "IO") from error
         try:
             sent = False
             with aborted_by(lambda: connection.sendall(_CANCEL) if sent else None):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 import json
 import re
 from typing import TYPE_CHECKING, Any, Iterator
@@ -61,6 +62,8 @@ class SluiceError(Exception):
         self.message: str = err["message"]
         text, hint = _spelled(self.code, err.get("text") or self.message, err.get("hint") or "")
         retryable, action = _CODES.get(self.code) or (bool(err.get("retryable")), err.get("action", "none"))
+        if (err.get("details") or {}).get("connected") is False:
+            retryable, action = True, "retry"
         self.text: str = text
         self.hint: str = hint
         self.committed: bool | None = err.get("committed")
@@ -116,6 +119,15 @@ def batches(reader: pyarrow.RecordBatchReader) -> Iterator[pyarrow.RecordBatch]:
         if not found or found[2] not in _CODES:
             raise
         raise refusal(found[2], "a scan failed", found[3] or "", found[1]) from None
+
+
+def unreachable(cause: OSError, hint: str, code: str = "IO") -> SluiceError:
+    """No request was sent. It is retryable if the host may be restarting, unlike after a wrong name or certificate."""
+    absent = isinstance(cause, (ConnectionError, FileNotFoundError, TimeoutError)) or cause.errno in (
+        errno.EHOSTUNREACH, errno.ENETUNREACH)
+    return SluiceError({"code": code, "message": "the host cannot be reached", "hint": hint, "committed": False,
+                        "text": f"the host cannot be reached: {cause}", "acknowledged": False,
+                        "details": {"connected": False} if absent else None})
 
 
 def refusal(code: str, message: str, hint: str = "", text: str = "") -> SluiceError:

@@ -82,9 +82,13 @@ class Operator:
         """A graph's usage, settings and tokens."""
         return self._ask("show_graph", graph)
 
-    def create(self, graph: str, schema: Document | None = None, **settings: Any) -> None:
-        """Creates a graph, by default without types. `settings` are members of graphs[] in the configuration."""
-        self._ask("create_graph", graph, schema={"nodes": {}} if schema is None else schema, settings=settings)
+    def create(self, graph: str, schema: Document | None = None, *, open: bool = False, **settings: Any) -> None:
+        """Creates a graph, by default without types. `settings` are members of graphs[] in the configuration.
+
+        With `open`, statements add labels and properties.
+        """
+        schema = {"nodes": {}} if schema is None else schema
+        self._ask("create_graph", graph, schema={**schema, "open": True} if open else schema, settings=settings)
 
     def update(self, graph: str, **settings: Any) -> Document:
         """Changes these settings and keeps the others. None restores a default."""

@@ -74,7 +74,8 @@ static sluice_status hint_closed(sluice_status status, const char *nearest, slui
     if (nearest)
         pf_hint(err, "did you mean %s?", nearest);
     else
-        pf_hint(err, "add it with `sluice schema apply GRAPH FILE`, or set \"open\": true in the schema");
+        pf_hint(err, "add it with `sluice schema apply GRAPH FILE`, or set \"open\": true in the schema, "
+                     "as `import --open` and `tenant create --open` do for a new graph");
     return status;
 }
 

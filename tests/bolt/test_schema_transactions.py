@@ -39,6 +39,12 @@ class SchemaTransactions(BoltTest):
                 self.assertEqual(tx.run("SHOW INDEXES").value("name"), ["A_x"])
             self.assertEqual(session.run("SHOW INDEXES").value("name"), ["A_x"])
             self.assertEqual(session.run("SHOW CONSTRAINTS").value("name"), ["A_k"])
+        with self.session("G-write") as session:
+            again = UNIQUE.replace("FOR", "IF NOT EXISTS FOR")
+            self.assertEqual(session.run(again).consume().counters.constraints_added, 0)
+            with session.begin_transaction() as tx:
+                tx.run(again)
+                tx.run(INDEX.replace("FOR", "IF NOT EXISTS FOR"))
         self.end()
 
 

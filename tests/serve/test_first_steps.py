@@ -1,0 +1,104 @@
+"""What a new application meets: open tenants and imports, its start-up statements, and a host that is away."""
+
+import json
+import shutil
+
+import support.package  # noqa: F401
+import sluice
+from managed import ManagedTest
+from serving import SCHEMA
+from support.program import main
+
+GROW = "MATCH (a:A) SET a.rank = 0.5 CREATE (a)-[:R]->(:New)"
+
+
+class FirstSteps(ManagedTest):
+    def client_of(self, name: str, role: str = "admin") -> sluice.Graph:
+        token = self.operator.grant(name, role, role=role)["token"]
+        return self.enterContext(sluice.connect(self.url(name), token=token))
+
+    def test_tenants_can_be_open(self) -> None:
+        self.manage()
+        url, env = f"http://127.0.0.1:{self.port}", {"SLUICE_TOKEN": "operator"}
+        self.write("s.json", '{"open": false, "nodes": {"P": {}}}')
+        self.command("tenant", "create", "a", "--open", "--socket", self.socket_path)
+        self.command("tenant", "create", "b", "--open", "--schema", "s.json", "--url", url, env=env)
+        self.command("tenant", "show", "a", "--open", "--socket", self.socket_path, code=2)
+        self.operator.create("c", SCHEMA, open=True)
+        for value, status in ((1, 400), (False, 400), (True, 201)):
+            body, headers = json.dumps({"open": value}), {"Content-Type": "application/json"}
+            self.assertEqual(self.ask("PUT", "/v1/graphs/d", body, headers, token="operator").status, status)
+        for name in "abcd":
+            graph = self.client_of(name)
+            graph.query("CREATE (:New {a: 1})")
+            self.assertEqual("P" in graph.schema()["nodes"], name in "bc")
+        self.operator.create("closed")
+        graph = self.client_of("closed")
+        self.assertIn("tenant create --open", self.fails("INPUT_SYNTAX", graph.query, "CREATE (:New)").hint)
+        for repeated in (False, True):
+            result = sluice.import_graph(graph, {"A": [{"id": 1}]}, open=True, operation="first")
+            self.assertEqual(result["repeated"], repeated)
+        self.assertEqual(graph.query(GROW).changes.nodes_created, 1)
+        self.fails("KEY_CONFLICT", graph.query, "CREATE (:A {id: 1})")
+        said = self.command("tenant", "grant", "a", "b!", "--json", "--socket", self.socket_path, code=4)
+        self.assertRegex(said.error["message"], "^a name has 1 to")
+        self.assertNotIn("secret", self.fails("INPUT_SYNTAX", self.operator.update, "a", quota="secret").message)
+        self.end()
+
+    def test_imports_can_be_open(self) -> None:
+        self.write("A.csv", "id,name\n1,x\n")
+        self.write("B.csv", "id,size\n7,3\n")
+        self.done("import", "closed", "A.csv")
+        self.assertIn("import --open", self.command("query", "closed", GROW, code=4).err)
+        self.assertIn("schema apply", self.command("import", "closed", "B.csv", "--open", code=2).err)
+        self.done("export", "closed", "dump")
+        self.done("import", "none", "A.csv", "--plan-out", "closed.plan")
+        self.done("import", "none", "A.csv", "--plan-out", "open.plan", "--open")
+        imports = ("A.csv --open", "dump --open", "--plan closed.plan --open", "--plan open.plan")
+        for name, words in zip("abcd", imports):
+            self.done("import", name, *words.split())
+            self.assertIn("nodes created: 1", self.done("query", name, GROW).out)
+            self.done("verify", name)
+        self.done("import", "a", "B.csv", "--open")
+
+    def test_a_lost_graph_and_a_stopped_host_are_unavailable(self) -> None:
+        self.manage()
+        self.assertEqual(self.fetch("/healthz")[0], 200)
+        token, url = self.tenant("a", 1), self.url("a")
+        shutil.rmtree(self.path("tenants"))
+        self.until("no graph is hosted", lambda: self.fetch("/healthz")[0] == 503)
+        self.assertEqual(self.ask("GET", "count", graph="a", token=token).outcome, (503, "NOT_FOUND"))
+        self.end()
+        for function in (
+            lambda: sluice.connect(url, token=token),
+            lambda: sluice.connect("a", socket=self.socket_path),
+            self.operator.graphs,
+            sluice.Operator(socket=self.socket_path).graphs,
+        ):
+            error = self.fails("IO", function)
+            self.assertEqual((error.retryable, error.action, error.committed), (True, "retry", False))
+        for words in (("count", url), ("tenant", "list", "--socket", self.socket_path)):
+            document = self.run_program(*words, "--json", env={"SLUICE_TOKEN": token}).error
+            self.assertEqual((document["retryable"], document["action"]), (True, "retry"))
+
+    def test_a_writer_may_ask_for_rules_that_exist(self) -> None:
+        self.manage()
+        self.operator.create("a", open=True)
+        admin, writer, reader = (self.client_of("a", role) for role in ("admin", "write", "read"))
+        for kind, rest in (("CONSTRAINT", "REQUIRE p.a IS UNIQUE"), ("INDEX", "ON (p.b)")):
+            create = f"CREATE {kind} a{kind} IF NOT EXISTS FOR (p:P) {rest}"
+            self.assertIn("command `query`", self.fails("PERMISSION", writer.query, create).hint)
+            head = admin.query(create).receipt.commit
+            writer.query(create)
+            self.fails("PERMISSION", reader.query, create)
+            for text in (f"DROP {kind} a{kind} IF EXISTS", "CALL apoc.schema.assert({}, {})"):
+                self.fails("PERMISSION", writer.query, text)
+                with writer.transaction() as transaction:
+                    self.fails("PERMISSION", transaction.query, text)
+                    transaction.rollback()
+            self.assertEqual(admin.log(limit=1)[0].commit, head)
+        self.end()
+
+
+if __name__ == "__main__":
+    main()
