@@ -80,8 +80,8 @@ def first_members(groups: Any) -> Any:
 
 
 def run_sluice(work: Work) -> None:
-    import polars  # noqa: F401 (importing is not measured)
-    import pyarrow  # noqa: F401
+    import pandas  # noqa: F401 (pyarrow would import it during a measurement)
+    import polars  # noqa: F401
 
     import sluice
 
