@@ -200,7 +200,8 @@ static void release(pf_arena *arena, size_t keep_up_to)
 
 void pf_arena_reset(pf_arena *arena)
 {
-    release(arena, KEPT_BLOCK);
+    if (arena->block || arena->failed)
+        release(arena, KEPT_BLOCK);
 }
 
 void pf_arena_free(pf_arena *arena)

@@ -17,8 +17,8 @@
 #include <math.h>
 
 #define SPARSE_SHARE                                                                                                   \
-    32u           /* with so many nodes for each edge, looking up endpoints is faster than a pass over the nodes */
-#define AHEAD 24u /* links, for prefetching */
+    32u /* with so many nodes for each edge, looking up endpoints is faster than a pass over the nodes */
+#define SPAN_LINKS 65536u /* so that a copy can be interrupted */
 
 typedef struct qy_numbered_table {
     uint32_t *firsts; /* by fragment: its first row number. The pending rows are one more fragment */
@@ -35,11 +35,12 @@ typedef struct loose_edge {
 typedef struct part {
     qy_table *table;
     numbered_table rows;
-    st_topology_base base; /* zero without a topology */
-    uint32_t *numbers[2];  /* by end and the topology's node number */
-    bool partial, renumbered;
-    const uint64_t *dropped; /* a bit for each row of the base; NULL: none */
-    double *weights;         /* by row of the base */
+    st_topology_base base;    /* zero without a topology */
+    uint32_t *numbers[2];     /* by end and the topology's node number */
+    bool partial, renumbered; /* of the nodes at either end */
+    bool filtered;            /* the base may have other non-members than its dead edges */
+    const uint64_t *dropped;  /* a bit for each row of the base; NULL: none */
+    double *weights;          /* by row of the base */
     PF_ARRAY(loose_edge) loose;
 } part;
 
@@ -217,6 +218,7 @@ static sluice_status read_rows(builder *b, part *p)
         PF_TRY(TAKE(sub, dropped, p->base.rows / 64 + 1));
         p->dropped = memset(dropped, 0xff, (p->base.rows / 64 + 1) * sizeof *dropped);
     }
+    p->filtered = dropped || p->partial || p->base.rows < p->base.edges;
     if (sub->weight.text)
         PF_TRY(TAKE(sub, p->weights, p->base.edges));
     while (!dropped && !p->weights && p->rows.firsts[scan.fragment_] < p->base.rows)
@@ -277,10 +279,10 @@ typedef struct side {
     double *weights;
 } side;
 
-/* Are all links of its base members? */
-static bool is_complete(const part *p)
+/* Without reading the node's links. */
+static inline bool has_only_members(const part *p, uint32_t end, uint32_t node)
 {
-    return !p->partial && !p->dropped && p->base.rows == p->base.edges;
+    return !p->filtered && (!p->dropped || p->base.dead_counts[end][node] == 0);
 }
 
 static inline bool is_member(const part *p, uint32_t end, st_base_link link)
@@ -305,13 +307,13 @@ static sluice_status pace(const qy_subgraph *sub, size_t done)
 static sluice_status count_links(const qy_subgraph *sub, const part *p, side to)
 {
     const uint32_t *starts = p->base.starts[to.end];
-    const bool complete = is_complete(p);
     for (uint32_t node = 0; node < p->base.nodes[to.end]; node++) {
         uint32_t count = starts[node + 1] - starts[node];
         PF_TRY(pace(sub, node));
         if (p->numbers[to.end][node] == QY_ABSENT)
             continue;
-        for (uint32_t i = starts[node]; !complete && i < starts[node + 1]; i++)
+        const bool all = has_only_members(p, to.end, node);
+        for (uint32_t i = starts[node]; !all && i < starts[node + 1]; i++)
             count -= !is_member(p, to.end, p->base.links[to.end][i]);
         to.next[p->numbers[to.end][node]] += count;
     }
@@ -322,46 +324,64 @@ static sluice_status count_links(const qy_subgraph *sub, const part *p, side to)
     return SLUICE_OK;
 }
 
-/* The part is a copy, which no store to the arrays can change. */
-static sluice_status place_links(qy_subgraph *sub, const part *original, side to)
+typedef struct span { /* links of a base that are members, and stay consecutive */
+    uint32_t first, count, target;
+} span;
+
+/* Loops without a branch for each node, so that their cache misses overlap. */
+static sluice_status copy_span(qy_subgraph *sub, const part *p, const side *to, span from)
 {
-    const part p = *original;
-    const uint32_t *starts = p.base.starts[to.end], *far = p.numbers[!to.end];
-    const st_base_link *links = p.base.links[to.end];
-    const bool complete = is_complete(&p);
-    for (uint32_t node = 0; node < p.base.nodes[to.end]; node++) {
-        const uint32_t number = p.numbers[to.end][node];
+    if (from.count == 0)
+        return SLUICE_OK;
+    const st_base_link *restrict links = p->base.links[to->end] + from.first;
+    const uint32_t *numbers = p->renumbered ? p->numbers[!to->end] : NULL;
+    uint32_t *restrict far = to->far + from.target;
+    uint32_t greatest = 0;
+    for (size_t i = 0; i < from.count; i++) {
+        far[i] = numbers ? numbers[links[i].far] : links[i].far;
+        greatest = far[i] > greatest ? far[i] : greatest;
+    }
+    if (greatest >= to->nodes)
+        return pf_fail(sub->err, SLUICE_CORRUPT, "an edge of table %llu has no endpoint",
+                       (unsigned long long)p->table->id);
+    for (size_t i = 0; to->weights && i < from.count; i++) {
+        to->weights[from.target + i] = p->weights[links[i].edge];
+        if (isnan(to->weights[from.target + i]))
+            return fail_row(sub, p, links[i].edge);
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status place_links(qy_subgraph *sub, const part *p, side to)
+{
+    const uint32_t *starts = p->base.starts[to.end];
+    span waiting = {0};
+    for (uint32_t node = 0; node < p->base.nodes[to.end]; node++) {
+        const uint32_t number = p->numbers[to.end][node], last = starts[node + 1];
         PF_TRY(pace(sub, node));
         if (number == QY_ABSENT)
             continue;
-        uint32_t at = to.next[number];
-        for (uint32_t i = starts[node], last = starts[node + 1]; i < last; i++) {
-            const st_base_link *ahead = &links[i + AHEAD < p.base.edges ? i + AHEAD : i];
-            if (!complete && !is_member(&p, to.end, links[i]))
-                continue;
-            if (to.weights) {
-                __builtin_prefetch(&p.weights[ahead->edge]);
-                to.weights[at] = p.weights[links[i].edge];
-                if (isnan(to.weights[at]))
-                    return fail_row(sub, original, links[i].edge);
+        const bool all = has_only_members(p, to.end, node);
+        for (uint32_t first = starts[node], end; first <= last; first = end + 1) {
+            for (end = all ? last : first; end < last && is_member(p, to.end, p->base.links[to.end][end]);)
+                end++;
+            if (waiting.first + waiting.count != first || waiting.target + waiting.count != to.next[number] ||
+                waiting.count > SPAN_LINKS) {
+                PF_TRY(copy_span(sub, p, &to, waiting));
+                waiting = (span){first, 0, to.next[number]};
             }
-            if (p.renumbered)
-                __builtin_prefetch(&far[ahead->far]);
-            to.far[at] = p.renumbered ? far[links[i].far] : links[i].far;
-            if (to.far[at++] >= to.nodes)
-                return pf_fail(sub->err, SLUICE_CORRUPT, "an edge of table %llu has no endpoint",
-                               (unsigned long long)p.table->id);
+            waiting.count += end - first;
+            to.next[number] += end - first;
         }
-        to.next[number] = at;
     }
-    for (size_t i = 0; i < p.loose.count; i++) {
-        const uint32_t at = to.next[p.loose.items[i].ends[to.end]]++;
-        to.far[at] = p.loose.items[i].ends[!to.end];
+    for (size_t i = 0; i < p->loose.count; i++) {
+        const uint32_t at = to.next[p->loose.items[i].ends[to.end]]++;
+        to.far[at] = p->loose.items[i].ends[!to.end];
         if (to.weights)
-            to.weights[at] = p.loose.items[i].weight;
+            to.weights[at] = p->loose.items[i].weight;
         PF_TRY(pace(sub, i));
     }
-    return SLUICE_OK;
+    return copy_span(sub, p, &to, waiting);
 }
 
 static sluice_status join_parts(const builder *b, uint32_t end, qy_csr *ret)
@@ -370,8 +390,8 @@ static sluice_status join_parts(const builder *b, uint32_t end, qy_csr *ret)
     const uint32_t nodes = b->nodes->count;
     side to = {.end = end, .nodes = nodes};
     uint32_t *starts;
-    if (b->parts.count == 1 && is_complete(parts) && !parts->renumbered && !parts->loose.count && !parts->weights &&
-        parts->base.edges > 0 && parts->base.nodes[0] == nodes && parts->base.nodes[1] == nodes) {
+    if (b->parts.count == 1 && !parts->filtered && !parts->dropped && !parts->renumbered && !parts->loose.count &&
+        !parts->weights && parts->base.edges > 0 && parts->base.nodes[0] == nodes && parts->base.nodes[1] == nodes) {
         *ret = (qy_csr){parts->base.starts[end], &parts->base.links[end]->far, .stride = 2};
         return SLUICE_OK;
     }

@@ -1,11 +1,12 @@
 /*
- * A cheapest path (subgraph.h), by Dijkstra's algorithm from both ends. The side that has read fewer relationships goes next.
+ * A cheapest path (subgraph.h), by Dijkstra's algorithm from both ends. The side that has read fewer relationships goes next,
+ * even in the middle of a node, so a hub is often left unfinished.
  *
  * Invariants:
  *   1. A node is *settled* by at most one side, at its least cost from that end. So a path repeats no node.
  *   2. Only settled nodes are hashed. A heap may hold a node several times, and a hub's neighbors cost one push each.
- *   3. `bridge` is the best relationship between the two sides' settled nodes. A path that has an unsettled node costs at
- *      least the sum of the heaps' least costs.
+ *   3. A side's *radius* is the cost of the node that it is expanding, or else the least in its heap. A path that is cheaper
+ *      than the one over `bridge` costs at least the sum of both radii.
  */
 #include "platform/check.h"
 #include "query/graph/graph_impl.h"
@@ -20,14 +21,23 @@ typedef struct visit {
 } visit;
 typedef PF_ARRAY(visit) visits;
 
+typedef struct frontier {
+    qy_step step;
+    visits heap;
+    uint64_t read; /* relationships */
+    bool expanding;
+    uint32_t current; /* that node's visit */
+    qy_expansion cursor;
+    qy_hops hops;
+    size_t next; /* of those */
+} frontier;
+
 typedef struct search {
     qy_subgraph *sub;
     const qy_path_request *request;
-    qy_step steps[2];
-    visits heaps[2], visits;
+    frontier sides[2];
+    visits visits;
     qy_set settled; /* numbered like `visits` */
-    uint64_t read[2];
-    qy_hops hops;
     bool found;
     double cost;
     qy_ref bridge;
@@ -41,7 +51,7 @@ static qy_value node_of(const visit *at)
 
 static sluice_status push(search *s, visit item)
 {
-    visits *heap = &s->heaps[item.side];
+    visits *heap = &s->sides[item.side].heap;
     PF_TRY(PF_ARENA_RESERVE(s->sub->work, heap, 1, s->sub->err));
     size_t at = heap->count++;
     for (; at > 0 && heap->items[(at - 1) / 4].cost > item.cost; at = (at - 1) / 4)
@@ -65,71 +75,98 @@ static visit pop(visits *heap)
     return top;
 }
 
+/* The item has reached a settled node. */
+static void meet(search *s, const visit *item, uint32_t settled)
+{
+    const double cost = item->cost + s->visits.items[settled].cost;
+    if (s->visits.items[settled].side == item->side || (s->found && cost >= s->cost))
+        return;
+    s->found = true;
+    s->cost = cost;
+    s->bridge = (qy_ref){item->relationship, item->relationship_table};
+    s->banks[item->side] = item->parent;
+    s->banks[!item->side] = settled;
+}
+
 static sluice_status relax(search *s, uint32_t from, qy_hop hop, double weight)
 {
-    const bool side = s->visits.items[from].side;
-    const double cost = s->visits.items[from].cost + weight;
+    const visit item = {s->visits.items[from].cost + weight,
+                        hop.node.id,
+                        hop.relationship.id,
+                        hop.node.table,
+                        hop.relationship.table,
+                        from & INT32_MAX,
+                        s->visits.items[from].side};
     const qy_value node = qy_node(hop.node);
     if (isnan(weight))
         return qy_fail_weight(s->sub, hop.relationship);
-    if (s->found && cost >= s->cost)
+    if (s->found && item.cost >= s->cost)
         return SLUICE_OK;
-    const uint32_t to = qy_set_find(&s->settled, &node);
-    if (to == QY_ABSENT)
-        return push(s, (visit){cost, hop.node.id, hop.relationship.id, hop.node.table, hop.relationship.table,
-                               from & INT32_MAX, side});
-    if (s->visits.items[to].side != side && (!s->found || cost + s->visits.items[to].cost < s->cost)) {
-        s->found = true;
-        s->cost = cost + s->visits.items[to].cost;
-        s->bridge = hop.relationship;
-        s->banks[side] = from;
-        s->banks[!side] = to;
-    }
+    const uint32_t settled = qy_set_find(&s->settled, &node);
+    if (settled == QY_ABSENT)
+        return push(s, item);
+    meet(s, &item, settled);
     return SLUICE_OK;
 }
 
-static sluice_status relax_hops(search *s, uint32_t from)
+/* Reads a fixed number of relationships, since the parts in which the graph lists them depend on its caches. */
+static sluice_status advance(search *s, frontier *side)
 {
+    qy_subgraph *sub = s->sub;
     qy_ref relationships[QY_WEIGHT_ROWS], nodes[QY_WEIGHT_ROWS];
     double weights[QY_WEIGHT_ROWS];
-    for (size_t next = 0, count; next < s->hops.count;) {
-        for (count = 0; next < s->hops.count && count < QY_WEIGHT_ROWS; next++) {
-            bool follows = false;
-            relationships[count] = s->hops.items[next].relationship;
-            nodes[count] = s->hops.items[next].node;
-            PF_TRY(qy_subgraph_has(s->sub, nodes[count], &follows));
-            if (follows && s->request->accepts)
-                PF_TRY(s->request->accepts(s->request->context, relationships[count], &follows, s->sub->err));
-            count += follows;
+    size_t count = 0, read = 0;
+    while (read < QY_WEIGHT_ROWS && (side->next < side->hops.count || !side->cursor.done)) {
+        bool follows = false;
+        if (side->next == side->hops.count) {
+            side->next = side->hops.count = 0;
+            PF_TRY(qy_graph_expand_next(sub->graph, qy_ref_of(node_of(&s->visits.items[side->current])), &side->step,
+                                        &side->cursor, QY_WEIGHT_ROWS, &side->hops, sub->err));
+            PF_TRY(qy_spend(sub->graph, 1, sub->err));
+            continue;
         }
-        PF_TRY(qy_subgraph_weights(s->sub, relationships, count, weights));
-        for (size_t i = 0; i < count; i++)
-            PF_TRY(relax(s, from, (qy_hop){relationships[i], nodes[i]}, weights[i]));
+        relationships[count] = side->hops.items[side->next].relationship;
+        nodes[count] = side->hops.items[side->next++].node;
+        PF_TRY(qy_subgraph_has(sub, nodes[count], &follows));
+        if (follows && s->request->accepts)
+            PF_TRY(s->request->accepts(s->request->context, relationships[count], &follows, sub->err));
+        count += follows;
+        read++;
     }
+    PF_TRY(qy_subgraph_weights(sub, relationships, count, weights));
+    for (size_t i = 0; i < count; i++)
+        PF_TRY(relax(s, side->current, (qy_hop){relationships[i], nodes[i]}, weights[i]));
+    side->expanding = read == QY_WEIGHT_ROWS;
+    side->read += read;
+    sub->graph->reads += read;
+    return qy_spend(sub->graph, read, sub->err);
+}
+
+static sluice_status settle(search *s, visit item)
+{
+    frontier *side = &s->sides[item.side];
+    const qy_value node = node_of(&item);
+    PF_TRY(qy_set_add(&s->settled, &node, &side->current, s->sub->err));
+    if (side->current < s->visits.count) {
+        meet(s, &item, side->current);
+        return qy_spend(s->sub->graph, 1, s->sub->err);
+    }
+    PF_TRY(PF_ARENA_RESERVE(s->sub->work, &s->visits, 1, s->sub->err));
+    s->visits.items[s->visits.count++] = item;
+    side->expanding = true;
+    side->cursor = (qy_expansion){0};
     return SLUICE_OK;
 }
 
-/* Unless the node is settled already. */
-static sluice_status settle(search *s, visit item)
+static bool may_improve(const search *s)
 {
-    qy_graph *graph = s->sub->graph;
-    sluice_error *err = s->sub->err;
-    const qy_value node = node_of(&item);
-    uint32_t index = 0;
-    PF_TRY(qy_set_add(&s->settled, &node, &index, err));
-    if (index < s->visits.count)
-        return qy_spend(graph, 1, err);
-    PF_TRY(PF_ARENA_RESERVE(s->sub->work, &s->visits, 1, err));
-    s->visits.items[s->visits.count++] = item;
-    for (qy_expansion cursor = {0}; !cursor.done; s->hops.count = 0) {
-        PF_TRY(
-            qy_graph_expand_next(graph, qy_ref_of(node), &s->steps[item.side], &cursor, ST_WATCH_ROWS, &s->hops, err));
-        s->read[item.side] += s->hops.count;
-        graph->reads += s->hops.count;
-        PF_TRY(relax_hops(s, index));
-        PF_TRY(qy_spend(graph, 1 + s->hops.count, err));
+    double radii = 0;
+    for (const frontier *side = s->sides; side < s->sides + 2; side++) {
+        if (!side->expanding && side->heap.count == 0)
+            return false;
+        radii += side->expanding ? s->visits.items[side->current].cost : side->heap.items->cost;
     }
-    return SLUICE_OK;
+    return !s->found || radii < s->cost;
 }
 
 static sluice_status explore(search *s)
@@ -137,9 +174,10 @@ static sluice_status explore(search *s)
     const qy_ref *ends = s->request->ends;
     for (uint32_t side = 0; side < 2; side++)
         PF_TRY(settle(s, (visit){.node = ends[side].id, .node_table = ends[side].table, .side = side & 1}));
-    while (s->heaps[0].count && s->heaps[1].count &&
-           (!s->found || s->heaps[0].items->cost + s->heaps[1].items->cost < s->cost))
-        PF_TRY(settle(s, pop(&s->heaps[s->read[1] < s->read[0]])));
+    while (may_improve(s)) {
+        frontier *side = &s->sides[s->sides[1].read < s->sides[0].read];
+        PF_TRY(side->expanding ? advance(s, side) : settle(s, pop(&side->heap)));
+    }
     return SLUICE_OK;
 }
 
@@ -183,8 +221,10 @@ sluice_status qy_cheapest_path(qy_subgraph *sub, const qy_path_request *request,
                                double **ret_costs)
 {
     const st_direction back = sub->direction == ST_BOTH ? ST_BOTH : sub->direction == ST_IN ? ST_OUT : ST_IN;
-    search s = {sub, request, .steps = {{sub->types, .direction = sub->direction}, {sub->types, .direction = back}},
-                .settled = {sub->work, .width = 1, .graph = sub->graph}};
+    search s = {
+        sub, request,
+        .sides = {{.step = {sub->types, .direction = sub->direction}}, {.step = {sub->types, .direction = back}}},
+        .settled = {sub->work, .width = 1, .graph = sub->graph}};
     bool has[2] = {false, false};
     *ret_path = qy_null();
     for (uint32_t side = 0; side < 2; side++)
@@ -198,7 +238,8 @@ sluice_status qy_cheapest_path(qy_subgraph *sub, const qy_path_request *request,
         *ret_path = qy_path(node, 1);
     } else {
         const sluice_status status = explore(&s);
-        PF_ARRAY_FREE(&s.hops);
+        PF_ARRAY_FREE(&s.sides[0].hops);
+        PF_ARRAY_FREE(&s.sides[1].hops);
         if (status != SLUICE_OK || !s.found)
             return status;
         PF_TRY(trace(&s, arena, ret_path));

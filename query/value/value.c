@@ -14,6 +14,8 @@
 
 void qy_context_free(qy_context *cx)
 {
+    if (!cx->regex && !cx->regex_text && !cx->zones && !cx->statements) /* as after most rows of a result */
+        return;
     st_pattern_free(cx->regex);
     free(cx->regex_text);
     qy_zones_free(cx->zones);

@@ -317,6 +317,7 @@ st_topology_base st_topology_base_of(const st_topology *topology)
         base.nodes[end] = kept->base.header->nodes[end];
         base.starts[end] = kept->base.starts[end];
         base.links[end] = kept->base.links[end];
+        base.dead_counts[end] = kept->marks[end];
         base.numbers[end] = kept->nodes[end]->numbers;
         base.number_count[end] = kept->nodes[end]->count;
     }

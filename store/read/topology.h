@@ -82,11 +82,12 @@ typedef struct st_base_link {
 } st_base_link;
 typedef struct st_topology_base { /* pairs are by end */
     uint32_t nodes[2], edges;
-    uint32_t rows;                /* the edges from this row number on are another snapshot's */
-    const uint32_t *starts[2];    /* by node number below `nodes`, and one more: its first link */
-    const st_base_link *links[2]; /* by node, then by edge */
-    const uint64_t *dead;         /* a bit for each edge; NULL: none is set */
-    const uint32_t *numbers[2];   /* of nodes, by row number */
+    uint32_t rows;                  /* the edges from this row number on are another snapshot's */
+    const uint32_t *starts[2];      /* by node number below `nodes`, and one more: its first link */
+    const st_base_link *links[2];   /* by node, then by edge */
+    const uint64_t *dead;           /* a bit for each edge; NULL: none is set */
+    const uint32_t *dead_counts[2]; /* of those, by node number */
+    const uint32_t *numbers[2];     /* of nodes, by row number */
     uint32_t number_count[2];
 } st_topology_base;
 st_topology_base st_topology_base_of(const st_topology *topology);

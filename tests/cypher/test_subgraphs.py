@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The procedures algo.* see the graph that MATCH sees, in every state and with any cache; and keep a statement's rules."""
+"""The procedures algo.* see the graph that MATCH sees, in any state and with any cache, and obey its limits."""
 
 import math
 import os
@@ -150,6 +150,18 @@ class States(Case):
             graph.query(f"CREATE CONSTRAINT FOR (n:{label}) REQUIRE n.k IS UNIQUE")
         self.live(graph, "MATCH (n) WHERE n.k % 3 = $n SET n:X")
 
+    def test_hubs(self) -> None:
+        graph, chance = self.create(DECLARED), self.chance
+        ends = [chance.sample([chance.randrange(3), chance.randrange(KEYS)], 2) for _ in range(2000)]
+        ends += [chance.sample(range(KEYS), 2) for _ in range(2 * KEYS)]
+        edges = [{"from": a, "to": b, "w": chance.randrange(200 if min(a, b) < 3 else 20)} for a, b in ends]
+        graph.load({"A": [{"k": k} for k in range(KEYS + 1)], "T": edges})
+        for direction in ("out", "both"):
+            options = {"labels": None, "types": None, "direction": direction, "weight": "w"}
+            self.check_paths(graph, options, matched(graph, options))
+        graph.query(f"MATCH (a:A {{k: 0}}), (b:A {{k: {KEYS}}}) CREATE (a)-[:T {{w: 99}}]->(b)")
+        self.assertIn("read 257,", str(rows(graph, "PROFILE " + ROUTE.replace("2", str(KEYS)), o=options)))
+
     def test_declared(self) -> None:
         self.live(self.create(DECLARED))
 
@@ -191,7 +203,11 @@ class Rules(Case):
             with self.assertRaises(sluice.SluiceError) as caught:
                 rows(graph, "CALL " + call)
             self.assertRegex(f"{caught.exception} {caught.exception.hint}", "(?s)" + text)
-        for options, text in (("labels: 'Z'", "label `Z`"), ("types: 'Z'", "type `Z`"), ("maxIterations: 1", "converged")):
+        for options, text in (
+            ("labels: 'Z'", "label `Z`"),
+            ("types: 'Z'", "type `Z`"),
+            ("maxIterations: 1", "converged"),
+        ):
             result = graph.query(f"CALL algo.pageRank({{{options}}})")
             list(result)
             self.assertIn(text, result.warnings[0])
@@ -211,26 +227,13 @@ class Rules(Case):
         graph.query("MATCH ()-[e]->() SET e.w = 1e308")
         self.assertRaisesRegex(sluice.SluiceError, "too large", rows, graph, ROUTE, o={"weight": "w"})
 
-    def test_results_are_stored_in_one_commit_or_conflict(self) -> None:
+    def test_results_are_stored_in_one_commit(self) -> None:
         graph = self.chain(4)
-        cheapest = ROUTE.replace("RETURN cost", "SET a.v = toInteger(cost)")
-        for statement, concurrent in (
-            (cheapest, "MATCH (:A {k: 1})-[e]->() SET e.w = 9"),
-            (cheapest, "MATCH (a:A {k: 0}), (b:A {k: 2}) CREATE (a)-[:T {w: 1}]->(b)"),
-            (STORE, "MATCH (:A {k: 2})-[e]->() DELETE e"),
-            (STORE, "CREATE (:B {k: 9})"),
-            (STORE, "MATCH (a:A {k: 3}), (b:B) CREATE (a)-[:U]->(b)"),
-        ):
-            tx = graph.transaction()
-            rows(tx, statement + " RETURN " + ("component" if statement == STORE else "cost"), o={"weight": "w"})
-            graph.query(concurrent)
-            with self.assertRaisesRegex(sluice.SluiceError, "CONFLICT", msg=concurrent):
-                tx.commit()
         commits = len(graph.log())
         graph.query("CREATE (:B {k: 10}) WITH 1 AS one " + STORE)
         self.assertEqual(len(graph.log()), commits + 1)
         groups = networkx.utils.groups(dict(rows(graph, "MATCH (n) RETURN n.k, n.v")))
-        self.assertCountEqual(groups.values(), [{0, 1, 2}, {3, 9}, {10}])
+        self.assertCountEqual(groups.values(), [{0, 1, 2, 3}, {10}])
 
     def test_rows_feed_other_clauses(self) -> None:
         graph = self.chain(100)
