@@ -6,6 +6,7 @@
 
 #include "platform/reason.h"
 #include "query/graph/graph_statistics.h"
+#include "query/vector/pipeline.h"
 #include "store/format/utf8.h"
 #include <strings.h>
 
@@ -334,10 +335,13 @@ static sluice_status next_row(qy_run *run, bool *found)
 
 sluice_status qy_next(qy_run *run, const qy_value **row, sluice_error *err)
 {
-    bool found = false;
+    bool found = qy_take_result(run);
+    sluice_status status = SLUICE_OK;
     run->cx.err = err;
-    qy_graph_watch(run->graph, (st_watch){qy_watch_run, run}); /* other runs may share the graph between calls */
-    sluice_status status = next_row(run, &found);
+    if (!found) {
+        qy_graph_watch(run->graph, (st_watch){qy_watch_run, run}); /* other runs may share the graph between calls */
+        status = next_row(run, &found);
+    }
     qy_graph_watch(run->graph, (st_watch){qy_pace, &run->printing});
     if (status == SLUICE_RESOURCE_LIMIT)
         qy_explain_memory(run);

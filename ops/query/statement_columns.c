@@ -55,7 +55,13 @@ static inline qy_value take_cell(const pf_buffer *cells, size_t *at)
 
 static sluice_status encode_row(qy_context *cx, const qy_value *row, size_t count, pf_buffer *cells)
 {
-    for (size_t i = 0; i < count; i++) {
+    size_t i = 0;
+    if (cells->capacity - cells->length >= count * sizeof *row) {
+        for (uint8_t *to = cells->data + cells->length; i < count && qy_has_kind(row[i], FIXED_KINDS); i++)
+            memcpy(to + i * sizeof *row, &row[i], sizeof *row);
+        cells->length += i * sizeof *row;
+    }
+    for (; i < count; i++) {
         const size_t start = cells->length;
         if (qy_has_kind(row[i], FIXED_KINDS | QY_IS(QY_STRING))) {
             PF_TRY(put_cell(row[i], cells, cx->err));
@@ -150,6 +156,8 @@ static sluice_status parse_lines(const char *lines, size_t length, uint32_t coun
 
 /* ---- columns ---- */
 
+static char no_name[] = "";
+
 typedef struct batch {
     pf_arena arena;
     uint32_t count;
@@ -198,14 +206,40 @@ static inline sluice_status append(batch *b, uint32_t column, qy_value value, sl
                                     : st_append_bytes(builder, value.text, value.length, err);
 }
 
+/* Does each column have only integers or only floats? Then the cells are an array. */
+static bool is_numeric(const pf_buffer *cells, uint32_t count)
+{
+    const size_t row = count * sizeof(qy_value);
+    for (size_t at = offsetof(qy_value, kind); at < cells->length; at += sizeof(qy_value))
+        if (at < row ? !(QY_IS(cells->data[at]) & QY_NUMBERS) : cells->data[at] != cells->data[at - row])
+            return false;
+    return cells->length > 0;
+}
+
+static sluice_status build_numeric(batch *b, const pf_buffer *cells, sluice_error *err)
+{
+    const size_t stride = b->count * sizeof(qy_value), rows = b->rows = cells->length / stride;
+    for (uint32_t i = 0; i < b->count; i++) {
+        const uint8_t *first = cells->data + i * sizeof(qy_value);
+        uint64_t *values;
+        PF_TRY(PF_ARENA_NEW(&b->arena, values, rows, err));
+        for (size_t row = 0; row < rows; row++)
+            memcpy(&values[row], first + row * stride + offsetof(qy_value, integer), sizeof *values);
+        b->specs[i] = (st_column_spec){no_name, type_of(QY_IS(first[offsetof(qy_value, kind)])), .nullable = true};
+        b->views[i] = (st_column){.type = b->specs[i].type, .length = rows, .values = values};
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status build(batch *b, const pf_buffer *cells, sluice_error *err)
 {
-    static char no_name[] = "";
     qy_kinds *kinds;
     PF_ASSERT(b->count > 0 || cells->length == 0);
     PF_TRY(PF_ARENA_NEW(&b->arena, kinds, b->count, err));
     PF_TRY(PF_ARENA_NEW(&b->arena, b->specs, b->count, err));
     PF_TRY(PF_ARENA_NEW(&b->arena, b->views, b->count, err));
+    if (is_numeric(cells, b->count))
+        return build_numeric(b, cells, err);
     PF_TRY(PF_ARENA_NEW(&b->arena, b->builders, b->count, err));
     for (size_t at = 0; at < cells->length; b->rows++)
         for (uint32_t i = 0; i < b->count; i++)

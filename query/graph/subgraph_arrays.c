@@ -35,7 +35,7 @@ typedef struct loose_edge {
 typedef struct part {
     qy_table *table;
     numbered_table rows;
-    st_topology_base base;    /* zero without a topology */
+    st_base_arrays base;      /* zero without a topology */
     uint32_t *numbers[2];     /* by end and the topology's node number */
     bool partial, renumbered; /* of the nodes at either end */
     bool filtered;            /* the base may have other non-members than its dead edges */
@@ -164,7 +164,6 @@ static const numbered_table *end_nodes(const builder *b, const qy_table *edges, 
 
 static sluice_status adopt_base(const builder *b, part *p)
 {
-    p->base = st_topology_base_of(&p->table->links->topology);
     p->dropped = p->base.dead;
     for (uint32_t end = 0; end < 2; end++) {
         const numbered_table *nodes = end_nodes(b, p->table, end);
@@ -174,13 +173,18 @@ static sluice_status adopt_base(const builder *b, part *p)
             break;
         }
         PF_TRY(TAKE(b->sub, p->numbers[end], p->base.number_count[end]));
-        memset(p->numbers[end], 0xff, p->base.number_count[end] * sizeof(uint32_t));
-        for (uint32_t row = 0; row < nodes->firsts[nodes->fragments]; row++)
-            if (nodes->numbers[row] != QY_ABSENT) {
-                const uint32_t number = p->base.numbers[end][row];
-                p->numbers[end][number] = nodes->numbers[row];
-                p->renumbered |= number != nodes->numbers[row] && number < p->base.nodes[end];
+        uint32_t *map = memset(p->numbers[end], 0xff, p->base.number_count[end] * sizeof *map), changed = 0;
+        const uint32_t *theirs = p->base.numbers[end], *ours = nodes->numbers, in_base = p->base.nodes[end];
+        for (uint32_t row = 0, rows = nodes->firsts[nodes->fragments]; row < rows; row++)
+            if (ours[row] != QY_ABSENT) {
+                changed |= (theirs[row] != ours[row]) & (theirs[row] < in_base);
+                map[theirs[row]] = ours[row];
             }
+        p->renumbered |= changed;
+        /* A base from a file has an unused number for each isolated node. Such a number has no live edge, so it may
+         * stand for any node, and then the branches on QY_ABSENT are predictable. */
+        for (uint32_t i = 0, count = nodes->partial || !b->nodes->count ? 0 : in_base, last = 0; i < count; i++)
+            map[i] = last = map[i] + (map[i] == QY_ABSENT) * (last + 1);
     }
     return SLUICE_OK;
 }
@@ -190,7 +194,7 @@ static sluice_status add_loose(const builder *b, part *p, qy_ref row, double wei
     loose_edge edge = {.weight = weight};
     qy_ref ends[2];
     if (p->numbers[0] && !(row.id & QY_NEW_ROW)) {
-        const uint32_t *numbers = st_topology_overlay_ends(&p->table->links->topology, row.id);
+        const uint32_t *numbers = st_links_later_ends(p->table->links, row.id);
         for (uint32_t end = 0; end < 2; end++)
             edge.ends[end] = p->numbers[end][numbers[end]];
     } else {
@@ -263,7 +267,7 @@ static sluice_status read_parts(builder *b)
     for (size_t i = 0; i < b->parts.count; i++) {
         const qy_table *table = b->parts.items[i].table;
         if (table->rows > (table->ends[0].nodes->rows + table->ends[1].nodes->rows) / SPARSE_SHARE &&
-            st_topology_is_ready(&table->links->topology))
+            st_links_base(table->links, &b->parts.items[i].base))
             PF_TRY(adopt_base(b, &b->parts.items[i]));
         PF_TRY(read_rows(b, &b->parts.items[i]));
     }
@@ -362,15 +366,17 @@ static sluice_status place_links(qy_subgraph *sub, const part *p, side to)
         if (number == QY_ABSENT)
             continue;
         const bool all = has_only_members(p, to.end, node);
+        if (all && waiting.first + waiting.count == starts[node] && waiting.target + waiting.count == to.next[number] &&
+            waiting.count <= SPAN_LINKS) {
+            waiting.count = last - waiting.first;
+            to.next[number] = waiting.target + waiting.count;
+            continue;
+        }
         for (uint32_t first = starts[node], end; first <= last; first = end + 1) {
             for (end = all ? last : first; end < last && is_member(p, to.end, p->base.links[to.end][end]);)
                 end++;
-            if (waiting.first + waiting.count != first || waiting.target + waiting.count != to.next[number] ||
-                waiting.count > SPAN_LINKS) {
-                PF_TRY(copy_span(sub, p, &to, waiting));
-                waiting = (span){first, 0, to.next[number]};
-            }
-            waiting.count += end - first;
+            PF_TRY(copy_span(sub, p, &to, waiting));
+            waiting = (span){first, end - first, to.next[number]};
             to.next[number] += end - first;
         }
     }

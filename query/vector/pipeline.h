@@ -103,8 +103,10 @@ typedef struct qy_flow { /* a pipeline in one run */
     bool scans_relationships;
     qy_scan scan;
     qy_refs relationships;
-    qy_hops hops;    /* within one step */
-    qy_rows leaving; /* of the last stage, not yet returned */
+    qy_hops hops;                      /* within one step */
+    qy_rows leaving;                   /* of the last stage, not yet returned */
+    qy_vector results[QY_MAX_COLUMNS]; /* of those rows, if they are the statement's and need no further work */
+    size_t result_count;
 } qy_flow;
 
 extern const qy_op_type qy_op_pipeline;
@@ -140,6 +142,22 @@ static inline void qy_load_row(const qy_flow *flow, const qy_batch *batch, qy_co
 {
     QY_EACH_COLUMN (column, columns)
         flow->run->frame[flow->plan->slots[column]] = *qy_at(batch->columns[column], row);
+}
+
+/* Sets run->row without qy_pull, if the plan ends in a pipeline that has the row ready. */
+static inline bool qy_take_result(qy_run *run)
+{
+    qy_state *s = &run->states[run->plan->root->id];
+    qy_flow *flow = s->own;
+    if (s->type != &qy_op_pipeline || !flow->leaving.count || !flow->result_count || ++run->steps >= run->next_check)
+        return false;
+    const size_t row = *flow->leaving.at++, count = flow->result_count;
+    qy_value *values = run->row;
+    for (size_t i = 0; i < count; i++)
+        values[i] = *qy_at(flow->results[i], row);
+    flow->leaving.count--;
+    s->returned++;
+    return true;
 }
 
 /* ---- pipeline_expand.c ---- */

@@ -289,6 +289,18 @@ static sluice_status feed(qy_flow *flow, const qy_stage_state *sink)
     return SLUICE_OK;
 }
 
+static void offer_rows(qy_flow *flow, const qy_op *op, const qy_batch *batch)
+{
+    const qy_run *run = flow->run;
+    const qy_items *columns = &run->ast->query->columns;
+    const bool direct = op == run->plan->root && !run->ast->profile && !run->deferring;
+    PF_ASSERT(op->filters.count == 0);
+    flow->leaving = batch->rows;
+    flow->result_count = direct && columns->count <= QY_MAX_COLUMNS ? columns->count : 0;
+    for (size_t i = 0; i < flow->result_count; i++)
+        flow->results[i] = qy_slot_vector(flow, batch, columns->items[i].slot);
+}
+
 /* With a sink it returns no rows: they enter its consumer directly. */
 static sluice_status pipeline_step(qy_run *run, qy_op *op, qy_state *s, bool *found)
 {
@@ -304,7 +316,7 @@ static sluice_status pipeline_step(qy_run *run, qy_op *op, qy_state *s, bool *fo
         if (last->plan->kind == QY_STAGE_SINK)
             PF_TRY(feed(flow, last));
         else
-            flow->leaving = batch->rows;
+            offer_rows(flow, op, batch);
     }
     flow->leaving.count--;
     qy_load_row(flow, &last->batch, last->plan->live, *flow->leaving.at++);

@@ -62,6 +62,20 @@ static inline void st_links_prefetch(const st_links *links, uint32_t end, uint64
         st_topology_prefetch(&links->topology, end, nodes, count);
 }
 
+/* For a pass over all edges. If this is false, st_links_endpoint serves for each of them. */
+static inline bool st_links_base(const st_links *links, st_base_arrays *ret_base)
+{
+    if (st_topology_is_ready(&links->topology))
+        *ret_base = st_topology_base_of(&links->topology);
+    return st_topology_is_ready(&links->topology);
+}
+
+/* The node numbers of an edge that follows those of that base. */
+static inline const uint32_t *st_links_later_ends(const st_links *links, uint64_t edge)
+{
+    return st_topology_overlay_ends(&links->topology, edge);
+}
+
 /* ---- by key: row 0 of `near`, which is a struct if it has several members. The order is unspecified. ---- */
 
 /* The far keys, widened to 64 bits; valid until the next call. Both ends must be exact. */

@@ -307,11 +307,11 @@ uint64_t st_topology_endpoint(const st_topology *topology, uint32_t end, uint64_
     return slot ? node_place(topology->kept->nodes[end], topology->nodes[end], slot - 1) : ST_NO_PLACE;
 }
 
-st_topology_base st_topology_base_of(const st_topology *topology)
+st_base_arrays st_topology_base_of(const st_topology *topology)
 {
     PF_ASSERT(st_topology_is_ready(topology));
     const tp_kept *kept = topology->kept;
-    st_topology_base base = {
+    st_base_arrays base = {
         .edges = kept->base.header->edges, .rows = kept->cut, .dead = kept->mark_count > 0 ? kept->marked : NULL};
     for (uint32_t end = 0; end < 2; end++) {
         base.nodes[end] = kept->base.header->nodes[end];

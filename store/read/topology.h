@@ -80,7 +80,7 @@ uint64_t st_topology_endpoint(const st_topology *topology, uint32_t end, uint64_
 typedef struct st_base_link {
     uint32_t far, edge; /* a node number and a row number */
 } st_base_link;
-typedef struct st_topology_base { /* pairs are by end */
+typedef struct st_base_arrays { /* pairs are by end */
     uint32_t nodes[2], edges;
     uint32_t rows;                  /* the edges from this row number on are another snapshot's */
     const uint32_t *starts[2];      /* by node number below `nodes`, and one more: its first link */
@@ -89,8 +89,8 @@ typedef struct st_topology_base { /* pairs are by end */
     const uint32_t *dead_counts[2]; /* of those, by node number */
     const uint32_t *numbers[2];     /* of nodes, by row number */
     uint32_t number_count[2];
-} st_topology_base;
-st_topology_base st_topology_base_of(const st_topology *topology);
+} st_base_arrays;
+st_base_arrays st_topology_base_of(const st_topology *topology);
 /* The two node numbers of the edge at this place. */
 const uint32_t *st_topology_overlay_ends(const st_topology *topology, uint64_t edge);
 
