@@ -6,6 +6,7 @@
 #include "store/format/mix.h"
 
 #define CACHE_BYTES ((size_t)256 << 20)
+#define DEAD_WINDOW 32
 
 /* ---- hash tables: linear probing, at most half full ---- */
 
@@ -240,6 +241,24 @@ sluice_status qy_row_matches(qy_graph *graph, qy_ref row, const qy_names *labels
 
 /* ---- scans ---- */
 
+typedef struct dead_rows {  /* for consecutive positions, so that a live row costs no search */
+    const st_row_set *rest; /* NULL once it is read to its end */
+    uint64_t next, count;
+    uint64_t positions[DEAD_WINDOW];
+} dead_rows;
+
+static inline bool is_dead(dead_rows *dead, uint64_t position)
+{
+    if (dead->rest && dead->next == dead->count) {
+        dead->next = 0;
+        dead->count = st_row_set_read(dead->rest, position, dead->positions, DEAD_WINDOW);
+        dead->rest = dead->count > 0 ? dead->rest : NULL;
+    }
+    const bool found = dead->rest && dead->positions[dead->next] == position;
+    dead->next += found;
+    return found;
+}
+
 sluice_status qy_table_next_rows(qy_graph *graph, qy_table *table, qy_scan *scan, size_t limit, qy_refs *rows,
                                  bool *ret_done, sluice_error *err)
 {
@@ -250,11 +269,11 @@ sluice_status qy_table_next_rows(qy_graph *graph, qy_table *table, qy_scan *scan
     bool stored = list && scan->fragment_ < list->count;
     uint64_t count = stored ? list->fragments[scan->fragment_].fragment.rows : table->pending.count;
     uint64_t end = count - scan->position_ > limit ? scan->position_ + limit : count;
-    const st_row_set *dead = stored && list->dead_count[scan->fragment_] > 0 ? list->dead[scan->fragment_] : NULL;
+    dead_rows dead = {.rest = stored && list->dead_count[scan->fragment_] > 0 ? list->dead[scan->fragment_] : NULL};
     PF_TRY(PF_ARRAY_RESERVE(rows, end - scan->position_, err));
     for (uint64_t at = scan->position_; at < end; at++) {
         uint64_t id = stored ? (uint64_t)scan->fragment_ << 32 | at : table->pending.items[at]->ref.id;
-        bool live = stored ? !dead || !st_row_set_contains(dead, at) : id & QY_NEW_ROW;
+        bool live = stored ? !is_dead(&dead, at) : id & QY_NEW_ROW;
         if (live && !qy_row_is_deleted(table, id))
             rows->items[rows->count++] = qy_row(table, id);
     }
