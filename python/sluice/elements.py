@@ -11,7 +11,7 @@ import math
 import re
 import sys
 import uuid
-from typing import Any, Callable, ItemsView, Iterable, KeysView, Mapping
+from typing import Any, Callable, Iterable, Mapping
 
 from ._values import Document, as_list
 
@@ -20,12 +20,12 @@ class _Element:
     """Equal to another by its id. `element["name"]`, `element.get("name")` and `dict(element)` read its properties."""
 
     __slots__ = ()
-    __iter__ = None  # pandas would treat an iterable as a list, not as one value
     id: str
     properties: Document
 
-    def __getitem__(self, name: str) -> Any:
-        return self.properties[name]
+    def __getitem__(self, name: str | int) -> Any:
+        # dict() asks for pairs by position. With keys() or __iter__, pandas would not treat an element as one value.
+        return list(self.properties.items())[name] if isinstance(name, int) else self.properties[name]
 
     def __contains__(self, name: str) -> bool:
         return name in self.properties
@@ -33,14 +33,6 @@ class _Element:
     def get(self, name: str, default: Any = None) -> Any:
         """The value of a property, or `default` if the element does not have it."""
         return self.properties.get(name, default)
-
-    def keys(self) -> KeysView[str]:
-        """The names of the properties."""
-        return self.properties.keys()
-
-    def items(self) -> ItemsView[str, Any]:
-        """The names and values of the properties."""
-        return self.properties.items()
 
     def __eq__(self, other: object) -> bool:
         return type(other) is type(self) and isinstance(other, _Element) and other.id == self.id

@@ -33,9 +33,10 @@ class Collections(ProgramTest):
 
     def test_elements_convert_to_dicts(self) -> None:
         node, edge, empty = self.graph.query("CREATE (a {x: 1})-[r:R {y: 2}]->(b) RETURN a, r, b").all()[0]
-        self.assertEqual((dict(node), {**edge}, list(node.items())), ({"x": 1}, {"y": 2}, [("x", 1)]))
+        self.assertEqual((dict(node), dict(edge), dict(empty)), ({"x": 1}, {"y": 2}, {}))
         self.assertTrue(empty)
         self.assertEqual(list(pandas.Series([node, empty]) == node), [True, False])
+        self.assertEqual(list(pandas.DataFrame({"n": [1, 2]}).replace({1: node})["n"]), [node, 2])
 
 
 if __name__ == "__main__":
