@@ -5,7 +5,8 @@ enter it nor take its name first. Its owner holds a claim on it, which the syste
 
 Only the holder of the claim fills or removes a directory. One of this user that can be claimed is thus orphaned, or so
 new that it is empty, in which case its creator starts again. An interrupted removal leaves an orphan like any other.
-A forked child shares the claim, but never removes the directory.
+A forked child shares the claim, but never removes the directory. Nothing is an orphan on an unsupported filesystem:
+through NFS or a virtual machine's shared folder, the claims of the machine that has the disk are invisible.
 """
 
 from __future__ import annotations
@@ -19,6 +20,7 @@ import stat
 import sys
 from typing import Callable, TypeVar
 
+from ._local import Local
 from .errors import SluiceError, refusal
 
 _T = TypeVar("_T")
@@ -84,9 +86,19 @@ class Directory:
             logging.getLogger("sluice").warning("cannot remove %s; the next temporary graph tries again", self._path)
 
 
+def _is_supported(directory: str) -> bool:
+    """Opening for writing checks the filesystem before it looks for a graph."""
+    try:
+        Local(directory, True).close()
+    except SluiceError as error:
+        return error.code != "UNSUPPORTED_FILESYSTEM"
+    return True
+
+
 def _remove_orphans(parent: str) -> None:
     with contextlib.suppress(PermissionError):  # a shared directory need not be readable
-        for name in filter(_NAME.fullmatch, os.listdir(parent)):
+        names = list(filter(_NAME.fullmatch, os.listdir(parent)))
+        for name in names if names and _is_supported(parent) else ():
             with contextlib.suppress(OSError):  # in use, gone, or not this user's
                 Directory(os.path.join(parent, name)).remove()
 

@@ -119,6 +119,7 @@ assert sluice.Graph.open(graph.path).count("N") == 1
 
     def test_unsuitable_directories_are_skipped_and_reported(self) -> None:
         memory = self.enterContext(tempfile.TemporaryDirectory(dir="/dev/shm"))
+        os.mkdir(os.path.join(memory, ORPHAN + "0"))  # on NFS, it might be another machine's
         self.tmp.chmod(0o777)
         os.environ.update(TMPDIR=memory, XDG_CACHE_HOME=str(self.tmp))
         with Graph.temporary() as graph:
@@ -126,7 +127,7 @@ assert sluice.Graph.open(graph.path).count("N") == 1
         os.environ["HOME"] = self.path("absent")
         causes = "tmpfs.*sticky.*absent.*UNSUPPORTED_FILESYSTEM.*TMPDIR"
         self.assertRaisesRegex(sluice.SluiceError, causes, Graph.temporary)
-        self.assertEqual(os.listdir(memory), [])
+        self.assertEqual(os.listdir(memory), [ORPHAN + "0"])
 
 
 if __name__ == "__main__":
