@@ -28,6 +28,13 @@ class RepeatedNodes(ProgramTest):
         self.done("load", "G", ":P:B=b.csv", "--mode=upsert")
         self.assertEqual(self.nodes(), [["x", 1, 2, True], ["y", None, 3, True]])
 
+    def test_so_is_a_later_row_of_the_same_name(self):
+        third, fourth = ":P:B=" + self.write("c.csv", "k,b\nx,4\n"), ":P:C=" + self.write("d.csv", "k\nz\n")
+        self.assertRegex(self.upsert("k,a,c\nx,2,3\n", third, fourth).err, r"c.csv:2.*:P:A names .* column a")
+        self.write("c.csv", "k,a,b\nx,5,4\n")
+        self.upsert("k,a,c\nx,2,3\n", third, fourth)
+        self.assertEqual(self.nodes()[0], ["x", 5, 4, True])
+
     def test_such_a_row_can_be_skipped(self):
         self.upsert("k,b\nx,2\ny,3\n", "--on-error=skip", "--rejects=bad")
         self.assertEqual(self.nodes(), [["x", 1, None, False], ["y", None, 3, True]])
