@@ -1,5 +1,5 @@
 /*
- * The files of host/explorer/page, and Cytoscape.js if it was there to be embedded (cmake/explorer.cmake).
+ * The files of host/explorer/page, and Cytoscape.js and CodeMirror if they were fetched (cmake/explorer.cmake).
  */
 #ifndef HOST_EXPLORER_FILES_H
 #define HOST_EXPLORER_FILES_H
