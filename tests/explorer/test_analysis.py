@@ -49,10 +49,11 @@ class Analysis(PageTest):
     def test_each_function(self):
         self.command("init", "G", "--schema", self.write("schema.json", SCHEMA))
         self.command("query", "G", PORTS + create_captioned(), "--param", "odd=" + HOSTILE)
-        process, self.link = self.ui("G")
+        process, self.link = self.ui("G", "--write")
         self.browser.call("Browser.setDownloadBehavior", behavior="allow", downloadPath=self.path(""))
         self.browser.open(self.link)
-        for step in (self.follow_fields, self.see_matches, self.export, self.complete, self.bind, self.recall):
+        for step in (self.follow_fields, self.see_matches, self.export, self.refuse_exports, self.complete, self.bind,
+                     self.recall):
             step(self.browser)
         self.stop(process)
 
@@ -100,6 +101,16 @@ class Analysis(PageTest):
         last = json.loads(self.download("rows.json"))[200]
         self.assertEqual(last.pop("p")["properties"]["code"], "JFK")
         self.assertEqual(last, {"=n": 200 - BIG, "text": '=1+"é",\n', "nothing": None, "list": ["2026-01-31", BIG]})
+
+    def refuse_exports(self, page):
+        for text, refusal in (("UNWIND range(0, 100000) AS i RETURN null", "exports up to 100,000 rows"),
+                              ("CREATE (:Once) WITH 1 AS one UNWIND range(0, 300) AS i RETURN i", "may write")):
+            self.run_statement(text)
+            page.click("#csv")
+            self.assertIn(refusal, page.text("#error"))
+            page.click("#writes")
+        self.assertFalse(pathlib.Path(self.path("rows.csv")).exists())
+        self.assertEqual(self.command("query", "G", "MATCH (n:Once) RETURN count(n) AS n"), [{"n": 1}])
 
     def complete(self, page):
         for before, typed, completed in (("", "unw", "UNWIND"), ("MATCH (n:", "R", "`Rail <b>`"),

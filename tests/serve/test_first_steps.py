@@ -1,5 +1,7 @@
 """What a new application meets: open tenants and imports, its start-up statements, and a host that is away."""
 
+import contextlib
+import hashlib
 import json
 import shutil
 
@@ -97,6 +99,26 @@ class FirstSteps(ManagedTest):
                     self.fails("PERMISSION", transaction.query, text)
                     transaction.rollback()
             self.assertEqual(admin.log(limit=1)[0].commit, head)
+        self.end()
+
+    def test_a_writer_changes_no_rule_by_a_race_or_a_command_line(self) -> None:
+        self.manage()
+        self.operator.create("a", open=True)
+        admin, writer = self.client_of("a"), self.client_of("a", "write")
+        digest = hashlib.sha256(self.operator.grant("a", "words", role="write")["token"].encode()).hexdigest()
+        connection = self.connect()
+        self.addCleanup(connection.close)
+        create, drop = "CREATE INDEX i IF NOT EXISTS FOR (p:P) ON (p.b)", "DROP INDEX i IF EXISTS"
+        for asked, meanwhile, count in ((drop, create, 1), (create, drop, 0)):
+            transaction = writer.transaction()
+            transaction.query(asked)
+            transaction.query("CREATE (:P {b: 'x'})")
+            admin.query(meanwhile)
+            with contextlib.suppress(sluice.SluiceError):  # it may commit its row, or find that the rule has changed
+                transaction.commit()
+            answer = connection.ask("submit", graph="a", token=digest, command="query", words=["a", asked, "--json"])
+            self.assertIn("may only write rows", json.dumps(answer))
+            self.assertEqual(len(admin.query("SHOW INDEXES")), count)
         self.end()
 
 
