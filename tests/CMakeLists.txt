@@ -169,7 +169,7 @@ if(NOT SLUICE_SANITIZE)
 endif()
 
 # What takes longest begins first, so that nothing long runs alone at the end.
-foreach(long measure.test_bench cases.test_cases sabotage.test_sabotage log.test_log_crash sim.test_sim shm.test_instruction_kill
+foreach(long cases.test_cases sabotage.test_sabotage log.test_log_crash sim.test_sim shm.test_instruction_kill
         model.test_model serve.test_hosted serve.test_maintenance serve.test_api serve.test_api_access serve.test_api_command
         serve.test_api_openapi matrix.test_matrix matrix.test_every_disk history.test_power load.test_memory load.test_full_disk
         python.test_parts python.test_python install.test_install docs.test_transcripts s3.test_races s3.test_graph s3.test_soak

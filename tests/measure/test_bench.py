@@ -18,6 +18,7 @@ from harness import bars, bench, measure, report, results  # noqa: E402
 
 
 class Whole(unittest.TestCase):
+    @unittest.skipUnless(os.environ.get("SLUICE_LONG"), "slow; runs with scripts/test --long")
     def test_a_tiny_run_measures_every_part_and_writes_its_results(self):
         if not os.path.exists(os.path.join(BUILD, "tests/bench/peer_sluice")):
             self.skipTest("the programs that measure are not built under the sanitizers")
