@@ -64,8 +64,7 @@ static inline bool find_new(qy_csr out, const uint32_t *groups, frame *top, uint
 /* During the search, `groups` has 0 for a new node, the position of an open one, or ASSIGNED with its root. */
 sluice_status qy_strong_components(const qy_network *net, uint32_t *groups)
 {
-    if (net->undirected)
-        return qy_components(net, groups);
+    PF_ASSERT(!net->undirected);
     qy_kernel k = {.net = net};
     const qy_csr out = net->out;
     frame *frames; /* the first is a sentinel */

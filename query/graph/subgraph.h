@@ -38,7 +38,7 @@ sluice_status qy_fail_weight(qy_subgraph *sub, qy_ref relationship);
 
 typedef struct qy_node_range { /* consecutive ids */
     uint64_t id;
-    uint32_t count;
+    uint32_t first, count; /* of their numbers */
     uint16_t table;
 } qy_node_range;
 

@@ -9,6 +9,7 @@
  *   1. The arrays are the same with any topology and with none, so seeded results repeat in another process.
  *   2. Every table that may have a member is recorded as scanned.
  *   3. Only a member's weight can be an error.
+ *   4. An edge without an endpoint is CORRUPT, or no member if that table has other non-members.
  */
 #include "platform/check.h"
 #include "platform/process/memory.h"
@@ -16,9 +17,8 @@
 #include "query/graph/subgraph.h"
 #include <math.h>
 
-#define SPARSE_SHARE                                                                                                   \
-    32u /* with so many nodes for each edge, looking up endpoints is faster than a pass over the nodes */
-#define SPAN_LINKS 65536u /* so that a copy can be interrupted */
+#define SPARSE_SHARE 32u    /* nodes for each edge, from which lookups beat a pass over the nodes */
+#define SPAN_LINKS   65536u /* so that a copy can be interrupted */
 
 typedef struct qy_numbered_table {
     uint32_t *firsts; /* by fragment: its first row number. The pending rows are one more fragment */
@@ -122,7 +122,7 @@ static sluice_status number_nodes(qy_subgraph *sub, qy_table *table, pf_arena *a
             if (!range || range->id + range->count != id) {
                 PF_TRY(PF_ARENA_RESERVE(arena, &nodes->ranges, 1, sub->err));
                 range = &nodes->ranges.items[nodes->ranges.count++];
-                *range = (qy_node_range){id, 0, table->index};
+                *range = (qy_node_range){id, nodes->count, 0, table->index};
             }
             range->count++;
             own->numbers[row_number(own, id)] = nodes->count++;
@@ -181,11 +181,33 @@ static sluice_status adopt_base(const builder *b, part *p)
                 map[theirs[row]] = ours[row];
             }
         p->renumbered |= changed;
-        /* A base from a file has an unused number for each isolated node. Such a number has no live edge, so it may
-         * stand for any node, and then the branches on QY_ABSENT are predictable. */
-        for (uint32_t i = 0, count = nodes->partial || !b->nodes->count ? 0 : in_base, last = 0; i < count; i++)
-            map[i] = last = map[i] + (map[i] == QY_ABSENT) * (last + 1);
     }
+    return SLUICE_OK;
+}
+
+static sluice_status fail_dangling(const qy_subgraph *sub, const part *p)
+{
+    return pf_fail(sub->err, SLUICE_CORRUPT, "an edge of table %llu has no endpoint", (unsigned long long)p->table->id);
+}
+
+/* A base from a file has an unused number for each isolated node. Such a number has no live edge, so it may stand for any
+ * node, and then the branches on QY_ABSENT are predictable. */
+static sluice_status fill_unused_numbers(const builder *b, part *p)
+{
+    uint32_t counts[2];
+    for (uint32_t end = 0; end < 2; end++) {
+        const uint32_t *map = p->numbers[end], *starts = p->base.starts[end];
+        counts[end] = end_nodes(b, p->table, end)->partial ? 0 : p->base.nodes[end];
+        for (uint32_t i = 0; i < counts[end]; i++) {
+            /* The links of other snapshots come last, and are not counted as dead. */
+            const uint32_t link = starts[i] + (p->base.dead ? p->base.dead_counts[end][i] : 0);
+            if ((map[i] == QY_ABSENT) * (starts[i + 1] - link) > 0 && p->base.links[end][link].edge < p->base.rows)
+                return fail_dangling(b->sub, p);
+        }
+    }
+    for (uint32_t end = 0; b->nodes->count > 0 && end < (p->numbers[1] == p->numbers[0] ? 1u : 2u); end++)
+        for (uint32_t *map = p->numbers[end], i = 0, last = 0; i < counts[end]; i++)
+            map[i] = last = map[i] + (map[i] == QY_ABSENT) * (last + 1);
     return SLUICE_OK;
 }
 
@@ -202,8 +224,9 @@ static sluice_status add_loose(const builder *b, part *p, qy_ref row, double wei
         for (uint32_t end = 0; end < 2; end++)
             edge.ends[end] = qy_node_number(b->nodes, ends[end]);
     }
-    if (edge.ends[0] == QY_ABSENT || edge.ends[1] == QY_ABSENT)
-        return SLUICE_OK;
+    for (uint32_t end = 0; end < 2; end++)
+        if (edge.ends[end] == QY_ABSENT)
+            return end_nodes(b, p->table, end)->partial ? SLUICE_OK : fail_dangling(b->sub, p);
     if (isnan(weight))
         return qy_fail_weight(b->sub, row);
     PF_TRY(PF_ARENA_RESERVE(b->sub->work, &p->loose, 1, b->sub->err));
@@ -270,6 +293,7 @@ static sluice_status read_parts(builder *b)
             st_links_base(table->links, &b->parts.items[i].base))
             PF_TRY(adopt_base(b, &b->parts.items[i]));
         PF_TRY(read_rows(b, &b->parts.items[i]));
+        PF_TRY(fill_unused_numbers(b, &b->parts.items[i]));
     }
     return SLUICE_OK;
 }
@@ -346,8 +370,7 @@ static sluice_status copy_span(qy_subgraph *sub, const part *p, const side *to, 
         greatest = far[i] > greatest ? far[i] : greatest;
     }
     if (greatest >= to->nodes)
-        return pf_fail(sub->err, SLUICE_CORRUPT, "an edge of table %llu has no endpoint",
-                       (unsigned long long)p->table->id);
+        return fail_dangling(sub, p);
     for (size_t i = 0; to->weights && i < from.count; i++) {
         to->weights[from.target + i] = p->weights[links[i].edge];
         if (isnan(to->weights[from.target + i]))

@@ -2,7 +2,7 @@
  * A plan as text: one line for each operator, in the order in which rows pass through them. Inner chains and subqueries
  * are indented below their operator.
  */
-#include "query/run/run.h"
+#include "query/run/op_algorithm.h"
 
 #include <inttypes.h>
 
@@ -96,6 +96,10 @@ static sluice_status print_details(printer *x, const qy_op *op)
     const qy_clause *clause = op->clause;
     if (type == &qy_op_unwind)
         return print_expr(x, " ", op->values.items[0]);
+    if (type == &qy_op_algorithm) {
+        PF_TRY(op->hashed ? print_expr(x, " joined by ", op->hashed) : SLUICE_OK);
+        return print_source(x, ": ", clause->at, clause->end);
+    }
     if (type == &qy_op_scan || type == &qy_op_index_scan || op->values.count || op->relationship)
         return print_match(x, op);
     if (type == &qy_op_update || type == &qy_op_merge || type == &qy_op_procedure || type == &qy_op_load_csv)

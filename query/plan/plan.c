@@ -7,6 +7,7 @@
 #include "query/plan/plan.h"
 
 #include "platform/test_switch.h"
+#include "query/run/op_algorithm.h"
 #include "query/run/procedure_algo.h"
 
 #include <math.h>
@@ -141,11 +142,60 @@ static sluice_status add_outer(qy_planner *p, const qy_op_type *type, qy_planner
     return QY_PUSH(p, &p->last->inner, inner->last);
 }
 
-static sluice_status plan_procedure(qy_planner *p, const qy_clause *clause)
+typedef struct join { /* an equality between a call's outputs and earlier values */
+    qy_expr *output, *earlier;
+    int rank; /* a higher one is likely to leave fewer rows */
+} join;
+
+static void find_join(const qy_clause *call, const qy_expr *e, join *best)
 {
-    const double nodes = qy_yields_each_node(clause->procedure) ? qy_graph_estimate_nodes(p->graph, NULL) : 0;
-    p->rows = fmin(p->rows * fmax(nodes, LIST_ITEMS), QY_MAX_ESTIMATE);
-    PF_TRY(qy_add_op(p, &qy_op_procedure));
+    for (size_t i = 0; e->kind == QY_X_AND && i < e->args.count; i++)
+        find_join(call, e->args.items[i], best);
+    for (size_t i = 0; e->kind == QY_X_BINARY && e->variant == QY_EQUAL && !e->flags && i < 2; i++) {
+        qy_expr *output = e->args.items[i], *earlier = e->args.items[!i];
+        const int rank = !qy_expr_reads(earlier, 0, call->first_slot)                      ? 1
+                         : output->kind == QY_X_VARIABLE && output->kinds & QY_IS(QY_NODE) ? 3
+                                                                                           : 2;
+        if (rank > best->rank && qy_expr_reads(output, call->first_slot, call->end_slot) &&
+            !qy_expr_reads(output, 0, call->first_slot) && !qy_expr_reads(output, call->end_slot, UINT32_MAX) &&
+            !qy_expr_reads(earlier, call->first_slot, UINT32_MAX))
+            *best = (join){output, earlier, rank};
+    }
+}
+
+/* The equality may be in a later clause, if the rows that it rejects have no effect until then. */
+static sluice_status plan_algorithm(qy_planner *p, qy_clause *const *each, qy_clause *const *end)
+{
+    const qy_clause *call = *each;
+    join best = {.rank = p->rows <= 1}; /* for one row, a pipeline tests a constant faster */
+    for (end = call->optional ? each + 1 : end; each < end && !p->writing; each++) {
+        const qy_clause *clause = *each;
+        if (clause->writes || clause->skip || clause->limit || clause->distinct || clause->aggregates.count)
+            break;
+        if (clause->optional && clause != call)
+            continue;
+        if (clause->where && clause->kind != QY_C_MATCH)
+            find_join(call, clause->where, &best);
+        QY_EACH (condition, clause->conditions)
+            find_join(call, *condition, &best);
+    }
+    if (!best.output)
+        p->rows = fmin(p->rows * fmax(qy_graph_estimate_nodes(p->graph, NULL), LIST_ITEMS), QY_MAX_ESTIMATE);
+    PF_TRY(qy_add_op(p, &qy_op_algorithm));
+    p->last->may_hash = !p->writing && !pf_test_without("hash_join");
+    p->last->hashed = best.output;
+    return best.output ? QY_PUSH(p, &p->last->values, best.earlier) : SLUICE_OK;
+}
+
+static sluice_status plan_procedure(qy_planner *p, qy_clause *const *each, qy_clause *const *end)
+{
+    const qy_clause *clause = *each;
+    if (qy_yields_each_node(clause->procedure)) {
+        PF_TRY(plan_algorithm(p, each, end));
+    } else {
+        p->rows = fmin(p->rows * LIST_ITEMS, QY_MAX_ESTIMATE);
+        PF_TRY(qy_add_op(p, &qy_op_procedure));
+    }
     return clause->where ? qy_add_filter(p, clause->where) : SLUICE_OK;
 }
 
@@ -201,7 +251,7 @@ static sluice_status plan_clause(qy_planner *p, qy_clause *const **each, qy_clau
     case QY_C_UPDATE:
         return qy_add_op(p, &qy_op_update);
     case QY_C_PROCEDURE:
-        PF_TRY(plan_procedure(clause->optional ? &inner : p, clause));
+        PF_TRY(plan_procedure(clause->optional ? &inner : p, *each, end));
         return clause->optional ? add_outer(p, &qy_op_optional, &inner) : SLUICE_OK;
     default:
         return plan_projection(p, clause, base);

@@ -3,6 +3,7 @@
  */
 #include "query/run/run.h"
 
+#include "query/run/op_algorithm.h"
 #include "query/run/procedure_cursor.h"
 #include "query/run/procedures.h"
 
@@ -124,12 +125,9 @@ const qy_op_type qy_op_slice = {"Slice", qy_start_slice, .row = slice_row};
 
 /* ---- procedures ---- */
 
-static sluice_status procedure_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
+sluice_status qy_call_procedure(qy_run *run, const qy_op *op, qy_state *s, qy_value *arguments)
 {
     const qy_procedure *procedure = op->clause->procedure;
-    qy_value *arguments;
-    (void)keep;
-    PF_TRY(qy_eval_all(run, &op->clause->arguments, &arguments));
     for (size_t i = 0; i < procedure->input_count; i++) {
         const qy_procedure_field *input = &procedure->inputs[i];
         if (!qy_has_kind(arguments[i], qy_field_kinds(input) | QY_IS(QY_NULL)))
@@ -138,13 +136,21 @@ static sluice_status procedure_row(qy_run *run, qy_op *op, qy_state *s, bool *ke
             arguments[i] = qy_float(qy_real(arguments[i]));
     }
     s->scratch.budget = s->kept.budget; /* it is empty before the first call */
-    pf_arena_reset(&s->kept);
     qy_graph_set_caller(
         run->graph, (qy_caller){run->options.parameters, &run->arena, &run->warning, &run->cx, &s->scratch, &s->kept});
     PF_TRY(procedure->call(procedure, run->graph, arguments, &s->row, &s->value, run->cx.err));
     pf_arena_reset(&s->scratch);
+    return SLUICE_OK;
+}
+
+static sluice_status procedure_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
+{
+    qy_value *arguments;
+    (void)keep;
+    PF_TRY(qy_eval_all(run, &op->clause->arguments, &arguments));
+    PF_TRY(qy_call_procedure(run, op, s, arguments));
     s->next = 0;
-    s->count = procedure->output_count && !qy_cursor_of_rows(s->value) ? s->value.length : 1;
+    s->count = op->clause->procedure->output_count && !qy_cursor_of_rows(s->value) ? s->value.length : 1;
     return qy_tick(run, s->count);
 }
 
@@ -152,10 +158,10 @@ static sluice_status procedure_step(qy_run *run, qy_op *op, qy_state *s, bool *f
 {
     const qy_procedure_cursor *cursor = qy_cursor_of_rows(s->value);
     const qy_value *row = NULL;
-    if (cursor && !cursor->fill)
+    if (cursor) {
         pf_arena_reset(&s->kept);
-    if (cursor)
         PF_TRY(cursor->next(cursor->state, &s->kept, &row));
+    }
     *found = cursor ? row != NULL : s->next < s->count;
     if (*found)
         QY_EACH (item, op->clause->items)

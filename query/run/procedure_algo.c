@@ -270,34 +270,28 @@ static sluice_status partition(invocation *call, const qy_numbering *nodes, uint
 
 typedef struct node_rows {
     qy_procedure_cursor cursor;
-    qy_node_range *range; /* shrinks as its nodes are returned */
-    uint32_t next, count;
+    qy_numbering nodes;
     double *scores; /* or else groups */
     uint32_t *groups;
-    qy_value row[2];
 } node_rows;
 
-static size_t fill_rows(void *state, size_t limit, qy_value *const *columns)
+static int by_range(const void *number, const void *item)
 {
-    node_rows *rows = state;
-    const size_t count = rows->count - rows->next < limit ? rows->count - rows->next : limit;
-    for (size_t i = 0; i < count; i++) {
-        columns[0][i] = qy_node((qy_ref){rows->range->id++, rows->range->table});
-        columns[1][i] =
-            rows->scores ? qy_float(rows->scores[rows->next + i]) : qy_integer(rows->groups[rows->next + i]);
-        if (--rows->range->count == 0)
-            rows->range++;
-    }
-    rows->next += (uint32_t)count;
-    return count;
+    const qy_node_range *range = item;
+    return *(const size_t *)number < range->first ? -1 : *(const size_t *)number >= range->first + range->count;
 }
 
-static sluice_status next_row(void *state, pf_arena *arena, const qy_value **row)
+static void fill_rows(const void *state, size_t first, size_t count, qy_value *const *columns)
 {
-    node_rows *rows = state;
-    (void)arena;
-    *row = fill_rows(rows, 1, (qy_value *[]){&rows->row[0], &rows->row[1]}) ? rows->row : NULL;
-    return SLUICE_OK;
+    const node_rows *rows = state;
+    const qy_node_range *range =
+        count ? bsearch(&first, rows->nodes.ranges.items, rows->nodes.ranges.count, sizeof *range, by_range) : NULL;
+    for (size_t i = 0, at = first; i < count; i++, at++) {
+        if (at == range->first + range->count)
+            range++;
+        columns[0][i] = qy_node((qy_ref){range->id + (at - range->first), range->table});
+        columns[1][i] = rows->scores ? qy_float(rows->scores[at]) : qy_integer(rows->groups[at]);
+    }
 }
 
 static sluice_status call_each_node(const qy_procedure *self, qy_graph *graph, const qy_value *arguments,
@@ -306,10 +300,11 @@ static sluice_status call_each_node(const qy_procedure *self, qy_graph *graph, c
     invocation call;
     qy_numbering nodes;
     node_rows *rows;
+    (void)arena;
     PF_TRY(read_options(self, graph, arguments[0], &call, err));
     PF_TRY(qy_subgraph_nodes(&call.sub, graph->caller.kept, &nodes));
-    PF_TRY(PF_ARENA_NEW(arena, rows, 1, err));
-    *rows = (node_rows){{next_row, rows, fill_rows}, nodes.ranges.items, .count = nodes.count};
+    PF_TRY(PF_ARENA_NEW(graph->caller.kept, rows, 1, err));
+    *rows = (node_rows){{NULL, rows, fill_rows, nodes.count}, .nodes = nodes};
     *ret_rows = qy_cursor_as_rows(&rows->cursor);
     if (call.algorithm != PAGE_RANK && call.algorithm != BETWEENNESS) {
         PF_TRY(PF_ARENA_NEW(graph->caller.kept, rows->groups, nodes.count, err));

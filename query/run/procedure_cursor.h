@@ -11,8 +11,9 @@ typedef struct qy_procedure_cursor {
     /* Sets `row` to the outputs, in `arena`, or to NULL at the end. The caller's context has the arena of the call. */
     sluice_status (*next)(void *state, pf_arena *arena, const qy_value **row);
     void *state;
-    /* Optional, for values that need no arena: puts up to `limit` rows into a vector for each output. Returns their number. */
-    size_t (*fill)(void *state, size_t limit, qy_value *const *columns);
+    /* In place of `next`, for a result that lives in the caller's `kept`: copies some of its rows to a vector for each output. */
+    void (*fill)(const void *state, size_t first, size_t count, qy_value *const *columns);
+    uint32_t count; /* of all those rows */
 } qy_procedure_cursor;
 
 static inline qy_value qy_cursor_as_rows(const qy_procedure_cursor *cursor)

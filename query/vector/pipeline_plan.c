@@ -10,7 +10,7 @@
 
 #include "platform/test_switch.h"
 #include "query/graph/graph_vectors.h"
-#include "query/run/procedure_algo.h"
+#include "query/run/op_algorithm.h"
 
 #define LEAST_ROWS 48 /* estimated for each input row; with fewer, setting up costs more than it saves */
 #define MAX_TERMS  96 /* in the expressions of one stage */
@@ -77,8 +77,8 @@ static qy_columns add_column(builder *b, qy_stage *stage, uint32_t slot)
 
 static bool is_source(const qy_op *op)
 {
-    if (op->type == &qy_op_procedure)
-        return qy_yields_each_node(op->clause->procedure) && op->clause->items.count <= 2;
+    if (op->type == &qy_op_algorithm)
+        return !op->hashed && op->clause->items.count <= 2;
     return op->type->step == qy_op_scan.step; /* any of op_anchor.c */
 }
 
@@ -139,7 +139,7 @@ static sluice_status add_stage(builder *b, qy_op *op)
     const size_t terms = count_terms(&stage.values) + count_terms(&stage.filters);
     if (terms > MAX_TERMS)
         return SLUICE_OK;
-    if (op->type == &qy_op_procedure) {
+    if (op->type == &qy_op_algorithm) {
         QY_EACH (item, op->clause->items) {
             b->non_null |= add_column(b, &stage, item->slot);
             b->nodes |= item->field == 0 ? qy_column_of(line, item->slot) : 0;

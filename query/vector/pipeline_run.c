@@ -5,6 +5,7 @@
 #include "query/vector/pipeline.h"
 
 #include "query/graph/graph_vectors.h"
+#include "query/run/op_algorithm.h"
 #include "query/run/procedure_cursor.h"
 
 #define MEMORY_PARTS   8                 /* of the limit, vectors take one; so do the values that they point to */
@@ -46,8 +47,9 @@ sluice_status qy_stage_fill(qy_flow *flow, qy_stage_state *stage, size_t count)
 
 /* ---- producing ---- */
 
-static sluice_status collect_outputs(qy_flow *flow, qy_stage_state *stage, const qy_procedure_cursor *cursor)
+static sluice_status collect_outputs(qy_flow *flow, qy_stage_state *stage, qy_state *s)
 {
+    const qy_procedure_cursor *cursor = qy_cursor_of_rows(s->value);
     const qy_clause *clause = stage->plan->op->clause;
     qy_value *outputs[QY_MAX_COLUMNS] = {0};
     for (size_t i = 0; i < clause->procedure->output_count; i++)
@@ -55,8 +57,10 @@ static sluice_status collect_outputs(qy_flow *flow, qy_stage_state *stage, const
     QY_EACH (item, clause->items)
         QY_EACH_COLUMN (column, qy_column_of(flow->plan, item->slot))
             stage->batch.columns[column] = (qy_vector){outputs[item->field], SIZE_MAX};
-    const size_t count = cursor->fill(cursor->state, flow->width, outputs);
-    stage->ended = count < flow->width;
+    const size_t count = cursor->count - s->next < flow->width ? cursor->count - s->next : flow->width;
+    cursor->fill(cursor->state, s->next, count, outputs);
+    s->next += count;
+    stage->ended = s->next == cursor->count;
     return qy_stage_fill(flow, stage, count);
 }
 
@@ -74,8 +78,8 @@ static sluice_status collect_rows(qy_flow *flow, qy_stage_state *stage)
         pf_arena_reset(&s->row);
         PF_TRY(op->type->row(run, op, s, &found));
     }
-    if (op->type == &qy_op_procedure)
-        return collect_outputs(flow, stage, qy_cursor_of_rows(s->value));
+    if (op->type == &qy_op_algorithm)
+        return collect_outputs(flow, stage, s);
     QY_EACH_COLUMN (column, stage->plan->live)
         PF_TRY(qy_stage_column(flow, stage, flow->plan->slots[column], &columns[column]));
     for (; found && count < flow->width; count += found) {

@@ -4,6 +4,7 @@
 import math
 import os
 import random
+import re
 import tempfile
 import unittest
 from typing import Any
@@ -244,6 +245,52 @@ class Rules(Case):
         self.assertEqual(hops.to_pydict(), {"direction": [None, "in"], "cost": [0, 1.5]})
         with self.assertRaisesRegex(sluice.SluiceError, "combined"):
             graph.shortest_path("A", 0, "A", 1, weight="w", max_depth=1)
+
+    def test_measures_are_joined_in_one_pass(self) -> None:
+        graph = self.chain(100)
+        graph.query("MATCH (n) WHERE n.k % 7 = 0 SET n.v = 1")
+        groups, ranks = by_key(graph, "communities", None), by_key(graph, "pageRank", None)
+        first, second = "CALL algo.pageRank() YIELD node, score", "CALL algo.communities() YIELD node AS n, community"
+        for text in (
+            f"{first} {second} WHERE n = node",
+            f"{first} {second} WHERE community * 0 = 0 AND node.k = n.k",
+            f"{first} {second} WITH n, node AS m, score, community WHERE elementId(n) = elementId(m)",
+            f"{first} OPTIONAL {second} WHERE n = node",
+            f"{first} CALL (node) {{ {second} WHERE n = node RETURN n, community }}",
+            f"MATCH (m:A) {first} {second} WHERE node = m AND n = m",
+        ):
+            text += " RETURN n.k, score, community"
+            self.assertCountEqual(rows(graph, text), [(k, ranks[k], groups[k]) for k in ranks])
+            plan = str(rows(graph, "PROFILE " + text))
+            self.assertRegex(plan, "joined by [^:]*: (OPTIONAL )?CALL algo.communities")
+            self.assertLess(max(map(int, re.findall(r"(?:read|returned) (\d+)", plan))), 1000, plan)
+
+    def test_a_join_changes_no_result(self) -> None:
+        graph = self.chain(12)
+        graph.query("MATCH (n)-[e]->() WHERE n.k % 4 = 0 SET n.v = 1 DELETE e")
+        call = "CALL algo.components() YIELD node, component AS c"
+        for text in (
+            f"{call} WHERE c = toFloat(m.k)",
+            f"{call} WHERE node.v = m.v",
+            f"{call} WHERE node.k - m.k = c",
+            f"{call} WHERE node = m OR c = 1",
+            f"{call} WITH * WHERE c > 0 WITH * WHERE 6 / c = m.k",
+            f"{call} WITH * WHERE m.k <> 3 WITH * WHERE c = 6 / (m.k - 3)",
+            f"{call} WITH * LIMIT 40 WHERE node = m",
+            f"{call} WITH m, node, c, c + 1 AS d WHERE node.k = d",
+            f"{call} OPTIONAL MATCH (m)-->() WHERE node = m",
+            f"{call} MATCH (m)-->() WHERE node = m",
+            f"OPTIONAL {call} WITH * WHERE coalesce(node.v, c, 99) = m.k * 11",
+            call.replace("()", "({types: ['T', 'U'][m.k / 3 % 2]})") + " WHERE node = m",
+            "OPTIONAL " + call.replace("()", "({labels: 'B'})") + " WHERE node = m",
+        ):
+            text = f"MATCH (m:A) {text} RETURN m.k, node.k, c"
+            with mock.patch.dict(os.environ, SLUICE_TEST_WITHOUT="hash_join"):
+                expected = rows(graph, text + " // another plan")
+            self.assertTrue(expected, text)
+            self.assertEqual(rows(graph, text), expected, text)
+        grow = f"UNWIND [1, 2] AS k CALL (k) {{ CREATE (:B {{k: k}}) WITH k {call} RETURN count(*) AS n }} RETURN n"
+        self.assertEqual(rows(graph, grow), [(13,), (14,)])
 
     def test_limits(self) -> None:
         graph = self.chain(30_000)
