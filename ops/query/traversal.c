@@ -30,10 +30,10 @@ typedef struct traversal_rows {
     uint64_t next;
 } traversal_rows;
 
-/* The query decides the snapshot, the output and the memory limit. */
+/* The query decides the snapshot, the output and the limits. */
 static bool is_parameter(const op_field *field)
 {
-    static const char *const others[] = {"branch", "at", "format", "columns", "memory", "param"};
+    static const char *const others[] = {"branch", "at", "format", "columns", "memory", "timeout", "param"};
     for (size_t i = 0; i < sizeof others / sizeof *others; i++)
         if (strcmp(field->name, others[i]) == 0)
             return false;

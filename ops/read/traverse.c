@@ -41,6 +41,7 @@ static const op_field path_fields[] = {
     {"to-key", 0, OP_TEXT, "KEY", "its key or a unique value", OP_OPERAND | OP_REQUIRED},
     {"max-depth", 0, OP_NUMBER, "N", "the maximum number of hops (default: no limit)", 0},
     {"weight", 0, OP_TEXT, "PROPERTY", "minimize the sum of this edge property, and print it as cost", 0},
+    {"timeout", 0, OP_NUMBER, "SECONDS", "fail if the search takes longer", OP_POSITIVE},
     OUTPUT_FIELDS,
     {0},
 };
@@ -59,6 +60,8 @@ typedef struct listing {
     bool is_path, begun;
     bool captions; /* a generated key means nothing to a person */
     uint64_t format;
+    uint64_t seconds; /* of --timeout, or 0 */
+    int64_t started_ns;
     const char *where, *parameters;
     op_walk walk;
     node_reader *readers; /* per type; NULL without --where and --columns */
@@ -373,7 +376,12 @@ static sluice_status report_hop(void *context, const st_hop *hop, sluice_error *
 
 static sluice_status check_cancelled(void *context, sluice_error *err)
 {
-    return op_check_cancelled(((listing *)context)->call, err);
+    const listing *list = context;
+    if (!list->seconds || (uint64_t)(pf_monotonic_ns() - list->started_ns) / 1000000000 < list->seconds)
+        return op_check_cancelled(list->call, err);
+    pf_fail(err, SLUICE_TIMEOUT, "the search exceeded its time limit");
+    pf_hint(err, "raise --timeout, or follow fewer types with --edge");
+    return SLUICE_TIMEOUT;
 }
 
 /* A missing node may have the label, but another type. */
@@ -468,7 +476,9 @@ static sluice_status run_path(op_call *call, sluice_error *err)
     const char *weight = op_text(call, "weight");
     if (weight && op_given(call, "max-depth"))
         return pf_fail(err, SLUICE_USAGE, "--weight cannot be combined with --max-depth");
-    return run_listing((listing){.call = call, .is_path = true, .walk.weight = weight}, "max-depth", UINT32_MAX, err);
+    const listing list = {call, .is_path = true, .seconds = op_number(call, "timeout"), .started_ns = pf_monotonic_ns(),
+                          .walk.weight = weight};
+    return run_listing(list, "max-depth", UINT32_MAX, err);
 }
 
 const op_def op_neighbors_def = {

@@ -237,7 +237,7 @@ static sluice_status report_cheapest(op_walk *walk, const st_traversal *how, qy_
 static sluice_status cheapest_path(op_walk *walk, const st_traversal *how, sluice_error *err)
 {
     pf_arena work = {0};
-    poller polls = {.how = how};
+    poller polls = {how, ST_WATCH_ROWS};
     qy_subgraph sub = {.direction = how->direction,
                        .weight = {.text = walk->weight, .length = (uint32_t)strlen(walk->weight)},
                        .work = &work,

@@ -7,6 +7,7 @@
 #include "query/graph/graph_impl.h"
 #include "query/graph/graph_vectors.h"
 #include "store/read/element_text.h"
+#include "store/schema/nearest.h"
 #include <math.h>
 
 sluice_status qy_stored_ref(qy_graph *graph, uint32_t type, uint64_t place, qy_ref *ret_row, sluice_error *err)
@@ -80,6 +81,19 @@ static sluice_status describe_weight(qy_subgraph *sub, qy_ref relationship, pf_b
     return append_node(&cx, ends[1], text);
 }
 
+/* The property that a mistyped weight may mean, or NULL. */
+static const char *similar_property(qy_subgraph *sub, const qy_table *table)
+{
+    const char *name = pf_arena_copy(sub->work, sub->weight.text, sub->weight.length);
+    st_nearest nearest;
+    if (!name || qy_graph_knows(sub->graph, QY_NAME_PROPERTY, &sub->weight))
+        return NULL;
+    st_nearest_begin(&nearest, name);
+    for (uint32_t i = 0; i < table->width; i++)
+        st_nearest_offer(&nearest, table->type->properties[i].name);
+    return nearest.best;
+}
+
 sluice_status qy_fail_weight(qy_subgraph *sub, qy_ref relationship)
 {
     pf_buffer text = {0};
@@ -87,8 +101,12 @@ sluice_status qy_fail_weight(qy_subgraph *sub, qy_ref relationship)
     if (status == SLUICE_OK) {
         status = qy_fail(sub->err, QY_ARGUMENT_ERROR, "InvalidArgumentValue", "the weight `%.*s` is %.*s",
                          (int)sub->weight.length, sub->weight.text, (int)text.length, (const char *)text.data);
-        pf_hint(sub->err, "set it to a finite number %s, or follow only the relationship types that have one",
-                sub->positive ? "above 0" : "of 0 or more");
+        const char *meant = similar_property(sub, qy_table_of(sub->graph, relationship));
+        if (meant)
+            pf_hint(sub->err, "did you mean %s?", meant);
+        else
+            pf_hint(sub->err, "set it to a finite number %s, or choose other relationships with %s",
+                    sub->positive ? "above 0" : "of 0 or more", sub->graph->caller.cx ? "`types`" : "--edge");
     }
     pf_buffer_free(&text);
     return status;

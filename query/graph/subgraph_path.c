@@ -7,6 +7,7 @@
  *   2. Only settled nodes are hashed. A heap may hold a node several times, and a hub's neighbors cost one push each.
  *   3. A side's *radius* is the cost of the node that it is expanding, or else the least in its heap. A path that is cheaper
  *      than the one over `bridge` costs at least the sum of both radii.
+ *   4. An invalid weight is an error only if the start reaches it. The other side stops there, and keeps its radius.
  */
 #include "platform/check.h"
 #include "query/graph/graph_impl.h"
@@ -25,7 +26,7 @@ typedef struct frontier {
     qy_step step;
     visits heap;
     uint64_t read; /* relationships */
-    bool expanding;
+    bool expanding, stopped;
     uint32_t current; /* that node's visit */
     qy_expansion cursor;
     qy_hops hops;
@@ -98,8 +99,10 @@ static sluice_status relax(search *s, uint32_t from, qy_hop hop, double weight)
                         from & INT32_MAX,
                         s->visits.items[from].side};
     const qy_value node = qy_node(hop.node);
-    if (isnan(weight))
-        return qy_fail_weight(s->sub, hop.relationship);
+    if (isnan(weight)) {
+        s->sides[item.side].stopped = true;
+        return item.side == 0 ? qy_fail_weight(s->sub, hop.relationship) : SLUICE_OK;
+    }
     if (s->found && item.cost >= s->cost)
         return SLUICE_OK;
     const uint32_t settled = qy_set_find(&s->settled, &node);
@@ -136,7 +139,7 @@ static sluice_status advance(search *s, frontier *side)
     PF_TRY(qy_subgraph_weights(sub, relationships, count, weights));
     for (size_t i = 0; i < count; i++)
         PF_TRY(relax(s, side->current, (qy_hop){relationships[i], nodes[i]}, weights[i]));
-    side->expanding = read == QY_WEIGHT_ROWS;
+    side->expanding = read == QY_WEIGHT_ROWS || side->stopped;
     side->read += read;
     sub->graph->reads += read;
     return qy_spend(sub->graph, read, sub->err);
@@ -175,7 +178,7 @@ static sluice_status explore(search *s)
     for (uint32_t side = 0; side < 2; side++)
         PF_TRY(settle(s, (visit){.node = ends[side].id, .node_table = ends[side].table, .side = side & 1}));
     while (may_improve(s)) {
-        frontier *side = &s->sides[s->sides[1].read < s->sides[0].read];
+        frontier *side = &s->sides[!s->sides[1].stopped && s->sides[1].read < s->sides[0].read];
         PF_TRY(side->expanding ? advance(s, side) : settle(s, pop(&side->heap)));
     }
     return SLUICE_OK;

@@ -2,6 +2,7 @@
 
 import os
 import signal
+import time
 
 from support.program import ProgramTest, main
 
@@ -33,6 +34,19 @@ class Conflicts(ProgramTest):  # type: ignore[misc]
             os.kill(stopped, signal.SIGCONT)
             self.assertEqual(self.finish(process).code, 0)
         self.assertEqual([row["v"] for row in self.rows("Result")], [value for _, _, value in cases])
+
+    def test_a_path_obeys_its_timeout(self) -> None:
+        if not self.done("version", "--json").document["build"]["failpoints"]:
+            self.skipTest("needs failpoints")
+        self.init({"nodes": {"A": NODE, "B": NODE}, "edges": EDGES})
+        self.done("query", "G", "CREATE (:A {k: 0})-[:T {w: 1}]->(:A {k: 1})")
+        search = "path G A 0 A 1 --weight w --timeout".split()
+        self.done(*search, "3600")
+        process = self.start(*search, "1", env={"SLUICE_FAILPOINT": "read.before_pin=stop@1"})
+        stopped = self.stopped_process(process)
+        time.sleep(1)
+        os.kill(stopped, signal.SIGCONT)
+        self.assertIn("time limit", self.finish(process).err)
 
 
 if __name__ == "__main__":

@@ -228,6 +228,17 @@ class Rules(Case):
         graph.query("MATCH ()-[e]->() SET e.w = 1e308")
         self.assertRaisesRegex(sluice.SluiceError, "too large", rows, graph, ROUTE, o={"weight": "w"})
 
+    def test_only_a_reachable_weight_is_an_error(self) -> None:
+        graph = self.create()
+        graph.query("CREATE CONSTRAINT FOR (a:A) REQUIRE a.k IS UNIQUE")
+        graph.query("CREATE (:A {k: 0})-[:T {dist: 1}]->(:A {k: 1})-[:T {dist: 2}]->(:A {k: 2})<-[:U]-(:A {k: 3})")
+        self.assertEqual(rows(graph, ROUTE, o={"weight": "dist"}), [(3,)])
+        graph.query("MATCH (a {k: 0}), (b {k: 3}) CREATE (a)-[:T {dist: 2}]->(b)")
+        for weight, hint in (("dist", "with .*edge"), ("dst", "did you mean dist")):
+            with self.assertRaises(sluice.SluiceError) as caught:
+                graph.shortest_path("A", 0, "A", 2, weight=weight)
+            self.assertRegex(str(caught.exception.hint), hint)
+
     def test_results_are_stored_in_one_commit(self) -> None:
         graph = self.chain(4)
         commits = len(graph.log())
