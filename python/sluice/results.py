@@ -232,5 +232,8 @@ class WeightedHop(Hop):  # type: ignore[misc]
         hop.cost = float(line["cost"])
         return hop
 
+    def _replace(self, **changes: Any) -> Any:
+        return self._of({**super()._replace(**changes)._asdict(), "cost": self.cost})
+
     def _asdict(self) -> Dict[str, Any]:
         return {**super()._asdict(), "cost": self.cost}
