@@ -145,7 +145,7 @@ class States(Case):
                 keys = [(hop.properties or {})["k"] for hop in hops]
                 self.assertEqual(keys[-1:], [k] * (k in costs))
                 self.assertEqual([hop.cost for hop in hops], [costs[key] for key in keys])
-                self.assertEqual(hops[-1]._replace(edge=None).cost, costs[keys[-1]])
+                self.assertEqual([hop._replace(edge=None).cost for hop in hops], [costs[key] for key in keys])
 
     def live_open(self, graph: sluice.Graph) -> None:
         for label in "AB":
