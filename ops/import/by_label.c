@@ -6,6 +6,7 @@
 #include "store/read/source_impl.h"
 #include "store/schema/grow.h"
 #include "store/schema/large.h"
+#include "store/schema/pattern_ids.h"
 
 /* ---- which loads need the pass ---- */
 
@@ -84,6 +85,8 @@ static sluice_status need_of_type(imp_job *job, const st_type_def *type, lab_nee
     const st_type_def *types = job->base->types;
     bool loose = st_has_generated_key(type) || st_type_spills(type) || type->unique_count > 0 ||
                  (type->edge && (st_has_generated_key(&types[type->from]) || st_has_generated_key(&types[type->to])));
+    const bool loses_twins = job->options.mode == CO_LOAD_OVERWRITE && st_has_generated_key(type) &&
+                             st_hidden_column(type, ST_PROPERTY_TWINS) >= 0;
     bool provisional = false;
     st_snapshot *snapshot = NULL;
     sluice_status status = SLUICE_OK;
@@ -100,7 +103,7 @@ static sluice_status need_of_type(imp_job *job, const st_type_def *type, lab_nee
     st_snapshot_close(snapshot);
     if (imp_evolves(job) && !st_has_generated_key(type)) /* --evolve widens and retypes its columns */
         *ret_need = loose ? LAB_AFTER_FAILURE : LAB_NEVER;
-    else if (provisional || (job->options.skip_bad_rows && (loose || has_spread_rule(job->base, type))))
+    else if (provisional || loses_twins || (job->options.skip_bad_rows && (loose || has_spread_rule(job->base, type))))
         *ret_need = LAB_FIRST;
     else
         *ret_need = imp_evolves(job) ? LAB_BEFORE_EVOLVING : loose ? LAB_AFTER_FAILURE : LAB_NEVER;

@@ -44,7 +44,7 @@ static sluice_status count_edge(lab_pass *pass, int64_t fact, unsigned more, int
 
 static sluice_status remember_place(lab_pass *pass, int64_t number, st_element row, sluice_error *err)
 {
-    if (number < 0 || !lab_keeps_stored(pass))
+    if (number < 0 || (!lab_keeps_stored(pass) && pass->mode != CO_LOAD_OVERWRITE))
         return SLUICE_OK;
     PF_TRY(seek_edge(pass, FIRST_PLACE - number, err));
     return lab_put_place(pass, row, err);
@@ -167,8 +167,11 @@ static sluice_status take_numbered_edge(lab_pass *pass, int64_t number, sluice_e
         PF_TRY(place_edge(pass, err));
         if (pass->mode == CO_LOAD_UPSERT) /* a later row may repeat it */
             PF_TRY(lab_remember(pass, &pass->element, err));
+    } else if (pass->mode == CO_LOAD_OVERWRITE) { /* for its twins */
+        PF_TRY(seek_edge(pass, FIRST_PLACE - number, err));
+        PF_TRY(lab_get_place(pass, &pass->element.stored, err));
     }
-    if (lab_keeps_stored(pass))
+    if (lab_keeps_stored(pass) && !pass->element.stored.reader) /* otherwise lab_finish_row does it */
         PF_TRY(keep_edge(pass, number, err));
     pass->needed |=
         pass->input->columns[LAB_ID] == IMP_NONE && pass->element.key.length > 0 && pass->mode != CO_LOAD_OVERWRITE;

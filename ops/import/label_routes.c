@@ -1,12 +1,14 @@
 /*
  * The rows that a load by label gives the loader (by_label.h). Each has the source record, if it may be rejected; then the
- * input's own fields; then one field for each role before LAB_PROPERTY. The headings are chosen last, when the types are final.
+ * input's own fields; then one field for each role before LAB_PROPERTY; then `_twins`, if an overwrite must carry it.
+ * The headings are chosen last, when the types are final.
  *
  * A value goes to its property's column if that has the value's type or is declared, and otherwise to `_extra`.
  */
-#include "ops/import/by_label.h"
+#include "ops/import/label_match.h"
 #include "store/schema/extra.h"
 #include "store/schema/grow.h"
+#include "store/schema/pattern_ids.h"
 #include "store/schema/placement.h"
 #include "store/state/retype.h"
 #include <inttypes.h>
@@ -262,6 +264,26 @@ static sluice_status put_record(lab_pass *pass, sluice_error *err)
     return imp_put_field(&pass->row, record.text, record.length, record.length > 0, err);
 }
 
+/* An element that keeps its `_id` must keep its twins, or later merges miss it. In other modes the loader keeps them. */
+static bool carries_twins(const lab_pass *pass, const st_type_def *type)
+{
+    return pass->mode == CO_LOAD_OVERWRITE && st_has_generated_key(type) &&
+           st_hidden_column(type, ST_PROPERTY_TWINS) >= 0 &&
+           imp_column_find(pass->input->table, ST_PROPERTY_TWINS, 0) == IMP_NONE;
+}
+
+static sluice_status put_twins(lab_pass *pass, sluice_error *err)
+{
+    const st_element row = pass->element.stored;
+
+    if (!pass->exists || !row.reader)
+        return put_nothing(pass, err);
+    PF_TRY(lab_read_text(row, st_hidden_column(row.reader->type, ST_PROPERTY_TWINS), &pass->text, err));
+    st_reader_limit_unpacked(row.reader, (uint32_t)(row.place >> 32), &pass->row_bytes);
+    pass->needed |= pass->text.length > 0 && lab_cell(pass->input, LAB_ID);
+    return put_text(pass, &pass->text, err);
+}
+
 sluice_status lab_put_row(lab_pass *pass, sluice_error *err)
 {
     lab_input *input = pass->input;
@@ -295,6 +317,8 @@ sluice_status lab_put_row(lab_pass *pass, sluice_error *err)
     PF_TRY(put_text(pass, &pass->element.key, err));
     PF_TRY(put_text(pass, &pass->labels, err));
     PF_TRY(put_text(pass, &pass->extra, err));
+    if (carries_twins(pass, type))
+        PF_TRY(put_twins(pass, err));
     PF_TRY(end_row(pass, err));
     route->rows++;
     return imp_stream_put(route->stream, pass->row.data, pass->row.length, err);
@@ -360,6 +384,8 @@ static const char *added_heading(const lab_pass *pass, const st_type_def *type, 
     const lab_input *input = pass->input;
     const char *name = role == LAB_EXTRA ? ST_PROPERTY_EXTRA : st_label_property(type->edge);
 
+    if (role == LAB_PROPERTY) /* the field after those of the roles */
+        return ST_PROPERTY_TWINS;
     if (role <= LAB_TO)
         return !input->ends[role] ? NULL : role == LAB_TO ? "to" : "from";
     if (role == LAB_ID) {
@@ -376,7 +402,8 @@ sluice_status lab_route_input(lab_pass *pass, const lab_route *route, co_load_in
 {
     const imp_table *table = pass->input->table;
     const st_type_def *type = type_of(pass, route);
-    const uint32_t count = route->borrowed ? 2 + type->property_count : 1 + table->count + LAB_PROPERTY + 1;
+    const uint32_t count =
+        route->borrowed ? 2 + type->property_count : 1 + table->count + LAB_PROPERTY + carries_twins(pass, type) + 1;
     wk_name *headings;
 
     IMP_NEW(pass->job, headings, count);

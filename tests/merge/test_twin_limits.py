@@ -1,7 +1,9 @@
 """Twins where no key records a pattern; and twins beside renames, syncs and kills."""
 
 import json
+import os
 import signal
+from unittest import mock
 
 from support.program import main
 from test_twins import ADA, UNIQUE, TwinsTest, content
@@ -118,6 +120,29 @@ class TwinLimits(TwinsTest):
         a = self.merged(b, a)
         self.done("load", "g", ":P=" + self.write("p.csv", "k,x\nAda,2\n"), "--mode", "sync", "--branch", a)
         self.expect(self.merged(self.fork(b, ADA + "SET a.k = 'Bo'"), a), UNIQUE + ";CREATE (:P {k: 'Bo', x: 2})")
+
+    def test_twins_outlast_an_overwrite(self) -> None:
+        cases = (100, "label"), (100, "skip"), (100, "type"), (100, "scan"), (0, "label"), (0, "part")
+        for own_types, form in cases:
+            with self.subTest(own_types=own_types, form=form):
+                self.enterContext(mock.patch.dict(os.environ, SLUICE_TEST_OWN_TYPES=str(own_types)))
+                start = UNIQUE + (";CREATE (:Q)-[:S]->(:Q)" if form == "part" else "")
+                base = self.fork("main", start)
+                a, b = (self.fork(base, FACT + "SET a.x = 1") for _ in range(2))
+                a = self.merged(b, a)
+                names, texts = [":P", ":R"], ["k,x\nAda,2\nBo,\nCy,\n", "from,to\nAda,Bo\nBo,Cy\n"]
+                if form in ("type", "scan"):
+                    a = self.fork(a, NODES + "SET a.x = 2 CREATE (b)-[:R]->(:P {k: 'Cy'})")
+                    names = ["P", *self.graph.schema(branch=a)["edges"]]
+                    texts = [self.done("scan", "g", name, "--branch", a, "--format", "csv", *(
+                        ("--columns", columns) if form == "type" else ())).out
+                        for name, columns in zip(names, ("_id,k,x", "from,to,_id"), strict=True)]
+                flags = ["--on-error", "skip"] if form == "skip" else []
+                texts[1] += "Ada,Nobody\n" if flags else ""
+                inputs = [f"{names[i]}={self.write(f'{i}.csv', texts[i])}" for i in range(2)]
+                self.done("load", "g", *inputs, "--mode", "overwrite", "--branch", a, *flags)
+                self.expect(self.merged(self.fork(b, FACT + "DELETE r SET a.k = 'Di'"), a),
+                            start + ";CREATE (:P {k: 'Di', x: 2}), (:P {k: 'Bo'})-[:R]->(:P {k: 'Cy'})")
 
     def test_a_killed_merge_of_twins_is_whole_or_absent(self) -> None:
         a, b = self.fork("main", FACT), self.fork("main", FACT + "SET r.x = 1 MERGE (b)-[:S]->(a)")
