@@ -24,7 +24,12 @@ class WritingProcedures(BoltTest):
             self.assertRaisesRegex(ClientError, "AccessMode", reading.run, MERGE)
             self.assertEqual(reader.run("CALL apoc.meta.stats()").value("nodeCount"), [0])
         with self.session("G-write") as first, self.session("G-write") as second:
-            self.assertRaisesRegex(ClientError, "Security.Forbidden", first.run, "CALL apoc.schema.assert({}, {})")
+            admin = self.enterContext(self.session("G-admin"))
+            admin.run("CREATE INDEX kept FOR (b:B) ON (b.k)").consume()
+            for change in "{}, {}", "{B: ['other']}, {}", "{}, {B: ['u']}, false":
+                with self.assertRaisesRegex(ClientError, "Security.Forbidden"):
+                    first.run(f"CALL apoc.schema.assert({change})").consume()
+            admin.run("DROP INDEX kept").consume()
             self.assertEqual(first.run("EXPLAIN CALL apoc.schema.assert({}, {})").consume().query_type, "s")
             self.assertEqual(first.run("EXPLAIN " + MERGE).consume().query_type, "rw")
             first.run(MERGE.replace("1", "0")).consume()

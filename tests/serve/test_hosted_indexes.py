@@ -25,12 +25,14 @@ class HostedIndexes(ApiTest):
     def test_declaring_needs_admin_and_builds(self) -> None:
         self.configure_api("G")
         self.serve()
-        for text in (CREATE, "create /* x */ index for (p:P) on (p.v)", "DROP INDEX by_v IF EXISTS"):
+        for text in (CREATE, "create /* x */ index for (p:P) on (p.v)"):
             self.assertEqual(self.ask("POST", "query", text, token="G-write").outcome, (403, "PERMISSION"), text)
         self.ok("POST", "query", "CREATE index = (:P {id: -1})", token="G-write")
         self.ok("POST", "query", "CREATE (text:P {id: -2}) SET text.v = 'x'", token="G-write")
         made = self.ok("POST", "query", CREATE, token="G-admin").document
         self.assertEqual((made["index_changes"]["indexes_added"], self.coverage()), (1, (1, 1)))
+        dropped = self.ask("POST", "query", "DROP INDEX by_v IF EXISTS", token="G-write")
+        self.assertEqual((dropped.outcome, self.coverage()), ((403, "PERMISSION"), (1, 1)))
         self.end()
 
     def test_files_count_towards_the_quota_and_maintenance_builds_them(self) -> None:
