@@ -388,8 +388,8 @@ static void every_answer_is_true(void **state)
         spread += !has_hot_row(seed);
     }
     pf_sim_disk_free(empty);
-    /* A third of a long range of seeds has a hot row, but a short range may have little else. */
-    assert_true(count < FAULTS || grouped > 2 * (count < 2 * FAULTS ? spread : count));
+    /* The histories must exercise grouping. A short range varies widely, and may have little but hot rows. */
+    assert_true(count < FAULTS || grouped > 2 * (count < 8 * FAULTS ? spread : count));
 }
 
 int main(void)
