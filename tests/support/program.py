@@ -200,10 +200,13 @@ class ProgramTest(unittest.TestCase):
         return self.stopped_among(process, lambda pid: [pid] + descendants(pid))
 
     def signal_masks(self, process):
-        """The signals that a process has pending and those that it blocks, as bit masks."""
+        """The signals that a process has pending and those that it blocks, as bit masks.
+
+        A fork blocks all signals for a moment. That mask counts as empty, since the process does not handle them yet."""
         with open("/proc/%d/status" % process.pid) as file:
             words = dict(line.split(":\t", 1) for line in file if line.startswith(("ShdPnd", "SigBlk")))
-        return int(words["ShdPnd"], 16), int(words["SigBlk"], 16)
+        blocked = int(words["SigBlk"], 16)
+        return int(words["ShdPnd"], 16), 0 if blocked >> (signal.SIGSEGV - 1) & 1 else blocked
 
     def interrupt(self, process):
         """Ctrl-C to a supervisor: from when it looks for signals, until it has taken this one and waits again."""
