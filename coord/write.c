@@ -140,7 +140,7 @@ static sluice_status run_passes(co_run *run, sluice_error *err)
         if (co_speculation_retract(run, status, err))
             continue;
         if (status != SLUICE_OK)
-            return run->target.explain(run, status, err);
+            PF_TRY(run->target.explain(run, status, err));
         if (run->done)
             return SLUICE_OK;
         PF_TRY(restart(run, err));

@@ -36,7 +36,7 @@ static void path_of(const pf_id *attempt, char ret_path[PATH_BYTES])
 static sluice_status note_pin(void *context, const char *path, uint64_t generation, sluice_error *err)
 {
     lease *own = context;
-    const uint64_t pin[2] = {strtoull(strchr(path, '/') + 1, NULL, 10), generation}; /* branches/N/pins */
+    uint64_t pin[2] = {strtoull(strchr(path, '/') + 1, NULL, 10), generation}; /* branches/N/pins */
     st_log *log = NULL;
     bool there = false, collected = false;
 
@@ -46,7 +46,11 @@ static sluice_status note_pin(void *context, const char *path, uint64_t generati
     if (there && generation >= st_log_first(log)) /* else it is the fork point, which stays with the branch */
         PF_TRY(st_graph_is_collected(own->graph, pin[0], generation, &collected, err));
     own->expired |= !there || collected;
-    return !there || collected ? SLUICE_OK : pf_buffer_append(&own->bytes, pin, sizeof pin, err);
+    if (collected) { /* the lease keeps the base of the owner's next plan instead */
+        PF_TRY(st_log_refresh(log, err));
+        pin[1] = st_log_end(log).number;
+    }
+    return there ? pf_buffer_append(&own->bytes, pin, sizeof pin, err) : SLUICE_OK;
 }
 
 sluice_status co_pins_expired(st_graph *graph, uint64_t since, bool *ret_expired, sluice_error *err)

@@ -16,7 +16,7 @@
 #define CO_BACKUP_LEASE "locks/backup"
 
 /* Adds the lease, in a transaction of its own. It records the handle's pins that were taken after `since`
- * (st_bucket_lock_count). */
+ * (st_bucket_lock_count); for one that gc has expired, the head of its branch. */
 sluice_status co_lease_take(st_graph *graph, const pf_id *attempt, uint64_t since, sluice_error *err);
 /* Refreshes, and removes the lease if it exists. */
 sluice_status co_lease_drop(st_graph *graph, const pf_id *attempt, sluice_error *err);

@@ -4,6 +4,7 @@
  */
 #include "coord/base/events.h"
 #include "coord/commit/plan.h"
+#include "coord/files/lease.h"
 #include "coord/stages/attach.h"
 #include "coord/stages/outcome.h"
 #include "coord/stages/protect.h"
@@ -50,6 +51,19 @@ static sluice_status find_first_base(co_run *run, uint64_t base, sluice_error *e
     return status;
 }
 
+/* gc may expire the base before the lease is in place. The lease then keeps the head, so a second pin is safe. */
+static sluice_status lease_base(co_run *run, sluice_error *err)
+{
+    bool expired = false;
+    PF_TRY(run->target.lease(run, err));
+    PF_TRY(co_pins_expired(run->write.graph, run->lock_count, &expired, err));
+    if (!expired)
+        return SLUICE_OK;
+    st_snapshot_close(run->write.base);
+    run->write.base = NULL;
+    return run->target.pin(run, err);
+}
+
 static sluice_status pin(co_run *run, sluice_error *err)
 {
     co_attempt *attempt = run->write.attempt;
@@ -59,6 +73,8 @@ static sluice_status pin(co_run *run, sluice_error *err)
         PF_TRY(run->target.pin(run, err));
     if (run->pinned)
         return SLUICE_OK;
+    if (attempt && run->target.lease)
+        PF_TRY(lease_base(run, err));
     const st_view *view = st_snapshot_view(run->write.base);
     PF_TRY(find_first_base(run, view->generation, err));
     run->pinned = true;
@@ -66,7 +82,7 @@ static sluice_status pin(co_run *run, sluice_error *err)
         return SLUICE_OK;
     attempt->incarnation = view->incarnation;
     attempt->since = run->first_base;
-    return co_run_call(run, run->target.lease, err);
+    return SLUICE_OK;
 }
 
 static sluice_status run_payload(co_run *run, sluice_error *err)

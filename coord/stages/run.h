@@ -38,7 +38,7 @@ typedef struct co_target {
     void (*close)(co_run *run);  /* ? after H */
     /* ? May incremental compaction merge fragments? It also needs the table's compaction lock. */
     bool (*may_merge)(co_run *run);
-    /* After a pass has failed: replaces the error if a concurrent deletion caused it. */
+    /* After a pass has failed: if a concurrent deletion caused the error, replaces it, or clears it and sets restart. */
     sluice_status (*explain)(co_run *run, sluice_status failed, sluice_error *err);
     /* After the run has failed: is it certain that its operation has no commit? It may find the receipt instead. */
     sluice_status (*rule_out)(co_run *run, sluice_status failed, bool *ret_none, sluice_error *err);

@@ -106,14 +106,27 @@ static sluice_status fail_expired(sluice_error *err)
     return pf_fail(err, SLUICE_READ_SET_CHANGED, "gc has expired history that this write read");
 }
 
+/* A job had its lease from the start, so it lost that too. Reads left by an earlier plan can no longer be checked. */
+static bool can_plan_again(const co_run *run)
+{
+    return (!run->write.attempt || run->write.attempt == &run->own) && run->adapter->replays && !run->armed &&
+           run->left.count == 0 && run->free_restarts < EXPIRIES_MAX;
+}
+
 static sluice_status explain(co_run *run, sluice_status failed, sluice_error *err)
 {
     bool expired = false;
     failed = run->target.inner->explain(run, failed, err);
-    if (failed == SLUICE_NOT_FOUND && run->committed == SLUICE_FALSE && run->pinned &&
-        st_bucket_refresh(run->volume, NULL) == SLUICE_OK)
+    if ((failed == SLUICE_NOT_FOUND || failed == SLUICE_READ_SET_CHANGED) && run->committed == SLUICE_FALSE &&
+        run->pinned && st_bucket_refresh(run->volume, NULL) == SLUICE_OK)
         (void)co_pins_expired(run->write.graph, run->lock_count, &expired, NULL); /* else the failure stands */
-    return expired ? fail_expired(err) : failed;
+    if (!expired || !can_plan_again(run))
+        return expired && failed == SLUICE_NOT_FOUND ? fail_expired(err) : failed;
+    if (run->phase == SLUICE_PHASE_PREPARE)
+        co_run_drop_plan(run); /* an unfinished plan relies on nothing */
+    pf_error_clear(err);
+    run->restart = CO_RESTART_FREE;
+    return SLUICE_OK;
 }
 
 /* Writers that wait for the run's reservation would download all that it has written. They wait for the summaries' lists
