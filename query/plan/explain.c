@@ -96,6 +96,8 @@ static sluice_status print_details(printer *x, const qy_op *op)
     const qy_clause *clause = op->clause;
     if (type == &qy_op_unwind)
         return print_expr(x, " ", op->values.items[0]);
+    if (type == &qy_op_join_subquery)
+        return print_expr(x, " joined by ", op->hashed);
     if (type == &qy_op_algorithm) {
         PF_TRY(op->hashed ? print_expr(x, " joined by ", op->hashed) : SLUICE_OK);
         return print_source(x, ": ", clause->at, clause->end);

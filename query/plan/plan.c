@@ -164,7 +164,7 @@ static void find_join(const qy_clause *call, const qy_expr *e, join *best)
 }
 
 /* The equality may be in a later clause, if the rows that it rejects have no effect until then. */
-static sluice_status plan_algorithm(qy_planner *p, qy_clause *const *each, qy_clause *const *end)
+static join choose_join(const qy_planner *p, qy_clause *const *each, qy_clause *const *end)
 {
     const qy_clause *call = *each;
     join best = {.rank = p->rows <= 1}; /* for one row, a pipeline tests a constant faster */
@@ -179,6 +179,12 @@ static sluice_status plan_algorithm(qy_planner *p, qy_clause *const *each, qy_cl
         QY_EACH (condition, clause->conditions)
             find_join(call, *condition, &best);
     }
+    return best;
+}
+
+static sluice_status plan_algorithm(qy_planner *p, qy_clause *const *each, qy_clause *const *end)
+{
+    const join best = choose_join(p, each, end);
     if (!best.output)
         p->rows = fmin(p->rows * fmax(qy_graph_estimate_nodes(p->graph, NULL), LIST_ITEMS), QY_MAX_ESTIMATE);
     PF_TRY(qy_add_op(p, &qy_op_algorithm));
@@ -199,10 +205,20 @@ static sluice_status plan_procedure(qy_planner *p, qy_clause *const *each, qy_cl
     return clause->where ? qy_add_filter(p, clause->where) : SLUICE_OK;
 }
 
-static sluice_status plan_call(qy_planner *p, qy_planner *inner, const qy_clause *clause, uint32_t base)
+static sluice_status plan_call(qy_planner *p, qy_planner *inner, qy_clause *const *each, qy_clause *const *end,
+                               uint32_t base)
 {
+    const qy_clause *clause = *each;
     const qy_items *columns = &clause->query->columns;
     PF_TRY(plan_query(inner, clause->query));
+    const join best = clause->independent ? choose_join(p, each, end) : (join){0};
+    if (best.output && clause->on_error == QY_ON_ERROR_FAIL && !pf_test_without("hash_join")) {
+        inner->rows /= fmax(p->rows, 1);
+        PF_TRY(add_outer(p, &qy_op_join_subquery, inner));
+        p->last->hashed = best.output;
+        PF_TRY(keep_live(p, clause->first_slot, clause->end_slot, each[1]->time));
+        return QY_PUSH(p, &p->last->values, best.earlier);
+    }
     if (clause->on_error == QY_ON_ERROR_FAIL)
         return add_outer(p,
                          !columns->count    ? &qy_op_for_each
@@ -237,7 +253,7 @@ static sluice_status plan_clause(qy_planner *p, qy_clause *const **each, qy_clau
         }
         return add_outer(p, &qy_op_merge, &inner);
     case QY_C_SUBQUERY:
-        return plan_call(p, &inner, clause, base);
+        return plan_call(p, &inner, *each, end, base);
     case QY_C_UNWIND:
         if (clause->delimiter) {
             p->rows = fmin(p->rows * FILE_RECORDS, QY_MAX_ESTIMATE);

@@ -1,18 +1,24 @@
 /*
  * Runs an algorithm once for consecutive input rows with equal options, and joins its result to them (op_algorithm.h).
+ * An independent subquery is joined likewise. Its rows are kept as they stream for the second input row, so one input
+ * row needs no memory, and LIMIT still stops it.
  *
  * Invariants:
- *   1. The result, its options and its hash table are in s->kept. They are used again only with op->may_hash.
+ *   1. The result, its options and its hash table are in s->kept. An algorithm reuses them only with op->may_hash.
  *   2. The hash table only skips rows on which op->hashed differs from op->values[0], which a later filter rejects. It keeps
  *      the order of the others. If either expression fails, no row is skipped, and that filter reports the error.
  */
 #include "query/run/op_algorithm.h"
 
 #include "platform/check.h"
+#include "platform/reason.h"
 #include "query/run/procedure_cursor.h"
 
 typedef struct algorithm_state {
-    const qy_procedure_cursor *result;
+    const qy_procedure_cursor *result; /* of an algorithm */
+    qy_values rows;                    /* of a subquery */
+    uint32_t count;                    /* of the rows of either */
+    enum { UNSTARTED, FIRST, KEEPING, KEPT, UNKEPT } pass;
     qy_value options;
     uint32_t *buckets, *chains; /* each as long as the result: 1 + a row, or 0 */
     bool build_failed, probing;
@@ -22,7 +28,11 @@ typedef struct algorithm_state {
 static void load_row(qy_run *run, const qy_op *op, const algorithm_state *a, size_t index)
 {
     qy_value row[2];
-    PF_ASSERT(op->clause->procedure->output_count == 2 && index < a->result->count);
+    PF_ASSERT(index < a->count && (!a->result || op->clause->procedure->output_count == 2));
+    for (size_t i = 0; i < op->slots.count; i++)
+        run->frame[op->slots.items[i]] = a->rows.items[index * op->slots.count + i];
+    if (!a->result)
+        return;
     a->result->fill(a->result->state, index, 1, (qy_value *[]){&row[0], &row[1]});
     QY_EACH (item, op->clause->items)
         run->frame[item->slot] = row[item->field];
@@ -37,15 +47,15 @@ static sluice_status find_bucket(qy_run *run, qy_state *s, qy_expr *key, uint32_
     pf_arena_reset(&s->row);
     PF_TRY(qy_eval(run, key, &value));
     PF_TRY(qy_hash_all(run->graph, &value, 1, &hash, run->cx.err));
-    *ret_bucket = value.kind == QY_NULL ? NULL : &a->buckets[hash % a->result->count];
+    *ret_bucket = value.kind == QY_NULL ? NULL : &a->buckets[hash % a->count];
     return qy_tick(run, 1);
 }
 
 static sluice_status build_table(qy_run *run, const qy_op *op, qy_state *s, algorithm_state *a)
 {
-    PF_TRY(PF_ARENA_NEW(&s->kept, a->buckets, a->result->count, run->cx.err));
-    PF_TRY(PF_ARENA_NEW(&s->kept, a->chains, a->result->count, run->cx.err));
-    for (uint32_t i = a->result->count; i-- > 0;) {
+    PF_TRY(PF_ARENA_NEW(&s->kept, a->buckets, a->count, run->cx.err));
+    PF_TRY(PF_ARENA_NEW(&s->kept, a->chains, a->count, run->cx.err));
+    for (uint32_t i = a->count; i-- > 0;) {
         uint32_t *bucket = NULL;
         load_row(run, op, a, i);
         PF_TRY(find_bucket(run, s, op->hashed, &bucket));
@@ -80,20 +90,21 @@ static sluice_status algorithm_row(qy_run *run, qy_op *op, qy_state *s, bool *ke
     s->next = 0;
     if (a->result && op->may_hash && qy_order(a->options, *options) == 0) {
         PF_TRY(qy_tick(run, qy_order_cost(a->options)));
-        return op->hashed && a->result->count > 0 ? start_probe(run, op, s, a) : SLUICE_OK;
+        return op->hashed && a->count > 0 ? start_probe(run, op, s, a) : SLUICE_OK;
     }
     *a = (algorithm_state){0};
     pf_arena_reset(&s->kept);
     PF_TRY(qy_call_procedure(run, op, s, options));
     PF_TRY(qy_copy(run->graph, &s->kept, *options, &a->options, run->cx.err));
     a->result = qy_cursor_of_rows(s->value);
+    a->count = a->result->count;
     return SLUICE_OK;
 }
 
 static sluice_status algorithm_step(qy_run *run, qy_op *op, qy_state *s, bool *found)
 {
     algorithm_state *a = s->own;
-    *found = a->probing ? a->probe > 0 : s->next < a->result->count;
+    *found = a->probing ? a->probe > 0 : s->next < a->count;
     if (*found)
         load_row(run, op, a, a->probing ? a->probe - 1 : s->next++);
     if (a->probe)
@@ -103,3 +114,52 @@ static sluice_status algorithm_step(qy_run *run, qy_op *op, qy_state *s, bool *f
 
 const qy_op_type qy_op_algorithm = {"Procedure", .row = algorithm_row, .step = algorithm_step,
                                     .own_size = sizeof(algorithm_state)};
+
+/* ---- subqueries ---- */
+
+/* Without room for the rows or their table, the subquery runs for each input row. */
+static sluice_status survive_no_room(qy_run *run, qy_state *s, sluice_status status)
+{
+    if (status == SLUICE_OK ? !run->budget.refused
+                            : !s->kept.failed && !pf_error_is(run->cx.err, PF_REASON_MEMORY_LIMIT))
+        return status;
+    pf_error_clear(run->cx.err);
+    pf_arena_free(&s->kept);
+    *(algorithm_state *)s->own = (algorithm_state){.pass = UNKEPT};
+    return SLUICE_OK;
+}
+
+static sluice_status keep_row(qy_run *run, const qy_op *op, qy_state *s, algorithm_state *a)
+{
+    PF_TRY(PF_ARENA_RESERVE(&s->kept, &a->rows, op->slots.count, run->cx.err));
+    QY_EACH (slot, op->slots)
+        PF_TRY(qy_copy(run->graph, &s->kept, run->frame[*slot], &a->rows.items[a->rows.count++], run->cx.err));
+    if (++a->count == UINT32_MAX)
+        a->pass = UNKEPT;
+    return SLUICE_OK;
+}
+
+static sluice_status subquery_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
+{
+    algorithm_state *a = s->own;
+    PF_TRY(qy_start_inner(run, op, s, keep));
+    if (a->pass <= KEEPING) { /* a consumer may have abandoned the last pass */
+        *a = (algorithm_state){.pass = a->pass == UNSTARTED ? FIRST : KEEPING};
+        pf_arena_reset(&s->kept);
+    }
+    return a->pass == KEPT && a->count > 0 ? survive_no_room(run, s, start_probe(run, op, s, a)) : SLUICE_OK;
+}
+
+static sluice_status subquery_step(qy_run *run, qy_op *op, qy_state *s, bool *found)
+{
+    algorithm_state *a = s->own;
+    if (a->pass == KEPT)
+        return algorithm_step(run, op, s, found);
+    PF_TRY(qy_pull(run, op->inner.items[0], found));
+    if (a->pass == KEEPING && !*found)
+        a->pass = KEPT;
+    return a->pass == KEEPING ? survive_no_room(run, s, keep_row(run, op, s, a)) : SLUICE_OK;
+}
+
+const qy_op_type qy_op_join_subquery = {"Apply", .row = subquery_row, .step = subquery_step,
+                                        .own_size = sizeof(algorithm_state)};

@@ -172,6 +172,7 @@ typedef struct qy_clause {
     uint32_t time;                 /* clauses are numbered from 1 in the order of the text */
     uint32_t first_slot, end_slot; /* those that it assigns */
     uint32_t pattern_end;          /* its patterns have the slots from first_slot to here */
+    bool independent;              /* of a subquery: it reads no outer variable and no random value */
     qy_exprs conditions;           /* of MATCH and MERGE: the conjuncts of WHERE, and those that patterns imply */
     qy_items keys, aggregates;     /* of a projection that aggregates or is DISTINCT */
 } qy_clause;

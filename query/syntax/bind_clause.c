@@ -91,6 +91,9 @@ static sluice_status bind_call(qy_binder *b, qy_clause *clause)
             return QY_INVALID(b, (*import)->at, "UnexpectedSyntax", "a subquery can only import variables");
     }
     PF_TRY(qy_bind_query(b, clause->query, clause->imports, &clause->arguments, true));
+    clause->independent = b->last_random < clause->time;
+    for (size_t slot = b->ast->parameters.count; clause->independent && slot < clause->first_slot; slot++)
+        clause->independent = b->ast->variables.items[slot].last_read < clause->time;
     QY_EACH (column, clause->query->columns) {
         if (!column->named)
             return QY_INVALID(b, column->at, "NoExpressionAlias", "a column of a subquery needs a name; add AS name");

@@ -368,6 +368,8 @@ sluice_status qy_bind_expression(qy_binder *b, qy_expr *e)
 {
     if (++b->depth > QY_MAX_NESTING)
         return qy_fail_nesting(b->err);
+    if (e->flags & QY_HAS_RANDOM)
+        b->last_random = b->time;
     PF_TRY(bind_by_kind(b, e));
     b->depth--;
     return SLUICE_OK;

@@ -33,6 +33,7 @@ typedef struct qy_binder {
     uint32_t *newest; /* by symbol: 1 + the index of its last binding, or 0 */
     qy_scope scope;
     uint32_t time, depth;
+    uint32_t last_random; /* the time of the last clause with a random value */
 } qy_binder;
 
 /* ---- scopes and expressions (bind_expression.c) ---- */

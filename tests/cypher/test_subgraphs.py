@@ -304,6 +304,54 @@ class Rules(Case):
         grow = f"UNWIND [1, 2] AS k CALL (k) {{ CREATE (:B {{k: k}}) WITH k {call} RETURN count(*) AS n }} RETURN n"
         self.assertEqual(rows(graph, grow), [(13,), (14,)])
 
+    def test_subqueries_are_joined_in_two_passes(self) -> None:
+        graph = self.chain(100)
+        groups, ranks = by_key(graph, "communities", None), by_key(graph, "pageRank", None)
+        text = """CALL { CALL algo.pageRank() YIELD node, score RETURN node, score }
+            CALL () { CALL algo.communities($o) YIELD node, community RETURN node AS n, community }
+            CALL { MATCH (m) RETURN m.k AS k, count(*) AS one }
+            WITH * WHERE n = node AND k = node.k RETURN k, score, community, one"""
+        self.assertCountEqual(rows(graph, text, o={}), [(k, ranks[k], groups[k], 1) for k in ranks])
+        plan = str(rows(graph, "PROFILE " + text, o={}))
+        self.assertLess(max(map(int, re.findall(r"(?:read|returned) (\d+)", plan))), 1000, plan)
+
+    def test_a_joined_subquery_changes_no_result(self) -> None:
+        graph = self.chain(12)
+        body = "MATCH (n:A) RETURN n.k % 5 AS c, [toString(n.k), n.v] AS x"
+        join = "WITH * WHERE c = m.k % 7"
+        for text in (
+            f"CALL {{ {body} }} {join}",
+            f"CALL {{ {body} UNION RETURN null AS c, 1 AS x UNION RETURN 3.0 AS c, 2 AS x }} {join}",
+            f"CALL {{ {body} ORDER BY c DESC, x LIMIT 7 }} {join}",
+            f"CALL {{ {body} }} WITH * WHERE c > 0 WITH * WHERE 6 / c = m.k",
+            f"CALL {{ {body} }} WITH * LIMIT 50 {join}",
+            f"CALL {{ {body} }} MATCH (m {{k: c}})-->()",
+            f"OPTIONAL CALL {{ {body} LIMIT 0 }} WITH * WHERE coalesce(c, 5) = m.k",
+            f"CALL (m) {{ CALL {{ {body} }} {join} RETURN c, x LIMIT 1 }}",
+            f"CALL (*) {{ MATCH (m)-->(n) RETURN n.k - 1 AS c, 1 AS x }} {join}",
+            f"CALL {{ WITH m RETURN m.k AS c, 1 AS x }} {join}",
+            f"WITH m, m.k AS k CALL (k) {{ RETURN k AS c, 1 AS x }} {join}",
+        ):
+            text = f"MATCH (m:A) {text} RETURN m.k, c, x"
+            with mock.patch.dict(os.environ, SLUICE_TEST_WITHOUT="hash_join"):
+                expected = rows(graph, text + " // another plan")
+            self.assertTrue(expected, text)
+            self.assertEqual(rows(graph, text), expected, text)
+        count = "CALL { MATCH (b:B) RETURN 0 AS c, count(b) AS x } WITH * WHERE c = k * 0"
+        for text in (
+            "CALL { RETURN 0 AS c, COLLECT { RETURN randomUUID() } AS x } WITH * WHERE c = k * 0",
+            f"CALL (k) {{ CREATE (:B {{k: k}}) WITH k {count} RETURN x }}",
+        ):
+            self.assertEqual(rows(graph, f"UNWIND range(1, 5) AS k {text} RETURN count(DISTINCT x)"), [(5,)])
+
+    def test_a_subquery_is_joined_with_or_without_temporary_files(self) -> None:
+        graph = self.chain(2)
+        text = """UNWIND range(1, 4) AS k CALL { UNWIND range(1, 3000) AS c RETURN c, toString(c) + $pad AS x }
+            WITH * WHERE c = k RETURN left(x, 1)"""
+        for settings in ({}, {"TMPDIR": graph.path + "/absent"}):
+            with mock.patch.dict(os.environ, settings):
+                self.assertEqual([x for (x,) in graph.query(text, {"pad": "x" * 200}, memory="256K")], list("1234"))
+
     def test_limits(self) -> None:
         graph = self.chain(30_000)
         graph.query("MATCH (:A {k: 15000})-[e]->() DELETE e")
