@@ -27,9 +27,14 @@ typedef struct config_parser {
     sluice_error *err;
 } config_parser;
 
-static sluice_status fault(const config_parser *parser, const st_node *at, const char *fmt, ...) PF_PRINTF(3, 4);
+static sluice_status report(const config_parser *parser, const st_node *at, bool quotes_input, const char *fmt, ...)
+    PF_PRINTF(4, 5);
 
-static sluice_status fault(const config_parser *parser, const st_node *at, const char *fmt, ...)
+/* Only a plain fault, whose text quotes no input, may become an error's public message. */
+#define fault(parser, at, ...)       report(parser, at, true, __VA_ARGS__)
+#define plain_fault(parser, at, ...) report(parser, at, false, __VA_ARGS__)
+
+static sluice_status report(const config_parser *parser, const st_node *at, bool quotes_input, const char *fmt, ...)
 {
     char path[512], text[768], safe[80];
     va_list args;
@@ -37,12 +42,10 @@ static sluice_status fault(const config_parser *parser, const st_node *at, const
     (void)vsnprintf(text, sizeof text, fmt, args);
     va_end(args);
     st_node_path(at, path, sizeof path);
-    if (!parser->file) { /* a request, whose user has seen no lines */
-        const bool quotes_input = strstr(fmt, "%s") || strstr(fmt, "%.");
+    if (!parser->file) /* a request, whose user has seen no lines */
         return pf_fail_private(parser->err, SLUICE_INPUT_SYNTAX,
                                quotes_input ? "the request has an invalid name or setting" : text, "%s: %s", path,
                                text);
-    }
     (void)snprintf(safe, sizeof safe, "error in line %llu of the configuration", (unsigned long long)at->line);
     return pf_fail_private(parser->err, SLUICE_INPUT_SYNTAX, safe, "%s:%llu: %s%s%s", parser->file,
                            (unsigned long long)at->line, path, path[0] ? ": " : "", text);
@@ -52,7 +55,7 @@ static sluice_status expect(const config_parser *parser, const st_node *node, st
 {
     if (node->kind == kind)
         return SLUICE_OK;
-    return fault(parser, node, "%s was expected, not %s", st_node_kind_name(kind), st_node_kind_name(node->kind));
+    return plain_fault(parser, node, "%s was expected, not %s", st_node_kind_name(kind), st_node_kind_name(node->kind));
 }
 
 static sluice_status expect_members(const config_parser *parser, const st_node *object, const char *const *names)
@@ -68,7 +71,7 @@ static sluice_status expect_members(const config_parser *parser, const st_node *
         }
         if (known)
             continue;
-        sluice_status status = fault(parser, member, "unknown name");
+        sluice_status status = plain_fault(parser, member, "unknown name");
         if (nearest.best)
             pf_hint(parser->err, "did you mean \"%s\"?", nearest.best);
         return status;
@@ -159,7 +162,7 @@ static sluice_status read_path(const config_parser *parser, const st_node *node,
 {
     PF_TRY(expect(parser, node, ST_NODE_STRING));
     if (node->length == 0 || strlen(node->text) != node->length)
-        return fault(parser, node, "invalid path");
+        return plain_fault(parser, node, "invalid path");
     if (node->text[0] == '/')
         return copy(parser, node->text, ret_path);
     size_t folder = strlen(parser->folder);
@@ -197,7 +200,8 @@ static sluice_status read_acknowledge(const config_parser *parser, const st_node
     PF_TRY(read_choice(parser, object, "acknowledge", names, 2, &choice));
     *value = (host_acknowledge)choice;
     if (choice == HOST_ACK_COPIED && parser->config && parser->config->backup.lag_ms == 0)
-        return fault(parser, st_node_member(object, "acknowledge"), "\"copied\" needs \"lag_seconds\" in \"backup\"");
+        return plain_fault(parser, st_node_member(object, "acknowledge"),
+                           "\"copied\" needs \"lag_seconds\" in \"backup\"");
     return SLUICE_OK;
 }
 
@@ -215,7 +219,7 @@ static sluice_status read_users(const config_parser *parser, const st_node *obje
         return SLUICE_OK;
     PF_TRY(expect(parser, list, ST_NODE_ARRAY));
     if (list->count > HOST_UIDS_MAX)
-        return fault(parser, list, "more than %u users", HOST_UIDS_MAX);
+        return plain_fault(parser, list, "more than %u users", HOST_UIDS_MAX);
     for (const st_node *item = list->first; item; item = item->next) {
         char *end = NULL;
         PF_TRY(expect(parser, item, ST_NODE_NUMBER));
@@ -243,8 +247,8 @@ static sluice_status read_given_name(const config_parser *parser, const st_node 
 {
     PF_TRY(expect(parser, node, ST_NODE_STRING));
     if (!name_is_valid(node->text, node->length))
-        return fault(parser, node, "a name must have 1 to %u bytes, no control characters and no \"/\"",
-                     NAME_MAX_BYTES);
+        return plain_fault(parser, node, "a name must have 1 to %u bytes, no control characters and no \"/\"",
+                           NAME_MAX_BYTES);
     return copy(parser, node->text, &graph->name);
 }
 
@@ -260,7 +264,7 @@ static sluice_status read_name(const config_parser *parser, const st_node *objec
     while (start > 0 && graph->path[start - 1] != '/')
         start--;
     if (!name_is_valid(graph->path + start, length - start))
-        return fault(parser, object, "the last path component is not a valid name: set \"name\"");
+        return plain_fault(parser, object, "the last path component is not a valid name: set \"name\"");
     graph->name = strndup(graph->path + start, length - start);
     return graph->name ? SLUICE_OK : pf_fail_memory(parser->err);
 }
@@ -280,7 +284,8 @@ static sluice_status require_text(const config_parser *parser, const st_node *ob
                                   const st_node **ret_node)
 {
     *ret_node = st_node_member(object, name);
-    return *ret_node ? expect(parser, *ret_node, ST_NODE_STRING) : fault(parser, object, "\"%s\" is missing", name);
+    return *ret_node ? expect(parser, *ret_node, ST_NODE_STRING)
+                     : plain_fault(parser, object, "\"%s\" is missing", name);
 }
 
 static sluice_status read_patterns(const config_parser *parser, const st_node *list, char **ret_patterns)
@@ -290,14 +295,14 @@ static sluice_status read_patterns(const config_parser *parser, const st_node *l
         return SLUICE_OK;
     PF_TRY(expect(parser, list, ST_NODE_ARRAY));
     if (list->count == 0 || list->count > HOST_PATTERNS_MAX)
-        return fault(parser, list, "1 to %u patterns were expected", HOST_PATTERNS_MAX);
+        return plain_fault(parser, list, "1 to %u patterns were expected", HOST_PATTERNS_MAX);
     for (const st_node *item = list->first; item; item = item->next) {
         PF_TRY(expect(parser, item, ST_NODE_STRING));
         bool valid = item->length > 0 && item->length <= NAME_MAX_BYTES;
         for (size_t i = 0; valid && i < item->length; i++)
             valid = (unsigned char)item->text[i] >= ' ';
         if (!valid)
-            return fault(parser, item, "a pattern has 1 to %u bytes and no control characters", NAME_MAX_BYTES);
+            return plain_fault(parser, item, "a pattern has 1 to %u bytes and no control characters", NAME_MAX_BYTES);
         length += item->length + 1;
     }
     char *at = *ret_patterns = malloc(length + 1);
@@ -321,7 +326,7 @@ static sluice_status read_limits(const config_parser *parser, const st_node *obj
     PF_TRY(read_patterns(parser, st_node_member(object, "branches"), &token->branches));
     PF_TRY(read_patterns(parser, st_node_member(object, "write_branches"), &token->write_branches));
     if (of_operator && (token->branches || token->write_branches))
-        return fault(parser, object, "an operator's token cannot be limited to branches");
+        return plain_fault(parser, object, "an operator's token cannot be limited to branches");
     return SLUICE_OK;
 }
 
@@ -334,10 +339,11 @@ static sluice_status read_token(const config_parser *parser, const st_node *obje
     PF_TRY(require_text(parser, object, "role", &role));
     PF_TRY(require_text(parser, object, "sha256", &digest));
     if (!host_token_name_is_valid(name->text, name->length))
-        return fault(parser, name, "a name has 1 to %u letters, digits, spaces and - _ . @", HOST_ACTOR_BYTES - 1);
+        return plain_fault(parser, name, "a name has 1 to %u letters, digits, spaces and - _ . @",
+                           HOST_ACTOR_BYTES - 1);
     memcpy(token->name, name->text, name->length + 1);
     if (!pf_sha256_parse(digest->text, &token->digest))
-        return fault(parser, digest, "64 lower-case hex digits were expected; see `sluice help token`");
+        return plain_fault(parser, digest, "64 lower-case hex digits were expected; see `sluice help token`");
     PF_TRY(read_limits(parser, object, of_operator, token));
     for (token->role = HOST_READER; token->role <= HOST_OPERATOR; token->role++)
         if (strcmp(role->text, host_role_names[token->role]) == 0 && (token->role == HOST_OPERATOR) == of_operator)
@@ -354,7 +360,7 @@ static sluice_status read_tokens(const config_parser *parser, const st_node *obj
         return SLUICE_OK;
     PF_TRY(expect(parser, list, ST_NODE_ARRAY));
     if (list->count > HOST_TOKENS_MAX)
-        return fault(parser, list, "more than %u tokens", HOST_TOKENS_MAX);
+        return plain_fault(parser, list, "more than %u tokens", HOST_TOKENS_MAX);
     tokens->items = calloc((size_t)list->count + 1, sizeof *tokens->items);
     if (!tokens->items)
         return pf_fail_memory(parser->err);
@@ -363,7 +369,7 @@ static sluice_status read_tokens(const config_parser *parser, const st_node *obj
         PF_TRY(read_token(parser, item, of_operators, token));
         for (uint32_t i = 0; i + 1 < tokens->count; i++)
             if (pf_sha256_equal(&tokens->items[i].digest, &token->digest))
-                return fault(parser, item, "this token is already listed as tokens[%u]", i);
+                return plain_fault(parser, item, "this token is already listed as tokens[%u]", i);
     }
     return SLUICE_OK;
 }
@@ -437,9 +443,10 @@ static sluice_status read_gateway(const config_parser *parser, const st_node *ob
     if (st_node_member(object, "access_log"))
         PF_TRY(read_flag(parser, object, "access_log", &api->access_log));
     if (!loopback && !api->key && !api->proxy)
-        return fault(parser, address,
-                     "tokens would cross the network in clear text: set \"tls\", or \"proxy\": true behind a proxy "
-                     "that provides TLS");
+        return plain_fault(
+            parser, address,
+            "tokens would cross the network in clear text: set \"tls\", or \"proxy\": true behind a proxy "
+            "that provides TLS");
     PF_TRY(read_u32(parser, object, "connections", 2, HOST_CONNECTIONS_MAX, &api->connections));
     PF_TRY(read_u32(parser, object, "idle_seconds", 1, 86400, &api->idle_seconds));
     return copy(parser, address->text, &api->listen);
@@ -481,7 +488,7 @@ static sluice_status read_bolt(const config_parser *parser, const st_node *objec
     if (st_node_member(object, "server_agent")) {
         PF_TRY(require_text(parser, object, "server_agent", &agent));
         if (agent->length >= sizeof bolt->server_agent)
-            return fault(parser, agent, "it has more than %zu bytes", sizeof bolt->server_agent - 1);
+            return plain_fault(parser, agent, "it has more than %zu bytes", sizeof bolt->server_agent - 1);
         memcpy(bolt->server_agent, agent->text, agent->length + 1);
     }
     return read_size(parser, object, "max_results", 1, &bolt->max_body);
@@ -499,11 +506,11 @@ static sluice_status read_branches(const config_parser *parser, const st_node *o
     }
     PF_TRY(expect(parser, list, ST_NODE_ARRAY));
     if (list->count == 0 || list->count > HOST_BRANCHES_MAX)
-        return fault(parser, list, "1 to %u branches were expected", HOST_BRANCHES_MAX);
+        return plain_fault(parser, list, "1 to %u branches were expected", HOST_BRANCHES_MAX);
     for (const st_node *item = list->first; item; item = item->next) {
         PF_TRY(expect(parser, item, ST_NODE_STRING));
         if (item->length == 0 || strlen(item->text) != item->length)
-            return fault(parser, item, "invalid branch name");
+            return plain_fault(parser, item, "invalid branch name");
         PF_TRY(copy(parser, item->text, &into->branches[into->branch_count]));
         into->branch_count++;
     }
@@ -521,7 +528,7 @@ static sluice_status read_optimize(const config_parser *parser, const st_node *o
     PF_TRY(read_number(parser, object, "edits", 1, INT32_MAX, &into->edits));
     PF_TRY(read_size(parser, object, "dead_bytes", 1, &into->dead_bytes));
     if (into->fragments + into->edits + into->dead_bytes == 0)
-        return fault(parser, object, "a threshold is missing: \"fragments\", \"edits\" or \"dead_bytes\"");
+        return plain_fault(parser, object, "a threshold is missing: \"fragments\", \"edits\" or \"dead_bytes\"");
     return read_branches(parser, object, into);
 }
 
@@ -533,7 +540,7 @@ static sluice_status read_gc(const config_parser *parser, const st_node *object,
         return SLUICE_OK;
     PF_TRY(expect_members(parser, object, names));
     if (!st_node_member(object, "bytes"))
-        return fault(parser, object, "\"bytes\" is missing: the minimum space to free");
+        return plain_fault(parser, object, "\"bytes\" is missing: the minimum space to free");
     PF_TRY(read_size(parser, object, "bytes", 1, &into->gc_bytes));
     PF_TRY(read_number(parser, object, "keep", 1, INT64_MAX, &into->keep));
     const st_node *older = st_node_member(object, "older_than");
@@ -555,7 +562,8 @@ static sluice_status read_maintenance(const config_parser *parser, const st_node
     PF_TRY(read_number(parser, object, "every_seconds", 1, 2592000, &into->every_seconds));
     PF_TRY(read_optimize(parser, st_node_member(object, "optimize"), into));
     PF_TRY(read_gc(parser, st_node_member(object, "gc"), into));
-    return into->optimize || into->gc ? SLUICE_OK : fault(parser, object, "a task is missing: \"optimize\" or \"gc\"");
+    return into->optimize || into->gc ? SLUICE_OK
+                                      : plain_fault(parser, object, "a task is missing: \"optimize\" or \"gc\"");
 }
 
 static const char *const graph_members[] = {
@@ -589,7 +597,7 @@ static sluice_status read_graph(const config_parser *parser, const st_node *obje
     PF_TRY(expect_members(parser, object, graph_members));
     const st_node *path = st_node_member(object, "path");
     if (!path)
-        return fault(parser, object, "\"path\" is missing");
+        return plain_fault(parser, object, "\"path\" is missing");
     bool in_bucket = path->kind == ST_NODE_STRING && pf_is_s3_url(path->text);
     PF_TRY(in_bucket ? copy(parser, path->text, &graph->path) : read_path(parser, path, &graph->path));
     PF_TRY(read_name(parser, object, graph));
@@ -598,20 +606,21 @@ static sluice_status read_graph(const config_parser *parser, const st_node *obje
     if (profile) {
         PF_TRY(expect(parser, profile, ST_NODE_STRING));
         if (!in_bucket || profile->length == 0 || strlen(profile->text) != profile->length)
-            return fault(parser, profile, "the name of a profile was expected, for a graph with an s3:// path");
+            return plain_fault(parser, profile, "the name of a profile was expected, for a graph with an s3:// path");
         PF_TRY(copy(parser, profile->text, &graph->aws_profile));
     }
     if (in_bucket && graph->quota)
-        return fault(parser, object,
-                     "\"quota\" needs a local directory, because other machines write to a bucket unseen: set the "
-                     "bucket's own quota instead");
+        return plain_fault(
+            parser, object,
+            "\"quota\" needs a local directory, because other machines write to a bucket unseen: set the "
+            "bucket's own quota instead");
     return SLUICE_OK;
 }
 
 sluice_status host_settings_read(const char *file, const st_node *name, const st_node *settings,
                                  host_graph_config *ret_graph, sluice_error *err)
 {
-    const config_parser parser = {.file = strcmp(file, "request") == 0 ? NULL : file, .err = err};
+    const config_parser parser = {.file = file, .err = err};
     *ret_graph = graph_defaults;
     PF_TRY(read_given_name(&parser, name, ret_graph));
     if (!settings)
@@ -627,7 +636,7 @@ static sluice_status check_twins(const config_parser *parser, const st_node *lis
     for (uint32_t i = 0; item && i < config->graph_count; i++, item = item->next) {
         for (uint32_t j = 0; j < i; j++) {
             if (strcmp(config->graphs[i].path, config->graphs[j].path) == 0)
-                return fault(parser, item, "this path is already used by graphs[%u]", j);
+                return plain_fault(parser, item, "this path is already used by graphs[%u]", j);
             if (strcmp(config->graphs[i].name, config->graphs[j].name) == 0)
                 return fault(parser, item, "the name \"%s\" is already used by graphs[%u]", config->graphs[i].name, j);
         }
@@ -640,10 +649,10 @@ static sluice_status read_graphs(const config_parser *parser, const st_node *roo
     const st_node *list = st_node_member(root, "graphs");
     uint32_t at = 0;
     if (!list)
-        return parser->config->directory ? SLUICE_OK : fault(parser, root, "\"graphs\" is missing");
+        return parser->config->directory ? SLUICE_OK : plain_fault(parser, root, "\"graphs\" is missing");
     PF_TRY(expect(parser, list, ST_NODE_ARRAY));
     if (list->count > HOST_GRAPHS_MAX)
-        return fault(parser, list, "more than %u graphs", HOST_GRAPHS_MAX);
+        return plain_fault(parser, list, "more than %u graphs", HOST_GRAPHS_MAX);
     parser->config->graphs = calloc((size_t)list->count + 1, sizeof *parser->config->graphs);
     if (!parser->config->graphs)
         return pf_fail_memory(parser->err);
@@ -728,8 +737,9 @@ static sluice_status read_max_statement(const config_parser *parser, const st_no
 {
     *size = UINT64_C(64) << 20;
     PF_TRY(read_size(parser, root, "max_statement", UINT64_C(1) << 20, size));
-    return *size <= UINT64_C(1) << 30 ? SLUICE_OK
-                                      : fault(parser, st_node_member(root, "max_statement"), "the largest size is 1G");
+    return *size <= UINT64_C(1) << 30
+               ? SLUICE_OK
+               : plain_fault(parser, st_node_member(root, "max_statement"), "the largest size is 1G");
 }
 
 static sluice_status read_root(const config_parser *parser, const st_node *root)
@@ -742,10 +752,10 @@ static sluice_status read_root(const config_parser *parser, const st_node *root)
     PF_TRY(expect_members(parser, root, names));
     const st_node *socket = st_node_member(root, "socket");
     if (!socket)
-        return fault(parser, root, "\"socket\" is missing");
+        return plain_fault(parser, root, "\"socket\" is missing");
     PF_TRY(read_path(parser, socket, &config->socket));
     if (strlen(config->socket) > PF_SOCKET_PATH_MAX)
-        return fault(parser, socket, "the path of a socket has at most %u bytes", PF_SOCKET_PATH_MAX);
+        return plain_fault(parser, socket, "the path of a socket has at most %u bytes", PF_SOCKET_PATH_MAX);
     PF_TRY(read_mode(parser, root));
     PF_TRY(read_flag(parser, root, "http_public", &config->http_public));
     PF_TRY(read_http(parser, root));
@@ -756,14 +766,14 @@ static sluice_status read_root(const config_parser *parser, const st_node *root)
     PF_TRY(read_flag(parser, root, "http_graph_ids", &config->http_graph_ids));
     const st_node *directory = st_node_member(root, "directory");
     if (directory && directory->kind == ST_NODE_STRING && pf_is_s3_url(directory->text))
-        return fault(parser, directory, "a local directory was expected: to keep a copy on S3, set \"backup\"");
+        return plain_fault(parser, directory, "a local directory was expected: to keep a copy on S3, set \"backup\"");
     if (directory)
         PF_TRY(read_path(parser, directory, &config->directory));
     PF_TRY(read_duration(parser, st_node_member(root, "keep_removed"), &config->keep_removed));
     PF_TRY(read_backup(parser, st_node_member(root, "backup"), &config->backup));
     if (config->backup.lag_ms > 0 && !directory)
-        return fault(parser, st_node_member(root, "backup"),
-                     "\"lag_seconds\" needs the host's \"directory\", which keeps its term");
+        return plain_fault(parser, st_node_member(root, "backup"),
+                           "\"lag_seconds\" needs the host's \"directory\", which keeps its term");
     const st_node *log = st_node_member(root, "log");
     if (log)
         PF_TRY(expect(parser, log, ST_NODE_STRING));

@@ -162,7 +162,7 @@ sluice_status host_config_read(const char *file, host_config *ret_config, sluice
 sluice_status host_config_parse(const char *file, const char *folder, const char *text, size_t length,
                                 host_config *ret_config, sluice_error *err);
 /* A graph of the catalog, without its path: `settings` (NULL: none) has the members of graphs[] but "path" and "name".
- * The caller frees *ret_graph, also on failure. */
+ * `file` is NULL for a request. The caller frees *ret_graph, also on failure. */
 sluice_status host_settings_read(const char *file, const st_node *name, const st_node *settings,
                                  host_graph_config *ret_graph, sluice_error *err);
 void host_config_free(host_config *config); /* safe on a zeroed one */

@@ -454,7 +454,7 @@ sluice_status host_catalog_create(host_server *host, const st_node *params, host
     sluice_status status;
     if (!change)
         return pf_fail_memory(err);
-    PF_GOTO(status, failed, host_settings_read("request", name, settings, &config, err));
+    PF_GOTO(status, failed, host_settings_read(NULL, name, settings, &config, err));
     PF_GOTO(status, failed, read_schema(op_member(params, "schema"), &change->schema, err));
     PF_GOTO(status, failed, host_document_encode(name->text, settings, NULL, &change->entry, err));
     if (op_member(params, "operation_id"))

@@ -68,13 +68,13 @@ sluice_status host_document_encode(const char *name, const st_node *settings, co
 sluice_status host_document_parse(const char *file, const pf_buffer *text, host_document *ret_document,
                                   sluice_error *err)
 {
-    const char *problem = NULL;
+    const char *problem = NULL, *source = file ? file : "request";
     uint64_t line = 0;
     *ret_document = (host_document){0};
     sluice_status status = st_tree_parse(text->data ? (const char *)text->data : "", text->length, HOST_NODES_MAX,
                                          &ret_document->tree, &problem, &line, err);
     if (status == SLUICE_INPUT_SYNTAX)
-        pf_fail_private(err, status, "the graph's entry is not JSON", "%s:%llu: %s", file, (unsigned long long)line,
+        pf_fail_private(err, status, "the graph's entry is not JSON", "%s:%llu: %s", source, (unsigned long long)line,
                         problem);
     PF_TRY(status);
     const st_node *root = st_tree_root(ret_document->tree);
@@ -82,10 +82,10 @@ sluice_status host_document_parse(const char *file, const pf_buffer *text, host_
     ret_document->settings = op_member(root, "settings");
     if (!format || (strcmp(format, FORMAT_1) != 0 && strcmp(format, FORMAT_2) != 0) || !op_member(root, "name"))
         return pf_fail_private(err, SLUICE_UNSUPPORTED_FORMAT, "the graph's entry has an unknown format",
-                               "%s: unknown \"format\", or no \"name\"", file);
+                               "%s: unknown \"format\", or no \"name\"", source);
     if (root->count > (ret_document->settings ? 3u : 2u))
         return pf_fail_private(err, SLUICE_INPUT_SYNTAX, "the graph's entry has an unknown member",
-                               "%s: an entry has only \"format\", \"name\" and \"settings\"", file);
+                               "%s: an entry has only \"format\", \"name\" and \"settings\"", source);
     return host_settings_read(file, op_member(root, "name"), ret_document->settings, &ret_document->config, err);
 }
 

@@ -57,7 +57,7 @@ static sluice_status write_entry(host_managing *request, const host_document *ol
     sluice_status status;
     (void)host_entry_file(host_catalog_id(request->graph), "", id); /* the graph's path is about to be replaced */
     PF_GOTO(status, done, host_document_encode(request->name, old->settings, patch, &text, err));
-    PF_GOTO(status, done, host_document_parse("request", &text, &checked, err));
+    PF_GOTO(status, done, host_document_parse(NULL, &text, &checked, err));
     checked.config.path = strdup(request->graph->config.path);
     PF_GOTO(status, done, checked.config.path ? SLUICE_OK : pf_fail_memory(err));
     status = host_entry_write(host->catalog, id, &text, err);
