@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import json
 import logging
 import os
@@ -22,7 +23,7 @@ from ._values import (Document, Path, Place, Schema, choice, filter_parameters, 
 from .embed import Embedder, embed
 from .errors import MergeConflict, SluiceError, refusal
 from .feed import Feed, change_from_json
-from .result import Result
+from .result import EXPLAIN_SECONDS, Result
 from .results import (Branch, Change, Checkpoint, Collected, Commit, Conflict, Copied, Difference, Hop, MergeReceipt,
                       Neighbor, Receipt, Reject)
 from .snapshot import Snapshot, joined, read_through_file, sql_request, sql_table
@@ -36,10 +37,20 @@ if TYPE_CHECKING:
 
 _NO_OPTIONS = (*[None] * 8, False, None)
 _MODES = {"optimistic": lib.SLUICE_OPTIMISTIC, "single": lib.SLUICE_SINGLE, "queued": lib.SLUICE_QUEUED}
+# In 0.3.0 ":memory:" was a directory, which a program could close and open again. So this maps each such absolute path
+# to the newest temporary graph created for it: its path, and the object whose life keeps it on disk.
+_in_memory: dict[str, tuple[str, object]] = {}
 
 
 def _means_temporary(path: Path) -> bool:
     return path == ":memory:" and not os.path.isdir(path)
+
+
+def _located(path: Path) -> tuple[Path, object]:
+    """The path to open, and an object to keep while it is open, or None."""
+    if str(path).endswith(":memory:") and not os.path.isdir(path):
+        return _in_memory.get(os.path.abspath(path), (path, None))
+    return path, None
 
 
 def _decoded(content: bytes, name: str) -> str:
@@ -128,7 +139,7 @@ def import_graph(path: Path | Graph, *data: Path | Sources, progress: Progress |
             if isinstance(path, Graph):
                 path._import(job, workers)
             else:
-                _import_here(job, os.fspath(path), workers)
+                _import_here(job, os.fspath(_located(path)[0]), workers)
         except SluiceError as error:
             error.report = {"decisions": job.info}
             raise
@@ -162,7 +173,7 @@ class Graph:
         """Creates a graph in the new directory `path` and opens it for writing.
 
         Without a schema the graph is open: statements add labels and properties as they need them.
-        The path ":memory:" means `temporary`, unless such a directory exists.
+        The path ":memory:" means `temporary`, unless such a directory exists; this process can `open` the newest again.
         """
         return cls._create(lib.sluice_create, path, schema, mode)
 
@@ -187,7 +198,10 @@ class Graph:
     @classmethod
     def _create(cls, function: Any, path: Path, schema: Schema | None, mode: str) -> Graph:
         if _means_temporary(path):
-            return cls.temporary(schema, mode=mode)
+            graph = cls.temporary(schema, mode=mode)
+            graph._remove = None
+            _in_memory[os.path.abspath(path)] = graph.path, graph._local.reader.lock
+            return graph
         text = schema_text({"open": True} if schema is None else schema)
         created = Handle("graph").open(function, c_text(path), text, len(text), _MODES[choice(mode, _MODES)])
         return cls(Local(path, True, created), os.fspath(path))
@@ -198,11 +212,15 @@ class Graph:
         if isinstance(path, str) and path.startswith(("http://", "https://")):
             raise refusal("USAGE", "Graph.open takes a directory or an s3:// address",
                           "sluice.connect(url, token=...) opens a graph on a host")
+        path, keeper = _located(path)
         if _means_temporary(path):
             raise SluiceError({"code": "NOT_FOUND", "reason": "no_graph", "committed": False, "acknowledged": False,
-                               "message": '":memory:" names no existing graph',
-                               "hint": "Graph.temporary() creates one, and Graph.open(graph.path) opens it again"})
-        return cls(Local(path, write), os.fspath(path))
+                               "message": '":memory:" names no graph that this process has created',
+                               "hint": 'it means Graph.temporary(); create "./:memory:" for a graph that lasts'})
+        graph = cls(Local(path, write), os.fspath(path))
+        if keeper is not None:
+            weakref.finalize(graph._local.reader.lock, lambda _kept: None, keeper)
+        return graph
 
     def close(self) -> None:
         """Closes the graph. Its snapshots, scans and feeds stay valid, and calls in progress complete."""
@@ -255,11 +273,16 @@ class Graph:
         LOAD CSV reads only below `import_dir`.
         """
         if (branch, at, memory, timeout, message, actor, operation, if_head, dry_run, import_dir) == _NO_OPTIONS:
-            return self._query(text, parameters, None)
-        return self._query(text, parameters, {
-            "branch": branch, "at": place(at), "memory": memory, "timeout": timeout, "message": message, "actor": actor,
-            "operation": operation, "if_head": if_head, "dry_run": bool(dry_run),
-            **({} if import_dir is None else {"import_dir": os.fspath(import_dir)})})
+            result = self._query(text, parameters, None)
+        else:
+            result = self._query(text, parameters, {
+                "branch": branch, "at": place(at), "memory": memory, "timeout": timeout, "message": message,
+                "actor": actor, "operation": operation, "if_head": if_head, "dry_run": bool(dry_run), **({} if
+                import_dir is None else {"import_dir": os.fspath(import_dir)})})
+        if result._summary is None:
+            result._explain = functools.partial(self._query, "EXPLAIN " + text, None,
+                                                {"branch": branch, "at": place(at), "timeout": EXPLAIN_SECONDS})
+        return result
 
     def transaction(self, *, branch: str | None = None, message: str | None = None, actor: str | None = None,
                     operation: str | None = None, retry: bool = False) -> Transaction:

@@ -28,6 +28,7 @@ from .elements import plain
 from .errors import SluiceError
 from .graph import Graph
 from .remote import connect
+from .result import Result
 from .snapshot import Snapshot, query_request
 
 _DIFF_ROWS = 10_000  # a listed diff is held in memory
@@ -117,8 +118,9 @@ class _Server(MCPServer):  # type: ignore[misc, unused-ignore]  # the base is An
 class _Tools:
     """The docstrings of the public methods are what the model reads."""
 
-    def __init__(self, graph: Graph, branch: str, max_rows: int, max_bytes: int, limits: Document) -> None:
-        self._graph, self._branch, self._limits = graph, branch, limits
+    def __init__(self, graph: Graph, branch: str, max_rows: int, max_bytes: int, limits: Document,
+                 writes: bool) -> None:
+        self._graph, self._branch, self._limits, self._writes = graph, branch, limits, writes
         self._max_rows, self._max_bytes = max_rows, max_bytes
 
     def _bounded(self, name: str, rows: Iterable[Any], remedy: str, used: int = 0) -> Document:
@@ -130,6 +132,16 @@ class _Tools:
                 return {name: kept, "truncated": True, "note": f"truncated at the limit of {limit}: {remedy}"}
             kept.append(row)
         return {name: kept, "truncated": False}
+
+    def _read(self, snapshot: Snapshot, statement: str, parameters: Document | None) -> Result:
+        try:
+            return snapshot.query(statement, parameters, **self._limits)
+        except SluiceError as error:
+            if error.reason != "read_only":  # whose text blames a snapshot or token that the model did not choose
+                raise
+            cause = ("`query` only reads: use the tool `write`" if self._writes else
+                     "this server is read-only: its owner can allow writes with `sluice mcp --write BRANCH`")
+            raise ValueError(f"{error.code}: the statement writes, but {cause}") from error
 
     def schema(self, type: Optional[str] = None, branch: Optional[str] = None, at: _Place = None) -> Document:
         """Lists the node and edge types with their properties, keys, indexes and row counts, or only `type`.
@@ -161,7 +173,7 @@ class _Tools:
         SHOW PROCEDURES lists them.
         """
         with self._graph.snapshot(branch or self._branch, at) as snapshot, \
-                snapshot.query(statement, parameters, **self._limits) as result:
+                self._read(snapshot, statement, parameters) as result:
             rows = self._bounded("rows", result, "aggregate, return less of each row, or use ORDER BY, SKIP and LIMIT",
                                  len(_text(result.columns).encode()))
             return {"commit": snapshot.commit, "columns": result.columns, **rows,
@@ -298,7 +310,7 @@ def server(graph: Graph, *, branch: str | None = None, write: str | None = None,
         _create_branch(graph, write, branch)
     start, branch = branch, write or branch or "main"
     graph.snapshot(branch).close()  # so that a wrong name fails now
-    tools = _Tools(graph, branch, max_rows, max_bytes, {"memory": memory, "timeout": timeout})
+    tools = _Tools(graph, branch, max_rows, max_bytes, {"memory": memory, "timeout": timeout}, bool(write))
     methods: list[Callable[..., Document]] = [tools.schema, tools.query, tools.search, tools.diff]
     if write:
         methods.append(tools.write)

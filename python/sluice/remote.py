@@ -22,7 +22,7 @@ from ._values import Document, Path, Place, choice, filter_parameters, from_micr
 from .errors import SluiceError, refusal
 from .feed import Feed, change_from_json
 from .graph import Graph, schema_at
-from .result import Result, from_pieces
+from .result import EXPLAIN_SECONDS, Result, from_pieces
 from .results import Change, Copied, Neighbor, Receipt, Reject
 from .snapshot import Snapshot, _key_text, joined, query_request, read_through_file
 from .table import Table
@@ -247,7 +247,10 @@ class RemoteSnapshot(Snapshot):
     def query(self, text: str, parameters: Mapping[str, Any] | None = None, *, memory: int | str | None = None,
               timeout: float | None = None) -> Result:
         request = query_request(text, parameters, memory=memory, timeout=timeout)
-        return from_pieces(self._host.stream(self._operation("query", **request)))
+        result = from_pieces(self._host.stream(self._operation("query", **request)))
+        if result._summary is None:
+            result._explain = lambda: self.query("EXPLAIN " + text, timeout=EXPLAIN_SECONDS)
+        return result
 
     def table(self, type: str, **choice: Any) -> Table:
         return Table(copy.copy(self), type, choice)

@@ -5,13 +5,14 @@ from __future__ import annotations
 import functools
 import itertools
 import json
-from typing import TYPE_CHECKING, Any, Generator, Iterator, Mapping, NamedTuple, Optional, Sequence
+from typing import TYPE_CHECKING, Any, Callable, Generator, Iterator, Mapping, NamedTuple, Optional, Sequence
 
 from . import _library
 from ._columns import ArrowColumn, batches_of, chunks_of, in_groups, series
 from ._values import Document, from_microseconds
 from .display import ROWS, Preview
 from .elements import parse_lines
+from .errors import SluiceError
 from .results import Receipt
 
 if TYPE_CHECKING:
@@ -21,6 +22,7 @@ if TYPE_CHECKING:
 
 _CONSUMED = "a loop has consumed these rows; to use them again, call all() first"
 _SHORT_BYTES = 2048  # a shorter result becomes rows at once
+EXPLAIN_SECONDS = 5  # on a host, EXPLAIN may wait behind the statement that it explains
 _FEW_ROWS = 128  # a smaller batch is made faster from rows
 
 # Yields complete lines. If it is sent True, it may yield a batch of columns instead.
@@ -92,7 +94,7 @@ class Result:
 
     # Rows that were read wait in _held, as lines or batches, until the caller wants rows or columns. Once _rows has
     # any, _held stays empty.
-    __slots__ = ("_class", "_rows", "_held", "_pieces", "_summary", "_streamed")
+    __slots__ = ("_class", "_rows", "_held", "_pieces", "_summary", "_streamed", "_explain")
 
     def __init__(self, first: bytes, pieces: Pieces | None = None) -> None:
         """`first` and each of `pieces` are complete lines. Without pieces, `first` is the whole result."""
@@ -103,6 +105,7 @@ class Result:
         self._held: list[Any] = []
         if pieces or len(rest) > _SHORT_BYTES:
             self._summary: Document | None = None
+            self._explain: Callable[[], Result] | None = None  # runs EXPLAIN on the statement
             self._rows: list[Row] = []
             self._take(rest)
         else:
@@ -130,6 +133,7 @@ class Result:
             self._held.append(piece)
         self._summary = summary
         if summary is not None and self._pieces:
+            self._explain = None
             next(self._pieces, None)  # to its end, which releases what it holds
 
     def _read(self, as_columns: bool = False) -> None:
@@ -229,6 +233,14 @@ class Result:
         changes = [", ".join(counts) or "no data changed"] if "changes" in summary else []
         return [*changes, *(f"warning: {text}" for text in summary.get("warnings", ()))]
 
+    def _early_notes(self) -> list[str]:
+        """Before the last row. EXPLAIN warns of the same unknown names, but runs no procedure."""
+        try:
+            warnings = self._explain().warnings if self._explain else []
+        except (SluiceError, ValueError):  # the rows can outlive their graph's handle, branch or host
+            return ["the warnings are not known yet; .warnings reads all rows and returns them"]
+        return [f"warning: {text}" for text in warnings]
+
     def _read_ahead(self, limit: int) -> None:
         """Consumes no row."""
         while not self._streamed and len(self._make_rows()) <= limit and self._summary is None:
@@ -237,7 +249,8 @@ class Result:
     def _preview(self, limit: int, drawing: str | None = None) -> Preview:
         self._read_ahead(limit)
         whole = self._summary is not None and not self._streamed
-        return Preview(self.columns, self._rows[:limit], len(self._rows) if whole else None, notes=self._notes(),
+        notes = self._early_notes() if self._summary is None else self._notes()
+        return Preview(self.columns, self._rows[:limit], len(self._rows) if whole else None, notes=notes,
                        drawing=drawing)
 
     def _repr_html_(self) -> str | None:

@@ -217,7 +217,7 @@ class Snapshot:
     def shortest_path(self, type: str, key: Any, to_type: str, to_key: Any, *,
                       edge: str | Sequence[str] | None = None, direction: str = "out",
                       max_depth: int | None = None, columns: Sequence[str] = (),
-                      weight: str | None = None) -> list[Hop]:
+                      weight: str | None = None, timeout: float | None = None) -> list[Hop]:
         """The nodes of a path with the fewest edges, both ends included; empty if there is none.
 
         With `weight`, the path has the least sum of that edge property, and each hop's `cost` is the sum so far.
@@ -225,7 +225,7 @@ class Snapshot:
         try:
             done = self._run("path", type=type, key=_key_text(key), to_type=to_type, to_key=_key_text(to_key),
                              edge=_edges(edge), direction=direction, max_depth=max_depth, columns=joined(columns),
-                             weight=weight)
+                             weight=weight, timeout=timeout and math.ceil(timeout))
         except SluiceError as error:
             if error.reason == "no_path":
                 return []

@@ -60,15 +60,39 @@ class Temporary(ProgramTest):
             self.assertEqual(os.listdir(self.tmp), [])
 
     def test_memory_is_temporary_unless_it_is_a_directory(self) -> None:
+        self.assertRaisesRegex(sluice.SluiceError, "NOT_FOUND.*Graph.temporary", Graph.open, ":memory:")
         for create in (Graph.create, Graph.open_or_create):
             with create(":memory:") as graph:
                 self.assertEqual(Path(graph.path).parents[1], self.tmp)
-        self.assertRaisesRegex(sluice.SluiceError, "NOT_FOUND.*Graph.temporary", Graph.open, ":memory:")
         self.assertIn("ordinary directory", self.done("init", ":memory:", "--open").err)
         with Graph.open_or_create(":memory:") as graph:
             graph.query("CREATE (:N)")
         with Graph.open(":memory:") as graph:
             self.assertEqual(graph.count("N"), 1)
+
+    def test_memory_can_be_opened_again_until_the_exit(self) -> None:
+        script = """
+import gc, os, pathlib
+from sluice import Graph, import_graph
+with Graph.create(":memory:") as graph:
+    graph.query("CREATE (:N)")
+del graph
+gc.collect()
+import_graph(":memory:", "M.csv", workers=0)
+older = Graph.open(":memory:")
+for _ in range(3):
+    Graph.create(":memory:").close()
+gc.collect()
+assert len(os.listdir("tmp")) == 2
+older.query("CREATE (:N)")
+assert (older.count("N"), older.count("M")) == (2, 1)
+os.chdir("tmp")
+Graph.create(":memory:").query("CREATE (:N)")
+assert not Graph.open(pathlib.Path("../:memory:"), write=False).query("MATCH (n) RETURN n")
+"""
+        self.write("M.csv", "id\n1\n")
+        subprocess.run([sys.executable, "-c", script], check=True, timeout=TIMEOUT)
+        self.assertEqual((os.listdir(self.tmp), os.path.exists(":memory:")), ([], False))
 
     def test_the_next_one_removes_it_only_after_its_owner_is_killed(self) -> None:
         script = START + "print(graph.path, flush=True)\ninput()"

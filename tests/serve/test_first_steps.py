@@ -45,6 +45,27 @@ class FirstSteps(ManagedTest):
         said = self.command("tenant", "grant", "a", "b!", "--json", "--socket", self.socket_path, code=4)
         self.assertRegex(said.error["message"], "^a name has 1 to")
         self.assertNotIn("secret", self.fails("INPUT_SYNTAX", self.operator.update, "a", quota="secret").message)
+        for change, name in ((self.operator.update, "a"), (self.operator.create, "e")):
+            self.assertRegex(self.fails("INPUT_SYNTAX", change, name, weight="secret").message, "not a string$")
+        self.end()
+
+    def test_an_analyst_gets_early_warnings_and_a_timeout(self) -> None:
+        self.manage()
+        self.operator.create("a", open=True)
+        text = "OPTIONAL MATCH (n:Typo) UNWIND range(1, 3000) AS i RETURN i, $pad"
+        for graph in (self.client_of("a"), sluice.Graph.create(self.path("local"))):
+            sluice.import_graph(graph, {"A": [{"id": 1}]})
+            with graph.snapshot() as snapshot:
+                for target in (graph, snapshot):
+                    result = target.query(text, {"pad": "x" * 500})
+                    self.assertIn("no label `Typo`", result._repr_html_())
+                    self.assertIn("streaming", repr(result))
+                    self.assertEqual(len(result), 3000)
+            self.assertEqual(len(graph.shortest_path("A", 1, "A", 1, timeout=59.5)), 1)
+            self.assertIn("timeout", str(self.fails("USAGE", graph.shortest_path, "A", 1, "A", 1, timeout=0)))
+        with graph.query(text, {"pad": "x" * 500}) as result:
+            graph.close()
+            self.assertIn("not known yet", result._repr_html_())
         self.end()
 
     def test_imports_can_be_open(self) -> None:

@@ -1,4 +1,4 @@
-"""An MCP server keeps working after its branch was reviewed and deleted."""
+"""An MCP server keeps working after its branch was reviewed and deleted, and explains a refused write."""
 
 import support.package  # noqa: F401
 import sluice
@@ -21,6 +21,11 @@ class Review(ProgramTest):
             self.assertIn("starts again from base", result["notice"])
         graph.delete_branch("agent")
         self.assertEqual(call(server, "diff")["changes"], [])
+
+    def test_a_refused_write_names_its_remedy(self) -> None:
+        graph = self.enterContext(sluice.Graph.create(self.path("G")))
+        for write, remedy in ((None, "server is read-only.*--write"), ("agent", "use the tool `write`")):
+            self.assertRegex(call(sluice.mcp.server(graph, write=write), "query", statement="CREATE (:N)"), remedy)
 
 
 if __name__ == "__main__":
