@@ -170,7 +170,8 @@ static join choose_join(const qy_planner *p, qy_clause *const *each, qy_clause *
     join best = {.rank = p->rows <= 1}; /* for one row, a pipeline tests a constant faster */
     for (end = call->optional ? each + 1 : end; each < end && !p->writing; each++) {
         const qy_clause *clause = *each;
-        if (clause->writes || clause->skip || clause->limit || clause->distinct || clause->aggregates.count)
+        if (clause->writes || clause->skip || clause->limit || clause->distinct || clause->aggregates.count ||
+            clause->on_error != QY_ON_ERROR_FAIL)
             break;
         if (clause->optional && clause != call)
             continue;
@@ -212,7 +213,7 @@ static sluice_status plan_call(qy_planner *p, qy_planner *inner, qy_clause *cons
     const qy_items *columns = &clause->query->columns;
     PF_TRY(plan_query(inner, clause->query));
     const join best = clause->independent ? choose_join(p, each, end) : (join){0};
-    if (best.output && clause->on_error == QY_ON_ERROR_FAIL && !pf_test_without("hash_join")) {
+    if (best.output && !pf_test_without("hash_join")) {
         inner->rows /= fmax(p->rows, 1);
         PF_TRY(add_outer(p, &qy_op_join_subquery, inner));
         p->last->hashed = best.output;

@@ -117,9 +117,15 @@ const qy_op_type qy_op_algorithm = {"Procedure", .row = algorithm_row, .step = a
 
 /* ---- subqueries ---- */
 
-/* Without room for the rows or their table, the subquery runs for each input row. */
-static sluice_status survive_no_room(qy_run *run, qy_state *s, sluice_status status)
+/* The rows and their table are a cache, which must not make the statement exceed its limit. So qy_check_limits omits them,
+ * and they spill at an eighth of it. Without room for them, the subquery runs for each input row. */
+static sluice_status grow_cache(qy_run *run, const qy_op *op, qy_state *s,
+                                sluice_status grow(qy_run *, const qy_op *, qy_state *, algorithm_state *))
 {
+    const size_t heap_limit = run->budget.heap_limit;
+    run->budget.heap_limit = run->options.memory_bytes / 8;
+    const sluice_status status = grow(run, op, s, s->own);
+    run->budget.heap_limit = heap_limit;
     if (status == SLUICE_OK ? !run->budget.refused
                             : !s->kept.failed && !pf_error_is(run->cx.err, PF_REASON_MEMORY_LIMIT))
         return status;
@@ -147,7 +153,7 @@ static sluice_status subquery_row(qy_run *run, qy_op *op, qy_state *s, bool *kee
         *a = (algorithm_state){.pass = a->pass == UNSTARTED ? FIRST : KEEPING};
         pf_arena_reset(&s->kept);
     }
-    return a->pass == KEPT && a->count > 0 ? survive_no_room(run, s, start_probe(run, op, s, a)) : SLUICE_OK;
+    return a->pass == KEPT && a->count > 0 ? grow_cache(run, op, s, start_probe) : SLUICE_OK;
 }
 
 static sluice_status subquery_step(qy_run *run, qy_op *op, qy_state *s, bool *found)
@@ -158,7 +164,7 @@ static sluice_status subquery_step(qy_run *run, qy_op *op, qy_state *s, bool *fo
     PF_TRY(qy_pull(run, op->inner.items[0], found));
     if (a->pass == KEEPING && !*found)
         a->pass = KEPT;
-    return a->pass == KEEPING ? survive_no_room(run, s, keep_row(run, op, s, a)) : SLUICE_OK;
+    return a->pass == KEEPING ? grow_cache(run, op, s, keep_row) : SLUICE_OK;
 }
 
 const qy_op_type qy_op_join_subquery = {"Apply", .row = subquery_row, .step = subquery_step,

@@ -3,6 +3,7 @@
  */
 #include "query/run/run.h"
 #include "platform/reason.h"
+#include "query/run/op_algorithm.h"
 
 #include <inttypes.h>
 
@@ -15,7 +16,8 @@ enum { FRESH, READING, STEPPING, DONE };
 static size_t state_bytes(const qy_state *s)
 {
 #define BYTES(array) ((array).capacity * sizeof *(array).items)
-    return s->row.bytes + s->kept.bytes + s->scratch.bytes + BYTES(s->values) + BYTES(s->hops) +
+    const bool is_cache = s->type == &qy_op_join_subquery && s->kept.budget; /* with a bound of its own */
+    return s->row.bytes + (is_cache ? 0 : s->kept.bytes) + s->scratch.bytes + BYTES(s->values) + BYTES(s->hops) +
            (s->own && s->type->own_bytes ? s->type->own_bytes(s->own) : 0);
 #undef BYTES
 }

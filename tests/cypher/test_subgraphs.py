@@ -352,6 +352,19 @@ class Rules(Case):
             with mock.patch.dict(os.environ, settings):
                 self.assertEqual([x for (x,) in graph.query(text, {"pad": "x" * 200}, memory="256K")], list("1234"))
 
+    def test_a_joined_subquery_leaves_the_memory_to_other_clauses(self) -> None:
+        text = """UNWIND [1500, 2, 3, 4] AS k CALL { UNWIND range(1, 3000) AS c RETURN c, toString(c) + $pad AS x }
+            WITH * WHERE c = k WITH [i IN range(1, 1500) | x + i] AS list RETURN size(list)"""
+        self.assertEqual([n for (n,) in self.chain(2).query(text, {"pad": "x" * 200}, memory="1M")], [1500] * 4)
+
+    def test_a_join_skips_no_row_of_a_batch(self) -> None:
+        graph = self.chain(5)
+        for call in ("CALL { MATCH (node) RETURN node }", "CALL algo.pageRank() YIELD node"):
+            text = f"""UNWIND [1, 2, 3, 4] AS k {call}
+                CALL (k, node) {{ RETURN 0 / (k * 10 + node.k - 31) AS x }} IN TRANSACTIONS OF 5 ROWS ON ERROR CONTINUE
+                WITH * WHERE node.k = k RETURN x"""
+            self.assertEqual(rows(graph, text), [(0,), (0,), (None,), (0,)], call)
+
     def test_limits(self) -> None:
         graph = self.chain(30_000)
         graph.query("MATCH (:A {k: 15000})-[e]->() DELETE e")
