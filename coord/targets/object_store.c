@@ -110,7 +110,7 @@ static sluice_status fail_expired(sluice_error *err)
 static bool can_plan_again(const co_run *run)
 {
     return (!run->write.attempt || run->write.attempt == &run->own) && run->adapter->replays && !run->armed &&
-           run->left.count == 0 && run->free_restarts < EXPIRIES_MAX;
+           run->left.count == 0 && run->free_restarts < EXPIRIES_MAX && !co_run_branch_is_gone(run);
 }
 
 static sluice_status explain(co_run *run, sluice_status failed, sluice_error *err)

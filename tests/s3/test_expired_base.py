@@ -33,6 +33,13 @@ class ExpiredBase(GraphTest):
             self.check(failpoint, "query", self.graph, "MATCH (p:P) WITH max(p.id) AS last CREATE (:P {id: last + 1})")
         self.clean(self.graph)
 
+    def test_a_deleted_branch_is_a_conflict(self):
+        self.done("load", self.graph, self.people(0, 3), "--branch", "b", "--create-branch")
+        resume = self.stopped_at("prepare.after_pin", "query", self.graph, "MATCH (p:P) DELETE p", "--branch", "b")
+        self.beside("branch", "delete", self.graph, "b")
+        self.expire()
+        self.assertIn("READ_SET_CHANGED", resume().err)
+
 
 if __name__ == "__main__":
     main()
