@@ -175,6 +175,9 @@ class Graph:
         Without a schema the graph is open: statements add labels and properties as they need them.
         The path ":memory:" means `temporary`, unless such a directory exists; this process can `open` the newest again.
         """
+        if _means_temporary(path):
+            _in_memory[os.path.abspath(path)], graph = cls._create_in_memory(schema, mode)
+            return graph
         return cls._create(lib.sluice_create, path, schema, mode)
 
     @classmethod
@@ -183,6 +186,12 @@ class Graph:
 
         Workers that start together all get the same graph. An existing graph keeps its schema and mode.
         """
+        if _means_temporary(path):
+            if os.path.abspath(path) not in _in_memory:
+                entry, graph = cls._create_in_memory(schema, mode)
+                graph.close()
+                _in_memory.setdefault(os.path.abspath(path), entry)  # another thread may have been faster
+            return cls.open(path)
         return cls._create(lib.sluice_open_or_create, path, schema, mode)
 
     @classmethod
@@ -196,12 +205,14 @@ class Graph:
         return graph
 
     @classmethod
+    def _create_in_memory(cls, schema: Schema | None, mode: str) -> tuple[tuple[str, object], Graph]:
+        """An entry for `_in_memory`, and its graph."""
+        graph = cls.temporary(schema, mode=mode)
+        graph._remove = None
+        return (graph.path, graph._local.reader.lock), graph
+
+    @classmethod
     def _create(cls, function: Any, path: Path, schema: Schema | None, mode: str) -> Graph:
-        if _means_temporary(path):
-            graph = cls.temporary(schema, mode=mode)
-            graph._remove = None
-            _in_memory[os.path.abspath(path)] = graph.path, graph._local.reader.lock
-            return graph
         text = schema_text({"open": True} if schema is None else schema)
         created = Handle("graph").open(function, c_text(path), text, len(text), _MODES[choice(mode, _MODES)])
         return cls(Local(path, True, created), os.fspath(path))

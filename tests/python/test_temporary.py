@@ -94,6 +94,19 @@ assert not Graph.open(pathlib.Path("../:memory:"), write=False).query("MATCH (n)
         subprocess.run([sys.executable, "-c", script], check=True, timeout=TIMEOUT)
         self.assertEqual((os.listdir(self.tmp), os.path.exists(":memory:")), ([], False))
 
+    def test_workers_open_or_create_one_memory(self) -> None:
+        script = """
+from concurrent.futures import ThreadPoolExecutor
+from sluice import Graph
+def work(_):
+    with Graph.open_or_create(":memory:") as graph:
+        graph.query("CREATE (:N)")
+list(ThreadPoolExecutor(3).map(work, range(5)))
+assert Graph.open(":memory:").count("N") == 5
+"""
+        subprocess.run([sys.executable, "-c", script], check=True, timeout=TIMEOUT)
+        self.assertEqual(os.listdir(self.tmp), [])
+
     def test_the_next_one_removes_it_only_after_its_owner_is_killed(self) -> None:
         script = START + "print(graph.path, flush=True)\ninput()"
         with subprocess.Popen([sys.executable, "-c", script], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as owner:
