@@ -53,11 +53,13 @@ const cli_command cli_status = {.name = "status",
     "{edge?, indexed: {before.indexed} -> {after.indexed}}\n}"                                                         \
     "{commit?" CLI_REPEATED CLI_COMMIT ", {seconds:2} s\n|{index_files?|nothing to do\n}}"                             \
     "{index_files?built {index_files} index {index_files=1?file|files}\n}"
-static const char optimize_text[] = MAINTAINED
-    "{holders*still held by {kind=reader?a reader{pid? (process {pid}, {process})} of {name?{name}|a deleted branch}"
-    "|{kind} {name}}\n}"
-    "{holders?delete these branches and checkpoints, and end these readers; then run `sluice gc GRAPH --keep 1`\n|"
-    "{$purge?the history holds the old data until it expires: `sluice gc GRAPH --keep 1`\n}}";
+static const char optimize_text[] =
+    MAINTAINED "{holders*still held by {kind=reader?{pid?a reader (process {pid}, {process})|a backup or reader}"
+               " of {name?{name}|a deleted branch}"
+               "|{kind} {name}}\n}"
+               "{holders?delete these branches and checkpoints, and let backups and readers finish; "
+               "then run `sluice gc GRAPH --keep 1`\n|"
+               "{$purge?the history holds the old data until it expires: `sluice gc GRAPH --keep 1`\n}}";
 
 const cli_command cli_optimize = {.name = "optimize",
                                   .operands = "GRAPH [TYPE...]",

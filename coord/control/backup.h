@@ -46,6 +46,8 @@ typedef struct co_backup_hooks { /* either may be NULL */
     void *context;
     bool compact;          /* a first copy in a directory is laid out as by st_graph_init_compact */
     uint64_t term;         /* of the caller, as the owner of the copy; 0: none (coord/control/follower.h) */
+    uint64_t min_term;     /* that the copy has had: see st_bucket_require_term */
+    bool shares_term;      /* perhaps, with a follower whose uploads have no lease, so co_backup deletes no object */
     uint64_t keep_seconds; /* for which the copy keeps earlier states */
     bool drops_past;       /* if that is 0, they are deleted; else they are left as they are */
     bool fetches;          /* the caller is the standby to which the destination belongs, so its fence does not apply */

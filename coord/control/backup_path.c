@@ -58,10 +58,11 @@ sluice_status co_follower_open(st_graph *source, const char *source_path, const 
         PF_TRY(st_bucket_open_target(destination, &bucket, err));
         st_bucket_own(bucket, co_backup_term(&hooks));
     }
-    co_follower *follower = malloc(sizeof *follower + strlen(destination) + 1);
+    const sluice_status status = bucket ? st_bucket_require_term(bucket, hooks.min_term, err) : SLUICE_OK;
+    co_follower *follower = status == SLUICE_OK ? malloc(sizeof *follower + strlen(destination) + 1) : NULL;
     if (!follower) {
         pf_volume_close(bucket);
-        return pf_fail_memory(err);
+        return status == SLUICE_OK ? pf_fail_memory(err) : status;
     }
     *follower = (co_follower){.source = source,
                               .hooks = hooks,
@@ -250,7 +251,7 @@ sluice_status co_backup(st_graph *graph, const char *graph_path, const char *des
     *ret_report = (co_backup_report){0};
     PF_TRY(co_follower_open(graph, graph_path, destination, hooks, &follower, err));
     const sluice_status status = copy_all(follower, ret_report, err);
-    if (status == SLUICE_OK && (!ret_report->first || follower->bucket))
+    if (status == SLUICE_OK && (follower->bucket ? !hooks.shares_term : !ret_report->first))
         (void)tidy(follower, ret_report, NULL); /* the backup is complete without it */
     co_follower_close(follower);
     return status;

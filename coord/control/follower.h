@@ -32,12 +32,14 @@ typedef enum co_copy_state {
     CO_COPY_CURRENT /* the last backup into `local` brought exactly this state */
 } co_copy_state;
 /* Raises the term of a copy, which need not exist; repeatable. FENCED if it is higher already. WRITER_BUSY while a round
- * holds the lock of a copy in a directory. `local`: a directory that follows the copy; it may be missing, or NULL. */
-sluice_status co_copy_raise_term(const char *copy, uint64_t term, const char *local, co_copy_state *ret_state,
-                                 sluice_error *err);
+ * holds the lock of a copy in a directory. `local`: a directory that follows the copy; it may be missing, or NULL.
+ * `min_term`: see st_bucket_require_term. */
+sluice_status co_copy_raise_term(const char *copy, uint64_t term, uint64_t min_term, const char *local,
+                                 co_copy_state *ret_state, sluice_error *err);
 /* Raises the term likewise, unless it is 0. *ret_ahead: the copy has a record that the same graph in the directory `local` lacks.
  * False if `local` is NULL or cannot be read, since then no round succeeds either. */
-sluice_status co_copy_claim(const char *copy, uint64_t term, const char *local, bool *ret_ahead, sluice_error *err);
+sluice_status co_copy_claim(const char *copy, uint64_t term, uint64_t min_term, const char *local, bool *ret_ahead,
+                            sluice_error *err);
 
 typedef struct co_uncopied {
     const char *branch;

@@ -52,8 +52,11 @@ static bool is_current(pf_volume *copy, const char *local)
     return current;
 }
 
-static sluice_status raise_term(pf_volume *volume, st_term term, sluice_error *err)
+static sluice_status raise_term(pf_volume *volume, st_term term, uint64_t min_term, sluice_error *err)
 {
+    PF_TRY(st_bucket_require_term(volume, min_term, err));
+    if (!term.guarded)
+        return SLUICE_OK;
     if (st_is_bucket(volume)) {
         st_bucket_own(volume, term);
         return st_bucket_store_term(volume, pf_deadline_in_ms(CO_WAIT_MS), err);
@@ -71,13 +74,13 @@ static sluice_status open_copy(const char *copy, pf_access access, pf_volume **r
                               : pf_volume_open(copy, access, ret_volume, err);
 }
 
-sluice_status co_copy_raise_term(const char *copy, uint64_t term, const char *local, co_copy_state *ret_state,
-                                 sluice_error *err)
+sluice_status co_copy_raise_term(const char *copy, uint64_t term, uint64_t min_term, const char *local,
+                                 co_copy_state *ret_state, sluice_error *err)
 {
     pf_volume *volume = NULL;
     bool is_graph = false;
     PF_TRY(open_copy(copy, PF_WRITE, &volume, err));
-    sluice_status status = raise_term(volume, (st_term){true, term}, err);
+    sluice_status status = raise_term(volume, (st_term){true, term}, min_term, err);
     if (status == SLUICE_OK)
         status = pf_is_there(volume, ST_FORMAT_FILE, &is_graph, err);
     *ret_state = !is_graph ? CO_COPY_UNFINISHED : is_current(volume, local) ? CO_COPY_CURRENT : CO_COPY_DIFFERS;
@@ -114,12 +117,13 @@ static sluice_status compare_with(pf_volume *copy, const char *local, bool *ret_
     return status;
 }
 
-sluice_status co_copy_claim(const char *copy, uint64_t term, const char *local, bool *ret_ahead, sluice_error *err)
+sluice_status co_copy_claim(const char *copy, uint64_t term, uint64_t min_term, const char *local, bool *ret_ahead,
+                            sluice_error *err)
 {
     pf_volume *volume = NULL;
     *ret_ahead = false;
     PF_TRY(open_copy(copy, term ? PF_WRITE : PF_READ, &volume, err));
-    sluice_status status = term ? raise_term(volume, (st_term){true, term}, err) : SLUICE_OK;
+    sluice_status status = raise_term(volume, (st_term){term > 0, term}, min_term, err);
     if (status == SLUICE_OK && local)
         status = compare_with(volume, local, ret_ahead, err);
     pf_volume_close(volume);

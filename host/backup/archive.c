@@ -4,6 +4,7 @@
 #include "platform/failpoint.h"
 #include "platform/files/user_tree.h"
 #include "platform/s3/s3.h"
+#include "store/bucket/owner.h"
 #include "store/format/document.h"
 #include "store/graph/internal.h"
 #include <stdio.h>
@@ -239,20 +240,46 @@ sluice_status host_archive_check_writer(const host_archive *archive, sluice_erro
     return status;
 }
 
+/* A takeover raises the record before it reads the copy, so it gets every swap that precedes this check. */
+static sluice_status check_own_record(const host_archive *archive, const pf_buffer *text, sluice_error *err)
+{
+    cJSON *document = NULL;
+    const char *state = NULL;
+    uint64_t term = 0;
+    sluice_status status;
+    PF_TRY(text->length ? st_json_parse(text->data, text->length, &document, err) : SLUICE_CORRUPT);
+    PF_GOTO(status, done, st_json_get_u64(document, "term", &term, err));
+    PF_GOTO(status, done, st_json_get_text(document, "state", &state, err));
+    if (term > archive->writer.term)
+        status = host_fail_taken_over(term, err);
+    else if (strcmp(state, states[HOST_COPIED]) != 0)
+        status = pf_fail(err, SLUICE_NOT_FOUND, "the copy of the graph is incomplete");
+done:
+    st_json_free(document);
+    return status;
+}
+
 sluice_status host_archive_check_present(const host_archive *archive, const char *key, sluice_error *err)
 {
-    host_entry_name id, file;
+    host_entry_name id, file, copy, claim;
     (void)host_entry_file(host_entry_file(RECORDS "/", key, id), HOST_LIVE, file);
     if (archive->volume) { /* the round has read host.json */
         PF_TRY(pf_volume_check_identity(archive->volume, err));
         return pf_stat_path(archive->volume, file, &(pf_stat){0}, err);
     }
-    pf_object_request both[2] = {{.verb = PF_OBJECT_HEAD, .key = HEAD ".json"}, {.verb = PF_OBJECT_HEAD, .key = file}};
-    PF_TRY(pf_objects_run(archive->objects, both, 2, err));
-    for (size_t i = 0; i < 2; i++)
-        if (both[i].outcome != PF_OBJECT_DONE)
-            return pf_fail(err, SLUICE_NOT_FOUND, "the backup has lost its %s", both[i].key);
-    return SLUICE_OK;
+    pf_buffer record = {0};
+    (void)host_entry_file(host_entry_file(GRAPHS "/", key, copy), "/" ST_BUCKET_CLAIM, claim);
+    pf_object_request all[3] = {{.verb = PF_OBJECT_HEAD, .key = HEAD ".json"},
+                                {.verb = PF_OBJECT_GET, .key = file, .buffer = &record},
+                                {.verb = PF_OBJECT_HEAD, .key = claim}};
+    sluice_status status = pf_objects_run(archive->objects, all, 3, err);
+    for (size_t i = 0; i < 3 && status == SLUICE_OK; i++)
+        if (all[i].outcome != PF_OBJECT_DONE)
+            status = pf_fail(err, SLUICE_NOT_FOUND, "the backup has lost its %s", all[i].key);
+    if (status == SLUICE_OK)
+        status = blame(id, check_own_record(archive, &record, err), err);
+    pf_buffer_free(&record);
+    return status;
 }
 
 static sluice_status refuse_content(sluice_error *err)
@@ -470,6 +497,8 @@ static sluice_status decode_record(const cJSON *document, host_record *record, s
         PF_TRY(st_json_get_u64(document, "revision", &record->revision.number, err));
         PF_TRY(st_json_get_u64(document, "revision_term", &record->revision.term, err));
     }
+    if (st_json_field(document, "min_term"))
+        PF_TRY(st_json_get_u64(document, "min_term", &record->min_term, err));
     record->state = HOST_NEW;
     record->entry.length = 0;
     while (record->state < HOST_DELETING && strcmp(state, states[record->state]) != 0)
@@ -512,6 +541,8 @@ static void put_record(st_json *json, const host_record *record)
         put_u64(json, "revision", record->revision.number);
         put_u64(json, "revision_term", record->revision.term);
     }
+    if (record->min_term)
+        put_u64(json, "min_term", record->min_term);
 }
 
 /* A promotion may have missed a record that is absent or new, so only host.json can fence its writer. If that still names

@@ -69,7 +69,8 @@ sluice_status host_archive_open(const char *path, pf_access access, host_archive
 sluice_status host_archive_refresh(host_archive *archive, sluice_error *err); /* reads host.json again */
 sluice_status host_archive_check_writer(const host_archive *archive,
                                         sluice_error *err); /* FENCED unless it is the owner */
-/* NOT_FOUND if host.json or the key's record is gone. A round cannot tell: some stores let a swap replace a missing ROOT. */
+/* NOT_FOUND if host.json, the key's record or its copy was lost; FENCED if the record has a higher term. A round cannot
+ * tell: some stores let a swap replace a missing ROOT. */
 sluice_status host_archive_check_present(const host_archive *archive, const char *key, sluice_error *err);
 /* May the primary of this term rewrite a headless archive? ALREADY_EXISTS for term 0, FENCED if a record has a higher one. */
 sluice_status host_archive_check_remains(host_archive *archive, uint64_t term, sluice_error *err);
@@ -99,6 +100,7 @@ typedef struct host_record {
     host_record_state state;
     int64_t time_us;
     host_revision revision;
+    uint64_t min_term; /* in which the copy's ROOT was written before this record, if above 1; else 0 */
     bool listed;
     pf_buffer entry; /* the caller frees it, also after a failure */
 } host_record;
@@ -144,6 +146,8 @@ typedef struct host_transfer { /* a backup or a restore */
     pf_buffer known;    /* of a restore: host_known_entry, in the order of host_trace, then the restored graphs */
     host_link *link;    /* of the current graph, if that is copied in rounds */
     bool changed;       /* a round has changed its destination, or the entry there */
+    bool repaired;      /* a lost copy has been cleared */
+    bool shares_term;   /* see co_backup_hooks */
     bool relists;       /* a graph of the directory has appeared, gone or been replaced, or its entry has */
 } host_transfer;
 
@@ -163,14 +167,14 @@ pf_id host_listed_key(const char *name);
 const host_graph_config *host_transfer_listed(const host_transfer *transfer, const char *key); /* or NULL */
 char *host_transfer_path(const host_transfer *transfer, const char *key); /* of the graph, malloc'd; NULL: no memory */
 /* host_transfer_copy through the transfer's link, which it opens if necessary. */
-sluice_status host_transfer_round(host_transfer *transfer, const char *key, const char *path, bool listed,
+sluice_status host_transfer_round(host_transfer *transfer, const host_record *record, const char *path,
                                   sluice_error *err);
 void host_link_close(host_link *link);
 /* Builds the index files that the graph's branches lack. A failure only slows reads, so it is reported and not counted. */
 void host_transfer_index(const host_transfer *transfer, const host_record *record, const char *path);
 sluice_status host_transfer_set_id(host_transfer *transfer, const pf_id *id, sluice_error *err); /* of the directory */
 /* Copies between the archive and the graph at `path`, in the transfer's direction. `listed`: NULL for a created graph. */
-sluice_status host_transfer_copy(host_transfer *transfer, const char *key, const char *path,
+sluice_status host_transfer_copy(host_transfer *transfer, const host_record *record, const char *path,
                                  const host_graph_config *listed, sluice_error *err);
 void host_hint_at_damaged_copy(const char *key, sluice_error *err);
 /* Counts and reports a graph's failure, and clears it. */
@@ -179,6 +183,7 @@ sluice_status host_transfer_check(const host_transfer *transfer, const char *ver
 void host_transfer_end(host_transfer *transfer);
 /* The first with this id, or if that is NULL with this name; else NULL. */
 const host_known_entry *host_transfer_find(const host_transfer *transfer, const char *id, const char *name);
+bool host_transfer_host_runs(const host_transfer *transfer);
 /* Calls a method of the running host for a graph; `entry` may be NULL. It sets nothing if no host runs. The result is a node of
  * *ret_reply, which the caller frees. */
 sluice_status host_transfer_ask(const host_transfer *transfer, const char *method, const char *name, const char *entry,
@@ -188,7 +193,12 @@ sluice_status host_transfer_ask(const host_transfer *transfer, const char *metho
 
 /* The earliest time of which the copy keeps a state; 0: none. */
 sluice_status host_copy_kept_since(const host_archive *archive, const char *key, int64_t *ret_us, sluice_error *err);
-sluice_status host_copy_verify(const host_archive *archive, const char *key, sluice_error *err);
+sluice_status host_copy_verify(const host_archive *archive, const host_record *record, sluice_error *err);
+
+/* ---- repair.c ---- */
+
+/* Makes the next backup a first one if the copy has lost objects. The caller owns the archive, and holds the key's lock. */
+sluice_status host_copy_repair(host_transfer *transfer, const host_record *record, sluice_error *err);
 
 /* ---- term.c ---- */
 

@@ -7,7 +7,6 @@
 #include "host/disk/entry.h"
 #include "platform/failpoint.h"
 #include "platform/s3/s3.h"
-#include "store/bucket/bucket.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,28 +15,6 @@
 /* A complete backup has recorded every removal, but other destinations have not. One that is not used for this long
  * takes the graph for lost, and keeps its copy. */
 #define TOMBSTONE_SECONDS (INT64_C(400) * 86400)
-
-/* A ROOT without a record may have outlived its objects, and no round would notice. Without it, the next backup is a first
- * one. The record follows, so this is repeated after a crash. */
-static sluice_status discard_if_damaged(host_transfer *transfer, const char *key, sluice_error *err)
-{
-    const host_archive *archive = &transfer->archive;
-    host_entry_name copy, root;
-    pf_object_request probe = {.verb = PF_OBJECT_HEAD,
-                               .key = host_entry_file(host_entry_file("graphs/", key, copy), "/" ST_BUCKET_ROOT, root)};
-    if (transfer->link) /* it remembers those objects */
-        host_link_close(transfer->link);
-    PF_TRY(pf_objects_run(archive->objects, &probe, 1, err));
-    if (probe.outcome != PF_OBJECT_DONE)
-        return SLUICE_OK;
-    const sluice_status status = host_copy_verify(archive, key, err);
-    if (status != SLUICE_CORRUPT && status != SLUICE_NOT_FOUND)
-        return status;
-    pf_error_clear(err);
-    PF_TRY(host_archive_check_writer(archive, err));
-    PF_TRY(pf_objects_delete(archive->objects, root, err));
-    return PF_FAILPOINT(HOST_BACKUP_AFTER_DELETE, err);
-}
 
 /* Leaves a record under which the copy may be written. A damaged one is replaced after the copy. */
 static sluice_status begin_record(host_transfer *transfer, const char *key, bool listed, host_record *ret_record,
@@ -48,16 +25,15 @@ static sluice_status begin_record(host_transfer *transfer, const char *key, bool
     if (status == SLUICE_OK && !listed)
         PF_TRY(host_revision_check(transfer->catalog, ret_record, err));
     if (status == SLUICE_OK && ret_record->state != HOST_DELETING)
-        return SLUICE_OK;
+        return host_copy_repair(transfer, ret_record, err);
     if (status == SLUICE_OK)
         PF_TRY(host_record_delete(archive, ret_record, err));
     else if (status != SLUICE_NOT_FOUND && status != SLUICE_CORRUPT)
         return status;
     pf_error_clear(err);
-    if (status == SLUICE_NOT_FOUND && archive->writer.term && archive->objects)
-        PF_TRY(discard_if_damaged(transfer, key, err));
     ret_record->state = HOST_NEW;
     ret_record->listed = listed;
+    PF_TRY(host_copy_repair(transfer, ret_record, err));
     return status == SLUICE_CORRUPT ? SLUICE_OK : host_record_write(archive, ret_record, err);
 }
 
@@ -102,14 +78,17 @@ static sluice_status back_up(host_transfer *transfer, const char *key, const cha
     if (!transfer->link || !transfer->link->recorded)
         PF_GOTO(status, done, begin_record(transfer, key, record.listed, &old, err));
     record.time_us = pf_wall_us();
+    record.min_term = old.min_term;
     if (transfer->link)
-        PF_GOTO(status, done, host_transfer_round(transfer, key, path, record.listed, err));
-    else if (host_transfer_copy(transfer, key, path, listed, &failure) != SLUICE_OK && !transfer->complete)
+        PF_GOTO(status, done, host_transfer_round(transfer, &record, path, err));
+    else if (host_transfer_copy(transfer, &record, path, listed, &failure) != SLUICE_OK && !transfer->complete)
         goto copied;
     PF_GOTO(status, done, PF_FAILPOINT(HOST_BACKUP_AFTER_COPY, err));
     PF_GOTO(status, done,
             listed ? host_document_encode(listed->name, NULL, NULL, &record.entry, err)
                    : read_entry(transfer->catalog, key, &record.entry, err));
+    if (transfer->archive.objects && transfer->archive.writer.term > 1)
+        record.min_term = transfer->archive.writer.term;
     transfer->changed |= old.state != HOST_COPIED || !host_entry_equal(&old.entry, &record.entry);
     if (transfer->link && !transfer->changed) /* the same text needs no request */
         record.time_us = old.time_us;
@@ -237,11 +216,12 @@ static sluice_status expire_all(host_transfer *transfer, sluice_error *err)
 }
 
 /* Of a removed graph whose files are kept. They may go at any moment, so a failure does not hold up the removal. */
-static void copy_last_commits(host_transfer *transfer, const char *key)
+static void copy_last_commits(host_transfer *transfer, const host_record *record)
 {
+    const char *key = record->key;
     char *path = host_transfer_path(transfer, key);
     sluice_error error = {0};
-    if (path && !pf_folder_is_missing(path) && host_transfer_round(transfer, key, path, false, &error) != SLUICE_OK)
+    if (path && !pf_folder_is_missing(path) && host_transfer_round(transfer, record, path, &error) != SLUICE_OK)
         host_log("warn", "copy-behind", "key=%s code=%s", key, sluice_status_name(error.code));
     host_link_close(transfer->link);
     free(path);
@@ -265,7 +245,7 @@ sluice_status host_backup_key(host_transfer *transfer, const char *key, int64_t 
     sluice_status status = host_record_read(&transfer->archive, key, &record, err);
     transfer->changed = record.state == HOST_COPIED;
     if (status == SLUICE_OK && record.state == HOST_COPIED && !record.listed)
-        copy_last_commits(transfer, key);
+        copy_last_commits(transfer, &record);
     if (status == SLUICE_OK) {
         status = expire(transfer, &record, err);
     } else if (status == SLUICE_NOT_FOUND) {
@@ -312,6 +292,10 @@ static sluice_status run(host_transfer *transfer, sluice_error *err)
     PF_TRY(host_archive_save(&transfer->archive, HOST_SAVE_TIME, err));
     if (transfer->archive.headless) /* its remains refuse a writer without a term */
         PF_TRY(host_term_begin(transfer, HOST_PRIMARY, err));
+    /* Only a start distinguishes a directory from its disk image. The copiers tidy after that. */
+    transfer->shares_term =
+        transfer->archive.writer.term && transfer->config.backup.lag_ms && !transfer->call->supervised &&
+        !host_backup_is_elsewhere(&transfer->config, transfer->call) && !host_transfer_host_runs(transfer);
     for (uint32_t i = 0; i < transfer->config.graph_count; i++)
         back_up_listed(transfer, &transfer->config.graphs[i]);
     if (transfer->catalog) {

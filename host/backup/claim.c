@@ -25,7 +25,7 @@ static sluice_status compare_rows(const host_transfer *transfer, const host_reco
     bool ahead = false;
     sluice_status status = path && copy ? SLUICE_OK : pf_fail_memory(err);
     if (status == SLUICE_OK)
-        status = co_copy_claim(copy, transfer->archive.writer.term,
+        status = co_copy_claim(copy, transfer->archive.writer.term, record->min_term,
                                record->state == HOST_COPIED && !pf_is_s3_url(path) ? path : NULL, &ahead, err);
     free(path);
     free(copy);

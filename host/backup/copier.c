@@ -135,7 +135,7 @@ static sluice_status run_key(copier_state *state, sluice_error *err)
     host_transfer *transfer = &state->transfer;
     char key[PF_ID_TEXT];
     pf_id_text(&state->task.key, key);
-    transfer->changed = transfer->relists = false;
+    transfer->changed = transfer->relists = transfer->repaired = false;
     PF_TRY(host_transfer_lock(transfer, key, err));
     char *path = host_transfer_path(transfer, key);
     sluice_status status = path ? copy_key(state, key, path, err) : pf_fail_memory(err);
@@ -146,17 +146,17 @@ static sluice_status run_key(copier_state *state, sluice_error *err)
     host_transfer_unlock(transfer, key);
     state->result.changed = transfer->changed && !state->task.tidies;
     state->result.relists = transfer->relists;
+    state->result.repaired = transfer->repaired;
     free(path);
     return status;
 }
 
-/* A host that was down while its archive was lost cannot tell whether it had been replaced. */
-static sluice_status create_archive(copier_state *state, sluice_error *err)
+/* Without host.json, not even a running host can tell whether it has been replaced. */
+static sluice_status create_archive(host_transfer *transfer, sluice_error *err)
 {
-    host_transfer *transfer = &state->transfer;
     host_standing standing;
     PF_TRY(host_standing_read(transfer->catalog, &transfer->config, &standing, err));
-    if (standing.stored && !state->task.connected)
+    if (standing.stored)
         return pf_fail(
             err, SLUICE_NOT_FOUND,
             "the backup is gone: bring it back, or run `sluice host backup` if this host is still the primary");
@@ -181,7 +181,7 @@ static sluice_status claim(copier_state *state, sluice_error *err)
     PF_TRY(host_transfer_lock_directory(transfer, err)); /* a running backup would be fenced */
     PF_TRY(host_backup_describe(transfer, err));
     if (missing)
-        PF_TRY(create_archive(state, err));
+        PF_TRY(create_archive(transfer, err));
     state->result.listed = true;
     if (unowned)
         return host_term_begin(transfer, HOST_PRIMARY, err);

@@ -385,7 +385,7 @@ static void key_ended(host_server *host, host_followed *item, const copier_slot 
         host_copy_ended(host, graph, slot->changes, slot->began_ns, failed ? &result->error : NULL);
     if (result->error.code == SLUICE_FENCED) /* only the head can tell whether the host is */
         follow->head.began_ns = 0;
-    if (result->error.code == SLUICE_NOT_FOUND && host->role == HOST_PRIMARY && item->fingerprint)
+    if ((result->error.code == SLUICE_NOT_FOUND || result->repaired) && host->role == HOST_PRIMARY && item->fingerprint)
         follow->list_ns = 0; /* the copies of idle graphs may be lost too */
     /* A failed round may have taken effect, and a round that copied nothing may follow a backup. */
     if (host->role == HOST_PRIMARY && (failed || result->changed || !slot->checks))

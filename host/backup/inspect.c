@@ -13,9 +13,9 @@ static sluice_status ignore_document(void *context, const st_node *document, slu
     return SLUICE_OK;
 }
 
-sluice_status host_copy_verify(const host_archive *archive, const char *key, sluice_error *err)
+sluice_status host_copy_verify(const host_archive *archive, const host_record *record, sluice_error *err)
 {
-    char *copy = host_archive_copy(archive, key);
+    char *copy = host_archive_copy(archive, record->key);
     op_call call = {.op = &op_verify_def, .path = copy, .each = ignore_document};
     sluice_status status = copy ? op_run(&call, err) : pf_fail_memory(err);
     if (status == SLUICE_CORRUPT && pf_detail(err, "only", &(size_t){0})) { /* a faithful copy of violated rules */
@@ -23,7 +23,9 @@ sluice_status host_copy_verify(const host_archive *archive, const char *key, slu
         status = SLUICE_OK;
     }
     if (status == SLUICE_CORRUPT || status == SLUICE_NOT_FOUND)
-        host_hint_at_damaged_copy(key, err);
+        host_hint_at_damaged_copy(record->key, err);
+    if (status == SLUICE_OK && record->min_term)
+        status = co_copy_claim(copy, 0, record->min_term, NULL, &(bool){false}, err);
     free(copy);
     return status;
 }
@@ -47,7 +49,7 @@ static void inspect_record(host_transfer *transfer, const char *key, bool verifi
     sluice_error error = {0};
     sluice_status status = host_record_load(&transfer->archive, key, &record, &document, &error);
     if (status == SLUICE_OK && document.tree && verifies)
-        status = host_copy_verify(&transfer->archive, key, &error);
+        status = host_copy_verify(&transfer->archive, &record, &error);
     if (status != SLUICE_OK) {
         host_transfer_fail(transfer, key, document.config.name ? document.config.name : key, &error);
     } else if (document.tree) {

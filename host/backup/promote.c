@@ -11,7 +11,6 @@
  * the next term. A running standby goes on fetching meanwhile, under the same locks of keys.
  */
 #include "host/backup/archive.h"
-#include "host/request/call.h"
 
 static sluice_status admit_candidate(const host_transfer *transfer, bool restores, sluice_error *err)
 {
@@ -25,9 +24,7 @@ static sluice_status admit_candidate(const host_transfer *transfer, bool restore
     PF_TRY(host_standing_read(transfer->catalog, &transfer->config, &standing, err));
     if (standing.role == HOST_STANDBY)
         return SLUICE_OK;
-    co_call *host = NULL;
-    const bool runs = co_call_open(transfer->config.socket, false, &host, &(sluice_error){0}) != SLUICE_NOT_FOUND;
-    co_call_close(host);
+    const bool runs = host_transfer_host_runs(transfer);
     if (host_standing_owns(&standing, owner)) /* it may be an old snapshot, or a twin */
         return runs ? SLUICE_OK
                     : host_standby_hold(transfer, &standing, !restores || transfer->config.backup.lag_ms == 0, err);

@@ -90,7 +90,7 @@ static sluice_status notify_host(const host_transfer *transfer, const char *name
 static sluice_status copy_back(host_transfer *transfer, const host_record *record, const char *path,
                                const host_graph_config *listed, sluice_error *err)
 {
-    PF_TRY(host_transfer_copy(transfer, record->key, path, listed, err));
+    PF_TRY(host_transfer_copy(transfer, record, path, listed, err));
     host_transfer_index(transfer, record, path);
     return PF_FAILPOINT(HOST_RESTORE_AFTER_COPY, err);
 }

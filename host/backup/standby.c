@@ -220,13 +220,13 @@ static sluice_status fetch_files(host_transfer *transfer, const host_record *rec
         PF_TRY(examine(transfer, record->key, path, &state, err));
     if (state == LOCAL_WRITTEN)
         PF_TRY(remove_stamp(path, err));
-    sluice_status status = state == LOCAL_AHEAD ? SLUICE_ALREADY_EXISTS
-                                                : host_transfer_round(transfer, record->key, path, record->listed, err);
+    sluice_status status =
+        state == LOCAL_AHEAD ? SLUICE_ALREADY_EXISTS : host_transfer_round(transfer, record, path, err);
     if (status == SLUICE_ALREADY_EXISTS && state != LOCAL_ABSENT) {
         pf_error_clear(err);
         PF_TRY(set_aside(transfer, record->key, path, err));
         state = LOCAL_ABSENT;
-        status = host_transfer_round(transfer, record->key, path, record->listed, err);
+        status = host_transfer_round(transfer, record, path, err);
     }
     PF_TRY(status);
     if (state == LOCAL_ABSENT)
@@ -315,12 +315,12 @@ static sluice_status drop(host_transfer *transfer, const host_record *record, co
     return has_entry ? host_entry_remove(transfer->catalog, key, err) : st_remove_tree(transfer->catalog, key, err);
 }
 
-static sluice_status raise_copy(const host_archive *archive, const char *key, const char *path,
+static sluice_status raise_copy(const host_archive *archive, const host_record *record, const char *path,
                                 co_copy_state *ret_state, sluice_error *err)
 {
-    char *copy = host_archive_copy(archive, key);
-    sluice_status status =
-        copy ? co_copy_raise_term(copy, archive->writer.term, path, ret_state, err) : pf_fail_memory(err);
+    char *copy = host_archive_copy(archive, record->key);
+    sluice_status status = copy ? co_copy_raise_term(copy, archive->writer.term, record->min_term, path, ret_state, err)
+                                : pf_fail_memory(err);
     free(copy);
     return status == SLUICE_OK ? PF_FAILPOINT(HOST_PROMOTE_AFTER_RAISE, err) : status;
 }
@@ -330,7 +330,7 @@ static sluice_status keep(host_transfer *transfer, const host_record *record, co
 {
     co_copy_state state = CO_COPY_UNFINISHED;
     if (transfer->archive.writer.term)
-        PF_TRY(raise_copy(&transfer->archive, record->key, path, &state, err));
+        PF_TRY(raise_copy(&transfer->archive, record, path, &state, err));
     transfer->call->report.graphs++;
     return state == CO_COPY_DIFFERS ? fetch_files(transfer, record, path, err) : SLUICE_OK;
 }
@@ -397,7 +397,7 @@ sluice_status host_standby_fetch(host_transfer *transfer, const char *key, sluic
     sluice_status status;
     PF_GOTO(status, done, read_record(transfer, key, &record, &missing, err));
     if (archive->writer.term && !missing && record.state != HOST_DELETING)
-        PF_GOTO(status, done, raise_copy(archive, key, local ? path : NULL, &state, err));
+        PF_GOTO(status, done, raise_copy(archive, &record, local ? path : NULL, &state, err));
     if (!listed && !record.listed)
         PF_GOTO(status, done, fetch_created(transfer, &record, path, state == CO_COPY_CURRENT, err));
     else if (listed && local && record.state == HOST_COPIED && state != CO_COPY_CURRENT)

@@ -9,6 +9,7 @@
 #include "ops/indexes.h"
 #include "platform/s3/s3.h"
 #include "platform/volume/allowance.h"
+#include "store/bucket/owner.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -210,15 +211,16 @@ static co_owner_check owner_check(host_transfer *transfer)
 }
 
 /* A graph's own AWS profile applies to its side of the copy only. */
-sluice_status host_transfer_copy(host_transfer *transfer, const char *key, const char *path,
+sluice_status host_transfer_copy(host_transfer *transfer, const host_record *record, const char *path,
                                  const host_graph_config *listed, sluice_error *err)
 {
     const bool restores = transfer->restores;
-    const char *profile = listed ? listed->aws_profile : NULL;
+    const char *key = record->key, *profile = listed ? listed->aws_profile : NULL;
     char *copy = host_archive_copy(&transfer->archive, key);
-    op_backup_watch watch = {.hooks.compact = !listed};
+    op_backup_watch watch = {.hooks = {.compact = !listed, .shares_term = transfer->shares_term}};
     op_call call = {.op = &op_backup_watched_def, .path = restores ? copy : path, .context = &watch};
     watch.hooks.term = transfer->archive.writer.term;
+    watch.hooks.min_term = record->min_term;
     transfer->complete = false;
     if (!copy)
         return pf_fail_memory(err);
@@ -236,6 +238,8 @@ sluice_status host_transfer_copy(host_transfer *transfer, const char *key, const
         host_hint_at_restore(err);
     else if (status == SLUICE_NOT_FOUND)
         pf_hint(err, "the backup lacks this copy: if the host has the graph, back up again");
+    if (status == SLUICE_OK && restores)
+        status = st_bucket_require_term(st_graph_volume(call.graph), record->min_term, err);
     if (status == SLUICE_OK)
         status = op_run(&call, err);
     pf_s3_use_profile(NULL);
@@ -251,28 +255,30 @@ sluice_status host_transfer_copy(host_transfer *transfer, const char *key, const
     return status;
 }
 
-static sluice_status open_link(host_transfer *transfer, const char *key, const char *path, bool listed,
-                               sluice_error *err)
+static sluice_status open_link(host_transfer *transfer, const host_record *record, const char *path, sluice_error *err)
 {
     const bool restores = transfer->restores;
-    const co_backup_hooks hooks = {.compact = !listed,
+    const co_backup_hooks hooks = {.compact = !record->listed,
+                                   .min_term = record->min_term,
                                    .owner = owner_check(transfer),
                                    .drops_past = !restores,
                                    .fetches = restores,
                                    .term = restores ? 0 : transfer->archive.writer.term,
                                    .keep_seconds = restores ? 0 : transfer->config.backup.keep_seconds};
     host_link *link = transfer->link;
-    char *copy = host_archive_copy(&transfer->archive, key);
+    char *copy = host_archive_copy(&transfer->archive, record->key);
     const char *from = restores ? copy : path;
     sluice_status status =
         copy ? op_graph_open(from, restores ? PF_READ : PF_WRITE, &link->source, err) : pf_fail_memory(err);
+    if (status == SLUICE_OK && restores)
+        status = st_bucket_require_term(st_graph_volume(link->source), record->min_term, err);
     if (status == SLUICE_OK)
         status = co_follower_open(link->source, from, restores ? path : copy, hooks, &link->follower, err);
     free(copy);
     return status;
 }
 
-sluice_status host_transfer_round(host_transfer *transfer, const char *key, const char *path, bool listed,
+sluice_status host_transfer_round(host_transfer *transfer, const host_record *record, const char *path,
                                   sluice_error *err)
 {
     host_link *link = transfer->link;
@@ -280,7 +286,7 @@ sluice_status host_transfer_round(host_transfer *transfer, const char *key, cons
     if (link->source && !transfer->restores &&
         pf_volume_check_identity(st_graph_volume(link->source), NULL) != SLUICE_OK)
         host_link_close(link);
-    sluice_status status = link->follower ? SLUICE_OK : open_link(transfer, key, path, listed, err);
+    sluice_status status = link->follower ? SLUICE_OK : open_link(transfer, record, path, err);
     if (status == SLUICE_OK)
         status = co_follower_round(link->follower, &report, err);
     /* Unlike a ROOT, a directory does not show that it was deleted and made again. */
@@ -364,6 +370,14 @@ const host_known_entry *host_transfer_find(const host_transfer *transfer, const 
         if (strcmp(id ? all[i].id : all[i].name, id ? id : name) == 0)
             return &all[i];
     return NULL;
+}
+
+bool host_transfer_host_runs(const host_transfer *transfer)
+{
+    co_call *host = NULL;
+    const bool runs = co_call_open(transfer->config.socket, false, &host, &(sluice_error){0}) != SLUICE_NOT_FOUND;
+    co_call_close(host);
+    return runs;
 }
 
 sluice_status host_transfer_ask(const host_transfer *transfer, const char *method, const char *name, const char *entry,

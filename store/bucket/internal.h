@@ -111,6 +111,7 @@ typedef struct bk_volume {
     bool fresh;
     bool is_backup; /* store/bucket/owner.h */
     st_term term;
+    uint64_t min_term;
     bool has_turn; /* `root` is this handle's request for a turn */
     bool in_transaction, changed, expires;
     bool missed; /* the transaction did not find an object, perhaps because its ROOT is old */

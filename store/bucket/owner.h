@@ -4,6 +4,8 @@
 
 #include "platform/volume/volume.h"
 
+#define ST_BUCKET_CLAIM "CLAIM" /* precedes the files of a graph; no swap brings it back */
+
 typedef struct st_term {
     bool guarded; /* only backups may write; true if `number` is not 0 */
     uint64_t number;
@@ -17,6 +19,12 @@ void st_bucket_own(pf_volume *volume, st_term term);
 sluice_status st_bucket_check_term(const pf_volume *volume, sluice_error *err); /* st_term_check for this handle */
 /* Swaps ROOT, or creates an empty one, until it has the handle's term. */
 sluice_status st_bucket_store_term(pf_volume *volume, pf_deadline deadline, sluice_error *err);
+/* Some stores let a late swap recreate a lost ROOT. NOT_FOUND, now and at each later read, for one of an owner before
+ * `min_term`. Accepts any volume. */
+sluice_status st_bucket_require_term(pf_volume *volume, uint64_t min_term, sluice_error *err);
+/* Replaces ROOT as last read with an empty one that has the handle's term, or fails. Other handles become FENCED. The
+ * caller can then only close this one. */
+sluice_status st_bucket_clear(pf_volume *volume, sluice_error *err);
 
 void st_bucket_forget_objects(pf_volume *volume); /* the listing of st_bucket_list_objects */
 

@@ -13,7 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define CLAIM     "CLAIM"
+#define CLAIM     ST_BUCKET_CLAIM
 #define TRIES_MAX 8u
 
 static sluice_status refuse_object(void *context, const pf_object_entry *entry, sluice_error *err)

@@ -25,6 +25,16 @@ typedef enum swap_result { SWAP_FAILED, SWAP_WON, SWAP_LOST, SWAP_UNKNOWN } swap
 
 /* ---- reading ---- */
 
+static sluice_status check_min_term(const bk_volume *bucket, const bk_header *header, sluice_error *err)
+{
+    if (header->fence <= 1 || header->fence > bucket->min_term)
+        return SLUICE_OK;
+    pf_fail(err, SLUICE_NOT_FOUND, "the copy was lost, and a replaced host has left an earlier state in its place");
+    pf_hint(err,
+            "run `sluice host backup` at the primary; if that is lost, `sluice backup GRAPH DEST` saves this state");
+    return SLUICE_NOT_FOUND;
+}
+
 /* A missing ROOT reads as sequence 0. */
 static sluice_status fetch(bk_volume *bucket, bk_root *ret_root, sluice_error *err)
 {
@@ -39,11 +49,15 @@ static sluice_status fetch(bk_volume *bucket, bk_root *ret_root, sluice_error *e
     pf_buffer_free(&bytes);
     PF_TRY(status);
     memcpy(ret_root->etag, get.etag, sizeof get.etag);
-    if (known->sequence == 0 ||
-        (ret_root->header.origin == known->origin && ret_root->header.sequence >= known->sequence))
-        return SLUICE_OK;
-    pf_buffer_free(&ret_root->body);
-    return pf_fail(err, SLUICE_FENCED, "the graph was removed, replaced or set back since it was opened");
+    const bk_header *read = &ret_root->header;
+    if (known->sequence > 0 &&
+        (read->origin != known->origin || read->sequence < known->sequence || read->fence < known->fence))
+        status = pf_fail(err, SLUICE_FENCED, "the graph was removed, replaced or set back since it was opened");
+    else
+        status = check_min_term(bucket, read, err);
+    if (status != SLUICE_OK)
+        pf_buffer_free(&ret_root->body);
+    return status;
 }
 
 static sluice_status load_tree(bk_volume *bucket, const bk_root *root, sluice_error *err)
@@ -161,6 +175,14 @@ sluice_status st_bucket_check_term(const pf_volume *volume, sluice_error *err)
 {
     const bk_volume *bucket = (const bk_volume *)volume;
     return st_term_check(st_bucket_term(volume), bucket->is_backup ? &bucket->term : NULL, err);
+}
+
+sluice_status st_bucket_require_term(pf_volume *volume, uint64_t min_term, sluice_error *err)
+{
+    if (!st_is_bucket(volume))
+        return SLUICE_OK;
+    bk_of(volume)->min_term = min_term;
+    return check_min_term(bk_of(volume), &bk_of(volume)->root.header, err);
 }
 
 /* ---- swapping ---- */
@@ -328,6 +350,21 @@ sluice_status st_bucket_store_term(pf_volume *volume, pf_deadline deadline, slui
         }
     }
     return st_bucket_check_term(&bucket->base, err);
+}
+
+/* The sequence goes on, so that a late collection takes no new image for garbage. */
+sluice_status st_bucket_clear(pf_volume *volume, sluice_error *err)
+{
+    bk_volume *bucket = bk_of(volume);
+    bk_root newer = {0};
+    swap_result result;
+    PF_ASSERT(bucket->term.guarded && !bucket->in_transaction && !bucket->files);
+    bk_tree_replace(&bucket->tree, &(bk_tree){0});
+    bucket->changed = true;
+    bucket->root.header.origin = pf_random_u64();
+    const sluice_status status = swap(bucket, 0, &result, &newer, err);
+    pf_buffer_free(&newer.body);
+    return status == SLUICE_OK && result != SWAP_WON ? fail_contended(err) : status;
 }
 
 /* ---- transactions ---- */

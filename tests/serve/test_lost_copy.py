@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A primary rewrites a lost copy before it acknowledges from it, and other hosts neither take nor hide changes."""
+"""Only `host backup` at the last owner rewrites a lost backup, and other hosts neither take nor hide changes."""
 
 import os
 import threading
@@ -7,6 +7,7 @@ import unittest
 
 import support.package  # noqa: F401
 from machines import Machine, MachinesTest
+from serving import insert
 from support.program import TIMEOUT, main
 from test_fencing import path_of, write
 
@@ -28,9 +29,10 @@ class LostCopy(MachinesTest):
         a.command("optimize", path_of(a))  # moves rows out of ROOT
         self.assertEqual(write(a, token, 2), "ok")
         for key, loss in enumerate((("",), ("", "ROOT"), ("", "host.json"), ("host.json",)), 3):
-            a.freeze()
+            a.end()
             self.lose(*loss)
-            a.wake()
+            a.run_host("backup")
+            a.boot()
             self.assertEqual(write(a, token, key), "ok", a.read("log"))
             self.assertIn("backup/host.json", self.server.sizes(self.bucket), loss)
             self.assertIn("t", [copy["graph"] for copy in b.run_host("verify").document["copies"]], loss)
@@ -44,6 +46,10 @@ class LostCopy(MachinesTest):
         a, b, token = self.pair(destination=self.path("backup"))
         a.tenant("idle", 7)
         os.rename(self.path("backup"), self.path("gone"))
+        a.send("POST", "mutate", insert(3), graph="t", token=token)
+        a.until("it reports the loss", lambda: "the backup is gone" in a.read("log"))
+        self.assertFalse(os.path.exists(self.path("backup/host.json")))
+        a.run_host("backup")
         self.assertEqual(write(a, token, 2), "ok")
         a.end()
         self.assertEqual(b.run_host("verify").document["graphs"], 2)

@@ -226,6 +226,7 @@ class Standby(MachinesTest):
         a.freeze()
         shutil.rmtree(self.path("backup"))
         a.wake()
+        a.run_host("backup")
         write(a, "t", token, 2)
         self.follows(b, "t", token, [1, 2])
         self.follows(b, "idle", idle, [7])

@@ -36,7 +36,7 @@ static sluice_status run(driver *own, const char *command, uint64_t *ret_number,
     co_backup_report report;
     co_copy_state state = CO_COPY_UNFINISHED;
     if (strcmp(command, "raise\n") == 0) {
-        PF_TRY(co_copy_raise_term(own->copy, own->term, own->source, &state, err));
+        PF_TRY(co_copy_raise_term(own->copy, own->term, 0, own->source, &state, err));
         *ret_number = state;
         return SLUICE_OK;
     }
