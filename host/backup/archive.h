@@ -147,6 +147,7 @@ typedef struct host_transfer { /* a backup or a restore */
     host_link *link;    /* of the current graph, if that is copied in rounds */
     bool changed;       /* a round has changed its destination, or the entry there */
     bool repaired;      /* a lost copy has been cleared */
+    bool lost_head;     /* the directory has owned the archive, whose host.json is gone */
     bool shares_term;   /* see co_backup_hooks */
     bool relists;       /* a graph of the directory has appeared, gone or been replaced, or its entry has */
 } host_transfer;
@@ -221,7 +222,8 @@ sluice_status host_standing_read(pf_volume *catalog, const host_config *config, 
 sluice_status host_standing_write(const host_transfer *transfer, const host_standing *standing, sluice_error *err);
 /* ALREADY_EXISTS if the archive is another directory's. */
 sluice_status host_term_check_directory(const host_transfer *transfer, sluice_error *err);
-/* Sets the archive's writer. FENCED unless the directory may write there; it then stays fenced. */
+sluice_status host_fail_lost_head(sluice_error *err);
+/* Sets the archive's writer, and lost_head. FENCED unless the directory may write there; it then stays fenced. */
 sluice_status host_term_resume(host_transfer *transfer, sluice_error *err);
 /* Makes the directory the archive's owner in a new term, with this role. A claim stores that term later. */
 sluice_status host_term_begin(host_transfer *transfer, host_server_role role, sluice_error *err);

@@ -280,6 +280,8 @@ static sluice_status run(host_transfer *transfer, sluice_error *err)
     int64_t began_us = pf_wall_us();
     PF_TRY(host_transfer_begin(transfer, err));
     PF_TRY(host_term_resume(transfer, err));
+    if (transfer->lost_head && transfer->call->scheduled)
+        return host_fail_lost_head(err);
     if (transfer->archive.owner.previous) { /* the term may be a twin's */
         pf_fail(err, SLUICE_WRITER_BUSY, "a starting host has not finished taking the backup over");
         pf_hint(err, "wait for it; if it has stopped, run `sluice host promote` while this host is stopped");
@@ -290,7 +292,7 @@ static sluice_status run(host_transfer *transfer, sluice_error *err)
         return SLUICE_OK;
     PF_TRY(host_backup_describe(transfer, err));
     PF_TRY(host_archive_save(&transfer->archive, HOST_SAVE_TIME, err));
-    if (transfer->archive.headless) /* its remains refuse a writer without a term */
+    if (transfer->lost_head) /* without a term, remains would refuse it, and a replaced host could take the archive */
         PF_TRY(host_term_begin(transfer, HOST_PRIMARY, err));
     /* Only a start distinguishes a directory from its disk image. The copiers tidy after that. */
     transfer->shares_term =

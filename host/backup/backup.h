@@ -19,6 +19,7 @@ typedef struct host_backup_call {
     /* Called for each graph that fails; the others are still copied. `key` names it in the archive. */
     void (*failed)(const char *key, const char *name, const sluice_error *error);
     bool supervised;           /* backup: the supervisor runs it, and records the outcome itself */
+    bool scheduled;            /* backup: no operator has asked for it */
     uint64_t fresh_seconds;    /* backup: do nothing if a complete one began less than this long ago */
     const char *graph, *name;  /* restore: only this graph, and its new name; each may be NULL */
     int64_t at_us;             /* restore: that graph as it was at this time; 0: its newest state */

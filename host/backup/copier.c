@@ -151,16 +151,11 @@ static sluice_status run_key(copier_state *state, sluice_error *err)
     return status;
 }
 
-/* Without host.json, not even a running host can tell whether it has been replaced. */
 static sluice_status create_archive(host_transfer *transfer, sluice_error *err)
 {
     host_standing standing;
     PF_TRY(host_standing_read(transfer->catalog, &transfer->config, &standing, err));
-    if (standing.stored)
-        return pf_fail(
-            err, SLUICE_NOT_FOUND,
-            "the backup is gone: bring it back, or run `sluice host backup` if this host is still the primary");
-    return host_archive_save(&transfer->archive, HOST_SAVE_TIME, err);
+    return standing.stored ? host_fail_lost_head(err) : host_archive_save(&transfer->archive, HOST_SAVE_TIME, err);
 }
 
 static sluice_status claim(copier_state *state, sluice_error *err)
@@ -236,7 +231,9 @@ static sluice_status read_changes(copier_state *state, sluice_error *err)
     if (archive->volume)
         PF_TRY(pf_volume_check_identity(archive->volume, err));
     PF_TRY(host_standby_enter(&state->transfer, &standing, err));
-    if (archive->owner.term < seen->owner.term)
+    /* A term gets a second owner only if a replaced host has rewritten a lost archive. */
+    if (archive->owner.term < seen->owner.term ||
+        (archive->owner.term == seen->owner.term && !pf_id_equal(&archive->owner.id, &seen->owner.id)))
         return pf_fail(err, SLUICE_ALREADY_EXISTS,
                        "the backup has gone back to an earlier term: restart the standby to follow it anyway");
     result->view = (host_view){archive->owner, changes->since, archive->time_us};

@@ -32,6 +32,7 @@ static _Noreturn void become_backup(host_server *host, int channel)
                              .archive = config->destination,
                              .failed = log_failure,
                              .supervised = true,
+                             .scheduled = !host->backups.requested,
                              .fresh_seconds =
                                  host->backups.requested || host->backup_failed ? 0 : config->every_seconds};
     backup_result result = {0};

@@ -135,6 +135,13 @@ sluice_status host_term_check_directory(const host_transfer *transfer, sluice_er
     return SLUICE_ALREADY_EXISTS;
 }
 
+/* Without host.json, not even a running host can tell whether it has been replaced. Only an operator can. */
+sluice_status host_fail_lost_head(sluice_error *err)
+{
+    return pf_fail(err, SLUICE_NOT_FOUND,
+                   "the backup is gone: bring it back, or run `sluice host backup` if this host is still the primary");
+}
+
 sluice_status host_term_resume(host_transfer *transfer, sluice_error *err)
 {
     host_archive *archive = &transfer->archive;
@@ -143,6 +150,7 @@ sluice_status host_term_resume(host_transfer *transfer, sluice_error *err)
     PF_TRY(host_term_check_directory(transfer, err));
     PF_TRY(host_standing_read(transfer->catalog, &transfer->config, &standing, err));
     const bool was_owner = standing.stored && standing.role == HOST_PRIMARY && !elsewhere;
+    transfer->lost_head = was_owner && !archive->configuration;
     if (archive->headless)
         PF_TRY(host_archive_check_remains(archive, was_owner ? standing.owner.term : 0, err));
     if (archive->owner.term && !host_standing_owns(&standing, &archive->owner)) {

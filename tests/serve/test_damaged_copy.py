@@ -12,6 +12,7 @@ from serving import insert
 from support.program import TIMEOUT, main
 from support.s3_proxy import Request
 from test_fencing import path_of, write
+from test_lost_copy import write_until_copied
 
 long_only = unittest.skipUnless(os.environ.get("SLUICE_LONG"), "a variant of a case that always runs")
 
@@ -35,8 +36,7 @@ class DamagedCopy(MachinesTest):
         return self.machine(lag_seconds=0.1, acknowledge="copied")
 
     def copied(self, machine: Machine, key: int) -> None:
-        """Writes a row. If a slow repair outlasts the reply, the refusal of a retry acknowledges it."""
-        machine.until("it is copied", lambda: write(machine, self.token, key) in ("ok", "KEY_CONFLICT"))
+        write_until_copied(machine, self.token, key)
 
     def lose(self, *prefixes: str) -> None:
         for prefix in prefixes:

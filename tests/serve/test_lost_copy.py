@@ -12,6 +12,11 @@ from support.program import TIMEOUT, main
 from test_fencing import path_of, write
 
 
+def write_until_copied(machine: Machine, token: str, key: int) -> None:
+    """If a slow repair outlasts the reply, the refusal of a retry acknowledges the row."""
+    machine.until("it is copied", lambda: write(machine, token, key) in ("ok", "KEY_CONFLICT"))
+
+
 class LostCopy(MachinesTest):
     def pair(self, **backup: str) -> tuple[Machine, Machine, str]:
         a, b = (self.machine(lag_seconds=0.1, acknowledge="copied", **backup) for _ in range(2))
@@ -50,9 +55,29 @@ class LostCopy(MachinesTest):
         a.until("it reports the loss", lambda: "the backup is gone" in a.read("log"))
         self.assertFalse(os.path.exists(self.path("backup/host.json")))
         a.run_host("backup")
-        self.assertEqual(write(a, token, 2), "ok")
+        write_until_copied(a, token, 2)
         a.end()
         self.assertEqual(b.run_host("verify").document["graphs"], 2)
+
+    def test_a_schedule_rewrites_only_a_backup_that_had_no_owner(self) -> None:
+        for name, settings in ("periodic", {}), ("continuous", {"lag_seconds": 0.1}):
+            a, head = self.machine(destination=self.path(name), every_seconds=1, **settings), f"{name}/host.json"
+            a.boot()
+            a.until("it is backed up", lambda a=a: "backup-ended code=OK" in a.read("log"))
+            os.rename(self.path(name), self.path(name + "-gone"))
+            ended = a.read("log").count("backup-ended")  # the next may have begun before the loss
+            a.until("it tries again", lambda a=a, ended=ended: a.read("log").count("backup-ended") > ended + 1)
+            self.assertEqual(os.path.exists(self.path(head)), name == "periodic", a.read("log"))
+            a.end()
+
+    def test_a_rewritten_backup_still_fences_a_replaced_host(self) -> None:
+        a, b, token = self.pair()
+        a.end()
+        b.run_host("restore", "--take-over")
+        self.lose("")
+        b.run_host("backup")
+        a.boot()
+        self.assertEqual(write(a, token, 2), "FENCED")
 
     def test_only_the_last_owner_repairs_remains_even_after_a_kill(self) -> None:
         a, b, _ = self.pair()
