@@ -4,7 +4,8 @@
 #include "cli/error.h"
 #include "cli/render.h"
 #include "host/backup/backup.h"
-#include "store/schema/scalar.h"
+#include "host/failover/failover.h"
+#include "store/value/scalar.h"
 #include <string.h>
 
 enum { HOST_CONFIG, HOST_GRAPH, HOST_AS, HOST_AT, HOST_TAKE_OVER, HOST_OPTIONS };

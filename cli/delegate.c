@@ -3,7 +3,7 @@
 #include "ops/op.h"
 #include "platform/failpoint.h"
 #include "platform/process/watch.h"
-#include "store/schema/scalar.h"
+#include "store/value/scalar.h"
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>

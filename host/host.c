@@ -6,11 +6,12 @@
  */
 #include "host/api/server.h"
 #include "host/backup/backup.h"
-#include "host/backup/follow.h"
 #include "host/base/audit.h"
 #include "host/bolt/tls.h"
 #include "host/catalog/catalog.h"
 #include "host/control/control.h"
+#include "host/copier/follow.h"
+#include "host/copier/schedule.h"
 #include "host/disk/bucket.h"
 #include "host/disk/usage.h"
 #include "host/monitor/monitor.h"

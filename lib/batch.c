@@ -6,7 +6,7 @@
  */
 #include "lib/batch.h"
 #include "store/format/json.h"
-#include "store/schema/value.h"
+#include "store/value/value.h"
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,10 +1,10 @@
 /*
- * Differences and change feeds, over store/read/diff.h and feed.h.
+ * Differences and change feeds, over store/diff/diff.h and feed.h.
  */
 #include "lib/handle.h"
 #include "ops/history/diff.h"
-#include "store/read/feed.h"
-#include "store/read/row_json.h"
+#include "store/feed/feed.h"
+#include "store/feed/row_json.h"
 #include <stdlib.h>
 
 _Static_assert(SLUICE_CURSOR_TEXT == ST_CURSOR_TEXT, "a cursor as text");

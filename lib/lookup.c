@@ -5,9 +5,9 @@
 #include "lib/value.h"
 #include "platform/array.h"
 #include "platform/check.h"
-#include "store/read/element_text.h"
-#include "store/read/links.h"
-#include "store/schema/scalar.h"
+#include "store/edges/links.h"
+#include "store/labels/element_text.h"
+#include "store/value/scalar.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,9 +1,9 @@
 /*
- * Scans as Arrow C streams (store/read/scan_stream.c does the work); a stream holds its snapshot.
+ * Scans as Arrow C streams (store/labels/scan_stream.c does the work); a stream holds its snapshot.
  */
 #include "lib/snapshot.h"
 #include "platform/event.h"
-#include "store/read/split.h"
+#include "store/labels/split.h"
 
 /* A stream has no warnings, so this one goes to the log. */
 static sluice_status warn_of_omitted(sluice_snapshot *snapshot, st_source *source, sluice_error *err)

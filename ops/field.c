@@ -1,7 +1,7 @@
 #include "ops/field.h"
 #include "platform/check.h"
 #include "platform/digest.h"
-#include "store/schema/scalar.h"
+#include "store/value/scalar.h"
 #include <stdio.h>
 #include <string.h>
 

@@ -1,5 +1,5 @@
 /*
- * Salvage (ops/salvage.h): the rows that store/read/salvage.c finds are written as Arrow into nameless files, and
+ * Salvage (ops/salvage.h): the rows that store/verify/salvage.c finds are written as Arrow into nameless files, and
  * loaded into a new graph by an ordinary load that leaves out what breaks a rule. So what comes out is an ordinary
  * graph, and nothing is in it that its rules do not allow.
  */

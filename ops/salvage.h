@@ -5,7 +5,7 @@
 #define OPS_SALVAGE_H
 
 #include "adapters/load/load.h"
-#include "store/read/salvage.h"
+#include "store/verify/salvage.h"
 
 typedef struct co_salvage_request {
     const char *graph;  /* path */

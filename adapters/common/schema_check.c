@@ -4,7 +4,7 @@
  */
 #include "adapters/common/schema_check.h"
 #include "platform/check.h"
-#include "store/read/extra_scan.h"
+#include "store/labels/extra_scan.h"
 #include "store/read/key_text.h"
 #include "store/read/semi_join.h"
 #include "worker/ingest/check.h"

@@ -3,7 +3,7 @@
  */
 #include "adapters/common/schema_check.h"
 #include "platform/check.h"
-#include "store/read/extra_scan.h"
+#include "store/labels/extra_scan.h"
 #include "store/schema/convert.h"
 
 static uint64_t count_rows(const st_snapshot *base, const st_type_def *type)

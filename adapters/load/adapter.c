@@ -22,7 +22,7 @@
 #include "coord/effects.h"
 #include "coord/stages/validate.h"
 #include "store/graph/transaction.h"
-#include "store/read/rule_check.h"
+#include "store/rules/rule_check.h"
 
 static sluice_status stage_payload(void *context, co_write *write, sluice_error *err)
 {

@@ -3,8 +3,8 @@
  */
 #include "adapters/load/load_redo.h"
 #include "adapters/common/deletes.h"
+#include "store/diff/touched.h"
 #include "store/read/row_cursor.h"
-#include "store/read/touched.h"
 #include "worker/load/complete.h"
 
 #define TOUCHED_COST 8u /* a touched row costs about as much as this many rows of a full pass */

@@ -7,7 +7,7 @@
 #include "adapters/load/load_carried.h"
 #include "store/format/json.h"
 #include "store/format/utf8.h"
-#include "store/schema/scalar.h"
+#include "store/value/scalar.h"
 #include "worker/load/whole.h"
 
 #define WINDOW ((uint64_t)1 << 15) /* rows whose refusals are in memory at once */

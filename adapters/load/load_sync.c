@@ -12,7 +12,7 @@
  */
 #include "adapters/load/load_sync.h"
 #include "adapters/load/load_redo.h"
-#include "store/read/extra_scan.h"
+#include "store/labels/extra_scan.h"
 #include "store/read/semi_join.h"
 #include "worker/load/complete.h"
 #include <stdio.h>

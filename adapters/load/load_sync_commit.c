@@ -15,7 +15,7 @@
 #include "adapters/load/load_carried.h"
 #include "adapters/load/load_sync.h"
 #include "platform/join.h"
-#include "store/read/extra_scan.h"
+#include "store/labels/extra_scan.h"
 #include "store/read/row_cursor.h"
 #include <inttypes.h>
 #include <stdio.h>

@@ -3,7 +3,7 @@
 #include "adapters/merge/merge_named.h"
 #include "store/fragment/row_block.h"
 #include "store/graph/schemas.h"
-#include "store/read/extra_scan.h"
+#include "store/labels/extra_scan.h"
 #include "store/schema/equality.h"
 #include "store/schema/merge.h"
 #include "store/state/workspace.h"

@@ -9,7 +9,7 @@
 #include "adapters/merge/merge_job.h"
 #include "platform/check.h"
 #include "store/read/key_text.h"
-#include "store/read/rule_check.h"
+#include "store/rules/rule_check.h"
 #include "worker/ingest/check.h"
 #include <stdio.h>
 #include <stdlib.h>

@@ -5,8 +5,8 @@
 #include "platform/check.h"
 #include "store/format/json.h"
 #include "store/fragment/fragment_format.h"
+#include "store/labels/rule_values.h"
 #include "store/read/key_text.h"
-#include "store/read/rule_values.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -7,8 +7,8 @@
  */
 #include "adapters/merge/merge_job.h"
 #include "platform/check.h"
+#include "store/feed/row_json.h"
 #include "store/read/key_text.h"
-#include "store/read/row_json.h"
 #include "store/schema/extra.h"
 #include "store/schema/grow.h"
 #include <stdio.h>

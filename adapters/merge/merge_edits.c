@@ -14,7 +14,7 @@
 #include "coord/stages/validate.h"
 #include "platform/check.h"
 #include "store/graph/schemas.h"
-#include "store/read/rule_check.h"
+#include "store/rules/rule_check.h"
 #include <inttypes.h>
 #include <stdio.h>
 

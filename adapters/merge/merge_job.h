@@ -36,7 +36,7 @@
 #include "platform/arena.h"
 #include "platform/array.h"
 #include "platform/number_map.h"
-#include "store/read/diff.h"
+#include "store/diff/diff.h"
 #include "store/read/semi_join.h"
 #include "store/schema/evolve.h"
 #include "store/schema/labels.h"

@@ -17,7 +17,7 @@
  */
 #include "adapters/merge/merge_named.h"
 #include "adapters/merge/merge_twins.h"
-#include "store/read/rule_values.h"
+#include "store/labels/rule_values.h"
 #include "store/schema/merge_renames.h"
 #include "store/schema/renames.h"
 

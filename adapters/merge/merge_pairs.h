@@ -4,7 +4,7 @@
 #ifndef ADAPTERS_MERGE_MERGE_PAIRS_H
 #define ADAPTERS_MERGE_MERGE_PAIRS_H
 
-#include "store/read/diff.h"
+#include "store/diff/diff.h"
 
 /* Fills an empty array for st_diff_options. It stays empty only if there are no such twins in the types of `to`. The
  * caller frees it, also on failure. */

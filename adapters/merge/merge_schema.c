@@ -13,7 +13,7 @@
 #include "platform/check.h"
 #include "platform/reason.h"
 #include "store/graph/transaction.h"
-#include "store/read/extra_scan.h"
+#include "store/labels/extra_scan.h"
 #include "store/read/key_text.h"
 #include "store/schema/large.h"
 #include "store/schema/merge.h"

@@ -3,7 +3,7 @@
 #include "adapters/common/deletes.h"
 #include "adapters/merge/merge_pairs.h"
 #include "store/arrow/list.h"
-#include "store/read/element_text.h"
+#include "store/labels/element_text.h"
 #include "store/schema/placement.h"
 #include <stdio.h>
 

@@ -15,7 +15,7 @@
 #include "platform/check.h"
 #include "platform/process/memory.h"
 #include "store/schema/pattern_ids.h"
-#include "store/schema/value.h"
+#include "store/value/value.h"
 #include <stdlib.h>
 
 #define MEMORY_PART 8u /* of the process's */

@@ -8,7 +8,7 @@
 #include "adapters/registry.h"
 #include "platform/check.h"
 #include "store/format/json.h"
-#include "store/read/rule_check.h"
+#include "store/rules/rule_check.h"
 #include <string.h>
 
 static const char *display_name(const co_mutate_options *options)

@@ -8,7 +8,7 @@
 #include "store/schema/extra.h"
 #include "store/schema/grow.h"
 #include "store/schema/nearest.h"
-#include "store/schema/value.h"
+#include "store/value/value.h"
 #include <string.h>
 
 static void misfit(mut_job *job, const st_column_spec *spec, const char *name, const char *what)

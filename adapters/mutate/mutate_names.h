@@ -12,7 +12,7 @@
 
 #include "adapters/mutate/mutate_job.h"
 #include "platform/number_map.h"
-#include "store/read/rule_values.h"
+#include "store/labels/rule_values.h"
 
 typedef struct mut_node { /* or an edge with `_id` */
     uint64_t table;

@@ -3,13 +3,13 @@
  * carry its labels. The schema grows as it would for a statement, except that it gets no new label and no new column.
  */
 #include "adapters/mutate/mutate_names.h"
-#include "store/read/element_text.h"
-#include "store/read/source.h"
+#include "store/labels/element_text.h"
+#include "store/labels/source.h"
 #include "store/schema/extra.h"
 #include "store/schema/grow.h"
 #include "store/schema/pattern_ids.h"
 #include "store/schema/placement.h"
-#include "store/schema/scalar.h"
+#include "store/value/scalar.h"
 #include <inttypes.h>
 #include <stdio.h>
 

@@ -4,7 +4,7 @@
  */
 #include "adapters/mutate/mutate_job.h"
 #include "platform/check.h"
-#include "store/schema/value.h"
+#include "store/value/value.h"
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>

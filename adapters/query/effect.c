@@ -13,7 +13,7 @@
 #include "platform/check.h"
 #include "store/read/key_pass.h"
 #include "store/read/key_text.h"
-#include "store/read/rule_check.h"
+#include "store/rules/rule_check.h"
 
 static sluice_status plan_rows(co_write *write, const qy_effect *effect, const co_caller *pool, st_watch watch,
                                sluice_error *err)

@@ -7,7 +7,7 @@
 #include "adapters/query/statement.h"
 #include "platform/reason.h"
 #include "query/run/test_procedures.h"
-#include "store/read/topology.h"
+#include "store/edges/topology.h"
 
 /* ---- the session ---- */
 

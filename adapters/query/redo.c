@@ -20,8 +20,8 @@
 #include "adapters/query/statement.h"
 #include "platform/check.h"
 #include "query/run/row_local.h"
+#include "store/diff/touched.h"
 #include "store/read/row_cursor.h"
-#include "store/read/touched.h"
 #include "store/state/codec.h"
 #include "store/state/list.h"
 #include <inttypes.h>

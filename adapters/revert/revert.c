@@ -12,8 +12,8 @@
 #include "adapters/registry.h"
 #include "coord/stages/validate.h"
 #include "platform/check.h"
+#include "store/diff/diff.h"
 #include "store/graph/transaction.h"
-#include "store/read/diff.h"
 #include "store/schema/grow.h"
 #include <stdlib.h>
 #include <string.h>

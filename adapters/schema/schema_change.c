@@ -14,7 +14,7 @@
 #include "platform/check.h"
 #include "platform/clock.h"
 #include "store/graph/transaction.h"
-#include "store/read/rule_check.h"
+#include "store/rules/rule_check.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -8,7 +8,7 @@
  *   receipt in control/, its creation marked done     the branch; a retry goes on
  *   the ref is removed, if it holds this incarnation  no branch; the barrier is the next writer's
  *   barrier of refs/                                  no branch, durably; its folder is collected later
- * (coord/control/gc_branch.c)
+ * (coord/gc/gc_branch.c)
  *
  * Under the branch gate alone (no writer of it is between arming and retiring), the refs lock, and the branch's publish
  * lock, under which every publisher looks at the ref: so no write of this incarnation comes after. Intents are listed

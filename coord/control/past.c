@@ -13,8 +13,8 @@
 #include "store/bucket/bucket.h"
 #include "store/format/document.h"
 #include "store/format/json.h"
-#include "store/schema/scalar.h"
 #include "store/state/state.h"
+#include "store/value/scalar.h"
 #include <inttypes.h>
 #include <stdio.h>
 

@@ -16,7 +16,7 @@
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/process/memory.h"
-#include "store/schema/scalar.h"
+#include "store/value/scalar.h"
 
 #define SUMMARIES 0u /* instead of the number of a phase, whose id is never 0 */
 

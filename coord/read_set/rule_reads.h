@@ -1,5 +1,5 @@
 /*
- * Reads of a constraint's values (store/read/rule_values.h), across types, labels and spilled values.
+ * Reads of a constraint's values (store/labels/rule_values.h), across types, labels and spilled values.
  *
  * A spread rule has a table id of its own, which no type has. Each commit lists there, as UNIQUE_SET, the hashes of the values
  * that elements gain, and plans read them as UNIQUE_ABSENT. A commit that replaces any table meets all such reads, since it
@@ -9,7 +9,7 @@
 #define COORD_READ_SET_RULE_READS_H
 
 #include "coord/read_set/read_set.h"
-#include "store/read/rule_values.h"
+#include "store/labels/rule_values.h"
 
 #define CO_RULE_TABLE_FIRST (UINT64_C(1) << 41) /* above derived ids */
 #define CO_RULE_VALUES_MAX  16384u              /* in one set; more count as all */

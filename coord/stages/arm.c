@@ -90,7 +90,7 @@ static sluice_status write_frame(co_run *run, sluice_error *err)
     return co_slot_write(&run->slot, &run->intent, has_effects(run) ? CO_PHASE_ARMED : CO_PHASE_CONFIRMED, err);
 }
 
-/* Recovery needs the new schema's file, which gc keeps only once it can see the intent (coord/control/gc_schemas.c). */
+/* Recovery needs the new schema's file, which gc keeps only once it can see the intent (coord/gc/gc_schemas.c). */
 static sluice_status write_frame_with_schema(co_run *run, sluice_error *err)
 {
     PF_TRY(lk_take(run->graph_locks, LK_GRAPH_RECLAIM, PF_LOCK_SHARED, co_run_deadline(run), err));

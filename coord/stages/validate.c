@@ -5,9 +5,9 @@
 #include "coord/stages/validate.h"
 #include "coord/read_set/rule_reads.h"
 #include "coord/stages/run.h"
-#include "store/read/rule_check.h"
+#include "store/diff/touched.h"
 #include "store/read/schema_search.h"
-#include "store/read/touched.h"
+#include "store/rules/rule_check.h"
 
 _Static_assert(offsetof(co_run, write) == 0, "a write is the start of its run");
 

@@ -1,5 +1,5 @@
 /*
- * The last step of every plan: the validator (store/read/rule_check.h), on the state that its delta would give.
+ * The last step of every plan: the validator (store/rules/rule_check.h), on the state that its delta would give.
  *
  * It adds what its verdict rests on to the read set, and the values that elements gain to the change sets
  * (coord/read_set/rule_reads.h). A dry run is validated as far as its adapter has made the edits.

@@ -17,8 +17,8 @@
 #include "ops/document.h"
 #include "ops/table.h"
 #include "platform/reason.h"
-#include "store/read/cursor.h"
-#include "store/schema/scalar.h"
+#include "store/feed/cursor.h"
+#include "store/value/scalar.h"
 #include <string.h>
 
 #define TRANSACTION_NODES (UINT32_C(1) << 16)

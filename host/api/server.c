@@ -9,7 +9,7 @@
 #include "platform/net/connection.h"
 #include "platform/net/local_socket.h"
 #include "platform/process/watch.h"
-#include "store/schema/scalar.h"
+#include "store/value/scalar.h"
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>

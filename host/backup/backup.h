@@ -32,8 +32,6 @@ typedef struct host_backup_call {
 sluice_status host_backup(host_backup_call *call, sluice_error *err);
 /* Never replaces a graph, and can be repeated. Restores the configuration file too, if that is missing. */
 sluice_status host_restore(host_backup_call *call, sluice_error *err);
-/* Makes the directory the owner of the archive, with the archive's state. It must be a standby, unless `restores`. Repeatable. */
-sluice_status host_promote(host_backup_call *call, bool restores, sluice_error *err);
 /* USAGE if `path` is inside the host's `directory`. Either may be NULL. */
 sluice_status host_backup_check(const char *directory, const char *path, sluice_error *err);
 /* Is a destination configured, and does the call name another place? */
@@ -53,14 +51,5 @@ void host_outcome_read(const host_config *config, host_backups *backups);
 void host_outcome_write(const host_config *config, host_backups *backups); /* sets its ended_us */
 /* Stores the outcome of a command's backup, if that went to the configured destination, and tells a running host. */
 void host_outcome_publish(const host_config *config, const host_backup_call *call, const sluice_error *error);
-
-/* ---- schedule.c, in the supervisor ---- */
-
-void host_backups_apply(host_server *host, host_backup_config *config); /* exchanges it for the host's */
-void host_backups_refresh(host_server *host); /* takes over the outcome of a command's backup */
-void host_backups_tick(host_server *host, int64_t now);
-sluice_status host_backups_request(host_server *host, sluice_error *err); /* USAGE without a destination */
-void host_backups_put(st_json *json, const host_server *host);
-void host_backups_stop(host_server *host);
 
 #endif

@@ -9,7 +9,7 @@
 #include "platform/s3/s3.h"
 #include "store/format/tree.h"
 #include "store/schema/nearest.h"
-#include "store/schema/scalar.h"
+#include "store/value/scalar.h"
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -291,7 +291,7 @@ typedef struct host_copy {
     bool failed;                    /* the last round did */
     uint32_t waiting;               /* replies; the graph is not freed while there are any */
     uint64_t uncopied;              /* on a fenced host: commits that the copy lacks */
-    struct host_followed *followed; /* host/backup/follow.c; or NULL */
+    struct host_followed *followed; /* host/copier/follow.c; or NULL */
 } host_copy;
 
 struct host_graph {
@@ -457,7 +457,7 @@ typedef struct host_backup_report { /* of a backup or a restore of a host */
     uint64_t files, bytes, reused_files, reused_bytes;
 } host_backup_report;
 
-typedef struct host_backups { /* host/backup/schedule.c */
+typedef struct host_backups { /* host/copier/schedule.c */
     pf_child child;           /* pid 0: none runs */
     int result;               /* the socket on which it reports */
     bool requested;

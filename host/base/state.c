@@ -3,7 +3,7 @@
  */
 #include "host/base/host.h"
 #include "platform/s3/s3.h"
-#include "store/schema/scalar.h"
+#include "store/value/scalar.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -7,7 +7,7 @@
 #include "host/bolt/packstream.h"
 #include "platform/digest.h"
 #include "query/value/temporal.h"
-#include "store/schema/scalar.h"
+#include "store/value/scalar.h"
 
 #define DEPTH_MAX (QY_DEPTH_MAX + 8u) /* a row, a path and a node add levels */
 

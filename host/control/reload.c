@@ -4,6 +4,7 @@
 #include "host/backup/backup.h"
 #include "host/catalog/catalog.h"
 #include "host/control/control.h"
+#include "host/copier/schedule.h"
 #include "host/scheduler/scheduler.h"
 #include "platform/process/memory.h"
 #include <stdio.h>

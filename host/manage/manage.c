@@ -3,9 +3,10 @@
  */
 #include "host/manage/manage.h"
 #include "host/backup/backup.h"
-#include "host/backup/follow.h"
 #include "host/base/audit.h"
 #include "host/catalog/catalog.h"
+#include "host/copier/follow.h"
+#include "host/copier/schedule.h"
 #include "host/disk/document.h"
 #include "host/disk/entry.h"
 #include "host/monitor/monitor.h"

@@ -11,7 +11,7 @@
 #include "host/disk/entry.h"
 #include "host/manage/manage.h"
 #include "host/scheduler/scheduler.h"
-#include "store/schema/scalar.h"
+#include "store/value/scalar.h"
 #include <string.h>
 
 sluice_status host_managed_graph(host_managing *request, bool created, sluice_error *err)

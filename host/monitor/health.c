@@ -6,7 +6,7 @@
  * tenants' jobs, the supervisor counts the rows of each graph on a store now and then, one graph at a time. That probe
  * is a valid request, so any failure of it counts, unless the host was busy.
  */
-#include "host/backup/follow.h"
+#include "host/copier/follow.h"
 #include "host/monitor/monitor.h"
 #include "host/scheduler/scheduler.h"
 #include "ops/table.h"

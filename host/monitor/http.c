@@ -9,8 +9,8 @@
  * Everything is made when it is asked for, from counters; a request for commits that have to be read first is held back
  * for a moment.
  */
-#include "host/backup/follow.h"
 #include "host/base/mhd.h"
+#include "host/copier/follow.h"
 #include "host/monitor/monitor.h"
 #include "host/scheduler/scheduler.h"
 #include <stdlib.h>

@@ -10,7 +10,7 @@
 #include "ops/remote/protocol.h"
 #include "platform/check.h"
 #include "platform/reason.h"
-#include "store/schema/scalar.h"
+#include "store/value/scalar.h"
 #include <stdlib.h>
 #include <string.h>
 

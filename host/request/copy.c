@@ -3,13 +3,13 @@
  * meanwhile are not part of it, and the copy gets the cut as its backup.before, which hides them from readers.
  */
 #include "host/request/copy.h"
-#include "coord/control/backup.h"
+#include "coord/backup/backup.h"
 #include "ops/operation.h"
 #include "platform/files/user_tree.h"
 #include "platform/s3/s3.h"
 #include "store/bucket/bucket.h"
 #include "store/graph/internal.h"
-#include "store/schema/scalar.h"
+#include "store/value/scalar.h"
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>

@@ -6,7 +6,7 @@
 #include "host/socket/rpc.h"
 #include "platform/check.h"
 #include "store/format/utf8.h"
-#include "store/schema/scalar.h"
+#include "store/value/scalar.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -2,7 +2,7 @@
  * backup: a consistent, incremental copy of a live graph.
  */
 #include "ops/admin/backup.h"
-#include "coord/control/follower.h"
+#include "coord/backup/follower.h"
 #include "ops/output/outlet.h"
 #include "ops/pool.h"
 #include "platform/event.h"

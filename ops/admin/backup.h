@@ -4,7 +4,7 @@
 #ifndef OPS_ADMIN_BACKUP_H
 #define OPS_ADMIN_BACKUP_H
 
-#include "coord/control/backup.h"
+#include "coord/backup/backup.h"
 #include "ops/op.h"
 
 typedef struct op_backup_watch { /* the call's context */

@@ -1,7 +1,7 @@
 /*
  * gc: removes orphaned files, and expires history if the request limits it.
  */
-#include "coord/control/gc.h"
+#include "coord/gc/gc.h"
 #include "ops/admin/readers.h"
 #include <string.h>
 

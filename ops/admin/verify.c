@@ -1,7 +1,7 @@
 /*
  * verify: checks everything that the graph reaches. With CORRUPT the result lists the problems.
  */
-#include "store/read/verify.h"
+#include "store/verify/verify.h"
 #include "coord/files/objects.h"
 #include "ops/admin/verify_pool.h"
 #include "ops/indexes.h"

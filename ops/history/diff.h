@@ -5,8 +5,8 @@
 #define OPS_HISTORY_DIFF_H
 
 #include "ops/operation.h"
-#include "store/read/diff.h"
-#include "store/read/row_json.h"
+#include "store/diff/diff.h"
+#include "store/feed/row_json.h"
 
 /* Opens the merge base of two snapshots, which are on these branches. */
 sluice_status op_open_fork(op_call *call, const char *const branches[2], st_snapshot *from, st_snapshot *to,

@@ -1,6 +1,6 @@
 /* See again.h. */
 #include "ops/import/again.h"
-#include "store/schema/value.h"
+#include "store/value/value.h"
 
 #define NAMES_SHOWN 64 /* bytes of type names after which a message lists no more */
 

@@ -4,7 +4,7 @@
 #ifndef OPS_IMPORT_AGAIN_H
 #define OPS_IMPORT_AGAIN_H
 
-#include "ops/import/infer.h"
+#include "ops/import/survey.h"
 
 /* Once the pairs have names: a sync or an overwrite with --create-nodes replaces the nodes that it makes from endpoints,
  * also if none is new. */

@@ -20,10 +20,10 @@
 #ifndef OPS_IMPORT_BY_LABEL_H
 #define OPS_IMPORT_BY_LABEL_H
 
-#include "ops/import/infer.h"
+#include "ops/import/survey.h"
 #include "platform/number_map.h"
-#include "store/read/rule_values.h"
-#include "store/read/source.h"
+#include "store/labels/rule_values.h"
+#include "store/labels/source.h"
 #include "store/schema/convert.h"
 #include "store/schema/extra.h"
 #include "store/schema/placement.h"

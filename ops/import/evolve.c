@@ -312,8 +312,3 @@ sluice_status imp_find_steps(imp_job *job, sluice_error *err)
     st_evolution_free(&steps);
     return st_schema_derive_missing_ids(job->schema, err);
 }
-
-void imp_forget_steps(imp_job *job)
-{
-    job->options.evolved = job->options.evolved_from = NULL;
-}

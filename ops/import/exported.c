@@ -2,7 +2,7 @@
  * Imports an export under the schema that came with it, without inference. GraphML holds its schema; the other formats
  * have it in a hidden file beside the files of the types, which travels to a host as one more input.
  */
-#include "ops/import/infer.h"
+#include "ops/import/survey.h"
 #include "ops/read/export.h"
 #include "platform/files/path.h"
 

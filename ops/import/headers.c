@@ -2,9 +2,9 @@
  * Decides where the column names of each table are: in its first row, in another file, in an envelope, or nowhere.
  * A first row is taken for a header only on evidence; without evidence either way, import refuses the file.
  */
-#include "ops/import/infer.h"
+#include "ops/import/survey.h"
 #include "platform/files/path.h"
-#include "store/schema/scalar.h"
+#include "store/value/scalar.h"
 #include "worker/ingest/tidy.h"
 
 #define SAMPLE_ROWS  2000

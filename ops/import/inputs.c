@@ -5,7 +5,7 @@
  * python/sluice/_paths.py repeats these rules for clients that lack the library; tests/python/test_paths.py compares them.
  */
 #include "ops/write/inputs.h"
-#include "ops/import/infer.h"
+#include "ops/import/survey.h"
 #include "platform/array.h"
 #include "platform/files/path.h"
 #include "platform/files/pattern.h"

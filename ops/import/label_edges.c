@@ -6,10 +6,10 @@
  * edges of a type without `_id`.
  */
 #include "ops/import/label_match.h"
-#include "store/read/element_text.h"
+#include "store/labels/element_text.h"
 #include "store/schema/pattern_ids.h"
 #include "store/schema/placement.h"
-#include "store/schema/scalar.h"
+#include "store/value/scalar.h"
 
 enum { STORED_COUNT = -1, TAKEN_COUNT = -2, OF_OTHER_LABEL = -3, IS_LISTED = -4, FIRST_PLACE = -5 /* and downwards */ };
 #define GROUP_TAG ((UINT64_C(1) << 63) - 2) /* below those of lab_find_end */

@@ -6,10 +6,10 @@
  *   | endpoint | `_id`, a key or a unique value, in the snapshot or among the nodes of this load       |
  */
 #include "ops/import/label_match.h"
-#include "store/read/rule_check.h"
+#include "store/rules/rule_check.h"
 #include "store/schema/grow.h"
 #include "store/schema/placement.h"
-#include "store/schema/scalar.h"
+#include "store/value/scalar.h"
 
 /* ---- elements that the pass remembers, under job->key ---- */
 

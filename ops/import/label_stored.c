@@ -8,7 +8,7 @@
  * some columns. A group of elements is indexed at its first search. The hash only proposes; each value is then compared.
  */
 #include "ops/import/label_match.h"
-#include "store/read/source_impl.h"
+#include "store/labels/source_impl.h"
 
 sluice_status lab_find_scanned(const lab_input *input, lab_field *field, const char *name, sluice_error *err)
 {

@@ -5,7 +5,7 @@
  * other_labels, and its mappings give each row its labels. Texts that are no labels, or too many, remain only a property.
  */
 #include "store/schema/labels.h"
-#include "ops/import/infer.h"
+#include "ops/import/survey.h"
 #include "store/schema/grow.h"
 #include "store/schema/scope.h"
 

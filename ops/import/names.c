@@ -1,31 +1,10 @@
 /*
  * Naming conventions of published graphs: which columns are ids, endpoints and labels, and what types are called.
  */
-#include "ops/import/infer.h"
-#include "platform/files/path.h"
+#include "ops/import/survey.h"
 #include <strings.h>
 
-#define FOLDED 264
-
-bool imp_is_one_of(const char *text, size_t length, const char *words)
-{
-    for (size_t size; *words; words += size + (words[size] == ' ')) {
-        size = strcspn(words, " ");
-        if (size == length && strncasecmp(text, words, size) == 0)
-            return true;
-    }
-    return false;
-}
-
-bool imp_has_word(const wk_heading *heading, const char *words)
-{
-    return heading->typed && imp_is_one_of(heading->word.text, heading->word.length, words);
-}
-
-bool imp_equals(wk_name name, const char *text)
-{
-    return strlen(text) == name.length && (name.length == 0 || memcmp(name.text, text, name.length) == 0);
-}
+#define FOLDED IMP_NAME_BYTES
 
 /* Lower case, without punctuation. */
 static char *fold(const char *text, size_t length, char folded[FOLDED])
@@ -36,16 +15,6 @@ static char *fold(const char *text, size_t length, char folded[FOLDED])
             folded[size++] = (char)(text[i] >= 'A' && text[i] <= 'Z' ? text[i] + 32 : text[i]);
     folded[size] = '\0';
     return folded;
-}
-
-static bool strip_suffix(char *text, const char *words)
-{
-    for (char *at = text + (*text != '\0'); *at; at++)
-        if (imp_is_one_of(at, strlen(at), words)) {
-            *at = '\0';
-            return true;
-        }
-    return false;
 }
 
 static bool is_plural_of(const char *many, const char *one)
@@ -70,8 +39,8 @@ bool imp_refers_to(const char *column, const char *type)
     char name[FOLDED] = "";
     if (imp_is_similar(column, type))
         return true;
-    (void)strip_suffix(fold(column, strlen(column), name), "1 2");
-    (void)strip_suffix(name, "id key 1id 2id");
+    (void)imp_strip_suffix(fold(column, strlen(column), name), "1 2");
+    (void)imp_strip_suffix(name, "id key 1id 2id");
     for (size_t skip = 0; skip < strlen(name) && skip < 12; skip++)
         if ((skip == 0 || imp_is_one_of(name, skip, "from to src dst source target destination start end")) &&
             imp_is_similar(name + skip, type))
@@ -84,19 +53,6 @@ bool imp_ends_in_id(const char *name)
     size_t length = strlen(name);
     return length > 3 && (imp_is_one_of(name + length - 3, 3, "_id .id") ||
                           (name[length - 3] >= 'a' && name[length - 2] == 'I' && (name[length - 1] | 32) == 'd'));
-}
-
-static wk_heading split_heading(const imp_column *column, const char *text)
-{
-    return column->plain ? (wk_heading){.name = {text, strlen(text)}} : wk_heading_split(text, strlen(text));
-}
-
-wk_heading imp_heading_of(const imp_table *table, uint32_t column)
-{
-    const char *text = table->columns[column].heading, *dot = strchr(text, '.');
-    if (table->envelope && dot && imp_is_one_of(text, (size_t)(dot - text), IMP_ENVELOPES))
-        text = dot + 1;
-    return split_heading(&table->columns[column], text);
 }
 
 const char *imp_choice(const imp_job *job, const char *field, const char *type)
@@ -115,7 +71,7 @@ const char *imp_choice(const imp_job *job, const char *field, const char *type)
 static uint32_t find_column(const imp_table *table, const char *names, const char *words)
 {
     for (uint32_t i = 0; i < table->count; i++) {
-        wk_heading heading = split_heading(&table->columns[i], table->columns[i].heading);
+        wk_heading heading = imp_split_heading(&table->columns[i], table->columns[i].heading);
         if (imp_has_word(&heading, words) ||
             (imp_is_one_of(heading.name.text, heading.name.length, names) && !imp_has_word(&heading, "IGNORE")))
             return i;
@@ -142,7 +98,7 @@ static uint32_t find_endpoint(const imp_table *table, const char *words, bool in
             continue;
         fold(heading.name.text, heading.name.length, name);
         if (imp_is_one_of(name, strlen(name), words) ||
-            (strip_suffix(name, "id nid node nodeid vertex key") && imp_is_one_of(name, strlen(name), words)))
+            (imp_strip_suffix(name, "id nid node nodeid vertex key") && imp_is_one_of(name, strlen(name), words)))
             return i;
     }
     return IMP_NONE;
@@ -226,6 +182,21 @@ void imp_find_pairs(const imp_job *job, const imp_table *table, imp_column_pairs
         add_pair(pairs, 0, 1);
 }
 
+const char *imp_column_name(imp_job *job, const imp_table *table, uint32_t column)
+{
+    return imp_valid_name(job, imp_heading_of(table, column).name);
+}
+
+/* A load cannot choose, and `from` is what a scan writes. It makes no nodes, but years may happen to be keys. */
+void imp_warn_of_second_pair(imp_job *job, const imp_table *table, const imp_column_pairs *pairs)
+{
+    op_note(job->call,
+            "warning: %s: the endpoints are the columns %s and %s, not %s and %s; `import --endpoints` can choose",
+            table->given.path, imp_column_name(job, table, pairs->ends[0][0]),
+            imp_column_name(job, table, pairs->ends[0][1]), imp_column_name(job, table, pairs->ends[1][0]),
+            imp_column_name(job, table, pairs->ends[1][1]));
+}
+
 static uint32_t either(uint32_t column, uint32_t other)
 {
     return column != IMP_NONE ? column : other;
@@ -291,60 +262,6 @@ void imp_find_layout(const imp_job *job, const imp_table *table, imp_layout *lay
 }
 
 /* ---- types ---- */
-
-const char *imp_valid_name(imp_job *job, wk_name text)
-{
-    char name[201];
-    size_t length = 0;
-    bool utf8 = st_utf8_is_valid(text.text, text.length);
-
-    for (size_t i = 0; i < text.length && length < sizeof name - 1; i++) {
-        uint8_t c = (uint8_t)text.text[i];
-        bool bad = c < ' ' || c == 0x7F || strchr("/\\=:", c) || (c > 0x7F && !utf8);
-        if (length > 0 || !(bad || strchr(" _.~@", c)))
-            name[length++] = (char)(bad ? '_' : c);
-    }
-    while (length > 0 && (name[length - 1] == ' ' || !st_utf8_is_valid(name, length)))
-        length--;
-    return imp_format(job, "%.*s", (int)length, name);
-}
-
-/* As Spark, Dask, Hive, DuckDB, polars and pyarrow name the parts of a table, whose name is then its directory's. */
-static bool is_part_name(const char *name)
-{
-    size_t code = strspn(name, "0123456789abcdef-_");
-    bool numbered = strncmp(name, "data_", 5) == 0 || strncmp(name, "part.", 5) == 0 || strncmp(name, "part_", 5) == 0;
-
-    return strncmp(name, "part-", 5) == 0 || strchr(name, '=') || (numbered && strspn(name + 5, "0123456789")) ||
-           (code >= 32 && name[code] == '.') ||
-           (name[0] >= '0' && name[0] <= '9' && strcasecmp(name + code, ".parquet") == 0) ||
-           strncmp(name, "00000", 5) == 0;
-}
-
-const char *imp_file_stem(imp_job *job, const char *path)
-{
-    const char *name = pf_path_name(path);
-    char stem[FOLDED];
-
-    if (name > path + 1 && is_part_name(name)) {
-        const char *directory = imp_file_stem(job, imp_format(job, "%.*s", (int)(name - path - 1), path));
-        if (directory[0])
-            return directory;
-    }
-    (void)snprintf(stem, sizeof stem, "%s", name);
-    while (strip_suffix(stem, ".gz .zst .csv .tsv .psv .tab .txt .dat .json .jsonl .ndjson .arrow .arrows .feather "
-                              ".parquet .snappy .graphml .gexf .gml .net .xml .mtx .data .sif"))
-        ;
-    for (char *at = stem; (at = strpbrk(at, "-. "));)
-        *at = '_';
-    for (char *last; (last = strrchr(stem, '_')); *last = '\0') {
-        size_t letters = strcspn(last + 1, "0123456789");
-        if (last[1 + letters + strspn(last + 1 + letters, "0123456789")] ||
-            (letters && !imp_is_one_of(last + 1, letters, last[1 + letters] ? "part" : "header")))
-            break;
-    }
-    return imp_valid_name(job, (wk_name){stem, strlen(stem)});
-}
 
 /* The first of "A;B", ":A:B", "biolink:A|biolink:B" or ["A","B"]. */
 static wk_name first_label(const imp_group *group)

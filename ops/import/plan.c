@@ -1,7 +1,7 @@
 /*
  * Reads a plan (docs/guides/importing.md): the options of its inputs, its schema and its mappings. Unknown members are errors.
  */
-#include "ops/import/infer.h"
+#include "ops/import/survey.h"
 #include "platform/files/path.h"
 #include "store/schema/extra.h"
 #include "store/schema/rules.h"

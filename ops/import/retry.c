@@ -11,7 +11,7 @@
  *   | up to 0.3.0, added types or rewrote rows | the digest BY_PATH; it was a merge     |
  *   | up to 0.3.0, any other                   | the load's digest                      |
  */
-#include "ops/import/infer.h"
+#include "ops/import/survey.h"
 #include "ops/write/inputs.h"
 #include "platform/files/path.h"
 #include <stdlib.h>

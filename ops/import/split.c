@@ -3,9 +3,9 @@
  * workers read the file. The rows of other mappings are extracted here (worker/ingest/format_mapped.c), nodes before
  * edges, so a table is read at most twice however many types it holds.
  */
-#include "ops/import/infer.h"
+#include "ops/import/survey.h"
 #include "store/schema/labels.h"
-#include "store/schema/scalar.h"
+#include "store/value/scalar.h"
 #include "worker/ingest/rows.h"
 #include "worker/load/absent.h"
 

@@ -1,7 +1,7 @@
 /*
  * The first pass of inference: sorts rows into groups, names their types, and gives each type its properties.
  */
-#include "ops/import/infer.h"
+#include "ops/import/survey.h"
 #include "store/schema/scope.h"
 #include "worker/ingest/arrow_input.h"
 

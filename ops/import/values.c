@@ -2,8 +2,8 @@
  * The type of a column, from its values (worker/ingest/natural.h): the first type that is natural for all of them, or
  * else the first possible one. Whatever that type drops from a value's text is reported.
  */
-#include "ops/import/infer.h"
-#include "store/schema/scalar.h"
+#include "ops/import/survey.h"
+#include "store/value/scalar.h"
 #include <inttypes.h>
 
 #define BIT(n)   (1u << (n))

@@ -4,7 +4,7 @@
 #ifndef OPS_OUTPUT_CHANGES_ARROW_H
 #define OPS_OUTPUT_CHANGES_ARROW_H
 
-#include "store/read/feed.h"
+#include "store/feed/feed.h"
 
 typedef struct op_changes_arrow op_changes_arrow;
 

@@ -2,7 +2,7 @@
  * Text cells of CSV output (csv.h).
  */
 #include "ops/output/csv.h"
-#include "store/schema/scalar.h"
+#include "store/value/scalar.h"
 
 /* Spreadsheets may skip leading white space. A lone sign and a negative number are not formulas. */
 static bool is_formula(const char *text, size_t length)

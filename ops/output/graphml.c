@@ -2,7 +2,7 @@
 
 #include "ops/output/rows.h"
 #include "platform/array.h"
-#include "store/read/element_text.h"
+#include "store/labels/element_text.h"
 #include <inttypes.h>
 #include <stdlib.h>
 

@@ -3,7 +3,7 @@
 #include "ops/query/parameters.h"
 #include "ops/query/sql_text.h"
 #include "platform/array.h"
-#include "store/read/source_impl.h"
+#include "store/labels/source_impl.h"
 #include <stdio.h>
 #include <strings.h>
 

@@ -1,5 +1,5 @@
 /*
- * The tables of a query: each is a source (store/read/source.h), opened when the query first names it.
+ * The tables of a query: each is a source (store/labels/source.h), opened when the query first names it.
  *
  * A schema may have thousands of names, so a database has no views at first. DuckDB asks for each table that it does not
  * know, and gets a call of scan(). Only a query that needs the catalog makes views, and its database is not kept.

@@ -4,8 +4,8 @@
 #include "platform/duckdb_errors.h"
 #include "store/arrow/list.h"
 #include "store/read/filter.h"
-#include "store/schema/scalar.h"
-#include "store/schema/value.h"
+#include "store/value/scalar.h"
+#include "store/value/value.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -9,7 +9,7 @@
 #define OPS_QUERY_PARAMETERS_H
 
 #include "ops/field.h"
-#include "store/schema/value.h"
+#include "store/value/value.h"
 
 typedef enum sql_fallback {                   /* for a statement that failed without it */
                             SQL_INTEGERS = 1, /* an integer that fits is an INTEGER, as its literal is */

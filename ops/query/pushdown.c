@@ -13,7 +13,7 @@
 #include "platform/array.h"
 #include "store/arrow/list.h"
 #include "store/read/filter_build.h"
-#include "store/schema/scalar.h"
+#include "store/value/scalar.h"
 #include <math.h>
 #include <stdio.h>
 #include <strings.h>

@@ -19,7 +19,7 @@
 
 #include "ops/operation.h"
 #include "ops/query/vectors.h"
-#include "store/read/source.h"
+#include "store/labels/source.h"
 #include <pthread.h>
 #include <stdatomic.h>
 

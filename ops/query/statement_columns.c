@@ -9,7 +9,7 @@
 #include "query/value/convert.h"
 #include "store/arrow/c_stream.h"
 #include "store/format/tokens.h"
-#include "store/schema/scalar.h"
+#include "store/value/scalar.h"
 
 #define BATCH_BYTES ((size_t)512 << 10) /* of cells, which should stay in the processor's cache */
 #define TAGGED      QY_BYTES

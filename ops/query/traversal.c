@@ -6,7 +6,7 @@
 #include "ops/read/node.h"
 #include "ops/table.h"
 #include "platform/reason.h"
-#include "store/schema/value.h"
+#include "store/value/value.h"
 #include <stdlib.h>
 
 static const struct {

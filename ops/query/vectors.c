@@ -1,7 +1,7 @@
 #include "ops/query/vectors.h"
 #include "store/arrow/list.h"
-#include "store/schema/scalar.h"
-#include "store/schema/value.h"
+#include "store/value/scalar.h"
+#include "store/value/value.h"
 
 #define INLINE_BYTES 12u
 #define FIRST_DAY    (-719528) /* 0000-01-01 */

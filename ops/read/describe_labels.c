@@ -1,6 +1,6 @@
 /* See describe_labels.h. */
 #include "ops/read/describe_labels.h"
-#include "store/read/census.h"
+#include "store/labels/census.h"
 #include "store/schema/rule_forms.h"
 
 static void put_rules(st_json *json, const st_schema *schema, const st_fact *label)

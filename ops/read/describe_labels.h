@@ -1,5 +1,5 @@
 /*
- * describe --by label: the graph as statements see it (store/read/census.h).
+ * describe --by label: the graph as statements see it (store/labels/census.h).
  */
 #ifndef OPS_READ_DESCRIBE_LABELS_H
 #define OPS_READ_DESCRIBE_LABELS_H

@@ -5,7 +5,7 @@
 #include "ops/read/label_warning.h"
 #include "ops/read/node.h"
 #include "platform/reason.h"
-#include "store/read/rule_values.h"
+#include "store/labels/rule_values.h"
 
 static const op_field fields[] = {
     OP_TYPE_FIELD(OP_REQUIRED),

@@ -1,6 +1,6 @@
 /* See label_warning.h. */
 #include "ops/read/label_warning.h"
-#include "store/read/extra_scan.h"
+#include "store/labels/extra_scan.h"
 
 #define OMITTED "warning: some values of %s.%s do not fit its column and read as null here; they are in _extra, "
 

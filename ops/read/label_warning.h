@@ -5,7 +5,7 @@
 #define OPS_READ_LABEL_WARNING_H
 
 #include "ops/operation.h"
-#include "store/read/source.h"
+#include "store/labels/source.h"
 
 sluice_status op_warn_of_source(op_call *call, st_source *source, sluice_error *err);
 /* An export has the stored columns, so that importing it changes no value. */

@@ -4,9 +4,9 @@
 #ifndef OPS_READ_NODE_H
 #define OPS_READ_NODE_H
 
+#include "store/feed/row_json.h"
+#include "store/labels/source.h"
 #include "store/read/key_text.h"
-#include "store/read/row_json.h"
-#include "store/read/source.h"
 
 /* Adds the properties of the node with this key or unique value, a text or JSON, to the open object. */
 sluice_status op_get_node(st_source *source, const char *name, bool is_json, st_json *json, bool *ret_found,

@@ -3,8 +3,8 @@
  */
 #include "adapters/merge/merge_pairs.h"
 #include "ops/history/diff.h"
-#include "store/read/element_text.h"
-#include "store/read/row_json.h"
+#include "store/feed/row_json.h"
+#include "store/labels/element_text.h"
 #include <string.h>
 
 static const op_field fields[] = {OP_SNAPSHOT_FIELDS, {0}};

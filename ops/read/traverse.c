@@ -13,8 +13,8 @@
 #include "platform/process/terminal.h"
 #include "platform/reason.h"
 #include "query/value/convert.h"
-#include "store/read/element_text.h"
-#include "store/read/row_json.h"
+#include "store/feed/row_json.h"
+#include "store/labels/element_text.h"
 #include <stdlib.h>
 
 /* clang-format off */

@@ -1,8 +1,8 @@
 /* See walk.h. */
 #include "ops/read/walk.h"
 #include "query/graph/subgraph.h"
+#include "store/labels/rule_values.h"
 #include "store/read/endpoint_key.h"
-#include "store/read/rule_values.h"
 
 /* ---- nodes ---- */
 

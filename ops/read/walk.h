@@ -1,14 +1,14 @@
 /*
  * Traversals by name, for the operations neighbors and path and for the library: the nodes and edges that names stand for
- * (store/read/source.h), and the names of what is reached.
+ * (store/labels/source.h), and the names of what is reached.
  */
 #ifndef OPS_READ_WALK_H
 #define OPS_READ_WALK_H
 
 #include "platform/array.h"
+#include "store/edges/traversal.h"
+#include "store/labels/source.h"
 #include "store/read/key_text.h"
-#include "store/read/source.h"
-#include "store/read/traversal.h"
 
 typedef struct op_walk_end {
     st_source *source;

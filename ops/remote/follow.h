@@ -7,7 +7,7 @@
 
 #include "ops/output/outlet.h"
 #include "store/arrow/column.h"
-#include "store/read/cursor.h"
+#include "store/feed/cursor.h"
 
 typedef struct op_follower {
     void *connection; /* to the control socket, which is not made again; NULL: a URL */

@@ -1,7 +1,7 @@
 #include "ops/remote/response.h"
 #include "ops/document.h"
 #include "platform/reason.h"
-#include "store/schema/scalar.h"
+#include "store/value/scalar.h"
 #include <string.h>
 
 #define BLOCK_BYTES ((size_t)256 << 10)

@@ -1,6 +1,6 @@
 /* See ops/remote/upload.h. */
 #include "ops/remote/upload.h"
-#include "ops/import/infer.h"
+#include "ops/import/survey.h"
 #include "ops/remote/protocol.h"
 #include <string.h>
 

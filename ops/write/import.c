@@ -10,6 +10,7 @@
  */
 #include "ops/import/again.h"
 #include "ops/import/by_label.h"
+#include "ops/infer/infer.h"
 #include "ops/table.h"
 #include "ops/write/inputs.h"
 #include "ops/write/schema.h"

@@ -2,7 +2,7 @@
  * init: creates a graph from a schema, given, inferred or open.
  */
 #include "store/state/init.h"
-#include "ops/import/import.h"
+#include "ops/infer/infer.h"
 #include "ops/write/inputs.h"
 #include "store/schema/rules.h"
 #include <string.h>

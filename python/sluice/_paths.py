@@ -59,7 +59,7 @@ class File:
         return self.status.st_size if self.status and stat.S_ISREG(self.status.st_mode) else 0
 
     def marked(self, planned: bool) -> str:
-        """The path with which it gets the same partitions when it is named alone (ops/import/partitions.c)."""
+        """The path with which it gets the same partitions when it is named alone (ops/formats/partitions.c)."""
         own = ".parquet" in self.name or self.name.endswith(".pq")
         own |= planned and not self.name.endswith((".arrow", ".arrows", ".feather", ".ipc"))
         first = re.compile(r"(?<![^/])[^/=]+=[^/]*/").search(self.path, self.named)

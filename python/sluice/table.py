@@ -76,7 +76,7 @@ def extra_members(text: str | None) -> dict[str, Any]:
 
 
 def _alias(*words: str) -> str:
-    """The name that stands for rows of a shared type (store/read/source.h)."""
+    """The name that stands for rows of a shared type (store/labels/source.h)."""
     name = re.sub(r"[/\\=:]", "_", "_".join(words)) or "unlabeled"
     return f"T{name}" if name.startswith("_") else name
 

@@ -5,7 +5,7 @@
 #include "query/value/convert.h"
 #include "query/value/regex.h"
 #include "store/format/utf8.h"
-#include "store/schema/scalar.h"
+#include "store/value/scalar.h"
 
 static qy_value between(const char *from, const char *to)
 {

@@ -27,7 +27,7 @@ typedef struct qy_probe {
 
 typedef struct qy_value_probe { /* the elements with a value of a constraint; each one that was found is also a ROW */
     uint32_t rule;              /* index into the snapshot's rules */
-    st_datum value;             /* store/read/rule_values.h */
+    st_datum value;             /* store/labels/rule_values.h */
 } qy_value_probe;
 typedef PF_ARRAY(qy_value_probe) qy_value_probes;
 

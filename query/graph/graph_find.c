@@ -1,7 +1,7 @@
 /*
  * Finding nodes by their properties or their element id (query/graph/graph.h).
  *
- * Stored rows come from a key or a tuple that has all values, or from a constraint (store/read/rule_values.h). Those record only
+ * Stored rows come from a key or a tuple that has all values, or from a constraint (store/labels/rule_values.h). Those record only
  * the values as read. Otherwise they come from store/read/memos.h, which reads the table. A hash index of values, which follows the
  * writes, has the pending rows and the "irregular" stored ones, whose values no plain column holds. Each source only names
  * candidates: every one is compared with what is sought, in the order of a scan.

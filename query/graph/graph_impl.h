@@ -28,10 +28,10 @@
 #include "query/graph/graph_rules.h"
 #include "query/run/procedures.h"
 #include "query/value/convert.h"
+#include "store/edges/links.h"
 #include "store/fragment/key.h"
-#include "store/read/links.h"
+#include "store/labels/rule_values.h"
 #include "store/read/memos.h"
-#include "store/read/rule_values.h"
 
 #define QY_NEW_ROW    (UINT64_C(1) << 63)
 #define QY_NO_ROW     UINT64_MAX

@@ -3,7 +3,7 @@
 #include "query/graph/graph_impl.h"
 #include "query/graph/graph_statistics.h"
 #include "store/read/key_text.h"
-#include "store/read/rule_check.h"
+#include "store/rules/rule_check.h"
 
 #define DEFINITION_ROWS  100000u /* a host checks them again for each later statement of the transaction */
 #define HASHED_ROW_BYTES 128u

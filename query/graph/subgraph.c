@@ -6,7 +6,7 @@
 #include "platform/check.h"
 #include "query/graph/graph_impl.h"
 #include "query/graph/graph_vectors.h"
-#include "store/read/element_text.h"
+#include "store/labels/element_text.h"
 #include "store/schema/nearest.h"
 #include <math.h>
 

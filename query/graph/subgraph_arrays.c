@@ -1,7 +1,7 @@
 /*
  * A subgraph as compressed sparse rows (subgraph.h).
  *
- * Each edge table is a *part*. Its first rows come from the base of its topology (store/read/topology.h), if it has one.
+ * Each edge table is a *part*. Its first rows come from the base of its topology (store/edges/topology.h), if it has one.
  * The others, and the pending ones, are listed as *loose* edges. A counting sort joins the parts. A base that equals the
  * result is borrowed instead.
  *

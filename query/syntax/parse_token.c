@@ -4,7 +4,7 @@
 #include "query/syntax/parser.h"
 
 #include "store/format/utf8.h"
-#include "store/schema/scalar.h"
+#include "store/value/scalar.h"
 #include <math.h>
 
 #define SHOWN_BYTES 40

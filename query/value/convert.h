@@ -21,7 +21,7 @@
 #define QUERY_VALUE_CONVERT_H
 
 #include "query/value/value.h"
-#include "store/schema/value.h"
+#include "store/value/value.h"
 
 sluice_status qy_from_datum(qy_context *cx, st_type type, st_datum datum, qy_value *ret);
 /* For output: a number that would be refused is the string of its digits. */

@@ -5,7 +5,7 @@
 #include "query/value/function_impl.h"
 #include "query/value/value_type.h"
 #include "store/format/utf8.h"
-#include "store/schema/scalar.h"
+#include "store/value/scalar.h"
 #include <math.h>
 
 #define TO_BOOLEAN (T(BOOLEAN) | T(INTEGER) | T(STRING))

@@ -3,7 +3,7 @@
  */
 #include "query/value/function_impl.h"
 #include "store/format/utf8.h"
-#include "store/schema/scalar.h"
+#include "store/value/scalar.h"
 #include <float.h>
 #include <math.h>
 #include <stdlib.h>

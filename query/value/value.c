@@ -8,7 +8,7 @@
 #include "platform/array.h"
 #include "query/query.h"
 #include "query/value/temporal.h"
-#include "store/schema/pattern.h"
+#include "store/value/pattern.h"
 
 #define WEIGHT_MAX ((uint64_t)1 << 30)
 

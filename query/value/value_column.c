@@ -5,7 +5,7 @@
 #include "query/value/convert.h"
 #include "query/value/temporal.h"
 #include "store/arrow/list.h"
-#include "store/schema/scalar.h"
+#include "store/value/scalar.h"
 #include <math.h>
 
 #define FLOAT32_OVERFLOW 0x1.ffffffp127 /* the least number whose nearest float32 is infinite */

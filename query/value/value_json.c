@@ -6,7 +6,7 @@
 #include "query/value/convert.h"
 #include "query/value/temporal.h"
 #include "store/format/tokens.h"
-#include "store/schema/scalar.h"
+#include "store/value/scalar.h"
 #include <math.h>
 
 static const char *const tags[QY_KINDS] = {

@@ -5,7 +5,7 @@
 #include "query/value/convert.h"
 #include "query/value/regex.h"
 #include "query/value/temporal.h"
-#include "store/schema/pattern_java.h"
+#include "store/value/pattern_java.h"
 #include <math.h>
 
 #define OP(name)   (1u << QY_##name)

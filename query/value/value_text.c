@@ -5,7 +5,7 @@
 #include "query/graph/graph.h"
 #include "query/value/convert.h"
 #include "query/value/temporal.h"
-#include "store/schema/scalar.h"
+#include "store/value/scalar.h"
 #include <math.h>
 #include <stdio.h>
 

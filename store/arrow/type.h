@@ -2,7 +2,7 @@
  * Value types of properties and how columns hold them.
  *
  * A type is one integer: its kind in the low byte and its parameters above, so == compares types and a type without
- * parameters equals its kind. The numbers are never stored. Text, JSON and order of values: store/schema/value.h.
+ * parameters equals its kind. The numbers are never stored. Text, JSON and order of values: store/value/value.h.
  *
  *   type                    in a column and a fragment               as Arrow output, where different
  *   bool, integers, floats  Bool, Int, FloatingPoint

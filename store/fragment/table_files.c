@@ -36,7 +36,7 @@ sluice_status st_table_directories_make(pf_volume *volume, uint64_t table, sluic
     const sluice_status status = make_directories(volume, table, err);
     if (status != SLUICE_NOT_FOUND)
         return status;
-    pf_error_clear(err); /* gc has just removed the parent (coord/control/gc_tables.c) */
+    pf_error_clear(err); /* gc has just removed the parent (coord/gc/gc_tables.c) */
     return make_directories(volume, table, err);
 }
 

@@ -75,7 +75,7 @@ typedef enum st_kept_kind {
     ST_KEPT_RECORDS,    /* store/state/commit_edit.c */
     ST_KEPT_HEADS,      /* store/state/head.c */
     ST_KEPT_READERS,    /* store/read/kept_readers.c */
-    ST_KEPT_TOPOLOGIES, /* store/read/topology.c */
+    ST_KEPT_TOPOLOGIES, /* store/edges/topology.c */
     ST_KEPT_INDEXES,    /* store/index/cache.c */
     ST_KEPT_BOARD,      /* coord/intent/board.c */
     ST_KEPT_FILES,      /* coord/kept_files.c */

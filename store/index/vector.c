@@ -13,7 +13,7 @@
 #include "store/arrow/list.h"
 #include "store/index/vector_kernels.h"
 #include "store/schema/extra.h"
-#include "store/schema/scalar.h"
+#include "store/value/scalar.h"
 #include <math.h>
 
 #ifdef __clang__

@@ -1,5 +1,5 @@
 /*
- * Inside of store/read: which fragments of a table may have a hash, for one use.
+ * Internal to the store: which fragments of a table may have a hash, for one use.
  *
  * Up to some hundred fragments lie in records until a fold, none with a run. One hash table over all of them says which
  * are worth a look, so that a probe costs the same however many small commits there were. It follows a reader's list,

@@ -1,5 +1,5 @@
 /*
- * Inside of store/read: the key of a node, as its own row or an edge's endpoint holds it. The columns are valid as long
+ * Internal to the store: the key of a node, as its own row or an edge's endpoint holds it. The columns are valid as long
  * as their fragment (ST_READER_KEPT).
  */
 #ifndef STORE_READ_ENDPOINT_KEY_H

@@ -7,7 +7,7 @@
 #include "store/read/filter_impl.h"
 #include "store/read/reader.h"
 #include "store/schema/extra.h"
-#include "store/schema/scalar.h"
+#include "store/value/scalar.h"
 
 enum { UNORDERED, NUMBER, STRING };
 

@@ -8,7 +8,7 @@
 #include "store/format/utf8.h"
 #include "store/read/filter_impl.h"
 #include "store/schema/nearest.h"
-#include "store/schema/value.h"
+#include "store/value/value.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,5 +1,5 @@
 /*
- * Inside of store/read: the adjacency of an edge table, for the edge cursor (links.h). It belongs to the table's reader, so
+ * Internal to the store: the adjacency of an edge table, for the edge cursor (links.h). It belongs to the table's reader, so
  * its files stay open across commits. It never decides an answer: the cursor reads what is uncovered or damaged otherwise.
  *
  * Builds with failpoints know SLUICE_NO_INDEXES=1 (everything-off runs): nothing is covered.
@@ -8,8 +8,14 @@
 #define STORE_READ_NEARBY_H
 
 #include "platform/array.h"
-#include "store/read/node_set.h"
+#include "store/read/key_text.h"
 #include "store/read/reader.h"
+
+typedef struct st_reached {
+    uint64_t hash;
+    uint32_t previous;                /* the node it was reached from, in that type's set; ST_NO_NODE for the start */
+    uint32_t edge : 31, backward : 1; /* the edge's index in the schema, and st_hop.backward */
+} st_reached;
 
 typedef struct st_nearby_edge { /* a live edge at a node that is sought */
     uint64_t place;

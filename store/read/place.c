@@ -8,7 +8,7 @@
 #include "store/format/json.h"
 #include "store/graph/graph.h"
 #include "store/read/snapshot.h"
-#include "store/schema/scalar.h"
+#include "store/value/scalar.h"
 #include <string.h>
 
 /* "2026-01-31" in front, valid or not: people mean times by it. */

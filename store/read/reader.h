@@ -1,5 +1,5 @@
 /*
- * Inside of store/read: a snapshot and its table readers.
+ * Internal to the store: a snapshot and its table readers.
  */
 #ifndef STORE_READ_READER_H
 #define STORE_READ_READER_H

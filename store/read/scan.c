@@ -14,7 +14,6 @@
 #include "store/read/reader.h"
 #include "store/read/selection.h"
 #include "store/read/skipping.h"
-#include "store/read/split.h"
 #include <stdlib.h>
 #include <string.h>
 

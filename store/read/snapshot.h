@@ -9,8 +9,8 @@
 #ifndef STORE_READ_SNAPSHOT_H
 #define STORE_READ_SNAPSHOT_H
 
-#include "store/schema/value.h"
 #include "store/state/state.h"
+#include "store/value/value.h"
 
 typedef struct st_snapshot st_snapshot;
 
@@ -83,6 +83,8 @@ sluice_status st_scan_open_detached(st_snapshot *snapshot, const st_type_def *ty
 /* Repeats an st_scan_next of such a scan that gave CORRUPT, now replacing a damaged cached copy. It uses the snapshot. */
 sluice_status st_scan_retry_detached(st_scan *scan, const st_batch **ret_batch, sluice_error *err);
 void st_scan_only_fragment(st_scan *scan, uint32_t fragment); /* before the first batch */
+/* Before the first batch: restricts a scan to these fragments of its table. */
+void st_scan_only_range(st_scan *scan, uint32_t first, uint32_t end);
 /* Before the first batch: restricts the scan to what store/read/selection.h selects by the filter (NULL allowed), which
  * must outlive the scan. */
 sluice_status st_scan_narrow(st_scan *scan, const struct st_filter *filter, sluice_error *err);

@@ -4,8 +4,8 @@
 #ifndef STORE_SCHEMA_CHECKER_H
 #define STORE_SCHEMA_CHECKER_H
 
-#include "store/schema/pattern.h"
 #include "store/schema/schema.h"
+#include "store/value/pattern.h"
 
 typedef enum st_check_result { /* in the order of the tests */
                                ST_CHECK_PASSED,

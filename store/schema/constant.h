@@ -5,9 +5,9 @@
 #ifndef STORE_SCHEMA_CONSTANT_H
 #define STORE_SCHEMA_CONSTANT_H
 
-#include "store/schema/scalar.h"
 #include "store/schema/schema.h"
-#include "store/schema/value.h"
+#include "store/value/scalar.h"
+#include "store/value/value.h"
 
 /* A value of `type` from its text, or from a JSON value that the type accepts. Errors as st_datum_parse. */
 sluice_status st_constant_read(st_type type, const char *text, size_t length, st_value *ret_value, sluice_error *err);

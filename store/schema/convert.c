@@ -2,7 +2,7 @@
 #include "store/schema/convert.h"
 #include "platform/reason.h"
 #include "store/arrow/list.h"
-#include "store/schema/scalar.h"
+#include "store/value/scalar.h"
 #include <math.h>
 
 #define DAY_US INT64_C(86400000000)

@@ -9,7 +9,7 @@
 #define STORE_SCHEMA_CONVERT_H
 
 #include "store/schema/schema.h"
-#include "store/schema/value.h"
+#include "store/value/value.h"
 
 typedef struct st_converter { /* scratch memory; zero it first */
     st_datum_room room;

@@ -6,7 +6,7 @@
 #include "platform/bytes.h"
 #include "platform/digest.h"
 #include "store/arrow/list.h"
-#include "store/schema/scalar.h"
+#include "store/value/scalar.h"
 #include <math.h>
 
 #define HEAD 5u

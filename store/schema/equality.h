@@ -8,7 +8,7 @@
 #ifndef STORE_SCHEMA_EQUALITY_H
 #define STORE_SCHEMA_EQUALITY_H
 
-#include "store/schema/value.h"
+#include "store/value/value.h"
 
 /* These append one value, which may be null. JSON is tagged, like a spilled value. */
 sluice_status st_canonical_datum(st_type type, st_datum value, pf_buffer *bytes, sluice_error *err);

@@ -4,7 +4,7 @@
  */
 #include "store/schema/extra.h"
 #include "store/schema/equality.h"
-#include "store/schema/value.h"
+#include "store/value/value.h"
 #include <string.h>
 
 #define WRAPPER "{\"$map\":"

@@ -1,7 +1,7 @@
 /* See families.h. */
 #include "store/schema/families.h"
 #include "store/arrow/list.h"
-#include "store/schema/scalar.h"
+#include "store/value/scalar.h"
 
 #define EXACT_INTEGER (INT64_C(1) << 53) /* float64 holds every integer up to this one */
 

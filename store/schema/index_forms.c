@@ -1,7 +1,7 @@
 /* See index_forms.h. */
 #include "store/schema/index_forms.h"
 #include "store/schema/labels.h"
-#include "store/schema/scalar.h"
+#include "store/value/scalar.h"
 
 static bool find_kind(const char *name, st_index_kind *ret_kind)
 {

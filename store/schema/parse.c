@@ -10,7 +10,7 @@
 #include "store/schema/labels.h"
 #include "store/schema/nearest.h"
 #include "store/schema/rule_forms.h"
-#include "store/schema/scalar.h"
+#include "store/value/scalar.h"
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>

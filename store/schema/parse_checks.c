@@ -6,7 +6,7 @@
 #include "platform/check.h"
 #include "store/schema/constant.h"
 #include "store/schema/parse.h"
-#include "store/schema/pattern.h"
+#include "store/value/pattern.h"
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>

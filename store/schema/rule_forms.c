@@ -1,7 +1,7 @@
 /* See rule_forms.h. */
 #include "store/schema/rule_forms.h"
 #include "store/schema/index_forms.h"
-#include "store/schema/scalar.h"
+#include "store/value/scalar.h"
 #include <string.h>
 
 static const char *const scope_names[] = {"nodes", "edges"};

@@ -1,9 +1,9 @@
 /*
  * A search's request, and the fusion of its two rankings (see store/search/search.h).
  */
+#include "store/labels/rule_values.h"
 #include "store/read/key_text.h"
 #include "store/read/reader.h"
-#include "store/read/rule_values.h"
 #include "store/search/ranking.h"
 
 #define FUSION_CONSTANT 60.0 /* of reciprocal rank fusion */

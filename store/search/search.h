@@ -9,7 +9,7 @@
 #define STORE_SEARCH_SEARCH_H
 
 #include "platform/array.h"
-#include "store/read/source.h"
+#include "store/labels/source.h"
 #include "store/read/watch.h"
 #include "store/schema/rules.h"
 

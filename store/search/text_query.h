@@ -14,8 +14,8 @@
 
 #include "platform/arena.h"
 #include "store/index/analyzer.h"
-#include "store/schema/pattern.h"
 #include "store/search/search.h"
+#include "store/value/pattern.h"
 
 #define ST_EDITS_MAX 2u
 enum { ST_ANY_TEXT = 1, ST_ANY_CHARACTER = 2 }; /* the bytes for * and ? in a wildcard */

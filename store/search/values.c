@@ -3,10 +3,10 @@
  */
 #include "store/arrow/list.h"
 #include "store/index/vector.h"
-#include "store/read/extra_scan.h"
+#include "store/labels/extra_scan.h"
 #include "store/read/key_pass.h"
-#include "store/schema/value.h"
 #include "store/search/ranking.h"
+#include "store/value/value.h"
 #include <stdio.h>
 
 /* ---- binding ---- */

@@ -6,8 +6,8 @@
  */
 #include "platform/reason.h"
 #include "store/index/vector.h"
-#include "store/schema/value.h"
 #include "store/search/ranking.h"
+#include "store/value/value.h"
 
 #define CANDIDATES_MAX 16384u /* that wait for a lower limit */
 #define PARSE_COST     16u    /* of a spilled list, in lists of a column */

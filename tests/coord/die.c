@@ -1,6 +1,6 @@
 /* The checks after a death (die.h). */
 #include "die.h"
-#include "coord/control/gc.h"
+#include "coord/gc/gc.h"
 #include "coord/intent/intent.h"
 #include "coord/recovery/recover.h"
 #include "tests/support/test.h"

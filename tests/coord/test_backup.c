@@ -1,13 +1,13 @@
 /*
- * Backups killed, or with the power gone, at each of their calls (coord/control/backup.h).
+ * Backups killed, or with the power gone, at each of their calls (coord/backup/backup.h).
  *
  * A first one leaves no graph or the whole one, and the same command finishes it. Another one leaves the state before
  * or the state after, of all branches and checkpoints at once, to readers and to writers alike; and the folder can be
  * written to, and backed up into again when nobody did.
  */
 #include "adapters/registry.h"
+#include "coord/backup/backup_job.h"
 #include "coord/branch/branch.h"
-#include "coord/control/backup_job.h"
 #include "coord/control/checkpoint.h"
 #include "coord/recovery/recover.h"
 #include "die.h"

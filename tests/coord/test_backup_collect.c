@@ -4,10 +4,10 @@
  * backup copies stays until it has ended: the copy is the graph before or after that, whole, and only then it goes
  * (DESIGN 9).
  */
+#include "coord/backup/backup.h"
 #include "coord/branch/branch.h"
-#include "coord/control/backup.h"
 #include "coord/control/checkpoint.h"
-#include "coord/control/gc.h"
+#include "coord/gc/gc.h"
 #include "die.h"
 #include "sweep.h"
 #include "tests/support/test.h"

@@ -6,7 +6,7 @@
  * had been made once; nothing is left over.
  */
 #include "coord/branch/branch.h"
-#include "coord/control/gc.h"
+#include "coord/gc/gc.h"
 #include "coord/recovery/recover.h"
 #include "die.h"
 #include "tests/support/test.h"

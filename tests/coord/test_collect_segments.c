@@ -6,7 +6,7 @@
 #include "adapters/mutate/mutate.h"
 #include "coord/branch/branch.h"
 #include "coord/control/checkpoint.h"
-#include "coord/control/gc.h"
+#include "coord/gc/gc.h"
 #include "coord/queue/queue.h"
 #include "die.h"
 #include "tests/support/test.h"

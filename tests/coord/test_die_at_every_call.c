@@ -8,7 +8,7 @@
  * is there; what was confirmed is rolled forward under its own commit id.
  */
 #include "adapters/registry.h"
-#include "coord/control/gc.h"
+#include "coord/gc/gc.h"
 #include "coord/recovery/recover.h"
 #include "die.h"
 #include "tests/support/test.h"

@@ -3,7 +3,7 @@
  * docs/clients/c.md lists them; none names anything of the user's (D-14). What the library adds (backup, left-handle)
  * has its tests in tests/lib/test_lib_hooks.c.
  */
-#include "coord/control/gc.h"
+#include "coord/gc/gc.h"
 #include "coord/recovery/recover.h"
 #include "die.h"
 #include "platform/event.h"

@@ -3,7 +3,7 @@
  * every one of them in turn; and a branch whose first commit was healed.
  */
 #include "coord/branch/branch.h"
-#include "coord/control/gc.h"
+#include "coord/gc/gc.h"
 #include "coord/recovery/recover.h"
 #include "die.h"
 #include "store/state/lineage.h"

@@ -3,7 +3,7 @@
  * collects, or has this process fenced and recovers it. What comes of it is what some order of the two would give
  * (L-022 to L-025, L-032, OW-051, OW-053, G-10).
  */
-#include "coord/control/gc.h"
+#include "coord/gc/gc.h"
 #include "coord/recovery/recover.h"
 #include "coord/write.h"
 #include "die.h"

@@ -2,7 +2,7 @@
  * Optimize: rows, their ids and the commits that changed them last are the same before and after, whatever happens
  * beside it and wherever it is cut off (L-043, OW-098, OW-100, OD-042; LESSONS table "cost": other types' reads = 0).
  */
-#include "coord/control/gc.h"
+#include "coord/gc/gc.h"
 #include "coord/recovery/recover.h"
 #include "die.h"
 #include "sweep.h"

@@ -1,10 +1,10 @@
 /* The earlier states of a backup, on simulated disks. SLUICE_LONG=1: a fault at every call. */
 #include "adapters/merge/merge.h"
 #include "adapters/registry.h"
+#include "coord/backup/backup_job.h"
 #include "coord/branch/branch.h"
-#include "coord/control/backup_job.h"
-#include "coord/control/gc.h"
 #include "coord/control/past.h"
+#include "coord/gc/gc.h"
 #include "die.h"
 #include "sweep.h"
 #include "tests/support/test.h"

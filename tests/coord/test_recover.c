@@ -4,7 +4,7 @@
  */
 #include "adapters/registry.h"
 #include "coord/commit/plan.h"
-#include "coord/control/gc.h"
+#include "coord/gc/gc.h"
 #include "coord/intent/intent.h"
 #include "coord/recovery/audit.h"
 #include "coord/recovery/quarantine.h"

@@ -4,7 +4,7 @@
  */
 #include "coord/branch/branch.h"
 #include "coord/control/checkpoint.h"
-#include "coord/control/gc.h"
+#include "coord/gc/gc.h"
 #include "die.h"
 #include "locks/claim.h"
 #include "platform/digest.h"

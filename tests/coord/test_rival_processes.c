@@ -3,7 +3,7 @@
  * (K-03, W-10, OW-044, OD-048). Each waits for a start signal, so that they really meet.
  */
 #include "adapters/registry.h"
-#include "coord/control/gc.h"
+#include "coord/gc/gc.h"
 #include "coord/recovery/recover.h"
 #include "tests/support/child.h"
 #include "tests/support/folder.h"

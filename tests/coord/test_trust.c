@@ -4,7 +4,7 @@
  * defect that it shows (tests/sabotage), which nothing else saw.
  */
 #include "coord/branch/branch.h"
-#include "coord/control/gc.h"
+#include "coord/gc/gc.h"
 #include "coord/intent/intent.h"
 #include "coord/recovery/audit.h"
 #include "coord/recovery/recover.h"

@@ -6,7 +6,7 @@
 #include "adapters/registry.h"
 #include "coord/branch/branch.h"
 #include "coord/branch/branch_impl.h"
-#include "coord/control/gc.h"
+#include "coord/gc/gc.h"
 #include "coord/intent/intent.h"
 #include "coord/recovery/recover.h"
 #include "die.h"

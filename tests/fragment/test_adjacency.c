@@ -315,7 +315,7 @@ static void no_damage_goes_unseen(void **state)
 }
 
 /* Bytes that are not what they should be under checksums that are right: what a defect would write. (A wrong far end,
- * or a position within the order, is told only beside the edges themselves: store/read/verify_index.c.) */
+ * or a position within the order, is told only beside the edges themselves: store/verify/verify_index.c.) */
 static void wrong_content_is_told_by_verify(void **state)
 {
     (void)state;

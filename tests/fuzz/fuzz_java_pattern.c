@@ -2,7 +2,7 @@
  * A regular expression of any text: it is refused only if PCRE2 refuses it too, and otherwise can be matched.
  */
 #include "store/format/utf8.h"
-#include "store/schema/pattern_java.h"
+#include "store/value/pattern_java.h"
 #include "support.h"
 
 #include <stdlib.h>

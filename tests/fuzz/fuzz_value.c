@@ -2,7 +2,7 @@
  * A type's name, a line feed, and any bytes. As text they are refused, or give a value that survives both its text and
  * its JSON. As a stored list they are read or found corrupt. As a CSV field, they load as each type that inference allows.
  */
-#include "store/schema/value.h"
+#include "store/value/value.h"
 #include "support.h"
 #include "worker/ingest/natural.h"
 

@@ -4,8 +4,8 @@
  */
 #include "small_graph.h"
 
+#include "coord/backup/backup.h"
 #include "coord/branch/branch.h"
-#include "coord/control/backup.h"
 #include "coord/control/readers.h"
 #include "platform/process/tally.h"
 #include "store/graph/boundary.h"

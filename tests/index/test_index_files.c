@@ -6,7 +6,7 @@
 #include "adapters/maintain/maintain.h"
 #include "adapters/mutate/mutate.h"
 #include "adapters/registry.h"
-#include "coord/control/gc.h"
+#include "coord/gc/gc.h"
 #include "store/arrow/list.h"
 #include "store/index/files.h"
 #include "store/index/sorted.h"

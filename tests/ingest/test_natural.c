@@ -1,5 +1,5 @@
 /* Spellings of numbers and lists, and the types that inference may give a text. */
-#include "store/schema/value.h"
+#include "store/value/value.h"
 #include "tests/support/test.h"
 #include "worker/ingest/natural.h"
 #include <stdio.h>

@@ -4,7 +4,7 @@
 #include "lib/handle.h"
 #include "lib_fixture.h"
 #include "locks/oslock.h"
-#include "store/read/verify.h"
+#include "store/verify/verify.h"
 #include "tests/support/folder.h"
 #include <sluice/call.h>
 #include <stdio.h>

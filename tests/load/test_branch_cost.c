@@ -8,7 +8,7 @@
 #include "adapters/mutate/mutate.h"
 #include "coord/branch/branch.h"
 #include "load_fixture.h"
-#include "store/read/diff.h"
+#include "store/diff/diff.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

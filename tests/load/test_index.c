@@ -5,9 +5,9 @@
 #include "adapters/maintain/maintain.h"
 #include "adapters/registry.h"
 #include "load_fixture.h"
+#include "store/edges/traversal.h"
 #include "store/fragment/adjacency.h"
 #include "store/fragment/key.h"
-#include "store/read/traversal.h"
 #include "tests/support/adapter.h"
 #include "worker/maintain/neighbourhood.h"
 #include <stdio.h>

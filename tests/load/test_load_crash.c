@@ -3,7 +3,7 @@
  * what was acknowledged is there, recovery and the next load work, and what was left behind can be collected. And a
  * load that meets another writer at any of its calls.
  */
-#include "coord/control/gc.h"
+#include "coord/gc/gc.h"
 #include "coord/recovery/recover.h"
 #include "load_fixture.h"
 #include <stdio.h>

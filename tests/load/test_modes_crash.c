@@ -3,7 +3,7 @@
  * calls: afterwards the graph is wholly old or wholly new, what was acknowledged is there, recovery and the next load
  * work, and what was left behind is collected.
  */
-#include "coord/control/gc.h"
+#include "coord/gc/gc.h"
 #include "coord/recovery/recover.h"
 #include "load_fixture.h"
 #include <stdio.h>

@@ -2,7 +2,7 @@
  * A load that skips bad rows and dies at any of its calls, or meets another writer there: the graph is wholly old or
  * wholly new, and what was left out is what the state right before the commit says.
  */
-#include "coord/control/gc.h"
+#include "coord/gc/gc.h"
 #include "coord/recovery/recover.h"
 #include "load_fixture.h"
 #include <stdio.h>

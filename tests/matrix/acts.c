@@ -1,12 +1,12 @@
 /* What is done to graphs in the recovery matrix (acts.h). */
 #include "acts.h"
-#include "coord/control/gc.h"
+#include "coord/gc/gc.h"
 #include "store/state/init.h"
 
 #include "adapters/mutate/mutate.h"
 #include "calls.h"
+#include "coord/backup/backup.h"
 #include "coord/base/epoch.h"
-#include "coord/control/backup.h"
 #include "coord/control/checkpoint.h"
 #include "coord/recovery/quarantine.h"
 #include "coord/recovery/recover.h"

@@ -1,6 +1,6 @@
 /* What a reader says of a graph of the recovery matrix (acts.h). */
 #include "acts.h"
-#include "coord/control/gc.h"
+#include "coord/gc/gc.h"
 
 #include "store/read/snapshot.h"
 #include <stdio.h>

@@ -3,7 +3,7 @@
  * sweeps have no such bystander.
  */
 #include "acts.h"
-#include "coord/control/gc.h"
+#include "coord/gc/gc.h"
 #include "store/read/snapshot.h"
 
 #include <stdlib.h>

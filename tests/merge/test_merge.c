@@ -2,7 +2,7 @@
  * Merges: every operation against every other (LESSONS 4, M-01 to M-07), ancestry over merges, conflicts and how they
  * are settled.
  */
-#include "coord/control/gc.h"
+#include "coord/gc/gc.h"
 #include "merge_fixture.h"
 #include <stdio.h>
 #include <stdlib.h>

@@ -4,8 +4,8 @@
  * moved on.
  */
 #include "adapters/schema/schema_change.h"
-#include "coord/control/gc.h"
 #include "coord/files/roots.h"
+#include "coord/gc/gc.h"
 #include "coord/recovery/recover.h"
 #include "merge_fixture.h"
 #include <errno.h>

@@ -16,7 +16,7 @@
  *   publish                                   coord/stages/publish.c
  *   give up, retire                           coord/stages/finalize.c
  *   delete                                    coord/branch/branch_delete.c
- *   collect                                   coord/control/gc.c
+ *   collect                                   coord/gc/gc.c
  *   fenced                                    platform/volume/volume.h pf_volume_set_fence, coord/commit/append.c check_epoch
  *
  * There are no gates here: they order, and prove nothing (tests/coord/test_no_gates.sh). A slot is used by one attempt,

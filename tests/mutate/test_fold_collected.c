@@ -2,7 +2,7 @@
  * A small write stages its folds under an id that no folder keeps from collection: when that was faster, the fold is
  * dropped, the write stands, and a later one folds.
  */
-#include "coord/control/gc.h"
+#include "coord/gc/gc.h"
 #include "mutate_fixture.h"
 #include "platform/failpoint.h"
 #include <stdio.h>

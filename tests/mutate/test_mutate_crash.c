@@ -4,7 +4,7 @@
  * there; the same request under the same operation id then gives the first receipt or does it, once; what was left
  * behind can be collected.
  */
-#include "coord/control/gc.h"
+#include "coord/gc/gc.h"
 #include "mutate_fixture.h"
 #include <stdio.h>
 #include <stdlib.h>

@@ -2,7 +2,7 @@
  * The leader of a crowd spreads the encoding and the syncs of a fold over its rounds, and no crash or failure meanwhile loses a
  * commit. Companions stand in for the members, so that one process makes the groups.
  */
-#include "coord/control/gc.h"
+#include "coord/gc/gc.h"
 #include "coord/queue/companion.h"
 #include "mutate_fixture.h"
 #include "store/state/folding.h"

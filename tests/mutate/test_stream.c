@@ -2,7 +2,7 @@
  * Handles that commit in a stream keep much at hand (readers with their deletions, a filter of operations) and fold
  * later: they answer as a fresh handle does, and a commit of any kind opens and reads next to nothing.
  */
-#include "coord/control/gc.h"
+#include "coord/gc/gc.h"
 #include "mutate_fixture.h"
 
 #include <errno.h>

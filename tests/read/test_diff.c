@@ -2,7 +2,7 @@
  * Differences between two snapshots: by key and by row id, both ways, against a model over a random history.
  */
 #include "rows_fixture.h"
-#include "store/read/diff.h"
+#include "store/diff/diff.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

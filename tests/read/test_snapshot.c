@@ -3,8 +3,8 @@
  * damage.
  */
 #include "rows_fixture.h"
+#include "store/edges/traversal.h"
 #include "store/format/json.h"
-#include "store/read/traversal.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -3,7 +3,7 @@
  */
 #include "store/format/json.h"
 #include "store/read/snapshot.h"
-#include "store/schema/scalar.h"
+#include "store/value/scalar.h"
 #include "tests/support/child.h"
 #include "tests/support/folder.h"
 #include "tests/support/test.h"

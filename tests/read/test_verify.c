@@ -3,7 +3,7 @@
  * it; rows that break keys, unique tuples or ends are found; a reader of a damaged graph answers right or not at all.
  */
 #include "rows_fixture.h"
-#include "store/read/verify.h"
+#include "store/verify/verify.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

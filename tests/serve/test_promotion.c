@@ -113,7 +113,7 @@ static void ignore_failure(const char *key, const char *name, const sluice_error
     (void)key, (void)name, (void)error;
 }
 
-/* The steps of a starting primary's first task (host/backup/copier.c). */
+/* The steps of a starting primary's first task (host/copier/copier.c). */
 static sluice_status start(host_backup_call *call, sluice_error *err)
 {
     host_transfer transfer = {.call = call};

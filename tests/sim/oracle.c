@@ -1,6 +1,6 @@
 /* The oracle (oracle.h). */
 #include "oracle.h"
-#include "coord/control/gc.h"
+#include "coord/gc/gc.h"
 
 #include "adapters/mutate/mutate.h"
 #include "coord/recovery/recover.h"

@@ -7,8 +7,8 @@
  * SLUICE_SIM_FIRST and SLUICE_SIM_HISTORIES choose the seeds.
  */
 #include "adapters/load/load_parts.h"
-#include "coord/control/gc.h"
 #include "coord/files/objects.h"
+#include "coord/gc/gc.h"
 #include "platform/array.h"
 #include "site.h"
 #include "store/bucket/bucket.h"

@@ -3,8 +3,8 @@
  */
 #include "platform/volume/allowance.h"
 #include "statement_fixture.h"
-#include "store/read/links.h"
-#include "store/read/topology_impl.h"
+#include "store/edges/links.h"
+#include "store/edges/topology_impl.h"
 #include <stdio.h>
 
 #define SCHEMA(key)                                                                                                    \

@@ -2,7 +2,7 @@
  * The durable steps of large schemas (store/schema/large.h) and of their collection, interrupted at any call. A successor
  * then builds on whatever it finds, and its commit must survive a power loss.
  */
-#include "coord/control/gc.h"
+#include "coord/gc/gc.h"
 #include "statement_fixture.h"
 #include "store/schema/files.h"
 #include "store/schema/grow.h"

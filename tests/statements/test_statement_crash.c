@@ -2,7 +2,7 @@
  * Statements whose process dies, or whose power fails, at any call. Afterwards rows and schema are both old or both new,
  * an acknowledged commit is there, and a retry under the operation id takes effect exactly once.
  */
-#include "coord/control/gc.h"
+#include "coord/gc/gc.h"
 #include "statement_fixture.h"
 
 static const char setup[] = "CREATE (:A {n: 0})-[:T]->(:A {n: 10})";

@@ -25,6 +25,8 @@ def may_use(user, used):
     if sub == used_sub or top not in ORDERS or used.startswith("adapters/registry."):
         return True
     order = ORDERS[top]
+    if "..." in order and not {sub, used_sub} <= order.keys():
+        return True
     if sub not in order and used_sub not in order:
         return False
     return order[used_sub if used_sub in order else "*"] <= order[sub if sub in order else "*"]

@@ -15,9 +15,9 @@ NAMES = r"\b(_extra|_labels|ST_PROPERTY_EXTRA|ST_PROPERTY_LABELS)\b"
 USE_NAMES = """
     adapters/common/schema_cost.c adapters/merge/merge_decide.c adapters/merge/merge_element.c
     adapters/merge/merge_schema.c adapters/mutate/mutate_json.c adapters/mutate/mutate_resolve.c
-    adapters/schema/schema_convert.c lib/scan.c ops/import/infer.c ops/import/label_routes.c ops/import/label_values.c
-    ops/import/names.c ops/read/label_warning.c ops/read/traverse.c store/read/census.c store/read/extra_scan.c
-    store/read/source_columns.c store/read/source_filter.c store/read/source_rows.c store/schema/extra.c
+    adapters/schema/schema_convert.c lib/scan.c ops/infer/infer.c ops/import/label_routes.c ops/import/label_values.c
+    ops/import/names.c ops/read/label_warning.c ops/read/traverse.c store/labels/census.c store/labels/extra_scan.c
+    store/labels/source_columns.c store/labels/source_filter.c store/labels/source_rows.c store/schema/extra.c
     store/schema/grow.c store/schema/labels.c store/schema/labels.h
 """
 CELLS = r"\b(st_extra_(column|index|read|parse|put)|st_label_(column|property)|(extra|labels)_column)\b"
@@ -27,8 +27,8 @@ USE_CELLS = """
     adapters/load/load_basis.c adapters/load/load_sync_keep.c ops/import/label_match.c ops/import/label_stored.c
     ops/import/plan.c query/graph/effect.c query/graph/graph_element.c query/graph/graph_impl.h query/graph/graph_rows.c
     query/graph/graph_schema.c query/graph/graph_tables.c query/graph/graph_unique.c query/graph/graph_write.c
-    store/index/build.c store/index/vector.c store/index/vector.h store/read/element_text.c store/read/memos.c
-    store/read/rule_check.c store/read/rule_values.c store/read/source_shapes.c store/schema/extra.h
+    store/index/build.c store/index/vector.c store/index/vector.h store/labels/element_text.c store/read/memos.c
+    store/rules/rule_check.c store/labels/rule_values.c store/labels/source_shapes.c store/schema/extra.h
     store/schema/scope.c store/schema/scope.h store/search/search.c store/search/values.c store/search/vector_search.c
     worker/ingest/check.c worker/ingest/rows.c worker/load/upsert.c worker/load/upsert.h
 """

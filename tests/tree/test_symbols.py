@@ -30,12 +30,13 @@ def bypasses_operations(user, symbol, definer):
     """The command touches no graph. The library only reads, through a handle that the operations layer opened."""
     if not user.startswith(("cli/", "lib/")):
         return False
-    allowed = ("cli/", "lib/", "host/", "ops/", "platform/", "store/format/", "store/schema/", "store/arrow/")
+    allowed = ("cli/", "lib/", "host/", "ops/", "platform/", "store/format/", "store/value/", "store/schema/",
+               "store/arrow/")
     if user.startswith("lib/"):
         if symbol in ("st_graph_close", "st_graph_begin_call", "st_graph_id", "st_graph_volume", "st_layout_find",
                       "st_graph_trim"):
             return False
-        allowed += ("store/read/", "store/fragment/")
+        allowed += ("store/read/", "store/edges/", "store/diff/", "store/labels/", "store/feed/", "store/fragment/")
     return not definer.startswith(allowed)
 
 
@@ -59,6 +60,12 @@ class Layers(unittest.TestCase):
             ("coord/write.c", "adapters/registry.h"),
             ("lib/graph.c", "host/base/host.h"),
             ("store/graph/open.c", "store/state/state.h"),
+            ("store/read/scan.c", "store/labels/split.h"),
+            ("store/labels/source.c", "store/rules/rule_check.h"),
+            ("coord/gc/gc.c", "coord/backup/backup.h"),
+            ("host/backup/restore.c", "host/failover/failover.h"),
+            ("ops/formats/table.c", "ops/import/survey.h"),
+            ("ops/import/plan.c", "ops/infer/infer.h"),
             ("adapters/load/load.c", "adapters/merge/merge.h"),
             ("adapters/common/deletes.h", "adapters/mutate/mutate.h"),
         ):

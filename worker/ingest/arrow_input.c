@@ -1,7 +1,7 @@
 #include "worker/ingest/arrow_input.h"
 
 #include "store/format/tokens.h"
-#include "store/schema/scalar.h"
+#include "store/value/scalar.h"
 #include "worker/ingest/arrow_rules.h"
 #include <stdlib.h>
 #include <string.h>

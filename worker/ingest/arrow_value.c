@@ -4,7 +4,7 @@
 #include "platform/ids.h"
 #include "store/arrow/list.h"
 #include "store/format/json.h"
-#include "store/schema/scalar.h"
+#include "store/value/scalar.h"
 #include "worker/ingest/hints.h"
 #include <math.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 /*
- * Formats that are not tables: the graph files that import converts (ops/import/readers.h), and those that are refused
+ * Formats that are not tables: the graph files that import converts (ops/formats/readers.h), and those that are refused
  * by name, so that their lines never load as rows.
  */
 #ifndef WORKER_INGEST_FOREIGN_H

@@ -5,7 +5,7 @@
  * For a sync or an upsert, `line:2:5` says that the source record has no member for the fields 2 and 5, which are empty.
  */
 #include "store/arrow/bits.h"
-#include "store/schema/scalar.h"
+#include "store/value/scalar.h"
 #include "worker/ingest/rows_build.h"
 
 /* Where the last field starts. Every record has a comma before it and a line feed after it. */

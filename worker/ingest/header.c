@@ -7,7 +7,7 @@
 #include "store/format/utf8.h"
 #include "store/schema/labels.h"
 #include "store/schema/nearest.h"
-#include "store/schema/scalar.h"
+#include "store/value/scalar.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -15,7 +15,7 @@
 #define WORKER_INGEST_HEADER_H
 
 #include "store/schema/schema.h"
-#include "store/schema/value.h"
+#include "store/value/value.h"
 #include "worker/ingest/csv.h"
 #include "worker/ingest/fault.h"
 

@@ -4,7 +4,7 @@
 #include "platform/wide_float.h"
 #include "store/arrow/list.h"
 #include "store/format/tokens.h"
-#include "store/schema/scalar.h"
+#include "store/value/scalar.h"
 #include "worker/ingest/hints.h"
 #include "worker/ingest/rows_build.h"
 #include "worker/ingest/widen.h"

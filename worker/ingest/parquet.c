@@ -2,7 +2,7 @@
  * Opening a Parquet input. Only the first file of each layout needs queries; the others are known from their footers.
  */
 #include "platform/files/path.h"
-#include "store/schema/scalar.h"
+#include "store/value/scalar.h"
 #include "worker/ingest/boundary.h"
 #include "worker/ingest/parquet_footer.h"
 #include "worker/ingest/parquet_query.h"

@@ -3,7 +3,7 @@
 #include "platform/check.h"
 #include "store/format/utf8.h"
 #include "store/read/snapshot.h"
-#include "store/schema/scalar.h"
+#include "store/value/scalar.h"
 #include <stdlib.h>
 #include <string.h>
 

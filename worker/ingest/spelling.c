@@ -2,7 +2,7 @@
 
 #include "platform/date_format.h"
 #include "store/format/utf8.h"
-#include "store/schema/scalar.h"
+#include "store/value/scalar.h"
 #include <stdio.h>
 #include <string.h>
 

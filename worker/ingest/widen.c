@@ -1,7 +1,7 @@
 /* See widen.h. */
 #include "worker/ingest/widen.h"
 #include "platform/array.h"
-#include "store/schema/scalar.h"
+#include "store/value/scalar.h"
 #include <math.h>
 
 static unsigned integer_digits(st_type decimal)

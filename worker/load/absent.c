@@ -3,7 +3,7 @@
 #include "platform/array.h"
 #include "platform/check.h"
 #include "store/arrow/codec.h"
-#include "store/schema/scalar.h"
+#include "store/value/scalar.h"
 #include "worker/ingest/rows.h"
 #include <stdlib.h>
 #include <string.h>

@@ -8,7 +8,7 @@
 #include "platform/blocks.h"
 #include "platform/check.h"
 #include "store/arrow/bits.h"
-#include "store/read/extra_scan.h"
+#include "store/labels/extra_scan.h"
 #include "store/read/row_cursor.h"
 #include "worker/load/diff.h"
 

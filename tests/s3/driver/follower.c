@@ -1,5 +1,5 @@
 /*
- * s3_follower SOURCE COPY TERM KEEP_SECONDS: a follower (coord/control/follower.h) that runs one command for each line of
+ * s3_follower SOURCE COPY TERM KEEP_SECONDS: a follower (coord/backup/follower.h) that runs one command for each line of
  * its input, and answers "STATUS NUMBER".
  *
  *   round      whether it changed the copy
@@ -9,7 +9,7 @@
  *   raise      the co_copy_state, with SOURCE as the local copy
  *   uncopied   the number of commits
  */
-#include "coord/control/follower.h"
+#include "coord/backup/follower.h"
 #include "adapters/registry.h"
 #include "platform/failpoint.h"
 #include "platform/s3/s3.h"

@@ -1,0 +1,76 @@
+/*
+ * The commits that a copy lacks (coord/backup/follower.h). A new owner reuses the numbers of generations and branches,
+ * so records are compared by digest. A digest covers all earlier records, so the first match ends a branch's walk.
+ */
+#include "coord/backup/follower.h"
+#include "store/graph/format.h"
+#include "store/state/state.h"
+
+typedef struct comparison {
+    st_graph *graph, *copy; /* `copy` is NULL if there is none */
+    co_uncopied_fn *each;
+    void *context;
+} comparison;
+
+static sluice_status report_generation(const comparison *walk, const char *branch, st_log *log, st_log *copied,
+                                       uint64_t number, bool *ret_copied, sluice_error *err)
+{
+    st_record record = {0};
+    st_generation generation = {0};
+    pf_sha256 digest;
+    bool known = false;
+    sluice_status status = st_generation_read(log, number, &record, &generation, err);
+    if (status == SLUICE_OK && copied && number <= st_log_end(copied).number)
+        status = st_log_digest_at(copied, number, &known, &digest, err);
+    *ret_copied = known && pf_sha256_equal(&digest, &record.own);
+    for (uint32_t i = generation.commit_count; status == SLUICE_OK && !*ret_copied && i-- > 0;) {
+        const st_commit *commit = &generation.commits[i];
+        status = walk->each(walk->context, &(co_uncopied){branch, number, commit->id, commit->time_us}, err);
+    }
+    st_generation_free(&generation);
+    st_record_free(&record);
+    return status;
+}
+
+static sluice_status compare_branch(void *context, const char *name, uint64_t incarnation, sluice_error *err)
+{
+    const comparison *walk = context;
+    st_log *log = NULL, *copied = NULL;
+    char folder[64];
+    bool exists = false, done = false;
+    if (!name)
+        return pf_fail(err, SLUICE_CORRUPT, "a branch ref cannot be read");
+    st_branch_folder(incarnation, folder);
+    if (walk->copy)
+        PF_TRY(pf_is_there(st_graph_volume(walk->copy), folder, &exists, err));
+    if (exists)
+        PF_TRY(st_graph_log(walk->copy, incarnation, &copied, err));
+    PF_TRY(st_graph_log(walk->graph, incarnation, &log, err));
+    PF_TRY(st_log_refresh(log, err));
+    for (uint64_t number = st_log_end(log).number; !done && number >= st_log_first(log); number--)
+        PF_TRY(report_generation(walk, name, log, copied, number, &done, err));
+    return SLUICE_OK;
+}
+
+static bool is_unfinished(const char *directory)
+{
+    pf_volume *volume = NULL;
+    const bool unfinished = pf_volume_open(directory, PF_READ, &volume, NULL) == SLUICE_OK &&
+                            pf_stat_path(volume, ST_FORMAT_FILE, &(pf_stat){0}, NULL) == SLUICE_NOT_FOUND;
+    pf_volume_close(volume);
+    return unfinished;
+}
+
+sluice_status co_copy_list_uncopied(st_graph *graph, const char *copy, co_uncopied_fn *each, void *context,
+                                    sluice_error *err)
+{
+    comparison walk = {.graph = graph, .each = each, .context = context};
+    sluice_status status = st_graph_open(copy, PF_READ, &walk.copy, err);
+    if (status != SLUICE_OK && status != SLUICE_NOT_FOUND &&
+        (status != SLUICE_UNSUPPORTED_FORMAT || !is_unfinished(copy)))
+        return status;
+    pf_error_clear(err);
+    status = st_ref_list(graph, compare_branch, &walk, err);
+    st_graph_close(walk.copy);
+    return status;
+}

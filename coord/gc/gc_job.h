@@ -1,0 +1,96 @@
+/*
+ * The inside of collection.
+ *
+ *   gc.c          one run: claim, recovery, trash, passes over staged objects and attempts
+ *   gc_branch.c   folders of branches that nothing leads to
+ *   gc_bucket.c   one run on an object store
+ *   gc_history.c  letting go of generations (the boundary), and of log segments that nothing kept points into
+ *   gc_indexes.c  index files
+ *   gc_past.c     the earlier states of a backup
+ *   gc_schemas.c  files of open schemas
+ *   gc_tables.c   directories of tables that no schema has
+ *   retention.c   the decision what is kept
+ */
+#ifndef COORD_GC_GC_JOB_H
+#define COORD_GC_GC_JOB_H
+
+#include "coord/control/retention.h"
+#include "coord/files/objects.h"
+#include "coord/gc/gc.h"
+#include "coord/recovery/recovery.h"
+#include "locks/claim.h"
+#include "platform/array.h"
+
+#define GC_TRASH "trash"
+
+typedef struct gc_dead { /* an attempt that is over */
+    pf_id id;
+    pf_file *lock; /* NULL: the folder has none */
+    bool named;    /* by an intent */
+} gc_dead;
+
+typedef struct gc_log { /* a log that was gone through, up to this generation */
+    uint64_t incarnation, end;
+    uint64_t recorded; /* gc_job.records says nothing of later generations */
+} gc_log;
+
+typedef struct gc_job {
+    st_graph *graph;
+    pf_volume *volume;
+    lk_lockfile *graph_locks;
+    lk_claim *claim; /* of retention */
+    pf_deadline deadline;
+    const co_gc_options *options;
+    st_control control; /* with the boundaries of this run: published, or in a dry run as they would be */
+    co_objects objects;
+    co_records records; /* that what is kept points to */
+    pf_id *folders;     /* attempts with a folder, when they were listed */
+    uint32_t folder_count, folder_room;
+    gc_dead *dead; /* those whose lock we hold, or that have none */
+    uint32_t dead_count;
+    bool more; /* attempts were left for another pass */
+    gc_log *logs;
+    uint32_t log_count, log_room;
+    pf_number_map log_positions; /* by incarnation */
+    PF_ARRAY(gc_log) past_logs;  /* of the branches that only earlier states have */
+    pf_number_map past_positions;
+    co_gc_report report;
+} gc_job;
+
+/* A file that goes: counted, told, and but for a dry run removed, while the claim is still ours. */
+sluice_status gc_delete(gc_job *gc, const char *path, sluice_error *err);
+/* Deletes the files that NTFS could not delete when they were removed, and sets report.in_use. */
+sluice_status gc_discarded(gc_job *gc, sluice_error *err);
+
+/* gc_branch.c: moves branches/<incarnation> of every branch that is no root (coord/files/roots.h) to trash/, and empties and
+ * removes what lies in trash/ of such. */
+sluice_status gc_branches(gc_job *gc, sluice_error *err);
+
+/* gc_bucket.c: all of a run but taking the claim. */
+sluice_status gc_bucket(gc_job *gc, sluice_error *err);
+/* Only replaced images and old versions, for which it reads no log. */
+sluice_status gc_bucket_images(st_graph *graph, sluice_error *err);
+
+/* gc_indexes.c: after the unneeded ones of gc->objects have been removed. */
+sluice_status gc_indexes(gc_job *gc, sluice_error *err);
+
+/* gc_past.c: the first removes the states that are due, and finds gc->past_logs. */
+sluice_status gc_expire_past(gc_job *gc, const co_roots *roots, sluice_error *err);
+bool gc_is_past(const gc_job *gc, uint64_t incarnation);
+sluice_status gc_mark_past(gc_job *gc, sluice_error *err);
+
+/* gc_schemas.c: after marking. `mark_newer` marks the generations that were published since. */
+sluice_status gc_schemas(gc_job *gc, sluice_status (*mark_newer)(gc_job *, sluice_error *), sluice_error *err);
+
+/* gc_tables.c: after objects, schemas and attempts have been removed. */
+sluice_status gc_tables(gc_job *gc, sluice_error *err);
+
+/* gc_history.c */
+
+/* Decides what history is let go of and publishes that; gc->control says it from here on. */
+sluice_status gc_let_go(gc_job *gc, sluice_error *err);
+/* Segments of the logs gone through (gc->logs) that no record in gc->records lies in: their lineage is kept, they go.
+ */
+sluice_status gc_segments(gc_job *gc, sluice_error *err);
+
+#endif

@@ -1,0 +1,27 @@
+/*
+ * The continuous copy of a host, as its supervisor drives it: into the archive on a primary, and out of it on a standby.
+ * All but host_follow_open do nothing on a host without a "directory".
+ */
+#ifndef HOST_COPIER_FOLLOW_H
+#define HOST_COPIER_FOLLOW_H
+
+#include "host/base/host.h"
+
+/* Before the graphs open: replaces the requested role by the actual one. Waits a few seconds for the archive. */
+sluice_status host_follow_open(host_server *host, sluice_error *err);
+void host_follow_apply(host_server *host, const host_backup_config *old); /* at a reload */
+void host_follow_refresh(host_server *host);                /* adopts a role that another process has stored */
+void host_follow_event(host_server *host, uint32_t number); /* of HOST_TAG_COPIER */
+void host_follow_turn(host_server *host);                   /* directly after graphs may have been freed */
+int64_t host_follow_due(const host_server *host);           /* the time of its next turn */
+/* For a name that is not hosted: IO while a promotion might bring its graph back. */
+sluice_status host_follow_check_removed(const host_server *host, const char *name, sluice_error *err);
+/* Since when a standby has lacked a graph, or contact with the archive; else INT64_MAX. */
+int64_t host_follow_behind_since(const host_server *host);
+/* A standby that has yet to try each graph of the archive once. If that is unreachable, any graph of its own will do. */
+bool host_follow_is_loading(const host_server *host);
+bool host_follow_allows_backup(const host_server *host);
+bool host_follow_is_drained(const host_server *host); /* the rest is copied, or cannot be */
+void host_follow_close(host_server *host);
+
+#endif

@@ -1,0 +1,415 @@
+/*
+ * Makes a host's directory follow an archive, one key at a time (host/backup/archive.h).
+ *
+ * Unlike in a restore, the archive outranks the directory. But only a newer record adds access, and no commit is destroyed that only the directory has: such a
+ * graph is set aside, by renaming it to .NAME.uncopied-TIME, and then fetched again. A new graph gets its entry after its
+ * files. A missing record is a removal only in an archive that has been complete, since a lost one is written again.
+ * Even then the graph stays restorable for a while. Every step can be repeated after a crash.
+ */
+#include "host/disk/entry.h"
+#include "host/failover/failover.h"
+#include "platform/failpoint.h"
+#include "platform/files/path.h"
+#include "platform/files/user_tree.h"
+#include "platform/s3/s3.h"
+#include "store/graph/format.h"
+#include "store/graph/internal.h"
+#include <stdio.h>
+
+#define LOGGED_MAX 100u /* uncopied commits of one graph */
+
+/* ---- the directory ---- */
+
+static sluice_status refuse_entry(void *transfer, const host_entry *entry, sluice_error *err)
+{
+    host_record record = {0};
+    sluice_status status =
+        entry->live ? host_record_read(&((host_transfer *)transfer)->archive, entry->id, &record, err) : SLUICE_OK;
+    pf_buffer_free(&record.entry);
+    if (status != SLUICE_NOT_FOUND)
+        return status;
+    pf_fail(err, SLUICE_ALREADY_EXISTS, "the host's directory has graphs that are not from this backup");
+    pf_hint(err, "configure an empty \"directory\"");
+    return SLUICE_ALREADY_EXISTS;
+}
+
+/* Without an owner, nothing shows that another host has replaced this one. Following would undo its revocations. */
+static sluice_status refuse_own_backup(sluice_error *err)
+{
+    return pf_fail(err, SLUICE_USAGE,
+                   "this directory may be newer than the backup, which no other host owns: start without --standby, "
+                   "or with an empty directory");
+}
+
+/* The role is read before the owner, so a promotion that ends in between is not taken for another host's. */
+sluice_status host_standby_enter(host_transfer *transfer, host_standing *ret_standing, sluice_error *err)
+{
+    host_archive *archive = &transfer->archive;
+    PF_TRY(host_standing_read(transfer->catalog, &transfer->config, ret_standing, err));
+    PF_TRY(host_archive_refresh(archive, err));
+    const bool is_new = pf_id_is_nil(&transfer->directory);
+    const bool owns = host_standing_owns(ret_standing, &archive->owner);
+    if (!is_new)
+        PF_TRY(host_term_check_directory(transfer, err));
+    if (!is_new && !archive->owner.term && ret_standing->role == HOST_PRIMARY && transfer->call->supervised)
+        return refuse_own_backup(err);
+    if (ret_standing->role != HOST_STANDBY && !(owns && ret_standing->role == HOST_PRIMARY)) {
+        if (is_new)
+            PF_TRY(host_entries_each(transfer->catalog, refuse_entry, transfer, err));
+        PF_TRY(host_standby_hold(transfer, ret_standing, false, err));
+    }
+    return is_new && !pf_id_is_nil(&archive->directory) ? host_transfer_set_id(transfer, &archive->directory, err)
+                                                        : SLUICE_OK;
+}
+
+sluice_status host_standby_hold(const host_transfer *transfer, host_standing *standing, bool held, sluice_error *err)
+{
+    standing->role = HOST_STANDBY;
+    standing->held = held;
+    PF_TRY(host_standing_write(transfer, standing, err));
+    return host_writers_fence(transfer->catalog, &transfer->config, true, err);
+}
+
+static sluice_status add_local_key(void *keys, const host_entry *entry, sluice_error *err)
+{
+    pf_id id;
+    return entry->live && pf_id_parse(entry->id, &id) ? pf_buffer_append(keys, entry->id, PF_ID_TEXT, err) : SLUICE_OK;
+}
+
+static int by_key(const void *one, const void *other)
+{
+    return memcmp(one, other, PF_ID_TEXT);
+}
+
+sluice_status host_standby_keys(host_transfer *transfer, pf_buffer *keys, sluice_error *err)
+{
+    PF_TRY(host_record_keys(&transfer->archive, keys, err));
+    PF_TRY(host_entries_each(transfer->catalog, add_local_key, keys, err));
+    if (keys->length == 0)
+        return SLUICE_OK;
+    qsort(keys->data, keys->length / PF_ID_TEXT, PF_ID_TEXT, by_key);
+    size_t last = 0;
+    for (size_t at = PF_ID_TEXT; at < keys->length; at += PF_ID_TEXT)
+        if (by_key(keys->data + last, keys->data + at) != 0) {
+            last += PF_ID_TEXT;
+            memmove(keys->data + last, keys->data + at, PF_ID_TEXT);
+        }
+    keys->length = last + PF_ID_TEXT;
+    return SLUICE_OK;
+}
+
+/* ---- commits that only the directory has ---- */
+
+typedef struct uncopied_count {
+    const char *key; /* NULL: nothing is logged */
+    uint64_t commits;
+} uncopied_count;
+
+static sluice_status count_commit(void *context, const co_uncopied *commit, sluice_error *err)
+{
+    uncopied_count *count = context;
+    char id[PF_ID_TEXT];
+    (void)err;
+    pf_id_text(&commit->commit, id);
+    if (count->commits++ < LOGGED_MAX && count->key)
+        host_log("warn", "commit-not-copied", "key=%s commit=%s generation=%llu", count->key, id,
+                 (unsigned long long)commit->generation);
+    return SLUICE_OK;
+}
+
+sluice_status host_count_uncopied(const host_transfer *transfer, const char *key, st_graph *graph, bool logs,
+                                  uint64_t *ret_count, sluice_error *err)
+{
+    uncopied_count count = {logs ? key : NULL, 0};
+    char *copy = host_archive_copy(&transfer->archive, key);
+    sluice_status status = copy ? co_copy_list_uncopied(graph, copy, count_commit, &count, err) : pf_fail_memory(err);
+    free(copy);
+    *ret_count = count.commits;
+    return status;
+}
+
+typedef enum local_state {
+    LOCAL_ABSENT, /* or incomplete */
+    LOCAL_FETCHED,
+    LOCAL_WRITTEN, /* here, but the copy has every commit */
+    LOCAL_AHEAD    /* or damaged */
+} local_state;
+
+static sluice_status examine(const host_transfer *transfer, const char *key, const char *path, local_state *ret_state,
+                             sluice_error *err)
+{
+    st_graph *graph = NULL;
+    st_cut stamp = {0};
+    uint64_t uncopied = 0;
+    char *format = NULL;
+    if (asprintf(&format, "%s/" ST_FORMAT_FILE, path) < 0)
+        return pf_fail_memory(err);
+    *ret_state = pf_path_exists(format) ? LOCAL_FETCHED : LOCAL_ABSENT;
+    free(format);
+    if (*ret_state == LOCAL_ABSENT)
+        return SLUICE_OK;
+    sluice_status status = op_graph_open(path, PF_READ, &graph, err);
+    if (status == SLUICE_CORRUPT) {
+        pf_error_clear(err);
+        *ret_state = LOCAL_AHEAD;
+        return SLUICE_OK;
+    }
+    PF_TRY(status);
+    if (st_cut_read(st_graph_volume(graph), ST_BACKUP_FILE, &stamp, NULL) != SLUICE_OK ||
+        st_cut_check_untouched(graph, &stamp, NULL) != SLUICE_OK) {
+        status = host_count_uncopied(transfer, key, graph, transfer->call->supervised, &uncopied, err);
+        *ret_state = uncopied > 0 ? LOCAL_AHEAD : LOCAL_WRITTEN;
+    }
+    st_cut_free(&stamp);
+    st_graph_close(graph);
+    return status;
+}
+
+/* A copier may outlive the promotion of its host by a moment. */
+static sluice_status check_role(const host_transfer *transfer, sluice_error *err)
+{
+    host_standing standing;
+    PF_TRY(host_standing_read(transfer->catalog, &transfer->config, &standing, err));
+    return standing.role == HOST_STANDBY ? SLUICE_OK
+                                         : pf_fail(err, SLUICE_CANCELLED, "the host is no longer a standby");
+}
+
+static sluice_status set_aside(host_transfer *transfer, const char *key, const char *path, sluice_error *err)
+{
+    char *folder = NULL, name[256];
+    pf_volume *parent = NULL;
+    sluice_error warning = {0};
+    sluice_status status;
+    PF_TRY(check_role(transfer, err));
+    PF_TRY(pf_path_folder(path, &folder, err));
+    (void)snprintf(name, sizeof name, ".%.200s.uncopied-%lld", pf_path_name(path), (long long)(pf_wall_us() / 1000));
+    PF_GOTO(status, done, pf_volume_open(folder, PF_WRITE, &parent, err));
+    PF_GOTO(status, done, pf_publish(parent, pf_path_name(path), name, err));
+    transfer->relists = true;
+    transfer->call->set_aside++;
+    pf_fail_private(&warning, SLUICE_FENCED, "the graph has changes that the backup lacks, and is set aside",
+                    "it has changes that the backup lacks, and is kept as %s%s", folder, name);
+    transfer->call->failed(key, path, &warning);
+    PF_GOTO(status, done, pf_sync_dir(parent, "", err));
+    status = PF_FAILPOINT(HOST_STANDBY_AFTER_SET_ASIDE, err);
+done:
+    pf_volume_close(parent);
+    free(folder);
+    return status;
+}
+
+/* ---- one key ---- */
+
+/* A round refuses a graph that was written after its stamp. Without one, it only requires that the copy continues the logs. */
+static sluice_status remove_stamp(const char *path, sluice_error *err)
+{
+    pf_volume *volume = NULL;
+    PF_TRY(pf_volume_open(path, PF_WRITE, &volume, err));
+    sluice_status status = st_cut_remove(volume, ST_BACKUP_FILE, err);
+    pf_volume_close(volume);
+    return status;
+}
+
+static sluice_status fetch_files(host_transfer *transfer, const host_record *record, const char *path,
+                                 sluice_error *err)
+{
+    local_state state = LOCAL_FETCHED;
+    if (record->listed)
+        PF_TRY(host_check_not_shared(&transfer->config, path, err));
+    if (!transfer->link->follower)
+        PF_TRY(examine(transfer, record->key, path, &state, err));
+    if (state == LOCAL_WRITTEN)
+        PF_TRY(remove_stamp(path, err));
+    sluice_status status =
+        state == LOCAL_AHEAD ? SLUICE_ALREADY_EXISTS : host_transfer_round(transfer, record, path, err);
+    if (status == SLUICE_ALREADY_EXISTS && state != LOCAL_ABSENT) {
+        pf_error_clear(err);
+        PF_TRY(set_aside(transfer, record->key, path, err));
+        state = LOCAL_ABSENT;
+        status = host_transfer_round(transfer, record, path, err);
+    }
+    PF_TRY(status);
+    if (state == LOCAL_ABSENT)
+        PF_TRY(host_writers_fence_at(path, true, err));
+    transfer->relists |= state == LOCAL_ABSENT;
+    PF_TRY(PF_FAILPOINT(HOST_STANDBY_AFTER_COPY, err));
+    if (!transfer->link->unindexed)
+        host_transfer_index(transfer, record, path);
+    return SLUICE_OK;
+}
+
+typedef struct revival {
+    pf_volume *catalog;
+    const char *key;
+} revival;
+
+/* Undoes a removal on this machine that the archive does not have. */
+static sluice_status revive(void *context, const host_entry *entry, sluice_error *err)
+{
+    const revival *wanted = context;
+    host_entry_name suffix;
+    if (strcmp(entry->id, wanted->key) != 0 || host_entry_is_missing(entry) || entry->live)
+        return SLUICE_OK;
+    return entry->garbage ? host_entry_remove(wanted->catalog, entry->id, err)
+                          : host_entry_move(wanted->catalog, entry->id,
+                                            host_removed_suffix(entry->removed_until, suffix), HOST_LIVE, err);
+}
+
+/* `current`: the directory's entry, which is empty if there is none. */
+static sluice_status write_entry(host_transfer *transfer, const host_record *record, const pf_buffer *current,
+                                 sluice_error *err)
+{
+    host_document document;
+    pf_buffer reduced = {0};
+    bool newer = false;
+    sluice_status status = host_document_parse(record->key, &record->entry, &document, err);
+    host_document_free(&document);
+    PF_TRY(status);
+    PF_TRY(host_revision_is_newer(transfer->catalog, record, &newer, err));
+    if (!newer)
+        status = host_revocations_apply(transfer, record, &reduced, err);
+    const pf_buffer *entry = newer ? &record->entry : &reduced;
+    if (status == SLUICE_OK && !host_entry_equal(entry, current)) {
+        transfer->relists = true;
+        status = host_entry_restore(transfer->catalog, record->key, entry, err);
+    }
+    pf_buffer_free(&reduced);
+    return status;
+}
+
+/* A removal whose record has expired looks like a lost record, and then these may be the graph's only files. So they
+ * are kept as long as the archive keeps a removed graph. */
+static sluice_status keep_removed(host_transfer *transfer, const char *key, sluice_error *err)
+{
+    const uint64_t until = (uint64_t)(pf_wall_us() / 1000000) + 1 + transfer->config.backup.keep_removed;
+    host_entry_name suffix;
+    sluice_error warning = {0};
+    PF_TRY(host_entry_move(transfer->catalog, key, HOST_LIVE, host_removed_suffix(until, suffix), err));
+    transfer->call->set_aside++;
+    pf_fail(&warning, SLUICE_FENCED,
+            "the backup lacks this graph, so it is removed; `sluice tenant restore` brings it back");
+    transfer->call->failed(key, key, &warning);
+    return SLUICE_OK;
+}
+
+static sluice_status drop(host_transfer *transfer, const host_record *record, const char *path, bool has_entry,
+                          sluice_error *err)
+{
+    const char *key = record->key;
+    local_state state = LOCAL_ABSENT;
+    bool removed = false;
+    host_link_close(transfer->link);
+    if (!has_entry && pf_folder_is_missing(path))
+        return SLUICE_OK;
+    if (!has_entry)
+        PF_TRY(host_entry_was_removed(transfer->catalog, key, &removed, err));
+    if (removed) /* the supervisor deletes it when its time is over */
+        return SLUICE_OK;
+    PF_TRY(examine(transfer, key, path, &state, err));
+    PF_TRY(state == LOCAL_AHEAD ? set_aside(transfer, key, path, err) : check_role(transfer, err));
+    transfer->relists = true;
+    PF_TRY(host_entry_settle(transfer->catalog, key, err));
+    if (has_entry && (state == LOCAL_FETCHED || state == LOCAL_WRITTEN) && record->state == HOST_NEW &&
+        transfer->config.backup.keep_removed > 0)
+        return keep_removed(transfer, key, err);
+    return has_entry ? host_entry_remove(transfer->catalog, key, err) : st_remove_tree(transfer->catalog, key, err);
+}
+
+static sluice_status raise_copy(const host_archive *archive, const host_record *record, const char *path,
+                                co_copy_state *ret_state, sluice_error *err)
+{
+    char *copy = host_archive_copy(archive, record->key);
+    sluice_status status = copy ? co_copy_raise_term(copy, archive->writer.term, record->min_term, path, ret_state, err)
+                                : pf_fail_memory(err);
+    free(copy);
+    return status == SLUICE_OK ? PF_FAILPOINT(HOST_PROMOTE_AFTER_RAISE, err) : status;
+}
+
+/* For a graph that the archive has lost. Its owner may have written the copy again, but not yet the record. */
+static sluice_status keep(host_transfer *transfer, const host_record *record, const char *path, sluice_error *err)
+{
+    co_copy_state state = CO_COPY_UNFINISHED;
+    if (transfer->archive.writer.term)
+        PF_TRY(raise_copy(&transfer->archive, record, path, &state, err));
+    transfer->call->report.graphs++;
+    return state == CO_COPY_DIFFERS ? fetch_files(transfer, record, path, err) : SLUICE_OK;
+}
+
+/* An existing entry changes first, so that a revocation does not depend on the files. */
+static sluice_status fetch_created(host_transfer *transfer, const host_record *record, const char *path, bool current,
+                                   sluice_error *err)
+{
+    pf_buffer text = {0};
+    sluice_status status = host_entry_read(transfer->catalog, record->key, HOST_ENTRY_MAX, &text, err);
+    const bool exists = status == SLUICE_OK;
+    if (exists && record->state == HOST_COPIED && !host_entry_equal(&text, &record->entry))
+        status = write_entry(transfer, record, &text, err);
+    pf_buffer_free(&text);
+    if (status != (exists ? SLUICE_OK : SLUICE_NOT_FOUND))
+        return status;
+    pf_error_clear(err);
+    if (record->state == HOST_NEW && exists && transfer->archive.time_us == 0)
+        return keep(transfer, record, path, err);
+    if (record->state != HOST_COPIED)
+        return drop(transfer, record, path, exists, err);
+    if (!exists && !pf_folder_is_missing(path))
+        PF_TRY(host_entries_each(transfer->catalog, revive, &(revival){transfer->catalog, record->key}, err));
+    if (!current || !exists)
+        PF_TRY(fetch_files(transfer, record, path, err));
+    return exists ? SLUICE_OK : write_entry(transfer, record, &(pf_buffer){0}, err);
+}
+
+/* A missing record counts as new. Such a record is read again after host.json, whose time then applies to it. */
+static sluice_status read_record(host_transfer *transfer, const char *key, host_record *ret_record, bool *ret_missing,
+                                 sluice_error *err)
+{
+    host_archive *archive = &transfer->archive;
+    for (bool again = false;; again = true) {
+        sluice_status status = archive->writer.term ? host_record_raise(archive, key, ret_record, err)
+                                                    : host_record_read(archive, key, ret_record, err);
+        *ret_missing = status == SLUICE_NOT_FOUND;
+        if (!*ret_missing)
+            PF_TRY(status);
+        pf_error_clear(err);
+        if (again || ret_record->state != HOST_NEW)
+            return SLUICE_OK;
+        pf_buffer_free(&ret_record->entry);
+        PF_TRY(host_archive_refresh(archive, err));
+        PF_TRY(host_term_check_directory(transfer, err));
+    }
+}
+
+sluice_status host_standby_fetch(host_transfer *transfer, const char *key, sluice_error *err)
+{
+    host_archive *archive = &transfer->archive;
+    host_record record;
+    co_copy_state state = CO_COPY_DIFFERS;
+    host_standing standing;
+    PF_TRY(host_standing_read(transfer->catalog, &transfer->config, &standing, err));
+    if (standing.held)
+        return SLUICE_OK;
+    PF_TRY(check_role(transfer, err));
+    char *path = host_transfer_path(transfer, key);
+    if (!path)
+        return pf_fail_memory(err);
+    const bool listed = host_transfer_listed(transfer, key) != NULL, local = !pf_is_s3_url(path);
+    bool missing = false;
+    sluice_status status;
+    PF_GOTO(status, done, read_record(transfer, key, &record, &missing, err));
+    if (archive->writer.term && !missing && record.state != HOST_DELETING)
+        PF_GOTO(status, done, raise_copy(archive, &record, local ? path : NULL, &state, err));
+    if (!listed && !record.listed)
+        PF_GOTO(status, done, fetch_created(transfer, &record, path, state == CO_COPY_CURRENT, err));
+    else if (listed && local && record.state == HOST_COPIED && state != CO_COPY_CURRENT)
+        PF_GOTO(status, done, fetch_files(transfer, &record, path, err));
+    if (!listed && !record.listed)
+        PF_GOTO(status, done, host_revision_adopt(transfer->catalog, &record, err));
+    if (record.state == HOST_COPIED && record.listed && !(listed && local))
+        transfer->call->report.skipped++;
+    else
+        transfer->call->report.graphs += record.state == HOST_COPIED;
+done:
+    pf_buffer_free(&record.entry);
+    free(path);
+    return status;
+}

@@ -1,0 +1,51 @@
+/*
+ * Inference: from tables to a plan. The rules are listed in docs/guides/importing.md.
+ *
+ *   import/names.c    conventions: what the names of files and columns mean
+ *   import/headers.c  which files have a header row or an envelope
+ *   import/survey.c   rows -> groups -> types with properties (values.c)
+ *   nodes.c           keys; tables that turn out to be edges
+ *   import/labels.c   the labels of node types and of their rows
+ *   endpoints.c       the node types that edges join
+ *   import/sharing.c  shared types, for too many labels
+ *   edge_keys.c       the keys of edges
+ *   import/evolve.c   what the types of the graph must allow
+ *   infer.c           the plan's text, and the report
+ */
+#ifndef OPS_INFER_INFER_H
+#define OPS_INFER_INFER_H
+
+#include "ops/import/survey.h"
+
+/* Writes job->plan. With `sample`, it may read only the first rows and set job->sampled;
+ * any failure from then on, of the load too, calls for another attempt without `sample`. */
+sluice_status imp_infer(imp_job *job, bool sample, sluice_error *err);
+/* imp_infer, which also chooses keys by what the edges use, and fails with all its questions at once. */
+sluice_status imp_decide(imp_job *job, bool sample, sluice_error *err);
+void imp_report(imp_job *job); /* the decisions of imp_infer, as events */
+/* All steps of --infer; the result is job->schema. */
+sluice_status imp_infer_schema(imp_job *job, sluice_error *err);
+
+/* nodes.c */
+sluice_status imp_find_nodes(imp_inference *in, sluice_error *err);
+sluice_status imp_read_keys(imp_inference *in, sluice_error *err); /* of every node type that has no set yet */
+sluice_status imp_read_graph_keys(imp_inference *in, imp_type *type, sluice_error *err); /* adds them to its set */
+bool imp_names_type(const imp_property *property, const imp_type *node);
+
+/* links.c */
+sluice_status imp_find_links(imp_inference *in, sluice_error *err); /* sets refers_to */
+void imp_suggest_edges(imp_inference *in, const imp_type *type);    /* if these nodes may be edges */
+
+/* questions.c */
+void imp_report_decisions(imp_job *job);
+
+/* edge_keys.c */
+bool imp_mode_needs_key(const imp_job *job);
+sluice_status imp_find_edge_keys(imp_inference *in, sluice_error *err);
+void imp_report_edge_keys(imp_inference *in);
+
+/* endpoint_columns.c, endpoints.c */
+sluice_status imp_choose_endpoint_columns(imp_inference *in, sluice_error *err); /* may set in->again */
+sluice_status imp_find_endpoints(imp_inference *in, sluice_error *err);
+
+#endif

@@ -1,0 +1,16 @@
+/*
+ * The rows that the commits between two snapshots wrote or deleted, from the log alone. Optimize and incremental
+ * compaction move rows without touching them, so this stays small where the fragment lists have nothing in common.
+ */
+#ifndef STORE_DIFF_TOUCHED_H
+#define STORE_DIFF_TOUCHED_H
+
+#include "store/read/snapshot.h"
+
+/* The ids of those rows of a table, on both paths from the snapshots' last common first parent. The caller frees them.
+ * NULL if the log cannot tell: history has expired, a list was replaced, or it takes over `generations_max`. */
+st_row_set *st_touched_rows(st_snapshot *one, st_snapshot *two, uint64_t table, uint64_t generations_max);
+/* Adds the ids of the rows that one edit deletes or updates. */
+sluice_status st_deleted_rows(st_graph *graph, const st_edit *edit, st_row_set *ids, sluice_error *err);
+
+#endif

@@ -1,0 +1,251 @@
+/*
+ * Finding values that lie in `_extra` instead of their column (extra_scan.h), and showing them (element_text.h).
+ */
+#include "store/labels/extra_scan.h"
+#include "store/labels/element_text.h"
+#include "store/labels/source_impl.h"
+#include "store/read/filter_impl.h"
+#include <string.h>
+
+static const char *find_member(const st_type_def *type, const st_extra *extra, const char *name)
+{
+    if (name)
+        return st_extra_find(extra, name, strlen(name)) ? name : NULL;
+    for (const st_node *member = extra->first; member; member = member->next) {
+        const int property = st_extra_property(type, member);
+        if (property >= 0)
+            return type->properties[property].name;
+    }
+    return NULL;
+}
+
+static sluice_status search_row(const st_type_def *type, const st_column *extras, uint64_t row, const char *name,
+                                const char **found, uint64_t *count, sluice_error *err)
+{
+    st_extra extra;
+    PF_TRY(st_extra_read(extras, row, &extra, err));
+    const char *member = find_member(type, &extra, name);
+    *found = *found ? *found : member;
+    if (member && count)
+        ++*count;
+    st_tree_free(extra.tree);
+    return SLUICE_OK;
+}
+
+sluice_status st_extra_search(st_snapshot *rows, const st_type_def *type, const char *name, const char **ret_found,
+                              uint64_t *rows_found, sluice_error *err)
+{
+    const int column = st_extra_column(type);
+    st_scan *scan = NULL;
+    const st_batch *batch = NULL;
+    sluice_status status = SLUICE_OK;
+    *ret_found = NULL;
+    if (column < 0)
+        return SLUICE_OK;
+    PF_TRY(st_scan_open(rows, type, &(uint32_t){(uint32_t)column}, 1, &scan, err));
+    while ((rows_found || !*ret_found) && (status = st_scan_next(scan, &batch, err)) == SLUICE_OK && batch)
+        for (uint64_t row = 0; row < batch->rows; row++)
+            PF_GOTO(status, done, search_row(type, batch->columns, row, name, ret_found, rows_found, err));
+done:
+    st_scan_close(scan);
+    return status;
+}
+
+sluice_status st_extra_places(st_table_reader *reader, const char *name, st_watch watch, st_row_set **set,
+                              sluice_error *err)
+{
+    st_row_places places = {0};
+    sluice_status status = st_select_extra(reader, name, strlen(name), &(st_effort){.watch = watch}, &places, err);
+    if (status == SLUICE_OK && places.count > 0 && !*set)
+        status = st_row_set_new(set, err);
+    for (size_t i = 0; i < places.count && status == SLUICE_OK; i++)
+        status = st_row_set_add(*set, places.items[i], err);
+    free(places.items);
+    return status;
+}
+
+/* ---- filters ---- */
+
+typedef struct row_test {
+    const st_type_def *type;
+    const st_column *const *columns;
+    uint64_t row;
+    st_extra extra;
+    st_converter scratch;
+} row_test;
+
+static bool is_wide_number(st_type type)
+{
+    return type == ST_INT64 || type == ST_FLOAT64;
+}
+
+static long double number_of(st_type type, st_datum datum)
+{
+    union {
+        int64_t integer;
+        double real;
+    } as;
+    memcpy(&as, datum.bytes, sizeof as);
+    return type == ST_FLOAT64 ? (long double)as.real : (long double)as.integer;
+}
+
+static bool member_meets(const filter_node *node, st_typed value)
+{
+    const bool numbers = is_wide_number(node->type) && is_wide_number(value.type);
+    bool meets = node->kind == FILTER_NOT_EQUAL && node->count == 0;
+    for (size_t i = 0; i < node->count && !meets && value.datum.bytes &&
+                       (numbers || (node->type == ST_TIMESTAMP && value.type == node->type));
+         i++) {
+        const long double a = number_of(value.type, value.datum), b = number_of(node->type, node->values[i]);
+        const bool results[FILTER_ALL] = {[FILTER_EQUAL] = a == b,
+                                          [FILTER_NOT_EQUAL] = a != b,
+                                          [FILTER_LESS] = a<b, [FILTER_LESS_EQUAL] = a <= b, [FILTER_GREATER] = a> b,
+                                          [FILTER_GREATER_EQUAL] = a >= b};
+        meets = results[node->kind];
+    }
+    return meets;
+}
+
+static sluice_status test_row(row_test *t, filter_node *node, bool *ret_meets, sluice_error *err)
+{
+    *ret_meets = node->kind == FILTER_ALL;
+    for (filter_node *term = node->first; term && *ret_meets == (node->kind == FILTER_ALL); term = term->next)
+        PF_TRY(test_row(t, term, ret_meets, err));
+    if (node->kind >= FILTER_ALL)
+        return SLUICE_OK;
+    const char *name = st_stored_name(t->type, node->column);
+    const st_node *member = name[0] == '_' ? NULL : st_extra_find(&t->extra, name, strlen(name));
+    const bool spilled = member && member->kind != ST_NODE_NULL && st_column_is_null(t->columns[node->column], t->row);
+    st_typed value = {0};
+    PF_TRY(spilled ? st_member_value(&t->scratch, member, &value, err) : SLUICE_OK);
+    *ret_meets = spilled ? member_meets(node, value) : st_filter_meets(&(st_filter){.root = node}, t->columns, t->row);
+    return SLUICE_OK;
+}
+
+sluice_status st_filter_see_members(st_filter *filter, const st_type_def *type, sluice_error *err)
+{
+    const int at = st_extra_column(type);
+    if (at < 0)
+        return SLUICE_OK;
+    PF_TRY(PF_ARENA_NEW(&filter->arena, filter->reads, (size_t)at + 1, err));
+    filter->width = (uint32_t)at + 1;
+    filter->reads[at] = true;
+    filter->context = type;
+    return SLUICE_OK;
+}
+
+sluice_status st_filter_decide(const st_filter *filter, const st_column *const *columns, uint64_t first, uint64_t rows,
+                               uint8_t *keep, sluice_error *err)
+{
+    row_test t = {filter->context, columns, .row = first};
+    sluice_status status = SLUICE_OK;
+    PF_ASSERT(!filter->decide && (first == 0 || rows == 1));
+    if (!t.type && first == 0)
+        st_filter_apply(filter, columns, rows, keep);
+    else if (!t.type)
+        *keep &= st_filter_meets(filter, columns, first);
+    for (bool meets = false; t.type && t.row < first + rows && status == SLUICE_OK; t.row++) {
+        if ((status = st_extra_read(columns[filter->width - 1], t.row, &t.extra, err)) == SLUICE_OK)
+            status = test_row(&t, filter->root, &meets, err);
+        keep[t.row - first] &= meets;
+        st_tree_free(t.extra.tree);
+    }
+    st_converter_free(&t.scratch);
+    return status;
+}
+
+/* ---- single rows ---- */
+
+static sluice_status read_extra(st_element element, st_extra *extra, sluice_error *err)
+{
+    st_datum cell;
+    PF_TRY(st_element_cell(element, st_extra_column(element.reader->type), &cell, err));
+    return st_extra_parse(cell, extra, err);
+}
+
+/* As st_element_spilled. `member` may be NULL. */
+static sluice_status put_member(const st_node *member, bool json, pf_buffer *text, st_type *ret_type, sluice_error *err)
+{
+    st_converter scratch = {0};
+    st_typed value = {.type = ST_KINDS};
+    sluice_status status = SLUICE_OK;
+    if (member && member->kind != ST_NODE_NULL && !st_hidden_find(member->name) &&
+        (status = st_member_value(&scratch, member, &value, err)) == SLUICE_OK)
+        status = json || member->kind == ST_NODE_ARRAY ? st_member_json(member, text, err)
+                                                       : st_datum_text(value.type, value.datum, text, err);
+    *ret_type = value.type;
+    st_converter_free(&scratch);
+    return status;
+}
+
+sluice_status st_element_spilled(st_element element, const char *name, bool json, pf_buffer *text, st_type *ret_type,
+                                 sluice_error *err)
+{
+    st_extra extra = {0};
+    PF_TRY(read_extra(element, &extra, err));
+    const sluice_status status = put_member(st_extra_find(&extra, name, strlen(name)), json, text, ret_type, err);
+    st_tree_free(extra.tree);
+    return status;
+}
+
+sluice_status st_row_each_spilled(const st_type_def *type, const st_column *columns, uint64_t row, pf_buffer *text,
+                                  st_spilled_fn *each, void *context, sluice_error *err)
+{
+    st_extra extra;
+    sluice_status status = st_row_extra(type, columns, row, &extra, err);
+    for (const st_node *member = extra.first; member && status == SLUICE_OK; member = member->next) {
+        st_type kind;
+        text->length = 0;
+        status = put_member(member, false, text, &kind, err);
+        if (status == SLUICE_OK && kind != ST_KINDS && member->name[0] && strlen(member->name) == member->name_length)
+            status = each(context, member->name, kind, err);
+    }
+    st_tree_free(extra.tree);
+    return status;
+}
+
+static bool updates(const st_row_change *change, const char *name)
+{
+    for (uint32_t i = 0; i < change->property_count; i++)
+        if (strcmp(st_changed_property(change, i)->name, name) == 0)
+            return true;
+    return false;
+}
+
+/* The names of the members that differ, except those whose columns do. */
+static sluice_status put_changed(const st_row_change *change, const st_element rows[2], st_json *json,
+                                 sluice_error *err)
+{
+    st_extra sides[2] = {0};
+    sluice_status status;
+    PF_GOTO(status, done, read_extra(rows[0], &sides[0], err));
+    PF_GOTO(status, done, read_extra(rows[1], &sides[1], err));
+    for (const st_node *pair[2] = {0}; st_extra_next_pair(&sides[0], &sides[1], pair);) {
+        const st_node *member = pair[0] ? pair[0] : pair[1];
+        bool same = false;
+        PF_GOTO(status, done, st_extra_same(pair[0], pair[1], &same, err));
+        if (!same && !updates(change, member->name))
+            st_json_bytes_text(json, member->name, member->name_length);
+    }
+done:
+    st_tree_free(sides[0].tree);
+    st_tree_free(sides[1].tree);
+    return status;
+}
+
+sluice_status st_change_properties(st_snapshot *from, st_snapshot *to, const st_type_def *type,
+                                   const st_row_change *change, st_json *json, sluice_error *err)
+{
+    st_element rows[2] = {{.place = ST_PLACE(change->from.fragment, change->from.position)},
+                          {.place = ST_PLACE(change->to.fragment, change->to.position)}};
+    PF_TRY(st_table_reader_get(from, type->table, &rows[0].reader, err));
+    PF_TRY(st_table_reader_get(to, type->table, &rows[1].reader, err));
+    for (uint32_t i = 0; i < change->property_count; i++) {
+        const char *name = st_changed_property(change, i)->name;
+        if (strcmp(name, ST_PROPERTY_EXTRA) == 0)
+            PF_TRY(put_changed(change, rows, json, err));
+        else
+            st_json_text(json, name);
+    }
+    return SLUICE_OK;
+}

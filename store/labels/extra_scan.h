@@ -1,0 +1,26 @@
+/*
+ * Finding values that lie in `_extra` instead of their column (store/schema/extra.h).
+ */
+#ifndef STORE_LABELS_EXTRA_SCAN_H
+#define STORE_LABELS_EXTRA_SCAN_H
+
+#include "store/read/memos.h"
+#include "store/schema/extra.h"
+
+/* Has any row of the type a member with this name or, if `name` is NULL, with that of any of its columns? *ret_found is
+ * `name`, or the column's name in `type`, or NULL. Reads nothing if the type has no `_extra`. With `rows_found`, it
+ * reads on and counts them there. */
+sluice_status st_extra_search(st_snapshot *rows, const st_type_def *type, const char *name, const char **ret_found,
+                              uint64_t *rows_found, sluice_error *err);
+/* Adds the rows of st_select_extra to *set, which it creates if that is NULL and there are any. */
+sluice_status st_extra_places(st_table_reader *reader, const char *name, st_watch watch, st_row_set **set,
+                              sluice_error *err);
+
+/* For rows that no source describes, such as a load's: a filter on the type's layout then also tests the members. One of
+ * another kind than its column, and a list, meets only `!= null`. Apply it with st_filter_decide. */
+sluice_status st_filter_see_members(st_filter *filter, const st_type_def *type, sluice_error *err);
+/* Clears keep[i] unless row first + i passes. `first` is 0 unless `rows` is 1. */
+sluice_status st_filter_decide(const st_filter *filter, const st_column *const *columns, uint64_t first, uint64_t rows,
+                               uint8_t *keep, sluice_error *err);
+
+#endif

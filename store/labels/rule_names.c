@@ -1,0 +1,296 @@
+/*
+ * The names of nodes (rule_values.h): finding a node by its key or a unique value, and the caption of a row.
+ */
+#include "store/labels/rule_values.h"
+#include "store/schema/extra.h"
+
+#define SHOWN_BYTES 200 /* of a name or a value */
+
+/* ---- the values that a name can stand for ---- */
+
+typedef struct reading {
+    const st_node *name;
+    st_name_form form;
+    st_name_value_fn *each;
+    void *context;
+    bool fits, found;
+    pf_buffer values[2]; /* as written, and with its strings interpreted */
+    const st_node *only; /* the member that they are of, if there is just one: many labels have the same constraint */
+} reading;
+
+/* JSON has no dates, and a text no kinds at all. A code such as 007 is no number. */
+static sluice_status interpret(const st_node *node, bool is_text, pf_buffer *value, sluice_error *err)
+{
+    static const st_type types[] = {ST_DATE, ST_TIMESTAMP, ST_BOOL, ST_INT64, ST_UINT64, ST_FLOAT64};
+    if (node->kind == ST_NODE_STRING && node->length > 1 && node->text[0] == '0' && node->text[1] != '.')
+        is_text = false;
+    for (size_t i = 0; node->kind == ST_NODE_STRING && i < (is_text ? sizeof types / sizeof *types : 2); i++) {
+        st_datum_room room = {0}; /* these types need no buffer */
+        st_datum datum;
+        if (st_datum_parse(types[i], (st_text_style){0}, node->text, node->length, &room, &datum, NULL) == SLUICE_OK)
+            return st_canonical_datum(types[i], datum, value, err);
+    }
+    return st_canonical_node(node, value, err);
+}
+
+static sluice_status read_as(reading *name, const st_rule *rule, sluice_error *err)
+{
+    const bool is_object = name->name->kind == ST_NODE_OBJECT;
+    pf_buffer *values = name->values;
+    if (name->form != ST_NAME_PROPERTIES && rule->count != (is_object ? name->name->count : 1))
+        return SLUICE_OK;
+    for (uint32_t i = 0; i < rule->count; i++) {
+        const st_node *member = is_object ? st_node_member(name->name, rule->properties[i]) : name->name;
+        if (!member || member->kind == ST_NODE_NULL)
+            return SLUICE_OK;
+        if (rule->count == 1 && member == name->only)
+            break;
+        if (i == 0)
+            values[0].length = values[1].length = 0;
+        name->only = rule->count == 1 ? member : NULL;
+        PF_TRY(st_canonical_node(member, &values[0], err));
+        PF_TRY(interpret(member, name->form == ST_NAME_TEXT, &values[1], err));
+    }
+    name->fits = true;
+    PF_TRY(name->each(name->context, rule, st_bytes_of(&values[0]), &name->found, err));
+    if ((name->form != ST_NAME_TEXT && name->found) ||
+        st_canonical_equal(st_bytes_of(&values[0]), st_bytes_of(&values[1])))
+        return SLUICE_OK;
+    return name->each(name->context, rule, st_bytes_of(&values[1]), &name->found, err);
+}
+
+uint32_t st_scopes_shared(const st_scope *a, const st_scope *b)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < a->count; i++)
+        for (uint32_t k = 0; k < b->count; k++)
+            count += strcmp(a->labels[i], b->labels[k]) == 0;
+    return count;
+}
+
+/* `type` is the scope's, if it has one. A constraint of another label names only some of its nodes. */
+static bool names_nodes(const st_rule *rule, const st_scope *scope, const st_type_def *type, bool of_others)
+{
+    if (!st_rule_is_constraint(rule) || rule->scope.edges != scope->edges)
+        return false;
+    if (!type)
+        return !of_others && (scope->count == 0 || st_scopes_shared(&rule->scope, scope) > 0);
+    return st_rule_extent(rule, type) != ST_NO_ROWS && st_scope_has_row(&rule->scope, type, (st_datum){0}) != of_others;
+}
+
+sluice_status st_name_values(const st_schema *schema, const st_scope *scope, const st_node *name, st_name_form form,
+                             st_name_value_fn *each, void *context, sluice_error *err)
+{
+    const st_type_def *type = scope->type ? st_schema_find(schema, scope->type) : NULL;
+    reading state = {name, form, each, .context = context};
+    sluice_status status = SLUICE_OK;
+    for (int of_others = 0; of_others <= 1 && !state.fits; of_others++)
+        for (uint32_t i = 0; i < schema->rule_count && status == SLUICE_OK; i++) {
+            const st_rule *rule = &schema->rules[i];
+            if (names_nodes(rule, scope, type, of_others) &&
+                (rule->kind != ST_RULE_KEY || name->kind == ST_NODE_OBJECT || st_rule_is_spread(schema, rule)))
+                status = read_as(&state, rule, err);
+        }
+    pf_buffer_free(&state.values[0]);
+    pf_buffer_free(&state.values[1]);
+    return status;
+}
+
+/* ---- finding ---- */
+
+typedef struct name_search {
+    const st_naming *naming;
+    const st_schema *schema;
+    const char *name; /* terminated */
+    size_t length;
+    PF_ARRAY(st_table_reader *) readers; /* of the scope's types */
+    bool is_possible;                    /* the name has the form of some key or unique value */
+    st_element node;
+    st_elements found;
+} name_search;
+
+static sluice_status take_node(name_search *search, st_element node, sluice_error *err)
+{
+    bool is_in = false;
+    PF_TRY(st_element_in_scope(node, search->naming->scope, &is_in, err));
+    if (is_in && !search->node.reader)
+        search->node = node;
+    if (!is_in || (search->node.reader == node.reader && search->node.place == node.place))
+        return SLUICE_OK;
+    pf_fail_private(err, SLUICE_USAGE, "a name matches several nodes", "%.*s matches several nodes", SHOWN_BYTES,
+                    search->name);
+    pf_hint(err, "give the property too, as in {\"name\": \"Ada\"}, or name the node by its type and key");
+    return SLUICE_USAGE;
+}
+
+static sluice_status parse_key(const name_search *search, const st_type_def *type, st_key_values *key,
+                               sluice_error *err)
+{
+    return search->naming->json ? st_key_parse_json(type, search->name, search->length, key, err)
+                                : st_key_parse(type, search->name, key, err);
+}
+
+static sluice_status find_by_key(name_search *search, st_table_reader *reader, sluice_error *err)
+{
+    st_key_values key;
+    uint32_t fragment = 0;
+    uint64_t position = 0;
+    bool found = false;
+    sluice_status status = parse_key(search, reader->type, &key, NULL);
+    search->is_possible |= status == SLUICE_OK;
+    if (status == SLUICE_OK)
+        status = st_table_find_key(reader, key.columns, key.count, 0, &found, &fragment, &position, err);
+    else
+        status = status == SLUICE_USAGE ? SLUICE_OK : pf_fail_memory(err);
+    st_key_values_free(&key);
+    return status == SLUICE_OK && found ? take_node(search, (st_element){reader, ST_PLACE(fragment, position)}, err)
+                                        : status;
+}
+
+static sluice_status find_value(void *context, const st_rule *rule, st_datum value, bool *found, sluice_error *err)
+{
+    name_search *search = context;
+    search->is_possible = true;
+    search->found.count = 0;
+    if (search->naming->sought)
+        PF_TRY(search->naming->sought(search->naming->context, rule, value, err));
+    for (size_t i = 0; i < search->readers.count; i++)
+        PF_TRY(st_rule_find_in(rule, search->readers.items[i], value, &search->found, err));
+    for (size_t i = 0; i < search->found.count; i++)
+        PF_TRY(take_node(search, search->found.items[i], err));
+    *found = search->node.reader != NULL;
+    return SLUICE_OK;
+}
+
+static sluice_status find_by_value(name_search *search, sluice_error *err)
+{
+    const st_node text = {ST_NODE_STRING, .text = search->name, .length = search->length};
+    st_tree *tree = NULL;
+    sluice_status status = SLUICE_OK;
+    if ((search->naming->json || search->name[0] == '{') &&
+        st_tree_parse(search->name, search->length, ST_JSON_VALUE_NODES, &tree, &(const char *){0}, &(uint64_t){0},
+                      NULL) == SLUICE_RESOURCE_LIMIT)
+        return pf_fail_memory(err);
+    if (tree || !search->naming->json)
+        status = st_name_values(search->schema, search->naming->scope, tree ? st_tree_root(tree) : &text,
+                                tree ? ST_NAME_JSON : ST_NAME_TEXT, find_value, search, err);
+    st_tree_free(tree);
+    return status;
+}
+
+static sluice_status refuse_name(const name_search *search, sluice_error *err)
+{
+    st_key_values key;
+    const st_type_def *type = search->readers.items[0]->type;
+    const bool is_object = search->name[0] == '{';
+    if (!is_object && !st_has_generated_key(type)) {
+        const sluice_status status = parse_key(search, type, &key, err);
+        st_key_values_free(&key);
+        return status;
+    }
+    pf_fail_private(err, SLUICE_USAGE, "a name is neither a key nor a unique value", "%.*s %s", SHOWN_BYTES,
+                    search->name,
+                    is_object ? "does not give exactly the properties of a key or a unique constraint"
+                              : "is not an _id, and this label has no unique constraint on a single property");
+    pf_hint(err, "SHOW CONSTRAINTS lists them, and CREATE CONSTRAINT adds one");
+    return SLUICE_USAGE;
+}
+
+static sluice_status find_node(name_search *search, sluice_error *err)
+{
+    const st_schema *schema = search->schema;
+    for (uint32_t i = 0; i < schema->type_count && !schema->types[i].edge; i++) {
+        st_table_reader *reader = NULL;
+        if ((search->naming->types && !search->naming->types[i]) ||
+            st_scope_extent(search->naming->scope, &schema->types[i]) == ST_NO_ROWS)
+            continue;
+        PF_TRY(st_table_reader_get(search->naming->snapshot, schema->types[i].table, &reader, err));
+        PF_TRY(PF_ARRAY_PUSH(&search->readers, err, reader));
+        if (strlen(search->name) == search->length)
+            PF_TRY(find_by_key(search, reader, err));
+    }
+    if (!search->node.reader)
+        PF_TRY(find_by_value(search, err));
+    return search->is_possible || search->readers.count == 0 ? SLUICE_OK : refuse_name(search, err);
+}
+
+sluice_status st_node_find(const st_naming *naming, const char *name, size_t length, st_element *ret_node,
+                           sluice_error *err)
+{
+    char *text = NULL;
+    PF_TRY(PF_NEW(text, length + 1, err));
+    name_search search = {naming, naming->snapshot->view->schema, memcpy(text, name, length), .length = length};
+    const sluice_status status = find_node(&search, err);
+    *ret_node = search.node;
+    free(search.readers.items);
+    free(search.found.items);
+    free(text);
+    return status;
+}
+
+/* ---- captions ---- */
+
+sluice_status st_rule_value_json(const st_rule *rule, st_datum value, pf_buffer *json, sluice_error *err)
+{
+    for (uint32_t i = 0; i < rule->count; i++) {
+        PF_TRY(pf_buffer_append_text(json, i == 0 ? "{" : ",", err));
+        PF_TRY(st_datum_json(ST_STRING, (st_datum){rule->properties[i], strlen(rule->properties[i])}, json, err));
+        PF_TRY(pf_buffer_append_text(json, ":", err));
+        PF_TRY(st_canonical_to_json(st_canonical_next(&value), false, json, err));
+    }
+    return pf_buffer_append_text(json, "}", err);
+}
+
+typedef struct caption {
+    const st_type_def *type;
+    const st_column *columns;
+    uint64_t row;
+    pf_buffer *json, value; /* it has been written once `value` is not empty */
+} caption;
+
+static sluice_status try_rule(caption *row, const st_rule *rule, size_t most, sluice_error *err)
+{
+    if (row->value.length > 0)
+        return SLUICE_OK;
+    PF_TRY(st_rule_value_in(rule, row->type, row->columns, row->row, &row->value, err));
+    if (row->value.length > most)
+        row->value.length = 0;
+    return row->value.length > 0 ? st_rule_value_json(rule, st_bytes_of(&row->value), row->json, err) : SLUICE_OK;
+}
+
+static sluice_status write_caption(const st_schema *schema, caption *row, bool *ret_unique, sluice_error *err)
+{
+    static const char *const usual[] = {"name", "title", "id"};
+    const uint32_t usual_count = sizeof usual / sizeof *usual;
+    for (st_rule_kind kind = ST_RULE_KEY; kind <= ST_RULE_UNIQUE; kind++)
+        for (uint32_t i = 0; i < schema->rule_count; i++)
+            if (schema->rules[i].kind == kind)
+                PF_TRY(try_rule(row, &schema->rules[i], SIZE_MAX, err));
+    *ret_unique = row->value.length > 0;
+    for (uint32_t i = 0; i < usual_count + row->type->property_count; i++) {
+        const char *name = i < usual_count ? usual[i] : row->type->properties[i - usual_count].name;
+        const st_rule rule = {.kind = ST_RULE_UNIQUE, .scope.edges = row->type->edge, .properties = &name, .count = 1};
+        PF_TRY(try_rule(row, &rule, SHOWN_BYTES, err));
+    }
+    return row->value.length > 0 ? SLUICE_OK : pf_buffer_append_text(row->json, "{}", err);
+}
+
+sluice_status st_row_caption_in(const st_schema *schema, const st_type_def *type, const st_column *columns,
+                                uint64_t row, pf_buffer *json, bool *ret_unique, sluice_error *err)
+{
+    caption at = {type, columns, row, json, {0}};
+    const sluice_status status = write_caption(schema, &at, ret_unique ? ret_unique : &(bool){false}, err);
+    pf_buffer_free(&at.value);
+    return status;
+}
+
+sluice_status st_row_caption(st_element row, pf_buffer *json, bool *ret_unique, sluice_error *err)
+{
+    st_row_cursor cursor = {.reader = row.reader};
+    sluice_status status = st_row_cursor_load(&cursor, row.place, err);
+    if (status == SLUICE_OK)
+        status =
+            st_row_caption_in(row.reader->schema, row.reader->type, cursor.columns, cursor.row, json, ret_unique, err);
+    free(cursor.columns); /* closing it would evict the caller's columns */
+    return status;
+}

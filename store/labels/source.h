@@ -1,0 +1,156 @@
+/*
+ * Sources: the rows that a name stands for, as one table, whichever types and columns hold them.
+ *
+ * | name           | rows                                                                                      |
+ * |----------------|-------------------------------------------------------------------------------------------|
+ * | Person, KNOWS  | those of the type with this name; otherwise those with this label or relationship type    |
+ * | A_B, A_KNOWS_B | otherwise an *alias*: the rows of shared types whose own type would have had this name    |
+ * | :A, :A:B       | the nodes with these labels; if there is no such label, the relationships of this type    |
+ * | [:KNOWS]       | the relationships of this type                                                            |
+ *
+ * A *part* is a type that may have such rows. A source has one column for each property. Its type holds every value
+ * exactly: a wider one for different numbers, and json for values of several kinds. A source that names a type keeps that
+ * type's layout instead, and only widens numbers; values of other kinds show in `_extra`, but filters see them.
+ *
+ * A source borrows its schema and snapshot, and belongs to that snapshot's thread. Closing it uses neither.
+ */
+#ifndef STORE_LABELS_SOURCE_H
+#define STORE_LABELS_SOURCE_H
+
+#include "platform/arena.h"
+#include "store/read/memos.h"
+#include "store/schema/scope.h"
+
+typedef enum st_wanted { ST_WANT_ANY, ST_WANT_NODES, ST_WANT_EDGES } st_wanted; /* a type's name is always found */
+
+typedef struct st_part {
+    const st_type_def *type;
+    bool whole; /* all its rows belong to the source */
+} st_part;
+
+typedef struct st_source { /* read-only */
+    const char *name;
+    const st_schema *schema;
+    const st_type_def *type;   /* if the name is a type's; it is then the only part */
+    st_scope scope;            /* its labels are in strcmp order */
+    bool alias;                /* one part; nodes have no other labels, and edges have their endpoints in `ends` */
+    struct st_source *ends[2]; /* of an alias of edges: each a type or an alias */
+    st_part *parts;            /* in the schema's order */
+    uint32_t part_count;
+    bool row_ids; /* a part is a node type without a key */
+
+    /* Set by st_source_describe. */
+    const st_column_spec *specs;
+    uint32_t count;
+    uint32_t shown_count;  /* the others have no values, and are read only by name */
+    uint32_t tested_count; /* `specs` goes on with the facets that filters use (filter.c) */
+    const char *omitted;   /* a property with values that no column shows, or NULL */
+
+    st_snapshot *snapshot; /* NULL if it was made from a schema */
+    struct st_source_state *state;
+    pf_arena arena;
+} st_source;
+
+/* ---- names (source.c); these read no rows ---- */
+
+/* USAGE, as from st_snapshot_type, if the name means nothing. */
+sluice_status st_source_open(st_snapshot *snapshot, const char *name, st_wanted wanted, st_source **ret_source,
+                             sluice_error *err);
+/* The same, but an alias may be in any case, and *ret_source is NULL if the name means nothing. */
+sluice_status st_source_open_folded(st_snapshot *snapshot, const char *name, st_source **ret_source, sluice_error *err);
+/* The scope is copied. Without labels and a type, it means all nodes or all relationships. There may be no part. */
+sluice_status st_source_open_scope(st_snapshot *snapshot, const st_scope *scope, st_source **ret_source,
+                                   sluice_error *err);
+/* From a schema alone, so it cannot be read. *ret_source is NULL if the name means nothing. */
+sluice_status st_source_find(const st_schema *schema, const char *name, st_wanted wanted, st_source **ret_source,
+                             sluice_error *err);
+void st_source_close(st_source *source);                                /* NULL allowed */
+const st_part *st_source_part(const st_source *source, uint64_t table); /* or NULL */
+/* Calls `each` at least once for every label and relationship type that the schema knows. */
+typedef void st_label_fn(void *context, const char *label, bool edge);
+void st_each_label(const st_schema *schema, st_label_fn *each, void *context);
+/* Does a row with this value in st_label_column belong? It does not test the endpoints of an alias. */
+bool st_source_has_labels(const st_source *source, const st_part *part, st_datum cell);
+
+/* ---- single rows (source_rows.c); a place is fragment << 32 | position ---- */
+
+/* The type need not be a part. */
+sluice_status st_source_has_row(st_source *source, const st_type_def *type, uint64_t place, bool *ret_has,
+                                sluice_error *err);
+/* The name of the row's type or, if that is shared, the row's alias. */
+#define ST_ALIAS_BYTES 256
+sluice_status st_row_type_name(st_snapshot *snapshot, const st_type_def *type, uint64_t place,
+                               char ret_name[ST_ALIAS_BYTES], sluice_error *err);
+/* Sets `names` to an alias for each label set or relationship type of a shared type, each with a zero byte. It is empty
+ * unless they divide the type's rows among them. */
+sluice_status st_type_aliases(st_snapshot *snapshot, const st_type_def *type, pf_buffer *names, sluice_error *err);
+/* Adds a row of a part to the open object, with one member for each property. It needs no st_source_describe. */
+sluice_status st_source_row_json(st_source *source, const st_type_def *type, uint64_t place, struct st_json *json,
+                                 sluice_error *err);
+/* Appends a row of a part to one builder for each of `columns` (NULL: the first `count`) of a described source. */
+sluice_status st_source_row(st_source *source, const st_type_def *type, uint64_t place, const uint32_t *columns,
+                            uint32_t count, st_column_builder *const *builders, sluice_error *err);
+
+/* ---- columns (source_columns.c) ---- */
+
+/* Chooses the columns, once. It reads `_extra`, shared types, and the columns of properties that have several types. */
+sluice_status st_source_describe(st_source *source, sluice_error *err);
+/* The same for CSV and JSON, which need no common type: a type's column becomes json instead of wider, so 10 stays 10. */
+sluice_status st_source_describe_text(st_source *source, sluice_error *err);
+/* Either, for a source that names a type, if only these rows will be read. It reads no others. */
+sluice_status st_source_describe_rows(st_source *source, const st_row_places *places, bool for_text, sluice_error *err);
+/* Instead, for a source that names a type: its columns as they are stored, which is what an export needs. */
+sluice_status st_source_describe_stored(st_source *source, sluice_error *err);
+/* USAGE, with the nearest name, if a described source has no such column. */
+sluice_status st_source_column(const st_source *source, const char *name, size_t length, uint32_t *ret_column,
+                               sluice_error *err);
+
+/* ---- filters (source_filter.c) ---- */
+
+typedef struct st_where st_where; /* a condition on a source, which owns it; NULL: none */
+
+/* As st_filter_parse_with. Describes the source, unless `text` is NULL. */
+sluice_status st_source_where(st_source *source, const char *text, const char *parameters, st_where **ret_where,
+                              sluice_error *err);
+/* The same from a filter on `specs` (NULL allowed), which it takes over, also on failure. */
+sluice_status st_source_adopt(st_source *source, st_filter *filter, st_where **ret_where, sluice_error *err);
+/* The filter for the rows of a part that belong to the source and meet the condition; NULL if all do. The source owns it.
+ * It serves selection.h and st_scan_narrow, with the type's indexes, but not st_filter_meets or st_filter_apply. */
+sluice_status st_source_filter(st_source *source, st_where *where, const st_part *part, const st_filter **ret_filter,
+                               sluice_error *err);
+/* The same test for one row. The type need not be a part. */
+sluice_status st_source_meets(st_source *source, st_where *where, const st_type_def *type, uint64_t place,
+                              bool *ret_meets, sluice_error *err);
+
+/* ---- scans (source_scan.c); fragments are numbered through all parts ---- */
+
+typedef struct st_reading {
+    const uint32_t *columns; /* of a described source; they must outlive the scan */
+    uint32_t count;
+    bool row_ids;
+    st_where *where;
+    enum { ST_READ_ONCE, ST_READ_KEPT, ST_READ_DETACHED } mode; /* as in snapshot.h; the last needs one fragment */
+    bool ranged;
+    uint32_t first, end; /* of the fragments, if `ranged` */
+    st_watch watch;      /* as for st_scan_watch */
+} st_reading;
+typedef struct st_source_scan st_source_scan;
+
+sluice_status st_source_scan_open(st_source *source, const st_reading *reading, st_source_scan **ret_scan,
+                                  sluice_error *err);
+/* As st_scan_next and st_scan_retry_detached. */
+sluice_status st_source_scan_next(st_source_scan *scan, const st_batch **ret_batch, sluice_error *err);
+sluice_status st_source_scan_retry(st_source_scan *scan, const st_batch **ret_batch, sluice_error *err);
+void st_source_scan_close(st_source_scan *scan); /* NULL allowed */
+sluice_status st_source_fragments(st_source *source, uint32_t *ret_count, sluice_error *err);
+/* The list that has a fragment, and its index there. Call st_source_fragments first. */
+sluice_status st_source_fragment(st_source *source, uint32_t number, const st_table_list **ret_list,
+                                 uint32_t *ret_index, sluice_error *err);
+sluice_status st_source_count(st_source *source, uint64_t *ret_rows, sluice_error *err);
+
+/* The text is empty, unless the source names a type and the label of that name has other rows. Operations call
+ * op_warn_of_source (ops/read/label_warning.h). */
+#define ST_WARNING_BYTES 1280
+sluice_status st_source_label_warning(st_source *source, char ret_text[ST_WARNING_BYTES], sluice_error *err);
+
+#endif
