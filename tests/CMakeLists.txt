@@ -34,6 +34,7 @@ set(script_environment SLUICE_SOURCE_DIR=${PROJECT_SOURCE_DIR} SLUICE_BUILD_DIR=
   PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR}
   # build/venv has no bytecode, and many container images forbid writing it: each process would compile pandas again.
   PYTHONDONTWRITEBYTECODE= PYTHONPYCACHEPREFIX=${PROJECT_SOURCE_DIR}/build/bytecode
+  PYTHONHASHSEED=0 # otherwise the order of a set of strings changes what a seed chooses
   TEST_RARE_GC=1 # see scripts/setup
   OPENBLAS_NUM_THREADS=1) # its idle threads spin whenever NumPy is imported
 if(TARGET sluice)

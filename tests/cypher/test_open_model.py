@@ -17,9 +17,10 @@ from unittest import mock
 import support.package  # noqa: F401
 
 import sluice
-from test_patterns import SEED
+from support.seeds import failed_seeds, seeds_of
 
-SCRIPTS, STEPS = (20, 120) if os.environ.get("SLUICE_LONG") else (1, 70)
+LONG_STEPS = 120
+SCRIPTS, STEPS = (20, LONG_STEPS) if os.environ.get("SLUICE_LONG") else (1, 70)
 LABELS, KINDS, NAMES = ["A", "B", "C"], ["R", "S"], ["x", "y", "_z"]
 SCALARS = [1, 2, 3, 4, 1.0, 2.0, 2.5, "1", "a", "b", True]
 VALUES = [*SCALARS, [1, 2], [1.0, 2.0], ["a"], [], [0.123456789012, 1.0]]
@@ -248,18 +249,19 @@ class OpenModel(unittest.TestCase):
 
     def check_scripts(self, own_types):
         warnings.simplefilter("ignore")
-        for seed in range(SEED, SEED + SCRIPTS):
+        for seed in seeds_of("cypher.test_open_model", SCRIPTS):
+            steps = LONG_STEPS if seed in failed_seeds("cypher.test_open_model") else STEPS
             with (
                 self.subTest(seed=seed),
                 mock.patch.dict(os.environ, SLUICE_TEST_OWN_TYPES=str(own_types)),
                 tempfile.TemporaryDirectory(dir=os.environ.get("SLUICE_TEST_DIR")) as directory,
             ):
-                self.check_script(Script(self, directory, seed), random.Random(f"{seed} {own_types}"))
+                self.check_script(Script(self, directory, seed), random.Random(f"{seed} {own_types}"), steps)
 
-    def check_script(self, script, places):
+    def check_script(self, script, places, steps):
         with script.graph:
             try:
-                for step in range(STEPS):
+                for step in range(steps):
                     if places.random() < (0.7 if step < 4 else 0.1):
                         script.run(
                             "CREATE "

@@ -20,6 +20,7 @@ import support.package  # noqa: F401
 
 import sluice
 from random_reads import CONSTANTS, ENDPOINTS, SIZES, Statement, parameters
+from support.seeds import has_fixed_seed
 from test_patterns import NODES, SEED, random_edges
 
 CYCLES, STATEMENTS = (4, 100) if os.environ.get("SLUICE_LONG") else (1, 24)  # statements are for each commit
@@ -193,8 +194,9 @@ class Optimizations(unittest.TestCase):
             self.check("on a branch", writes.mixture(), f"b{cycle}")
             self.check("back on main", writes.mixture())
         print(dict(self.tally))
-        self.assertGreater(self.tally["with_rows"], self.tally["statements"] / 12)
-        self.assertLess(self.tally["over_the_limit"], self.tally["statements"] / 3)
+        if has_fixed_seed():
+            self.assertGreater(self.tally["with_rows"], self.tally["statements"] / 12)
+            self.assertLess(self.tally["over_the_limit"], self.tally["statements"] / 3)
 
     def test_an_open_graph(self) -> None:
         self.check_graph(None)

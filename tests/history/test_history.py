@@ -3,12 +3,11 @@
 were told is judged by checker.py. SLUICE_LONG=1: more of everything, several times. SLUICE_SEED repeats the choices, not the timing."""
 
 import os
-import random
 
 from history.checker import check, transaction
 from history.storm import SCHEMA, Storm
 from serve.serving import ServeTest
-from support.program import ProgramTest, main
+from support.program import ProgramTest, main, seed_of_run
 
 LONG = bool(os.environ.get("SLUICE_LONG"))
 ROUNDS = 20 if LONG else 1
@@ -16,17 +15,11 @@ MORE = 8 if LONG else 1
 MAINTENANCE = ("optimize G", "index G", "gc G", "recover G")
 
 
-def seed():
-    chosen = int(os.environ.get("SLUICE_SEED", random.SystemRandom().randrange(1 << 20)))
-    print("SLUICE_SEED=%d" % chosen, flush=True)
-    return chosen
-
-
 class Histories(ProgramTest):
     def weather(self, mode, embedded, transactions, commands, kills):
         for number in range(ROUNDS):
             with self.subTest(round=number):
-                storm = Storm(self, seed() + number)
+                storm = Storm(self, seed_of_run() + number)
                 if number:
                     self.doCleanups()
                     self.setUp()
@@ -49,7 +42,7 @@ class Histories(ProgramTest):
 class Hosted(ServeTest):
     def test_a_hosted_graph_with_embedded_writers_beside_it(self):
         """Commands go through the supervisor and are published in groups; embedded programs write beside them."""
-        storm = Storm(self, seed(), hosted=True)
+        storm = Storm(self, seed_of_run(), hosted=True)
         storm.prepare()
         self.configure("G")
         self.serve()

@@ -11,11 +11,11 @@ import signal
 from typing import Any, Callable
 
 from indexed import IndexTest, schema_with
-from support.program import SAMPLED, main, seed_of_run
+from support.program import SAMPLED, main
+from support.seeds import has_fixed_seed, seeds_of
 
 import sluice
 
-SEED = seed_of_run()
 HISTORIES, STEPS = (40, 60) if os.environ.get("SLUICE_LONG") else (1, 24) if SAMPLED else (2, 30)
 WORDS = [
     stem + end for stem in ("wing", "flutter", "shock", "plate", "layer", "jet") for end in ("", "s", "ing", "let")
@@ -161,11 +161,12 @@ class History:
 
 class Histories(IndexTest):
     def test_answers_do_not_depend_on_the_files(self) -> None:
-        for seed in range(SEED, SEED + HISTORIES):
+        for seed in seeds_of("index.test_histories", HISTORIES):
             with self.subTest(seed=seed):
                 history = History(self, seed)
                 history.run()
-                self.assertGreater(history.hits, 0)
+                if has_fixed_seed():
+                    self.assertGreater(history.hits, 0)
 
 
 if __name__ == "__main__":

@@ -7,6 +7,7 @@
 #include "platform/failpoint.h"
 #include "tests/support/child.h"
 #include "tests/support/folder.h"
+#include "tests/support/seeds.h"
 #include <signal.h>
 #include <sluice/call.h>
 #include <sluice/hooks.h>
@@ -102,9 +103,8 @@ static bool try_on_a_copy(const char *original, const char *operation, const cha
 
 static void sweep(const lib_fixture *fixture, const char *operation, const char *request, unsigned stride)
 {
-    const char *seed = getenv("SLUICE_SEED");
     stride = getenv("SLUICE_LONG") ? 1 : stride * SLOWER;
-    unsigned refused = 1 + (unsigned)((seed ? strtoul(seed, NULL, 10) : 0) % stride);
+    unsigned refused = 1 + (unsigned)(test_seed() % stride);
     while (try_on_a_copy(fixture->path, operation, request, refused))
         refused += stride;
     print_message("%s: about %u allocations\n", operation, refused);

@@ -3,7 +3,9 @@
  * damaged, truncated or deleted queue file lose or repeat a commit.
  */
 #include "platform/clock.h"
+#include "platform/digest.h"
 #include "tests/support/folder.h"
+#include "tests/support/seeds.h"
 #include "tests/support/test.h"
 #include <fcntl.h>
 #include <sched.h>
@@ -146,7 +148,8 @@ static void damage(const crowd *all, unsigned kind)
     static uint8_t noise[65536];
     int fd = open(all->queue, O_WRONLY | O_CLOEXEC | O_CREAT | (kind == 0 ? O_TRUNC : 0), 0600);
     assert_true(fd >= 0);
-    pf_random_bytes(noise, sizeof noise);
+    for (uint64_t draw[2] = {test_seed(), 0}; draw[1] < sizeof noise; draw[1]++)
+        noise[draw[1]] = (uint8_t)pf_xxh64_of(draw, sizeof draw);
     if (kind == 1)
         assert_int_equal(write(fd, noise, sizeof noise), sizeof noise);
     if (kind == 2)

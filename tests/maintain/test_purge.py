@@ -10,6 +10,7 @@ from unittest import mock
 
 from support.program import ProgramTest, main, some
 from support.s3 import S3Test, without_aws
+from support.seeds import noise
 
 import support.package  # noqa: F401
 import pyarrow
@@ -84,11 +85,11 @@ class Erasure:
         self.planted = []
 
     def text(self):
-        self.planted.append("secret-" + uuid.uuid4().hex)
+        self.planted.append("secret-" + noise(16).hex())
         return self.planted[-1]
 
     def number(self):
-        self.planted.append(uuid.uuid4().int >> 66 | 1 << 62)
+        self.planted.append(int.from_bytes(noise(8)) >> 2 | 1 << 62)
         return self.planted[-1]
 
     def found(self, within=""):

@@ -6,13 +6,12 @@ import random
 from unittest import mock
 
 from support.program import main
+from support.seeds import seeds_of
 from test_twins import TwinsTest
 
 import sluice
 
-SEED = int(os.environ.get("SLUICE_SEED") or random.randrange(2**32))
-# In script 1, a dropped constraint is declared anew. In 96, one side has revived a type and the other restores it.
-SEEDS = [1, 96, *(range(SEED, SEED + 100) if os.environ.get("SLUICE_LONG") else ())]
+SEEDS = seeds_of("merge.test_open_rules", 100 if os.environ.get("SLUICE_LONG") else 0)
 RULES = {
     "sorted": "INDEX %s FOR (e:%s) ON (e.%s)",
     "string": "TEXT INDEX %s FOR (e:%s) ON (e.%s)",

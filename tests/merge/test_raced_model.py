@@ -8,7 +8,8 @@ from types import SimpleNamespace
 from typing import Any
 
 from merge.test_merge_model import History, newest_common
-from support.program import ProgramTest, main, process_state, seed_of_run
+from support.program import ProgramTest, main, process_state
+from support.seeds import seeds_of
 
 STEPWISE = {"SLUICE_TEST_BULK": "1", "SLUICE_NO_RESERVATIONS": "1", "SLUICE_FAILPOINT": "prepare.after_plan=stop@*"}
 
@@ -61,8 +62,8 @@ class RacedHistory(History):
 class RacedHistories(ProgramTest):
     def test_repeated_merges_agree_with_the_model(self) -> None:
         seen: collections.Counter[str] = collections.Counter()
-        first = seed_of_run()
-        for seed in sorted({0, *range(first, first + (30 if os.environ.get("SLUICE_LONG") else 1))}):  # 0 has restarts
+        seeds = seeds_of("merge.test_raced_model", 30 if os.environ.get("SLUICE_LONG") else 1)
+        for seed in sorted({0, *seeds}):  # 0 has restarts
             with self.subTest(seed=seed):
                 RacedHistory(self, seed, seen).run(20, with_gc=False)
         self.assertGreater(seen["restarts"], 0)

@@ -239,8 +239,9 @@ class Histories(ProgramTest):
                 with sluice.Graph.create(self.path(f"g{seed}")) as graph:
                     self.run_history(graph, random.Random(seed))
                 self.done("verify", self.path(f"g{seed}"))
-        for name in ("fused", "again", "bases", "conflicts"):
-            self.assertGreater(self.seen[name], 0, self.seen)
+        if "SLUICE_TEST_SEEDS" not in os.environ:
+            for name in ("fused", "again", "bases", "conflicts"):
+                self.assertGreater(self.seen[name], 0, self.seen)
 
 
 if __name__ == "__main__":

@@ -10,6 +10,7 @@ import subprocess
 
 from support import disk
 from support.program import ProgramTest, Result, main
+from support.seeds import noise
 
 SCHEMA = {"nodes": {name: {"key": "id", "properties": {"id": "int64", "v": "string?"}} for name in "PQ"}}
 MKFS = {
@@ -243,7 +244,7 @@ class Mounts(Places):
 
     def check_gc_when_full(self, kind):
         small = self.disk(kind)
-        self.write("wide.csv", "id,v\n" + "".join(f"{i},{os.urandom(1000).hex()}\n" for i in range(3, 1500)))
+        self.write("wide.csv", "id,v\n" + "".join(f"{i},{noise(1000).hex()}\n" for i in range(3, 1500)))
         self.make("disk/G")
         self.shell(f"fallocate -l {max(shutil.disk_usage(small.folder).free - (12 << 20), 1)} disk/bulk")
         for rebooted in (False, True):

@@ -9,7 +9,8 @@ import os
 import random
 from unittest import mock
 
-from support.program import ProgramTest, main, seed_of_run
+from support.program import ProgramTest, main
+from support.seeds import has_fixed_seed, seeds_of
 
 import support.package  # noqa: F401
 import sluice
@@ -105,14 +106,15 @@ class Bulk(ProgramTest):
             graph.delete_branch("twin")
 
     def test_bulk_merges_equal_merges_row_by_row(self):
-        seen, first = collections.Counter(), seed_of_run()
-        for seed in range(first, first + (300 if os.environ.get("SLUICE_LONG") else 4)):
+        seen = collections.Counter()
+        for seed in seeds_of("python.test_bulk", 300 if os.environ.get("SLUICE_LONG") else 4):
             with self.subTest(seed=seed), sluice.Graph.create(self.path("G%d" % seed), SCHEMA) as graph:
                 self.history(graph, random.Random(seed), seen)
                 graph.gc(keep=1)
                 self.clean("G%d" % seed)
         print(dict(seen))
-        self.assertGreater(seen["merged"], 4)
+        if has_fixed_seed():
+            self.assertGreater(seen["merged"], 4)
 
 
 if __name__ == "__main__":

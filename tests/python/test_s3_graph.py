@@ -9,6 +9,7 @@ from unittest import mock
 
 from s3.graphs import SCHEMA, GraphTest, insert
 from support.program import main
+from support.seeds import noise
 
 import support.package  # noqa: F401
 
@@ -62,7 +63,7 @@ class Handles(GraphTest):
         def write(writer):
             with sluice.Graph.open(self.graph) as graph:
                 for number in range(writer * 20, (writer + 1) * 20):
-                    graph.mutate([insert(number, os.urandom(5000).hex())])
+                    graph.mutate([insert(number, noise(5000).hex())])
 
         with ThreadPoolExecutor(3) as pool:
             list(pool.map(write, range(3)))

@@ -8,6 +8,7 @@ from unittest import mock
 
 from support.program import ProgramTest, main, seed_of_run
 from support.s3 import S3Test, without_aws
+from support.seeds import has_fixed_seed
 
 import support.package  # noqa: F401
 import pyarrow
@@ -59,7 +60,8 @@ class Splits:
                 count = chance.choice((None, 1, 2, 3, 1000))
                 taken.append((snapshot.to_arrow("P").to_pylist(), snapshot.splits("P", count), snapshot.commit))
                 self.assertLessEqual(len(taken[-1][1]), count or 1)
-        self.assertGreater(max(len(splits) for _, splits, _ in taken), 2)
+        if has_fixed_seed():
+            self.assertGreater(max(len(splits) for _, splits, _ in taken), 2)
         for expected, splits, commit in taken:
             parts = [self.graph.to_arrow("P", split=split).to_pylist() for split in splits]
             self.assertEqual(sum(parts, []), expected)

@@ -13,6 +13,7 @@ from pathlib import Path
 from s3.graphs import SCHEMA, GraphTest, insert, writes_root
 from support.program import TIMEOUT, main
 from support.s3_proxy import FaultProxy, Request, in_turn
+from support.seeds import noise
 
 DRIVER = Path(os.environ["SLUICE_BUILD_DIR"]) / "tests/s3_follower"
 UNFINISHED, DIFFERS, CURRENT = range(3)
@@ -124,7 +125,7 @@ class Following(GraphTest):
     def test_a_large_round_is_resumed(self) -> None:
         follower = Follower(self, "G", self.copy, 1)
         follower()
-        rows = "".join(f"{key},{os.urandom(50000).hex()}\n" for key in range(200))
+        rows = "".join(f"{key},{noise(50000).hex()}\n" for key in range(200))
         self.done("load", "G", "P=" + self.write("large.csv", "id,name\n" + rows))
         self.proxy.rule = in_turn(None, (403, "AccessDenied"), when=writes_root)
         follower("round", "PERMISSION")

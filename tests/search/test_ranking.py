@@ -13,6 +13,7 @@ from typing import Any
 import numpy
 import pyarrow
 from support.program import main, seed_of_run
+from support.seeds import seeds_of
 
 import support.package  # noqa: F401
 
@@ -77,7 +78,7 @@ class Ranking(unittest.TestCase):
         return graph
 
     def test_histories_give_bm25_with_any_files(self) -> None:
-        for seed in range(SEED, SEED + (20 if "SLUICE_LONG" in os.environ else 1)):
+        for seed in seeds_of("search.test_ranking", 20 if "SLUICE_LONG" in os.environ else 1):
             with self.subTest(seed=seed):
                 self.run_history(random.Random(seed))
 

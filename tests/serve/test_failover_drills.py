@@ -21,7 +21,8 @@ import time
 from drill_client import Client, settings_of
 from machines import MachinesTest
 from serving import SCHEMA
-from support.program import TIMEOUT, main, seed_of_run
+from support.program import TIMEOUT, main
+from support.seeds import seeds_of
 
 LOSSES = ("killed", "frozen", "alive")
 PROMOTIONS = ("running", "killed", "simultaneous", "stopped", "restore", "image", "standby image")
@@ -271,8 +272,7 @@ class Drills(MachinesTest):
 def seeds():
     if chosen := os.environ.get("SLUICE_DRILLS"):
         return map(int, chosen.split())
-    first = seed_of_run()
-    return range(first, first + (100 if os.environ.get("SLUICE_LONG") else 3))
+    return seeds_of("serve.test_failover_drills", 100 if os.environ.get("SLUICE_LONG") else 3)
 
 
 if __name__ == "__main__":

@@ -5,7 +5,6 @@ there is one (Chromium, which scripts/setup installs)."""
 import html.parser
 import json
 import os
-import random
 import re
 import shutil
 import signal
@@ -223,7 +222,8 @@ class PageTest(ServeTest):
         self.end()
 
     def test_on_loopback_only_loopback_is_answered(self):
-        port = random.randrange(20000, 30000)
+        with socket.create_server(("127.0.0.1", 0)) as probe:
+            port = probe.getsockname()[1]
         self.configure("G", http="127.0.0.1:%d" % port)
         self.serve()
         for host, code in (("127.0.0.1:%d" % port, 200), ("localhost", 200), ("[::1]:1", 200), ("evil.example", 403), ("127.0.0.1.evil.example", 403)):

@@ -2,11 +2,11 @@
 """What a supervisor that was killed had taken on is reported by the next one: nothing is lost or done twice, whether it had ended, was
 committed and not answered, at work, or waiting; and the same operation ids tell or do the rest."""
 
-import os
 import unittest
 
 from serve.serving import ServeTest, insert, process_state, workers
 from support.program import main
+from support.seeds import noise
 
 KINDS = ("finished", "committed", "at work", "waiting", "waiting, another kind")
 
@@ -111,7 +111,7 @@ class Restart(ServeTest):
         self.configure("G")
         record = b'{"job":"01890000-0000-4000-8000-000000000001","operation":"01890000-0000-4000-8000-000000000002","user":0,"command":"%s",' \
                  b'"params":{"words":[%s]}}\n'
-        slots = [b"{", b"{}\n", b"[]\n", os.urandom(1024), record % (b"rm", b'"G"'), record % (b"mutate", b"1"), b"{" * 1024,
+        slots = [b"{", b"{}\n", b"[]\n", noise(1024), record % (b"rm", b'"G"'), record % (b"mutate", b"1"), b"{" * 1024,
                  record % (b"mutate", b'"G"'), b'{"job":1,"operation":2,"user":"x","command":3,"params":[]}\n']
         with open(self.path("G/cache/jobs"), "wb") as file:
             file.write(b"".join(slot[:1024].ljust(1024, b"\0") for slot in slots) + b"{half")

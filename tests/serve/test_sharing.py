@@ -11,6 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 from serve import prometheus
 from serve.serving import ServeTest, insert
 from support.program import main, process_state
+from support.seeds import noise
 
 MIB = 1 << 20
 TENANT = 65531
@@ -151,7 +152,7 @@ class Sharing(ServeTest):
 
     def test_work_that_frees_space_is_admitted_beyond_the_quota(self):
         self.graphs("G")
-        self.write("wide.csv", "id,v\n" + "".join("%d,%s\n" % (row, os.urandom(50000).hex()) for row in range(60)))
+        self.write("wide.csv", "id,v\n" + "".join("%d,%s\n" % (row, noise(50000).hex()) for row in range(60)))
         operation = self.load("P=wide.csv")["operation_id"]
         self.configure({"path": "G", "quota": "8M"})
         self.serve()

@@ -11,6 +11,7 @@ import unittest
 
 from serve.serving import Connection, ServeTest, insert
 from support.program import main
+from support.seeds import noise
 
 LONG = bool(os.environ.get("SLUICE_LONG"))
 ROOT = os.getuid() == 0
@@ -165,7 +166,7 @@ class Tenants(ServeTest):
         for byte in request:
             slow.socket.sendall(bytes([byte]))
         self.assertEqual(slow.receive()["id"], 7)
-        for text in (request[:20], os.urandom(100000), b"\n" * 1000, b'{"a":' * 50000, request[:-1] + b"\0\n"):
+        for text in (request[:20], noise(100000), b"\n" * 1000, b'{"a":' * 50000, request[:-1] + b"\0\n"):
             torn = self.connect()
             try:
                 torn.socket.sendall(text)

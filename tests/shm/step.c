@@ -1,5 +1,6 @@
 #include "step.h"
 #include "tests/support/child.h"
+#include "tests/support/seeds.h"
 #include "tests/support/test.h"
 #include <errno.h>
 #include <linux/futex.h>
@@ -26,8 +27,7 @@
 
 bool step_is_sampled(unsigned change)
 {
-    const char *seed = getenv("SLUICE_SEED");
-    return getenv("SLUICE_LONG") || (change + (seed ? strtoul(seed, NULL, 10) : 0)) % STRIDE == 0;
+    return getenv("SLUICE_LONG") || (change + test_seed()) % STRIDE == 0;
 }
 
 static volatile unsigned *finished; /* set by the child; outside of what is watched */

@@ -12,6 +12,7 @@
 #include "platform/failpoint.h"
 #include "store/state/init.h"
 #include "tests/simdisk/sim.h"
+#include "tests/support/seeds.h"
 #include "tests/support/test.h"
 #include <errno.h>
 #include <stdio.h>
@@ -181,13 +182,13 @@ static void close_graph(st_graph **place)
     st_graph_close(graph);
 }
 
-/* Q has no key, so only the protocol keeps a write from being applied twice. */
 /* Are all writes on one row? Then offers are deferred and leaders yield, so few commits share a flush. */
 static bool has_hot_row(uint64_t seed)
 {
     return seed / FAULTS % 3 == 2;
 }
 
+/* Q has no key, so only the protocol keeps a write from being applied twice. */
 static void write_once(history *run, st_graph **graph, uint32_t number, pf_id operation)
 {
     outcome *write = &run->outcomes[number];
@@ -379,17 +380,19 @@ static void every_answer_is_true(void **state)
 #else
     const uint64_t usual = 80;
 #endif
-    uint64_t first = setting("SLUICE_SIM_FIRST", 1), grouped = 0, spread = 0;
+    uint64_t first = setting("SLUICE_SIM_FIRST", 1), grouped = 0;
     uint64_t count = setting("SLUICE_SIM_HISTORIES", getenv("SLUICE_LONG") ? 20000 : usual);
     pf_sim_disk *empty = make_disk();
     (void)state;
-    for (uint64_t seed = first; seed < first + count; seed++) {
+    for (uint64_t seed = first; seed < first + count; seed++)
         grouped += run_history(empty, seed);
-        spread += !has_hot_row(seed);
-    }
+    for (uint64_t i = 0, seed; test_failed_seed("sim.test_queue", i, &seed); i++)
+        (void)run_history(empty, seed);
     pf_sim_disk_free(empty);
-    /* The histories must exercise grouping. A short range varies widely, and may have little but hot rows. */
-    assert_true(count < FAULTS || grouped > 2 * (count < 8 * FAULTS ? spread : count));
+    print_message("%llu commits shared a flush\n", (unsigned long long)grouped);
+    /* The fixed range must exercise grouping. Another range may have little but hot rows. */
+    if (first == TEST_FIXED_SEED && count >= usual)
+        assert_true(grouped > 2 * count);
 }
 
 int main(void)

@@ -8,6 +8,7 @@
  */
 #include "ledger.h"
 #include "minimise.h"
+#include "tests/support/seeds.h"
 #include "tests/support/test.h"
 #include <glob.h>
 #include <inttypes.h>
@@ -329,6 +330,11 @@ static void what_failed_once_does_not_fail_again(void **state)
     }
     print_message("%zu kept histories\n", (size_t)found.gl_pathc);
     globfree(&found);
+    sim_counts *counts = calloc(1, sizeof *counts);
+    assert_non_null(counts);
+    for (uint64_t i = 0, seed; test_failed_seed("sim.test_sim", i, &seed); i++)
+        run_seed(seed, counts);
+    free(counts);
 }
 
 int main(void)

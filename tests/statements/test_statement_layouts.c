@@ -8,6 +8,7 @@
 #include "query/graph/graph_impl.h"
 #include "statement_fixture.h"
 #include "tests/support/graph_fixture.h"
+#include "tests/support/seeds.h"
 #include <stdio.h>
 
 #define NODES 7
@@ -216,8 +217,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(every_layout_agrees_with_the_model),
                                        cmocka_unit_test(joined_tables_agree_with_probes)};
-    const char *seed = getenv("SLUICE_SEED");
-    run_seed = seed ? strtoull(seed, NULL, 10) : 0;
+    run_seed = test_seed();
     print_message("SLUICE_SEED=%llu\n", (unsigned long long)run_seed);
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,6 +4,7 @@
  */
 #include "statement_fixture.h"
 #include "store/index/files.h"
+#include "tests/support/seeds.h"
 #include <stdio.h>
 
 #define NODES(key) "{" key "\"properties\":{\"n\":\"int64\",\"s\":\"string\",\"v\":\"int64?\"}}"
@@ -76,8 +77,7 @@ static size_t stored_files(st_graph *graph)
 
 static void it_follows_every_snapshot(void **state)
 {
-    const char *seed = getenv("SLUICE_SEED");
-    uint64_t random[2] = {seed ? strtoull(seed, NULL, 10) : 0};
+    uint64_t random[2] = {test_seed()};
     (void)state;
     for (size_t i = 0; i < sizeof schemas / sizeof *schemas; i++) {
         pf_sim_disk *disk = linked_disk(schemas[i]);

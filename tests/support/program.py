@@ -12,6 +12,7 @@ class only the first looks for leaks as it ends (those that are refused all do).
 """
 
 import ctypes
+import functools
 import json
 import os
 import re
@@ -24,6 +25,7 @@ import unittest
 
 TIMEOUT = 300
 ORPHANS_END = 60
+FIXED_SEED = 1
 SANITIZED = os.path.basename(os.environ.get("SLUICE_BUILD_DIR", "")) in ("asan", "tsan")
 NO_LEAK_CHECK = ":leak_check_at_exit=0"  # for Python itself (package.py), which frees little as it exits
 SAMPLED = SANITIZED and not os.environ.get("SLUICE_LONG")
@@ -261,10 +263,10 @@ class ProgramTest(unittest.TestCase):
         self.assertEqual(self.done("verify", graph, "--json").document["problems"], [])
 
 
+@functools.cache
 def seed_of_run():
-    """SLUICE_SEED, else the commit's id, else (outside a Git checkout) 0."""
-    commit = subprocess.run("git rev-parse --verify HEAD", shell=True, cwd=os.path.dirname(__file__), capture_output=True).stdout
-    seed = int(os.environ.get("SLUICE_SEED") or int(commit[:8] or b"0", 16))
+    """SLUICE_SEED, or else the fixed seed. See seeds.py."""
+    seed = int(os.environ.get("SLUICE_SEED") or FIXED_SEED)
     print("SLUICE_SEED=%d" % seed, flush=True)
     return seed
 

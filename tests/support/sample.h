@@ -5,6 +5,7 @@
 #ifndef TESTS_SUPPORT_SAMPLE_H
 #define TESTS_SUPPORT_SAMPLE_H
 
+#include "tests/support/seeds.h"
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdlib.h>
@@ -13,8 +14,7 @@
 static inline bool sanitized_sample_has(uint64_t step, unsigned stride)
 {
 #ifdef __SANITIZE_ADDRESS__
-    const char *seed = getenv("SLUICE_SEED");
-    return getenv("SLUICE_LONG") || (step + (seed ? strtoul(seed, NULL, 10) : 0)) % stride == 0;
+    return getenv("SLUICE_LONG") || (step + test_seed()) % stride == 0;
 #else
     (void)step, (void)stride;
     return true;
