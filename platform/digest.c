@@ -91,17 +91,29 @@ void pf_sha256_add(pf_sha256_stream *stream, const void *bytes, size_t length)
     PF_ALWAYS(SHA256_Update(&stream->context, bytes, length) == 1);
 }
 
+static bool copy_context(SHA256_CTX *ret_copy, const SHA256_CTX *context)
+{
+#ifdef _WIN32
+    return SHA256_Copy(ret_copy, context) == 1; /* a context is a handle there, which SHA256_Final destroys */
+#else
+    *ret_copy = *context;
+    return true;
+#endif
+}
+
 pf_sha256 pf_sha256_with(const pf_sha256_stream *stream, const void *bytes, size_t length)
 {
-    SHA256_CTX context = stream->context;
+    SHA256_CTX context;
     pf_sha256 digest;
-    PF_ALWAYS(SHA256_Update(&context, bytes, length) == 1 && SHA256_Final(digest.bytes, &context) == 1);
+    PF_ALWAYS(copy_context(&context, &stream->context) && SHA256_Update(&context, bytes, length) == 1 &&
+              SHA256_Final(digest.bytes, &context) == 1);
     return digest;
 }
 
 pf_sha256 pf_sha256_end(pf_sha256_stream *stream)
 {
-    const pf_sha256 digest = pf_sha256_with(stream, "", 0);
+    pf_sha256 digest;
+    PF_ALWAYS(SHA256_Final(digest.bytes, &stream->context) == 1);
     free(stream);
     return digest;
 }

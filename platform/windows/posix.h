@@ -156,6 +156,7 @@ void uuid_unparse_lower(const uint8_t id[16], char *ret_text);
 int uuid_parse(const char *text, uint8_t ret_id[16]);
 typedef void *SHA256_CTX;
 int SHA256_Init(SHA256_CTX *context);
+int SHA256_Copy(SHA256_CTX *ret_copy, const SHA256_CTX *context);
 int SHA256_Update(SHA256_CTX *context, const void *bytes, size_t length);
 int SHA256_Final(uint8_t ret_digest[32], SHA256_CTX *context);
 

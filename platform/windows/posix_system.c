@@ -232,6 +232,11 @@ int SHA256_Init(SHA256_CTX *context)
     return pthread_once(&once, open_sha256) == 0 && NT_SUCCESS(BCryptCreateHash(sha256, context, NULL, 0, NULL, 0, 0));
 }
 
+int SHA256_Copy(SHA256_CTX *ret_copy, const SHA256_CTX *context)
+{
+    return NT_SUCCESS(BCryptDuplicateHash(*context, ret_copy, NULL, 0, 0));
+}
+
 int SHA256_Update(SHA256_CTX *context, const void *bytes, size_t length)
 {
     for (size_t at = 0; at < length; at += WIN_IO_MAX)
