@@ -7,8 +7,8 @@
 #include "tests/support/test.h"
 
 #include "coord/branch/branch.h"
-#include "host/backup/archive.h"
 #include "host/disk/entry.h"
+#include "host/failover/failover.h"
 #include "platform/failpoint.h"
 #include "store/graph/term.h"
 #include "store/state/init.h"
