@@ -9,6 +9,7 @@
 #include "platform/array.h"
 #include "platform/files/path.h"
 #include "platform/files/pattern.h"
+#include "worker/ingest/unpack.h"
 
 #define DATA_EXTENSIONS     ".csv .tsv .jsonl .ndjson .parquet .pq .arrow .arrows .feather .ipc .gz .zst"
 #define OTHER_EXTENSIONS    ".md .rst .pdf .html .png .jpg .svg .py .sh .ipynb .sql .cypher .yml .yaml .crc"
@@ -107,27 +108,153 @@ static int by_path(const void *a, const void *b)
 /* Among the files of one argument. An argument that stands only for leftovers, such as *.bak, asks for them. */
 static void skip_leftovers(imp_job *job, candidate *files, size_t count)
 {
-    static const char *const preferred[] = {"", ".gz"};
     bool has_data = false;
 
     for (size_t i = 0; i < count; i++)
         has_data |= !is_leftover(files[i].found.path);
-    pf_items_sort(files, count, sizeof *files, by_path);
     for (candidate *file = files; file < files + count; file++) {
         const char *path = file->found.path;
         if (is_leftover(path) && has_data)
             file->skipped = "a backup or temporary file";
         else if (is_leftover(path) && file->found.listed)
             op_note_input(job->call, path, "read, although it may be a backup or temporary file");
-        for (size_t p = 0; p < 2 && !file->skipped && has_extension(path, ".gz .zst"); p++) {
-            const candidate key = {.found.path =
-                                       imp_format(job, "%.*s%s", (int)(strrchr(path, '.') - path), path, preferred[p])};
-            const candidate *other = bsearch(&key, files, count, sizeof *files, by_path);
-            if (other && other != file)
-                file->skipped = imp_format(job, "taken for a compressed copy of %s", other->found.path);
-        }
     }
 }
+
+/* ---- compressed copies ---- */
+
+/* What NAME.gz or NAME.zst may be a copy of, in the order of preference. */
+static const struct original_form {
+    const char *suffix;
+    wk_packing packing;
+} original_forms[] = {{"", WK_PACKING_NONE}, {".gz", WK_PACKING_GZIP}};
+
+typedef struct namesakes {
+    candidate *files[2]; /* the possible copy, and its original */
+    wk_packing packings[2];
+} namesakes;
+typedef PF_ARRAY(namesakes) namesakes_list;
+
+typedef struct comparand {
+    const imp_job *job;
+    pf_input *input;
+    uint64_t taken;
+} comparand;
+
+static sluice_status find_namesakes(imp_job *job, candidate *files, size_t count, namesakes_list *pairs,
+                                    sluice_error *err)
+{
+    for (candidate *file = files; file < files + count; file++) {
+        const char *path = file->found.path;
+        if (file->skipped || !has_extension(path, ".gz .zst"))
+            continue;
+        const wk_packing packing = has_extension(path, ".gz") ? WK_PACKING_GZIP : WK_PACKING_ZSTD;
+        for (size_t i = 0; i < sizeof original_forms / sizeof *original_forms; i++) {
+            const candidate key = {.found.path = imp_format(job, "%.*s%s", (int)(strrchr(path, '.') - path), path,
+                                                            original_forms[i].suffix)};
+            candidate *original = bsearch(&key, files, count, sizeof *files, by_path);
+            if (original && original != file)
+                PF_TRY(PF_ARRAY_PUSH(pairs, err, (namesakes){{file, original}, {packing, original_forms[i].packing}}));
+        }
+    }
+    return SLUICE_OK;
+}
+
+/* Downloads the objects in parallel. The load reads the same copies, so none is downloaded twice. */
+static sluice_status fetch_namesakes(imp_job *job, candidate *files, size_t count, const namesakes_list *pairs,
+                                     sluice_error *err)
+{
+    bool *wanted;
+
+    PF_ASSERT(job->inputs.length == 0);
+    IMP_NEW(job, wanted, count);
+    for (size_t i = 0; i < 2 * pairs->count; i++)
+        wanted[pairs->items[i / 2].files[i % 2] - files] = true;
+    for (size_t i = 0; i < count; i++)
+        if (wanted[i])
+            PF_TRY(pf_buffer_append(&job->inputs, &files[i].input, sizeof files[i].input, err));
+    PF_TRY(imp_fetch_inputs(job, err));
+    const co_load_input *fetched = (const void *)job->inputs.data;
+    for (size_t i = 0; i < count; i++)
+        if (wanted[i])
+            files[i].input = *fetched++;
+    job->inputs.length = 0;
+    return SLUICE_OK;
+}
+
+static sluice_status take_bytes(void *context, void *bytes, size_t length, size_t *ret_got, sluice_error *err)
+{
+    comparand *side = context;
+
+    PF_TRY(imp_check_in(side->job, err));
+    PF_TRY(pf_input_read_at(side->input, side->taken, bytes, length, ret_got, err));
+    side->taken += *ret_got;
+    return SLUICE_OK;
+}
+
+/* Asks without opening the file, since the writer of a named pipe would notice that. */
+static bool can_be_read_twice(const co_load_input *input)
+{
+    return input->scratch || pf_path_is_input(input->path, input->path);
+}
+
+static sluice_status compare_namesakes(const imp_job *job, const namesakes *pair, bool *ret_same, sluice_error *err)
+{
+    comparand sides[2] = {{.job = job}, {.job = job}};
+    wk_flow flows[2];
+    sluice_status status;
+
+    *ret_same = false;
+    if (!can_be_read_twice(&pair->files[0]->input) || !can_be_read_twice(&pair->files[1]->input))
+        return SLUICE_OK;
+    for (int i = 0; i < 2; i++) {
+        const co_load_input *file = &pair->files[i]->input;
+        PF_GOTO(status, done,
+                file->scratch ? pf_scratch_input(file->scratch, file->path, &sides[i].input, err)
+                              : pf_input_open(file->path, &sides[i].input, err));
+        flows[i] = (wk_flow){.context = &sides[i], .name = file->path, .take = take_bytes};
+    }
+    status = wk_unpack_compare(pair->packings, flows, ret_same, err);
+done:
+    pf_input_close(sides[0].input);
+    pf_input_close(sides[1].input);
+    return status;
+}
+
+/* A file that cannot be unpacked fails the listing, as it would fail the load: nothing shows that it has no other rows. */
+static sluice_status skip_equal_namesakes(imp_job *job, const namesakes_list *pairs, sluice_error *err)
+{
+    for (size_t i = 0; i < pairs->count; i++) {
+        candidate *file = pairs->items[i].files[0];
+        const char *original = pairs->items[i].files[1]->found.path;
+        bool same = false;
+        if (file->skipped)
+            continue;
+        PF_TRY(compare_namesakes(job, &pairs->items[i], &same, err));
+        if (same)
+            file->skipped = imp_format(job, "a compressed copy of %s", original);
+        else if (i + 1 == pairs->count || pairs->items[i + 1].files[0] != file)
+            op_note_input(job->call, file->found.path, imp_format(job, "read, since it is not a copy of %s", original));
+    }
+    return SLUICE_OK;
+}
+
+/* Among the files of one argument. The name alone proves nothing: after a rotation, NAME.gz has the older rows. */
+static sluice_status skip_copies(imp_job *job, candidate *files, size_t count, sluice_error *err)
+{
+    namesakes_list pairs = {0};
+
+    pf_items_sort(files, count, sizeof *files, by_path);
+    sluice_status status = find_namesakes(job, files, count, &pairs, err);
+    if (status == SLUICE_OK && pairs.count > 0)
+        status = fetch_namesakes(job, files, count, &pairs, err);
+    if (status == SLUICE_OK)
+        status = skip_equal_namesakes(job, &pairs, err);
+    PF_ARRAY_FREE(&pairs);
+    return status;
+}
+
+/* ---- the list ---- */
 
 static int by_position(const void *a, const void *b)
 {
@@ -213,8 +340,10 @@ static sluice_status list_files(listing *list, bool expand, bool untyped, sluice
         pf_path_use_slashes(list->argument);
         PF_TRY(expand && !given->scratch ? imp_expand(job, given->path, add_file, list, err)
                                          : add_file(list, &(pf_found){.path = given->path}, err));
-        if (list->files.count > before)
+        if (list->files.count > before) {
             skip_leftovers(job, list->files.items + before, list->files.count - before);
+            PF_TRY(skip_copies(job, list->files.items + before, list->files.count - before, err));
+        }
         if (expand && untyped && i == 0)
             PF_TRY(add_export(list, err));
         if (list->files.count == before)

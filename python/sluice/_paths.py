@@ -9,12 +9,14 @@ from __future__ import annotations
 import collections
 import dataclasses
 import errno
+import gzip
 import logging
 import os
 import re
 import stat
 import string
-from typing import Callable, Iterable, Iterator
+import zlib
+from typing import Any, Callable, Iterable, Iterator
 
 from .errors import refusal
 
@@ -32,6 +34,7 @@ _CLASSES = {
     "xdigit": "0-9A-Fa-f",
 }  # fmt: skip
 _UNSEEN = 0x2 | 0x4  # the attributes HIDDEN and SYSTEM of Explorer's own files
+_PIECE = 1 << 20  # bytes that are compared at a time
 MARK = "/./"  # the directories named COLUMN=VALUE after it fill properties
 
 
@@ -55,8 +58,12 @@ class File:
         return self.matched < len(self.path)
 
     @property
+    def regular(self) -> bool:
+        return self.status is not None and stat.S_ISREG(self.status.st_mode)
+
+    @property
     def size(self) -> int:
-        return self.status.st_size if self.status and stat.S_ISREG(self.status.st_mode) else 0
+        return self.status.st_size if self.status and self.regular else 0
 
     def marked(self, planned: bool) -> str:
         """The path with which it gets the same partitions when it is named alone (ops/formats/partitions.c)."""
@@ -193,16 +200,54 @@ def _data_files(argument: str, plan: str | None, warn: Callable[[str], None]) ->
 
 
 def _skip_leftovers(files: list[File], warn: Callable[[str], None]) -> None:
-    paths, has_data = {file.path for file in files}, not all(_LEFTOVER.search(file.name) for file in files)
+    has_data = not all(_LEFTOVER.search(file.name) for file in files)
     for file in files:
-        if file.name.endswith((".gz", ".zst")):
-            plain = file.path.rpartition(".")[0]
-            if others := ({plain, plain + ".gz"} - {file.path}) & paths:
-                file.skipped = f"taken for a compressed copy of {min(others)}"
-        elif _LEFTOVER.search(file.name) and has_data:
+        if _LEFTOVER.search(file.name) and has_data:
             file.skipped = "a backup or temporary file"
         elif _LEFTOVER.search(file.name) and file.listed:
             warn(f"{file.path}: read, although it may be a backup or temporary file")
+
+
+def _open_unpacked(path: str, suffix: str) -> Any:
+    if suffix == ".zst":
+        import pyarrow
+
+        return pyarrow.input_stream(pyarrow.OSFile(path), compression="zstd")
+    return gzip.open(path) if suffix == ".gz" else open(path, "rb")
+
+
+def _is_copy(file: File, original: File, original_suffix: str) -> bool:
+    """Stops at the first difference. A file that cannot be unpacked is no copy, so the load reports its fault."""
+    if not (file.regular and original.regular):  # a pipe cannot be read twice
+        return False
+    suffix = file.name[file.name.rindex(".") :]
+    try:
+        with _open_unpacked(file.path, suffix) as left, _open_unpacked(original.path, original_suffix) as right:
+            while (piece := left.read(_PIECE)) == right.read(_PIECE):
+                if not piece:
+                    return True
+    except (OSError, EOFError, zlib.error):
+        return False
+    return False
+
+
+def _skip_copies(files: list[File], warn: Callable[[str], None]) -> None:
+    """The name alone proves nothing: after a rotation, NAME.gz has the older rows."""
+    by_path = {file.path: file for file in files}
+    for file in files:
+        if file.skipped or not file.name.endswith((".gz", ".zst")):
+            continue
+        compared = None
+        for suffix in "", ".gz":
+            original = by_path.get(file.path.rpartition(".")[0] + suffix)
+            if original is None or original is file:
+                continue
+            compared = original
+            if _is_copy(file, original, suffix):
+                file.skipped = f"a compressed copy of {original.path}"
+                break
+        if compared and not file.skipped:
+            warn(f"{file.path}: read, since it is not a copy of {compared.path}")
 
 
 def _skip_repeats(files: list[File], planned: bool) -> None:
@@ -231,6 +276,7 @@ def expand(
             found = _data_files(as_pattern(source), plan, warn)
             own = [dataclasses.replace(each, argument=number, type=type) for each in found]
             _skip_leftovers(own, warn)
+            _skip_copies(own, warn)
             files += own
     _skip_repeats(files, planned)
     paths: dict[int, list[str]] = {file.argument: [] for file in files}

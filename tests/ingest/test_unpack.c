@@ -248,6 +248,50 @@ static void plain_bytes_are_copied(void **state)
     pf_buffer_free(&got);
 }
 
+static sluice_status compare(const wk_packing kinds[2], pipe_ends ends[2], bool *ret_same)
+{
+    const wk_flow flows[2] = {{&ends[0], "left", .take = take}, {&ends[1], "right", .take = take}};
+    return wk_unpack_compare(kinds, flows, ret_same, &err);
+}
+
+static void a_comparison_stops_at_the_first_difference(void **state)
+{
+    enum { LENGTH = 400000, NOWHERE = LENGTH };
+    static const struct {
+        size_t length, changed; /* of the right side */
+    } cases[] = {{LENGTH, NOWHERE}, {LENGTH, 0}, {LENGTH, LENGTH - 1}, {LENGTH - 1, NOWHERE}, {0, NOWHERE}};
+    static const wk_packing kinds[][2] = {
+        {WK_PACKING_NONE, WK_PACKING_GZIP}, {WK_PACKING_NONE, WK_PACKING_ZSTD}, {WK_PACKING_GZIP, WK_PACKING_ZSTD}};
+    pf_buffer plain = make_plain(LENGTH + 1), gzipped = {0};
+
+    (void)state;
+    add_gzip(&gzipped, plain.data, LENGTH);
+    for (size_t k = 0; k < sizeof kinds / sizeof *kinds; k++)
+        for (size_t c = 0; c < sizeof cases / sizeof *cases; c++) {
+            const pipe_ends left = kinds[k][0] == WK_PACKING_NONE
+                                       ? (pipe_ends){plain.data, LENGTH, .piece = 1000}
+                                       : (pipe_ends){gzipped.data, gzipped.length, .piece = 1000};
+            pf_buffer right = {0};
+            bool same;
+            plain.data[cases[c].changed] ^= 1;
+            add(kinds[k][1], &right, plain.data, cases[c].length);
+            plain.data[cases[c].changed] ^= 1;
+            pipe_ends ends[2] = {left, {right.data, right.length, .piece = 777}};
+            ASSERT_OK(compare(kinds[k], ends, &same));
+            assert_int_equal(same, c == 0);
+            if (cases[c].changed == 0)
+                assert_true(ends[0].at < ends[0].length / 2 && ends[1].at < ends[1].length / 2);
+            if (c == 0) { /* all bytes agree, but the checksum is missing */
+                pipe_ends cut[2] = {left, {right.data, right.length - 1, .piece = 777}};
+                assert_int_equal(compare(kinds[k], cut, &same), SLUICE_INPUT_SYNTAX);
+                assert_false(same);
+            }
+            pf_buffer_free(&right);
+        }
+    pf_buffer_free(&plain);
+    pf_buffer_free(&gzipped);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -259,6 +303,7 @@ int main(void)
         cmocka_unit_test(what_is_not_packed_at_all_is_told_apart),
         cmocka_unit_test(a_window_beyond_the_limit_is_a_limit),
         cmocka_unit_test(plain_bytes_are_copied),
+        cmocka_unit_test(a_comparison_stops_at_the_first_difference),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -8,6 +8,7 @@ import os
 import random
 import re
 import sys
+import threading
 from collections.abc import Iterator
 from pathlib import Path
 from unittest import mock
@@ -31,15 +32,18 @@ SCHEMA = {
 
 
 def put(*names: str) -> None:
-    """Each file has one row, with its name. "a -> b" is a link."""
+    """Each file has one row, with its name. "a -> b" is a link, and "a = b" has the row of b."""
     for name in names:
         name, _, target = name.partition(" -> ")
+        name, row = name.split(" = ")[0], name.split(" = ")[-1]
         Path(name).parent.mkdir(parents=True, exist_ok=True)
-        text = (f'{{"file": "{name}"}}\n' if name.endswith(".jsonl") else f'file\n"{name}"\n').encode()
+        text = (f'{{"file": "{row}"}}\n' if name.endswith(".jsonl") else f'file\n"{row}"\n').encode()
         if target:
             os.symlink(target, name)
         elif name.endswith(".arrow"):
             pyarrow.feather.write_feather(pyarrow.table({"file": [name]}), name)
+        elif name.endswith(".zst"):
+            Path(name).write_bytes(pyarrow.compress(text, "zstd", asbytes=True))
         else:
             Path(name).write_bytes(gzip.compress(text) if name.endswith(".gz") else text)
 
@@ -84,8 +88,8 @@ class Paths(ApiTest):
 
     def test_every_route_reads_each_file_once_and_names_the_others(self) -> None:
         read = ["d/a/b/e.csv", "d/a/e.csv", "d/e.csv", "d/f.csv.gz", "r/a/b/e.csv", "r/a/e.csv", "r/e.csv"]
-        skipped = ["d/e.csv~", "d/e.csv.bak", "d/e.csv.tmp", "d/e.csv.gz", "d/README", "d/0 -> a", "d/0.csv -> e.csv"]
-        skipped += ["d/a/cycle -> ..", "d/outside -> ..", "r/a/cycle -> ."]
+        skipped = ["d/e.csv~", "d/e.csv.bak", "d/e.csv.tmp", "d/e.csv.gz = d/e.csv", "d/README", "d/0 -> a"]
+        skipped += ["d/0.csv -> e.csv", "d/a/cycle -> ..", "d/outside -> ..", "r/a/cycle -> ."]
         put(*read, *skipped, "d/.hidden.csv", "d/_SUCCESS", "r/e.txt")
         os.link("d/e.csv", "d/hard.csv")
         paths = "d", "./d/e.csv", "r/**/*.csv"
@@ -103,8 +107,43 @@ class Paths(ApiTest):
         check(re.findall("warning: (.*)", self.done("import", "./G", "--mode", "overwrite", *words).err))
         self.assertIn("file", self.done("load", "./none", "--infer", *words).out)
 
+    def test_a_compressed_file_is_skipped_only_if_it_is_a_copy(self) -> None:
+        rotated = ["d/a.csv.gz", "d/a.csv.zst", "d/b.csv.gz", "d/c.csv.gz", "d/f.csv.zst"]
+        read = sorted([*rotated, "d/a.csv", "d/b.csv", "d/c.csv", "d/e.csv.gz", "d/f.csv.gz"])
+        copies = {"d/b.csv.zst": "d/b.csv", "d/c.csv.zst": "d/c.csv.gz", "d/e.csv.zst": "d/e.csv.gz"}
+        put(*read, *(f"{copy} = {original}" for copy, original in copies.items()))
+
+        def check(said: list[str]) -> None:
+            self.assertEqual([file for file, _ in self.stored()], read)
+            self.assertCountEqual([text.split(":")[0] for text in said if "not a copy" in text], rotated)
+            self.assertCountEqual(
+                [text for text in said if "not a copy" not in text],
+                [f"{copy}: skipped, a compressed copy of {original}" for copy, original in copies.items()],
+            )
+
+        for said in self.routes("d"):
+            check(said)
+        check(re.findall("warning: (.*)", self.done("load", "./G", "--mode", "sync", "P=d/*.csv*").err))
+        sluice.dask.load(self.graph, {"P": ["d/[ab]*", "d/[c-f]*"]}, mode="overwrite", client="sync")
+        check(self.take_warnings())
+
+    def test_a_truncated_file_is_no_copy(self) -> None:
+        for name in "gz/e.csv.gz", "zst/e.csv.zst":
+            plain = name.rpartition(".")[0]
+            put(plain, f"{name} = {plain}")
+            os.truncate(name, os.path.getsize(name) - 1)
+            self.assertRegex(self.refused(4, "load", "G", f"P={plain}*").err, f"{name}: truncated")
+            self.assertEqual(_paths.expand([("P", f"{plain}*")], [].append), {0: [plain, name]})
+
+    def test_a_pipe_is_not_read_for_a_comparison(self) -> None:
+        put("d/e.csv.gz")
+        os.mkfifo("d/e.csv")
+        self.assertEqual(_paths.expand([("P", "d")], [].append), {0: ["d/e.csv", "d/e.csv.gz"]})
+        threading.Thread(target=put, args=["d/e.csv"], daemon=True).start()
+        self.assertEqual(self.load("P=d")["rows"], {"P": 2})
+
     def test_a_file_is_read_for_each_type_and_when_it_is_asked_for(self) -> None:
-        put("d/P.csv", "d/Q.csv -> P.csv", "e/e.csv", "e/e.csv.gz", "e/e.bak")
+        put("d/P.csv", "d/Q.csv -> P.csv", "e/e.csv", "e/e.csv.gz = e/e.csv", "e/e.bak")
         self.assertEqual(self.load("P=d", "Q=d")["rows"], {"P": 1, "Q": 1})
         self.assertEqual(self.done("import", "G", "d", "d/P.csv", "--json").document["rows"], {"P": 1, "Q": 1})
         self.assertEqual(self.load("P=e", "P=e/e.csv.gz", "P=e/*.bak")["rows"], {"P": 3})

@@ -57,12 +57,22 @@ class Files(S3Test):
 
     def test_each_object_is_read_once_at_every_depth(self):
         self.init(SCHEMA)
-        keys = "p.csv", "a/p.csv", "a/city=Oslo/p.csv", "a/p.csv~", "a/p.csv.gz", ".a/p.csv"
+        keys = "p.csv", "a/p.csv", "a/city=Oslo/p.csv", "a/p.csv~", ".a/p.csv"
         self.put({f"d/{key}": f"id\n{number}\n" for number, key in enumerate(keys)})
+        self.put({"d/a/p.csv.gz": gzip.compress(b"id\n1\n")})
         for paths, skipped in (["d/**/*.csv"], 0), (["**/p.csv"], 0), (["d/**"], 2), (["d", "d/p.csv"], 3):
             said = self.done("load", "G", "--mode", "overwrite", *("P=" + self.url(path) for path in paths)).err
             self.assertEqual({row["id"]: row["city"] for row in self.rows("P")}, {0: None, 1: None, 2: "Oslo"})
             self.assertEqual(said.count("skipped"), skipped, said)
+
+    def test_a_sync_keeps_the_rows_of_a_compressed_namesake(self):
+        self.init(SCHEMA)
+        rows = b"id\n2\n"
+        packed = {"d/p.csv.gz": gzip.compress(rows), "d/p.csv.zst": pyarrow.compress(rows, "zstd", asbytes=True)}
+        self.put({"d/p.csv": "id\n1\n", **packed})
+        said = self.done("load", "G", "--mode", "sync", "P=" + self.url("d")).err
+        self.assertEqual(self.ids(), [1, 2])
+        self.assertRegex(said, r"p.csv.gz: read, since it is not a copy(?s:.*)p.csv.zst: skipped, .*p.csv.gz")
 
     def test_more_objects_than_the_limit_of_open_files(self):
         self.init(SCHEMA)

@@ -13,11 +13,28 @@
 #define GZIP_ONLY  (16 + MAX_WBITS) /* inflateInit2's word for: gzip, and nothing else */
 #define ZSTD_MAGIC 4u               /* bytes by which a frame is known */
 
+typedef struct gzip {
+    z_stream stream; /* total_in counts from the beginning of the member */
+    gz_header header;
+    bool started; /* inflateEnd is due */
+    bool padded;  /* zeros followed the last member, as on a tape; nothing else may follow them */
+} gzip;
+
+typedef struct zstd {
+    ZSTD_DStream *stream;
+    ZSTD_inBuffer in;
+    uint64_t taken; /* bytes of the frame at hand */
+} zstd;
+
 typedef struct unpacking {
+    wk_packing packing;
     const wk_flow *flow;
     uint8_t *in, *out;
+    size_t made;      /* bytes in `out` */
     uint64_t members; /* members or frames that came to their end */
     bool pending;     /* there may be more to give without more to take */
+    gzip gzip;
+    zstd zstd;
 } unpacking;
 
 /* ---- errors ---- */
@@ -54,26 +71,7 @@ static sluice_status fail_not_packed(const unpacking *u, const char *kind, sluic
     return SLUICE_UNSUPPORTED_FORMAT;
 }
 
-/* ---- plain ---- */
-
-static sluice_status copy(unpacking *u, sluice_error *err)
-{
-    for (;;) {
-        size_t got = 0;
-        PF_TRY(u->flow->take(u->flow->context, u->out, OUT_ROOM, &got, err));
-        if (got == 0)
-            return SLUICE_OK;
-        PF_TRY(u->flow->give(u->flow->context, u->out, got, err));
-    }
-}
-
 /* ---- gzip ---- */
-
-typedef struct gzip {
-    z_stream stream; /* total_in counts from the beginning of the member */
-    gz_header header;
-    bool padded; /* zeros followed the last member, as on a tape; nothing else may follow them */
-} gzip;
 
 /* Every member is asked for its header, because that alone tells "no gzip at all" from "damaged". */
 static bool begin_member(gzip *g)
@@ -112,12 +110,10 @@ static sluice_status inflate_piece(unpacking *u, gzip *g, sluice_error *err)
     g->stream.next_out = u->out;
     g->stream.avail_out = (uInt)OUT_ROOM;
     int code = inflate(&g->stream, Z_NO_FLUSH);
-    size_t made = OUT_ROOM - g->stream.avail_out;
 
     if (code != Z_OK && code != Z_STREAM_END && !(code == Z_BUF_ERROR && u->pending))
         return fail_inflate(u, g, code, err);
-    if (made > 0)
-        PF_TRY(u->flow->give(u->flow->context, u->out, made, err));
+    u->made = OUT_ROOM - g->stream.avail_out;
     u->pending = code == Z_OK && g->stream.avail_out == 0;
     if (code == Z_STREAM_END) {
         u->members++;
@@ -127,32 +123,28 @@ static sluice_status inflate_piece(unpacking *u, gzip *g, sluice_error *err)
     return SLUICE_OK;
 }
 
-static sluice_status unpack_gzip(unpacking *u, sluice_error *err)
+static sluice_status open_gzip(gzip *g, sluice_error *err)
 {
-    gzip g = {0};
-    sluice_status status = SLUICE_OK;
-
-    if (inflateInit2(&g.stream, GZIP_ONLY) != Z_OK)
+    if (inflateInit2(&g->stream, GZIP_ONLY) != Z_OK)
         return pf_fail_memory(err);
-    if (!begin_member(&g)) {
-        status = pf_fail(err, SLUICE_INTERNAL, "cannot initialize zlib");
-        goto done;
-    }
-    for (;;) {
-        if (g.stream.avail_in == 0 && !u->pending) {
+    g->started = true;
+    return begin_member(g) ? SLUICE_OK : pf_fail(err, SLUICE_INTERNAL, "cannot initialize zlib");
+}
+
+static sluice_status fill_from_gzip(unpacking *u, gzip *g, sluice_error *err)
+{
+    while (u->made == 0) {
+        if (g->stream.avail_in == 0 && !u->pending) {
             size_t got = 0;
-            PF_GOTO(status, done, u->flow->take(u->flow->context, u->in, IN_ROOM, &got, err));
+            PF_TRY(u->flow->take(u->flow->context, u->in, IN_ROOM, &got, err));
             if (got == 0)
-                break;
-            g.stream.next_in = u->in;
-            g.stream.avail_in = (uInt)got;
+                return end_gzip(u, g, err);
+            g->stream.next_in = u->in;
+            g->stream.avail_in = (uInt)got;
         }
-        PF_GOTO(status, done, inflate_piece(u, &g, err));
+        PF_TRY(inflate_piece(u, g, err));
     }
-    status = end_gzip(u, &g, err);
-done:
-    (void)inflateEnd(&g.stream);
-    return status;
+    return SLUICE_OK;
 }
 
 /* ---- zstd ---- */
@@ -163,12 +155,6 @@ static int window_log(void)
     uint64_t most = pf_memory_part(2, UINT64_C(1) << 20, UINT64_C(1) << WK_UNPACK_WINDOW_LOG);
     return 63 - __builtin_clzll(most);
 }
-
-typedef struct zstd {
-    ZSTD_DStream *stream;
-    ZSTD_inBuffer in;
-    uint64_t taken; /* bytes of the frame at hand */
-} zstd;
 
 static sluice_status fail_zstd(const unpacking *u, size_t code, sluice_error *err)
 {
@@ -211,8 +197,7 @@ static sluice_status decompress_piece(unpacking *u, zstd *z, sluice_error *err)
 
     if (ZSTD_isError(hint))
         return fail_zstd(u, hint, err);
-    if (out.pos > 0)
-        PF_TRY(u->flow->give(u->flow->context, u->out, out.pos, err));
+    u->made = out.pos;
     z->taken += z->in.pos - before;
     u->pending = hint != 0 && out.pos == out.size;
     if (hint == 0) {
@@ -222,47 +207,120 @@ static sluice_status decompress_piece(unpacking *u, zstd *z, sluice_error *err)
     return SLUICE_OK;
 }
 
-static sluice_status unpack_zstd(unpacking *u, sluice_error *err)
+static sluice_status open_zstd(zstd *z, sluice_error *err)
 {
-    zstd z = {.stream = ZSTD_createDStream()};
-    sluice_status status;
-
-    if (z.stream == NULL)
+    z->stream = ZSTD_createDStream();
+    if (z->stream == NULL)
         return pf_fail_memory(err);
-    if (ZSTD_isError(ZSTD_DCtx_setParameter(z.stream, ZSTD_d_windowLogMax, window_log()))) {
-        status = pf_fail(err, SLUICE_INTERNAL, "cannot set the zstd window limit");
-        goto done;
-    }
-    for (;;) {
-        if (z.in.pos == z.in.size && !u->pending) {
+    if (ZSTD_isError(ZSTD_DCtx_setParameter(z->stream, ZSTD_d_windowLogMax, window_log())))
+        return pf_fail(err, SLUICE_INTERNAL, "cannot set the zstd window limit");
+    return SLUICE_OK;
+}
+
+static sluice_status fill_from_zstd(unpacking *u, zstd *z, sluice_error *err)
+{
+    while (u->made == 0) {
+        if (z->in.pos == z->in.size && !u->pending) {
             size_t got = 0;
-            PF_GOTO(status, done, u->flow->take(u->flow->context, u->in, IN_ROOM, &got, err));
+            PF_TRY(u->flow->take(u->flow->context, u->in, IN_ROOM, &got, err));
             if (got == 0)
-                break;
-            z.in = (ZSTD_inBuffer){.src = u->in, .size = got};
+                return end_zstd(u, z, err);
+            z->in = (ZSTD_inBuffer){.src = u->in, .size = got};
         }
-        PF_GOTO(status, done, decompress_piece(u, &z, err));
+        PF_TRY(decompress_piece(u, z, err));
     }
-    status = end_zstd(u, &z, err);
-done:
-    (void)ZSTD_freeDStream(z.stream);
-    return status;
+    return SLUICE_OK;
+}
+
+/* ---- any packing ---- */
+
+/* `u` is zeroed. close_unpacking follows, also on failure. */
+static sluice_status open_unpacking(unpacking *u, wk_packing packing, const wk_flow *flow, sluice_error *err)
+{
+    u->packing = packing;
+    u->flow = flow;
+    u->in = malloc(IN_ROOM);
+    u->out = malloc(OUT_ROOM);
+    if (u->in == NULL || u->out == NULL)
+        return pf_fail_memory(err);
+    if (packing == WK_PACKING_GZIP)
+        return open_gzip(&u->gzip, err);
+    return packing == WK_PACKING_ZSTD ? open_zstd(&u->zstd, err) : SLUICE_OK;
+}
+
+static void close_unpacking(unpacking *u)
+{
+    if (u->gzip.started)
+        (void)inflateEnd(&u->gzip.stream);
+    (void)ZSTD_freeDStream(u->zstd.stream);
+    free(u->in);
+    free(u->out);
+}
+
+/* Replaces the bytes in `out` with the next ones. There are none only at the end of an intact input. */
+static sluice_status fill(unpacking *u, sluice_error *err)
+{
+    u->made = 0;
+    if (u->packing == WK_PACKING_GZIP)
+        return fill_from_gzip(u, &u->gzip, err);
+    if (u->packing == WK_PACKING_ZSTD)
+        return fill_from_zstd(u, &u->zstd, err);
+    return u->flow->take(u->flow->context, u->out, OUT_ROOM, &u->made, err);
+}
+
+static sluice_status give_all(unpacking *u, sluice_error *err)
+{
+    for (;;) {
+        PF_TRY(fill(u, err));
+        if (u->made == 0)
+            return SLUICE_OK;
+        PF_TRY(u->flow->give(u->flow->context, u->out, u->made, err));
+    }
 }
 
 sluice_status wk_unpack(wk_packing packing, const wk_flow *flow, sluice_error *err)
 {
-    unpacking u = {.flow = flow, .in = malloc(IN_ROOM), .out = malloc(OUT_ROOM)};
-    sluice_status status = SLUICE_OK;
+    unpacking u = {0};
+    sluice_status status = open_unpacking(&u, packing, flow, err);
 
-    if (u.in == NULL || u.out == NULL)
-        status = pf_fail_memory(err);
-    else if (packing == WK_PACKING_GZIP)
-        status = unpack_gzip(&u, err);
-    else if (packing == WK_PACKING_ZSTD)
-        status = unpack_zstd(&u, err);
-    else
-        status = copy(&u, err);
-    free(u.in);
-    free(u.out);
+    if (status == SLUICE_OK)
+        status = give_all(&u, err);
+    close_unpacking(&u);
+    return status;
+}
+
+static sluice_status compare_all(unpacking sides[2], bool *ret_same, sluice_error *err)
+{
+    size_t compared[2] = {0, 0}; /* of the bytes in `out` */
+
+    for (;;) {
+        for (int i = 0; i < 2; i++)
+            if (compared[i] == sides[i].made) {
+                PF_TRY(fill(&sides[i], err));
+                compared[i] = 0;
+            }
+        const size_t left = sides[0].made - compared[0], right = sides[1].made - compared[1];
+        const size_t length = left < right ? left : right;
+        if (length == 0 || memcmp(sides[0].out + compared[0], sides[1].out + compared[1], length) != 0) {
+            *ret_same = left == 0 && right == 0;
+            return SLUICE_OK;
+        }
+        compared[0] += length;
+        compared[1] += length;
+    }
+}
+
+sluice_status wk_unpack_compare(const wk_packing packings[2], const wk_flow flows[2], bool *ret_same, sluice_error *err)
+{
+    unpacking sides[2] = {0};
+    sluice_status status;
+
+    *ret_same = false;
+    for (int i = 0; i < 2; i++)
+        PF_GOTO(status, done, open_unpacking(&sides[i], packings[i], &flows[i], err));
+    status = compare_all(sides, ret_same, err);
+done:
+    close_unpacking(&sides[0]);
+    close_unpacking(&sides[1]);
     return status;
 }

@@ -26,5 +26,8 @@ typedef struct wk_flow {
 /* INPUT_SYNTAX: damaged. UNSUPPORTED_FORMAT: it does not even begin as such a file, or needs a dictionary.
  * RESOURCE_LIMIT: a larger window. */
 sluice_status wk_unpack(wk_packing packing, const wk_flow *flow, sluice_error *err);
+/* Do two inputs unpack to the same bytes? Stops at the first difference, and never calls `give`. Fails like wk_unpack. */
+sluice_status wk_unpack_compare(const wk_packing packings[2], const wk_flow flows[2], bool *ret_same,
+                                sluice_error *err);
 
 #endif
