@@ -39,6 +39,7 @@ struct reader {
     uint8_t *listed;           /* a bit per vertex, while their section is open */
     uint64_t second_mode;      /* its first vertex; 0: the network has one mode */
     word relation, *relations; /* the current one; their names by number */
+    pf_buffer color;           /* the last one that had three numbers */
     const char *style;         /* the shape and parameters of the last vertex that had any; NULL */
     uint32_t implied;          /* without *Vertices: the key set of the endpoints so far; else 0 */
     unsigned given;            /* of the open element: bits by field */
@@ -195,6 +196,26 @@ static sluice_status end_edge(reader *r)
     return imp_element_end(r->sink, &r->element, "");
 }
 
+/* Joins red, green and blue as if they were in one pair of quotes. `value` is the first, and the current word the second. */
+static sluice_status join_color(reader *r, wk_name name, word *value)
+{
+    unsigned count = 1;
+    double number;
+
+    r->color.length = 0;
+    PF_TRY(pf_buffer_append(&r->color, value->text.text, value->text.length, r->sink->err));
+    for (; is_number(r->word, &number); count++) {
+        PF_TRY(pf_buffer_append(&r->color, " ", 1, r->sink->err));
+        PF_TRY(pf_buffer_append(&r->color, r->word.text.text, r->word.text.length, r->sink->err));
+        PF_TRY(advance(r));
+    }
+    if (count != 3 || !is_number(*value, &number))
+        return REFUSE(r, "a color is a name, one number or three; put any other in one pair of quotes",
+                      "the color \"%.*s\" has several values, which are not three numbers", SHOWN(name));
+    *value = (word){{(const char *)r->color.data, r->color.length}, true};
+    return SLUICE_OK;
+}
+
 static sluice_status take_parameter(reader *r, bool edge)
 {
     wk_name name = r->word.text;
@@ -205,7 +226,7 @@ static sluice_status take_parameter(reader *r, bool edge)
     word value = r->word;
     PF_TRY(advance(r));
     if (color && starts_with(value, NUMERIC) && starts_with(r->word, NUMERIC))
-        return REFUSE(r, "put them in one pair of quotes", "the color \"%.*s\" has several numbers", SHOWN(name));
+        PF_TRY(join_color(r, name, &value));
     if (!value.text.text)
         return REFUSE(r, "parameters are pairs of a name and a value; a label that has spaces needs quotes",
                       "the parameter \"%.*s\" has no value", SHOWN(name));
@@ -552,6 +573,7 @@ sluice_status imp_read_pajek(imp_sink *sink)
 
     free(r.listed);
     free(r.relations);
+    pf_buffer_free(&r.color);
     pf_buffer_free(&r.element.record);
     return status;
 }

@@ -2,17 +2,21 @@
  * Chooses the endpoint columns of edges whose names allow several pairs, as in source,target,from,to.
  *
  * --endpoints decides if it names columns. Otherwise each kind of evidence in turn keeps the pairs with its best score:
- * the graph's schema, the types of the values, the keys of the nodes, and the file's format. A tie is a question.
+ * the graph's schema, the types of the values, the keys of the nodes, and the file's format. A tie is a question,
+ * unless the tied pairs hold keys of nodes: then the first pair is taken with a warning, as `load` takes it.
  */
 #include "ops/infer/questions.h"
 #include "store/value/scalar.h"
 #include <strings.h>
+
+enum { FEW_KEYS, SOME_KEYS, ONLY_KEYS }; /* coarse scores, so that a few missing nodes decide nothing */
 
 typedef struct contest {
     imp_column_pairs pairs;
     uint64_t scores[IMP_PAIRS_MAX];
     bool periods; /* the first pair holds years and dates, and otherwise only words such as "present" */
     uint64_t dates, words;
+    bool hold_keys; /* all pairs that are left have the score ONLY_KEYS */
 } contest;
 
 static void keep_best(contest *c)
@@ -93,6 +97,16 @@ static sluice_status find_periods(void *context, imp_table *table, sluice_error 
     return SLUICE_OK;
 }
 
+/* Sets c->periods. */
+static sluice_status check_periods(imp_inference *in, imp_table *table, contest *c, sluice_error *err)
+{
+    c->periods = true;
+    c->dates = c->words = 0;
+    PF_TRY(imp_scan_run(&(imp_scan){in->job, table, in->limit, find_periods, c, false}, err));
+    c->periods &= c->dates >= c->words;
+    return SLUICE_OK;
+}
+
 static sluice_status count_keys(imp_inference *in, imp_group *group, sluice_error *err)
 {
     contest *c = group->work;
@@ -125,12 +139,28 @@ static sluice_status weigh_values(imp_inference *in, imp_group *group, contest *
     IMP_EACH (imp_group, other, in->groups)
         other->work = other == group ? c : NULL;
     PF_TRY(imp_scan_groups(in, IMP_ALL_ROWS, count_keys, err));
-    for (uint32_t i = 0; i < c->pairs.count; i++) /* coarse, so that a few missing nodes decide nothing */
-        c->scores[i] = c->scores[i] * 10 >= 2 * group->rows * 9 ? 2 : c->scores[i] >= group->rows;
+    for (uint32_t i = 0; i < c->pairs.count; i++) {
+        const uint64_t keys = c->scores[i];
+        c->scores[i] = keys * 10 >= 2 * group->rows * 9 ? ONLY_KEYS : keys >= group->rows ? SOME_KEYS : FEW_KEYS;
+        c->hold_keys |= c->scores[i] == ONLY_KEYS;
+    }
     keep_best(c);
     for (uint32_t i = 0; i < c->pairs.count && group->by_section; i++) /* node-link JSON */
         c->scores[i] = strcmp(imp_column_name(in->job, group->source->table, c->pairs.ends[i][0]), "source") == 0;
     keep_best(c);
+    return SLUICE_OK;
+}
+
+/* Earlier releases always took the first pair, and nothing speaks against it, unless years merely happen to be keys. */
+static sluice_status may_take_first(imp_inference *in, const imp_group *group, contest c, bool *ret_may,
+                                    sluice_error *err)
+{
+    *ret_may = false;
+    if (!c.hold_keys || c.periods || group->rows == 0 ||
+        memcmp(c.pairs.ends[0], group->source->layout.pairs.ends[0], sizeof *c.pairs.ends) != 0)
+        return SLUICE_OK;
+    PF_TRY(check_periods(in, group->source->table, &c, err));
+    *ret_may = !c.periods;
     return SLUICE_OK;
 }
 
@@ -174,8 +204,7 @@ static sluice_status choose(imp_inference *in, imp_group *group, bool *asked, sl
     c.periods = c.pairs.count == 1 && !table->json && group->rows > 0 && group->ends[0] > 1 && group->ends[1] > 1 &&
                 from && strncasecmp(table->columns[c.pairs.ends[0][0]].heading, first, 4) == 0;
     if (c.periods && !(known && imp_stores_column(known, first)))
-        PF_TRY(imp_scan_run(&(imp_scan){job, table, in->limit, find_periods, &c, false}, err));
-    c.periods &= c.dates >= c.words;
+        PF_TRY(check_periods(in, table, &c, err));
     if (c.periods) /* person,company,from,to */
         memcpy(c.pairs.ends[c.pairs.count++], (uint32_t[]){0, 1}, sizeof group->ends);
     known = known ? known : imp_stored_edges(job, table->stem);
@@ -187,6 +216,12 @@ static sluice_status choose(imp_inference *in, imp_group *group, bool *asked, sl
     memcpy(group->ends, c.pairs.ends[0], sizeof group->ends);
     if (c.pairs.count == 1)
         return SLUICE_OK;
+    bool takes_first;
+    PF_TRY(may_take_first(in, group, c, &takes_first, err));
+    if (takes_first) {
+        imp_warn_of_second_pair(job, table, &c.pairs);
+        return SLUICE_OK;
+    }
     *asked = true;
     return ask(job, table, choice || group->source->type || !table->stem[0] ? type : table->stem, &c, err);
 }

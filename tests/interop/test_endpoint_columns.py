@@ -59,6 +59,19 @@ class Imports(ProgramTest):
         ):
             self.assertEqual(self.imported("Node", {"e.csv": text}), [{"id": "a"}, {"id": "b"}], text)
 
+    def test_two_pairs_of_keys_give_the_first_with_a_warning(self) -> None:
+        nodes = {"n.csv": "id\n1\n2\n3\n4\n2001\n2005\n"}
+        for name, text in (
+            ("e.csv", "src,dst,from,to\n1,2,3,4\n"),
+            ("e.jsonl", '{"src":1,"dst":2,"from":3,"to":4}\n'),
+        ):
+            for flags, warnings in ((), 1), (SYNC, 0):
+                said = self.done(*self.command({**nodes, name: text}, *flags)).err
+                self.assertEqual(said.count("the columns from and to, not src and dst"), warnings, said)
+                self.assertEqual(self.values("e"), [{"from": 3, "to": 4, "src": 1, "dst": 2}])
+        for row in "1,2,2001,2005", "1,8,3,9":  # years that happen to be keys, and pairs that lack nodes
+            self.hinted("from and to, or src and dst", {**nodes, "e.csv": f"src,dst,from,to\n{row}\n"})
+
     def test_pairs_without_ids_are_edges_under_any_name(self) -> None:
         pairs = [{"from": 1, "to": 2}]
         self.assertEqual(self.imported("Edge", {"g.json": {"nodes": pairs}}), pairs)
