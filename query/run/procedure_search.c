@@ -317,8 +317,10 @@ static sluice_status take_text_options(call_state *call, qy_value options)
             PF_TRY(take_limit(call, value));
         else if (strcmp(name, "analyzer") == 0)
             PF_TRY(take_string(call, name, value, &call->request.analyzer));
+        else if (strcmp(name, "lucene") == 0)
+            PF_TRY(take_option(call, name, value));
         else if (strcmp(name, "skip") != 0)
-            PF_TRY(warn(call, "a full-text search ignores options other than skip, limit and analyzer"));
+            PF_TRY(warn(call, "a full-text search ignores options other than skip, limit, analyzer and lucene"));
         else if (value.kind != QY_INTEGER || value.integer < 0)
             return BAD_ARGUMENT(call->cx.err, "skip must be an Integer of at least 0");
         else
@@ -395,6 +397,22 @@ static sluice_status search_rules(call_state *call, size_t first)
     return search_collection(call);
 }
 
+/* A name means the same in all indexes of the call, even if some of them lack that property. */
+static sluice_status list_fields(call_state *call)
+{
+    const char **fields;
+    size_t count = 0;
+    for (size_t i = 0; i < call->rules.count; i++)
+        count += call->rules.items[i]->count;
+    PF_TRY(PF_ARENA_NEW(call->cx.arena, fields, count + 1, call->cx.err));
+    call->request.fields = fields;
+    for (size_t i = 0; i < call->rules.count; i++)
+        for (uint32_t k = 0; k < call->rules.items[i]->count; k++)
+            *fields++ = call->rules.items[i]->properties[k];
+    *fields = NULL;
+    return SLUICE_OK;
+}
+
 static sluice_status search_index(call_state *call, qy_value index, st_rule_kind kind, bool edges)
 {
     const st_schema *schema = call->cx.graph->schema;
@@ -407,6 +425,8 @@ static sluice_status search_index(call_state *call, qy_value index, st_rule_kind
     if (call->rules.count == 0)
         return BAD_ARGUMENT(call->cx.err, "no %s type has a %s index \"%s\"", edges ? "edge" : "node",
                             st_rule_kind_name(kind), name);
+    if (call->request.lucene)
+        PF_TRY(list_fields(call));
     for (size_t i = 0; i < call->rules.count; i++)
         PF_TRY(search_rules(call, i));
     PF_ARRAY_SORT(&call->found, st_compare_hits);

@@ -44,8 +44,11 @@ typedef struct st_skipped {
 /* Zero or NULL: not given. Everything is borrowed. Errors call the members by their flags. */
 typedef struct st_search_request {
     const char *text;
-    bool literal;       /* quotation marks in the text make no phrases */
-    bool lucene;        /* the text is in Lucene's classic syntax */
+    bool literal; /* quotation marks in the text make no phrases */
+    bool lucene;  /* the text is in Lucene's classic syntax */
+    /* With `lucene`, for text that may be prose: the names that a colon can follow as properties, up to a NULL. Any other
+     * name is then text, and a word with a final ? also matches without it. */
+    const char *const *fields;
     const char *vector; /* a JSON array, or little-endian floats in base64 */
     bool exact;         /* compare with every row */
     /* Where to search, by default the collection's only index of each kind. Names are separated by commas. */

@@ -7,6 +7,8 @@
  *
  * There is no precedence: AND makes both its neighbors required, unless they are prohibited, and OR changes nothing.
  * A clause without words is dropped.
+ *
+ * A request with `fields` may be prose, such as "re: meeting at 10:30?". Its colons and question marks can be punctuation.
  */
 #include "store/format/utf8.h"
 #include "store/search/text_query.h"
@@ -14,13 +16,15 @@
 
 #define DEPTH_MAX  32u
 #define NUMBER_MAX 1e9 /* so that the product of nested boosts is finite */
-#define TERM_ENDS  "!():^[]\"{}~/"
+#define PROSE_ENDS "!()^[]\"{}~/"
+#define TERM_ENDS  PROSE_ENDS ":"
 
 static const char wildcards[] = {ST_ANY_TEXT, ST_ANY_CHARACTER, 0};
 
 typedef struct parser {
     st_text_query *query;
     const char *text, *at;
+    const char *const *fields;
     char *free;        /* room for the rest of the text without its escapes */
     bool has_operator; /* so far */
     sluice_error *err;
@@ -181,16 +185,33 @@ static sluice_status add_wildcard(parser *p, const char *text, size_t literal)
     return st_query_add_term(p->query, split.term, p->err);
 }
 
+/* The wildcard, or the words before its final ?. */
+static sluice_status add_wildcard_or_words(parser *p, uint32_t clause, const char *text, size_t literal)
+{
+    st_text_query *query = p->query;
+    const size_t first = query->words.count;
+    bool only_minor = true;
+    PF_TRY(st_query_add_words(query, clause, (st_datum){text, literal}, true, p->err));
+    for (size_t i = first; i < query->words.count; i++)
+        only_minor &= query->words.items[i].minor;
+    for (size_t i = first; i < query->words.count && only_minor; i++) /* else "who?" would keep only its wildcard */
+        query->words.items[i].minor = false;
+    PF_TRY(st_query_add_clause(query, clause, ST_SHOULD, p->err));
+    return add_wildcard(p, text, literal);
+}
+
 static sluice_status parse_term(parser *p, uint32_t clause, st_datum text)
 {
     const size_t literal = strcspn(text.bytes, wildcards);
     double edits = -1;
     PF_TRY(read_suffixes(p, clause, ST_EDITS_MAX, &edits));
     if (literal < text.length) {
+        const bool question = literal == text.length - 1 && ((const char *)text.bytes)[literal] == ST_ANY_CHARACTER;
         /* The mark that ends a question of three or more words must not lose its last word. */
-        if (literal == text.length - 1 && ((const char *)text.bytes)[literal] == ST_ANY_CHARACTER && !p->has_operator &&
-            p->query->words.count >= 2)
+        if (question && !p->has_operator && p->query->words.count >= 2)
             return st_query_add_words(p->query, clause, (st_datum){text.bytes, literal}, true, p->err);
+        if (question && p->fields)
+            return add_wildcard_or_words(p, clause, text.bytes, literal);
         return add_wildcard(p, text.bytes, literal);
     }
     if (edits < 0)
@@ -267,6 +288,27 @@ static sluice_status parse_range(parser *p)
 
 static sluice_status parse_group(parser *p, uint32_t group, uint32_t depth);
 
+static bool is_field(const parser *p, st_datum name)
+{
+    bool found = !p->fields || is_star(name);
+    for (const char *const *field = p->fields; !found && *field; field++)
+        found = strcmp(*field, name.bytes) == 0;
+    return found;
+}
+
+/* Reads a term again from `start`, now with its colons, as in 10:30. `name` has been read from there. */
+static sluice_status parse_term_with_colon(parser *p, uint32_t clause, const char *start, st_datum name)
+{
+    st_datum text;
+    if (!(p->query->unknown_field = pf_arena_copy(&p->query->arena, name.bytes, name.length)))
+        return pf_fail_memory(p->err);
+    p->at = start;
+    p->free -= name.length + 1;
+    PF_TRY(read_text(p, PROSE_ENDS, true, &text));
+    (void)take(p, ':'); /* after a space */
+    return parse_term(p, clause, text);
+}
+
 static sluice_status parse_value(parser *p, uint32_t clause, uint32_t depth, bool named)
 {
     st_datum text;
@@ -284,9 +326,12 @@ static sluice_status parse_value(parser *p, uint32_t clause, uint32_t depth, boo
         return space_at(p->at) ? SLUICE_OK : expected(p, "one operator, not two,");
     if (take_word(p, "AND") || take_word(p, "OR") || take_word(p, "NOT") || take_word(p, "&&") || take_word(p, "||"))
         return expected(p, "a term before the operator that ends");
+    const char *start = p->at;
     PF_TRY(read_text(p, TERM_ENDS, true, &text));
     if (named || !take(p, ':'))
         return parse_term(p, clause, text);
+    if (!is_field(p, text))
+        return parse_term_with_colon(p, clause, start, text);
     p->query->clauses.items[clause].property = is_star(text) ? NULL : text.bytes;
     p->has_operator = true;
     return parse_value(p, clause, depth, true);
@@ -315,9 +360,10 @@ static sluice_status parse_group(parser *p, uint32_t group, uint32_t depth)
     return SLUICE_OK;
 }
 
-sluice_status st_query_parse_lucene(st_text_query *query, const char *text, sluice_error *err)
+sluice_status st_query_parse_lucene(st_text_query *query, const st_search_request *request, sluice_error *err)
 {
-    parser p = {query, text, text, .err = err};
+    const char *text = request->text;
+    parser p = {query, text, text, request->fields, .err = err};
     PF_TRY(PF_ARENA_NEW(&query->arena, p.free, 2 * strlen(text) + 1, err));
     PF_TRY(peek(&p) ? parse_group(&p, 0, 0) : SLUICE_OK);
     return peek(&p) ? expected(&p, "a term") : SLUICE_OK;

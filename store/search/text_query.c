@@ -240,10 +240,10 @@ static void drop_terms(st_text_query *query)
     query->words.count = query->patterns = query->phrase_words = 0;
 }
 
-static sluice_status parse_lucene_or_plain(st_text_query *query, const char *text, sluice_error *err)
+static sluice_status parse_lucene_or_plain(st_text_query *query, const st_search_request *request, sluice_error *err)
 {
     sluice_error own = {0};
-    const sluice_status status = st_query_parse_lucene(query, text, &own);
+    const sluice_status status = st_query_parse_lucene(query, request, &own);
     if (status != SLUICE_INPUT_SYNTAX) {
         if (status != SLUICE_OK && err)
             *err = own;
@@ -251,8 +251,9 @@ static sluice_status parse_lucene_or_plain(st_text_query *query, const char *tex
     }
     drop_terms(query);
     query->clauses.count = 1;
+    query->unknown_field = NULL;
     query->problem = pf_arena_format(&query->arena, "%s", own.text);
-    return query->problem ? parse_plain(query, text, false, err) : pf_fail_memory(err);
+    return query->problem ? parse_plain(query, request->text, false, err) : pf_fail_memory(err);
 }
 
 sluice_status st_query_parse(st_text_query *query, const st_search_request *request, sluice_error *err)
@@ -270,7 +271,8 @@ sluice_status st_query_parse(st_text_query *query, const st_search_request *requ
     memset(query->initials, !st_analyzer_keeps_initial(query->analyzer), sizeof query->initials);
     query->mixed_case = strpbrk(text, "abcdefghijklmnopqrstuvwxyz") != NULL;
     PF_TRY(st_query_add_clause(query, 0, ST_MUST, err));
-    PF_TRY(request->lucene ? parse_lucene_or_plain(query, text, err) : parse_plain(query, text, request->literal, err));
+    PF_TRY(request->lucene ? parse_lucene_or_plain(query, request, err)
+                           : parse_plain(query, text, request->literal, err));
     query->flat = query->clauses.items[0].scores = query->clauses.items[0].required = true;
     mark_groups(query);
     for (size_t i = 1; i < query->clauses.count; i++)

@@ -86,6 +86,7 @@ typedef struct st_text_query { /* zero it, and set the first two members */
     bool initials[UINT8_MAX + 1]; /* a word with another first byte has none of the stems */
     bool flat;                    /* any term is a match, with full credit */
     const char *problem;          /* why the text is not in Lucene's syntax, and was read as words */
+    const char *unknown_field;    /* a name before a colon that is none of the request's fields, and was read as text */
     /* The current row: */
     PF_ARRAY(st_row_word) row;
     pf_buffer row_text;
@@ -106,7 +107,7 @@ sluice_status st_query_add_phrase(st_text_query *query, st_datum text, sluice_er
 /* An optional clause for each word. With `joins`, words that . or _ connect are one phrase. */
 sluice_status st_query_add_words(st_text_query *query, uint32_t parent, st_datum text, bool joins, sluice_error *err);
 /* Fills the root. INPUT_SYNTAX if the text is not valid. */
-sluice_status st_query_parse_lucene(st_text_query *query, const char *text, sluice_error *err);
+sluice_status st_query_parse_lucene(st_text_query *query, const st_search_request *request, sluice_error *err);
 
 /* ---- matching ---- */
 

@@ -398,6 +398,10 @@ static void warn_of_query(const st_text_query *query, const st_rule *rule, st_sk
     if (query->problem)
         (void)snprintf(to->warning, sizeof to->warning,
                        "the text was searched as words, because it is not in Lucene's syntax: %s", query->problem);
+    if (query->unknown_field)
+        (void)snprintf(to->warning, sizeof to->warning,
+                       "\"%s:\" was searched as text, because it is not an indexed property; write \\: for a colon",
+                       strlen(query->unknown_field) <= UINT8_MAX ? query->unknown_field : "...");
     for (size_t i = 0; i < query->clauses.count; i++) {
         const char *name = query->clauses.items[i].property;
         if (name && !st_search_has_property(rule, name))

@@ -93,13 +93,35 @@ class Lucene(unittest.TestCase):
         for text in ("car AND", "OR car", "(car", "car)", '"car', "car^", "car\\", "[car]", "/car(/", "--car", deep):
             self.assertEqual(list(self.find(text)), [2], text)
             self.assertIn("not in Lucene's syntax", self.warnings)
-        self.assertEqual(self.find("note: car"), {})
-        self.assertIn('"note:" matches nothing', self.warnings)
-        for options in ({"limit": -1}, {"skip": "1"}, {"analyzer": "klingon"}):
+        for options in ({"limit": -1}, {"skip": "1"}, {"analyzer": "klingon"}, {"lucene": "no"}):
             self.assertRaises(sluice.SluiceError, self.find, "car", **options)
         self.assertRaisesRegex(sluice.SluiceError, "128 patterns", self.find, " ".join(f"a{i}*" for i in range(129)))
         self.assertEqual([len(self.graph.search("D", "red -car", lucene=flag)) for flag in (False, True)], [2, 1])
         self.assertRaisesRegex(sluice.SluiceError, "exclude", self.graph.search, "D", "a", lucene=True, literal=True)
+
+    def test_punctuation_of_prose_is_no_syntax(self) -> None:
+        self.graph.query(WRITE, {"rows": [["meeting at 10:30"], ["who likes pizza"], ["a cart", "re"], ["a car"]]})
+        for text, want in ("10:30", [0]), ("9:10:11", [0]), ("re: meeting", [0, 2]), ("re : meeting", [0, 2]):
+            self.assertEqual(self.find(text), self.find(text, lucene=False), text)
+            self.assertEqual(sorted(self.find(text)), want, text)
+            self.assertIn("was searched as text", self.warnings)
+        for text, want in ("t:(re:meeting)", [0]), ("pizza -10:30 meeting", [1]), ("g:re AND see:cart", [2]):
+            self.assertEqual(sorted(self.find(text)), want, text)
+        for text, want in ("pizza?", [1]), ("best pizzas?", [1]), ("who?", [1]), ("car?", [2, 3]), ("g:car?", []):
+            self.assertEqual((sorted(self.find(text)), self.warnings), (want, ""), text)
+        strict = "CALL sluice.search('D', {text: $text, lucene: true}) YIELD node RETURN node.i"
+        self.assertEqual([row[0] for row in self.graph.query(strict, {"text": "car?"})], [2])
+        result = self.graph.query(strict, {"text": "note: car"})
+        self.assertEqual((list(result), '"note:" matches nothing' in result.warnings[0]), ([], True))
+
+    def test_the_plain_syntax_is_an_option(self) -> None:
+        self.graph.query(WRITE, {"rows": ROWS})
+        self.graph.query("CREATE FULLTEXT INDEX y FOR ()-[r:R]-() ON EACH [r.t]")
+        self.graph.query("CREATE (:A)-[:R {t: 'error 5'}]->(:A)")
+        edges = "CALL db.index.fulltext.queryRelationships('y', 'error -5', {lucene: $lucene})"
+        self.assertEqual([len(list(self.graph.query(edges, {"lucene": flag}))) for flag in (False, True)], [1, 0])
+        for text, want in ("red -car", [0, 2]), ("NOT car", [2]), ('"red car" apple', [2]), ("app*", []):
+            self.assertEqual((sorted(self.find(text, lucene=False)), self.warnings), (want, ""), text)
 
     def test_analyzers(self) -> None:
         self.graph.query(WRITE, {"rows": [[case[1]] for case in ANALYZED]})
