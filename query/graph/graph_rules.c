@@ -3,6 +3,7 @@
 #include "query/graph/graph_impl.h"
 #include "store/schema/copy.h"
 #include "store/schema/extra.h"
+#include "store/schema/fixed_vector.h"
 #include "store/schema/grow.h"
 #include "store/schema/placement.h"
 #include "store/schema/rule_forms.h"
@@ -27,6 +28,7 @@ qy_index_changes qy_graph_index_changes(const qy_graph *graph)
 typedef struct settings {
     const char *option; /* NULL: the default */
     uint32_t dimensions;
+    bool fixes_vector; /* a new property is a vector<N>, and not a list */
     char word[32];
 } settings;
 
@@ -41,8 +43,8 @@ static sluice_status refuse_option(qy_value name, sluice_error *err)
                                          "the option `%.*s` is unknown for this kind of index, or has an invalid value",
                                          (int)name.length, name.text);
     pf_hint(err,
-            "OPTIONS {indexConfig: {...}} takes `fulltext.analyzer`, or `vector.similarity_function` and "
-            "`vector.dimensions` from 1 to %u",
+            "OPTIONS {indexConfig: {...}} takes `fulltext.analyzer`, or `vector.similarity_function`, "
+            "`vector.dimensions` from 1 to %u, and `vector.property_type`: 'list' or 'vector'",
             ST_VECTOR_LENGTH_MAX);
     return status;
 }
@@ -67,6 +69,9 @@ static sluice_status read_setting(st_rule_kind kind, const qy_entry *entry, sett
     if (kind == ST_RULE_VECTOR && is_text(entry->key, "vector.dimensions") && value.kind == QY_INTEGER &&
         value.integer >= 1 && value.integer <= ST_VECTOR_LENGTH_MAX)
         into->dimensions = (uint32_t)value.integer;
+    else if (kind == ST_RULE_VECTOR && is_text(entry->key, "vector.property_type") &&
+             (is_text(value, "list") || is_text(value, "vector")))
+        into->fixes_vector = is_text(value, "vector");
     else if (spellings[kind].setting && is_text(entry->key, spellings[kind].setting) && value.kind == QY_STRING &&
              value.length < sizeof into->word && !memchr(value.text, 0, value.length))
         read_word(value, into);
@@ -212,6 +217,50 @@ static sluice_status want_columns(qy_graph *graph, const st_rule *rule, uint64_t
     return SLUICE_OK;
 }
 
+typedef struct spill_search {
+    const char *name;
+    bool found;
+} spill_search;
+
+static sluice_status look_for_spilled(qy_graph *graph, qy_ref row, void *context, bool *stop, sluice_error *err)
+{
+    spill_search *search = context;
+    qy_value extra;
+    pf_arena_reset(&graph->scratch);
+    PF_TRY(qy_row_spilled(graph, row, &graph->scratch, &extra, err));
+    *stop = search->found = qy_map_find(extra, qy_cstring(search->name)) != NULL;
+    return SLUICE_OK;
+}
+
+/* A property that some row has, even without a column, is not new, and keeps its values as they are. */
+static sluice_status want_fixed_vector(qy_graph *graph, const st_rule *rule, uint64_t id, sluice_error *err)
+{
+    spill_search spilled = {rule->properties[0], false};
+    qy_table *table = NULL;
+    st_type_def *owned;
+    PF_TRY(qy_table_for(graph, id, &table, err));
+    if (st_visible_property(table->type, spilled.name) >= 0)
+        return SLUICE_OK;
+    if (qy_table_spills(table))
+        PF_TRY(qy_table_each(graph, table, look_for_spilled, &spilled, err));
+    PF_TRY(want_columns(graph, rule, id, err));
+    const int column = st_visible_property(table->type, spilled.name);
+    if (column < 0 || spilled.found)
+        return SLUICE_OK;
+    PF_TRY(qy_schema_end(graph, st_schema_own_type(graph->grown, id, &owned, err)));
+    st_property_fix_vector(&owned->properties[column]);
+    return SLUICE_OK;
+}
+
+static sluice_status refuse_vector_without_type(const st_rule *rule, sluice_error *err)
+{
+    const sluice_status status = qy_fail(err, QY_UNSUPPORTED, "NoTypeForVector",
+                                         "%s has no type of its own that could get the vector property %s",
+                                         rule->scope.labels[0], rule->properties[0]);
+    pf_hint(err, "declare the type with `sluice schema apply GRAPH FILE`, or omit `vector.property_type`");
+    return status;
+}
+
 /* An open schema gains a type for each label of nodes, so that loads and SQL can follow at once. A closed one must know it. */
 static sluice_status want_type(qy_graph *graph, bool edges, const char *label, sluice_error *err)
 {
@@ -258,7 +307,7 @@ static sluice_status check_columns(const st_rule *rule, const st_type_def *type,
     return SLUICE_OK;
 }
 
-static sluice_status prepare_types(qy_graph *graph, const st_rule *rule, sluice_error *err)
+static sluice_status prepare_types(qy_graph *graph, const st_rule *rule, bool fixes_vector, sluice_error *err)
 {
     uint32_t columns[ST_KEY_MEMBERS_MAX] = {0};
     uint64_t lacking = 0;
@@ -270,7 +319,9 @@ static sluice_status prepare_types(qy_graph *graph, const st_rule *rule, sluice_
         if (type->shared || st_rule_extent(rule, type) == ST_NO_ROWS)
             continue;
         if (graph->schema->open) {
-            PF_TRY(want_columns(graph, rule, type->table, err));
+            PF_TRY(fixes_vector ? want_fixed_vector(graph, rule, type->table, err)
+                                : want_columns(graph, rule, type->table, err));
+            is_served = true;
         } else if (find_columns(rule, type, columns)) {
             PF_TRY(check_columns(rule, type, columns, err));
             is_served = true;
@@ -278,6 +329,8 @@ static sluice_status prepare_types(qy_graph *graph, const st_rule *rule, sluice_
             lacking = type->table;
         }
     }
+    if (fixes_vector && graph->schema->open && !is_served)
+        return refuse_vector_without_type(rule, err);
     return lacking && !is_served ? want_columns(graph, rule, lacking, err) : SLUICE_OK; /* names the missing property */
 }
 
@@ -346,7 +399,6 @@ static sluice_status add_rule(qy_graph *graph, st_rule rule, bool is_named, slui
 {
     pf_buffer name = {0};
     sluice_status status;
-    PF_TRY(prepare_types(graph, &rule, err));
     PF_TRY(qy_schema_begin(graph, err));
     if (!is_named)
         PF_GOTO(status, done, choose_name(graph->schema, &rule, &name, err));
@@ -401,9 +453,13 @@ sluice_status qy_graph_create_rule(qy_graph *graph, const qy_rule_command *comma
     const st_rule *namesake = name ? find_named(graph->schema, st_rule_is_constraint(&rule), rule.name) : NULL;
     /* Released programs may give two constraints one name. The second gets its default name. */
     const st_rule *existing = namesake && rule.kind != ST_RULE_UNIQUE ? namesake : find_equivalent(graph->schema, rule);
-    if (!existing)
-        return add_rule(graph, rule, name && !namesake, err);
-    return command->lenient ? SLUICE_OK : refuse_existing(existing, err);
+    if (existing)
+        return command->lenient ? SLUICE_OK : refuse_existing(existing, err);
+    if (given.fixes_vector && !rule.dimensions)
+        return qy_fail(err, QY_ARGUMENT_ERROR, "InvalidArgumentValue",
+                       "`vector.property_type`: 'vector' needs the length of the vectors; add `vector.dimensions`");
+    PF_TRY(prepare_types(graph, &rule, given.fixes_vector, err));
+    return add_rule(graph, rule, name && !namesake, err);
 }
 
 /* ---- DROP ---- */

@@ -89,7 +89,8 @@ static sluice_status parse_bound(const st_schema_parser *parser, const st_node *
 static sluice_status parse_length(const st_schema_parser *parser, const st_node *node, const st_property *property,
                                   bool *ret_present, uint64_t *ret_value)
 {
-    if (property->type != ST_STRING && property->type != ST_BYTES && st_type_kind(property->type) != ST_LIST)
+    if (property->type != ST_STRING && property->type != ST_BYTES && st_type_kind(property->type) != ST_LIST &&
+        st_type_kind(property->type) != ST_VECTOR)
         return not_for_type(parser, node, property);
     if (node->kind != ST_NODE_NUMBER || st_parse_u64(node->text, node->length, ret_value) != ST_PARSE_OK)
         return st_schema_fault(parser, node, SLUICE_INPUT_SYNTAX, "a non-negative integer was expected");

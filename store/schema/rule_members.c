@@ -5,6 +5,7 @@
 #include "platform/array.h"
 #include "store/schema/copy.h"
 #include "store/schema/extra.h"
+#include "store/schema/fixed_vector.h"
 #include "store/schema/grow.h"
 #include "store/schema/placement.h"
 #include "store/schema/rules.h"
@@ -136,6 +137,18 @@ sluice_status st_rules_derive(st_schema *schema, st_type_def *type, sluice_error
     return SLUICE_OK;
 }
 
+/* Does a type that the rule reaches have its property as a fixed vector? */
+static bool has_fixed_vector(const st_schema *schema, const st_rule *rule)
+{
+    for (uint32_t i = 0; i < schema->type_count && rule->dimensions; i++) {
+        const st_type_def *type = &schema->types[i];
+        const int column = st_rule_extent(rule, type) == ST_NO_ROWS ? -1 : st_visible_property(type, *rule->properties);
+        if (column >= 0 && st_property_is_fixed_vector(&type->properties[column]))
+            return true;
+    }
+    return false;
+}
+
 static sluice_status inherit_index(st_schema *schema, st_type_def *type, const st_rule *rule, sluice_error *err)
 {
     const st_type provisional = rule->dimensions ? ST_VECTOR_OF(rule->dimensions) : ST_STRING;
@@ -143,8 +156,12 @@ static sluice_status inherit_index(st_schema *schema, st_type_def *type, const s
         const int column = st_type_find_property(type, rule->properties[i]);
         if (column >= 0 && !st_index_accepts(st_rule_index_kind(rule->kind), type->properties[column].type))
             return SLUICE_OK;
-        if (column < 0 && st_type_takes_column(schema, type, rule->properties[i]))
-            PF_TRY(st_schema_add_property(schema, type->table, rule->properties[i], provisional, &(uint32_t){0}, err));
+        if (column >= 0 || !st_type_takes_column(schema, type, rule->properties[i]))
+            continue;
+        uint32_t added = 0;
+        PF_TRY(st_schema_add_property(schema, type->table, rule->properties[i], provisional, &added, err));
+        if (!st_type_spills(type) && has_fixed_vector(schema, rule))
+            st_property_fix_vector(&type->properties[added]);
     }
     PF_TRY(st_rule_declare_index(rule, type, err));
     return st_rules_derive(schema, type, err);

@@ -85,6 +85,20 @@ class RuleFiles(unittest.TestCase):
         graph.load({":P": path})
         self.assertEqual(self.rows(graph, "MATCH (n) RETURN n.v ORDER BY n.v"), [[[0.123456789012, 1.0]], [1]])
 
+    def test_a_property_stays_a_vector_on_request_also_in_a_copy_of_the_schema(self):
+        options = "{indexConfig: {`vector.dimensions`: 2, `vector.property_type`: 'vector'}}"
+        graph = self.create(f"CREATE VECTOR INDEX FOR (n:P) ON n.v OPTIONS {options}")
+        copy = self.create(name="copy", schema=graph.schema())
+        path = os.path.join(self.directory, "rows.jsonl")
+        with open(path, "w") as file:
+            file.write('{"v": [0.5, 1.0]}\n')
+        for each in graph, copy:
+            each.load({":P": path})
+            self.assertEqual(each.to_arrow("P")["v"].type.list_size, 2)
+            each.query("CREATE (:P:X {v: [0.5, 1.0]})")
+            self.assertEqual(each.to_arrow(":P")["v"].type.list_size, 2)
+            self.assertEqual(self.rows(each, "MATCH (n) RETURN n.v"), [[[0.5, 1.0]]] * 2)
+
     def test_labels_have_their_own_types_up_to_the_released_limit(self):
         graph = self.create("CREATE " + ", ".join(f"(:L{i})" for i in range(1026)))
         self.assertEqual(list(graph.schema()["nodes"])[1023:], ["L1023", "shared"])
