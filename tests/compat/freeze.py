@@ -11,15 +11,15 @@ Recordings contain their own commands, so this script may grow with the product 
 import copy
 import json
 import os
+import pathlib
 import re
 import shutil
 import signal
 import subprocess
 import sys
-import tarfile
 
-from compat import clients, interfaces, services
-from compat.recording import RELEASES, shape
+from compat import clients, freeze_copies, freeze_receipts, interfaces, services
+from compat.recording import RELEASES, pack, shape
 
 VALUES = {
     "bool": True,
@@ -244,6 +244,36 @@ GROUPS["armed"] = """= count armed
 ~ recover armed
 = count armed
 ~ verify armed"""
+FACT = "MERGE (p:Person {id: 7}) MERGE (t:Topic {name: 'tides'}) MERGE (p)-[s:STUDIES]->(t) MERGE (p)-[:LIKES]-(t)"
+FACTS = """= query twins -- MATCH (n) RETURN elementId(n), labels(n), properties(n) ORDER BY elementId(n)
+= query twins -- MATCH (a)-[r]->(b) RETURN elementId(a), type(r), properties(r), elementId(b) ORDER BY type(r)"""
+GROUPS["twins"] = f"""~ verify twins
+{FACTS}
+~ merge twins third
+{FACTS}
+~ merge twins rival
+~ merge twins rival --on-conflict theirs
+{FACTS}
+~ merge twins second
+{FACTS}
+~ verify twins"""
+SUMS = """= query large -- MATCH (a:N)-[r]->(b:N) RETURN type(r), count(*), sum(r.w), sum(a.k * b.k) ORDER BY type(r)
+= query large -- MATCH (n) RETURN count(*), sum(n.k), collect(n.late)"""
+GROUPS["large"] = f"""~ verify large
+~ status large
+= upgrade large
+= count large :N
+= query large -- SHOW CONSTRAINTS
+= query large --at 5 -- MATCH ()-[r]->() RETURN count(*)
+{SUMS}
+~ query large -- CREATE (:New:N {{k: 1}})
+~ query large -- CREATE (:New:Mixed {{id: 'two'}})
+~ query large -- MATCH (a:L1) CREATE (a)-[:U {{w: 2}}]->(:New:N {{k: 99}})
+~ merge large side
+~ optimize large
+~ gc large --keep 1
+{SUMS}
+~ verify large"""
 RECOVERY = """= count {0}
 ~ status {0}
 ~ recover {0} --probe
@@ -349,6 +379,49 @@ class Freezer(clients.Clients):
         text = "UNWIND range(1, 5000) AS i CREATE (:P {id: i, code: 0})"
         killed = self.run_program("query", "armed", text, env={"SLUICE_FAILPOINT": "arm.after=kill"})
         self.assertEqual(killed.code, -signal.SIGKILL)
+
+    def store_twins(self):
+        """Branches that add the same facts. Two are merged, and then one changes the values that paired them.
+
+        Only the stored `_twins` can pair that branch's rows again."""
+        self.done("init", "twins", "--open")
+        self.done("query", "twins", "CREATE CONSTRAINT FOR (p:Person) REQUIRE p.id IS UNIQUE")
+        changes = {"first": "p.a = 1", "second": "p.b = 2, s.b = 2", "third": "t.c = 3, s.c = 3", "rival": "p.a = 4"}
+        for branch, change in changes.items():
+            self.done("branch", "create", "twins", branch)
+            self.done("query", "twins", f"{FACT} SET {change}", "--branch", branch)
+        for branch in ("first", "second"):
+            self.done("merge", "twins", branch)
+        rename = "MATCH (p)-[s:STUDIES]->(t) SET p.id = 8, s.later = true, t.name = 'waves'"
+        self.done("query", "twins", rename, "--branch", "second")
+
+    def store_large(self):
+        """A graph of format 3 whose schemas have version 5, the later ones as patches."""
+        freeze_receipts.create_large(self.path("large"))
+        self.done("branch", "create", "large", "side")
+        self.done("query", "large", "MATCH (a:L1), (b:L2) CREATE (a)-[:S {w: 1}]->(b)")
+        self.done("query", "large", "MATCH (a:L3) SET a.late = 'x' CREATE (a)-[:T {w: 5}]->(a)", "--branch", "side")
+        self.assertEqual(self.read("large/FORMAT"), "sluice-graph/3\n")
+        stored = b"".join(path.read_bytes() for path in pathlib.Path(self.path("large/schema")).iterdir())
+        for version in (b"sluice-schema/5", b"sluice-schema-patch/1"):
+            self.assertTrue(b'{"format":"%s"' % version in stored, version)
+
+    def store_splits(self):
+        """Returns splits of types and labels, at heads and at an earlier commit, each with its rows."""
+        found = {}
+        for graph, name, place in (
+            ("G", "P", {}),
+            ("G", "E", {}),
+            ("G", "P", {"at": "first"}),
+            ("G", "P", {"branch": "side"}),
+            ("open", ":Person", {}),
+            ("open", ":KNOWS", {}),
+        ):
+            with services.sluice.Graph.open(self.path(graph), write=False) as handle, handle.snapshot(**place) as view:
+                for split in view.splits(name, 3):
+                    rows = handle.to_arrow(name, split=split).to_pylist()
+                    found[split] = {"graph": graph, "type": name, "rows": rows}
+        return found
 
     def record_services(self, release, name, observers):
         observed = {}
@@ -460,19 +533,21 @@ class Freezer(clients.Clients):
         self.done("import", "imported", "people.csv", "links.csv", "--plan-out", "plan.json")
         self.store_open()
         self.store_declared()
+        self.store_twins()
+        self.store_large()
+        splits = self.store_splits()
         self.store_host_backup()
         self.store_catalog()
         self.store_parts()
         self.store_bucket()
         self.kill_host()
         release.mkdir(parents=True)
-        with tarfile.open(release / "graphs.tar.xz", "w:xz") as archive:
-            for name in sorted(os.listdir(self.folder)):
-                archive.add(self.path(name), name)
+        pack(self.folder, release / "graphs.tar.xz")
         if not release.name.startswith("format-"):
             self.record_interfaces(release)
             self.record_services(release, "services.json", services.OBSERVERS)
             self.record_services(release, "clients.json", clients.OBSERVERS)
+            (release / "splits.json").write_text(dump(splits, 1) + "\n")
         with open(release / "commands.jsonl", "w") as file:
             for group, script in groups.items():
                 self.setUp()
@@ -483,13 +558,20 @@ class Freezer(clients.Clients):
                     print(json.dumps(step, separators=(",", ":")), file=file)
 
 
+def freeze(kind, release):
+    kind.setUpClass()
+    freezer = kind()
+    try:
+        freezer.setUp()
+        freezer.freeze(release)
+    finally:
+        freezer.doCleanups()
+
+
 if __name__ == "__main__":
     if len(sys.argv) != 2:
         sys.exit(__doc__)
-    Freezer.setUpClass()
-    freezer = Freezer()
-    freezer.setUp()
-    try:
-        freezer.freeze(RELEASES / sys.argv[1])
-    finally:
-        freezer.doCleanups()
+    freeze(Freezer, RELEASES / sys.argv[1])
+    if not sys.argv[1].startswith("format-"):
+        freeze(freeze_receipts.Freezer, RELEASES / sys.argv[1])
+        freeze(freeze_copies.Freezer, RELEASES / sys.argv[1])

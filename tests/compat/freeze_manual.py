@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """freeze_manual.py NAME COMMIT records the manual of that commit in releases/NAME/manual.tar.xz.
 
-The archive has examples/, and of each page only the blocks that run.
+The archive has examples/, and of each page only the blocks that run and its mentions of the example host.
+Those make tests/docs/test_transcripts.py start that host, on free ports.
 """
 
 from __future__ import annotations
@@ -15,6 +16,7 @@ import tarfile
 
 HERE = pathlib.Path(__file__).resolve().parent
 BLOCK = re.compile(rb"^```(?:console|python)\n.*?^```\n", re.MULTILINE | re.DOTALL)
+EXAMPLE_HOST = re.compile(rb"\[example host\]\([^)]*\)|example host")
 
 
 def freeze(name: str, commit: str) -> None:
@@ -26,7 +28,8 @@ def freeze(name: str, commit: str) -> None:
         for path in git("ls-tree", "-r", "--name-only", commit, "README.md", "docs", "examples").decode().splitlines():
             content = git("show", f"{commit}:{path}")
             if not path.startswith("examples/"):
-                content = b"".join(BLOCK.findall(content))
+                mentions = EXAMPLE_HOST.findall(BLOCK.sub(b"", content))
+                content = b"".join((*(mention + b"\n" for mention in mentions), *BLOCK.findall(content)))
             if content:
                 member = tarfile.TarInfo(path)
                 member.size, member.mtime = len(content), time

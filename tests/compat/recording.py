@@ -9,6 +9,9 @@ has only the first two files:
     manual.tar.xz    the examples of its manual, from freeze_manual.py
     services.json    from 0.2.0 on: see services.py
     clients.json     from 0.3.0 on: see clients.py
+    splits.json      from 0.4.0 on: splits of a graph in graphs.tar.xz, with their rows
+    copies.*         from 0.4.0 on: continuous copies of a host, and its machines' directories; see freeze_copies.py
+    receipts.*       from 0.4.0 on: graphs, inputs, and the answers to retried writes; see freeze_receipts.py
 
 A recording is a lower bound: an object may gain keys, but may not lose or change one.
 """
@@ -18,6 +21,7 @@ import json
 import pathlib
 import re
 import socket
+import tarfile
 
 from serve.serving import ServeTest
 from support.trees import extract
@@ -50,6 +54,13 @@ def releases(part="interface.json"):
     found = sorted(path.parent for path in RELEASES.glob("*/" + part))
     assert found, "no recorded release"
     return found
+
+
+def pack(folder, path):
+    """Writes a new archive of all that is in the folder."""
+    with tarfile.open(path, "x:xz") as archive:
+        for entry in sorted(pathlib.Path(folder).iterdir()):
+            archive.add(entry, entry.name)
 
 
 def shape(value):

@@ -1,0 +1,141 @@
+#!/usr/bin/env python3
+"""A release's continuous copy is verified, restored, followed and taken over, and its deleted tenants stay deleted.
+
+freeze_copies.py describes the recorded copy and directories.
+"""
+
+from __future__ import annotations
+
+import json
+import pathlib
+import shutil
+from collections.abc import Callable
+from typing import Any
+
+from compat.copies import PLACES, Copies, rows
+from compat.recording import releases
+from serve.serving import insert
+from support.program import main
+from support.trees import extract
+
+LIVE = ["kept", "late"]
+
+
+class Recorded(Copies):  # type: ignore[misc]
+    def for_each_copy(self, check: Callable[[], None], places: tuple[str, ...] = PLACES) -> None:
+        for release in releases("copies.json"):
+            for place in places:
+                with self.subTest(release=release.name, place=place):
+                    self.setUp()
+                    self.archive, self.place = release / "copies.tar.xz", place
+                    self.facts = json.loads((release / "copies.json").read_text())[place]
+                    self.unpack_copy()
+                    try:
+                        check()
+                    finally:
+                        self.doCleanups()
+
+    def unpack_copy(self) -> None:
+        extract(self.archive, self.folder, self.place + "/copy")
+        for path in pathlib.Path(self.path("s3")).rglob("*"):
+            if path.is_file():
+                self.server.put(self.bucket, str(path.relative_to(self.path("s3"))), path.read_bytes())
+
+    def host(self, directory: str | None = None) -> Any:
+        """A machine that is new, or has one of the recorded directories."""
+        machine = self.machine(**self.settings(self.place))
+        if directory:
+            extract(self.archive, self.folder, f"{self.place}/{directory}")
+            shutil.move(self.path(f"{self.place}/{directory}"), machine.path("tenants"))
+            # The role holds only for the destination that term.json names, and the copy is now elsewhere.
+            text = machine.read("tenants/term.json")
+            machine.write(
+                "tenants/term.json", text.replace(json.loads(text)["destination"], self.destination(self.place))
+            )
+        return machine
+
+    def read_all(self, machine: Any) -> dict[str, Any]:
+        tokens = self.facts["tokens"]
+        return {name: rows(machine, "kept" if name == "revoked" else name, token) for name, token in tokens.items()}
+
+    def check_tenants(self, machine: Any) -> None:
+        self.assertEqual((machine.names(), self.read_all(machine)), (LIVE, self.facts["rows"]))
+
+    def add_row(self, machine: Any, key: int, headers: dict[str, str] | None = None) -> Any:
+        return machine.ask("POST", "mutate", insert(key), headers, graph="kept", token=self.facts["tokens"]["kept"])
+
+    def check_primary(self, machine: Any) -> None:
+        """It has the tenants, recognizes a retry of the first primary's write, and continues the copy."""
+        self.check_tenants(machine)
+        self.assertTrue(self.add_row(machine, 2, {"Idempotency-Key": "stored"}).document["repeated"])
+        self.assertEqual(self.add_row(machine, 9).status, 200)
+        machine.end()
+        self.facts["rows"]["kept"].append(9)
+        machine.run_host("verify")
+        (copy,) = (each for each in machine.run_host("list").document["copies"] if each["graph"] == "kept")
+        stored = machine.command("scan", f"{self.destination(self.place)}/graphs/{copy['entry']}", "P", "--json").lines
+        self.assertEqual(sorted(row["id"] for row in stored), self.facts["rows"]["kept"])
+
+    def check_fenced(self, machine: Any) -> None:
+        machine.boot()
+        machine.until("the fence", lambda: json.loads(machine.read("tenants/term.json"))["role"] == "fenced")
+        self.assertIn(b"FENCED", self.add_row(machine, 9).body)
+        machine.end()
+
+    def follow_and_promote(self, machine: Any) -> None:
+        machine.boot("--standby")
+        machine.until(
+            "the copy's state", lambda: (machine.names(), self.read_all(machine)) == (LIVE, self.facts["rows"])
+        )
+        self.assertIn(b"FENCED", self.add_row(machine, 9).body)
+        self.assertEqual(machine.run_host("promote").document["term"], self.facts["term"] + 1)
+        self.check_primary(machine)
+
+    def test_it_is_verified_and_restored(self) -> None:
+        def check() -> None:
+            machine = self.host()
+            machine.run_host("verify")
+            listed = {each["graph"]: each["state"] for each in machine.run_host("list").document["copies"]}
+            self.assertEqual(listed, {"kept": "copied", "late": "copied", "removed": "removed"})
+            self.assertEqual(machine.run_host("restore", "--take-over").document["term"], self.facts["term"] + 1)
+            self.assertEqual(machine.run_host("restore", "--graph", "erased", code=8).error["code"], "NOT_FOUND")
+            machine.boot()
+            self.check_primary(machine)
+
+        self.for_each_copy(check)
+
+    def test_its_primary_continues(self) -> None:
+        def check() -> None:
+            machine = self.host("primary")
+            machine.boot()
+            self.check_primary(machine)
+
+        self.for_each_copy(check)
+
+    def test_a_standby_that_missed_the_deletions_follows_and_is_promoted(self) -> None:
+        self.for_each_copy(lambda: self.follow_and_promote(self.host("standby")))
+
+    def test_the_replaced_primary_is_fenced_and_returns_as_a_standby(self) -> None:
+        def check() -> None:
+            machine = self.host("replaced")
+            self.check_fenced(machine)
+            self.follow_and_promote(machine)
+
+        self.for_each_copy(check)
+
+    def test_the_revisions_fence_an_outdated_image_of_the_primary(self) -> None:
+        self.for_each_copy(lambda: self.check_fenced(self.host("outdated")))
+
+    def test_a_root_below_the_minimum_term_counts_as_lost(self) -> None:
+        def check() -> None:
+            key = min(self.server.sizes(self.bucket, "copy/records/"))
+            text = self.server.get(self.bucket, key).decode()
+            raised = text.replace(f'"min_term":"{json.loads(text)["min_term"]}"', '"min_term":"9"')
+            self.server.put(self.bucket, key, raised.encode())
+            self.assertEqual(self.host().run_host("verify", code=8).error["code"], "NOT_FOUND")
+
+        self.for_each_copy(check, ("s3",))
+
+
+if __name__ == "__main__":
+    main()

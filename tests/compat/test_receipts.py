@@ -1,0 +1,23 @@
+#!/usr/bin/env python3
+"""A retry of a release's load, mutation, statement or transaction is recognized, and other content is refused."""
+
+import json
+
+from compat.receipts import Receipts
+from compat.recording import releases
+from support.program import main
+from support.trees import extract
+
+
+class Retries(Receipts):  # type: ignore[misc]
+    def test_retries_get_the_recorded_answers_and_commit_nothing(self) -> None:
+        for release in releases("receipts.jsonl"):
+            self.setUp()
+            extract(release / "receipts.tar.xz", self.folder, "")
+            retries = [json.loads(line) for line in (release / "receipts.jsonl").read_text().splitlines()]
+            with self.subTest(release=release.name), self.handles():
+                self.check_retries(retries)
+
+
+if __name__ == "__main__":
+    main()
