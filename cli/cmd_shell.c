@@ -41,6 +41,8 @@ static const char help[] =
     ":param NAME => EXPRESSION, :param {NAME: EXPRESSION, ...}, :param clear\n"
     ":begin, :commit, :rollback\n"
     "                   run the openCypher statements between them as one transaction\n"
+    ":begin defer_unique\n"
+    "                   the same, but check unique values only at :commit\n"
     ":branch B, :at PLACE, :format table|csv|jsonl, :memory SIZE, :timeout SECONDS\n"
     "                   as the flags of the command query; without an argument, return to the default\n"
     ":rows N|all        show at most N rows of a table (default: 1000 on a terminal, else all)\n"
@@ -237,7 +239,7 @@ static sluice_status set_rows(cli_shell_state *shell, const char *argument, slui
     return SLUICE_OK;
 }
 
-static sluice_status begin(cli_shell_state *shell, sluice_error *err)
+static sluice_status begin(cli_shell_state *shell, bool defers_unique, sluice_error *err)
 {
     PF_TRY(check_no_transaction(shell, ":begin", err));
     if (shell->settings[SHELL_AT])
@@ -247,7 +249,7 @@ static sluice_status begin(cli_shell_state *shell, sluice_error *err)
             ? pf_fail(err, SLUICE_USAGE, ":begin is not supported through a host")
             : op_held_begin(&shell->held, shell->run->graph, shell->settings[SHELL_BRANCH], err);
     if (status == SLUICE_OK)
-        return SLUICE_OK;
+        return defers_unique ? op_transaction_defer_unique(shell->held.transaction, err) : SLUICE_OK;
     op_held_close(&shell->held);
     pf_hint(err, ":begin needs to write the graph's files; through a host, use a Bolt client or Python");
     return status;
@@ -277,8 +279,8 @@ static sluice_status run_own(cli_shell_state *shell, char *line, sluice_error *e
             return change_setting(shell, i, argument, err);
     if (strcmp(name, "param") == 0 || strcmp(name, "params") == 0)
         return cli_shell_param(shell, argument, err);
-    if (strcasecmp(name, "begin") == 0 && !*argument)
-        return begin(shell, err);
+    if (strcasecmp(name, "begin") == 0 && (!*argument || strcasecmp(argument, "defer_unique") == 0))
+        return begin(shell, *argument != '\0', err);
     if ((strcasecmp(name, "commit") == 0 || strcasecmp(name, "rollback") == 0) && !*argument)
         return end_transaction(shell, strcasecmp(name, "commit") == 0, err);
     if (strcasecmp(name, "schema") == 0 && strcasecmp(argument, "await") == 0) /* an index is usable at once */

@@ -205,8 +205,8 @@ sluice_status co_write_run(st_graph *graph, const co_request *request, co_attemp
     return status;
 }
 
-sluice_status co_admission_take(st_graph *graph, const co_request *request, wk_executor *executor,
-                                lk_lockfile **ret_admission, sluice_error *err)
+static sluice_status take_admission(st_graph *graph, const co_request *request, wk_executor *executor,
+                                    bool for_transaction, lk_lockfile **ret_admission, sluice_error *err)
 {
     co_run run;
     sluice_status status;
@@ -217,10 +217,16 @@ sluice_status co_admission_take(st_graph *graph, const co_request *request, wk_e
     PF_GOTO(status, done, co_stage_open(&run, err));
     PF_GOTO(status, done, co_stage_barrier(&run, err));
     if (run.admitted)
-        status = co_admission_detach(&run, ret_admission, err);
+        status = co_admission_detach(&run, for_transaction, ret_admission, err);
 done:
     co_run_close(&run);
     return status;
+}
+
+sluice_status co_admission_take(st_graph *graph, const co_request *request, wk_executor *executor,
+                                lk_lockfile **ret_admission, sluice_error *err)
+{
+    return take_admission(graph, request, executor, true, ret_admission, err);
 }
 
 struct co_advance {
@@ -239,7 +245,7 @@ sluice_status co_advance_take(st_graph *graph, const co_request *request, wk_exe
     advance->executor = *executor;
     run->write.executor = &advance->executor;
     if (st_graph_mode(graph) != ST_MODE_OPTIMISTIC)
-        return co_admission_take(graph, request, executor, &advance->admission, err);
+        return take_admission(graph, request, executor, false, &advance->admission, err);
     PF_TRY(co_run_call(run, run->target.begin, err));
     PF_TRY(co_stage_open(run, err));
     return co_reservation_take_ahead(run, loss, err);

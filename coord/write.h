@@ -17,7 +17,7 @@
  * handle. */
 sluice_status co_write_run(st_graph *graph, const co_request *request, co_attempt *attempt, wk_executor *executor,
                            const co_adapter *adapter, void *context, co_receipt *ret_receipt, sluice_error *err);
-/* In the single and queued modes, passes stage A ahead of a write, so that the branch's head stays as it is until the
+/* In the single and queued modes, passes stage A for a transaction, so that the branch's head stays as it is until the
  * caller closes *ret_admission (lk_lockfile_close, on any thread). That write sets co_request.admitted. Fails as stage A
  * does. *ret_admission is NULL if the calling thread has the branch's admission already, for another write. */
 sluice_status co_admission_take(st_graph *graph, const co_request *request, wk_executor *executor,

@@ -1,5 +1,6 @@
 #include "lib/call.h"
 #include "ops/query/statement.h"
+#include "ops/waiting.h"
 #include "platform/process/interruption.h"
 #include "platform/reason.h"
 #include <errno.h>
@@ -14,14 +15,31 @@ static bool is_traversal(const op_call *call)
     return call->op == &op_path_def || call->op == &op_neighbors_def;
 }
 
+sluice_status sluice_report_waits(sluice_graph *graph, sluice_wait_fn *each, void *context, sluice_error *err)
+{
+    LIB_ENTER(graph, err);
+    graph->on_wait = each;
+    graph->wait_context = context;
+    return SLUICE_OK;
+}
+
+static void report_wait(void *context, const co_wait *wait)
+{
+    const sluice_graph *graph = context;
+    if (graph && graph->on_wait)
+        graph->on_wait(graph->wait_context, wait->text);
+}
+
 /* Waits for an object store poll the callback too. Not that of a traversal with shared streams, which would let them
  * use the store in the middle of a request. */
-static sluice_status run_cancellable(const sluice_graph *graph, op_call *call, sluice_error *err)
+static sluice_status run_cancellable(sluice_graph *graph, op_call *call, sluice_error *err)
 {
     const bool polls = !graph || !graph->guard.sharer || !is_traversal(call);
     const pf_cancel_source outer =
         pf_interruption_of_thread((pf_cancel_source){polls ? call->cancelled : NULL, call->context});
+    const co_wait_receiver outer_receiver = op_swap_wait_receiver((co_wait_receiver){report_wait, graph});
     sluice_status status = op_run(call, err);
+    (void)op_swap_wait_receiver(outer_receiver);
     (void)pf_interruption_of_thread(outer);
     return status;
 }

@@ -20,7 +20,9 @@ struct sluice_graph {
     pf_id epoch; /* of its writes: nobody else knows it */
     lib_guard guard;
     lib_idle idle;
-    void (*reread)(void); /* see sluice_share_streams */
+    void (*reread)(void);    /* see sluice_share_streams */
+    sluice_wait_fn *on_wait; /* see sluice_report_waits */
+    void *wait_context;
 };
 
 struct sluice_snapshot {

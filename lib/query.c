@@ -218,6 +218,13 @@ sluice_status sluice_transaction_begin(sluice_graph *graph, const char *branch, 
     return status;
 }
 
+sluice_status sluice_transaction_defer_unique(sluice_transaction *transaction, sluice_error *err)
+{
+    PF_TRY(lib_need(transaction, "the transaction", err));
+    LIB_ENTER(transaction->graph, err);
+    return op_transaction_defer_unique(transaction->transaction, err);
+}
+
 static sluice_status commit(op_call *call, sluice_error *err)
 {
     return op_transaction_commit(call, ((step *)call)->transaction->transaction, err);

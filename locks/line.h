@@ -18,7 +18,7 @@
 #define LK_LINE_STRIDE             1024u
 #define LK_LINE_PLACES             64u /* that wait */
 #define LK_LINE_PLACE(byte, place) (LK_LINE + (byte)*LK_LINE_STRIDE + (place))
-/* Beyond all lines, and likewise outside the lock order: bytes that name the thread of a holder. */
+/* Beyond all lines, and likewise outside the lock order: bytes that name the thread of a holder. Its marks lie just below. */
 #define LK_THREAD_BYTES (LK_LINE / 4)
 #define LK_THREADS      (LK_RESERVATIONS - LK_THREAD_BYTES)
 

@@ -3,6 +3,7 @@
  */
 #include "ops/operation.h"
 #include "ops/output/text.h"
+#include "ops/waiting.h"
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -175,6 +176,16 @@ void op_note_input(op_call *call, const char *path, const char *text)
     op_put_text(&event.json, "input", path);
     send_event(call, &event);
     free(line);
+}
+
+void op_note_wait(op_call *call, const co_wait *wait)
+{
+    op_event event;
+    st_json *json = begin_event(&event, "note");
+    op_put_number(json, "holder_pid", wait->pid);
+    op_put_text(json, "holder_since", wait->since);
+    op_put_text(json, "text", wait->text);
+    send_event(call, &event);
 }
 
 void op_on_info(void *context, const char *line)

@@ -6,6 +6,7 @@
 #include "ops/hosting.h"
 #include "ops/indexes.h"
 #include "ops/remote/remote.h"
+#include "ops/waiting.h"
 #include "platform/check.h"
 #include "platform/process/interruption.h"
 #include "platform/process/memory.h"
@@ -260,6 +261,27 @@ static sluice_status run_advised(op_call *call, sluice_error *err)
     return status;
 }
 
+co_wait_receiver op_swap_wait_receiver(co_wait_receiver receiver)
+{
+    return co_wait_receiver_swap(receiver);
+}
+
+static void note_wait(void *call, const co_wait *wait)
+{
+    op_note_wait(call, wait);
+}
+
+/* A call without events leaves the reports to the receiver of its caller. */
+static sluice_status run_reporting_waits(op_call *call, sluice_error *err)
+{
+    if (!call->event)
+        return run_advised(call, err);
+    const co_wait_receiver outer = co_wait_receiver_swap((co_wait_receiver){note_wait, call});
+    const sluice_status status = run_advised(call, err);
+    (void)co_wait_receiver_swap(outer);
+    return status;
+}
+
 sluice_status op_run(op_call *call, sluice_error *err)
 {
     st_graph *borrowed_graph = call->graph;
@@ -268,7 +290,7 @@ sluice_status op_run(op_call *call, sluice_error *err)
     if (!call->graph && op_is_url(call->path))
         return op_run_remote(call, err);
     call->began_ns = pf_monotonic_ns();
-    sluice_status status = run_advised(call, err);
+    sluice_status status = run_reporting_waits(call, err);
     if (status != SLUICE_OK && err && err->code == SLUICE_OK)
         pf_fail(err, status, "%s failed without reporting why; this is a fault in Sluice", call->op->name);
     if (status == SLUICE_NOT_FOUND && err && call->path)

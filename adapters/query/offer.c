@@ -7,6 +7,7 @@
  *
  * A small transaction is offered as its branch's incarnation, TRANSACTION, a part with the clock and digest of each statement,
  * and their texts and parameters. The leader declines it unless each has that digest again. Its owner needs no note.
+ * The leader defers no unique check, so it declines a transaction that needs that, and the owner commits it.
  */
 #include "adapters/query/statement.h"
 #include "platform/bytes.h"
@@ -30,7 +31,7 @@ static sluice_status run_statement(ad_writer *writer, qy_graph *graph, const pf_
 {
     co_query_result *result = writer->context;
     result->statement.options.now_ns = (int64_t)((uint64_t)writer->clock_us * 1000); /* a stored one may be anything */
-    result->statement.commits_alone = true;
+    result->statement.defers_unique = true;                                          /* the commit follows at once */
     result->statement.options.seed = pf_get_u64(seed->bytes);
     PF_TRY(ad_execute(&result->statement, graph, &result->limits, &result->outcome, err));
     writer->digest = result->outcome.digest;

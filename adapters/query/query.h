@@ -95,6 +95,8 @@ sluice_status co_transaction_explain_loss(st_graph *graph, const char *branch, c
 sluice_status co_transaction_begin_at(st_graph *graph, const char *branch, const char *at, const pf_id *operation,
                                       pf_deadline deadline, co_transaction **ret_transaction, sluice_error *err);
 void co_transaction_set_deadline(co_transaction *transaction, pf_deadline deadline);
+/* Its further statements, replayed ones too, leave the check for duplicates to the commit. USAGE if it has ended. */
+sluice_status co_transaction_defer_unique(co_transaction *transaction, sluice_error *err);
 qy_access co_transaction_access(const co_transaction *transaction); /* the highest of its statements */
 size_t co_transaction_bytes(const co_transaction *transaction);     /* an estimate of its memory; 0 once it has ended */
 pf_id co_transaction_base(const co_transaction *transaction); /* the commit that it reads; it must not have ended */

@@ -147,6 +147,17 @@ static sluice_status refuse_rule(const char *rule, sluice_error *err)
     return SLUICE_PERMISSION;
 }
 
+/* Only a statement of a transaction can fail here, since any other defers the check. */
+static sluice_status check_unique(const ad_run *run, sluice_error *err)
+{
+    const sluice_status status = qy_graph_check_unique(run->graph, run->statement->defers_unique, err);
+    if (status == SLUICE_CONSTRAINT_UNIQUE || status == SLUICE_KEY_CONFLICT)
+        pf_hint(err, "if a later statement removes the duplicate, defer the transaction's unique checks to its commit: "
+                     "defer_unique in Python and HTTP, sluice_defer_unique in Bolt's metadata, "
+                     "sluice_transaction_defer_unique in C, or :begin defer_unique in the shell");
+    return status;
+}
+
 sluice_status ad_run_summarize(ad_run *run, sluice_error *err)
 {
     co_query_summary *summary = &run->outcome->summary;
@@ -163,7 +174,7 @@ sluice_status ad_run_summarize(ad_run *run, sluice_error *err)
     PF_TRY(qy_analysis(run->run, &summary->analysis));
     PF_TRY(qy_copy(NULL, &run->outcome->arena, summary->analysis, &summary->analysis, err));
     summary->indexes = qy_graph_index_changes(run->graph);
-    PF_TRY(qy_graph_check_unique(run->graph, run->statement->commits_alone, err));
+    PF_TRY(check_unique(run, err));
     PF_TRY(qy_graph_end(run->graph, &summary->changes, err));
     run->outcome->digest += run->records + pf_xxh64_of(&summary->changes, sizeof summary->changes);
     if (run->statement->no_constraints && summary->indexes.added + summary->indexes.removed > 0)

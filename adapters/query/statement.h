@@ -45,7 +45,7 @@ typedef struct ad_statement { /* all that decides an outcome, beside the graph *
     qy_catalog *catalog;          /* the session's */
     const char *import_directory; /* NULL unless it has LOAD CSV and may read files */
     bool no_constraints;
-    bool commits_alone; /* so the commit reports its duplicates */
+    bool defers_unique; /* only the commit reports its duplicates */
     pf_arena arena;     /* parameters */
 } ad_statement;
 

@@ -6,7 +6,8 @@
  * made on the new base, and its read set is that of all its statements there.
  *
  * In the single and queued modes the first write takes admission, and moves the transaction to the head in the same way.
- * The head then stays until the commit. A host's transaction, which may be rebuilt at any request, holds no lock.
+ * The head then stays until the commit, unless the transaction's own thread writes beside it. A host's transaction, which
+ * may be rebuilt at any request, holds no lock.
  *
  * A retry, whose operation has a commit, reads the state before that commit (repeat.c), or the head if gc has expired it.
  * Its own commit writes nothing, and succeeds only if the client has seen the rows that were committed.
@@ -33,6 +34,7 @@ struct co_transaction {
     pf_id operation;
     pf_id seed;
     bool operation_given, returns_rows;
+    bool defers_unique;
     qy_access access;
     size_t bytes;           /* of its results */
     co_receipt earlier;     /* the commit that a retry found when it began */
@@ -198,6 +200,13 @@ static sluice_status check_active(const co_transaction *transaction, sluice_erro
     return SLUICE_USAGE;
 }
 
+sluice_status co_transaction_defer_unique(co_transaction *transaction, sluice_error *err)
+{
+    PF_TRY(check_active(transaction, err));
+    transaction->defers_unique = true;
+    return SLUICE_OK;
+}
+
 static sluice_status fail_changed(const char *cause, size_t statement, sluice_error *err)
 {
     pf_fail(err, SLUICE_WRITE_CONFLICT, "%s changed the result of statement %zu of the transaction", cause, statement);
@@ -324,6 +333,7 @@ sluice_status ad_transaction_run(co_transaction *transaction, co_query_result *r
     if (writes && transaction->access == QY_READS)
         PF_TRY(admit(transaction, &result->limits, options->commit.executor, err));
     result->statement.options.seed = ad_chain(pf_get_u64(transaction->seed.bytes), transaction->results.count);
+    result->statement.defers_unique = transaction->defers_unique;
     result->statement.options.plan_epoch = transaction->plan_epoch;
     const sluice_status status =
         ad_execute(&result->statement, transaction->graph, &result->limits, &result->outcome, err);
@@ -399,7 +409,11 @@ static sluice_status run_on_base(ad_writer *writer, qy_graph *graph, const pf_id
     PF_TRY(check_branch(transaction->incarnation, qy_graph_view(graph)->incarnation, err));
     if (transaction->earlier.committed) /* its receipt has expired since the transaction began */
         return pf_fail(err, SLUICE_IDEMPOTENCY_CONFLICT, "this operation id has been used");
-    return run_again(transaction, graph, writer->limits, err);
+    const sluice_status status = run_again(transaction, graph, writer->limits, err);
+    if (status == SLUICE_WRITE_CONFLICT && transaction->admission) /* a plain retry would meet the same conflict */
+        pf_hint(err, "nothing of it was written; its own thread wrote beside it, so move that write into the "
+                     "transaction or after it");
+    return status;
 }
 
 static sluice_status commit(co_transaction *transaction, ad_writer *writer, co_receipt *receipt, sluice_error *err)

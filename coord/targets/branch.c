@@ -5,18 +5,11 @@
  * write with short passes holds the *turn* from its second conflict on, or from its first if it `reruns`. New writes wait
  * until that is free, so that those which have lost go first, one at a time. It affects no result, and is waited for only
  * briefly. A write that still loses, or whose passes are long, reserves tables (coord/stages/reserve.h).
- *
- * In the single and queued modes a transaction keeps admission between calls. It then also locks a byte that stands for
- * its thread. A queued write of that thread without a deadline would wait for ever, so it goes on without admission, and
- * arbitration decides as in the optimistic mode.
  */
 #include "coord/base/kept_files.h"
 #include "coord/stages/outcome.h"
 #include "coord/targets/targets.h"
-#include "locks/held.h"
-#include "locks/line.h"
 #include "platform/join.h"
-#include "platform/process/process.h"
 
 #define TURN_MS 2000
 
@@ -104,70 +97,19 @@ static sluice_status open_target(co_run *run, sluice_error *err)
     return find_branch(run, err);
 }
 
-static sluice_status check_run(void *context, sluice_error *err)
-{
-    return co_run_check(context, err);
-}
-
-/* Random, because process ids repeat among containers. 0: this thread has never kept admission. */
-static _Thread_local uint64_t thread_token;
-
-static uint64_t thread_byte(void)
-{
-    return LK_THREADS + (thread_token + (uint64_t)pf_pid()) % LK_THREAD_BYTES; /* a fork inherits the token */
-}
-
-sluice_status co_admission_detach(co_run *run, lk_lockfile **ret_admission, sluice_error *err)
-{
-    if (!thread_token)
-        thread_token = pf_random_u64() | 1;
-    PF_TRY(lk_take(run->locks, thread_byte(), PF_LOCK_EXCLUSIVE, PF_AT_ONCE, err));
-    lk_set_aside(run->locks);
-    *ret_admission = run->locks;
-    run->locks = NULL;
-    return SLUICE_OK;
-}
-
-static sluice_status wait_in_line(co_run *run, sluice_error *err)
-{
-    const pf_deadline deadline = co_run_callers_deadline(run);
-    bool must_wait = true;
-    if (thread_token && deadline.monotonic_ns == PF_FOREVER.monotonic_ns)
-        PF_TRY(lk_is_free(run->locks, thread_byte(), 1, &must_wait, err));
-    if (!must_wait)
-        return SLUICE_OK;
-    PF_ERROR(busy); /* each slice of the wait fills it */
-    const sluice_status status = lk_line_take(run->locks, LK_BYTE_ADMISSION, deadline, check_run, run, &busy);
-    run->admitted = status == SLUICE_OK;
-    if (status == SLUICE_LIVE_WRITER_CONTENTION) {
-        pf_fail(err, status, "timed out in the branch's queue, behind another write or an open transaction");
-        pf_hint(err, "end any open transaction on this branch, or try again with a longer timeout or none");
-    } else if (status != SLUICE_OK && err) {
-        *err = busy;
-    }
-    return status;
-}
-
-/* Optimistic writers share the admission lock. Single and queued ones take it exclusively, queued ones in order. */
+/* Optimistic writers share the admission lock. Single and queued ones take it exclusively (admission.c). */
 static sluice_status admit(co_run *run, sluice_error *err)
 {
-    st_write_mode mode = st_graph_mode(run->write.graph);
-    PF_ERROR(busy);
-    if (mode == ST_MODE_OPTIMISTIC)
+    const bool is_optimistic = st_graph_mode(run->write.graph) == ST_MODE_OPTIMISTIC;
+    if (is_optimistic)
         await_turn(run);
     if (run->admitted || run->request.admitted)
         return SLUICE_OK;
-    if (mode == ST_MODE_QUEUED)
-        return wait_in_line(run, err);
-    pf_lock_mode lock = mode == ST_MODE_OPTIMISTIC ? PF_LOCK_SHARED : PF_LOCK_EXCLUSIVE;
-    pf_deadline deadline = mode == ST_MODE_SINGLE ? PF_AT_ONCE : co_run_deadline(run);
-    sluice_status status = lk_take(run->locks, LK_BYTE_ADMISSION, lock, deadline, &busy);
-    run->admitted = status == SLUICE_OK;
-    if (status == SLUICE_LIVE_WRITER_CONTENTION && mode == ST_MODE_SINGLE)
-        return pf_fail(err, SLUICE_WRITER_BUSY, "another writer is active on this branch");
-    if (status != SLUICE_OK && err)
-        *err = busy;
-    return status;
+    if (!is_optimistic)
+        return co_admit_alone(run, err);
+    PF_TRY(lk_take(run->locks, LK_BYTE_ADMISSION, PF_LOCK_SHARED, co_run_deadline(run), err));
+    run->admitted = true;
+    return SLUICE_OK;
 }
 
 /* ---- B to D ---- */

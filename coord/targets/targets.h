@@ -10,8 +10,10 @@ extern const co_target co_existing_branch;            /* branch.c */
 extern const co_target co_new_branch;                 /* new_branch.c */
 co_target co_in_object_store(const co_target *inner); /* object_store.c */
 
-/* branch.c: moves the admission of a run to its caller's thread, with the run's lock file. */
-sluice_status co_admission_detach(co_run *run, lk_lockfile **ret_admission, sluice_error *err);
+/* admission.c, for the single and queued modes. The run stays without admission if its thread keeps that already. */
+co_stage_fn co_admit_alone;
+/* Moves the admission of a run to its caller's thread, with the run's lock file. */
+sluice_status co_admission_detach(co_run *run, bool for_transaction, lk_lockfile **ret_admission, sluice_error *err);
 
 extern const co_reservations co_reservations_in_locks; /* reserve_locks.c */
 extern const co_reservations co_reservations_in_root;  /* reserve_root.c */

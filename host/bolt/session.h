@@ -58,6 +58,7 @@ typedef struct bolt_transaction { /* also of a single statement; zeroed when the
     bool begun;                   /* by BEGIN */
     bool reads_only, writes;
     bool keyed; /* the client gave the operation id */
+    bool defers_unique;
     bolt_mute mute;
     bolt_database database;
     pf_deadline deadline;

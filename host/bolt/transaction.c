@@ -52,6 +52,17 @@ static sluice_status take_operation(bolt_session *session, qy_value metadata)
     return SLUICE_OK;
 }
 
+static sluice_status take_defer_unique(bolt_session *session, qy_value metadata)
+{
+    const qy_value *given = metadata.kind == QY_MAP ? qy_map_find(metadata, qy_cstring("sluice_defer_unique")) : NULL;
+    if (!given || given->kind == QY_NULL)
+        return SLUICE_OK;
+    if (given->kind != QY_BOOLEAN)
+        return bolt_refuse(session, SLUICE_USAGE, NULL, "\"sluice_defer_unique\" in the metadata must be a boolean");
+    session->transaction.defers_unique = given->boolean;
+    return SLUICE_OK;
+}
+
 /* Bookmarks are ignored: every statement sees all acknowledged commits. */
 static sluice_status open_transaction(bolt_session *session, qy_value extra)
 {
@@ -64,6 +75,7 @@ static sluice_status open_transaction(bolt_session *session, qy_value extra)
     transaction->mute = bolt_read_mute(extra, session->mute);
     transaction->deadline = timeout_ms > 0 && timeout_ms < TIMEOUT_MS_MAX ? pf_deadline_in_ms(timeout_ms) : PF_FOREVER;
     PF_TRY(take_operation(session, metadata));
+    PF_TRY(take_defer_unique(session, metadata));
     if (message.length > MESSAGE_MAX)
         return bolt_refuse(session, SLUICE_RESOURCE_LIMIT, NULL, "\"message\" in the metadata is too long");
     if (message.length > 0) {

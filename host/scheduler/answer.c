@@ -6,6 +6,7 @@
 #include "host/runner/task.h"
 #include "host/runner/work.h"
 #include "host/scheduler/scheduler.h"
+#include "host/scheduler/waiting.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -47,6 +48,8 @@ static bool read_output(host_server *host, host_runner *runner, unsigned stream,
         uint32_t tail = open_end(bytes, got);
         memcpy(runner->tail[stream], bytes + got - tail, tail);
         runner->tail_length[stream] = tail;
+        if (runner->job && stream == 1)
+            host_pass_on_wait(host, runner->job, bytes, got - tail);
         if (runner->job)
             host_job_output(host, runner->job, stream, bytes, got - tail);
     }

@@ -4,7 +4,7 @@
  * A write that ends counts as a change of its graph, and a round of the copier covers the changes counted when it began. So a
  * round that covers a job has its commit, and any commit that it read or that its retry found.
  *
- * Invariant: of a job with hold.on, clients see only progress until such a round has succeeded. Meanwhile it is in
+ * Invariant: of a job with hold.on, clients see only progress and notes of waiting until such a round has succeeded. Meanwhile it is in
  * HOST_COPYING, and has neither a runner nor a worker slot. If it cannot wait any longer, its output is discarded:
  *
  *   the host is fenced           FENCED; the outcome is unknown, since the store's last reply may have been lost
@@ -15,6 +15,7 @@
  */
 #include "host/disk/change.h"
 #include "host/scheduler/scheduler.h"
+#include "ops/waiting.h"
 #include "platform/check.h"
 #include <stdio.h>
 #include <string.h>
@@ -30,13 +31,18 @@ typedef struct piece_header {
 
 /* ---- output ---- */
 
-/* Of the complete progress events at the start. */
+static bool begins_with(const uint8_t *bytes, size_t length, const char *prefix)
+{
+    return length > strlen(prefix) && memcmp(bytes, prefix, strlen(prefix)) == 0;
+}
+
+/* Of the complete events at the start that say nothing about the outcome. */
 static size_t progress_length(const uint8_t *bytes, size_t length)
 {
-    static const char prefix[] = "{\"event\":\"progress\"";
     const uint8_t *end;
     size_t at = 0;
-    while (length - at >= sizeof prefix && memcmp(bytes + at, prefix, sizeof prefix - 1) == 0 &&
+    while ((begins_with(bytes + at, length - at, "{\"event\":\"progress\"") ||
+            begins_with(bytes + at, length - at, OP_WAIT_NOTE_PREFIX)) &&
            (end = memchr(bytes + at, '\n', length - at)))
         at = (size_t)(end - bytes) + 1;
     return at;

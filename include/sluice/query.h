@@ -60,17 +60,27 @@ void sluice_result_receipt(const sluice_result *result, sluice_receipt *ret_rece
 void sluice_result_close(sluice_result *result); /* at any time; NULL allowed */
 
 /* Starts a transaction at the head of a branch (NULL: main). Its statements see that state and their own writes. In
- * the single and queued modes it is the branch's one writer from its first write on; otherwise it blocks nobody.
+ * the single and queued modes it holds up the writes of other threads from its first write on; otherwise it blocks nobody.
  * `operation` is as in sluice_write_options. After a statement has failed, also to compile, it can only be closed. A
  * call with invalid options runs no statement. */
 sluice_status sluice_transaction_begin(sluice_graph *graph, const char *branch, const char *operation,
                                        sluice_transaction **ret_transaction, sluice_error *err);
+/* Lets its further statements leave duplicates of unique values and keys. One that remains fails the commit, which then
+ * writes nothing. USAGE: the transaction has ended. */
+sluice_status sluice_transaction_defer_unique(sluice_transaction *transaction, sluice_error *err);
 /* Commits its writes as one commit; `branch` and `operation` of the options are ignored. WRITE_CONFLICT if a concurrent
  * commit has changed what one of its statements returned: then run the whole transaction again. */
 sluice_status sluice_transaction_commit(sluice_transaction *transaction, const sluice_write_options *options,
                                         sluice_receipt *ret_receipt, sluice_error *err);
 /* Discards whatever is not committed. Its results stay valid. NULL allowed. */
 void sluice_transaction_close(sluice_transaction *transaction);
+
+/* Called in the thread of a write that has waited 2 s for an open transaction, and then every 30 s. `text` names its
+ * process, branch and start, and is valid during the call. The function must not use the graph's handle. */
+typedef void sluice_wait_fn(void *context, const char *text);
+/* Sets that function for all writes through the handle; NULL: none, as at first. `context` must outlive its use. A call
+ * that has an `event` callback (sluice/call.h) gets a "note" there instead. */
+sluice_status sluice_report_waits(sluice_graph *graph, sluice_wait_fn *each, void *context, sluice_error *err);
 
 #ifdef __cplusplus
 }

@@ -46,7 +46,7 @@ static pf_deadline deadline_of(const op_statement *statement)
     return statement->timeout_ms ? pf_deadline_in_ms(statement->timeout_ms) : PF_FOREVER;
 }
 
-static sluice_status replay(op_call *call, const char *at, const st_node *earlier, op_statement *statement,
+static sluice_status replay(op_call *call, const st_node *record, const st_node *earlier, op_statement *statement,
                             sluice_error *err)
 {
     co_query_options options = {.memory = op_query_memory(call),
@@ -56,8 +56,8 @@ static sluice_status replay(op_call *call, const char *at, const st_node *earlie
         return refuse_record(err);
     PF_TRY(op_open(call, call->op->traits & OP_WRITES ? PF_WRITE : PF_READ, err));
     const sluice_status status =
-        co_transaction_begin_at(call->graph, op_text(call, "branch"), at, &statement->kept.operation,
-                                deadline_of(statement), &statement->transaction, err);
+        co_transaction_begin_at(call->graph, op_text(call, "branch"), op_member_text(record, "at"),
+                                &statement->kept.operation, deadline_of(statement), &statement->transaction, err);
     const char *first_mark = op_member_text(earlier->first, "mark");
     PF_TRY(status == SLUICE_NOT_FOUND
                ? co_transaction_explain_loss(call->graph, op_text(call, "branch"), first_mark, err)
@@ -65,6 +65,8 @@ static sluice_status replay(op_call *call, const char *at, const st_node *earlie
     statement->resumed = true;
     statement->kept.transaction = statement->transaction;
     statement->kept.spent_ns = earlier->count; /* not zero after the first statement */
+    if (op_member_bool(record, "defer_unique"))
+        PF_TRY(co_transaction_defer_unique(statement->transaction, err));
     for (const st_node *one = earlier->first; one; one = one->next) {
         const char *text = op_member_text(one, "query"), *mark = op_member_text(one, "mark");
         options.parameters = op_member_text(one, "params");
@@ -79,8 +81,8 @@ static sluice_status rebuild(op_call *call, const st_node *record, op_statement 
 {
     st_tree *given = NULL;
     PF_TRY(call->hosted && pf_input_is_given(OP_STATEMENTS_INPUT) ? read_statements(&given, err) : SLUICE_OK);
-    const sluice_status status = replay(call, op_member_text(record, "at"),
-                                        given ? st_tree_root(given) : op_member(record, "statements"), statement, err);
+    const sluice_status status =
+        replay(call, record, given ? st_tree_root(given) : op_member(record, "statements"), statement, err);
     st_tree_free(given);
     return status;
 }

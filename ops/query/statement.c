@@ -286,6 +286,11 @@ sluice_status op_transaction_commit(op_call *call, co_transaction *transaction, 
     return SLUICE_OK;
 }
 
+sluice_status op_transaction_defer_unique(co_transaction *transaction, sluice_error *err)
+{
+    return co_transaction_defer_unique(transaction, err);
+}
+
 void op_transaction_abort(co_transaction *transaction)
 {
     co_transaction_abort(transaction);

@@ -3,8 +3,8 @@
 A graph has two C handles. Writes queue for one and reads for the other, so a long load blocks no read, and its
 source and progress callback may read the graph. Operations that read everything open the graph for themselves.
 
-In the queued mode, other threads and worker processes wait for an open transaction. So its thread must wait for
-neither: it writes on a handle of its own, and without workers.
+In the single and queued modes, an open transaction holds up other threads and worker processes. So its thread must
+depend on neither: it writes on a handle of its own, and without workers.
 """
 
 from __future__ import annotations
@@ -50,13 +50,13 @@ def _are_large(inputs: Iterable[Input]) -> bool:
         return False
 
 
-def is_queued(path: str) -> bool:
-    """Whether the path is the directory of a graph in the queued mode."""
+def has_one_writer(path: str) -> bool:
+    """Whether the path is the directory of a graph in the single or queued mode."""
     if not os.path.exists(os.path.join(path, "FORMAT")):
         return False
     status = Operation("status", {})
     call_library(status, path=path)
-    return bool(status.document["mode"] == "queued")
+    return bool(status.document["mode"] != "optimistic")
 
 
 class Local:
@@ -90,15 +90,15 @@ class Local:
         return Handle("graph").open(lib.sluice_open, c_text(self._path), access)
 
     @functools.cached_property
-    def _is_queued(self) -> bool:
-        return is_queued(self._path)
+    def _has_one_writer(self) -> bool:
+        return has_one_writer(self._path)
 
-    def _may_block_queue(self) -> bool:
-        return has_uncommitted_writes() and self._is_at_path() and self._is_queued
+    def _may_hold_admission(self) -> bool:
+        return has_uncommitted_writes() and self._is_at_path() and self._has_one_writer
 
     @property
     def writer(self) -> Handle:
-        return self.open_another() if self._may_block_queue() else self._writer
+        return self.open_another() if self._may_hold_admission() else self._writer
 
     def id(self) -> str:
         text = ffi.new("char[37]")
@@ -116,7 +116,7 @@ class Local:
 
     def _uses_pool(self, operation: Operation) -> bool:
         request = operation.request
-        if request.get("workers") == 0 or (operation.writes and self._may_block_queue()):
+        if request.get("workers") == 0 or (operation.writes and self._may_hold_admission()):
             request.pop("workers", None)
             return False
         if not _command.HAS_WORKERS:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import json
+import logging
 import re
 import time
 import uuid
@@ -24,6 +25,11 @@ _MAY_WRITE = re.compile(r"\b(create|merge|set|delete|remove|drop)\b|^commit$", r
 def new_operation_id() -> str:
     """A UUIDv7, which the host looks up faster than others."""
     return str(uuid.UUID(int=time.time_ns() // 10**6 << 80 | 7 << 76 | uuid.uuid4().int & (1 << 76) - 1))
+
+
+def log_wait(text: str) -> None:
+    """Reports a wait for an open transaction. As a warning, it could become an error and end a write that is sound."""
+    logging.getLogger("sluice.waits").warning("%s", text)
 
 
 @dataclasses.dataclass
@@ -48,6 +54,8 @@ class Operation:
         if event["event"] == "receipt":
             event["time"] = from_microseconds(event["time_us"])
             self.receipt = Receipt(*(event[name] for name in Receipt._fields))
+        elif event["event"] == "note" and "holder_pid" in event:
+            log_wait(event["text"])
         elif event["event"] in ("info", "note"):
             self.info.append(event["text"])
             if "input" in event:

@@ -17,6 +17,7 @@ from ._call import Call, Handle, Pool, c_text
 from ._cancel import requested
 from ._columns import take_batches
 from ._library import ffi, lib, string
+from ._operation import log_wait
 from ._values import from_microseconds
 from .elements import parameters_text
 from .errors import from_c, refusal
@@ -57,9 +58,13 @@ class Session:
         self._result, self._lines = ffi.new("sluice_result **"), ffi.new("char **")
         self._length = ffi.new("size_t *")
         self._actor = c_text("python")
-        self._interrupt = Exception()  # receives what the callback raises, as in Call
-        self._poll = ffi.callback("bool(void *)", lambda _context: requested(), error=True,
-                                  onerror=functools.partial(Exception.__init__, self._interrupt))
+        self._interrupt = interrupt = Exception()  # receives what a callback raises, as in Call
+        keep_raised = functools.partial(Exception.__init__, interrupt)
+        self._poll = ffi.callback("bool(void *)", lambda _context: bool(interrupt.args) or requested(), error=True,
+                                  onerror=keep_raised)
+        self._on_wait = ffi.callback("void(void *, char *)", lambda _context, text: log_wait(string(text)),
+                                     onerror=keep_raised)
+        self.check(lib.sluice_report_waits(self.graph, self._on_wait, _NULL, self._err))
         self._defaults = self.options([])
 
     def close(self) -> None:
@@ -177,12 +182,15 @@ class Transaction:
     As a context manager, it commits when its block ends, and rolls back at an exception.
     """
 
-    def __init__(self, sessions: Sessions, branch: str | None, operation: str | None, **commit: Any) -> None:
+    def __init__(self, sessions: Sessions, branch: str | None, operation: str | None, defer_unique: bool = False,
+                 **commit: Any) -> None:
         self._pool, self._session, self._commit = sessions, sessions.take(), commit
         try:
             self._handle = Handle("transaction").open(
                 lambda *arguments: lib.sluice_transaction_begin(self._session.graph, *arguments),
                 c_text(branch), c_text(operation))  # as an argument, the graph would stay open in a traceback
+            if defer_unique:
+                Call().run(lib.sluice_transaction_defer_unique, self._handle)
         except BaseException:
             sessions.put(self._session)
             raise

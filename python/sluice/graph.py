@@ -14,7 +14,7 @@ from . import _command, copies, search
 from ._call import Handle, c_text
 from ._dicts import Encoder
 from ._library import lib
-from ._local import Local, call_library, is_queued, rows_in_files
+from ._local import Local, call_library, has_one_writer, rows_in_files
 from ._operation import Operation, Progress
 from ._sources import Input, Sources, resolve
 from ._statements import Sessions, Transaction, has_uncommitted_writes
@@ -148,7 +148,7 @@ def import_graph(path: Path | Graph, *data: Path | Sources, progress: Progress |
 
 
 def _import_here(operation: Operation, path: str, workers: int | None) -> None:
-    if has_uncommitted_writes() and is_queued(path):  # workers could wait for this thread's transaction
+    if has_uncommitted_writes() and has_one_writer(path):  # this thread's transaction could hold up workers
         workers, operation.request["workers"] = 0, None
     if workers == 0 or not _command.HAS_WORKERS or (workers is None and _command.find() is None):
         call_library(operation, path=path)
@@ -296,13 +296,14 @@ class Graph:
         return result
 
     def transaction(self, *, branch: str | None = None, message: str | None = None, actor: str | None = None,
-                    operation: str | None = None, retry: bool = False) -> Transaction:
+                    operation: str | None = None, retry: bool = False, defer_unique: bool = False) -> Transaction:
         """Starts a transaction, whose statements commit together.
 
-        In the single and queued modes it is the branch's one writer from its first write on.
+        In the single and queued modes it holds up the writes of other threads from its first write on.
         Pass `retry` after a conflict: a host then gives it a turn, and takes its snapshot at its first statement.
+        With `defer_unique`, its statements may leave duplicates of unique values, and only the commit checks them.
         """
-        return Transaction(self._sessions, branch, operation, message=message, actor=actor)
+        return Transaction(self._sessions, branch, operation, defer_unique, message=message, actor=actor)
 
     # ---- reading ----
 

@@ -155,8 +155,8 @@ class RemoteGraph(Graph):
         return RemoteSnapshot(self._open_host(), branch, at)._sql(request)
 
     def transaction(self, *, branch: str | None = None, message: str | None = None, actor: str | None = None,
-                    operation: str | None = None, retry: bool = False) -> Transaction:
-        return RemoteTransaction(self._open_host(), branch, operation, message, retry)
+                    operation: str | None = None, retry: bool = False, defer_unique: bool = False) -> Transaction:
+        return RemoteTransaction(self._open_host(), branch, operation, message, retry, defer_unique)
 
     def snapshot(self, branch: str | None = None, at: Place | None = None) -> Snapshot:
         return RemoteSnapshot(self._open_host(), branch, at).pin()
@@ -273,11 +273,14 @@ class RemoteSnapshot(Snapshot):
 class RemoteTransaction(Transaction):
     """A runner may keep it, and may lose it at any time. The next request then has all its statements."""
 
-    def __init__(self, host: Host, branch: str | None, operation: str | None, message: str | None, retry: bool) -> None:
+    def __init__(self, host: Host, branch: str | None, operation: str | None, message: str | None, retry: bool,
+                 defer_unique: bool = False) -> None:
         self._host, self._branch, self._message = host, branch, message
         # A retry reads the head only at its first statement, for which the host gives it a turn.
         self._record: Document = {"at": "head" if retry else RemoteSnapshot(host, branch, None).pin().commit,
                                   "operation": new_operation_id() if operation is None else operation, "keep": True}
+        if defer_unique:
+            self._record["defer_unique"] = True
         self._statements: list[Document] = []
         self._kept: str | None = None  # its id in a runner
         self._open, self._failed, self._must_commit = True, False, retry and operation is not None

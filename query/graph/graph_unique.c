@@ -202,7 +202,7 @@ static sluice_status relax_tuple(check *c, qy_table *table, const st_unique *tup
     return labeled ? SLUICE_OK : qy_relax_rules(c->graph, table, (int)tuple->properties[0], c->err);
 }
 
-static sluice_status check_row(check *c, qy_pending *row, bool commits)
+static sluice_status check_row(check *c, qy_pending *row, bool deferred)
 {
     qy_table *table = qy_table_of(c->graph, row->ref);
     const bool may_lack_labels = table->rows > 0 && (uint32_t)table->labels_column < table->stored->property_count;
@@ -211,7 +211,7 @@ static sluice_status check_row(check *c, qy_pending *row, bool commits)
     for (uint32_t i = 0; may_lack_labels && i < table->type->unique_count; i++)
         if (!table->type->uniques[i].lookup && st_rules_can_relax(c->graph->schema, table->type, -1))
             PF_TRY(relax_tuple(c, table, &table->type->uniques[i]));
-    if (commits)
+    if (deferred)
         return SLUICE_OK;
     if (table->type->edge && row->ref.id & QY_NEW_ROW && !qy_is_keyless(table->type) &&
         !st_has_generated_key(table->type))
@@ -256,9 +256,9 @@ static sluice_status check_definition(check *c, const qy_rule_command *command)
     return SLUICE_OK;
 }
 
-sluice_status qy_graph_check_unique(qy_graph *graph, bool commits, sluice_error *err)
+sluice_status qy_graph_check_unique(qy_graph *graph, bool deferred, sluice_error *err)
 {
-    const bool defines = graph->changes.constraints_added > 0 && graph->definition && !commits;
+    const bool defines = graph->changes.constraints_added > 0 && graph->definition && !deferred;
     if (!defines && graph->unchecked.count == 0)
         return SLUICE_OK;
     check c = {.graph = graph, .err = err};
@@ -267,7 +267,7 @@ sluice_status qy_graph_check_unique(qy_graph *graph, bool commits, sluice_error 
     for (size_t i = 0; i < graph->unchecked.count; i++) {
         qy_pending *row = graph->unchecked.items[i];
         row->unchecked = false;
-        PF_GOTO(status, done, row->deleted ? SLUICE_OK : check_row(&c, row, commits));
+        PF_GOTO(status, done, row->deleted ? SLUICE_OK : check_row(&c, row, deferred));
         PF_GOTO(status, done, qy_graph_step(graph, err));
     }
     graph->unchecked.count = 0;

@@ -56,6 +56,22 @@ class Kept(BoltTest):
         self.assertEqual(self.command("query", "G", "MATCH (n) RETURN sum(n.n) AS n"), [{"n": sum(sizes)}])
         self.end()
 
+    def test_deferred_unique_checks_outlast_the_runner(self) -> None:
+        self.host("G")
+        self.command("query", "G", "CREATE CONSTRAINT FOR (n:N) REQUIRE n.v IS UNIQUE")
+        self.command("query", "G", "CREATE (:N {v: 1, old: true})")
+        replace = ("CREATE (:N {v: 1, old: false})", "MATCH (n:N {old: true}) DELETE n")
+        self.assertNotEqual(self.bare().ask(BEGIN, {"tx_metadata": {"sluice_defer_unique": "yes"}})[0], SUCCESS)
+        for defers, packed in ((False, b"\xc2"), (True, b"\xc3")):
+            client = self.bare()
+            self.assertEqual(client.ask(BEGIN, {"tx_metadata": {"sluice_defer_unique": packed}})[0], SUCCESS)
+            self.assertEqual(client.ask(RUN, replace[0], {}, {})[0] == SUCCESS, defers)
+        self.kill_runners()
+        for request in ((PULL, {"n": -1}), (RUN, replace[1], {}, {}), (PULL, {"n": -1}), (COMMIT,)):
+            self.assertEqual(client.ask(*request)[0], SUCCESS)
+        self.assertEqual(self.command("query", "G", "MATCH (n:N) RETURN n.old AS old"), [{"old": False}])
+        self.end()
+
 
 if __name__ == "__main__":
     main()

@@ -2,8 +2,11 @@
  * Statements and transactions through the public interface: results, lifetimes and misuse.
  */
 #include "tests/lib/lib_fixture.h"
+#include <pthread.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #define OPTIONS(...) (&(sluice_query_options){.size = sizeof(sluice_query_options), __VA_ARGS__})
 #define CREATE       "CREATE (p:Person {id: $id, name: 'Ann'}) RETURN p.id"
@@ -89,6 +92,8 @@ static void a_transaction_is_invisible_until_it_commits(void **state)
     ASSERT_OK(sluice_transaction_commit(transaction, NULL, &receipt, &err));
     assert_true(receipt.committed && receipt.inserted == 1);
     ASSERT_FAILS(SLUICE_USAGE, sluice_transaction_commit(transaction, NULL, NULL, &err));
+    ASSERT_FAILS(SLUICE_USAGE, sluice_transaction_defer_unique(transaction, &err));
+    ASSERT_FAILS(SLUICE_USAGE, sluice_transaction_defer_unique(NULL, &err));
     sluice_transaction_close(transaction);
     assert_lines(result, "[\"p.id\"]\n[7]\n");
     sluice_result_close(result);
@@ -120,6 +125,69 @@ static void a_cancelled_result_stays_failed(void **state)
     sluice_result_close(result);
 }
 
+typedef struct waiting_write {
+    sluice_graph *graph;
+    char text[1024];
+    uint64_t logged_pid;
+    bool reported;
+    sluice_status status;
+} waiting_write;
+
+static void keep_report(void *context, const char *text)
+{
+    waiting_write *write = context;
+    (void)snprintf(write->text, sizeof write->text, "%s", text);
+    write->reported = true;
+}
+
+static void keep_logged_pid(void *context, const sluice_event *event)
+{
+    for (size_t i = 0; i < event->field_count; i++)
+        if (strcmp(event->name, "waiting") == 0 && strcmp(event->fields[i].name, "holder_pid") == 0)
+            ((waiting_write *)context)->logged_pid = event->fields[i].number;
+}
+
+static void *write_until_reported(void *context)
+{
+    waiting_write *write = context;
+    sluice_result *result = NULL;
+    write->status = sluice_query(
+        write->graph, "CREATE ()", NULL,
+        OPTIONS(.write = {.context = &write->reported, .cancelled = is_set}, .timeout_ms = 60000), &result, NULL);
+    return NULL;
+}
+
+static void a_wait_for_a_transaction_is_reported_and_logged(void **state)
+{
+    const lib_fixture *fixture = *state;
+    sluice_graph *graph = NULL;
+    sluice_transaction *transaction = NULL;
+    sluice_result *result = NULL;
+    sluice_error err = {0};
+    waiting_write write = {0};
+    pthread_t thread;
+    const char *schema = "{\"open\": true}";
+    char path[4096];
+    (void)snprintf(path, sizeof path, "%s/queued", fixture->folder);
+    assert_int_equal(setenv("SLUICE_TEST_HOLDER_CHECK", "10", 1), 0);
+    ASSERT_OK(sluice_create(path, schema, strlen(schema), SLUICE_QUEUED, &graph, &err));
+    ASSERT_OK(sluice_open(path, SLUICE_WRITE, &write.graph, &err));
+    ASSERT_OK(sluice_report_waits(write.graph, keep_report, &write, &err));
+    ASSERT_OK(sluice_transaction_begin(graph, NULL, NULL, &transaction, &err));
+    ASSERT_OK(sluice_query(graph, "CREATE ()", NULL, OPTIONS(.transaction = transaction), &result, &err));
+    sluice_set_log(keep_logged_pid, &write, SLUICE_LEVEL_WARN);
+    assert_int_equal(pthread_create(&thread, NULL, write_until_reported, &write), 0);
+    assert_int_equal(pthread_join(thread, NULL), 0);
+    sluice_set_log(NULL, NULL, SLUICE_LEVEL_WARN);
+    assert_int_equal(write.status, SLUICE_CANCELLED);
+    assert_non_null(strstr(write.text, "waiting for an open transaction"));
+    assert_int_equal(write.logged_pid, getpid());
+    sluice_result_close(result);
+    sluice_transaction_close(transaction);
+    sluice_close(write.graph);
+    sluice_close(graph);
+}
+
 static void misuse_is_refused(void **state)
 {
     const lib_fixture *fixture = *state;
@@ -144,11 +212,9 @@ int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, lib_fixture_make, lib_fixture_free)
     const struct CMUnitTest tests[] = {
-        TEST(a_write_has_rows_a_summary_and_a_receipt),
-        TEST(results_outlive_their_snapshot_and_graph),
-        TEST(a_transaction_is_invisible_until_it_commits),
-        TEST(a_cancelled_result_stays_failed),
-        TEST(misuse_is_refused),
+        TEST(a_write_has_rows_a_summary_and_a_receipt),        TEST(results_outlive_their_snapshot_and_graph),
+        TEST(a_transaction_is_invisible_until_it_commits),     TEST(a_cancelled_result_stays_failed),
+        TEST(a_wait_for_a_transaction_is_reported_and_logged), TEST(misuse_is_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

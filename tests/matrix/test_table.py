@@ -24,7 +24,8 @@ NO_COMMIT = {
 }
 # Functions of a graph's handle that make no commit. Those that change something only pass a request to an operation.
 NO_COMMIT_FUNCTIONS = """backup branch_create branch_delete branches checkpoint_create checkpoint_delete checkpoints
-    feed_open gc log parts_begin parts_run parts_stage share_streams snapshot_open transaction_begin""".split()
+    feed_open gc log parts_begin parts_run parts_stage report_waits share_streams snapshot_open
+    transaction_begin transaction_defer_unique""".split()
 
 
 def source(pattern: str) -> str:

@@ -1,17 +1,24 @@
 """Transactions in the single and queued modes, and writers that start together."""
 
+import json
+import logging.handlers
 import multiprocessing
 import os
+import queue
 import signal
 import subprocess
 from concurrent.futures import ThreadPoolExecutor, wait
+from datetime import UTC, datetime
+from unittest import mock
 
 import support.package  # noqa: F401
-from support.program import ProgramTest, main
+from support.program import TIMEOUT, ProgramTest, main
 
 import sluice
 
 INCREMENT = "MATCH (c:C) SET c.n = c.n + 1 RETURN c.n"
+SCHEMA = {"open": True, "nodes": {"P": {"key": "id", "properties": {"id": "int64"}}}}
+QUICK_NOTES = {"SLUICE_TEST_HOLDER_CHECK": "10"}
 
 
 class Admission(ProgramTest):
@@ -25,6 +32,10 @@ class Admission(ProgramTest):
             call(*arguments, **options)
         return caught.exception.code
 
+    def in_another_thread(self, call, *arguments, **options):
+        with ThreadPoolExecutor(1) as other:
+            return other.submit(call, *arguments, **options).result()
+
     def test_a_transaction_is_the_one_writer_from_its_first_write_to_its_end(self):
         for mode, refusal in (("single", "WRITER_BUSY"), ("queued", "LIVE_WRITER_CONTENTION")):
             graph = self.create(mode)
@@ -33,10 +44,9 @@ class Admission(ProgramTest):
                 tx.query("MATCH (c:C) RETURN count(c)")
                 before = graph.query(INCREMENT, timeout=60).single()[0]
                 self.assertEqual(tx.query(INCREMENT).single()[0], before + 1)
-                self.assertEqual(self.code(graph.query, INCREMENT, timeout=0.05), refusal)
-                self.assertEqual(self.code(graph.transaction().query, INCREMENT, timeout=0.05), refusal)
-                with ThreadPoolExecutor(1) as other:
-                    other.submit(end, tx).result()
+                for write in (graph.query, graph.transaction().query):
+                    self.assertEqual(self.in_another_thread(self.code, write, INCREMENT, timeout=0.05), refusal)
+                self.in_another_thread(end, tx)
             self.assertEqual(graph.query(INCREMENT, timeout=60).single()[0], 5)
 
     def test_a_changed_read_fails_the_first_write(self):
@@ -56,14 +66,101 @@ class Admission(ProgramTest):
         with ThreadPoolExecutor(6) as threads:
             self.assertEqual(sorted(threads.map(increment, range(40))), sorted([*range(1, 21)] * 2))
 
-    def test_a_thread_does_not_wait_for_ever_for_its_own_transaction(self):
-        graph = self.create("queued")
-        with graph.transaction() as tx:
-            tx.query(INCREMENT)
-            graph.query("CREATE (:D)")
-            with graph.transaction() as inner:
-                inner.query("CREATE (:D)")
-        self.assertEqual(graph.query("MATCH (c:C), (d:D) RETURN c.n, count(d)").all(), [(1, 2)])
+    def test_a_thread_writes_beside_its_own_transaction(self):
+        for mode in ("single", "queued"):
+            graph = self.enterContext(sluice.Graph.create(self.path(mode), SCHEMA, mode=mode))
+            graph.query("CREATE (:C {n: 0})")
+            graph.create_branch("b")
+            graph.query("CREATE (:P {id: 1})", branch="b")
+            with graph.transaction() as tx, sluice.Graph.open(self.path(mode)) as other_handle:
+                tx.query(INCREMENT)
+                graph.query("CREATE (:P {id: 2})")
+                graph.query("CREATE (:P {id: 3})", timeout=60)
+                other_handle.query("CREATE (:P {id: 4})")
+                graph.mutate([{"op": "insert", "node": "P", "set": {"id": 5}}])
+                graph.load({"P": {"id": [6]}})
+                graph.load({":P": {"id": [7]}})
+                other_handle.load({"P": {"id": [8]}}, workers=2)
+                sluice.import_graph(self.path(mode), {"P": {"id": [9]}}, workers=2)
+                with graph.transaction() as inner:
+                    inner.query("CREATE (:P {id: 10})", timeout=60)
+                graph.merge("b")
+                graph.optimize(workers=2)
+                self.in_another_thread(self.code, graph.query, INCREMENT, timeout=0.05)  # it still has admission
+            self.assertEqual(graph.query("MATCH (c:C), (p:P) RETURN c.n, count(p)").all(), [(1, 10)])
+
+    def test_a_write_beside_a_transaction_is_not_lost(self):
+        for mode in ("single", "queued"):
+            graph = self.create(mode)
+            with graph.transaction() as blind:
+                blind.query("MATCH (c:C) SET c.n = c.n + 10")
+                graph.query(INCREMENT, timeout=60)
+            informed = graph.transaction()
+            self.assertEqual(informed.query(INCREMENT).single()[0], 12)
+            graph.query(INCREMENT, timeout=60)
+            with self.assertRaises(sluice.SluiceError) as caught:
+                informed.commit()
+            self.assertEqual(caught.exception.code, "WRITE_CONFLICT")
+            self.assertIn("its own thread", caught.exception.hint)
+            self.assertEqual(self.in_another_thread(graph.query, INCREMENT, timeout=60).single()[0], 13)
+
+    def test_a_refusal_names_the_transaction(self):
+        for mode, refusal in (("single", "WRITER_BUSY"), ("queued", "LIVE_WRITER_CONTENTION")):
+            graph = self.create(mode)
+            graph.create_branch("draft")
+            before = datetime.now(UTC).replace(microsecond=0)
+            with graph.transaction(branch="draft") as tx, self.assertRaises(sluice.SluiceError) as caught:
+                tx.query(INCREMENT)
+                after = datetime.now(UTC)
+                self.in_another_thread(graph.query, INCREMENT, branch="draft", timeout=0.05)
+            error, since = caught.exception, caught.exception.details["holder_since"]
+            self.assertEqual((error.code, error.details["holder_pid"]), (refusal, os.getpid()))
+            self.assertTrue(before <= datetime.fromisoformat(since) <= after, since)
+            self.assertRegex(error.text, f'open transaction of process {os.getpid()} .*branch "draft" since {since}')
+            self.assertNotIn("draft", error.message)
+            self.assertIn("commit or roll back", error.hint)
+
+    def test_a_writer_that_is_no_transaction_is_not_called_one(self):
+        self.create("single")
+        self.write("c.csv", "n\n1\n")
+        load = self.start("load", "single", ":C=c.csv", env={"SLUICE_FAILPOINT": "prepare.after_plan=stop@1"})
+        stopped = self.stopped_process(load)
+        refused = self.finish(self.start("query", "single", INCREMENT))
+        os.kill(stopped, signal.SIGCONT)
+        self.assertEqual((self.finish(load).code, refused.code), (0, 3))
+        self.assertNotIn("transaction", refused.err)
+
+    def test_a_waiting_writer_names_the_transaction(self):
+        graph = self.enterContext(sluice.Graph.create(self.path("G"), SCHEMA, mode="queued"))
+        self.write("p.csv", "id\n1\n")
+        self.write("m", json.dumps({"op": "insert", "node": "P", "set": {"id": 2}}))
+        self.enterContext(mock.patch.dict(os.environ, QUICK_NOTES))
+        logged = queue.SimpleQueue()
+        self.enterContext(
+            mock.patch.object(logging.getLogger("sluice.waits"), "handlers", [logging.handlers.QueueHandler(logged)])
+        )
+        note = f'waiting for an open transaction of process {os.getpid()}.* branch "main" since 2.*; commit or'
+        for words in (("load", "G", "P=p.csv", "--workers", "2"), ("mutate", "G", "m"), ("query", "G", "CREATE ()")):
+            with graph.transaction() as tx:
+                tx.query("CREATE (:T)")
+                waiting = self.start(*words, env=QUICK_NOTES)
+                self.assertRegex(waiting.stderr.readline().decode(), note)
+            self.assertEqual(self.finish(waiting).code, 0)
+        for write in (
+            lambda: graph.query("CREATE (:P {id: 3})"),
+            lambda: graph.transaction().query("CREATE (:Discarded)"),
+            lambda: graph.load({"P": {"id": [4]}}),
+            lambda: graph.load({":P": {"id": [5]}}),
+            lambda: graph.load({"P": {"id": [6]}}, workers=2),
+        ):
+            with ThreadPoolExecutor(1) as other, graph.transaction() as tx:
+                tx.query("CREATE (:T)")
+                waiting = other.submit(write)
+                self.assertRegex(logged.get(timeout=TIMEOUT).getMessage(), note)
+            waiting.result()
+            while not logged.empty():  # repetitions
+                logged.get()
+        self.assertEqual(graph.count("P"), 6)
 
     def test_a_transaction_s_thread_waits_neither_for_workers_nor_for_a_thread_that_waits_for_it(self):
         schema = {"nodes": {"P": {"key": "id", "properties": {"id": "int64"}}}}
