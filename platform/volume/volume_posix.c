@@ -170,18 +170,20 @@ static sluice_status sync_dir(pf_volume *volume, const char *path, sluice_error 
 /* Opens a path for its attributes. The absence of one that is asked for repeatedly is cached. -1 and errno. */
 static int open_attributes(pf_posix_volume *volume, const char *path)
 {
-    pf_posix_names *names = &volume->names;
-    const uint64_t version = strcmp(names->absent, path) == 0 ? pf_posix_names_version(volume) : 0;
-    if (version != 0 && names->absent_version == version) {
+    pf_posix_absence *absence = pf_posix_names_find_absence(volume, path);
+    const uint64_t version = absence ? pf_posix_names_version(volume) : 0;
+    if (version != 0 && absence->version == version) {
         errno = ENOENT;
         return -1;
     }
     const bool watched = version != 0 && pf_posix_names_watch(volume, path);
     int fd = pf_posix_open_beneath(volume, path, O_PATH | O_NOFOLLOW);
-    if (fd < 0 && errno == ENOENT && strlen(path) < sizeof names->absent) {
-        memcpy(names->absent, path, strlen(path) + 1);
-        names->absent_version = watched ? version : 0;
-    }
+    if (fd >= 0 || errno != ENOENT)
+        return fd;
+    if (absence)
+        absence->version = watched ? version : 0;
+    else
+        pf_posix_names_add_absence(volume, path);
     return fd;
 }
 

@@ -18,6 +18,14 @@
 
 typedef struct pf_posix_file pf_posix_file;
 
+/* Each commit tests that two marker files are absent. The other entries keep occasional misses from evicting those. */
+#define PF_POSIX_ABSENCES 4u
+
+typedef struct pf_posix_absence {
+    char path[64];    /* that was not found; empty in an unused entry */
+    uint64_t version; /* of the names, in which that holds; 0: none */
+} pf_posix_absence;
+
 typedef struct pf_posix_names { /* volume_posix_names.c; zeroed at first */
     uint64_t version;           /* 0: nothing is cached, and `fd` is not open */
     uint64_t retired;           /* the last version of a closed `fd`: versions never repeat */
@@ -27,8 +35,8 @@ typedef struct pf_posix_names { /* volume_posix_names.c; zeroed at first */
     bool just_locked;        /* and the queue was not read since */
     int64_t shared_until_ns; /* so long its last read stands, */
     uint64_t changes;        /* unless the volume has itself changed more names than these */
-    char absent[64];         /* the last path that was not found, */
-    uint64_t absent_version; /* and the version in which that holds; 0: none */
+    pf_posix_absence absences[PF_POSIX_ABSENCES];
+    unsigned next_absence; /* the entry to replace */
 } pf_posix_names;
 
 typedef struct pf_posix_volume {
@@ -92,6 +100,10 @@ void pf_posix_fill_stat(const struct stat *from, pf_stat *ret_stat);
 uint64_t pf_posix_names_version(pf_posix_volume *volume);
 /* Call it after reading the version and before looking at the path. False: the answer must not be cached. */
 bool pf_posix_names_watch(const pf_posix_volume *volume, const char *path);
+/* The entry of a path that was recently not found, or NULL. */
+pf_posix_absence *pf_posix_names_find_absence(pf_posix_volume *volume, const char *path);
+/* Replaces the oldest entry with one for a path that has none, unless the path is too long. */
+void pf_posix_names_add_absence(pf_posix_volume *volume, const char *path);
 /* For each lock call: whether it tries to take a lock. */
 void pf_posix_names_note_lock(pf_posix_volume *volume, bool locked);
 void pf_posix_names_close(pf_posix_volume *volume);

@@ -5,11 +5,11 @@
  * inotify watches every directory on the way to such a path. The kernel queues its event before the call that changes a
  * name returns, so an empty queue proves that an earlier answer still holds. Any event expires all answers. So does
  * time, which bounds how long a mount inside the graph or a new hard link, which give no event here, goes unnoticed.
- * Without inotify
- * nothing is cached. The root's own path is never cached.
+ * Without inotify nothing is cached. The root's own path is never cached.
  */
 #include "platform/volume/volume_posix.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/inotify.h>
@@ -72,7 +72,8 @@ void pf_posix_names_note_lock(pf_posix_volume *volume, bool locked)
     volume->names.just_locked = locked;
 }
 
-/* From the root down, so that each directory is named by one that is already watched. */
+/* From the root down, so that each directory is named by one that is already watched. That one also reports when a
+ * missing directory appears. */
 bool pf_posix_names_watch(const pf_posix_volume *volume, const char *path)
 {
     char directory[PF_PATH_MAX + 32];
@@ -80,11 +81,32 @@ bool pf_posix_names_watch(const pf_posix_volume *volume, const char *path)
         (void)snprintf(directory, sizeof directory, "/proc/self/fd/%d/./%.*s", volume->root,
                        name == path ? 0 : (int)(name - path - 1), path);
         if (inotify_add_watch(volume->names.fd, directory, NAME_EVENTS) < 0)
-            return false;
+            return errno == ENOENT && name != path;
         if (!strchr(name, '/'))
             return true;
     }
     return false;
+}
+
+pf_posix_absence *pf_posix_names_find_absence(pf_posix_volume *volume, const char *path)
+{
+    pf_posix_absence *absences = volume->names.absences;
+    for (unsigned i = 0; i < PF_POSIX_ABSENCES && absences[i].path[0]; i++)
+        if (strcmp(absences[i].path, path) == 0)
+            return &absences[i];
+    return NULL;
+}
+
+void pf_posix_names_add_absence(pf_posix_volume *volume, const char *path)
+{
+    pf_posix_names *names = &volume->names;
+    pf_posix_absence *absence = &names->absences[names->next_absence];
+    const size_t length = strlen(path);
+    if (length == 0 || length >= sizeof absence->path)
+        return;
+    memcpy(absence->path, path, length + 1);
+    absence->version = 0;
+    names->next_absence = (names->next_absence + 1) % PF_POSIX_ABSENCES;
 }
 
 void pf_posix_names_close(pf_posix_volume *volume)

@@ -417,6 +417,7 @@ static void check_often(pf_volume *volume, pf_file *file)
     for (unsigned i = 0; i < 2000; i++) {
         ASSERT_OK(pf_file_check_identity(file, &err));
         assert_int_equal(pf_stat_path(volume, "a/b/absent", &stat, NULL), SLUICE_NOT_FOUND);
+        assert_int_equal(pf_stat_path(volume, "c/absent", &stat, NULL), SLUICE_NOT_FOUND);
     }
 }
 
@@ -441,6 +442,16 @@ static void a_busy_volume_notices_every_changed_name_at_once(void **state)
     assert_int_equal(mkdirat(root, "a/b/absent", 0700), 0);
     ASSERT_OK(pf_stat_path(volume, "a/b/absent", &stat, &err));
     assert_int_equal(unlinkat(root, "a/b/absent", AT_REMOVEDIR), 0);
+    check_often(volume, file);
+    assert_int_equal(mkdirat(root, "c", 0700), 0); /* a directory that could not be watched */
+    check_often(volume, file);
+    assert_int_equal(mkdirat(root, "c/absent", 0700), 0);
+    ASSERT_OK(pf_stat_path(volume, "c/absent", &stat, &err));
+    assert_int_equal(renameat(root, "c", root, "moved"), 0);
+    check_often(volume, file);
+    assert_int_equal(renameat(root, "moved", root, "c"), 0);
+    ASSERT_OK(pf_stat_path(volume, "c/absent", &stat, &err));
+    assert_int_equal(unlinkat(root, "c/absent", AT_REMOVEDIR), 0);
     check_often(volume, file);
     assert_int_equal(unlinkat(root, "a/b/file", 0), 0);
     ASSERT_FAILS(SLUICE_FENCED, pf_file_check_identity(file, &err));
