@@ -41,6 +41,7 @@ typedef struct co_guest {    /* a member's write, in the leader */
     uint64_t token, since;
     bool voidable; /* its epoch */
     bool blocked;  /* by a reservation */
+    struct co_guest *next_spare;
 } co_guest;
 
 typedef struct co_combiner { /* kept with the graph handle */
@@ -59,7 +60,8 @@ typedef struct co_combiner { /* kept with the graph handle */
     co_queue_offer offer; /* scratch */
     co_companion *companions;
     uint32_t companion_count;
-    lk_gates *gates; /* of the guests */
+    lk_gates *gates;  /* of the guests */
+    co_guest *spares; /* the memory of earlier guests, kept until the handle leaves the queue */
 } co_combiner;
 
 /* ---- member.c ---- */
@@ -77,8 +79,9 @@ co_stage_fn co_combine_plan;
 void co_guests_hold(co_run *run);
 /* co_group.publish, for the guests that are still offered. */
 sluice_status co_guests_publish(co_run *run, co_member *own, bool *ret_block, sluice_error *err);
-/* Frees the guests and releases their gates. Those without a reply keep waiting. */
+/* Drops the guests and releases their gates. Those without a reply keep waiting. */
 void co_guests_drop(co_combiner *combiner);
+void co_guests_free_spares(co_combiner *combiner);
 
 static inline co_combiner *co_combiner_of(const co_run *leader)
 {

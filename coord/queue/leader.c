@@ -31,12 +31,30 @@ static void decline(co_queue *queue, uint32_t slot, uint64_t token)
     co_queue_set_reply(queue, slot, (co_queue_reply){.token = token});
 }
 
-static void free_guest(co_guest *guest)
+/* Only its arena is initialized. NULL without memory. */
+static co_guest *take_spare(co_combiner *combiner)
+{
+    co_guest *guest = combiner->spares;
+    if (!guest)
+        return calloc(1, sizeof *guest);
+    combiner->spares = guest->next_spare;
+    return guest;
+}
+
+static void retire_guest(co_combiner *combiner, co_guest *guest)
 {
     guest->run.write.base = NULL; /* the leader's */
     co_run_drop_plan(&guest->run);
-    pf_arena_free(&guest->run.write.arena);
-    free(guest);
+    guest->next_spare = combiner->spares;
+    combiner->spares = guest;
+}
+
+void co_guests_free_spares(co_combiner *combiner)
+{
+    for (co_guest *guest; (guest = combiner->spares) != NULL; free(guest)) {
+        combiner->spares = guest->next_spare;
+        pf_arena_free(&guest->run.write.arena);
+    }
 }
 
 void co_guests_drop(co_combiner *combiner)
@@ -45,7 +63,7 @@ void co_guests_drop(co_combiner *combiner)
     combiner->gates = NULL;
     combiner->retried = 0;
     while (combiner->group.guest_count > 0)
-        free_guest(guest_at(combiner, --combiner->group.guest_count));
+        retire_guest(combiner, guest_at(combiner, --combiner->group.guest_count));
 }
 
 static bool is_new_operation(const co_run *run, const co_request *request)
@@ -63,13 +81,15 @@ static co_guest *plan_guest(const co_run *run, const co_request *request, const 
     co_combiner *combiner = co_combiner_of(run);
     PF_ASSERT(combiner->group.guest_count < CO_QUEUE_SLOTS);
     PF_ASSERT(since <= st_snapshot_view(run->write.base)->generation); /* queue invariant 4 */
-    co_guest *guest = is_new_operation(run, request) ? malloc(sizeof *guest) : NULL;
+    co_guest *guest = is_new_operation(run, request) ? take_spare(combiner) : NULL;
     if (!guest)
         return NULL;
+    const pf_arena arena = guest->run.write.arena;
     *guest = (co_guest){.run = {.write = {.graph = run->write.graph,
                                           .request = &guest->run.request,
                                           .executor = run->write.executor,
                                           .base = run->write.base,
+                                          .arena = arena,
                                           .row_records = run->write.row_records},
                                 .request = *request,
                                 .adapter = run->adapter,
@@ -80,7 +100,7 @@ static co_guest *plan_guest(const co_run *run, const co_request *request, const 
     guest->run.request.branch = run->request.branch;
     if (co_run_check_limits(&guest->run, NULL) != SLUICE_OK ||
         co_run_plan_guest(&guest->run, epoch, NULL) != SLUICE_OK || guest->run.write.delta.edit_count == 0) {
-        free_guest(guest);
+        retire_guest(combiner, guest);
         return NULL;
     }
     combiner->group.guests[combiner->group.guest_count++] = &guest->run;
@@ -232,7 +252,7 @@ static bool has_gate(const guest_needs *needs, const lk_gate_key *key)
 static sluice_status take_gates(co_run *run, guest_needs *needs, bool *ret_due, sluice_error *err)
 {
     co_combiner *combiner = co_combiner_of(run);
-    bool orphaned = false;
+    bool orphaned = false, reserved = false;
     for (uint32_t i = 0; i < combiner->group.guest_count; i++) {
         const co_run *guest = &guest_at(combiner, i)->run;
         for (uint32_t k = 0; k < guest->write.gate_count; k++)
@@ -244,9 +264,12 @@ static sluice_status take_gates(co_run *run, guest_needs *needs, bool *ret_due, 
         .incarnation = run->incarnation, .tables = needs->tables.items, .table_count = (uint32_t)needs->tables.count};
     PF_TRY(lk_gates_take(run->locks, NULL, needs->gates.items, (uint32_t)needs->gates.count, &run->request.operation,
                          PF_AT_ONCE, &combiner->gates, &orphaned, err));
+    PF_TRY(co_reservation_may_block(run, &reserved, err));
     for (uint32_t i = 0; i < combiner->group.guest_count; i++) {
         co_guest *guest = guest_at(combiner, i);
-        PF_TRY(co_reservation_blocks(run, &guest->run.write, &guest->blocked, err));
+        guest->blocked = false;
+        if (reserved)
+            PF_TRY(co_reservation_blocks(run, &guest->run.write, &guest->blocked, err));
     }
     return co_recovery_is_due(run->write.graph, &overlap, ret_due, err);
 }

@@ -31,6 +31,7 @@ static void release_combiner(void *data)
     co_combiner *combiner = data;
     co_queue_close(&combiner->queue);
     co_ripening_drop(&combiner->group.ripening);
+    co_guests_free_spares(combiner);
     free(combiner);
 }
 
@@ -38,6 +39,7 @@ static void detach(co_combiner *combiner)
 {
     co_queue_close(&combiner->queue);
     co_ripening_drop(&combiner->group.ripening);
+    co_guests_free_spares(combiner);
     combiner->incarnation = 0;
     combiner->lone_rounds = 0;
     combiner->doubts = LEASE_MISSES_MAX; /* a command that writes once must not leave a lease behind */
@@ -214,10 +216,10 @@ static void resign(co_run *run)
     const uint32_t woken = combiner->group.guest_count;
     const int64_t lease_ns = LEASE_NS + (woken > 4 ? woken - 4 : 0) * LEASE_MEMBER_NS;
     bool returns = run->yields || (combiner->lone_rounds < LEASE_MISSES_MAX && combiner->doubts < LEASE_MISSES_MAX);
-    if (co_queue_resign(&combiner->queue, returns ? pf_monotonic_ns() + lease_ns : 0, NULL) != SLUICE_OK ||
-        combiner->lone_rounds > LONE_ROUNDS_MAX)
-        detach(combiner);
+    const sluice_status status = co_queue_resign(&combiner->queue, returns ? pf_monotonic_ns() + lease_ns : 0, NULL);
     co_guests_drop(combiner);
+    if (status != SLUICE_OK || combiner->lone_rounds > LONE_ROUNDS_MAX)
+        detach(combiner);
 }
 
 static void lead(co_run *run, co_combiner *combiner)

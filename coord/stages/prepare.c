@@ -254,6 +254,21 @@ sluice_status co_stage_prepare(co_run *run, sluice_error *err)
 
 /* ---- sealing a plan that has something to publish ---- */
 
+/* Adds the table unless it is listed. Only tables after the first few are in `later`, so most plans allocate no map. */
+static sluice_status add_table(co_run *run, pf_number_map *later, uint64_t table, sluice_error *err)
+{
+    enum { FEW = 8 };
+    for (uint32_t i = 0; i < run->table_count && i < FEW; i++)
+        if (run->tables[i] == table)
+            return SLUICE_OK;
+    if (pf_number_map_find(later, table) != PF_NO_POSITION)
+        return SLUICE_OK;
+    if (run->table_count >= FEW)
+        PF_TRY(pf_number_map_add(later, table, run->table_count, err));
+    run->tables[run->table_count++] = table;
+    return SLUICE_OK;
+}
+
 /* The tables that the plan writes or read: what an intent of it overlaps. */
 static sluice_status collect_tables(co_run *run, sluice_error *err)
 {
@@ -261,7 +276,7 @@ static sluice_status collect_tables(co_run *run, sluice_error *err)
     const co_read_set *reads = &run->write.reads;
     size_t room = (size_t)delta->edit_count + reads->count + run->write.gate_count + 1;
     PF_TRY(PF_ARENA_NEW(&run->write.arena, run->tables, room, err));
-    pf_number_map known = {0};
+    pf_number_map later = {0};
     sluice_status status = SLUICE_OK;
     for (size_t i = 0; i < room - 1 && status == SLUICE_OK; i++) {
         uint64_t table = i < delta->edit_count ? delta->edits[i].edit.table
@@ -269,11 +284,9 @@ static sluice_status collect_tables(co_run *run, sluice_error *err)
                              ? reads->reads[i - delta->edit_count].set.table
                              : run->write.gates[i - delta->edit_count - reads->count].table;
         if (table)
-            status = pf_number_map_add(&known, table, 0, err);
-        if (known.count > run->table_count)
-            run->tables[run->table_count++] = table;
+            status = add_table(run, &later, table, err);
     }
-    pf_number_map_free(&known);
+    pf_number_map_free(&later);
     return status;
 }
 

@@ -190,19 +190,26 @@ sluice_status co_reservation_await(co_run *run, sluice_error *err)
     return await_scopes(run, &changes, add_changes(&changes, &run->write.delta, err), err);
 }
 
-sluice_status co_reservation_blocks(co_run *run, const co_write *write, bool *ret_blocks, sluice_error *err)
+sluice_status co_reservation_may_block(co_run *run, bool *ret_may, sluice_error *err)
 {
     const co_reservations *store = run->target.reservations;
+    *ret_may = false;
+    if (!store || run->reservation.held || pf_test_switch("SLUICE_NO_RESERVATIONS", 0))
+        return SLUICE_OK;
+    return store->test(run, NULL, ret_may, err);
+}
+
+sluice_status co_reservation_blocks(co_run *run, const co_write *write, bool *ret_blocks, sluice_error *err)
+{
     co_scopes changes = {0};
     *ret_blocks = false;
-    if (!store || run->reservation.held || write->request->once || pf_test_switch("SLUICE_NO_RESERVATIONS", 0))
-        return SLUICE_OK;
-    PF_TRY(store->test(run, NULL, ret_blocks, err));
+    if (!write->request->once)
+        PF_TRY(co_reservation_may_block(run, ret_blocks, err));
     if (!*ret_blocks)
         return SLUICE_OK;
     sluice_status status = add_changes(&changes, &write->delta, err);
     if (status == SLUICE_OK)
-        status = store->test(run, &changes, ret_blocks, err);
+        status = run->target.reservations->test(run, &changes, ret_blocks, err);
     PF_ARRAY_FREE(&changes);
     return status;
 }
@@ -269,11 +276,15 @@ sluice_status co_reservation_at_barrier(co_run *run, sluice_error *err)
     if (own->at == CO_RESERVE_AT_BARRIER)
         return take(run, err);
     release(run);
-    if (!run->target.reservations)
+    return run->target.reservations && run->request.once ? await_tables(run, err) : SLUICE_OK;
+}
+
+/* The holder may commit and leave between this run's pin and its gates. */
+sluice_status co_reservation_before_pin(co_run *run, sluice_error *err)
+{
+    co_reservation *own = &run->reservation;
+    if (own->at == CO_RESERVE_AT_BARRIER || !run->target.reservations || run->request.once)
         return SLUICE_OK;
-    if (run->request.once)
-        return await_tables(run, err);
-    /* The holder may commit and leave between this run's pin and its gates. */
     return run->target.reservations->test(run, NULL, &own->deferred, err);
 }
 

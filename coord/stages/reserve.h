@@ -43,8 +43,12 @@ co_stage_fn co_reservation_plan;
 bool co_reservation_is_exhausted(const co_run *run);
 /* Stage A, before recovery and the pin: takes the planned reservation. */
 co_stage_fn co_reservation_at_barrier;
+/* The end of stage A: a run that finds any reservation counts as deferred. */
+co_stage_fn co_reservation_before_pin;
 /* Stage C, before the gates: takes the reservation that was planned only for the commit. */
 co_stage_fn co_reservation_at_gates;
+/* Under the gates. False if no plan that they cover has to wait, so that a leader need not ask for each guest. */
+sluice_status co_reservation_may_block(co_run *run, bool *ret_may, sluice_error *err);
 /* Must the sealed plan of `write`, which is the run or one of its guests, wait? */
 sluice_status co_reservation_blocks(co_run *run, const co_write *write, bool *ret_blocks, sluice_error *err);
 /* Waits until it need not. LIVE_WRITER_CONTENTION, with the reason RESERVED, only at a deadline that the caller has
