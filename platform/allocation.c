@@ -95,20 +95,18 @@ static void *resize(void *block, size_t size)
         return realloc(block, size);
     if (!moved && !(moved = malloc(size)))
         return NULL;
-    if (block) {
-        before = before > 0 ? before : malloc_usable_size(block);
-        memcpy(moved, block, before < size ? before : size);
-    }
+    before = before > 0 ? before : malloc_usable_size(block);
+    memcpy(moved, block, before < size ? before : size);
     pf_free(block);
     return moved;
 }
 
 void *pf_realloc(void *block, size_t size)
 {
+    if (!block) /* jemalloc's realloc has no fast path */
+        return pf_malloc(size);
     if (!by_program())
         return resize(block, size);
-    if (!block)
-        return take(size, _Alignof(max_align_t));
     void *larger = given.reallocate(given.context, block, size > 0 ? size : 1);
     return larger ? larger : no_memory();
 }
@@ -167,12 +165,14 @@ int pf_asprintf(char **ret_text, const char *fmt, ...)
 
 void pf_free(void *block)
 {
+    if (!block) /* common, and slow in jemalloc */
+        return;
     if (pf_spilled_blocks > 0 && pf_spill_free(block))
         return;
-    if (!given.allocate)
-        free(block);
-    else if (block)
+    if (given.allocate)
         given.release(given.context, block);
+    else
+        free(block);
 }
 
 char *pf_adopt_text(char *text)

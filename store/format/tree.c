@@ -44,22 +44,29 @@ static sluice_status arena_take(st_tree *tree, size_t size, void **ret_memory, s
     return SLUICE_OK;
 }
 
+static sluice_status copy_text(st_tree *tree, const void *text, size_t length, const char **ret_text, sluice_error *err)
+{
+    void *memory = NULL;
+    PF_TRY(arena_take(tree, length + 1, &memory, err));
+    if (length > 0)
+        memcpy(memory, text, length);
+    *ret_text = memory;
+    return SLUICE_OK;
+}
+
 /* A zero-terminated copy of a token's text, decoded. */
 static sluice_status keep_text(st_tree *tree, const st_token *token, const char **ret_text, size_t *ret_length,
                                sluice_error *err)
 {
+    if (!token->escaped) {
+        *ret_length = token->length;
+        return copy_text(tree, token->text, token->length, ret_text, err);
+    }
     pf_buffer decoded = {0};
-    void *memory = NULL;
-    sluice_status status = SLUICE_OK;
-    if (token->escaped)
-        PF_GOTO(status, done, st_token_decode(token, &decoded, err));
-    const void *from = token->escaped ? (const void *)decoded.data : token->text;
-    *ret_length = token->escaped ? decoded.length : token->length;
-    PF_GOTO(status, done, arena_take(tree, *ret_length + 1, &memory, err));
-    if (*ret_length > 0)
-        memcpy(memory, from, *ret_length);
-    *ret_text = memory;
-done:
+    sluice_status status = st_token_decode(token, &decoded, err);
+    *ret_length = decoded.length;
+    if (status == SLUICE_OK)
+        status = copy_text(tree, decoded.data, decoded.length, ret_text, err);
     pf_buffer_free(&decoded);
     return status;
 }
