@@ -27,6 +27,7 @@
 #include "coord/files/roots.h"
 #include "locks/held.h"
 #include "platform/check.h"
+#include "platform/sabotage.h"
 #include "platform/volume/parking.h"
 #include "store/bucket/bucket.h"
 #include "store/graph/features.h"
@@ -376,7 +377,7 @@ static sluice_status begin_again(co_backup_job *job, sluice_error *err)
         return pf_fail(err, SLUICE_WRITER_BUSY, "another backup into this directory was just interrupted");
     PF_TRY(contention_is_busy(cut_folder(job, err), err));
     PF_TRY(co_backup_lock_branches(job, err));
-    PF_TRY(check_continues(job, err));
+    PF_TRY(PF_SABOTAGE(diverged_backup_overwritten) ? SLUICE_OK : check_continues(job, err));
     PF_TRY(st_term_raise(job->to, co_backup_term(&job->hooks), err));
     PF_TRY(pf_is_there(job->to, ST_BACKUP_NEW, &there, err));
     if (there)
@@ -431,7 +432,7 @@ static sluice_status run(co_backup_job *job, sluice_error *err)
         PF_TRY(st_format_raise(job->to, format, err));
     PF_TRY(co_backup_copy_files(job, err));
     PF_TRY(co_backup_copy_logs(job, err));
-    PF_TRY(co_backup_check(job, err));
+    PF_TRY(PF_SABOTAGE(backup_not_verified) ? SLUICE_OK : co_backup_check(job, err));
     if (job->report->first && job->hooks.owner.run)
         PF_TRY(job->hooks.owner.run(job->hooks.owner.context, err));
     return co_backup_commit(job, format, err);

@@ -10,6 +10,7 @@
  */
 #include "coord/backup/backup_job.h"
 #include "platform/check.h"
+#include "platform/sabotage.h"
 #include "store/bucket/bucket.h"
 #include "store/bucket/upload.h"
 #include "store/read/snapshot.h"
@@ -349,7 +350,7 @@ static sluice_status copy_objects(co_backup_job *job, sluice_error *err)
     PF_TRY(find_missing(job, &files, &bytes, err));
     PF_TRY(run_in_pool(job, bytes, &ran, err));
     PF_TRY(ran ? count_copied(job, files, bytes, err) : copy_share(job, err));
-    return sync_folders(job, err);
+    return PF_SABOTAGE(backup_names_not_synced) ? SLUICE_OK : sync_folders(job, err);
 }
 
 /* Tables of which nothing was ever written have folders too. */

@@ -8,6 +8,7 @@
  * which the next run removes.
  */
 #include "coord/gc/gc_job.h"
+#include "platform/sabotage.h"
 #include "store/bucket/bucket.h"
 #include "store/edges/topology.h"
 #include "store/format/document.h"
@@ -114,7 +115,7 @@ static sluice_status collect(collection *all, sluice_error *err)
             needed = st_index_is_being_written(gc->volume, file->path);
         else if (all->declared[i])
             PF_TRY(has_fragment(gc, file->path, &needed, err));
-        if (!needed)
+        if (!needed && !(all->declared[i] && PF_SABOTAGE(index_file_outlives_fragment)))
             PF_TRY(remove_file(gc, file, err));
         if (!all->declared[i])
             remove_folders(gc, file->path);

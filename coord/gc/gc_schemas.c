@@ -17,6 +17,7 @@
 #include "platform/array.h"
 #include "platform/bytes.h"
 #include "platform/failpoint.h"
+#include "platform/sabotage.h"
 #include "store/bucket/bucket.h"
 #include "store/graph/format.h"
 #include "store/schema/files.h"
@@ -129,7 +130,7 @@ static sluice_status run_steps(sweep *all, sluice_status (*mark_newer)(gc_job *,
     bool armed = false, unknown = false;
     if (!st_is_bucket(all->gc->volume))
         PF_TRY(co_recovery_scopes(all->gc->graph, note_intent, &armed, &unknown, err));
-    if (armed || unknown)
+    if ((armed && !PF_SABOTAGE(schema_of_intent_collected)) || unknown)
         return SLUICE_OK;
     PF_TRY(mark_newer(all->gc, err));
     PF_TRY(find_garbage(all, err));

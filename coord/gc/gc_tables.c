@@ -13,6 +13,7 @@
  */
 #include "coord/gc/gc_job.h"
 #include "platform/array.h"
+#include "platform/sabotage.h"
 #include "store/fragment/table_files.h"
 #include "store/graph/format.h"
 #include "store/schema/files.h"
@@ -117,7 +118,7 @@ static sluice_status remove_unused(sweep *all, sluice_error *err)
         for (size_t i = first; i < end; i++)
             PF_TRY(st_table_directories_remove(gc->volume, all->tables.items[i], err));
         PF_TRY(st_ref_list(gc->graph, note_pins, all, err));
-        for (size_t i = first; i < end && all->is_busy; i++)
+        for (size_t i = first; i < end && all->is_busy && !PF_SABOTAGE(writer_loses_directories); i++)
             PF_TRY(st_table_directories_make(gc->volume, all->tables.items[i], err));
     }
     return SLUICE_OK;

@@ -17,6 +17,7 @@
 #include "ops/document.h"
 #include "ops/table.h"
 #include "platform/reason.h"
+#include "platform/sabotage.h"
 #include "store/feed/cursor.h"
 #include "store/value/scalar.h"
 #include <string.h>
@@ -118,7 +119,8 @@ static sluice_status check_all(const host_token *token, bool writes, sluice_erro
 
 static sluice_status check_name(const host_token *token, const char *name, bool writes, sluice_error *err)
 {
-    if (allows(token->branches, name) && (!writes || allows(token->write_branches, name)))
+    if (allows(token->branches, name) &&
+        (!writes || allows(token->write_branches, name) || PF_SABOTAGE(write_limit_ignored)))
         return SLUICE_OK;
     pf_fail_private(err, SLUICE_PERMISSION,
                     writes ? "the token may not write this branch or checkpoint"
@@ -212,7 +214,7 @@ sluice_status host_authorize(const host_token *token, const op_call *call, sluic
     const op_def *op = call->op;
     bool writes = op->traits & OP_WRITES;
     bool bounded = op == &op_branch_list_def || op == &op_checkpoint_list_def; /* names are no secret */
-    PF_TRY(host_check_role(token->role, host_role_of(op), err));
+    PF_TRY(PF_SABOTAGE(role_not_checked) ? SLUICE_OK : host_check_role(token->role, host_role_of(op), err));
     if (!host_token_is_limited(token))
         return SLUICE_OK;
     for (uint32_t i = 0; op->fields[i].name; i++) {

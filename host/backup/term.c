@@ -17,6 +17,7 @@
 #include "host/backup/archive.h"
 #include "host/disk/entry.h"
 #include "platform/failpoint.h"
+#include "platform/sabotage.h"
 
 #define FORMAT       "sluice-host-term/1"
 #define STANDING     "term"
@@ -153,7 +154,7 @@ sluice_status host_term_resume(host_transfer *transfer, sluice_error *err)
     transfer->lost_head = was_owner && !archive->configuration;
     if (archive->headless)
         PF_TRY(host_archive_check_remains(archive, was_owner ? standing.owner.term : 0, err));
-    if (archive->owner.term && !host_standing_owns(&standing, &archive->owner)) {
+    if (archive->owner.term && !host_standing_owns(&standing, &archive->owner) && !PF_SABOTAGE(newer_term_ignored)) {
         if (transfer->catalog && !elsewhere)
             PF_TRY(host_term_fence(transfer, err));
         return host_fail_taken_over(archive->owner.term, err);

@@ -4,6 +4,7 @@
 #include "ops/operation.h"
 #include "ops/table.h"
 #include "ops/write/inputs.h"
+#include "platform/sabotage.h"
 #include "platform/volume/allowance.h"
 #include "platform/volume/disk_usage.h"
 #include <string.h>
@@ -92,7 +93,8 @@ sluice_status host_quota_admit(host_account *account, uint64_t quota, op_call *c
     bool admitted = used < allowance.limit;
     if (op == &op_optimize_def) /* it holds the old files, the new ones and its sorted runs at once */
         allowance.limit *= 2;
-    pf_allowance_set(&allowance);
+    if (!PF_SABOTAGE(quota_checked_only_at_start))
+        pf_allowance_set(&allowance);
     if (admitted)
         return SLUICE_OK;
     pf_fail(err, SLUICE_QUOTA, "the graph uses %llu bytes of disk, but its quota is %llu", (unsigned long long)used,

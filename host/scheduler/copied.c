@@ -17,6 +17,7 @@
 #include "host/scheduler/scheduler.h"
 #include "ops/waiting.h"
 #include "platform/check.h"
+#include "platform/sabotage.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -189,7 +190,7 @@ void host_job_conclude(host_server *host, host_job *job)
         hold->awaited = UINT64_MAX;
     } else if (writes && host->role != HOST_STANDBY && depends_on_copy(job)) {
         host_copy_changed(job->graph);
-        if (hold->on)
+        if (hold->on && !PF_SABOTAGE(copy_not_awaited))
             copy->awaited = hold->awaited = copy->changes;
     }
     job->state = HOST_COPYING;

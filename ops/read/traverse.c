@@ -12,6 +12,7 @@
 #include "platform/files/spill.h"
 #include "platform/process/terminal.h"
 #include "platform/reason.h"
+#include "platform/sabotage.h"
 #include "query/value/convert.h"
 #include "store/feed/row_json.h"
 #include "store/labels/element_text.h"
@@ -377,7 +378,8 @@ static sluice_status report_hop(void *context, const st_hop *hop, sluice_error *
 static sluice_status check_cancelled(void *context, sluice_error *err)
 {
     const listing *list = context;
-    if (!list->seconds || (uint64_t)(pf_monotonic_ns() - list->started_ns) / 1000000000 < list->seconds)
+    if (PF_SABOTAGE(path_timeout_ignored) || !list->seconds ||
+        (uint64_t)(pf_monotonic_ns() - list->started_ns) / 1000000000 < list->seconds)
         return op_check_cancelled(list->call, err);
     pf_fail(err, SLUICE_TIMEOUT, "the search exceeded its time limit");
     pf_hint(err, "raise --timeout, or follow fewer types with --edge");

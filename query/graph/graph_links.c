@@ -71,6 +71,8 @@ static sluice_status record(qy_graph *graph, const qy_table *edges, uint32_t end
         PF_TRY(qy_note_row(graph, qy_row(edges, graph->links.items[i].edge), QY_PROBE_PRESENT, err));
         PF_TRY(qy_graph_step(graph, err));
     }
+    if (PF_SABOTAGE(new_edges_not_watched))
+        return SLUICE_OK;
     return qy_note_row(graph, qy_row(edges->ends[end].nodes, node), QY_PROBE_EDGES, err);
 }
 

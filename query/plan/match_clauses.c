@@ -7,6 +7,7 @@
  * later condition joins a shortest path, whose own conditions decide which path is the shortest.
  */
 #include "platform/check.h"
+#include "platform/sabotage.h"
 #include "platform/test_switch.h"
 #include "query/plan/match.h"
 
@@ -152,11 +153,12 @@ static sluice_status look_ahead(matcher *m)
 {
     for (qy_clause *const *each = m->rest; each < m->end && each - m->rest < LOOKAHEAD; each++) {
         const qy_clause *clause = *each;
-        if (clause->kind > QY_C_WITH || clause->skip || clause->limit)
+        if (clause->kind > QY_C_WITH || clause->skip || (clause->limit && !PF_SABOTAGE(filter_moved_before_limit)))
             break;
         if (clause->kind == QY_C_WITH && clause->where)
             PF_TRY(copy_comparisons(m, each, clause->where));
-        for (size_t i = 0; !clause->optional && i < clause->conditions.count; i++)
+        for (size_t i = 0; (!clause->optional || PF_SABOTAGE(optional_filter_moved)) && i < clause->conditions.count;
+             i++)
             PF_TRY(copy_comparisons(m, each, clause->conditions.items[i]));
     }
     return SLUICE_OK;

@@ -1,6 +1,7 @@
 /*
  * The elements of a pattern, the access paths that its conditions offer for each, and their selectivities (match.h).
  */
+#include "platform/sabotage.h"
 #include "platform/test_switch.h"
 #include "query/graph/graph_statistics.h"
 #include "query/plan/match.h"
@@ -139,7 +140,7 @@ static sluice_status add_test(matcher *m, uint32_t slot, qy_expr *left, uint8_t 
             qy_expr_reads(value, slot, slot + 1))
             continue;
         PF_TRY(qy_expr_new(m->arena, QY_X_BINARY, subject, value, &test, m->err));
-        test->variant = side ? mirrored[op] : op;
+        test->variant = side && !PF_SABOTAGE(comparison_not_mirrored) ? mirrored[op] : op;
         return QY_PUSH(m, &parent->args, test);
     }
     return SLUICE_OK;

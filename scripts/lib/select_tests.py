@@ -19,6 +19,7 @@ UNNAMED = {
     "load.test_load_crash_early": "area_load",
     "matrix": "matrix_(driver|library)",
     "measure.test_bench": "bench_(commits|kinds|gate|statements)",
+    "sabotage.test_feature_defects": "sabotage_(command|library|test_backup|test_topology)",
     "sabotage.test_sabotage": "sabotage_test_.*",
     "statements.test_topology_reads": "area_statements",
 }

@@ -11,6 +11,7 @@ import sys
 import tempfile
 import unittest
 
+from sabotage.test_feature_defects import CATCHERS
 from support.layers import MODULES
 from support.program import seed_of_run
 
@@ -172,7 +173,7 @@ class Defects(unittest.TestCase):
                     if name.endswith(".c"):
                         with open(os.path.join(path, name), encoding="utf-8") as file:
                             planted |= set(re.findall(r"PF_SABOTAGE\((\w+)\)", file.read()))
-        self.assertEqual(planted, set(DEFECTS))
+        self.assertEqual(planted, {*DEFECTS, *CATCHERS})
 
 
 if __name__ == "__main__":

@@ -68,6 +68,22 @@ class FirstSteps(ManagedTest):
             self.assertIn("not known yet", result._repr_html_())
         self.end()
 
+    def test_a_search_for_a_path_ends_at_its_timeout(self) -> None:
+        self.manage()
+        self.operator.create("a", open=True)
+        token = self.operator.grant("a", "app", role="admin")["token"]
+        with sluice.connect(self.url("a"), token=token) as graph:
+            sluice.import_graph(graph, {"A": [{"id": 1}, {"id": 2}]})
+            graph.query("MATCH (a:A {id: 1}), (b:A {id: 2}) CREATE (a)-[:R {w: 1}]->(b)")
+        self.end()
+        self.restart("read.before_pin=sleep:1000@*")  # so each search takes at least a second
+        with sluice.connect(self.url("a"), token=token) as graph, graph.snapshot() as snapshot:
+            for weight in (None, "w"):
+                error = self.fails("TIMEOUT", snapshot.shortest_path, "A", 1, "A", 2, weight=weight, timeout=0.5)
+                self.assertIn("the search exceeded its time limit", str(error))
+            self.assertEqual(len(snapshot.shortest_path("A", 1, "A", 2, timeout=3600)), 2)
+        self.end()
+
     def test_imports_can_be_open(self) -> None:
         self.write("A.csv", "id,name\n1,x\n")
         self.write("B.csv", "id,size\n7,3\n")

@@ -2,6 +2,7 @@
  * A topology gives the edges that lookups by key give, in the same order: after any commit, at any past state, from its
  * file, and after a crash while that is stored.
  */
+#include "platform/failpoint.h"
 #include "statement_fixture.h"
 #include "store/index/files.h"
 #include "tests/support/seeds.h"
@@ -125,25 +126,52 @@ static void a_power_loss_while_it_is_stored_changes_no_answer(void **state)
     pf_sim_disk_free(origin);
 }
 
-static void a_transaction_conflicts_with_a_change_of_the_edges_that_it_listed(void **state)
+#define COUNT_EDGES "MATCH (:P {n: 1})-[:E]->() RETURN count(*)"
+
+static void add_edge(st_graph *rival)
+{
+    write_with(rival, "MATCH (a:P {n: 1}), (b:P {n: 2}) CREATE (a)-[:E {w: $r}]->(b)", 1);
+}
+
+static void add_edge_after_plan(void *rival, pf_failpoint point)
+{
+    if (point != PF_FP_PREPARE_AFTER_PLAN)
+        return;
+    pf_failpoints_watch(NULL, NULL);
+    add_edge(rival);
+}
+
+static void expect_conflict(bool after_plan)
 {
     sluice_error err = {0};
     co_query_options options = {0};
     co_receipt receipt;
     pf_sim_disk *disk = linked_disk(schemas[0]);
-    st_graph *graph = statement_open(disk);
-    (void)state;
+    st_graph *graph = statement_open(disk), *rival = statement_open(disk);
     ASSERT_OK(co_transaction_begin(graph, NULL, NULL, &options.transaction, &err));
     (void)expect_rows(graph, "MATCH (:P {n: 1})-[:E]->() WITH count(*) AS c CREATE (:Q {n: c, s: ''}) RETURN c",
                       &options, "[19]");
-    write_with(graph, LINK("0"), 1);
-    (void)expect_rows(graph, "MATCH (:P {n: 1})-[:E]->() RETURN count(*)", NULL, "[20]");
-    (void)expect_rows(graph, "MATCH (:P {n: 1})-[:E]->() RETURN count(*)", &options, "[19]");
-    assert_int_equal(co_transaction_commit(options.transaction, &(co_commit_options){0}, &receipt, &err),
-                     SLUICE_WRITE_CONFLICT);
+    assert_int_equal(stored_files(graph), 1); /* so the edges came from a topology */
+    if (after_plan)
+        pf_failpoints_watch(add_edge_after_plan, rival);
+    else
+        add_edge(graph);
+    (void)expect_rows(graph, COUNT_EDGES, &options, "[19]");
+    ASSERT_FAILS(SLUICE_WRITE_CONFLICT,
+                 co_transaction_commit(options.transaction, &(co_commit_options){0}, &receipt, &err));
     co_transaction_close(options.transaction);
+    (void)expect_rows(graph, COUNT_EDGES, NULL, "[20]");
+    st_graph_close(rival);
     st_graph_close(graph);
     pf_sim_disk_free(disk);
+}
+
+/* A commit that finds the head moved runs its statements again. Only the read set shows a change after its plan. */
+static void a_transaction_conflicts_with_a_change_of_the_edges_that_it_listed(void **state)
+{
+    (void)state;
+    expect_conflict(false);
+    expect_conflict(true);
 }
 
 int main(void)

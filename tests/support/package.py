@@ -12,7 +12,8 @@ import sys
 from support.program import NO_LEAK_CHECK, SANITIZED
 
 SOURCE = os.path.join(os.environ["SLUICE_SOURCE_DIR"], "python")
-LIBRARY = os.environ["SLUICE_LIBRARY"] = os.path.join(os.environ["SLUICE_BUILD_DIR"], "libsluice.so")
+ORDINARY = os.path.join(os.environ["SLUICE_BUILD_DIR"], "libsluice.so")
+LIBRARY = os.environ["SLUICE_LIBRARY"] = os.environ.get("SLUICE_TEST_LIBRARY", ORDINARY)  # see tests/sabotage
 sys.path.insert(0, SOURCE)
 
 if SANITIZED and "libasan" not in os.environ.get("LD_PRELOAD", ""):

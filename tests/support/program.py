@@ -137,7 +137,8 @@ class ProgramTest(unittest.TestCase):
         base = os.environ.get("SLUICE_TEST_DIR") or os.environ.get("SLUICE_BUILD_DIR") or os.getcwd()
         self.folder = os.path.realpath(tempfile.mkdtemp(prefix="sluice-cli-", dir=base))
         self.addCleanup(shutil.rmtree, self.folder, ignore_errors=True)
-        self.environment = {k: v for k, v in os.environ.items() if not k.startswith(("SLUICE_F", "SLUICE_W", "SLUICE_S"))}
+        self.environment = {k: v for k, v in os.environ.items() if not k.startswith(("SLUICE_F", "SLUICE_W", "SLUICE_S"))
+                            or k == "SLUICE_SABOTAGE"}
         self.environment.update(NO_COLOR="1", LC_ALL="C.UTF-8", TZ="UTC")
         self.no_leaks = {"ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":detect_leaks=0"}
         if not self.leaks:
