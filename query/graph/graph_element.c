@@ -1,7 +1,9 @@
 /*
  * Reading one node or relationship: its properties, labels, endpoints and ids (query/graph/graph.h).
  */
+#include "query/graph/graph_identity.h"
 #include "query/graph/graph_impl.h"
+#include "store/format/mix.h"
 #include "store/read/key_text.h"
 
 bool qy_graph_is_deleted(qy_graph *graph, qy_ref element)
@@ -161,5 +163,21 @@ sluice_status qy_graph_id(qy_graph *graph, qy_ref element, int64_t *ret_id, slui
     graph->text.length = 0;
     PF_TRY(format_id(graph, element, &graph->text, err));
     *ret_id = (int64_t)(pf_xxh64_of(graph->text.data, graph->text.length) >> 1);
+    return SLUICE_OK;
+}
+
+sluice_status qy_graph_identity(qy_graph *graph, qy_ref element, uint64_t *ret_hash, sluice_error *err)
+{
+    const qy_table *table = qy_table_of(graph, element);
+    uint64_t within_table = element.id;
+    if (!(element.id & QY_NEW_ROW) && qy_is_keyless(table->type)) {
+        PF_TRY(st_reader_row_id(table->reader, (uint32_t)(element.id >> 32), (uint32_t)element.id, &within_table, err));
+    } else if (!(element.id & QY_NEW_ROW)) {
+        qy_key key;
+        key.count = 0;
+        PF_TRY(qy_key_add_row(graph, &key, element, err));
+        within_table = qy_key_hash(&key);
+    }
+    *ret_hash = st_mix(st_mix(table->id) + within_table);
     return SLUICE_OK;
 }

@@ -9,6 +9,7 @@
 #include "platform/check.h"
 #include "platform/reason.h"
 #include "query/graph/graph_undo.h"
+#include "query/run/ties.h"
 #include "store/format/utf8.h"
 #include <stdio.h>
 
@@ -213,7 +214,8 @@ const qy_op_type qy_op_batches = {"Batches",      batches_start, batches_row,
                                   batches_finish, eager_step,    .own_size = sizeof(batching)};
 
 /* ---- ORDER BY, with its SKIP and LIMIT ----
- * The sort is stable. With a limit, the rows are cut down to it whenever there are twice as many. */
+ * The sort is stable. With a limit, the rows are cut down to it whenever there are twice as many.
+ * A sort that follows an earlier run (ties.h) has one more key: the position that the row had then. */
 
 #define LEAST_BATCH 16
 
@@ -222,11 +224,23 @@ typedef struct sort_state {
     size_t *order;  /* the rows' offsets, once they are sorted */
     bool bounded;   /* later rows must precede row s->limit - 1 */
     single_row keys;
+    uint64_t starts;
+    bool follows;
 } sort_state;
 
-static size_t row_width(const qy_op *op)
+static size_t key_count(const qy_op *op, const sort_state *sort)
 {
-    return op->clause->order.count + op->slots.count;
+    return op->clause->order.count + sort->follows;
+}
+
+static size_t row_width(const qy_op *op, const sort_state *sort)
+{
+    return key_count(op, sort) + op->slots.count;
+}
+
+static qy_sorting sorting_of(qy_run *run, const qy_op *op, const sort_state *sort)
+{
+    return (qy_sorting){run, op, sort->starts - 1};
 }
 
 static inline int compare_key(const qy_item *key, const qy_value *a, const qy_value *b)
@@ -236,12 +250,12 @@ static inline int compare_key(const qy_item *key, const qy_value *a, const qy_va
     return key->descending ? (sign < 0) - (sign > 0) : sign;
 }
 
-static bool precedes(const qy_items *order, const qy_value *a, const qy_value *b)
+static bool precedes(const qy_items *order, bool follows, const qy_value *a, const qy_value *b)
 {
     int sign = 0;
     for (size_t i = 0; i < order->count && !sign; i++)
         sign = compare_key(&order->items[i], &a[i], &b[i]);
-    return sign < 0;
+    return sign < 0 || (sign == 0 && follows && a[order->count].integer < b[order->count].integer);
 }
 
 static uint64_t keys_cost(const qy_items *order, const qy_value *keys)
@@ -258,6 +272,7 @@ typedef struct sorter {
     const qy_value *rows;
     size_t *spare;  /* for half of the offsets */
     uint64_t steps; /* of the costliest comparison */
+    bool follows;
 } sorter;
 
 /* Unlike qsort it can be cancelled. It finishes each half first, so that only the last merges touch many pages. */
@@ -271,7 +286,7 @@ static sluice_status merge_sort(const sorter *x, size_t *offsets, size_t count)
     memcpy(x->spare, offsets, half * sizeof *offsets);
     for (size_t a = 0, b = half, out = 0; a < half; out++) {
         PF_TRY(qy_tick(x->run, x->steps));
-        const bool right = b < count && precedes(x->keys, x->rows + offsets[b], x->rows + x->spare[a]);
+        const bool right = b < count && precedes(x->keys, x->follows, x->rows + offsets[b], x->rows + x->spare[a]);
         offsets[out] = right ? offsets[b++] : x->spare[a++];
     }
     return SLUICE_OK;
@@ -282,9 +297,9 @@ static sluice_status sort_rows(qy_run *run, const qy_op *op, qy_state *s)
     sort_state *sort = s->own;
     const size_t count = sort->rows.count;
     PF_TRY(PF_ARENA_NEW(&s->kept, sort->order, count + count / 2, run->cx.err));
-    sorter x = {run, &op->clause->order, sort->rows.values.items, sort->order + count, 1};
+    sorter x = {run, &op->clause->order, sort->rows.values.items, sort->order + count, 1, sort->follows};
     for (size_t i = 0; i < count; i++) {
-        sort->order[i] = i * row_width(op);
+        sort->order[i] = i * row_width(op, sort);
         const uint64_t cost = keys_cost(x.keys, x.rows + sort->order[i]) / 16;
         x.steps = cost > x.steps ? cost : x.steps;
     }
@@ -296,10 +311,10 @@ static sluice_status cut_to_limit(qy_run *run, const qy_op *op, qy_state *s)
     sort_state *sort = s->own;
     PF_TRY(sort_rows(run, op, s));
     const sort_state old = *sort;
-    const size_t width = row_width(op);
+    const size_t width = row_width(op, sort);
     pf_arena memory = s->kept;
     s->kept = (pf_arena){.limit = memory.limit, .budget = memory.budget};
-    *sort = (sort_state){.rows.count = s->limit, .bounded = true};
+    *sort = (sort_state){.rows.count = s->limit, .bounded = true, .starts = old.starts, .follows = old.follows};
     sluice_status status = PF_ARENA_RESERVE(&s->kept, &sort->rows.values, old.rows.values.count, run->cx.err);
     for (size_t i = 0; status == SLUICE_OK && i < s->limit * width; i++)
         status = keep_value(run, s, &sort->rows, old.rows.values.items[old.order[i / width] + i % width]);
@@ -313,29 +328,43 @@ bool qy_sort_wants(qy_run *run, const qy_op *op, const qy_vector *keys, size_t r
     const sort_state *sort = s->own;
     if (!sort->bounded)
         return s->limit > 0;
-    const qy_value *bound = sort->rows.values.items + (s->limit - 1) * row_width(op);
+    const qy_value *bound = sort->rows.values.items + (s->limit - 1) * row_width(op, sort);
     int sign = 0;
     for (size_t i = 0; i < op->clause->order.count && !sign; i++) {
         run->steps += qy_cost(bound[i]) ? qy_order_cost(bound[i]) : 0;
         sign = compare_key(&op->clause->order.items[i], qy_at(keys[i], row), &bound[i]);
     }
+    /* A tie may have had an earlier position, until the last row is the one that was last before. */
+    if (sign == 0 && sort->follows && qy_ties_are_followed(run->ties))
+        return bound[op->clause->order.count].integer != (int64_t)s->limit - 1;
     return sign < 0;
+}
+
+static sluice_status place_last_row(qy_run *run, const qy_op *op, sort_state *sort)
+{
+    const qy_sorting sorting = sorting_of(run, op, sort);
+    qy_value *row = sort->rows.values.items + sort->rows.values.count - row_width(op, sort);
+    return qy_ties_place(&sorting, row, row + key_count(op, sort), &row[op->clause->order.count].integer);
 }
 
 sluice_status qy_sort_add(qy_run *run, const qy_op *op, const qy_vector *keys, size_t row)
 {
     qy_state *s = &run->states[op->id];
-    kept_rows *rows = &((sort_state *)s->own)->rows;
+    sort_state *sort = s->own;
+    kept_rows *rows = &sort->rows;
     PF_ASSERT(op->type == &qy_op_sort && s->limit > 0);
     for (size_t i = 0; i < op->clause->order.count; i++)
         PF_TRY(keep_value(run, s, rows, *qy_at(keys[i], row)));
+    PF_TRY(sort->follows ? keep_value(run, s, rows, qy_integer(QY_NO_POSITION)) : SLUICE_OK);
     PF_TRY(keep_slots(run, op, s, rows));
+    PF_TRY(sort->follows ? place_last_row(run, op, sort) : SLUICE_OK);
     return rows->count >= LEAST_BATCH && rows->count / 2 >= s->limit ? cut_to_limit(run, op, s) : SLUICE_OK;
 }
 
 static sluice_status sort_start(qy_run *run, qy_op *op, qy_state *s)
 {
-    *(sort_state *)s->own = (sort_state){0};
+    sort_state *sort = s->own;
+    *sort = (sort_state){.starts = sort->starts + 1, .follows = qy_ties_are_followed(run->ties)};
     return qy_start_slice(run, op, s);
 }
 
@@ -352,10 +381,42 @@ static sluice_status sort_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
     return qy_sort_wants(run, op, keys->vectors, 0) ? qy_sort_add(run, op, keys->vectors, 0) : SLUICE_OK;
 }
 
+/* It visits the rows in the order of the input, in which their keys are read much faster. */
+static sluice_status record_order(qy_run *run, const qy_op *op, qy_state *s)
+{
+    const sort_state *sort = s->own;
+    const qy_sorting sorting = sorting_of(run, op, sort);
+    const size_t count = sort->rows.count, width = row_width(op, sort);
+    size_t *positions;
+    PF_TRY(PF_ARENA_NEW(&s->kept, positions, count, run->cx.err));
+    for (size_t i = 0; i < count; i++)
+        positions[sort->order[i] / width] = i;
+    for (size_t i = 0; i < count && qy_ties_are_recorded(run->ties); i++) {
+        const qy_value *row = sort->rows.values.items + i * width;
+        if (positions[i] < s->limit)
+            PF_TRY(qy_ties_record(&sorting, row, row + key_count(op, sort), positions[i]));
+    }
+    return SLUICE_OK;
+}
+
+static bool has_recorded_order(const qy_op *op, const qy_state *s)
+{
+    const sort_state *sort = s->own;
+    for (size_t i = 0; i < sort->rows.count && i < s->limit; i++)
+        if (sort->rows.values.items[sort->order[i] + op->clause->order.count].integer != (int64_t)i)
+            return false;
+    return true;
+}
+
 static sluice_status sort_finish(qy_run *run, qy_op *op, qy_state *s)
 {
-    ((sort_state *)s->own)->rows.next = s->skip;
-    return sort_rows(run, op, s);
+    sort_state *sort = s->own;
+    const qy_sorting sorting = sorting_of(run, op, sort);
+    sort->rows.next = s->skip;
+    PF_TRY(sort_rows(run, op, s));
+    if (sort->follows && !has_recorded_order(op, s))
+        qy_ties_note_reordering(&sorting);
+    return qy_ties_are_recorded(run->ties) ? record_order(run, op, s) : SLUICE_OK;
 }
 
 static sluice_status sort_step(qy_run *run, qy_op *op, qy_state *s, bool *found)
@@ -363,7 +424,7 @@ static sluice_status sort_step(qy_run *run, qy_op *op, qy_state *s, bool *found)
     sort_state *sort = s->own;
     *found = sort->rows.next < sort->rows.count && sort->rows.next < s->limit;
     if (*found)
-        restore_slots(run, op, &sort->rows, sort->order[sort->rows.next++] + op->clause->order.count);
+        restore_slots(run, op, &sort->rows, sort->order[sort->rows.next++] + key_count(op, sort));
     return SLUICE_OK;
 }
 

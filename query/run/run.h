@@ -70,6 +70,7 @@ struct qy_run {
     uint64_t scopes; /* given out for qy_in_list; pipelines can share a list expression */
     qy_value *row;
     qy_value explanation; /* the lines not yet returned */
+    struct qy_ties *ties; /* query/run/ties.h; NULL outside transactions */
 };
 
 /*
