@@ -9,6 +9,7 @@
 #include "store/state/manifest.h"
 #include "store/state/manifest_parts.h"
 #include "store/state/row_record.h"
+#include "store/state/trailer.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -154,8 +155,11 @@ sluice_status st_delta_render(st_delta *delta, sluice_error *err)
         if (!delta->edits[i].staged)
             PF_GOTO(status, failed, st_edit_encode(&delta->edits[i].edit, &text, err));
     PF_GOTO(status, failed, st_changes_encode(&delta->changes, &edits, &text, err));
+    const size_t length = text.length;
+    const char *trailer = st_delta_trailer(delta);
+    PF_GOTO(status, failed, pf_buffer_append(&text, trailer, strlen(trailer) + 1, err));
     free(delta->rendering.lines);
-    delta->rendering = (struct st_rendering){digest, (char *)text.data, text.length};
+    delta->rendering = (struct st_rendering){digest, (char *)text.data, length};
     return SLUICE_OK;
 failed:
     pf_buffer_free(&text);

@@ -1,0 +1,21 @@
+/*
+ * A commit's trailer: an optional line of text that its writer leaves for itself, as the attachment after the change set.
+ *
+ * No manifest names it and no delta's digest covers it, so every release ignores one that it does not know. Nothing may
+ * depend on it: a commit that recovery publishes has none, and gc removes it with its segment.
+ */
+#ifndef STORE_STATE_TRAILER_H
+#define STORE_STATE_TRAILER_H
+
+#include "store/state/manifest.h"
+
+/* Copies the text, which has no zero byte. The delta must not be rendered yet. */
+sluice_status st_delta_set_trailer(st_delta *delta, const pf_buffer *text, sluice_error *err);
+const char *st_delta_trailer(const st_delta *delta); /* the delta's; "" if it has none */
+
+/* The commit's trailer, if it starts with `prefix`, as no other attachment may; otherwise *ret_length is 0. The bytes are
+ * the record's. */
+sluice_status st_trailer_find(const st_record *record, const st_attachments *attachments, const st_commit *commit,
+                              const char *prefix, const void **ret_bytes, size_t *ret_length, sluice_error *err);
+
+#endif
