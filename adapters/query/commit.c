@@ -53,7 +53,7 @@ sluice_status ad_make_effect(ad_writer *writer, co_write *write, sluice_error *e
     return status;
 }
 
-void ad_stamp_commit(ad_writer *writer, co_write *write)
+sluice_status ad_stamp_commit(ad_writer *writer, co_write *write, sluice_error *err)
 {
     st_commit *commit = &write->delta.commit;
     if (writer->clock_us)
@@ -61,6 +61,7 @@ void ad_stamp_commit(ad_writer *writer, co_write *write)
     ad_checksum_put(&commit->id, writer->digest);
     writer->planned = commit->id;
     write->delta.compacts = !pf_test_without("compaction");
+    return write->request->operation_given ? ad_replay_attach(&writer->replay, write, err) : SLUICE_OK;
 }
 
 sluice_status ad_query_plan(void *context, co_write *write, sluice_error *err)
@@ -82,7 +83,7 @@ sluice_status ad_query_plan(void *context, co_write *write, sluice_error *err)
         PF_TRY(status);
     }
     writer->effect_base = (pf_sha256){0};
-    ad_stamp_commit(writer, write);
+    PF_TRY(ad_stamp_commit(writer, write, err));
     PF_TRY(ad_plan_effect(write, &writer->effect, &writer->options->pool, (st_watch){ad_limits_step, writer->limits},
                           err));
     return ad_redo_note(writer, write, err);
@@ -101,6 +102,7 @@ sluice_status ad_commit(st_graph *handle, ad_writer *writer, co_request *request
     request->dry_run = options->dry_run;
     request->admit_by = writer->limits->deadline;
     request->unqueued |= options->unqueued;
+    writer->replay.first = request->operation_given ? ad_hash_first(statements) : 0;
     ad_session_release(handle);
     writer->limits->executor = executor;
     writer->limits->volume = st_graph_volume(handle);

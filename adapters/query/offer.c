@@ -70,6 +70,7 @@ static sluice_status forget_plan(ad_statement *statement, st_datum text, sluice_
 typedef struct offered {
     co_query_result guest; /* first, for run_statement */
     st_datum rest;
+    uint64_t first;                 /* ad_hash_first */
     PF_ARRAY(ad_statement) earlier; /* pending writes may borrow their values */
 } offered;
 
@@ -92,6 +93,7 @@ static sluice_status fail_truncated(sluice_error *err)
 static sluice_status take_statement(offered *offer, st_datum *ret_text, sluice_error *err)
 {
     ad_statement *statement = &offer->guest.statement;
+    const st_datum statements = offer->rest;
     st_datum parameters;
     if (!take_part(&offer->rest, ret_text) || !take_part(&offer->rest, &parameters))
         return fail_truncated(err);
@@ -100,6 +102,8 @@ static sluice_status take_statement(offered *offer, st_datum *ret_text, sluice_e
                                       .memory = GUEST_MEMORY};
     if (statement->compiled)
         PF_TRY(PF_ARRAY_PUSH(&offer->earlier, err, *statement));
+    else
+        offer->first = ad_hash_first(statements);
     PF_TRY(ad_statement_make(offer->guest.handle, ret_text->bytes, ret_text->length, &options, statement, err));
     statement->options.max_steps = GUEST_STEPS;
     return SLUICE_OK;
@@ -117,6 +121,7 @@ static sluice_status run_transaction(ad_writer *writer, qy_graph *graph, const p
         PF_TRY(ad_limits_step(&guest->limits, 0, err));
         PF_TRY(take_statement(offer, &text, err));
         guest->statement.options.now_ns = (int64_t)pf_get_u64(mark);
+        PF_TRY(ad_replay_add_clock(&writer->replay, guest->statement.options.now_ns, err));
         guest->statement.options.seed = ad_chain(pf_get_u64(seed->bytes), i);
         PF_TRY(ad_execute(&guest->statement, graph, &guest->limits, &guest->outcome, err));
         if (guest->outcome.digest != pf_get_u64(mark + 8))
@@ -152,7 +157,8 @@ static sluice_status plan_offer(co_write *write, offered *offer, ad_writer *writ
     const co_query_summary *summary = &offer->guest.outcome.summary;
     PF_TRY(read_offer(write, offer, writer, err));
     PF_TRY(ad_make_effect(writer, write, err));
-    ad_stamp_commit(writer, write);
+    writer->replay.first = offer->first;
+    PF_TRY(ad_stamp_commit(writer, write, err));
     if (writer->effect.schema || ad_effect_scans(&writer->effect))
         return pf_fail(err, SLUICE_USAGE, "a queued statement may neither scan nor grow the schema");
     const note reply = {st_snapshot_view(write->base)->generation,
@@ -171,6 +177,7 @@ sluice_status ad_query_plan_text(co_write *write, sluice_error *err)
                   .limits.deadline = pf_deadline_in_ms(GUEST_MS * pf_test_switch("SLUICE_TEST_SLOWNESS", 1))}};
     ad_writer writer = {.context = &offer, .limits = &offer.guest.limits};
     sluice_status status = plan_offer(write, &offer, &writer, err ? err : &unreported);
+    ad_replay_free(&writer.replay);
     qy_effect_free(&writer.effect);
     ad_outcome_free(&offer.guest.outcome);
     ad_statement_free(&offer.guest.statement);
@@ -219,9 +226,7 @@ static sluice_status replay(ad_writer *writer, st_datum text, const co_receipt *
     PF_GOTO(status, done, forget_plan(&result->statement, text, err));
     PF_GOTO(status, done, st_snapshot_open_commit(result->handle, place, &snapshot, err));
     PF_GOTO(status, done, qy_graph_open(snapshot, &seed, &graph, err));
-    PF_GOTO(status, done, run_statement(writer, graph, &seed, err));
-    if (!ad_checksum_matches(&receipt->commit, writer->digest))
-        status = ad_fail_rows_lost(receipt, err);
+    status = run_statement(writer, graph, &seed, err);
 done:
     qy_graph_close(graph);
     st_snapshot_close(snapshot);
@@ -247,8 +252,17 @@ static sluice_status recover_outcome(ad_writer *writer, st_datum text, const co_
         return SLUICE_OK;
     }
     const sluice_status status = replay(writer, text, receipt, &before, err);
-    if (status == SLUICE_NOT_FOUND || status == SLUICE_READ_SET_CHANGED) /* gc has expired that state */
-        return ad_fail_rows_lost(receipt, err);
+    const bool expired = status == SLUICE_NOT_FOUND || status == SLUICE_READ_SET_CHANGED; /* by gc */
+    if (expired || (status == SLUICE_OK && !ad_checksum_matches(&receipt->commit, writer->digest))) {
+        if (!is_retry || description->loads) /* the counts are wanted too, or the file may be another */
+            return ad_fail_rows_lost(receipt, err);
+        pf_error_clear(err);
+        ad_outcome_free(&result->outcome);
+        *summary = (co_query_summary){
+            .columns = description->columns, .column_count = description->column_count, .writes = true};
+        ad_withhold_rows(result, receipt);
+        return SLUICE_OK;
+    }
     if (status != SLUICE_OK)
         co_write_stands(receipt, err);
     if (is_retry)

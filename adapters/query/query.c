@@ -149,6 +149,9 @@ sluice_status co_query_fetch(co_query_result *result, size_t bytes, pf_buffer *b
 {
     pf_buffer *held = &result->outcome.rows;
     *ret_done = true;
+    if (result->rows_lost)
+        return ad_fail_only_rows_lost(&result->outcome.summary.receipt, err);
+    result->fetched = true;
     if (!result->run.run) {
         if (held->length > 0)
             PF_TRY(pf_buffer_append(buffer, held->data, held->length, err));

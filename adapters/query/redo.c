@@ -369,7 +369,7 @@ static sluice_status make_plan(redo *state, sluice_error *err)
     const struct ad_lost *lost = writer->lost;
     co_write *write = state->write;
     PF_TRY(replace_outcome(state, err));
-    ad_stamp_commit(writer, write);
+    PF_TRY(ad_stamp_commit(writer, write, err));
     write->arms |= lost->keeps_edits;
     PF_TRY(
         ad_plan_effect(write, &state->effect, &writer->options->pool, (st_watch){ad_limits_step, writer->limits}, err));

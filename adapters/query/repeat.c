@@ -3,13 +3,15 @@
  *
  * A commit does not store rows. Its statements run again on the state before it: nothing that they read had changed by
  * then. Their hidden keys and random numbers follow from a seed, and a lone statement's clock is its commit's minted time.
+ * The clocks of a transaction are kept with its commit (replay.c).
  *
- * That run can still differ: by another query plan, the clocks of a transaction, or a commit of an older release. So the
- * last bytes of the commit's id are a checksum of the outcome, and rows count as the commit's only if they match it.
+ * That run can still differ: by another query plan, or a commit that has not kept its clocks or is of an older release.
+ * So the last bytes of the commit's id are a checksum of the outcome, and rows count as the commit's only if they match it.
  */
 #include "adapters/query/statement.h"
 #include "coord/stages/fate.h"
 #include "platform/bytes.h"
+#include <inttypes.h>
 
 #define CHECKSUM_AT 12u /* leaves 42 random bits for each millisecond */
 
@@ -82,4 +84,22 @@ sluice_status ad_fail_rows_lost(const co_receipt *receipt, sluice_error *err)
     pf_hint(err, "do not write it again; discard any rows of this attempt, and read the stored values instead");
     co_write_stands(receipt, err);
     return SLUICE_ALREADY_EXISTS;
+}
+
+sluice_status ad_fail_only_rows_lost(const co_receipt *receipt, sluice_error *err)
+{
+    const sluice_status status = ad_fail_rows_lost(receipt, err);
+    pf_details(err,
+               "{\"rows_lost\":true,\"receipt\":{\"generation\":%" PRIu64 ",\"index\":%" PRIu32 ",\"time_us\":%" PRId64
+               ",\"inserted\":%" PRIu64 ",\"updated\":%" PRIu64 ",\"deleted\":%" PRIu64 "}}",
+               receipt->generation, receipt->index, receipt->time_us, receipt->inserted, receipt->updated,
+               receipt->deleted);
+    return status;
+}
+
+void ad_withhold_rows(co_query_result *result, const co_receipt *receipt)
+{
+    pf_buffer_free(&result->outcome.rows);
+    result->outcome.summary.receipt = *receipt;
+    result->rows_lost = true;
 }

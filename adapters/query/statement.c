@@ -87,6 +87,7 @@ sluice_status ad_statement_make(st_graph *handle, const char *text, size_t lengt
 void ad_statement_free(ad_statement *statement)
 {
     qy_release(statement->compiled);
+    qy_ties_free(statement->ties);
     pf_arena_free(&statement->arena);
 }
 
@@ -136,7 +137,10 @@ sluice_status ad_run_begin(ad_run *run, ad_limits *limits, sluice_error *err)
         .columns = description->columns, .column_count = description->column_count, .writes = description->writes};
     qy_graph_use_catalog(run->graph, run->is_recast ? NULL : run->statement->catalog);
     qy_graph_limit_caches(run->graph, (options.memory_bytes + 3) / 4);
-    return qy_start(run->statement->compiled, run->graph, &options, &run->run, err);
+    PF_TRY(qy_start(run->statement->compiled, run->graph, &options, &run->run, err));
+    if (run->statement->ties)
+        qy_ties_use(run->statement->ties, run->run);
+    return SLUICE_OK;
 }
 
 static sluice_status refuse_rule(const char *rule, sluice_error *err)
@@ -176,7 +180,9 @@ sluice_status ad_run_summarize(ad_run *run, sluice_error *err)
     summary->indexes = qy_graph_index_changes(run->graph);
     PF_TRY(check_unique(run, err));
     PF_TRY(qy_graph_end(run->graph, &summary->changes, err));
-    run->outcome->digest += run->records + pf_xxh64_of(&summary->changes, sizeof summary->changes);
+    const uint64_t beside_rows = run->records + pf_xxh64_of(&summary->changes, sizeof summary->changes);
+    run->outcome->digest += beside_rows;
+    run->outcome->grouped += beside_rows;
     if (run->statement->no_constraints && summary->indexes.added + summary->indexes.removed > 0)
         return refuse_rule("an index", err);
     if (run->statement->no_constraints && summary->changes.constraints_added + summary->changes.constraints_removed > 0)
@@ -195,6 +201,8 @@ static sluice_status digest_row(ad_run *run, qy_context *cx, const qy_value *row
     }
     const uint64_t hash = pf_xxh64_of(encoded.bytes, encoded.length);
     *digest = qy_describe(run->statement->compiled)->sorts ? ad_chain(*digest, hash) : *digest + hash;
+    if (run->statement->ties)
+        run->outcome->grouped += ad_chain(qy_ties_next_group(run->run), hash);
     return SLUICE_OK;
 }
 

@@ -8,6 +8,7 @@
  *   effect.c       an effect as a mutation, a new schema and a read set
  *   redo.c         after a conflict, a plan that repeats only the changed rows
  *   repeat.c       the outcome of statements that are already committed
+ *   replay.c       what a commit keeps for that
  *   csv.c          the files of LOAD CSV
  *   transaction.c  several statements in one commit
  */
@@ -19,6 +20,7 @@
 #include "query/graph/catalog.h"
 #include "query/graph/effect.h"
 #include "query/run/csv_reader.h"
+#include "query/run/ties.h"
 
 typedef struct ad_limits {
     pf_deadline deadline;
@@ -33,6 +35,7 @@ typedef struct ad_outcome { /* of one run of a statement; zeroed at first */
     co_query_summary summary;
     pf_buffer rows;
     uint64_t digest;   /* of held rows and the counts, in any format; of the rows' order only with ORDER BY */
+    uint64_t grouped;  /* with ties: the same, but without the order within a group (qy_ties_next_group) */
     pf_arena arena;    /* warnings */
     bool is_row_local; /* query/run/row_local.h */
     uint64_t matches;  /* of such a statement, if it returns their number */
@@ -42,6 +45,7 @@ typedef struct ad_statement { /* all that decides an outcome, beside the graph *
     qy_statement *compiled;
     qy_options options;
     co_row_fn *encode;
+    qy_ties *ties;                /* owned; NULL unless it sorts in a transaction */
     qy_catalog *catalog;          /* the session's */
     const char *import_directory; /* NULL unless it has LOAD CSV and may read files */
     bool no_constraints;
@@ -69,6 +73,8 @@ struct co_query_result {
     ad_run run;            /* of a read that streams; it owns its graph */
     st_snapshot *snapshot; /* under that graph; NULL if it is the caller's */
     bool at_head, unstreamed;
+    bool fetched;    /* the client may have its rows */
+    bool rows_lost;  /* it repeats the commit in its summary, whose rows cannot be reproduced; a fetch fails */
     unsigned shares; /* owners beyond the first: a transaction */
 };
 
@@ -116,6 +122,24 @@ sluice_status ad_session_of(st_graph *handle, ad_session **ret_session, sluice_e
 /* Gives the table readers of the last read back to the handle, for another snapshot. */
 void ad_session_release(st_graph *handle);
 
+/* ---- replay.c ---- */
+
+typedef struct ad_replay { /* zero where the commit has kept nothing */
+    uint64_t first;        /* ad_hash_first */
+    pf_id base;            /* the commit that a transaction has read, if the order of its rows depends on that */
+    int64_t *clocks_ns;    /* of a transaction's statements; owned */
+    uint32_t clock_count;
+    bool of_other_kind; /* the commit was not made by statements */
+} ad_replay;
+uint64_t ad_hash_first(st_datum statements); /* of the first one in a valid request of ad_request_add; never 0 */
+sluice_status ad_replay_add_clock(ad_replay *replay, int64_t clock_ns, sluice_error *err);
+void ad_replay_free(ad_replay *replay); /* leaves it zeroed */
+sluice_status ad_replay_attach(const ad_replay *replay, co_write *write, sluice_error *err);
+/* Replaces `replay` by that of the commit. */
+sluice_status ad_replay_read(st_graph *handle, const co_receipt *receipt, ad_replay *replay, sluice_error *err);
+/* Is it certain that statements with this first one did not make the commit? */
+bool ad_replay_is_of_another(const ad_replay *replay, uint64_t first);
+
 /* ---- commit.c ---- */
 
 typedef struct ad_writer {
@@ -125,7 +149,8 @@ typedef struct ad_writer {
     /* Of a lone statement; 0 for a transaction: its clock, and a hash of its text and parameters. */
     int64_t clock_us;
     uint64_t content;
-    uint64_t digest; /* of the outcomes */
+    uint64_t digest;  /* of the outcomes */
+    ad_replay replay; /* the caller frees it */
     ad_limits *limits;
     const co_commit_options *options;
     qy_effect effect;            /* the caller frees it */
@@ -144,7 +169,7 @@ sluice_status ad_commit(st_graph *handle, ad_writer *writer, co_request *request
 /* Replaces the writer's effect with that of a run on the base. */
 sluice_status ad_make_effect(ad_writer *writer, co_write *write, sluice_error *err);
 /* Gives the commit what repeat.c needs. It changes the commit's id, so it comes before anything is staged. */
-void ad_stamp_commit(ad_writer *writer, co_write *write);
+sluice_status ad_stamp_commit(ad_writer *writer, co_write *write, sluice_error *err);
 co_step_fn ad_query_plan; /* its context is an ad_writer */
 
 /* ---- redo.c ---- */
@@ -170,6 +195,10 @@ sluice_status ad_find_commit(st_graph *handle, uint64_t incarnation, const pf_id
                              sluice_error *err);
 /* Replaces the error by ALREADY_EXISTS, with `committed` true. */
 sluice_status ad_fail_rows_lost(const co_receipt *receipt, sluice_error *err);
+/* The same for a retry that lacks nothing but its rows. Its details have the receipt, for a client that needs no rows. */
+sluice_status ad_fail_only_rows_lost(const co_receipt *receipt, sluice_error *err);
+/* Discards the rows of a retry, so that fetching them fails in that way. */
+void ad_withhold_rows(co_query_result *result, const co_receipt *receipt);
 
 /* ---- offer.c ---- */
 

@@ -3,18 +3,21 @@
  *
  * Nothing is written before the commit. If the head has moved by then, the plan runs all statements again, the
  * reading ones too, and requires the outcomes that the client has seen. So the commit is what the same client would have
- * made on the new base, and its read set is that of all its statements there.
+ * made on the new base, and its read set is that of all its statements there. Sorts keep the order of their ties
+ * (query/run/ties.h).
  *
  * In the single and queued modes the first write takes admission, and moves the transaction to the head in the same way.
  * The head then stays until the commit, unless the transaction's own thread writes beside it. A host's transaction, which
  * may be rebuilt at any request, holds no lock.
  *
  * A retry, whose operation has a commit, reads the state before that commit (repeat.c), or the head if gc has expired it.
- * Its own commit writes nothing, and succeeds only if the client has seen the rows that were committed.
+ * Its own commit writes nothing, and fails if the client has seen other rows than those that were committed. A
+ * transaction whose first statement shows that it is no retry reads the head, and may only read.
  */
 #include "adapters/query/statement.h"
 #include "coord/branch/branch_impl.h"
 #include "platform/bytes.h"
+#include "platform/check.h"
 #include "platform/reason.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -33,12 +36,16 @@ struct co_transaction {
     uint64_t incarnation; /* of the branch; another one of its name is not the transaction's */
     pf_id operation;
     pf_id seed;
-    bool operation_given, returns_rows;
+    bool operation_given, returns_rows, loads;
     bool defers_unique;
     qy_access access;
     size_t bytes;           /* of its results */
     co_receipt earlier;     /* the commit that a retry found when it began */
+    ad_replay kept;         /* with that commit */
     bool expired;           /* the state before that commit */
+    bool reads_past;        /* its snapshot is that state */
+    char *start;            /* the place that it would read if its operation had no commit; NULL until it has one */
+    uint64_t first;         /* ad_hash_first; 0 before the first statement, or without a caller's operation id */
     uint64_t digest;        /* of all outcomes */
     lk_lockfile *admission; /* NULL: not held */
     uint64_t plan_epoch;    /* of one that is rebuilt for each request; else 0 */
@@ -83,8 +90,39 @@ void co_transaction_close(co_transaction *transaction)
     PF_ARRAY_FREE(&transaction->results);
     pf_buffer_free(&transaction->request);
     pf_buffer_free(&transaction->offer);
+    ad_replay_free(&transaction->kept);
+    free(transaction->start);
     free(transaction->branch);
     free(transaction);
+}
+
+/* The state that the first attempt has read, or else the one before its commit. NULL if gc has expired both. */
+static sluice_status open_past(co_transaction *transaction, st_snapshot **ret_past, sluice_error *err)
+{
+    const st_reach before = ad_place_before(&transaction->earlier);
+    sluice_status status = SLUICE_NOT_FOUND;
+    char base[PF_ID_TEXT];
+    if (!pf_id_is_nil(&transaction->kept.base)) {
+        pf_id_text(&transaction->kept.base, base);
+        status = st_snapshot_open(transaction->handle, transaction->branch, base, ret_past, err);
+    }
+    if (status == SLUICE_NOT_FOUND) {
+        pf_error_clear(err);
+        status = st_snapshot_open_commit(transaction->handle, &before, ret_past, err);
+    }
+    transaction->expired = status == SLUICE_NOT_FOUND;
+    if (transaction->expired)
+        pf_error_clear(err);
+    return transaction->expired ? SLUICE_OK : status;
+}
+
+static sluice_status note_start(co_transaction *transaction, const char *at, sluice_error *err)
+{
+    char head[PF_ID_TEXT];
+    PF_ASSERT(!transaction->start);
+    pf_id_text(&st_snapshot_view(transaction->snapshot)->head, head);
+    transaction->start = strdup(at && strcmp(at, "head") != 0 ? at : head);
+    return transaction->start ? SLUICE_OK : pf_fail_memory(err);
 }
 
 /* Replaces the snapshot of the head if the transaction is a retry, or began at `at`. */
@@ -95,13 +133,11 @@ static sluice_status choose_base(co_transaction *transaction, const char *at, sl
     if (transaction->operation_given)
         PF_TRY(ad_find_commit(handle, transaction->incarnation, &transaction->operation, &transaction->earlier, err));
     if (transaction->earlier.committed) {
-        const st_reach before = ad_place_before(&transaction->earlier);
-        const sluice_status status = st_snapshot_open_commit(handle, &before, &base, err);
-        transaction->expired = status == SLUICE_NOT_FOUND;
-        if (transaction->expired)
-            pf_error_clear(err);
-        else
-            PF_TRY(status);
+        PF_TRY(note_start(transaction, at, err));
+        PF_TRY(ad_replay_read(handle, &transaction->earlier, &transaction->kept, err));
+        if (!transaction->first || !ad_replay_is_of_another(&transaction->kept, transaction->first))
+            PF_TRY(open_past(transaction, &base, err));
+        transaction->reads_past = base != NULL;
     } else if (at && strcmp(at, "head") != 0) {
         PF_TRY(st_snapshot_open(handle, transaction->branch, at, &base, err));
     }
@@ -254,13 +290,19 @@ static bool depends_on_rows(sluice_status status)
            status == SLUICE_CONSTRAINT_ENDPOINT || status == SLUICE_CONSTRAINT_UNIQUE || status == SLUICE_KEY_CONFLICT;
 }
 
+static bool is_same_outcome(const co_query_result *first, const ad_outcome *again)
+{
+    return again->digest == first->outcome.digest ||
+           (first->statement.ties && again->grouped == first->outcome.grouped);
+}
+
 static sluice_status run_again(const co_transaction *transaction, qy_graph *graph, ad_limits *limits, sluice_error *err)
 {
     for (size_t i = 0; i < transaction->results.count; i++) {
         const co_query_result *first = transaction->results.items[i];
         ad_outcome again = {0};
         sluice_status status = ad_execute(&first->statement, graph, limits, &again, err);
-        const bool same = again.digest == first->outcome.digest;
+        const bool same = is_same_outcome(first, &again);
         ad_outcome_free(&again);
         if (status == SLUICE_OK && same)
             continue;
@@ -299,16 +341,42 @@ static sluice_status admit(co_transaction *transaction, ad_limits *limits, wk_ex
     return run_again(transaction, transaction->graph, limits, err);
 }
 
-static sluice_status record(co_transaction *transaction, co_query_result *result, const char *text, size_t length,
-                            const co_query_options *options, sluice_error *err)
+static sluice_status leave_past(co_transaction *transaction, sluice_error *err)
+{
+    close_base(transaction);
+    transaction->reads_past = false;
+    const sluice_status status =
+        st_snapshot_open(transaction->handle, transaction->branch, transaction->start, &transaction->snapshot, err);
+    if (status == SLUICE_NOT_FOUND && pf_has_detail(err, "collected", "true"))
+        return fail_lost("gc expired the state that the transaction reads", err);
+    PF_TRY(status);
+    return qy_graph_open(transaction->snapshot, &transaction->seed, &transaction->graph, err);
+}
+
+/* Before a statement runs. The first one may show that the transaction is no retry. */
+static sluice_status add_request(co_transaction *transaction, const char *text, size_t length,
+                                 const co_query_options *options, sluice_error *err)
+{
+    PF_TRY(check_active(transaction, err));
+    PF_TRY(ad_request_add(&transaction->request, text, length, options, err));
+    transaction->bytes += COMPILED_FACTOR * length;
+    if (transaction->first || !transaction->operation_given)
+        return SLUICE_OK;
+    transaction->first = ad_hash_first((st_datum){transaction->request.data, transaction->request.length});
+    return transaction->reads_past && ad_replay_is_of_another(&transaction->kept, transaction->first)
+               ? leave_past(transaction, err)
+               : SLUICE_OK;
+}
+
+static sluice_status record(co_transaction *transaction, co_query_result *result, sluice_error *err)
 {
     const qy_description *description = qy_describe(result->statement.compiled);
-    PF_TRY(ad_request_add(&transaction->request, text, length, options, err));
     PF_TRY(PF_ARRAY_PUSH(&transaction->results, err, result));
     result->shares++;
     transaction->access = description->access > transaction->access ? description->access : transaction->access;
-    transaction->bytes +=
-        sizeof *result + result->statement.arena.bytes + result->outcome.arena.bytes + COMPILED_FACTOR * length;
+    transaction->bytes += sizeof *result + result->statement.arena.bytes + result->outcome.arena.bytes +
+                          qy_ties_bytes(result->statement.ties);
+    transaction->loads |= description->loads;
     transaction->returns_rows |= description->column_count > 0 || description->loads;
     transaction->digest = ad_digest_add(transaction->digest, result->outcome.digest);
     return SLUICE_OK;
@@ -325,13 +393,11 @@ static sluice_status rely_on_base(const co_transaction *transaction, sluice_erro
     return status;
 }
 
-sluice_status ad_transaction_run(co_transaction *transaction, co_query_result *result, const char *text, size_t length,
-                                 const co_query_options *options, sluice_error *err)
+static sluice_status execute(co_transaction *transaction, co_query_result *result, sluice_error *err)
 {
-    PF_TRY(check_active(transaction, err));
     const bool writes = qy_describe(result->statement.compiled)->writes;
-    if (writes && transaction->access == QY_READS)
-        PF_TRY(admit(transaction, &result->limits, options->commit.executor, err));
+    if (qy_describe(result->statement.compiled)->sorts)
+        PF_TRY(qy_ties_create(&result->statement.ties, err));
     result->statement.options.seed = ad_chain(pf_get_u64(transaction->seed.bytes), transaction->results.count);
     result->statement.defers_unique = transaction->defers_unique;
     result->statement.options.plan_epoch = transaction->plan_epoch;
@@ -340,7 +406,19 @@ sluice_status ad_transaction_run(co_transaction *transaction, co_query_result *r
     if (writes && depends_on_rows(status) && st_graph_access(transaction->handle) == PF_WRITE)
         PF_TRY(rely_on_base(transaction, err));
     PF_TRY(status);
-    return record(transaction, result, text, length, options, err);
+    return record(transaction, result, err);
+}
+
+sluice_status ad_transaction_run(co_transaction *transaction, co_query_result *result, const char *text, size_t length,
+                                 const co_query_options *options, sluice_error *err)
+{
+    const ad_replay *kept = &transaction->kept;
+    PF_TRY(add_request(transaction, text, length, options, err));
+    if (qy_describe(result->statement.compiled)->writes && transaction->access == QY_READS)
+        PF_TRY(admit(transaction, &result->limits, options->commit.executor, err));
+    if (kept->first == transaction->first && transaction->results.count < kept->clock_count)
+        result->statement.options.now_ns = kept->clocks_ns[transaction->results.count];
+    return execute(transaction, result, err);
 }
 
 /* The operation has a commit, by this request or another. Only equal statements would show that it is this one's. */
@@ -378,11 +456,13 @@ static sluice_status replay(co_transaction *transaction, co_query_result *result
     PF_TRY(ad_statement_make(result->handle, text, strlen(text), options, &result->statement, err));
     result->statement.options.now_ns = (int64_t)strtoull(memcpy(digits, mark, 16), NULL, 16);
     const uint64_t digest = strtoull(memcpy(digits, mark + 16, 16), NULL, 16);
+    result->fetched = true; /* by an earlier request */
+    PF_TRY(add_request(transaction, text, strlen(text), options, err));
     if (commits && transaction->earlier.committed) { /* a repeated COMMIT needs no state, which gc may have expired */
         result->outcome.digest = digest;
-        return record(transaction, result, text, strlen(text), options, err);
+        return record(transaction, result, err);
     }
-    PF_TRY(ad_transaction_run(transaction, result, text, strlen(text), options, err));
+    PF_TRY(execute(transaction, result, err));
     pf_buffer_free(&result->outcome.rows);
     return result->outcome.digest == digest ? SLUICE_OK
                                             : fail_changed("running it again", transaction->results.count, err);
@@ -416,6 +496,58 @@ static sluice_status run_on_base(ad_writer *writer, qy_graph *graph, const pf_id
     return status;
 }
 
+/* Sets *ret_holds unless a statement gives another result on the head. */
+static sluice_status compare_with_head(co_transaction *transaction, bool *ret_holds, sluice_error *err)
+{
+    st_snapshot *head = NULL;
+    qy_graph *graph = NULL;
+    sluice_status status;
+    PF_TRY(st_snapshot_open(transaction->handle, transaction->branch, NULL, &head, err));
+    PF_GOTO(status, done, qy_graph_open(head, &transaction->seed, &graph, err));
+    status = run_again(transaction, graph, &transaction->limits, err);
+    *ret_holds = status == SLUICE_OK;
+    if (status == SLUICE_WRITE_CONFLICT) {
+        pf_error_clear(err);
+        status = SLUICE_OK;
+    }
+done:
+    qy_graph_close(graph);
+    st_snapshot_close(head);
+    return status;
+}
+
+static sluice_status describe_replay(const co_transaction *transaction, ad_replay *replay, sluice_error *err)
+{
+    PF_TRY(PF_NEW(replay->clocks_ns, transaction->results.count, err));
+    for (size_t i = 0; i < transaction->results.count; i++) {
+        const ad_statement *statement = &transaction->results.items[i]->statement;
+        replay->clocks_ns[replay->clock_count++] = statement->options.now_ns;
+        if (statement->ties) /* the state before the commit may have them in another order */
+            replay->base = co_transaction_base(transaction);
+    }
+    return SLUICE_OK;
+}
+
+static bool has_given_rows(const co_query_result *result)
+{
+    return result->fetched && qy_describe(result->statement.compiled)->column_count > 0;
+}
+
+/* The rows of this attempt are not those of the commit. That is an error only for a client that reads them. */
+static sluice_status withhold_rows(co_transaction *transaction, const co_receipt *receipt, sluice_error *err)
+{
+    if (transaction->loads) /* the file may be another */
+        return ad_fail_rows_lost(receipt, err);
+    bool given = false;
+    for (size_t i = 0; i < transaction->results.count; i++) {
+        co_query_result *result = transaction->results.items[i];
+        given |= has_given_rows(result);
+        if (!result->fetched && qy_describe(result->statement.compiled)->column_count > 0)
+            ad_withhold_rows(result, receipt);
+    }
+    return given ? ad_fail_only_rows_lost(receipt, err) : SLUICE_OK;
+}
+
 static sluice_status commit(co_transaction *transaction, ad_writer *writer, co_receipt *receipt, sluice_error *err)
 {
     co_request request = {.branch = transaction->branch,
@@ -424,9 +556,13 @@ static sluice_status commit(co_transaction *transaction, ad_writer *writer, co_r
                           .admitted = transaction->admission != NULL};
     const bool is_retry = transaction->earlier.committed;
     *receipt = (co_receipt){.operation = transaction->operation, .acknowledged = true};
-    if (transaction->access == QY_READS &&
-        (!is_retry || transaction->expired)) /* it has only read, and not an old state */
+    bool is_done = transaction->access == QY_READS;
+    if (is_done && transaction->reads_past) /* it is no retry after all, so its rows must not be stale */
+        PF_TRY(compare_with_head(transaction, &is_done, err));
+    if (is_done)
         return SLUICE_OK;
+    if (transaction->operation_given && !is_retry)
+        PF_TRY(describe_replay(transaction, &writer->replay, err));
     const st_datum statements = {transaction->request.data, transaction->request.length};
     if (!is_retry && !writer->options->carrier) {
         writer->effect_base = qy_graph_view(transaction->graph)->digest;
@@ -450,7 +586,7 @@ static sluice_status commit(co_transaction *transaction, ad_writer *writer, co_r
         report_unknown_outcome(transaction, err);
     PF_TRY(status);
     if (receipt->repeated && transaction->returns_rows && !ad_checksum_matches(&receipt->commit, transaction->digest))
-        return ad_fail_rows_lost(receipt, err);
+        return withhold_rows(transaction, receipt, err);
     return SLUICE_OK;
 }
 
@@ -467,5 +603,6 @@ sluice_status co_transaction_commit(co_transaction *transaction, const co_commit
     if (status == SLUICE_OK || !options->carrier)
         co_transaction_abort(transaction);
     qy_effect_free(&writer.effect);
+    ad_replay_free(&writer.replay);
     return status;
 }

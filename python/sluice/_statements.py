@@ -18,9 +18,10 @@ from ._cancel import requested
 from ._columns import take_batches
 from ._library import ffi, lib, string
 from ._operation import log_wait
+from ._retries import RowGuard, receipt_without_rows
 from ._values import from_microseconds
 from .elements import parameters_text
-from .errors import from_c, refusal
+from .errors import SluiceError, from_c, refusal
 from .result import Pieces, Result
 from .results import Receipt
 
@@ -195,6 +196,7 @@ class Transaction:
             sessions.put(self._session)
             raise
         self._open, self._failed = True, False
+        self._guard = None if operation is None else RowGuard()
         self.receipt: Receipt | None = None
 
     def _check_active(self) -> None:
@@ -214,7 +216,7 @@ class Transaction:
             result = self._session.run(text, parameters, options, None)
             if "changes" in result._summarized():  # which reads all rows, so they outlive this use of the session
                 _thread.writing.add(self._handle)
-            return result
+            return self._guard.watch(result) if self._guard else result
         except BaseException:  # also one that the library has not seen, such as a parameter's TypeError
             self._failed = True
             self._handle.close()
@@ -224,21 +226,29 @@ class Transaction:
 
     def commit(self) -> Receipt:
         """Commits the writes as one commit. After WRITE_CONFLICT, run the whole transaction again."""
-        kept: list[Any] = []
-        done = ffi.new("sluice_receipt *")
         try:
-            self._check_active()
-            options = self._session.options(kept, **self._commit)
-            try:
-                Call().run(lib.sluice_transaction_commit, self._handle, ffi.addressof(options, "write"), done)
-            finally:
-                self._session.check(0)
+            self.receipt = self._send_commit()
+        except SluiceError as error:
+            if self._guard is None or not self._guard.excuses(error):
+                raise
+            self.receipt = receipt_without_rows(error)
         finally:
             self.rollback()
-        self.receipt = Receipt(string(done.commit) or None, string(done.operation) or None, done.generation, done.index,
-                               from_microseconds(done.time_us), done.inserted, done.updated, done.deleted, done.skipped,
-                               done.repeated, done.acknowledged, done.restarts)
+        assert self.receipt is not None
         return self.receipt
+
+    def _send_commit(self) -> Receipt:
+        kept: list[Any] = []
+        done = ffi.new("sluice_receipt *")
+        self._check_active()
+        options = self._session.options(kept, **self._commit)
+        try:
+            Call().run(lib.sluice_transaction_commit, self._handle, ffi.addressof(options, "write"), done)
+        finally:
+            self._session.check(0)
+        return Receipt(string(done.commit) or None, string(done.operation) or None, done.generation, done.index,
+                       from_microseconds(done.time_us), done.inserted, done.updated, done.deleted, done.skipped,
+                       done.repeated, done.acknowledged, done.restarts)
 
     def rollback(self) -> None:
         """Discards the writes, unless they are committed."""

@@ -16,6 +16,7 @@ from ._dicts import Encoder
 from ._library import lib
 from ._local import Local, call_library, has_one_writer, rows_in_files
 from ._operation import Operation, Progress
+from ._retries import LostResult, receipt_without_rows
 from ._sources import Input, Sources, resolve
 from ._statements import Sessions, Transaction, has_uncommitted_writes
 from ._values import (Document, Path, Place, Schema, choice, filter_parameters, from_timestamp, place, schema_text,
@@ -286,10 +287,15 @@ class Graph:
         if (branch, at, memory, timeout, message, actor, operation, if_head, dry_run, import_dir) == _NO_OPTIONS:
             result = self._query(text, parameters, None)
         else:
-            result = self._query(text, parameters, {
-                "branch": branch, "at": place(at), "memory": memory, "timeout": timeout, "message": message,
-                "actor": actor, "operation": operation, "if_head": if_head, "dry_run": bool(dry_run), **({} if
-                import_dir is None else {"import_dir": os.fspath(import_dir)})})
+            try:
+                result = self._query(text, parameters, {
+                    "branch": branch, "at": place(at), "memory": memory, "timeout": timeout, "message": message,
+                    "actor": actor, "operation": operation, "if_head": if_head, "dry_run": bool(dry_run), **({} if
+                    import_dir is None else {"import_dir": os.fspath(import_dir)})})
+            except SluiceError as error:
+                if (receipt := receipt_without_rows(error)) is None:
+                    raise
+                return LostResult(error, receipt)
         if result._summary is None:
             result._explain = functools.partial(self._query, "EXPLAIN " + text, None,
                                                 {"branch": branch, "at": place(at), "timeout": EXPLAIN_SECONDS})

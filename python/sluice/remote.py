@@ -16,6 +16,7 @@ from ._call import Lock
 from ._local import rows_in_files
 from ._operation import Operation, Progress, new_operation_id
 from ._paths import needs_search
+from ._retries import RowGuard
 from ._sources import OPEN_INPUTS, Sources, resolve
 from ._statements import Transaction
 from ._values import Document, Path, Place, choice, filter_parameters, from_microseconds, from_timestamp, place
@@ -284,6 +285,7 @@ class RemoteTransaction(Transaction):
         self._statements: list[Document] = []
         self._kept: str | None = None  # its id in a runner
         self._open, self._failed, self._must_commit = True, False, retry and operation is not None
+        self._guard = None if operation is None else RowGuard()
         self.receipt = None
 
     def _request(self, text: str, parameters: Mapping[str, Any] | None, **fields: Any) -> Document:
@@ -328,17 +330,13 @@ class RemoteTransaction(Transaction):
         self._failed = False
         # Under a used operation id it reads an earlier state, and only COMMIT shows whether it is a retry.
         self._must_commit |= "changes" in summary or summary["at"] != self._record["at"]
-        return result
+        return self._guard.watch(result) if self._guard else result
 
-    def commit(self) -> Receipt:
+    def _send_commit(self) -> Receipt:
         operation_id = self._record["operation"]
-        try:
-            request = self._request("COMMIT", None, operation=operation_id, message=self._message)
-            self.receipt = (self._step(request).receipt if self._must_commit else
-                            Receipt(None, operation_id, 0, 0, from_microseconds(0), 0, 0, 0, 0, False, True, 0))
-        finally:
-            self.rollback()
-        return self.receipt
+        request = self._request("COMMIT", None, operation=operation_id, message=self._message)
+        return (self._step(request).receipt if self._must_commit else
+                Receipt(None, operation_id, 0, 0, from_microseconds(0), 0, 0, 0, 0, False, True, 0))
 
     def rollback(self) -> None:
         kept, self._kept, self._open = self._kept, None, False

@@ -11,7 +11,7 @@ from support.program import TIMEOUT, main
 from support.s3 import Minio, without_aws
 
 logging.getLogger("neo4j").setLevel(logging.CRITICAL)
-PAY, PAID = "CREATE (p:Pay {u: randomUUID()}) RETURN p.u", "MATCH (p:Pay) RETURN p.u AS u"
+PAY, PAID = "CREATE (p:Pay {u: randomUUID() + toString(datetime())}) RETURN p.u", "MATCH (p:Pay) RETURN p.u AS u"
 
 
 class Retries(BoltTest):
@@ -37,10 +37,21 @@ class Retries(BoltTest):
                 definition: Any = f"CREATE CONSTRAINT FOR (c:C{number}) REQUIRE c.k IS UNIQUE"
                 for _ in range(2):
                     run(neo4j.Query(definition, {"sluice_op_id": definition}))
-        with self.assertRaisesRegex(neo4j.exceptions.Neo4jError, "IDEMPOTENCY_CONFLICT"):  # it has read an old state
-            driver.execute_query(neo4j.Query(PAID, payment.metadata))
-        found = driver.execute_query(neo4j.Query(PAID, payment.metadata), routing_="r").records
-        self.assertCountEqual([row[0] for row in found], [row[0] for row in made])
+        for routing in "wr":
+            found = driver.execute_query(neo4j.Query(PAID, payment.metadata), routing_=routing).records
+            self.assertCountEqual([row[0] for row in found], [row[0] for row in made])
+        self.end()
+
+    def test_a_row_that_moves_among_its_ties_causes_no_conflict(self) -> None:
+        self.host("G")
+        driver, first = self.driver(), "MATCH (a:A) RETURN a.k ORDER BY a.r LIMIT 2"
+        driver.execute_query("UNWIND range(0, 3) AS k CREATE (:A {k: k, r: 0, z: 0})")
+        with driver.session() as session, session.begin_transaction() as tx:
+            seen = tx.run(first).value()
+            tx.run(PAY).consume()
+            driver.execute_query("MATCH (a:A {k: $k}) SET a.z = 1", k=seen[0])
+            tx.commit()
+        self.assertNotEqual([row[0] for row in driver.execute_query(first).records], seen)
         self.end()
 
     def test_the_javascript_driver_loses_the_reply_to_a_commit(self) -> None:

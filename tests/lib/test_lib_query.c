@@ -105,6 +105,35 @@ static bool is_set(void *flag)
     return *(const bool *)flag;
 }
 
+/* Three attempts are open at once, so each has its own clock. */
+static void lost_rows_fail_only_the_attempt_that_reads_them(void **state)
+{
+    const lib_fixture *fixture = *state;
+    sluice_transaction *attempts[3];
+    sluice_result *results[3];
+    sluice_receipt receipt;
+    sluice_error err = {0};
+    const char *lines = NULL;
+    size_t length = 0;
+    for (size_t i = 0; i < 3; i++) {
+        ASSERT_OK(sluice_transaction_begin(fixture->graph, NULL, "once", &attempts[i], &err));
+        ASSERT_OK(sluice_query(fixture->graph, CREATE ", datetime()", "{\"id\": 7}",
+                               OPTIONS(.transaction = attempts[i]), &results[i], &err));
+    }
+    ASSERT_OK(sluice_transaction_commit(attempts[0], NULL, &receipt, &err));
+    ASSERT_OK(sluice_transaction_commit(attempts[1], NULL, &receipt, &err));
+    assert_true(receipt.repeated);
+    ASSERT_FAILS(SLUICE_ALREADY_EXISTS, sluice_result_read(results[1], &lines, &length, &err));
+    assert_int_equal(err.committed, SLUICE_TRUE);
+    assert_lines(results[2], "[\"p.id\"");
+    ASSERT_FAILS(SLUICE_ALREADY_EXISTS, sluice_transaction_commit(attempts[2], NULL, &receipt, &err));
+    for (size_t i = 0; i < 3; i++) {
+        sluice_result_close(results[i]);
+        sluice_transaction_close(attempts[i]);
+    }
+    assert_int_equal(lib_count(fixture->graph, "Person"), 1);
+}
+
 static void a_cancelled_result_stays_failed(void **state)
 {
     const lib_fixture *fixture = *state;
@@ -212,9 +241,13 @@ int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, lib_fixture_make, lib_fixture_free)
     const struct CMUnitTest tests[] = {
-        TEST(a_write_has_rows_a_summary_and_a_receipt),        TEST(results_outlive_their_snapshot_and_graph),
-        TEST(a_transaction_is_invisible_until_it_commits),     TEST(a_cancelled_result_stays_failed),
-        TEST(a_wait_for_a_transaction_is_reported_and_logged), TEST(misuse_is_refused),
+        TEST(a_write_has_rows_a_summary_and_a_receipt),
+        TEST(results_outlive_their_snapshot_and_graph),
+        TEST(a_transaction_is_invisible_until_it_commits),
+        TEST(lost_rows_fail_only_the_attempt_that_reads_them),
+        TEST(a_cancelled_result_stays_failed),
+        TEST(a_wait_for_a_transaction_is_reported_and_logged),
+        TEST(misuse_is_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,6 +1,7 @@
 """A committed statement or transaction returns its own rows, or an error that reports the commit."""
 
 import contextlib
+import json
 import os
 import signal
 
@@ -53,19 +54,17 @@ class Embedded(Fixture):
     def test_a_retry_returns_the_first_rows(self):
         self.local.create_branch("b")
         for branch in ("b", "main"):
-            for write, text in ((self.statement, TIMED), (self.transaction, ORDER)):
+            for write, text in ((self.statement, TIMED), (self.transaction, ORDER), (self.transaction, TIMED + ", 0")):
                 first = write(text, operation=text, branch=branch)
                 self.graph.query(ORDER + ", 1", branch=branch)
                 self.assertEqual(write(text, operation=text, branch=branch), first)
                 self.assertEqual(self.failure(write, ORDER + ", 2", operation=text, branch=branch),
                                  ("IDEMPOTENCY_CONFLICT", False))
-        self.assertEqual(self.counter(), 4)
+        self.assertEqual(self.counter(), 6)
         self.assertEqual(self.graph.query(TIMED, operation=TIMED).changes.nodes_created, 0)
 
     def test_rows_that_cannot_be_reproduced_are_an_error_with_the_commit(self):
         lost = ("ALREADY_EXISTS", True)
-        self.transaction(TIMED, operation="clock")
-        self.assertEqual(self.failure(self.transaction, TIMED, operation="clock"), lost)
         self.statement(ORDER, operation="one")
         self.transaction(ORDER, operation="two")
         plain = self.statement("CREATE (:Plain)", operation="three")
@@ -73,15 +72,59 @@ class Embedded(Fixture):
         self.assertEqual(self.failure(self.statement, ORDER, operation="one"), lost)
         self.assertEqual(self.failure(self.transaction, ORDER, operation="two"), ("IDEMPOTENCY_CONFLICT", None))
         self.assertEqual(self.statement("CREATE (:Plain)", operation="three"), plain)
-        self.assertEqual(self.counter(), 3)
+        self.assertEqual(self.counter(), 2)
+
+    def test_each_statement_of_a_retry_has_its_own_first_clock(self):
+        def run():
+            with self.graph.transaction(operation="clocks") as tx:
+                tx.query("CREATE (:Stamp {at: toString(datetime())})")
+                tx.query("MATCH (c:Counter {id: 1}) SET c.at = toString(datetime())")
+                return tx.query("MATCH (s:Stamp), (c:Counter) RETURN s.at, c.at, toString(datetime())").single()
+
+        first = run()
+        self.assertEqual((len(set(first)), run()), (3, first))
+
+    def test_lost_rows_are_an_error_only_when_they_are_read(self):
+        def run():
+            with self.graph.transaction(operation="two") as tx:
+                result = tx.query(TIMED)
+            return result, tx.receipt
+
+        firsts = self.graph.query(TIMED, operation="one").receipt, run()[1]
+        self.graph.query(ORDER)
+        self.local.gc(keep=1)
+        alone = self.graph.query(TIMED, operation="one")
+        for first, (result, receipt) in zip(firsts, ((alone, alone.receipt), run())):
+            self.assertEqual(receipt, first._replace(repeated=True))
+            self.assertIn("rows lost", repr(result))
+            for read in (len, bool, list, sluice.Result.single, sluice.Result.to_arrow, lambda r: list(r.batches())):
+                self.assertEqual(self.failure(read, result), ("ALREADY_EXISTS", True))
+        self.assertEqual((alone.changes.nodes_created, self.counter()), (0, 3))
+
+    def test_a_transaction_that_only_reads_under_a_used_id_never_ends_with_stale_rows(self):
+        def read(text, operation):
+            with self.graph.transaction(operation=operation) as tx:
+                value = tx.query(text).single()[0]
+            return value, tx.receipt.commit
+
+        self.statement(ORDER, operation="one")
+        self.transaction(ORDER, operation="two")
+        self.graph.load({"Counter": [{"id": 2, "n": 10}]}, operation="load")
+        for operation in ("one", "two", "load"):
+            self.assertEqual(read("MATCH (c:Counter) RETURN sum(c.n)", operation), (12, None))
+        # It begins as the transaction under this id did, so it reads the state before that one.
+        same_start = "MATCH (c:Counter) RETURN c.n"
+        self.assertEqual(self.failure(read, same_start, "two"), ("IDEMPOTENCY_CONFLICT", False))
+        self.graph.query("MATCH (c:Counter {id: 2}) DELETE c WITH 1 AS one MATCH (d:Counter {id: 1}) SET d.n = 1")
+        self.assertEqual(read(same_start, "two"), (1, None))
 
     def test_another_transaction_under_a_used_id_is_never_reported_as_committed(self):
         def run(text):
             with self.graph.transaction(operation="used") as tx:
-                tx.query(text)
+                tx.query(text).all()
 
         run(ORDER)
-        self.assertEqual(self.failure(run, "MATCH (c:Counter) RETURN c.n"), ("IDEMPOTENCY_CONFLICT", False))
+        self.assertEqual(self.failure(run, "CREATE (p:Payment) RETURN p"), ("IDEMPOTENCY_CONFLICT", False))
         self.graph.query(ORDER)
         self.local.gc(keep=1)
         self.assertEqual(self.failure(run, "CREATE (p:Payment) RETURN p"), ("IDEMPOTENCY_CONFLICT", None))
@@ -91,7 +134,7 @@ class Embedded(Fixture):
     def test_of_two_open_attempts_the_second_succeeds_only_with_the_same_rows(self):
         for interferes in (False, True):
             late = self.graph.transaction(operation=str(interferes))
-            late.query(ORDER)
+            late.query(ORDER).all()
             if interferes:
                 self.graph.query(ORDER)
             with self.graph.transaction(operation=str(interferes)) as first:
@@ -130,6 +173,70 @@ class Embedded(Fixture):
                 self.graph.query("MATCH (w:W {name: $name}) SET w.load = w.load + 10", {"name": name})
         self.assertEqual(self.counter(), 1)
 
+    def make_ties(self):
+        self.local.query("UNWIND range(0, 39) AS k CREATE (a:A {k: k, r: k / 20, g: k % 3, z: 0}) "
+                         "WITH a MATCH (c:Counter) CREATE (c)-[:T {k: a.k, r: 0, z: 0}]->(a)")
+
+    def test_rows_that_move_among_their_ties_cause_no_conflict(self):
+        self.make_ties()
+        reads = ["MATCH (a:A) RETURN a.k ORDER BY a.r",
+                 "MATCH (a:A) RETURN a.k ORDER BY a.r DESC LIMIT 3",
+                 "MATCH (a:A) RETURN a.k ORDER BY a.r SKIP 1 LIMIT 2",
+                 "MATCH (a:A) RETURN a.k ORDER BY a",
+                 "MATCH (a:A) RETURN a.k ORDER BY a.r, a DESC, a.g",
+                 "MATCH (a:A) WITH a ORDER BY a.r RETURN collect(a.k)",
+                 "MATCH (a:A) WITH a ORDER BY a.r LIMIT 30 RETURN a.k ORDER BY a.g",
+                 "MATCH (a:A) WITH a.r AS r, a.g AS g RETURN g ORDER BY r",
+                 "MATCH (a:A) RETURN DISTINCT a.g, a.r ORDER BY a.r",
+                 "MATCH (a:A) RETURN a.g, count(*) AS n ORDER BY n > 0",
+                 "MATCH ()-[t:T]->() RETURN t.k ORDER BY t.r LIMIT 5",
+                 "MATCH (c:Counter) WITH c ORDER BY c.id LIMIT 2 MATCH (c)-[t:T]->() RETURN t.k",
+                 "MATCH (a:A) RETURN a.k, COLLECT { UNWIND [2, 1] AS x RETURN x ORDER BY x }",
+                 "MATCH (a:A) CALL () { MATCH (b:A) RETURN b ORDER BY b.r LIMIT 1 } RETURN a.k, b.k",
+                 "MATCH (a:A) WITH a ORDER BY a.r LIMIT 1 CREATE (:Pick {k: a.k}) RETURN a.k"]
+        for moved, optimizes in (([0, 1], False), ([2, 3], True)):
+            before = [self.local.query(text, dry_run=True).all() for text in reads]
+            with self.graph.transaction() as tx:
+                seen = [tx.query(text).all() for text in reads]
+                self.local.query("MATCH ()-[t:T]->(a:A) WHERE a.k % 20 IN $ks SET a.z = 1, t.z = 1", {"ks": moved})
+                if optimizes:
+                    self.local.optimize()
+            self.assertEqual(seen, before)
+            self.assertIn(seen[-1][0], self.local.query("MATCH (p:Pick) RETURN p.k").all())
+            for text, rows in zip(reads, seen):  # or this test would show nothing
+                self.assertNotEqual(self.local.query(text, dry_run=True).all(), rows, text)
+
+    def test_ties_hide_no_real_change(self):
+        self.make_ties()
+        first = "MATCH (a:A) WITH a ORDER BY a.r LIMIT 1 "
+        for read, write in (("MATCH (a:A) RETURN a.k ORDER BY a.r LIMIT 2", first + "SET a.r = 5"),
+                            ("MATCH (a:A) RETURN a.k ORDER BY a.r LIMIT 2", first + "DETACH DELETE a"),
+                            ("MATCH (a:A) RETURN a.k ORDER BY a.r LIMIT 2", "CREATE (:A {k: 40, r: -1, g: 0})"),
+                            ("MATCH (a:A) WITH a ORDER BY a.k RETURN a.r ORDER BY a.z LIMIT 1",
+                             "MATCH (a:A {k: 39}) SET a.k = -1"),
+                            ("MATCH (a:A) WITH a ORDER BY a.k WITH collect(a) AS all UNWIND all AS a RETURN a.r",
+                             "MATCH (a:A {k: 38}) SET a.k = 10"),
+                            ("MATCH (a:A) WITH a ORDER BY a.k LIMIT 3 MATCH (a)<-[t]-() RETURN t.k",
+                             "MATCH (a:A)<-[t]-() WHERE a.k IN [2, 3] SET t.k = 5 - t.k"),
+                            ("CALL () { MATCH (a:A) RETURN a ORDER BY a.k } RETURN a.r",
+                             "MATCH (a:A {k: 37}) SET a.k = 15")):
+            with self.assertRaisesRegex(sluice.SluiceError, "result of statement 1", msg=read):
+                with self.graph.transaction() as tx:
+                    tx.query(read)
+                    tx.query(ORDER)
+                    self.local.query(write)
+
+    def test_a_retry_has_the_ties_of_its_first_attempt(self):
+        def run(moves):
+            with self.graph.transaction(operation="ties") as tx:
+                rows = tx.query("MATCH (a:A) WITH a ORDER BY a.r LIMIT 2 CREATE (:Pick {k: a.k}) RETURN a.k").all()
+                if moves:
+                    self.local.query("MATCH (a:A {k: 0}) SET a.z = 1")
+            return rows, tx.receipt.commit
+
+        self.make_ties()
+        self.assertEqual(run(moves=True), run(moves=False))
+
 
 class Hosted(Embedded):
     def setUp(self):
@@ -154,24 +261,39 @@ class Interrupted(Fixture):
         self.assertEqual(self.local.query("MATCH (o:Order {no: 1}) RETURN o.token").single()[0],
                          result.single()[1]["token"])
 
+    def stop_at(self, point, *words):
+        process = self.start("query", "G", *words, "--json", env={"SLUICE_FAILPOINT": point + "=stop@1"})
+        return process, self.stopped_process(process)
+
+    def resume(self, process, pid):
+        os.kill(pid, signal.SIGCONT)
+        result = self.finish(process)
+        self.assertEqual(result.code, 0, result.err)
+        return result.lines
+
+    def commit_by_a_leader(self, start_member):
+        lone, leader = (self.stop_at("prepare.after_pin", "CREATE (:Order {no: 0})") for _ in range(2))
+        member = start_member()
+        self.resume(*leader)
+        self.resume(*lone)
+        self.assertEqual(self.counter(), 1)
+        return member
+
     def test_gc_keeps_the_state_that_a_member_of_the_queue_needs(self):
-        def stop_at(point, text):
-            process = self.start("query", "G", text, "--json", env={"SLUICE_FAILPOINT": point + "=stop@1"})
-            return process, self.stopped_process(process)
-
-        def resume(process, pid):
-            os.kill(pid, signal.SIGCONT)
-            result = self.finish(process)
-            self.assertEqual(result.code, 0, result.err)
-            return result.lines
-
-        lone, leader = (stop_at("prepare.after_pin", "CREATE (:Order {no: 0})") for _ in range(2))
-        member = stop_at("publish.after_line", ORDER)
-        resume(*leader)
-        resume(*lone)
-        self.assertEqual(self.counter(), 1)  # by the leader
+        member = self.commit_by_a_leader(lambda: self.stop_at("publish.after_line", ORDER))
         self.local.gc(keep=1)
-        self.assertEqual(resume(*member)[0]["o.no"], 1)
+        self.assertEqual(self.resume(*member)[0]["o.no"], 1)
+
+    def test_a_leader_keeps_the_clocks_of_a_member(self):
+        text = "MATCH (c:Counter {id: 1}) SET c.n = 1 RETURN toString(datetime())"
+        record = {"at": "head", "operation": "member", "statements": []}
+        step = self.done("query", "G", text, "--format", "typed", "--transaction", json.dumps(record))
+        _, *first, summary = step.lines
+        record.update(at=summary["at"], statements=[{"query": text, "mark": summary["mark"]}])
+        words = ("--format", "typed", "--op-id", "member", "--transaction", json.dumps(record))
+        self.resume(*self.commit_by_a_leader(lambda: self.stop_at("publish.after_line", "COMMIT", *words)))
+        with self.local.transaction(operation="member") as tx:
+            self.assertEqual([list(row) for row in tx.query(text)], first)
 
 
 if __name__ == "__main__":
