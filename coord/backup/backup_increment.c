@@ -17,6 +17,7 @@
 #include "store/graph/format.h"
 #include "store/graph/increment.h"
 #include "store/state/commit_edit.h"
+#include "store/state/expired.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -125,6 +126,18 @@ static sluice_status remember_state(increment *step, st_graph *graph, uint64_t i
     return status;
 }
 
+/* No record can follow the tail of a deleted branch, so none needs its files once it has expired. */
+static sluice_status remember_head(increment *step, st_graph *graph, const st_log_cut *have, const st_log_cut *until,
+                                   sluice_error *err)
+{
+    st_log *log = NULL;
+    bool expired = false;
+    PF_TRY(st_graph_log(graph, have->incarnation, &log, err));
+    if (have->number == until->number)
+        PF_TRY(st_state_has_expired(graph, log, have->number, &expired, err));
+    return expired ? SLUICE_OK : remember_state(step, graph, have->incarnation, have->number, err);
+}
+
 /* Both sides have these states, so it reads the one that needs no requests. */
 static sluice_status remember_heads(increment *step, sluice_error *err)
 {
@@ -133,8 +146,9 @@ static sluice_status remember_heads(increment *step, sluice_error *err)
     sluice_status status = st_is_bucket(job->to) ? SLUICE_OK : st_graph_at(job->to, &job->before, &copy, err);
     for (uint32_t i = 0; i < job->before.log_count && status == SLUICE_OK; i++) {
         const st_log_cut *have = &job->before.logs[i];
-        if (have->incarnation && st_cut_find_log(&job->cut, have->incarnation))
-            status = remember_state(step, copy ? copy : job->view, have->incarnation, have->number, err);
+        const st_log_cut *until = st_cut_find_log(&job->cut, have->incarnation);
+        if (have->incarnation && until)
+            status = remember_head(step, copy ? copy : job->view, have, until, err);
     }
     st_graph_close(copy);
     return status;

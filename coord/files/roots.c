@@ -16,6 +16,7 @@
 #include "store/graph/cut.h"
 #include "store/graph/ref_check.h"
 #include "store/state/ancestry.h"
+#include "store/state/expired.h"
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -139,6 +140,18 @@ static sluice_status on_folder(void *context, uint64_t incarnation, sluice_error
     return is_free ? SLUICE_OK : add(walk->roots, incarnation, err);
 }
 
+/* The tail of a deleted branch may have expired. Its merges still count, since earlier generations may be retained. */
+static sluice_status load_tail(st_graph *graph, st_log *log, st_view **ret_view, sluice_error *err)
+{
+    bool expired = false;
+    const sluice_status status = co_settled_view(graph, log, ret_view, err);
+    if ((status != SLUICE_NOT_FOUND && status != SLUICE_CORRUPT) ||
+        st_state_has_expired(graph, log, co_settled_end(log), &expired, NULL) != SLUICE_OK || !expired)
+        return status;
+    pf_error_clear(err);
+    return st_view_load_ancestry(graph, log, co_settled_end(log), ret_view, err);
+}
+
 /* What a branch has merged and main has not: where it met with another one may lie there (LESSONS G-01). Branches that
  * main has merged are not needed for that any more. */
 static sluice_status add_merged(st_graph *graph, st_log *log, const st_fork *fork, co_roots *roots, sluice_error *err)
@@ -148,7 +161,7 @@ static sluice_status add_merged(st_graph *graph, st_log *log, const st_fork *for
     st_reach *reaches = NULL;
     uint32_t count = 0;
     sluice_status status;
-    PF_GOTO(status, done, co_settled_view(graph, log, &view, err));
+    PF_GOTO(status, done, load_tail(graph, log, &view, err));
     if (view->merge == 0 || st_merges_are_of_main(view, fork))
         goto done;
     PF_GOTO(status, done, st_history_of(graph, view, &history, err));

@@ -300,6 +300,7 @@ static sluice_status run_show(op_call *call, sluice_error *err)
     sluice_status status;
     PF_TRY(open_log(call, &log, err));
     st_graph *graph = call->graph;
+    const uint64_t incarnation = st_log_incarnation(log);
     PF_GOTO(status, done, find_shown(graph, op_text(call, "commit"), &branch, &log, &number, &index, err));
     PF_GOTO(status, done, st_lineage_log(graph, log, number, &log, &last, err));
     PF_GOTO(status, done, st_log_read_lineage(log, number, &record, err));
@@ -313,8 +314,12 @@ static sluice_status run_show(op_call *call, sluice_error *err)
     PF_GOTO(
         status, done,
         st_graph_fetch_past_schema(graph, generation.incarnation, number, &generation.schema_identity, &schema, err));
-    if (!schema) /* the head's entries have the last names of all tables, also of dropped ones */
+    if (!schema) {
+        /* A head has the last names of all tables, also of dropped ones. The commit may be in the log of a deleted
+         * parent, whose head has expired too, so this is the head of the branch. */
+        PF_GOTO(status, done, st_graph_log(graph, incarnation, &log, err));
         PF_GOTO(status, done, st_view_load(graph, log, true, &head, err));
+    }
     status = show_document(call, &generation, index, schema, head, err);
     if (status == SLUICE_OK && call->detail)
         status = show_surroundings(call, graph, branch, &generation.commits[index].id, err);

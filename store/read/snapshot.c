@@ -12,6 +12,7 @@
 #include "platform/failpoint.h"
 #include "store/bucket/bucket.h"
 #include "store/read/reader.h"
+#include "store/state/expired.h"
 #include "store/state/head.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -103,19 +104,18 @@ static sluice_status pin(st_snapshot *snapshot, uint64_t incarnation, uint64_t g
     return *ret_late ? SLUICE_OK : hand_on(&probe, err);
 }
 
-/* After pinning: is the generation still there? Collection may have been between. */
-static sluice_status still_there(st_snapshot *snapshot, bool *ret_there, sluice_error *err)
+/* After pinning: has gc expired the generation meanwhile? `named` is a branch whose name the caller checks afterwards,
+ * which proves that its head has stayed; or 0. */
+static sluice_status still_there(st_snapshot *snapshot, uint64_t named, bool *ret_there, sluice_error *err)
 {
+    const st_view *view = snapshot->view;
     st_log *log = NULL;
-    PF_TRY(st_graph_log(snapshot->graph, snapshot->view->incarnation, &log, err));
+    bool expired = false;
+    PF_TRY(st_graph_log(snapshot->graph, view->incarnation, &log, err));
     PF_TRY(st_log_refresh(log, err));
-    uint64_t generation = snapshot->view->generation;
-    *ret_there = true;
-    if (generation == st_log_end(log).number || generation < st_log_first(log)) /* the place where a branch begins */
-        return SLUICE_OK;
-    bool collected = false;
-    PF_TRY(st_graph_is_collected(snapshot->graph, snapshot->view->incarnation, generation, &collected, err));
-    *ret_there = !collected;
+    if (view->incarnation != named || view->generation != st_log_end(log).number)
+        PF_TRY(st_state_has_expired(snapshot->graph, log, view->generation, &expired, err));
+    *ret_there = !expired;
     return SLUICE_OK;
 }
 
@@ -171,7 +171,7 @@ static sluice_status open_in(st_snapshot *snapshot, uint64_t incarnation, const 
     PF_TRY(pin(snapshot, snapshot->view->incarnation, snapshot->view->generation, &late, err));
     if (late)
         return SLUICE_OK;
-    return still_there(snapshot, ret_done, err);
+    return still_there(snapshot, incarnation, ret_done, err);
 }
 
 /* A branch may be deleted, and its folder collected, while it is opened: a pin holds only where the name still stands
@@ -276,7 +276,7 @@ sluice_status st_snapshot_open_commit(st_graph *graph, const st_reach *place, st
     PF_GOTO(status, done, st_view_load_at(graph, log, place->generation, place->index, &snapshot->view, err));
     PF_GOTO(status, done, pin(snapshot, snapshot->view->incarnation, snapshot->view->generation, &late, err));
     if (!late)
-        PF_GOTO(status, done, still_there(snapshot, &there, err));
+        PF_GOTO(status, done, still_there(snapshot, 0, &there, err));
     if (!there)
         status = st_fail_collected(place->incarnation, place->generation, err);
 done:

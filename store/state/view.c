@@ -12,6 +12,7 @@
 #include "store/graph/parent_log.h"
 #include "store/state/apply.h"
 #include "store/state/commit_edit.h"
+#include "store/state/expired.h"
 #include "store/state/head.h"
 #include "store/state/manifest.h"
 #include "store/state/page.h"
@@ -68,6 +69,7 @@ typedef struct page_source {
     bool behind;          /* its record is gone: the segment that continues it */
     const st_view *known; /* an earlier state whose pages need not be read again; NULL: none */
     bool partial;         /* damaged pages are skipped */
+    bool skips_pages;     /* the view gets no tables */
     bool has_opening;
     st_record opening_record;
     st_opening opening;
@@ -182,6 +184,8 @@ static sluice_status read_pages(page_source *source, st_view *view, bool opening
 {
     st_entries entries = {0};
     sluice_status status = SLUICE_OK;
+    if (source->skips_pages)
+        view->page_count = 0;
     for (uint32_t i = 0; i < view->page_count && status == SLUICE_OK; i++) {
         status = read_page(source, &view->pages[i], opening_first, &entries, source->partial ? NULL : err);
         if (source->partial) /* the caller checks that the tables it needs are present */
@@ -369,13 +373,31 @@ sluice_status st_view_load(st_graph *graph, st_log *log, bool refresh, st_view *
     for (uint64_t tried = 0;; refresh = true) {
         bool expired = false;
         const sluice_status status = load_head(graph, log, refresh, ret_view, err);
-        if (status != SLUICE_CORRUPT || tried == st_log_end(log).number)
-            return status;
-        tried = st_log_end(log).number;
-        if (st_graph_is_collected(graph, st_log_incarnation(log), tried, &expired, NULL) != SLUICE_OK || !expired)
+        const uint64_t tail = st_log_end(log).number;
+        if (status != SLUICE_CORRUPT ||
+            st_graph_is_collected(graph, st_log_incarnation(log), tail, &expired, NULL) != SLUICE_OK || !expired)
             return status;
         pf_error_clear(err);
+        if (tail == tried) /* the branch was deleted */
+            return st_fail_collected(st_log_incarnation(log), tail, err);
+        tried = tail;
     }
+}
+
+sluice_status st_view_load_ancestry(st_graph *graph, st_log *log, uint64_t generation, st_view **ret_view,
+                                    sluice_error *err)
+{
+    page_source source = {.graph = graph, .log = log, .skips_pages = true};
+    st_view *view = NULL;
+    PF_TRY(st_features_check_log(graph, log, PF_READ, err));
+    PF_TRY(new_view(&view, err));
+    const sluice_status status = load_state(&source, view, generation, err);
+    source_free(&source);
+    if (status == SLUICE_OK)
+        *ret_view = view;
+    else
+        st_view_free(view);
+    return status;
 }
 
 sluice_status st_view_load_partial(st_graph *graph, st_log *log, uint64_t generation, st_view **ret_view,
@@ -446,13 +468,22 @@ sluice_status st_view_load_kept(st_graph *graph, st_log *log, uint64_t generatio
     return status;
 }
 
-/* Collection may have let go of it, though its record be there. The newest state stays. */
+sluice_status st_state_has_expired(st_graph *graph, const st_log *log, uint64_t generation, bool *ret_expired,
+                                   sluice_error *err)
+{
+    const uint64_t incarnation = st_log_incarnation(log);
+    const bool is_head_of_main = incarnation == ST_MAIN_INCARNATION && generation == st_log_end(log).number;
+    *ret_expired = false;
+    if (is_head_of_main || generation < st_log_first(log)) /* main is never deleted */
+        return SLUICE_OK;
+    return st_graph_is_collected(graph, incarnation, generation, ret_expired, err);
+}
+
+/* gc may have expired a generation whose record is still there. */
 static sluice_status check_collected(st_graph *graph, const st_log *log, uint64_t generation, sluice_error *err)
 {
     bool collected = false;
-    if (generation == st_log_end(log).number || generation < st_log_first(log)) /* stands in a parent's log */
-        return SLUICE_OK;
-    PF_TRY(st_graph_is_collected(graph, st_log_incarnation(log), generation, &collected, err));
+    PF_TRY(st_state_has_expired(graph, log, generation, &collected, err));
     return collected ? st_fail_collected(st_log_incarnation(log), generation, err) : SLUICE_OK;
 }
 

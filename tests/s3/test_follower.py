@@ -225,6 +225,25 @@ class Following(GraphTest):
             Follower(self, "G", "D")()
             self.same("D")
 
+    def test_the_expired_tail_of_a_deleted_parent_stops_no_round(self) -> None:
+        self.init({**SCHEMA, "open": True}, "O")
+        self.done("branch", "create", "O", "parent")
+        self.commit("--branch", "parent", graph="O")
+        self.done("branch", "create", "O", "child", "--from", "parent")
+        self.done("query", "O", "CREATE (:New)", "--branch", "parent")
+        self.done("branch", "delete", "O", "parent")
+        self.done("gc", "O")
+        for copy in ("D", self.copy):
+            Follower(self, "O", copy, 1)()
+            self.commit("--branch", "child", graph="O")
+            requests = Follower(self, "O", copy, 1).requests()  # a complete backup would take a lease
+            self.assertEqual(requests, [] if copy == "D" else [("GET", "ROOT"), ("PUT", "ROOT")])
+            self.same(copy, "O")
+        Follower(self, "O", self.copy, 1)("tidy")
+        restored = self.url("restored")
+        for words in (("backup", self.copy, restored), ("gc", restored), ("merge", restored, "child")):
+            self.done(*words)
+
     def test_a_new_follower_reads_no_earlier_state(self):
         follower = Follower(self, "G", self.copy, 1, 3600)
         for name in "abc":
