@@ -68,7 +68,7 @@ static sluice_status update_row(comparison *c, mut_typed record, uint64_t place,
     wk_upsert_change change;
 
     PF_TRY(wk_upsert_complete(&c->upsert, 0, place, &c->completed, &change, err));
-    if (change.too_long != WK_UPSERT_NONE || (c->covered && !st_row_set_contains(c->covered, place)))
+    if (c->covered && !st_row_set_contains(c->covered, place))
         return leave_to_staging(err);
     if (c->seen)
         PF_TRY(st_row_set_add(c->seen, place, err));

@@ -302,24 +302,6 @@ done:
 
 /* ---- values ---- */
 
-static sluice_status check_lengths(mrg_job *job, const st_join_side *tuples, sluice_error *err)
-{
-    st_row_iterator rows = {.set = tuples->rows};
-    for (uint64_t place, done = 0; st_row_next(&rows, &place); done++) {
-        st_join_value value;
-        char text[TEXT_ROOM];
-        PF_TRY(mrg_step(job, done, err));
-        PF_TRY(st_join_read(tuples, place, &value, err));
-        const st_row_key *key = &value.key;
-        if (st_key_has_null(key->columns, value.count, key->row) ||
-            st_key_bytes(key->columns, value.count, key->row, NULL, 0) <= ST_KEY_BYTES_MAX)
-            continue;
-        (void)snprintf(text, sizeof text, "a unique value is longer than the limit of %u bytes", ST_KEY_BYTES_MAX);
-        PF_TRY(report(job, CO_CONFLICT_VALUE, tuples->reader, place, text, err));
-    }
-    return SLUICE_OK;
-}
-
 static sluice_status check_unique(mrg_job *job, mrg_table *table, const st_unique *unique, sluice_error *err)
 {
     st_row_set *rows = NULL;
@@ -327,8 +309,6 @@ static sluice_status check_unique(mrg_job *job, mrg_table *table, const st_uniqu
     sluice_status status;
     PF_GOTO(status, done, mrg_new_rows(table, unique->properties, unique->count, &rows, err));
     const st_join_side tuples = {table->merged, rows, ST_RUN_UNIQUE, unique->id};
-    if (job->source.cast || (table->combines && unique->count > 1))
-        PF_GOTO(status, done, check_lengths(job, &tuples, err));
     (void)snprintf(text, sizeof text, "column %s: the unique value is taken",
                    table->type->properties[unique->properties[0]].name);
     status = check_limit(job, table, tuples, 1, text, NULL, err);

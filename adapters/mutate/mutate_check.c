@@ -167,17 +167,6 @@ static sluice_status meet(void *context, uint32_t fragment, uint64_t position, b
     return SLUICE_OK;
 }
 
-static sluice_status check_length(tuples *all, const tuple *item, sluice_error *err)
-{
-    pf_buffer bytes = {0};
-    sluice_error error = {0};
-    sluice_status status = st_key_encode(all->columns, all->unique->count, item->row, &bytes, &error);
-    pf_buffer_free(&bytes);
-    if (status == SLUICE_RESOURCE_LIMIT)
-        mut_fault(all->job, item->record, status, "a unique value: %s", error.text);
-    return status == SLUICE_OK || status == SLUICE_RESOURCE_LIMIT ? SLUICE_OK : pf_fail_memory(err);
-}
-
 static void hash(tuples *all)
 {
     for (uint32_t i = 0; i < all->unique->count; i++) {
@@ -193,10 +182,6 @@ static sluice_status judge(tuples *all, sluice_error *err)
     st_table_reader *reader = NULL;
     PF_TRY(mut_reader(all->job, all->type, &reader, err));
     hash(all);
-    for (uint32_t i = 0; i < all->count; i++)
-        PF_TRY(check_length(all, &all->items[i], err));
-    if (all->job->detachments)
-        return SLUICE_OK;
     qsort(all->by_row, all->by_row_count, sizeof(*all->by_row), by_row);
     qsort(all->items, all->count, sizeof(*all->items), by_hash);
     for (uint32_t i = 0; i < all->count; i++) {
@@ -282,7 +267,7 @@ sluice_status mut_check(mut_job *job, sluice_error *err)
             if ((k + 1) % ST_WATCH_ROWS == 0)
                 PF_TRY(st_watch_step(job->watch, 0, err));
         }
-        for (uint32_t u = 0; u < type->def->unique_count && type->object_count > 0; u++)
+        for (uint32_t u = 0; u < type->def->unique_count && type->object_count > 0 && !job->detachments; u++)
             if (!type->def->uniques[u].lookup)
                 PF_TRY(check_unique(job, type, &type->def->uniques[u], err));
     }

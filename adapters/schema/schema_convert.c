@@ -162,7 +162,7 @@ static sluice_status check_property(const span *at, uint32_t index, const st_col
     return SLUICE_OK;
 }
 
-/* Of a key or a unique tuple. `builders` are those of the properties. */
+/* Of a key. `builders` are those of the properties. */
 static sluice_status check_length(const span *at, const uint32_t *members, uint32_t count,
                                   st_column_builder *const *builders, sluice_error *err)
 {
@@ -181,8 +181,7 @@ static sluice_status check_length(const span *at, const uint32_t *members, uint3
         for (uint32_t k = 0; k < count && !st_key_has_null(key, count, row); k++)
             bytes += 4 + (st_type_has_offsets(views[k].type) ? st_column_datum(&views[k], row).length : 8);
         if (bytes > ST_KEY_BYTES_MAX)
-            return refuse(at, at->first + i, SLUICE_CONSTRAINT_CHECK,
-                          "its key or a unique value would be longer than 1024 bytes", err);
+            return refuse(at, at->first + i, SLUICE_CONSTRAINT_CHECK, "its key would be longer than 1024 bytes", err);
     }
     return SLUICE_OK;
 }
@@ -206,9 +205,6 @@ sluice_status schema_convert_rows(void *context, const st_batch *batch, uint64_t
         PF_TRY(check_property(&at, i, builders[ends + i], err));
     }
     PF_TRY(check_length(&at, after->key, after->key_count, builders + ends, err));
-    for (uint32_t i = 0; i < after->unique_count; i++)
-        if (!after->uniques[i].lookup)
-            PF_TRY(check_length(&at, after->uniques[i].properties, after->uniques[i].count, builders + ends, err));
     return st_watch_step(conversion->watch, rows, err);
 }
 

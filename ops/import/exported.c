@@ -220,6 +220,7 @@ static void put_graphml_mapping(imp_job *job, st_json *json, const st_type_def *
 static void put_input(imp_job *job, st_json *json, const st_schema *schema, imp_table *table, bool *filled)
 {
     table->envelope = table->converted;
+    table->dialect.allow_nul = true; /* a statement can store U+0000 */
     st_json_object(json);
     imp_plan_put_options(json, table);
     if (table->converted)

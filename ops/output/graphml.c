@@ -1,5 +1,6 @@
 #include "ops/output/graphml.h"
 
+#include "ops/output/export_schema.h"
 #include "ops/output/rows.h"
 #include "platform/array.h"
 #include "store/labels/element_text.h"
@@ -250,7 +251,7 @@ static sluice_status put_types(writer *w, bool surveying, sluice_error *err)
 
 static sluice_status put_document(writer *w, sluice_error *err)
 {
-    PF_TRY(st_schema_format(w->schema, &w->text, err));
+    PF_TRY(op_export_schema_text(w->call, &w->text, err));
     PF_TRY(put_escaped(w,
                        "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n"
                        "<graphml xmlns=\"http://graphml.graphdrawing.org/xmlns\">\n<desc>" OP_GRAPHML_SCHEMA,

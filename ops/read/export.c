@@ -4,6 +4,7 @@
  */
 #include "ops/read/export.h"
 #include "ops/operation.h"
+#include "ops/output/export_schema.h"
 #include "ops/output/graphml.h"
 #include "ops/output/rows.h"
 #include "ops/pool.h"
@@ -151,14 +152,14 @@ static sluice_status close_file(export_job *job, pf_output *out, sluice_status s
 }
 
 /* Comes last, and replaces the schema of an earlier export, whose files are gone or have other names. */
-static sluice_status export_schema(export_job *job, const st_schema *schema, sluice_error *err)
+static sluice_status export_schema(export_job *job, sluice_error *err)
 {
     pf_buffer text = {0};
     pf_output *out = NULL;
 
     job->mode = PF_OUTPUT_SWAP;
     PF_TRY(open_path(job, OP_EXPORT_SCHEMA, "", OP_EXPORT_SCHEMA_END, &out, err));
-    sluice_status status = st_schema_format(schema, &text, err);
+    sluice_status status = op_export_schema_text(job->call, &text, err);
     if (status == SLUICE_OK)
         status = pf_output_write(out, text.data, text.length, err);
     pf_buffer_free(&text);
@@ -299,7 +300,7 @@ static sluice_status run_export(op_call *call, sluice_error *err)
     exported *files = calloc((size_t)schema->type_count + 1, sizeof *files);
     status = files ? export_all(&job, one_file, files, err) : pf_fail_memory(err);
     if (status == SLUICE_OK && !one_file)
-        status = export_schema(&job, schema, err);
+        status = export_schema(&job, err);
     if (status == SLUICE_OK)
         status = report_files(call, one_file, files, err);
     free(files);

@@ -125,10 +125,6 @@ static bool read_escape(const char *p, const char *end, uint32_t *ret_point, siz
     int32_t high = hex4(p + 1, end);
     if (high < 0)
         return false;
-    if (high == 0) {
-        *ret_problem = "U+0000 in a string";
-        return false;
-    }
     *ret_length = 5;
     *ret_point = (uint32_t)high;
     if (high < 0xD800 || high > 0xDFFF)
@@ -162,6 +158,8 @@ static bool read_string(st_tokens *tokens, st_token *ret_token)
         ret_token->escaped = true;
         if (!read_escape(tokens->at + 1, tokens->end, &point, &length, &tokens->problem))
             return false;
+        if (point == 0 && (!tokens->allow_nul || ret_token->kind == ST_TOKEN_NAME))
+            return fault(tokens, "U+0000 in a string");
         tokens->at += 1 + length;
         tokens->at += st_plain_length((const uint8_t *)tokens->at, (size_t)(tokens->end - tokens->at));
     }

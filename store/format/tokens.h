@@ -44,6 +44,7 @@ typedef struct st_tokens {
     uint64_t arrays; /* bit d: the container at depth d is an array */
     unsigned depth;
     bool nonfinite;      /* see st_tokens_begin_data */
+    bool allow_nul;      /* a caller may set it: values, but not names, may hold \u0000 */
     int expect;          /* what may come next; private */
     const char *problem; /* after a failure: what is wrong, in words that hold no text of the input */
 } st_tokens;

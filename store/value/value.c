@@ -37,6 +37,7 @@ static sluice_status parse_struct(const st_column_spec *spec, const char *text, 
     uint64_t rows = st_builder_length(builder);
     sluice_status status = SLUICE_OK;
     st_tokens_begin(&tokens, text, length);
+    tokens.allow_nul = true; /* it only refers to a node, whose key may have one */
     if (!st_tokens_next(&tokens, &token) || token.kind != ST_TOKEN_ARRAY)
         return refuse_struct(spec, err);
     for (uint32_t i = 0; i < spec->child_count && status == SLUICE_OK; i++) {

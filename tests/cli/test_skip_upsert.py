@@ -266,18 +266,6 @@ class SkipUpsert(ProgramTest):
         edges = {(row["to"]): (row["u"], row["w"]) for row in self.rows("K")}
         self.assertEqual(edges, {1: (1, 5), 2: (7, None), 4: (None, None)})
 
-    def test_a_completed_tuple_that_is_too_long_is_left_out(self):
-        self.write("schema.json", {"nodes": {"P": {"key": "id", "properties": {"id": "int64", "s": "string?", "t": "string?"}, "unique": [["s", "t"]]}}})
-        self.done("init", "G", "--schema", "schema.json")
-        self.write("p.csv", "id,s\n1,%s\n2,b\n" % ("x" * 900))
-        self.done("load", "G", "P=p.csv")
-        self.write("q.csv", "id,t\n2,%s\n1,%s\n1,y\n1,%s\n" % (("y" * 900,) * 3))
-        said = self.done("load", "G", "P=q.csv", *SKIP, "--rejects", "bad.jsonl", "--json").document
-        self.assertEqual((said["rejected"], said["updated"]), (1, 2))
-        reject = json.loads(self.read("bad.jsonl"))
-        self.assertEqual((reject["line"], reject["code"]), (5, "RESOURCE_LIMIT"))
-        self.assertEqual({row["id"]: row["t"] for row in self.rows("P")}, {1: "y", 2: "y" * 900})
-
     def ordinary(self):
         if os.path.exists(self.path("template")):
             shutil.rmtree(self.path("G"))

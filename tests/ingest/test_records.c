@@ -157,27 +157,26 @@ static char *long_value(const char *header, size_t length)
 static void a_key_at_its_limit_is_taken_and_one_byte_more_is_not(void **state)
 {
     (void)state;
-    const struct {
-        const char *type, *header;
-        const char *what;
-    } kinds[] = {{"S", "k\n", "column k: a key of 1025 bytes"},
-                 {"U", "id,mail\n1,", "column mail: a unique value of 1025 bytes"}};
-
-    for (size_t i = 0; i < 2; i++) {
-        for (size_t length = 1020; length <= 1021; length++) { /* and four for the length */
-            char *text = long_value(kinds[i].header, length);
-            table_request request = {.schema = schema, .type = kinds[i].type, .text = text};
-            char *got = table_read(&request);
-            if (length == 1020)
-                assert_int_equal(got[0], '[');
-            else {
-                assert_non_null(strstr(got, "RESOURCE_LIMIT"));
-                assert_non_null(strstr(got, kinds[i].what));
-            }
-            free(got);
-            free(text);
-        }
+    for (size_t length = 1020; length <= 1021; length++) { /* and four for the length */
+        char *text = long_value("k\n", length);
+        char *got = table_read(&(table_request){.schema = schema, .type = "S", .text = text});
+        if (length == 1020)
+            assert_int_equal(got[0], '[');
+        else
+            assert_non_null(strstr(got, "RESOURCE_LIMIT column k: a key of 1025 bytes"));
+        free(got);
+        free(text);
     }
+}
+
+static void a_unique_value_may_be_longer_than_a_key(void **state)
+{
+    (void)state;
+    char *text = long_value("id,mail\n1,", 1021);
+    char *got = table_read(&(table_request){.schema = schema, .type = "U", .text = text});
+    assert_int_equal(got[0], '[');
+    free(got);
+    free(text);
 }
 
 static void members_of_a_key_share_its_limit(void **state)
@@ -238,6 +237,7 @@ int main(void)
         cmocka_unit_test(a_null_token_is_compared_as_it_stands),
         cmocka_unit_test(a_nul_byte_in_a_text_is_refused),
         cmocka_unit_test(a_key_at_its_limit_is_taken_and_one_byte_more_is_not),
+        cmocka_unit_test(a_unique_value_may_be_longer_than_a_key),
         cmocka_unit_test(members_of_a_key_share_its_limit),
         cmocka_unit_test(a_message_shows_a_value_safely),
         cmocka_unit_test(a_bad_row_leaves_nothing_in_any_column),

@@ -4,6 +4,10 @@
 import gzip
 import json
 import os
+import random
+import shutil
+from collections.abc import Iterator
+from pathlib import Path
 
 import support.package  # noqa: F401
 
@@ -112,6 +116,34 @@ ROWS = {
     "Loose": [{"from": 2, "to": 7}, {"from": 1, "to": 7}],
 }
 
+SEEDS = range(200 if os.environ.get("SLUICE_LONG") else 10)
+NAMES = ["A", "a", "a b", "a.csv", ".h", "a/b", "é", "from", "_id", "labelV", "~id", "a:int", "n" * 200]
+LITERALS = [
+    *("1", "-0.0", "0.0 / 0.0", "9223372036854775807", "true", "''", "'007'", "'\\r\\n\"'"),
+    *("[]", "[1, 0.5]", "['', 'a;b']", "date('0001-01-01')", "datetime('2020-01-01T00:00+02:00')", "duration('P1D')"),
+    *(f"'{'x' * 2000}{number}'" for number in range(6)),
+]
+
+
+def statements(dice: random.Random) -> Iterator[str]:
+    """A few names recur, so a property gets values of several kinds, and rules come before and after their data."""
+    labels, names = ([f"`{name}`" for name in dice.sample(NAMES, 3)] for _ in range(2))
+    while True:
+        a, b, p, q = *dice.sample(labels, 2), *dice.sample(names, 2)
+        v, w = dice.choices(LITERALS, k=2)
+        yield dice.choice(
+            [
+                f"CREATE (:{a} {{{p}: {v}, {q}: {w}}})",
+                f"CREATE (:{a}:{b} {{{p}: {v}}})-[:{b} {{{q}: {w}}}]->()",
+                f"MERGE (n:{a} {{{p}: 1}}) MERGE (n)-[r:{b}]->(n) SET r.{q} = {v}",
+                f"MATCH (n:{a}) WITH n LIMIT 1 SET n:{b}, n.{p} = {v} REMOVE n:{a}, n.{q}",
+                f"MATCH (n:{a}:{b}) DETACH DELETE n",
+                f"CREATE CONSTRAINT IF NOT EXISTS FOR (n:{a}) REQUIRE n.{p} IS UNIQUE",
+                f"CREATE CONSTRAINT IF NOT EXISTS FOR (n:{a}) REQUIRE (n.{p}, n.{q}) IS UNIQUE",
+                f"CREATE INDEX IF NOT EXISTS FOR ()-[r:{b}]-() ON (r.{q})",
+            ]
+        )
+
 
 def state(path):
     """The schema and the rows; an endpoint without a key stands as its node's properties."""
@@ -141,11 +173,12 @@ class RoundTrip(ProgramTest):
         sluice.import_graph(self.path(name), *inputs, workers=0, **flags)
         return state(self.path(name))
 
-    def assert_round_trips(self):
+    def assert_round_trips(self, forms=FORMATS, graph="G"):
         self.maxDiff = None
-        for form in FORMATS:
-            with self.subTest(form):
-                self.assertEqual(self.copy(form, self.export(form)), state(self.path("G")))
+        for form in forms:
+            with self.subTest(form, graph=graph):
+                copy = form if graph == "G" else f"{graph}-copy-{form}"
+                self.assertEqual(self.copy(copy, self.export(form, graph)), state(self.path(graph)))
 
     def declare(self):
         with sluice.Graph.create(self.path("G"), SCHEMA) as graph:
@@ -177,6 +210,50 @@ class RoundTrip(ProgramTest):
         with sluice.Graph.open(self.path("csv")) as graph:
             graph.query("CREATE (:A:B)")
             self.assertEqual(len(list(graph.query("MATCH (a:A) RETURN a"))), 3)
+
+    def test_seeded_statements_and_merges(self) -> None:
+        for seed in SEEDS:
+            dice = random.Random(seed)
+            with sluice.Graph.create(self.path(f"G{seed}")) as graph:
+                graph.create_branch("side")
+                for number, statement in zip(range(20), statements(dice)):
+                    try:
+                        graph.query(statement, branch=dice.choice(["main", "side"]))
+                        if number % 10 == 9:
+                            graph.merge("side", on_conflict="theirs")
+                    except sluice.SluiceError as error:
+                        self.assertIn(error.code, ("CONSTRAINT_UNIQUE", "MERGE_CONFLICT"), statement)
+                graph.verify()
+                self.assertGreater(len(list(graph.query("MATCH (n) RETURN 1"))), 2)
+            self.assert_round_trips([FORMATS[seed % len(FORMATS)]], f"G{seed}")
+
+    def test_long_values_under_later_or_partly_null_constraints(self) -> None:
+        with sluice.Graph.create(self.path("G")) as graph:
+            graph.query("CREATE (:A {t: $t}), (:B {t: $t, u: $t})", {"t": "x" * 2000})
+            graph.query("CREATE CONSTRAINT FOR (n:A) REQUIRE n.t IS UNIQUE")
+            graph.query("CREATE CONSTRAINT FOR (n:B) REQUIRE (n.t, n.u) IS UNIQUE")
+            graph.query("CREATE (:B {t: $t})", {"t": "x" * 2000})
+        self.assert_round_trips()
+
+    def test_nul_in_strings_keys_and_lists(self) -> None:
+        nodes = {
+            "A": {"key": ["k", "j"], "properties": {"k": "string", "j": "int64", "l": "list<string>"}},
+            "B": {"key": "k", "properties": {"k": "string"}},
+        }
+        with sluice.Graph.create(self.path("G"), {"nodes": nodes, "edges": {"R": {"from": "A", "to": "B"}}}) as graph:
+            graph.query(r"CREATE (:A {k: 'a\u0000', j: 1, l: ['\u0000', '', '\\u0000']})-[:R]->(:B {k: '\u0000b'})")
+        self.assert_round_trips(FORMATS[:-1])  # XML has no U+0000, so that export fails
+        for form in FORMATS[:-1]:  # only an export may have it
+            self.assertRegex(self.run_program("load", form, f"B=G-{form}/B.{form}").err, r"NUL byte|U\+0000")
+
+    def test_a_default_that_fails_its_check_is_omitted(self) -> None:
+        shutil.unpack_archive(Path(__file__).parents[1] / "cli/invalid-default.tar.xz", self.folder)  # merged by 0.2.0
+        self.done("query", "G", "CREATE (:T {id: 1, x: 10})")
+        for form in ("csv", "graphml"):
+            self.assertIn("the default of T.x", self.done("export", "G", f"G-{form}", "--format", form).err)
+            schema, rows = self.copy(form, self.path(f"G-{form}"))
+            self.assertEqual(rows, state(self.path("G"))[1])
+            self.assertIn('"min"', schema)
 
     def test_without_types(self):
         sluice.Graph.create(self.path("G"), {"open": True}).close()

@@ -4,6 +4,7 @@
 #include "platform/ids.h"
 #include "store/arrow/list.h"
 #include "store/format/json.h"
+#include "store/format/utf8.h"
 #include "store/value/scalar.h"
 #include "worker/ingest/hints.h"
 #include <math.h>
@@ -385,6 +386,17 @@ sluice_status wk_arrow_datum(st_type type, const st_text_style *style, const st_
                         err);
 }
 
+/* wk_arrow_datum for a list of strings that may hold U+0000. */
+static sluice_status from_list_with_nul(st_type type, const st_arrow_value *value, st_datum_room *room,
+                                        st_datum *ret_datum, sluice_error *err)
+{
+    PF_TRY(wk_arrow_datum(type, NULL, value, room, ret_datum, err));
+    for (st_datum rest = *ret_datum, item; rest.bytes && st_items_next(type, &rest, &item);)
+        if (item.bytes && !st_utf8_is_valid(item.bytes, item.length))
+            return pf_fail(err, SLUICE_CONSTRAINT_TYPE, "an item of the list is not UTF-8");
+    return SLUICE_OK;
+}
+
 sluice_status wk_arrow_put(wk_rows *rows, const wk_target *target, const st_arrow_value *value, uint64_t *bytes,
                            wk_fault *fault, sluice_error *err)
 {
@@ -398,7 +410,11 @@ sluice_status wk_arrow_put(wk_rows *rows, const wk_target *target, const st_arro
                             err);
     }
     wk_slot slot = wk_rows_slot(rows, target);
-    if (wk_arrow_datum(slot.spec->type, &target->style, value, &rows->room, &datum, &cause) != SLUICE_OK) {
+    const st_type type = slot.spec->type;
+    const sluice_status status = type == ST_LIST_OF(ST_STRING) && rows->input->dialect->allow_nul
+                                     ? from_list_with_nul(type, value, &rows->room, &datum, &cause)
+                                     : wk_arrow_datum(type, &target->style, value, &rows->room, &datum, &cause);
+    if (status != SLUICE_OK) {
         PF_TRY(wk_rows_reject(target, &cause, fault, err));
         if (value->class == ST_CLASS_EXACT)
             wk_hint(fault,
@@ -406,7 +422,7 @@ sluice_status wk_arrow_put(wk_rows *rows, const wk_target *target, const st_arro
                     value->scale > 0 ? value->scale : 0);
         return SLUICE_OK;
     }
-    if (slot.spec->type == ST_STRING || slot.spec->type == ST_BYTES || slot.spec->type == ST_JSON)
+    if (type == ST_STRING || type == ST_BYTES || type == ST_JSON)
         *bytes += datum.length;
     return wk_rows_datum(rows, target, &slot, datum, fault, err);
 }

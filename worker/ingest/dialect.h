@@ -19,6 +19,7 @@ typedef struct wk_dialect {
     const char *columns;    /* "a,b,c" for no_header; NULL: the type's own order */
     const char *format;     /* NULL: by extension; "csv", "tsv", "csv.gz" ... */
     bool no_quote;
+    bool allow_nul; /* strings may hold U+0000, as those of an export may. Elsewhere it is a sign of another encoding */
     wk_spelling spelling;
     /* See tidy.h: */
     const char *encoding; /* NULL: UTF-8 */

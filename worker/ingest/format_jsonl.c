@@ -177,6 +177,7 @@ static sluice_status open_reader(const wk_chunk_view *view, void **ret_reader, s
     if (r == NULL)
         return pf_fail_memory(err);
     r->columns = view->columns;
+    r->line.allow_nul = view->input->dialect->allow_nul;
     r->partitions = view->input->remap.partitions;
     sluice_status status = wk_text_open(view, 1, &r->lines, err);
     if (status == SLUICE_OK)

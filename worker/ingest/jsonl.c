@@ -214,6 +214,7 @@ sluice_status wk_json_line_read(wk_json_line *line, const st_type_def *type, con
     line->count = 0;
     line->names.length = line->frame.length = 0;
     st_tokens_begin_data(&r.tokens, text, length);
+    r.tokens.allow_nul = line->allow_nul;
     r.tokens.at = text; /* the mark of a file is no part of its lines */
     if (!st_tokens_next(&r.tokens, &token)) {
         refuse(&r);

@@ -21,6 +21,7 @@ typedef struct wk_json_line {
     pf_buffer names; /* of each field: u32 length, then the text */
     bool alike;      /* they are those of the line before */
     pf_buffer frame; /* what stood before, between and behind the values: u8 length, then the text; empty: not kept */
+    bool allow_nul;  /* set by the caller (wk_dialect) */
 } wk_json_line;
 
 void wk_json_line_free(wk_json_line *line); /* safe on a zeroed one */

@@ -4,6 +4,8 @@
 #include "platform/check.h"
 #include "platform/ids.h"
 #include "platform/reason.h"
+#include "store/arrow/list.h"
+#include "store/format/tokens.h"
 #include "store/format/utf8.h"
 #include "store/fragment/key.h"
 #include "store/read/snapshot.h"
@@ -20,7 +22,6 @@
 typedef struct wk_key_group {
     uint32_t *columns; /* in the type's layout; an end is one column */
     uint32_t count;
-    const char *what;
 } key_group;
 
 /* ---- making ---- */
@@ -61,7 +62,7 @@ static bool can_be_long(const st_column_spec *spec)
 }
 
 static sluice_status add_group(wk_rows *rows, const uint32_t *columns, uint32_t count, uint32_t offset,
-                               const char *what, sluice_error *err)
+                               sluice_error *err)
 {
     key_group *group = &rows->groups[rows->group_count];
     bool can = count > ST_KEY_MEMBERS_MAX;
@@ -76,7 +77,6 @@ static sluice_status add_group(wk_rows *rows, const uint32_t *columns, uint32_t 
     for (uint32_t i = 0; i < count; i++)
         group->columns[i] = columns[i] + offset;
     group->count = count;
-    group->what = what;
     rows->group_count++;
     return SLUICE_OK;
 }
@@ -85,17 +85,12 @@ static sluice_status make_groups(wk_rows *rows, sluice_error *err)
 {
     const st_type_def *type = rows->columns->type;
 
-    rows->groups = calloc(rows->ends + 1 + type->unique_count, sizeof *rows->groups);
+    rows->groups = calloc(rows->ends + 1, sizeof *rows->groups);
     if (rows->groups == NULL)
         return pf_fail_memory(err);
     for (uint32_t i = 0; i < rows->ends; i++)
-        PF_TRY(add_group(rows, &i, 1, 0, "a key", err));
-    PF_TRY(add_group(rows, type->key, type->key_count, rows->ends, "a key", err));
-    for (uint32_t i = 0; i < type->unique_count; i++)
-        if (!type->uniques[i].lookup)
-            PF_TRY(add_group(rows, type->uniques[i].properties, type->uniques[i].count, rows->ends, "a unique value",
-                             err));
-    return SLUICE_OK;
+        PF_TRY(add_group(rows, &i, 1, 0, err));
+    return add_group(rows, type->key, type->key_count, rows->ends, err);
 }
 
 /* Bytes of a row in a column, without those of texts. */
@@ -338,16 +333,51 @@ static sluice_status parse_spelled(wk_rows *rows, const wk_target *target, st_ty
                            "%s is not a %s in the declared format", wk_shown(text, length, shown), st_type_name(type));
 }
 
+/* A list of strings as an export writes it, if an item has U+0000, which the usual parser refuses. */
+static sluice_status parse_list_with_nul(wk_rows *rows, const char *text, size_t length, st_datum *ret_value,
+                                         sluice_error *err)
+{
+    const st_type type = ST_LIST_OF(ST_STRING);
+    pf_buffer item = {0}, *packed = &rows->room.buffer;
+    st_tokens tokens;
+    st_token token;
+    sluice_status status = SLUICE_OK;
+
+    packed->length = 0;
+    st_tokens_begin(&tokens, text, length);
+    tokens.allow_nul = true;
+    bool valid = st_tokens_next(&tokens, &token) && token.kind == ST_TOKEN_ARRAY;
+    for (uint64_t count = 1; valid && (valid = st_tokens_next(&tokens, &token)); count++) {
+        st_datum datum = {0};
+        if (token.kind == ST_TOKEN_STRING) {
+            item.length = 0;
+            PF_GOTO(status, done, st_token_decode(&token, &item, err));
+            datum = (st_datum){item.length ? (const char *)item.data : "", item.length};
+        } else if (token.kind != ST_TOKEN_NULL) {
+            break;
+        }
+        PF_GOTO(status, done, st_items_check_count(type, count, err));
+        PF_GOTO(status, done, st_items_put(type, datum, packed, err));
+    }
+    if (!valid || token.kind != ST_TOKEN_ARRAY_END || !st_tokens_next(&tokens, &token))
+        status = pf_fail(err, SLUICE_CONSTRAINT_TYPE, "a list with U+0000 must be a JSON array of strings");
+    *ret_value = (st_datum){packed->length ? (const char *)packed->data : "", packed->length};
+done:
+    pf_buffer_free(&item);
+    return status;
+}
+
 sluice_status wk_rows_text(wk_rows *rows, const wk_target *target, const char *text, size_t length, wk_fault *fault,
                            sluice_error *err)
 {
+    const bool allow_nul = rows->input->dialect->allow_nul;
     wk_slot slot = wk_rows_slot(rows, target);
     sluice_error error;
     st_datum value;
 
     if (length > WK_VALUE_MAX)
         return too_long(target, length, fault);
-    if (slot.spec->type == ST_STRING && length > 0 && memchr(text, 0, length) != NULL) {
+    if (slot.spec->type == ST_STRING && !allow_nul && length > 0 && memchr(text, 0, length) != NULL) {
         wk_rows_refuse(fault, SLUICE_INPUT_SYNTAX, target->name, "there is a NUL byte in the text");
         if (rows->input->format == &wk_csv_ops)
             wk_hint(fault, "remove such bytes from the uncompressed UTF-8 text first, for example: tr -d '\\000'");
@@ -359,6 +389,9 @@ sluice_status wk_rows_text(wk_rows *rows, const wk_target *target, const char *t
     if (slot.spec->type == ST_STRUCT) {
         if (st_value_parse(slot.spec, text, length, slot.builder, &error) == SLUICE_OK)
             return SLUICE_OK;
+    } else if (allow_nul && slot.spec->type == ST_LIST_OF(ST_STRING) && memmem(text, length, "\\u0000", 6)) {
+        if (parse_list_with_nul(rows, text, length, &value, &error) == SLUICE_OK)
+            return wk_rows_datum(rows, target, &slot, value, fault, err);
     } else if (parse_spelled(rows, target, slot.spec->type, text, length, &value, &error) == SLUICE_OK) {
         return wk_rows_datum(rows, target, &slot, value, fault, err);
     }
@@ -429,8 +462,8 @@ static void check_groups(wk_rows *rows, const wk_mapping *mapping, wk_fault *fau
         if (bytes <= ST_KEY_BYTES_MAX)
             continue;
         fault->column = field_of(mapping, group->columns[0]);
-        wk_fault_set(fault, SLUICE_RESOURCE_LIMIT, "column %s: %s of %llu bytes is longer than the limit of %u",
-                     rows->specs[group->columns[0]].name, group->what, (unsigned long long)bytes, ST_KEY_BYTES_MAX);
+        wk_fault_set(fault, SLUICE_RESOURCE_LIMIT, "column %s: a key of %llu bytes is longer than the limit of %u",
+                     rows->specs[group->columns[0]].name, (unsigned long long)bytes, ST_KEY_BYTES_MAX);
     }
 }
 

@@ -192,11 +192,6 @@ static sluice_status update_row(completing *c, const match *found, sluice_error 
         wk_upsert_drop_row(&out->rows);
         return SLUICE_OK;
     }
-    if (change.too_long != WK_UPSERT_NONE) {
-        wk_fault fault = {0};
-        wk_upsert_fault_too_long(c->request->type, change.too_long, &fault);
-        refuse(c, found->position, &fault);
-    }
     PF_TRY(st_append_u64(out->rows.builders[c->upsert.count], found->row, err));
     PF_TRY(st_append_bytes(out->rows.builders[c->upsert.count + 1], of_the_list.bytes, sizeof of_the_list, err));
     PF_TRY(note_tuples(c, change.tuples, err));

@@ -1,6 +1,7 @@
 /* See finder.h. */
 #include "worker/load/finder.h"
 
+#include "store/fragment/key_set.h"
 #include "store/read/reader.h"
 
 sluice_status wk_finder_of_base(const wk_spool *spool, st_snapshot *base, const st_type_def *type,
@@ -74,7 +75,9 @@ sluice_status wk_finder_read(wk_finder *finder, const wk_run_plan *plan, uint64_
         return SLUICE_OK;
     if (key.columns[0]->type == ST_ROW_ID)
         value->id = ((const uint64_t *)key.columns[0]->values)[key.row];
-    PF_TRY(st_key_encode(key.columns, key.count, key.row, &value->bytes, err));
+    const size_t length = st_key_bytes(key.columns, key.count, key.row, NULL, 0); /* a unique value has no limit */
+    PF_TRY(pf_buffer_reserve(&value->bytes, length, err));
+    value->bytes.length = st_key_bytes(key.columns, key.count, key.row, value->bytes.data, length);
     if (plan->use == ST_RUN_FROM && plan->count > 1) { /* a pair of endpoints is found by the run of the first */
         const wk_run_plan from = {.use = ST_RUN_FROM, .count = 1};
         PF_TRY(read_key(finder, &from, row, &value->id, &key, err));

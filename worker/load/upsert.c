@@ -154,14 +154,6 @@ void wk_upsert_fault_missing(const st_type_def *type, uint32_t property, wk_faul
     ret_fault->column = UINT32_MAX; /* sorts after faults in the record's own columns */
 }
 
-void wk_upsert_fault_too_long(const st_type_def *type, uint32_t tuple, wk_fault *ret_fault)
-{
-    wk_fault_set(ret_fault, SLUICE_RESOURCE_LIMIT,
-                 "column %s: the unique value, including its stored columns, is longer than the limit of %u bytes",
-                 type->properties[type->uniques[tuple].properties[0]].name, ST_KEY_BYTES_MAX);
-    ret_fault->column = UINT32_MAX;
-}
-
 /* ---- one row ---- */
 
 static sluice_status read_staged(wk_upsert *upsert, uint64_t position, uint64_t *ret_row, sluice_error *err)
@@ -232,33 +224,15 @@ void wk_upsert_tuple(const wk_upsert *upsert, wk_upsert_output *out, const st_un
     }
 }
 
-static sluice_status compare_tuple(wk_upsert *upsert, wk_upsert_output *out, uint32_t tuple, wk_upsert_change *change,
-                                   sluice_error *err)
+static bool changes_tuple(wk_upsert *upsert, wk_upsert_output *out, const st_unique *unique)
 {
-    const st_unique *unique = &upsert->slice.type->uniques[tuple];
     const st_column *old[ST_KEY_LEAVES_MAX], *new[ST_KEY_LEAVES_MAX];
-    sluice_error error;
-    bool same = true;
 
     wk_upsert_tuple(upsert, out, unique, old, new);
-    for (uint32_t i = 0; same && i < unique->count; i++)
-        same = st_value_same(old[i], 0, new[i], out->rows);
-    if (same)
-        return SLUICE_OK;
-    change->tuples |= UINT64_C(1) << tuple;
-    if (unique->lookup || unique->count < 2 || change->too_long != WK_UPSERT_NONE ||
-        st_key_has_null(new, unique->count, out->rows))
-        return SLUICE_OK;
-    /* The tuple may mix stored and staged values, whose combined length has not been checked yet. */
-    upsert->scratch.length = 0;
-    sluice_status status = st_key_encode(new, unique->count, out->rows, &upsert->scratch, &error);
-    if (status == SLUICE_RESOURCE_LIMIT) {
-        change->too_long = tuple;
-        return SLUICE_OK;
-    }
-    if (status != SLUICE_OK && err)
-        *err = error;
-    return status;
+    for (uint32_t i = 0; i < unique->count; i++)
+        if (!st_value_same(old[i], 0, new[i], out->rows))
+            return true;
+    return false;
 }
 
 static bool is_kept(const wk_upsert *upsert, uint64_t position, uint32_t column)
@@ -338,7 +312,7 @@ sluice_status wk_upsert_complete(wk_upsert *upsert, uint64_t position, uint64_t 
     st_extra given = {0};
     uint64_t row = 0;
 
-    *ret_change = (wk_upsert_change){.too_long = WK_UPSERT_NONE};
+    *ret_change = (wk_upsert_change){0};
     PF_TRY(read_stored(upsert, place, err));
     PF_TRY(read_staged(upsert, position, &row, err));
     if (upsert->extra_column >= 0)
@@ -347,7 +321,8 @@ sluice_status wk_upsert_complete(wk_upsert *upsert, uint64_t position, uint64_t 
     st_tree_free(given.tree);
     PF_TRY(status);
     for (uint32_t tuple = 0; ret_change->any && tuple < upsert->slice.type->unique_count; tuple++)
-        PF_TRY(compare_tuple(upsert, out, tuple, ret_change, err));
+        if (changes_tuple(upsert, out, &upsert->slice.type->uniques[tuple]))
+            ret_change->tuples |= UINT64_C(1) << tuple;
     return SLUICE_OK;
 }
 

@@ -47,8 +47,7 @@ typedef struct wk_upsert_output { /* a fragment being written */
 
 typedef struct wk_upsert_change { /* how a completed row differs from the stored one */
     bool any;
-    uint64_t tuples;   /* a bit for each unique tuple that changes */
-    uint32_t too_long; /* the first of them that exceeds the key limit, or WK_UPSERT_NONE */
+    uint64_t tuples; /* a bit for each unique tuple that changes */
 } wk_upsert_change;
 
 /* Both structs must be closed even if opening fails; closing a zeroed one is safe. */
@@ -63,7 +62,6 @@ sluice_status wk_upsert_select(wk_upsert *upsert, const char *absent, uint64_t l
 /* The first property that a new row requires and its record omits, or WK_UPSERT_NONE. */
 uint32_t wk_upsert_missing(const wk_upsert *upsert, uint64_t position);
 void wk_upsert_fault_missing(const st_type_def *type, uint32_t property, wk_fault *ret_fault);
-void wk_upsert_fault_too_long(const st_type_def *type, uint32_t tuple, wk_fault *ret_fault);
 
 /* Each begins a row of `out`: the staged row unchanged, or completed from the stored row at `place`. */
 sluice_status wk_upsert_copy(wk_upsert *upsert, uint64_t position, wk_upsert_output *out, sluice_error *err);

@@ -27,28 +27,22 @@ static void bases_name(const char *stem, char ret_name[WK_SPOOL_NAME])
 
 /* ---- one row ---- */
 
-static sluice_status add_weak(making *m, uint64_t position, uint32_t why, uint32_t what, sluice_error *err)
-{
-    const wk_event event = {.probe = why, .item = m->request->item, .position = position, .other_item = what};
-    return wk_events_add(&m->weak, &event, err);
-}
-
 static sluice_status judge_new(making *m, uint64_t position, sluice_error *err)
 {
-    uint32_t property = wk_upsert_missing(&m->upsert, position);
-    return property == WK_UPSERT_NONE ? SLUICE_OK : add_weak(m, position, WK_WEAK_LACKS, property, err);
+    const uint32_t property = wk_upsert_missing(&m->upsert, position);
+    const wk_event event = {
+        .probe = WK_WEAK_LACKS, .item = m->request->item, .position = position, .other_item = property};
+    return property == WK_UPSERT_NONE ? SLUICE_OK : wk_events_add(&m->weak, &event, err);
 }
 
 static sluice_status write_row(making *m, uint64_t position, sluice_error *err)
 {
     wk_base *base = &m->bases[position - m->low];
-    wk_upsert_change change = {.too_long = WK_UPSERT_NONE};
+    wk_upsert_change change = {0};
 
     PF_TRY(base->place == WK_MATCH_NONE ? wk_upsert_copy(&m->upsert, position, &m->out, err)
                                         : wk_upsert_complete(&m->upsert, position, base->place, &m->out, &change, err));
     base->changes = change.tuples;
-    if (change.too_long != WK_UPSERT_NONE)
-        PF_TRY(add_weak(m, position, WK_WEAK_LONG, change.too_long, err));
     return wk_upsert_keep_row(&m->out, err);
 }
 
@@ -177,10 +171,8 @@ done:
 
 void wk_weak_fault(const st_type_def *type, const wk_event *event, wk_fault *ret_fault)
 {
-    if (event->probe == WK_WEAK_LACKS)
-        wk_upsert_fault_missing(type, event->other_item, ret_fault);
-    else
-        wk_upsert_fault_too_long(type, event->other_item, ret_fault);
+    PF_ASSERT(event->probe == WK_WEAK_LACKS);
+    wk_upsert_fault_missing(type, event->other_item, ret_fault);
 }
 
 /* ---- where the base has the rows ---- */

@@ -33,9 +33,8 @@ typedef struct wk_whole {
 
 sluice_status wk_whole_make(const wk_whole *request, wk_staged *ret_whole, sluice_error *err);
 
-/* Why a row is in the list of the weak: event.probe, about the property or unique tuple event.other_item. */
-#define WK_WEAK_LACKS UINT32_MAX       /* a new row has no value of the property */
-#define WK_WEAK_LONG  (UINT32_MAX - 1) /* the completed tuple is too long */
+/* The event.probe of a row in the list of the weak: it is new, and has no value of the property event.other_item. */
+#define WK_WEAK_LACKS UINT32_MAX
 void wk_weak_fault(const st_type_def *type, const wk_event *event, wk_fault *ret_fault);
 
 /* ---- where the base has the rows ---- */
