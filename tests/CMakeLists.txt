@@ -57,7 +57,7 @@ function(sluice_script_test area script interpreter)
   set_tests_properties(${area}.${name} PROPERTIES ENVIRONMENT "${script_environment}")
 endfunction()
 
-set(standalone test_promotion test_fork_allocation) # programs that replace functions of the C library
+set(standalone test_promotion test_fork_allocation test_lib_budget) # programs that replace functions
 
 file(GLOB areas CONFIGURE_DEPENDS LIST_DIRECTORIES true ${CMAKE_CURRENT_SOURCE_DIR}/*)
 foreach(area_dir ${areas})
@@ -135,6 +135,9 @@ set_tests_properties(sim.test_sim sim.test_queue sim.test_bucket sim.test_statem
 foreach(name pf_volume_open pf_folder_is_missing pf_path_exists st_folder_prepare st_graph_open host_keys_each)
   target_link_options(test_promotion PRIVATE -Wl,--wrap=${name})
 endforeach()
+
+# It counts neither lazy binding nor the examination of the filesystem.
+target_link_options(test_lib_budget PRIVATE LINKER:-z,now,--wrap=pf_preflight_classify,--wrap=pf_preflight_probe)
 
 # The recovery matrix writes by loads, too.
 target_link_libraries(sluice_test_matrix PUBLIC sluice_test_load)
