@@ -35,8 +35,8 @@ static const struct {
     {SLUICE_PHASE_PREPARE, co_stage_features}, /*    record the required features that a new schema uses */
     {SLUICE_PHASE_PREPARE, co_combine_plan},   /*      commit queue: plan the guests */
     {SLUICE_PHASE_PREPARE, co_stage_seal},     /*    add incremental compaction; digest the delta */
-    {SLUICE_PHASE_PREPARE, check_fence},       /*    refuse the graph of a host that is not the primary */
     {SLUICE_PHASE_GATES, co_stage_gates},      /* C  wait for reservations; take the gates; list the intents again */
+    {SLUICE_PHASE_GATES, check_fence},         /*    refuse the graph of a host that is not the primary */
     {SLUICE_PHASE_REVALIDATE, co_stage_revalidate}, /* D  check the new generations against the read set */
     {SLUICE_PHASE_ARM, co_stage_arm},               /* E  write the intent */
     {SLUICE_PHASE_ARM, co_stage_effects},           /* F  apply visible effects; confirm the intent */

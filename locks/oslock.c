@@ -38,6 +38,7 @@ struct lk_lockfile {
     char path[64];  /* empty: longer than that */
     bool reused;    /* and not locked since: the name may lead to another file by now */
     bool no_waiter; /* at any turnstile, at the last look; nothing was released since */
+    bool calm;      /* see lk_was_calm */
 };
 
 /* What a byte of this file is in the order of everything lockable; false: it stands outside of it. */
@@ -178,7 +179,7 @@ static bool reopen(lk_lockfile *lockfile)
         return false;
     (void)pf_close(lockfile->file, NULL); /* it holds no lock */
     lockfile->file = file;
-    lockfile->no_waiter = false;
+    lk_look_again(lockfile);
     return true;
 }
 
@@ -209,7 +210,7 @@ static sluice_status make_room(lk_lockfile *lockfile, sluice_error *err)
  * kernel has; the next take of the byte tries again, and closing the file ends it in any case. */
 static sluice_status release_kernel_lock(lk_lockfile *lockfile, hold *held, sluice_error *err)
 {
-    lockfile->no_waiter = false;
+    lk_look_again(lockfile);
     PF_TRY(pf_unlock(lockfile->file, held->byte, 1, err));
     *held = lockfile->holds[--lockfile->count];
     return SLUICE_OK;
@@ -260,6 +261,7 @@ static sluice_status take_kernel_lock(lk_lockfile *lockfile, uint64_t byte, pf_l
         PF_TRY(take_free_lock(lockfile, byte, mode, &taken, err));
         if (taken)
             return SLUICE_OK;
+        lockfile->calm = false;
         PF_TRY(pf_lock(lockfile->file, LK_TURNSTILE + byte, 1, mode, deadline, err));
     }
     sluice_status status = pf_lock(lockfile->file, byte, 1, mode, deadline, err);
@@ -310,7 +312,22 @@ bool lk_try_range(lk_lockfile *lockfile, uint64_t first, uint64_t count)
 
 void lk_look_again(lk_lockfile *lockfile)
 {
-    lockfile->no_waiter = false;
+    lockfile->no_waiter = lockfile->calm = false;
+}
+
+bool lk_is_calm(lk_lockfile *lockfile)
+{
+    _Static_assert(LK_RESERVATIONS < LK_FOLDER && LK_FOLDER < LK_TURNSTILE, "one range covers them all");
+    bool vacant = false;
+    const sluice_status status =
+        pf_lock_is_free(lockfile->file, LK_RESERVATIONS, INT64_MAX - LK_RESERVATIONS, &vacant, NULL);
+    lockfile->no_waiter = lockfile->calm = status == SLUICE_OK && vacant;
+    return lockfile->calm;
+}
+
+bool lk_was_calm(const lk_lockfile *lockfile)
+{
+    return lockfile->calm;
 }
 
 sluice_status lk_is_free(lk_lockfile *lockfile, uint64_t first, uint64_t count, bool *ret_free, sluice_error *err)
@@ -346,7 +363,7 @@ void lk_release(lk_lockfile *lockfile, uint64_t byte)
 
 bool lk_lockfile_clear(lk_lockfile *lockfile)
 {
-    lockfile->no_waiter = false;
+    lk_look_again(lockfile);
     for (uint32_t i = lockfile->count; i-- > 0;) {
         hold *held = &lockfile->holds[i];
         if (held->count > 0)

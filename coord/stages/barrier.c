@@ -34,6 +34,5 @@ sluice_status co_stage_barrier(co_run *run, sluice_error *err)
     PF_TRY(co_run_repair_log(run, err));
     PF_TRY(co_recover_until(run->write.graph, CO_RECOVER_AUTOMATIC, &overlap, NULL, NULL, co_run_deadline(run), err));
     run->recovered = true;
-    PF_TRY(co_reservation_before_pin(run, err)); /* last, so that the checks of names above share one system call */
     return PF_FAILPOINT(BARRIER_AFTER, err);
 }

@@ -2,6 +2,7 @@
 #include "coord/stages/reserve.h"
 #include "coord/read_set/rule_reads.h"
 #include "coord/stages/advance.h"
+#include "locks/held.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/reason.h"
@@ -276,15 +277,11 @@ sluice_status co_reservation_at_barrier(co_run *run, sluice_error *err)
     if (own->at == CO_RESERVE_AT_BARRIER)
         return take(run, err);
     release(run);
-    return run->target.reservations && run->request.once ? await_tables(run, err) : SLUICE_OK;
-}
-
-/* The holder may commit and leave between this run's pin and its gates. */
-sluice_status co_reservation_before_pin(co_run *run, sluice_error *err)
-{
-    co_reservation *own = &run->reservation;
-    if (own->at == CO_RESERVE_AT_BARRIER || !run->target.reservations || run->request.once)
+    if (!run->target.reservations || lk_was_calm(run->locks)) /* at admission */
         return SLUICE_OK;
+    if (run->request.once)
+        return await_tables(run, err);
+    /* The holder may commit and leave between this run's pin and its gates. */
     return run->target.reservations->test(run, NULL, &own->deferred, err);
 }
 

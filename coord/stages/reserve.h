@@ -43,8 +43,6 @@ co_stage_fn co_reservation_plan;
 bool co_reservation_is_exhausted(const co_run *run);
 /* Stage A, before recovery and the pin: takes the planned reservation. */
 co_stage_fn co_reservation_at_barrier;
-/* The end of stage A: a run that finds any reservation counts as deferred. */
-co_stage_fn co_reservation_before_pin;
 /* Stage C, before the gates: takes the reservation that was planned only for the commit. */
 co_stage_fn co_reservation_at_gates;
 /* Under the gates. False if no plan that they cover has to wait, so that a leader need not ask for each guest. */

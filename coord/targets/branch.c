@@ -9,6 +9,7 @@
 #include "coord/base/kept_files.h"
 #include "coord/stages/outcome.h"
 #include "coord/targets/targets.h"
+#include "locks/held.h"
 #include "platform/join.h"
 
 #define TURN_MS 2000
@@ -78,6 +79,7 @@ static bool take_turn(co_run *run, pf_lock_mode mode)
 static void await_turn(co_run *run)
 {
     bool vacant = true;
+    lk_look_again(run->locks); /* an earlier pass may have taken long */
     if (run->reservation.is_long)
         co_run_leave_turn(run);
     if (run->has_turn || run->reservation.is_long)
@@ -85,7 +87,8 @@ static void await_turn(co_run *run)
     if (run->restarts > (run->adapter->reruns ? 0 : 1)) {
         co_run_leave_admission(run);
         run->has_turn = take_turn(run, PF_LOCK_EXCLUSIVE);
-    } else if (!run->admitted && lk_is_free(run->locks, LK_TURN, 1, &vacant, NULL) == SLUICE_OK && !vacant &&
+    } else if (!run->admitted && !lk_is_calm(run->locks) &&
+               lk_is_free(run->locks, LK_TURN, 1, &vacant, NULL) == SLUICE_OK && !vacant &&
                take_turn(run, PF_LOCK_SHARED)) {
         lk_release(run->locks, LK_TURN);
     }

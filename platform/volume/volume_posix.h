@@ -104,8 +104,10 @@ bool pf_posix_names_watch(const pf_posix_volume *volume, const char *path);
 pf_posix_absence *pf_posix_names_find_absence(pf_posix_volume *volume, const char *path);
 /* Replaces the oldest entry with one for a path that has none, unless the path is too long. */
 void pf_posix_names_add_absence(pf_posix_volume *volume, const char *path);
-/* For each lock call: whether it tries to take a lock. */
+/* For each call that takes or releases a lock. */
 void pf_posix_names_note_lock(pf_posix_volume *volume, bool locked);
+/* For each test of a lock. The next check reads the queue again; if a lock came just before, later checks share that. */
+void pf_posix_names_note_test(pf_posix_volume *volume);
 void pf_posix_names_close(pf_posix_volume *volume);
 
 /* ---- volume_posix_aside.c ---- */

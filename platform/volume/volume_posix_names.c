@@ -72,6 +72,11 @@ void pf_posix_names_note_lock(pf_posix_volume *volume, bool locked)
     volume->names.just_locked = locked;
 }
 
+void pf_posix_names_note_test(pf_posix_volume *volume)
+{
+    volume->names.shared_until_ns = 0;
+}
+
 /* From the root down, so that each directory is named by one that is already watched. That one also reports when a
  * missing directory appears. */
 bool pf_posix_names_watch(const pf_posix_volume *volume, const char *path)
