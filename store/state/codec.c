@@ -6,12 +6,7 @@ bool st_object_name_is_valid(const char *name, size_t room)
     size_t length = strnlen(name, room);
     if (length == 0 || length == room || name[0] == '.')
         return false;
-    size_t allowed = 0;
-    for (size_t i = 0; i < length; i++) { /* without branches, which the random digits of a name would mispredict */
-        const unsigned char c = (unsigned char)name[i], letter = (unsigned char)((c | 0x20) - 'a');
-        allowed += (letter < 26) | ((unsigned char)(c - '0') < 10) | (c == '-') | (c == '_') | (c == '.');
-    }
-    return allowed == length;
+    return strspn(name, "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ-_.") == length;
 }
 
 bool st_is_object_name(const char *text, size_t length)
