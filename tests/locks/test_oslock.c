@@ -1,4 +1,5 @@
 /* Byte-range locks: counts, modes, the turnstile, death, and a leaked descriptor (DESIGN 5, F-08, L-024, R206). */
+#include "locks/held.h"
 #include "locks/order.h"
 #include "locks/oslock.h"
 #include "tests/support/child.h"
@@ -316,6 +317,29 @@ static void bytes_are_taken_in_the_one_order(void **state)
     assert_int_equal(disorders, 1);
 }
 
+static void a_reservation_the_turn_or_a_waiter_ends_the_calm(void **state)
+{
+    static const uint64_t bytes[] = {LK_RESERVATIONS, LK_FOLDER - 1, LK_TURN, LK_TURNSTILE + LK_BYTE_ADMISSION};
+    setting *fixture = *state;
+    sluice_error err;
+    pf_file *other;
+    ASSERT_OK(pf_open(fixture->volume, LOCKS_PATH, PF_WRITE, &other, &err));
+    ASSERT_OK(pf_lock(other, LK_BYTE_ADMISSION, 1, PF_LOCK_SHARED, PF_AT_ONCE, &err));
+    for (size_t i = 0; i < sizeof bytes / sizeof *bytes; i++) {
+        assert_true(lk_is_calm(fixture->lockfile));
+        ASSERT_OK(pf_lock(other, bytes[i], 1, PF_LOCK_SHARED, PF_AT_ONCE, &err));
+        assert_false(lk_is_calm(fixture->lockfile));
+        assert_false(lk_was_calm(fixture->lockfile));
+        ASSERT_OK(pf_unlock(other, bytes[i], 1, &err));
+    }
+    assert_true(lk_is_calm(fixture->lockfile));
+    assert_int_equal(try_lock(fixture->lockfile, LK_BYTE_ADMISSION, PF_LOCK_SHARED), SLUICE_OK);
+    assert_true(lk_was_calm(fixture->lockfile));
+    lk_release(fixture->lockfile, LK_BYTE_ADMISSION);
+    assert_false(lk_was_calm(fixture->lockfile));
+    ASSERT_OK(pf_close(other, &err));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -330,6 +354,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_fenced_owner_takes_nothing, make, unmake),
         cmocka_unit_test_setup_teardown(a_replaced_lock_file_is_no_lock, make, unmake),
         cmocka_unit_test_setup_teardown(bytes_are_taken_in_the_one_order, make, unmake),
+        cmocka_unit_test_setup_teardown(a_reservation_the_turn_or_a_waiter_ends_the_calm, make, unmake),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
