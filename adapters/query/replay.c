@@ -43,12 +43,8 @@ void ad_replay_free(ad_replay *replay)
 
 sluice_status ad_replay_attach(const ad_replay *replay, co_write *write, sluice_error *err)
 {
-    pf_buffer text = {0};
-    sluice_status status = st_fields_encode(replay_fields, replay, &text, err);
-    if (status == SLUICE_OK)
-        status = st_delta_set_trailer(&write->delta, &text, err);
-    pf_buffer_free(&text);
-    return status;
+    PF_ASSERT(write->delta.trailer.length == 0);
+    return st_fields_encode(replay_fields, replay, &write->delta.trailer, err);
 }
 
 static sluice_status decode_replay(const st_record *record, const st_attachments *attachments, const st_commit *commit,

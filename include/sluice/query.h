@@ -44,12 +44,14 @@ sluice_status sluice_query_importing(sluice_graph *graph, const char *text, cons
                                      sluice_result **ret_result, sluice_error *err);
 /* The next complete lines of the result in the format "typed": an array of the column names, an array for each row,
  * then an object with the summary. *ret_length is 0 at the end. The text is not terminated, and is valid until the next
- * call. After an error the result can only be closed. */
+ * call. After an error the result can only be closed.
+ * ALREADY_EXISTS, with `committed` true and the detail "rows_lost": the statement or its transaction is a retry, and the
+ * rows of the first commit cannot be reproduced. The receipt is still valid; do not write again. */
 sluice_status sluice_result_read(sluice_result *result, const char **ret_lines, size_t *ret_length, sluice_error *err);
 /* The next rows as a stream of one batch, or of none after the last row; sluice_result_read still returns the names and
  * the summary. The caller releases the stream, which may outlive the result. Its columns have no names, and their types
  * hold for this batch only: bool, int64, float64 or string if all values but nulls are of that kind, and otherwise
- * binary, with each value as tagged JSON. */
+ * binary, with each value as tagged JSON. It fails as sluice_result_read does. */
 sluice_status sluice_result_read_columns(sluice_result *result, struct ArrowArrayStream *ret_stream, sluice_error *err);
 /* The same for rows that were read as text, also from a host: complete lines with `columns` values each, or
  * INPUT_SYNTAX. Values that stay JSON are not validated. */
@@ -69,7 +71,10 @@ sluice_status sluice_transaction_begin(sluice_graph *graph, const char *branch, 
  * writes nothing. USAGE: the transaction has ended. */
 sluice_status sluice_transaction_defer_unique(sluice_transaction *transaction, sluice_error *err);
 /* Commits its writes as one commit; `branch` and `operation` of the options are ignored. WRITE_CONFLICT if a concurrent
- * commit has changed what one of its statements returned: then run the whole transaction again. */
+ * commit has changed what one of its statements returned: then run the whole transaction again.
+ * If a retry's rows are not those of the first commit, it fails with "rows_lost" (see sluice_result_read) provided that
+ * a result with columns was read. Otherwise it succeeds, and reading such a result fails later. A retry with LOAD CSV
+ * fails in either case, here or in sluice_query_importing. */
 sluice_status sluice_transaction_commit(sluice_transaction *transaction, const sluice_write_options *options,
                                         sluice_receipt *ret_receipt, sluice_error *err);
 /* Discards whatever is not committed. Its results stay valid. NULL allowed. */

@@ -53,7 +53,7 @@ typedef struct sluice_graph sluice_graph;
 typedef struct sluice_snapshot sluice_snapshot;
 typedef struct sluice_batch sluice_batch;
 
-/* Such as "0.4.0"; static storage. */
+/* The version of the library, as "MAJOR.MINOR.PATCH"; static storage. */
 const char *sluice_version(void);
 /* Frees a text that the library gave. NULL allowed. */
 void sluice_free(void *text);

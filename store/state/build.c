@@ -18,7 +18,6 @@
 #include "store/state/manifest_parts.h"
 #include "store/state/places.h"
 #include "store/state/row_record.h"
-#include "store/state/trailer.h"
 #include "store/state/workspace.h"
 #include <stdlib.h>
 #include <string.h>
@@ -121,11 +120,12 @@ static sluice_status attach_changes(generation_build *build, const st_changes *c
     return attach_scratch(build, ret_number, err);
 }
 
-static sluice_status attach_trailer(generation_build *build, const char *trailer, sluice_error *err)
+static sluice_status attach_trailer(generation_build *build, const pf_buffer *trailer, sluice_error *err)
 {
     uint32_t number;
-    return *trailer ? st_attach(&build->space->listed, build->bytes, trailer, strlen(trailer), &number, err)
-                    : SLUICE_OK;
+    return trailer->length > 0
+               ? st_attach(&build->space->listed, build->bytes, trailer->data, trailer->length, &number, err)
+               : SLUICE_OK;
 }
 
 /* ---- commits ---- */
@@ -212,7 +212,7 @@ static sluice_status add_commit(generation_build *build, st_delta *delta, sluice
         commit->edit_count++;
     }
     PF_TRY(attach_changes(build, &delta->changes, &commit->changes_attachment, err));
-    PF_TRY(attach_trailer(build, st_delta_trailer(delta), err));
+    PF_TRY(attach_trailer(build, &delta->trailer, err));
     generation->head = commit->id;
     generation->head_time_us = commit->time_us;
     return SLUICE_OK;

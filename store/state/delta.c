@@ -9,7 +9,6 @@
 #include "store/state/manifest.h"
 #include "store/state/manifest_parts.h"
 #include "store/state/row_record.h"
-#include "store/state/trailer.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -23,6 +22,7 @@ void st_delta_free(st_delta *delta)
         st_edit_free(&delta->edits[i].edit);
     free(delta->edits);
     st_changes_free(&delta->changes);
+    pf_buffer_free(&delta->trailer);
     for (uint32_t i = 0; i < delta->fold_count; i++)
         st_fold_free(&delta->folds[i]);
     free(delta->folds);
@@ -155,11 +155,8 @@ sluice_status st_delta_render(st_delta *delta, sluice_error *err)
         if (!delta->edits[i].staged)
             PF_GOTO(status, failed, st_edit_encode(&delta->edits[i].edit, &text, err));
     PF_GOTO(status, failed, st_changes_encode(&delta->changes, &edits, &text, err));
-    const size_t length = text.length;
-    const char *trailer = st_delta_trailer(delta);
-    PF_GOTO(status, failed, pf_buffer_append(&text, trailer, strlen(trailer) + 1, err));
     free(delta->rendering.lines);
-    delta->rendering = (struct st_rendering){digest, (char *)text.data, length};
+    delta->rendering = (struct st_rendering){digest, (char *)text.data, text.length};
     return SLUICE_OK;
 failed:
     pf_buffer_free(&text);

@@ -422,9 +422,10 @@ typedef struct st_delta {
     } * edits;
     uint32_t edit_count;
     st_changes changes;
-    bool in_rows;   /* it goes into a row record: its edits name no file, and it is never in an intent */
-    bool compacts;  /* its writer leaves no small fragments for optimize; neither encoded nor digested */
-    st_fold *folds; /* ride along; neither encoded nor digested */
+    pf_buffer trailer; /* store/state/trailer.h; empty: none */
+    bool in_rows;      /* it goes into a row record: its edits name no file, and it is never in an intent */
+    bool compacts;     /* its writer leaves no small fragments for optimize; neither encoded nor digested */
+    st_fold *folds;    /* ride along; neither encoded nor digested */
     uint32_t fold_count;
     uint32_t folded;      /* how many of them its generation took: set when that is built */
     struct st_rendering { /* by st_delta_render */

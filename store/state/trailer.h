@@ -1,5 +1,6 @@
 /*
  * A commit's trailer: an optional line of text that its writer leaves for itself, as the attachment after the change set.
+ * The writer puts it into st_delta.trailer.
  *
  * No manifest names it and no delta's digest covers it, so every release ignores one that it does not know. Nothing may
  * depend on it: a commit that recovery publishes has none, and gc removes it with its segment.
@@ -8,10 +9,6 @@
 #define STORE_STATE_TRAILER_H
 
 #include "store/state/manifest.h"
-
-/* Copies the text, which has no zero byte. The delta must not be rendered yet. */
-sluice_status st_delta_set_trailer(st_delta *delta, const pf_buffer *text, sluice_error *err);
-const char *st_delta_trailer(const st_delta *delta); /* the delta's; "" if it has none */
 
 /* The commit's trailer, if it starts with `prefix`, as no other attachment may; otherwise *ret_length is 0. The bytes are
  * the record's. */

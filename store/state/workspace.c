@@ -43,7 +43,7 @@ st_workspace *st_workspace_of(st_graph *graph)
 sluice_status st_workspace_prepare(st_graph *graph, st_log *log, const st_delta *delta, sluice_error *err)
 {
     st_workspace *space = st_workspace_of(graph);
-    size_t attached = delta->rendering.length + ST_STATE_PAGE_MAX;
+    size_t attached = delta->rendering.length + delta->trailer.length + ST_STATE_PAGE_MAX;
 
     if (!space)
         return pf_fail_memory(err);
