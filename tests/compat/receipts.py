@@ -1,7 +1,7 @@
 """Sends the requests of receipts.jsonl, for freeze_receipts.py and test_receipts.py.
 
 A request that starts with "sluice" is a command, which may end with "< FILE". Any other is a Python expression, in
-which each of GRAPHS is an open handle and `op` is the operation id.
+which each of GRAPHS that the recording has is an open handle, and `op` is the operation id.
 """
 
 from __future__ import annotations
@@ -26,6 +26,15 @@ def transact(graph: Any, operation: str, *statements: tuple[Any, ...]) -> Any:
         return transaction.commit()
 
 
+def transact_for_rows(graph: Any, operation: str, *texts: str, concurrent: str | None = None) -> tuple[Any, list[Any]]:
+    """Returns the receipt and the rows of all statements. `concurrent` is committed just before the transaction."""
+    with graph.transaction(operation=operation) as transaction:
+        rows = [dict(row) for text in texts for row in transaction.query(text)]
+        if concurrent:
+            graph.query(concurrent)
+        return transaction.commit(), rows
+
+
 class Receipts(Session):  # type: ignore[misc]
     @contextlib.contextmanager
     def handles(self) -> Iterator[None]:
@@ -33,10 +42,12 @@ class Receipts(Session):  # type: ignore[misc]
         import polars
         import pyarrow
 
-        self.names = {"pandas": pandas, "polars": polars, "pyarrow": pyarrow, "transact": transact}
+        self.names = {"pandas": pandas, "polars": polars, "pyarrow": pyarrow}
+        self.names.update(transact=transact, transact_for_rows=transact_for_rows)
+        self.graphs = [name for name in GRAPHS if os.path.isdir(self.path(name))]
         with contextlib.ExitStack() as stack:
             stack.enter_context(contextlib.chdir(self.folder))
-            self.names.update({name: stack.enter_context(sluice.Graph.open(self.path(name))) for name in GRAPHS})
+            self.names.update({name: stack.enter_context(sluice.Graph.open(self.path(name))) for name in self.graphs})
             yield
 
     def send(self, request: str, operation: str) -> dict[str, Any]:
@@ -57,20 +68,22 @@ class Receipts(Session):  # type: ignore[misc]
         return {"commit": commit.get("id"), "generation": commit.get("generation"), **counts}
 
     def send_call(self, request: str, operation: str) -> dict[str, Any]:
-        found = {}
+        rows = []
         try:
             receipt = eval(request, {**self.names, "op": operation})
             if isinstance(receipt, sluice.Result):
                 rows = [dict(row) for row in receipt]
-                found = {"rows": rows} if rows else {}
                 receipt = receipt.receipt
+            elif type(receipt) is tuple:  # of transact_for_rows
+                receipt, rows = receipt
         except sluice.SluiceError as error:
             return {"error": error.code}
+        found = {"rows": rows} if rows else {}
         return {**found, **{name: getattr(receipt, name) for name in ("commit", "generation", "repeated", *COUNTS)}}
 
     def heads(self) -> list[Any]:
         """The commit and generation of every branch."""
-        return [self.names[graph].branches() for graph in GRAPHS]
+        return [self.names[graph].branches() for graph in self.graphs]
 
     def check_retries(self, retries: list[dict[str, Any]]) -> None:
         before = self.heads()

@@ -1,7 +1,7 @@
 """What the compatibility tests and freeze.py share: observing a build, and comparing it with a recording.
 
 Each directory in releases/ was written by freeze.py with one build and never changes. That of a format version
-has only the first two files:
+has only the first two files, or only receipts.*:
     graphs.tar.xz    graphs, a backup and input files
     commands.jsonl   commands run on them, with exit status and output
     host.json        socket replies, HTTP routes and metrics
