@@ -16,6 +16,8 @@ from serving import insert
 from stating import Job
 from support.program import TIMEOUT, main
 
+import sluice
+
 
 @contextlib.contextmanager
 def stalled(machine: Any) -> Iterator[None]:
@@ -105,6 +107,37 @@ class Copied(MachinesTest):  # type: ignore[misc]
             a.until("it drains", lambda: "event=draining" in a.read("log"))
         self.assertEqual(last.wait(), [[1]])
         a.reap(0)
+
+    def test_notes_of_waiting_pass_while_the_outcome_is_withheld(self) -> None:
+        def await_note(connection: Any, text: str) -> None:
+            while text not in connection.receive()["params"]["text"]:
+                pass
+
+        a = self.machine()
+        graph = self.enterContext(sluice.Graph.create(a.path("G"), mode="queued"))  # a tenant's is always optimistic
+        backup = {"destination": self.url("backup"), "lag_seconds": 3600, "acknowledge": "copied"}
+        a.configure_api("G", host={"directory": "tenants", "backup": backup})
+        a.serve(env={"SLUICE_TEST_HOLDER_CHECK": "10"})
+        running, queued = (self.enterContext(contextlib.closing(a.connect())) for _ in range(2))
+        with stalled(a):
+            with graph.transaction() as tx:
+                tx.query("CREATE (:P {id: 2})")
+                running.submit("G", "query", {"query": "CREATE (:P {id: 3}) RETURN 1"}, stream=True)
+                await_note(running, f"waiting for an open transaction of process {os.getpid()}")
+                queued.submit("G", "query", {"query": "CREATE (:P {id: 4}) RETURN 1"}, stream=True)
+                await_note(queued, "waiting behind a job")
+            await_copying(a, 2)
+            for connection in (running, queued):
+                connection.send("status")  # its reply follows all that the host has sent so far
+                while "params" in (line := connection.receive()):
+                    for event in line["params"]["text"].splitlines():
+                        self.assertIn("holder_pid", json.loads(event))
+                self.assertNotIn("exit", line["result"])
+        for connection in (running, queued):
+            while "params" in (line := connection.receive()):
+                pass
+            self.assertEqual(line["result"]["exit"], 0)
+        self.assertEqual(graph.query("MATCH (p:P) RETURN p.id ORDER BY p.id").all(), [(2,), (3,), (4,)])
 
     def test_without_the_store_a_write_is_committed_but_not_acknowledged(self) -> None:
         a = self.host()
