@@ -393,14 +393,20 @@ static sluice_status rely_on_base(const co_transaction *transaction, sluice_erro
     return status;
 }
 
+/* Sets what the next statement has from its transaction. Each of its runs needs that, also one at the commit. */
+static void adopt_statement(const co_transaction *transaction, ad_statement *statement)
+{
+    statement->options.seed = ad_chain(pf_get_u64(transaction->seed.bytes), transaction->results.count);
+    statement->options.plan_epoch = transaction->plan_epoch;
+    statement->defers_unique = transaction->defers_unique;
+}
+
 static sluice_status execute(co_transaction *transaction, co_query_result *result, sluice_error *err)
 {
     const bool writes = qy_describe(result->statement.compiled)->writes;
     if (qy_describe(result->statement.compiled)->sorts)
         PF_TRY(qy_ties_create(&result->statement.ties, err));
-    result->statement.options.seed = ad_chain(pf_get_u64(transaction->seed.bytes), transaction->results.count);
-    result->statement.defers_unique = transaction->defers_unique;
-    result->statement.options.plan_epoch = transaction->plan_epoch;
+    adopt_statement(transaction, &result->statement);
     const sluice_status status =
         ad_execute(&result->statement, transaction->graph, &result->limits, &result->outcome, err);
     if (writes && depends_on_rows(status) && st_graph_access(transaction->handle) == PF_WRITE)
@@ -413,10 +419,13 @@ sluice_status ad_transaction_run(co_transaction *transaction, co_query_result *r
                                  const co_query_options *options, sluice_error *err)
 {
     const ad_replay *kept = &transaction->kept;
+    const bool writes = qy_describe(result->statement.compiled)->writes;
     PF_TRY(add_request(transaction, text, length, options, err));
-    if (qy_describe(result->statement.compiled)->writes && transaction->access == QY_READS)
+    if (writes && transaction->access == QY_READS)
         PF_TRY(admit(transaction, &result->limits, options->commit.executor, err));
-    if (kept->first == transaction->first && transaction->results.count < kept->clock_count)
+    /* One that only reads the head ends without any comparison, so it must have the present time. */
+    const bool may_end_unchecked = !writes && transaction->access == QY_READS && !transaction->reads_past;
+    if (!may_end_unchecked && kept->first == transaction->first && transaction->results.count < kept->clock_count)
         result->statement.options.now_ns = kept->clocks_ns[transaction->results.count];
     return execute(transaction, result, err);
 }
@@ -459,6 +468,7 @@ static sluice_status replay(co_transaction *transaction, co_query_result *result
     result->fetched = true; /* by an earlier request */
     PF_TRY(add_request(transaction, text, strlen(text), options, err));
     if (commits && transaction->earlier.committed) { /* a repeated COMMIT needs no state, which gc may have expired */
+        adopt_statement(transaction, &result->statement);
         result->outcome.digest = digest;
         return record(transaction, result, err);
     }
@@ -496,12 +506,24 @@ static sluice_status run_on_base(ad_writer *writer, qy_graph *graph, const pf_id
     return status;
 }
 
-/* Sets *ret_holds unless a statement gives another result on the head. */
+/* Gives the present time to the statements that had the clocks of the earlier commit. */
+static void reset_clocks(co_transaction *transaction)
+{
+    const int64_t now_ns = pf_wall_us() * 1000;
+    for (size_t i = 0; i < transaction->results.count && i < transaction->kept.clock_count; i++) {
+        ad_statement *statement = &transaction->results.items[i]->statement;
+        if (statement->options.now_ns == transaction->kept.clocks_ns[i])
+            statement->options.now_ns = now_ns;
+    }
+}
+
+/* Sets *ret_holds unless a statement gives another result on the head, at the present time. */
 static sluice_status compare_with_head(co_transaction *transaction, bool *ret_holds, sluice_error *err)
 {
     st_snapshot *head = NULL;
     qy_graph *graph = NULL;
     sluice_status status;
+    reset_clocks(transaction);
     PF_TRY(st_snapshot_open(transaction->handle, transaction->branch, NULL, &head, err));
     PF_GOTO(status, done, qy_graph_open(head, &transaction->seed, &graph, err));
     status = run_again(transaction, graph, &transaction->limits, err);

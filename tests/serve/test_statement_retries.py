@@ -118,6 +118,19 @@ class Embedded(Fixture):
         self.graph.query("MATCH (c:Counter {id: 2}) DELETE c WITH 1 AS one MATCH (d:Counter {id: 1}) SET d.n = 1")
         self.assertEqual(read(same_start, "two"), (1, None))
 
+    def test_a_transaction_that_only_reads_under_a_used_id_never_ends_with_an_old_time(self):
+        def read_time(*writes):
+            with self.graph.transaction(operation="used") as tx:
+                now = tx.query("RETURN toString(datetime())").single()[0]
+                for text in writes:
+                    tx.query(text)
+            return now
+
+        first = read_time(ORDER)
+        self.assertEqual(self.failure(read_time), ("IDEMPOTENCY_CONFLICT", False))
+        self.local.gc(keep=1)
+        self.assertNotEqual(read_time(), first)
+
     def test_another_transaction_under_a_used_id_is_never_reported_as_committed(self):
         def run(text):
             with self.graph.transaction(operation="used") as tx:
@@ -242,6 +255,24 @@ class Hosted(Embedded):
     def setUp(self):
         super().setUp()
         self.graph = self.hosted()
+
+    def test_a_rebuilt_transaction_that_only_reads_under_a_used_id_keeps_its_random_numbers(self):
+        with self.graph.transaction(operation="used") as tx:
+            tx.query("RETURN rand()")
+            tx.query(ORDER)
+        for is_kept in (True, False):
+            with self.graph.transaction(operation="used") as tx:
+                tx._record["keep"] = is_kept
+                tx.query("RETURN rand()")
+            self.assertIsNone(tx.receipt.commit)
+
+    def test_lost_rows_fail_a_request_over_http_with_the_receipt(self):
+        first = self.graph.query("CREATE (o:Order) RETURN o", operation="one").receipt
+        self.graph.query(ORDER)
+        self.local.gc(keep=1)
+        reply = self.ask("POST", "query", query="CREATE (o:Order) RETURN o", op_id="one")
+        self.assertEqual(reply.outcome, (409, "ALREADY_EXISTS"))
+        self.assertEqual(reply.document["error"]["details"]["receipt"]["generation"], first.generation)
 
 
 class Interrupted(Fixture):
