@@ -19,9 +19,15 @@
 
 #define FREE_RESTARTS_MAX 32u /* so many owners of intents may die during one write */
 
-static sluice_status check_fence(co_run *run, sluice_error *err)
+/* Refuses the graph of a host that is not the primary. The check follows the gates, whose wait may be long, and shares
+ * their read of name events. Its error precedes theirs and has the phase `prepare`, since no wait could have helped. */
+static sluice_status take_gates(co_run *run, sluice_error *err)
 {
-    return st_fence_check(run->volume, err);
+    const sluice_status status = co_stage_gates(run, err);
+    if (st_fence_check(run->volume, err) == SLUICE_OK)
+        return status;
+    co_run_enter(run, SLUICE_PHASE_PREPARE);
+    return SLUICE_FENCED;
 }
 
 static const struct {
@@ -35,8 +41,7 @@ static const struct {
     {SLUICE_PHASE_PREPARE, co_stage_features}, /*    record the required features that a new schema uses */
     {SLUICE_PHASE_PREPARE, co_combine_plan},   /*      commit queue: plan the guests */
     {SLUICE_PHASE_PREPARE, co_stage_seal},     /*    add incremental compaction; digest the delta */
-    {SLUICE_PHASE_GATES, co_stage_gates},      /* C  wait for reservations; take the gates; list the intents again */
-    {SLUICE_PHASE_GATES, check_fence},         /*    refuse the graph of a host that is not the primary */
+    {SLUICE_PHASE_GATES, take_gates}, /* C  wait for reservations; take the gates; list intents; check the fence */
     {SLUICE_PHASE_REVALIDATE, co_stage_revalidate}, /* D  check the new generations against the read set */
     {SLUICE_PHASE_ARM, co_stage_arm},               /* E  write the intent */
     {SLUICE_PHASE_ARM, co_stage_effects},           /* F  apply visible effects; confirm the intent */

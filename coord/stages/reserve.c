@@ -2,7 +2,6 @@
 #include "coord/stages/reserve.h"
 #include "coord/read_set/rule_reads.h"
 #include "coord/stages/advance.h"
-#include "locks/held.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/reason.h"
@@ -272,17 +271,18 @@ static void release(co_run *run)
 
 sluice_status co_reservation_at_barrier(co_run *run, sluice_error *err)
 {
+    const co_reservations *store = run->target.reservations;
     co_reservation *own = &run->reservation;
     own->deferred = false;
     if (own->at == CO_RESERVE_AT_BARRIER)
         return take(run, err);
     release(run);
-    if (!run->target.reservations || lk_was_calm(run->locks)) /* at admission */
+    if (!store || (store->were_absent && store->were_absent(run)))
         return SLUICE_OK;
     if (run->request.once)
         return await_tables(run, err);
     /* The holder may commit and leave between this run's pin and its gates. */
-    return run->target.reservations->test(run, NULL, &own->deferred, err);
+    return store->test(run, NULL, &own->deferred, err);
 }
 
 sluice_status co_reservation_at_gates(co_run *run, sluice_error *err)

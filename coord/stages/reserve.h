@@ -21,6 +21,8 @@
 typedef struct co_reservations {
     /* For a run that holds none: is one of the scopes reserved? NULL asks for any, and may count an expired one. */
     sluice_status (*test)(co_run *run, const co_scopes *scopes, bool *ret_reserved, sluice_error *err);
+    /* Optional: did the admission of this pass already find that there is none? */
+    bool (*were_absent)(const co_run *run);
     /* Ends the run's reservation, if it has one, and reserves `held` unless another write has one of `opposed`. */
     sluice_status (*take)(co_run *run, const co_scopes *held, const co_scopes *opposed, int64_t duration_ms,
                           bool *ret_taken, sluice_error *err);

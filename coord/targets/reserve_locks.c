@@ -16,6 +16,7 @@
  */
 #include "coord/read_set/rule_reads.h"
 #include "coord/targets/targets.h"
+#include "locks/held.h"
 #include "platform/join.h"
 
 #define SECOND_BITS 32
@@ -46,6 +47,11 @@ static sluice_status test(co_run *run, const co_scopes *scopes, bool *ret_reserv
     for (size_t i = 0; i < scopes->count && !*ret_reserved; i++)
         PF_TRY(test_range(run, byte_of(scopes->items[i], now_us), 1, ret_reserved, err));
     return SLUICE_OK;
+}
+
+static bool were_absent(const co_run *run)
+{
+    return lk_was_calm(run->locks);
 }
 
 static uint64_t row_of(uint64_t scope, uint64_t row)
@@ -172,5 +178,9 @@ static sluice_status pause_briefly(co_run *run, unsigned attempt, pf_deadline de
     return SLUICE_OK;
 }
 
-const co_reservations co_reservations_in_locks = {
-    .test = test, .take = take, .holder = holder, .release = release, .pause = pause_briefly};
+const co_reservations co_reservations_in_locks = {.test = test,
+                                                  .were_absent = were_absent,
+                                                  .take = take,
+                                                  .holder = holder,
+                                                  .release = release,
+                                                  .pause = pause_briefly};

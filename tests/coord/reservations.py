@@ -146,6 +146,15 @@ class ReservationCases:
         self.must_wait("MATCH (q:Q {id: 0}) SET q.n = -2")
         self.assertEqual(self.result_of(load)["restarts"], 1)
 
+    def test_an_overwrite_waits_before_it_reads(self):
+        statement = self.reserved("query", self.graph, ALL_OF_P)
+        overwrite = self.start("load", self.graph, "P=" + self.write("p.csv", "id,n\n8,8\n"), "--mode", "overwrite")
+        self.must_wait("MATCH (p:P {id: 1}) SET p.n = 7")
+        self.assertIsNone(overwrite.poll())
+        self.assertEqual(self.result_of(statement)["restarts"], 1)
+        self.assertEqual(self.finish(overwrite).code, 0)
+        self.assertEqual(self.values("P"), {8: 8})
+
     def test_an_overwrite_fails_only_for_a_writer_of_its_own_type(self):
         words, stop = self.load_under_a_rule("overwrite"), {**LASTING, "SLUICE_FAILPOINT": "prepare.after_plan=stop"}
         load = self.planned(*words, env=stop)

@@ -16,20 +16,22 @@ class InDirectory(ReservationCases, ProgramTest):
         self.change(update("P", 1, 7))
         self.assertEqual(self.values("P"), {0: 1, 1: 7, 2: 0})
 
+    def test_a_fenced_graph_says_so_also_behind_a_reservation(self):
+        statement = self.reserved("query", "G", ALL_OF_P)
+        self.write("G/cache/fenced", "")
+        for name in "QP":
+            words = "query", "G", f"MATCH (x:{name} {{id: 1}}) SET x.n = 7", "--timeout", "1", "--json"
+            error = self.finish(self.start(*words)).error
+            self.assertNotIn("holder_operation", error["details"] or {})
+            self.assertEqual((error["code"], error["phase"], error["committed"]), ("FENCED", "prepare", False), name)
+        self.step(statement)
+        self.assertEqual(self.finish(statement).error["code"], "FENCED")
+
     def test_status_shows_it(self):
         statement = self.reserved("query", "G", ALL_OF_P)
         self.assertIn('"reservation"', self.command("status", "G").out)
         self.result_of(statement)
         self.assertNotIn('"reservation"', self.command("status", "G").out)
-
-    def test_an_overwrite_waits_before_it_reads(self):
-        statement = self.reserved("query", "G", ALL_OF_P)
-        overwrite = self.start("load", "G", "P=" + self.write("p.csv", "id,n\n8,8\n"), "--mode", "overwrite")
-        self.must_wait("MATCH (p:P {id: 1}) SET p.n = 7")
-        self.assertIsNone(overwrite.poll())
-        self.assertEqual(self.result_of(statement)["restarts"], 1)
-        self.assertEqual(self.finish(overwrite).code, 0)
-        self.assertEqual(self.values("P"), {8: 8})
 
     def test_two_owners_that_would_beat_each_other_take_turns(self):
         other = self.planned("query", "G", "MATCH (p:P) WITH sum(p.n) AS s MATCH (q:Q {id: 0}) SET q.n = s + 1",
