@@ -198,13 +198,14 @@ static bool can_be_read_twice(const co_load_input *input)
     return input->scratch || pf_path_is_input(input->path, input->path);
 }
 
-static sluice_status compare_namesakes(const imp_job *job, const namesakes *pair, bool *ret_same, sluice_error *err)
+static sluice_status compare_namesakes(const imp_job *job, const namesakes *pair, wk_likeness *ret_likeness,
+                                       sluice_error *err)
 {
     comparand sides[2] = {{.job = job}, {.job = job}};
     wk_flow flows[2];
     sluice_status status;
 
-    *ret_same = false;
+    *ret_likeness = WK_DIFFERENT;
     if (!can_be_read_twice(&pair->files[0]->input) || !can_be_read_twice(&pair->files[1]->input))
         return SLUICE_OK;
     for (int i = 0; i < 2; i++) {
@@ -214,29 +215,40 @@ static sluice_status compare_namesakes(const imp_job *job, const namesakes *pair
                               : pf_input_open(file->path, &sides[i].input, err));
         flows[i] = (wk_flow){.context = &sides[i], .name = file->path, .take = take_bytes};
     }
-    status = wk_unpack_compare(pair->packings, flows, ret_same, err);
+    status = wk_unpack_compare(pair->packings, flows, ret_likeness, err);
 done:
     pf_input_close(sides[0].input);
     pf_input_close(sides[1].input);
     return status;
 }
 
-/* A file that cannot be unpacked fails the listing, as it would fail the load: nothing shows that it has no other rows. */
-static sluice_status skip_equal_namesakes(imp_job *job, const namesakes_list *pairs, sluice_error *err)
+/* A damaged file fails the listing, as it would fail the load: nothing shows that it has no other rows. A skipped
+ * original is a copy of one that was compared before. */
+static sluice_status skip_contained_namesakes(imp_job *job, const namesakes_list *pairs, sluice_error *err)
 {
     for (size_t i = 0; i < pairs->count; i++) {
         candidate *file = pairs->items[i].files[0];
-        const char *original = pairs->items[i].files[1]->found.path;
-        bool same = false;
-        if (file->skipped)
+        const candidate *original = pairs->items[i].files[1];
+        wk_likeness likeness = WK_DIFFERENT;
+        if (file->skipped || original->skipped)
             continue;
-        PF_TRY(compare_namesakes(job, &pairs->items[i], &same, err));
-        if (same)
-            file->skipped = imp_format(job, "a compressed copy of %s", original);
-        else if (i + 1 == pairs->count || pairs->items[i + 1].files[0] != file)
-            op_note_input(job->call, file->found.path, imp_format(job, "read, since it is not a copy of %s", original));
+        PF_TRY(compare_namesakes(job, &pairs->items[i], &likeness, err));
+        if (likeness != WK_DIFFERENT)
+            file->skipped =
+                imp_format(job, "%s copy of %s", likeness == WK_SAME ? "a compressed" : "an older or truncated",
+                           original->found.path);
     }
     return SLUICE_OK;
+}
+
+static void warn_of_namesakes(imp_job *job, const namesakes_list *pairs)
+{
+    for (size_t i = 0; i < pairs->count; i++) {
+        const candidate *file = pairs->items[i].files[0], *original = pairs->items[i].files[1];
+        if (!file->skipped && (i == 0 || pairs->items[i - 1].files[0] != file))
+            op_note_input(job->call, file->found.path,
+                          imp_format(job, "read, since it is not a copy of %s", original->found.path));
+    }
 }
 
 /* Among the files of one argument. The name alone proves nothing: after a rotation, NAME.gz has the older rows. */
@@ -249,7 +261,9 @@ static sluice_status skip_copies(imp_job *job, candidate *files, size_t count, s
     if (status == SLUICE_OK && pairs.count > 0)
         status = fetch_namesakes(job, files, count, &pairs, err);
     if (status == SLUICE_OK)
-        status = skip_equal_namesakes(job, &pairs, err);
+        status = skip_contained_namesakes(job, &pairs, err);
+    if (status == SLUICE_OK)
+        warn_of_namesakes(job, &pairs);
     PF_ARRAY_FREE(&pairs);
     return status;
 }

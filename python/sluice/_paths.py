@@ -7,16 +7,18 @@ tests/python/test_paths.py requires the same files, order and warnings of both.
 from __future__ import annotations
 
 import collections
+import contextlib
 import dataclasses
 import errno
 import gzip
+import io
 import logging
 import os
 import re
 import stat
 import string
 import zlib
-from typing import Any, Callable, Iterable, Iterator
+from typing import Callable, Generator, Iterable, Iterator
 
 from .errors import refusal
 
@@ -34,7 +36,8 @@ _CLASSES = {
     "xdigit": "0-9A-Fa-f",
 }  # fmt: skip
 _UNSEEN = 0x2 | 0x4  # the attributes HIDDEN and SYSTEM of Explorer's own files
-_PIECE = 1 << 20  # bytes that are compared at a time
+_PIECE = 1 << 16  # bytes that are compared at a time
+_LINE_ENDS = b"\r\n"
 MARK = "/./"  # the directories named COLUMN=VALUE after it fill properties
 
 
@@ -208,33 +211,81 @@ def _skip_leftovers(files: list[File], warn: Callable[[str], None]) -> None:
             warn(f"{file.path}: read, although it may be a backup or temporary file")
 
 
-def _open_unpacked(path: str, suffix: str) -> Any:
+class _PackedFile(io.FileIO):
+    """Notes a read at its end. A failure after that is a truncation, for which pyarrow has no error of its own."""
+
+    exhausted = False
+
+    def read(self, size: int | None = -1) -> bytes:
+        data = super().read(size)
+        self.exhausted = not data
+        return data
+
+
+def _unpack_zstd(path: str) -> Iterator[bytes]:
+    import pyarrow
+
+    complete = 0
+    for size in _PIECE, 1:  # a read that meets a truncation loses its bytes, so those are read again one by one
+        with _PackedFile(path) as file, pyarrow.input_stream(file, compression="zstd") as stream:
+            for _ in range(complete):
+                stream.read(_PIECE)
+            try:
+                while piece := stream.read(size):
+                    complete += 1
+                    yield piece
+                return
+            except OSError:
+                if not file.exhausted:
+                    raise
+    raise EOFError(path)
+
+
+def _unpack(path: str, suffix: str) -> Generator[bytes, None, None]:
+    """Pieces that are not empty. A truncated file gives all that it has, and then raises EOFError."""
     if suffix == ".zst":
-        import pyarrow
+        yield from _unpack_zstd(path)
+        return
+    with gzip.open(path) if suffix == ".gz" else open(path, "rb") as file:
+        while piece := file.read1(_PIECE):
+            yield piece
 
-        return pyarrow.input_stream(pyarrow.OSFile(path), compression="zstd")
-    return gzip.open(path) if suffix == ".gz" else open(path, "rb")
+
+def _compare(copy: Iterator[bytes], original: Iterator[bytes]) -> str | None:
+    """The kind of copy that the first is of the second, or None. It decides as wk_unpack_compare does."""
+    ahead, last = b"", b"\n"
+    while True:
+        try:
+            piece = next(copy, b"")
+        except EOFError:
+            return "an older or truncated"
+        while len(ahead) <= len(piece) and (more := next(original, b"")):
+            ahead += more
+        if not piece and not ahead:
+            return "a compressed"
+        if not piece:
+            return "an older or truncated" if last in _LINE_ENDS or ahead[:1] in _LINE_ENDS else None
+        if not ahead.startswith(piece):
+            return None
+        ahead, last = ahead[len(piece) :], piece[-1:]
 
 
-def _is_copy(file: File, original: File, original_suffix: str) -> bool:
-    """Stops at the first difference. A file that cannot be unpacked is no copy, so the load reports its fault."""
+def _kind_of_copy(file: File, original: File, original_suffix: str) -> str | None:
+    """Stops at the first difference. A damaged file is no copy, so the load reports its fault."""
     if not (file.regular and original.regular):  # a pipe cannot be read twice
-        return False
-    suffix = file.name[file.name.rindex(".") :]
+        return None
+    left, right = _unpack(file.path, file.name[file.name.rindex(".") :]), _unpack(original.path, original_suffix)
     try:
-        with _open_unpacked(file.path, suffix) as left, _open_unpacked(original.path, original_suffix) as right:
-            while (piece := left.read(_PIECE)) == right.read(_PIECE):
-                if not piece:
-                    return True
+        with contextlib.closing(left), contextlib.closing(right):
+            return _compare(left, right)
     except (OSError, EOFError, zlib.error):
-        return False
-    return False
+        return None
 
 
 def _skip_copies(files: list[File], warn: Callable[[str], None]) -> None:
     """The name alone proves nothing: after a rotation, NAME.gz has the older rows."""
     by_path = {file.path: file for file in files}
-    for file in files:
+    for file in sorted(files, key=lambda each: each.path):  # NAME.gz is judged before NAME.zst
         if file.skipped or not file.name.endswith((".gz", ".zst")):
             continue
         compared = None
@@ -242,9 +293,9 @@ def _skip_copies(files: list[File], warn: Callable[[str], None]) -> None:
             original = by_path.get(file.path.rpartition(".")[0] + suffix)
             if original is None or original is file:
                 continue
-            compared = original
-            if _is_copy(file, original, suffix):
-                file.skipped = f"a compressed copy of {original.path}"
+            compared = compared or original
+            if not original.skipped and (kind := _kind_of_copy(file, original, suffix)):
+                file.skipped = f"{kind} copy of {original.path}"
                 break
         if compared and not file.skipped:
             warn(f"{file.path}: read, since it is not a copy of {compared.path}")

@@ -248,10 +248,10 @@ static void plain_bytes_are_copied(void **state)
     pf_buffer_free(&got);
 }
 
-static sluice_status compare(const wk_packing kinds[2], pipe_ends ends[2], bool *ret_same)
+static sluice_status compare(const wk_packing kinds[2], pipe_ends ends[2], wk_likeness *ret_likeness)
 {
     const wk_flow flows[2] = {{&ends[0], "left", .take = take}, {&ends[1], "right", .take = take}};
-    return wk_unpack_compare(kinds, flows, ret_same, &err);
+    return wk_unpack_compare(kinds, flows, ret_likeness, &err);
 }
 
 static void a_comparison_stops_at_the_first_difference(void **state)
@@ -272,19 +272,19 @@ static void a_comparison_stops_at_the_first_difference(void **state)
                                        ? (pipe_ends){plain.data, LENGTH, .piece = 1000}
                                        : (pipe_ends){gzipped.data, gzipped.length, .piece = 1000};
             pf_buffer right = {0};
-            bool same;
+            wk_likeness likeness;
             plain.data[cases[c].changed] ^= 1;
             add(kinds[k][1], &right, plain.data, cases[c].length);
             plain.data[cases[c].changed] ^= 1;
             pipe_ends ends[2] = {left, {right.data, right.length, .piece = 777}};
-            ASSERT_OK(compare(kinds[k], ends, &same));
-            assert_int_equal(same, c == 0);
+            ASSERT_OK(compare(kinds[k], ends, &likeness));
+            assert_int_equal(likeness, c == 0 ? WK_SAME : WK_DIFFERENT);
             if (cases[c].changed == 0)
                 assert_true(ends[0].at < ends[0].length / 2 && ends[1].at < ends[1].length / 2);
             if (c == 0) { /* all bytes agree, but the checksum is missing */
                 pipe_ends cut[2] = {left, {right.data, right.length - 1, .piece = 777}};
-                assert_int_equal(compare(kinds[k], cut, &same), SLUICE_INPUT_SYNTAX);
-                assert_false(same);
+                assert_int_equal(compare(kinds[k], cut, &likeness), SLUICE_INPUT_SYNTAX);
+                assert_int_equal(likeness, WK_DIFFERENT);
             }
             pf_buffer_free(&right);
         }

@@ -127,13 +127,55 @@ class Paths(ApiTest):
         sluice.dask.load(self.graph, {"P": ["d/[ab]*", "d/[c-f]*"]}, mode="overwrite", client="sync")
         check(self.take_warnings())
 
-    def test_a_truncated_file_is_no_copy(self) -> None:
-        for name in "gz/e.csv.gz", "zst/e.csv.zst":
-            plain = name.rpartition(".")[0]
-            put(plain, f"{name} = {plain}")
-            os.truncate(name, os.path.getsize(name) - 1)
-            self.assertRegex(self.refused(4, "load", "G", f"P={plain}*").err, f"{name}: truncated")
-            self.assertEqual(_paths.expand([("P", f"{plain}*")], [].append), {0: [plain, name]})
+    def test_an_older_or_truncated_copy_is_skipped(self) -> None:
+        def pack(text: bytes, suffix: str) -> bytes:
+            return gzip.compress(text) if suffix == "gz" else pyarrow.compress(text, "zstd", asbytes=True)
+
+        Path("d").mkdir()
+        text, long = b"file\nfirst\nsecond\n", b"file\n" + b"".join(b"%0999d\n" % i for i in range(300))
+        skipped, read = [], []
+        for suffix in "gz", "zst":
+            for name, original, copy, outcome in (
+                ("older", text, pack(b"file\nfirst\n", suffix), skipped),
+                ("unterminated", text, pack(b"file\nfirst", suffix), skipped),
+                ("other_value", text, pack(b"file\nfir", suffix), read),
+                ("longer", text, pack(text + b"third\n", suffix), read),
+                ("almost", text, pack(text, suffix)[:-1], skipped),
+                ("half", long, pack(long, suffix)[: len(pack(long, suffix)) * 2 // 3], skipped),
+                ("empty", text, b"", skipped),
+            ):
+                Path(f"d/{name}_{suffix}.csv").write_bytes(original)
+                Path(f"d/{name}_{suffix}.csv.{suffix}").write_bytes(copy)
+                outcome.append(f"d/{name}_{suffix}.csv.{suffix}")
+        Path("d/almost_gz.csv.zst").write_bytes(pack(text + b"third\n", "zst"))  # is not compared with the .gz
+        read.append("d/almost_gz.csv.zst")
+        in_python: list[str] = []
+        _paths.expand([("P", "d")], in_python.append)
+        for said in in_python, re.findall("warning: (.*)", self.done("load", "G", "P=d").err):
+            self.assertCountEqual([line.split(":")[0] for line in said if "skipped, an older or" in line], skipped)
+            self.assertCountEqual([line.split(":")[0] for line in said if "not a copy" in line], read)
+
+    def test_a_truncated_file_with_other_rows_fails_the_load(self) -> None:
+        rows = b"file\n" + b"".join(b"%0999d\n" % i for i in range(70))  # the difference is in the last piece
+        Path("e.csv").write_bytes(rows + b"new\n")
+        packed = {
+            "e.csv.gz": gzip.compress(rows + b"old\n"),
+            "e.csv.zst": b"".join(pyarrow.compress(part, "zstd", asbytes=True) for part in (rows + b"old\n", b"x")),
+        }
+        for name, content in packed.items():
+            Path(name).write_bytes(content[:-1])
+            self.assertRegex(self.refused(4, "load", "G", "P=e.csv*").err, f"{name}: truncated")
+            self.assertEqual(_paths.expand([("P", "e.csv*")], [].append), {0: ["e.csv", name]})
+            os.unlink(name)
+
+    def test_a_damaged_file_is_no_copy(self) -> None:
+        put("e.csv")
+        for name in "e.csv.gz", "e.csv.zst":
+            put(f"{name} = e.csv")
+            Path(name).write_bytes(Path(name).read_bytes() + b"bytes of other rows")
+            self.assertRegex(self.refused(4, "load", "G", "P=e.csv*").err, f"{name}: trailing data")
+            self.assertEqual(_paths.expand([("P", "e.csv*")], [].append), {0: ["e.csv", name]})
+            os.unlink(name)
 
     def test_a_pipe_is_not_read_for_a_comparison(self) -> None:
         put("d/e.csv.gz")

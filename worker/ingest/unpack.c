@@ -33,6 +33,7 @@ typedef struct unpacking {
     size_t made;      /* bytes in `out` */
     uint64_t members; /* members or frames that came to their end */
     bool pending;     /* there may be more to give without more to take */
+    bool exhausted;   /* there is nothing more to take */
     gzip gzip;
     zstd zstd;
 } unpacking;
@@ -137,7 +138,8 @@ static sluice_status fill_from_gzip(unpacking *u, gzip *g, sluice_error *err)
         if (g->stream.avail_in == 0 && !u->pending) {
             size_t got = 0;
             PF_TRY(u->flow->take(u->flow->context, u->in, IN_ROOM, &got, err));
-            if (got == 0)
+            u->exhausted = got == 0;
+            if (u->exhausted)
                 return end_gzip(u, g, err);
             g->stream.next_in = u->in;
             g->stream.avail_in = (uInt)got;
@@ -223,7 +225,8 @@ static sluice_status fill_from_zstd(unpacking *u, zstd *z, sluice_error *err)
         if (z->in.pos == z->in.size && !u->pending) {
             size_t got = 0;
             PF_TRY(u->flow->take(u->flow->context, u->in, IN_ROOM, &got, err));
-            if (got == 0)
+            u->exhausted = got == 0;
+            if (u->exhausted)
                 return end_zstd(u, z, err);
             z->in = (ZSTD_inBuffer){.src = u->in, .size = got};
         }
@@ -289,36 +292,57 @@ sluice_status wk_unpack(wk_packing packing, const wk_flow *flow, sluice_error *e
     return status;
 }
 
-static sluice_status compare_all(unpacking sides[2], bool *ret_same, sluice_error *err)
+/* ---- comparing ---- */
+
+static bool is_line_end(uint8_t byte)
 {
-    size_t compared[2] = {0, 0}; /* of the bytes in `out` */
+    return byte == '\n' || byte == '\r';
+}
+
+static sluice_status compare_all(unpacking *copy, unpacking *original, wk_likeness *ret_likeness, sluice_error *err)
+{
+    size_t in_copy = 0, in_original = 0; /* bytes of `out` that were compared */
+    uint8_t last = '\n';
 
     for (;;) {
-        for (int i = 0; i < 2; i++)
-            if (compared[i] == sides[i].made) {
-                PF_TRY(fill(&sides[i], err));
-                compared[i] = 0;
+        if (in_copy == copy->made) {
+            const sluice_status status = fill(copy, err);
+            if (status != SLUICE_OK && copy->exhausted) {
+                pf_error_clear(err);
+                *ret_likeness = WK_PARTIAL;
+                return SLUICE_OK;
             }
-        const size_t left = sides[0].made - compared[0], right = sides[1].made - compared[1];
-        const size_t length = left < right ? left : right;
-        if (length == 0 || memcmp(sides[0].out + compared[0], sides[1].out + compared[1], length) != 0) {
-            *ret_same = left == 0 && right == 0;
-            return SLUICE_OK;
+            PF_TRY(status);
+            in_copy = 0;
         }
-        compared[0] += length;
-        compared[1] += length;
+        if (in_original == original->made) {
+            PF_TRY(fill(original, err));
+            in_original = 0;
+        }
+        const size_t left = copy->made - in_copy, right = original->made - in_original;
+        const size_t length = left < right ? left : right;
+        if (left == 0 && right == 0)
+            *ret_likeness = WK_SAME;
+        else if (left == 0 && (is_line_end(last) || is_line_end(original->out[in_original])))
+            *ret_likeness = WK_PARTIAL;
+        if (length == 0 || memcmp(copy->out + in_copy, original->out + in_original, length) != 0)
+            return SLUICE_OK;
+        in_copy += length;
+        in_original += length;
+        last = copy->out[in_copy - 1];
     }
 }
 
-sluice_status wk_unpack_compare(const wk_packing packings[2], const wk_flow flows[2], bool *ret_same, sluice_error *err)
+sluice_status wk_unpack_compare(const wk_packing packings[2], const wk_flow flows[2], wk_likeness *ret_likeness,
+                                sluice_error *err)
 {
     unpacking sides[2] = {0};
     sluice_status status;
 
-    *ret_same = false;
+    *ret_likeness = WK_DIFFERENT;
     for (int i = 0; i < 2; i++)
         PF_GOTO(status, done, open_unpacking(&sides[i], packings[i], &flows[i], err));
-    status = compare_all(sides, ret_same, err);
+    status = compare_all(&sides[0], &sides[1], ret_likeness, err);
 done:
     close_unpacking(&sides[0]);
     close_unpacking(&sides[1]);

@@ -26,8 +26,16 @@ typedef struct wk_flow {
 /* INPUT_SYNTAX: damaged. UNSUPPORTED_FORMAT: it does not even begin as such a file, or needs a dictionary.
  * RESOURCE_LIMIT: a larger window. */
 sluice_status wk_unpack(wk_packing packing, const wk_flow *flow, sluice_error *err);
-/* Do two inputs unpack to the same bytes? Stops at the first difference, and never calls `give`. Fails like wk_unpack. */
-sluice_status wk_unpack_compare(const wk_packing packings[2], const wk_flow flows[2], bool *ret_same,
+
+typedef enum wk_likeness { /* of the unpacked bytes of one input to those of another */
+                           WK_DIFFERENT,
+                           WK_PARTIAL, /* they are its first bytes, up to the end of a line or to where the input is truncated */
+                           WK_SAME
+} wk_likeness;
+
+/* Compares the first input with the second. Stops at the first difference, and never calls `give`. Fails like wk_unpack,
+ * except for the truncation of the first. */
+sluice_status wk_unpack_compare(const wk_packing packings[2], const wk_flow flows[2], wk_likeness *ret_likeness,
                                 sluice_error *err);
 
 #endif
