@@ -7,6 +7,11 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#define OWN_COLUMNS  4u   /* of the reader: the id, the endpoints and the label */
+#define RECORD_BYTES 256u /* at most, that the reader adds to each node or edge */
+#define MEMBER_BYTES 6u   /* and to each value, besides its name */
+#define OTHER_FORMAT "to import the graph again, export it with --format parquet"
+
 typedef struct key { /* shared by all node types, or all edge types, with a property of this name */
     const char *name, *type;
     bool edge;
@@ -23,6 +28,8 @@ typedef struct writer {
     PF_ARRAY(key) copies;        /* sorted by compare_copies */
     bool surveying;              /* copies are listed, and nothing is written */
     bool edge;                   /* of the row whose copies are made */
+    uint64_t json_bytes;         /* that the reader makes of the row so far */
+    const char *too_large;       /* the first type with a row that the reader refuses */
     pf_arena arena;
 } writer;
 
@@ -46,8 +53,12 @@ static sluice_status put_escaped(writer *w, const char *before, const void *byte
     size_t start = 0;
 
     PF_TRY(put(w, before, err));
+    w->json_bytes += length;
     for (size_t i = 0; i < length; i++)
-        if (escapes[text[i]]) {
+        if (text[i] == '\\') {
+            w->json_bytes++;
+        } else if (escapes[text[i]]) {
+            w->json_bytes += text[i] <= '"';
             PF_TRY(pf_output_write(w->out, text + start, i - start, err));
             PF_TRY(put(w, escapes[text[i]], err));
             start = i + 1;
@@ -193,6 +204,7 @@ static sluice_status put_row(writer *w, const st_type_def *type, const st_batch 
     char markup[48];
 
     w->property = "a key";
+    w->json_bytes = RECORD_BYTES;
     for (int end = 0; end < (type->edge ? 2 : 1); end++) {
         const st_type_def *node = type->edge ? &w->schema->types[end ? type->to : type->from] : type;
         const char *start = !type->edge ? "<node id=\"" : end ? "\" target=\"" : "<edge source=\"";
@@ -215,7 +227,10 @@ static sluice_status put_row(writer *w, const st_type_def *type, const st_batch 
         w->text.length = 0;
         PF_TRY(st_value_text(column, row, &w->text, err));
         PF_TRY(put_escaped(w, markup, w->text.data, w->text.length, err));
+        w->json_bytes += MEMBER_BYTES + strlen(w->property);
     }
+    if (w->json_bytes > OP_GRAPHML_ELEMENT_MAX && !w->too_large)
+        w->too_large = type->name;
     if (w->schema->open)
         PF_TRY(put_copies(w, type, batch, row, err));
     return put(w, type->edge ? "</data></edge>\n" : "</data></node>\n", err);
@@ -268,6 +283,18 @@ static sluice_status put_document(writer *w, sluice_error *err)
     return put(w, "</graph>\n</graphml>\n", err);
 }
 
+static void warn_of_limits(const writer *w)
+{
+    if (w->key_count + OWN_COLUMNS > OP_GRAPHML_KEYS_MAX)
+        op_note(w->call,
+                "warning: Sluice cannot import this GraphML, which has %zu property names, more than %u; " OTHER_FORMAT,
+                w->key_count, OP_GRAPHML_KEYS_MAX - OWN_COLUMNS);
+    if (w->too_large)
+        op_note(w->call,
+                "warning: Sluice cannot import this GraphML, in which a row of %s exceeds %u MiB; " OTHER_FORMAT,
+                w->too_large, OP_GRAPHML_ELEMENT_MAX >> 20);
+}
+
 sluice_status op_write_graphml(op_call *call, uint64_t total, pf_output *out, sluice_error *err)
 {
     writer w = {call,
@@ -277,6 +304,8 @@ sluice_status op_write_graphml(op_call *call, uint64_t total, pf_output *out, sl
                 .type = "the schema",
                 .property = "a name or constant"};
     sluice_status status = put_document(&w, err);
+    if (status == SLUICE_OK)
+        warn_of_limits(&w);
     pf_buffer_free(&w.keys);
     free(w.copies.items);
     pf_arena_free(&w.arena);

@@ -255,6 +255,24 @@ class RoundTrip(ProgramTest):
             self.assertEqual(rows, state(self.path("G"))[1])
             self.assertIn('"min"', schema)
 
+    def test_graphml_warns_of_more_names_than_import_reads(self) -> None:
+        for count, imports in (8188, True), (8189, False):
+            nodes = {f"T{t}": {"properties": {f"p{i}": "int64?" for i in range(t, count, 3)}} for t in range(3)}
+            with sluice.Graph.create(self.path(f"G{count}"), {"nodes": nodes}) as graph:
+                for name, node in nodes.items():
+                    graph.mutate([{"op": "insert", "node": name, "set": dict.fromkeys(node["properties"], 1)}])
+            said = self.done("export", f"G{count}", f"G{count}-xml", "--format", "graphml").err
+            self.assertEqual("--format parquet" in said, not imports, said)
+            self.assertEqual(self.run_program("import", f"copy{count}", f"G{count}-xml").code == 0, imports)
+        self.assert_round_trips(["parquet"], "G8189")
+
+    def test_graphml_warns_of_a_larger_node_than_import_reads(self) -> None:
+        with sluice.Graph.create(self.path("G")) as graph:
+            graph.query("CREATE (:A {t: $t})", {"t": "\\" * (32 << 20)})  # the reader doubles each backslash
+        self.assertRegex(self.done("export", "G", "G-xml", "--format", "graphml").err, "row of A .*--format parquet")
+        self.assertIn("more than 64 MiB", self.run_program("import", "copy", "G-xml").err)
+        self.assert_round_trips(["parquet"])
+
     def test_without_types(self):
         sluice.Graph.create(self.path("G"), {"open": True}).close()
         self.assert_round_trips()
