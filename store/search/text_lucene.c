@@ -300,8 +300,12 @@ static bool is_field(const parser *p, st_datum name)
 static sluice_status parse_term_with_colon(parser *p, uint32_t clause, const char *start, st_datum name)
 {
     st_datum text;
-    if (!(p->query->unknown_field = pf_arena_copy(&p->query->arena, name.bytes, name.length)))
+    char *shown = pf_arena_copy(&p->query->arena, name.bytes, name.length);
+    if (!shown)
         return pf_fail_memory(p->err);
+    for (char *wildcard = shown; (wildcard = strpbrk(wildcard, wildcards)) != NULL;)
+        *wildcard = *wildcard == ST_ANY_TEXT ? '*' : '?';
+    p->query->unknown_field = shown;
     p->at = start;
     p->free -= name.length + 1;
     PF_TRY(read_text(p, PROSE_ENDS, true, &text));

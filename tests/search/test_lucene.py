@@ -105,6 +105,8 @@ class Lucene(unittest.TestCase):
             self.assertEqual(self.find(text), self.find(text, lucene=False), text)
             self.assertEqual(sorted(self.find(text)), want, text)
             self.assertIn("was searched as text", self.warnings)
+        self.find("wh*t?: meeting")
+        self.assertIn('"wh*t?:" was searched as text', self.warnings)
         for text, want in ("t:(re:meeting)", [0]), ("pizza -10:30 meeting", [1]), ("g:re AND see:cart", [2]):
             self.assertEqual(sorted(self.find(text)), want, text)
         for text, want in ("pizza?", [1]), ("best pizzas?", [1]), ("who?", [1]), ("car?", [2, 3]), ("g:car?", []):
