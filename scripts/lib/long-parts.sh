@@ -30,6 +30,8 @@ sampled_tests() { # HALF: 0 or 1
 
 ceph_tests() { scripts/setup --long && SLUICE_TEST_S3=ceph at_once=$jobs test_only dev s3; }
 
+release_tests() { configure dev && compile dev sluice sluice_shared && JOBS=$jobs scripts/test-releases; }
+
 newest_tests() { build_for dev python interop && scripts/test-newest; }
 
 unprivileged_tests() {
