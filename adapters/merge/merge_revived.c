@@ -1,8 +1,9 @@
 /*
  * Revival. A revert drops the types and columns that statements have added to an open graph. To a user it only removes
- * rows and values, so the other side may go on using them. If the schemas conflict, they are therefore merged once more,
- * keeping all such types and columns (st_schema_sides.revives), except those that `schema apply` dropped. The schemas show
- * which those are (st_schema_mark_undone), because gc may have removed the commits.
+ * rows and values, so the other side may go on using them. If the schemas conflict, or the outcome of a row depends on such
+ * a column, they are therefore merged once more, keeping all such types and columns (st_schema_sides.revives), except those
+ * that `schema apply` dropped. The schemas show which those are (st_schema_mark_undone), because gc may have removed the
+ * commits.
  *
  * Invariant: the remains of dropped data, which stay in a side's files, never reappear.
  *
@@ -18,6 +19,123 @@
 #include "store/schema/grow.h"
 #include "store/schema/merge.h"
 
+/* ---- does a row need a dropped column? ---- */
+
+/* One side, the keeper, still has a column that the other side has dropped by a revert. */
+typedef struct column_use {
+    const mrg_job *job;
+    st_table_reader *keeper, *base;
+    uint32_t keeper_property, base_property;
+    bool keeper_is_source;
+    st_row_set *updated; /* places in the base: the rows that have a value there and that the keeper has updated */
+    bool is_needed;
+} column_use;
+
+static sluice_status has_value(st_table_reader *reader, st_row_place place, uint32_t property, bool *ret_has,
+                               sluice_error *err)
+{
+    st_row_key cell;
+    const uint32_t ends = reader->type->edge ? 2 : 0;
+    PF_TRY(mrg_read_cell(reader, ST_PLACE(place.fragment, place.position), ends + property, &cell, err));
+    *ret_has = !st_column_is_null(cell.columns[0], cell.row);
+    return SLUICE_OK;
+}
+
+/* A value that the keeper has written is needed under every rule, because it conflicts with nothing. */
+static sluice_status note_keeper_change(void *context, const st_row_change *change, sluice_error *err)
+{
+    column_use *use = context;
+    bool written = change->kind == ST_INSERTED, had_value = false;
+    if (use->is_needed || change->kind == ST_DELETED)
+        return SLUICE_OK;
+    for (uint32_t i = 0; i < change->property_count; i++)
+        written |= change->properties[i] == use->keeper_property;
+    if (written)
+        PF_TRY(has_value(use->keeper, change->to, use->keeper_property, &use->is_needed, err));
+    if (change->kind == ST_UPDATED)
+        PF_TRY(has_value(use->base, change->from, use->base_property, &had_value, err));
+    return had_value ? st_row_set_add(use->updated, ST_PLACE(change->from.fragment, change->from.position), err)
+                     : SLUICE_OK;
+}
+
+/* Without the column, a rule that takes the keeper's entire row would lose its value, and the removal of that value would
+ * not conflict with a deletion. */
+static sluice_status note_reverter_change(void *context, const st_row_change *change, sluice_error *err)
+{
+    column_use *use = context;
+    const co_merge_options *options = use->job->options;
+    const bool keeper_wins = options->rule == (use->keeper_is_source ? CO_MERGE_THEIRS : CO_MERGE_OURS);
+    (void)err;
+    if (change->kind == ST_INSERTED ||
+        !st_row_set_contains(use->updated, ST_PLACE(change->from.fragment, change->from.position)))
+        return SLUICE_OK;
+    if (change->kind == ST_DELETED)
+        use->is_needed |= keeper_wins || options->rule == CO_MERGE_FAIL;
+    else
+        use->is_needed |= keeper_wins && !options->by_property;
+    return SLUICE_OK;
+}
+
+static st_snapshot *other_side(const mrg_job *job, uint32_t side)
+{
+    return mrg_stored_side(job, side == MRG_SOURCE ? MRG_TARGET : MRG_SOURCE);
+}
+
+static sluice_status needs_column(const mrg_job *job, uint32_t keeper, st_snapshot *base, const st_type_def *type,
+                                  uint32_t property, bool *ret_needs, sluice_error *err)
+{
+    const st_type_def *base_type = st_schema_find_table(st_snapshot_view(base)->schema, type->table);
+    const int base_property = base_type ? st_type_find_property_id(base_type, type->properties[property].id) : -1;
+    const st_diff_options options = {.watch = job->options->watch, .by_id = true};
+    *ret_needs = false;
+    if (base_property < 0)
+        return SLUICE_OK;
+    column_use use = {.job = job,
+                      .keeper_property = property,
+                      .base_property = (uint32_t)base_property,
+                      .keeper_is_source = keeper == MRG_SOURCE};
+    PF_TRY(st_table_reader_get(mrg_stored_side(job, keeper), type->table, &use.keeper, err));
+    PF_TRY(st_table_reader_get(base, type->table, &use.base, err));
+    PF_TRY(st_row_set_new(&use.updated, err));
+    sluice_status status =
+        st_diff_table_with(base, mrg_stored_side(job, keeper), type->table, &options, note_keeper_change, &use, err);
+    if (status == SLUICE_OK && !use.is_needed && st_row_set_count(use.updated) > 0)
+        status =
+            st_diff_table_with(base, other_side(job, keeper), type->table, &options, note_reverter_change, &use, err);
+    st_row_set_free(use.updated);
+    *ret_needs = use.is_needed;
+    return status;
+}
+
+/* Does the merged schema lack the keeper's column because of a revert, and have no rival that takes its values? */
+static bool is_reverted(const mrg_job *job, uint32_t keeper, const st_type_def *type, uint32_t index)
+{
+    const st_schema *own = st_snapshot_view(mrg_stored_side(job, keeper))->schema;
+    const st_property *property = &type->properties[index];
+    if (!st_property_is_revivable(property) ||
+        !st_schema_is_undone(st_snapshot_view(other_side(job, keeper))->schema, property->id))
+        return false;
+    const st_type_def *merged = st_schema_find_table(mrg_schema(job), type->table);
+    return merged && st_type_find_property_id(merged, property->id) < 0 &&
+           st_property_rival(own, type, index, mrg_schema(job)) < 0;
+}
+
+/* Sets *needs if the outcome of a row of this side depends on a column that the other side's revert has dropped. */
+static sluice_status seek_needed_column(const mrg_job *job, uint32_t keeper, bool *needs, sluice_error *err)
+{
+    const st_schema *own = st_snapshot_view(mrg_stored_side(job, keeper))->schema;
+    for (const st_type_def *type = own->types; type < own->types + own->type_count && !*needs; type++)
+        for (uint32_t i = 0; i < type->property_count; i++) {
+            if (!is_reverted(job, keeper, type, i))
+                continue;
+            for (uint32_t k = 0; k < job->base_count && !*needs; k++)
+                PF_TRY(needs_column(job, keeper, job->bases[k].snapshot, type, i, needs, err));
+        }
+    return SLUICE_OK;
+}
+
+/* ---- reviving ---- */
+
 /* Adds the ids that the side has dropped deliberately since a base. */
 static sluice_status note_dropped(mrg_job *job, const st_snapshot *side, sluice_error *err)
 {
@@ -32,8 +150,12 @@ static sluice_status note_dropped(mrg_job *job, const st_snapshot *side, sluice_
 sluice_status mrg_revive(mrg_job *job, sluice_error *err)
 {
     PF_ASSERT(!job->revives);
-    if (job->result->conflicts_found == 0 || !st_snapshot_view(job->write->base)->schema->open ||
-        !st_snapshot_view(job->source.snapshot)->schema->open)
+    if (!st_snapshot_view(job->write->base)->schema->open || !st_snapshot_view(job->source.snapshot)->schema->open)
+        return SLUICE_OK;
+    bool is_needed = job->result->conflicts_found > 0;
+    PF_TRY(seek_needed_column(job, MRG_TARGET, &is_needed, err));
+    PF_TRY(seek_needed_column(job, MRG_SOURCE, &is_needed, err));
+    if (!is_needed)
         return SLUICE_OK;
     PF_TRY(mrg_drops_by_revert(job, &job->revives, err));
     if (!job->revives)

@@ -78,5 +78,63 @@ class Drops(TwinsTest):
         self.graph.verify()
 
 
+class RevertedColumns(TwinsTest):
+    """The revert drops the columns of `b` and of further labels, while their types stay."""
+
+    START = "CREATE (:P {k: 1, c: 0})-[:R {c: 0}]->(:P {k: 2})"
+    FIRST_USE = (
+        "MATCH (n:P {k: 1})-[r]->(m) SET n.b = 1, n:X, r.b = 1 CREATE (:P {k: 3, b: 3}), (m)-[:R {b: 3}]->(m);"
+        "MATCH (n:P {k: 3}) SET n:X"
+    )
+
+    def setUp(self) -> None:
+        super().setUp()
+        start = self.fork("main", self.START)
+        self.used = self.fork(start, self.FIRST_USE)
+        self.undone = self.fork(self.used)
+        self.graph.revert(self.graph.log(branch=start, limit=1)[0].commit, branch=self.undone)
+
+    def expect_rule(self, winner: str, loser: str, script: str, suffix: str = "") -> None:
+        for branch in self.merged(loser, winner, "ours" + suffix), self.merged(winner, loser, "theirs" + suffix):
+            self.expect(branch, self.START + ";" + script)
+
+    def test_a_changed_row_conflicts_with_its_deletion_and_stays_entire(self) -> None:
+        node, loop = "MATCH (n:P {k: 3}) ", "MATCH (m)-[r]->(m) "
+        for change, kept in (
+            (node + "SET n.c = 1", "CREATE (:P:X {k: 3, b: 3, c: 1})"),
+            (node + "REMOVE n.b", "CREATE (:P:X {k: 3})"),
+            (node + "REMOVE n:X", "CREATE (:P {k: 3, b: 3})"),
+            (loop + "SET r.c = 1", "MATCH (m:P {k: 2}) CREATE (m)-[:R {b: 3, c: 1}]->(m)"),
+            (loop + "REMOVE r.b", "MATCH (m:P {k: 2}) CREATE (m)-[:R]->(m)"),
+        ):
+            with self.subTest(change=change):
+                keeper = self.fork(self.used, change)
+                for source, target in (keeper, self.undone), (self.undone, keeper):
+                    kinds = [each.kind for each in self.conflicts(source, self.fork(target))]
+                    self.assertEqual(kinds, ["delete-update"])
+                self.expect_rule(keeper, self.undone, kept)
+                self.expect_rule(keeper, self.undone, kept, "-value")
+                self.expect_rule(self.undone, keeper, "")
+        self.graph.verify()
+
+    def test_a_rule_takes_the_entire_row_of_two_updates(self) -> None:
+        node = "MATCH (n:P {k: 1}) "
+        keeper, reverter = self.fork(self.used, node + "SET n.c = 1"), self.fork(self.undone, node + "SET n.c = 2")
+        self.expect_rule(keeper, reverter, node + "SET n.c = 1, n.b = 1, n:X")
+        self.expect_rule(keeper, reverter, node + "SET n.c = 1", "-value")
+
+    def test_no_rule_discards_a_value_without_a_conflict(self) -> None:
+        for write in "CREATE (:P {k: 4, b: 4})", "MATCH (n:P {k: 2}) SET n.b = 2", "MATCH (n:P {k: 2}) SET n:X":
+            with self.subTest(write=write):
+                self.expect_rule(self.undone, self.fork(self.used, write), write)
+
+    def test_a_column_that_no_row_needs_is_dropped(self) -> None:
+        write = "MATCH (n:P {k: 1}) SET n.c = 1 CREATE (:P {k: 4})"
+        keeper = self.fork(self.used, write)
+        for branch in self.merged(keeper, self.undone), self.merged(self.undone, keeper):
+            self.expect(branch, self.START + ";" + write)
+            self.assertNotIn("b", self.graph.schema(branch=branch)["nodes"]["P"]["properties"])
+
+
 if __name__ == "__main__":
     main()
