@@ -124,6 +124,8 @@ static const char *safe_hint(const sluice_error *error)
         return hint_of_server(error);
     if (error->code == SLUICE_MERGE_CONFLICT && error->hint[0]) /* fixed text, chosen by the kind of conflict */
         return error->hint;
+    if (pf_has_detail(error, "holder_pid", NULL) && error->hint[0]) /* fixed text about an open transaction */
+        return error->hint;
     if (hint_of_code(error->code))
         return hint_of_code(error->code);
     switch (sluice_status_action(error->code)) {

@@ -120,6 +120,15 @@ class Admission(ProgramTest):
             self.assertNotIn("draft", error.message)
             self.assertIn("commit or roll back", error.hint)
 
+    def test_a_refusal_in_json_has_the_same_remedy(self):
+        self.write("c.csv", "n\n1\n")
+        with self.create("single").transaction() as tx:
+            tx.query(INCREMENT)
+            refused = self.finish(self.start("load", "single", ":C=c.csv", "--json"))
+        hint = json.loads(refused.out)["error"]["hint"]
+        self.assertIn("commit or roll back", hint)
+        self.assertIn(hint, refused.err)
+
     def test_a_writer_that_is_no_transaction_is_not_called_one(self):
         self.create("single")
         self.write("c.csv", "n\n1\n")
