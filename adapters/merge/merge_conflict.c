@@ -299,14 +299,17 @@ static const char *remedy(const co_conflict *conflict)
                                "branches with `schema apply` and merge again"
                              : "change one branch with `schema apply`, then merge again: rename or drop a name that "
                                "both added, otherwise make the definitions agree";
-    case CO_CONFLICT_EDGE:
     case CO_CONFLICT_UNIQUE:
-    case CO_CONFLICT_CARDINALITY:
+        return "the merged rows would violate a constraint: change or delete them on one branch, or DROP CONSTRAINT; "
+               "then merge again";
     case CO_CONFLICT_VALUE:
+        return "the merged rows would violate a constraint: change or delete them on one branch, or relax the property "
+               "with `schema apply`, or DROP INDEX if a vector index fixes its type; then merge again";
+    case CO_CONFLICT_EDGE:
+    case CO_CONFLICT_CARDINALITY:
         break;
     }
-    return "the merged rows would violate a constraint: change or delete them on one branch, or DROP CONSTRAINT; then "
-           "merge again";
+    return "the merged rows would violate a constraint: change or delete them on one branch, then merge again";
 }
 
 sluice_status mrg_fail_by_conflicts(const co_merge_result *result, sluice_error *err)

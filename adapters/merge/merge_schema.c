@@ -120,12 +120,13 @@ static sluice_status keep_wide(mrg_job *job, bool source, const st_type_def *typ
     return SLUICE_OK;
 }
 
-static sluice_status has_values(void *context, uint64_t table, uint32_t property, bool *ret_has, sluice_error *err)
+static sluice_status has_values(void *context, bool source, uint64_t table, uint32_t property, bool *ret_has,
+                                sluice_error *err)
 {
     const mrg_job *job = context;
     st_table_reader *reader = NULL;
     st_row_set *places = NULL;
-    PF_TRY(st_table_reader_get(job->write->base, table, &reader, err));
+    PF_TRY(st_table_reader_get(source ? job->source.snapshot : job->write->base, table, &reader, err));
     PF_TRY(st_row_set_new(&places, err));
     const sluice_status status = mrg_find_values(job, reader, property, places, err);
     *ret_has = st_row_set_count(places) > 0;

@@ -400,6 +400,8 @@ sluice_status qy_place_value(qy_graph *graph, qy_ref row, qy_name *name, qy_valu
                              sluice_error *err);
 /* Gives the property a column of this type, unless it has one or the type takes none. */
 sluice_status qy_want_column(qy_graph *graph, qy_table *table, qy_name *name, st_type type, sluice_error *err);
+/* Gives an inferred column another type if it has no value, and neither a check nor a rollback needs its type. */
+sluice_status qy_retype_if_empty(qy_graph *graph, qy_table *table, int column, st_type type, sluice_error *err);
 /* Around any change of graph->grown, the schema that the commit publishes. The second returns `status`. */
 sluice_status qy_schema_begin(qy_graph *graph, sluice_error *err);
 sluice_status qy_schema_end(qy_graph *graph, sluice_status status);

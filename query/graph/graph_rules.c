@@ -1,5 +1,6 @@
 /* See graph_rules.h. */
 #include "query/graph/graph_rules.h"
+#include "platform/array.h"
 #include "query/graph/graph_impl.h"
 #include "store/schema/copy.h"
 #include "store/schema/extra.h"
@@ -232,21 +233,73 @@ static sluice_status look_for_spilled(qy_graph *graph, qy_ref row, void *context
     return SLUICE_OK;
 }
 
-/* A property that some row has, even without a column, is not new, and keeps its values as they are. */
+/* The values stay. An empty column becomes a list, so that it rounds no later value. */
+static sluice_status release_vector(qy_graph *graph, qy_table *table, int column, sluice_error *err)
+{
+    st_type_def *owned;
+    PF_TRY(qy_schema_begin(graph, err));
+    PF_TRY(qy_schema_end(graph, st_schema_own_type(graph->grown, table->id, &owned, err)));
+    st_property_release_vector(&owned->properties[column]);
+    return qy_retype_if_empty(graph, table, column, ST_LIST_OF(ST_FLOAT64), err);
+}
+
+/* The type's fixed vector that the index covers, or -1. */
+static int find_fixed_vector(const st_rule *rule, const st_type_def *type)
+{
+    if (rule->kind != ST_RULE_VECTOR || st_rule_extent(rule, type) == ST_NO_ROWS)
+        return -1;
+    const int column = st_visible_property(type, rule->properties[0]);
+    return column >= 0 && st_property_is_fixed_vector(&type->properties[column]) ? column : -1;
+}
+
+/* An index could never match in a fixed vector of another length. A merge can leave one whose index is gone. */
+static sluice_status check_fixed_length(qy_graph *graph, const st_rule *rule, uint64_t id, sluice_error *err)
+{
+    qy_table *table = NULL;
+    PF_TRY(qy_table_for(graph, id, &table, err));
+    const int column = find_fixed_vector(rule, table->type);
+    if (column < 0 || st_vector_length(table->type->properties[column].type) == rule->dimensions)
+        return SLUICE_OK;
+    const st_property *fixed = &table->type->properties[column];
+    const st_rule *index = st_vector_index_on(graph->schema, table->type, fixed->name);
+    if (!index)
+        return release_vector(graph, table, column, err);
+    const sluice_status status =
+        qy_fail(err, QY_ARGUMENT_ERROR, "InvalidArgumentValue", "%s.%s has type %s, not %u dimensions",
+                table->type->name, fixed->name, st_type_name(fixed->type), rule->dimensions);
+    pf_hint(err, "the index %s fixes this type; drop it first, or index another property", index->name);
+    return status;
+}
+
+/* Could the column be one that an earlier vector index has left? */
+static bool is_unused_vector_column(const st_schema *schema, const st_type_def *type, const st_property *property)
+{
+    return st_property_is_inferred(property) && !st_vector_index_on(schema, type, property->name) &&
+           (st_vector_length(property->type) > 0 || property->type == ST_LIST_OF(ST_FLOAT64));
+}
+
+/* No stored value changes, so a property stays as it is if some row has it in another type, even without a column. */
 static sluice_status want_fixed_vector(qy_graph *graph, const st_rule *rule, uint64_t id, sluice_error *err)
 {
+    const st_type wanted = ST_VECTOR_OF(rule->dimensions);
     spill_search spilled = {rule->properties[0], false};
     qy_table *table = NULL;
     st_type_def *owned;
     PF_TRY(qy_table_for(graph, id, &table, err));
-    if (st_visible_property(table->type, spilled.name) >= 0)
+    int column = st_visible_property(table->type, spilled.name);
+    if (column >= 0 && !is_unused_vector_column(graph->schema, table->type, &table->type->properties[column]))
         return SLUICE_OK;
     if (qy_table_spills(table))
         PF_TRY(qy_table_each(graph, table, look_for_spilled, &spilled, err));
     PF_TRY(want_columns(graph, rule, id, err));
-    const int column = st_visible_property(table->type, spilled.name);
+    column = st_visible_property(table->type, spilled.name);
     if (column < 0 || spilled.found)
         return SLUICE_OK;
+    if (table->type->properties[column].type != wanted)
+        PF_TRY(qy_retype_if_empty(graph, table, column, wanted, err));
+    if (table->type->properties[column].type != wanted)
+        return SLUICE_OK;
+    PF_TRY(qy_schema_begin(graph, err));
     PF_TRY(qy_schema_end(graph, st_schema_own_type(graph->grown, id, &owned, err)));
     st_property_fix_vector(&owned->properties[column]);
     return SLUICE_OK;
@@ -319,8 +372,9 @@ static sluice_status prepare_types(qy_graph *graph, const st_rule *rule, bool fi
         if (type->shared || st_rule_extent(rule, type) == ST_NO_ROWS)
             continue;
         if (graph->schema->open) {
-            PF_TRY(fixes_vector ? want_fixed_vector(graph, rule, type->table, err)
-                                : want_columns(graph, rule, type->table, err));
+            const uint64_t id = type->table;
+            PF_TRY(check_fixed_length(graph, rule, id, err));
+            PF_TRY(fixes_vector ? want_fixed_vector(graph, rule, id, err) : want_columns(graph, rule, id, err));
             is_served = true;
         } else if (find_columns(rule, type, columns)) {
             PF_TRY(check_columns(rule, type, columns, err));
@@ -478,6 +532,26 @@ static sluice_status find_by_pattern(const st_schema *schema, const qy_rule_comm
                 : qy_fail(err, QY_ENTITY_NOT_FOUND, "ConstraintNotFound", "%s has no such constraint", label);
 }
 
+/* A fixed vector is released with the last vector index on it. */
+static sluice_status drop_rule(qy_graph *graph, const st_rule *rule, sluice_error *err)
+{
+    const uint32_t count = graph->schema->open && rule->kind == ST_RULE_VECTOR ? graph->schema->type_count : 0;
+    int *columns = NULL;
+    sluice_status status;
+    PF_TRY(PF_NEW(columns, (size_t)count + 1, err));
+    for (uint32_t i = 0; i < count; i++)
+        columns[i] = find_fixed_vector(rule, &graph->schema->types[i]);
+    PF_GOTO(status, done, qy_schema_end(graph, st_rules_drop(graph->grown, rule, err)));
+    for (uint32_t i = 0; i < count; i++) {
+        const st_type_def *type = &graph->schema->types[i];
+        if (columns[i] >= 0 && !st_vector_index_on(graph->schema, type, type->properties[columns[i]].name))
+            PF_GOTO(status, done, release_vector(graph, qy_table_at(graph, i), columns[i], err));
+    }
+done:
+    free(columns);
+    return status;
+}
+
 sluice_status qy_graph_drop_rule(qy_graph *graph, const qy_rule_command *command, const qy_value *given_name,
                                  sluice_error *err)
 {
@@ -509,23 +583,25 @@ sluice_status qy_graph_drop_rule(qy_graph *graph, const qy_rule_command *command
     }
     PF_TRY(qy_schema_begin(graph, err));
     for (; rule; rule = constraint ? NULL : find_named(graph->schema, false, name))
-        PF_TRY(st_rules_drop(graph->grown, rule, err));
+        PF_TRY(drop_rule(graph, rule, err));
     graph->changes.constraints_removed += constraint;
     graph->index_changes.removed += !constraint;
-    return qy_schema_end(graph, SLUICE_OK);
+    return SLUICE_OK;
 }
 
 /* ---- SHOW ---- */
 
-static sluice_status describe_options(qy_context *cx, const st_rule *rule, qy_value *ret)
+static sluice_status describe_options(qy_context *cx, const st_schema *schema, const st_rule *rule, qy_value *ret)
 {
     qy_entry *entries;
     size_t count = 0;
-    PF_TRY(PF_ARENA_NEW(cx->arena, entries, 3, cx->err));
+    PF_TRY(PF_ARENA_NEW(cx->arena, entries, 4, cx->err));
     if (spellings[rule->kind].setting)
         entries[++count] = (qy_entry){qy_cstring(spellings[rule->kind].setting), qy_cstring(rule->option)};
     if (rule->dimensions)
         entries[++count] = (qy_entry){qy_cstring("vector.dimensions"), qy_integer(rule->dimensions)};
+    if (st_rule_has_fixed_vector(schema, rule))
+        entries[++count] = (qy_entry){qy_cstring("vector.property_type"), qy_cstring("vector")};
     entries->key = qy_cstring("indexConfig");
     PF_TRY(qy_map(cx, entries + 1, count, &entries->value));
     return qy_map(cx, entries, 1, ret);
@@ -540,7 +616,7 @@ static sluice_status list_texts(qy_context *cx, const char *const *texts, uint32
     return qy_list(cx, items, count, ret);
 }
 
-static sluice_status describe(qy_context *cx, const st_rule *rule, qy_value *ret_row)
+static sluice_status describe(qy_context *cx, const st_schema *schema, const st_rule *rule, qy_value *ret_row)
 {
     enum { NAME, TYPE, ENTITY, LABELS, PROPERTIES, OPTIONS, FIELDS };
     qy_value *row;
@@ -550,7 +626,7 @@ static sluice_status describe(qy_context *cx, const st_rule *rule, qy_value *ret
     row[ENTITY] = qy_cstring(rule->scope.edges ? "RELATIONSHIP" : "NODE");
     PF_TRY(list_texts(cx, rule->scope.labels, rule->scope.count, &row[LABELS]));
     PF_TRY(list_texts(cx, rule->properties, rule->count, &row[PROPERTIES]));
-    PF_TRY(describe_options(cx, rule, &row[OPTIONS]));
+    PF_TRY(describe_options(cx, schema, rule, &row[OPTIONS]));
     return qy_list(cx, row, st_rule_is_constraint(rule) ? OPTIONS : FIELDS, ret_row);
 }
 
@@ -564,6 +640,6 @@ sluice_status qy_graph_rules(qy_graph *graph, bool constraints, pf_arena *arena,
         for (uint32_t i = 0; i < graph->schema->rule_count; i++)
             if (st_rule_is_constraint(&graph->schema->rules[i]) == constraints &&
                 graph->schema->rules[i].listed == listed)
-                PF_TRY(describe(&cx, &graph->schema->rules[i], &rows[count++]));
+                PF_TRY(describe(&cx, graph->schema, &graph->schema->rules[i], &rows[count++]));
     return qy_list(&cx, rows, count, ret_rows);
 }

@@ -4,12 +4,15 @@
  */
 #include "query/graph/graph_impl.h"
 #include "query/graph/graph_undo.h"
+#include "store/arrow/list.h"
 #include "store/schema/copy.h"
 #include "store/schema/extra.h"
+#include "store/schema/fixed_vector.h"
 #include "store/schema/grow.h"
 #include "store/schema/nearest.h"
 #include "store/schema/placement.h"
 #include "store/state/retype.h"
+#include <stdio.h>
 
 /* ---- growing ---- */
 
@@ -208,29 +211,35 @@ static bool has_rule(const st_type_def *type, uint32_t property, st_type wanted)
     return found;
 }
 
-/* CREATE CONSTRAINT and CREATE INDEX add a missing property as a string or a vector. Its first value decides the type. */
-static sluice_status settle_type(qy_graph *graph, qy_table *table, int column, qy_value value, sluice_error *err)
+sluice_status qy_retype_if_empty(qy_graph *graph, qy_table *table, int column, st_type type, sluice_error *err)
 {
-    const st_property *property = &table->type->properties[column];
-    const bool is_vector = st_vector_length(property->type) > 0;
-    st_type type = ST_STRING;
     bool is_empty = false;
-    if (!graph->schema->open || !st_property_is_inferred(property) || table->settled == property->id ||
-        (!is_vector && (property->type != ST_STRING || value.kind == QY_STRING)))
-        return SLUICE_OK;
-    if (is_vector)
-        type = ST_LIST_OF(ST_FLOAT64);
-    if ((!is_vector && !qy_column_type(value, &type)) || !has_rule(table->type, (uint32_t)column, type) ||
-        !st_property_may_retype(graph->schema, table->type, (uint32_t)column, type))
+    if (!st_property_may_retype(graph->schema, table->type, (uint32_t)column, type))
         return SLUICE_OK;
     PF_TRY(check_empty(graph, table, column, &is_empty, err));
-    table->settled = property->id;
+    table->settled = table->type->properties[column].id;
     if (!is_empty || qy_graph_may_restore(graph, table->index, column))
         return SLUICE_OK;
     PF_TRY(qy_note_scan(graph, table, err));
     PF_TRY(qy_schema_begin(graph, err));
     return qy_schema_end(
         graph, st_view_retype_property(qy_graph_view(graph), graph->grown, table->id, (uint32_t)column, type, err));
+}
+
+/* CREATE CONSTRAINT and CREATE INDEX add a missing property as a string or a vector. Its first value decides the type. */
+static sluice_status settle_type(qy_graph *graph, qy_table *table, int column, qy_value value, sluice_error *err)
+{
+    const st_property *property = &table->type->properties[column];
+    const bool is_vector = st_vector_length(property->type) > 0;
+    st_type type = ST_STRING;
+    if (!graph->schema->open || !st_property_is_inferred(property) || table->settled == property->id ||
+        (!is_vector && (property->type != ST_STRING || value.kind == QY_STRING)))
+        return SLUICE_OK;
+    if (is_vector)
+        type = ST_LIST_OF(ST_FLOAT64);
+    if ((!is_vector && !qy_column_type(value, &type)) || !has_rule(table->type, (uint32_t)column, type))
+        return SLUICE_OK;
+    return qy_retype_if_empty(graph, table, column, type, err);
 }
 
 static bool may_spill(const qy_graph *graph, const qy_table *table, int column)
@@ -261,11 +270,52 @@ static sluice_status try_column(qy_graph *graph, const qy_table *table, int colu
     return status;
 }
 
-static sluice_status fail_type(const st_type_def *type, const st_property *property, qy_value value, sluice_error *err)
+/* Why a list or vector type cannot hold a list, in words that continue a message. Otherwise the text stays as it is. */
+static sluice_status explain_misfit(qy_graph *graph, st_type type, qy_value list, char *text, size_t size,
+                                    sluice_error *err)
 {
-    sluice_status status =
-        qy_fail(err, QY_TYPE_ERROR, "InvalidPropertyType", "%s.%s has type %s, which cannot hold this %s", type->name,
-                property->name, st_type_name(property->type), qy_kind_name((qy_kind)value.kind));
+    qy_context cx = {.arena = &graph->scratch, .graph = graph, .err = err};
+    const uint32_t length = st_vector_length(type);
+    if (list.kind != QY_LIST || !st_type_is_nested(type) || type == ST_JSON)
+        return SLUICE_OK;
+    if (length ? list.length != length : list.length > ST_LIST_ITEMS_MAX) {
+        (void)snprintf(text, size, ": its length is %u", (unsigned)list.length);
+        return SLUICE_OK;
+    }
+    for (uint32_t i = 0; i < list.length; i++) {
+        const qy_value item = list.items[i];
+        st_datum_room room = {0}; /* a scalar needs no buffer */
+        qy_fit fit = QY_FIT_NONE;
+        PF_TRY(qy_to_datum(&cx, st_type_item(type), item, &room, &(st_datum){0}, &fit));
+        if (length && item.kind == QY_NULL)
+            (void)snprintf(text, size, ": the item at index %u is null", i);
+        else if (fit == QY_FIT_NONE)
+            (void)snprintf(text, size, ": the %s at index %u does not fit %s", qy_kind_name((qy_kind)item.kind), i,
+                           st_type_name(st_type_item(type)));
+        else
+            continue;
+        break;
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status fail_type(qy_graph *graph, const st_type_def *type, const st_property *property, qy_value value,
+                               sluice_error *err)
+{
+    char reason[96] = "";
+    PF_TRY(explain_misfit(graph, property->type, value, reason, sizeof reason, err));
+    const sluice_status status =
+        qy_fail(err, QY_TYPE_ERROR, "InvalidPropertyType", "%s.%s has type %s, which cannot hold this %s%s", type->name,
+                property->name, st_type_name(property->type), qy_kind_name((qy_kind)value.kind), reason);
+    const bool is_fixed = graph->schema->open && st_property_is_fixed_vector(property);
+    const st_rule *index = is_fixed ? st_vector_index_on(graph->schema, type, property->name) : NULL;
+    if (index)
+        pf_hint(err,
+                "the index %s fixes this type for all that is stored in %s, even after a change of labels; use another "
+                "property, or DROP INDEX to allow other values",
+                index->name, type->name);
+    else if (is_fixed)
+        pf_hint(err, "to allow other values, remove the property's min_length with `sluice schema apply GRAPH FILE`");
     if (property->type == ST_TIMESTAMP && value.kind == QY_DATETIME)
         pf_hint(err, "a timestamp has 64 bits of microseconds; datetime.truncate('microsecond', x) drops nanoseconds");
     return status;
@@ -330,7 +380,7 @@ sluice_status qy_place_value(qy_graph *graph, qy_ref row, qy_name *name, qy_valu
     if (!graph->schema->open && column < 0)
         PF_TRY(qy_row_property(graph, row, name, &graph->scratch, &old, err));
     if (column >= 0 && !may_spill(graph, table, column))
-        return fail_type(table->type, &table->type->properties[column], *value, err);
+        return fail_type(graph, table->type, &table->type->properties[column], *value, err);
     if (column < 0 && !graph->schema->open && old.kind == QY_NULL)
         return fail_property(graph, table, name, err);
     PF_TRY(qy_check_property(&(qy_context){.arena = &graph->scratch, .err = err}, *value));

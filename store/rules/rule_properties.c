@@ -10,6 +10,8 @@
 #include "store/schema/constant.h"
 #include "store/schema/evolve.h"
 #include "store/schema/extra.h"
+#include "store/schema/fixed_vector.h"
+#include <stdio.h>
 
 typedef struct property_check {
     const st_validator *validator;
@@ -101,7 +103,7 @@ static sluice_status was_violation(property_check *check, st_element row, bool *
 static sluice_status refuse(property_check *check, st_element row, st_element culprit, verdict found, sluice_error *err)
 {
     const bool is_edge = check->declared->edge;
-    char caption[ST_SHOWN_ROOM], labels[ST_SHOWN_ROOM];
+    char caption[ST_SHOWN_ROOM], labels[ST_SHOWN_ROOM], fault[64];
     sluice_error error = {0};
     bool is_covered = true, is_old = false;
     if (is_edge)
@@ -111,13 +113,25 @@ static sluice_status refuse(property_check *check, st_element row, st_element cu
     if (!is_covered || is_old)
         return SLUICE_OK;
     PF_TRY(st_caption_text(row, caption, err));
+    const bool is_fixed = found.code == SLUICE_CONSTRAINT_TYPE && st_property_is_fixed_vector(check->property);
+    const st_schema *schema = check->validator->schema;
+    const st_rule *index =
+        is_fixed && schema->open ? st_vector_index_on(schema, check->declared, check->property->name) : NULL;
+    (void)snprintf(fault, sizeof fault, "not a %s", st_type_name(check->property->type));
     pf_fail_private(&error, found.code,
                     is_edge ? "a relationship violates a rule of its type"
                             : "a node violates a rule of one of its labels",
                     "%s.%s is %s in the %s %s", st_scope_text(&check->rule.scope, labels), check->property->name,
-                    found.fault, is_edge ? "relationship" : "node", caption);
-    pf_hint(&error, "the rules of the type %s hold %s; `sluice schema show GRAPH` lists them", check->declared->name,
-            is_edge ? "between all nodes with the labels of its endpoints" : "for every node with its labels");
+                    is_fixed ? fault : found.fault, is_edge ? "relationship" : "node", caption);
+    if (index)
+        pf_hint(&error,
+                "with `vector.property_type`, the index %s requires this type wherever it applies; change or REMOVE "
+                "the value, or else omit the option, or DROP INDEX if it exists",
+                index->name);
+    else
+        pf_hint(&error, "the rules of the type %s hold %s; `sluice schema show GRAPH` lists them",
+                check->declared->name,
+                is_edge ? "between all nodes with the labels of its endpoints" : "for every node with its labels");
     return st_report_violation(check->validator, &(st_violation){&error, culprit, .property = check->property->name},
                                err);
 }

@@ -27,8 +27,9 @@ typedef struct st_schema_sides {
     const st_schema *ours, *theirs; /* the target's and the source's */
     const st_schema *const *bases;  /* nearly always one; a part is unchanged only if it equals all */
     uint32_t base_count;
-    /* Optional: has the target a value in this column? Otherwise it gives way to a rival. */
-    sluice_status (*has_values)(void *context, uint64_t table, uint32_t property, bool *ret_has, sluice_error *err);
+    /* Optional: has the target, or the source, a value in this column? An empty one of the target gives way to a rival. */
+    sluice_status (*has_values)(void *context, bool source, uint64_t table, uint32_t property, bool *ret_has,
+                                sluice_error *err);
     bool revives;                 /* revivable types and properties stay although one side has dropped them */
     const pf_number_map *dropped; /* with `revives`: except these ids, which were dropped deliberately */
 } st_schema_sides;

@@ -3,6 +3,7 @@
 #include "platform/array.h"
 #include "store/format/utf8.h"
 #include "store/schema/extra.h"
+#include "store/schema/fixed_vector.h"
 #include "store/schema/grow.h"
 #include "store/schema/merge_renames.h"
 #include <stdio.h>
@@ -33,10 +34,12 @@ bool st_property_has_remains(const st_property *property, const st_schema *other
     return st_property_is_revivable(property) && st_schema_is_retired(other, property->id);
 }
 
+/* The check of a fixed vector is no obstacle, since the merge can release it. */
 static bool may_give_way(const st_type_def *type, uint32_t index, const st_type_def *other)
 {
-    return st_property_is_revivable(&type->properties[index]) &&
-           st_type_find_property_id(other, type->properties[index].id) < 0;
+    st_property released = type->properties[index];
+    st_property_release_vector(&released);
+    return st_property_is_revivable(&released) && st_type_find_property_id(other, released.id) < 0;
 }
 
 int st_property_rival(const st_schema *schema, const st_type_def *type, uint32_t property, const st_schema *other)
@@ -64,10 +67,13 @@ static sluice_status impose_column(st_schema **schemas, const st_schema *owner, 
         const int rival = type ? st_property_rival(owner, winner, property, *schemas) : -1;
         if (rival < 0)
             continue;
+        st_property_release_vector(&type->properties[rival]);
         if (st_property_may_retype(*schemas, type, (uint32_t)rival, kept->type)) /* else an index or tuple clashes */
             PF_TRY(st_rules_before_retype(*schemas, type, (uint32_t)rival, kept->type, err));
         type->properties[rival].id = kept->id;
         type->properties[rival].type = kept->type;
+        if (st_property_is_fixed_vector(kept))
+            st_property_fix_vector(&type->properties[rival]);
     }
     return SLUICE_OK;
 }
@@ -80,7 +86,7 @@ static sluice_status revive_columns(const st_schema_sides *sides, st_schema **al
     for (uint32_t i = 0; i < theirs->property_count; i++) {
         const st_property *kept = &theirs->properties[i];
         const int old = base ? st_type_find_property_id(base, kept->id) : -1;
-        if (!st_merge_revives(sides, kept->id) || !may_give_way(theirs, i, ours) ||
+        if (!st_merge_revives(sides, kept->id) || !st_property_is_revivable(kept) || !may_give_way(theirs, i, ours) ||
             st_type_find_property(ours, kept->name) >= 0 ||
             (old < 0 ? !st_schema_is_retired(all[0], kept->id) : strcmp(base->properties[old].name, kept->name) != 0))
             continue;
@@ -90,18 +96,63 @@ static sluice_status revive_columns(const st_schema_sides *sides, st_schema **al
     return SLUICE_OK;
 }
 
-static sluice_status unify_columns(const st_schema_sides *sides, void *context, st_schema **all,
-                                   const st_type_def *ours, const st_type_def *theirs, sluice_error *err)
+/* Could the side have a value of this property, in its column or spilled? */
+static sluice_status may_have_values(const st_schema_sides *sides, void *context, bool source, const st_type_def *type,
+                                     uint32_t property, bool *ret_may, sluice_error *err)
 {
+    const st_property *own = &type->properties[property];
+    const st_type_def *stored = st_schema_find_table(source ? sides->theirs : sides->ours, type->table);
+    *ret_may = !sides->has_values || st_type_find_property_id(stored, own->id) < 0 ||
+               (st_type_spills(type) && !st_property_is_fixed_vector(own));
+    return *ret_may ? SLUICE_OK : sides->has_values(context, source, type->table, property, ret_may, err);
+}
+
+/* A fixed vector would round or refuse the values of its rival, so it stays fixed only if that has none. */
+static sluice_status unify_rivals(const st_schema_sides *sides, void *context, st_schema **all, st_type_def *types[2],
+                                  const uint32_t columns[2], sluice_error *err)
+{
+    bool keeps = true, releases = false;
+    /* The target's files may hold the remains of a column that it has retired. */
+    if (sides->has_values && !st_schema_is_retired(all[0], types[1]->properties[columns[1]].id))
+        PF_TRY(sides->has_values(context, false, types[0]->table, columns[0], &keeps, err));
+    const unsigned winner = keeps ? 0 : 1, loser = 1 - winner;
+    st_property *kept = &types[winner]->properties[columns[winner]];
+    if (st_property_is_fixed_vector(kept))
+        PF_TRY(may_have_values(sides, context, loser == 1, types[loser], columns[loser], &releases, err));
+    if (releases)
+        st_property_release_vector(kept);
+    return impose_column(all, all[winner], types[winner], columns[winner], err);
+}
+
+/* Both sides have added the same vector column. If only one has fixed it, the same rule applies as to rivals. */
+static sluice_status unify_fixing(const st_schema_sides *sides, void *context, st_type_def *types[2],
+                                  const uint32_t columns[2], sluice_error *err)
+{
+    st_property *both[2] = {&types[0]->properties[columns[0]], &types[1]->properties[columns[1]]};
+    const unsigned loose = st_property_is_fixed_vector(both[0]) ? 1 : 0;
+    bool releases = false;
+    if (!st_property_is_fixed_vector(both[1 - loose]) || st_property_has_check(both[loose]))
+        return SLUICE_OK;
+    PF_TRY(may_have_values(sides, context, loose == 1, types[loose], columns[loose], &releases, err));
+    if (releases)
+        st_property_release_vector(both[1 - loose]);
+    else
+        st_property_fix_vector(both[loose]);
+    return SLUICE_OK;
+}
+
+static sluice_status unify_columns(const st_schema_sides *sides, void *context, st_schema **all, st_type_def *ours,
+                                   st_type_def *theirs, sluice_error *err)
+{
+    const st_type_def *base = st_schema_find_table(all[2], ours->table);
+    st_type_def *types[2] = {ours, theirs};
     for (uint32_t i = 0; i < ours->property_count; i++) {
-        const int rival = st_property_rival(all[0], ours, i, all[1]);
-        bool keeps = true;
-        /* The target's files may hold the remains of a column that it has retired. */
-        if (rival >= 0 && sides->has_values && !st_schema_is_retired(all[0], theirs->properties[rival].id))
-            PF_TRY(sides->has_values(context, ours->table, i, &keeps, err));
+        const uint64_t id = ours->properties[i].id;
+        const int rival = st_property_rival(all[0], ours, i, all[1]), same = st_type_find_property_id(theirs, id);
         if (rival >= 0)
-            PF_TRY(keeps ? impose_column(all, all[0], ours, i, err)
-                         : impose_column(all, all[1], theirs, (uint32_t)rival, err));
+            PF_TRY(unify_rivals(sides, context, all, types, (uint32_t[]){i, (uint32_t)rival}, err));
+        else if (same >= 0 && (!base || st_type_find_property_id(base, id) < 0))
+            PF_TRY(unify_fixing(sides, context, types, (uint32_t[]){i, (uint32_t)same}, err));
     }
     return SLUICE_OK;
 }
@@ -213,7 +264,7 @@ sluice_status st_merge_prepare(const st_schema_sides *sides, void *context, st_m
         PF_TRY(st_merge_spread_renames(sides->bases[0], side ? sides->ours : sides->theirs, all[side], err));
     for (uint32_t i = 0; i < all[1]->type_count && st_merge_is_open(sides); i++) {
         st_type_def *theirs = &all[1]->types[i];
-        const st_type_def *ours = st_schema_find_table(all[0], theirs->table);
+        st_type_def *ours = find_table(all[0], theirs->table);
         if (ours && sides->revives)
             PF_TRY(revive_columns(sides, all, ours, theirs, err));
         PF_TRY(ours ? unify_columns(sides, context, all, ours, theirs, err) : avoid_name(copies, theirs, err));

@@ -137,18 +137,6 @@ sluice_status st_rules_derive(st_schema *schema, st_type_def *type, sluice_error
     return SLUICE_OK;
 }
 
-/* Does a type that the rule reaches have its property as a fixed vector? */
-static bool has_fixed_vector(const st_schema *schema, const st_rule *rule)
-{
-    for (uint32_t i = 0; i < schema->type_count && rule->dimensions; i++) {
-        const st_type_def *type = &schema->types[i];
-        const int column = st_rule_extent(rule, type) == ST_NO_ROWS ? -1 : st_visible_property(type, *rule->properties);
-        if (column >= 0 && st_property_is_fixed_vector(&type->properties[column]))
-            return true;
-    }
-    return false;
-}
-
 static sluice_status inherit_index(st_schema *schema, st_type_def *type, const st_rule *rule, sluice_error *err)
 {
     const st_type provisional = rule->dimensions ? ST_VECTOR_OF(rule->dimensions) : ST_STRING;
@@ -160,7 +148,7 @@ static sluice_status inherit_index(st_schema *schema, st_type_def *type, const s
             continue;
         uint32_t added = 0;
         PF_TRY(st_schema_add_property(schema, type->table, rule->properties[i], provisional, &added, err));
-        if (!st_type_spills(type) && has_fixed_vector(schema, rule))
+        if (!st_type_spills(type) && st_rule_has_fixed_vector(schema, rule))
             st_property_fix_vector(&type->properties[added]);
     }
     PF_TRY(st_rule_declare_index(rule, type, err));
