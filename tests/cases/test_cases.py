@@ -36,7 +36,7 @@ def main():
     for case in sorted(LATER):
         print("LATER %s needs %s" % (case, LATER[case]))
     limits = ["--time-factor", "6" if sanitized else "3", "--rss-factor", "0" if sanitized else "1"]
-    quick = sanitized and not long
+    quick = "SLUICE_TEST_SAMPLED" in os.environ and not long
     pieces = [] if quick else ["--split-env", "SLUICE_SPLIT=16,64" if long else "SLUICE_SPLIT=16"]
     light = [case for case in cases if case not in LATER and case not in HEAVY + LONG]
     failed = run(light, *limits, *pieces, "--workers", "1,3" if long else "3").returncode

@@ -10,16 +10,13 @@
 #include "coord/gc/gc.h"
 #include "die.h"
 #include "sweep.h"
+#include "tests/support/sample.h"
 #include "tests/support/test.h"
 #include <stdlib.h>
 #include <string.h>
 
 /* Each so many-th call; SLUICE_LONG=1: every one. */
-#if defined(__SANITIZE_ADDRESS__)
-#define STRIDE 41u
-#else
-#define STRIDE 17u
-#endif
+#define STRIDE (test_is_sampled() ? 41u : 17u)
 
 typedef struct collector {
     pf_sim_disk *disk; /* of the source */

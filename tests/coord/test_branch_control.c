@@ -9,6 +9,7 @@
 #include "coord/gc/gc.h"
 #include "coord/recovery/recover.h"
 #include "die.h"
+#include "tests/support/sample.h"
 #include "tests/support/test.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -30,11 +31,7 @@ static const death_strike strikes[] = {{PF_SIM_DIE, PF_SIM_KEEP_ALL},
 
 /* Each strike before or after a call, in turns; with sanitizers, which are slow here, each third strike, another third
  * for each call. SLUICE_LONG=1: all of them. */
-#if defined(__SANITIZE_ADDRESS__)
-#define STRIDE 6u
-#else
-#define STRIDE 2u
-#endif
+#define STRIDE (test_is_sampled() ? 6u : 2u)
 
 static pf_sim_disk *prepare(uint64_t seed)
 {

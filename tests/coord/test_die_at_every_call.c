@@ -11,6 +11,7 @@
 #include "coord/gc/gc.h"
 #include "coord/recovery/recover.h"
 #include "die.h"
+#include "tests/support/sample.h"
 #include "tests/support/test.h"
 #include <stdlib.h>
 #include <string.h>
@@ -150,11 +151,7 @@ static void survive(pf_sim_disk *disk, const write_scene *scene, const write_out
 }
 
 /* Every strike at every call; with sanitizers, which are slow here, another third of the strikes at each call. */
-#if defined(__SANITIZE_ADDRESS__)
-#define STRIDE 3u
-#else
-#define STRIDE 1u
-#endif
+#define STRIDE (test_is_sampled() ? 3u : 1u)
 
 static size_t first_strike(uint64_t call)
 {

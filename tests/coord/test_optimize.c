@@ -6,17 +6,14 @@
 #include "coord/recovery/recover.h"
 #include "die.h"
 #include "sweep.h"
+#include "tests/support/sample.h"
 #include "tests/support/test.h"
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
 /* Each second call, or each seventh with sanitizers, other ones for each fate; SLUICE_LONG=1: every one. */
-#if defined(__SANITIZE_ADDRESS__)
-#define STRIDE 7u
-#else
-#define STRIDE 2u
-#endif
+#define STRIDE (test_is_sampled() ? 7u : 2u)
 static uint64_t stride(void)
 {
     return getenv("SLUICE_LONG") ? 1 : STRIDE;

@@ -9,15 +9,12 @@
 #include "locks/claim.h"
 #include "platform/digest.h"
 #include "sweep.h"
+#include "tests/support/sample.h"
 #include "tests/support/test.h"
 #include <stdlib.h>
 #include <string.h>
 
-#if defined(__SANITIZE_ADDRESS__)
-#define STEP 3 /* the same code at fewer places */
-#else
-#define STEP 1
-#endif
+#define STEP (test_is_sampled() ? 3 : 1)
 
 static co_gc_report collect(st_graph *graph, uint64_t keep, bool dry)
 {

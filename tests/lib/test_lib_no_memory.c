@@ -7,6 +7,7 @@
 #include "platform/failpoint.h"
 #include "tests/support/child.h"
 #include "tests/support/folder.h"
+#include "tests/support/sample.h"
 #include "tests/support/seeds.h"
 #include <signal.h>
 #include <sluice/call.h>
@@ -15,12 +16,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#ifdef __SANITIZE_ADDRESS__
-#define SLOWER 7u
-#else
-#define SLOWER 1u
-#endif
-#define MERGE "{\"source\":\"b\"}"
+#define SLOWER (test_is_sampled() ? 7u : 1u)
+#define MERGE  "{\"source\":\"b\"}"
 
 static unsigned countdown; /* the allocation that takes it to 0 is refused */
 

@@ -148,8 +148,9 @@ class Limits(Inputs):
         if self.done("version", "--json").document["build"]["sanitizers"]:
             self.skipTest("the sanitizers need more than any limit")
         outcomes = set()
+        counters = 4 if "LLVM_PROFILE_FILE" in os.environ else 0  # MiB, in a coverage build
         for mebibytes in (10, 11, 12, 16, 200):
-            def set_limit(size=mebibytes << 20):
+            def set_limit(size=(mebibytes + counters) << 20):
                 resource.setrlimit(resource.RLIMIT_DATA, (size, size))
             said = self.run_program("load", "G", "P=p.csv", "--workers", "2", "--dry-run", "--json", preexec_fn=set_limit)
             outcomes.add(said.code)

@@ -6,6 +6,7 @@
 #include "coord/gc/gc.h"
 #include "coord/recovery/recover.h"
 #include "load_fixture.h"
+#include "tests/support/sample.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,11 +17,7 @@ static const char schema[] = "{\"nodes\": {\"P\": {\"key\": \"id\", \"properties
                              "\"edges\": {\"K\": {\"from\": \"P\", \"to\": \"Q\", \"properties\": {}, \"key\": []}}}";
 
 /* Every call; with sanitizers, which are slow here, each seventh, another seventh for each fate. */
-#if defined(__SANITIZE_ADDRESS__)
-#define STRIDE 7u
-#else
-#define STRIDE 1u
-#endif
+#define STRIDE (test_is_sampled() ? 7u : 1u)
 
 static const co_load_options indexing = {.index = true}; /* the calls of a load without, and more */
 

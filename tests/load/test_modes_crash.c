@@ -6,6 +6,7 @@
 #include "coord/gc/gc.h"
 #include "coord/recovery/recover.h"
 #include "load_fixture.h"
+#include "tests/support/sample.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,11 +17,7 @@ static const char schema[] = "{\"nodes\": {\"P\": {\"key\": \"id\", \"properties
                              "\"key\": []}}}";
 
 /* Each third call, another third for each fate; every call in the long form; fewer with sanitizers, slow here. */
-#if defined(__SANITIZE_ADDRESS__)
-#define STRIDE 11u
-#else
-#define STRIDE 3u
-#endif
+#define STRIDE (test_is_sampled() ? 11u : 3u)
 
 typedef struct scene {
     const char *name, *inputs;

@@ -5,6 +5,7 @@
 #include "coord/gc/gc.h"
 #include "coord/recovery/recover.h"
 #include "load_fixture.h"
+#include "tests/support/sample.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,11 +16,7 @@ static const char schema[] = "{\"nodes\": {\"P\": {\"key\": \"id\", \"properties
                              "\"edges\": {\"K\": {\"from\": \"P\", \"to\": \"Q\", \"properties\": {}, \"key\": []}}}";
 
 /* Of the calls of a load, each fate takes other ones; fewer with sanitizers, which are slow here. */
-#if defined(__SANITIZE_ADDRESS__)
-#define STRIDE 29u
-#else
-#define STRIDE 5u
-#endif
+#define STRIDE (test_is_sampled() ? 29u : 5u)
 
 #define INPUTS  "P=p.csv Q=q.csv K=k.csv"
 #define OLD_P   "[a][1]\n"

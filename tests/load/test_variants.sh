@@ -17,7 +17,7 @@ cd "$folder"
 run SLUICE_TEST_EQUAL_HASHES=1
 chunks=(4 7 16 61)
 sampled=
-if [ "$(basename "$SLUICE_BUILD_DIR")" = asan ] && [ -z "${SLUICE_LONG-}" ]; then sampled=yes chunks=(7); fi
+if [ -n "${SLUICE_TEST_SAMPLED-}" ] && [ -z "${SLUICE_LONG-}" ]; then sampled=yes chunks=(7); fi
 for chunk in "${chunks[@]}"; do
   [ -n "$sampled" ] || run SLUICE_TEST_CHUNK=$chunk SLUICE_SPLIT=1 SLUICE_TEST_RANGE=1
   run SLUICE_TEST_CHUNK=$chunk SLUICE_SPLIT=13 SLUICE_TEST_RANGE=3 SLUICE_TEST_EQUAL_HASHES=1 SLUICE_TEST_SPILL=2

@@ -1,5 +1,6 @@
 /* See crash_fixture.h. */
 #include "crash_fixture.h"
+#include "tests/support/sample.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -196,9 +197,7 @@ seen crash_explore(const scenario *plan, unsigned seeds)
     uint64_t stride = 1;
     if (!getenv("SLUICE_LONG")) { /* more of them cross the same code again; each end has calls of its own */
         seeds = 1;
-#ifdef __SANITIZE_ADDRESS__
-        stride = 5;
-#endif
+        stride = test_is_sampled() ? 5 : 1;
     }
 
     /* Uncut: it succeeds, and says how many calls there are to be cut at. */

@@ -3,6 +3,7 @@
  * and never an older generation (OD-026, OD-028, L-049, L-050).
  */
 #include "crash_fixture.h"
+#include "tests/support/sample.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -10,11 +11,7 @@
 #define SEGMENT(n) LOG_FOLDER "/log/" #n ".seg"
 
 /* Every byte; with sanitizers, which are slow here, each fifth, so that each place within a word has its turn. */
-#if defined(__SANITIZE_ADDRESS__)
-#define STEP 5u
-#else
-#define STEP 1u
-#endif
+#define STEP         (test_is_sampled() ? 5u : 1u)
 #define FLIPS(bytes) (((bytes) + STEP - 1) / STEP)
 
 /* Two segments: generations 1 to 3 in the first, of which the third fills it, 4 and 5 in the second. */

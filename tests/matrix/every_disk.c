@@ -3,6 +3,7 @@
 
 #include "coord/recovery/recover.h"
 #include "store/state/lineage.h"
+#include "tests/support/sample.h"
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -365,15 +366,9 @@ void every_disk_of(const load_fixture *base, const matrix_writer *act, const eve
 
 /* ---- how much ---- */
 
-#if defined(__SANITIZE_ADDRESS__) /* slow here */
-#define MOMENTS  4u
-#define DISKS    3u
-#define THOROUGH 24u
-#else
-#define MOMENTS  16u
-#define DISKS    8u
-#define THOROUGH 16u
-#endif
+#define MOMENTS  (test_is_sampled() ? 4u : 16u)
+#define DISKS    (test_is_sampled() ? 3u : 8u)
+#define THOROUGH (test_is_sampled() ? 24u : 16u)
 
 every_disk_limits every_disk_here(void)
 {

@@ -8,15 +8,12 @@
  */
 #include "acts.h"
 #include "coord/recovery/recover.h"
+#include "tests/support/sample.h"
 #include <stdlib.h>
 #include <string.h>
 
 /* Each so-many-th window, from another one on for each writer; fewer with sanitizers, slow here. */
-#if defined(__SANITIZE_ADDRESS__)
-#define STRIDE 16u
-#else
-#define STRIDE 4u
-#endif
+#define STRIDE (test_is_sampled() ? 16u : 4u)
 
 /* ---- striking ---- */
 

@@ -8,16 +8,13 @@
 #include "coord/gc/gc.h"
 #include "coord/recovery/recover.h"
 #include "merge_fixture.h"
+#include "tests/support/sample.h"
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
 /* Of the longer sweeps each so many-th call; SLUICE_LONG=1: every one. */
-#if defined(__SANITIZE_ADDRESS__)
-#define STRIDE 3u
-#else
-#define STRIDE 1u
-#endif
+#define STRIDE (test_is_sampled() ? 3u : 1u)
 static uint64_t stride(uint64_t calls)
 {
     return getenv("SLUICE_LONG") ? 1 : calls * STRIDE;

@@ -6,6 +6,7 @@
  */
 #include "coord/gc/gc.h"
 #include "mutate_fixture.h"
+#include "tests/support/sample.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,12 +15,7 @@
 #define STRIDE 7u
 static uint64_t stride_of(unsigned before)
 {
-#if defined(__SANITIZE_ADDRESS__)
-    (void)before;
-    return STRIDE;
-#else
-    return before > 0 && !getenv("SLUICE_LONG") ? STRIDE : 1;
-#endif
+    return test_is_sampled() || (before > 0 && !getenv("SLUICE_LONG")) ? STRIDE : 1;
 }
 
 static const char base[] = "{\"op\":\"insert\",\"node\":\"P\",\"key\":1,\"set\":{\"a\":1,\"u\":\"x\"}}\n"

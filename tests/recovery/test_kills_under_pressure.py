@@ -23,7 +23,8 @@ class KillsUnderPressure(ProgramTest):
         build = self.done("version", "--json").document["build"]
         if not build["failpoints"]:
             self.skipTest("a build without failpoints")
-        self.limited = not build["sanitizers"]  # the sanitizers' own memory is far beyond any bound
+        # The sanitizers' own memory is far beyond any bound, and a coverage build's counters are beyond the lowest.
+        self.limited = not build["sanitizers"] and "LLVM_PROFILE_FILE" not in os.environ
         points = self.done("version", "--failpoints").out.split()
         self.points = [p for p in points if p.split(".")[0] in ("load", "prepare", "arm", "publish", "finalize")]
 

@@ -1,5 +1,6 @@
 #include "step.h"
 #include "tests/support/child.h"
+#include "tests/support/sample.h"
 #include "tests/support/seeds.h"
 #include "tests/support/test.h"
 #include <errno.h>
@@ -19,11 +20,7 @@
 
 /* Single-stepping costs the square of an update's length, so only SLUICE_LONG kills after every change. Other runs
  * take every STRIDE-th, at an offset that SLUICE_SEED chooses. */
-#if defined(__SANITIZE_ADDRESS__)
-#define STRIDE 64u
-#else
-#define STRIDE 6u
-#endif
+#define STRIDE (test_is_sampled() ? 64u : 6u)
 
 bool step_is_sampled(unsigned change)
 {

@@ -18,6 +18,7 @@
 #include "store/bucket/bucket.h"
 #include "store/read/key_text.h"
 #include "store/state/summary.h"
+#include "tests/support/sample.h"
 #include "tests/support/seeds.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -355,11 +356,7 @@ static void run_history(uint64_t seed)
 
 static void every_answer_is_true_and_nothing_is_lost(void **state)
 {
-#ifdef __SANITIZE_ADDRESS__
-    const uint64_t usual = 4;
-#else
-    const uint64_t usual = 16;
-#endif
+    const uint64_t usual = test_is_sampled() ? 4 : 16;
     uint64_t first = site_setting("SLUICE_SIM_FIRST", 1);
     uint64_t count = site_setting("SLUICE_SIM_HISTORIES", getenv("SLUICE_LONG") ? 2000 : usual);
     (void)state;

@@ -12,6 +12,7 @@
 #include "platform/failpoint.h"
 #include "store/state/init.h"
 #include "tests/simdisk/sim.h"
+#include "tests/support/sample.h"
 #include "tests/support/seeds.h"
 #include "tests/support/test.h"
 #include <errno.h>
@@ -375,11 +376,7 @@ static uint64_t setting(const char *name, uint64_t otherwise)
 
 static void every_answer_is_true(void **state)
 {
-#ifdef __SANITIZE_ADDRESS__
-    const uint64_t usual = 20;
-#else
-    const uint64_t usual = 80;
-#endif
+    const uint64_t usual = test_is_sampled() ? 20 : 80;
     uint64_t first = setting("SLUICE_SIM_FIRST", 1), grouped = 0;
     uint64_t count = setting("SLUICE_SIM_HISTORIES", getenv("SLUICE_LONG") ? 20000 : usual);
     pf_sim_disk *empty = make_disk();

@@ -8,6 +8,7 @@
  */
 #include "ledger.h"
 #include "minimise.h"
+#include "tests/support/sample.h"
 #include "tests/support/seeds.h"
 #include "tests/support/test.h"
 #include <glob.h>
@@ -18,11 +19,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#if defined(__SANITIZE_ADDRESS__)
-#define HISTORIES 100u
-#else
-#define HISTORIES 2000u
-#endif
+#define HISTORIES        (test_is_sampled() ? 100u : 2000u)
 #define HISTORIES_LONG   (100u * HISTORIES)
 #define HISTORIES_LEDGER 2000u
 

@@ -5,23 +5,16 @@
 #include "store/state/lineage.h"
 #include "tests/simdisk/sim.h"
 #include "tests/support/graph_fixture.h"
+#include "tests/support/sample.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define WINDOW 1000u /* commits that are averaged: longer than a segment lasts */
 /* Counts do not depend on the build: with sanitizers, which are slow, the first windows are enough. */
-#if defined(__SANITIZE_ADDRESS__)
-#define WINDOWS 3u
-#elif defined(__has_feature)
-#if __has_feature(address_sanitizer)
-#define WINDOWS 3u
-#endif
-#endif
-#define GROUP 32u
-#ifndef WINDOWS
-#define WINDOWS 10u
-#endif
+#define WINDOWS_MAX 10u
+#define WINDOWS     (test_is_sampled() ? 3u : WINDOWS_MAX)
+#define GROUP       32u
 
 typedef struct cost {
     double calls, syncs, written, read;
@@ -91,7 +84,7 @@ static void ten_thousand_commits_cost_the_same_each(void **state)
     (void)state;
     graph_fixture fixture;
     sluice_error err = {0};
-    cost at[WINDOWS], opened[WINDOWS];
+    cost at[WINDOWS_MAX], opened[WINDOWS_MAX];
     graph_fixture_make(&fixture, 17);
     for (unsigned k = 0; k < WINDOWS; k++) {
         at[k] = run_window(&fixture);

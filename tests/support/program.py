@@ -28,7 +28,7 @@ ORPHANS_END = 60
 FIXED_SEED = 1
 SANITIZED = os.path.basename(os.environ.get("SLUICE_BUILD_DIR", "")) in ("asan", "tsan")
 NO_LEAK_CHECK = ":leak_check_at_exit=0"  # for Python itself (package.py), which frees little as it exits
-SAMPLED = SANITIZED and not os.environ.get("SLUICE_LONG")
+SAMPLED = "SLUICE_TEST_SAMPLED" in os.environ and not os.environ.get("SLUICE_LONG")
 
 PR_SET_CHILD_SUBREAPER = 36
 

@@ -1,6 +1,6 @@
 /*
- * Sweeps that are slow under AddressSanitizer take a sample there, which SLUICE_SEED moves. Other builds, and
- * SLUICE_LONG, take every step. CI repeats a test that uses this in the ordinary build.
+ * A sweep that is slow under a sanitizer has a sampled form, which takes only some of its steps. The build chooses
+ * the form of each test (tests/cover.txt), and CI also runs the full form of every test.
  */
 #ifndef TESTS_SUPPORT_SAMPLE_H
 #define TESTS_SUPPORT_SAMPLE_H
@@ -10,15 +10,15 @@
 #include <stdint.h>
 #include <stdlib.h>
 
-/* True for one of any `stride` consecutive steps. */
+static inline bool test_is_sampled(void)
+{
+    return getenv("SLUICE_TEST_SAMPLED") != NULL;
+}
+
+/* In a sampled form, true for one of any `stride` consecutive steps, which SLUICE_SEED chooses. SLUICE_LONG takes all. */
 static inline bool sanitized_sample_has(uint64_t step, unsigned stride)
 {
-#ifdef __SANITIZE_ADDRESS__
-    return getenv("SLUICE_LONG") || (step + test_seed()) % stride == 0;
-#else
-    (void)step, (void)stride;
-    return true;
-#endif
+    return !test_is_sampled() || getenv("SLUICE_LONG") || (step + test_seed()) % stride == 0;
 }
 
 #endif
